@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -99,10 +100,18 @@ func readScript(t testing.TB, name string) []scriptCase {
 	return cases
 }
 
+// busyScripts are those in which the relay does something by itself, beside the
+// one request at a time that all of them make. A short run, as that of the race
+// detector, makes no others.
+var busyScripts = []string{"listen", "wake-hints"}
+
 // TestScripts runs the conformance scripts, each case against a relay of its
 // own.
 func TestScripts(t *testing.T) {
 	for name, cases := range readScripts(t) {
+		if testing.Short() && !slices.Contains(busyScripts, name) {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			for _, c := range cases {

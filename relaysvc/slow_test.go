@@ -134,9 +134,11 @@ func TestSilentConnections(t *testing.T) {
 // TestUnreadPages asks for pages of megabytes and reads none. The relay gives
 // them up, and others are served meanwhile.
 func TestUnreadPages(t *testing.T) {
-	r := start(t, func(c *relaysvc.Config) {
-		c.Timeouts.Body, c.Timeouts.Write = time.Second, 4*time.Second // in which others are answered
-	})
+	write := 4 * time.Second // in which others are answered
+	if testing.Short() {     // as by the race detector, which takes longer
+		write = 10 * time.Second
+	}
+	r := start(t, func(c *relaysvc.Config) { c.Timeouts.Body, c.Timeouts.Write = time.Second, write })
 	a, other := r.registered(), r.bystander()
 	from := strangerID()
 	for range 5 {

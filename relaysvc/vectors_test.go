@@ -79,6 +79,9 @@ type sendPermit struct {
 }
 
 func TestSendVectors(t *testing.T) {
+	if testing.Short() {
+		t.Skip("one request at a time: the race detector has nothing to see here")
+	}
 	data, err := os.ReadFile("../testdata/vectors/logic/relay-send.json")
 	must(t, err)
 	var file struct {

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -92,11 +93,10 @@ func queue(t *testing.T, d *relaydb.DB, id string) []relaydb.Entry {
 	return entries
 }
 
-var nonces int
+var nonces atomic.Int64 // of tests that run side by side
 
 func caller(id string, i relaydb.Identity) relaydb.Caller {
-	nonces++
-	return relaydb.Caller{ACEID: id, Incarnation: i.Incarnation, Nonce: fmt.Sprint(nonces), Forget: now + 601}
+	return relaydb.Caller{ACEID: id, Incarnation: i.Incarnation, Nonce: fmt.Sprint(nonces.Add(1)), Forget: now + 601}
 }
 
 func TestDurableAcrossReopen(t *testing.T) {
