@@ -46,6 +46,7 @@ bench-relay:
 KILLS ?= 40
 SEED ?= 0
 crash:
+	go test ./internal/crash -count=1 -run 'Killed$$' -everywhere -timeout 0
 	go test ./internal/crash -count=1 -run 'TestCrash$$' -kills $(KILLS) -seed $(SEED) -timeout 0 -v
 
 # Two listeners and their relay, restarted and killed while keys are replaced; a

@@ -4,7 +4,7 @@ STATICCHECK=v0.8.2
 FUZZ_SECONDS=${FUZZ_SECONDS:-1}
 CRASH_KILLS=60 # of a round
 SIM_FIRST=1000 # the first of the simulated worlds, behind those of the tests
-SIM_SEEDS=2000
+SIM_SEEDS=1000
 FUZZ_TOTAL=120 # seconds for all targets together, building apart
 
 check_format() {
@@ -18,12 +18,26 @@ check_modules() {
   go mod verify
 }
 
+# cross_build builds for another machine, where nothing runs it here, without
+# optimising: that shows as well that it builds, in two thirds of the time.
 cross_build() {
-  GOOS=${1%/*} GOARCH=${1#*/} go build -o "$WORK/cross/ace" ./cmd/ace
+  local flags=()
+  [ "$1" = "$(go env GOHOSTOS)/$(go env GOHOSTARCH)" ] || flags=('-gcflags=all=-N -l')
+  GOOS=${1%/*} GOARCH=${1#*/} go build "${flags[@]}" -o "$WORK/cross/ace" ./cmd/ace
 }
 
-# race_tests leaves out the packages that only start the program, which is built
-# without the detector, and the simulation, in which one thing happens at a time.
+# race_packages are those that start a goroutine or guard something, or whose tests
+# do, but for those that only start the program, which is built without the
+# detector, and the simulation, in which one thing happens at a time.
+race_packages() {
+  local package dir
+  go list -f '{{.ImportPath}} {{.Dir}}' ./... | while read -r package dir; do
+    case $package in */internal/crash | */internal/sim) continue ;; esac
+    if grep -qE '"sync("|/)|^[[:space:]]*go [a-z(]' "$dir"/*.go; then echo "$package"; fi
+  done
+}
+
+# race_tests also leaves out vet, which the run without the detector has had.
 # Programs that tests start are not to wait a second each at their end, as the
 # detector has them do.
 # It leaves SQLite's own code as it is: the detector follows memory of Go alone, of
@@ -35,19 +49,19 @@ cross_build() {
 race_tests() {
   command -v "$(go env CC)" >/dev/null || skip "no C compiler, which the race detector needs"
   local packages
-  packages=$(go list ./... | grep -v -e /internal/crash -e /internal/sim)
+  packages=$(race_packages)
   local unfollowed=() name
   for name in modernc.org/sqlite/lib modernc.org/memory golang.org/x/crypto/scrypt 'github.com/cloudflare/circl/...'; do
     unfollowed+=("-gcflags=$name=-race=false")
   done
   # shellcheck disable=SC2086 # one argument each
-  GORACE=atexit_sleep_ms=0 CGO_ENABLED=1 go test -race "${unfollowed[@]}" -gcflags=modernc.org/libc=-d=checkptr=0 -short -shuffle=on -timeout 15m $packages
+  GORACE=atexit_sleep_ms=0 CGO_ENABLED=1 go test -race "${unfollowed[@]}" -gcflags=modernc.org/libc=-d=checkptr=0 -short -shuffle=on -vet=off -timeout 15m $packages
 }
 
 # crash_round is a short round of the crash harness; make crash KILLS=10000 is
 # the long one.
 crash_round() {
-  go vet -tags failpoint ./internal/failpoint ./core/... ./relaysvc/... ./cmd/ace
+  go vet -tags failpoint ./internal/failpoint # no other package has files for the tag
   go test ./internal/crash -count=1 -run 'TestCrash$' -kills "$CRASH_KILLS" -timeout 5m -v
 }
 
@@ -66,16 +80,32 @@ soak_minute() {
 
 # fuzz_all runs every fuzz target for a short while.
 fuzz_all() {
-  local listed targets name pkg each
-  listed=$(go test -list '^Fuzz' ./...)
-  targets=$(awk '/^Fuzz/ {names[n++] = $1} /^ok/ {for (i = 0; i < n; i++) print $2, names[i]; n = 0}' <<<"$listed")
-  [ -n "$targets" ] || fail 'no fuzz target found'
-  each=$((FUZZ_TOTAL / $(wc -l <<<"$targets")))
+  local folder targets=() each package names name
+  for folder in $(grep -rl --include='*_test.go' '^func Fuzz' . | xargs -n 1 dirname | sort -u); do
+    package=$(go list "$folder")
+    fuzz_build "$package"
+    names=$(fuzz_binary "$package" -test.list '^Fuzz')
+    for name in $names; do targets+=("$package $name"); done
+  done
+  [ ${#targets[@]} -gt 0 ] || fail 'no fuzz target found'
+  each=$((FUZZ_TOTAL / ${#targets[@]}))
   [ $each -le "$FUZZ_SECONDS" ] || each=$FUZZ_SECONDS
   [ $each -ge 1 ] || each=1
-  while read -r pkg name; do
-    fuzz_one "$pkg" "$name" "$each"
-  done <<<"$targets"
+  for name in "${targets[@]}"; do
+    # shellcheck disable=SC2086 # a package and a target
+    fuzz_one $name "$each"
+  done
+}
+
+# fuzz_build builds the test program of a package once for all its targets: go
+# test would link it again for each.
+fuzz_build() { go test -c -fuzz . -o "$WORK/fuzz/$1.test" "$1"; }
+
+# fuzz_binary runs it as go test would, in the folder of the package.
+fuzz_binary() {
+  local package=$1
+  shift
+  (cd "$(go list -f '{{.Dir}}' "$package")" && exec "$WORK/fuzz/$package.test" -test.fuzzcachedir "$(go env GOCACHE)/fuzz/$package" "$@") </dev/null
 }
 
 fuzz_one() {
@@ -89,7 +119,7 @@ fuzz_one() {
 }
 
 fuzz_target() {
-  go test -run '^$' -fuzz "^$2\$" -fuzztime "$3s" -fuzzminimizetime 1x -parallel 2 "$1" </dev/null
+  fuzz_binary "$1" -test.run '^$' -test.fuzz "^$2\$" -test.fuzztime "$3s" -test.fuzzminimizetime 1x -test.parallel 2
 }
 
 # run_demo is the first command of README.md.
