@@ -1,10 +1,12 @@
 package ace_test
 
 import (
+	"bytes"
 	"fmt"
 	"go/parser"
 	"go/token"
 	"io/fs"
+	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -95,6 +97,19 @@ func TestLayers(t *testing.T) {
 			if why := refuse(pkg, imp, level); why != "" {
 				t.Errorf("%s: %s must not import %s: %s", name, pkg, imp, why)
 			}
+		}
+	}
+}
+
+// TestKeysAreDear wants the cost of key files to be lowered by tests alone.
+func TestKeysAreDear(t *testing.T) {
+	for _, name := range productFiles(t) {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if bytes.Contains(text, []byte("CheapKeys()")) && name != "internal/failpoint/cost.go" {
+			t.Errorf("%s makes key files cheap", name)
 		}
 	}
 }

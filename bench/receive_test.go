@@ -41,6 +41,7 @@ func (n *receiveNet) Post(_ context.Context, _ string, raw, _ []byte) error {
 
 func (n *receiveNet) Inbox(context.Context, string, int64) ([]delivery.Entry, error) { return nil, nil }
 func (n *receiveNet) Ack(context.Context, string, int64) error                       { return nil }
+func (n *receiveNet) ClockRefused(context.Context, int64) bool                       { return false }
 
 // receiveEnd is one endpoint of the benchmark.
 type receiveEnd struct {
@@ -130,8 +131,10 @@ func fetch(b *testing.B, inbox *[][]byte) (entries []delivery.Entry) {
 
 // receive has an endpoint take entries, in pages of a size.
 func (k *receiveKit) receive(b *testing.B, waiting []delivery.Entry, e *receiveEnd, page int) {
+	reading := e.node.StartReading(b.Context())
+	defer reading.Stop()
 	for chunk := range slices.Chunk(waiting, page) {
-		_, err := e.node.ReceivePage(b.Context(), chunk, func() int64 { return e.now }, func(r delivery.Result) {
+		_, err := reading.Receive(b.Context(), chunk, func() int64 { return e.now }, func(r delivery.Result) {
 			if r.Outcome != delivery.Delivered {
 				b.Fatalf("%s %s", r.Outcome, r.Code)
 			}

@@ -3,14 +3,17 @@ package core
 import (
 	"context"
 
+	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// CheckPolicy checks that each peer whom the policy names is known here: a rule
+// CheckPolicy checks that each peer whom a policy names is known here: a rule
 // about somebody else could not be followed. Codes: invalid_argument with a
 // [*policy.UnknownPeer], storage_failed.
-func (e *Endpoint) CheckPolicy(ctx context.Context) error { return e.node.CheckPolicy(ctx) }
+func (e *Endpoint) CheckPolicy(ctx context.Context, p policy.Policy) error {
+	return e.node.CheckPolicy(ctx, p)
+}
 
 // MaySend fails as [Endpoint.Enqueue] does when the policy denies a type of message
 // to a peer. Codes: not_permitted with a [*policy.Denied], invalid_argument.
@@ -39,8 +42,16 @@ func (e *Endpoint) Requested(ctx context.Context, to, requestID string) (out Out
 // Approve lets a message go that is held for its owner: it is queued, as of now,
 // behind the others to its peer. What is asked of a message that is enqueued is
 // asked now, and a failure leaves it held. Codes: invalid_argument for a message
-// that waits for no approval, and those of [Endpoint.Enqueue].
+// that waits for no approval, identity_unavailable or a transient one for one whose time
+// is over by a clock that the home relay has not taken, and those of [Endpoint.Enqueue].
 func (e *Endpoint) Approve(ctx context.Context, messageID string) (Outgoing, error) {
+	now, err := e.now()
+	if err != nil {
+		return Outgoing{}, err
+	}
+	if err := e.endIfOver(ctx, messageID, now); err != nil {
+		return Outgoing{}, err
+	}
 	return e.decide(ctx, messageID, e.node.Approve)
 }
 

@@ -42,3 +42,19 @@ func (e *Endpoint) VerifyCredential(ctx context.Context, credential wire.Value) 
 	}
 	return c, c.Verify(issuer, now)
 }
+
+// CheckCredential verifies a credential under the pin that is held of its issuer,
+// and asks nobody: a newer log of the issuer may void it all the same. Codes:
+// unknown_peer without a pin, invalid_authorization, stale_peer_binding,
+// storage_failed.
+func (e *Endpoint) CheckCredential(ctx context.Context, c *delegation.Credential) error {
+	now, err := e.now()
+	if err != nil {
+		return err
+	}
+	issuer, err := e.PinnedLog(ctx, c.Issuer)
+	if err != nil {
+		return err
+	}
+	return c.Verify(issuer, now)
+}

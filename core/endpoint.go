@@ -63,7 +63,9 @@ type Config struct {
 	Loopback bool
 	Clock    func() int64 // Unix seconds; nil: the system clock
 	// PeersAtOnce bounds the peers to whom messages are attempted at the same
-	// time. Those of one peer go out in order. 0: 8.
+	// time; those whose relays take longer than a second do not count, up to 128.
+	// Those of one peer go out in order. 0: 8. 1: one after the other, however long
+	// that takes.
 	PeersAtOnce int
 	// Transport carries requests to relays in place of connections, for tests
 	// without a network: see [relayclient.Config].
@@ -78,9 +80,16 @@ type Config struct {
 	// Policy is what the owner lets the identity send and lets in.
 	Policy    policy.Policy
 	ReceiveBy string // what the receive lock tells others, such as the command line
+	// ListensSince is since when this process listens, in Unix seconds, where this
+	// endpoint goes on in place of another one ([Endpoint.ListensSince]): the receive
+	// lock tells it. 0: Listen and Poll begin with this one.
+	ListensSince int64
 	// Capacity bounds the messages not yet marked as handled: with so many, nothing
 	// more is consumed from the inbox (06#receive-pipeline step 10). 0: 100,000.
 	Capacity int64
+	// KeepHandled is for how many seconds after it came upkeep keeps a message that
+	// is handled, at least MinInboxAge. 0: for good.
+	KeepHandled int64
 	// AuditSeconds and AuditRows bound the audit log. 0: 90 days and 100,000 rows.
 	AuditSeconds, AuditRows int64
 }
@@ -95,13 +104,20 @@ type Endpoint struct {
 	net      *relayNet
 	node     *delivery.Node
 
-	forgotten atomic.Bool // the relay did not know the identity, and Keep is to publish anew
-	slow      slowRoutes
+	listens   atomic.Int64 // since when this process listens, 0 for not yet
+	forgotten atomic.Bool  // the relay did not know the identity, and Keep is to publish anew
+	slow      *slowRoutes
+	aside     chan struct{} // holds one for each peer that takes long, see lanes
+
+	keepHandled atomic.Int64 // Config.KeepHandled, until [Endpoint.Follow] says otherwise
 }
 
 // Open opens the endpoint's store, making it when there is none. Codes:
 // invalid_argument, storage_failed, lock_busy.
 func Open(ctx context.Context, c Config) (*Endpoint, error) {
+	if c.Identity == nil {
+		return nil, fault.New(fault.InvalidArgument, "an endpoint needs an identity")
+	}
 	if c.Clock == nil {
 		c.Clock = func() int64 { return time.Now().Unix() }
 	}
@@ -111,7 +127,12 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 	if c.Card.Contact == "" {
 		c.Card.Contact = descriptor.ContactClosed
 	}
-	e := &Endpoint{config: c}
+	e := &Endpoint{config: c, slow: newSlowRoutes(c.Clock, c.PeersAtOnce)}
+	if c.PeersAtOnce > 1 {
+		e.aside = make(chan struct{}, maxAside)
+	}
+	e.keepHandled.Store(c.KeepHandled)
+	e.listens.Store(c.ListensSince)
 	if c.Loopback {
 		e.urls = wire.Development
 	}
@@ -122,6 +143,9 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 	}
 	if err := c.Policy.Check(nil); err != nil {
 		return nil, err
+	}
+	if c.KeepHandled != 0 && c.KeepHandled < MinInboxAge {
+		return nil, fault.New(fault.InvalidArgument, "handled messages are kept for at least %d days", MinInboxAge/86400)
 	}
 	var err error
 	if e.profiles, err = install(c.Profiles, c.Rules); err != nil {

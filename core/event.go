@@ -47,9 +47,11 @@ type DroppedEvent struct{ MessageID, From, Code string }
 // says.
 type WithheldEvent struct{ MessageID, From, Type string }
 
-// ConnectionEvent tells of the stream that Listen follows.
+// ConnectionEvent tells of the stream that Listen follows: that it is there, that
+// nothing comes until the next try, or that it goes on beside an entry that is fetched
+// again then.
 type ConnectionEvent struct {
-	State     string // connected or reconnecting
+	State     string // connected, reconnecting or refetching
 	InSeconds int64  // until the next try
 	Reason    string
 }

@@ -229,7 +229,7 @@ func TestStatus(t *testing.T) {
 	r := newRelay(t)
 	a := newAgent(t, r, open())
 	s, err := a.Status(t.Context(), core.StatusOptions{})
-	if err != nil || !s.Reachable || s.Registered || len(s.Warnings) != 2 {
+	if err != nil || s.Reachable || !s.Answered || s.Registered || len(s.Warnings) != 2 {
 		t.Errorf("before: %+v: %v", s, err)
 	}
 	a.publish(false)
@@ -238,8 +238,13 @@ func TestStatus(t *testing.T) {
 		t.Errorf("after: %+v: %v", s, err)
 	}
 	r.stop()
-	if s, err = a.Status(t.Context(), core.StatusOptions{}); err != nil || s.Reachable || len(s.Warnings) != 1 {
+	if s, err = a.Status(t.Context(), core.StatusOptions{}); err != nil || s.Reachable || s.Answered || len(s.Warnings) != 1 {
 		t.Errorf("relay down: %+v: %v", s, err)
+	}
+	r.ahead.Add(wire.MaxSigningKeyLifetime) // and it cannot be asked
+	s, err = a.Status(t.Context(), core.StatusOptions{})
+	if warned := strings.Join(s.Warnings, "\n"); err != nil || s.Reachable || !strings.Contains(warned, "the signing key has ended") || strings.Contains(warned, "the relay") {
+		t.Errorf("without a key: %+v: %v", s, err)
 	}
 }
 

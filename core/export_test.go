@@ -1,6 +1,9 @@
 package core
 
-import "time"
+import (
+	"context"
+	"time"
+)
 
 // TestOnlyUpkeepDelay is the time between two passes of upkeep, for tests alone.
 var TestOnlyUpkeepDelay = upkeepDelay
@@ -10,3 +13,14 @@ var TestOnlyJitter = jitter
 
 // TestOnlyKeepInterval is how often Keep looks at what is due, in seconds.
 const TestOnlyKeepInterval = int64(keepInterval / time.Second)
+
+// TestOnlyKeep is Keep that looks at each tick.
+func (e *Endpoint) TestOnlyKeep(ctx context.Context, o KeepOptions, tick <-chan time.Time) {
+	e.keep(ctx, o, tick)
+}
+
+// TestOnlyServe is another pass at a peer.
+func (e *Endpoint) TestOnlyServe(peer string) { e.slow.begin(peer, "", map[string]bool{}) }
+
+// TestOnlySoon reports whether another pass of upkeep comes soon.
+func (r UpkeepReport) TestOnlySoon() bool { return r.mayPass() }

@@ -213,8 +213,12 @@ func (e *Endpoint) UnmarkHandled(ctx context.Context, from, messageID string) er
 // MarkAllHandled sets the mark of all messages of a peer, or with "" of everybody,
 // and returns how many had none.
 func (e *Endpoint) MarkAllHandled(ctx context.Context, from string) (n int64, err error) {
+	now, err := e.now()
+	if err != nil {
+		return 0, err
+	}
 	err = e.store.Update(ctx, func(tx *store.Tx) error {
-		n, err = tx.SetAllHandled(from)
+		n, err = tx.SetAllHandled(from, now)
 		return err
 	})
 	return n, err

@@ -121,8 +121,12 @@ func (e *Endpoint) find(ctx context.Context, id, from string) (m Message, damage
 // MarkHandled sets the local mark of the message that from has sent with an ID.
 // Code: invalid_argument for an unknown one.
 func (e *Endpoint) MarkHandled(ctx context.Context, from, messageID string) error {
+	now, err := e.now()
+	if err != nil {
+		return err
+	}
 	return e.store.Update(ctx, func(tx *store.Tx) error {
-		found, err := tx.SetHandled(from, messageID)
+		found, err := tx.SetHandled(from, messageID, now)
 		if err == nil && !found {
 			err = fault.New(fault.InvalidArgument, "no message %.80q in the inbox", messageID)
 		}

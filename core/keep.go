@@ -3,6 +3,7 @@ package core
 import (
 	"context"
 	"encoding/binary"
+	"sync"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -17,12 +18,16 @@ const (
 	upkeepInterval = 3600
 	upkeepMargin   = 60
 	upkeepJitter   = 600
-	// upkeepRetry is when a pass is repeated in which something failed that may
-	// pass. It doubles with each pass of that kind in a row.
+	// upkeepRetry is when a pass is repeated in which something was left, or failed
+	// that may pass. It doubles with each pass of that kind in a row.
 	upkeepRetry = 60
 	// keepInterval is how often Keep looks at what is due. It looks at the clock,
 	// since timers stand still while a machine sleeps.
 	keepInterval = 15 * time.Second
+	// passesAtOnce bounds the passes over the Outbox under way. One that waits for
+	// relays which say nothing can take minutes, and what falls due meanwhile does
+	// not wait for it.
+	passesAtOnce = 8
 )
 
 // KeepOptions say what Keep does beside the attempts that fall due.
@@ -41,34 +46,88 @@ type KeepOptions struct {
 func (e *Endpoint) Keep(ctx context.Context, o KeepOptions) {
 	ticker := time.NewTicker(keepInterval)
 	defer ticker.Stop()
-	var next int64
-	failed := 0 // passes in a row with a failure that may pass
+	e.keep(ctx, o, ticker.C)
+}
+
+// keep is Keep that looks at what is due at once and at each tick.
+func (e *Endpoint) keep(ctx context.Context, o KeepOptions, tick <-chan time.Time) {
+	k := &keeper{e: e, o: o, free: make(chan struct{}, passesAtOnce)}
+	defer k.passes.Wait()
 	for ctx.Err() == nil {
-		now := e.config.Clock()
-		switch {
-		// A clock set back delays nothing.
-		case o.NoUpkeep || o.PutOff != nil && o.PutOff() || now < next && next <= now+upkeepInterval && !e.forgotten.Swap(false):
-			_, _ = e.RetryDue(ctx) // a failure is in the entry and tried again
-		default:
-			report, err := e.Upkeep(ctx)
-			if err == nil && o.OnUpkeep != nil {
-				o.OnUpkeep(report)
-			}
-			failed++
-			if err == nil && !report.mayPass() {
-				failed = 0
-			}
-			next = now + upkeepDelay(failed, jitter())
-		}
+		k.look(ctx)
 		select {
 		case <-ctx.Done():
-		case <-ticker.C:
+		case <-tick:
 		}
 	}
 }
 
-// mayPass reports whether something failed that need not fail again.
+// keeper is one Keep: upkeep, one pass at a time, and passes over the Outbox beside
+// it and beside each other.
+type keeper struct {
+	e      *Endpoint
+	o      KeepOptions
+	passes sync.WaitGroup
+	free   chan struct{} // holds one for each pass over the Outbox under way
+
+	mu        sync.Mutex
+	upkeeping bool  // guarded by mu, as what follows
+	next      int64 // when upkeep is due
+	failed    int   // passes of it in a row with a failure that may pass
+}
+
+// look begins the pass that is due. One over the Outbox alone it leaves out while
+// enough are under way.
+func (k *keeper) look(ctx context.Context) {
+	if k.upkeepIsDue() {
+		k.passes.Go(func() { k.upkeep(ctx) })
+		return
+	}
+	select {
+	case k.free <- struct{}{}:
+	default:
+		return
+	}
+	k.passes.Go(func() {
+		_, _ = k.e.RetryDue(ctx) // a failure is in the entry and tried again
+		<-k.free
+	})
+}
+
+// upkeepIsDue reports whether it is, and takes down that it is under way then.
+func (k *keeper) upkeepIsDue() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.upkeeping || k.o.NoUpkeep || k.o.PutOff != nil && k.o.PutOff() {
+		return false
+	}
+	now := k.e.config.Clock()
+	// A clock set back delays nothing.
+	k.upkeeping = now >= k.next || k.next > now+upkeepInterval || k.e.forgotten.Swap(false)
+	return k.upkeeping
+}
+
+func (k *keeper) upkeep(ctx context.Context) {
+	began := k.e.config.Clock()
+	report, err := k.e.Upkeep(ctx)
+	if err == nil && k.o.OnUpkeep != nil {
+		k.o.OnUpkeep(report)
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.upkeeping = false
+	k.failed++
+	if err == nil && !report.mayPass() {
+		k.failed = 0
+	}
+	k.next = began + upkeepDelay(k.failed, jitter())
+}
+
+// mayPass reports whether something was left, or failed that need not fail again.
 func (r UpkeepReport) mayPass() bool {
+	if r.left > 0 {
+		return true
+	}
 	for _, f := range r.Failures {
 		if fault.CodeOf(f.Err).Retryable() {
 			return true

@@ -7,6 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/wire"
 )
 
 // PinnedLog returns the log that is pinned for a peer (01#pinning). Codes:
@@ -32,6 +33,29 @@ func (e *Endpoint) OwnDocument(ctx context.Context, kind store.DocumentKind) ([]
 		return err
 	})
 	return own.Raw, err
+}
+
+// StandingExt returns the ext of the own descriptor that stands at the home relay as
+// far as the store tells, null where none stands or it has none. Code:
+// storage_failed.
+func (e *Endpoint) StandingExt(ctx context.Context) (wire.Value, error) {
+	now, err := e.now()
+	if err != nil {
+		return wire.Value{}, err
+	}
+	var own store.Document
+	err = e.store.View(ctx, func(tx *store.Tx) (err error) {
+		own, _, err = tx.Own(store.OwnDescriptor)
+		return err
+	})
+	if err != nil || own.Raw == nil || own.Relay == "" || own.Relay != e.config.Relay {
+		return wire.Value{}, err
+	}
+	agent, err := descriptor.DecodeStored(own.Raw)
+	if err != nil || !agent.Usable(now, e.config.Identity.State()) {
+		return wire.Value{}, err
+	}
+	return agent.Ext, nil
 }
 
 // OwnCard returns the own card record as last signed, nil for none, and the URL of

@@ -137,7 +137,7 @@ func TestListenResendsAReceiptSoon(t *testing.T) {
 	listening, stop := context.WithCancel(t.Context())
 	var waits []int64
 	err := alice.Listen(listening, func(e core.Event) {
-		if c := e.Connection; c != nil && c.State == "reconnecting" {
+		if c := e.Connection; c != nil && c.State == "refetching" {
 			if waits = append(waits, c.InSeconds); len(waits) == 2 {
 				stop()
 			}
@@ -154,16 +154,19 @@ func TestListenResendsAReceiptSoon(t *testing.T) {
 	alice.reopen(func(c *core.Config) { c.Transport = network })
 	listening, stop = context.WithCancel(t.Context())
 	waits = nil
+	acknowledged := 0
 	err = alice.Listen(listening, func(e core.Event) {
 		switch c := e.Connection; {
-		case c == nil:
-		case c.State == "reconnecting":
-			waits = append(waits, c.InSeconds)
-		case len(waits) == 1:
+		case e.Kind == core.EventCursor:
+			if acknowledged++; acknowledged == 2 {
+				stop()
+				return
+			}
 			network.times = 1
 			bob.send(alice, "z")
-		default:
-			stop()
+		case c == nil:
+		case c.State == "refetching":
+			waits = append(waits, c.InSeconds)
 		}
 	})
 	if err != nil || !slices.Equal(waits, []int64{1, 1}) {

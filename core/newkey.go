@@ -17,8 +17,8 @@ type NewKeyEffects struct {
 	Refreshes int
 	// Closed are the admitted peers that could not be reached again if they
 	// replaced their signing keys at the same time
-	// (06#security-considerations). An endpoint with an open card has none: its
-	// peers can ask for contact.
+	// (06#security-considerations), and those that cannot be in any case. An
+	// endpoint with an open card has none: its peers can ask for contact.
 	Closed []ClosedPeer
 }
 
@@ -26,12 +26,20 @@ type NewKeyEffects struct {
 type ClosedPeer struct {
 	ACEID, Name string
 	Known       bool // its card record says so; else none is held
+	// Lost says that no valid permit of the peer is held, as of one that was invited
+	// and has not connected yet: a fresh permit cannot be sent to it, and what it
+	// holds is void.
+	Lost bool
 }
 
 // NewKeyEffects tells, from the store alone, what a new signing key would
 // change now. Code: storage_failed.
 func (e *Endpoint) NewKeyEffects(ctx context.Context) (f NewKeyEffects, err error) {
 	now, err := e.now()
+	if err != nil {
+		return f, err
+	}
+	permitted, err := e.permittedBy(ctx, now)
 	if err != nil {
 		return f, err
 	}
@@ -49,7 +57,7 @@ func (e *Endpoint) NewKeyEffects(ctx context.Context) (f NewKeyEffects, err erro
 		for _, row := range rows {
 			if row.State == string(admission.Admitted) {
 				f.Refreshes++
-				err = f.addClosed(tx, row.Peer, e.config.Card.Contact)
+				err = f.addClosed(tx, row.Peer, e.config.Card.Contact, permitted[row.Peer])
 			}
 			if err != nil {
 				return err
@@ -60,9 +68,21 @@ func (e *Endpoint) NewKeyEffects(ctx context.Context) (f NewKeyEffects, err erro
 	return f, err
 }
 
+// permittedBy returns the peers of whom a valid permit is held.
+func (e *Endpoint) permittedBy(ctx context.Context, now int64) (map[string]bool, error) {
+	kept, err := e.node.Permits(ctx, now)
+	peers := map[string]bool{}
+	for _, k := range kept {
+		if k.Direction == store.PermitHeld && k.Valid {
+			peers[k.Peer] = true
+		}
+	}
+	return peers, err
+}
+
 // addClosed adds a peer that is not known to be open. One without a card record
 // counts as closed (04#card-record).
-func (f *NewKeyEffects) addClosed(tx *store.Tx, peer, own string) error {
+func (f *NewKeyEffects) addClosed(tx *store.Tx, peer, own string, permitted bool) error {
 	if own == descriptor.ContactOpen {
 		return nil
 	}
@@ -80,6 +100,9 @@ func (f *NewKeyEffects) addClosed(tx *store.Tx, peer, own string) error {
 		}
 	}
 	name, err := tx.Name(peer)
-	f.Closed = append(f.Closed, ClosedPeer{ACEID: peer, Name: name, Known: known})
+	f.Closed = append(f.Closed, ClosedPeer{ACEID: peer, Name: name, Known: known, Lost: !permitted})
+	if !permitted {
+		f.Refreshes--
+	}
 	return err
 }

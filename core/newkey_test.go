@@ -43,6 +43,32 @@ func TestNewKeyEffects(t *testing.T) {
 	if len(known) != 2 || !known[bob.ACEID()] || known[carol.ACEID()] {
 		t.Errorf("closed, with a closed peer and one without a known card: %+v", f)
 	}
+	if f.Closed[0].Lost || f.Closed[1].Lost || f.Refreshes != 2 {
+		t.Errorf("both have given a permit: %+v", f)
+	}
+
+	// One that was invited and has not connected has given none.
+	dave := newAgent(t, r, closed())
+	dave.publish(false)
+	if _, err := alice.Invite(t.Context(), dave.ACEID(), core.InviteOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	f = effects(alice)
+	lost := 0
+	for _, peer := range f.Closed {
+		if peer.Lost {
+			lost++
+		}
+		if peer.Lost != (peer.ACEID == dave.ACEID()) {
+			t.Errorf("%+v", peer)
+		}
+	}
+	if lost != 1 || f.Permits != 3 || f.Refreshes != 2 {
+		t.Errorf("with one that was invited: %+v", f)
+	}
+	if _, err := alice.Forget(t.Context(), dave.ACEID()); err != nil {
+		t.Fatal(err)
+	}
 	r.ahead.Add(1)
 	alice.delegate(r)
 	if f := effects(alice); f.Permits != 0 || f.Refreshes != 2 {

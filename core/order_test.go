@@ -116,7 +116,11 @@ func (p *proxy) see(to, id string) (before, after bool) {
 // and all of them arrive (agentlink: jobs to one recipient leave in the order they
 // were created).
 func TestOutboxKeepsOrder(t *testing.T) {
-	for seed := range uint64(3) {
+	seeds := uint64(3)
+	if testing.Short() {
+		seeds = 1
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			keepsOrder(t, rand.New(rand.NewPCG(seed, 0)))

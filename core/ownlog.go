@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
@@ -71,8 +72,9 @@ func (r *OwnRecord) take(document wire.Value, aceID string, now int64) error {
 // signing key that it knows of the identity. It holds the log also while it serves
 // none, between a registration and the next descriptor. Codes: kel_conflict when
 // the relay knows another key than ours for this seq, or a later one,
-// identity_unavailable when its clock and ours differ by so much that it refuses
-// what is signed now, and those of 07#client-rules when it does not answer.
+// identity_unavailable, with stale_timestamp as the relay's, when its clock and ours
+// differ by so much that it refuses what is signed now, and those of 07#client-rules
+// when it does not answer.
 func (e *Endpoint) KeyAtRelay(ctx context.Context) error {
 	now, err := e.now()
 	if err != nil {
@@ -81,12 +83,14 @@ func (e *Endpoint) KeyAtRelay(ctx context.Context) error {
 	if !e.config.Identity.State().Usable(now) {
 		return nil // it signs no request either
 	}
-	_, err = e.client.Inbox(ctx, e.config.Relay, streamStart, 1, now)
+	_, err = e.client.Inbox(ctx, e.config.Relay, delivery.InboxStart, 1, now)
 	switch remote := remoteError(err); {
 	case remote == string(relayapi.StaleSeq) || remote == string(fault.InvalidSignature):
 		return fault.New(fault.KELConflict, "the relay %s knows another signing key of %s", e.config.Relay, e.ACEID())
 	case remote == string(fault.StaleTimestamp):
-		return fault.New(fault.IdentityUnavailable, "the relay %s refuses what is signed by the clock of this machine", e.config.Relay)
+		refused := fault.New(fault.IdentityUnavailable, "the relay %s refuses what is signed by the clock of this machine", e.config.Relay)
+		refused.Remote = remote
+		return refused
 	case err == nil || answered(err):
 		return nil
 	}

@@ -27,7 +27,8 @@ type Peer struct {
 
 // Resolve turns what a person typed into an ACE ID: an ACE ID, @name@host, a
 // petname, or at least 12 hex digits with which the ID of one known peer begins.
-// A handle is looked up at its relay and pinned (04#card-record). Codes:
+// A handle is looked up at its relay and pinned (04#card-record); while that relay
+// does not answer, the pin of an earlier answer tells whose it is. Codes:
 // invalid_argument (malformed or ambiguous), unknown_peer,
 // invalid_authorization, stale_descriptor, and those of 07#client-rules.
 func (e *Endpoint) Resolve(ctx context.Context, peer string) (string, error) {
@@ -94,6 +95,9 @@ func (e *Endpoint) resolveHandle(ctx context.Context, typed string) (string, err
 		return "", err
 	}
 	served, err := e.client.Handle(ctx, address.Home, address.Name)
+	if fault.CodeOf(err).Category() == fault.Transient && ctx.Err() == nil {
+		return e.pinnedHandle(ctx, address, err)
+	}
 	if err != nil {
 		return "", err
 	}
@@ -102,6 +106,21 @@ func (e *Endpoint) resolveHandle(ctx context.Context, typed string) (string, err
 		return "", err
 	}
 	return bundle.ACEID, nil
+}
+
+// pinnedHandle returns whose a handle was when its relay last said so, and away, why
+// that does not answer now, for one that it has never told of. Bindings are for good
+// (04#card-record). A card that names the handle is no pin: anybody can sign one,
+// and only the relay of the handle says whose it is.
+func (e *Endpoint) pinnedHandle(ctx context.Context, a descriptor.HandleAddress, away error) (id string, err error) {
+	err = e.store.View(ctx, func(tx *store.Tx) error {
+		id, err = tx.HandlePin(a.Home, a.Name)
+		return err
+	})
+	if err == nil && id == "" {
+		err = away
+	}
+	return id, err
 }
 
 // Lookup fetches the descriptor of an ACE ID at the relays it is known at and at

@@ -17,20 +17,22 @@ import (
 // holds the receive lock for as long as it runs. Failures that may pass are waited
 // out as those of a stream (07#client-rules). Codes: those of Listen, and
 // invalid_argument for less than a second or more than seven days.
-func (e *Endpoint) Poll(ctx context.Context, seconds int64, on func(Event)) error {
+func (e *Endpoint) Poll(ctx context.Context, seconds int64, on func(Event)) (err error) {
 	if seconds < 1 || seconds > wire.OfflineWindowSeconds {
 		return fault.New(fault.InvalidArgument, "polling waits 1 to %d seconds, not %d", wire.OfflineWindowSeconds, seconds)
 	}
-	release, err := e.lockReceive()
+	release, err := e.lockListening()
 	if err != nil {
 		return err
 	}
-	p := &polling{Endpoint: e, seconds: seconds, on: on, reconnect: relayclient.NewReconnect(streamStart)}
+	defer func() { err = errors.Join(err, release()) }()
+	p := &polling{Endpoint: e, seconds: seconds, on: orNobody(on), reconnect: relayclient.NewReconnect(delivery.InboxStart), reading: e.node.StartReading(ctx)}
+	defer p.reading.Stop()
 	err = p.run(ctx)
 	if ctx.Err() != nil {
 		err = nil
 	}
-	return errors.Join(err, release())
+	return err
 }
 
 // polling is one Poll.
@@ -38,8 +40,10 @@ type polling struct {
 	*Endpoint
 	seconds   int64
 	on        func(Event)
-	began     bool // the first page of the inbox is read
-	connected bool // the last round has reached the relay
+	reading   *delivery.Reading
+	again     int64 // seconds until what is to be fetched again is, 0 for nothing or now
+	began     bool  // the first page of the inbox is read
+	connected bool  // the last round has reached the relay
 	reconnect *relayclient.Reconnect
 }
 
@@ -61,14 +65,17 @@ func (p *polling) run(ctx context.Context) error {
 
 // round drains the inbox once and returns the seconds until the next time.
 func (p *polling) round(ctx context.Context) (wait int64, err error) {
+	if p.again == 0 {
+		p.reading.Restart()
+	}
 	pulled, err := p.pullRegistered(ctx, delivery.Pulling{
-		Since: streamStart, Clock: p.config.Clock, Page: func(entries int) { p.begin(ctx, entries) },
+		Reading: p.reading, Clock: p.config.Clock, Page: func(entries int) { p.begin(ctx, entries) },
 		On: func(r delivery.Result) { p.tell(ctx, r, p.on) },
 	})
-	if pulled.Since != streamStart && pulled.Since != "" {
-		p.on(Event{Kind: EventCursor, Cursor: pulled.Since})
+	if pulled.Through != "" {
+		p.on(Event{Kind: EventCursor, Cursor: pulled.Through})
 	}
-	if keepErr := p.keepCursor(ctx, pulled.Since); err == nil {
+	if keepErr := p.keepCursor(ctx, pulled.Through); err == nil {
 		err = keepErr
 	}
 	p.heard()
@@ -82,14 +89,28 @@ func (p *polling) round(ctx context.Context) (wait int64, err error) {
 	default:
 		return p.fail(err)
 	}
-	if pulled.Fetched > 0 && !pulled.Last.Final() {
-		// A shorter wait could spend all fetches that MAX_FETCH_ATTEMPTS allows
-		// while a pin refresh is still suppressed.
-		wait = max(p.seconds, wire.PinRefreshIntervalSeconds+1)
-		p.reconnecting(wait, &refetch{pulled.Code, pulled.Unreceipted})
-		return wait, nil
+	return p.next(pulled.Page), nil
+}
+
+// next returns the seconds until the next round. What is to be fetched again and holds
+// up nobody is left alone by the rounds until its time has come.
+func (p *polling) next(so delivery.Page) (wait int64) {
+	switch {
+	case so.Ended:
+		p.again = 0
+		wait = max(p.seconds, refetchSeconds)
+		p.reconnecting(wait, refetchOf(so))
+		return wait
+	case p.again == 0 && !so.Last.Final():
+		p.again = refetchSeconds
+		p.on(refetching(refetchOf(so), p.again))
 	}
-	return p.seconds, nil
+	wait = p.seconds
+	if p.again > 0 {
+		wait = min(wait, p.again)
+		p.again -= wait
+	}
+	return wait
 }
 
 // begin tells, once, what waited.

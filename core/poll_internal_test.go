@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/relayclient"
 )
@@ -12,7 +13,7 @@ import (
 // is told of once.
 func TestPollCountsFailuresInARow(t *testing.T) {
 	var told []string
-	p := &polling{seconds: 1, reconnect: relayclient.NewReconnect(streamStart), on: func(e Event) { told = append(told, e.Connection.State) }}
+	p := &polling{seconds: 1, reconnect: relayclient.NewReconnect(delivery.InboxStart), on: func(e Event) { told = append(told, e.Connection.State) }}
 	away := &fault.Error{Code: fault.RelayUnavailable, Msg: "x", RetryAfter: 40}
 	for range 2 {
 		for range 9 {

@@ -59,6 +59,10 @@ func (e *Endpoint) Publish(ctx context.Context, o PublishOptions) (Published, er
 	if err != nil {
 		return Published{}, err
 	}
+	// What stands may need no signature, but ends with the key all the same.
+	if err := e.config.Identity.CheckSigning(e.config.Identity.SigningTime(now)); err != nil {
+		return Published{}, err
+	}
 	if err := e.mayPublish(ctx, o); err != nil {
 		return Published{}, err
 	}
@@ -286,7 +290,7 @@ func (p *publication) publishDescriptor(ctx context.Context) error {
 		return err
 	})
 	if err != nil {
-		return err
+		return p.clockCause(ctx, err)
 	}
 	p.done.DescriptorExpires = agent.ExpiresAt
 	if !fresh && served.Equal(agent.Value()) {
@@ -294,7 +298,7 @@ func (p *publication) publishDescriptor(ctx context.Context) error {
 	}
 	err = p.registered(ctx, func() error { return p.client.PutDescriptor(ctx, p.config.Relay, agent.Raw()) })
 	if err != nil {
-		return err
+		return p.clockCause(ctx, err)
 	}
 	p.done.Descriptor = true
 	return p.confirm(ctx, store.OwnDescriptor, agent.IssuedAt)
@@ -382,14 +386,14 @@ func (p *publication) publishCard(ctx context.Context) error {
 		return err
 	})
 	if err != nil {
-		return err
+		return p.clockCause(ctx, err)
 	}
 	if !fresh && served.Equal(card.Value()) {
 		return p.confirm(ctx, store.OwnCard, card.IssuedAt)
 	}
 	err = p.registered(ctx, func() error { return p.client.PutCard(ctx, p.config.Relay, card.Raw()) })
 	if err != nil {
-		return err
+		return p.clockCause(ctx, err)
 	}
 	p.done.Card = true
 	return p.confirm(ctx, store.OwnCard, card.IssuedAt)

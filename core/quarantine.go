@@ -18,6 +18,9 @@ type Quarantined struct {
 	Packet   []byte // canonical JSON, untrusted and still encrypted
 	Code     string // of the last failure
 	At       int64
+	// Unreceipted says that the packet was verified and is done with, as a message in
+	// the inbox: only its receipt could not be sent.
+	Unreceipted bool
 	// What the packet states, "" and 0 when it does not decode.
 	MessageID, From string
 	Timestamp       int64
@@ -32,7 +35,7 @@ func (e *Endpoint) Quarantine(ctx context.Context) (list []Quarantined, err erro
 		return err
 	})
 	for _, k := range kept {
-		q := Quarantined{ID: k.ID, StreamID: k.StreamID, Packet: k.Packet, Code: k.Code, At: k.At}
+		q := Quarantined{ID: k.ID, StreamID: k.StreamID, Packet: k.Packet, Code: k.Code, At: k.At, Unreceipted: k.Unreceipted}
 		if p, err := packet.Decode(k.Packet); err == nil {
 			q.MessageID, q.From, q.Timestamp = p.MessageID, p.From, p.Timestamp
 		}

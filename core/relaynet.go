@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -42,4 +43,10 @@ func (n *relayNet) Ack(ctx context.Context, through string, now int64) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ackTimeout)
 	defer cancel()
 	return n.client.Ack(ctx, n.home, through, now)
+}
+
+// ClockRefused asks for one entry of the inbox, which changes nothing.
+func (n *relayNet) ClockRefused(ctx context.Context, now int64) bool {
+	_, err := n.client.Inbox(ctx, n.home, delivery.InboxStart, 1, now)
+	return remoteError(err) == string(fault.StaleTimestamp)
 }

@@ -1,16 +1,21 @@
 package core
 
 import (
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/core/profile/delegation"
 )
 
 // install installs the enabled profiles with the rules of the official ones, and
-// then the given rules. Code: invalid_argument.
+// then the given rules. The rules of official profiles that are not enabled commit what
+// was sent before. Code: invalid_argument.
 func install(profiles []*profile.Manifest, rules []profile.Rule) (*profile.Set, error) {
 	set := profile.NewSet()
 	for _, m := range profiles {
+		if m == nil {
+			return nil, fault.New(fault.InvalidArgument, "a profile to enable is nil")
+		}
 		if err := set.Install(m); err != nil {
 			return nil, err
 		}
@@ -21,6 +26,11 @@ func install(profiles []*profile.Manifest, rules []profile.Rule) (*profile.Set, 
 	for _, rule := range rules {
 		if err := set.Govern(rule); err != nil {
 			return nil, err
+		}
+	}
+	for _, id := range []string{profile.CommerceID, profile.DelegationID} {
+		if _, enabled := set.Profile(id); !enabled {
+			set.GovernLate(ruleOf(id), id)
 		}
 	}
 	return set, nil

@@ -1,8 +1,10 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 
 	"github.com/ace-toolkit/ace/core/delivery"
@@ -81,11 +83,15 @@ func (e *Endpoint) Enqueue(ctx context.Context, m OutMessage) (Outgoing, error) 
 
 // Attempt makes one attempt now. The error is that of the attempt; the entry
 // stays queued. Codes: invalid_argument for an unknown message, lock_busy while
-// another process makes an attempt, not_permitted without a valid permit of the
-// peer, and those of lookups and relays.
+// another process makes an attempt, identity_unavailable or a transient one for a
+// message whose time is over by a clock that the home relay has not taken,
+// not_permitted without a valid permit of the peer, and those of lookups and relays.
 func (e *Endpoint) Attempt(ctx context.Context, messageID string) (Outgoing, error) {
 	now, err := e.now()
 	if err != nil {
+		return Outgoing{}, err
+	}
+	if err := e.endIfOver(ctx, messageID, now); err != nil {
 		return Outgoing{}, err
 	}
 	if err := e.refreshBeforeMessage(ctx, messageID, now); err != nil {
@@ -144,50 +150,89 @@ func (e *Endpoint) RetryDue(ctx context.Context) (accepted int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	return e.retryDue(ctx, now)
+	accepted, _, err = e.retryDue(ctx, now)
+	return accepted, err
 }
 
-func (e *Endpoint) retryDue(ctx context.Context, now int64) (accepted int, err error) {
-	if err := e.node.ExpireDue(ctx, now); err != nil {
-		return 0, err
+// retryDue is RetryDue that returns as well how many peers it has left to a later pass.
+func (e *Endpoint) retryDue(ctx context.Context, now int64) (accepted, left int, err error) {
+	if err := e.endDue(ctx, now); err != nil {
+		return 0, 0, err
 	}
-	var due []store.OutboxEntry
+	var due []store.Due
 	err = e.store.View(ctx, func(tx *store.Tx) (err error) {
-		due, err = tx.OutboxPending(now)
+		due, err = tx.OutboxDue(now)
 		return err
 	})
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	return e.attemptAll(ctx, due, now)
+	return e.attemptAll(ctx, due)
 }
 
-// attemptAll attempts entries, those to one peer in their order. By a slow route it
-// makes one attempt: the others are still due then.
-func (e *Endpoint) attemptAll(ctx context.Context, entries []store.OutboxEntry, now int64) (accepted int, err error) {
+// attemptAll attempts messages, those to one peer in their order, that peer first
+// whose attempts were not stopped or were longest ago: a process that ends before all
+// are served has others served by the next. By a slow route it makes one attempt: the
+// others are still due then.
+func (e *Endpoint) attemptAll(ctx context.Context, due []store.Due) (accepted, left int, err error) {
 	var peers []string
-	to := map[string][]store.OutboxEntry{}
-	for _, entry := range entries {
-		if to[entry.Peer] == nil {
-			peers = append(peers, entry.Peer)
+	to := map[string][]store.Due{}
+	for _, d := range due {
+		if to[d.Peer] == nil {
+			peers = append(peers, d.Peer)
 		}
-		to[entry.Peer] = append(to[entry.Peer], entry)
+		to[d.Peer] = append(to[d.Peer], d)
 	}
+	slices.SortStableFunc(peers, func(a, b string) int { return cmp.Compare(to[a][0].ClaimedUntil, to[b][0].ClaimedUntil) })
 	var taken atomic.Int64
-	err = e.eachPeerInReach(ctx, peers, func(ctx context.Context, peer string) (slow bool, err error) {
-		n, slow, err := e.attemptTo(ctx, peer, to[peer], now)
+	wait := e.eachPeerInReach(ctx, peers, func(ctx context.Context, peer string, step func()) (slow bool, err error) {
+		n, slow, err := e.attemptTo(ctx, peer, to[peer], step)
 		taken.Add(n)
 		return slow, err
 	})
-	return int(taken.Load()), err
+	left, err = wait()
+	return int(taken.Load()), left, err
 }
 
-// attemptTo attempts the entries for one peer.
-func (e *Endpoint) attemptTo(ctx context.Context, peer string, entries []store.OutboxEntry, now int64) (accepted int64, slow bool, err error) {
+// SideBySide does something for each of the messages, for those to one peer one after
+// the other, in the order of the list, and for those to different peers side by side:
+// who waits for a relay that says nothing keeps nobody else from his turn (agentlink:
+// different recipients never wait for each other). The first error of do ends it and is
+// returned, as is that of ctx.
+func (e *Endpoint) SideBySide(ctx context.Context, list []Outgoing, do func(ctx context.Context, o Outgoing) error) error {
+	var peers []string
+	to := map[string][]Outgoing{}
+	for _, o := range list {
+		if to[o.To] == nil {
+			peers = append(peers, o.To)
+		}
+		to[o.To] = append(to[o.To], o)
+	}
+	return e.eachPeer(ctx, peers, func(ctx context.Context, peer string, step func()) error {
+		for _, o := range to[peer] {
+			if err := do(ctx, o); err != nil {
+				return err
+			}
+			step()
+		}
+		return nil
+	})()
+}
+
+// attemptTo attempts messages to one peer, each as of when its turn comes, which a
+// pass over many can reach minutes later: claim and next attempt count from then.
+func (e *Endpoint) attemptTo(ctx context.Context, peer string, messages []store.Due, step func()) (accepted int64, slow bool, err error) {
+	now, err := e.now()
+	if err != nil {
+		return 0, false, err
+	}
 	slow = e.timed(func() { e.refreshBefore(ctx, peer, now) })
-	for _, entry := range entries {
+	for _, m := range messages {
+		if now, err = e.now(); err != nil {
+			return accepted, slow, err
+		}
 		var taken bool
-		slow = e.timed(func() { _, taken, err = e.node.AttemptDue(ctx, entry.MessageID, now) }) || slow
+		slow = e.timed(func() { _, taken, err = e.node.AttemptDue(ctx, m.MessageID, now) }) || slow
 		switch {
 		case ctx.Err() != nil:
 			return accepted, slow, ctx.Err()
@@ -196,32 +241,37 @@ func (e *Endpoint) attemptTo(ctx context.Context, peer string, entries []store.O
 			return accepted, slow, err
 		case taken:
 			accepted++
+		case remoteError(err) == string(fault.StaleTimestamp):
+			return accepted, slow, nil // of the others too
 		}
 		if slow {
 			break
 		}
+		step()
 	}
 	return accepted, slow, nil
 }
 
 // PruneOutbox removes the messages whose outcome is at least age seconds old,
 // and returns how many there were. Upkeep removes them after 30 days. Code:
-// invalid_argument for an age below OFFLINE_WINDOW_SECONDS, 7 days.
+// invalid_argument for an age below OFFLINE_WINDOW_SECONDS, 7 days, and
+// identity_unavailable for a clock that the home relay refuses.
 func (e *Endpoint) PruneOutbox(ctx context.Context, age int64) (removed int64, err error) {
 	now, err := e.now()
 	if err != nil {
 		return 0, err
 	}
+	if err := e.clockIsRefused(ctx, now); err != nil {
+		return 0, err
+	}
 	return e.node.PruneSettled(ctx, age, now)
 }
 
-// Outbox returns all entries, oldest first.
+// Outbox returns all entries as they are now, oldest first. It ends none: that is for
+// what has asked the relay about the clock.
 func (e *Endpoint) Outbox(ctx context.Context) (list []Outgoing, err error) {
 	now, err := e.now()
 	if err != nil {
-		return nil, err
-	}
-	if err := e.node.ExpireDue(ctx, now); err != nil {
 		return nil, err
 	}
 	err = e.store.View(ctx, func(tx *store.Tx) error {
@@ -233,8 +283,12 @@ func (e *Endpoint) Outbox(ctx context.Context) (list []Outgoing, err error) {
 		if err != nil {
 			return err
 		}
+		postponed, err := tx.OutboxPostponed(now)
+		if err != nil {
+			return err
+		}
 		for _, entry := range entries {
-			out, err := outgoingOf(entry, names[entry.Peer])
+			out, err := outgoingOf(asOf(entry, postponed, now), names[entry.Peer])
 			if err != nil {
 				return err
 			}
@@ -245,16 +299,35 @@ func (e *Endpoint) Outbox(ctx context.Context) (list []Outgoing, err error) {
 	return list, err
 }
 
-// OutboxEntry returns one entry. Code: invalid_argument for an unknown message.
+// OutboxEntry returns one entry as it is now, and ends none either. Code:
+// invalid_argument for an unknown message.
 func (e *Endpoint) OutboxEntry(ctx context.Context, messageID string) (Outgoing, error) {
 	now, err := e.now()
 	if err != nil {
 		return Outgoing{}, err
 	}
-	if err := e.node.ExpireDue(ctx, now); err != nil {
+	var entry store.OutboxEntry
+	err = e.store.View(ctx, func(tx *store.Tx) error {
+		found, err := findOutgoing(tx, messageID)
+		if err != nil {
+			return err
+		}
+		postponed, err := tx.OutboxPostponed(now)
+		entry = asOf(found, postponed, now)
+		return err
+	})
+	if err != nil {
 		return Outgoing{}, err
 	}
-	return e.ViewOutgoing(ctx, messageID)
+	return e.viewOutgoing(ctx, entry)
+}
+
+// asOf returns an entry as it is now. One of those that are postponed is due.
+func asOf(entry store.OutboxEntry, postponed []string, now int64) store.OutboxEntry {
+	if slices.Contains(postponed, entry.MessageID) {
+		entry.NextAttemptAt = now
+	}
+	return delivery.AsOf(entry, now)
 }
 
 func (e *Endpoint) viewOutgoing(ctx context.Context, entry store.OutboxEntry) (out Outgoing, err error) {

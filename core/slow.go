@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 const (
@@ -14,95 +15,143 @@ const (
 	maxSlowRoutes = 4096
 )
 
-// slowRoutes are the routes to peers by which it took long the last time, as by a
-// relay that is connected to and says nothing. A pass serves few peers at a time,
-// and some that wait for such relays would keep all others from theirs: however
-// many there are, a pass waits for few of them, and behind the others.
+// slowRoutes are the routes to peers by which it took long the last time, or does
+// now, as by a relay that is connected to and says nothing. A pass serves few peers
+// at a time, and some that wait for such relays would keep all others from theirs:
+// however many there are, few of them are waited for at a time, and behind the
+// others. Passes may overlap.
 type slowRoutes struct {
-	mu     sync.Mutex
-	turn   int64            // guarded by mu, as what follows
-	served map[string]int64 // turn of the last time, by route
+	clock func() int64
+	most  int // how many slow ones are waited for at a time, and tried in a pass
+
+	mu       sync.Mutex
+	turn     int64               // guarded by mu, as what follows
+	served   map[string]int64    // turn of the last time that was slow, by route
+	underWay map[string]underWay // by peer
 }
 
-// known reports whether there is any slow route.
-func (s *slowRoutes) known() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.served) > 0
+// underWay is what is being done for a peer.
+type underWay struct {
+	route string
+	since int64
+}
+
+func newSlowRoutes(clock func() int64, most int) *slowRoutes {
+	return &slowRoutes{clock: clock, most: most, served: map[string]int64{}, underWay: map[string]underWay{}}
 }
 
 // sort puts peers with slow routes behind the others, the one first that has waited
-// longest.
+// longest, and of each route its first peer before the second one of any: many peers
+// behind one relay keep nobody from another one.
 func (s *slowRoutes) sort(peers []string, route map[string]string) {
+	among, place := map[string]int{}, map[string]int{}
+	for _, peer := range peers {
+		among[route[peer]]++
+		place[peer] = among[route[peer]]
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	slices.SortStableFunc(peers, func(a, b string) int { return cmp.Compare(s.served[route[a]], s.served[route[b]]) })
+	slices.SortStableFunc(peers, func(a, b string) int {
+		return cmp.Or(cmp.Compare(s.served[route[a]], s.served[route[b]]), cmp.Compare(place[a], place[b]))
+	})
 }
 
-// slowPass is what one pass does by slow routes: it tries each once, and not more
-// of them than so many.
-type slowPass struct {
-	*slowRoutes
-	most  int
-	tried map[string]bool // guarded by mu
-}
-
-func (s *slowRoutes) pass(most int) *slowPass {
-	return &slowPass{slowRoutes: s, most: most, tried: map[string]bool{}}
-}
-
-// takes reports whether the pass serves another peer by a route.
-func (p *slowPass) takes(route string) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.served[route] == 0 {
-		return true
-	}
-	if p.tried[route] || len(p.tried) >= p.most {
+// begin reports whether a pass, which has tried some slow routes, is to serve a peer
+// now, and takes down that it does. Two passes serve nobody at once. By a slow route
+// a pass serves one peer, while nobody else is served by it, and few wait for others.
+func (s *slowRoutes) begin(peer, route string, tried map[string]bool) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, under := s.underWay[peer]; under {
 		return false
 	}
-	p.tried[route] = true
+	if s.isSlow(route) {
+		if tried[route] || len(tried) >= s.most || s.waiting(route) {
+			return false
+		}
+		tried[route] = true
+	}
+	s.underWay[peer] = underWay{route: route, since: s.clock()}
 	return true
 }
 
+// isSlow reports whether it took long by a route the last time, or does now.
+func (s *slowRoutes) isSlow(route string) bool {
+	if s.served[route] != 0 {
+		return true
+	}
+	for _, u := range s.underWay {
+		if u.route == route && s.clock()-u.since >= slowSeconds {
+			return true
+		}
+	}
+	return false
+}
+
+// waiting reports whether somebody waits for a slow route, or enough do for others.
+func (s *slowRoutes) waiting(route string) bool {
+	slow := 0
+	for _, u := range s.underWay {
+		if u.route == route {
+			return true
+		}
+		if s.served[u.route] != 0 {
+			slow++
+		}
+	}
+	return slow >= s.most
+}
+
 // note remembers how it went by a route.
-func (p *slowPass) note(route string, slow bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+func (s *slowRoutes) note(route string, slow bool, tried map[string]bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if !slow {
-		delete(p.served, route)
+		delete(s.served, route)
 		return
 	}
-	if p.served == nil || len(p.served) >= maxSlowRoutes {
-		p.served = map[string]int64{}
+	if len(s.served) >= maxSlowRoutes {
+		clear(s.served)
 	}
-	p.turn++
-	p.served[route], p.tried[route] = p.turn, true
+	s.turn++
+	s.served[route], tried[route] = s.turn, true
+}
+
+func (s *slowRoutes) end(peer string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.underWay, peer)
 }
 
 // eachPeerInReach is eachPeer for what goes to a peer's relays, and reports whether
-// that was slow. It leaves peers to the next pass by whose slow route this one has
-// done enough: what is due to them stays due.
-func (e *Endpoint) eachPeerInReach(ctx context.Context, peers []string, do func(ctx context.Context, peer string) (slow bool, err error)) error {
-	pass := e.slow.pass(e.config.PeersAtOnce)
-	if pass.known() {
-		routes := map[string]string{}
-		for _, peer := range peers {
-			routes[peer] = e.route(ctx, peer)
-		}
-		pass.sort(peers, routes)
+// that was slow. It leaves peers to a later pass that another one is at, or by whose
+// slow route enough is being done, and wait returns how many: what is due to them
+// stays due.
+func (e *Endpoint) eachPeerInReach(ctx context.Context, peers []string, do func(ctx context.Context, peer string, step func()) (slow bool, err error)) (wait func() (left int, err error)) {
+	routes := make(map[string]string, len(peers))
+	for _, peer := range peers {
+		routes[peer] = e.route(ctx, peer)
 	}
-	return e.eachPeer(ctx, peers, func(ctx context.Context, peer string) error {
-		route := e.route(ctx, peer)
-		if !pass.takes(route) {
+	e.slow.sort(peers, routes)
+	tried := map[string]bool{} // slow routes, once in a pass; guarded by e.slow
+	var leaves atomic.Int64
+	rest := e.eachPeer(ctx, peers, func(ctx context.Context, peer string, step func()) error {
+		route := routes[peer]
+		if !e.slow.begin(peer, route, tried) {
+			leaves.Add(1)
 			return nil
 		}
-		slow, err := do(ctx, peer)
+		defer e.slow.end(peer)
+		slow, err := do(ctx, peer, step)
 		if ctx.Err() == nil {
-			pass.note(route, slow)
+			e.slow.note(route, slow, tried)
 		}
 		return err
 	})
+	return func() (int, error) {
+		err := rest()
+		return int(leaves.Load()), err
+	}
 }
 
 // route is that of a peer. One that cannot be told now is that of nobody else.

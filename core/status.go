@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
@@ -27,10 +28,14 @@ type Status struct {
 	UsableUntil       int64 // notAfter of the delegation, 0: until replaced
 	KELSeq            int64
 	Relay             string
-	Reachable         bool  // the relay answered
-	Registered        bool  // as the relay answers now
-	DescriptorExpires int64 // of the last published one, 0 never
-	DescriptorStale   bool  // an event was appended to the log after it
+	Reachable         bool   // peers can send to it, as far as the store and the relay tell
+	Answered          bool   // the relay was asked, and answered
+	Registered        bool   // as the relay answers now
+	Unclear           bool   // it answers, and does not say whether: it is busy, or refuses our clock
+	ClockRefused      bool   // the relay refuses what is signed now
+	DescriptorExpires int64  // of the last published one, 0 never
+	DescriptorStale   bool   // an event was appended to the log after it
+	DescriptorAt      string // the relay that confirmed it
 	Handle            string
 	Contact           string
 	Unhandled         int
@@ -43,8 +48,9 @@ type Status struct {
 	Warnings          []string
 }
 
-// Status reads the store and asks the relay once. A relay that does not answer
-// is no error.
+// Status reads the store and asks the relay once, unless the identity cannot sign
+// the question. A relay that does not answer is no error, nor is one that does not
+// before the deadline of ctx.
 func (e *Endpoint) Status(ctx context.Context, o StatusOptions) (Status, error) {
 	now, err := e.now()
 	if err != nil {
@@ -59,12 +65,16 @@ func (e *Endpoint) Status(ctx context.Context, o StatusOptions) (Status, error) 
 	if err != nil {
 		return s, err
 	}
-	if !o.Offline {
+	usable := state.Usable(e.config.Identity.SigningTime(now))
+	asked := !o.Offline && usable
+	if asked {
 		if err := e.askRelay(ctx, &s, now); err != nil {
 			return s, err
 		}
 	}
-	s.warn(now, state.Usable(now), o)
+	s.Reachable = s.Registered && s.published(now)
+	s.warnOfIdentity(now, usable)
+	s.warnOfRelay(asked)
 	return s, nil
 }
 
@@ -108,20 +118,29 @@ func (s *Status) count(tx *store.Tx, state *kel.State, now int64) error {
 	}
 	agent, err := descriptor.DecodeStored(own.Raw)
 	if err == nil {
-		s.DescriptorExpires = agent.ExpiresAt
+		s.DescriptorExpires, s.DescriptorAt = agent.ExpiresAt, own.Relay
 		s.DescriptorStale = now < agent.ExpiresAt && !agent.Usable(now, state)
 	}
 	return err
 }
 
-// askRelay fetches one inbox entry, which only a registered identity may.
+// published reports whether peers who look the identity up at its relay get a
+// descriptor that they can use, as far as the store tells.
+func (s *Status) published(now int64) bool {
+	return now < s.DescriptorExpires && !s.DescriptorStale && s.DescriptorAt == s.Relay
+}
+
+// askRelay fetches one inbox entry, which only a registered identity may. The
+// error is that ctx was cancelled.
 func (e *Endpoint) askRelay(ctx context.Context, s *Status, now int64) error {
-	_, err := e.client.Inbox(ctx, e.config.Relay, streamStart, 1, now)
-	if ctx.Err() != nil {
+	_, err := e.client.Inbox(ctx, e.config.Relay, delivery.InboxStart, 1, now)
+	if errors.Is(ctx.Err(), context.Canceled) {
 		return ctx.Err()
 	}
 	s.Registered = err == nil
-	s.Reachable = err == nil || answered(err)
+	s.Answered = err == nil || answered(err)
+	s.ClockRefused = remoteError(err) == string(fault.StaleTimestamp)
+	s.Unclear = answered(err) && (s.ClockRefused || fault.CodeOf(err).Category() == fault.Transient)
 	return nil
 }
 
@@ -131,33 +150,50 @@ func answered(err error) bool {
 	return errors.As(err, &f) && f.Status != 0
 }
 
-func (s *Status) warn(now int64, usable bool, o StatusOptions) {
-	add := func(format string, args ...any) { s.Warnings = append(s.Warnings, fmt.Sprintf(format, args...)) }
+func (s *Status) add(format string, args ...any) {
+	s.Warnings = append(s.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (s *Status) warnOfIdentity(now int64, usable bool) {
 	switch {
+	case !usable && s.UsableUntil == 0:
+		s.add("the identity is not usable: no signing key is delegated; ace identity delegate makes one")
 	case !usable:
-		add("the identity is not usable: no signing key is delegated, or its time is over")
+		s.add("the signing key has ended, and nothing leaves or is taken in: ace identity delegate makes a new one")
 	case s.UsableUntil != 0 && s.UsableUntil-now < usableWarningSeconds:
-		add("the signing key ends in %d days", (s.UsableUntil-now)/86400)
+		s.add("the signing key ends in %d days", (s.UsableUntil-now)/86400)
 	}
 	switch {
 	case s.Withdrawn:
-		add("the identity is unregistered: nobody can reach it until it is published again")
+		s.add("the identity is unregistered: nobody can reach it until it is published again")
 	case s.DescriptorExpires == 0:
-		add("nothing is published yet: peers cannot find this identity")
+		s.add("nothing is published yet: peers cannot find this identity")
 	case s.DescriptorExpires <= now:
-		add("the published descriptor has expired: peers cannot reach this identity until it is published again")
+		s.add("the published descriptor has expired: peers cannot reach this identity until it is published again")
 	case s.DescriptorStale:
 		// A relay drops the descriptor of a log that has gone on (07#registration),
 		// so one that was not published in the same breath stands nowhere.
-		add("the published descriptor is of an earlier key: peers cannot look this identity up until it is published again")
+		s.add("the published descriptor is of an earlier key: peers cannot look this identity up until it is published again")
+	case s.Relay != "" && s.DescriptorAt != s.Relay:
+		s.add("the published descriptor stands at %s: peers cannot find this identity at its relay until it is published again", s.DescriptorAt)
 	}
+}
+
+// warnOfRelay tells of what the relay has not confirmed. One that was not asked
+// says nothing.
+func (s *Status) warnOfRelay(asked bool) {
 	if s.UnconfirmedBlocks > 0 && s.Relay != "" {
-		add("the relay has not confirmed %d of your decisions to block or unblock: until the next upkeep it goes by the ones before", s.UnconfirmedBlocks)
+		s.add("the relay has not confirmed %d of your decisions to block or unblock: until the next upkeep it goes by the ones before", s.UnconfirmedBlocks)
 	}
-	if !o.Offline && !s.Reachable {
-		add("the relay does not answer")
+	if asked && !s.Answered {
+		s.add("the relay does not answer")
 	}
-	if !o.Offline && s.Reachable && !s.Registered && !s.Withdrawn {
-		add("the identity is not registered at its relay")
+	switch {
+	case s.ClockRefused:
+		s.add("the relay refuses what is signed by the clock of this machine: set the clock, as with timedatectl set-ntp true")
+	case s.Unclear:
+		s.add("the relay is busy and does not say whether the identity is registered")
+	case s.Answered && !s.Registered && !s.Withdrawn:
+		s.add("the identity is not registered at its relay")
 	}
 }

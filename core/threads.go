@@ -20,13 +20,24 @@ type Thread struct {
 	PeerName string
 	State    commerce.State
 	Role     commerce.Role // of this identity
-	// Next lists the messages that the state takes, from either party.
+	// Enabled is whether this identity has the commerce profile enabled: else it
+	// neither sends nor takes a message of the thread.
+	Enabled bool
+	// Next lists the messages that the state takes, from either party, none unless
+	// the profile is enabled.
 	Next []commerce.Move
 	// Pending is the ID of the own message that waits for its receipt: until
 	// then the thread is busy. "" for none.
-	Pending   string
+	Pending string
+	// Held has the IDs of the own messages on it that wait for their owner: they
+	// make nothing busy, and do not go before he approves.
+	Held      []string
 	Entries   int // of the history
 	UpdatedAt int64
+	// ExpiresAt is when the rfq or offer that waits for its answer ends, as it
+	// states (commerce#messages), 0 where it states nothing or is not kept.
+	ExpiresAt int64
+	Expired   bool // it has ended, which refuses no message: what follows is for the parties
 }
 
 // MyTurn reports whether this identity may send the next message now.
@@ -161,7 +172,10 @@ func (e *Endpoint) threadRow(tx *store.Tx, peer, threadID string, now int64) (st
 func (e *Endpoint) threadOf(tx *store.Tx, row store.Thread, now int64) (t Thread, err error) {
 	t = Thread{
 		ThreadID: row.ThreadID, Peer: row.Peer, State: commerce.State(row.State), Role: commerce.Seller,
-		Next: commerce.Next(commerce.State(row.State)), Entries: row.Entries, UpdatedAt: row.HeadAt,
+		Entries: row.Entries, UpdatedAt: row.HeadAt,
+	}
+	if _, t.Enabled = e.profiles.Type(commerce.RFQ); t.Enabled {
+		t.Next = commerce.Next(t.State)
 	}
 	if row.Opener == e.ACEID() {
 		t.Role = commerce.Buyer
@@ -169,8 +183,25 @@ func (e *Endpoint) threadOf(tx *store.Tx, row store.Thread, now int64) (t Thread
 	if t.PeerName, err = tx.Name(row.Peer); err != nil {
 		return t, err
 	}
-	t.Pending, err = e.node.PendingOn(tx, row.Peer, row.ThreadID, now)
-	return t, err
+	if t.Pending, err = e.node.PendingOn(tx, row.Peer, row.ThreadID, now); err != nil {
+		return t, err
+	}
+	if t.Held, err = heldOn(tx, row.Peer, row.ThreadID); err != nil {
+		return t, err
+	}
+	return t, e.addExpiry(tx, &t, now)
+}
+
+// heldOn returns the IDs of the commerce messages on a thread that wait for their
+// owner. What else is said on it holds nothing up.
+func heldOn(tx *store.Tx, peer, threadID string) (ids []string, err error) {
+	held, err := tx.HeldOn(peer, threadID)
+	for _, h := range held {
+		if slices.Contains(commerce.Rule{}.Types(), h.Type) {
+			ids = append(ids, h.MessageID)
+		}
+	}
+	return ids, err
 }
 
 // Reference returns the member by which a commerce message refers to an earlier

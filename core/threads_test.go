@@ -55,6 +55,54 @@ func (a *agent) thread(with *agent) core.Thread {
 	return thread
 }
 
+// A request about a profile that is disabled since is not accepted: its sender would
+// drop the answer. It waits until the profile is enabled again (05#contact-requests).
+func TestAcceptBehindADisabledProfile(t *testing.T) {
+	r := newRelay(t)
+	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
+	enabled := []*profile.Manifest{profile.OfficialByID(profile.CommerceID)}
+	for _, a := range []*agent{alice, bob} {
+		a.reopen(func(c *core.Config) { c.Profiles = enabled })
+		a.publish(true)
+	}
+	if _, err := bob.Connect(t.Context(), alice.ACEID(), profile.CommerceID, ""); err != nil {
+		t.Fatal(err)
+	}
+	alice.pull()
+	alice.reopen(func(c *core.Config) { c.Profiles = nil })
+	if _, err := alice.Accept(t.Context(), bob.ACEID()); !errors.Is(err, fault.UnsupportedSchema) {
+		t.Errorf("accepted: %v", err)
+	}
+	if list, err := alice.Contacts(t.Context()); err != nil || len(list) > 0 {
+		t.Errorf("contacts %+v: %v", list, err)
+	}
+	alice.reopen(func(c *core.Config) { c.Profiles = enabled })
+	if c, err := alice.Accept(t.Context(), bob.ACEID()); err != nil || c.State != "admitted" {
+		t.Errorf("%+v, %v", c, err)
+	}
+}
+
+// A profile that is disabled while a message of it waits for its receipt: the state of
+// the thread follows what the peer has applied all the same
+// (08#sender-state-and-busy-threads step 2).
+func TestReceiptBehindADisabledProfile(t *testing.T) {
+	_, buyer, seller := traders(t)
+	if _, err := buyer.trade(seller, commerce.RFQ, wire.M("need", wire.NewString("x"))); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := buyer.RetryDue(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	seller.pull()
+	enabled := buyer.config.Profiles
+	buyer.reopen(func(c *core.Config) { c.Profiles = nil })
+	buyer.pull()
+	buyer.reopen(func(c *core.Config) { c.Profiles = enabled })
+	if got := buyer.thread(seller); got.State != commerce.Requested {
+		t.Errorf("the buyer has %+v", got)
+	}
+}
+
 func TestThreads(t *testing.T) {
 	r, buyer, seller := traders(t)
 	if _, _, err := buyer.Thread(t.Context(), seller.ACEID(), "t"); !errors.Is(err, fault.InvalidArgument) {
@@ -121,6 +169,36 @@ func TestThreads(t *testing.T) {
 			t.Errorf("%d threads are left: %v", len(all), err)
 		}
 	}
+}
+
+// TestThreadExpires: at its expiresAt an rfq is closed and an offer withdrawn
+// (commerce#messages), on both ends; what follows puts an end to that, and no rule
+// refuses an answer.
+func TestThreadExpires(t *testing.T) {
+	r, buyer, seller := traders(t)
+	soon := seller.config.Clock() + 1000
+	end := func(at int64) wire.Member { return wire.M("expiresAt", wire.NewInt(at)) }
+	terms := []wire.Member{wire.M("price", wire.NewString("1")), wire.M("currency", wire.NewString("USDC"))}
+	check := func(at int64, expired bool) {
+		t.Helper()
+		for _, got := range []core.Thread{buyer.thread(seller), seller.thread(buyer)} {
+			if got.ExpiresAt != at || got.Expired != expired {
+				t.Errorf("%s: expires at %d, expired %t; want %d, %t", got.State, got.ExpiresAt, got.Expired, at, expired)
+			}
+		}
+	}
+	buyer.deliver(seller, commerce.RFQ, wire.M("need", wire.NewString("x")), end(soon))
+	check(soon, false)
+	r.ahead.Add(1000)
+	check(soon, true)
+	seller.deliver(buyer, commerce.Offer, append(terms, end(0))...)
+	check(0, true)
+	seller.deliver(buyer, commerce.Offer, terms...)
+	check(0, false)
+	offer := seller.deliver(buyer, commerce.Offer, append(terms, end(1))...)
+	check(1, true)
+	buyer.deliver(seller, commerce.Accept, wire.M("offerId", wire.NewString(offer.MessageID)))
+	check(0, false)
 }
 
 // TestThreadThatOpens: a thread is there from the message on that opens it, and as

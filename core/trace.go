@@ -18,8 +18,8 @@ type Trace struct {
 	MessageID      string
 	Outgoing       bool
 	Peer, PeerName string // of a packet that was dropped, who it states to be from
-	Type           string // "" for a packet that was not taken in
-	State          string // of an outgoing message as in [Outgoing], else received or what became of its packet
+	Type           string // "" for a packet that was not taken in, or of which nothing else is kept
+	State          string // of an outgoing message as in [Outgoing], else received, removed or what became of its packet
 	Handled        bool   // the local mark of a received message
 	Events         []TraceEvent
 }
@@ -32,6 +32,12 @@ const (
 	TraceOmitted  = "attempts_omitted" // Count of them are not kept
 	TraceSigned   = "signed"           // the peer's clock says when
 	TraceReceived = "received"
+	TraceSeen     = "seen" // the packet was taken in or refused, by its entry in the seen store alone
+
+	// TraceReceiptGivenUp is that of a message which itself is done with.
+	TraceReceiptGivenUp = "receipt_given_up"
+
+	TraceHandled = "handled" // by the Attempt of a handler, 0: by another mark
 
 	// Of the last attempt of a handler, that of a message which is not handled yet.
 	TraceHandling       = "handling" // under way, or cut off with its process
@@ -58,13 +64,17 @@ type TraceEvent struct {
 	Reason                         string // how a handler's attempt failed
 }
 
-// stateReceived is the state of a message that was taken in.
-const stateReceived = "received"
+// The states of what has come: a message that was taken in, and a packet of which
+// only the seen store still knows.
+const (
+	stateReceived = "received"
+	stateRemoved  = "removed"
+)
 
 // Trace returns what is known of the message with an ID, or with at least 8
 // characters that only one ID begins with: more than one result where several
 // peers have chosen the same. With from, only what came from that peer. Code:
-// invalid_argument.
+// invalid_argument where nothing is kept: messages are removed in time.
 func (e *Endpoint) Trace(ctx context.Context, id, from string) (traces []Trace, err error) {
 	if err := checkMessagePrefix(id); err != nil {
 		return nil, err
@@ -73,11 +83,8 @@ func (e *Endpoint) Trace(ctx context.Context, id, from string) (traces []Trace, 
 	if err != nil {
 		return nil, err
 	}
-	if err := e.node.ExpireDue(ctx, now); err != nil {
-		return nil, err
-	}
 	err = e.store.View(ctx, func(tx *store.Tx) error {
-		t := &tracer{tx: tx}
+		t := &tracer{tx: tx, now: now}
 		if err := t.gather(id, from); err != nil {
 			return err
 		}
@@ -90,6 +97,7 @@ func (e *Endpoint) Trace(ctx context.Context, id, from string) (traces []Trace, 
 // tracer collects the traces of one ID.
 type tracer struct {
 	tx     *store.Tx
+	now    int64
 	traces []*Trace
 }
 
@@ -117,12 +125,38 @@ func (t *tracer) gather(id, from string) error {
 			MessageID: m.MessageID, Peer: m.Peer, Type: m.Type, State: stateReceived, Handled: m.Handled,
 			Events: []TraceEvent{{At: m.SentAt, Event: TraceSigned}, {At: m.ReceivedAt, Event: TraceReceived}},
 		}
+		if m.HandledAt != 0 {
+			trace.Events = append(trace.Events, TraceEvent{At: m.HandledAt, Event: TraceHandled, Attempt: m.HandledRun})
+		}
 		if err := t.addHandling(trace); err != nil {
 			return err
 		}
 		t.traces = append(t.traces, trace)
 	}
-	return t.addAudits(id, from)
+	if err := t.addAudits(id, from); err != nil {
+		return err
+	}
+	return t.addSeen(id, from)
+}
+
+// addSeen adds the packets of which there is nothing but that they were seen: the
+// message was removed since, or the packet carried none (06#deduplication).
+func (t *tracer) addSeen(id, from string) error {
+	entries, err := t.tx.SeenWithPrefix(id, from, tracedMost)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		known := slices.ContainsFunc(t.traces, func(trace *Trace) bool {
+			return !trace.Outgoing && trace.MessageID == e.MessageID && trace.Peer == e.Peer
+		})
+		if !known {
+			t.traces = append(t.traces, &Trace{
+				MessageID: e.MessageID, Peer: e.Peer, State: stateRemoved, Events: []TraceEvent{{At: e.Timestamp, Event: TraceSeen}},
+			})
+		}
+	}
+	return nil
 }
 
 // addHandling adds what came of handing the message to a handler, as far as that is
@@ -144,6 +178,7 @@ func (t *tracer) addHandling(trace *Trace) error {
 }
 
 func (t *tracer) addOutgoing(e store.OutboxEntry) error {
+	e = delivery.AsOf(e, t.now)
 	trace := &Trace{MessageID: e.MessageID, Outgoing: true, Peer: e.Peer, Type: e.Type, State: stateOf(e)}
 	unqueued := e.State == store.PendingApproval || endedHere(e)
 	if e.HeldAt != 0 {
@@ -199,12 +234,30 @@ func (t *tracer) addAudits(id, from string) error {
 		if trace == nil {
 			continue
 		}
+		if trace.lacksReceipt(r) {
+			trace.Events = append(trace.Events, TraceEvent{At: r.At, Event: TraceReceiptGivenUp, Code: r.Code})
+			continue
+		}
 		trace.Events = append(trace.Events, TraceEvent{At: r.At, Event: string(r.Event), Code: r.Code})
 		if trace.Type == "" { // no record, so that the log alone says what became of it
 			trace.State = stateAfter(trace.State, r.Event)
 		}
 	}
 	return nil
+}
+
+// lacksReceipt reports whether a row, behind those that are in the trace, says that a
+// packet was given up for want of its receipt alone: the message was received,
+// withheld or rejected before. The log has the same event for a packet that was never
+// opened.
+func (t *Trace) lacksReceipt(r store.Audit) bool {
+	return r.Event == audit.MessageQuarantined && slices.ContainsFunc(t.Events, func(e TraceEvent) bool {
+		switch e.Event {
+		case TraceReceived, string(audit.MessageWithheld), string(audit.MessageRejected), string(audit.MessageDuplicate):
+			return e.At <= r.At
+		}
+		return false
+	})
 }
 
 // stateAfter returns what has become of a packet that has no record, by an event of
@@ -262,7 +315,7 @@ func (t *tracer) finish(id string) (traces []Trace, err error) {
 		traces = append(traces, *trace)
 	}
 	if len(traces) == 0 {
-		return nil, fault.New(fault.InvalidArgument, "no message %.80q was queued or received here", id)
+		return nil, fault.New(fault.InvalidArgument, "nothing is kept here of a message %.80q: none was queued or received, or it was removed since", id)
 	}
 	return traces, nil
 }

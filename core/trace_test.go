@@ -78,7 +78,9 @@ func TestTraceOfAMessage(t *testing.T) {
 	if err := bob.MarkHandled(t.Context(), alice.ACEID(), out.MessageID); err != nil {
 		t.Fatal(err)
 	}
-	if !bob.trace(out.MessageID).Handled {
+	handled := bob.trace(out.MessageID)
+	wantSteps(t, handled, "signed", "received", "handled")
+	if !handled.Handled {
 		t.Error("the mark does not show")
 	}
 
@@ -200,6 +202,7 @@ func TestTraceOfSeveral(t *testing.T) {
 	for _, c := range []struct{ events, want string }{
 		{"message.withheld message.duplicate_ignored", "quarantined"},
 		{"message.retried message.quarantined", "quarantined"},
+		{"message.rejected message.duplicate_ignored message.quarantined", "rejected"}, // its receipt alone
 		{"message.withheld quarantine.dropped", "dropped"},
 		{"message.rejected receipt.unsent", "rejected"},
 		{"message.duplicate_ignored", "duplicate_ignored"}, // the rest is gone from the log
@@ -219,6 +222,27 @@ func TestTraceOfSeveral(t *testing.T) {
 		if _, err := a.Trace(t.Context(), typed, ""); !errors.Is(err, fault.InvalidArgument) {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+// A receipt that was given up is told from a packet that was: the log has one event
+// for both.
+func TestTraceOfAReceiptGivenUp(t *testing.T) {
+	a := newAgent(t, newRelay(t), closed())
+	peer := "ace:sha256:" + strings.Repeat("1", 64)
+	a.inStore(func(tx *store.Tx) error {
+		m := store.Message{MessageID: "00000001-a", Peer: peer, Type: "ace:text:1", Body: []byte("{}"), SentAt: 3, ReceivedAt: 5}
+		err := tx.AddMessage(m)
+		for _, at := range []int64{4, 6} {
+			row := store.Audit{At: at, Event: audit.MessageQuarantined, Code: "relay_unavailable", Peer: peer, MessageID: m.MessageID}
+			err = errors.Join(err, tx.AddAudit(row))
+		}
+		return err
+	})
+	trace := a.trace("00000001")
+	wantSteps(t, trace, "signed", "message.quarantined relay_unavailable", "received", "receipt_given_up relay_unavailable")
+	if trace.State != "received" {
+		t.Errorf("state %q", trace.State)
 	}
 }
 

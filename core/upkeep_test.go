@@ -5,6 +5,8 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -286,8 +288,8 @@ func wantPermits(t *testing.T, a *agent, issued, held bool) {
 	}
 }
 
-// A relay that is down fails its steps and no other: what has ended is removed,
-// and the next pass does what this one could not.
+// A relay that is down fails its steps, and the next pass does what this one could
+// not. Nothing but seeds is removed meanwhile: nobody says that the clock is right.
 func TestUpkeepGoesOn(t *testing.T) {
 	r := newRelay(t)
 	alice, bob, carl := newAgent(t, r, closed()), newAgent(t, r, open()), newAgent(t, r, open())
@@ -303,8 +305,23 @@ func TestUpkeepGoesOn(t *testing.T) {
 			tx.SetBlock(store.Block{Peer: wire.ACEID("y"), Blocked: true, Revision: 1}),
 		)
 	})
+	alice.send(bob, "carries a key")
+	alice.change(func(tx *store.Tx) error {
+		keys, err := tx.Prekeys(bob.ACEID())
+		if err == nil && len(keys) == 1 {
+			err = tx.MovePrekey(keys[0].ID, keys[0].Slot, r.clock()-wire.OfflineWindowSeconds)
+		}
+		return err
+	})
 	r.stop()
 	report := alice.upkeep()
+	alice.change(func(tx *store.Tx) error {
+		keys, err := tx.Prekeys(bob.ACEID())
+		if len(keys) > 0 {
+			t.Errorf("seeds are kept: %+v", keys)
+		}
+		return err
+	})
 	var steps []string
 	for _, f := range report.Failures {
 		steps = append(steps, f.Step)
@@ -313,9 +330,80 @@ func TestUpkeepGoesOn(t *testing.T) {
 		}
 	}
 	want := []string{core.UpkeepRegistration, core.UpkeepDescriptor, core.UpkeepCard, core.UpkeepBlock, core.UpkeepPermit}
-	if !slices.Equal(steps, want) || report.Pruned != 1 {
+	if !slices.Equal(steps, want) || report.Pruned != 0 {
 		t.Errorf("failed %v, removed %d", steps, report.Pruned)
 	}
+}
+
+// Behind the end of the signing key a pass in which nothing was due was called
+// well, for as long as the descriptor stood, and so was a publication. Nothing is
+// removed before there is a new key: the clock may be what is wrong.
+func TestUpkeepBehindTheEndOfTheKey(t *testing.T) {
+	r := newRelay(t)
+	a := newAgent(t, r, open())
+	r.ahead.Add(wire.MaxSigningKeyLifetime - 60)
+	a.healthy()
+	r.ahead.Add(60)
+	if _, err := a.Publish(t.Context(), core.PublishOptions{}); !errors.Is(err, kel.ErrDelegationEnded) || !errors.Is(err, fault.IdentityUnavailable) {
+		t.Errorf("published: %v", err)
+	}
+	a.change(func(tx *store.Tx) error {
+		return tx.SetContact(store.Contact{Peer: wire.ACEID("x"), State: "pending", ExpiresAt: r.clock() - 1})
+	})
+	report := a.upkeep()
+	if len(report.Failures) != 1 || report.Failures[0].Step != core.UpkeepKey || !errors.Is(report.Failures[0].Err, kel.ErrDelegationEnded) || report.Pruned != 0 {
+		t.Errorf("%+v", report)
+	}
+	a.delegate(r)
+	if report := a.healthy(); !report.Published.Descriptor || report.Pruned != 1 {
+		t.Errorf("with a new key: %+v", report)
+	}
+}
+
+// A clock that is far ahead ends nothing while the relay refuses what is signed by it:
+// no message expires, and nothing is removed. With a clock that is right all of it is.
+func TestWrongClockEndsNothing(t *testing.T) {
+	r := newRelay(t)
+	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
+	befriend(bob, alice)
+	out := bob.send(alice, "x")
+	bob.change(func(tx *store.Tx) error {
+		return tx.SetContact(store.Contact{Peer: wire.ACEID("x"), State: "pending", ExpiresAt: r.clock() + 1})
+	})
+	var ahead atomic.Int64
+	bob.reopen(func(c *core.Config) { c.Clock = func() int64 { return r.clock() + ahead.Load() } })
+	const days = wire.OfflineWindowSeconds + 86400
+	state := func(want string) {
+		t.Helper()
+		bob.change(func(tx *store.Tx) error { // as it is stored: to list them is to look at the clock
+			e, _, err := tx.Outbox(out.MessageID)
+			if e.State != want {
+				t.Errorf("%s, want %s", e.State, want)
+			}
+			return err
+		})
+	}
+	ahead.Store(days)
+	if _, err := bob.RetryDue(t.Context()); err != nil {
+		t.Error(err)
+	}
+	report := bob.upkeep()
+	named := false
+	for _, f := range report.Failures {
+		named = named || f.Step == core.UpkeepPrune && errors.Is(f.Err, fault.IdentityUnavailable) && strings.Contains(f.Err.Error(), "clock")
+	}
+	if state(store.Pending); report.Pruned != 0 || !named {
+		t.Errorf("%+v", report)
+	}
+	if st, err := bob.Status(t.Context(), core.StatusOptions{}); err != nil || !st.ClockRefused || !st.Unclear || strings.Contains(strings.Join(st.Warnings, "\n"), "not registered") {
+		t.Errorf("%+v, %v", st, err)
+	}
+	ahead.Store(0)
+	r.ahead.Add(days)
+	if report := bob.upkeep(); report.Pruned == 0 {
+		t.Errorf("%+v", report)
+	}
+	state(store.Expired)
 }
 
 // Upkeep publishes a descriptor before the last one expires, and again what

@@ -3,6 +3,7 @@ package core
 import (
 	"context"
 
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/core/store"
@@ -38,18 +39,22 @@ func (e *Endpoint) NextMessage(ctx context.Context, f InboxFilter) (m Message, o
 // an unknown message.
 func (e *Endpoint) ViewOutgoing(ctx context.Context, messageID string) (Outgoing, error) {
 	var entry store.OutboxEntry
-	err := e.store.View(ctx, func(tx *store.Tx) error {
-		found, ok, err := tx.Outbox(messageID)
-		if err == nil && !ok {
-			return fault.New(fault.InvalidArgument, "no message %.80q in the outbox", messageID)
-		}
-		entry = found
+	err := e.store.View(ctx, func(tx *store.Tx) (err error) {
+		entry, err = findOutgoing(tx, messageID)
 		return err
 	})
 	if err != nil {
 		return Outgoing{}, err
 	}
 	return e.viewOutgoing(ctx, entry)
+}
+
+func findOutgoing(tx *store.Tx, messageID string) (store.OutboxEntry, error) {
+	entry, ok, err := tx.Outbox(messageID)
+	if err == nil && !ok {
+		err = fault.New(fault.InvalidArgument, "no message %.80q in the outbox", messageID)
+	}
+	return entry, err
 }
 
 // CountDamaged returns how many messages, messages of the Outbox without an outcome
@@ -80,6 +85,17 @@ func (e *Endpoint) Contact(ctx context.Context, aceID string) (c Contact, ok boo
 	return c, ok, err
 }
 
+// Permitted reports whether a permit of a peer is held that verifies now, under the
+// newest log of the peer that is known here (05#delivery-permits).
+func (e *Endpoint) Permitted(ctx context.Context, aceID string) (bool, error) {
+	now, err := e.now()
+	if err != nil {
+		return false, err
+	}
+	standing, err := e.node.Standing(ctx, aceID, now)
+	return standing.Held.Valid, err
+}
+
 // Registered asks the home relay whether it knows the identity with the log that
 // it has now, and registers nothing. Codes: kel_conflict and others for good when
 // the relay holds something against the identity, and those of 07#client-rules.
@@ -88,7 +104,7 @@ func (e *Endpoint) Registered(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	_, err = e.client.Inbox(ctx, e.config.Relay, streamStart, 1, now)
+	_, err = e.client.Inbox(ctx, e.config.Relay, delivery.InboxStart, 1, now)
 	if e.needsRegistration(ctx, err) {
 		return false, nil
 	}

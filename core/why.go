@@ -48,10 +48,13 @@ const (
 	WhyNeverLookedUp     ReasonCode = "never_looked_up"     // no descriptor is held
 	WhyPeerKeyEnded      ReasonCode = "peer_key_ended"      // no signing key of the peer is in force
 	WhyDescriptorStale   ReasonCode = "descriptor_stale"    // an attempt has to refresh it
+	WhyDescriptorDue     ReasonCode = "descriptor_due"      // the peer may encrypt receipts to a prekey that was lost here
 	WhyPermitHeld        ReasonCode = "permit_held"         // valid until At
 	WhyPermitMissing     ReasonCode = "permit_missing"      // none is held
 	WhyPermitEnded       ReasonCode = "permit_ended"        // at At
+	WhyPermitAhead       ReasonCode = "permit_ahead"        // dated At, ahead of the clock
 	WhyPermitVoid        ReasonCode = "permit_void"         // the issuer has another signing key now
+	WhyReceiptsDropped   ReasonCode = "receipts_dropped"    // the peer is a stranger here, whose receipts do not come through
 	WhyRequestSent       ReasonCode = "request_sent"        // it waits until At
 	WhyRequestUnsent     ReasonCode = "request_unsent"      // no relay took it
 	WhyLogTooLong        ReasonCode = "log_too_long"        // the own log, of Count events, for a request to a stranger
@@ -127,6 +130,7 @@ type facts struct {
 	lookup    error // of the peer
 	name      string
 	card      *descriptor.CardBundle // of the peer, nil without
+	lost      bool                   // the peer may encrypt to a prekey that was lost here
 	block     store.Block
 	request   store.Request
 	published bool // an own descriptor stands at the relay
@@ -139,6 +143,9 @@ type facts struct {
 
 func (f *facts) read(tx *store.Tx, id string) (err error) {
 	if f.name, err = tx.Name(id); err != nil {
+		return err
+	}
+	if f.lost, err = tx.PrekeyLost(id, f.now); err != nil {
 		return err
 	}
 	if f.block, _, err = tx.Block(id); err != nil {
@@ -206,7 +213,7 @@ func waitingFor(tx *store.Tx, id string) (n int, failed string, err error) {
 			continue
 		}
 		n++
-		if entry.Attempts > 0 && entry.NextAttemptAt > last {
+		if (entry.Attempts > 0 || entry.LastError != "") && entry.NextAttemptAt > last {
 			last, failed = entry.NextAttemptAt, entry.LastError
 		}
 	}
@@ -264,6 +271,9 @@ func (f *facts) send() (reasons []Reason) {
 	}
 	reasons = append(reasons, f.out...)
 	reasons = append(reasons, f.sendPermit()...)
+	if f.lost {
+		add(Reason{Code: WhyDescriptorDue})
+	}
 	if f.waiting > 0 {
 		add(Reason{Code: WhyMessagesWaiting, Count: f.waiting})
 	}
@@ -278,7 +288,11 @@ func (f *facts) send() (reasons []Reason) {
 func (f *facts) sendPermit() (reasons []Reason) {
 	r, held := permitReason(f.Held, f.now)
 	if held {
-		return []Reason{{Code: WhyPermitHeld, At: r.At}}
+		reasons = []Reason{{Code: WhyPermitHeld, At: r.At}}
+		if f.State == admission.Stranger {
+			reasons = append(reasons, Reason{Code: WhyReceiptsDropped, Stops: true})
+		}
+		return reasons
 	}
 	reasons = append(reasons, r)
 	switch {
@@ -311,6 +325,8 @@ func permitReason(p delivery.PermitStanding, now int64) (r Reason, valid bool) {
 		return Reason{Code: WhyPermitMissing, Stops: true}, false
 	case p.ExpiresAt <= now:
 		return Reason{Code: WhyPermitEnded, Stops: true, At: p.ExpiresAt}, false
+	case p.IssuedAt > now+wire.TimestampWindowSeconds:
+		return Reason{Code: WhyPermitAhead, Stops: true, At: p.IssuedAt}, false
 	}
 	return Reason{Code: WhyPermitVoid, Stops: true}, false
 }

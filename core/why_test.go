@@ -132,7 +132,7 @@ func TestWhy(t *testing.T) {
 				befriend(bob, alice)
 				alice.change(func(tx *store.Tx) error { return tx.DeleteContact(bob.ACEID()) })
 			}, false,
-			[]string{"permit_held"}, []string{"permit_outstanding"},
+			[]string{"permit_held", "!receipts_dropped"}, []string{"permit_outstanding"},
 		},
 		{
 			"a busy thread", func(t *testing.T, _ *relay, alice, bob *agent) {
@@ -204,6 +204,13 @@ func TestWhy(t *testing.T) {
 				r.ahead.Add(wire.MaxPermitLifetime)
 			}, false,
 			[]string{"lookup_failed", "!descriptor_stale", "!permit_ended", "card_unknown"}, []string{"!not_published", "!permit_due"},
+		},
+		{
+			"a clock that is a week behind", func(_ *testing.T, r *relay, alice, bob *agent) {
+				befriend(bob, alice)
+				alice.reopen(func(c *core.Config) { c.Clock = func() int64 { return r.clock() - 7*86400 } })
+			}, true,
+			[]string{"!permit_ahead", "card_unknown"}, []string{"!permit_due"},
 		},
 		{
 			"a year later", func(_ *testing.T, r *relay, alice, bob *agent) {

@@ -104,7 +104,7 @@ func (s *Store) Backup(o BackupOptions, now int64) (c *BackupContents, err error
 }
 
 func (s *Store) writeBackup(w io.Writer, info BackupInfo, o BackupOptions) error {
-	head := containerHead{kind: kindBackup, aceID: info.ACEID, createdAt: info.CreatedAt, cost: cost{n: scryptN, r: scryptR, p: scryptP}}
+	head := containerHead{kind: kindBackup, aceID: info.ACEID, createdAt: info.CreatedAt, cost: newCost()}
 	sealed, err := newContainer(w, head, o.Passphrase)
 	if err != nil {
 		return err

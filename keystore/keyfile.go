@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/failpoint"
 )
 
 // keyFileLimit bounds a key file in bytes; a real one has a few hundred.
@@ -35,6 +36,9 @@ const (
 )
 
 type cost struct{ n, r, p int }
+
+// newCost is the cost of new files.
+func newCost() cost { return cost{n: failpoint.Cost(scryptN), r: scryptR, p: scryptP} }
 
 // derive turns a passphrase into the 32-byte key of a file.
 func (c cost) derive(passphrase, salt []byte) ([]byte, error) {
@@ -78,7 +82,7 @@ func sealKeyFile(kind, aceID string, passphrase []byte, seeds ...*suite.Seed) ([
 		return append(head.With("plain", wire.NewString(wire.EncodeBase64(secret))).Canonical(), '\n'), nil
 	}
 	salt := suite.RandomBytes(saltBytes)
-	c := cost{n: scryptN, r: scryptR, p: scryptP}
+	c := newCost()
 	head = head.With("kdf", c.object(salt))
 	key, err := c.derive(passphrase, salt)
 	if err != nil {

@@ -121,7 +121,7 @@ func Events() []Described {
 		{RelayUnregistered, "You took the identity from its relay."},
 		{DescriptorPublished, "A relay has taken a new descriptor."},
 		{CardPublished, "A relay has taken a new card record."},
-		{StorePruned, "What had ended long ago was removed from the store, by you or by upkeep."},
+		{StorePruned, "What had ended, or was handled, long ago was removed from the store, by you or by upkeep."},
 		{BackupCreated, "You made a backup that is read back and checked."},
 		{BackupRestored, "The identity was made of a backup."},
 		{PassphraseRefused, "A passphrase was given that does not open the keys."},

@@ -15,16 +15,20 @@ import (
 // now; and the time that rules see is later than that of the messages they have
 // seen. Its retries end OFFLINE_WINDOW_SECONDS after its first attempt as those of
 // any other. One that was approved already is returned as it is. Codes:
-// invalid_argument for a message that is unknown or waits for no decision, and
+// invalid_argument for a message that is unknown, waits for no decision or was
+// abandoned, as one that a backup held, and
 // those of [Node.Enqueue], with which it stays held.
 func (n *Node) Approve(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, err error) {
-	err = n.decide(ctx, messageID, now, func(tx *store.Tx, e *store.OutboxEntry) error {
-		if e.HeldAt > 0 && e.Reason != ReasonDenied && e.Reason != ReasonApprovalExpired && e.State != store.PendingApproval {
+	err = n.decide(ctx, messageID, func(tx *store.Tx, e *store.OutboxEntry) error {
+		if e.HeldAt > 0 && !e.Abandoned && e.Reason != ReasonDenied && e.Reason != ReasonApprovalExpired && e.State != store.PendingApproval {
 			entry = *e
 			return nil
 		}
 		if e.State != store.PendingApproval {
 			return fault.New(fault.InvalidArgument, "message %s waits for no approval", e.MessageID)
+		}
+		if now >= e.HeldUntil { // to end it is for ExpireDue
+			return fault.New(fault.InvalidArgument, "the time to approve message %s is over", e.MessageID)
 		}
 		content, err := StoredContent(*e)
 		if err != nil {
@@ -48,7 +52,7 @@ func (n *Node) Approve(ctx context.Context, messageID string, now int64) (entry 
 // returned as it is. Code: invalid_argument for a message that is unknown or waits
 // for no decision.
 func (n *Node) Deny(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, err error) {
-	err = n.decide(ctx, messageID, now, func(tx *store.Tx, e *store.OutboxEntry) error {
+	err = n.decide(ctx, messageID, func(tx *store.Tx, e *store.OutboxEntry) error {
 		denied, err := deny(tx, e, now)
 		if err != nil {
 			return err
@@ -62,12 +66,8 @@ func (n *Node) Deny(ctx context.Context, messageID string, now int64) (entry sto
 	return entry, err
 }
 
-// decide runs a decision on an entry and saves what becomes of it. It comes too
-// late for one whose time is over, which then is rejected all the same.
-func (n *Node) decide(ctx context.Context, messageID string, now int64, decide func(*store.Tx, *store.OutboxEntry) error) error {
-	if err := n.ExpireDue(ctx, now); err != nil {
-		return err
-	}
+// decide runs a decision on an entry and saves what becomes of it.
+func (n *Node) decide(ctx context.Context, messageID string, decide func(*store.Tx, *store.OutboxEntry) error) error {
 	return n.store.Update(ctx, func(tx *store.Tx) error {
 		entry, err := findEntry(tx, messageID)
 		if err != nil {
@@ -89,6 +89,13 @@ func deny(tx *store.Tx, e *store.OutboxEntry, now int64) (denied bool, err error
 	return true, noteMessage(tx, audit.ApprovalDenied, e.Peer, e.MessageID, now)
 }
 
+// lapse ends a held entry about which nobody has decided in time.
+func lapse(e *store.OutboxEntry, now int64) {
+	if e.State == store.PendingApproval && now >= e.HeldUntil {
+		e.State, e.SettledAt, e.Reason = store.Rejected, e.HeldUntil, ReasonApprovalExpired
+	}
+}
+
 // rejectOverdue ends the held entries about which nobody has decided in time.
 func rejectOverdue(tx *store.Tx, now int64) error {
 	overdue, err := tx.OutboxHeld(now)
@@ -96,7 +103,7 @@ func rejectOverdue(tx *store.Tx, now int64) error {
 		return err
 	}
 	for _, e := range overdue {
-		e.State, e.SettledAt, e.Reason = store.Rejected, e.HeldUntil, ReasonApprovalExpired
+		lapse(&e, now)
 		if err := noteMessage(tx, audit.ApprovalExpired, e.Peer, e.MessageID, now); err != nil {
 			return err
 		}

@@ -70,7 +70,7 @@ func (n *Node) attemptClaimed(ctx context.Context, entry store.OutboxEntry, now 
 	// What happened is recorded also when the caller has stopped waiting.
 	saving := context.WithoutCancel(ctx)
 	if a.relay == "" && ctx.Err() != nil {
-		entry, err := n.release(saving, messageID)
+		entry, err := n.release(saving, messageID, now)
 		if err == nil {
 			err = ctx.Err()
 		}
@@ -99,7 +99,8 @@ func (n *Node) claim(ctx context.Context, messageID string, now int64, is due) (
 			return err
 		}
 		switch {
-		case expire(&entry, now):
+		case AsOf(entry, now).State != entry.State: // to end it is for ExpireDue
+			return nil
 		case entry.State != store.Pending || !is(entry):
 			return nil
 		case entry.ClaimedUntil > now && entry.ClaimedUntil <= now+claimSeconds: // a clock set back claims nothing
@@ -112,31 +113,33 @@ func (n *Node) claim(ctx context.Context, messageID string, now int64, is due) (
 	return entry, claimed && err == nil, ahead, err
 }
 
-func (n *Node) release(ctx context.Context, messageID string) (entry store.OutboxEntry, err error) {
+// release ends the claim of an attempt that was stopped at now.
+func (n *Node) release(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
 		if entry, err = findEntry(tx, messageID); err != nil {
 			return err
 		}
-		entry.ClaimedUntil = 0
+		entry.ClaimedUntil = now
 		return tx.SaveOutbox(entry)
 	})
 	return entry, err
 }
 
-// record counts an attempt and plans the next one. A receipt may have settled
-// the message meanwhile; then its outcome stays.
+// record counts an attempt and plans the next one. One that was refused for the clock of
+// this machine, which the home relay refuses too, counts as none: the seven days of the
+// message would begin at a time that never was. A receipt may have settled the message
+// meanwhile; then its outcome stays.
 func (n *Node) record(ctx context.Context, a *attempt, failure error) (entry store.OutboxEntry, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
 		if entry, err = findEntry(tx, a.entry.MessageID); err != nil {
 			return err
 		}
 		entry.ClaimedUntil = 0
-		entry.Attempts = a.number
-		if a.number == 1 {
-			entry.FirstAttemptAt = a.now
+		if a.reason == ReasonClock {
+			entry.NextAttemptAt = a.now + clockDelay
+		} else {
+			a.count(&entry, failure)
 		}
-		entry.NextAttemptAt = a.now + nextDelay(a.number, failure)
-		entry.Prekey, entry.PrekeyIsPeer = a.prekey, a.isPeer
 		entry.LastError, entry.Reason = string(fault.CodeOf(failure)), a.reason
 		if a.relay != "" {
 			entry.Relay = a.relay
@@ -154,7 +157,16 @@ func (n *Node) record(ctx context.Context, a *attempt, failure error) (entry sto
 	return entry, err
 }
 
-// row is what is kept of an attempt beside the entry that it has changed.
+func (a *attempt) count(e *store.OutboxEntry, failure error) {
+	e.Attempts, e.NextAttemptAt = a.number, a.now+nextDelay(a.number, failure)
+	if a.number == 1 {
+		e.FirstAttemptAt = a.now
+	}
+	e.Prekey, e.PrekeyIsPeer = a.prekey, a.isPeer
+}
+
+// row is what is kept of an attempt beside the entry that it has changed:
+// of one that was not counted, until the next.
 func (a *attempt) row(e store.OutboxEntry, failure error) store.Attempt {
 	row := store.Attempt{
 		MessageID: e.MessageID, Number: a.number, At: a.now, Relay: a.asked, Code: e.LastError,
@@ -199,8 +211,11 @@ func (n *Node) try(ctx context.Context, a *attempt) error {
 		return err
 	}
 	a.asked, err = n.post(ctx, a.peer.agent.Relays, sealed, a.permit) // step 3
-	if err == nil {
+	switch {
+	case err == nil:
 		a.relay = a.asked
+	case clockRefused(err) && n.net.ClockRefused(ctx, a.now):
+		a.reason = ReasonClock
 	}
 	return err
 }
@@ -237,15 +252,14 @@ func (n *Node) findDescriptor(ctx context.Context, a *attempt) error {
 // findPermit is the condition of step 3: the newest permit of the peer that is
 // valid under its current pin. There is no fallback to the stranger path.
 func (n *Node) findPermit(ctx context.Context, a *attempt) error {
-	err := n.store.View(ctx, func(tx *store.Tx) (err error) {
+	return n.store.View(ctx, func(tx *store.Tx) (err error) {
 		a.permit, err = n.heldPermit(tx, a.peer, a.now)
+		if err == nil && a.permit == nil {
+			a.reason = ReasonNoPermit
+			err = n.noPermit(tx, a.peer.id, a.now)
+		}
 		return err
 	})
-	if err == nil && a.permit == nil {
-		a.reason = ReasonNoPermit
-		err = fault.New(fault.NotPermitted, "no valid delivery permit from %s is held", a.peer.id)
-	}
-	return err
 }
 
 // sealAttempt is step 2. The first attempt encrypts to the peer prekey held

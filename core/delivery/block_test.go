@@ -109,7 +109,7 @@ func TestPermitsDue(t *testing.T) {
 	befriend(alice, carl)
 	due := func() (peers []string) {
 		t.Helper()
-		rows, err := alice.node.PermitsDue(t.Context(), w.now)
+		rows, err := alice.node.RefreshesDue(t.Context(), w.now)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -23,7 +23,8 @@ type contactPacket struct {
 }
 
 // sendContact makes the single attempt of a contact packet, to the published
-// prekey of the peer (06#receipts), and records the permit it carries as issued.
+// prekey of the peer (06#receipts), and records the permit it carries as issued and
+// that the peer, which pins the source beside it, was sent the descriptor.
 // Codes: identity_unavailable without an own descriptor, those of a permit that
 // is not valid any more, and those of lookups and relays.
 func (n *Node) sendContact(ctx context.Context, c contactPacket, now int64) error {
@@ -55,10 +56,15 @@ func (n *Node) sendContact(ctx context.Context, c contactPacket, now int64) erro
 	if relays == nil {
 		relays = c.to.agent.Relays
 	}
-	if _, err := n.postCore(ctx, c.to.id, relays, sealed, c.permit); err != nil {
+	if _, err := n.postCore(ctx, c.to.id, relays, sealed, c.permit); err != nil || reply == nil {
 		return err
 	}
-	return n.recordIssued(ctx, c.to.id, reply, now)
+	return n.store.Update(ctx, func(tx *store.Tx) error {
+		if err := tx.ClearPrekeyLost(c.to.id); err != nil {
+			return err
+		}
+		return n.issued(tx, c.to.id, reply, now)
+	})
 }
 
 // ContactRequest is a request to connect (05#flow step 1).
@@ -207,12 +213,16 @@ func DecodeRequest(q store.Request) (*admission.Contact, error) {
 // source, holds the requester's permit, records the requester as admitted and
 // replies. When the reply cannot be sent, the request stays held, so that
 // accepting it again sends the reply again. Codes: invalid_argument when no
-// request is held, not_permitted for a blocked peer, those of 04#verification
-// and of permits, identity_unavailable, and those of relays.
+// request is held, unsupported_schema when its profile is not enabled any more
+// (05#contact-requests: both endpoints list it), not_permitted for a blocked peer,
+// those of 04#verification and of permits, identity_unavailable, and those of relays.
 func (n *Node) AcceptRequest(ctx context.Context, from string, now int64) (store.Contact, error) {
 	c, permit, err := n.openRequest(ctx, from, now)
 	if err != nil {
 		return store.Contact{}, err
+	}
+	if _, enabled := n.profiles.Profile(c.Profile); !enabled {
+		return store.Contact{}, fault.New(fault.UnsupportedSchema, "the request is about the profile %.80q, which is not enabled here any more", c.Profile)
 	}
 	row, err := n.admitRequester(ctx, from, c, permit, now)
 	if err != nil {

@@ -205,7 +205,7 @@ func (in *incoming) takeContact(tx *store.Tx) error {
 // without a decision: the digests are equal (05#flow step 2). That the requester
 // lists the profile with this endpoint's digest was checked before.
 func (in *incoming) acceptedByRule() bool {
-	digest, ok := in.n.accept[in.contact.Profile]
+	digest, ok := in.n.owner.Load().accept[in.contact.Profile]
 	own, installed := in.n.profiles.Profile(in.contact.Profile)
 	return ok && installed && digest == own.Digest
 }
@@ -251,9 +251,13 @@ func (n *Node) admit(tx *store.Tx, id string, source wire.Value, permit *admissi
 // holdRequest holds a contact request for a decision, within the bounds of
 // 05#flow step 2.
 func (in *incoming) holdRequest(tx *store.Tx) error {
-	request := store.Request{Peer: in.packet.From, Body: in.content.Body.Canonical(), ReceivedAt: in.now}
+	request := in.request()
 	in.result.Request = &request
 	return in.n.holdRequest(tx, request)
+}
+
+func (in *incoming) request() store.Request {
+	return store.Request{Peer: in.packet.From, Body: in.content.Body.Canonical(), ReceivedAt: in.now}
 }
 
 func (n *Node) holdRequest(tx *store.Tx, q store.Request) error {
@@ -278,19 +282,41 @@ func (n *Node) holdRequest(tx *store.Tx, q store.Request) error {
 
 // replyAccepted answers a request that step 10 accepted. Contact packets are not
 // retried (06#receipts): when the reply cannot be sent for now, the request is
-// held, so that an explicit accept sends it again.
+// held, so that an explicit accept sends it again. It is held as well while the reply
+// goes on by itself.
 func (in *incoming) replyAccepted(ctx context.Context) error {
 	p, err := in.n.viewPeer(ctx, in.packet.From, in.now)
+	held := make(chan struct{})
+	defer close(held)
 	if err == nil {
-		err = in.n.sendContact(ctx, contactPacket{
-			to: p, permit: in.permit, kind: admission.Accepted, profile: in.contact.Profile,
-		}, in.now)
+		err = in.outside.do(ctx, in.reply(p, held))
 	}
-	if ctx.Err() != nil {
+	switch {
+	case ctx.Err() != nil:
 		return ctx.Err()
-	}
-	if !isTransient(err) {
+	case errors.Is(err, errUnderWay):
+		return in.n.store.Update(ctx, func(tx *store.Tx) error { return in.n.holdRequest(tx, in.request()) })
+	case !isTransient(err):
 		return nil
 	}
 	return in.n.store.Update(ctx, func(tx *store.Tx) error { return in.holdRequest(tx) })
+}
+
+// reply is the errand of accepting a request. One that leaves after it was left is
+// held no longer.
+func (in *incoming) reply(p peer, held <-chan struct{}) *errand {
+	n, now := in.n, in.now
+	c := contactPacket{to: p, permit: in.permit, kind: admission.Accepted, profile: in.contact.Profile}
+	var relays []string
+	if p.agent != nil {
+		relays = p.agent.Relays
+	}
+	e := newErrand("reply", p.id, relays, func(ctx context.Context) error { return n.sendContact(ctx, c, now) })
+	e.late = func(ctx context.Context, err error) {
+		<-held
+		if err == nil {
+			_ = n.store.Update(ctx, func(tx *store.Tx) error { return tx.DeleteRequest(p.id) })
+		}
+	}
+	return e
 }

@@ -29,9 +29,10 @@ type Result struct {
 	Code      fault.Code // why, "" for what was taken in
 	MessageID string     // as the packet states them, "" when it does not decode
 	From      string
-	// Unreceipted says of a retry that the packet itself is done with: only its
-	// receipt could not be sent.
-	Unreceipted bool
+	// Elsewhere says of a retry that it waits for somebody else's relay: nothing that
+	// is behind it depends on it. Unreceipted says that the packet itself is done with:
+	// only its receipt could not be sent.
+	Elsewhere, Unreceipted bool
 
 	Message  *store.Message // delivered
 	Withheld *store.Message // delivered for its sender, and set aside by the policy

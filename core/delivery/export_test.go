@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/ace-toolkit/ace/core/kel"
+	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -30,12 +31,16 @@ func (s TestOnlySeenTx) Commit(e store.Seen, now int64) error { return s.tx.comm
 
 // TestOnlySettle is ReceivePage with the outcome of each entry given.
 func (n *Node) TestOnlySettle(ctx context.Context, ids []string, now int64, outcome func(id string) Outcome) (Page, error) {
-	s := &settling{n: n, clock: func() int64 { return now }, on: func(Result) {}}
+	var entries []Entry
+	for _, id := range ids {
+		entries = append(entries, Entry{StreamID: id, Packet: wire.NewObject()})
+	}
+	s := n.NewReading().settling(entries, func() int64 { return now }, func(Result) {})
 	s.receive = func(_ context.Context, e Entry, _ int64) (Result, error) {
 		return Result{Outcome: outcome(e.StreamID)}, nil
 	}
-	for _, id := range ids {
-		if err := s.alone(ctx, Entry{StreamID: id, Packet: wire.NewObject()}); err != nil || s.ended {
+	for _, e := range entries {
+		if err := s.alone(ctx, e); err != nil || s.page.Ended {
 			return s.page, err
 		}
 	}
@@ -45,7 +50,7 @@ func (n *Node) TestOnlySettle(ctx context.Context, ids []string, now int64, outc
 // TestOnlyReceiveCandidate takes a stranger's packet through the pipeline, and
 // lets something happen behind step 2.
 func (n *Node) TestOnlyReceiveCandidate(ctx context.Context, raw wire.Value, now int64, meanwhile func()) (Result, error) {
-	in := &incoming{n: n, now: now}
+	in := &incoming{n: n, now: now, outside: newOutside()}
 	if err := errors.Join(in.decode(raw), in.loadSender(ctx)); err != nil {
 		return Result{}, err
 	}
@@ -60,3 +65,9 @@ func (n *Node) TestOnlyAttemptAhead(ctx context.Context, messageID string, now i
 
 // TestOnlyKELs is the node's memory of verified logs.
 func (n *Node) TestOnlyKELs() *kel.Cache { return n.verify.KELs }
+
+// TestOnlyPolicy is the policy of the node.
+func (n *Node) TestOnlyPolicy() policy.Policy { return n.policy() }
+
+// TestOnlyMaxAhead is how many entries a reading remembers.
+const TestOnlyMaxAhead = maxAhead

@@ -31,7 +31,7 @@ func TestInvitation(t *testing.T) {
 		t.Fatalf("imported %q: %v", inviter, err)
 	}
 	bob.wantState(alice, "")
-	if due, err := alice.node.PermitsDue(t.Context(), w.now); len(due) != 0 || err != nil {
+	if due, err := alice.node.RefreshesDue(t.Context(), w.now); len(due) != 0 || err != nil {
 		t.Errorf("the invitation's permit does not count as issued: %v, %v", due, err)
 	}
 	if _, err := bob.node.SendRequest(t.Context(), delivery.ContactRequest{To: inviter, Profile: profile.TextID}, w.now); err != nil {

@@ -66,7 +66,9 @@ func LoadPublished(tx *store.Tx) (prekey.Published, error) {
 }
 
 // RotatePublished generates the next published prekey at now and supersedes the
-// one before it (04#prekey). The caller publishes a descriptor with it.
+// one before it (04#prekey). The caller publishes a descriptor with it. Where none
+// is kept, as in a restored backup, admitted peers may hold a descriptor with a
+// lost one: each is due the new descriptor (see [Node.RefreshesDue]).
 func RotatePublished(tx *store.Tx, now int64) (publicKey []byte, err error) {
 	before, err := LoadPublished(tx)
 	if err != nil {
@@ -76,10 +78,8 @@ func RotatePublished(tx *store.Tx, now int64) (publicKey []byte, err error) {
 	next := prekey.Generate()
 	defer next.Seed.Destroy()
 	_, deleted := before.Rotate(next, now)
-	if before.Current.ID != "" {
-		if err := tx.MovePrekey(before.Current.ID, store.SlotSuperseded, now); err != nil {
-			return nil, err
-		}
+	if err := supersede(tx, before.Current, now); err != nil {
+		return nil, err
 	}
 	for _, k := range deleted {
 		if err := tx.DeletePrekey(k.ID); err != nil {
@@ -87,6 +87,15 @@ func RotatePublished(tx *store.Tx, now int64) (publicKey []byte, err error) {
 		}
 	}
 	return next.PublicKey, tx.PutPrekey(store.Prekey{ID: next.ID, Slot: store.SlotCurrent, PublicKey: next.PublicKey, Seed: next.Seed, At: now})
+}
+
+func supersede(tx *store.Tx, current prekey.Key, now int64) error {
+	if current.ID != "" {
+		return tx.MovePrekey(current.ID, store.SlotSuperseded, now)
+	}
+	// Until such a descriptor expires (04#caching), a peer encrypts receipts to its
+	// prekey, and no answer tells the peer that they do not open (06#receipts).
+	return tx.SetPrekeyLost(now + wire.MaxDescriptorLifetime)
 }
 
 // DestroyPublished clears the seeds that LoadPublished returned.

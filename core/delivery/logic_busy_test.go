@@ -141,9 +141,9 @@ func (b *busyTrace) step(t *testing.T, op string, r *wire.Reader) wire.Value {
 		return b.answer(b.receiptOne(r), "")
 	case "expire":
 		e := b.entry(b.real[r.String("messageId")])
-		e.Attempts, e.FirstAttemptAt = 1, b.world.now-wire.OfflineWindowSeconds
+		e.Attempts, e.FirstAttemptAt = 1, b.world.now
 		b.update(func(tx *store.Tx) error { return tx.SaveOutbox(e) })
-		if err := b.node.ExpireDue(t.Context(), b.world.now); err != nil {
+		if err := b.node.ExpireDue(t.Context(), b.world.now+wire.OfflineWindowSeconds); err != nil {
 			t.Fatal(err)
 		}
 		return b.answer(b.entry(e.MessageID).State, "")

@@ -132,6 +132,8 @@ func (m *outboxTrace) Inbox(context.Context, string, int64) ([]delivery.Entry, e
 }
 func (m *outboxTrace) Ack(context.Context, string, int64) error { return nil }
 
+func (m *outboxTrace) ClockRefused(context.Context, int64) bool { return false }
+
 // key returns the prekey with the given symbol.
 func (m *outboxTrace) key(symbol string) *suite.DecapsulationKey {
 	if m.keys[symbol] == nil {

@@ -24,4 +24,7 @@ type Net interface {
 	Inbox(ctx context.Context, since string, now int64) ([]Entry, error)
 	// Ack deletes the entries up to and including a stream ID.
 	Ack(ctx context.Context, through string, now int64) error
+	// ClockRefused asks the home relay whether it refuses what is signed at now for
+	// its time. One that does not answer does not.
+	ClockRefused(ctx context.Context, now int64) bool
 }

@@ -52,11 +52,10 @@ type Node struct {
 	store    *store.Store
 	net      Net
 	profiles *profile.Set
-	accept   map[string]string
 	home     string
 	verify   descriptor.Options
 	seen     SeenStore
-	policy   policy.Policy
+	owner    atomic.Pointer[ownerRules]
 	capacity int64
 
 	// What rows say that were read before.
@@ -69,17 +68,30 @@ type Node struct {
 	detours detours
 }
 
+// ownerRules are what the owner decides.
+type ownerRules struct {
+	policy policy.Policy
+	accept map[string]string
+}
+
+// Follow goes by other rules from now on: those of Config.Policy and Config.Accept.
+func (n *Node) Follow(p policy.Policy, accept map[string]string) {
+	n.owner.Store(&ownerRules{policy: p, accept: accept})
+}
+
+func (n *Node) policy() policy.Policy { return n.owner.Load().policy }
+
 // New returns a node and starts the seen store of a new endpoint. Codes:
 // storage_failed, lock_busy.
 func New(ctx context.Context, c Config, now int64) (*Node, error) {
 	n := &Node{
-		id: c.Identity, store: c.Store, net: c.Net, profiles: c.Profiles, accept: c.Accept, home: c.Home,
+		id: c.Identity, store: c.Store, net: c.Net, profiles: c.Profiles, home: c.Home,
 		verify:   descriptor.Options{URLs: c.URLs, KELs: kel.NewCache(cachedLogs)},
 		seen:     SeenStore{Capacity: minSeenCapacity},
-		policy:   c.Policy,
 		capacity: c.Capacity,
 		checked:  admission.NewPermitCache(2 * cachedLogs),
 	}
+	n.Follow(c.Policy, c.Accept)
 	if n.capacity == 0 {
 		n.capacity = defaultCapacity
 	}

@@ -16,7 +16,10 @@ import (
 // The retry schedule of 06#outbox-sender, in seconds.
 const (
 	firstDelay = 60
-	maxDelay   = 3600
+	maxDelay   = store.LongestDelay
+	// clockDelay is that of an attempt which counts as none for the clock. Who sets a
+	// clock that was far behind finds it over.
+	clockDelay = 600
 )
 
 // Message is a message to send.
@@ -124,7 +127,7 @@ func (n *Node) mayEnqueue(tx *store.Tx, entry store.OutboxEntry, body wire.Value
 		return err
 	}
 	if permit == nil {
-		return fault.New(fault.NotPermitted, "no valid delivery permit from %s is held", entry.Peer)
+		return n.noPermit(tx, entry.Peer, now)
 	}
 	return n.checkSend(tx, entry, body, now)
 }
@@ -201,13 +204,28 @@ func ExpiresAt(e store.OutboxEntry) int64 {
 	return e.FirstAttemptAt + wire.OfflineWindowSeconds
 }
 
-// expire ends an entry whose time is over at now, and reports whether it did.
+// expire ends an entry whose time is over at now, and reports whether it did. An
+// attempt from before the message was queued is of a clock that was behind: the time
+// counts from then.
 func expire(e *store.OutboxEntry, now int64) bool {
+	if e.Attempts > 0 && e.FirstAttemptAt < e.CreatedAt && e.CreatedAt <= now {
+		e.FirstAttemptAt = e.CreatedAt
+	}
 	if e.State != store.Pending || e.Attempts == 0 || now < ExpiresAt(*e) {
 		return false
 	}
 	e.State, e.SettledAt = store.Expired, ExpiresAt(*e)
 	return true
+}
+
+// AsOf returns an entry as it is at now: one whose time is over has ended, also where
+// nothing has written that down yet. What only looks ends nothing, since its clock may
+// be wrong.
+func AsOf(e store.OutboxEntry, now int64) store.OutboxEntry {
+	if !expire(&e, now) {
+		lapse(&e, now)
+	}
+	return e
 }
 
 // MayDelete reports whether an entry may be deleted at now: a delivered or
@@ -252,7 +270,8 @@ func abandon(e *store.OutboxEntry, now int64) bool {
 }
 
 // ExpireDue ends the entries whose time is over at now, those that were held for
-// their owner too long among them.
+// their owner too long among them, and makes due what a clock that was ahead has put
+// off. The caller has seen to it that the clock is right: see [Node.EndsByNow].
 func (n *Node) ExpireDue(ctx context.Context, now int64) error {
 	return n.store.Update(ctx, func(tx *store.Tx) error {
 		ending, err := tx.OutboxStarted(now - wire.OfflineWindowSeconds)
@@ -265,8 +284,25 @@ func (n *Node) ExpireDue(ctx context.Context, now int64) error {
 				return err
 			}
 		}
+		if err := tx.RecallOutbox(now); err != nil {
+			return err
+		}
 		return rejectOverdue(tx, now)
 	})
+}
+
+// EndsByNow reports whether ExpireDue would end anything. Code: storage_failed.
+func (n *Node) EndsByNow(ctx context.Context, now int64) (ends bool, err error) {
+	err = n.store.View(ctx, func(tx *store.Tx) error {
+		started, err := tx.OutboxStarted(now - wire.OfflineWindowSeconds)
+		if err != nil {
+			return err
+		}
+		held, err := tx.OutboxHeld(now)
+		ends = len(started)+len(held) > 0
+		return err
+	})
+	return ends, err
 }
 
 func findEntry(tx *store.Tx, messageID string) (store.OutboxEntry, error) {

@@ -4,40 +4,60 @@ import "context"
 
 // settling is a page on its way.
 type settling struct {
+	r       *Reading
 	n       *Node
 	clock   func() int64
 	receive receiver
 	on      func(Result)
 
+	fresh []Entry         // not processed before
+	left  []Entry         // behind the prefix
+	final map[string]bool // stream IDs of what came to its end
 	page  Page
-	ended bool // an entry is to be fetched again, and with it all behind it
 }
 
 // receiver processes one entry alone.
 type receiver func(ctx context.Context, e Entry, now int64) (Result, error)
 
+func (r *Reading) settling(entries []Entry, clock func() int64, on func(Result)) *settling {
+	s := &settling{r: r, n: r.n, clock: clock, on: on, left: entries, final: map[string]bool{}, page: r.first}
+	s.receive = func(ctx context.Context, e Entry, now int64) (Result, error) {
+		return r.n.receive(ctx, e, now, r.outside)
+	}
+	for _, e := range entries {
+		if r.passes(e) {
+			s.final[e.StreamID] = true
+		} else {
+			s.fresh = append(s.fresh, e)
+		}
+	}
+	return s
+}
+
 // run processes entries in stream order, in chunks. While one is in its
 // transaction, the receipts of the one before are posted.
-func (s *settling) run(ctx context.Context, entries []Entry) error {
-	before := s.n.startSending(ctx, nil, false)
+func (s *settling) run(ctx context.Context) error {
+	s.advance()
+	entries := s.fresh
+	before := s.send(ctx, nil, false)
 	defer func() { before.stop() }()
 	for len(entries) > 0 {
-		c := s.n.processChunk(ctx, entries[:min(chunkSize, len(entries))], s.clock)
-		if err := s.settle(ctx, before); err != nil || s.ended {
+		c := s.n.processChunk(ctx, entries[:min(chunkSize, len(entries))], s.clock, s.r.outside)
+		if err := s.settle(ctx, before); err != nil || s.page.Ended {
 			s.tellNews(c.taken)
 			return err
 		}
 		before.stop()
 		entries = entries[len(c.taken):]
-		before = s.n.startSending(ctx, c.taken, len(entries) > 0 && !c.barrier)
+		before = s.send(ctx, c.taken, len(entries) > 0 && !c.barrier)
 		if !c.barrier {
 			continue
 		}
-		if err := s.settle(ctx, before); err != nil || s.ended {
+		if err := s.settle(ctx, before); err != nil || s.page.Ended {
 			return err
 		}
 		for _, e := range entries[:c.alone] {
-			if err := s.alone(ctx, e); err != nil || s.ended {
+			if err := s.alone(ctx, e); err != nil || s.page.Ended {
 				return err
 			}
 		}
@@ -50,17 +70,9 @@ func (s *settling) run(ctx context.Context, entries []Entry) error {
 func (s *settling) settle(ctx context.Context, receipts *sending) error {
 	for len(receipts.left) > 0 {
 		t, failed := receipts.next()
-		err := s.settleTaken(ctx, t, failed)
-		if err == nil && s.ended && failed != nil {
-			err = s.n.countFetchesBehind(ctx, t, receipts.left)
-		}
-		if err != nil || s.ended {
+		if err := s.settleTaken(ctx, t, failed); err != nil || s.page.Ended {
 			s.tellNews(receipts.left)
 			return err
-		}
-		if failed != nil { // the entry was given up: those behind it go on
-			receipts.stop()
-			*receipts = *s.n.startSending(ctx, receipts.left, false)
 		}
 	}
 	return nil
@@ -99,13 +111,58 @@ func (s *settling) tell(e Entry, r Result, err error) error {
 	if err != nil {
 		return err
 	}
-	s.page.Last = r.Outcome
 	if !r.Outcome.Final() {
-		s.ended, s.page.Code, s.page.Unreceipted = true, r.Code, r.Unreceipted
-		return nil
+		s.stopAt(r)
+	} else {
+		s.final[e.StreamID] = true
+		s.advance()
 	}
-	s.page.Through = e.StreamID
+	if s.page.Last.Final() {
+		s.page.Last = r.Outcome
+	}
+	if !s.page.Ended {
+		s.r.at = e.StreamID
+	}
 	return nil
+}
+
+// stopAt ends the prefix before an entry. Of several the one that ends the page is
+// told of, and otherwise the first; one that is not done with counts for all.
+func (s *settling) stopAt(r Result) {
+	ended := !r.Elsewhere
+	if s.page.Last.Final() || ended {
+		unreceipted := r.Unreceipted && (s.page.Last.Final() || s.page.Unreceipted)
+		s.page.Last, s.page.Code, s.page.Unreceipted, s.page.Ended = r.Outcome, r.Code, unreceipted, ended
+		return
+	}
+	s.page.Unreceipted = s.page.Unreceipted && r.Unreceipted
+}
+
+// advance moves the end of the prefix over what came to its end.
+func (s *settling) advance() {
+	if s.r.stopped {
+		return
+	}
+	for len(s.left) > 0 && s.final[s.left[0].StreamID] {
+		s.page.Through = s.left[0].StreamID
+		delete(s.r.ahead, s.page.Through)
+		s.left = s.left[1:]
+	}
+}
+
+// keepAhead keeps for the pages to come what came to its end behind one that is to be
+// fetched again.
+func (s *settling) keepAhead() {
+	if s.page.Last.Final() {
+		return
+	}
+	s.r.stopped, s.r.first = true, s.page
+	s.r.first.Through, s.r.first.Ended = "", false
+	for _, e := range s.left {
+		if s.final[e.StreamID] && !s.r.passes(e) {
+			s.r.ahead[e.StreamID] = digestOf(e.Packet)
+		}
+	}
 }
 
 // tellNews tells what durably came of entries that are fetched again because

@@ -80,10 +80,10 @@ func (e *endpoint) replaceNet(net delivery.Net) {
 	}
 }
 
-// A receipt that fails for now holds up the page (06#receive-pipeline step 11,
-// Acknowledgement): what was taken in with its message is told, is not
-// acknowledged, and comes again as a duplicate. A message given up after
-// MAX_FETCH_ATTEMPTS holds up nothing.
+// A receipt that fails for now ends what may be acknowledged (06#receive-pipeline step
+// 11, Acknowledgement), and no other to the same peer is tried: what was taken in with
+// its message is told, is not acknowledged, and comes again as a duplicate. After
+// MAX_FETCH_ATTEMPTS all of them are given up.
 func TestReceiptFailsWithinAPage(t *testing.T) {
 	w, alice, bob := friends(t)
 	for i := range 5 {
@@ -94,25 +94,25 @@ func TestReceiptFailsWithinAPage(t *testing.T) {
 	alice.replaceNet(net)
 
 	page, told := alice.receivePage(entries)
-	wantOutcomes(t, told, "delivered message", "delivered message", "retry message", "delivered message", "delivered message")
+	wantOutcomes(t, told, "delivered message", "delivered message", "retry message", "retry message", "retry message")
 	if page.Through != entries[1].StreamID || page.Last != delivery.Retry || net.posts != 3 {
 		t.Errorf("page %+v after %d posts", page, net.posts)
 	}
 	for attempt := 2; attempt < wire.MaxFetchAttempts; attempt++ {
 		net.fails = []int{net.posts + 1}
 		page, told = alice.receivePage(entries[2:])
-		wantOutcomes(t, told, "retry")
+		wantOutcomes(t, told, "retry", "retry", "retry")
 		if page.Through != "" {
 			t.Errorf("attempt %d: page %+v", attempt, page)
 		}
 	}
 	net.fails = []int{net.posts + 1}
 	page, told = alice.receivePage(entries[2:])
-	wantOutcomes(t, told, "quarantined", "duplicate", "duplicate")
+	wantOutcomes(t, told, "quarantined", "quarantined", "quarantined")
 	if page.Through != entries[4].StreamID {
 		t.Errorf("page %+v", page)
 	}
-	if got := len(w.queues[bob.id.ACEID()]); got != 4 {
+	if got := len(w.queues[bob.id.ACEID()]); got != 2 {
 		t.Errorf("%d receipts arrived", got)
 	}
 	if texts := alice.inbox(); len(texts) != 5 {

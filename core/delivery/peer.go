@@ -3,6 +3,7 @@ package delivery
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/descriptor"
@@ -151,6 +152,23 @@ func (n *Node) heldPermit(tx *store.Tx, p peer, now int64) (*admission.Permit, e
 		return nil, nil
 	}
 	return permit, nil
+}
+
+// ErrClockBehind is in the chain of the error of what cannot be done because something
+// that is held, or stands at a relay, is dated ahead of the clock.
+var ErrClockBehind = errors.New("the clock of this machine is behind")
+
+// noPermit is the error, not_permitted, of what needs a permit of a peer where none that
+// is held is valid: with [ErrClockBehind] where one is that is valid later.
+func (n *Node) noPermit(tx *store.Tx, id string, now int64) error {
+	permit, err := n.loadPermit(tx, id, store.PermitHeld)
+	switch {
+	case err != nil:
+		return err
+	case permit != nil && permit.IssuedAt > now+wire.TimestampWindowSeconds:
+		return fault.Wrap(fault.NotPermitted, fmt.Errorf("%w: the delivery permit from %s is dated %d s ahead of it", ErrClockBehind, id, permit.IssuedAt-now))
+	}
+	return fault.New(fault.NotPermitted, "no valid delivery permit from %s is held", id)
 }
 
 // hold keeps a permit that verified under pin, unless a newer one that does is

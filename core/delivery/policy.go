@@ -11,10 +11,10 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// CheckPolicy checks that each peer that the policy names is known here. Codes:
+// CheckPolicy checks that each peer that a policy names is known here. Codes:
 // invalid_argument with a [*policy.UnknownPeer], storage_failed.
-func (n *Node) CheckPolicy(ctx context.Context) error {
-	return n.store.View(ctx, func(tx *store.Tx) error { return n.policy.Resolve(n.names(tx)) })
+func (n *Node) CheckPolicy(ctx context.Context, p policy.Policy) error {
+	return n.store.View(ctx, func(tx *store.Tx) error { return p.Resolve(n.names(tx)) })
 }
 
 // Decide returns what the policy says of a type of message to or from a peer. No
@@ -22,11 +22,11 @@ func (n *Node) CheckPolicy(ctx context.Context) error {
 // invalid_argument for a rule that cannot be followed.
 func (n *Node) Decide(tx *store.Tx, d policy.Direction, peer, messageType string) (policy.Decision, error) {
 	if d == policy.In {
-		if err := n.policy.Resolve(n.names(tx)); err != nil {
+		if err := n.policy().Resolve(n.names(tx)); err != nil {
 			return policy.Decision{}, err
 		}
 	}
-	return n.policy.Decide(d, peer, messageType, n.names(tx))
+	return n.policy().Decide(d, peer, messageType, n.names(tx))
 }
 
 // MaySend fails when the policy denies a type of message to a peer. Codes:
@@ -57,14 +57,14 @@ func (n *Node) names(tx *store.Tx) policy.Names {
 // or held for its owner. Codes: not_permitted with a [*policy.Denied],
 // invalid_argument.
 func (n *Node) underPolicy(tx *store.Tx, entry store.OutboxEntry, now int64) (store.OutboxEntry, error) {
-	decision, err := n.policy.Decide(policy.Out, entry.Peer, entry.Type, n.names(tx))
+	decision, err := n.policy().Decide(policy.Out, entry.Peer, entry.Type, n.names(tx))
 	switch {
 	case err != nil:
 		return store.OutboxEntry{}, err
 	case decision.Do == policy.Deny:
 		return store.OutboxEntry{}, fault.Wrap(fault.NotPermitted, &policy.Denied{Rule: decision.Rule, Type: entry.Type})
 	case decision.Do == policy.Ask:
-		entry.State, entry.HeldAt, entry.HeldUntil = store.PendingApproval, now, now+n.policy.TTL()
+		entry.State, entry.HeldAt, entry.HeldUntil = store.PendingApproval, now, now+n.policy().TTL()
 	}
 	return entry, nil
 }
@@ -73,7 +73,7 @@ func (n *Node) underPolicy(tx *store.Tx, entry store.OutboxEntry, now int64) (st
 // reader. So does a rule that cannot be followed: what is set aside can be
 // released, and what was shown not taken back. Then there is a code.
 func (in *incoming) withholds(tx *store.Tx) (withheld bool, code fault.Code, err error) {
-	decision, err := in.n.policy.Decide(policy.In, in.packet.From, in.content.Type, in.n.names(tx))
+	decision, err := in.n.policy().Decide(policy.In, in.packet.From, in.content.Type, in.n.names(tx))
 	if code := fault.CodeOf(err); code == fault.InvalidArgument {
 		return true, code, nil
 	}

@@ -91,6 +91,23 @@ func TestHeldForApproval(t *testing.T) {
 	}
 }
 
+// An approval that comes too late lets nothing go, and ends nothing either: the clock
+// may be what is wrong.
+func TestApprovalTooLate(t *testing.T) {
+	w, alice, bob := friends(t)
+	bob.laws.ApprovalTTL = 50
+	bob.under(policy.Rule{Do: policy.Ask})
+	held := bob.enqueue(alice, "x")
+	w.now += 50
+	_, err := bob.node.Approve(t.Context(), held.MessageID, w.now)
+	if e := bob.entry(held.MessageID); !errors.Is(err, fault.InvalidArgument) || e.State != store.PendingApproval {
+		t.Errorf("%+v, %v", e, err)
+	}
+	if _, err := bob.node.Approve(t.Context(), held.MessageID, w.now-1); err != nil {
+		t.Error(err)
+	}
+}
+
 // TestApprovalEnds: what nobody decides about in time, and what is denied, is
 // rejected here, and stays so: no attempt is made, no receipt counts, no approval
 // comes any more.
@@ -105,7 +122,6 @@ func TestApprovalEnds(t *testing.T) {
 			bob.world.now += 50
 			return bob.node.ExpireDue(bob.t.Context(), bob.world.now)
 		}, delivery.ReasonApprovalExpired, 50},
-		"nobody has noticed": {func(bob *endpoint, _ string) error { bob.world.now += 70; return nil }, delivery.ReasonApprovalExpired, 50},
 		"denied": {func(bob *endpoint, id string) error {
 			bob.world.now += 7
 			_, err := bob.node.Deny(bob.t.Context(), id, bob.world.now)
@@ -418,6 +434,9 @@ func TestWithheldOnceMore(t *testing.T) {
 	}
 }
 
+// check is CheckPolicy of the policy that the node has.
+func (e *endpoint) check() error { return e.node.CheckPolicy(e.t.Context(), e.node.TestOnlyPolicy()) }
+
 // A rule about somebody whom nobody knows any more sets aside what comes.
 func TestUnknownRuleWithholds(t *testing.T) {
 	_, alice, bob := friends(t)
@@ -426,15 +445,34 @@ func TestUnknownRuleWithholds(t *testing.T) {
 	if got := alice.pullOne(delivery.Delivered, ""); got.Withheld == nil || len(alice.inbox()) != 0 {
 		t.Errorf("result %+v", got)
 	}
-	if err := alice.node.CheckPolicy(t.Context()); !errors.Is(err, fault.InvalidArgument) {
+	if err := alice.check(); !errors.Is(err, fault.InvalidArgument) {
 		t.Errorf("check: %v", err)
 	}
 	alice.update(func(tx *store.Tx) error { return tx.SetName(alice.id.ACEID(), "mallory") })
-	if err := alice.node.CheckPolicy(t.Context()); err != nil {
+	if err := alice.check(); err != nil {
 		t.Errorf("check: %v", err)
 	}
 	bob.send(alice, "y")
 	if got := alice.pullOne(delivery.Delivered, ""); got.Message == nil {
 		t.Errorf("of somebody else: %+v", got)
+	}
+}
+
+// A message that was abandoned while it was held, as those of a backup are, is not
+// called approved.
+func TestAbandonedIsNotApproved(t *testing.T) {
+	w, alice, bob := friends(t)
+	bob.under(policy.Rule{Do: policy.Ask})
+	held := bob.enqueue(alice, "x")
+	bob.update(func(tx *store.Tx) error {
+		e, _, err := tx.Outbox(held.MessageID)
+		if err != nil {
+			return err
+		}
+		e.State, e.SettledAt, e.Abandoned = store.Expired, w.now, true
+		return tx.SaveOutbox(e)
+	})
+	if _, err := bob.node.Approve(t.Context(), held.MessageID, w.now); !errors.Is(err, fault.InvalidArgument) {
+		t.Errorf("approved: %v", err)
 	}
 }

@@ -14,6 +14,7 @@ const (
 	ReasonNoIdentity      = "identity_unusable" // no signing key is in force: the message waits
 	ReasonBlocked         = "peer_blocked"      // by the owner: the message waits
 	ReasonNoPermit        = "permit_missing"    // no valid one is held: the message waits
+	ReasonClock           = "clock_refused"     // its relay and ours refuse what is signed by it: the message waits
 	ReasonDenied          = "denied_by_owner"   // who was asked: the message is rejected
 	ReasonApprovalExpired = "approval_expired"  // nobody decided in time: the message is rejected
 )

@@ -41,6 +41,9 @@ func (n *Node) tryReceipt(ctx context.Context, to string, body ReceiptBody, now 
 	if err != nil {
 		return n.unsent(ctx, to, body.MessageID, err, now)
 	}
+	if err := n.sealReceipt(r); err != nil {
+		return err
+	}
 	return n.postReceipt(ctx, r)
 }
 
@@ -69,6 +72,7 @@ type outgoingReceipt struct {
 	now, t  int64             // when it was made, and what it is signed with
 	permit  *admission.Permit // of the peer, nil for none
 	renewal *admission.Permit // that it carries, nil for none
+	sealed  *packet.Packet    // nil before sealReceipt
 }
 
 // prepareReceipt makes a receipt for a peer whose descriptor may be encrypted
@@ -91,21 +95,23 @@ func (n *Node) prepareReceipt(tx *store.Tx, k *knownPeer, p peer, body ReceiptBo
 	return r, err
 }
 
-// postReceipt seals and posts a receipt, and records the permit it carries as
+// sealReceipt makes the packet of a receipt.
+func (n *Node) sealReceipt(r *outgoingReceipt) error {
+	plaintext, err := r.content.Canonical()
+	if err != nil {
+		return err
+	}
+	r.sealed, err = packet.Seal(n.id, r.to.id, suite.NewMessageID(), r.t, plaintext, r.key)
+	return err
+}
+
+// postReceipt posts a receipt that is sealed, and records the permit it carries as
 // issued.
 func (n *Node) postReceipt(ctx context.Context, r *outgoingReceipt) error {
 	if err := n.findReceiptPermit(ctx, r); err != nil {
 		return err
 	}
-	plaintext, err := r.content.Canonical()
-	if err != nil {
-		return err
-	}
-	sealed, err := packet.Seal(n.id, r.to.id, suite.NewMessageID(), r.t, plaintext, r.key)
-	if err != nil {
-		return err
-	}
-	if _, err := n.postCore(ctx, r.to.id, r.to.agent.Relays, sealed, r.permit); err != nil {
+	if _, err := n.postCore(ctx, r.to.id, r.to.agent.Relays, r.sealed, r.permit); err != nil {
 		return n.unsent(ctx, r.to.id, r.answers, err, r.now)
 	}
 	return n.recordIssued(ctx, r.to.id, r.renewal, r.now)

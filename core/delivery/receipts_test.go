@@ -113,9 +113,9 @@ func (e *endpoint) moveTo(peer *endpoint, relays ...string) {
 	}
 }
 
-// TestDeafPeerDoesNotKeepTheInbox: however many messages it has sent, those of
-// others are receipted and acknowledged after MAX_FETCH_ATTEMPTS fetches, since
-// none of the fetches had a final disposition for any of them.
+// TestDeafPeerDoesNotKeepTheInbox: however many messages it has sent, those of others
+// are receipted with the first fetch, and acknowledged after MAX_FETCH_ATTEMPTS, since
+// none of the fetches had a final disposition for any of the others.
 func TestDeafPeerDoesNotKeepTheInbox(t *testing.T) {
 	w, alice, bob := friends(t)
 	carol := w.newEndpoint(t, "", nil)
@@ -128,15 +128,14 @@ func TestDeafPeerDoesNotKeepTheInbox(t *testing.T) {
 		bob.send(alice, "x")
 	}
 	out := carol.send(alice, "y")
-	for fetch := range wire.MaxFetchAttempts {
-		if carol.pull(); carol.entry(out.MessageID).State != store.Pending {
-			t.Fatalf("after %d fetches: settled: the test does not look", fetch)
+	for range wire.MaxFetchAttempts {
+		if left := len(w.queues[alice.id.ACEID()]); left != 6 {
+			t.Errorf("%d entries are left at the relay", left)
 		}
 		alice.pull()
-	}
-	carol.pull()
-	if e := carol.entry(out.MessageID); e.State != store.Delivered {
-		t.Errorf("after %d fetches the message of another is %s", wire.MaxFetchAttempts, e.State)
+		if carol.pull(); carol.entry(out.MessageID).State != store.Delivered {
+			t.Error("the message of another has no receipt")
+		}
 	}
 	if left := len(w.queues[alice.id.ACEID()]); left != 0 {
 		t.Errorf("%d entries are left at the relay", left)

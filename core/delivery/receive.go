@@ -15,10 +15,12 @@ import (
 
 // incoming is one packet on its way through the receive pipeline.
 type incoming struct {
-	n     *Node
-	now   int64
-	tx    *store.Tx // of the chunk that it is part of, nil for a packet by itself
-	known *known    // in the open transaction
+	n       *Node
+	now     int64
+	entry   Entry
+	outside *outside
+	tx      *store.Tx // of the chunk that it is part of, nil for a packet by itself
+	known   *known    // in the open transaction
 
 	packet    *packet.Packet
 	sender    peer       // as the store held it at step 2
@@ -43,8 +45,8 @@ type incoming struct {
 // receive takes one packet through the pipeline of 06#receive-pipeline, all but
 // the acknowledgement. The error is the end of ctx or a failure to record the
 // outcome; every other failure is the outcome of the packet.
-func (n *Node) receive(ctx context.Context, e Entry, now int64) (Result, error) {
-	in := &incoming{n: n, now: now}
+func (n *Node) receive(ctx context.Context, e Entry, now int64, o *outside) (Result, error) {
+	in := &incoming{n: n, now: now, entry: e, outside: o}
 	return in.finish(ctx, in.run(ctx, e.Packet))
 }
 
@@ -175,6 +177,7 @@ func (in *incoming) conclude(ctx context.Context, err error) error {
 		r.Outcome = Delivered
 	case errors.As(err, &s):
 		r.Outcome, r.Code = s.outcome, fault.CodeOf(s.cause)
+		r.Elsewhere = s.outcome == Retry
 	default:
 		r.Outcome, r.Code = Retry, fault.CodeOf(err) // step 10: storage failure
 	}
@@ -195,7 +198,10 @@ func (in *incoming) answer(ctx context.Context) error {
 	if !due {
 		return nil
 	}
-	return in.answered(ctx, in.n.sendReceipt(ctx, in.packet.From, body, in.now))
+	n, to, now := in.n, in.packet.From, in.now
+	return in.answered(ctx, in.outside.do(ctx, in.outside.receipt(in.entry, to, nil, func(ctx context.Context) error {
+		return n.sendReceipt(ctx, to, body, now)
+	})))
 }
 
 // replyDue reports whether the packet is a contact request that was accepted.
@@ -209,7 +215,8 @@ func (in *incoming) answered(ctx context.Context, err error) error {
 		return ctx.Err()
 	}
 	if err != nil {
-		in.result.Outcome, in.result.Code, in.result.Unreceipted = Retry, fault.CodeOf(err), true
+		in.result.Outcome, in.result.Code = Retry, fault.CodeOf(err)
+		in.result.Elsewhere, in.result.Unreceipted = true, true
 	}
 	return nil
 }

@@ -20,28 +20,29 @@ func (n *Node) delegation() string {
 	return state.Events()[d.Seq].Hash
 }
 
-// PermitsDue returns the admitted peers that have not been issued a permit under
-// the current delegation (05#delivery-permits): a request carries it to them. It
-// costs what is due. Without a usable identity nothing is.
-func (n *Node) PermitsDue(ctx context.Context, now int64) (due []store.Contact, err error) {
+// RefreshesDue returns the admitted peers to whom a request is due: those that have
+// not been issued a permit under the current delegation (05#delivery-permits), and
+// those that may encrypt to a prekey that was lost (see [RotatePublished]), whom it
+// brings the descriptor. It costs what is due. Without a usable identity nothing is.
+func (n *Node) RefreshesDue(ctx context.Context, now int64) (due []store.Contact, err error) {
 	if !n.id.State().Usable(now) {
 		return nil, nil
 	}
 	err = n.store.View(ctx, func(tx *store.Tx) error {
-		due, err = tx.ContactsDueAPermit(n.delegation())
+		due, err = tx.ContactsDueARefresh(n.delegation(), now)
 		return err
 	})
 	return due, err
 }
 
-// PermitDue reports whether a peer is one of those of [Node.PermitsDue], and a
-// request could carry the permit now.
-func (n *Node) PermitDue(ctx context.Context, peer string, now int64) (due bool, err error) {
+// RefreshDue reports whether a peer is one of those of [Node.RefreshesDue], and a
+// request could go now.
+func (n *Node) RefreshDue(ctx context.Context, peer string, now int64) (due bool, err error) {
 	if !n.id.State().Usable(now) {
 		return false, nil
 	}
 	err = n.store.View(ctx, func(tx *store.Tx) error {
-		if due, err = tx.ContactDueAPermit(peer, n.delegation()); err != nil || !due {
+		if due, err = tx.ContactDueARefresh(peer, n.delegation(), now); err != nil || !due {
 			return err
 		}
 		own, err := n.ownAgent(tx, now)

@@ -26,7 +26,7 @@ func (n *Node) checkSend(tx *store.Tx, entry store.OutboxEntry, body wire.Value,
 // receipt comes, also a late one (08#sender-state-and-busy-threads steps 2 and
 // 4).
 func (n *Node) commitSent(tx *store.Tx, entry store.OutboxEntry, now int64) error {
-	rule, ok := n.profiles.Rule(entry.Type)
+	rule, profileID, ok := n.profiles.CommitRule(entry.Type)
 	if !ok {
 		return nil
 	}
@@ -34,7 +34,8 @@ func (n *Node) commitSent(tx *store.Tx, entry store.OutboxEntry, now int64) erro
 	if err != nil {
 		return err
 	}
-	return rule.Commit(n.ruleState(tx, entry.Type, nil, now), n.sendEvent(entry), content.Body)
+	state := profile.State{Local: n.id.ACEID(), Now: now, Threads: Threads(tx, profileID, n.id.ACEID())}
+	return rule.Commit(state, n.sendEvent(entry), content.Body)
 }
 
 func (n *Node) sendEvent(entry store.OutboxEntry) profile.Event {

@@ -156,7 +156,7 @@ func TestFullReceiverHolds(t *testing.T) {
 	for range wire.MaxFetchAttempts {
 		alice.pullOne(delivery.Hold, fault.ReceiverCapacity)
 	}
-	alice.update(func(tx *store.Tx) error { _, err := tx.SetHandled(bob.id.ACEID(), first.MessageID); return err })
+	alice.update(func(tx *store.Tx) error { _, err := tx.SetHandled(bob.id.ACEID(), first.MessageID, 1); return err })
 	alice.pullOne(delivery.Delivered, "")
 }
 
@@ -356,7 +356,7 @@ func TestRequestIDIsIdempotent(t *testing.T) {
 	}
 }
 
-// An attempt that the host stops is none: it leaves no count and no schedule.
+// An attempt that the host stops is none: it leaves no count, no schedule and no claim.
 func TestInterruptedAttempt(t *testing.T) {
 	w, alice, bob := friends(t)
 	entry := bob.enqueue(alice, "x")
@@ -373,7 +373,7 @@ func TestInterruptedAttempt(t *testing.T) {
 	if !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
-	if after.Attempts != 0 || after.NextAttemptAt != entry.NextAttemptAt || after.ClaimedUntil != 0 || after.Prekey != "" {
+	if after.Attempts != 0 || after.NextAttemptAt != entry.NextAttemptAt || after.ClaimedUntil > w.now || after.Prekey != "" {
 		t.Errorf("it left %+v", after)
 	}
 }

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"context"
+	"errors"
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/fault"
@@ -57,11 +58,31 @@ func (n *Node) post(ctx context.Context, relays []string, p *packet.Packet, perm
 		if ctx.Err() != nil {
 			return "", ctx.Err()
 		}
-		if err == nil || isTransient(failed) && !isTransient(err) {
+		if postWeight(failed) > postWeight(err) {
 			asked, err = relay, failed
 		}
 	}
 	return asked, err
+}
+
+// postWeight orders the failures of a peer's relays, 0 for none: one that may pass says
+// most, and that our clock is refused least: the others have found it right.
+func postWeight(failure error) int {
+	switch {
+	case failure == nil:
+		return 0
+	case clockRefused(failure):
+		return 1
+	case isTransient(failure):
+		return 3
+	}
+	return 2
+}
+
+// clockRefused reports whether a relay has refused what is signed now for its time.
+func clockRefused(failure error) bool {
+	var f *fault.Error
+	return errors.As(failure, &f) && f.Remote == string(fault.StaleTimestamp)
 }
 
 // postCore posts a packet of the core profile, which is dated with the clock.

@@ -21,7 +21,8 @@ type Standing struct {
 // PermitStanding tells of the newest permit of one direction.
 type PermitStanding struct {
 	ExpiresAt int64 // 0: there is none
-	Valid     bool  // it verifies now
+	IssuedAt  int64
+	Valid     bool // it verifies now
 }
 
 // Standing returns how things stand with a peer. Code: storage_failed.
@@ -49,7 +50,7 @@ func (n *Node) permitStanding(tx *store.Tx, id string, d store.PermitDirection, 
 	if err != nil || !ok {
 		return s, err
 	}
-	s.ExpiresAt = kept.ExpiresAt
+	s.ExpiresAt, s.IssuedAt = kept.ExpiresAt, kept.IssuedAt
 	s.Valid, err = n.isValid(tx, store.PeerPermit{Peer: id, Direction: d, Permit: kept}, now)
 	return s, err
 }

@@ -51,7 +51,7 @@ func (in *incoming) refreshPin(ctx context.Context) (behind bool, err error) {
 	if err := in.claimRefresh(ctx); err != nil {
 		return false, err
 	}
-	p, err := in.n.refreshed(ctx, in.sender, in.now)
+	p, err := in.refreshed(ctx)
 	switch {
 	case isTransient(err):
 		return false, retry(err)
@@ -61,6 +61,24 @@ func (in *incoming) refreshPin(ctx context.Context) (behind bool, err error) {
 	}
 	in.sender = p
 	return in.isBehind(p.pin), nil
+}
+
+// refreshed returns the sender with a descriptor fetched now.
+func (in *incoming) refreshed(ctx context.Context) (peer, error) {
+	n, before, now := in.n, in.sender, in.now
+	var relays []string
+	if before.agent != nil {
+		relays = before.agent.Relays
+	}
+	var after peer
+	err := in.outside.do(ctx, newErrand("lookup", before.id, relays, func(ctx context.Context) (err error) {
+		after, err = n.refreshed(ctx, before, now)
+		return err
+	}))
+	if err != nil {
+		return before, err
+	}
+	return after, nil
 }
 
 // isBehind reports whether the packet names a delegation newer than the pinned
@@ -196,7 +214,7 @@ func (in *incoming) checkReceipt(ctx context.Context) (err error) {
 	if in.tx != nil {
 		return errAlone
 	}
-	if p, err := in.n.refreshed(ctx, in.sender, in.now); err == nil {
+	if p, err := in.refreshed(ctx); err == nil {
 		in.current = p.agent.PrekeyID
 	}
 	return ctx.Err()

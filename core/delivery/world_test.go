@@ -37,6 +37,8 @@ type world struct {
 	refuse error    // what Post answers, nil: it queues
 	lookup error    // what Lookup answers, nil: it looks up
 	asked  int      // lookups
+
+	clockRefused bool // by the home relays, whatever they answer else
 }
 
 func newWorld() *world {
@@ -218,7 +220,7 @@ func befriend(a, b *endpoint) {
 func (e *endpoint) pull() []delivery.Result {
 	e.t.Helper()
 	var results []delivery.Result
-	_, err := e.node.Pull(e.t.Context(), delivery.Pulling{Since: "-", Clock: e.world.clock, On: func(r delivery.Result) { results = append(results, r) }})
+	_, err := e.node.Pull(e.t.Context(), delivery.Pulling{Clock: e.world.clock, On: func(r delivery.Result) { results = append(results, r) }})
 	if err != nil {
 		e.t.Fatal(err)
 	}
@@ -441,6 +443,8 @@ func (n *endpointNet) Inbox(_ context.Context, since string, _ int64) ([]deliver
 	}
 	return page, nil
 }
+
+func (n *endpointNet) ClockRefused(context.Context, int64) bool { return n.clockRefused }
 
 func (n *endpointNet) Ack(_ context.Context, through string, _ int64) error {
 	n.mu.Lock()

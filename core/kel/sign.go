@@ -140,6 +140,26 @@ func (i *Identity) SigningTime(now int64) int64 { return max(now, i.state.LastTS
 // signature behind the end of the delegation.
 var ErrDelegationEnded = errors.New("signing delegation ended")
 
+// CheckSigning reports whether the identity can sign at t, which comes from
+// [Identity.SigningTime] (01#operational-signatures). The signer is not asked.
+// Codes: identity_unavailable, with [ErrDelegationEnded] in the chain behind the
+// end of the delegation; invalid_argument for a broken clock.
+func (i *Identity) CheckSigning(t int64) error {
+	if err := wire.CheckTime(t); err != nil {
+		return fault.Wrap(fault.InvalidArgument, err)
+	}
+	d := i.state.delegated
+	switch {
+	case d == nil:
+		return fault.New(fault.IdentityUnavailable, "identity has no signing delegation")
+	case t < i.state.LastTS():
+		return fault.New(fault.IdentityUnavailable, "signing time %d is before the last event of the identity", t)
+	case !i.state.Usable(t):
+		return fault.Wrap(fault.IdentityUnavailable, fmt.Errorf("%w at %d", ErrDelegationEnded, d.NotAfter))
+	}
+	return nil
+}
+
 // Sign checks the identity at t, as 01#operational-signatures asks of a
 // signer, and signs action over payload. t comes from [Identity.SigningTime],
 // or is later where 04#verification asks for more.
@@ -147,18 +167,11 @@ var ErrDelegationEnded = errors.New("signing delegation ended")
 // Codes: identity_unavailable for an identity that cannot sign at t, a signer
 // of another key or one that fails; invalid_argument for a broken clock.
 func (i *Identity) Sign(action string, t int64, payload []byte) (wire.Signature, error) {
-	if err := wire.CheckTime(t); err != nil {
-		return wire.Signature{}, fault.Wrap(fault.InvalidArgument, err)
+	if err := i.CheckSigning(t); err != nil {
+		return wire.Signature{}, err
 	}
 	d := i.state.delegated
-	switch {
-	case d == nil:
-		return wire.Signature{}, fault.New(fault.IdentityUnavailable, "identity has no signing delegation")
-	case t < i.state.LastTS():
-		return wire.Signature{}, fault.New(fault.IdentityUnavailable, "signing time %d is before the last event of the identity", t)
-	case !i.state.Usable(t):
-		return wire.Signature{}, fault.Wrap(fault.IdentityUnavailable, fmt.Errorf("%w at %d", ErrDelegationEnded, d.NotAfter))
-	case !bytes.Equal(i.signer.PublicKey(), d.Key):
+	if !bytes.Equal(i.signer.PublicKey(), d.Key) {
 		return wire.Signature{}, fault.New(fault.IdentityUnavailable, "signing key is not that of the delegation at seq %d", d.Seq)
 	}
 	value, err := i.signer.Sign(Message(i.state.aceID, t, wire.Decimal(d.Seq), payload), action)

@@ -106,6 +106,32 @@ func (s *Set) Govern(r Rule) error {
 	return nil
 }
 
+// late is a rule of a profile that is not enabled.
+type late struct {
+	rule    Rule
+	profile string
+}
+
+// GovernLate has a rule of a profile that is not installed commit the messages that
+// were sent while it was.
+func (s *Set) GovernLate(r Rule, profileID string) {
+	for _, name := range r.Types() {
+		s.late[name] = late{r, profileID}
+	}
+}
+
+// CommitRule is Rule for a message that was sent, and returns the ID of its profile,
+// which may not be installed any more: its receipt commits it all the same, or the two
+// ends would know different states for good (08#sender-state-and-busy-threads step 2).
+func (s *Set) CommitRule(messageType string) (r Rule, profileID string, ok bool) {
+	if msg, installed := s.types[messageType]; installed {
+		r, ok = s.rules[messageType]
+		return r, msg.Profile, ok
+	}
+	l, ok := s.late[messageType]
+	return l.rule, l.profile, ok
+}
+
 // Governed returns the message types that a rule governs, sorted.
 func (s *Set) Governed() []string { return slices.Sorted(maps.Keys(s.rules)) }
 

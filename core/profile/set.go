@@ -14,12 +14,13 @@ type Set struct {
 	manifests []*Manifest         // core first, then in the order of installation
 	types     map[string]*Message // by message type
 	rules     map[string]Rule     // by message type
+	late      map[string]late     // by message type that is not installed
 }
 
 // NewSet returns the set that holds the core profile alone.
 func NewSet() *Set {
 	core := official("core")
-	s := &Set{types: map[string]*Message{}, rules: map[string]Rule{}}
+	s := &Set{types: map[string]*Message{}, rules: map[string]Rule{}, late: map[string]late{}}
 	s.add(core)
 	return s
 }

@@ -164,7 +164,11 @@ func (c *Conn) check(rc int32) error {
 }
 
 func (c *Conn) failure(rc int32) error {
-	return c.wrap(&Error{code: int(rc), message: libc.GoString(sqlite3.Xsqlite3_errmsg(c.tls, c.db))})
+	message := libc.GoString(sqlite3.Xsqlite3_errmsg(c.tls, c.db))
+	if rc == sqlite3.SQLITE_IOERR_SHMSIZE { // of which the message says no more than that the disk failed
+		message = "no room on the disk: " + message
+	}
+	return c.wrap(&Error{code: int(rc), message: message})
 }
 
 // Error is a result code of SQLite with its message.
@@ -186,6 +190,22 @@ func IsBusy(err error) bool {
 	}
 	primary := e.code & 0xff
 	return primary == sqlite3.SQLITE_BUSY || primary == sqlite3.SQLITE_LOCKED
+}
+
+// IsDamage reports whether err says that what is in the file is not what was
+// written there: no database, a page that is wrong, or a table or a value that is not
+// as a statement expects it. A disk that fails or has no room, a file that cannot be
+// opened, a lock and want of memory say nothing of that.
+func IsDamage(err error) bool {
+	var e *Error
+	if !errors.As(err, &e) {
+		return err != nil && !errors.Is(err, errNoMemory)
+	}
+	switch e.code & 0xff {
+	case sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB, sqlite3.SQLITE_ERROR:
+		return true
+	}
+	return false
 }
 
 var errNoMemory = errors.New("out of memory")

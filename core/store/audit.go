@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/ace-toolkit/ace/core/audit"
@@ -15,15 +16,19 @@ type AuditBounds struct {
 // defaultAuditBounds hold until [Store.BoundAudit] sets others.
 var defaultAuditBounds = AuditBounds{Seconds: 90 * 86400, Rows: 100_000}
 
-// BoundAudit sets how much of the audit log is kept. A member of 0 is the usual
-// one: 90 days, 100,000 rows. It is called before others use the store.
+// BoundAudit sets how much of the audit log is kept from then on. A member of 0 is
+// the usual one: 90 days, 100,000 rows.
 func (s *Store) BoundAudit(b AuditBounds) {
-	if b.Seconds > 0 {
-		s.auditBounds.Seconds = b.Seconds
+	b = AuditBounds{Seconds: cmp.Or(b.Seconds, defaultAuditBounds.Seconds), Rows: cmp.Or(b.Rows, defaultAuditBounds.Rows)}
+	s.auditBounds.Store(&b)
+}
+
+// audited returns how much is kept now.
+func (s *Store) audited() AuditBounds {
+	if b := s.auditBounds.Load(); b != nil {
+		return *b
 	}
-	if b.Rows > 0 {
-		s.auditBounds.Rows = b.Rows
-	}
+	return defaultAuditBounds
 }
 
 // Audit is a row of the audit log. Members that do not apply are "" and 0.
@@ -51,7 +56,7 @@ func (tx *Tx) AddAudit(a Audit) error {
 	var seq int64
 	_, err := tx.get("INSERT INTO audit ("+auditColumns+") VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?) RETURNING seq",
 		[]any{a.At, string(a.Event), a.Code, a.Peer, a.MessageID, a.Relay, a.KELSeq, a.ExpiresAt, a.Count}, &seq)
-	if err != nil || seq%tx.store.auditBounds.every() != 0 {
+	if err != nil || seq%tx.store.audited().every() != 0 {
 		return err
 	}
 	return tx.trimAudit()
@@ -68,7 +73,7 @@ func (tx *Tx) trimAudit() error {
 	if _, err := tx.get("SELECT count(*) FROM audit", nil, &rows); err != nil {
 		return err
 	}
-	over := rows - tx.store.auditBounds.Rows
+	over := rows - tx.store.audited().Rows
 	if over <= 0 {
 		return nil
 	}
@@ -81,7 +86,7 @@ func (tx *Tx) trimAudit() error {
 
 // PruneAudit removes the rows that are too old at now.
 func (tx *Tx) PruneAudit(now int64) error {
-	return tx.run("DELETE FROM audit WHERE at <= ?", now-tx.store.auditBounds.Seconds)
+	return tx.run("DELETE FROM audit WHERE at <= ?", now-tx.store.audited().Seconds)
 }
 
 // AuditFilter selects rows of the audit log. Zero members select everything.

@@ -52,7 +52,7 @@ func TestContactsDueAPermit(t *testing.T) {
 	want := func(delegation string, peers ...string) {
 		t.Helper()
 		update(t, s, func(tx *store.Tx) error {
-			due, err := tx.ContactsDueAPermit(delegation)
+			due, err := tx.ContactsDueARefresh(delegation, 5)
 			var got []string
 			for _, c := range due {
 				got = append(got, c.Peer)
@@ -73,6 +73,44 @@ func TestContactsDueAPermit(t *testing.T) {
 		check(t, err, len(all) == 2 && all[0].Direction == store.PermitHeld && all[1].Delegation == "d2", "permits %+v", all)
 		return nil
 	})
+}
+
+// A lost prekey makes those that are admitted then due, until its descriptors have
+// ended or they were told of another one, whatever else is written of them.
+func TestContactsDueALostPrekey(t *testing.T) {
+	s := newStore(t)
+	row := func(peer, state string) store.Contact { return store.Contact{Peer: peer, State: state, Since: 1} }
+	const carl = "ace:sha256:cccc"
+	update(t, s, func(tx *store.Tx) error {
+		return errors.Join(
+			tx.SetContact(row(alice, "admitted")), tx.SetContact(row(bob, "admitted")), tx.SetContact(row(carl, "pending")),
+			tx.SetPermit(bob, store.PermitIssued, store.Permit{Raw: []byte("{}"), Delegation: "d1"}), tx.SetPrekeyLost(9),
+		)
+	})
+	want := func(now int64, peers ...string) {
+		t.Helper()
+		update(t, s, func(tx *store.Tx) error {
+			due, err := tx.ContactsDueARefresh("d1", now)
+			var got []string
+			for _, c := range due {
+				got = append(got, c.Peer)
+				one, err := tx.ContactDueARefresh(c.Peer, "d1", now)
+				check(t, err, one, "%s alone is not due at %d", c.Peer, now)
+			}
+			check(t, err, reflect.DeepEqual(got, peers), "at %d: %v", now, got)
+			return nil
+		})
+	}
+	want(8, alice, bob)
+	want(9, alice) // without a permit
+	update(t, s, func(tx *store.Tx) error {
+		return errors.Join(tx.SetContact(row(bob, "admitted")), tx.SetContact(row(carl, "admitted")),
+			tx.SetPermit(alice, store.PermitIssued, store.Permit{Raw: []byte("{}"), Delegation: "d1"}),
+			tx.SetPermit(carl, store.PermitIssued, store.Permit{Raw: []byte("{}"), Delegation: "d1"}))
+	})
+	want(8, alice, bob)
+	update(t, s, func(tx *store.Tx) error { return tx.ClearPrekeyLost(bob) })
+	want(8, alice)
 }
 
 func TestPruning(t *testing.T) {

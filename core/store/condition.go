@@ -17,6 +17,9 @@ type Condition struct {
 	Bytes    int64 // of the database
 	LogBytes int64 // of the write-ahead log beside it
 	Damage   string
+	// Unread is why it cannot be read now, which says nothing of damage: no room on
+	// the disk, a disk that fails, or another process that has it (lock_busy).
+	Unread error
 	// Version is that of the schema. One of an older program is brought to ours
 	// when the store is opened. What follows is read only of one that is ours.
 	Version, OurVersion int
@@ -24,17 +27,18 @@ type Condition struct {
 	Unhandled           int64
 	Pending             int64 // messages of the Outbox without an outcome
 	Overdue             int64 // of these, the attempts that should have been made
+	Postponed           int64 // of these, those that a clock which was ahead has put off
 	Ending              int64 // of these, first attempted so long ago that their time ends
 	Quarantined         int64
 	NewestAt            int64 // the latest time at which a message came or was queued, 0 for none
 }
 
 // Examine looks at the store at path from outside, without its vault key and
-// without changing it, as far as it can be read: what cannot is its Damage. The
-// attempts that were due at overdue or before count as overdue, the messages first
-// attempted at ending or before as ending. All pages are read. Code:
-// storage_failed.
-func Examine(ctx context.Context, path string, overdue, ending int64) (c Condition, err error) {
+// without changing it, as far as it can be read at now: what reads wrong is its Damage,
+// and what keeps it from being read is Unread. The attempts that were due at overdue or
+// before count as overdue, the messages first attempted at ending or before as ending.
+// All pages are read. Code: storage_failed.
+func Examine(ctx context.Context, path string, now, overdue, ending int64) (c Condition, err error) {
 	c.OurVersion = len(migrations)
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -52,21 +56,30 @@ func Examine(ctx context.Context, path string, overdue, ending int64) (c Conditi
 	}
 	conn, err := sqlconn.Open(sqlconn.FileURI(path), coded, "busy_timeout(1000)", "query_only(ON)")
 	if err != nil {
-		c.Damage = err.Error()
+		c.fail(err)
 		return c, nil
 	}
 	defer conn.Close()
 	conn.KeepLog()
-	if err := c.read(&Tx{ctx: ctx, conn: conn}, overdue, ending); err != nil {
+	if err := c.read(&Tx{ctx: ctx, conn: conn}, now, overdue, ending); err != nil {
 		if ctx.Err() != nil {
 			return c, ctx.Err()
 		}
-		c.Damage = err.Error()
+		c.fail(err)
 	}
 	return c, nil
 }
 
-func (c *Condition) read(tx *Tx, overdue, ending int64) error {
+// fail notes what reading ended with.
+func (c *Condition) fail(err error) {
+	if !sqlconn.IsDamage(err) {
+		c.Unread = err
+		return
+	}
+	c.Damage = err.Error()
+}
+
+func (c *Condition) read(tx *Tx, now, overdue, ending int64) error {
 	var whole string
 	if _, err := tx.get("PRAGMA quick_check(1)", nil, &whole); err != nil {
 		return err
@@ -84,9 +97,10 @@ func (c *Condition) read(tx *Tx, overdue, ending int64) error {
 		into  any
 	}{
 		{"SELECT coalesce((SELECT value FROM note WHERE name = 'identity'), '')", nil, &c.Identity},
-		{"SELECT coalesce((SELECT max(seq) FROM message), 0) - value FROM counter WHERE name = 'handled'", nil, &c.Unhandled},
+		{countUnhandled, nil, &c.Unhandled},
 		{"SELECT count(*) FROM outbox WHERE state = 'pending'", nil, &c.Pending},
 		{"SELECT count(*) FROM outbox WHERE state = 'pending' AND next_attempt_at <= ?", []any{overdue}, &c.Overdue},
+		{"SELECT count(*) FROM outbox WHERE " + postponed, []any{now, LongestDelay}, &c.Postponed},
 		{"SELECT count(*) FROM outbox WHERE state = 'pending' AND attempts > 0 AND first_attempt_at <= ?", []any{ending}, &c.Ending},
 		{"SELECT count(*) FROM quarantine", nil, &c.Quarantined},
 		{"SELECT max(coalesce((SELECT max(received_at) FROM message), 0), coalesce((SELECT max(created_at) FROM outbox), 0))", nil, &c.NewestAt},

@@ -31,24 +31,54 @@ func (tx *Tx) Contacts(now int64) ([]Contact, error) {
 
 // SetContact writes a row, in place of any the peer has.
 func (tx *Tx) SetContact(c Contact) error {
-	return tx.run(`INSERT OR REPLACE INTO contact (`+contactColumns+`, permit_under)
-		VALUES (?, ?, ?, ?, ?, coalesce((SELECT delegation FROM permit WHERE peer = ? AND direction = 'issued'), ''))`,
-		c.Peer, c.State, c.Profile, c.Since, c.ExpiresAt, c.Peer)
+	return tx.run(`INSERT OR REPLACE INTO contact (`+contactColumns+`, permit_under, prekey_lost_until)
+		VALUES (?, ?, ?, ?, ?, coalesce((SELECT delegation FROM permit WHERE peer = ? AND direction = 'issued'), ''),
+			coalesce((SELECT prekey_lost_until FROM contact WHERE peer = ?), 0))`,
+		c.Peer, c.State, c.Profile, c.Since, c.ExpiresAt, c.Peer, c.Peer)
 }
 
-// Two ranges of the index: a comparison with <> would read all of it.
-const selectDueContacts = "SELECT " + contactColumns + " FROM contact WHERE state = 'admitted' AND permit_under < ? UNION ALL SELECT " +
-	contactColumns + " FROM contact WHERE state = 'admitted' AND permit_under > ? ORDER BY since, peer"
+// Two ranges of permit_under: a comparison with <> would read all of its index.
+const selectDueContacts = "SELECT " + contactColumns + " FROM contact WHERE state = 'admitted' AND permit_under < ? UNION SELECT " +
+	contactColumns + " FROM contact WHERE state = 'admitted' AND permit_under > ? UNION SELECT " +
+	contactColumns + " FROM contact WHERE state = 'admitted' AND prekey_lost_until <> 0 AND prekey_lost_until > ? ORDER BY since, peer"
 
-// ContactsDueAPermit returns the rows in state "admitted" whose peer's newest
-// issued permit was not signed under the given delegation, oldest first.
-func (tx *Tx) ContactsDueAPermit(delegation string) ([]Contact, error) {
-	return rows(tx, scanContact, selectDueContacts, delegation, delegation)
+// ContactsDueARefresh returns the rows in state "admitted" whose peer's newest
+// issued permit was not signed under the given delegation, or who may encrypt at
+// now to a prekey that was lost (see [Tx.SetPrekeyLost]), oldest first.
+func (tx *Tx) ContactsDueARefresh(delegation string, now int64) ([]Contact, error) {
+	return rows(tx, scanContact, selectDueContacts, delegation, delegation, now)
 }
 
-// ContactDueAPermit reports whether a peer is one of [Tx.ContactsDueAPermit].
+// ContactDueARefresh reports whether a peer is one of [Tx.ContactsDueARefresh].
+func (tx *Tx) ContactDueARefresh(peer, delegation string, now int64) (due bool, err error) {
+	if due, err = tx.ContactDueAPermit(peer, delegation); err != nil || due {
+		return due, err
+	}
+	return tx.PrekeyLost(peer, now)
+}
+
+// ContactDueAPermit reports whether a peer is admitted and its newest issued
+// permit was not signed under the given delegation.
 func (tx *Tx) ContactDueAPermit(peer, delegation string) (due bool, err error) {
 	return tx.get("SELECT 1 FROM contact WHERE peer = ? AND state = 'admitted' AND permit_under <> ?", []any{peer, delegation}, new(int))
+}
+
+// SetPrekeyLost notes that each peer that is admitted may encrypt, until the given
+// time, to a published prekey whose seed is not here.
+func (tx *Tx) SetPrekeyLost(until int64) error {
+	return tx.run("UPDATE contact SET prekey_lost_until = ? WHERE state = 'admitted'", until)
+}
+
+// ClearPrekeyLost takes back what [Tx.SetPrekeyLost] noted of a peer, which was
+// sent the prekey of now.
+func (tx *Tx) ClearPrekeyLost(peer string) error {
+	return tx.run("UPDATE contact SET prekey_lost_until = 0 WHERE peer = ?", peer)
+}
+
+// PrekeyLost reports whether a peer is admitted and may encrypt at now to a prekey
+// that was lost.
+func (tx *Tx) PrekeyLost(peer string, now int64) (lost bool, err error) {
+	return tx.get("SELECT 1 FROM contact WHERE peer = ? AND state = 'admitted' AND prekey_lost_until > ?", []any{peer, now}, new(int))
 }
 
 // DeleteContact removes the row of a peer.

@@ -53,6 +53,8 @@ type Quarantined struct {
 	Packet   []byte // canonical JSON
 	Code     string // of the last failure
 	At       int64
+	// Unreceipted says that it is done with, and only its receipt could not be sent.
+	Unreceipted bool
 }
 
 // AddQuarantine records an entry that was given up. The newest 100 are kept.
@@ -61,7 +63,7 @@ func (tx *Tx) AddQuarantine(q Quarantined) error {
 	if err != nil {
 		return err
 	}
-	if err := tx.run("INSERT INTO quarantine (seq, stream_id, packet, code, at) VALUES (?, ?, ?, ?, ?)", n, q.StreamID, q.Packet, q.Code, q.At); err != nil {
+	if err := tx.run("INSERT INTO quarantine (seq, stream_id, packet, code, at, unreceipted) VALUES (?, ?, ?, ?, ?, ?)", n, q.StreamID, q.Packet, q.Code, q.At, q.Unreceipted); err != nil {
 		return err
 	}
 	return tx.run("DELETE FROM quarantine WHERE seq <= (SELECT seq FROM quarantine ORDER BY seq DESC LIMIT 1 OFFSET ?)", maxQuarantine)
@@ -70,9 +72,9 @@ func (tx *Tx) AddQuarantine(q Quarantined) error {
 // Quarantine returns the recorded entries, oldest first.
 func (tx *Tx) Quarantine() ([]Quarantined, error) {
 	return rows(tx, func(r scanner) (q Quarantined, err error) {
-		return q, r.Scan(&q.ID, &q.StreamID, &q.Packet, &q.Code, &q.At)
+		return q, r.Scan(&q.ID, &q.StreamID, &q.Packet, &q.Code, &q.At, &q.Unreceipted)
 	},
-		"SELECT seq, stream_id, packet, code, at FROM quarantine ORDER BY seq")
+		"SELECT seq, stream_id, packet, code, at, unreceipted FROM quarantine ORDER BY seq")
 }
 
 // DropQuarantined removes a recorded entry, and reports whether there was one.

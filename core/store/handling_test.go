@@ -38,7 +38,7 @@ func TestHandling(t *testing.T) {
 	}
 	is(row, 2)
 	before := again()
-	update(t, s, func(tx *store.Tx) error { _, err := tx.SetHandled(alice, "m"); return err })
+	update(t, s, func(tx *store.Tx) error { _, err := tx.SetHandled(alice, "m", 1); return err })
 	is(store.Handling{MessageID: "m", Peer: alice}, 1)
 	if again() != before {
 		t.Error("a mark put something before the handlers")
@@ -66,9 +66,9 @@ func TestHandling(t *testing.T) {
 		t.Error("nothing tells that it came back")
 	}
 	update(t, s, func(tx *store.Tx) error {
-		n, err := tx.SetAllHandled(bob)
+		n, err := tx.SetAllHandled(bob, 1)
 		check(t, err, n == 1, "%d of bob's marked", n)
-		n, err = tx.SetAllHandled("")
+		n, err = tx.SetAllHandled("", 1)
 		check(t, err, n == 1, "%d marked", n)
 		n, err = tx.CountUnhandled()
 		check(t, err, n == 0, "%d wait", n)

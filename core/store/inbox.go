@@ -13,13 +13,15 @@ type Message struct {
 	SentAt     int64
 	ReceivedAt int64
 	Handled    bool
+	HandledAt  int64 // when it was marked, 0 for not or unknown
+	HandledRun int   // the attempt of a handler that ended with it, 0 for another's mark
 	Damaged    error // storage_failed with [ErrDamaged] for a body that does not open, else nil
 }
 
-const messageColumns = "message_id, peer, type, thread_id, sealed, sent_at, received_at, handled"
+const messageColumns = "message_id, peer, type, thread_id, sealed, sent_at, received_at, handled, handled_at, handled_run"
 
 func (m *Message) fields() []any {
-	return []any{&m.MessageID, &m.Peer, &m.Type, &m.ThreadID, &m.Body, &m.SentAt, &m.ReceivedAt, &m.Handled}
+	return []any{&m.MessageID, &m.Peer, &m.Type, &m.ThreadID, &m.Body, &m.SentAt, &m.ReceivedAt, &m.Handled, &m.HandledAt, &m.HandledRun}
 }
 
 func (tx *Tx) scanMessage(r scanner) (m Message, err error) {
@@ -28,11 +30,18 @@ func (tx *Tx) scanMessage(r scanner) (m Message, err error) {
 	return m, err
 }
 
+// lastNumber is the last number (seq) that was given to a message.
+const lastNumber = `(SELECT max(value, coalesce((SELECT max(seq) FROM message), 0)) FROM counter WHERE name = 'message_removed')`
+
+// countUnhandled takes from the numbers that were given those that are not of a
+// message which waits.
+const countUnhandled = "SELECT " + lastNumber + " - value FROM counter WHERE name = 'handled'"
+
 // AddMessage stores a delivered message. One that is there already stays as it
 // is: the record of a message is written once per (peer, message ID).
 func (tx *Tx) AddMessage(m Message) error {
-	return tx.run("INSERT INTO message ("+messageColumns+") VALUES (?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING",
-		m.MessageID, m.Peer, m.Type, m.ThreadID, tx.sealBody(messageTable, m.Peer, m.MessageID, m.Body), m.SentAt, m.ReceivedAt, m.Handled)
+	return tx.run("INSERT INTO message (seq, "+messageColumns+") VALUES (1 + "+lastNumber+", ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING",
+		m.MessageID, m.Peer, m.Type, m.ThreadID, tx.sealBody(messageTable, m.Peer, m.MessageID, m.Body), m.SentAt, m.ReceivedAt, m.Handled, m.HandledAt, m.HandledRun)
 }
 
 // HasMessage reports whether there is a delivery record of a peer's message.
@@ -98,11 +107,16 @@ func (tx *Tx) MessagesWithPrefix(prefix, peer string, limit int) ([]Message, err
 		prefix, prefix+"~", peer, peer, limit)
 }
 
-// SetHandled marks the message of a peer with the given ID and reports whether
-// there is one.
-func (tx *Tx) SetHandled(peer, messageID string) (bool, error) {
-	return tx.mark("UPDATE message SET handled = 1 WHERE message_id = ? AND peer = ?", messageID, peer)
+// SetHandled marks the message of a peer with the given ID as handled at now and
+// reports whether there is one. A mark that is there stays.
+func (tx *Tx) SetHandled(peer, messageID string, now int64) (bool, error) {
+	return tx.mark("UPDATE message SET "+setHandled+" WHERE message_id = ? AND peer = ?", now, messageID, peer)
 }
+
+// setHandled ends a handler's attempt with the mark, if one is under way.
+const setHandled = `handled = 1, handled_at = CASE handled WHEN 0 THEN ? ELSE handled_at END,
+	handled_run = CASE handled WHEN 0 THEN coalesce((SELECT attempts FROM handling h
+		WHERE h.message_id = message.message_id AND h.peer = message.peer AND running), 0) ELSE handled_run END`
 
 // UnsetHandled takes that mark away, and forgets the attempts at a message that
 // had none. It reports whether there is one.
@@ -110,23 +124,23 @@ func (tx *Tx) UnsetHandled(peer, messageID string) (bool, error) {
 	if _, err := tx.mark("DELETE FROM handling WHERE message_id = ? AND peer = ?", messageID, peer); err != nil {
 		return false, err
 	}
-	return tx.mark("UPDATE message SET handled = 0 WHERE message_id = ? AND peer = ?", messageID, peer)
+	return tx.mark("UPDATE message SET handled = 0, handled_at = 0, handled_run = 0 WHERE message_id = ? AND peer = ?", messageID, peer)
 }
 
-func (tx *Tx) mark(query, messageID, peer string) (found bool, err error) {
+func (tx *Tx) mark(query string, args ...any) (found bool, err error) {
 	err = tx.aside(func() error {
-		n, err := tx.exec(query, messageID, peer)
+		n, err := tx.exec(query, args...)
 		found = n > 0
 		return err
 	})
 	return found, err
 }
 
-// SetAllHandled marks the messages of a peer, or with "" of all, and returns how
-// many were not marked before.
-func (tx *Tx) SetAllHandled(peer string) (n int64, err error) {
+// SetAllHandled marks the messages of a peer, or with "" of all, as handled at now
+// and returns how many were not marked before.
+func (tx *Tx) SetAllHandled(peer string, now int64) (n int64, err error) {
 	err = tx.aside(func() error {
-		n, err = tx.exec("UPDATE message SET handled = 1 WHERE handled = 0 AND (? = '' OR peer = ?)", peer, peer)
+		n, err = tx.exec("UPDATE message SET "+setHandled+" WHERE handled = 0 AND (? = '' OR peer = ?)", now, peer, peer)
 		return err
 	})
 	return n, err
@@ -135,6 +149,6 @@ func (tx *Tx) SetAllHandled(peer string) (n int64, err error) {
 // CountUnhandled returns how many messages are not marked as handled.
 func (tx *Tx) CountUnhandled() (int64, error) {
 	var n int64
-	_, err := tx.get("SELECT coalesce((SELECT max(seq) FROM message), 0) - value FROM counter WHERE name = 'handled'", nil, &n)
+	_, err := tx.get(countUnhandled, nil, &n)
 	return n, err
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"embed"
+	"errors"
 	"fmt"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -13,11 +14,18 @@ var sources embed.FS
 
 // migrations are the files that lead from each schema version to the next:
 // the first makes version 1 of an empty file.
-var migrations = []string{"schema.sql", "threads.sql", "blocks.sql", "receiving.sql", "sealed.sql", "handling.sql", "audit.sql", "policy.sql"}
+var migrations = []string{
+	"schema.sql", "threads.sql", "blocks.sql", "receiving.sql", "sealed.sql", "handling.sql", "audit.sql", "policy.sql", "retention.sql",
+	"lostkey.sql", "handled.sql",
+}
 
 // rewrites are what a migration does to the rows that are there, where SQL alone
 // cannot, by the name of its file.
 var rewrites = map[string]func(*Tx) error{"sealed.sql": (*Tx).sealRows}
+
+// ErrNewer is in the error of a store, or a copy of one, whose schema this program does
+// not know yet. No repetition helps, only a newer program.
+var ErrNewer = errors.New("a newer ace has written it, and this one has to be updated")
 
 // migrate brings the file to the newest schema version. A file of a newer
 // program is refused: it may hold rules that this one would break.
@@ -28,7 +36,7 @@ func (s *Store) migrate(ctx context.Context) error {
 			return err
 		}
 		if version > len(migrations) {
-			return fault.New(fault.StorageFailed, "store has schema version %d, and this program knows up to %d: use a newer one", version, len(migrations))
+			return newer("the store", version)
 		}
 		fresh := version == 0
 		for ; version < len(migrations); version++ {
@@ -45,6 +53,10 @@ func (s *Store) migrate(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+func newer(what string, version int) error {
+	return fault.Wrapf(fault.StorageFailed, ErrNewer, "%s has schema version %d, and this program knows up to %d", what, version, len(migrations))
 }
 
 func (tx *Tx) migrateFrom(version int) error {

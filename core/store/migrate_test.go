@@ -90,7 +90,7 @@ func TestSchema3KeepsMessages(t *testing.T) {
 		newest, err := tx.Messages(store.MessageFilter{Limit: 2})
 		check(t, err, len(newest) == 2 && newest[0].MessageID == "new" && newest[1].MessageID == "read", "newest %+v", newest)
 		for range 2 {
-			if _, err := tx.SetHandled(bob, "new"); err != nil {
+			if _, err := tx.SetHandled(bob, "new", 1); err != nil {
 				return err
 			}
 		}
@@ -134,7 +134,7 @@ func TestSchema3KeepsTheRest(t *testing.T) {
 		check(t, err, len(pending) == 1 && pending[0].MessageID == "o1", "pending %v", pending)
 		applied, err := tx.ReceiptApplied("o2", "delivered", "")
 		check(t, err, applied, "a receipt that was applied is not")
-		due, err := tx.ContactsDueAPermit("d1")
+		due, err := tx.ContactsDueARefresh("d1", 5)
 		check(t, err, len(due) == 0, "due %v", due)
 		return tx.DeletePrekeys(5)
 	})

@@ -22,7 +22,7 @@ type OutboxEntry struct {
 	Attempts       int
 	FirstAttemptAt int64 // 0 before
 	NextAttemptAt  int64
-	ClaimedUntil   int64  // an attempt is being made until then, 0: none
+	ClaimedUntil   int64  // an attempt is being made until then, or the last one was stopped then, 0: none
 	Prekey         string // of the latest attempt, "" when that encrypted nothing
 	PrekeyIsPeer   bool   // that prekey was a peer prekey
 	Relay          string // that accepted it last, "" before
@@ -40,8 +40,19 @@ const outboxColumns = `message_id, peer, sealed, type, thread_id, request_id, cr
 	next_attempt_at, claimed_until, prekey, prekey_is_peer, relay, settled_at, abandoned, remote_code, last_error,
 	held_at, held_until, reason`
 
+// LongestDelay is the longest one between two attempts, in seconds
+// (06#outbox-sender). Only a relay asks for more.
+const LongestDelay = 3600
+
+// postponed are the pending entries whose next attempt is further away than that, ?2,
+// at the time ?1, and not because of an attempt that was made by about then: a clock
+// that was ahead has set it. Another process may have made one since the clock was read.
+const postponed = `state = 'pending' AND next_attempt_at > ?1 + ?2 AND NOT EXISTS (SELECT 1 FROM attempt
+	WHERE attempt.message_id = outbox.message_id AND attempt.next_attempt_at = outbox.next_attempt_at AND attempt.at <= ?1 + ?2)`
+
 const (
 	selectPending = "SELECT " + outboxColumns + " FROM outbox WHERE state = 'pending' AND next_attempt_at <= ? ORDER BY +seq"
+	selectDue     = "SELECT message_id, peer, claimed_until FROM outbox WHERE state = 'pending' AND next_attempt_at <= ? ORDER BY +seq"
 	selectStarted = "SELECT " + outboxColumns + " FROM outbox WHERE state = 'pending' AND attempts > 0 AND first_attempt_at <= ? ORDER BY first_attempt_at, seq"
 	selectHeld    = "SELECT " + outboxColumns + " FROM outbox WHERE state = 'pending_approval' AND held_until <= ? ORDER BY +seq"
 )
@@ -103,10 +114,32 @@ func (tx *Tx) OutboxPending(until int64) ([]OutboxEntry, error) {
 	return rows(tx, tx.scanOutbox, selectPending, until)
 }
 
+// Due names a message whose attempt is due.
+type Due struct {
+	MessageID, Peer string
+	ClaimedUntil    int64 // see [OutboxEntry]
+}
+
+// OutboxDue names those of OutboxPending, in their order.
+func (tx *Tx) OutboxDue(until int64) ([]Due, error) {
+	return rows(tx, func(r scanner) (d Due, err error) { return d, r.Scan(&d.MessageID, &d.Peer, &d.ClaimedUntil) }, selectDue, until)
+}
+
 // OutboxStarted returns the pending entries first attempted at or before the
 // given time.
 func (tx *Tx) OutboxStarted(until int64) ([]OutboxEntry, error) {
 	return rows(tx, tx.scanOutbox, selectStarted, until)
+}
+
+// RecallOutbox makes those entries due at now whose next attempt a clock has put off
+// that was ahead.
+func (tx *Tx) RecallOutbox(now int64) error {
+	return tx.run("UPDATE outbox SET next_attempt_at = ?1 WHERE "+postponed, now, LongestDelay)
+}
+
+// OutboxPostponed returns the message IDs of the entries that RecallOutbox makes due.
+func (tx *Tx) OutboxPostponed(now int64) ([]string, error) {
+	return rows(tx, func(r scanner) (id string, err error) { return id, r.Scan(&id) }, "SELECT message_id FROM outbox WHERE "+postponed, now, LongestDelay)
 }
 
 // OutboxAhead returns the message that has not been attempted yet and was queued

@@ -46,6 +46,7 @@ var reads = map[string]struct {
 	"Handlings":        {"the owner lists them", []string{"core/handling.go"}},
 	"SetAllHandled":    {"the owner marks all of them", []string{"core/handling.go"}},
 	"CountPending":     {"the status counts those without an outcome", []string{"core/status.go"}},
+	"SetPrekeyLost":    {"a store without a prekey marks all, when it makes one", []string{"core/delivery/keys.go"}},
 	"SeenEntries":      {"tests compare them", nil},
 	"snapshotRules":    {"a backup goes through a copy of its own", nil},
 	"CountDamaged":     {"the owner has the store examined", []string{"core/watch.go"}},

@@ -118,7 +118,7 @@ func TestBodiesAreBoundToTheirRows(t *testing.T) {
 		"a content sent to somebody else": {"UPDATE outbox SET peer = 'ace:sha256:cccc' WHERE seq = 2", "outbox", []int{1}},
 		"a request of somebody else":      {"UPDATE request SET peer = 'ace:sha256:cccc' WHERE seq = 3", "request", []int{2}},
 		"a message for a content":         {"UPDATE outbox SET sealed = (SELECT m.sealed FROM message AS m WHERE m.seq = outbox.seq)", "outbox", []int{0, 1, 2}},
-		"one bit changed":                 {"UPDATE message SET sealed = CAST(substr(sealed, 1, length(sealed) - 1) || x'00' AS BLOB) WHERE seq = 3", "message", []int{2}},
+		"one byte changed":                {"UPDATE message SET sealed = CAST(substr(sealed, 1, length(sealed) - 1) || iif(substr(sealed, -1) = x'00', x'01', x'00') AS BLOB) WHERE seq = 3", "message", []int{2}},
 		"emptied":                         {"UPDATE request SET sealed = x'' WHERE seq = 2", "request", []int{1}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -18,13 +18,22 @@ func (tx *Tx) SetSeenHorizon(h int64) error { return tx.setCounter("seen_horizon
 // HasHistory reports whether any packet was ever taken in.
 func (tx *Tx) HasHistory() (bool, error) {
 	var one int
-	return tx.get("SELECT 1 WHERE EXISTS (SELECT 1 FROM seen) OR EXISTS (SELECT 1 FROM message) OR EXISTS (SELECT 1 FROM withheld)", nil, &one)
+	return tx.get(`SELECT 1 WHERE EXISTS (SELECT 1 FROM seen) OR EXISTS (SELECT 1 FROM message) OR EXISTS (SELECT 1 FROM withheld)
+		OR EXISTS (SELECT 1 FROM counter WHERE name = 'message_removed' AND value > 0)`, nil, &one)
 }
 
 // HasSeen reports whether the message is in the seen store.
 func (tx *Tx) HasSeen(peer, messageID string) (bool, error) {
 	var one int
 	return tx.get("SELECT 1 FROM seen WHERE message_id = ? AND peer = ?", []any{messageID, peer}, &one)
+}
+
+// SeenWithPrefix returns at most limit entries whose message ID begins with prefix,
+// which has to be made of hex digits and hyphens, of one sender or, when peer is "",
+// of any.
+func (tx *Tx) SeenWithPrefix(prefix, peer string, limit int) ([]Seen, error) {
+	return rows(tx, scanSeen, `SELECT timestamp, peer, message_id FROM seen WHERE message_id >= ?1 AND message_id < ?2 AND (?3 = '' OR peer = ?3)
+		ORDER BY message_id, peer LIMIT ?4`, prefix, prefix+"~", peer, limit)
 }
 
 // SeenState is what decides about a message of one sender, in one look.

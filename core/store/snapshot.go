@@ -14,7 +14,8 @@ import (
 //   - No seed is in a copy, sealed or not: seeds are deleted on time so that past
 //     packets stay closed (04#prekey, 04#peer-prekeys), and a copy would outlive
 //     them. Packets to them are answered with unknown_prekey, and their senders
-//     take the prekey that is published next.
+//     take the prekey that is published next. Whoever publishes it marks the
+//     contacts that send what has no answer (see [Tx.SetPrekeyLost]).
 //   - No key of a peer is held: its issuer may have deleted it (04#peer-prekeys).
 //   - No message is sent again by itself, nor one that was held. Its receipt may
 //     have come since, the owner may have let it go or given it up, and a receiver
@@ -109,8 +110,10 @@ func CheckSnapshot(ctx context.Context, path, aceID string) (c Contents, err err
 	switch {
 	case whole != "ok":
 		return c, fault.New(fault.StorageFailed, "the copy of the store is damaged: %.200q", whole)
-	case version < 1 || version > len(migrations):
-		return c, fault.New(fault.StorageFailed, "the copy of the store has schema version %d, and this program knows up to %d: use a newer one", version, len(migrations))
+	case version > len(migrations):
+		return c, newer("the copy of the store", version)
+	case version < 1:
+		return c, fault.New(fault.StorageFailed, "the copy of the store has schema version %d", version)
 	case bound != aceID:
 		return c, fault.New(fault.StorageFailed, "the copy of the store belongs to %.80q, not to %s", bound, aceID)
 	case seeds != 0:

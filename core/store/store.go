@@ -38,7 +38,7 @@ type Store struct {
 	closed atomic.Bool
 	keys   keyring
 
-	auditBounds AuditBounds
+	auditBounds atomic.Pointer[AuditBounds] // nil: the usual ones
 
 	handled int64 // rows that the writer has changed for handlers; it is the writer's
 }
@@ -65,7 +65,7 @@ func Open(ctx context.Context, path string, vaultKey *suite.Seed) (*Store, error
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{path: path, seal: sealKey(vaultKey), bodies: bodies, auditBounds: defaultAuditBounds}
+	s := &Store{path: path, seal: sealKey(vaultKey), bodies: bodies}
 	sqlconn.SyncDataOnly()
 	uri := sqlconn.FileURI(path)
 	s.writer = newPool(uri, "BEGIN IMMEDIATE", 1, pragmas...)
@@ -125,7 +125,7 @@ func (s *Store) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// A process that ended before its Scrub may have left deleted seeds behind.
+	// A process that ended before its Scrub may have left deleted bytes behind.
 	s.scrub.Store(true)
 	if err := s.Scrub(ctx); err != nil || !rebuilt || s.scrub.Load() {
 		return err
@@ -185,8 +185,8 @@ func (s *Store) run(ctx context.Context, p *pool, f func(*Tx) error) error {
 	return f(&Tx{ctx: ctx, conn: c, store: s, writes: p == s.writer})
 }
 
-// Scrub empties the write-ahead log when seeds were deleted since the last
-// time, so that their sealed bytes are in no file: secure_delete clears the
+// Scrub empties the write-ahead log when seeds or messages were deleted since the
+// last time, so that their sealed bytes are in no file: secure_delete clears the
 // pages of the database, but the log keeps the old ones until it is truncated.
 // A reader of another process can keep it from that; the next Scrub tries
 // again. Code: storage_failed.

@@ -114,7 +114,7 @@ func TestStoreOfANewerProgramIsRefused(t *testing.T) {
 	if _, err := db.Exec("PRAGMA user_version = 999"); err != nil || db.Close() != nil {
 		t.Fatal(err)
 	}
-	if _, err := store.Open(t.Context(), path, key); !errors.Is(err, fault.StorageFailed) {
+	if _, err := store.Open(t.Context(), path, key); !errors.Is(err, fault.StorageFailed) || !errors.Is(err, store.ErrNewer) {
 		t.Fatalf("opened: %v", err)
 	}
 }
@@ -237,12 +237,12 @@ func TestVersion(t *testing.T) {
 	}{
 		{"nothing", a, func(*store.Tx) error { return nil }, true},
 		{"a message", a, func(tx *store.Tx) error { return tx.AddMessage(message) }, false},
-		{"its mark", a, func(tx *store.Tx) error { _, err := tx.SetHandled(message.Peer, "m"); return err }, true},
+		{"its mark", a, func(tx *store.Tx) error { _, err := tx.SetHandled(message.Peer, "m", 1); return err }, true},
 		{"its mark taken away", a, func(tx *store.Tx) error { _, err := tx.UnsetHandled(message.Peer, "m"); return err }, true},
 		{"an attempt at it", a, func(tx *store.Tx) error {
 			return tx.SetHandling(store.Handling{MessageID: "m", Peer: message.Peer, Attempts: 1})
 		}, true},
-		{"its mark, which ends the attempts", a, func(tx *store.Tx) error { _, err := tx.SetAllHandled(""); return err }, true},
+		{"its mark, which ends the attempts", a, func(tx *store.Tx) error { _, err := tx.SetAllHandled("", 1); return err }, true},
 		{"a name", a, func(tx *store.Tx) error { return tx.SetName(alice, "al") }, false},
 		{"a deletion of nothing", a, func(tx *store.Tx) error { return tx.DeleteContact(alice) }, true},
 		{"a name of another process", b, func(tx *store.Tx) error { return tx.SetName(alice, "ice") }, false},
@@ -404,6 +404,19 @@ func TestDeletedSeedLeavesTheFiles(t *testing.T) {
 			t.Errorf("%s is still in a file", name)
 		}
 	}
+}
+
+func sealedMessage(t *testing.T, path string) (sealed []byte) {
+	t.Helper()
+	db, err := sql.Open("sqlite", path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	if err := db.QueryRow("SELECT sealed FROM message").Scan(&sealed); err != nil {
+		t.Fatal(err)
+	}
+	return sealed
 }
 
 func sealedSeed(t *testing.T, path, id string) []byte {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/ace-toolkit/ace/core/store"
@@ -105,7 +106,7 @@ func TestMessages(t *testing.T) {
 		if err := tx.AddMessage(other); err != nil {
 			return err
 		}
-		_, err := tx.SetHandled(alice, other.MessageID)
+		_, err := tx.SetHandled(alice, other.MessageID, 1)
 		return err
 	})
 	update(t, s, func(tx *store.Tx) error {
@@ -142,6 +143,33 @@ func TestOutbox(t *testing.T) {
 		check(t, err, len(due) == 1, "not due")
 		applied, err := tx.ReceiptApplied("m", "delivered", "")
 		check(t, err, applied, "receipt forgotten")
+		return nil
+	})
+}
+
+// What a clock that was ahead has put off is due, and not what a relay has asked for:
+// an attempt explains that, also one of a process that has read the clock a little later.
+func TestRecallOutbox(t *testing.T) {
+	s := newStore(t)
+	const now, far = 1_000_000, 1_000_000 + 2*store.LongestDelay
+	for id, at := range map[string]int64{"asked": now, "asked later": now + 2, "ahead": now + store.LongestDelay + 1, "no attempt": 0} {
+		update(t, s, func(tx *store.Tx) error {
+			e := store.OutboxEntry{MessageID: id, Peer: alice, Content: []byte("{}"), Type: "t", CreatedAt: 1, State: store.Pending, NextAttemptAt: far}
+			if err := tx.AddOutbox(e); err != nil || at == 0 {
+				return err
+			}
+			return tx.AddAttempt(store.Attempt{MessageID: id, Number: 1, At: at, NextAttemptAt: far})
+		})
+	}
+	update(t, s, func(tx *store.Tx) error {
+		postponed, err := tx.OutboxPostponed(now)
+		slices.Sort(postponed)
+		check(t, err, slices.Equal(postponed, []string{"ahead", "no attempt"}), "postponed %v", postponed)
+		due, err := tx.OutboxDue(now)
+		check(t, err, len(due) == 0, "due before: %v", due)
+		check(t, tx.RecallOutbox(now), true, "")
+		due, err = tx.OutboxDue(now)
+		check(t, err, len(due) == 2, "due: %v", due)
 		return nil
 	})
 }

@@ -124,6 +124,17 @@ func (tx *Tx) PendingOn(peer, threadID string, types []string, until int64) (str
 	return messageID, err
 }
 
+// HeldMessage names a message that waits for its owner.
+type HeldMessage struct{ MessageID, Type string }
+
+// HeldOn returns the messages for a peer on a thread that wait for their owner, in
+// the order they were written.
+func (tx *Tx) HeldOn(peer, threadID string) ([]HeldMessage, error) {
+	return rows(tx, func(r scanner) (h HeldMessage, err error) { return h, r.Scan(&h.MessageID, &h.Type) },
+		`SELECT message_id, type FROM outbox WHERE peer = ? AND thread_id = ? AND thread_id <> '' AND state = 'pending_approval'
+		ORDER BY +seq`, peer, threadID)
+}
+
 // PendingOf returns the threads for which messages of a type were queued that have
 // no outcome, oldest first: their peers and IDs, the sender local as the opener, and
 // when the message was queued as the head's time. Messages first attempted at or

@@ -131,3 +131,24 @@ func TestPendingOn(t *testing.T) {
 		return nil
 	})
 }
+
+func TestHeldOn(t *testing.T) {
+	s := newStore(t)
+	update(t, s, func(tx *store.Tx) error {
+		for _, e := range []store.OutboxEntry{
+			{MessageID: "2", Peer: alice, ThreadID: "x", Type: "b", State: store.PendingApproval}, {MessageID: "1", Peer: alice, ThreadID: "x", Type: "a", State: store.PendingApproval},
+			{MessageID: "3", Peer: alice, ThreadID: "x", Type: "a", State: store.Pending}, {MessageID: "4", Peer: alice, ThreadID: "y", Type: "a", State: store.PendingApproval},
+			{MessageID: "5", Peer: bob, ThreadID: "x", Type: "a", State: store.PendingApproval}, {MessageID: "6", Peer: alice, Type: "a", State: store.PendingApproval},
+		} {
+			e.Content = []byte("c")
+			if err := tx.AddOutbox(e); err != nil {
+				return err
+			}
+		}
+		got, err := tx.HeldOn(alice, "x")
+		check(t, err, slices.Equal(got, []store.HeldMessage{{MessageID: "2", Type: "b"}, {MessageID: "1", Type: "a"}}), "held on x: %v", got)
+		none, err := tx.HeldOn(alice, "")
+		check(t, err, len(none) == 0, "held without a thread: %v", none)
+		return nil
+	})
+}

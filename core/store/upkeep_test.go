@@ -3,6 +3,7 @@ package store
 import (
 	"database/sql"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,19 +20,21 @@ func TestUpkeepReadsOnlyWhatIsDue(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	for query, index := range map[string]string{
-		selectUnsettled: "block_settled", selectDueContacts: "contact_permit", deleteContacts: "contact_expiry", deleteOutbox: "outbox_settled",
-		selectStarted: "outbox_started", selectPending: "outbox_due", selectHeld: "outbox_held",
+	for query, indexes := range map[string]string{
+		selectUnsettled: "block_settled", selectDueContacts: "contact_permit contact_prekey_lost", deleteContacts: "contact_expiry", deleteOutbox: "outbox_settled",
+		selectStarted: "outbox_started", selectPending: "outbox_due", selectDue: "outbox_due", selectHeld: "outbox_held",
+		selectHandled: "message_handled_at", countHandled: "message_handled_at",
 	} {
-		found := false
-		for _, step := range plan(t, s, query) {
-			found = found || strings.HasPrefix(step, "SEARCH") && strings.Contains(step, index)
+		steps := plan(t, s, query)
+		for _, index := range strings.Fields(indexes) {
+			if !slices.ContainsFunc(steps, func(step string) bool { return strings.HasPrefix(step, "SEARCH") && strings.Contains(step, index+" ") }) {
+				t.Errorf("%s: does not use %s: %q", query, index, steps)
+			}
+		}
+		for _, step := range steps {
 			if strings.HasPrefix(step, "SCAN") {
 				t.Errorf("%s: %s", query, step)
 			}
-		}
-		if !found {
-			t.Errorf("%s: does not use %s", query, index)
 		}
 	}
 }
@@ -82,7 +85,7 @@ func TestMigrationKeepsRows(t *testing.T) {
 	}
 	defer s.Close()
 	err = s.View(t.Context(), func(tx *Tx) error {
-		due, err := tx.ContactsDueAPermit("d")
+		due, err := tx.ContactsDueARefresh("d", 5)
 		if err != nil || len(due) != 1 || due[0] != (Contact{Peer: "p", State: "admitted", Profile: "x", Since: 1}) {
 			t.Errorf("due %+v: %v", due, err)
 		}

@@ -19,7 +19,10 @@ type app struct {
 	confFaults []error
 	tracer     *tracer // nil without --trace
 	heard      func()  // is told that listening goes on, nil: nobody
-	command    string  // the path of the running command, "ace contact list"
+	// listensSince is since when a listener that has opened its identity again holds
+	// the role of receiving, 0 for not yet.
+	listensSince int64
+	command      string // the path of the running command, "ace contact list"
 	// answers has, for each command, a value of each type it answers with.
 	answers map[*cobra.Command][]any
 }

@@ -117,7 +117,7 @@ func newOwnCardAnswer(ctx context.Context, s *session) (ownCardAnswer, error) {
 	if signed != nil {
 		r.IssuedAt = &signed.IssuedAt
 	}
-	for id := range s.app.acceptRules(s.id) {
+	for id := range s.app.conf.acceptRules(s.id) {
 		r.Accept = append(r.Accept, id)
 	}
 	slices.Sort(r.Accept)

@@ -41,7 +41,7 @@ func TestColor(t *testing.T) {
 		var stderr bytes.Buffer
 		o := s.io("")
 		o.Err, o.ErrTTY = &stderr, c.tty
-		if status := run(context.Background(), append(c.args, "explain", "no such code"), o); status == exitOK {
+		if status := Run(context.Background(), append(c.args, "explain", "no such code"), o); status == exitOK {
 			t.Fatalf("%s: no error", name)
 		}
 		if got := strings.Contains(stderr.String(), "\x1b["); got != c.want {
@@ -62,7 +62,7 @@ func TestColoredTitles(t *testing.T) {
 		var out bytes.Buffer
 		o := s.io("")
 		o.Out, o.OutTTY, o.Columns = &out, true, 200
-		if status := run(context.Background(), []string{"profile", "list", "--color", color}, o); status != exitOK {
+		if status := Run(context.Background(), []string{"profile", "list", "--color", color}, o); status != exitOK {
 			t.Fatalf("status %d", status)
 		}
 		return out.String()

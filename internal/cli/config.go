@@ -10,6 +10,7 @@ import (
 	"github.com/BurntSushi/toml"
 	"github.com/spf13/cobra"
 
+	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/span"
 	"github.com/ace-toolkit/ace/internal/spelling"
@@ -37,6 +38,8 @@ type config struct {
 	Accept map[string]acceptRule `toml:"accept"`
 	// Audit bounds the audit log.
 	Audit auditConfig `toml:"audit"`
+	// Inbox says how long received messages are kept.
+	Inbox inboxConfig `toml:"inbox"`
 	// Policy is what identities may send and let in.
 	Policy policyConfig `toml:"policy"`
 	// Identities are settings for one identity each, by local name.
@@ -49,8 +52,10 @@ type auditConfig struct {
 	Rows int64    `toml:"rows"`
 }
 
-type acceptRule struct {
-	Digest string `toml:"digest"`
+// inboxConfig says for how long after it came a message that is marked as read is
+// kept, 0 being for good.
+type inboxConfig struct {
+	Keep duration `toml:"keep"`
 }
 
 type identityConfig struct {
@@ -77,11 +82,7 @@ const configLimit = 1 << 20
 // readConfig reads the configuration files, the most specific last, and sets
 // the options that neither the command line nor the environment gave.
 func (a *app) readConfig(cmd *cobra.Command) error {
-	files := []string{"/etc/ace/config.toml", filepath.Join(a.configDir(), "ace", "config.toml")}
-	if a.flags.config != "" {
-		files = append(files, a.flags.config)
-	}
-	for _, path := range files {
+	for _, path := range a.configFiles() {
 		err := a.conf.read(path)
 		switch {
 		case err == nil, errors.Is(err, fs.ErrNotExist) && path != a.flags.config:
@@ -92,6 +93,15 @@ func (a *app) readConfig(cmd *cobra.Command) error {
 		}
 	}
 	return a.applyConfig(cmd)
+}
+
+// configFiles are those that count, the most specific last.
+func (a *app) configFiles() []string {
+	files := []string{"/etc/ace/config.toml", filepath.Join(a.configDir(), "ace", "config.toml")}
+	if a.flags.config != "" {
+		files = append(files, a.flags.config)
+	}
+	return files
 }
 
 // toleratesConfig marks a command that runs whatever the configuration says, to
@@ -178,6 +188,9 @@ func (c *config) override(file config, says func(key ...string) bool) {
 	if says("audit", "rows") {
 		c.Audit.Rows = file.Audit.Rows
 	}
+	if says("inbox", "keep") {
+		c.Inbox.Keep = file.Inbox.Keep
+	}
 	for profile, rule := range file.Accept {
 		if c.Accept == nil {
 			c.Accept = map[string]acceptRule{}
@@ -215,18 +228,24 @@ func (c *config) check(path string) error {
 			return usagef("%s: %v", path, err)
 		}
 	}
+	if err := c.checkAccept(path); err != nil {
+		return err
+	}
 	if c.Timeout.Duration < 0 {
 		return usagef("%s: timeout is negative", path)
 	}
 	if c.Audit.Age.Duration < 0 || c.Audit.Rows < 0 {
 		return usagef("%s: audit: age and rows are not negative", path)
 	}
+	if keep := c.Inbox.Keep.Duration; keep != 0 && keep < minInboxAge {
+		return usagef("%s: inbox: keep is at least %dd, or 0 for good", path, core.MinInboxAge/86400)
+	}
 	return nil
 }
 
 // configKeys returns the names that keys of the file can have.
 func configKeys() []string {
-	return []string{"default_identity", "relay", "timeout", "time", "color", "utc", "passphrase", "accept", "audit", "age", "rows", "identities", "source", "file", "command", "digest",
+	return []string{"default_identity", "relay", "timeout", "time", "color", "utc", "passphrase", "accept", "audit", "age", "rows", "inbox", "keep", "identities", "source", "file", "command", "digest",
 		"policy", "approval_ttl", "rules", "direction", "type", "peer", "do"}
 }
 

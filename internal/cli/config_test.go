@@ -10,6 +10,9 @@ import (
 	"time"
 )
 
+// anyDigest has the form of a digest.
+var anyDigest = strings.Repeat("48fa", 16)
+
 func TestConfigIsStrict(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"a full file": {`
@@ -24,7 +27,9 @@ source = "command"
 command = ["pass", "show", "ace"]
 timeout = "5s"
 [accept]
-"ace:text:1" = { digest = "4861" }
+"ace:text:1" = { digest = "` + anyDigest + `" }
+[inbox]
+keep = "14d"
 [policy]
 approval_ttl = "24h"
 rules = [{ type = "ace:text:1", peer = "bob", do = "allow" }, { direction = "in", do = "deny" }]
@@ -45,6 +50,16 @@ do = "ask"
 		"a file without its path":      {"[passphrase]\nsource = \"file\"", "without file"},
 		"two sources":                  {"[passphrase]\nsource = \"none\"\nfile = \"x\"", "with a file"},
 		"negative timeout":             {`timeout = "-5s"`, "negative"},
+		"kept for good":                {"[inbox]\nkeep = \"0\"", ""},
+		"kept for too short":           {"[inbox]\nkeep = \"13d\"", "inbox: keep is at least 14d"},
+		"kept for less than nothing":   {"[inbox]\nkeep = \"-1h\"", "inbox: keep is at least 14d"},
+		"a key of the inbox":           {"[inbox]\nkep = \"14d\"", `did you mean "keep"`},
+		"a rule for no profile":        {"[accept]\n\"text\" = { digest = \"" + anyDigest + "\" }", `config.toml: accept: "text" is no profile ID`},
+		"the profile meant":            {"[accept]\n\"text\" = { digest = \"" + anyDigest + "\" }", `did you mean "ace:text:1"`},
+		"a digest of another form":     {"[accept]\n\"ace:txet:1\" = { digest = \"zz\" }", `config.toml: accept."ace:txet:1": digest "zz" is not 64`},
+		"a digest in capitals":         {"[accept]\n\"ace:text:1\" = { digest = \"" + strings.ToUpper(anyDigest) + "\" }", `accept."ace:text:1": digest`},
+		"no digest":                    {"[accept]\n\"ace:text:1\" = {}", `config.toml: accept."ace:text:1" has no digest`},
+		"a profile not here":           {"[accept]\n\"ace:txet:1\" = { digest = \"" + anyDigest + "\" }", ""},
 		"a key of a rule":              {"[[policy.rules]]\ntpye = \"ace:text:1\"\ndo = \"deny\"", `unknown key "policy.rules.tpye"`},
 		"its nearest":                  {"[[policy.rules]]\ntpye = \"ace:text:1\"\ndo = \"deny\"", `did you mean "type"`},
 		"a key of one identity's rule": {"[[identities.ops.policy.rules]]\npere = \"bob\"\ndo = \"deny\"", `did you mean "peer"`},
@@ -137,10 +152,12 @@ utc = true
 source = "file"
 file = "/one"
 [accept]
-"a:b:1" = { digest = "1" }
+"a:b:1" = { digest = "` + anyDigest + `" }
 [policy]
 approval_ttl = "1h"
 rules = [{ do = "deny" }]
+[inbox]
+keep = "30d"
 [identities.ops]
 relay = "https://ops.example"
 policy = { rules = [] }
@@ -152,7 +169,7 @@ utc = false
 source = "command"
 command = ["two"]
 [accept]
-"c:d:1" = { digest = "2" }
+"c:d:1" = { digest = "` + anyDigest + `" }
 [identities.ops]
 passphrase = { source = "none" }
 [identities.home]
@@ -171,6 +188,10 @@ do = "ask"
 	if got := c.Policy.override(c.Identities["home"].Policy); got.ApprovalTTL.Duration != 2*time.Hour || len(got.Rules) != 1 || got.Rules[0].Do != "ask" || !strings.HasSuffix(got.origin, "layer.toml: policy.rules") {
 		t.Errorf("the policy of home is %+v", got)
 	}
+	if c.Inbox.Keep.Duration != 30*24*time.Hour {
+		t.Errorf("the inbox is %+v", c.Inbox)
+	}
+	c.Inbox = inboxConfig{}
 	c.Policy = policyConfig{}
 	for name, identity := range c.Identities {
 		identity.Policy = policyConfig{}
@@ -179,7 +200,7 @@ do = "ask"
 	want := config{
 		Relay:      "https://three.example",
 		Passphrase: passphraseSource{Source: "command", Command: []string{"two"}},
-		Accept:     map[string]acceptRule{"a:b:1": {"1"}, "c:d:1": {"2"}},
+		Accept:     map[string]acceptRule{"a:b:1": {anyDigest}, "c:d:1": {anyDigest}},
 		Identities: map[string]identityConfig{
 			"ops":  {Relay: "https://ops.example", Passphrase: passphraseSource{Source: "none"}},
 			"home": {Passphrase: passphraseSource{Source: "prompt"}},

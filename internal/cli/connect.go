@@ -28,7 +28,7 @@ func newConnectCmd(a *app) *cobra.Command {
 		Example:           "  ace connect @bob@relay.example --note \"it is Alice\" --wait",
 	}
 	f := c.Flags()
-	f.StringVar(&o.profile, "profile", profileText, "`ID` of the profile you want to exchange")
+	onceVar(f, &o.profile, "profile", profileText, "`ID` of the profile you want to exchange") // 05#contact-requests has one
 	f.StringVar(&o.note, "note", "", "`TEXT` the peer reads beside your request, at most 512 bytes")
 	f.BoolVar(&o.wait, "wait", false, "wait for the answer")
 	return a.leaf(c, 1, 1, []any{contactAnswer{}}, func(ctx context.Context, args []string) error {
@@ -126,11 +126,15 @@ func (s *session) awaitPermit(ctx context.Context, peer string) (core.Contact, e
 	return found, err
 }
 
-// permitted reports whether a permit of the peer is held. The contact is zero
+// permitted reports whether a valid permit of the peer is held. The contact is zero
 // for a peer that is not in the admission table.
 func (s *session) permitted(ctx context.Context, peer string) (core.Contact, bool, error) {
+	may, err := s.Permitted(ctx, peer)
+	if err != nil {
+		return core.Contact{}, false, err
+	}
 	c, _, err := s.Contact(ctx, peer)
-	return c, c.HeldPermit > s.now(), err
+	return c, may, err
 }
 
 // stillAsked says what becomes of a request whose answer was not waited for to

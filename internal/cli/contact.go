@@ -199,6 +199,9 @@ func runContactAccept(ctx context.Context, a *app, typed, name string) error {
 		if errors.Is(err, fault.InvalidArgument) {
 			c, err = s.accepted(ctx, from, err)
 		}
+		if errors.Is(err, fault.UnsupportedSchema) {
+			return hintf(err, "enable the profile with ace profile install and accept then, or decline with ace contact reject")
+		}
 		if err != nil {
 			return err
 		}
@@ -262,15 +265,27 @@ func (s *session) requester(ctx context.Context, typed string) (string, error) {
 type rejectedAnswer struct {
 	ACEID string `json:"ace_id"`
 	State string `json:"state"`
+	// Admitted says that there is a contact all the same, as behind two requests that
+	// crossed.
+	Admitted bool `json:"admitted"`
 }
 
-func (r rejectedAnswer) text(p *page) { p.line("%s: request rejected", p.id(r.ACEID)) }
+func (r rejectedAnswer) text(p *page) {
+	p.line("%s: request rejected", p.id(r.ACEID))
+	if r.Admitted {
+		p.line("it stays admitted and may write: ace contact forget ends that, ace contact block refuses what it writes")
+	}
+}
 
 func runContactReject(ctx context.Context, a *app, typed string) error {
 	return a.withPeer(ctx, a.open, (*session).requester, typed, func(ctx context.Context, s *session, from string) error {
 		if err := s.Reject(ctx, from); err != nil {
 			return noRequest(err)
 		}
-		return a.print(rejectedAnswer{from, stateRejected})
+		c, _, err := s.Contact(ctx, from)
+		if err != nil {
+			return err
+		}
+		return a.print(rejectedAnswer{from, stateRejected, c.State == stateAdmitted})
 	})
 }

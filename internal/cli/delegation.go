@@ -80,7 +80,7 @@ func runDelegationIssue(ctx context.Context, a *app, peer string, expires time.D
 	if expires < time.Second || expires > profile.MaxCredentialLifetime*time.Second {
 		return usagef("--expires is between 1s and 7d, not %s", span.String(expires))
 	}
-	s, err := a.openStore(ctx)
+	s, err := a.openToSign(ctx)
 	if err != nil {
 		return err
 	}

@@ -34,13 +34,27 @@ four can be.`,
 }
 
 func newDelegationListCmd(a *app) *cobra.Command {
-	c := &cobra.Command{Use: "list", Short: "List the credentials that your descriptor shows"}
-	return a.leaf(c, 0, 0, []any{shownCredentials{}}, func(context.Context, []string) error {
-		id, err := a.identity()
+	c := &cobra.Command{
+		Use:   "list",
+		Short: "List the credentials that your descriptor shows",
+		Long: `List the credentials that are kept for your descriptor, and where each stands, as far
+as is known on this machine:
+
+  shown      your published descriptor has it
+  kept       it has not: ace publish is to come, or the profile is not enabled
+  void       its issuer has another signing key now, and has to issue a new one
+  ended      its time is over
+  withdrawn  it is not kept any more, and your descriptor has it until ace publish
+
+Of a void or ended one the JSON member shown says whether the descriptor has it.`,
+	}
+	return a.leaf(c, 0, 0, []any{shownCredentials{}}, func(ctx context.Context, _ []string) error {
+		s, err := a.openStore(ctx)
 		if err != nil {
 			return err
 		}
-		return a.printShown(id, nil)
+		defer s.Close()
+		return s.printShown(ctx, nil)
 	})
 }
 
@@ -57,37 +71,6 @@ has it, until it ends.`,
 	return a.leaf(c, 1, 1, []any{shownCredentials{}}, func(ctx context.Context, args []string) error {
 		return runDelegationWithdraw(ctx, a, args[0], noPublish)
 	})
-}
-
-// shownCredentials are the credentials that are kept for the descriptor. Published
-// is null when nothing was published.
-type shownCredentials struct {
-	Credentials []shownCredential `json:"credentials"`
-	Published   *publishedAnswer  `json:"published"`
-}
-
-// shownCredential is one of them. One that has ended is not published any more.
-type shownCredential struct {
-	Issuer    string `json:"issuer"`
-	IssuedAt  int64  `json:"issued_at"`
-	ExpiresAt int64  `json:"expires_at"`
-	Ended     bool   `json:"ended"`
-}
-
-func (r shownCredentials) text(p *page) {
-	if len(r.Credentials) == 0 {
-		p.line("the descriptor shows no credential")
-	}
-	for _, c := range r.Credentials {
-		state := "shown"
-		if c.Ended {
-			state = "ended"
-		}
-		p.row(p.id(c.Issuer), state, p.time(c.ExpiresAt))
-	}
-	if r.Published != nil {
-		r.Published.text(p)
-	}
 }
 
 func runDelegationPublish(ctx context.Context, a *app, file string, noPublish bool) error {
@@ -127,15 +110,15 @@ func runDelegationPublish(ctx context.Context, a *app, file string, noPublish bo
 			return hintf(usagef("a descriptor shows no more than %d credentials", maxCredentials), "ace delegation withdraw ISSUER takes one away")
 		}
 		s.Credentials = nil
-		for _, e := range append(list, keptCredential{text: string(c.Raw())}) {
-			s.Credentials = append(s.Credentials, e.text)
+		for _, e := range append(list, keptCredential{c}) {
+			s.Credentials = append(s.Credentials, string(e.Raw()))
 		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	return a.publishShown(ctx, id, noPublish)
+	return a.publishShown(ctx, s, noPublish)
 }
 
 func runDelegationWithdraw(ctx context.Context, a *app, issuer string, noPublish bool) error {
@@ -162,58 +145,22 @@ func runDelegationWithdraw(ctx context.Context, a *app, issuer string, noPublish
 	if err != nil {
 		return err
 	}
-	return a.publishShown(ctx, s.id, noPublish)
+	return a.publishShown(ctx, s, noPublish)
 }
 
 // publishShown publishes what is kept, with the settings as they are now.
-func (a *app) publishShown(ctx context.Context, id *identity, noPublish bool) error {
+func (a *app) publishShown(ctx context.Context, opened *session, noPublish bool) error {
 	if noPublish {
-		return a.printShown(id, nil)
+		return opened.printShown(ctx, nil)
 	}
-	s, err := a.openAs(ctx, id)
+	s, err := a.openAs(ctx, opened.id)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
 	answer, err := a.publishWith(ctx, s, core.PublishOptions{Unasked: true})
 	if err != nil {
-		return withHint(err, "the change is kept; publish it with ace --as %s publish", id.name)
+		return withHint(err, "the change is kept; publish it with ace --as %s publish", s.id.name)
 	}
-	return a.printShown(id, &answer)
-}
-
-func (a *app) printShown(id *identity, published *publishedAnswer) error {
-	list, err := id.settings.credentials()
-	if err != nil {
-		return err
-	}
-	answer := shownCredentials{Credentials: []shownCredential{}, Published: published}
-	for _, c := range list {
-		answer.Credentials = append(answer.Credentials, shownCredential{c.Issuer, c.IssuedAt, c.ExpiresAt, c.ExpiresAt <= a.io.Now()})
-	}
-	return a.print(answer)
-}
-
-// keptCredential is a credential of the settings.
-type keptCredential struct {
-	profile.Credential
-	text string
-}
-
-// credentials reads those of the settings.
-func (s settings) credentials() (list []keptCredential, err error) {
-	for _, text := range s.Credentials {
-		v, err := wire.Parse([]byte(text), wire.MaxJSONDepth)
-		if err != nil {
-			return nil, fault.Wrapf(fault.StorageFailed, err, "%s: credentials", settingsFile)
-		}
-		r := wire.NewReader(v, "credential")
-		// They were verified when they came, so their times are no question.
-		c := profile.ReadCredential(r, wire.MaxInt-wire.TimestampWindowSeconds)
-		if err := r.Err(); err != nil {
-			return nil, fault.Wrapf(fault.StorageFailed, err, "%s: credentials", settingsFile)
-		}
-		list = append(list, keptCredential{c, text})
-	}
-	return list, nil
+	return s.printShown(ctx, &answer)
 }

@@ -59,7 +59,7 @@ func (d *demo) startRelay(ctx context.Context) (url string, stop func() error, e
 	ended := make(chan int, 1)
 	go func() {
 		o := d.ioOf("relay", out, &stderr)
-		ended <- run(ctx, []string{"relay", "serve", "--dev"}, o)
+		ended <- Run(ctx, []string{"relay", "serve", "--dev"}, o)
 	}()
 	select {
 	case line := <-out.line:
@@ -167,7 +167,7 @@ func (d *demo) ask(ctx context.Context, who string, args ...string) (string, err
 func (d *demo) run(ctx context.Context, who string, args []string) (string, error) {
 	var out, stderr bytes.Buffer
 	o := d.ioOf(who, &out, &stderr)
-	if status := run(ctx, args, o); status != exitOK {
+	if status := Run(ctx, args, o); status != exitOK {
 		return out.String(), fmt.Errorf("ace %s ended with status %d: %s", strings.Join(args, " "), status, strings.TrimSpace(stderr.String()))
 	}
 	return out.String(), nil

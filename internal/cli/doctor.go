@@ -115,6 +115,7 @@ func examinations() []func(*checkup, context.Context) {
 		(*checkup).examineLocks,
 		(*checkup).examineDisk,
 		(*checkup).examineIdentity,
+		(*checkup).examineAccept,
 		(*checkup).examineKeys,
 		(*checkup).examineNextRoot,
 		(*checkup).examineStore,

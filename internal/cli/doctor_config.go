@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -54,10 +55,51 @@ func (c *checkup) examineNames(names []string) {
 	}
 }
 
+// examineAccept looks whether requests can match the rules of [accept]: those are for
+// profiles that the identity has enabled, in the form that it knows
+// (08#installation-and-announcement). What is not may be installed some day.
+func (c *checkup) examineAccept(context.Context) {
+	if c.id == nil || len(c.conf.Accept) == 0 {
+		return
+	}
+	known, err := c.id.settings.vocabulary()
+	if err != nil {
+		return // examineKeys tells of it, which opens the identity with its profiles
+	}
+	before := len(c.found)
+	for _, id := range slices.Sorted(maps.Keys(c.conf.Accept)) {
+		c.examineRule(known, id, c.conf.Accept[id].Digest)
+	}
+	if len(c.found) == before {
+		c.ok("config_accept", "Requests can match each rule of [accept].")
+	}
+}
+
+func (c *checkup) examineRule(known vocabulary, id, digest string) {
+	i := slices.IndexFunc(known, func(m *profile.Manifest) bool { return m.ID == id })
+	switch {
+	case i < 0:
+		f := c.add(severityWarning, "config_accept", "[accept] has a rule for the profile %q, which is not installed: no request matches it.", id)
+		if near := nearest(id, known.ids()); near != "" {
+			f.advise("did you mean %q?", near)
+		} else {
+			f.advise("correct the ID, or install the profile with ace profile install FILE")
+		}
+	case id == profile.CoreID:
+		c.add(severityWarning, "config_accept", "[accept] has a rule for %q, for which nobody asks.", id).advise("remove it")
+	case known[i].Digest != digest:
+		c.add(severityWarning, "config_accept", "[accept] has a digest for the profile %q that is not that of the profile here: no request matches it.", id).
+			advise("write digest = %q, if that is the profile you mean", known[i].Digest)
+	case !slices.Contains(c.id.settings.Profiles, id):
+		c.add(severityWarning, "config_accept", "[accept] has a rule for the profile %q, which is not enabled: no request matches it.", id).
+			command(c.ace("profile install %s", shellQuote(id)))
+	}
+}
+
 // examinePolicy looks whether each peer is known whom the policy names, as whoever
 // sends or receives does. Names are in the store, which opens with the keys.
 func (c *checkup) examinePolicy(ctx context.Context) {
-	if c.session == nil || c.session.policyOrigin == "" {
+	if c.session == nil || c.session.policy.Load().origin == "" {
 		return
 	}
 	if err := c.session.checkPolicy(ctx); err != nil {

@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 )
@@ -55,5 +57,40 @@ func TestDoctorOfTheDiskOfALocalRelay(t *testing.T) {
 	s.env["ACE_RELAY_DATA"] = disk
 	if s.examine().has("relay_disk_space", severityOK) == nil {
 		t.Error("the folder of ACE_RELAY_DATA was not looked at")
+	}
+}
+
+// On a disk without room the store cannot be read, as the index of its log has to be
+// written first. It is whole all the same, and nobody is told to part with it.
+func TestDoctorOfTheStoreOnAFullDisk(t *testing.T) {
+	s := newStage(t)
+	disk := filepath.Join(s.dir, ".local/share/ace")
+	smallDisk(t, disk, "8m")
+	s.must("init", "--yes", "--no-publish")
+	s.must("status", "--offline")
+	filler := filepath.Join(disk, "filler")
+	if err := os.WriteFile(filler, make([]byte, 8<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
+		t.Fatal(err)
+	}
+	r := s.examine("--offline")
+	f := r.has("store", severityProblem)
+	if f == nil || f.Advice == nil {
+		t.Fatalf("no advice about the store: %+v", r.Findings)
+	}
+	if !strings.Contains(f.Message, "no room on the disk") || strings.Contains(f.Message, "is damaged:") {
+		t.Errorf("message %q", f.Message)
+	}
+	if strings.Contains(*f.Advice, "away") || strings.Contains(*f.Advice, "restore") || !strings.Contains(*f.Advice, "df -h "+disk) {
+		t.Errorf("advice %q", *f.Advice)
+	}
+	if r.has("disk_space", severityProblem) == nil {
+		t.Errorf("a full disk was not found: %+v", r.Findings)
+	}
+	if r := s.try("inbox", "list"); r.status != exitStorage || !strings.Contains(r.err, "no room on the disk") {
+		t.Errorf("status %d: %s", r.status, r.err)
+	}
+	must(t, os.Remove(filler))
+	if r := s.examine("--offline"); r.has("store", severityOK) == nil {
+		t.Errorf("with room again: %+v", r.Findings)
 	}
 }

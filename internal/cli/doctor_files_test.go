@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/ownerfile"
+	"github.com/ace-toolkit/ace/core/profile"
 )
 
 // Commands refuse what others can open: doctor finds it also where nothing else
@@ -134,6 +135,16 @@ func TestDoctorOfTheConfiguration(t *testing.T) {
 			s.config("utc = true\n")
 			s.chmod(filepath.Join(s.dir, ".config/ace/config.toml"), 0o666)
 		}},
+	})
+	text, commerce := profile.OfficialByID("ace:text:1"), profile.OfficialByID("ace:commerce:1")
+	rule := func(id, digest string) func(*stage) {
+		return func(s *stage) { s.config(fmt.Sprintf("[accept]\n%q = { digest = %q }\n", id, digest)) }
+	}
+	suffer(t, false, []illness{
+		{name: "a rule of no profile", code: "config_accept", severity: severityWarning, make: rule("ace:txet:1", text.Digest), mend: rule(text.ID, text.Digest)},
+		{name: "a rule of another digest", code: "config_accept", severity: severityWarning, make: rule(text.ID, commerce.Digest), mend: rule(text.ID, text.Digest)},
+		{name: "a rule not enabled", code: "config_accept", severity: severityWarning, make: rule(commerce.ID, commerce.Digest)},
+		{name: "a rule of core", code: "config_accept", severity: severityWarning, make: rule(profile.CoreID, text.Digest), mend: rule(text.ID, text.Digest)},
 	})
 	// What the rest of the file says counts all the same.
 	s := newStage(t)

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"path/filepath"
-	"time"
 
 	"github.com/ace-toolkit/ace/core/ownerfile"
 )
@@ -43,6 +42,6 @@ func (c *checkup) examineLock(what, path string) {
 		c.add(severityWarning, "lock_foreign", "The lock for %s is held, and %q (pid %d), which took it, is not on this machine.", what, h.Command, h.PID).
 			advise("look for it where the folder is mounted as well, or in a container")
 	default:
-		c.ok("lock", "%q (pid %d) holds the lock for %s since %s.", h.Command, h.PID, what, time.Unix(h.Since, 0).UTC().Format(time.RFC3339))
+		c.ok("lock", "%q (pid %d) holds the lock for %s since %s.", h.Command, h.PID, what, utc(h.Since))
 	}
 }

@@ -127,7 +127,7 @@ func (c *checkup) openKeys(ctx context.Context, pass []byte) {
 	switch {
 	case errors.Is(err, fault.IdentityUnavailable) && pass != nil:
 		c.failed(severityProblem, "keys", err).advise("give the passphrase that the keys have now; where it is lost, ace identity recover takes the identity back with the next root")
-	case err != nil && c.condition != nil && c.condition.Damage != "" && errors.Is(err, fault.StorageFailed):
+	case err != nil && c.condition != nil && (c.condition.Damage != "" || c.condition.Unread != nil) && errors.Is(err, fault.StorageFailed):
 		// The store was found before.
 	case err != nil:
 		c.failed(severityProblem, "keys", err)

@@ -34,9 +34,15 @@ func (c *checkup) examinePermits(ctx context.Context) {
 		return
 	}
 	before := len(c.found)
+	permitted := map[string]bool{} // by whom
+	for _, p := range permits {
+		if p.Held && p.Valid {
+			permitted[p.ACEID] = true
+		}
+	}
 	for _, p := range permits {
 		if admitted[p.ACEID] {
-			c.examinePermit(p)
+			c.examinePermit(p, permitted[p.ACEID])
 		}
 	}
 	if len(c.found) == before {
@@ -44,7 +50,9 @@ func (c *checkup) examinePermits(ctx context.Context) {
 	}
 }
 
-func (c *checkup) examinePermit(p core.Permit) {
+// examinePermit tells of a permit that is not valid, or not for long. A peer that has
+// given none may take no request, and gets one by hand.
+func (c *checkup) examinePermit(p core.Permit, permitted bool) {
 	code, whose, may := "permit_issued", "The permit that %s holds of you", "it cannot write to you"
 	if p.Held {
 		code, whose, may = "permit_held", "The permit that you hold of %s", "you cannot write to it"
@@ -66,7 +74,10 @@ func (c *checkup) examinePermit(p core.Permit) {
 		return
 	}
 	f.command(c.ace("permit renew %s", p.ACEID))
-	if p.Held {
+	switch {
+	case p.Held:
 		f.Advice = orNull("the answer to that brings it: ace pull")
+	case !permitted:
+		f.Advice = orNull("if it refuses requests, of which it has permitted you none, invite it anew: " + c.ace("contact invite %s -o FILE", p.ACEID))
 	}
 }

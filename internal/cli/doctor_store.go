@@ -2,7 +2,9 @@ package cli
 
 import (
 	"context"
+	"errors"
 
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -28,7 +30,7 @@ func (c *checkup) examineStore(ctx context.Context) {
 	if c.id == nil {
 		return
 	}
-	s, err := store.Examine(ctx, c.id.storePath(), c.now-overdueSeconds, c.now+endingSeconds-wire.OfflineWindowSeconds)
+	s, err := store.Examine(ctx, c.id.storePath(), c.now, c.now-overdueSeconds, c.now+endingSeconds-wire.OfflineWindowSeconds)
 	if err != nil {
 		c.failed(severityProblem, "store", err)
 		return
@@ -37,6 +39,8 @@ func (c *checkup) examineStore(ctx context.Context) {
 	switch {
 	case !s.Exists:
 		c.ok("store", "There is no store yet.")
+	case s.Unread != nil:
+		c.tellUnread(s.Unread)
 	case s.Damage != "":
 		c.add(severityProblem, "store", "The store %s is damaged: %.200q.", c.id.storePath(), s.Damage).
 			advise("end what uses it, and restore a backup that has the store; without one, move %s* away: what it knew is lost, the identity is not", c.id.storePath())
@@ -60,6 +64,17 @@ func (c *checkup) examineStore(ctx context.Context) {
 	c.examineClockSetBack(s.NewestAt)
 }
 
+// tellUnread tells that the store cannot be read now. Nothing is known against what is
+// in it, so that nothing is advised that would part with it.
+func (c *checkup) tellUnread(err error) {
+	if errors.Is(err, fault.LockBusy) {
+		c.failed(severityProblem, "store", err)
+		return
+	}
+	c.add(severityProblem, "store", "The store %s cannot be read now: %.200v. The likely cause is a disk that has no room or fails; nothing says that the store is damaged.", c.id.storePath(), err).
+		advise("see disk_space and disk_sync; make room (df -h %s shows how much there is), or mend the disk, and run ace doctor again; leave store.db* where they are", c.dataDir())
+}
+
 // examineRows looks at what waits in the store.
 func (c *checkup) examineRows(s store.Condition) {
 	switch {
@@ -74,11 +89,15 @@ func (c *checkup) examineRows(s store.Condition) {
 		c.add(severityWarning, "outbox_overdue", "%s without an outcome waited for more than two hours for the next attempt: neither ace listen nor ace maintain runs, or relays of peers do not answer.", areMessages(s.Overdue)).
 			command(c.ace("maintain"))
 	}
+	if s.Postponed > 0 {
+		c.add(severityWarning, "outbox_postponed", "%s without an outcome: a clock that was ahead has put off the next attempt until its own time; the next upkeep makes it.", areMessages(s.Postponed)).
+			command(c.ace("maintain"))
+	}
 	if s.Ending > 0 {
 		c.add(severityWarning, "outbox_ending", "%s without a receipt ends within a day: then nothing is known of its outcome.", areMessages(s.Ending)).
 			advise("ask the peers to receive; ace outbox list shows the messages")
 	}
-	if s.Overdue == 0 && s.Ending == 0 {
+	if s.Overdue+s.Postponed+s.Ending == 0 {
 		c.ok("outbox", "%s without an outcome, none overdue.", areMessages(s.Pending))
 	}
 	if s.Quarantined > 0 {

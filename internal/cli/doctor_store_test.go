@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -102,16 +103,19 @@ func TestDoctorOfTheStore(t *testing.T) {
 	suffer(t, false, all)
 }
 
-// Attempts that nobody has made are made by what doctor says.
+// Attempts that nobody has made, or that a wrong clock has put off, are made by what
+// doctor says.
 func TestDoctorOfAnOverdueOutbox(t *testing.T) {
 	s := newStage(t)
 	s.relay()
 	s.must("init", "--yes", "--relay", "dev")
 	bob := s.befriend()
-	s.suffer(illness{code: "outbox_overdue", severity: severityWarning, make: func(s *stage) {
-		s.must("send", bob, "hello", "--no-attempt")
-		s.sql(fmt.Sprintf("UPDATE outbox SET next_attempt_at = %d", time.Now().Unix()-3*3600))
-	}})
+	for code, next := range map[string]int64{"outbox_overdue": -3 * 3600, "outbox_postponed": 3 * 86400} {
+		s.suffer(illness{code: code, severity: severityWarning, make: func(s *stage) {
+			s.must("send", bob, "hello", "--no-attempt")
+			s.sql(fmt.Sprintf("UPDATE outbox SET next_attempt_at = %d", time.Now().Unix()+next))
+		}})
+	}
 }
 
 // befriend makes the identities default and bob contacts of each other and returns
@@ -142,5 +146,24 @@ func TestWaitPassesOverDamage(t *testing.T) {
 	s.must("send", bob, "hello")
 	if got := s.must("--as", "bob", "wait", "message", "--jq", ".untrusted.body.message"); got != "hello" {
 		t.Errorf("got %q", got)
+	}
+}
+
+// TestStoreOfANewerAce: no repetition opens it and no disk is full, which is what a
+// failed store is else told to be about.
+func TestStoreOfANewerAce(t *testing.T) {
+	oneThing(t)
+	s := newStage(t)
+	s.must("init", "--yes", "--no-publish")
+	s.must("inbox", "list")
+	s.sql("PRAGMA user_version = 99")
+	r := s.try("inbox", "list", "--json")
+	if r.status != exitStorage || strings.Contains(r.err, "disk") {
+		t.Errorf("status %d: %s", r.status, r.err)
+	}
+	for _, want := range []string{`"code":"storage_failed"`, `"retryable":false`, `has schema version 99, and this program knows up to `, `a newer ace has written it`, `"hint":"update ace here`} {
+		if !strings.Contains(r.err, want) {
+			t.Errorf("lacks %s: %s", want, r.err)
+		}
 	}
 }

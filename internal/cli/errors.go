@@ -7,8 +7,10 @@ import (
 	"strings"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/keystore"
 )
@@ -86,10 +88,17 @@ func newReport(err error, command string) report {
 			r.RetryAfter = &e.RetryAfter
 		}
 	}
+	// Of a local failure the code says that it may pass (06#error-codes).
+	if errors.Is(err, store.ErrNewer) {
+		r.Retryable = false
+	}
 	r.Reason = reasonOf(err)
 	r.Hint = hintFor(err, r)
 	return r
 }
+
+// setClock is the next step where a clock is wrong.
+const setClock = "set the clock of this machine: ace doctor says how far it is from that of the relay"
 
 // hintFor returns the next step: the one the error comes with, or what helps
 // with the code that the other side stated, or with our own.
@@ -104,11 +113,17 @@ func hintFor(err error, r report) string {
 	if errors.Is(err, kel.ErrDelegationEnded) {
 		return "see whether the clock is right; then ace identity delegate makes a new signing key"
 	}
+	if errors.Is(err, delivery.ErrClockBehind) {
+		return setClock
+	}
 	if errors.Is(err, keystore.ErrUnsettled) {
 		return "ace publish compares it; without its relay, ace identity recover takes the identity back with the next root"
 	}
 	if errors.Is(err, keystore.ErrLogChanged) {
 		return "nothing was done here: see what another process did with ace identity log, then run it again"
+	}
+	if errors.Is(err, store.ErrNewer) {
+		return "update ace here, or use the one that has written it: no other way opens it, and running the command again changes nothing"
 	}
 	if errors.Is(err, keystore.ErrNoBackup) {
 		return "name the file that ace identity backup create has written; a descriptor or a log is checked with ace descriptor verify and ace kel verify"

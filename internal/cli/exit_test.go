@@ -143,7 +143,7 @@ func TestSignalEndsACommand(t *testing.T) {
 	o := s.io("")
 	var stderr strings.Builder
 	o.Err = &stderr
-	if status := run(ctx, []string{"publish", "--json"}, o); status != exitTerminated {
+	if status := Run(ctx, []string{"publish", "--json"}, o); status != exitTerminated {
 		t.Errorf("status %d: %s", status, stderr.String())
 	}
 	if !strings.Contains(stderr.String(), `"code":"interrupted"`) {
@@ -161,7 +161,7 @@ func TestStandardOutputFails(t *testing.T) {
 		for _, args := range [][]string{{"version"}, {"version", "--json"}, {"help", "exit-codes"}, {"man"}, {"completion", "bash"}} {
 			o := newStage(t).io("")
 			o.Out = failingWriter{err}
-			if got := run(context.Background(), args, o); got != want {
+			if got := Run(context.Background(), args, o); got != want {
 				t.Errorf("ace %s with %v: status %d, want %d", args, err, got, want)
 			}
 		}
@@ -176,7 +176,7 @@ func TestPanic(t *testing.T) {
 	o.Err = &stderr
 	o.Now = nil // identity show reads the clock
 	s.must("init", "--yes", "--no-publish")
-	if status := run(context.Background(), []string{"identity", "show"}, o); status != exitBug {
+	if status := Run(context.Background(), []string{"identity", "show"}, o); status != exitBug {
 		t.Errorf("status %d", status)
 	}
 	if !strings.Contains(stderr.String(), "report id: ") {

@@ -83,6 +83,8 @@ func codeOfReason(reason string) fault.Code {
 		return fault.NotPermitted
 	case delivery.ReasonNoIdentity:
 		return fault.IdentityUnavailable
+	case delivery.ReasonClock:
+		return fault.RelayRejected
 	}
 	return fault.Code(reason)
 }

@@ -69,3 +69,33 @@ func (f durationFlag) String() string {
 	}
 	return span.String(*f.at)
 }
+
+// onceFlag is an option with one text, of which a second one is refused and not
+// taken for a change of mind.
+type onceFlag struct {
+	at    *string
+	given bool
+}
+
+// onceVar adds such an option.
+func onceVar(f *pflag.FlagSet, at *string, name, byDefault, usage string) {
+	*at = byDefault
+	f.Var(&onceFlag{at: at}, name, usage)
+}
+
+func (f *onceFlag) Set(text string) error {
+	if f.given {
+		return errors.New("only one can be given")
+	}
+	*f.at, f.given = text, true
+	return nil
+}
+
+func (f *onceFlag) Type() string { return "string" }
+
+func (f *onceFlag) String() string {
+	if f.at == nil { // of the zero value, which pflag makes to tell defaults
+		return ""
+	}
+	return *f.at
+}

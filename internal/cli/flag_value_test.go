@@ -43,3 +43,12 @@ func TestFlagValues(t *testing.T) {
 		t.Errorf("status %d: %s", r.status, r.err)
 	}
 }
+
+// TestConnectTakesOneProfile: a contact request is about one profile
+// (05#contact-requests), and of two the last one went out without a word.
+func TestConnectTakesOneProfile(t *testing.T) {
+	r := newStage(t).try("connect", "@bob@relay.example", "--profile", "text", "--profile", "commerce")
+	if r.status != exitUsage || !strings.Contains(r.err, "--profile: only one can be given") {
+		t.Errorf("status %d: %s", r.status, r.err)
+	}
+}

@@ -148,6 +148,9 @@ later one wins key by key. An unknown key is an error.
   age = "90d"
   rows = 100000
 
+  [inbox]                            # how long messages marked as read are kept:
+  keep = "365d"                      # at least 14d; for good without it
+
   [policy]                           # what may leave, and what is shown
   approval_ttl = "24h"               # how long a held message waits for you
   rules = [                          # the first that matches decides
@@ -176,6 +179,12 @@ is allowed. Rules judge a message when it is queued or comes, not later.
 
 A rule with an unknown key, action or type, or about a peer whom nobody knows here
 by that name, is an error, and nothing goes out or comes in until it is corrected.
-A running ace listen goes by the file as it was when it started.
+
+A rule of [accept] without the digest of a profile is an error. One for a profile
+that is not enabled, or has another digest, matches no request: ace doctor says so.
+
+A running ace listen takes over [accept], [audit], [inbox] and the rules within some
+seconds of a change, and the rest when it is started again. While a change is not in
+order, it warns and goes by what the file said before.
 `)
 }

@@ -30,7 +30,7 @@ func (s *stage) show(tty bool, args ...string) string {
 	var out bytes.Buffer
 	o := s.io("")
 	o.Out, o.Err, o.OutTTY, o.ErrTTY, o.Columns = &out, &out, tty, tty, 200
-	run(context.Background(), append(args, "--color", "never"), o)
+	Run(context.Background(), append(args, "--color", "never"), o)
 	return out.String()
 }
 

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -43,7 +42,8 @@ func newBackupCreateCmd(a *app) *cobra.Command {
 		Use:   "create -o FILE [--include store] [NAME]",
 		Short: "Write a backup and check it",
 		Long: `Write a backup of an identity into a new file and check it: it is read back, and the
-keys in it are opened, before the file gets its name.
+keys in it are opened, before the file gets its name. It is kept apart from what it is
+a backup of: no place in the folder of all identities and their state is taken.
 
 With --include store the messages and contacts are in it as well, while others may
 be at work. Left out of the copy are the seeds of prekeys, which are deleted on
@@ -127,7 +127,7 @@ func newBackupAnswer(path string, c *keystore.BackupContents, keys string, held 
 
 func runBackupCreate(ctx context.Context, a *app, args []string, o backupOptions) error {
 	a.io.catchSignals()
-	path, err := backupPath(o.out)
+	path, err := a.backupPath(o.out)
 	if err != nil {
 		return err
 	}
@@ -167,18 +167,11 @@ func runBackupCreate(ctx context.Context, a *app, args []string, o backupOptions
 }
 
 // backupPath is the file of a new backup.
-func backupPath(out string) (string, error) {
+func (a *app) backupPath(out string) (string, error) {
 	if out == "" {
 		return "", usagef("-o FILE is required")
 	}
-	path, err := filepath.Abs(out)
-	if err != nil {
-		return "", usagef("-o: %v", err)
-	}
-	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
-		return "", usagef("%s is there already, and no backup is ever replaced", path)
-	}
-	return path, nil
+	return a.newFileApart("-o", "backup", out)
 }
 
 // snapshot copies the store of an identity, where it was asked for, and checks

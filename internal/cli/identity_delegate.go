@@ -21,7 +21,8 @@ func newIdentityDelegateCmd(a *app) *cobra.Command {
 		Long: `Replace the signing key: the root delegates to a new one, which is kept and then
 published. Whoever has seen that takes no signature of the old key any more, and
 every permit issued under it is void: admitted peers are sent fresh ones at the
-next upkeep. Two closed peers must not do this at the same time.
+next upkeep. So are the credentials that ace delegation issue has signed: issue those
+anew. Two closed peers must not do this at the same time.
 
 A running ace listen goes on with the new key. What else runs ends with
 identity_unavailable and signs nothing more.`,
@@ -42,7 +43,7 @@ func runIdentityDelegate(ctx context.Context, a *app, o renewOptions) error {
 	if o.dryRun {
 		return a.print(renewedAnswer{DryRun: true, renewalPlan: r.plan, ToCome: []string{}})
 	}
-	_, err = r.id.store.Delegate(r.renewal(), a.io.Now())
+	_, err = r.id.store.Delegate(r.renewal(), r.now)
 	if errors.Is(err, fault.InvalidArgument) && r.log.Budget().Emergency() {
 		return hintf(err, "the last room is kept for an emergency; ace identity recover gives back that of the current root")
 	}

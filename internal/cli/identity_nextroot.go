@@ -79,7 +79,7 @@ func (n *nextRoots) path(ctx context.Context, a *app, id *identity, s *settings,
 // need not be there.
 func (a *app) nextRootOut(path, byDefault string) (string, error) {
 	if path == byDefault {
-		return path, a.checkApart("--new-next-root-out", filepath.Dir(path))
+		return path, a.checkApart("--new-next-root-out", "next root", filepath.Dir(path))
 	}
 	return a.nextRootFile("--new-next-root-out", path)
 }

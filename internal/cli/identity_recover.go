@@ -316,7 +316,7 @@ func (r *recovery) recoverFolder(ctx context.Context) error {
 	if err := n.confirm(ctx, "Take "+r.id.name+" back with its next root?"); err != nil {
 		return err
 	}
-	if _, err := r.id.store.Recover(rotation.Rotation, r.log, r.io.Now()); err != nil {
+	if _, err := r.id.store.Recover(rotation.Rotation, r.log, n.now); err != nil {
 		return err
 	}
 	r.next.warnOfRoots(r.app, s)
@@ -344,11 +344,12 @@ func (r *recovery) recoverBare(ctx context.Context) error {
 	if _, err := keystore.Open(r.identityDir(name)); !errors.Is(err, fault.IdentityUnavailable) {
 		return usagef("the identity %q exists and is never replaced: name the one to be made with --as", name)
 	}
-	end, err := parseEnd(r.notAfter, r.io.Now())
+	now := r.io.Now()
+	end, err := parseEnd(r.notAfter, now)
 	if err != nil {
 		return err
 	}
-	n := &renewal{a: r.app, id: &identity{name: name, settings: r.settingsServed()}, plan: renewalPlan{Name: name, ACEID: r.aceID, KeyExpiresAt: end, ClosedPeers: []closedPeer{}}}
+	n := &renewal{a: r.app, id: &identity{name: name, settings: r.settingsServed()}, now: now, plan: renewalPlan{Name: name, ACEID: r.aceID, KeyExpiresAt: end, ClosedPeers: []closedPeer{}}}
 	r.complete(&n.plan)
 	if !n.plan.RelayChecked {
 		// A copy of the log says nothing of what was signed after it was made.
@@ -382,7 +383,6 @@ func (r *recovery) recoverBare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	now := r.io.Now()
 	n.id.store, err = keystore.CreateRecovered(keystore.CreateOptions{
 		Dir: r.identityDir(name), NextRootPath: rotation.NextRootPath, Files: map[string][]byte{settingsFile: text},
 		Passphrase: n.pass, NextPassphrase: rotation.NextPassphrase, Lifetime: end - now, Command: r.command,

@@ -37,6 +37,7 @@ func (o *renewOptions) add(c *cobra.Command) {
 type renewal struct {
 	a    *app
 	id   *identity
+	now  int64  // when it began: the new key ends so long after, and its event has that time
 	pass []byte // opens the keys of the folder, nil for none
 	log  *kel.State
 	plan renewalPlan
@@ -75,11 +76,25 @@ type budgetLeft struct {
 }
 
 // closedPeer is an admitted peer that cannot be reached again if it replaces
-// its signing key at the same time.
+// its signing key at the same time, or in any case.
 type closedPeer struct {
 	ACEID string  `json:"ace_id"`
 	Name  *string `json:"name"`
 	Known bool    `json:"known"` // its card says closed; else no card is held
+	Lost  bool    `json:"lost"`  // no valid permit of it is held, to send it a fresh one
+}
+
+// risk is the row of a plan about it.
+func (c closedPeer) risk(p *page) {
+	why := "is closed"
+	if !c.Known {
+		why = "has no known card, so may be closed"
+	}
+	if c.Lost {
+		p.row("loses you", p.peer(c.ACEID, c.Name), why+" and has given no permit: invite it anew, ace contact invite "+c.ACEID)
+		return
+	}
+	p.row("at risk", p.peer(c.ACEID, c.Name), why+": it must not replace its signing key at the same time")
 }
 
 // renewedAnswer is the answer of rotate, delegate and recover.
@@ -123,12 +138,9 @@ func (r renewalPlan) text(p *page) {
 	}
 	p.row("relay", map[bool]string{true: "asked for a newer log", false: "not asked for a newer log"}[r.RelayChecked])
 	p.row("permits voided", strconv.Itoa(r.PermitsVoided))
+	p.row("credentials voided", "all that ace delegation issue has signed")
 	for _, peer := range r.ClosedPeers {
-		why := "is closed"
-		if !peer.Known {
-			why = "has no known card, so may be closed"
-		}
-		p.row("at risk", p.peer(peer.ACEID, peer.Name), why+": it must not replace its signing key at the same time")
+		peer.risk(p)
 	}
 }
 
@@ -156,11 +168,12 @@ func (a *app) beginRenewal(ctx context.Context, o renewOptions) (*renewal, error
 }
 
 func (a *app) beginRenewalOf(ctx context.Context, id *identity, o renewOptions, check func(context.Context, *session) error) (*renewal, error) {
-	end, err := parseEnd(o.notAfter, a.io.Now())
+	now := a.io.Now()
+	end, err := parseEnd(o.notAfter, now)
 	if err != nil {
 		return nil, err
 	}
-	r := &renewal{a: a, id: id, plan: renewalPlan{Name: id.name, KeyExpiresAt: end}}
+	r := &renewal{a: a, id: id, now: now, plan: renewalPlan{Name: id.name, KeyExpiresAt: end}}
 	encrypted, err := id.store.Encrypted()
 	if err != nil {
 		return nil, err
@@ -177,7 +190,7 @@ func (a *app) beginRenewalOf(ctx context.Context, id *identity, o renewOptions, 
 	defer s.Close()
 	r.log = s.unlocked.Identity.State()
 	r.plan.ACEID = r.log.ACEID()
-	if ahead := r.log.LastTS() - a.io.Now(); ahead > 0 {
+	if ahead := r.log.LastTS() - now; ahead > 0 {
 		a.warn("the clock is %d s behind the last event of the identity: the new event is dated like it", ahead)
 	}
 	if !o.noPublish && s.relay != "" {
@@ -197,7 +210,7 @@ func (r *renewal) addEffects(ctx context.Context, s *session) error {
 	r.plan.PermitsVoided, r.plan.Refreshes = effects.Permits, effects.Refreshes
 	r.plan.ClosedPeers = []closedPeer{}
 	for _, peer := range effects.Closed {
-		r.plan.ClosedPeers = append(r.plan.ClosedPeers, closedPeer{peer.ACEID, orNull(peer.Name), peer.Known})
+		r.plan.ClosedPeers = append(r.plan.ClosedPeers, closedPeer{peer.ACEID, orNull(peer.Name), peer.Known, peer.Lost})
 	}
 	return nil
 }

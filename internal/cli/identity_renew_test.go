@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -100,7 +101,7 @@ func TestNoEventAheadOfTheTime(t *testing.T) {
 		o := s.io("")
 		o.Out, o.Err = &out, &stderr
 		o.Now = func() int64 { return time.Now().Unix() + ahead }
-		return ran{run(t.Context(), append(args, "--yes"), o), out.String(), stderr.String()}
+		return ran{Run(t.Context(), append(args, "--yes"), o), out.String(), stderr.String()}
 	}
 	// Behind the end of the signing key nothing can be asked that is signed.
 	for _, ahead := range []int64{day, 400 * day} {
@@ -122,5 +123,35 @@ func TestNoEventAheadOfTheTime(t *testing.T) {
 	}
 	if r := try(200, "identity", "delegate"); r.status != exitOK { // within what both allow
 		t.Errorf("status %d: %s", r.status, r.err)
+	}
+}
+
+// TestKeyEndsAfterItsEvent: the end of a new key and the time of its event are of one
+// reading of the clock. A machine that takes a second in between would otherwise
+// refuse a short one (01#verifier-rules rule 4).
+func TestKeyEndsAfterItsEvent(t *testing.T) {
+	s := newStage(t)
+	next, log := filepath.Join(s.dir, "next"), filepath.Join(s.dir, "kel.json")
+	s.must("init", "--yes", "--no-publish", "--relay", "https://relay.example", "--next-root-out", next)
+	var readings atomic.Int64
+	for i, args := range [][]string{
+		{"identity", "delegate"},
+		{"identity", "rotate", "--next-root", next, "--new-next-root-out", next + "1"},
+		{"identity", "recover", "--next-root", next + "1", "--new-next-root-out", next + "2"},
+		{"identity", "recover", "--as", "bare", "--kel", log, "--next-root", next + "2", "--new-next-root-out", next + "3"},
+	} {
+		if i == 3 { // nothing is left but the next root and the log
+			if err := os.WriteFile(log, []byte(s.must("identity", "export", "--public")), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			s.env["HOME"] = t.TempDir()
+		}
+		var stderr bytes.Buffer
+		o := s.io("")
+		o.Err = &stderr
+		o.Now = func() int64 { return time.Now().Unix() + 2*readings.Add(1) }
+		if status := Run(t.Context(), append(args, "--yes", "--no-publish", "--not-after", "1s"), o); status != exitOK {
+			t.Errorf("%v: status %d: %s", args, status, stderr.String())
+		}
 	}
 }

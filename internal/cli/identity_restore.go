@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/BurntSushi/toml"
 	"github.com/spf13/cobra"
@@ -36,7 +35,9 @@ before.
 
 A relay that does not answer is asked again by the first command that needs it;
 until then no event can be signed. That command also publishes a new descriptor
-with a new prekey before anything is received.
+with a new prekey before anything is received. Each admitted peer gets a request
+with that descriptor, by the next upkeep and ahead of the first message to it: the
+key of the one it holds is in no backup, so that its receipts would not open.
 
 What happened after the backup is not in it. Messages that were handled since may
 come again, so what they cause has to bear that. Messages that waited are expired:
@@ -206,7 +207,8 @@ const behindHint = "another installation went on after the backup: use that one,
 // relay: it makes sure that nobody knows of events that the log lacks, and
 // publishes a new prekey, before anything is received. A sender whose packet
 // cannot be opened any more then finds another prekey than the one it used,
-// which ends its message otherwise (06#outbox-sender).
+// which ends its message otherwise (06#outbox-sender). Who sends nothing is told
+// of it by a request (see [core.Endpoint.Upkeep]).
 //
 // Unasked says that the command is no ace publish: what was unregistered before the
 // backup does nothing at its relay until then.
@@ -233,7 +235,7 @@ func (a *app) settleRestored(ctx context.Context, s *session, unasked bool) erro
 		return err
 	}
 	a.say("%s was restored from a backup of %s; its relay's log: %s; a new descriptor is published",
-		s.id.name, time.Unix(backupAt, 0).UTC().Format(time.RFC3339), found)
+		s.id.name, utc(backupAt), found)
 	return nil
 }
 

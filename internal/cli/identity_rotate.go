@@ -59,7 +59,7 @@ func runIdentityRotate(ctx context.Context, a *app, o rotateOptions) error {
 	if err := r.confirm(ctx, "Replace the root of "+r.id.name+"?"); err != nil {
 		return err
 	}
-	if _, err := r.id.store.Rotate(rotation.Rotation, a.io.Now()); err != nil {
+	if _, err := r.id.store.Rotate(rotation.Rotation, r.now); err != nil {
 		return err
 	}
 	o.next.warnOfRoots(a, s)

@@ -27,7 +27,7 @@ func newInboxCmd(a *app) *cobra.Command {
 	run := func(ctx context.Context, _ []string) error { return runInboxList(ctx, a, o) }
 	c := &cobra.Command{Use: "inbox [flags]", Short: "List the messages you have received", Long: inboxLong}
 	o.addFlags(a, c)
-	c.AddCommand(a.leaf(list, 0, 0, []any{inboxList{}}, run))
+	c.AddCommand(a.leaf(list, 0, 0, []any{inboxList{}}, run), newInboxPruneCmd(a))
 	a.leaf(c, 0, 0, []any{inboxList{}}, run)
 	listed := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {

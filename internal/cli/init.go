@@ -245,7 +245,7 @@ func (a *app) nextRootPath(ctx context.Context, o initOptions, s *settings) (str
 	}
 	if path == "" || path == a.recoveryPath(o.name) {
 		s.NextRoot = a.recoveryPath(o.name)
-		return s.NextRoot, a.checkApart("--next-root-out", filepath.Dir(s.NextRoot))
+		return s.NextRoot, a.checkApart("--next-root-out", "next root", filepath.Dir(s.NextRoot))
 	}
 	return a.nextRootFile("--next-root-out", path)
 }
@@ -253,6 +253,12 @@ func (a *app) nextRootPath(ctx context.Context, o initOptions, s *settings) (str
 // nextRootFile returns the whole path of a file for a next root that an option
 // names.
 func (a *app) nextRootFile(option, path string) (string, error) {
+	return a.newFileApart(option, "next root", path)
+}
+
+// newFileApart returns the whole path of a file that an option names and that is to
+// be made outside the folder of all state.
+func (a *app) newFileApart(option, what, path string) (string, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
 		return "", fault.Wrap(fault.StorageFailed, err)
@@ -262,14 +268,15 @@ func (a *app) nextRootFile(option, path string) (string, error) {
 		return "", usagef("%s: %v", option, err)
 	}
 	if _, err := os.Lstat(path); err == nil {
-		return "", usagef("%s: %s is there already, and no next root is ever replaced", option, path)
+		return "", usagef("%s: %s is there already, and no %s is ever replaced", option, path, what)
 	}
-	return path, a.checkApart(option, folder)
+	return path, a.checkApart(option, what, folder)
 }
 
-// checkApart refuses a next root inside the folder of all state, with which it
-// would be lost or stolen together (01#rotation-and-recovery).
-func (a *app) checkApart(option, folder string) error {
+// checkApart refuses a place inside the folder of all state. A next root would be
+// lost or stolen together with the rest there (01#rotation-and-recovery), and a
+// backup removed with what it is a backup of.
+func (a *app) checkApart(option, what, folder string) error {
 	home, err := filepath.Abs(a.dataDir())
 	if err != nil {
 		return fault.Wrap(fault.StorageFailed, err)
@@ -278,7 +285,7 @@ func (a *app) checkApart(option, folder string) error {
 		home = real
 	}
 	if below, err := filepath.Rel(home, folder); err == nil && filepath.IsLocal(below) {
-		return usagef("%s: the next root is kept apart from the rest, not in %s", option, home)
+		return usagef("%s: the %s is kept apart from the rest, not in %s", option, what, home)
 	}
 	return nil
 }

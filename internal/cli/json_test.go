@@ -104,6 +104,8 @@ func TestJSONContract(t *testing.T) {
 	do("--as", "alice", "contact", "show", bob)
 	do("--as", "alice", "contact", "name", bob, "bob")
 	do("--as", "alice", "outbox", "prune")
+	do("--as", "bob", "inbox", "prune", "--older-than", "14d", "--dry-run")
+	do("--as", "bob", "inbox", "prune", "--older-than", "14d")
 	do("--as", "alice", "wake", "set", "http://127.0.0.1:9", "--token-file", s.write("token", strings.Repeat("A", 22)))
 	do("--as", "alice", "wake", "clear")
 

@@ -24,12 +24,13 @@ func newListenCmd(a *app) *cobra.Command {
 		Use:   "listen [--once] [--exec -- COMMAND...]",
 		Short: "Receive messages as they come",
 		Long: `Receive messages as they come, until a signal ends it, and make the attempts
-that fall due of your own messages. What is shown is stored and receipted
-already. At its start and at least every hour it does what ace maintain does.
+that fall due of your own messages. What is shown is stored already; its receipt
+waits for the relay of its sender where that is away, and nobody else does. At its
+start and at least every hour it does what ace maintain does.
 With --json each event is one line; the first is "ready", the last "end" or
 "error". One process receives for an identity at a time, a second one exits with
 31; all other commands work beside it, and what they change of the identity holds
-for it from then on.
+for it from then on, as do changed rules of the configuration: see ace help config.
 
 --exec -- COMMAND runs a command for each message that is not handled, also those
 that came before, or that another process has received. No shell is involved. It
@@ -73,6 +74,7 @@ type listener struct {
 	o         listenOptions
 	enough    func() // ends the listening
 	replaced  bool   // the signing key, by another process
+	config    configFollower
 	daemon    *daemon
 	began     chan struct{}                 // closed with the first line
 	queue     atomic.Pointer[handler.Queue] // nil: no command runs
@@ -90,9 +92,9 @@ type listener struct {
 }
 
 func runListen(ctx context.Context, a *app, o listenOptions) error {
-	l := &listener{app: a, o: o, daemon: a.newDaemon(o.silence()), began: make(chan struct{})}
+	l := &listener{app: a, o: o, daemon: a.newDaemon(o.silence()), began: make(chan struct{}), config: configFollower{app: a}}
 	a.heard = l.daemon.heard
-	s, err := a.open(ctx)
+	s, err := l.open(ctx)
 	if err != nil {
 		return a.streamError(err)
 	}
@@ -112,7 +114,9 @@ func runListen(ctx context.Context, a *app, o listenOptions) error {
 	}
 	defer l.daemon.watch(listening, l.responds)()
 	for {
-		switch err = l.listen(listening, s); {
+		err = l.listen(listening, s)
+		a.listensSince = s.ListensSince()
+		switch {
 		case errors.Is(err, keystore.ErrReplaced):
 			s, err = l.openAgain(ctx, s, err)
 		case errors.Is(err, errSettingsChanged):

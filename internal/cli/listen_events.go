@@ -51,6 +51,10 @@ type (
 		Event string `json:"event"`
 		maintainAnswer
 	}
+	// configurationEvent says that the rules of a changed configuration are followed.
+	configurationEvent struct {
+		Event string `json:"event"`
+	}
 	endEvent struct {
 		Event     string  `json:"event"`
 		Reason    string  `json:"reason"`
@@ -66,7 +70,7 @@ type (
 func listenEvents() []any {
 	return []any{
 		readyEvent{}, messageEvent{}, handledEvent{}, handlerFailedEvent{}, receiptEvent{}, requestEvent{}, contactEvent{}, connectionEvent{},
-		upkeepEvent{}, endEvent{}, errorEvent{},
+		upkeepEvent{}, configurationEvent{}, endEvent{}, errorEvent{},
 	}
 }
 
@@ -94,7 +98,10 @@ func (e contactEvent) text(p *page) {
 }
 func (e connectionEvent) text(*page) {}
 func (e upkeepEvent) text(*page)     {}
-func (e endEvent) text(*page)        {}
+func (e configurationEvent) text(p *page) {
+	p.app.say("the configuration has changed and is followed")
+}
+func (e endEvent) text(*page) {}
 
 // connectionText tells people of the stream.
 func connectionText(c core.ConnectionEvent) string {

@@ -24,7 +24,7 @@ func TestListenBehindTheEndOfTheKey(t *testing.T) {
 	out, said := &lockedBuffer{}, &lockedBuffer{}
 	o.Out, o.Err = out, said
 	ended := make(chan int, 1)
-	go func() { ended <- run(ctx, []string{"--as", "bob", "listen", "--json", "--forever"}, o) }()
+	go func() { ended <- Run(ctx, []string{"--as", "bob", "listen", "--json", "--forever"}, o) }()
 	sees := func(b *lockedBuffer, want string) {
 		t.Helper()
 		for until := time.Now().Add(40 * time.Second); !strings.Contains(b.String(), want); time.Sleep(5 * time.Millisecond) {

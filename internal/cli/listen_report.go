@@ -88,8 +88,17 @@ func (l *listener) onUpkeep(u core.UpkeepReport) {
 	l.printUpkeep(u)
 }
 
+// onConfig prints that the rules of another configuration are followed.
+func (l *listener) onConfig() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.ready && !l.over() {
+		l.print(configurationEvent{"configuration"})
+	}
+}
+
 func (l *listener) printUpkeep(u core.UpkeepReport) {
-	l.warnOfKey(u.KeyEnds)
+	l.warnDaily(u.KeyEnds)
 	answer := l.app.newMaintainAnswer(u)
 	if l.app.flags.json {
 		l.print(upkeepEvent{"upkeep", answer})
@@ -103,20 +112,31 @@ func (l *listener) printUpkeep(u core.UpkeepReport) {
 	}
 }
 
-// warnOfKey tells once a day of a signing key that ends soon: a listener has no
-// root to replace it. The caller holds mu.
-func (l *listener) warnOfKey(ends int64) {
+// warnDaily tells once a day of a signing key that ends soon. The caller holds mu.
+func (l *listener) warnDaily(ends int64) {
 	const day = 86400
 	now := l.app.io.Now()
-	if ends == 0 || ends-now >= keyEndsSoon || now-l.warned < day && now >= l.warned {
+	if now-l.warned < day && now >= l.warned {
 		return
 	}
-	l.warned = now
-	when := "ends " + (&page{app: l.app}).time(ends)
-	if ends <= now {
-		when = "ended " + (&page{app: l.app}).time(ends) + ", and nothing leaves or is taken in"
+	if l.app.warnOfKey(ends) {
+		l.warned = now
 	}
-	l.app.warn("the signing key %s: ace identity delegate makes a new one", when)
+}
+
+// warnOfKey tells of a signing key that ends soon, 0 for never, and reports whether
+// it did: what runs unattended has no root to replace it.
+func (a *app) warnOfKey(ends int64) bool {
+	now := a.io.Now()
+	if ends == 0 || ends-now >= keyEndsSoon {
+		return false
+	}
+	when := "ends " + (&page{app: a}).time(ends)
+	if ends <= now {
+		when = "ended " + (&page{app: a}).time(ends) + ", and nothing leaves or is taken in"
+	}
+	a.warn("the signing key %s: ace identity delegate makes a new one", when)
+	return true
 }
 
 // begin prints the first line, once. What waits is not known when the relay has

@@ -19,12 +19,14 @@ const settingsInterval = time.Second
 // open again (05#delivery-permits).
 var errSettingsChanged = errors.New("another command has changed the settings")
 
-// followSettings waits until the settings have changed, and then until no command
-// of --exec runs: one may have changed them itself, and is not cut off for that.
+// followSettings takes over the rules of the configuration, and waits until the
+// settings have changed, and then until no command of --exec runs: one may have
+// changed them itself, and is not cut off for that.
 func (l *listener) followSettings(ctx context.Context, s *session) error {
 	tick := time.NewTicker(settingsInterval)
 	defer tick.Stop()
 	var seen os.FileInfo
+	looks := 0 // since the settings have changed
 	for changed := false; ; {
 		select {
 		case <-ctx.Done():
@@ -34,25 +36,43 @@ func (l *listener) followSettings(ctx context.Context, s *session) error {
 		if info, err := os.Stat(s.settingsPath()); err == nil && !changed && !sameFile(info, seen) {
 			seen, changed = info, s.settingsChanged()
 		}
-		if changed && l.drained() {
+		if l.config.look(ctx, s) {
+			l.onConfig()
+		}
+		if !changed {
+			continue
+		}
+		if l.drained(looks) {
 			return errSettingsChanged
 		}
+		looks++
 	}
 }
 
 // sameFile reports whether a file is the one that was seen. Each change makes
 // another.
 func sameFile(info, seen os.FileInfo) bool {
-	return seen != nil && os.SameFile(info, seen) && info.ModTime().Equal(seen.ModTime()) && info.Size() == seen.Size()
+	if info == nil || seen == nil {
+		return info == nil && seen == nil
+	}
+	return os.SameFile(info, seen) && info.ModTime().Equal(seen.ModTime()) && info.Size() == seen.Size()
 }
 
-// drained lets no other command of --exec begin, and reports whether none runs.
-func (l *listener) drained() bool {
+// A listener with other settings lets no command begin for drainLooks of each
+// drainEvery looks: short ones have ended by then, and a long one holds up those of
+// other senders no longer.
+const (
+	drainLooks = 10
+	drainEvery = 60
+)
+
+// drained reports whether no command of --exec runs, and none begins.
+func (l *listener) drained(looks int) bool {
 	q := l.queue.Load()
 	if q == nil {
 		return true
 	}
-	q.Drain()
+	q.Hold(looks%drainEvery < drainLooks || !q.Busy())
 	return !q.Busy()
 }
 
@@ -60,14 +80,6 @@ func (l *listener) drained() bool {
 func (l *listener) reopen(ctx context.Context, s *session) (*session, error) {
 	l.tellReconnect(errSettingsChanged)
 	return s.reopen(ctx)
-}
-
-// openAgain goes on with the signing key that another process has made.
-func (l *listener) openAgain(ctx context.Context, s *session, why error) (*session, error) {
-	s.Close()
-	l.replaced = true
-	l.tellReconnect(why)
-	return l.app.open(ctx)
 }
 
 func (l *listener) tellReconnect(why error) {

@@ -1,12 +1,16 @@
 package cli
 
 import (
+	"context"
+	"errors"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
 )
 
 // TestListenFollowsSettings: what another command says of the identity beside a
@@ -79,4 +83,44 @@ func TestListenLosesItsRole(t *testing.T) {
 	l.prints(`"message":"there"`)
 	l.signal(syscall.SIGTERM)
 	l.ends(exitOK)
+}
+
+// TestListenKeepsItsTime: whoever asks who receives is told since when the process
+// does, not since when it has its settings.
+func TestListenKeepsItsTime(t *testing.T) {
+	p := newPair(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	o := p.io("")
+	out := &lockedBuffer{}
+	o.Out, o.Err = out, out
+	ended := make(chan int, 1)
+	go func() { ended <- Run(ctx, []string{"--as", "bob", "listen", "--json"}, o) }()
+	sees := func(text string) {
+		t.Helper()
+		p.eventually(text, func() bool { return strings.Contains(out.String(), text) })
+	}
+	since := func() int64 {
+		t.Helper()
+		var holder *fault.Error
+		release, err := core.LockReceive(filepath.Join(p.dir, ".local/share/ace/identities/bob", storeFile), "test", time.Now().Unix())
+		if err == nil {
+			release()
+		}
+		if !errors.As(err, &holder) || holder.Holder == nil {
+			t.Fatalf("nobody receives: %v", err)
+		}
+		return holder.Holder.Since
+	}
+	sees(`"event":"ready"`)
+	first := since()
+	p.ahead.Store(60)
+	p.must("--as", "bob", "card", "set", "--no-publish", "--description", "another")
+	sees("another command has changed the settings")
+	sees(`"state":"connected"`)
+	if again := since(); again != first {
+		t.Errorf("the holder has the role since %d, then %d", first, again)
+	}
+	cancel()
+	<-ended
 }

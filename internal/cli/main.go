@@ -33,7 +33,7 @@ func Main(args []string, o IO) int {
 	o.catchSignals = sync.OnceFunc(func() { catchSignals(stop, &last) })
 	o.beforeExit = func(f func()) { last.Store(&f) }
 	o.notifyReload = notifyReload
-	return run(ctx, args, o)
+	return Run(ctx, args, o)
 }
 
 // catchSignals passes signals on to stop until the process ends, by the second
@@ -98,8 +98,8 @@ func signalError(s os.Signal) error {
 	return &statusError{exitInterrupted, codeInterrupted, errors.New("interrupted")}
 }
 
-// run is Main without the signals, for a program that runs several commands.
-func run(ctx context.Context, args []string, o IO) (status int) {
+// Run is [Main] without the signals, for a program that runs several commands.
+func Run(ctx context.Context, args []string, o IO) (status int) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	out := &watchedWriter{w: o.Out, failed: stop}

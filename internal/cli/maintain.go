@@ -17,7 +17,9 @@ func newMaintainCmd(a *app) *cobra.Command {
 		Long: `Do what is due to stay in reach, then end: publish what has changed or is about to
 end, register blocks that the relay has not confirmed, send fresh permits after a
 new signing key, attempt queued messages, and remove what has ended. A step that
-fails keeps no other from being made; the next run tries it again.
+fails keeps no other from being made; the next run tries it again. Of a signing key
+that ends soon it warns, and fails with status 32 once it has ended: ace identity
+delegate makes a new one.
 
 ace listen does the same at its start and at least every hour. Without it, run
 this from cron once an hour, beside ace pull.`,
@@ -133,6 +135,9 @@ func runMaintain(ctx context.Context, a *app) error {
 	}
 	if err := a.print(a.newMaintainAnswer(u)); err != nil {
 		return err
+	}
+	if u.KeyEnds > a.io.Now() { // one that has ended is among the failures
+		a.warnOfKey(u.KeyEnds)
 	}
 	worst := exitOK
 	for _, f := range u.Failures {

@@ -24,7 +24,9 @@ what is known here. The start of its ID is enough, at least 8 characters. Of the
 attempts to send it the first 3 and the last 13 are kept.
 
 Two senders may have chosen the same ID: each is shown, with --json as a line of
-its own. Of a packet that was dropped, the peer is who it states to be from.`,
+its own. Of a packet that was dropped, the peer is who it states to be from. Of a
+message that was removed, as by ace inbox prune, it is known for a while that it
+came, and then nothing.`,
 	}
 	c.Flags().StringVar(&from, "from", "", "only what came from this `PEER`")
 	a.completeOption(c, "from", peerValues)
@@ -50,7 +52,7 @@ type traceAnswer struct {
 	Direction string       `json:"direction"` // out or in
 	Peer      string       `json:"peer"`
 	PeerName  *string      `json:"peer_name"`
-	Type      *string      `json:"type"` // null for a packet that was not taken in
+	Type      *string      `json:"type"` // null for a packet that was not taken in, or of which nothing else is kept
 	State     string       `json:"state"`
 	Read      bool         `json:"read"`
 	Events    []traceEvent `json:"events"`
@@ -160,6 +162,15 @@ func (e traceEvent) sentence(p *page) string {
 		return "abandoned by you"
 	case core.TraceSigned:
 		return "signed, by the clock of its sender"
+	case core.TraceSeen:
+		return "signed, by the clock of its sender, and taken in or refused since; what it was is not kept here any more"
+	case core.TraceReceiptGivenUp:
+		return "only its receipt was given up, after several fetches: " + code
+	case core.TraceHandled:
+		if e.Attempt == nil {
+			return "marked as handled"
+		}
+		return fmt.Sprintf("handed on, attempt %d: handled", *e.Attempt)
 	case core.TraceHandling:
 		return fmt.Sprintf("handed on, attempt %d: under way, or cut off", *e.Attempt)
 	case core.TraceHandlerFailed:
@@ -241,7 +252,7 @@ func (r traceAnswer) next() string {
 		return "ace pull"
 	case r.State == core.StateExpired || r.State == core.StateAbandoned:
 		return "ace why " + r.Peer
-	case r.Direction == directionIn && last(string(audit.ReceiptUnsent)) != nil:
+	case r.Direction == directionIn && (last(string(audit.ReceiptUnsent)) != nil || last(core.TraceReceiptGivenUp) != nil):
 		return "ace why " + r.Peer
 	case r.State == core.StatePendingApproval:
 		return "ace outbox approve " + r.MessageID

@@ -2,11 +2,15 @@ package cli
 
 import (
 	"context"
+	"errors"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -112,36 +116,79 @@ func runOutboxRetry(ctx context.Context, a *app, ids []string, all bool) error {
 	ctx, cancel := a.deadline(ctx)
 	defer cancel()
 	if all {
-		if ids, err = s.unsettled(ctx); err != nil {
-			return err
-		}
+		return a.retryAll(ctx, s)
 	}
 	return a.forEach(ctx, ids, func(id string) error {
 		out, err := s.outgoing(ctx, id)
 		if err != nil {
 			return err
 		}
-		if out.State == core.StatePendingApproval {
-			return hintf(fault.New(fault.NotPermitted, "message %s waits for your approval", out.MessageID), "ace outbox approve %s lets it go", out.MessageID)
-		}
-		if out.SettledAt == 0 {
-			if out, err = s.attempt(ctx, out, s.Attempt); err != nil {
-				return hintf(err, "the message stays queued: ace outbox show %s", out.MessageID)
-			}
-		}
-		return a.print(newOutgoingAnswer(out))
+		return a.retry(ctx, s, out)
 	})
 }
 
-// unsettled returns the IDs of the messages without an outcome, oldest first.
-func (s *session) unsettled(ctx context.Context) (ids []string, err error) {
-	entries, err := s.Outbox(ctx)
-	for _, e := range entries {
-		if e.SettledAt == 0 && e.State != core.StatePendingApproval {
-			ids = append(ids, e.MessageID)
-		}
+// retryAll attempts the messages without an outcome, and tells of each when its attempt
+// is over.
+func (a *app) retryAll(ctx context.Context, s *session) error {
+	list, err := s.unsettled(ctx)
+	if err != nil {
+		return err
 	}
-	return ids, err
+	if len(list) == 1 {
+		return a.retry(ctx, s, list[0])
+	}
+	var telling sync.Mutex
+	t, left := &several{app: a, worst: exitOK}, len(list)
+	err = s.SideBySide(ctx, list, func(ctx context.Context, out core.Outgoing) error {
+		out, failed := s.retried(ctx, out)
+		telling.Lock()
+		defer telling.Unlock()
+		switch {
+		case ctx.Err() != nil && failed != nil:
+			return ctx.Err()
+		case failed == nil:
+			failed = a.print(newOutgoingAnswer(out))
+		}
+		left--
+		return t.tell(out.MessageID, failed)
+	})
+	if err != nil && errors.Is(context.Cause(ctx), errDeadline) {
+		return hintf(errDeadline, "%s: no relay has answered, or it was not their turn. They stay queued", count(left, "attempt"))
+	}
+	if err != nil {
+		return err
+	}
+	return t.end()
+}
+
+func (a *app) retry(ctx context.Context, s *session, out core.Outgoing) error {
+	out, err := s.retried(ctx, out)
+	if err != nil {
+		return err
+	}
+	return a.print(newOutgoingAnswer(out))
+}
+
+// retried is a message behind an attempt, if it had no outcome.
+func (s *session) retried(ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
+	if out.State == core.StatePendingApproval {
+		return out, hintf(fault.New(fault.NotPermitted, "message %s waits for your approval", out.MessageID), "ace outbox approve %s lets it go", out.MessageID)
+	}
+	if out.SettledAt != 0 && out.State != core.StateExpired { // by the clock, which may be wrong
+		return out, nil
+	}
+	out, err := s.attempt(ctx, out, s.Attempt)
+	switch {
+	case err == nil, remoteIs(err, fault.StaleTimestamp), errors.Is(err, delivery.ErrClockBehind): // the hint for that helps
+		return out, err
+	}
+	return out, hintf(err, "the message stays queued: ace outbox show %s", out.MessageID)
+}
+
+// unsettled returns the messages without an outcome, oldest first.
+func (s *session) unsettled(ctx context.Context) (list []core.Outgoing, err error) {
+	list, err = s.Outbox(ctx)
+	return slices.DeleteFunc(list, func(o core.Outgoing) bool { return o.SettledAt != 0 || o.State == core.StatePendingApproval }), err
 }
 
 func runOutboxAbandon(ctx context.Context, a *app, ids []string, dry bool) error {

@@ -2,10 +2,12 @@ package cli
 
 import (
 	"context"
+	"errors"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/profile/commerce"
 )
 
 func newOutboxApproveCmd(a *app) *cobra.Command {
@@ -62,6 +64,11 @@ func runOutboxApprove(ctx context.Context, a *app, ids []string, all, noAttempt 
 		if err != nil {
 			return err
 		}
+		if out.State == core.StatePendingApproval {
+			if err := s.confirmExpired(ctx, core.OutMessage{To: out.To, Type: out.Type, ThreadID: out.ThreadID, Body: out.Body}); err != nil {
+				return err
+			}
+		}
 		approved, err := s.Approve(ctx, out.MessageID)
 		if err != nil {
 			return undecided(err, out)
@@ -93,9 +100,13 @@ func runOutboxDeny(ctx context.Context, a *app, ids []string, all bool) error {
 }
 
 // undecided says of a message about which there is nothing to decide what has
-// become of it.
+// become of it, and of one that its thread has overtaken how to begin again: its
+// reference was written with it.
 func undecided(err error, out core.Outgoing) error {
-	if out.State == core.StatePendingApproval {
+	switch {
+	case errors.Is(err, commerce.BadReference):
+		return hintf(err, "the thread has gone on since it was written: ace outbox deny %s, then send it anew", out.MessageID)
+	case out.State == core.StatePendingApproval:
 		return err
 	}
 	return hintf(err, "it is %s: ace outbox show %s", out.State, out.MessageID)

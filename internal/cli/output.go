@@ -171,11 +171,22 @@ func (p *page) id(aceID string) string {
 // time shows Unix seconds as the flags ask: by default relative on a terminal
 // and RFC 3339 in a pipe.
 func (p *page) time(t int64) string {
-	style := p.app.flags.time
-	if style == "" && p.app.io.OutTTY {
-		style = timeRelative
+	return formatTime(t, p.app.io.Now(), p.timeStyle(), p.app.flags.utc)
+}
+
+// at is time in a sentence: "at" a point in time, or a span "ago".
+func (p *page) at(t int64) string {
+	if p.timeStyle() == timeRelative {
+		return p.time(t)
 	}
-	return formatTime(t, p.app.io.Now(), style, p.app.flags.utc)
+	return "at " + p.time(t)
+}
+
+func (p *page) timeStyle() timeStyle {
+	if style := p.app.flags.time; style != "" || !p.app.io.OutTTY {
+		return style
+	}
+	return timeRelative
 }
 
 // timeOr shows a time that may be missing.

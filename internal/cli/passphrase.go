@@ -162,7 +162,7 @@ func (s passphraseSource) read(ctx context.Context, o IO) ([]byte, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, hintf(fault.Wrapf(fault.IdentityUnavailable, err, "passphrase"), sourceHint)
+		return nil, s.fails(hintf(fault.Wrapf(fault.IdentityUnavailable, err, "passphrase"), sourceHint))
 	}
 	if len(text) > passphraseLimit {
 		return nil, fault.New(fault.IdentityUnavailable, "the passphrase source gave more than %d bytes", passphraseLimit)
@@ -170,9 +170,23 @@ func (s passphraseSource) read(ctx context.Context, o IO) ([]byte, error) {
 	line, _, _ := bytes.Cut(text, []byte("\n"))
 	line = bytes.TrimSuffix(line, []byte("\r"))
 	if len(line) == 0 {
-		return nil, hintf(fault.New(fault.IdentityUnavailable, "the passphrase source gave an empty line"), sourceHint)
+		return nil, s.fails(hintf(fault.New(fault.IdentityUnavailable, "the passphrase source gave an empty line"), sourceHint))
 	}
 	return line, nil
+}
+
+// sourceError is the failure of a source that can be asked again, and may give a
+// passphrase then: a command that needs a service which starts later.
+type sourceError struct{ error }
+
+func (e sourceError) Unwrap() error { return e.error }
+
+// fails returns err as a sourceError, unless the source gives what it has once.
+func (s passphraseSource) fails(err error) error {
+	if s.fd >= 0 {
+		return err
+	}
+	return sourceError{err}
 }
 
 // sourceHint helps with a source that gives no passphrase.

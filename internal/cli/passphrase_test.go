@@ -99,7 +99,7 @@ func TestInitAsks(t *testing.T) {
 		typed = typed[1:]
 		return p, nil
 	}
-	if status := run(context.Background(), []string{"init", "--no-publish"}, o); status != exitOK {
+	if status := Run(context.Background(), []string{"init", "--no-publish"}, o); status != exitOK {
 		t.Fatalf("status %d: %s", status, asked.String())
 	}
 	for _, question := range []string{"Home relay", "File for the next root", "Passphrase for the identity default", "The same again", "Passphrase for the next root"} {
@@ -122,7 +122,7 @@ func TestDifferentPassphrases(t *testing.T) {
 	o := s.io("\n\n")
 	o.InTTY, o.ErrTTY = true, true
 	o.Password = func(context.Context) ([]byte, error) { n++; return []byte{n}, nil }
-	if status := run(context.Background(), []string{"init", "--no-publish"}, o); status != exitDeclined {
+	if status := Run(context.Background(), []string{"init", "--no-publish"}, o); status != exitDeclined {
 		t.Errorf("status %d", status)
 	}
 	if got := s.must("identity", "list", "--json"); got != "[]" {

@@ -121,8 +121,8 @@ func keysBeside(unknown toml.Key) []string {
 
 // policyOf returns the policy of an identity, with the name of the place it is
 // from.
-func (a *app) policyOf(id *identity) (policy.Policy, string, error) {
-	conf := a.conf.Policy.override(a.conf.Identities[id.name].Policy)
+func (c *config) policyOf(id *identity) (policy.Policy, string, error) {
+	conf := c.Policy.override(c.Identities[id.name].Policy)
 	if len(conf.Rules) == 0 {
 		return conf.compile(nil), "", nil
 	}
@@ -150,7 +150,15 @@ func (v vocabulary) messageTypes() []string {
 // checkPolicy refuses to go on under rules about somebody whom nobody knows: they
 // would let through what they are there to stop.
 func (s *session) checkPolicy(ctx context.Context) error {
-	return s.policyError(ctx, s.CheckPolicy(ctx))
+	p := s.policy.Load()
+	return s.policyError(ctx, s.CheckPolicy(ctx, p.rules), p.origin)
+}
+
+// sessionPolicy is the policy by which a session goes, and where its rules stand, ""
+// without any.
+type sessionPolicy struct {
+	rules  policy.Policy
+	origin string
 }
 
 // warnOfPolicy says that a change of names leaves a policy that cannot be followed:
@@ -162,14 +170,14 @@ func (s *session) warnOfPolicy(ctx context.Context) {
 }
 
 // policyError says where the rule stands that an error is about.
-func (s *session) policyError(ctx context.Context, err error) error {
+func (s *session) policyError(ctx context.Context, err error, origin string) error {
 	var denied *policy.Denied
 	var unknown *policy.UnknownPeer
 	switch {
 	case errors.As(err, &denied):
-		return hintf(err, "rule %d in %s is yours to change", denied.Rule, s.policyOrigin)
+		return hintf(err, "rule %d in %s is yours to change", denied.Rule, origin)
 	case errors.As(err, &unknown):
-		usage := usagef("%s, rule %d: peer %q: nobody is known here by that name", s.policyOrigin, unknown.Rule, unknown.Name)
+		usage := usagef("%s, rule %d: peer %q: nobody is known here by that name", origin, unknown.Rule, unknown.Name)
 		if strings.Contains(unknown.Name, "@") {
 			return hintf(usage, "ace lookup %s finds out whose it is", unknown.Name)
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/relayapi"
 )
 
@@ -37,6 +38,9 @@ type publishedAnswer struct {
 	Handle              *string `json:"handle"`
 }
 
+// nothing reports whether all stood already.
+func (r publishedAnswer) nothing() bool { return r.Registered == nil && !r.Descriptor && !r.Card }
+
 func (r publishedAnswer) text(p *page) {
 	if r.Registered != nil {
 		p.line("registered at %s (%s)", r.Relay, *r.Registered)
@@ -47,7 +51,7 @@ func (r publishedAnswer) text(p *page) {
 	if r.Card {
 		p.line("published the card")
 	}
-	if r.Registered == nil && !r.Descriptor && !r.Card {
+	if r.nothing() {
 		p.line("nothing to publish at %s", r.Relay)
 	}
 	if r.Handle != nil {
@@ -71,6 +75,9 @@ func runPublish(ctx context.Context, a *app, force bool, handle string) error {
 	}
 	defer s.Close()
 	answer, err := a.publish(ctx, s, force)
+	if err == nil && answer.nothing() {
+		err = a.refusedClock(ctx, s)
+	}
 	if err != nil && before.Handle != "" && before.Handle != id.settings.Handle {
 		return withHint(err, "a handle is for good: %s cannot be given up once it is claimed", handleAddress(before.Handle, s.relay))
 	}
@@ -88,6 +95,17 @@ func runPublish(ctx context.Context, a *app, force bool, handle string) error {
 		}
 	}
 	return a.print(answer)
+}
+
+// refusedClock tells of a relay that takes nothing signed by the clock: where there was
+// nothing to publish it has not been asked for anything that is.
+func (a *app) refusedClock(ctx context.Context, s *session) error {
+	ctx, cancel := a.deadline(ctx)
+	defer cancel()
+	if err := s.KeyAtRelay(ctx); remoteIs(err, fault.StaleTimestamp) {
+		return err
+	}
+	return nil
 }
 
 // adopt takes the relay of the command line for an identity that has none, and the

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
 )
 
 func newPullCmd(a *app) *cobra.Command {
@@ -35,9 +37,11 @@ type pullAnswer struct {
 	Rejected    int             `json:"rejected"`
 	Quarantined int             `json:"quarantined"`
 	Withheld    int             `json:"withheld"` // messages, by the policy
-	Relayed     int             `json:"relayed"`
-	Held        bool            `json:"held"`
-	Retrying    bool            `json:"retrying"`
+	// ReceiptsGivenUp are of packets that are done with, as messages in the inbox.
+	ReceiptsGivenUp int  `json:"receipts_given_up"`
+	Relayed         int  `json:"relayed"`
+	Held            bool `json:"held"`
+	Retrying        bool `json:"retrying"`
 }
 
 func (r pullAnswer) text(p *page) {
@@ -63,6 +67,9 @@ func (r pullAnswer) text(p *page) {
 	if refused := r.Rejected + r.Dropped + r.Quarantined; refused > 0 {
 		p.line("%s not taken: %d rejected, %d dropped, %d set aside", count(refused, "packet"), r.Rejected, r.Dropped, r.Quarantined)
 	}
+	if r.ReceiptsGivenUp > 0 {
+		p.line("%s given up, of what was taken in or refused before: ace quarantine list", count(r.ReceiptsGivenUp, "receipt"))
+	}
 	if r.Withheld > 0 {
 		p.line("%s set aside by your policy: ace quarantine list", count(r.Withheld, "message"))
 	}
@@ -73,7 +80,7 @@ func (r pullAnswer) text(p *page) {
 		p.line("stopped: no room for more messages")
 	}
 	if r.Retrying {
-		p.line("stopped at a packet that has to be fetched again")
+		p.line("some packets wait for somebody else's relay: ace pull again, half a minute from now")
 	}
 }
 
@@ -98,17 +105,17 @@ func runPull(ctx context.Context, a *app, most int) error {
 			withheld++
 		}
 	})
-	if err != nil {
+	if err != nil && fault.CodeOf(err).Category() != fault.Transient {
 		return pullEnded(ctx, err)
 	}
-	relayed, err := s.RetryDue(ctx)
-	if err != nil {
+	relayed, failed := s.RetryDue(ctx) // peers' relays answer when ours does not
+	if err = cmp.Or(err, failed); err != nil {
 		return pullEnded(ctx, err)
 	}
 	return a.print(pullAnswer{
 		Fetched: r.Fetched, Messages: r.Delivered, Duplicates: r.Duplicates, Receipts: r.Receipts,
 		ContactRequests: r.ContactRequests, Contacts: contacts, Dropped: r.Dropped, Rejected: r.Rejected, Quarantined: r.Quarantined, Withheld: withheld,
-		Relayed: relayed, Held: r.Held, Retrying: r.Retrying,
+		ReceiptsGivenUp: r.ReceiptsGivenUp, Relayed: relayed, Held: r.Held, Retrying: r.Retrying,
 	})
 }
 

@@ -31,8 +31,9 @@ policy. It is in no inbox and no stream until ace quarantine release puts it the
 Of more than 10,000 the oldest one goes of whom most are from, and ace audit tells.
 
 A packet that cannot be processed for now is fetched again; after three times
-without success it is kept here, so that those behind it get through. The newest
-100 are kept.`,
+without success it is kept here, so that those behind it get through. Of a "receipt"
+only that is missing: no relay of the sender has taken it, and the message itself is
+where it belongs, as in the inbox. The newest 100 of both are kept.`,
 	}
 	c.Flags().BoolVar(&failEmpty, "fail-empty", false, "exit with 3 when there is none")
 	return a.leaf(c, 0, 0, []any{quarantineList{}}, func(ctx context.Context, _ []string) error {
@@ -51,7 +52,7 @@ func newQuarantineReleaseCmd(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "release NUMBER...",
 		Short: "Put messages that your policy denied into the inbox",
-		Long:  "Put messages that your policy denied into the inbox, as the last ones there. A\npacket that was given up cannot be released: it was never opened.",
+		Long:  "Put messages that your policy denied into the inbox, as the last ones there. A\npacket that was given up cannot be released: it was never opened, or lacks its\nreceipt alone.",
 	}
 	return a.leaf(c, 1, -1, []any{messageAnswer{}, targetError{}}, func(ctx context.Context, args []string) error {
 		return runQuarantineRelease(ctx, a, args)
@@ -78,6 +79,7 @@ type quarantinePlan struct {
 // The kinds of what is in quarantine.
 const (
 	kindPacket  = "packet"  // given up: nothing about it was checked
+	kindReceipt = "receipt" // done with: only its receipt could not be sent
 	kindMessage = "message" // denied by the policy: its sender is known
 )
 
@@ -112,10 +114,16 @@ type quarantineStated struct {
 }
 
 func newQuarantineLine(q core.Quarantined) quarantineLine {
-	return quarantineLine{
+	line := quarantineLine{
 		Number: q.ID, Kind: kindPacket, State: core.StateQuarantined, StreamID: &q.StreamID, Code: q.Code, At: q.At, Bytes: len(q.Packet),
-		Untrusted: quarantineStated{MessageID: orNull(q.MessageID), From: orNull(q.From), SentAt: timeOrNull(q.Timestamp)},
 	}
+	id, from, sent := orNull(q.MessageID), orNull(q.From), timeOrNull(q.Timestamp)
+	if q.Unreceipted {
+		line.Kind, line.MessageID, line.From, line.SentAt = kindReceipt, id, from, sent
+		return line
+	}
+	line.Untrusted = quarantineStated{MessageID: id, From: from, SentAt: sent}
+	return line
 }
 
 func newWithheldLine(m core.Withheld) quarantineLine {
@@ -135,8 +143,8 @@ type quarantineList []quarantineLine
 func (r quarantineList) text(p *page) {
 	p.head("NUMBER", "KIND", "SINCE", "CODE", "BYTES", "MESSAGE", "FROM")
 	for _, q := range r {
-		if q.Kind == kindMessage {
-			p.row(p.number(q.Number), q.Kind, p.time(q.At), q.Code, strconv.Itoa(q.Bytes), p.messageID(*q.MessageID), p.peer(*q.From, q.PeerName))
+		if q.Kind != kindPacket {
+			p.row(p.number(q.Number), q.Kind, p.time(q.At), q.Code, strconv.Itoa(q.Bytes), p.messageID(orDash(q.MessageID)), p.peer(orDash(q.From), q.PeerName))
 			continue
 		}
 		p.row(p.number(q.Number), q.Kind, p.time(q.At), q.Code, strconv.Itoa(q.Bytes), orDash(q.Untrusted.MessageID)+" (unverified)", p.id(orDash(q.Untrusted.From))+" (unverified)")
@@ -170,6 +178,12 @@ func (r quarantineDetail) text(p *page) {
 		return
 	}
 	p.row("stream", clean(orDash(r.StreamID), false))
+	if r.Kind == kindReceipt {
+		p.row("message", orDash(r.MessageID))
+		p.row("from", p.id(orDash(r.From)))
+		p.row("missing", "its receipt alone, which no relay of its sender took")
+		return
+	}
 	p.row("message (unverified)", orDash(r.Untrusted.MessageID))
 	p.row("from (unverified)", orDash(r.Untrusted.From))
 	if r.Untrusted.SentAt != nil {
@@ -256,6 +270,9 @@ func runQuarantineRelease(ctx context.Context, a *app, numbers []string) error {
 		q, err := s.inQuarantine(ctx, typed)
 		if err != nil {
 			return err
+		}
+		if q.Kind == kindReceipt {
+			return hintf(fault.New(fault.InvalidArgument, "%d is done with: only its receipt could not be sent", q.Number), "ace trace %s tells what became of it", orDash(q.MessageID))
 		}
 		if q.Kind != kindMessage {
 			return hintf(fault.New(fault.InvalidArgument, "%d is a packet that was given up: it was never opened", q.Number), "ace packet open tries once more: ace quarantine show %d --jq .packet", q.Number)

@@ -75,3 +75,25 @@ func TestQuarantine(t *testing.T) {
 		t.Errorf("left %q", got)
 	}
 }
+
+// TestQuarantineOfReceipts: a packet that was done with but for its receipt is told
+// from one that was never opened.
+func TestQuarantineOfReceipts(t *testing.T) {
+	oneThing(t)
+	s := newStage(t)
+	s.must("init", "--yes", "--no-publish")
+	s.inStore("default", func(tx *store.Tx) error {
+		return tx.AddQuarantine(store.Quarantined{StreamID: "7-1", Packet: []byte("{}"), Code: "relay_unavailable", At: 1700000000, Unreceipted: true})
+	})
+	if got := s.must("quarantine", "list", "--jq", ".[].kind"); got != kindReceipt {
+		t.Errorf("kind %s", got)
+	}
+	for _, args := range [][]string{{"list"}, {"show", "1"}} {
+		if text := s.must(append([]string{"quarantine"}, args...)...); !strings.Contains(text, kindReceipt) || strings.Contains(text, "unverified") {
+			t.Errorf("%s: %s", args, text)
+		}
+	}
+	if r := s.try("quarantine", "release", "1"); r.status != exitPermanent || !strings.Contains(r.err, "only its receipt") {
+		t.Errorf("released: %+v", r)
+	}
+}

@@ -41,6 +41,14 @@ func TestRestoreBehindTheRelay(t *testing.T) {
 			t.Errorf("publish: status %d: %s", r.status, r.err)
 		}
 	}
+	// What it would sign for others is dead on arrival.
+	peer := "ace:sha256:" + strings.Repeat("0", 64)
+	for _, args := range [][]string{{"delegation", "issue", peer}, {"contact", "invite", peer, "-o", filepath.Join(s.dir, "invitation")}, {"send", peer, "hello"}} {
+		r := s.try(append(second, args...)...)
+		if r.status != exitNotAuthentic || r.out != "" || !strings.Contains(r.err, "hint: another installation") {
+			t.Errorf("%v: status %d, printed %q: %s", args, r.status, r.out, r.err)
+		}
+	}
 	for _, args := range [][]string{{"delegate"}, {"delegate", "--no-publish"}, {"rotate", "--yes", "--no-publish", "--next-root", next}} {
 		if r := s.try(append(append(second, "identity"), args...)...); r.status != exitNotAuthentic && r.status != exitNoIdentity {
 			t.Errorf("%v: status %d: %s", args, r.status, r.err)

@@ -18,11 +18,15 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"go.uber.org/goleak"
+
+	"github.com/ace-toolkit/ace/internal/failpoint"
 )
 
 // TestMain makes the test binary the program ace for the scripts: they run it
-// as processes of its own.
+// as processes of its own. It writes keys at a cost that tests can pay; the crash
+// tests have the program as it is built.
 func TestMain(m *testing.M) {
+	failpoint.CheapKeys()
 	testscript.Main(leakChecked{m}, map[string]func(){"ace": func() { os.Exit(Main(os.Args[1:], System())) }})
 }
 
@@ -40,10 +44,11 @@ func (m leakChecked) Run() int {
 
 const scriptDir = "../../testdata/script"
 
-// busyScripts are those in which a process does several things at a time. A short
-// run, as that of the race detector, makes no others.
+// busyScripts are those in which a process does several things at a time, and
+// most of the script is about that. A short run, as that of the race detector,
+// makes no others.
 var busyScripts = []string{
-	"commerce", "contact", "dev_echo", "dev_exec", "dev_relay", "identity_replaced", "invitation", "listen", "listen_exec", "maintain", "outbox", "policy",
+	"contact", "dev_echo", "dev_exec", "dev_relay", "identity_replaced", "listen", "listen_exec", "maintain",
 	"relay_admin", "send", "wait", "wake",
 }
 

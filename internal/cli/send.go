@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 	"time"
@@ -47,7 +48,9 @@ there, without the line break at its end.
 A message of another type has members instead of TEXT: --set NAME=VALUE for each,
 as in --set settlement.method=stripe-link. Types of official profiles have short
 names, as rfq for ace:commerce:rfq:1. An rfq opens a thread; the other commerce
-messages belong to one, and refer by themselves to the message they answer.`,
+messages belong to one, and refer by themselves to the message they answer. Where
+that one, or the message itself, has expired, you are asked first, or warned when
+nobody can be.`,
 		Example: `  ace send @bob@relay.example "hello"
   ace send bob --type rfq --set need="a logo" --set maxPrice=100 --set currency=USDC
   ace send --connect @bob@relay.example "hello" --wait --timeout 60s
@@ -78,8 +81,12 @@ func runSend(ctx context.Context, a *app, args []string, o sendOptions) error {
 	if o.wait != "" && o.noAttempt {
 		return usagef("--wait and --no-attempt exclude each other")
 	}
-	var err error
-	if _, o.known, err = a.vocabulary(); err != nil {
+	id, known, err := a.vocabulary()
+	if err != nil {
+		return err
+	}
+	o.known = known
+	if err := o.checkType(id); err != nil {
 		return err
 	}
 	if msg, ok := o.known.messageType(o.messageType); ok {
@@ -95,7 +102,7 @@ func runSend(ctx context.Context, a *app, args []string, o sendOptions) error {
 	return a.withPeer(ctx, a.open, (*session).other, args[0], func(ctx context.Context, s *session, peer string) error {
 		out, err := a.enqueue(ctx, s, peer, body, o)
 		if err != nil {
-			return s.policyError(ctx, err)
+			return s.policyError(ctx, err, s.policy.Load().origin)
 		}
 		if s.blocks(ctx, peer) {
 			a.warn("you have blocked the peer, so that nothing goes out to it: ace contact unblock lifts that")
@@ -122,7 +129,7 @@ func (a *app) enqueue(ctx context.Context, s *session, peer string, body wire.Va
 
 // readyToSend asks the policy, and for contact, and returns the body of the message.
 func (a *app) readyToSend(ctx context.Context, s *session, peer string, body wire.Value, o sendOptions) (wire.Value, error) {
-	if err := s.CheckPolicy(ctx); err != nil {
+	if err := s.CheckPolicy(ctx, s.policy.Load().rules); err != nil {
 		return body, err
 	}
 	if err := s.MaySend(ctx, peer, o.messageType); err != nil {
@@ -133,13 +140,17 @@ func (a *app) readyToSend(ctx context.Context, s *session, peer string, body wir
 			return body, err
 		}
 	}
-	return s.refer(ctx, peer, body, o)
+	body, err := s.refer(ctx, peer, body, o)
+	if err != nil {
+		return body, err
+	}
+	return body, s.confirmExpired(ctx, core.OutMessage{To: peer, Type: o.messageType, ThreadID: o.thread, Body: body})
 }
 
 // connectFirst makes sure that the peer has given a permit.
 func (a *app) connectFirst(ctx context.Context, s *session, peer string, o sendOptions) error {
-	_, ok, err := s.permitted(ctx, peer)
-	if ok || err != nil {
+	contact, ok, err := s.permitted(ctx, peer)
+	if err != nil || ok && contact.State != "" { // the receipts of a stranger are dropped
 		return err
 	}
 	wanted := o.messageType
@@ -164,7 +175,7 @@ func (a *app) attemptAndWait(ctx context.Context, s *session, out core.Outgoing,
 	if !o.noAttempt && out.State == core.StateQueued && out.Attempts == 0 {
 		var err error
 		if out, err = s.attempt(ctx, out, s.AttemptDue); err != nil {
-			a.warn("not relayed yet: %s", clean(err.Error(), false))
+			a.warn("not relayed yet: %s", s.unrelayed(ctx, out.To, err))
 		}
 	}
 	var waitErr error
@@ -175,6 +186,19 @@ func (a *app) attemptAndWait(ctx context.Context, s *session, out core.Outgoing,
 		return err
 	}
 	return waitErr
+}
+
+// unrelayed says why an attempt to send to a peer failed.
+func (s *session) unrelayed(ctx context.Context, peer string, failed error) string {
+	if !errors.Is(failed, context.DeadlineExceeded) || !errors.Is(context.Cause(ctx), errDeadline) {
+		return clean(failed.Error(), false)
+	}
+	text := fmt.Sprintf("the time of --timeout, %s, passed before a relay had answered", s.app.flags.timeout)
+	known, err := s.KnownPeer(context.WithoutCancel(ctx), peer)
+	if err != nil || known.Descriptor == nil { // that is not what the warning is about
+		return text
+	}
+	return clean(text+"; those of the peer: "+strings.Join(known.Descriptor.Relays, " "), false)
 }
 
 // attempt makes one attempt, when it is the message's turn. It returns the entry as

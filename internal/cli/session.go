@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"strings"
-	"time"
+	"sync/atomic"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/audit"
@@ -24,7 +24,7 @@ type session struct {
 	relay    string // "" for none yet
 	now      func() int64
 
-	policyOrigin string // where the rules of the policy stand, "" without any
+	policy atomic.Pointer[sessionPolicy]
 }
 
 // open opens the identity to act as, for a command that needs its relay.
@@ -73,6 +73,21 @@ func (a *app) openStore(ctx context.Context) (*session, error) {
 		return nil, err
 	}
 	return a.unlock(ctx, id)
+}
+
+// openToSign is openStore for a command that signs what others believe. One that was
+// restored settles first: what is signed under a log that lacks events is worth
+// nothing, and says that there are two installations.
+func (a *app) openToSign(ctx context.Context) (*session, error) {
+	s, err := a.openStore(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := a.settleRestored(ctx, s, true); err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
 }
 
 // unlock opens an identity, asking for its passphrase if need be.
@@ -138,7 +153,7 @@ func (a *app) openWith(ctx context.Context, id *identity, unlock func() (*keysto
 	if err != nil {
 		return nil, fault.Wrap(fault.StorageFailed, err)
 	}
-	rules, origin, err := a.policyOf(id)
+	rules, origin, err := a.conf.policyOf(id)
 	if err != nil {
 		return nil, err
 	}
@@ -149,13 +164,14 @@ func (a *app) openWith(ctx context.Context, id *identity, unlock func() (*keysto
 	if a.flags.allowLoopback && !id.settings.Dev {
 		a.warn("--allow-loopback: the identity %s takes relays on this machine, which is for development only", id.name)
 	}
+	own := a.conf.ownerRules(id)
 	endpoint, err := core.Open(ctx, core.Config{
 		Identity:  unlocked.Identity,
 		StorePath: id.storePath(),
 		VaultKey:  unlocked.Vault,
 		Relay:     relay,
 		Profiles:  profiles,
-		Accept:    a.acceptRules(id),
+		Accept:    own.Accept,
 		Policy:    rules,
 		Card:      id.settings.cardRecord(),
 		Ext:       ext,
@@ -165,15 +181,18 @@ func (a *app) openWith(ctx context.Context, id *identity, unlock func() (*keysto
 		Heard:     a.heard,
 		Trace:     a.traceRequests(),
 
-		AuditSeconds: int64(a.conf.Audit.Age.Duration / time.Second),
-		AuditRows:    a.conf.Audit.Rows,
+		ListensSince: a.listensSince,
+		KeepHandled:  own.KeepHandled,
+		AuditSeconds: own.AuditSeconds,
+		AuditRows:    own.AuditRows,
 	})
 	if err != nil {
 		unlocked.Destroy()
 		return nil, err
 	}
 	a.traceOpened(id, relay)
-	s := &session{Endpoint: endpoint, app: a, id: id, unlocked: unlocked, relay: relay, now: a.io.Now, policyOrigin: origin}
+	s := &session{Endpoint: endpoint, app: a, id: id, unlocked: unlocked, relay: relay, now: a.io.Now}
+	s.policy.Store(&sessionPolicy{rules, origin})
 	if err := a.nameEcho(ctx, s); err != nil {
 		s.Close()
 		return nil, err
@@ -202,12 +221,12 @@ func (s *session) Close() {
 	s.unlocked.Destroy()
 }
 
-func (a *app) acceptRules(id *identity) map[string]string {
+func (c *config) acceptRules(id *identity) map[string]string {
 	rules := map[string]string{}
 	for profile, digest := range id.settings.Accept {
 		rules[profile] = digest
 	}
-	for profile, rule := range a.conf.Accept {
+	for profile, rule := range c.Accept {
 		rules[profile] = rule.Digest
 	}
 	return rules
@@ -275,6 +294,8 @@ func (s *session) peer(ctx context.Context, typed string) (string, error) {
 		return "", hintf(usagef("%q is not the start of a known peer's ID", typed), "give the whole ACE ID, or @name@host")
 	case errors.Is(err, fault.UnknownPeer) && !strings.Contains(typed, "@"):
 		return "", hintf(err, "a peer is an ACE ID, @name@host, or a name given with ace contact name")
+	case strings.Contains(typed, "@") && fault.CodeOf(err).Category() == fault.Transient:
+		return "", hintf(err, "nothing was done or queued: only that relay says whose the handle is, so run the command again later, or give the ACE ID")
 	}
 	return id, err
 }

@@ -54,7 +54,7 @@ func (s *stage) try(args ...string) ran {
 	var out, stderr bytes.Buffer
 	o := s.io("")
 	o.Out, o.Err = &out, &stderr
-	status := run(context.Background(), args, o)
+	status := Run(context.Background(), args, o)
 	return ran{status, out.String(), stderr.String()}
 }
 
@@ -79,7 +79,7 @@ func (s *stage) relay(options ...string) string {
 	o := s.io("")
 	o.Out, o.Err = first, stderr
 	go func() {
-		ended <- run(ctx, append([]string{"relay", "serve", "--dev", "--data", filepath.Join(s.dir, "relay")}, options...), o)
+		ended <- Run(ctx, append([]string{"relay", "serve", "--dev", "--data", filepath.Join(s.dir, "relay")}, options...), o)
 	}()
 	s.t.Cleanup(func() {
 		cancel()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -13,13 +12,20 @@ import (
 
 func newStatusCmd(a *app) *cobra.Command {
 	var offline bool
-	c := &cobra.Command{Use: "status [--offline]", Short: "Show whether you can be reached, and what waits"}
+	c := &cobra.Command{
+		Use:   "status [--offline]",
+		Short: "Show whether you can be reached, and what waits",
+		Long: `Show whether you can be reached, and what waits. You can be when the signing key is
+in force, the relay answers that you are registered, and a descriptor of yours
+stands there as far as is known here. A relay that does not answer within --timeout
+is no failure of the command.`,
+	}
 	c.Flags().BoolVar(&offline, "offline", false, "do not ask the relay")
 	return a.leaf(c, 0, 0, []any{statusAnswer{}}, func(ctx context.Context, _ []string) error { return runStatus(ctx, a, offline) })
 }
 
-// statusAnswer is the answer of ace status. Reachable and registered are null
-// when the relay was not asked.
+// statusAnswer is the answer of ace status. Reachable is null with --offline and
+// without a relay, registered besides when the relay has not answered.
 type statusAnswer struct {
 	Name                string   `json:"name"`
 	ACEID               string   `json:"ace_id"`
@@ -48,7 +54,7 @@ func (r statusAnswer) text(p *page) {
 	if r.Reachable != nil {
 		p.row("reachable", yesNo(*r.Reachable))
 	}
-	if r.Registered != nil && *r.Reachable {
+	if r.Registered != nil {
 		p.row("registered", yesNo(*r.Registered))
 	}
 	p.row("contact", r.Contact)
@@ -80,10 +86,10 @@ func runStatus(ctx context.Context, a *app, offline bool) error {
 		return err
 	}
 	defer s.Close()
-	ctx, cancel := a.deadline(ctx)
+	asking, cancel := a.deadline(ctx) // what is told from this machine waits for nobody
 	defer cancel()
 	offline = offline || s.relay == ""
-	st, err := s.Status(ctx, core.StatusOptions{Offline: offline})
+	st, err := s.Status(asking, core.StatusOptions{Offline: offline})
 	if err != nil {
 		return err
 	}
@@ -95,9 +101,9 @@ func runStatus(ctx context.Context, a *app, offline bool) error {
 	}
 	if !offline {
 		answer.Reachable = &st.Reachable
-		if st.Reachable {
-			answer.Registered = &st.Registered
-		}
+	}
+	if st.Answered && !st.Unclear {
+		answer.Registered = &st.Registered
 	}
 	return a.print(answer)
 }
@@ -113,7 +119,7 @@ func (s *session) warnings(ctx context.Context) (all []string) {
 		all = append(all, fmt.Sprintf("there is no relay yet: set one with ace --as %s publish --relay URL", s.id.name))
 	}
 	if at, pending, err := s.id.store.Restored(); err != nil || pending {
-		all = append(all, fmt.Sprintf("restored from a backup of %s and not yet settled with its relay: ace --as %s publish", time.Unix(at, 0).UTC().Format(time.RFC3339), s.id.name))
+		all = append(all, fmt.Sprintf("restored from a backup of %s and not yet settled with its relay: ace --as %s publish", utc(at), s.id.name))
 	}
 	path := s.id.settings.NextRoot
 	if path == "" || s.id.settings.Dev {

@@ -19,30 +19,45 @@ func (a *app) forEach(ctx context.Context, targets []string, do func(target stri
 	if len(targets) == 1 {
 		return do(targets[0])
 	}
-	worst := exitOK
+	t := &several{app: a, worst: exitOK}
 	for _, target := range targets {
 		err := do(target)
-		if err == nil {
-			continue
-		}
-		if ctx.Err() != nil {
+		if err != nil && ctx.Err() != nil {
 			return err
 		}
-		if a.flags.json {
-			if err := a.printJSON(targetError{target, newReport(err, a.command)}); err != nil {
-				return err
-			}
-		} else {
-			a.printError(withHint(err, "this was about %s", target))
-		}
-		if status := exitOf(err); worse(status, worst) {
-			worst = status
+		if err := t.tell(target, err); err != nil {
+			return err
 		}
 	}
-	if worst == exitOK {
+	return t.end()
+}
+
+// several tells what failed of several targets.
+type several struct {
+	*app
+	worst int // exit status
+}
+
+// tell tells of one, if it failed. The error is that of telling.
+func (s *several) tell(target string, err error) error {
+	if err == nil {
 		return nil
 	}
-	return &reported{worst}
+	if status := exitOf(err); worse(status, s.worst) {
+		s.worst = status
+	}
+	if s.flags.json {
+		return s.printJSON(targetError{target, newReport(err, s.command)})
+	}
+	s.printError(withHint(err, "this was about %s", target))
+	return nil
+}
+
+func (s *several) end() error {
+	if s.worst == exitOK {
+		return nil
+	}
+	return &reported{s.worst}
 }
 
 // worse orders exit statuses: what is not authentic before what is refused,

@@ -101,6 +101,9 @@ func formatTime(t, now int64, style timeStyle, utc bool) string {
 	return at.Format(time.RFC3339)
 }
 
+// utc is the form of a time in the sentences of warnings and errors.
+func utc(t int64) string { return time.Unix(t, 0).UTC().Format(time.RFC3339) }
+
 func relative(seconds int64) string {
 	d, format := seconds, "in %s"
 	if d < 0 {

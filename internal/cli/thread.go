@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
 )
 
@@ -25,7 +26,8 @@ func newThreadListCmd(a *app) *cobra.Command {
 		Short:             "List the threads of the commerce profile",
 		Long: `List the threads of the commerce profile, the one that changed last at the end. One
 that your rfq opens is idle until its receipt comes. A thread that ended is kept
-for 30 days.`,
+for 30 days. An rfq or an offer that has expired is shown as that: it can still be
+answered, but whoever made it need not stand by it.`,
 	}
 	c.Flags().BoolVar(&failEmpty, "fail-empty", false, "exit with 3 when there is none")
 	return a.leaf(c, 0, 1, []any{threadList{}}, func(ctx context.Context, args []string) error {
@@ -61,6 +63,14 @@ type threadAnswer struct {
 	Pending   *string      `json:"pending_message_id"`
 	Entries   int          `json:"entries"`
 	UpdatedAt int64        `json:"updated_at"`
+	// Held are the messages on the thread that wait for your approval.
+	Held []string `json:"held_message_ids"`
+	// Enabled is whether the commerce profile is: else nothing comes next.
+	Enabled bool `json:"profile_enabled"`
+	// ExpiresAt is when the rfq or the offer that waits for its answer ends, null
+	// where it states nothing; Expired, that it has.
+	ExpiresAt *int64 `json:"expires_at"`
+	Expired   bool   `json:"expired"`
 	// Untrusted has the name of the thread, as whoever opened it chose it.
 	Untrusted threadUntrusted `json:"untrusted"`
 }
@@ -80,6 +90,10 @@ func newThreadAnswer(t core.Thread) threadAnswer {
 	r := threadAnswer{
 		Untrusted: threadUntrusted{t.ThreadID}, Peer: t.Peer, PeerName: orNull(t.PeerName), State: string(t.State), Role: string(t.Role),
 		MyTurn: t.MyTurn(), Next: []threadNext{}, Pending: orNull(t.Pending), Entries: t.Entries, UpdatedAt: t.UpdatedAt,
+		Held: append([]string{}, t.Held...), Enabled: t.Enabled, ExpiresAt: timeOrNull(t.ExpiresAt), Expired: t.Expired,
+	}
+	if t.Expired {
+		r.ExpiresAt = &t.ExpiresAt // 0 is a time too
 	}
 	for _, m := range t.Next {
 		r.Next = append(r.Next, threadNext{Type: m.Type, By: string(m.By), To: string(m.To)})
@@ -105,12 +119,27 @@ func (r threadAnswer) otherRole() string {
 	return string(commerce.Buyer)
 }
 
-// turn says in words whose turn it is.
+// turn says in words whose turn it is, what waits for your approval, and that what
+// is to be answered has expired.
 func (r threadAnswer) turn(p *page) string {
+	turn := r.moves(p)
+	for _, id := range r.Held {
+		turn += "; waits for your approval: ace outbox approve " + p.messageID(id)
+	}
+	if r.Expired {
+		turn += fmt.Sprintf("; the %s expired %s", expiring(commerce.State(r.State)), p.at(*r.ExpiresAt))
+	}
+	return turn
+}
+
+// moves says whose turn it is.
+func (r threadAnswer) moves(p *page) string {
 	mine, theirs := r.names(r.Role), r.names(r.otherRole())
 	switch {
 	case r.Pending != nil:
 		return "waits for the receipt of " + p.messageID(*r.Pending)
+	case !r.Enabled && !commerce.State(r.State).Final():
+		return "nothing: the profile " + profile.CommerceID + " is not enabled: ace profile install commerce"
 	case mine == "" && theirs == "":
 		return "over"
 	case theirs == "":

@@ -5,16 +5,18 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/wire"
 )
 
 // TestThreadsOfOthersMaking: a thread ID is text of whoever opened the thread,
 // and two peers may choose the same.
 func TestThreadsOfOthersMaking(t *testing.T) {
 	s := newStage(t)
-	s.must("init", "--yes", "--no-publish")
+	s.must("init", "--yes", "--no-publish", "--profiles", "commerce")
 	peers := []string{"ace:sha256:" + strings.Repeat("a", 64), "ace:sha256:" + strings.Repeat("b", 64)}
 	message := 0
 	add := func(tx *store.Tx, peer, id string) error {
@@ -45,5 +47,30 @@ func TestThreadsOfOthersMaking(t *testing.T) {
 	}
 	if got := s.must("thread", "list", peers[1], "--jq", ".[].untrusted.thread_id"); got != "same" {
 		t.Errorf("listed %q", got)
+	}
+}
+
+// TestExpiredIsConfirmed: somebody at a terminal decides about a message that comes
+// too late; nobody else is stopped by it.
+func TestExpiredIsConfirmed(t *testing.T) {
+	late := core.OutMessage{Type: commerce.Offer, Body: wire.NewObject(wire.M("expiresAt", wire.NewInt(1)))}
+	const says = "the offer states that it expired at 1970-01-01T00:00:01Z"
+	for _, c := range []struct {
+		typed        string
+		yes, noInput bool
+		want         int
+		shown        string
+	}{
+		{typed: "y\n", want: exitOK, shown: says + ". Send it all the same? (y/N): "},
+		{typed: "n\n", want: exitDeclined, shown: says + ". Send it all the same? (y/N): "},
+		{yes: true, want: exitOK, shown: " " + says + "\n"},
+		{noInput: true, want: exitOK, shown: " " + says + "\n"},
+	} {
+		a, asked := at(t, c.typed)
+		a.flags.yes, a.flags.noInput = c.yes, c.noInput
+		s := &session{app: a, now: a.io.Now}
+		if got := exitOf(s.confirmExpired(t.Context(), late)); got != c.want || !strings.HasSuffix(asked.String(), c.shown) {
+			t.Errorf("%+v: status %d, shown %q", c, got, asked)
+		}
 	}
 }

@@ -48,6 +48,16 @@ func (v vocabulary) profile(name string) (*profile.Manifest, bool) {
 	return nil, false
 }
 
+// ids returns the IDs of the profiles that can be enabled.
+func (v vocabulary) ids() (ids []string) {
+	for _, m := range v {
+		if m.ID != profile.CoreID {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
 // named returns the named profiles, each once. Core is always enabled and cannot
 // be named.
 func (v vocabulary) named(names []string) ([]*profile.Manifest, error) {
@@ -79,4 +89,22 @@ func (v vocabulary) messageType(name string) (*profile.Message, bool) {
 		}
 	}
 	return nil, false
+}
+
+// typeNames returns the names by which messageType finds something, the short ones
+// first.
+func (v vocabulary) typeNames() (names []string) {
+	var full []string
+	for _, m := range v {
+		if m.ID == profile.CoreID {
+			continue
+		}
+		for _, msg := range m.Messages {
+			if short := shortType(msg.Type); short != msg.Type {
+				names = append(names, short)
+			}
+			full = append(full, msg.Type)
+		}
+	}
+	return append(names, full...)
 }

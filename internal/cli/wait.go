@@ -57,9 +57,10 @@ func newWaitContactCmd(a *app) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "contact PEER",
 		Short: "Wait until you may write to a peer",
-		Long: `Wait until you may write to a peer: until a permit of it is held. Nobody is asked
-for contact by this: ace connect does that. A peer that declines ends it with 14, a
-request that ends without an answer with 15.`,
+		Long: `Wait until you may write to a peer: until a valid permit of it is held. One that the
+peer has voided with a new signing key is none. Nobody is asked for contact by this:
+ace connect does that. A peer that declines ends it with 14, a request that ends
+without an answer with 15.`,
 		ValidArgsFunction: a.complete(1, peerValues),
 	}
 	return a.leaf(c, 1, 1, []any{contactAnswer{}}, func(ctx context.Context, args []string) error {

@@ -118,12 +118,18 @@ func (r whyAnswer) sentence(p *page, peer string, w whyReason) string {
 		return fmt.Sprintf("%s has no signing key in force, as far as is known here.", peer)
 	case core.WhyDescriptorStale:
 		return fmt.Sprintf("The descriptor held of %s has ended or is outdated; an attempt needs a fresh one.", peer)
+	case core.WhyDescriptorDue:
+		return fmt.Sprintf("%s may hold a descriptor of yours whose key was lost here, and then no receipt of it opens. A request with the new one goes ahead of your next message, or at once with ace permit renew.", peer)
 	case core.WhyPermitHeld:
 		return fmt.Sprintf("You hold a permit of %s that ends %s.", peer, at)
+	case core.WhyReceiptsDropped:
+		return fmt.Sprintf("%s is a stranger here, so its receipts are dropped and no message to it is ever known as delivered: ace connect makes contact.", peer)
 	case core.WhyPermitMissing:
 		return fmt.Sprintf("You hold no permit of %s.", peer)
 	case core.WhyPermitEnded:
 		return fmt.Sprintf("The permit you hold of %s ended %s.", peer, at)
+	case core.WhyPermitAhead:
+		return fmt.Sprintf("The permit you hold of %s is dated %s, ahead of the clock of this machine: set the clock; ace doctor says how far it is off.", peer, at)
 	case core.WhyPermitVoid:
 		return fmt.Sprintf("The permit you hold of %s is void: it was signed with another key than the one in force. If it still holds you as admitted, its next upkeep sends another, and ace pull fetches that.", peer)
 	case core.WhyRequestSent:

@@ -19,7 +19,7 @@ func TestBlockKilled(t *testing.T) {
 	alice.must("connect", to)
 	bob.must("pull")
 	alice.must("pull")
-	kills := walk(t, func(int) ([]step, func(int)) {
+	kills := walk(t, untold, func(int) ([]step, func(int)) {
 		return []step{
 				{bob, []string{"contact", "block", from, "--yes", "--relay", "http://127.0.0.1:1"}},
 				{bob, []string{"maintain"}},
@@ -37,5 +37,5 @@ func TestBlockKilled(t *testing.T) {
 				bob.must("contact", "unblock", from)
 			}
 	})
-	enough(t, kills, 12)
+	enough(t, kills, 6)
 }

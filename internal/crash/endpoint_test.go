@@ -5,13 +5,17 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
+	"github.com/ace-toolkit/ace/internal/cli"
 	"github.com/ace-toolkit/ace/internal/failpoint"
 )
 
@@ -25,7 +29,7 @@ type home struct {
 
 func newHome(t *testing.T, p place) *home {
 	dir := t.TempDir()
-	return &home{t: t, p: p, dir: dir, env: []string{"HOME=" + dir, "XDG_RUNTIME_DIR=" + p.dir}}
+	return &home{t: t, p: p, dir: dir, env: []string{"HOME=" + dir, "XDG_RUNTIME_DIR=" + p.dir, cheapKeys}}
 }
 
 // run runs the program to its end and reports whether it was killed.
@@ -45,14 +49,27 @@ func (h *home) run(env string, args ...string) (stdout string, killed bool) {
 	return strings.TrimSpace(out.String()), false
 }
 
-// must runs the program unharmed.
+// must runs a command unharmed. It does in this process, as most of what it would
+// cost as one of its own is the start.
 func (h *home) must(args ...string) string {
 	h.t.Helper()
-	out, killed := h.run("", args...)
-	if killed {
-		h.t.Fatalf("ace %s was killed by somebody else", strings.Join(args, " "))
+	env := map[string]string{}
+	for _, line := range h.env { // the last one counts
+		name, value, _ := strings.Cut(line, "=")
+		env[name] = value
 	}
-	return out
+	ahead, _ := strconv.ParseInt(env["ACE_FAILPOINT_CLOCK"], 10, 64)
+	var out, stderr bytes.Buffer
+	status := cli.Run(context.Background(), args, cli.IO{
+		In: strings.NewReader(""), Out: &out, Err: &stderr,
+		Getenv:   func(name string) (string, bool) { value, ok := env[name]; return value, ok },
+		Unsetenv: func(string) {},
+		Now:      func() int64 { return time.Now().Unix() + ahead },
+	})
+	if status != 0 {
+		h.t.Fatalf("ace %s: status %d: %s", strings.Join(args, " "), status, &stderr)
+	}
+	return strings.TrimSpace(out.String())
 }
 
 // aceID returns the identity's ACE ID.
@@ -70,14 +87,20 @@ type step struct {
 	args []string
 }
 
+// untold are the places in which something has happened that nobody else knows
+// of. As nothing that outlasts an endpoint changes between two places, whoever
+// dies at the next one leaves the same.
+var untold = []string{failpoint.Saved, failpoint.Requested}
+
+var everywhere = flag.Bool("everywhere", false, "kill a command at every place that it passes, also where nothing has changed since the one before")
+
 // walk lets scenario tell the steps of one case after another, and kills each
-// step once at every place that it passes. Whoever was killed runs the same
-// command again. It returns how often that was.
-func walk(t *testing.T, scenario func(n int) (steps []step, check func(killed int))) (kills int) {
+// step once at every one of the places that it passes. Whoever was killed runs the
+// same command again. It returns how often that was.
+func walk(t *testing.T, places []string, scenario func(n int) (steps []step, check func(killed int))) (kills int) {
 	t.Helper()
-	places := failpoint.EndpointPlaces()
-	if testing.Short() { // those in which something has happened that nobody knows of
-		places = []string{failpoint.Saved, failpoint.Requested}
+	if *everywhere {
+		places = failpoint.EndpointPlaces()
 	}
 	n := 0
 	for at := 0; ; at++ {
@@ -136,7 +159,7 @@ func TestInitKilled(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, program(t))
 	defer p.serve(t)()
-	kills := walk(t, func(int) ([]step, func(int)) {
+	kills := walk(t, failpoint.EndpointPlaces(), func(int) ([]step, func(int)) { // it writes files as well
 		h := newHome(t, p)
 		return []step{
 				{h, []string{"init", "--yes", "--if-missing", "--relay", "dev"}},
@@ -161,7 +184,7 @@ func TestContactKilled(t *testing.T) {
 	defer p.serve(t)()
 	bob := newHome(t, p).init("--handle", "bob", "--contact", "open")
 	id := bob.aceID()
-	kills := walk(t, func(n int) ([]step, func(int)) {
+	kills := walk(t, untold, func(n int) ([]step, func(int)) {
 		alice := newHome(t, p).init()
 		from := alice.aceID()
 		return []step{
@@ -171,7 +194,7 @@ func TestContactKilled(t *testing.T) {
 			{alice, []string{"pull"}},
 		}, func(int) { wantContact(t, alice, bob, from) }
 	})
-	enough(t, kills, 40)
+	enough(t, kills, 20)
 }
 
 // TestRuleKilled is TestContactKilled for who accepts by rule, and has only the
@@ -182,7 +205,7 @@ func TestRuleKilled(t *testing.T) {
 	defer p.serve(t)()
 	bob := newHome(t, p).init("--handle", "bob", "--contact", "open", "--accept", "text")
 	id := bob.aceID()
-	kills := walk(t, func(n int) ([]step, func(int)) {
+	kills := walk(t, untold, func(n int) ([]step, func(int)) {
 		alice := newHome(t, p).init()
 		from := alice.aceID()
 		return []step{
@@ -191,7 +214,7 @@ func TestRuleKilled(t *testing.T) {
 			{alice, []string{"pull"}},
 		}, func(int) { wantContact(t, alice, bob, from) }
 	})
-	enough(t, kills, 30)
+	enough(t, kills, 15)
 }
 
 // wantContact wants two to be admitted at each other, each with a permit of the
@@ -223,7 +246,7 @@ func TestMessageKilled(t *testing.T) {
 	alice.must("pull")
 
 	sent := 0
-	kills := walk(t, func(n int) ([]step, func(int)) {
+	kills := walk(t, untold, func(n int) ([]step, func(int)) {
 		return []step{
 				{alice, []string{"send", id, fmt.Sprint("text ", n), "--request-id", fmt.Sprint(n)}},
 				{bob, []string{"pull"}},
@@ -241,7 +264,7 @@ func TestMessageKilled(t *testing.T) {
 				}
 			}
 	})
-	enough(t, kills, 30)
+	enough(t, kills, 15)
 
 	// An attempt that ended in the middle may be claimed for a while, and a
 	// receipt may be lost: an hour later both are made up for.
@@ -308,9 +331,6 @@ func lines(t *testing.T, text string) (list []string) {
 func enough(t *testing.T, kills, least int) {
 	t.Helper()
 	t.Logf("%d kills", kills)
-	if testing.Short() {
-		least /= 2
-	}
 	if kills < least {
 		t.Errorf("%d kills, less than %d", kills, least)
 	}

@@ -23,11 +23,15 @@ import (
 type keeper struct {
 	t            *testing.T
 	binary, home string
+	env          []string
 }
+
+// cheapKeys is for key files whose cost is not what is looked at.
+const cheapKeys = "ACE_FAILPOINT_SCRYPT=16384"
 
 func newKeeper(t *testing.T) keeper {
 	t.Helper()
-	o := keeper{t, program(t), t.TempDir()}
+	o := keeper{t, program(t), t.TempDir(), []string{cheapKeys}}
 	o.must("init", "--yes", "--no-publish", "--name", "alice", "--relay", "https://relay.example")
 	return o
 }
@@ -48,7 +52,7 @@ func (o keeper) again() keeper {
 	if err != nil {
 		o.t.Fatal(err)
 	}
-	return keeper{o.t, o.binary, dir}
+	return keeper{o.t, o.binary, dir, o.env}
 }
 
 const folder = ".local/share/ace/identities/alice"
@@ -63,7 +67,7 @@ func (o keeper) run(env string, args ...string) (out string, state *os.ProcessSt
 	c := exec.Command(o.binary, args...)
 	var stdout, said bytes.Buffer
 	c.Stdout, c.Stderr = &stdout, &said
-	c.Env = []string{"HOME=" + o.home, "XDG_RUNTIME_DIR=" + o.home, env}
+	c.Env = append([]string{"HOME=" + o.home, "XDG_RUNTIME_DIR=" + o.home, env}, o.env...)
 	var exit *exec.ExitError
 	if err := c.Run(); err != nil && !errors.As(err, &exit) {
 		o.t.Error(err)

@@ -131,6 +131,26 @@ func TestPassphraseRaces(t *testing.T) {
 	o.must("identity", "passphrase", "--passphrase-file", two, "--remove")
 }
 
+// TestFullCost wants the cost of key files and backups that nothing has lowered.
+func TestFullCost(t *testing.T) {
+	t.Parallel()
+	o := newKeeper(t)
+	o.env = nil
+	pass := o.pass("one", "correct horse")
+	backup := filepath.Join(o.home, "alice.backup")
+	o.must("identity", "passphrase", "--new-passphrase-file", pass)
+	o.must("identity", "backup", "create", "-o", backup, "--passphrase-file", pass, "--backup-passphrase-file", pass)
+	for _, path := range []string{o.path("root.key"), o.path("agent.key"), backup} {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(string(text), `"n":131072,`) {
+			t.Errorf("%s has another cost: %.300q", path, text)
+		}
+	}
+}
+
 // TestSecretsStayInside runs what handles secrets and looks for them in all that
 // is printed and in the backup, and, once the identity is destroyed, in all that
 // is left.

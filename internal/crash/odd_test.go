@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -293,5 +294,50 @@ func TestPollGivesUp(t *testing.T) {
 	}
 	if got := fmt.Sprint(delays(l.seen(""))); got != "[5 5 5 8 16 30 30 30 30]" {
 		t.Errorf("the listener waited %s", got)
+	}
+}
+
+// TestListenForeverWithoutAPassphrase is one whose passphrase command gives none, as
+// one that needs a service which starts later: it says so and goes on, at its start
+// and when its keys have been replaced.
+func TestListenForeverWithoutAPassphrase(t *testing.T) {
+	p := newPlace(t, program(t))
+	defer p.serve(t)()
+	alice, bob := acquainted(t, p)
+	bob.env = append(bob.env, "ACE_FAILPOINT_SECOND=1ms", "PATH="+os.Getenv("PATH"))
+	pass, gone := filepath.Join(bob.dir, "pass"), filepath.Join(bob.dir, "gone")
+	write := func(path string) {
+		if err := os.WriteFile(path, []byte("correct horse battery staple\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write(gone)
+	bob.must("identity", "passphrase", "--new-passphrase-file", gone)
+	l := bob.listen(nil, "--forever", "--passphrase-command", "cat "+pass+" 2>/dev/null")
+	waits := func(times int) {
+		t.Helper()
+		for until := time.Now().Add(patience); strings.Count(l.stderr.String(), "it is tried again every 30 s") < times; time.Sleep(time.Millisecond) {
+			if time.Now().After(until) {
+				t.Fatalf("it does not wait\n%s", l.stderr)
+			}
+		}
+	}
+	waits(1)
+	write(pass)
+	alice.must("send", bob.aceID(), "there")
+	l.waitMessage("there")
+
+	if err := os.Remove(pass); err != nil {
+		t.Fatal(err)
+	}
+	bob.must("identity", "delegate", "--yes", "--passphrase-file", gone)
+	waits(2)
+	write(pass)
+	l.wait("it goes on with the new key", func() bool { return len(l.seen("upkeep")) == 2 })
+	if end := l.end(syscall.SIGINT); end.Event != "end" {
+		t.Errorf("the listener ended with %+v", end)
+	}
+	if l = bob.listen(nil, "--passphrase-command", "cat "+gone+".not"); l.end(syscall.SIGCONT).Error.Code != "identity_unavailable" {
+		t.Errorf("without --forever it goes on\n%s", l.stderr)
 	}
 }

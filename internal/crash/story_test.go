@@ -21,7 +21,7 @@ func tell(t *testing.T, story func(n int, d die)) (kills int) {
 	t.Helper()
 	n := 0
 	for at := 0; ; at++ {
-		for _, name := range []string{failpoint.Saved, failpoint.Requested} {
+		for _, name := range untold {
 			for pass := 1; ; pass++ {
 				n++
 				calls, killed, what := 0, false, ""

@@ -20,6 +20,14 @@ func Sync() error { return nil }
 // Segment returns the length of the packet log's segments, in bytes.
 func Segment(size int64) int64 { return size }
 
+// Cost returns the N of scrypt for new key files.
+func Cost(n int) int {
+	if cheap {
+		return leastCost
+	}
+	return n
+}
+
 // Every returns the time between two sweeps.
 func Every(d time.Duration) time.Duration { return d }
 

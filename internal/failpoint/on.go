@@ -84,6 +84,14 @@ func Clock(now func() int64) func() int64 {
 	return func() int64 { return now() + ahead }
 }
 
+// Cost returns the N of scrypt for new key files.
+func Cost(n int) int {
+	if text, ok := os.LookupEnv("ACE_FAILPOINT_SCRYPT"); ok {
+		return int(number(text))
+	}
+	return n
+}
+
 // Every returns the time between two sweeps.
 func Every(d time.Duration) time.Duration { return duration("ACE_FAILPOINT_SWEEP", d) }
 

@@ -65,6 +65,9 @@ func (q *Queue) save(ctx context.Context, r *Result) (h core.Handling, err error
 		switch {
 		case r.Handled:
 			err = q.Endpoint.MarkHandled(ctx, m.From, m.MessageID)
+			if errors.Is(err, fault.InvalidArgument) {
+				err = nil // it was marked meanwhile, and then removed
+			}
 		case r.Interrupted:
 			h, err = q.Endpoint.InterruptHandling(ctx, m.From, m.MessageID)
 		default:

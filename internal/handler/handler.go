@@ -90,7 +90,7 @@ type Queue struct {
 	busy    atomic.Int64 // is running, for others to read
 	failed  error
 
-	draining atomic.Bool // no other run begins
+	held atomic.Bool // no other run begins
 }
 
 // sender is a sender with messages that wait.
@@ -132,8 +132,8 @@ func (q *Queue) News() {
 // Busy reports whether something runs.
 func (q *Queue) Busy() bool { return q.busy.Load() > 0 }
 
-// Drain lets no other run begin. Those under way go on.
-func (q *Queue) Drain() { q.draining.Store(true) }
+// Hold lets no other run begin, or others begin again. Those under way go on.
+func (q *Queue) Hold(hold bool) { q.held.Store(hold) }
 
 // Kill ends all runs at once, as for the end of the process. No other begins.
 func (q *Queue) Kill() { q.groups.kill() }
@@ -256,7 +256,7 @@ func (q *Queue) start(ctx context.Context) {
 		}
 		return due
 	})
-	for q.running < q.AtOnce && len(q.ready) > 0 && ctx.Err() == nil && !q.draining.Load() {
+	for q.running < q.AtOnce && len(q.ready) > 0 && ctx.Err() == nil && !q.held.Load() {
 		s := q.ready[0]
 		q.ready = q.ready[1:]
 		s.running = true

@@ -314,6 +314,32 @@ func TestMarkedMeanwhile(t *testing.T) {
 	}
 }
 
+// TestPrunedMeanwhile: a run ends well after somebody has marked its message as
+// handled and removed it from the inbox, and those behind it go on.
+func TestPrunedMeanwhile(t *testing.T) {
+	p := newPlace(t)
+	p.receive("a", "", "x")
+	stop := p.run(p.queue("exit 0", func(c *Config) {
+		c.Input = func(core.Message) []byte {
+			_, err := p.endpoint.MarkAllHandled(t.Context(), "")
+			if err == nil {
+				_, err = p.endpoint.PruneInbox(t.Context(), core.MinInboxAge)
+			}
+			if err != nil {
+				t.Error(err)
+			}
+			return nil
+		}
+	}))
+	p.await(1)
+	p.receive("a", "", "y")
+	r := p.await(2)
+	if !r[0].Handled || !r[1].Handled || profile.TextOf(r[1].Message.Body) != "y" {
+		t.Errorf("results %+v", r)
+	}
+	must(t, stop())
+}
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -442,14 +468,14 @@ func TestGrace(t *testing.T) {
 	}
 }
 
-// TestDrain lets a run under way go on, and no other begin.
-func TestDrain(t *testing.T) {
+// TestHold lets a run under way go on, and no other begin until it is over.
+func TestHold(t *testing.T) {
 	p := newPlace(t)
 	p.receive("a", "", "x", "y")
 	q := p.queue(`cat >>log; while ! test -e go; do sleep 0.01; done`, nil)
 	stop := p.run(q)
 	p.waitFile("log", "x")
-	q.Drain()
+	q.Hold(true)
 	if !q.Busy() {
 		t.Error("the run was ended")
 	}
@@ -461,8 +487,15 @@ func TestDrain(t *testing.T) {
 	for until := time.Now().Add(10 * lookInterval); q.Busy() && time.Now().Before(until); {
 		time.Sleep(time.Millisecond)
 	}
-	must(t, stop())
 	if p.file("log") != "x" || p.unhandled() != 1 {
+		t.Errorf("log %q, %d left", p.file("log"), p.unhandled())
+	}
+	q.Hold(false)
+	if got := p.await(2); !got[1].Handled {
+		t.Errorf("results %+v", got)
+	}
+	must(t, stop())
+	if p.file("log") != "xy" || p.unhandled() != 0 {
 		t.Errorf("log %q, %d left", p.file("log"), p.unhandled())
 	}
 }

@@ -64,9 +64,11 @@ type host struct {
 	rivalry      bool            // another process of it is at work
 	raced        bool            // one was, in this step
 	unregistered bool            // at its relay
+	withdrew     bool            // it has been
 	awaited      bool            // something may be queued for it
 	keys         map[string]bool // IDs of the prekeys it ever held, by this store
 
+	keep       int64                 // for how many seconds it keeps what is handled, 0: for good
 	keptUp     int64                 // when upkeep was done last in the calm
 	inviting   bool                  // the owner invites a peer in this step
 	deciding   bool                  // the owner decides about peers in this step
@@ -74,7 +76,7 @@ type host struct {
 	posting    map[string]bool       // messages of which a process of the host is making an attempt
 	receipted  map[string]bool       // whether the last receipt for a message went out or was refused for good, by its ID
 	routeless  map[string]bool       // whether the last lookup of its sender found no route, by ID of a message shown since
-	retryAfter map[nthAttempt]int64  // what a relay asked for, seconds
+	retryAfter map[nthAttempt]int64  // what a relay asked for in this step, seconds
 	exhausted  bool                  // it has deleted prekeys before their time
 	forgot     map[string]bool       // ACE IDs with whom contact was ended in this step
 	requested  map[string]bool       // ACE IDs that were sent a contact request in this step
@@ -152,7 +154,7 @@ func (h *host) config() core.Config {
 	}
 	c := core.Config{
 		Identity: h.id, StorePath: h.path(), VaultKey: h.vault, Relay: h.relay.url(), Card: card, Clock: h.clock, Transport: h,
-		ReceiveBy: "sim", Capacity: h.shape.capacity, Policy: h.policy,
+		ReceiveBy: "sim", Capacity: h.shape.capacity, KeepHandled: h.keep, Policy: h.policy,
 		PeersAtOnce: 1, // one thing at a time
 	}
 	for _, id := range []string{profile.TextID, profile.CommerceID, profile.DelegationID} {
@@ -318,7 +320,8 @@ func (h *host) settleStep() {
 // it was before.
 func (h *host) look() {
 	if h.disk.written == h.looked {
-		clear(h.lookups) // what is pinned already
+		clear(h.lookups)    // what is pinned already
+		clear(h.retryAfter) // of attempts that were not recorded
 		h.handlers.endStep()
 		return
 	}
@@ -339,6 +342,7 @@ func (h *host) look() {
 	clear(h.requested)
 	clear(h.issued)
 	clear(h.lookups)
+	clear(h.retryAfter)
 	h.handlers.endStep()
 	h.owner = newOwner()
 }
@@ -371,6 +375,7 @@ func (h *host) expect(what string, err error, codes ...fault.Code) {
 	case slices.Contains(codes, code):
 	case h.listening && refusedAs(err, relayapi.StaleSeq):
 	case h.raced && refusedAs(err, fault.StaleDescriptor): // another process has published a later one
+	case h.excused() && h.withdrew && refusedAs(err, fault.StaleDescriptor): // it has forgotten what was published before, which nobody served since
 	case h.w.anyExcused() && code == fault.StaleDescriptor: // by a peer that has forgotten what was seen of it
 	case (h.rivalry || h.listening) && code == fault.LockBusy:
 	case h.disk.failed && (code == fault.StorageFailed || code == fault.LockBusy):

@@ -43,6 +43,23 @@ func TestMonthIsFlat(t *testing.T) {
 		case after.heap > before.heap+1<<20:
 			t.Errorf("the heap grows from %d to %d bytes", before.heap, after.heap)
 		}
+
+		// What is read is kept for a time as well when its reader says so.
+		for _, h := range w.hosts {
+			h.keep = 20 * day
+			h.restart(func() {})
+		}
+		w.live(2)
+		before = w.hosts[0].weigh()
+		w.live(20)
+		after = w.hosts[0].weigh()
+		t.Logf("kept for 20 days %+v, 20 days later %+v", before, after)
+		if w.broken != nil {
+			t.Fatal(w.broken)
+		}
+		if most := 2 * perRound * 22; before.messages > most || after.messages > most || after.bytes > before.bytes+slack {
+			t.Errorf("what is kept for 20 days grows: %+v, and then %+v", before, after)
+		}
 	})
 }
 

@@ -278,6 +278,9 @@ func (w *world) served(c *call, body []byte) {
 	h := c.from
 	switch c.url.Path {
 	case "/v1/inbox":
+		if c.url.Query().Get("limit") == "1" {
+			return // it asks whether the clock is taken, and looks at nothing
+		}
 		since := c.url.Query().Get("since")
 		entries, err := relayapi.ParseInboxPage(body, since)
 		if err != nil {
@@ -294,7 +297,7 @@ func (w *world) served(c *call, body []byte) {
 			h.show(e)
 		}
 	case "/v1/unregister":
-		h.unregistered = true
+		h.unregistered, h.withdrew = true, true
 		clear(h.shown) // the queue is gone
 	case "/v1/register":
 		h.unregistered = false

@@ -22,11 +22,24 @@ func (w *world) checkCall(c *call) {
 		c.from.asked[id] = true
 	}
 	switch c.url.Path {
+	case "/v1/descriptor":
+		c.from.read(func(tx *store.Tx) error { return c.from.noteKeys(tx, "") })
 	case "/v1/inbox/ack":
 		c.from.checkAck(c.url.Query().Get("through"))
 	case "/v1/send":
 		c.from.checkSend(c)
 	}
+}
+
+// noteKeys takes down which prekeys are stored for a peer, "" for the published ones,
+// when a request leaves that may offer one: at the end of the step it can be gone.
+func (h *host) noteKeys(tx *store.Tx, peer string) error {
+	kept, err := tx.Prekeys(peer)
+	for _, k := range kept {
+		h.keys[k.ID] = true
+		k.Seed.Destroy()
+	}
+	return err
 }
 
 // checkAck: nothing is acknowledged that is not settled in the store, and only
@@ -193,7 +206,10 @@ func (s *sending) ofNewerLog() bool {
 
 func (s *sending) load(tx *store.Tx) error {
 	to := s.packet.To
-	var err error
+	err := s.h.noteKeys(tx, to)
+	if err != nil {
+		return err
+	}
 	if s.entry, _, err = tx.Outbox(s.packet.MessageID); err != nil {
 		return err
 	}

@@ -31,10 +31,11 @@ func marksAreEarned(h *host, before, after *view) string {
 	return ""
 }
 
+// marksStay: whether the message itself has to stay, messagesStay judges.
 func marksStay(h *host, before, after *view) string {
 	is := after.handled()
 	for key := range before.handled() {
-		if !is[key] && !h.handlers.unmarked[key] {
+		if !is[key] && !h.handlers.unmarked[key] && after.message(key.from, key.id) {
 			return key.id + " has lost its mark"
 		}
 	}

@@ -82,6 +82,12 @@ func outboxStays(h *host, before, after *view) string {
 	return ""
 }
 
+// datedAnew reports whether the first attempt, by a clock that was behind, has been
+// taken for one of when the message was queued.
+func datedAnew(was *store.OutboxEntry, e store.OutboxEntry) bool {
+	return was.FirstAttemptAt < was.CreatedAt && e.FirstAttemptAt == e.CreatedAt
+}
+
 func outboxStates(h *host, before, after *view) string {
 	for _, e := range after.outbox {
 		m := h.w.sent.add(e.MessageID, h, e.Peer)
@@ -96,7 +102,7 @@ func outboxStates(h *host, before, after *view) string {
 		was := before.entry(e.MessageID)
 		switch {
 		case was == nil:
-		case was.Attempts > e.Attempts || was.Attempts > 0 && was.FirstAttemptAt != e.FirstAttemptAt:
+		case was.Attempts > e.Attempts || was.Attempts > 0 && was.FirstAttemptAt != e.FirstAttemptAt && !datedAnew(was, e):
 			return fmt.Sprintf("%s had %d attempts, and now %d", e.MessageID, was.Attempts, e.Attempts)
 		case was.State != e.State && !slices.Contains(next[was.State], e.State):
 			return fmt.Sprintf("%s was %s and is %s", e.MessageID, was.State, e.State)
@@ -307,10 +313,14 @@ func messagesAreSent(h *host, _, after *view) string {
 	return ""
 }
 
-func messagesStay(_ *host, before, after *view) string {
+func messagesStay(h *host, before, after *view) string {
 	for _, m := range before.messages {
-		if countMessages(after, m.Peer, m.MessageID) != 1 {
-			return fmt.Sprintf("%s is there %d times", m.MessageID, countMessages(after, m.Peer, m.MessageID))
+		n := countMessages(after, m.Peer, m.MessageID)
+		if n == 0 && h.keep > 0 && m.Handled && m.ReceivedAt <= h.clock()-h.keep {
+			continue // its reader wants it no longer
+		}
+		if n != 1 {
+			return fmt.Sprintf("%s is there %d times", m.MessageID, n)
 		}
 	}
 	return ""

@@ -1,0 +1,266 @@
+package delivery
+
+import (
+	"context"
+	"maps"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ace-toolkit/ace/core/fault"
+)
+
+const (
+	// patience is how long who receives waits for an errand before it goes on with
+	// what is behind, half as long for the next one that takes longer, and so on. For
+	// relays that took longer the last time it is an eighth.
+	patience = time.Second
+	// lastPatience is how long errands have to end once the reading has: who shows one
+	// message and ends has its receipt sent.
+	lastPatience = 2 * time.Second
+	// maxUnderWay bounds the errands that go on at a time.
+	maxUnderWay = 64
+	// failPause is how long no errand is run like one that failed for now: many in a
+	// row would fail for the same reason.
+	failPause = 5 * time.Second
+	// maxSlow bounds the relays that are remembered as taking long, and the failures.
+	maxSlow = 4096
+)
+
+// errUnderWay says that an errand takes longer and goes on by itself.
+var errUnderWay = fault.New(fault.RelayUnavailable, "the relay has not answered yet")
+
+// errand is something that who receives wants of somebody else's relays: a lookup of
+// the sender (06#receive-pipeline step 3), the receipt (step 11, 06#receipts) or the
+// reply to a contact request (05#flow).
+type errand struct {
+	key   string // what it is and for which peer: one at a time
+	where string // the relays, or the peer where they are not known
+	run   func(context.Context) error
+	late  func(context.Context, error) // told of the end of one that was left, may be nil
+
+	done chan struct{}
+	err  error // valid once it is over
+	left bool  // guarded by outside.mu, as is
+	over bool
+}
+
+// outside runs the errands of one reading of the inbox, so that none of them holds up
+// what others have sent: one that takes long goes on by itself, and of many that fail
+// for now one is run. It is safe for concurrent use.
+type outside struct {
+	ctx     context.Context // nil: each errand is waited for, however long it takes
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+
+	mu        sync.Mutex
+	wait      time.Duration      // for the next errand
+	failed    map[string]failure // by key, for a while
+	underWay  map[string]bool    // by key
+	slow      map[string]bool    // where one took long the last time
+	settled   map[string]digest
+	succeeded bool // one that was left
+}
+
+// failure is that of an errand, and when it is to be run again.
+type failure struct {
+	why   error
+	until time.Time
+}
+
+func newOutside() *outside { return &outside{failed: map[string]failure{}} }
+
+// startOutside is newOutside that leaves what takes long. The errands outlast ctx, until
+// they are stopped. Who starts it stops it.
+func startOutside(ctx context.Context) *outside {
+	o := newOutside()
+	o.wait, o.underWay, o.slow, o.settled = patience, map[string]bool{}, map[string]bool{}, map[string]digest{}
+	o.ctx, o.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	return o
+}
+
+// stop ends what is under way after a moment, and returns when it has ended.
+func (o *outside) stop() {
+	if o.ctx == nil {
+		return
+	}
+	defer o.cancel()
+	defer time.AfterFunc(lastPatience, o.cancel).Stop()
+	o.running.Wait()
+}
+
+// restart has errands run again that failed, and as much patience as at first: the
+// inbox is read from its start.
+func (o *outside) restart() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	clear(o.failed)
+	o.wait = patience
+}
+
+// do runs an errand and returns its error, or that of one like it which failed, or
+// errUnderWay: when it takes long, another like it is under way or there are too many.
+func (o *outside) do(ctx context.Context, e *errand) error {
+	wait, err := o.begin(e)
+	switch {
+	case err != nil:
+		return err
+	case o.ctx == nil:
+		e.err = e.run(ctx)
+		o.end(ctx, e, false)
+		return e.err
+	}
+	timer := time.NewTimer(wait)
+	defer timer.Stop()
+	select {
+	case <-e.done:
+		return e.err
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	switch over := o.leave(e); {
+	case over:
+		return e.err
+	case ctx.Err() != nil:
+		return ctx.Err()
+	}
+	return errUnderWay
+}
+
+// refusal returns what do would return without running an errand, nil if it would run.
+func (o *outside) refusal(e *errand) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.refuses(e)
+}
+
+// refuses is refusal with mu held.
+func (o *outside) refuses(e *errand) error {
+	if f := o.failed[e.key]; time.Now().Before(f.until) {
+		return f.why
+	}
+	if o.underWay[e.key] || len(o.underWay) >= maxUnderWay {
+		return errUnderWay
+	}
+	return nil
+}
+
+func (o *outside) begin(e *errand) (wait time.Duration, err error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if err := o.refuses(e); err != nil || o.ctx == nil {
+		return 0, err
+	}
+	o.underWay[e.key] = true
+	e.done = make(chan struct{})
+	o.running.Add(1)
+	go o.run(e)
+	if o.slow[e.where] {
+		return o.wait / 8, nil
+	}
+	return o.wait, nil
+}
+
+func (o *outside) run(e *errand) {
+	defer o.running.Done()
+	began := time.Now()
+	e.err = e.run(o.ctx)
+	left := o.end(o.ctx, e, time.Since(began) >= patience)
+	if close(e.done); left && e.late != nil && o.ctx.Err() == nil {
+		e.late(o.ctx, e.err)
+	}
+}
+
+func (o *outside) end(ctx context.Context, e *errand, slow bool) (left bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if isTransient(e.err) && ctx.Err() == nil {
+		if len(o.failed) >= maxSlow {
+			clear(o.failed)
+		}
+		o.failed[e.key] = failure{e.err, time.Now().Add(failPause)}
+	}
+	e.over = true
+	delete(o.underWay, e.key)
+	if !slow {
+		delete(o.slow, e.where)
+	}
+	o.succeeded = o.succeeded || e.left && e.err == nil
+	return e.left
+}
+
+// leave has an errand go on by itself, unless it is over.
+func (o *outside) leave(e *errand) (over bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if e.over {
+		return true
+	}
+	e.left = true
+	o.wait /= 2
+	if len(o.slow) >= maxSlow {
+		clear(o.slow)
+	}
+	o.slow[e.where] = true
+	return false
+}
+
+// receipt is the errand of sending the receipt of an entry: one that leaves after it
+// was left settles the entry.
+func (o *outside) receipt(of Entry, peer string, relays []string, run func(context.Context) error) *errand {
+	e := newErrand("receipt", peer, relays, run)
+	e.late = func(_ context.Context, err error) {
+		if err == nil {
+			o.settle(of)
+		}
+	}
+	return e
+}
+
+func newErrand(what, peer string, relays []string, run func(context.Context) error) *errand {
+	where := strings.Join(relays, " ")
+	if where == "" {
+		where = peer
+	}
+	return &errand{key: what + " " + peer, where: where, run: run}
+}
+
+// settle notes that the receipt of an entry left after the errand was.
+func (o *outside) settle(e Entry) {
+	d := digestOf(e.Packet)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(o.settled) < maxAhead {
+		o.settled[e.StreamID] = d
+	}
+}
+
+// takeSettled returns the entries of which that was noted, once.
+func (o *outside) takeSettled() map[string]digest {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	settled := maps.Clone(o.settled)
+	clear(o.settled)
+	return settled
+}
+
+// finish waits until no errand is under way, or for the end of ctx, which ends them,
+// and reports whether one that was left has come to a good end.
+func (o *outside) finish(ctx context.Context) bool {
+	ended := make(chan struct{})
+	go func() {
+		o.running.Wait()
+		close(ended)
+	}()
+	select {
+	case <-ended:
+	case <-ctx.Done():
+		o.cancel()
+		<-ended
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	succeeded := o.succeeded
+	o.succeeded = false
+	return succeeded
+}

@@ -1,0 +1,189 @@
+package core_test
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ace-toolkit/ace/core"
+)
+
+// manyMute is the way to relays of which all but one say nothing until they are told
+// to.
+type manyMute struct {
+	home  string
+	asked chan string   // hosts to which something was sent, in order
+	speak chan struct{} // closed once they answer
+}
+
+func (m *manyMute) RoundTrip(q *http.Request) (*http.Response, error) {
+	if q.URL.Path == "/v1/send" {
+		m.asked <- q.URL.Host
+	}
+	if q.URL.Host != m.home {
+		select {
+		case <-m.speak:
+		case <-q.Context().Done():
+			return nil, q.Context().Err()
+		}
+	}
+	return http.DefaultTransport.RoundTrip(q)
+}
+
+// besideMuteRelays makes bob, who has a message for each of some peers behind as many
+// mute relays, and then one for quick, who is at his own.
+func besideMuteRelays(t *testing.T, many, atOnce int) (bob, quick *agent, behind []*agent, way *manyMute, near *relay) {
+	t.Helper()
+	near = newRelay(t)
+	bob, quick = newAgent(t, near, closed()), newAgent(t, near, open())
+	befriend(bob, quick)
+	for range many {
+		far := newRelay(t)
+		peer := newAgent(t, far, open())
+		peer.publish(false)
+		if _, err := bob.ImportAgent(t.Context(), []byte(far.get(t, "/v1/descriptor/"+peer.ACEID()))); err != nil {
+			t.Fatal(err)
+		}
+		befriend(bob, peer)
+		bob.mustEnqueue(peer, "x")
+		behind = append(behind, peer)
+	}
+	bob.mustEnqueue(quick, "x")
+	way = &manyMute{strings.TrimPrefix(near.url, "http://"), make(chan string, 100), make(chan struct{})}
+	bob.reopen(func(c *core.Config) { c.Transport, c.PeersAtOnce = way, atOnce })
+	t.Cleanup(func() { http.DefaultTransport.(*http.Transport).CloseIdleConnections() })
+	return bob, quick, behind, way, near
+}
+
+// waitFor returns when something is sent to the relay that answers.
+func (m *manyMute) waitFor(t *testing.T) {
+	t.Helper()
+	for {
+		select {
+		case host := <-m.asked:
+			if host == m.home {
+				return
+			}
+		case <-time.After(20 * time.Second):
+			t.Error("nothing is sent")
+			return
+		}
+	}
+}
+
+// mustPull pulls until a message has come.
+func (a *agent) mustPull() {
+	a.t.Helper()
+	for end := time.Now().Add(20 * time.Second); a.pullTexts() == 0; {
+		if time.Now().After(end) {
+			a.t.Error("nothing has come")
+			return
+		}
+	}
+}
+
+// TestMuteRelaysLeaveTheirLanes: a pass serves two peers at once, and more relays say
+// nothing: the message to somebody else leaves beside them, in the same pass
+// (agentlink: different recipients never wait for each other).
+func TestMuteRelaysLeaveTheirLanes(t *testing.T) {
+	bob, quick, behind, way, _ := besideMuteRelays(t, 3, 2)
+	var pass sync.WaitGroup
+	pass.Go(func() {
+		if n, err := bob.RetryDue(t.Context()); err != nil || n != len(behind)+1 {
+			t.Errorf("%d relayed: %v", n, err)
+		}
+	})
+	way.waitFor(t)
+	quick.mustPull()
+	close(way.speak)
+	pass.Wait()
+	for _, peer := range behind {
+		if n := peer.pullTexts(); n != 1 {
+			t.Errorf("%d messages have come", n)
+		}
+	}
+}
+
+// Nor does who wants all messages attempted at once wait for such relays.
+func TestMuteRelaysKeepNobodyAside(t *testing.T) {
+	bob, quick, behind, way, _ := besideMuteRelays(t, 3, 2)
+	list, told := bob.outbox(), make(chan string, 100)
+	var pass sync.WaitGroup
+	pass.Go(func() {
+		err := bob.SideBySide(t.Context(), list, func(ctx context.Context, o core.Outgoing) error {
+			_, err := bob.Attempt(ctx, o.MessageID)
+			told <- o.To
+			return err
+		})
+		if err != nil || len(told) != len(behind) {
+			t.Errorf("told of %d others: %v", len(told), err)
+		}
+	})
+	if first := <-told; first != quick.ACEID() {
+		t.Error("somebody else's attempt is over first")
+	}
+	close(way.speak)
+	pass.Wait()
+}
+
+// The messages of a pass of upkeep do not wait for permit refreshes that such relays
+// do not take either, but those behind such a refresh (05#delivery-permits, Upkeep).
+func TestMuteRelaysKeepPermitsAlone(t *testing.T) {
+	bob, quick, behind, way, near := besideMuteRelays(t, 3, 2)
+	bob.delegate(near)
+	var pass sync.WaitGroup
+	pass.Go(func() {
+		if report := bob.upkeep(); report.Permits != len(behind)+1 || report.Relayed != len(behind)+1 || len(report.Failures) > 0 {
+			t.Errorf("%+v", report)
+		}
+	})
+	quick.mustPull()
+	close(way.speak)
+	pass.Wait()
+}
+
+// TestStoppedPassesTakeTurns: a process that ends before it has served all leaves no
+// attempt, and the next one begins with the others.
+func TestStoppedPassesTakeTurns(t *testing.T) {
+	bob, _, _, way, _ := besideMuteRelays(t, 1, 1)
+	ctx, stop := context.WithCancel(t.Context())
+	var pass sync.WaitGroup
+	pass.Go(func() { bob.RetryDue(ctx) }) // what it ends with is not asked
+	if host := <-way.asked; host == way.home {
+		t.Fatal("the message that was queued last is sent first")
+	}
+	stop()
+	pass.Wait()
+	list, err := bob.Outbox(t.Context())
+	if err != nil || list[0].Attempts != 0 {
+		t.Fatalf("%d attempts: %v", list[0].Attempts, err)
+	}
+	bob.reopen(func(c *core.Config) { c.Transport, c.PeersAtOnce = way, 1 })
+	pass.Go(func() { bob.RetryDue(t.Context()) })
+	if host := <-way.asked; host != way.home {
+		t.Error("the next process begins with the relay that says nothing")
+	}
+	close(way.speak)
+	pass.Wait()
+}
+
+// TestOneOfEachRoute: of many peers behind one relay that says nothing one goes ahead
+// of somebody else.
+func TestOneOfEachRoute(t *testing.T) {
+	bob, quick, behind, deaf := besideDeafRelay(t)
+	for _, peer := range behind {
+		bob.mustEnqueue(peer, "x")
+	}
+	bob.mustEnqueue(quick, "x")
+	deaf.set(false)
+	if n, err := bob.RetryDue(t.Context()); err != nil || n != len(behind)+1 {
+		t.Fatalf("%d relayed: %v", n, err)
+	}
+	if deaf.asked[1] == deaf.host {
+		t.Errorf("asked were %v", deaf.asked)
+	}
+	http.DefaultTransport.(*http.Transport).CloseIdleConnections()
+}

@@ -1,0 +1,246 @@
+package core
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/relayapi"
+	"github.com/ace-toolkit/ace/core/relayclient"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/failpoint"
+)
+
+// refetchSeconds is how long a listener waits before it fetches an entry again
+// that ended in retry or hold. A shorter wait could spend all fetches that
+// MAX_FETCH_ATTEMPTS allows while a pin refresh is still suppressed.
+const refetchSeconds = wire.PinRefreshIntervalSeconds + 1
+
+// lastRefetchSeconds is how long it waits from the second time on for a packet that
+// cannot be authenticated, which holds up nobody: a relay that is away for a minute or
+// two is back by then. Who has sent a message that is given up sends it again, and
+// who has sent a permit does not.
+const lastRefetchSeconds = 5 * refetchSeconds
+
+// resendSeconds is how long it waits the first time when only receipts could not be
+// sent: most failures of a relay are over by then.
+const resendSeconds = 1
+
+// Listen follows the inbox until ctx ends, which is a nil error, and reports
+// each event, in order, after it is durable. It holds the receive lock. Codes:
+// lock_busy, which names the holder, relay_unavailable after ten failures in a
+// row (07#client-rules), not_registered when a registration does not help,
+// storage_failed.
+func (e *Endpoint) Listen(ctx context.Context, on func(Event)) (err error) {
+	release, err := e.lockListening()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, release()) }() // also when on panics
+	l := &listening{Endpoint: e, on: orNobody(on), reading: e.node.StartReading(ctx)}
+	defer l.reading.Stop()
+	err = l.run(ctx)
+	if ctx.Err() != nil {
+		err = nil
+	}
+	return errors.Join(err, e.keepCursor(ctx, l.through))
+}
+
+// orNobody is who is told of events, nil for nobody.
+func orNobody(on func(Event)) func(Event) {
+	if on == nil {
+		return func(Event) {}
+	}
+	return on
+}
+
+// listening is one Listen.
+type listening struct {
+	*Endpoint
+	on      func(Event)
+	reading *delivery.Reading
+	began   bool   // the first page of the inbox is read
+	through string // stream ID of the last entry acknowledged, "" for none
+	// registered says that a registration has not led to a stream yet: another would
+	// not help.
+	registered bool
+	refetched  bool // since the last entry was acknowledged
+	connected  bool // as it was told
+
+	again  *refetch    // what the stream goes on in spite of, nil for nothing
+	due    *time.Timer // until then
+	hangUp context.CancelFunc
+}
+
+// refetch says why an entry has to be fetched again.
+type refetch struct {
+	code        fault.Code
+	unreceipted bool
+	ended       bool // it holds up all behind it
+	due         bool // the wait is over: others were listened to meanwhile
+}
+
+func refetchOf(p delivery.Page) *refetch {
+	return &refetch{code: p.Code, unreceipted: p.Unreceipted, ended: p.Ended}
+}
+
+func (r *refetch) Error() string { return "an entry is to be fetched again: " + string(r.code) }
+
+// run drains the inbox by pages, which is the faster way to catch up, and then
+// follows the stream, over and over when an entry has to be fetched again.
+func (l *listening) run(ctx context.Context) error {
+	for {
+		err := l.follow(ctx)
+		var again *refetch
+		switch {
+		case errors.As(err, &again) && again.due:
+		case errors.As(err, &again):
+			delay := l.refetchDelay(again)
+			l.retrying(again, delay)
+			if err := sleep(ctx, delay); err != nil {
+				return err
+			}
+		case !l.registered && l.needsRegistration(ctx, err):
+			l.registered = true
+			if err := l.registerAgain(ctx); err != nil {
+				return err
+			}
+		default:
+			return err
+		}
+	}
+}
+
+func (l *listening) refetchDelay(r *refetch) int64 {
+	first := !l.refetched
+	l.refetched = true
+	switch {
+	case r.unreceipted && first:
+		return resendSeconds
+	case r.unreceipted || first || r.ended:
+		return refetchSeconds
+	}
+	return lastRefetchSeconds
+}
+
+// follow reads the inbox from its start and goes on with the stream, until an entry
+// is to be fetched again. One that holds up nobody is waited for beside the stream.
+func (l *listening) follow(ctx context.Context) error {
+	l.reading.Restart()
+	pulled, err := l.node.Pull(ctx, delivery.Pulling{
+		Reading: l.reading, Clock: l.config.Clock, On: func(r delivery.Result) { l.tell(ctx, r, l.on) },
+		Page: func(entries int) { l.begin(ctx, entries) },
+	})
+	if pulled.Through != "" {
+		l.processed(pulled.Through)
+	}
+	switch {
+	case err == nil && pulled.Ended:
+		return refetchOf(pulled.Page)
+	case err != nil && fault.CodeOf(err).Category() != fault.Transient:
+		return err
+	}
+	// A transient failure is the stream's to retry: it replays what is left.
+	return l.stream(ctx, pulled.Page)
+}
+
+// stream goes on behind the last entry that was processed.
+func (l *listening) stream(ctx context.Context, so delivery.Page) error {
+	stream, hangUp := context.WithCancel(ctx)
+	defer hangUp()
+	l.again, l.hangUp = nil, hangUp
+	defer l.stopWaiting()
+	l.waitFor(so)
+	err := l.client.Listen(stream, l.config.Relay, relayclient.Listener{
+		Since: l.reading.At(), Clock: l.config.Clock, Retrying: l.retrying,
+		// What an entry has begun goes on when the stream is hung up.
+		Handle: func(_ context.Context, e relayclient.Event) (bool, error) { return l.handle(ctx, e) },
+	})
+	if l.again != nil && ctx.Err() == nil && stream.Err() != nil {
+		l.again.due = true
+		return l.again
+	}
+	return err
+}
+
+// waitFor has what a page leaves to be fetched again fetched after a while: all of it
+// with the first.
+func (l *listening) waitFor(so delivery.Page) {
+	if so.Last.Final() || l.again != nil {
+		return
+	}
+	l.again = refetchOf(so)
+	delay := l.refetchDelay(l.again)
+	l.due = time.AfterFunc(time.Duration(delay)*failpoint.Second(), l.hangUp)
+	l.on(refetching(l.again, delay))
+}
+
+func refetching(why *refetch, delay int64) Event {
+	return Event{Kind: EventConnection, Connection: &ConnectionEvent{State: "refetching", InSeconds: delay, Reason: why.Error()}}
+}
+
+func (l *listening) stopWaiting() {
+	if l.again != nil {
+		l.due.Stop()
+	}
+}
+
+// begin tells, once, what waited.
+func (l *listening) begin(ctx context.Context, entries int) {
+	if l.began {
+		return
+	}
+	l.began = true
+	at, _ := l.cursor(ctx) // it is for people alone
+	l.on(Event{Kind: EventBacklog, Backlog: &BacklogEvent{Cursor: at, Waiting: entries, More: entries == wire.MaxInboxPage}})
+}
+
+func (l *listening) processed(through string) {
+	l.through, l.refetched = through, false
+	l.on(Event{Kind: EventCursor, Cursor: through})
+}
+
+func (l *listening) handle(ctx context.Context, e relayclient.Event) (processed bool, err error) {
+	switch e.Type {
+	case relayapi.EventConnected:
+		l.registered = false
+		if !l.connected {
+			l.connected = true
+			l.on(Event{Kind: EventConnection, Connection: &ConnectionEvent{State: "connected"}})
+		}
+		return false, nil
+	case relayapi.EventCatchup, relayapi.EventMessage:
+		return l.take(ctx, delivery.Entry(e.Entry))
+	}
+	return false, nil
+}
+
+// take processes one entry of the stream, and acknowledges it unless one before it is
+// to be fetched again.
+func (l *listening) take(ctx context.Context, entry delivery.Entry) (processed bool, err error) {
+	page, err := l.reading.Receive(ctx, []delivery.Entry{entry}, l.config.Clock, func(r delivery.Result) { l.tell(ctx, r, l.on) })
+	if err != nil {
+		return false, err
+	}
+	if page.Ended {
+		return false, refetchOf(page)
+	}
+	if l.waitFor(page); page.Through == "" {
+		return true, nil
+	}
+	err = l.net.Ack(ctx, page.Through, l.config.Clock())
+	if fault.CodeOf(err).Category() == fault.Transient {
+		return true, nil // the next acknowledgement covers this one
+	}
+	if err == nil {
+		l.processed(page.Through)
+	}
+	return err == nil, err
+}
+
+func (l *listening) retrying(err error, delay int64) {
+	l.connected = false
+	l.on(Event{Kind: EventConnection, Connection: &ConnectionEvent{State: "reconnecting", InSeconds: delay, Reason: err.Error()}})
+}

@@ -1,0 +1,173 @@
+package core_test
+
+import (
+	"context"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/profile"
+)
+
+// muteRelay is the way to a relay that takes requests and does not answer before it
+// is told to.
+type muteRelay struct {
+	host    string
+	asked   chan string   // hosts to which something was sent, in order
+	waiting chan struct{} // is told of each request that waits
+	speak   chan struct{} // closed once it answers
+}
+
+func (m *muteRelay) RoundTrip(q *http.Request) (*http.Response, error) {
+	if q.URL.Path == "/v1/send" {
+		m.asked <- q.URL.Host
+	}
+	if q.URL.Host == m.host {
+		m.waiting <- struct{}{}
+		select {
+		case <-m.speak:
+		case <-q.Context().Done():
+			return nil, q.Context().Err()
+		}
+	}
+	return http.DefaultTransport.RoundTrip(q)
+}
+
+// next is the host that is asked next.
+func (m *muteRelay) next(t *testing.T) string {
+	t.Helper()
+	select {
+	case host := <-m.asked:
+		return host
+	case <-time.After(30 * time.Second):
+		t.Fatal("nothing is sent")
+		return ""
+	}
+}
+
+// kept is an agent whose Keep looks when it is told to.
+type kept struct {
+	*agent
+	look  chan time.Time
+	asked *atomic.Int64 // how often a pass of upkeep could have begun
+}
+
+// keepBesideMuteRelay makes bob keep what is due, upkeep too or not, to one peer at
+// his own relay and three behind a mute one, two peers at once.
+func keepBesideMuteRelay(t *testing.T, upkeep bool) (bob kept, quick *agent, behind []*agent, way *muteRelay, near *relay) {
+	t.Helper()
+	agent, quick, behind, deaf := besideDeafRelay(t)
+	way = &muteRelay{host: deaf.host, asked: make(chan string, 100), waiting: make(chan struct{}, 100), speak: make(chan struct{})}
+	agent.reopen(func(c *core.Config) { c.Transport, c.PeersAtOnce = way, 2 })
+	if upkeep {
+		agent.delegate(deaf.clock)
+	}
+	for _, peer := range behind {
+		agent.mustEnqueue(peer, "0")
+	}
+	bob = kept{agent, make(chan time.Time), &atomic.Int64{}}
+	putOff := func() bool { bob.asked.Add(1); return false }
+	ctx, stop := context.WithCancel(t.Context())
+	var keeping sync.WaitGroup
+	keeping.Go(func() { bob.TestOnlyKeep(ctx, core.KeepOptions{NoUpkeep: !upkeep, PutOff: putOff}, bob.look) })
+	t.Cleanup(func() {
+		stop()
+		keeping.Wait()
+		http.DefaultTransport.(*http.Transport).CloseIdleConnections()
+	})
+	return bob, quick, behind, way, deaf.clock
+}
+
+// pullTexts is how many messages have come.
+func (a *agent) pullTexts() (n int) {
+	a.t.Helper()
+	if _, err := a.Pull(a.t.Context(), 0, func(e core.Event) {
+		if e.Message != nil {
+			n++
+		}
+	}); err != nil {
+		a.t.Fatal(err)
+	}
+	return n
+}
+
+func (a *agent) mustEnqueue(to *agent, text string) {
+	a.t.Helper()
+	if _, err := a.Enqueue(a.t.Context(), core.OutMessage{To: to.ACEID(), Body: profile.TextBody(text)}); err != nil {
+		a.t.Fatal(err)
+	}
+}
+
+// TestPassesOverlap: while a pass waits for a relay that says nothing, the next one
+// serves what fell due meanwhile, and does not wait for that relay too. Nothing
+// leaves twice, and all of it once the relay answers (agentlink: different recipients
+// never wait for each other).
+func TestPassesOverlap(t *testing.T) {
+	bob, quick, behind, way, near := keepBesideMuteRelay(t, false)
+	for range behind { // the third one beside those that take long
+		if host := way.next(t); host != way.host {
+			t.Fatalf("first %s is asked", host)
+		}
+	}
+	for _, text := range []string{"x", "y"} { // the first pass waits all the time
+		bob.mustEnqueue(quick, text)
+		near.ahead.Add(15)
+		bob.look <- time.Time{}
+		if host := way.next(t); host == way.host {
+			t.Fatal("another pass waits for the relay that says nothing")
+		}
+		for quick.pullTexts() == 0 { // or that attempt is still under way at the next tick
+		}
+	}
+	close(way.speak)
+	for left := len(behind); left > 0; {
+		bob.look <- time.Time{}
+		for _, peer := range behind {
+			left -= peer.pullTexts()
+		}
+	}
+	if n := len(way.asked); n != 0 {
+		t.Errorf("%d more sends than there are messages", n)
+	}
+}
+
+// TestUpkeepKeepsNobody: nor does what falls due wait for upkeep, while permit
+// refreshes wait for such a relay.
+func TestUpkeepKeepsNobody(t *testing.T) {
+	bob, quick, _, way, near := keepBesideMuteRelay(t, true)
+	<-way.waiting
+	<-way.waiting
+	for len(way.asked) > 0 {
+		<-way.asked
+	}
+	bob.mustEnqueue(quick, "x")
+	near.ahead.Add(15)
+	bob.look <- time.Time{}
+	if way.next(t) == way.host {
+		t.Fatal("a pass beside upkeep waits for the relay that says nothing")
+	}
+	if n := bob.asked.Load(); n != 1 {
+		t.Errorf("upkeep could have begun %d times", n)
+	}
+}
+
+// A pass of upkeep that leaves permit refreshes to a later one, for another pass is at
+// those peers, has not done all: the next one comes soon (05#delivery-permits, Upkeep).
+func TestUpkeepLeavesNothing(t *testing.T) {
+	bob, _, behind, way := besideDeafRelay(t)
+	bob.delegate(way.clock)
+	for _, peer := range behind {
+		bob.TestOnlyServe(peer.ACEID())
+	}
+	if report := bob.upkeep(); report.Permits != 1 || len(report.Failures) > 0 || !report.TestOnlySoon() {
+		t.Errorf("beside another pass: %+v", report)
+	}
+	bob.reopen(func(*core.Config) {})
+	if report := bob.upkeep(); report.Permits != len(behind) || report.TestOnlySoon() {
+		t.Errorf("alone: %+v", report)
+	}
+	http.DefaultTransport.(*http.Transport).CloseIdleConnections()
+}

@@ -1,0 +1,106 @@
+package core_test
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/profile"
+)
+
+// without is a network in which nothing gets to one peer for a while.
+type without struct {
+	peer    string
+	back    atomic.Bool
+	refused atomic.Int64
+}
+
+func (w *without) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path == "/v1/send" && !w.back.Load() {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			return nil, err
+		}
+		if bytes.Contains(body, []byte(`"to":"`+w.peer+`"`)) {
+			w.refused.Add(1)
+			return nil, net.ErrClosed
+		}
+		r = r.Clone(r.Context())
+		r.Body = io.NopCloser(bytes.NewReader(body))
+	}
+	return http.DefaultTransport.RoundTrip(r)
+}
+
+// TestStrandedReceiptHoldsUpNobody: who listens takes in, shows and receipts what
+// comes behind a message whose receipt does not get to its sender, and acknowledges
+// all of it, once, when that is fetched again.
+func TestStrandedReceiptHoldsUpNobody(t *testing.T) {
+	for name, listen := range map[string]func(context.Context, *agent, func(core.Event)) error{
+		"stream": func(ctx context.Context, a *agent, on func(core.Event)) error { return a.Listen(ctx, on) },
+		"poll":   func(ctx context.Context, a *agent, on func(core.Event)) error { return a.Poll(ctx, 1, on) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			if name == "poll" && testing.Short() {
+				t.Skip("waits for 31 s")
+			}
+			t.Parallel()
+			r := newRelay(t)
+			alice, bob, carol := newAgent(t, r, open()), newAgent(t, r, closed()), newAgent(t, r, closed())
+			befriend(bob, alice)
+			befriend(carol, alice)
+			network := &without{peer: bob.ACEID()}
+			alice.reopen(func(c *core.Config) { c.Transport = network })
+			listening, stop := context.WithCancel(t.Context())
+			defer stop()
+			var texts, states []string
+			through := ""
+			err := listen(listening, alice, func(e core.Event) {
+				switch e.Kind {
+				case core.EventMessage:
+					texts = append(texts, profile.TextOf(e.Message.Body))
+					if len(texts) == 3 {
+						network.back.Store(true)
+					}
+				case core.EventConnection:
+					states = append(states, e.Connection.State)
+					switch e.Connection.State {
+					case "connected":
+						bob.send(alice, "stranded")
+					case "refetching":
+						carol.send(alice, "behind")
+						carol.send(alice, "and another")
+					}
+				case core.EventCursor:
+					through = e.Cursor
+					stop()
+				}
+			})
+			if err != nil || !slices.Equal(texts, []string{"stranded", "behind", "and another"}) {
+				t.Errorf("messages %q, %v", texts, err)
+			}
+			if n := network.refused.Load(); n != 1 {
+				t.Errorf("tried %d times before it was fetched again", n)
+			}
+			if !slices.Equal(states, []string{"connected", "refetching"}) {
+				t.Errorf("told %q", states)
+			}
+			if report, err := alice.Pull(t.Context(), 0, nil); err != nil || through == "" || report.Fetched != 0 {
+				t.Errorf("acknowledged through %q, then %+v, %v", through, report, err)
+			}
+			for _, a := range []*agent{bob, carol} {
+				a.pull()
+				for _, out := range a.outbox() {
+					if out.State != core.StateDelivered {
+						t.Errorf("%s", out.State)
+					}
+				}
+			}
+		})
+	}
+}

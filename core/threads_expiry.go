@@ -1,0 +1,48 @@
+package core
+
+import (
+	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/profile/commerce"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/wire"
+)
+
+// addExpiry adds the end of the rfq or the offer that a thread rests on
+// (commerce#messages). One that is not kept any more, or does not open, has none.
+func (e *Endpoint) addExpiry(tx *store.Tx, t *Thread, now int64) error {
+	if t.State != commerce.Requested && t.State != commerce.Offered {
+		return nil
+	}
+	heads, err := tx.ThreadEntries(profile.CommerceID, t.Peer, t.ThreadID, 1)
+	if err != nil || len(heads) == 0 {
+		return err
+	}
+	body, err := e.bodyOf(tx, t.Peer, heads[0])
+	if err != nil {
+		return err
+	}
+	if at, stated := commerce.ExpiresAt(heads[0].Type, body); stated {
+		t.ExpiresAt, t.Expired = at, now >= at
+	}
+	return nil
+}
+
+// bodyOf returns the body of an entry of a thread, null for one that is gone or
+// damaged.
+func (e *Endpoint) bodyOf(tx *store.Tx, peer string, entry store.ThreadEntry) (wire.Value, error) {
+	if entry.Sender == e.ACEID() {
+		sent, ok, err := tx.Outbox(entry.MessageID)
+		if err != nil || !ok || sent.Damaged != nil {
+			return wire.Value{}, err
+		}
+		content, err := delivery.StoredContent(sent)
+		return content.Body, err
+	}
+	received, err := tx.MessagesWithPrefix(entry.MessageID, peer, 1)
+	if err != nil || len(received) == 0 {
+		return wire.Value{}, err
+	}
+	m, err := messageOf(received[0], "")
+	return m.Body, err
+}

@@ -1,0 +1,143 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/profile/delegation"
+	"github.com/ace-toolkit/ace/core/wire"
+)
+
+// shownCredentials are the credentials that are kept for the descriptor, and those
+// that it still has. Published is null when nothing was published.
+type shownCredentials struct {
+	Credentials []shownCredential `json:"credentials"`
+	Published   *publishedAnswer  `json:"published"`
+}
+
+// The states of a credential, the first that fits of ended, void, withdrawn, shown
+// and kept.
+const (
+	credentialEnded     = "ended"     // it is published no more
+	credentialVoid      = "void"      // not under the log that is pinned for its issuer
+	credentialWithdrawn = "withdrawn" // not kept, and in the descriptor still
+	credentialShown     = "shown"     // by the descriptor that stands
+	credentialKept      = "kept"      // for a descriptor that was not published yet
+)
+
+// shownCredential is one of them.
+type shownCredential struct {
+	Issuer    string `json:"issuer"`
+	IssuedAt  int64  `json:"issued_at"`
+	ExpiresAt int64  `json:"expires_at"`
+	State     string `json:"state"`
+	Shown     bool   `json:"shown"` // by the descriptor that stands, whatever the state
+	Ended     bool   `json:"ended"`
+}
+
+func (r shownCredentials) text(p *page) {
+	if len(r.Credentials) == 0 {
+		p.line("the descriptor shows no credential")
+	}
+	for _, c := range r.Credentials {
+		p.row(p.id(c.Issuer), c.State, p.time(c.ExpiresAt))
+	}
+	if r.Published != nil {
+		r.Published.text(p)
+	}
+}
+
+// printShown prints where the credentials of the settings stand, and those that the
+// standing descriptor has beside them.
+func (s *session) printShown(ctx context.Context, published *publishedAnswer) error {
+	kept, err := s.id.settings.credentials()
+	if err != nil {
+		return err
+	}
+	standing, err := s.standingCredentials(ctx)
+	if err != nil {
+		return err
+	}
+	answer := shownCredentials{Credentials: []shownCredential{}, Published: published}
+	list := slices.Clone(kept)
+	for _, c := range standing {
+		if !slices.ContainsFunc(kept, c.same) {
+			list = append(list, c)
+		}
+	}
+	for _, c := range list {
+		view := shownCredential{Issuer: c.Issuer, IssuedAt: c.IssuedAt, ExpiresAt: c.ExpiresAt,
+			Shown: slices.ContainsFunc(standing, c.same), Ended: c.ExpiresAt <= s.now()}
+		if view.State, err = s.credentialState(ctx, c, view, slices.ContainsFunc(kept, c.same)); err != nil {
+			return err
+		}
+		answer.Credentials = append(answer.Credentials, view)
+	}
+	return s.app.print(answer)
+}
+
+func (s *session) credentialState(ctx context.Context, c keptCredential, view shownCredential, kept bool) (string, error) {
+	if view.Ended {
+		return credentialEnded, nil
+	}
+	switch err := s.CheckCredential(ctx, c.Credential); {
+	case errors.Is(err, fault.StalePeerBinding), errors.Is(err, fault.InvalidAuthorization):
+		return credentialVoid, nil
+	case errors.Is(err, fault.StorageFailed):
+		return "", err
+	case !kept:
+		return credentialWithdrawn, nil
+	case view.Shown:
+		return credentialShown, nil
+	}
+	return credentialKept, nil // without a pin of the issuer nothing speaks against it
+}
+
+// standingCredentials returns those of the descriptor that stands at the relay.
+func (s *session) standingCredentials(ctx context.Context) (list []keptCredential, err error) {
+	ext, err := s.StandingExt(ctx)
+	if err != nil {
+		return nil, err
+	}
+	value, _ := ext.Get(profile.DelegationID)
+	credentials, _ := value.Get("credentials")
+	for _, v := range credentials.Items() {
+		c, err := newKeptCredential(v)
+		if err != nil {
+			return nil, fault.Wrapf(fault.StorageFailed, err, "own descriptor")
+		}
+		list = append(list, c)
+	}
+	return list, nil
+}
+
+// keptCredential is a credential of the settings or of the own descriptor.
+type keptCredential struct{ *delegation.Credential }
+
+// newKeptCredential decodes a credential that was verified when it came, so that its
+// times are no question.
+func newKeptCredential(v wire.Value) (keptCredential, error) {
+	c, err := delegation.Decode(v, wire.MaxInt-wire.TimestampWindowSeconds)
+	return keptCredential{c}, err
+}
+
+func (c keptCredential) same(other keptCredential) bool { return c.Value().Equal(other.Value()) }
+
+// credentials reads those of the settings.
+func (s settings) credentials() (list []keptCredential, err error) {
+	for _, text := range s.Credentials {
+		v, err := wire.Parse([]byte(text), wire.MaxJSONDepth)
+		if err != nil {
+			return nil, fault.Wrapf(fault.StorageFailed, err, "%s: credentials", settingsFile)
+		}
+		c, err := newKeptCredential(v)
+		if err != nil {
+			return nil, fault.Wrapf(fault.StorageFailed, err, "%s: credentials", settingsFile)
+		}
+		list = append(list, c)
+	}
+	return list, nil
+}

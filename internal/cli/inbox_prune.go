@@ -1,0 +1,71 @@
+package cli
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/core"
+)
+
+func newInboxPruneCmd(a *app) *cobra.Command {
+	var age time.Duration
+	var dry bool
+	c := &cobra.Command{
+		Use:   "prune --older-than D [--dry-run]",
+		Short: "Remove messages that were handled and came long ago",
+		Long: `Remove for good the messages that are marked as read and came at least so long ago
+as --older-than says, 14 days at least: that long a sender may send one again. A
+message that is not marked is never removed, and one that ace thread show lists not
+before its thread is. A text that only names the thread of a trade goes as any
+other. To have this done without asking, say in the configuration how long to keep
+them: ace help config.`,
+		Example: "  ace inbox prune --older-than 365d --dry-run",
+	}
+	durationVar(c.Flags(), &age, "older-than", 0, "how `LONG` ago they came, at least 14d")
+	c.Flags().BoolVar(&dry, "dry-run", false, dryRun)
+	return a.leaf(c, 0, 0, []any{prunedAnswer{}, inboxPrunePlan{}}, func(ctx context.Context, _ []string) error {
+		return runInboxPrune(ctx, a, age, dry)
+	})
+}
+
+// inboxPrunePlan is --dry-run.
+type inboxPrunePlan struct {
+	Action   string `json:"action"` // prune, or none
+	Messages int64  `json:"messages"`
+}
+
+// minInboxAge is the least that --older-than and inbox.keep may be.
+const minInboxAge = time.Duration(core.MinInboxAge) * time.Second
+
+func runInboxPrune(ctx context.Context, a *app, age time.Duration, dry bool) error {
+	if age < minInboxAge {
+		return usagef("--older-than is needed, and at least %dd", core.MinInboxAge/86400)
+	}
+	s, err := a.openStore(ctx)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	seconds := int64(age / time.Second)
+	if dry {
+		n, err := s.CountPrunable(ctx, seconds)
+		if err != nil {
+			return err
+		}
+		return a.printJSON(newInboxPrunePlan(n))
+	}
+	removed, err := s.PruneInbox(ctx, seconds)
+	if err != nil {
+		return err
+	}
+	return a.print(prunedAnswer{removed})
+}
+
+func newInboxPrunePlan(messages int64) inboxPrunePlan {
+	if messages == 0 {
+		return inboxPrunePlan{Action: "none"}
+	}
+	return inboxPrunePlan{"prune", messages}
+}

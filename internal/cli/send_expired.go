@@ -1,0 +1,55 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile/commerce"
+)
+
+// confirmExpired asks about a commerce message that comes too late. The protocol
+// takes it, so that where nobody can be asked a warning has to do: a script goes on
+// as it does with any other message.
+func (s *session) confirmExpired(ctx context.Context, m core.OutMessage) error {
+	late, err := s.expired(ctx, m)
+	switch {
+	case err != nil || late == "":
+		return err
+	case !s.app.interactive() || s.app.flags.yes:
+		s.app.warn("%s", late)
+		return nil
+	}
+	return s.app.confirm(ctx, late+". Send it all the same?")
+}
+
+// expired says what has expired of a message, or of the one that it answers: at its
+// expiresAt an rfq is closed and an offer should be treated as withdrawn
+// (commerce#messages). It is "" where nothing has.
+func (s *session) expired(ctx context.Context, m core.OutMessage) (string, error) {
+	if at, stated := commerce.ExpiresAt(m.Type, m.Body); stated && at <= s.now() {
+		return fmt.Sprintf("the %s states that it expired at %s", shortType(m.Type), utc(at)), nil
+	}
+	if m.Type != commerce.Offer && m.Type != commerce.Accept {
+		return "", nil
+	}
+	t, _, err := s.Thread(ctx, m.To, m.ThreadID)
+	if errors.Is(err, fault.InvalidArgument) {
+		return "", nil // the rule says what is wrong
+	}
+	// A counter-offer takes the place of the offer that has expired.
+	if err != nil || !t.Expired || m.Type == commerce.Offer && t.State == commerce.Offered {
+		return "", err
+	}
+	return fmt.Sprintf("the %s that this answers expired at %s", expiring(t.State), utc(t.ExpiresAt)), nil
+}
+
+// expiring names the message of a thread that may expire in a state.
+func expiring(s commerce.State) string {
+	if s == commerce.Requested {
+		return shortType(commerce.RFQ)
+	}
+	return shortType(commerce.Offer)
+}
