@@ -9,19 +9,28 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-//go:embed *.sql
+//go:embed schema.sql migrations
 var sources embed.FS
 
 // migrations are the files that lead from each schema version to the next:
 // the first makes version 1 of an empty file.
 var migrations = []string{
-	"schema.sql", "threads.sql", "blocks.sql", "receiving.sql", "sealed.sql", "handling.sql", "audit.sql", "policy.sql", "retention.sql",
-	"lostkey.sql", "handled.sql",
+	"migrations/01_first.sql",
+	"migrations/02_threads.sql",
+	"migrations/03_blocks.sql",
+	"migrations/04_receiving.sql",
+	"migrations/05_sealed.sql",
+	"migrations/06_handling.sql",
+	"migrations/07_audit.sql",
+	"migrations/08_policy.sql",
+	"migrations/09_retention.sql",
+	"migrations/10_lostkey.sql",
+	"migrations/11_handled.sql",
 }
 
 // rewrites are what a migration does to the rows that are there, where SQL alone
 // cannot, by the name of its file.
-var rewrites = map[string]func(*Tx) error{"sealed.sql": (*Tx).sealRows}
+var rewrites = map[string]func(*Tx) error{"migrations/05_sealed.sql": (*Tx).sealRows}
 
 // ErrNewer is in the error of a store, or a copy of one, whose schema this program does
 // not know yet. No repetition helps, only a newer program.
@@ -38,13 +47,15 @@ func (s *Store) migrate(ctx context.Context) error {
 		if version > len(migrations) {
 			return newer("the store", version)
 		}
-		fresh := version == 0
+		if version == 0 { // each ALTER TABLE of the migrations parses the whole schema
+			return tx.apply("schema.sql", len(migrations))
+		}
 		for ; version < len(migrations); version++ {
-			if err := tx.migrateFrom(version); err != nil {
+			if err := tx.apply(migrations[version], version+1); err != nil {
 				return err
 			}
 			rewrite := rewrites[migrations[version]]
-			if fresh || rewrite == nil {
+			if rewrite == nil {
 				continue
 			}
 			if err := rewrite(tx); err != nil {
@@ -59,13 +70,14 @@ func newer(what string, version int) error {
 	return fault.Wrapf(fault.StorageFailed, ErrNewer, "%s has schema version %d, and this program knows up to %d", what, version, len(migrations))
 }
 
-func (tx *Tx) migrateFrom(version int) error {
-	source, err := sources.ReadFile(migrations[version])
+// apply runs a file that leaves the store at the given schema version.
+func (tx *Tx) apply(name string, version int) error {
+	source, err := sources.ReadFile(name)
 	if err != nil {
 		return fault.Wrap(fault.StorageFailed, err)
 	}
 	if err := tx.script(string(source)); err != nil {
 		return err
 	}
-	return tx.script(fmt.Sprintf("PRAGMA user_version = %d", version+1))
+	return tx.script(fmt.Sprintf("PRAGMA user_version = %d", version))
 }

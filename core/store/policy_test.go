@@ -141,7 +141,7 @@ func TestQuarantineNumbersGoOn(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	at := slices.Index(migrations, "policy.sql")
+	at := slices.Index(migrations, "migrations/08_policy.sql")
 	for _, name := range migrations[:at] {
 		text, err := sources.ReadFile(name)
 		if err == nil {

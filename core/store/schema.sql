@@ -1,12 +1,21 @@
--- Schema 1 of the endpoint's store. Every table holds bytes and scalars: what
--- they mean is known by the packages above. Times are Unix seconds; peer is
--- always a full ACE ID.
+-- The endpoint's store as it is made now. The files in migrations lead an older
+-- one to the same, which a test compares: a change is made in both places.
+--
+-- Every table holds bytes and scalars: what they mean is known by the packages
+-- above. Times are Unix seconds; peer is always a full ACE ID; a column named
+-- sealed is sealed under the vault key (see seal.go).
 
 -- Single values: name -> integer.
+--   handled          how many message numbers given are not those of an unhandled one
+--   message_removed  the highest number whose message went while it was the last one
+--   unhandled_again  how often an earlier message was put before the handlers again
+--   sender_horizons  the rows of seen_horizon
+--   quarantine       the number last given to a packet or a message in quarantine
 CREATE TABLE counter (
   name  TEXT PRIMARY KEY,
   value INTEGER NOT NULL
 ) STRICT, WITHOUT ROWID;
+INSERT INTO counter VALUES ('handled', 0), ('message_removed', 0), ('quarantine', 0), ('sender_horizons', 0), ('unhandled_again', 0);
 
 -- Single texts: name -> text.
 CREATE TABLE note (
@@ -58,19 +67,27 @@ CREATE TABLE petname (
 ) STRICT, WITHOUT ROWID;
 
 -- The admission table (05#05--admission). expires_at is 0 for an entry that stays.
+-- Who is due a permit refresh is found by permit_under, the delegation that signed
+-- the newest permit issued, and by prekey_lost_until, until when the peer may use a
+-- descriptor whose prekey is lost here.
 CREATE TABLE contact (
-  peer       TEXT PRIMARY KEY,
-  state      TEXT NOT NULL,
-  profile    TEXT NOT NULL,
-  since      INTEGER NOT NULL,
-  expires_at INTEGER NOT NULL
+  peer              TEXT PRIMARY KEY,
+  state             TEXT NOT NULL,
+  profile           TEXT NOT NULL,
+  since             INTEGER NOT NULL,
+  expires_at        INTEGER NOT NULL,
+  permit_under      TEXT NOT NULL DEFAULT '',
+  prekey_lost_until INTEGER NOT NULL DEFAULT 0
 ) STRICT, WITHOUT ROWID;
+CREATE INDEX contact_permit ON contact (permit_under) WHERE state = 'admitted';
+CREATE INDEX contact_expiry ON contact (expires_at) WHERE expires_at <> 0;
+CREATE INDEX contact_prekey_lost ON contact (prekey_lost_until) WHERE state = 'admitted' AND prekey_lost_until <> 0;
 
 -- Held contact requests in the order they were received (05#flow).
 CREATE TABLE request (
   seq         INTEGER PRIMARY KEY AUTOINCREMENT,
   peer        TEXT NOT NULL UNIQUE,
-  body        BLOB NOT NULL,
+  sealed      BLOB NOT NULL,
   received_at INTEGER NOT NULL
 ) STRICT;
 
@@ -81,8 +98,23 @@ CREATE TABLE permit (
   raw        BLOB NOT NULL,
   issued_at  INTEGER NOT NULL,
   expires_at INTEGER NOT NULL,
+  delegation TEXT NOT NULL DEFAULT '',
   PRIMARY KEY (peer, direction)
 ) STRICT;
+
+-- Block decisions (05#blocks), each to be registered at the identity's relay.
+-- posted is the relay that the decision was last handed to, settled the one that
+-- has answered for good, each '' before; superseded says that it answered to hold
+-- a later one. A row stays for its revision when the peer is blocked no longer.
+CREATE TABLE block (
+  peer       TEXT PRIMARY KEY,
+  blocked    INTEGER NOT NULL,
+  revision   INTEGER NOT NULL,
+  posted     TEXT NOT NULL,
+  settled    TEXT NOT NULL,
+  superseded INTEGER NOT NULL
+) STRICT, WITHOUT ROWID;
+CREATE INDEX block_settled ON block (settled);
 
 -- This identity's own documents, as last signed. relay is where the document
 -- stands, or '' when no relay has confirmed it yet.
@@ -113,6 +145,7 @@ CREATE TABLE prekey (
   at         INTEGER NOT NULL
 ) STRICT;
 CREATE INDEX prekey_peer ON prekey (peer);
+CREATE INDEX prekey_ending ON prekey (at) WHERE slot <> 'current';
 
 -- The peer prekey held of each peer (04#peer-prekeys).
 CREATE TABLE held_prekey (
@@ -122,13 +155,14 @@ CREATE TABLE held_prekey (
   pin        TEXT NOT NULL
 ) STRICT;
 
--- The Outbox (06#outbox-sender). state is pending, delivered, rejected or
--- expired; first_attempt_at and settled_at are 0 before.
+-- The Outbox (06#outbox-sender). state is pending_approval, pending, delivered,
+-- rejected or expired; the times are 0 before. held_until is when a message is
+-- rejected for want of its owner's decision; reason is one of delivery's.
 CREATE TABLE outbox (
   seq              INTEGER PRIMARY KEY AUTOINCREMENT,
   message_id       TEXT NOT NULL UNIQUE,
   peer             TEXT NOT NULL,
-  content          BLOB NOT NULL,
+  sealed           BLOB NOT NULL,
   type             TEXT NOT NULL,
   thread_id        TEXT NOT NULL,
   request_id       TEXT NOT NULL,
@@ -144,10 +178,36 @@ CREATE TABLE outbox (
   settled_at       INTEGER NOT NULL DEFAULT 0,
   abandoned        INTEGER NOT NULL DEFAULT 0,
   remote_code      TEXT NOT NULL DEFAULT '',
-  last_error       TEXT NOT NULL DEFAULT ''
+  last_error       TEXT NOT NULL DEFAULT '',
+  held_at          INTEGER NOT NULL DEFAULT 0,
+  held_until       INTEGER NOT NULL DEFAULT 0,
+  reason           TEXT NOT NULL DEFAULT ''
 ) STRICT;
 CREATE INDEX outbox_due ON outbox (next_attempt_at) WHERE state = 'pending';
 CREATE UNIQUE INDEX outbox_request ON outbox (peer, request_id) WHERE request_id <> '';
+CREATE INDEX outbox_thread_pending ON outbox (peer, thread_id, type) WHERE state = 'pending' AND thread_id <> '';
+CREATE INDEX outbox_thread ON outbox (peer, thread_id) WHERE thread_id <> '';
+CREATE INDEX outbox_started ON outbox (first_attempt_at) WHERE state = 'pending' AND attempts > 0;
+CREATE INDEX outbox_settled ON outbox (settled_at) WHERE state <> 'pending';
+CREATE INDEX outbox_held ON outbox (held_until) WHERE state = 'pending_approval';
+CREATE INDEX outbox_first ON outbox (peer, seq) WHERE state = 'pending' AND attempts = 0;
+
+-- The first and the last attempts of each message of the Outbox: what the relay
+-- named answered, with its HTTP status and the code it stated, 0 and '' for none.
+CREATE TABLE attempt (
+  message_id        TEXT NOT NULL REFERENCES outbox (message_id) ON DELETE CASCADE,
+  number            INTEGER NOT NULL,
+  at                INTEGER NOT NULL,
+  relay             TEXT NOT NULL,
+  status            INTEGER NOT NULL,
+  code              TEXT NOT NULL,
+  remote_code       TEXT NOT NULL,
+  prekey            TEXT NOT NULL,
+  prekey_is_peer    INTEGER NOT NULL,
+  permit_expires_at INTEGER NOT NULL,
+  next_attempt_at   INTEGER NOT NULL,
+  PRIMARY KEY (message_id, number)
+) STRICT, WITHOUT ROWID;
 
 -- Receipts that were applied, each at most once (06#outbox-sender).
 CREATE TABLE applied_receipt (
@@ -158,59 +218,95 @@ CREATE TABLE applied_receipt (
 ) STRICT, WITHOUT ROWID;
 
 -- The delivery records, which are the inbox too (06#receive-pipeline step 10).
+-- handled_run is the attempt of a handler that set the mark, 0 for the owner's.
 CREATE TABLE message (
-  seq         INTEGER PRIMARY KEY AUTOINCREMENT,
+  seq         INTEGER PRIMARY KEY,
   message_id  TEXT NOT NULL,
   peer        TEXT NOT NULL,
   type        TEXT NOT NULL,
   thread_id   TEXT NOT NULL,
-  body        BLOB NOT NULL,
+  sealed      BLOB NOT NULL,
   sent_at     INTEGER NOT NULL,
   received_at INTEGER NOT NULL,
   handled     INTEGER NOT NULL DEFAULT 0,
-  UNIQUE (peer, message_id)
+  handled_at  INTEGER NOT NULL DEFAULT 0,
+  handled_run INTEGER NOT NULL DEFAULT 0,
+  UNIQUE (message_id, peer)
 ) STRICT;
-CREATE INDEX message_id ON message (message_id);
 CREATE INDEX message_unhandled ON message (seq) WHERE handled = 0;
-
-CREATE TRIGGER message_added AFTER INSERT ON message WHEN NEW.handled = 0 BEGIN
-  UPDATE counter SET value = value + 1 WHERE name = 'unhandled';
+CREATE INDEX message_handled_at ON message (received_at) WHERE handled <> 0;
+CREATE TRIGGER message_added AFTER INSERT ON message WHEN NEW.handled <> 0 BEGIN
+  UPDATE counter SET value = value + 1 WHERE name = 'handled';
 END;
 CREATE TRIGGER message_handled AFTER UPDATE OF handled ON message WHEN NEW.handled <> OLD.handled BEGIN
-  UPDATE counter SET value = value + OLD.handled - NEW.handled WHERE name = 'unhandled';
+  UPDATE counter SET value = value + NEW.handled - OLD.handled WHERE name = 'handled';
 END;
-CREATE TRIGGER message_removed AFTER DELETE ON message WHEN OLD.handled = 0 BEGIN
-  UPDATE counter SET value = value - 1 WHERE name = 'unhandled';
+CREATE TRIGGER handling_over AFTER UPDATE OF handled ON message WHEN NEW.handled <> OLD.handled BEGIN
+  DELETE FROM handling WHERE message_id = NEW.message_id AND peer = NEW.peer;
 END;
-INSERT INTO counter VALUES ('unhandled', 0);
+CREATE TRIGGER message_unhandled_again AFTER UPDATE OF handled ON message WHEN NEW.handled = 0 AND OLD.handled <> 0 BEGIN
+  UPDATE counter SET value = value + 1 WHERE name = 'unhandled_again';
+END;
+CREATE TRIGGER message_last_removed AFTER DELETE ON message WHEN OLD.seq > coalesce((SELECT max(seq) FROM message), 0) BEGIN
+  UPDATE counter SET value = max(value, OLD.seq) WHERE name = 'message_removed';
+END;
+CREATE TRIGGER message_unhandled_removed AFTER DELETE ON message WHEN OLD.handled = 0 BEGIN
+  UPDATE counter SET value = value + 1 WHERE name = 'handled';
+END;
 
--- The seen store (06#deduplication). The counters of seen_sender and
--- 'seen_total' follow by trigger, so that no commit has to count.
+-- What came of handing messages to a handler, for those that are not marked as
+-- handled. A message without a row has not been tried.
+CREATE TABLE handling (
+  message_id      TEXT NOT NULL,
+  peer            TEXT NOT NULL,
+  attempts        INTEGER NOT NULL,
+  failures        INTEGER NOT NULL,
+  started_at      INTEGER NOT NULL,
+  running         INTEGER NOT NULL,
+  last_exit       INTEGER NOT NULL,
+  last_error      TEXT NOT NULL,
+  next_attempt_at INTEGER NOT NULL,
+  given_up        INTEGER NOT NULL,
+  PRIMARY KEY (message_id, peer)
+) STRICT, WITHOUT ROWID;
+CREATE TRIGGER handling_again AFTER DELETE ON handling WHEN OLD.given_up <> 0 BEGIN
+  UPDATE counter SET value = value + 1 WHERE name = 'unhandled_again';
+END;
+
+-- Messages that the policy keeps from their reader: delivery records like those of
+-- message, which no list, stream or handler reads.
+CREATE TABLE withheld (
+  number      INTEGER PRIMARY KEY,
+  message_id  TEXT NOT NULL,
+  peer        TEXT NOT NULL,
+  type        TEXT NOT NULL,
+  thread_id   TEXT NOT NULL,
+  sealed      BLOB NOT NULL,
+  sent_at     INTEGER NOT NULL,
+  received_at INTEGER NOT NULL,
+  UNIQUE (message_id, peer)
+) STRICT;
+
+-- The seen store (06#deduplication), sorted by sender: its smallest entry is the
+-- first of the sender whose earliest is the smallest.
 CREATE TABLE seen (
-  timestamp  INTEGER NOT NULL,
   peer       TEXT NOT NULL,
+  timestamp  INTEGER NOT NULL,
   message_id TEXT NOT NULL,
-  PRIMARY KEY (timestamp, peer, message_id)
+  PRIMARY KEY (peer, timestamp, message_id)
 ) STRICT, WITHOUT ROWID;
-CREATE UNIQUE INDEX seen_message ON seen (peer, message_id);
-CREATE INDEX seen_peer ON seen (peer, timestamp, message_id);
+CREATE UNIQUE INDEX seen_message ON seen (message_id, peer);
 
+-- What each sender has in seen. The row of no sender ('') counts the entries of all.
 CREATE TABLE seen_sender (
-  peer    TEXT PRIMARY KEY,
-  entries INTEGER NOT NULL
+  peer     TEXT PRIMARY KEY,
+  entries  INTEGER NOT NULL,
+  earliest INTEGER NOT NULL
 ) STRICT, WITHOUT ROWID;
+CREATE INDEX seen_sender_earliest ON seen_sender (earliest, peer) WHERE peer <> '';
+INSERT INTO seen_sender VALUES ('', 0, 0);
 
-CREATE TRIGGER seen_added AFTER INSERT ON seen BEGIN
-  INSERT INTO seen_sender VALUES (NEW.peer, 1) ON CONFLICT DO UPDATE SET entries = entries + 1;
-  UPDATE counter SET value = value + 1 WHERE name = 'seen_total';
-END;
-CREATE TRIGGER seen_removed AFTER DELETE ON seen BEGIN
-  UPDATE seen_sender SET entries = entries - 1 WHERE peer = OLD.peer;
-  DELETE FROM seen_sender WHERE peer = OLD.peer AND entries = 0;
-  UPDATE counter SET value = value - 1 WHERE name = 'seen_total';
-END;
-INSERT INTO counter VALUES ('seen_total', 0);
-
+-- The horizons of senders (06#deduplication).
 CREATE TABLE seen_horizon (
   peer    TEXT PRIMARY KEY,
   horizon INTEGER NOT NULL
@@ -225,20 +321,61 @@ CREATE TABLE fetch (
 ) STRICT, WITHOUT ROWID;
 
 -- Entries given up after MAX_FETCH_ATTEMPTS (06#receive-pipeline).
+-- unreceipted says that one is done with, and only its receipt could not be sent.
 CREATE TABLE quarantine (
-  seq       INTEGER PRIMARY KEY AUTOINCREMENT,
-  stream_id TEXT NOT NULL,
-  packet    BLOB NOT NULL,
-  code      TEXT NOT NULL,
-  at        INTEGER NOT NULL
+  seq         INTEGER PRIMARY KEY AUTOINCREMENT,
+  stream_id   TEXT NOT NULL,
+  packet      BLOB NOT NULL,
+  code        TEXT NOT NULL,
+  at          INTEGER NOT NULL,
+  unreceipted INTEGER NOT NULL DEFAULT 0
 ) STRICT;
 
--- What became of packets that were not delivered, newest entries only.
+-- A thread of the rules of one profile with one peer. opener is the ACE ID that
+-- sent the first entry; sent is 1 once this identity has sent one; head_at is the
+-- timestamp of the last one.
+CREATE TABLE thread (
+  profile   TEXT NOT NULL,
+  peer      TEXT NOT NULL,
+  thread_id TEXT NOT NULL,
+  state     TEXT NOT NULL,
+  final     INTEGER NOT NULL,
+  opener    TEXT NOT NULL,
+  sent      INTEGER NOT NULL,
+  entries   INTEGER NOT NULL,
+  head_at   INTEGER NOT NULL,
+  PRIMARY KEY (profile, peer, thread_id)
+) STRICT, WITHOUT ROWID;
+CREATE INDEX thread_open ON thread (profile, peer, final);
+CREATE INDEX thread_deletable ON thread (profile, head_at) WHERE final = 1 OR sent = 0;
+
+-- The history of a thread: the accepted messages, numbered from 1.
+CREATE TABLE thread_entry (
+  profile    TEXT NOT NULL,
+  peer       TEXT NOT NULL,
+  thread_id  TEXT NOT NULL,
+  position   INTEGER NOT NULL,
+  type       TEXT NOT NULL,
+  message_id TEXT NOT NULL,
+  timestamp  INTEGER NOT NULL,
+  sender     TEXT NOT NULL,
+  PRIMARY KEY (profile, peer, thread_id, position),
+  UNIQUE (profile, peer, sender, message_id),
+  FOREIGN KEY (profile, peer, thread_id) REFERENCES thread ON DELETE CASCADE
+) STRICT, WITHOUT ROWID;
+CREATE INDEX thread_entry_message ON thread_entry (message_id);
+
+-- The audit log, with the events of package audit: '' and 0 where a member does
+-- not apply.
 CREATE TABLE audit (
   seq        INTEGER PRIMARY KEY AUTOINCREMENT,
   at         INTEGER NOT NULL,
-  message_id TEXT NOT NULL,
+  event      TEXT NOT NULL,
+  code       TEXT NOT NULL,
   peer       TEXT NOT NULL,
-  outcome    TEXT NOT NULL,
-  code       TEXT NOT NULL
+  message_id TEXT NOT NULL,
+  relay      TEXT NOT NULL,
+  kel_seq    INTEGER NOT NULL,
+  expires_at INTEGER NOT NULL,
+  count      INTEGER NOT NULL
 ) STRICT;

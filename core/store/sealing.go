@@ -13,7 +13,7 @@ const sealingBatch = 200
 // in the clear until nothing of them is left in the files.
 const tracesLeft = "traces_left"
 
-// unsealed are the tables with rows in the clear in a store of before sealed.sql,
+// unsealed are the tables with rows in the clear in a store of before schema 5,
 // with the statements that read a batch of them and seal one.
 var unsealed = [...]struct{ table, batch, seal string }{
 	{messageTable, "SELECT seq, peer, message_id, sealed FROM message WHERE seq > ? ORDER BY seq LIMIT ?", "UPDATE message SET sealed = ? WHERE seq = ?"},
@@ -32,7 +32,7 @@ func scanClearRow(r scanner) (c clearRow, err error) {
 	return c, r.Scan(&c.seq, &c.peer, &c.messageID, &c.body)
 }
 
-// sealRows seals the rows that a program of before sealed.sql has written. It is
+// sealRows seals the rows that a program of before schema 5 has written. It is
 // part of the migration's one transaction: a store has all of them sealed or
 // none.
 func (tx *Tx) sealRows() error {

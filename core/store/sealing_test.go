@@ -28,7 +28,7 @@ func clearBody(n int) string {
 // keptRequests is how many requests there were for each that is kept.
 const keptRequests = 6
 
-// schema4 writes a store as the program before sealed.sql did, with the given
+// schema4 writes a store as the program before schema 5 did, with the given
 // number of rows in each table, and returns the folder that it is in.
 func schema4(t testing.TB, count int) (dir string) {
 	t.Helper()
@@ -53,7 +53,7 @@ func schema4(t testing.TB, count int) (dir string) {
 		}
 	}
 	run("PRAGMA journal_mode = WAL")
-	for _, name := range []string{"schema.sql", "threads.sql", "blocks.sql", "receiving.sql"} {
+	for _, name := range []string{"migrations/01_first.sql", "migrations/02_threads.sql", "migrations/03_blocks.sql", "migrations/04_receiving.sql"} {
 		source, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)

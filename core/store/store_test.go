@@ -129,7 +129,7 @@ func TestOlderStoreIsMigrated(t *testing.T) {
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	first, err := os.ReadFile("schema.sql")
+	first, err := os.ReadFile("migrations/01_first.sql")
 	if err != nil {
 		t.Fatal(err)
 	}
