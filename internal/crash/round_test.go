@@ -265,7 +265,9 @@ func (r *round) judge(l *life, p plan) {
 		r.judgeFailure(relay, p.place)
 		return
 	}
-	if line := complaint(relay.stderr.String()); line != "" {
+	// The kill can overtake the drain of a relay that has rightly told of its disk.
+	said := relay.stderr.String()
+	if line := complaint(said); line != "" && (!p.failing() || strings.Contains(said, "panic")) {
 		r.findings.add(service, "the relay complained: %s", line)
 	}
 	if p.signal == syscall.SIGTERM {
