@@ -200,8 +200,8 @@ func (e *Endpoint) register(ctx context.Context, now int64) (relayapi.Status, er
 // registerWith is register, toEnd for a registration that is to end at once.
 func (e *Endpoint) registerWith(ctx context.Context, now int64, toEnd bool) (status relayapi.Status, err error) {
 	for _, ahead := range conflictSteps {
-		at, err := e.reserveTimestamp(ctx, now+ahead, toEnd)
-		if err != nil {
+		var at int64
+		if at, err = e.reserveTimestamp(ctx, now+ahead, toEnd); err != nil {
 			return "", err
 		}
 		status, err = e.client.Register(ctx, e.config.Relay, at)
