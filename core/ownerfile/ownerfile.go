@@ -65,7 +65,7 @@ func CheckFile(path string) error {
 	if err != nil {
 		return fault.Wrap(fault.StorageFailed, err)
 	}
-	return checkInfo(info, path, "0600")
+	return checkFileInfo(info, path)
 }
 
 // checkOpen is CheckFile for a file that is open, so that no other can take its
@@ -75,7 +75,18 @@ func checkOpen(f *os.File) error {
 	if err != nil {
 		return fault.Wrap(fault.StorageFailed, err)
 	}
-	return checkInfo(info, f.Name(), "0600")
+	return checkFileInfo(info, f.Name())
+}
+
+// checkFileInfo lets a pipe pass for a file: shells hand secrets over in one.
+func checkFileInfo(info fs.FileInfo, path string) error {
+	switch {
+	case info.IsDir():
+		return fault.New(fault.StorageFailed, "%s is a folder, not a file", path)
+	case info.Mode()&fs.ModeDevice != 0:
+		return fault.New(fault.StorageFailed, "%s is a device, not a file", path)
+	}
+	return checkInfo(info, path, "0600")
 }
 
 func checkInfo(info fs.FileInfo, path, mode string) error {

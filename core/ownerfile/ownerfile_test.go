@@ -185,3 +185,15 @@ func TestAppend(t *testing.T) {
 		}
 	}
 }
+
+// The advice was to take the modes of a folder, or of a device that everybody needs.
+func TestNoChmodOfWhatIsNoFile(t *testing.T) {
+	for _, path := range []string{"/", os.DevNull} {
+		_, read := ownerfile.Read(path, 10)
+		for _, err := range []error{read, ownerfile.CheckFile(path)} {
+			if !errors.Is(err, fault.StorageFailed) || strings.Contains(err.Error(), "chmod") {
+				t.Errorf("%s: %v", path, err)
+			}
+		}
+	}
+}
