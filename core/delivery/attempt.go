@@ -137,8 +137,8 @@ func (n *Node) record(ctx context.Context, a *attempt, failure error) (entry sto
 		entry.ClaimedUntil = 0
 		if a.reason == ReasonClock {
 			entry.NextAttemptAt = a.now + clockDelay
-		} else {
-			a.count(&entry, failure)
+		} else if err := a.count(tx, &entry, failure); err != nil {
+			return err
 		}
 		entry.LastError, entry.Reason = string(fault.CodeOf(failure)), a.reason
 		if a.relay != "" {
@@ -157,12 +157,28 @@ func (n *Node) record(ctx context.Context, a *attempt, failure error) (entry sto
 	return entry, err
 }
 
-func (a *attempt) count(e *store.OutboxEntry, failure error) {
+func (a *attempt) count(tx *store.Tx, e *store.OutboxEntry, failure error) (err error) {
 	e.Attempts, e.NextAttemptAt = a.number, a.now+nextDelay(a.number, failure)
-	if a.number == 1 {
-		e.FirstAttemptAt = a.now
-	}
 	e.Prekey, e.PrekeyIsPeer = a.prekey, a.isPeer
+	if a.number == 1 {
+		e.FirstAttemptAt, err = a.windowStart(tx)
+	}
+	return err
+}
+
+// windowStart is when the seven days of a first attempt begin. Where no relay has taken
+// the packet, and so the clock, that is not before the own descriptor that one has taken:
+// by a clock far behind it they would be over as soon as it is set.
+func (a *attempt) windowStart(tx *store.Tx) (int64, error) {
+	if a.relay != "" {
+		return a.now, nil
+	}
+	own, _, err := tx.Own(store.OwnDescriptor)
+	// Each of the two times may be off by the window.
+	if own.Relay != "" && own.IssuedAt > a.now+2*wire.TimestampWindowSeconds {
+		return own.IssuedAt, err
+	}
+	return a.now, err
 }
 
 // row is what is kept of an attempt beside the entry that it has changed:

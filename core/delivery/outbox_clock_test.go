@@ -158,3 +158,18 @@ func TestPutOffByAClockAhead(t *testing.T) {
 		})
 	}
 }
+
+// Nor does one of a message that was queued by that clock as well: the own descriptor
+// shows how late it has been already.
+func TestAttemptFromBeforeTheDescriptor(t *testing.T) {
+	w, alice, bob := friends(t)
+	published := start + 10*days
+	w.now = published
+	bob.publish("")
+	w.now, w.refuse = start+days, fault.New(fault.RelayUnavailable, "down")
+	sent := bob.enqueue(alice, "x")
+	bob.node.Attempt(t.Context(), sent.MessageID, w.now)
+	if got := delivery.ExpiresAt(bob.entry(sent.MessageID)); got != published+wire.OfflineWindowSeconds {
+		t.Errorf("it ends %d s after the descriptor was published", got-published)
+	}
+}
