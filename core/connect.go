@@ -35,7 +35,7 @@ func (e *Endpoint) Accept(ctx context.Context, from string) (Contact, error) {
 }
 
 // Reject declines a held contact request and replies so. The request is gone
-// also when the reply fails, which is the error then. Codes as Accept.
+// also when the reply fails, which is [delivery.ErrNoReply] then. Codes as Accept.
 func (e *Endpoint) Reject(ctx context.Context, from string) error {
 	now, err := e.now()
 	if err != nil {

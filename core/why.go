@@ -297,7 +297,7 @@ func (f *facts) sendPermit() (reasons []Reason) {
 	reasons = append(reasons, r)
 	switch {
 	case f.State == admission.Blocked:
-	case f.State == admission.Pending && f.Issued.ExpiresAt == 0:
+	case f.State == admission.Pending && f.Issued.IssuedAt < f.ExpiresAt-wire.OfflineWindowSeconds:
 		// The permit in a request counts as issued once a relay took the request.
 		reasons = append(reasons, Reason{Code: WhyRequestUnsent})
 	case f.State == admission.Pending:

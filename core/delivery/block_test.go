@@ -78,8 +78,8 @@ func TestForget(t *testing.T) {
 	if e := alice.entry(waiting.MessageID); !e.Abandoned || alice.entry(other.MessageID).State != store.Pending {
 		t.Errorf("entry %+v", e)
 	}
-	if alice.permit(bob, store.PermitHeld).Raw != nil || alice.permit(bob, store.PermitIssued).Raw != nil {
-		t.Error("permits are left")
+	if alice.permit(bob, store.PermitHeld).Raw != nil || alice.permit(bob, store.PermitIssued).Raw == nil {
+		t.Error("the permit held is left, or the one issued is gone")
 	}
 	if alice.pin(bob) != pin || pin == "" {
 		t.Error("the pin is gone")

@@ -2,6 +2,8 @@ package delivery
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/audit"
@@ -209,9 +211,20 @@ func DecodeRequest(q store.Request) (*admission.Contact, error) {
 	return c, nil
 }
 
+// ErrNoReply is in the chain of the error of a decision about a contact request that
+// stands, and of which the requester was not told. The code is that of the reply.
+var ErrNoReply = errors.New("no reply was sent")
+
+func noReply(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", ErrNoReply, err)
+}
+
 // AcceptRequest accepts a held contact request (05#flow step 3): it pins the
 // source, holds the requester's permit, records the requester as admitted and
-// replies. When the reply cannot be sent, the request stays held, so that
+// replies. When the reply cannot be sent ([ErrNoReply]), the request stays held, so that
 // accepting it again sends the reply again. Codes: invalid_argument when no
 // request is held, unsupported_schema when its profile is not enabled any more
 // (05#contact-requests: both endpoints list it), not_permitted for a blocked peer,
@@ -233,7 +246,7 @@ func (n *Node) AcceptRequest(ctx context.Context, from string, now int64) (store
 		return row, err
 	}
 	if err := n.sendContact(ctx, contactPacket{to: p, permit: permit, kind: admission.Accepted, profile: c.Profile}, now); err != nil {
-		return row, err
+		return row, noReply(err)
 	}
 	return row, n.store.Update(ctx, func(tx *store.Tx) error { return tx.DeleteRequest(from) })
 }
@@ -288,7 +301,7 @@ func (n *Node) admitRequester(ctx context.Context, from string, c *admission.Con
 }
 
 // RejectRequest declines a held contact request. The reply, one attempt whose
-// failure is reported, is sealed to the requester's source without pinning it. A
+// failure is [ErrNoReply], is sealed to the requester's source without pinning it. A
 // permit that is not valid any more is not presented (04#caching), and without
 // one there is no reply.
 // Codes: invalid_argument when no request is held, and those of AcceptRequest.
@@ -306,6 +319,10 @@ func (n *Node) RejectRequest(ctx context.Context, from string, now int64) error 
 	if err != nil {
 		return err
 	}
+	return noReply(n.sendRejection(ctx, from, c, permit, now))
+}
+
+func (n *Node) sendRejection(ctx context.Context, from string, c *admission.Contact, permit *admission.Permit, now int64) error {
 	p, err := n.viewPeer(ctx, from, now)
 	if err != nil {
 		return err

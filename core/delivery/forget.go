@@ -11,8 +11,9 @@ import (
 )
 
 // Forget ends the contact with a peer: its row, the contact request and the
-// permits held of it, its prekey and its petname go, and messages that wait for
-// it are abandoned, or denied where the owner was asked. The pin stays (01#pinning), and so do messages received. The
+// permit held of it, its prekey and its petname go, and messages that wait for
+// it are abandoned, or denied where the owner was asked. The pin stays
+// (01#pinning), and so do messages received and the permit issued to it. The
 // peer is a stranger then, whose unexpired permit re-admits it with its next
 // retry (05#admission-recovery): only a block suspends one. Codes:
 // invalid_argument for a peer that there is no contact with, not_permitted for a
@@ -25,7 +26,10 @@ func (n *Node) Forget(ctx context.Context, id string, now int64) (abandoned int,
 		if abandoned, err = abandonAll(tx, id, now); err != nil {
 			return err
 		}
-		for _, remove := range []func(string) error{tx.DeleteContact, tx.DeleteRequest, tx.DeletePermits, tx.DropHeldPrekey} {
+		if err := forgetPermits(tx, id); err != nil {
+			return err
+		}
+		for _, remove := range []func(string) error{tx.DeleteContact, tx.DeleteRequest, tx.DropHeldPrekey} {
 			if err := remove(id); err != nil {
 				return err
 			}
@@ -37,6 +41,20 @@ func (n *Node) Forget(ctx context.Context, id string, now int64) (abandoned int,
 		return tx.SetName(id, "")
 	})
 	return abandoned, err
+}
+
+// forgetPermits keeps the one issued, which the peer still holds, as of no delegation:
+// a new contact is due another.
+func forgetPermits(tx *store.Tx, id string) error {
+	issued, ok, err := tx.Permit(id, store.PermitIssued)
+	if err != nil {
+		return err
+	}
+	if err := tx.DeletePermits(id); err != nil || !ok {
+		return err
+	}
+	issued.Delegation = ""
+	return tx.SetPermit(id, store.PermitIssued, issued)
 }
 
 func checkForget(tx *store.Tx, id string, now int64) error {

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
@@ -199,14 +200,26 @@ func runContactAccept(ctx context.Context, a *app, typed, name string) error {
 		if errors.Is(err, fault.InvalidArgument) {
 			c, err = s.accepted(ctx, from, err)
 		}
-		if errors.Is(err, fault.UnsupportedSchema) {
-			return hintf(err, "enable the profile with ace profile install and accept then, or decline with ace contact reject")
-		}
 		if err != nil {
-			return err
+			return acceptFailed(err)
 		}
 		return a.print(newContactAnswer(c))
 	})
+}
+
+// acceptFailed says what stands of an acceptance that failed, and the way on.
+func acceptFailed(err error) error {
+	switch unanswered := errors.Is(err, delivery.ErrNoReply); {
+	case unanswered && fault.CodeOf(err) != "" && !fault.CodeOf(err).Retryable():
+		return hintf(err, "the peer is admitted and does not know it; it may have a new key since it asked. Its next ace connect is accepted without a decision")
+	case unanswered:
+		return hintf(err, "the peer is admitted and does not know it: accepting again sends the reply again")
+	case errors.Is(err, fault.StalePeerBinding):
+		return hintf(err, "the request is signed with a key that is in force no longer: the peer has to ask again; ace contact reject removes this one")
+	case errors.Is(err, fault.UnsupportedSchema):
+		return hintf(err, "enable the profile with ace profile install and accept then, or decline with ace contact reject")
+	}
+	return err
 }
 
 // accepted returns the contact of a peer that was admitted before, so that
@@ -279,10 +292,13 @@ func (r rejectedAnswer) text(p *page) {
 
 func runContactReject(ctx context.Context, a *app, typed string) error {
 	return a.withPeer(ctx, a.open, (*session).requester, typed, func(ctx context.Context, s *session, from string) error {
-		if err := s.Reject(ctx, from); err != nil {
+		switch err := s.Reject(ctx, from); {
+		case errors.Is(err, delivery.ErrNoReply): // none is owed (05#flow step 3)
+			a.warn("%v", err)
+		case err != nil:
 			return noRequest(err)
 		}
-		c, _, err := s.Contact(ctx, from)
+		c, _, err := s.Contact(context.WithoutCancel(ctx), from)
 		if err != nil {
 			return err
 		}

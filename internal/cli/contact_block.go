@@ -73,7 +73,7 @@ func newBlockAnswer(d core.BlockDecision, failure error) blockAnswer {
 }
 
 func (r blockAnswer) text(p *page) {
-	what := "no longer blocked"
+	what := "not blocked"
 	if r.Blocked {
 		what = "blocked"
 	}

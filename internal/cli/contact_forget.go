@@ -18,7 +18,7 @@ func newContactForgetCmd(a *app) *cobra.Command {
 		Use:               "forget PEER [--dry-run]",
 		ValidArgsFunction: a.complete(1, peerValues),
 		Short:             "End the contact with a peer",
-		Long: `End the contact with a peer: the contact, its request, the permits and the name
+		Long: `End the contact with a peer: the contact, its request, its permit and the name
 you gave it are removed, and messages that wait for it are abandoned. Messages
 received stay, and so does the pinned key event log. A permit that the peer still
 holds admits it again with its next message: ace contact block keeps it out.`,

@@ -85,13 +85,22 @@ func newWhyReasons(reasons []core.Reason) []whyReason {
 func (r whyAnswer) text(p *page) {
 	peer := p.peer(r.ACEID, r.PeerName)
 	p.line("you to %s: %s", peer, yesNo(r.CanSend))
-	for _, reason := range r.Send {
+	for _, reason := range firstThings(r.Send) {
 		p.line("  %s", r.sentence(p, peer, reason))
 	}
 	p.line("%s to you: %s", peer, yesNo(r.CanReceive))
-	for _, reason := range r.Receive {
+	for _, reason := range firstThings(r.Receive) {
 		p.line("  %s", r.sentence(p, peer, reason))
 	}
+}
+
+// firstThings leaves out what is behind an own key that has ended: all that helps with
+// it needs a signature.
+func firstThings(reasons []whyReason) []whyReason {
+	if len(reasons) > 0 && reasons[0].Code == string(core.WhyOwnKeyEnded) {
+		return reasons[:1]
+	}
+	return reasons
 }
 
 // mayAsk reports whether a contact request, which carries a permit, would get to the
@@ -107,7 +116,7 @@ func (r whyAnswer) sentence(p *page, peer string, w whyReason) string {
 	at, detail := p.timeOr(w.At), clean(orDash(w.Detail), false)
 	switch core.ReasonCode(w.Code) {
 	case core.WhyOwnKeyEnded:
-		return "Your identity has no signing key in force."
+		return "Your identity has no signing key in force, if the clock is right: ace identity delegate makes one, and ace why then tells the rest."
 	case core.WhyBlocked:
 		return fmt.Sprintf("You have blocked %s, so what it sends is dropped, receipts too: ace contact unblock lifts that.", peer)
 	case core.WhyLookupFailed:

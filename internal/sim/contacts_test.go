@@ -73,8 +73,8 @@ func (h *host) importInvitation() {
 	h.expect("import", err, codes...)
 }
 
-// forget ends a contact: nothing of it is left but the pin and what was received
-// (01#pinning).
+// forget ends a contact: nothing of it is left but the pin, the permit issued and
+// what was received (01#pinning).
 func (h *host) forget(peer *host) {
 	h.deciding = true
 	id := peer.id.ACEID()
@@ -93,13 +93,9 @@ func (h *host) forget(peer *host) {
 		if err != nil {
 			return err
 		}
-		_, issued, err := tx.Permit(id, store.PermitIssued)
-		if err != nil {
-			return err
-		}
 		_, key, err := tx.HeldPrekey(id)
-		if listed || held || issued || key {
-			h.w.violate("a forgotten peer is a stranger", "05#receiver-admission", "%s: row %t, permit held %t, issued %t, prekey %t", h.name, listed, held, issued, key)
+		if listed || held || key {
+			h.w.violate("a forgotten peer is a stranger", "05#receiver-admission", "%s: row %t, permit held %t, prekey %t", h.name, listed, held, key)
 		}
 		return err
 	})

@@ -261,7 +261,7 @@ func (v *view) unhandled() (n int) {
 func issuedIsRecorded(h *host, _, after *view) string {
 	for peer, raw := range h.issued {
 		overtaken := h.raced && after.issued[peer].IssuedAt >= issuedAt(raw)
-		if string(after.issued[peer].Raw) != string(raw) && !h.forgot[peer] && !overtaken {
+		if string(after.issued[peer].Raw) != string(raw) && !overtaken {
 			return fmt.Sprintf("a permit for %s went out and is not the one on record", peer)
 		}
 	}

@@ -1,0 +1,62 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+)
+
+// says runs a command that has to end with a status and to print a text somewhere.
+func (s *stage) says(status int, text string, args ...string) {
+	s.t.Helper()
+	if r := s.try(args...); r.status != status || !strings.Contains(r.out+r.err, text) {
+		s.t.Errorf("ace %s: want status %d and %q: %+v", strings.Join(args, " "), status, text, r)
+	}
+}
+
+// A new signing key voids the permit in a held request, without which no reply gets
+// through (05#flow step 3). The decision stands, and the way on is named.
+func TestRequestOfAReplacedKey(t *testing.T) {
+	oneThing(t)
+	asked := func(t *testing.T) (s *stage, alice, bob string) {
+		s = newStage(t)
+		s.relay()
+		alice = s.must("init", "--yes", "--name", "alice", "--relay", "dev", "--jq", ".ace_id")
+		bob = s.must("init", "--yes", "--name", "bob", "--relay", "dev", "--contact", "open", "--jq", ".ace_id")
+		s.must("--as", "alice", "connect", bob)
+		s.must("--as", "bob", "pull")
+		s.must("--as", "alice", "identity", "delegate")
+		return s, alice, bob
+	}
+	t.Run("accepted", func(t *testing.T) {
+		s, alice, bob := asked(t)
+		s.says(exitNotAllowed, "is admitted and does not know it", "--as", "bob", "contact", "accept", alice)
+		s.must("--as", "alice", "connect", bob)
+		s.must("--as", "bob", "pull")
+		s.says(exitOK, "has admitted you", "--as", "alice", "pull")
+	})
+	t.Run("rejected", func(t *testing.T) {
+		s, alice, _ := asked(t)
+		s.must("--as", "bob", "lookup", alice)
+		s.says(exitNotAuthentic, "has to ask again", "--as", "bob", "contact", "accept", alice)
+		s.says(exitOK, "no reply was sent", "--as", "bob", "contact", "reject", alice)
+		s.says(exitOK, "[]", "--as", "bob", "contact", "requests", "--json")
+	})
+}
+
+// Forgetting a peer takes no permit from it (06#security-considerations).
+func TestWhyOfAForgottenPeer(t *testing.T) {
+	oneThing(t)
+	p := newPair(t)
+	p.must("--as", "alice", "contact", "forget", p.bob, "--yes")
+	p.says(exitOK, "still holds a permit of yours", "--as", "alice", "why", p.bob)
+}
+
+func TestWhyBehindTheEndOfTheKey(t *testing.T) {
+	oneThing(t)
+	p := newPair(t)
+	p.ahead.Store(400 * day)
+	got := p.must("--as", "alice", "why", p.bob, "--offline")
+	if !strings.Contains(got, "ace identity delegate") || strings.Contains(got, "ace publish") || strings.Contains(got, "ace contact invite") {
+		t.Errorf("advised what needs a signature:\n%s", got)
+	}
+}
