@@ -126,7 +126,9 @@ func runMaintain(ctx context.Context, a *app) error {
 	defer s.Close()
 	ctx, cancel := a.givenDeadline(ctx)
 	defer cancel()
-	u, err := s.Upkeep(ctx)
+	var u core.UpkeepReport
+	beside := s.retryBeside(ctx, func() { u, err = s.Upkeep(ctx) })
+	u.Relayed += beside
 	if err != nil {
 		if errors.Is(context.Cause(ctx), errDeadline) {
 			return hintf(errDeadline, "what was done stands: run ace maintain again for the rest")

@@ -116,15 +116,23 @@ func runOutboxRetry(ctx context.Context, a *app, ids []string, all bool) error {
 	ctx, cancel := a.deadline(ctx)
 	defer cancel()
 	if all {
-		return a.retryAll(ctx, s)
+		return retryEnded(ctx, a.retryAll(ctx, s))
 	}
-	return a.forEach(ctx, ids, func(id string) error {
+	return retryEnded(ctx, a.forEach(ctx, ids, func(id string) error {
 		out, err := s.outgoing(ctx, id)
 		if err != nil {
 			return err
 		}
 		return a.retry(ctx, s, out)
-	})
+	}))
+}
+
+// retryEnded says what became of attempts that --timeout ended.
+func retryEnded(ctx context.Context, err error) error {
+	if errors.Is(err, context.DeadlineExceeded) && errors.Is(context.Cause(ctx), errDeadline) {
+		return hintf(errDeadline, "what no relay has taken stays queued: ace outbox list")
+	}
+	return err
 }
 
 // retryAll attempts the messages without an outcome, and tells of each when its attempt

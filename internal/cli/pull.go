@@ -96,7 +96,7 @@ func runPull(ctx context.Context, a *app, most int) error {
 	ctx, cancel := a.givenDeadline(ctx)
 	defer cancel()
 	contacts, withheld := []contactAnswer{}, 0
-	r, err := s.Pull(ctx, most, func(e core.Event) {
+	on := func(e core.Event) {
 		a.tellEvent(e)
 		if e.Contact != nil {
 			contacts = append(contacts, newContactAnswer(*e.Contact))
@@ -104,7 +104,9 @@ func runPull(ctx context.Context, a *app, most int) error {
 		if e.Withheld != nil {
 			withheld++
 		}
-	})
+	}
+	var r core.PullReport
+	beside := s.retryBeside(ctx, func() { r, err = s.Pull(ctx, most, on) })
 	if err != nil && fault.CodeOf(err).Category() != fault.Transient {
 		return pullEnded(ctx, err)
 	}
@@ -115,7 +117,7 @@ func runPull(ctx context.Context, a *app, most int) error {
 	return a.print(pullAnswer{
 		Fetched: r.Fetched, Messages: r.Delivered, Duplicates: r.Duplicates, Receipts: r.Receipts,
 		ContactRequests: r.ContactRequests, Contacts: contacts, Dropped: r.Dropped, Rejected: r.Rejected, Quarantined: r.Quarantined, Withheld: withheld,
-		ReceiptsGivenUp: r.ReceiptsGivenUp, Relayed: relayed, Held: r.Held, Retrying: r.Retrying,
+		ReceiptsGivenUp: r.ReceiptsGivenUp, Relayed: beside + relayed, Held: r.Held, Retrying: r.Retrying,
 	})
 }
 
