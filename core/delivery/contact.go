@@ -213,7 +213,7 @@ func DecodeRequest(q store.Request) (*admission.Contact, error) {
 
 // ErrNoReply is in the chain of the error of a decision about a contact request that
 // stands, and of which the requester was not told. The code is that of the reply.
-var ErrNoReply = errors.New("no reply was sent")
+var ErrNoReply = errors.New("the requester was not told")
 
 func noReply(err error) error {
 	if err == nil {

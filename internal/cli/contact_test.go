@@ -38,7 +38,7 @@ func TestRequestOfAReplacedKey(t *testing.T) {
 		s, alice, _ := asked(t)
 		s.must("--as", "bob", "lookup", alice)
 		s.says(exitNotAuthentic, "has to ask again", "--as", "bob", "contact", "accept", alice)
-		s.says(exitOK, "no reply was sent", "--as", "bob", "contact", "reject", alice)
+		s.says(exitOK, "the requester was not told", "--as", "bob", "contact", "reject", alice)
 		s.says(exitOK, "[]", "--as", "bob", "contact", "requests", "--json")
 	})
 }
