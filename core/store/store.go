@@ -30,7 +30,8 @@ import (
 // Store is an open store. It is safe for concurrent use.
 type Store struct {
 	path   string
-	seal   []byte // subkey that prekey seeds are sealed under
+	files  openedFiles // nil in memory
+	seal   []byte      // subkey that prekey seeds are sealed under
 	bodies bodyKeys
 	writer *pool
 	reader *pool
@@ -131,6 +132,9 @@ func (s *Store) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if s.files, err = noteFiles(s.path); err != nil {
+		return err
+	}
 	// A process that ended before its Scrub may have left deleted bytes behind.
 	s.scrub.Store(true)
 	if err := s.Scrub(ctx); err != nil || !rebuilt || s.scrub.Load() {
@@ -153,10 +157,14 @@ func (s *Store) Close() error {
 }
 
 // Update runs f in a transaction that may write and commits it unless f fails.
-// An error of f is returned as it is; what f changed is then undone.
+// An error of f is returned as it is; what f changed is then undone. Nothing is
+// committed to files that are gone ([ErrGone]).
 func (s *Store) Update(ctx context.Context, f func(*Tx) error) error {
 	return s.run(ctx, s.writer, func(tx *Tx) error {
 		if err := f(tx); err != nil {
+			return err
+		}
+		if err := s.files.check(); err != nil {
 			return err
 		}
 		failpoint.Here(failpoint.Save)

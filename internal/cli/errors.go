@@ -125,6 +125,9 @@ func hintFor(err error, r report) string {
 	if errors.Is(err, store.ErrNewer) {
 		return "update ace here, or use the one that has written it: no other way opens it, and running the command again changes nothing"
 	}
+	if errors.Is(err, store.ErrGone) {
+		return "nothing was receipted since: start again, which goes on with the store that is there now, or with a new one"
+	}
 	if errors.Is(err, keystore.ErrNoBackup) {
 		return "name the file that ace identity backup create has written; a descriptor or a log is checked with ace descriptor verify and ace kel verify"
 	}
