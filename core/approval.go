@@ -21,7 +21,11 @@ func (e *Endpoint) MaySend(ctx context.Context, to, messageType string) error {
 	if messageType == "" {
 		messageType = profile.TextType
 	}
-	return e.node.MaySend(ctx, to, messageType)
+	now, err := e.now()
+	if err != nil {
+		return err
+	}
+	return e.node.MaySend(ctx, to, messageType, now)
 }
 
 // Requested returns the message that was made for a peer with an idempotency key,

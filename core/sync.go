@@ -22,6 +22,9 @@ type PullReport struct {
 
 	Held     bool // stopped for lack of capacity
 	Retrying bool // something is to be fetched again
+
+	// Stopped is the failure of this endpoint for which it is, "" for none.
+	Stopped fault.Code
 }
 
 func (r *PullReport) add(result delivery.Result) {
@@ -129,6 +132,9 @@ func (e *Endpoint) drain(ctx context.Context, most int, on func(Event)) (PullRep
 	report.Fetched = pulled.Fetched
 	report.Held = pulled.Last == delivery.Hold
 	report.Retrying = pulled.Last == delivery.Retry
+	if report.Retrying && pulled.Ended && pulled.Code.Category() == fault.Local {
+		report.Stopped = pulled.Code
+	}
 	return report, err
 }
 

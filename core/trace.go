@@ -285,7 +285,7 @@ func (t *tracer) of(r store.Audit) *Trace {
 	if slices.Contains(audit.Match("approval.*"), r.Event) {
 		return nil // the entry itself says so
 	}
-	outgoing := r.Event == audit.ReceiptUnknownPrekey
+	outgoing := r.Event == audit.ReceiptUnknownPrekey || r.Event == audit.MessageContradicted
 	for _, trace := range t.traces {
 		if trace.Outgoing == outgoing && trace.MessageID == r.MessageID && trace.Peer == r.Peer {
 			return trace

@@ -53,8 +53,8 @@ type upkeep struct {
 // Upkeep does once what an endpoint does on start and at least every 3600 seconds
 // (05#delivery-permits, Upkeep): it registers and publishes where that is due,
 // registers block decisions that the relay has not confirmed, sends permit
-// refreshes after a new delegation and after a loss of the prekeys, makes the
-// attempts of the Outbox that are due, and removes what has ended. For an identity
+// refreshes after a new delegation, after a loss of the prekeys and before permits end,
+// makes the attempts of the Outbox that are due, and removes what has ended. For an identity
 // that its owner has unregistered it leaves out all that needs a registration, and so
 // it does behind the end of the signing key, which is a failure of the report whether
 // anything was due or not: only the owner can mend it (01#operational-signatures). No

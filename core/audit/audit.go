@@ -22,9 +22,11 @@ const (
 	MessageRetried     Event = "message.retried"
 	MessageQuarantined Event = "message.quarantined"
 
-	MessageWithheld    Event = "message.withheld"
-	QuarantineReleased Event = "quarantine.released"
-	QuarantineDropped  Event = "quarantine.dropped"
+	MessageWithheld     Event = "message.withheld"
+	MessageDenied       Event = "message.denied"
+	MessageContradicted Event = "message.contradicted"
+	QuarantineReleased  Event = "quarantine.released"
+	QuarantineDropped   Event = "quarantine.dropped"
 
 	ApprovalHeld    Event = "approval.held"
 	ApprovalGranted Event = "approval.granted"
@@ -88,6 +90,8 @@ func Events() []Described {
 		{MessageRetried, "A packet could not be settled for now and is fetched again; after it was taken in, its receipt could not be sent."},
 		{MessageQuarantined, "A packet was given up after too many fetches and put into quarantine."},
 		{MessageWithheld, "A message was taken in, and your policy set it aside in quarantine, or with the code invalid_argument a rule of it that cannot be followed."},
+		{MessageDenied, "Your policy refused a message of yours to the peer; nothing of it is stored."},
+		{MessageContradicted, "The peer rejected a message of yours and then took in a retry of it. It stays rejected here, so the two ends of its thread differ."},
 		{QuarantineReleased, "You released a message from quarantine into the inbox."},
 		{QuarantineDropped, "You removed a packet or a message from quarantine or, with the code receiver_capacity, a message was removed that there was no room for."},
 		{ApprovalHeld, "A message of yours is held for your approval, as your policy asks."},

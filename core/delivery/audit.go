@@ -88,12 +88,12 @@ func noteHeld(tx *store.Tx, id string, before, permit *admission.Permit, now int
 
 // noteIssued notes a permit that was issued to a peer, before it is saved.
 func noteIssued(tx *store.Tx, id string, permit *admission.Permit, now int64) error {
-	_, earlier, err := tx.Permit(id, store.PermitIssued)
+	earlier, _, err := tx.Permit(id, store.PermitIssued)
 	if err != nil {
 		return err
 	}
 	event := audit.PermitIssued
-	if earlier {
+	if earlier.Delegation != "" { // that of a forgotten contact has none
 		event = audit.PermitRenewed
 	}
 	return tx.AddAudit(store.Audit{At: now, Event: event, Peer: id, ExpiresAt: permit.ExpiresAt})

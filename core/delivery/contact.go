@@ -65,6 +65,11 @@ func (n *Node) sendContact(ctx context.Context, c contactPacket, now int64) erro
 		if err := tx.ClearPrekeyLost(c.to.id); err != nil {
 			return err
 		}
+		if c.kind == admission.Request && c.to.state() == admission.Admitted {
+			if err := tx.SetUnanswered(c.to.id); err != nil {
+				return err
+			}
+		}
 		return n.issued(tx, c.to.id, reply, now)
 	})
 }

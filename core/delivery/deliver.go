@@ -147,7 +147,7 @@ func (in *incoming) takeReceipt(tx *store.Tx) error {
 	}
 	effect := applyReceipt(&e, in.receipt, in.current, in.now)
 	if !effect.applied {
-		return nil
+		return in.noteContradiction(tx, e)
 	}
 	if effect.dropHeld {
 		if _, err := dropHeld(tx, e.Peer, in.receipt.Prekey); err != nil {
@@ -171,6 +171,17 @@ func (in *incoming) takeReceipt(tx *store.Tx) error {
 		}
 	}
 	return tx.SaveOutbox(e)
+}
+
+// noteContradiction notes a receipt delivered for a message that its peer had rejected.
+// A rejection is not remembered (06#receive-pipeline step 10), so that a retry which was
+// on its way is judged anew, and the first receipt stands (06#outbox-sender): the two
+// ends of a thread differ from then on, which only their owners can mend.
+func (in *incoming) noteContradiction(tx *store.Tx, e store.OutboxEntry) error {
+	if e.State != store.Rejected || e.RemoteCode == "" || in.receipt.Outcome != OutcomeDelivered {
+		return nil
+	}
+	return noteMessage(tx, audit.MessageContradicted, e.Peer, e.MessageID, in.now)
 }
 
 // takeContact is the decision of 05#flow on a contact packet that verified.
@@ -222,7 +233,7 @@ func (in *incoming) admit(tx *store.Tx, row store.Contact) error {
 		}
 	}
 	if row.State == string(admission.Admitted) {
-		return nil
+		return tx.ClearUnanswered(row.Peer)
 	}
 	row = store.Contact{Peer: in.packet.From, State: string(admission.Admitted), Profile: in.contact.Profile, Since: in.now}
 	in.result.Contact = &row

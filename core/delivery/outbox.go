@@ -55,7 +55,7 @@ func (n *Node) Enqueue(ctx context.Context, m Message, now int64) (store.OutboxE
 		return err
 	})
 	if err != nil || settled.MessageID != entry.MessageID {
-		return settled, err
+		return AsOf(settled, now), n.noteDenial(ctx, m.To, err, now)
 	}
 	if err := n.ensureDescribed(ctx, m.To, now); err != nil {
 		return store.OutboxEntry{}, err
@@ -69,7 +69,7 @@ func (n *Node) Enqueue(ctx context.Context, m Message, now int64) (store.OutboxE
 		return err
 	})
 	if err != nil {
-		return store.OutboxEntry{}, err
+		return store.OutboxEntry{}, n.noteDenial(ctx, m.To, err, now)
 	}
 	return settled, nil
 }

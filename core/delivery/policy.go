@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/ace-toolkit/ace/core/audit"
@@ -31,11 +32,21 @@ func (n *Node) Decide(tx *store.Tx, d policy.Direction, peer, messageType string
 
 // MaySend fails when the policy denies a type of message to a peer. Codes:
 // not_permitted with a [*policy.Denied], invalid_argument.
-func (n *Node) MaySend(ctx context.Context, to, messageType string) error {
-	return n.store.View(ctx, func(tx *store.Tx) error {
-		_, err := n.underPolicy(tx, store.OutboxEntry{Peer: to, Type: messageType}, 0)
+func (n *Node) MaySend(ctx context.Context, to, messageType string, now int64) error {
+	err := n.store.View(ctx, func(tx *store.Tx) error {
+		_, err := n.underPolicy(tx, store.OutboxEntry{Peer: to, Type: messageType}, now)
 		return err
 	})
+	return n.noteDenial(ctx, to, err, now)
+}
+
+// noteDenial returns a failure, and notes it in the audit log if it is the policy's.
+func (n *Node) noteDenial(ctx context.Context, to string, failure error, now int64) error {
+	var denied *policy.Denied
+	if !errors.As(failure, &denied) {
+		return failure
+	}
+	return errors.Join(failure, n.store.Update(ctx, func(tx *store.Tx) error { return note(tx, audit.MessageDenied, to, now) }))
 }
 
 // names resolves petnames, and handles that were looked up before: what a relay

@@ -476,3 +476,28 @@ func TestAbandonedIsNotApproved(t *testing.T) {
 		t.Errorf("approved: %v", err)
 	}
 }
+
+// The owner sees what the agent has tried (agentlink: audit log).
+func TestDenialIsNoted(t *testing.T) {
+	w, alice, bob := friends(t)
+	bob.under(policy.Rule{Do: policy.Deny})
+	bob.wantAudits(alice, func() {
+		bob.node.MaySend(t.Context(), alice.id.ACEID(), profile.TextType, w.now)
+		bob.node.Enqueue(t.Context(), bob.message(alice, "x"), w.now)
+	}, row(audit.MessageDenied), row(audit.MessageDenied))
+}
+
+// A request ID returns its message as it is now, also before an upkeep has written that
+// down (agentlink: idempotency key).
+func TestRequestIDOfALapsedApproval(t *testing.T) {
+	w, alice, bob := friends(t)
+	bob.under(policy.Rule{Do: policy.Ask})
+	m := bob.message(alice, "x")
+	m.RequestID = "k"
+	for _, want := range []string{store.PendingApproval, store.Rejected} {
+		if e, err := bob.node.Enqueue(t.Context(), m, w.now); err != nil || e.State != want {
+			t.Errorf("%s, want %s: %v", e.State, want, err)
+		}
+		w.now += 86400
+	}
+}

@@ -26,6 +26,7 @@ var migrations = []string{
 	"migrations/09_retention.sql",
 	"migrations/10_lostkey.sql",
 	"migrations/11_handled.sql",
+	"migrations/12_renewal.sql",
 }
 
 // rewrites are what a migration does to the rows that are there, where SQL alone

@@ -36,7 +36,6 @@ var reads = map[string]struct {
 	files []string
 }{
 	"Contacts":         {"the owner lists them; before a new key they are counted", []string{"core/contacts.go", "core/newkey.go"}},
-	"CountPermits":     {"before a new key those that it ends are counted", []string{"core/newkey.go"}},
 	"Permits":          {"the owner lists them", []string{"core/delivery/permits.go"}},
 	"Pinned":           {"the owner lists them", []string{"core/peers.go"}},
 	"Names":            {"beside a list of the owner's", []string{"core/inbox.go", "core/send.go", "core/permits.go", "core/contacts.go", "core/peers.go", "core/blocks.go", "core/audit.go"}},
@@ -71,7 +70,7 @@ var built = map[string][]string{
 		"SELECT " + threadColumns + " FROM thread WHERE profile = ? AND peer = ? ORDER BY head_at, peer, thread_id"},
 	"PendingOn": {`SELECT message_id FROM outbox WHERE peer = ? AND thread_id = ? AND thread_id <> '' AND state = 'pending'
 		AND (attempts = 0 OR first_attempt_at > ?) AND type IN (?, ?, ?) LIMIT 1`},
-	"migrateFrom": nil, // once in the life of a store
+	"apply": nil, // once in the life of a store
 }
 
 // What upkeep, receiving and sending ask of the store costs what they get,

@@ -69,7 +69,7 @@ CREATE TABLE petname (
 -- The admission table (05#05--admission). expires_at is 0 for an entry that stays.
 -- Who is due a permit refresh is found by permit_under, the delegation that signed
 -- the newest permit issued, and by prekey_lost_until, until when the peer may use a
--- descriptor whose prekey is lost here.
+-- descriptor whose prekey is lost here. unanswered is 1 while one has had no answer.
 CREATE TABLE contact (
   peer              TEXT PRIMARY KEY,
   state             TEXT NOT NULL,
@@ -77,11 +77,13 @@ CREATE TABLE contact (
   since             INTEGER NOT NULL,
   expires_at        INTEGER NOT NULL,
   permit_under      TEXT NOT NULL DEFAULT '',
-  prekey_lost_until INTEGER NOT NULL DEFAULT 0
+  prekey_lost_until INTEGER NOT NULL DEFAULT 0,
+  unanswered        INTEGER NOT NULL DEFAULT 0
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX contact_permit ON contact (permit_under) WHERE state = 'admitted';
 CREATE INDEX contact_expiry ON contact (expires_at) WHERE expires_at <> 0;
 CREATE INDEX contact_prekey_lost ON contact (prekey_lost_until) WHERE state = 'admitted' AND prekey_lost_until <> 0;
+CREATE INDEX contact_unanswered ON contact (unanswered) WHERE unanswered = 1;
 
 -- Held contact requests in the order they were received (05#flow).
 CREATE TABLE request (
@@ -101,6 +103,7 @@ CREATE TABLE permit (
   delegation TEXT NOT NULL DEFAULT '',
   PRIMARY KEY (peer, direction)
 ) STRICT;
+CREATE INDEX permit_ending ON permit (expires_at);
 
 -- Block decisions (05#blocks), each to be registered at the identity's relay.
 -- posted is the relay that the decision was last handed to, settled the one that

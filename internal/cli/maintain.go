@@ -16,10 +16,10 @@ func newMaintainCmd(a *app) *cobra.Command {
 		Short: "Do what is due to stay in reach, then end",
 		Long: `Do what is due to stay in reach, then end: publish what has changed or is about to
 end, register blocks that the relay has not confirmed, send fresh permits after a
-new signing key, attempt queued messages, and remove what has ended. A step that
-fails keeps no other from being made; the next run tries it again. Of a signing key
-that ends soon it warns, and fails with status 32 once it has ended: ace identity
-delegate makes a new one.
+new signing key and ten days before one ends, attempt queued messages, and remove
+what has ended. A step that fails keeps no other from being made; the next run tries
+it again. Of a signing key that ends soon it warns, and fails with status 32 once it
+has ended: ace identity delegate makes a new one.
 
 ace listen does the same at its start and at least every hour. Without it, run
 this from cron once an hour, beside ace pull.`,

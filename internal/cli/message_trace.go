@@ -179,6 +179,8 @@ func (e traceEvent) sentence(p *page) string {
 		return fmt.Sprintf("handed on, attempt %d: %s; given up", *e.Attempt, clean(orDash(e.Reason), false))
 	}
 	switch audit.Event(e.Event) {
+	case audit.MessageContradicted:
+		return "the peer took in a retry after all; the first receipt stands, so the two ends of its thread differ: agree on a new one"
 	case audit.ReceiptUnknownPrekey:
 		return "a receipt says that the prekey is not known any more: the next attempt uses the published one"
 	case audit.ReceiptUnsent:

@@ -1,0 +1,37 @@
+package store
+
+// Renewal selects the admitted peers of whom a permit is held that has not ended at Now,
+// who were issued none after IssuedBy, and who have left a request unanswered (see
+// [Tx.SetUnanswered]) or with whom a permit of either direction ends by EndsBy.
+type Renewal struct{ Now, IssuedBy, EndsBy int64 }
+
+const (
+	renewable = `state = 'admitted'
+		AND EXISTS (SELECT 1 FROM permit WHERE peer = contact.peer AND direction = 'held' AND expires_at > ?1)
+		AND EXISTS (SELECT 1 FROM permit WHERE peer = contact.peer AND direction = 'issued' AND issued_at <= ?2)`
+	selectRenewals = "SELECT " + contactColumns + " FROM contact WHERE " + renewable + ` AND peer IN (
+		SELECT peer FROM contact WHERE unanswered = 1 UNION ALL
+		SELECT peer FROM permit WHERE expires_at > ?1 AND expires_at <= ?3) ORDER BY since, peer`
+	selectRenewal = "SELECT 1 FROM contact WHERE peer = ?4 AND " + renewable + ` AND (unanswered = 1 OR
+		EXISTS (SELECT 1 FROM permit WHERE peer = ?4 AND +expires_at > ?1 AND +expires_at <= ?3))`
+)
+
+// ContactsDueARenewal returns the rows that r selects, oldest first.
+func (tx *Tx) ContactsDueARenewal(r Renewal) ([]Contact, error) {
+	return rows(tx, scanContact, selectRenewals, r.Now, r.IssuedBy, r.EndsBy)
+}
+
+// ContactDueARenewal reports whether r selects a peer.
+func (tx *Tx) ContactDueARenewal(peer string, r Renewal) (bool, error) {
+	return tx.get(selectRenewal, []any{r.Now, r.IssuedBy, r.EndsBy, peer}, new(int))
+}
+
+// SetUnanswered notes that a relay has taken a request for a peer, if that is admitted.
+func (tx *Tx) SetUnanswered(peer string) error {
+	return tx.run("UPDATE contact SET unanswered = 1 WHERE peer = ? AND state = 'admitted'", peer)
+}
+
+// ClearUnanswered takes back what [Tx.SetUnanswered] noted.
+func (tx *Tx) ClearUnanswered(peer string) error {
+	return tx.run("UPDATE contact SET unanswered = 0 WHERE peer = ? AND unanswered = 1", peer)
+}
