@@ -95,18 +95,12 @@ func runPull(ctx context.Context, a *app, most int) error {
 	defer s.Close()
 	ctx, cancel := a.givenDeadline(ctx)
 	defer cancel()
-	contacts, withheld := []contactAnswer{}, 0
-	on := func(e core.Event) {
-		a.tellEvent(e)
-		if e.Contact != nil {
-			contacts = append(contacts, newContactAnswer(*e.Contact))
-		}
-		if e.Withheld != nil {
-			withheld++
-		}
-	}
+	p := &pulling{app: a, contacts: []contactAnswer{}}
 	var r core.PullReport
-	beside := s.retryBeside(ctx, func() { r, err = s.Pull(ctx, most, on) })
+	beside := s.retryBeside(ctx, func() { r, err = s.Pull(ctx, most, p.on) })
+	if err == nil && p.unopened {
+		err = a.publishIfLost(ctx, s)
+	}
 	if err != nil && fault.CodeOf(err).Category() != fault.Transient {
 		return pullEnded(ctx, err)
 	}
@@ -114,11 +108,49 @@ func runPull(ctx context.Context, a *app, most int) error {
 	if err = cmp.Or(err, failed); err != nil {
 		return pullEnded(ctx, err)
 	}
+	if r.Stopped != "" {
+		return hintf(fault.New(r.Stopped, "a packet could not be processed here, and waits at the relay with all behind it"), "ace doctor looks at the store and the keys")
+	}
 	return a.print(pullAnswer{
 		Fetched: r.Fetched, Messages: r.Delivered, Duplicates: r.Duplicates, Receipts: r.Receipts,
-		ContactRequests: r.ContactRequests, Contacts: contacts, Dropped: r.Dropped, Rejected: r.Rejected, Quarantined: r.Quarantined, Withheld: withheld,
+		ContactRequests: r.ContactRequests, Contacts: p.contacts, Dropped: r.Dropped, Rejected: r.Rejected, Quarantined: r.Quarantined, Withheld: p.withheld,
 		ReceiptsGivenUp: r.ReceiptsGivenUp, Relayed: beside + relayed, Held: r.Held, Retrying: r.Retrying,
 	})
+}
+
+// pulling is what the events of a pull have told.
+type pulling struct {
+	app      *app
+	contacts []contactAnswer
+	withheld int
+	unopened bool // a packet was for a prekey that is not here
+}
+
+func (p *pulling) on(e core.Event) {
+	p.app.tellEvent(e)
+	switch {
+	case e.Contact != nil:
+		p.contacts = append(p.contacts, newContactAnswer(*e.Contact))
+	case e.Withheld != nil:
+		p.withheld++
+	case e.Dropped != nil && e.Dropped.Code == string(fault.UnknownPrekey):
+		p.unopened = true
+	}
+}
+
+// publishIfLost publishes for a store that never has, although peers have a descriptor:
+// the store with its prekey is lost, and no retry opens until they find another
+// (05#admission-recovery).
+func (a *app) publishIfLost(ctx context.Context, s *session) error {
+	status, err := s.Status(ctx, core.StatusOptions{Offline: true})
+	if err != nil || status.DescriptorAt != "" {
+		return err
+	}
+	if _, err := a.publishWith(ctx, s, core.PublishOptions{Unasked: true}); err != nil {
+		return err
+	}
+	a.warn("packets came for a prekey that this store never had: a new one is published, and their senders will try again")
+	return nil
 }
 
 // pullEnded says what became of a pull that --timeout ended.
