@@ -4,7 +4,7 @@ STATICCHECK=v0.8.2
 FUZZ_SECONDS=${FUZZ_SECONDS:-1}
 CRASH_KILLS=60 # of a round
 SIM_FIRST=1000 # the first of the simulated worlds, behind those of the tests
-SIM_SEEDS=1000
+SIM_SEEDS=1840 # 2,000 with those
 FUZZ_TOTAL=120 # seconds for all targets together, building apart
 
 check_format() {
@@ -55,7 +55,7 @@ race_tests() {
     unfollowed+=("-gcflags=$name=-race=false")
   done
   # shellcheck disable=SC2086 # one argument each
-  GORACE=atexit_sleep_ms=0 CGO_ENABLED=1 go test -race "${unfollowed[@]}" -gcflags=modernc.org/libc=-d=checkptr=0 -short -shuffle=on -vet=off -timeout 15m $packages
+  GORACE=atexit_sleep_ms=0 CGO_ENABLED=1 go test -race "${unfollowed[@]}" -gcflags=modernc.org/libc=-d=checkptr=0 -p 3 -short -shuffle=on -vet=off -timeout 15m $packages
 }
 
 # crash_round is a short round of the crash harness; make crash KILLS=10000 is
@@ -67,15 +67,13 @@ crash_round() {
 
 # soak_minute is a short soak of each kind, and the stream of a listener cut at
 # every offset; make soak MINUTES=10 and make soak-node MINUTES=10 are longer ones.
-# They wait for most of the time: simulated worlds are played meanwhile.
 soak_minute() {
-  local worlds=$WORK/sim.log playing
-  go test ./internal/sim -count=1 -run 'TestSim$' -seed "$SIM_FIRST" -seeds "$SIM_SEEDS" -timeout 30m -v >"$worlds" 2>&1 &
-  playing=$!
-  child "$playing"
   go test ./internal/crash -count=1 -run 'TestSoak$|TestNodeSoak$|TestListenCut$' -minutes 1 -stride 50 -timeout 15m -v
-  wait "$playing" || fail 'the simulated worlds' "$worlds"
-  tail -n 20 "$worlds"
+}
+
+# play_worlds is a short round of the simulation; make sim SEEDS=100000 is a long one.
+play_worlds() {
+  go test ./internal/sim -count=1 -run 'TestSim$' -seed "$SIM_FIRST" -seeds "$SIM_SEEDS" -timeout 60m
 }
 
 # fuzz_all runs every fuzz target for a short while.

@@ -2,17 +2,15 @@
 # failed or skipped. A failed step does not keep the others from running.
 
 SKIP_STATUS=75
-passed=0
-failed=()
-skipped=()
+touch "$WORK"/{passed,failed,skipped} # a line for each step
 
 # step NAME COMMAND… runs one step. What a step starts, it ends: its shell kills
 # the children it has noted with "child" when it leaves.
 step() {
-  local name=$1 start=$SECONDS status
+  local name=$1 start=$SECONDS status reason=$WORK/skip.$BASHPID
   shift
   printf '\n=== %s\n' "$name"
-  rm -f "$WORK/skip"
+  rm -f "$reason"
   # -e is lost in any command whose status is tested, hence the detour.
   set +e
   (
@@ -24,18 +22,47 @@ step() {
   status=$?
   set -e
   case $status in
-    0) passed=$((passed + 1)); printf -- '--- passed: %s (%d s)\n' "$name" $((SECONDS - start)) ;;
+    0) echo "$name" >>"$WORK/passed"; printf -- '--- passed: %s (%d s)\n' "$name" $((SECONDS - start)) ;;
     "$SKIP_STATUS")
-      skipped+=("$name: $(cat "$WORK/skip" 2>/dev/null)")
-      frame "SKIPPED: ${skipped[-1]}"
+      name+=": $(cat "$reason" 2>/dev/null || true)"
+      echo "$name" >>"$WORK/skipped"
+      frame "SKIPPED: $name"
       ;;
-    *) failed+=("$name"); printf -- '--- FAILED: %s (%d s, status %d)\n' "$name" $((SECONDS - start)) "$status" ;;
+    *) echo "$name" >>"$WORK/failed"; printf -- '--- FAILED: %s (%d s, status %d)\n' "$name" $((SECONDS - start)) "$status" ;;
   esac
+}
+
+# beside COMMAND… runs steps in the time that the others leave, as a group of
+# processes that can be ended as one. join_lanes waits for them and shows their output.
+lanes=()
+beside() {
+  set -m
+  (
+    set +m
+    renice -n 10 -p "$BASHPID" >/dev/null
+    "$@"
+  ) >"$WORK/lane.${#lanes[@]}" 2>&1 &
+  lanes+=($!)
+  set +m
+}
+
+join_lanes() {
+  local i
+  for i in "${!lanes[@]}"; do
+    wait "${lanes[i]}" || echo 'the steps beside the others' >>"$WORK/failed"
+    cat "$WORK/lane.$i"
+  done
+  lanes=()
+}
+
+end_lanes() {
+  local pid
+  for pid in "${lanes[@]}"; do kill -- "-$pid" 2>/dev/null || true; done
 }
 
 # skip REASON ends the running step as skipped.
 skip() {
-  printf '%s' "$1" >"$WORK/skip"
+  printf '%s' "$1" >"$reason"
   exit "$SKIP_STATUS"
 }
 
@@ -93,11 +120,12 @@ frame() {
 
 # summary ends the run; its last line is the count.
 summary() {
-  local what
+  local what passed failed skipped
+  for what in passed failed skipped; do mapfile -t "$what" <"$WORK/$what"; done
   for what in "${skipped[@]}"; do frame "SKIPPED: $what"; done
   [ ${#failed[@]} -eq 0 ] || printf '\n'
   for what in "${failed[@]}"; do printf 'FAILED: %s\n' "$what"; done
   printf '\n%d s in all\n' "$SECONDS"
-  printf '%d passed, %d failed, %d skipped\n' "$passed" "${#failed[@]}" "${#skipped[@]}"
+  printf '%d passed, %d failed, %d skipped\n' "${#passed[@]}" "${#failed[@]}" "${#skipped[@]}"
   [ ${#failed[@]} -eq 0 ]
 }
