@@ -40,7 +40,9 @@ folder is made under the name of --as. What its store held is not in a relay:
 contacts, messages and permits.
 
 --rehearse proves that the next root opens and that the log commits to it, and
-changes nothing.`,
+changes nothing. It asks the relay too, since the next root may have been spent on
+another machine. Where the home relay shows no log, or --no-publish leaves it out,
+the log at hand decides, and the answer says so.`,
 		Example: `  ace identity recover --rehearse --next-root /media/a/alice.next-root
   ace --as alice identity recover --next-root alice.next-root --from-relay https://relay.example`,
 	}
@@ -65,6 +67,9 @@ type rehearsalAnswer struct {
 	KELSeq   int64          `json:"kel_seq"`
 	Drops    []plannedEvent `json:"drops"`
 	Budget   budgetLeft     `json:"budget_after"`
+	// RelayChecked says that a relay has shown its log. Without that, the next root
+	// may have been spent on another machine.
+	RelayChecked bool `json:"relay_checked"`
 }
 
 func (r rehearsalAnswer) text(p *page) {
@@ -74,6 +79,9 @@ func (r rehearsalAnswer) text(p *page) {
 		p.row("a recovery would drop", "seq "+p.number(e.Seq), e.Type)
 	}
 	p.row("room left afterwards", r.Budget.String())
+	if !r.RelayChecked {
+		p.line("no relay has shown its log: whether the next root was spent on another machine is not known")
+	}
 	p.line("nothing was changed")
 }
 
@@ -211,29 +219,33 @@ func (r *recovery) mayLoopback(given string) bool {
 	return given == relayDev || r.id != nil && r.loopback(r.id) || r.flags.allowLoopback
 }
 
-// ask gets the log from the relay. A rehearsal that has one already asks a relay
-// that is named, and no other.
+// ask gets the log from the relay. A rehearsal that has one already goes on without
+// a home relay that fails, but not without a relay that is named.
 func (r *recovery) ask(ctx context.Context) error {
 	named := r.fromRelay != ""
-	if r.relay == "" || !named && (r.noPublish || r.rehearsal && r.log != nil) {
+	if r.relay == "" || !named && r.noPublish {
 		return nil
 	}
-	ctx, cancel := r.deadline(ctx)
+	asking, cancel := r.deadline(ctx)
 	defer cancel()
 	urls := wire.Production
 	if r.mayLoopback(r.relay) || onLoopback(r.relay) {
 		urls = wire.Development
 	}
 	var err error
-	r.own, err = core.LookupOwn(ctx, r.relay, r.aceID, urls, r.io.Now())
-	if err != nil && r.log != nil {
+	r.own, err = core.LookupOwn(asking, r.relay, r.aceID, urls, r.io.Now())
+	if err != nil && r.log != nil && !named {
+		if r.rehearsal && ctx.Err() == nil {
+			r.warn("the home relay could not be asked: %v", err)
+			return nil
+		}
 		return hintf(err, "the relay is asked for what has happened to the log; --no-publish goes on without it")
 	}
 	if err != nil || r.own.Log == nil {
 		return err
 	}
 	if !r.rehearsal && !r.noPublish {
-		if err := r.checkClock(ctx, r.relay, urls); err != nil {
+		if err := r.checkClock(asking, r.relay, urls); err != nil {
 			return err
 		}
 	}
@@ -286,7 +298,7 @@ func (r *recovery) rehearse(ctx context.Context) error {
 	}
 	opened.seed.Destroy()
 	clear(opened.pass)
-	answer := rehearsalAnswer{Fits: true, ACEID: r.aceID, NextRoot: r.next.file, Sources: r.sources, KELSeq: r.log.Seq(), Drops: r.drops(), Budget: r.budget()}
+	answer := rehearsalAnswer{Fits: true, ACEID: r.aceID, NextRoot: r.next.file, Sources: r.sources, KELSeq: r.log.Seq(), Drops: r.drops(), Budget: r.budget(), RelayChecked: r.own.Log != nil}
 	if r.id != nil {
 		answer.Name = &r.id.name
 	}
