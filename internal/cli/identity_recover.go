@@ -9,10 +9,8 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/audit"
-	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
-	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/keystore"
 )
@@ -37,7 +35,9 @@ place of the old. A new next root is written to a new file first.
 With the identity still in this home, its folder is changed. On a machine that
 has nothing but the next root, the log comes from a relay or a file, and a new
 folder is made under the name of --as. What its store held is not in a relay:
-contacts, messages and permits.
+contacts, messages and permits. Of the card and the descriptor that the relay
+serves, nothing is taken over that says where or in which asset you are paid: a
+thief may have written it. The plan names what is left out, and how to set it.
 
 --rehearse proves that the next root opens and that the log commits to it, and
 changes nothing. It asks the relay too, since the next root may have been spent on
@@ -361,8 +361,9 @@ func (r *recovery) recoverBare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	n := &renewal{a: r.app, id: &identity{name: name, settings: r.settingsServed()}, now: now, plan: renewalPlan{Name: name, ACEID: r.aceID, KeyExpiresAt: end, ClosedPeers: []closedPeer{}}}
+	n := &renewal{a: r.app, id: &identity{name: name}, bare: true, now: now, plan: renewalPlan{Name: name, ACEID: r.aceID, KeyExpiresAt: end, ClosedPeers: []closedPeer{}}}
 	r.complete(&n.plan)
+	n.takeOver(r)
 	if !n.plan.RelayChecked {
 		// A copy of the log says nothing of what was signed after it was made.
 		r.warn("no relay has shown its log: if another copy of the identity has signed more, peers will believe one of the two at most; --from-relay asks one")
@@ -415,29 +416,4 @@ func (r *recovery) lastCard() int64 {
 		return 0
 	}
 	return r.own.Card.IssuedAt
-}
-
-// settingsServed returns the settings of the folder to be made: what the
-// identity's own card and descriptor say where the relay serves them, and
-// otherwise the careful ones.
-func (r *recovery) settingsServed() settings {
-	s := settings{Relay: r.relay, Dev: onLoopback(r.relay), FollowDev: r.fromRelay == relayDev || r.fromRelay == "" && r.flags.relay == relayDev, Contact: descriptor.ContactClosed, Profiles: []string{profile.TextID}}
-	if c := r.own.Card; c != nil {
-		s.Contact, s.Listed = c.Contact, c.Listed
-		// Accounts to be paid at are not taken over: whoever stole the signing key may
-		// have written them (06#security-considerations).
-		s.Description, s.Image, s.Tags = c.Card.Description, c.Card.Image, c.Card.Tags
-		if c.Home == r.relay {
-			s.Handle = c.Handle
-		}
-	}
-	if d := r.own.Descriptor; d != nil {
-		s.Profiles = []string{}
-		for _, p := range d.Profiles {
-			if _, err := official().named([]string{p.ID}); err == nil {
-				s.Profiles = append(s.Profiles, p.ID)
-			}
-		}
-	}
-	return s
 }

@@ -41,6 +41,16 @@ type renewal struct {
 	pass []byte // opens the keys of the folder, nil for none
 	log  *kel.State
 	plan renewalPlan
+	bare bool // the folder is made anew, and knows no peer
+}
+
+// ace writes a command for the identity, in its home.
+func (r *renewal) ace(command string) string {
+	line := "ace"
+	if r.a.flags.home != "" {
+		line += " --home " + shellQuote(r.a.flags.home)
+	}
+	return line + " --as " + r.id.name + " " + command
 }
 
 // renewalPlan is what a change of keys does, or has done. Events are those that
@@ -56,9 +66,10 @@ type renewalPlan struct {
 	Budget   budgetLeft `json:"budget_after"`
 	// RelayChecked says that the home relay was asked for a newer log.
 	RelayChecked  bool         `json:"relay_checked"`
-	PermitsVoided int          `json:"permits_voided"`
+	PermitsVoided *int         `json:"permits_voided"` // null on a bare machine, which cannot know
 	Refreshes     int          `json:"refreshes"`
 	ClosedPeers   []closedPeer `json:"closed_peers"`
+	NotTakenOver  []leftOut    `json:"not_taken_over"`
 }
 
 type plannedEvent struct {
@@ -137,10 +148,17 @@ func (r renewalPlan) text(p *page) {
 		p.row("strangers", fmt.Sprintf("take no contact request with a log of %d events, more than %d", n, wire.MaxStrangerKELEvents))
 	}
 	p.row("relay", map[bool]string{true: "asked for a newer log", false: "not asked for a newer log"}[r.RelayChecked])
-	p.row("permits voided", strconv.Itoa(r.PermitsVoided))
+	voided := "all that were issued; how many is not known here"
+	if r.PermitsVoided != nil {
+		voided = strconv.Itoa(*r.PermitsVoided)
+	}
+	p.row("permits voided", voided)
 	p.row("credentials voided", "all that ace delegation issue has signed")
 	for _, peer := range r.ClosedPeers {
 		peer.risk(p)
+	}
+	for _, left := range r.NotTakenOver {
+		p.row("not taken over", clean(left.What, false), left.Command)
 	}
 }
 
@@ -173,7 +191,7 @@ func (a *app) beginRenewalOf(ctx context.Context, id *identity, o renewOptions, 
 	if err != nil {
 		return nil, err
 	}
-	r := &renewal{a: a, id: id, now: now, plan: renewalPlan{Name: id.name, KeyExpiresAt: end}}
+	r := &renewal{a: a, id: id, now: now, plan: renewalPlan{Name: id.name, KeyExpiresAt: end, NotTakenOver: []leftOut{}}}
 	encrypted, err := id.store.Encrypted()
 	if err != nil {
 		return nil, err
@@ -207,7 +225,7 @@ func (r *renewal) addEffects(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	r.plan.PermitsVoided, r.plan.Refreshes = effects.Permits, effects.Refreshes
+	r.plan.PermitsVoided, r.plan.Refreshes = &effects.Permits, effects.Refreshes
 	r.plan.ClosedPeers = []closedPeer{}
 	for _, peer := range effects.Closed {
 		r.plan.ClosedPeers = append(r.plan.ClosedPeers, closedPeer{peer.ACEID, orNull(peer.Name), peer.Known, peer.Lost})
@@ -335,8 +353,8 @@ func (r *renewal) confirm(ctx context.Context, question string) error {
 // that were issued under the last key.
 func (r *renewal) noteKey(event audit.Event) {
 	notes := []core.Note{{Event: event, KELSeq: r.plan.Events[len(r.plan.Events)-1].Seq}}
-	if r.plan.PermitsVoided > 0 {
-		notes = append(notes, core.Note{Event: audit.PermitVoided, Count: int64(r.plan.PermitsVoided)})
+	if n := r.plan.PermitsVoided; n != nil && *n > 0 {
+		notes = append(notes, core.Note{Event: audit.PermitVoided, Count: int64(*n)})
 	}
 	r.a.note(r.id, notes...)
 }
@@ -384,9 +402,13 @@ func (r *renewal) toCome(o renewOptions) []string {
 		all = append(all, "the publication: until ace --as "+r.id.name+" publish, the relay refuses this identity")
 	}
 	if last := r.plan.Events[len(r.plan.Events)-1].Seq; r.plan.droppedKey() >= last {
+		again := "permit renew PEER"
+		if r.bare {
+			again = "connect PEER" // nobody is admitted here
+		}
 		// Their receivers refresh a pin for a greater seq alone
 		// (06#receive-pipeline step 3).
-		all = append(all, fmt.Sprintf("the peers' own refresh: one that has pinned a dropped key of seq %d or later drops what you send, permits too, until it runs ace lookup or its copy of the descriptor ends", last))
+		all = append(all, fmt.Sprintf("the peers' own refresh: one that has pinned a dropped key of seq %d or later drops what you send, permits too, until it runs ace lookup or its copy of the descriptor ends; after that, %s gives it a permit", last, r.ace(again)))
 	}
 	if r.plan.Refreshes > 0 {
 		all = append(all, fmt.Sprintf("fresh permits for %s, at the next upkeep", count(r.plan.Refreshes, "admitted peer")))
