@@ -10,6 +10,8 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
@@ -86,11 +88,11 @@ func (r whyAnswer) text(p *page) {
 	peer := p.peer(r.ACEID, r.PeerName)
 	p.line("you to %s: %s", peer, yesNo(r.CanSend))
 	for _, reason := range firstThings(r.Send) {
-		p.line("  %s", r.sentence(p, peer, reason))
+		p.line("  %s", r.sentence(p, peer, policy.Out, reason))
 	}
 	p.line("%s to you: %s", peer, yesNo(r.CanReceive))
 	for _, reason := range firstThings(r.Receive) {
-		p.line("  %s", r.sentence(p, peer, reason))
+		p.line("  %s", r.sentence(p, peer, policy.In, reason))
 	}
 }
 
@@ -111,8 +113,12 @@ func (r whyAnswer) mayAsk() bool {
 	})
 }
 
-// sentence is one plain sentence for each reason.
-func (r whyAnswer) sentence(p *page, peer string, w whyReason) string {
+func (r whyAnswer) holdsPermit() bool {
+	return slices.ContainsFunc(r.Send, func(w whyReason) bool { return w.Code == string(core.WhyPermitHeld) })
+}
+
+// sentence is one plain sentence for each reason, about the messages that go one way.
+func (r whyAnswer) sentence(p *page, peer string, way policy.Direction, w whyReason) string {
 	at, detail := p.timeOr(w.At), clean(orDash(w.Detail), false)
 	switch core.ReasonCode(w.Code) {
 	case core.WhyOwnKeyEnded:
@@ -140,7 +146,7 @@ func (r whyAnswer) sentence(p *page, peer string, w whyReason) string {
 	case core.WhyPermitAhead:
 		return fmt.Sprintf("The permit you hold of %s is dated %s, ahead of the clock of this machine: set the clock; ace doctor says how far it is off.", peer, at)
 	case core.WhyPermitVoid:
-		return fmt.Sprintf("The permit you hold of %s is void: it was signed with another key than the one in force. If it still holds you as admitted, its next upkeep sends another, and ace pull fetches that.", peer)
+		return fmt.Sprintf("The permit you hold of %s is void: it was signed with another key than the one in force. If it still holds you as admitted, its next upkeep sends another, and ace pull fetches that. Upkeep does so only once: if none comes, ask it to run ace permit renew, which sends another.", peer)
 	case core.WhyRequestSent:
 		return fmt.Sprintf("Your contact request waits for an answer until %s: ace pull fetches it.", at)
 	case core.WhyRequestUnsent:
@@ -156,6 +162,9 @@ func (r whyAnswer) sentence(p *page, peer string, w whyReason) string {
 	case core.WhyMessagesWaiting:
 		return fmt.Sprintf("%s for %s without an outcome: ace outbox list shows them.", count(*w.Count, "message"), peer)
 	case core.WhyAttemptFailed:
+		if detail == string(fault.NotPermitted) && r.holdsPermit() {
+			return fmt.Sprintf("The last attempt to deliver one failed with %s although you hold a valid permit: %s has probably blocked you, unless that attempt was made before you had the permit.", detail, peer)
+		}
 		return fmt.Sprintf("The last attempt to deliver one failed with %s.", detail)
 	case core.WhyThreadBusy:
 		return fmt.Sprintf("The thread %s is busy until the receipt of your message on it comes: meanwhile it takes no other from either of you.", clean(orDash(w.Untrusted.ThreadID), false))
@@ -185,7 +194,10 @@ func (r whyAnswer) sentence(p *page, peer string, w whyReason) string {
 	case core.WhyPolicyAsks:
 		return fmt.Sprintf("Rule %d of your policy holds what you send of %s until you approve it: ace outbox list shows what waits.", *w.Rule, w.types())
 	case core.WhyPolicyDenies:
-		return fmt.Sprintf("Rule %d of your policy denies %s: none leaves, and one that comes is set aside in quarantine.", *w.Rule, w.types())
+		if way == policy.Out {
+			return fmt.Sprintf("Rule %d of your policy denies %s: none leaves.", *w.Rule, w.types())
+		}
+		return fmt.Sprintf("Rule %d of your policy denies %s: one that comes is set aside in quarantine.", *w.Rule, w.types())
 	case core.WhyPolicyUnclear:
 		return "Your policy has a rule about a peer whom nobody knows here, and stops until it is corrected: ace doctor shows which."
 	case core.WhyClosedToStrangers:
