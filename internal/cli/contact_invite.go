@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -110,6 +111,49 @@ func (o inviteOptions) checkOutput() error {
 	return nil
 }
 
+// tryOutput fails where it can be foreseen that no invitation can be written: a
+// device that takes nothing refuses even an empty write.
+func (a *app) tryOutput(out string) error {
+	if out == "-" {
+		_, err := a.io.Out.Write(nil)
+		return err
+	}
+	f, err := os.CreateTemp(filepath.Dir(out), ".new-*")
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := os.Remove(f.Name()); err != nil {
+		return err
+	}
+	_, err = f.WriteString("\n")
+	return err
+}
+
+// errUnwritten is reported in place of a failure of standard output, since its hint
+// says what stands.
+var errUnwritten = errors.New("the invitation cannot be written")
+
+// unwritten is the error of an invitation that was not written. It does not wrap
+// its cause, for a closed pipe would then pass as a reader that has what it wanted.
+func unwritten(cause error) error {
+	return fault.Wrap(fault.StorageFailed, fmt.Errorf("%w: %s", errUnwritten, cause.Error()))
+}
+
+// inviteFailed says what stands of an invitation that was made and not written, and
+// how the peer gets the state back that it had before. It returns nil for a nil err.
+func inviteFailed(err error, peer, before string) error {
+	switch {
+	case err == nil:
+		return nil
+	case before == stateAdmitted:
+		return hintf(unwritten(err), "the peer stays admitted: invite it again for another invitation")
+	case before == stateBlocked:
+		return hintf(unwritten(err), "the peer is unblocked and admitted all the same: invite it again, or undo that with ace contact block %s", peer)
+	}
+	return hintf(unwritten(err), "the peer is admitted all the same: invite it again, or end the contact with ace contact forget %s", peer)
+}
+
 func runContactInvite(ctx context.Context, a *app, typed string, o inviteOptions) error {
 	if err := o.checkOutput(); err != nil {
 		return err
@@ -125,7 +169,14 @@ func runContactInvite(ctx context.Context, a *app, typed string, o inviteOptions
 	if err != nil {
 		return err
 	}
+	if err := a.tryOutput(o.out); err != nil {
+		return hintf(unwritten(err), "nothing was changed: name a place that can be written with -o")
+	}
 	return a.withPeer(ctx, a.open, (*session).other, typed, func(ctx context.Context, s *session, peer string) error {
+		before, _, err := s.Contact(ctx, peer)
+		if err != nil {
+			return err
+		}
 		if o.name != "" { // first: a name that cannot be is no invitation
 			if err := s.SetName(ctx, peer, o.name); err != nil {
 				return err
@@ -137,10 +188,10 @@ func runContactInvite(ctx context.Context, a *app, typed string, o inviteOptions
 		}
 		if o.out == "-" {
 			_, err := a.io.Out.Write(append(made.Text, '\n'))
-			return err
+			return inviteFailed(err, peer, before.State)
 		}
 		if err := ownerfile.Create(o.out, append(made.Text, '\n')); err != nil {
-			return hintf(err, "the peer is admitted; invite it again for another file")
+			return inviteFailed(err, peer, before.State)
 		}
 		answer := inviteAnswer{contactAnswer: newContactAnswer(made.Contact), File: &o.out, PermitExpiresAt: made.ExpiresAt}
 		if made.Unblocked != nil {

@@ -118,7 +118,7 @@ func Run(ctx context.Context, args []string, o IO) (status int) {
 		}
 	}()
 	err := a.execute(ctx, args)
-	if out.err != nil {
+	if out.err != nil && !errors.Is(err, errUnwritten) {
 		err = out.err
 	}
 	return a.finish(ctx, err)
