@@ -137,14 +137,14 @@ func (r contactAnswer) text(p *page) {
 	}
 }
 
-// news tells what a peer has answered.
+// news tells what has become of a contact, whichever side has asked or decided.
 func (r contactAnswer) news(p *page) string {
 	peer := p.peer(r.ACEID, r.PeerName)
 	switch {
 	case r.State == stateRejected:
 		return peer + " declined the contact request"
 	case r.HeldPermitExpiresAt != nil:
-		return peer + " has admitted you: the permit to send ends " + p.time(*r.HeldPermitExpiresAt)
+		return peer + " is in contact with you: the permit to send ends " + p.time(*r.HeldPermitExpiresAt)
 	}
 	return peer + " is " + r.State
 }

@@ -32,7 +32,7 @@ func TestRequestOfAReplacedKey(t *testing.T) {
 		s.says(exitNotAllowed, "is admitted and does not know it", "--as", "bob", "contact", "accept", alice)
 		s.must("--as", "alice", "connect", bob)
 		s.must("--as", "bob", "pull")
-		s.says(exitOK, "has admitted you", "--as", "alice", "pull")
+		s.says(exitOK, "is in contact with you", "--as", "alice", "pull")
 	})
 	t.Run("rejected", func(t *testing.T) {
 		s, alice, _ := asked(t)

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -125,5 +126,9 @@ func (s *session) verifyCredential(ctx context.Context, text []byte) (*delegatio
 	if inner, ok := v.Get("credential"); ok && len(v.Members()) == 1 {
 		v = inner
 	}
-	return s.VerifyCredential(ctx, v)
+	c, err := s.VerifyCredential(ctx, v)
+	if c != nil && errors.Is(err, fault.StalePeerBinding) { // a lookup that fails returns no credential
+		return nil, hintf(err, "the credential is signed with a key that is not in force: ask the issuer for a new one, which ace delegation issue makes")
+	}
+	return c, err
 }

@@ -66,6 +66,10 @@ func (c *checkup) examinePermit(p core.Permit, permitted bool) {
 	switch {
 	case left <= 0:
 		f = c.add(severityWarning, code, whose+" ended %s: %s.", peer, ago(-left), may)
+	case !p.Valid && datedAhead(p.IssuedAt, c.now):
+		f = c.add(severityWarning, code, whose+" is dated ahead of the clock of this machine, and does not count here yet.", peer)
+		f.Advice = orNull("set the clock")
+		return
 	case !p.Valid:
 		f = c.add(severityWarning, code, whose+" is void, since its issuer has another signing key: %s.", peer, may)
 	case left < permitEndsSoon:

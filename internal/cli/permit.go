@@ -2,10 +2,13 @@ package cli
 
 import (
 	"context"
+	"errors"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/wire"
 )
 
 func newPermitListCmd(a *app) *cobra.Command {
@@ -15,7 +18,8 @@ func newPermitListCmd(a *app) *cobra.Command {
 		Short: "List the permits by which you and your peers may write to each other",
 		Long: `List the permits by which you and your peers may write to each other. One that
 you hold lets you send to the peer, one that you issued lets it send to you. A
-permit is void once its issuer has another signing key.`,
+permit is void once its issuer has another signing key, and ahead while it is dated
+later than the clock of this machine allows.`,
 	}
 	c.Flags().BoolVar(&issued, "issued", false, "only those that you issued")
 	c.Flags().BoolVar(&held, "held", false, "only those that you hold")
@@ -62,12 +66,17 @@ func (r permitList) text(p *page) {
 		case k.Valid:
 		case k.ExpiresAt <= p.app.io.Now():
 			state = "ended"
+		case datedAhead(k.IssuedAt, p.app.io.Now()):
+			state = "ahead"
 		default:
 			state = "void"
 		}
 		p.row(p.peer(k.ACEID, k.PeerName), k.Direction, state, p.time(k.IssuedAt), p.time(k.ExpiresAt))
 	}
 }
+
+// datedAhead reports whether a permit is too young to be valid by this clock.
+func datedAhead(issuedAt, now int64) bool { return issuedAt > now+wire.TimestampWindowSeconds }
 
 func runPermitList(ctx context.Context, a *app, listed func(core.Permit) bool) error {
 	s, err := a.openStore(ctx)
@@ -96,6 +105,9 @@ func runPermitList(ctx context.Context, a *app, listed func(core.Permit) bool) e
 func runPermitRenew(ctx context.Context, a *app, typed string) error {
 	return a.withPeer(ctx, a.open, (*session).other, typed, func(ctx context.Context, s *session, peer string) error {
 		c, err := s.RenewPermit(ctx, peer)
+		if errors.Is(err, fault.NotPermitted) && s.blocks(ctx, peer) {
+			return hintf(err, "you have blocked the peer: ace contact unblock lifts that, and ace connect then makes contact again")
+		}
 		if err != nil {
 			return err
 		}

@@ -153,11 +153,13 @@ func runProfileRemove(ctx context.Context, a *app, name string, dry bool) error 
 	if err != nil {
 		return err
 	}
-	named, err := known.named([]string{name})
-	if err != nil {
-		return err
+	m, ok := known.profile(name)
+	if !ok {
+		return hintf(usagef("there is no profile %q", name), "ace profile list shows those there are")
 	}
-	m := named[0]
+	if m.ID == profile.CoreID {
+		return hintf(usagef("the profile %q is always enabled and cannot be removed", name), "ace profile list shows the others")
+	}
 	if dry {
 		return a.printJSON(newProfilePlan(id.settings, m.ID))
 	}
