@@ -144,6 +144,7 @@ func (a *app) readyToSend(ctx context.Context, s *session, peer string, body wir
 	if err != nil {
 		return body, err
 	}
+	a.warnOfAmounts(o.messageType, body)
 	return body, s.confirmExpired(ctx, core.OutMessage{To: peer, Type: o.messageType, ThreadID: o.thread, Body: body})
 }
 
