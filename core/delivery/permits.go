@@ -14,7 +14,8 @@ type KeptPermit struct {
 	Valid bool
 }
 
-// Permits returns the permits kept for all peers, by peer.
+// Permits returns the permits kept for all peers, by peer; that issued to a forgotten
+// one only while it is valid.
 func (n *Node) Permits(ctx context.Context, now int64) (list []KeptPermit, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
 		list = nil
@@ -27,7 +28,9 @@ func (n *Node) Permits(ctx context.Context, now int64) (list []KeptPermit, err e
 			if err != nil {
 				return err
 			}
-			list = append(list, KeptPermit{k, valid})
+			if forgotten := k.Direction == store.PermitIssued && k.Delegation == ""; valid || !forgotten {
+				list = append(list, KeptPermit{k, valid})
+			}
 		}
 		return nil
 	})
