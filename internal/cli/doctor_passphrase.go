@@ -91,7 +91,7 @@ func (c *checkup) readable(source passphraseSource) bool {
 		case errors.Is(err, fs.ErrNotExist):
 			c.add(severityProblem, "passphrase", "The passphrase file %s is not there.", path).advise("put it back, or name another source: ace help config")
 			return false
-		case err == nil && ownerfile.CheckFile(path) != nil:
+		case err == nil && !c.io.isCredential(path) && ownerfile.CheckFile(path) != nil:
 			f := c.failed(severityProblem, "passphrase", ownerfile.CheckFile(path))
 			f.mode(path, 0o600)
 			return false

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"path/filepath"
 	"strconv"
 	"time"
 
@@ -89,4 +90,11 @@ func (o IO) environ() []string {
 		return nil
 	}
 	return o.Environ()
+}
+
+// isCredential reports whether systemd has handed a file over. Its owner and mode
+// say nothing then: it belongs to root, and an access list opens it to the service.
+func (o IO) isCredential(path string) bool {
+	dir := o.env("CREDENTIALS_DIRECTORY")
+	return dir != "" && filepath.Dir(path) == filepath.Clean(dir)
 }

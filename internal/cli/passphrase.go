@@ -150,6 +150,8 @@ func (s passphraseSource) read(ctx context.Context, o IO) ([]byte, error) {
 		text, err = readDescriptor(ctx, s.fd, o)
 	case s.shell != "":
 		text, err = runForPassphrase(ctx, o, []string{"sh", "-c", s.shell}, passphraseTimeout)
+	case s.File != "" && o.isCredential(s.File):
+		text, err = readCredential(s.File)
 	case s.File != "":
 		text, err = ownerfile.Read(s.File, passphraseLimit)
 	case len(s.Command) > 0:
@@ -191,6 +193,15 @@ func (s passphraseSource) fails(err error) error {
 
 // sourceHint helps with a source that gives no passphrase.
 const sourceHint = "the first line of the file, descriptor or output of the command is the passphrase"
+
+func readCredential(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.LimitReader(f, passphraseLimit+1))
+}
 
 func readDescriptor(ctx context.Context, fd int, o IO) ([]byte, error) {
 	in := o.In

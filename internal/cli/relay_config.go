@@ -104,10 +104,7 @@ func relayProblems(problems []relayconf.Problem) error {
 func (a *app) relayConfig(l *relayconf.Loaded) relaysvc.Config {
 	c := l.Config()
 	c.Clock, c.Elapsed = a.io.Now, relaysvc.Stopwatch() // the first is set by people, and by mistake
-	// What systemd hands over belongs to root, and an access list opens it to
-	// the service.
-	dir := a.io.env("CREDENTIALS_DIRECTORY")
-	c.TLSKeyGuarded = dir != "" && filepath.Dir(c.TLSKey) == filepath.Clean(dir)
+	c.TLSKeyGuarded = a.io.isCredential(c.TLSKey)
 	return c
 }
 
