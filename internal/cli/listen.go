@@ -32,6 +32,10 @@ With --json each event is one line; the first is "ready", the last "end" or
 31; all other commands work beside it, and what they change of the identity holds
 for it from then on, as do changed rules of the configuration: see ace help config.
 
+--no-content keeps what peers wrote out of the events: the body and thread ID of a
+message are null, and the note of a contact request is empty. The inbox and a
+command of --exec still get all of it.
+
 --exec -- COMMAND runs a command for each message that is not handled, also those
 that came before, or that another process has received. No shell is involved. It
 finds the text, or the body as JSON for other types than text, on its standard

@@ -110,3 +110,16 @@ func connectionText(c core.ConnectionEvent) string {
 	}
 	return fmt.Sprintf("%s in %d s: %s", c.State, c.InSeconds, clean(c.Reason, false))
 }
+
+// The events of --no-content. Their JSON has the members of the whole ones.
+type (
+	bareMessageEvent struct{ messageEvent }
+	bareRequestEvent struct{ requestEvent }
+)
+
+func (e bareMessageEvent) text(p *page) {
+	p.line("%s\t%s\t%s\t(left out)", p.time(e.ReceivedAt), p.peer(e.From, e.PeerName), p.messageID(e.MessageID))
+}
+func (e bareRequestEvent) text(p *page) {
+	p.line("%s\t%s\tasks for contact\t(left out)", p.time(e.ReceivedAt), p.id(e.From))
+}

@@ -11,6 +11,7 @@ import (
 // listenOptions are those of ace listen.
 type listenOptions struct {
 	once, noMaintain, forever bool
+	noContent                 bool
 	idleExit                  time.Duration
 	poll                      int
 	types                     []string
@@ -21,6 +22,7 @@ func (o *listenOptions) addFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.BoolVar(&o.once, "once", false, "end after the first message, or with --exec after the first run")
 	f.BoolVar(&o.noMaintain, "no-maintain", false, "leave it to ace maintain to stay in reach")
+	f.BoolVar(&o.noContent, "no-content", false, "leave bodies, thread IDs and notes out of the events, as for a log")
 	f.BoolVar(&o.forever, "forever", false, "begin again where ten connections in a row have failed, the clocks differ, the signing key has ended, or the source of the passphrase gives none")
 	durationVar(f, &o.idleExit, "idle-exit", 0, "end when nothing came for so `LONG` and no command runs")
 	f.IntVar(&o.poll, "poll", 0, "ask every `SECONDS` in place of a stream, where a proxy holds streams up")

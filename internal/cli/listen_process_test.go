@@ -498,14 +498,14 @@ func TestListenUnit(t *testing.T) {
 		want []string
 		not  []string
 	}{
-		{nil, []string{"ExecStart=/bin/sh --home " + home + " --as ops listen --json --forever", "Type=notify", "WatchdogSec=60", "KillMode=mixed", "Restart=always",
+		{nil, []string{"ExecStart=/bin/sh --home " + home + " --as ops listen --json --no-content --forever", "Type=notify", "WatchdogSec=60", "KillMode=mixed", "Restart=always",
 			"NoNewPrivileges=yes", "MemoryDenyWriteExecute=yes", "WantedBy=default.target"}, []string{"User="}},
 		{[]string{"--poll", "5", "--types", "text", "--exec", "--exec-timeout", "2m", "--", odd, "a b"},
-			[]string{"ExecStart=/bin/sh --home " + home + " --as ops listen --json --forever --poll 5 --types ace:text:1 --exec --exec-timeout 2m --exec-concurrency 4 --exec-attempts 0 -- " +
+			[]string{"ExecStart=/bin/sh --home " + home + " --as ops listen --json --no-content --forever --poll 5 --types ace:text:1 --exec --exec-timeout 2m --exec-concurrency 4 --exec-attempts 0 -- " +
 				`"` + filepath.Join(s.dir, `an \"odd\" $$PATH %%h`) + `" "a b"`}, []string{"MemoryDenyWriteExecute=yes"}},
-		{[]string{"--system", "--passphrase-file", pass}, []string{"ExecStart=/bin/sh --home " + home + " --as ops --passphrase-file %d/passphrase listen --json --forever",
+		{[]string{"--system", "--passphrase-file", pass}, []string{"ExecStart=/bin/sh --home " + home + " --as ops --passphrase-file %d/passphrase listen --json --no-content --forever",
 			"LoadCredential=passphrase:" + pass, "ProtectSystem=full", "WantedBy=multi-user.target"}, nil},
-		{[]string{"--passphrase-command", "pass show ace"}, []string{"ExecStart=/bin/sh --home " + home + ` --as ops --passphrase-command "pass show ace" listen --json --forever`}, []string{"LoadCredential"}},
+		{[]string{"--passphrase-command", "pass show ace"}, []string{"ExecStart=/bin/sh --home " + home + ` --as ops --passphrase-command "pass show ace" listen --json --no-content --forever`}, []string{"LoadCredential"}},
 		// The home of a service is that of the account: it reads the policy of this one.
 		{nil, []string{`Environment="XDG_CONFIG_HOME=` + s.dir + `/.config"`}, nil},
 	} {

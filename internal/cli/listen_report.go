@@ -167,11 +167,19 @@ func (l *listener) begin(b *core.BacklogEvent) {
 
 func (l *listener) result(e core.Event) result {
 	switch {
+	case e.Message != nil && l.o.noContent:
+		m := newMessageAnswer(*e.Message)
+		m.Untrusted = bodyUntrusted{}
+		return bareMessageEvent{messageEvent{Event: "message", messageAnswer: m}}
 	case e.Message != nil:
 		return messageEvent{Event: "message", messageAnswer: newMessageAnswer(*e.Message)}
 	case e.Receipt != nil:
 		r := e.Receipt
 		return receiptEvent{"receipt", r.MessageID, r.Outcome, r.From, orNull(r.Code), r.At}
+	case e.Request != nil && l.o.noContent:
+		r := newRequestAnswer(*e.Request)
+		r.Untrusted = noteUntrusted{}
+		return bareRequestEvent{requestEvent{"contact_request", r}}
 	case e.Request != nil:
 		return requestEvent{"contact_request", newRequestAnswer(*e.Request)}
 	case e.Contact != nil:

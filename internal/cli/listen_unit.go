@@ -26,6 +26,9 @@ listening and its command go into the unit. A passphrase comes to it from
 --passphrase-file, as a credential of the service, or from --passphrase-command;
 never from the unit itself.
 
+The events go to the journal, without what peers wrote (--no-content). What a
+command of --exec prints goes there too.
+
 The unit keeps the service from most of what it does not need. A command of --exec
 runs under the same rules: it cannot gain privileges.`,
 		Example: `  ace listen unit --exec -- ./answer > ~/.config/systemd/user/ace-listen.service
@@ -140,7 +143,7 @@ func (o unitOptions) words(a *app, name string, command []string) (words []strin
 	case p.shell != "":
 		words = append(words, "--passphrase-command", p.shell)
 	}
-	words = append(words, "listen", "--json", "--forever")
+	words = append(words, "listen", "--json", "--no-content", "--forever")
 	if o.poll > 0 {
 		words = append(words, "--poll", strconv.Itoa(o.poll))
 	}
