@@ -11,6 +11,10 @@ import (
 	"github.com/ace-toolkit/ace/core/sqlconn"
 )
 
+// ManyFailures of a handler at one message are no passing trouble: the pauses
+// between them come to more than eight minutes.
+const ManyFailures = 10
+
 // Condition is how a store on disk is.
 type Condition struct {
 	Exists   bool
@@ -25,6 +29,8 @@ type Condition struct {
 	Version, OurVersion int
 	Identity            string // whose store it is, "" for nobody's yet
 	Unhandled           int64
+	GivenUp             int64 // of these, those that a handler gets no more
+	Failing             int64 // of these, those that it still gets after ManyFailures or more
 	Pending             int64 // messages of the Outbox without an outcome
 	Overdue             int64 // of these, the attempts that should have been made
 	Postponed           int64 // of these, those that a clock which was ahead has put off
@@ -98,6 +104,8 @@ func (c *Condition) read(tx *Tx, now, overdue, ending int64) error {
 	}{
 		{"SELECT coalesce((SELECT value FROM note WHERE name = 'identity'), '')", nil, &c.Identity},
 		{countUnhandled, nil, &c.Unhandled},
+		{"SELECT count(*) FROM handling WHERE given_up <> 0", nil, &c.GivenUp},
+		{"SELECT count(*) FROM handling WHERE given_up = 0 AND failures >= ?", []any{ManyFailures}, &c.Failing},
 		{"SELECT count(*) FROM outbox WHERE state = 'pending'", nil, &c.Pending},
 		{"SELECT count(*) FROM outbox WHERE state = 'pending' AND next_attempt_at <= ?", []any{overdue}, &c.Overdue},
 		{"SELECT count(*) FROM outbox WHERE " + postponed, []any{now, LongestDelay}, &c.Postponed},

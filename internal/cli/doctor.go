@@ -122,6 +122,7 @@ func examinations() []func(*checkup, context.Context) {
 		(*checkup).examinePassphrase,
 		(*checkup).examinePolicy,
 		(*checkup).examineDamage,
+		(*checkup).examineHandler,
 		(*checkup).examinePublished,
 		(*checkup).examinePermits,
 		(*checkup).examineRelay,

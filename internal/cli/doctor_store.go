@@ -75,13 +75,18 @@ func (c *checkup) tellUnread(err error) {
 		advise("see disk_space and disk_sync; make room (df -h %s shows how much there is), or mend the disk, and run ace doctor again; leave store.db* where they are", c.dataDir())
 }
 
+// makeRoom is no command to run blindly: the store does not know whether the
+// messages wait for a handler.
+const makeRoom = "if they wait for a handler, start or mend it: ace inbox list --unhandled shows its failures; " +
+	"if not, read them with ace inbox list --mark-read, after which no handler gets them"
+
 // examineRows looks at what waits in the store.
 func (c *checkup) examineRows(s store.Condition) {
 	switch {
 	case s.Unhandled >= capacity:
-		c.add(severityProblem, "inbox_full", "%d messages are not marked as read: nothing more is received.", s.Unhandled).command(c.ace("inbox list --mark-read"))
+		c.add(severityProblem, "inbox_full", "%d messages are not marked as read: nothing more is received.", s.Unhandled).advise(makeRoom)
 	case s.Unhandled >= capacity*fullShare/100:
-		c.add(severityWarning, "inbox_full", "%d messages are not marked as read: with %d nothing more is received.", s.Unhandled, capacity).command(c.ace("inbox list --mark-read"))
+		c.add(severityWarning, "inbox_full", "%d messages are not marked as read: with %d nothing more is received.", s.Unhandled, capacity).advise(makeRoom)
 	default:
 		c.ok("inbox", "%s not marked as read.", areMessages(s.Unhandled))
 	}
