@@ -140,10 +140,19 @@ func runInboxList(ctx context.Context, a *app, o inboxOptions) error {
 	return nil
 }
 
+// markRead marks messages as read, which is the same as handled, and warns of each
+// that it so takes from a handler that has failed at it.
 func (s *session) markRead(ctx context.Context, messages []core.Message) error {
-	for _, m := range messages {
+	list, err := s.listed(ctx, messages)
+	if err != nil {
+		return err
+	}
+	for _, m := range list {
 		if err := s.MarkHandled(ctx, m.From, m.MessageID); err != nil {
 			return err
+		}
+		if m.Handling != nil && m.Handling.Failures > 0 {
+			s.app.warn("a message that the handler failed at is now marked as read, so the handler gets it no more: ace unack %s gives it back", m.MessageID)
 		}
 	}
 	return nil

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/core"
 )
 
 func newReadCmd(a *app) *cobra.Command {
@@ -74,6 +76,6 @@ func runRead(ctx context.Context, a *app, ids []string, o readOptions) error {
 		if err := a.print(answer); err != nil || !o.markRead {
 			return err
 		}
-		return s.MarkHandled(ctx, m.From, m.MessageID)
+		return s.markRead(ctx, []core.Message{m})
 	})
 }
