@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/BurntSushi/toml"
@@ -140,6 +142,9 @@ func (c *config) read(path string) error {
 	if err != nil {
 		return usagef("%s: %v", path, err)
 	}
+	if err := checkKeyCase(path, meta.Keys()); err != nil {
+		return err
+	}
 	if err := file.check(path); err != nil {
 		return err
 	}
@@ -156,6 +161,24 @@ func (c *config) read(path string) error {
 		return hintf(err, "did you mean %q?", near)
 	}
 	return err
+}
+
+// checkKeyCase refuses a key that is one of ours but for its case. The decoder takes
+// it for ours, and of [policy] and [Policy] keeps either.
+func checkKeyCase(path string, keys []toml.Key) error {
+	known := configKeys()
+	for _, key := range keys {
+		for i, word := range key {
+			if i == 1 && (key[0] == "identities" || key[0] == "accept") {
+				continue // a name of the owner's choice
+			}
+			at := slices.IndexFunc(known, func(k string) bool { return strings.EqualFold(k, word) })
+			if at >= 0 && known[at] != word {
+				return hintf(usagef("%s: unknown key %q", path, key[:i+1]), "did you mean %q?", known[at])
+			}
+		}
+	}
+	return nil
 }
 
 // override takes over what a more specific file says, key by key. A source of a

@@ -179,6 +179,7 @@ is allowed. Rules judge a message when it is queued or comes, not later.
 
 A rule with an unknown key, action or type, or about a peer whom nobody knows here
 by that name, is an error, and nothing goes out or comes in until it is corrected.
+So is one with an empty peer, type or direction. Keys are in lower case.
 
 A rule of [accept] without the digest of a profile is an error. One for a profile
 that is not enabled, or has another digest, matches no request: ace doctor says so.

@@ -28,13 +28,14 @@ type policyConfig struct {
 	origin string // file and key of the rules
 }
 
+// policyRule is a rule as it is written: nil is a key that is left out.
 type policyRule struct {
 	// Direction is out, which is the default, or in.
-	Direction string `toml:"direction"`
+	Direction *string `toml:"direction"`
 	// Type is a message type, or a pattern like "ace:commerce:*".
-	Type string `toml:"type"`
+	Type *string `toml:"type"`
 	// Peer is an ACE ID, a petname or @name@host.
-	Peer string `toml:"peer"`
+	Peer *string `toml:"peer"`
 	// Do is allow, ask or deny.
 	Do string `toml:"do"`
 }
@@ -55,17 +56,44 @@ func (p policyConfig) override(by policyConfig) policyConfig {
 func (p policyConfig) compile(known vocabulary) policy.Policy {
 	made := policy.Policy{ApprovalTTL: int64(p.ApprovalTTL.Duration / time.Second)}
 	for _, r := range p.Rules {
-		if msg, ok := known.messageType(r.Type); ok {
-			r.Type = msg.Type
+		rule := policy.Rule{Direction: policy.Direction(ruleValue(r.Direction)), Type: ruleValue(r.Type), Peer: ruleValue(r.Peer), Do: policy.Action(r.Do)}
+		if msg, ok := known.messageType(rule.Type); ok {
+			rule.Type = msg.Type
 		}
-		made.Rules = append(made.Rules, policy.Rule{Direction: policy.Direction(r.Direction), Type: r.Type, Peer: r.Peer, Do: policy.Action(r.Do)})
+		made.Rules = append(made.Rules, rule)
 	}
 	return made
+}
+
+func ruleValue(written *string) string {
+	if written == nil {
+		return ""
+	}
+	return *written
+}
+
+// emptyKey returns a key that is written without a value, "" for none. A template
+// that lacks the name of a peer must not make a rule about everybody.
+func (r policyRule) emptyKey() string {
+	switch {
+	case r.Direction != nil && *r.Direction == "":
+		return "direction"
+	case r.Type != nil && *r.Type == "":
+		return "type"
+	case r.Peer != nil && *r.Peer == "":
+		return "peer"
+	}
+	return ""
 }
 
 // check refuses rules that can never be followed. types are the types that a
 // message can have, nil where they are not known.
 func (p policyConfig) check(known vocabulary, types []string) error {
+	for i, r := range p.Rules {
+		if key := r.emptyKey(); key != "" {
+			return hintf(usagef("%s, rule %d: %s is empty", p.origin, i+1, key), "give it a value, or leave the key out: see ace help config")
+		}
+	}
 	err := p.compile(known).Check(types)
 	var bad *policy.BadRule
 	if !errors.As(err, &bad) {
