@@ -98,6 +98,7 @@ type listener struct {
 func runListen(ctx context.Context, a *app, o listenOptions) error {
 	l := &listener{app: a, o: o, daemon: a.newDaemon(o.silence()), began: make(chan struct{}), config: configFollower{app: a}}
 	a.heard = l.daemon.heard
+	l.config.stray = a.warnOfStrayRules(&a.conf, nil)
 	s, err := l.open(ctx)
 	if err != nil {
 		return a.streamError(err)

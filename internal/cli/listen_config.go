@@ -24,6 +24,7 @@ type configFollower struct {
 	seen    []os.FileInfo // of the files when they were last looked at, nil for one that is not there
 	loaded  []os.FileInfo // and when they were last read
 	refused string        // what the owner was told
+	stray   []string      // names with rules and no identity, of which the owner was told
 }
 
 // look takes over what the configuration says, and reports whether that is news. It
@@ -37,6 +38,9 @@ func (f *configFollower) look(ctx context.Context, s *session) (followed bool) {
 	}
 	f.loaded = files
 	now, err := f.load()
+	if err == nil {
+		f.stray = f.app.warnOfStrayRules(&now, f.stray)
+	}
 	next := f.app.conf.rules(now, s.id.name)
 	if err == nil && reflect.DeepEqual(next, f.app.conf) {
 		f.refused = ""

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/keystore"
 )
 
 // policyConfig is the policy in a configuration file: rules of which the first
@@ -195,6 +197,30 @@ func (s *session) warnOfPolicy(ctx context.Context) {
 	if err := s.checkPolicy(ctx); err != nil {
 		s.app.warn("%v; nothing goes out or comes in until the rule is corrected", err)
 	}
+}
+
+// warnOfStrayRules warns of the rules for identities that there are not, but for
+// those told of before, and returns the names of all. It is no error: an identity
+// may be yet to come, or be in another home.
+func (a *app) warnOfStrayRules(c *config, told []string) (stray []string) {
+	if len(c.Identities) == 0 {
+		return nil
+	}
+	names, err := keystore.List(a.identitiesDir())
+	if err != nil {
+		return told // whoever opens an identity tells of that
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Identities)) {
+		p := c.Identities[name].Policy
+		if len(p.Rules) == 0 || slices.Contains(names, name) {
+			continue
+		}
+		stray = append(stray, name)
+		if !slices.Contains(told, name) {
+			a.warn("%s apply to nobody: there is no identity %q; ace identity list shows the names", p.origin, name)
+		}
+	}
+	return stray
 }
 
 // policyError says where the rule stands that an error is about.

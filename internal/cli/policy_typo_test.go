@@ -24,3 +24,21 @@ func TestPolicyTyposAreRefused(t *testing.T) {
 	var conf config
 	must(t, conf.read(s.write("config.toml", `identities = {a = {policy = {rules = [{do = "ask"}, {do = "deny"}]}}, b.policy.rules = []}`)))
 }
+
+// Rules under a misspelt name held for nobody, and only doctor said so.
+func TestPolicyOfNoIdentityIsWarnedOf(t *testing.T) {
+	p := newPair(t)
+	const rules = ".policy]\nrules = [{do = 'deny'}]\n"
+	file := p.write("config.toml", "[identities.alcie"+rules+"[identities.bob"+rules)
+	r := p.try("--config", file, "--as", "alice", "send", p.bob, "hello")
+	if r.status != exitOK || !strings.Contains(r.err, "identities.alcie.policy") || strings.Contains(r.err, "identities.bob") {
+		t.Fatalf("status %d: %s", r.status, r.err)
+	}
+	l := p.listen(nil, "--config", file)
+	p.eventually("a warning at the start", func() bool { return strings.Contains(l.log.String(), "identities.alcie.policy") })
+	p.write("config.toml", "[identities.alcie"+rules+"[identities.bbo"+rules)
+	p.eventually("a warning of the change", func() bool { return strings.Contains(l.log.String(), "identities.bbo.policy") })
+	if n := strings.Count(l.log.String(), "identities.alcie.policy"); n != 1 {
+		t.Errorf("warned %d times", n)
+	}
+}

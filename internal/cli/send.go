@@ -85,6 +85,7 @@ func runSend(ctx context.Context, a *app, args []string, o sendOptions) error {
 	if err != nil {
 		return err
 	}
+	a.warnOfStrayRules(&a.conf, nil)
 	o.known = known
 	if err := o.checkType(id); err != nil {
 		return err
