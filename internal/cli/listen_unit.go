@@ -24,7 +24,8 @@ func newListenUnitCmd(a *app) *cobra.Command {
 manager of the user, or with --system for that of the machine. The options of the
 listening and its command go into the unit. A passphrase comes to it from
 --passphrase-file, as a credential of the service, or from --passphrase-command;
-never from the unit itself.
+never from the unit itself. The commands of --exec and --passphrase-command run in
+the folder in which the unit was printed, so print it in one that stays.
 
 The events go to the journal, without what peers wrote (--no-content). What a
 command of --exec prints goes there too.
@@ -83,6 +84,13 @@ func runListenUnit(a *app, o unitOptions, command []string) error {
 	if err != nil {
 		return err
 	}
+	folder, err := a.unitFolder(command)
+	if err != nil {
+		return err
+	}
+	if err := a.warnOfNoSource(id); err != nil {
+		return err
+	}
 	owner, target := "", "default.target"
 	if o.system {
 		u, err := user.Current()
@@ -98,7 +106,7 @@ func runListenUnit(a *app, o unitOptions, command []string) error {
 	if len(command) == 0 {
 		sandbox += "MemoryDenyWriteExecute=yes\n"
 	}
-	_, err = fmt.Fprintf(a.io.Out, listenUnit, id.name, line, config, credential, owner, sandbox, target)
+	_, err = fmt.Fprintf(a.io.Out, listenUnit, id.name, line, folder, config, credential, owner, sandbox, target)
 	return err
 }
 
@@ -134,7 +142,7 @@ func (o unitOptions) words(a *app, name string, command []string) (words []strin
 		if err != nil {
 			return nil, "", err
 		}
-		source, err := unitLine([]string{path})
+		source, err := unitPath(path)
 		if err != nil {
 			return nil, "", err
 		}
@@ -155,7 +163,7 @@ func (o unitOptions) words(a *app, name string, command []string) (words []strin
 }
 
 // handlerWords are those of the command of --exec. It is named by its path: systemd
-// starts units in another folder.
+// gives units another PATH.
 func (o handlerOptions) handlerWords(command []string) ([]string, error) {
 	if len(command) == 0 {
 		return nil, nil
@@ -199,6 +207,46 @@ func unitLine(words []string) (string, error) {
 	return strings.Join(quoted, " "), nil
 }
 
+// unitPath writes a path as the rest of a line, where systemd knows no quotes. It
+// would drop a space at the end, and join the next line to a backslash. Code:
+// invalid_argument for a path that cannot be written.
+func unitPath(path string) (string, error) {
+	if path != clean(path, false) || path != strings.TrimRight(path, " \t\\") {
+		return "", usagef("%q cannot be in a unit", path)
+	}
+	return strings.ReplaceAll(path, "%", "%%"), nil
+}
+
+// unitFolder has the commands of a unit run in this folder: any of their words may
+// be a path from here.
+func (a *app) unitFolder(command []string) (string, error) {
+	if len(command) == 0 && a.flags.passphrase.shell == "" {
+		return "", nil
+	}
+	dir, err := os.Getwd()
+	if err != nil {
+		return "", usagef("the current folder: %v", err)
+	}
+	if dir, err = unitPath(dir); err != nil {
+		return "", err
+	}
+	return "WorkingDirectory=" + dir + "\n", nil
+}
+
+// warnOfNoSource warns of a unit that cannot open the keys. It is printed all the
+// same: the configuration may get a source later.
+func (a *app) warnOfNoSource(id *identity) error {
+	if s := a.configuredSource(id.name); a.flags.passphrase.given() || s.given() || len(s.Command) > 0 {
+		return nil
+	}
+	sealed, err := id.store.Encrypted()
+	if sealed {
+		a.warn("this unit cannot start: the keys of %s need a passphrase, and a service has neither your terminal nor your ACE_PASSPHRASE; "+
+			"give --passphrase-file or --passphrase-command, or name a source in the configuration", id.name)
+	}
+	return err
+}
+
 // unitConfigDir sets the folder of the configuration where a service would read
 // another one: it would go by another policy. Code: invalid_argument for a folder
 // that cannot be written.
@@ -213,8 +261,8 @@ func unitConfigDir(dir string) (string, error) {
 	return `Environment="XDG_CONFIG_HOME=` + quote.Replace(dir) + "\"\n", nil
 }
 
-// listenUnit takes the name of the identity, the command line, the folder of the
-// configuration, the credential, the user, the rules and the target.
+// listenUnit takes the name of the identity, the command line, the working folder,
+// that of the configuration, the credential, the user, the rules and the target.
 const listenUnit = `[Unit]
 Description=ACE messages of %s
 Documentation=man:ace-listen(1)
@@ -225,7 +273,7 @@ After=network-online.target
 Type=notify
 NotifyAccess=main
 ExecStart=%s
-%s%s%sWatchdogSec=60
+%s%s%s%sWatchdogSec=60
 # A command of --exec that runs gets 10 seconds, and 5 more to end.
 KillMode=mixed
 TimeoutStopSec=30
