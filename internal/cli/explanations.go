@@ -78,7 +78,7 @@ func explanations() []explanation {
 		{delivery.ReasonNoIdentity, "the identity has no signing key in force, so the message waits", "delegate to a new key with ace identity delegate"},
 		{delivery.ReasonClock, "the peer's relay and yours refuse what is signed by the clock of this machine, so the message waits; that counts as no attempt", setClock},
 		{codeInternal, "a bug in ace", "report it with the report id"},
-		{handlerFailed, "the command of ace listen --exec did not exit with 0", "see what it printed, and ace inbox list --unhandled; it runs again by itself"},
+		{handlerFailed, "the command of ace listen --exec did not exit with 0, or was missing at the start", "see what it printed, and ace inbox list --unhandled; a listener runs it again by itself"},
 		{codeDeadline, "the time of --timeout passed; what is queued is still delivered", "run ace pull later, or wait longer with --timeout"},
 		{codeInterrupted, "a signal ended the command before its work was done", "nothing that was queued is lost: see ace outbox list before you run it again"},
 		{codeDeclined, "a question was answered with no, or nobody could be asked", "give --yes to answer yes without a question"},

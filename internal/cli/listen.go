@@ -52,6 +52,8 @@ The messages of one sender are handled in order: one that fails
 holds those behind it back, and those of nobody else. After --exec-attempts
 failures a message is given up and stays in ace inbox list --unhandled; the next
 ones go on. ace unack puts it before the command again, ace ack ends it.
+A command that is missing at the start is wrong usage. With --forever the status
+is 30 instead, so that a service manager tries again.
 
 A command has a process group of its own, which ends with it. It gets SIGTERM when
 its time is over, and SIGKILL 5 s later. What it prints goes to standard error,

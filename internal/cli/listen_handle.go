@@ -66,11 +66,19 @@ func (o *handlerOptions) check(args []string, dash int) error {
 	}
 	command, err := handler.Find(args)
 	if err != nil {
-		return usagef("--exec: %v", err)
+		return missingCommand{usagef("--exec: %v", err), err}
 	}
 	o.command = &command
 	return nil
 }
+
+// missingCommand is the wrong usage of naming a command that cannot be started.
+type missingCommand struct {
+	error
+	why error
+}
+
+func (e missingCommand) Unwrap() error { return e.error }
 
 // The events of the command that handles messages.
 type (

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -45,7 +47,13 @@ func (o *listenOptions) check(a *app, args []string, dash int) error {
 	if o.types, err = a.messageTypes(o.types); err != nil {
 		return err
 	}
-	return o.handlerOptions.check(args, dash)
+	err = o.handlerOptions.check(args, dash)
+	var missing missingCommand
+	if o.forever && errors.As(err, &missing) {
+		// Its disk may be mounted later, and no unit starts again after wrong usage.
+		return hintf(&statusError{exitLocal, handlerFailed, fmt.Errorf("--exec: %w", missing.why)}, "start it again when the command is there")
+	}
+	return err
 }
 
 func checkPoll(seconds int) error {

@@ -48,3 +48,14 @@ func TestListenUnitWithoutAPassphrase(t *testing.T) {
 		}
 	}
 }
+
+// A handler on a disk that was mounted late ended the node with a status for which
+// its unit does not start it again.
+func TestListenForeverWithoutItsHandler(t *testing.T) {
+	s := newStage(t)
+	for args, want := range map[string]int{"--forever": exitLocal, "--once": exitUsage, "--forever --exec-timeout 0": exitUsage} {
+		if r := s.try(strings.Fields("listen " + args + " --exec -- ./gone")...); r.status != want {
+			t.Errorf("%s: status %d: %s", args, r.status, r.err)
+		}
+	}
+}
