@@ -101,6 +101,11 @@ func runListen(ctx context.Context, a *app, o listenOptions) error {
 	l := &listener{app: a, o: o, daemon: a.newDaemon(o.silence()), began: make(chan struct{}), config: configFollower{app: a}}
 	a.heard = l.daemon.heard
 	l.config.stray = a.warnOfStrayRules(&a.conf, nil)
+	if o.forever { // the wait for a passphrase counts, which has no other end
+		var cancel context.CancelFunc
+		ctx, cancel = a.givenDeadline(ctx)
+		defer cancel()
+	}
 	s, err := l.open(ctx)
 	if err != nil {
 		return a.streamError(err)

@@ -17,7 +17,7 @@ func (l *listener) open(ctx context.Context) (*session, error) {
 		if !l.o.forever || !errors.As(err, &source) {
 			return s, err
 		}
-		if err.Error() != told {
+		if err.Error() != told && ctx.Err() == nil {
 			told = err.Error()
 			l.app.warn("%v; it is tried again every %d s", err, foreverSeconds)
 		}
@@ -25,7 +25,7 @@ func (l *listener) open(ctx context.Context) (*session, error) {
 		select {
 		case <-time.After(foreverSeconds * failpoint.Second()):
 		case <-ctx.Done():
-			return nil, context.Cause(ctx)
+			return nil, hintf(context.Cause(ctx), "the source of the passphrase has given none: ace doctor says why")
 		}
 	}
 }
