@@ -30,7 +30,8 @@ start and at least every hour it does what ace maintain does.
 With --json each event is one line; the first is "ready", the last "end" or
 "error". One process receives for an identity at a time, a second one exits with
 31; all other commands work beside it, and what they change of the identity holds
-for it from then on, as do changed rules of the configuration: see ace help config.
+for it after a second or two, as do changed rules of the configuration: see ace
+help config. Changed settings also wait for the commands of --exec that run.
 
 --no-content keeps what peers wrote out of the events: the body and thread ID of a
 message are null, and the note of a contact request is empty. The inbox and a
@@ -57,8 +58,10 @@ is 30 instead, so that a service manager tries again.
 
 A command has a process group of its own, which ends with it. It gets SIGTERM when
 its time is over, and SIGKILL 5 s later. What it prints goes to standard error,
-64 KB and 1000 lines of a run at most, or nowhere with --quiet. It gets no
-passphrase.`,
+64 KB and 1000 lines of a run at most, or nowhere with --quiet. No passphrase is
+passed to it, and on Linux only root can read the environment and memory of this
+process. But the command runs as you: it can read your files, a passphrase file
+too, and the environment of your other processes.`,
 		Example: `  ace listen --exec -- ./answer
   ace listen --forever --exec-json --exec-attempts 10 -- /usr/local/bin/handle
   ace listen --once --timeout 1h --json`,

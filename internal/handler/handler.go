@@ -113,6 +113,7 @@ type ended struct {
 // New returns a queue. Call Run.
 func New(c Config) *Queue {
 	sealFiles()
+	sealProcess()
 	c.Environ = scrubbed(c.Environ)
 	return &Queue{
 		Config: c, grace: graceMost, groups: groups{pids: map[int]bool{}}, news: make(chan struct{}, 1), results: make(chan ended),

@@ -3,6 +3,8 @@ package handler
 import (
 	"runtime"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // processGroup makes a run the leader of a group of its own, and ends it with this
@@ -16,4 +18,11 @@ func lockedToThread(f func()) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	f()
+}
+
+// sealProcess keeps the memory of this process from the runs, and with it the
+// environment of its start, which /proc shows whatever was unset since. A run does
+// not inherit that.
+func sealProcess() {
+	_ = unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0) // messages are handled also where a filter forbids it
 }

@@ -9,3 +9,6 @@ func processGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: 
 
 // lockedToThread runs f.
 func lockedToThread(f func()) { f() }
+
+// sealProcess does nothing here.
+func sealProcess() {}
