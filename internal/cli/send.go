@@ -238,6 +238,10 @@ func (s *session) awaitOutgoing(ctx context.Context, out core.Outgoing, wanted s
 	defer func() { stop(nil); <-retry }()
 	err := s.await(ctx, func(ctx context.Context) (bool, error) {
 		now, err := s.ViewOutgoing(ctx, out.MessageID)
+		if err == nil && now.State == core.StatePendingApproval {
+			// The store has it as held until some upkeep runs, however late it is.
+			now, err = s.OutboxEntry(ctx, out.MessageID)
+		}
 		if err != nil {
 			return false, err
 		}
