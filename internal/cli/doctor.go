@@ -95,6 +95,7 @@ func runDoctor(ctx context.Context, a *app, o doctorOptions) error {
 			return err
 		}
 	}
+	c.putClockFirst()
 	answer := c.answer()
 	if err := a.print(answer); err != nil {
 		return err

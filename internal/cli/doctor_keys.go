@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"slices"
 
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -30,6 +31,18 @@ func (c *checkup) examineKeys(context.Context) {
 		c.ok("signing_key", "The signing key is in force for %s.", count((d.NotAfter-c.now)/86400, "day"))
 	}
 	c.examineBudget()
+}
+
+// putClockFirst takes back the advice to delegate where the clock was found wrong:
+// the key may be in force, and the time of a new one would stay in the log.
+func (c *checkup) putClockFirst() {
+	wrong := slices.ContainsFunc(c.found, func(f *finding) bool { return f.Code == "clock" && f.Severity == severityProblem })
+	for _, f := range c.found {
+		if wrong && f.Code == "signing_key" && f.Fix != nil {
+			f.Fix = nil
+			f.advise("set the clock first, and run ace doctor again: the key may be in order, and a new one would carry the wrong time")
+		}
+	}
 }
 
 // examineBudget looks at the room that is left in the log. The room of two events

@@ -88,3 +88,15 @@ func TestOutboxByAClockAhead(t *testing.T) {
 		t.Errorf("%s", r)
 	}
 }
+
+// Doctor advised a new signing key, which a clock far ahead would have dated.
+func TestDoctorDelegatesByNoWrongClock(t *testing.T) {
+	s := besideRelay(t)
+	s.must("identity", "delegate", "--not-after", "100d")
+	for severity, ahead := range map[string]int64{severityWarning: 90 * day, severityProblem: 400 * day} {
+		s.ahead.Store(ahead)
+		if f := s.examine().has("signing_key", severity); f == nil || f.Fix != nil || !strings.Contains(orDash(f.Advice), "clock") {
+			t.Errorf("%s: %+v", severity, f)
+		}
+	}
+}
