@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/core/wire"
 )
 
 // faraway is a network with a time that each round trip takes, in nanoseconds.
@@ -115,8 +116,8 @@ func crowded(tx *store.Tx, peers, messages int, delegation string, now int64) er
 		peer := sender(i)
 		for _, err := range []error{
 			tx.SetContact(store.Contact{Peer: peer, State: "admitted", Profile: profile.TextID, Since: now}),
-			tx.SetPermit(peer, store.PermitIssued, store.Permit{Raw: permit, IssuedAt: now, ExpiresAt: now + 86400, Delegation: delegation}),
-			tx.SetPermit(peer, store.PermitHeld, store.Permit{Raw: permit, IssuedAt: now, ExpiresAt: now + 86400}),
+			tx.SetPermit(peer, store.PermitIssued, store.Permit{Raw: permit, IssuedAt: now, ExpiresAt: now + wire.MaxPermitLifetime, Delegation: delegation}),
+			tx.SetPermit(peer, store.PermitHeld, store.Permit{Raw: permit, IssuedAt: now, ExpiresAt: now + wire.MaxPermitLifetime}),
 			tx.PutPrekey(store.Prekey{ID: "o" + peer, Peer: peer, Slot: store.SlotOffered, PublicKey: key, Seed: seed, At: now}),
 			tx.PutPrekey(store.Prekey{ID: "u" + peer, Peer: peer, Slot: store.SlotInUse, PublicKey: key, Seed: seed, At: now}),
 			tx.SetHeldPrekey(peer, store.HeldPrekey{PublicKey: key, Timestamp: now}),
