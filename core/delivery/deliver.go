@@ -111,12 +111,8 @@ func (in *incoming) takeMessage(tx *store.Tx) error {
 
 // handOver puts a message into the inbox, while there is room.
 func (in *incoming) handOver(tx *store.Tx, m store.Message) error {
-	waiting, err := tx.CountUnhandled()
-	if err != nil {
+	if err := in.takeRoom(tx); err != nil {
 		return err
-	}
-	if waiting >= in.n.capacity {
-		return hold(fault.New(fault.ReceiverCapacity, "%d messages wait to be handled", waiting))
 	}
 	in.result.Message = &m
 	return tx.AddMessage(m)

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/prekey"
 	"github.com/ace-toolkit/ace/core/store"
@@ -20,6 +21,7 @@ type known struct {
 	pruned  bool // the seeds whose time has ended at now are deleted
 	peers   map[string]*knownPeer
 	seen    *seenTx
+	room    int64 // at least so many messages fit into the inbox
 }
 
 // knownPeer is what is known of one peer, each member nil until it is read.
@@ -42,6 +44,7 @@ func (n *Node) takeKnown(tx *store.Tx) (*known, error) {
 		k.own = n.id.State()
 	}
 	k.seen.tx = tx
+	k.room = 0 // the marks of handlers are not in the version
 	return k, err
 }
 
@@ -89,6 +92,23 @@ func (in *incoming) deleteEndedSeeds(tx *store.Tx) error {
 	}
 	in.known.pruned = true
 	return deleteEndedSeeds(tx, in.now)
+}
+
+// takeRoom is the capacity check of step 10. It counts only when the room that it found
+// the last time is used up.
+func (in *incoming) takeRoom(tx *store.Tx) error {
+	if in.known.room == 0 {
+		waiting, err := tx.CountUnhandled()
+		if err != nil {
+			return err
+		}
+		if waiting >= in.n.capacity {
+			return hold(fault.New(fault.ReceiverCapacity, "%d messages wait to be handled", waiting))
+		}
+		in.known.room = in.n.capacity - waiting
+	}
+	in.known.room--
+	return nil
 }
 
 // applyIssuer is the issuer rule of 04#peer-prekeys for a packet that opened
