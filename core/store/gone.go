@@ -29,14 +29,24 @@ func noteFiles(path string) (openedFiles, error) {
 }
 
 func (files openedFiles) check() error {
-	for name, opened := range files {
-		info, err := os.Stat(name)
-		if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(info, opened) {
-			err = ErrGone
-		}
-		if err != nil {
+	for name := range files {
+		if err := files.checkOne(name); err != nil {
 			return fault.Wrapf(fault.StorageFailed, err, "%s", name)
 		}
 	}
 	return nil
+}
+
+func (files openedFiles) checkOne(name string) error {
+	info, err := os.Stat(name)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(info, files[name]) {
+		return ErrGone
+	}
+	return err
+}
+
+// logLeftBehind reports whether the database has gone without its log. SQLite leaves
+// that as it is then, and would play it into whatever database is there next.
+func (s *Store) logLeftBehind() bool {
+	return s.files != nil && errors.Is(s.files.checkOne(s.path), ErrGone) && s.files.checkOne(s.path+"-wal") == nil
 }

@@ -24,6 +24,7 @@ var pragmas = []string{"busy_timeout(50)", "journal_mode(WAL)", "synchronous(FUL
 type pool struct {
 	uri, begin string
 	pragmas    []string
+	files      openedFiles        // that a further connection has to find
 	idle       chan *sqlconn.Conn // nil for one that is not open yet
 	once       sync.Once
 }
@@ -64,6 +65,9 @@ func (p *pool) take(ctx context.Context) (c *sqlconn.Conn, err error) {
 }
 
 func (p *pool) open() (*sqlconn.Conn, error) {
+	if err := p.files.check(); err != nil {
+		return nil, err
+	}
 	c, err := sqlconn.Open(p.uri, coded, p.pragmas...)
 	if err != nil {
 		return nil, err

@@ -135,6 +135,7 @@ func (s *Store) prepare(ctx context.Context) error {
 	if s.files, err = noteFiles(s.path); err != nil {
 		return err
 	}
+	s.reader.files = s.files
 	// A process that ended before its Scrub may have left deleted bytes behind.
 	s.scrub.Store(true)
 	if err := s.Scrub(ctx); err != nil || !rebuilt || s.scrub.Load() {
@@ -147,6 +148,9 @@ func (s *Store) prepare(ctx context.Context) error {
 func (s *Store) Close() error {
 	if s.closed.Swap(true) {
 		return nil
+	}
+	if s.logLeftBehind() {
+		s.scrub.Store(true) // which moves it into the file that is open
 	}
 	err := s.Scrub(context.Background())
 	s.reader.close()

@@ -8,10 +8,12 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
+const bobsStore = ".local/share/ace/identities/bob/store.db"
+
 // loseStore removes files of bob's store, by their endings.
 func (p *pair) loseStore(endings ...string) {
 	for _, ending := range endings {
-		must(p.t, os.RemoveAll(p.path(".local/share/ace/identities/bob/store.db"+ending)))
+		must(p.t, os.RemoveAll(p.path(bobsStore+ending)))
 	}
 }
 
@@ -49,4 +51,26 @@ func TestPullWithADamagedPin(t *testing.T) {
 		return tx.SetPin(alice, store.Pin{KEL: []byte("[]"), FetchedAt: time.Now().Unix()})
 	})
 	p.says(exitStorage, "ace doctor", "--as", "bob", "pull")
+}
+
+// The log of a store that was replaced stayed beside the other one, and was played into
+// it. It belongs to the file that was moved away.
+func TestStoreReplacedUnderAListener(t *testing.T) {
+	p := newPair(t)
+	path := p.path(bobsStore)
+	before := p.file(bobsStore)
+	l := p.listen(nil, "--no-maintain")
+	l.prints(p.send("one"))
+	l.prints(p.send("two")) // no seed is deleted for it, so that it stays in the log
+	must(t, os.Rename(path, path+".away"))
+	must(t, os.WriteFile(path, []byte(before), 0o600))
+	p.send("three")
+	l.ends(exitStorage)
+	if got := p.unhandled(); got != "" {
+		t.Errorf("the older store has %q", got)
+	}
+	must(t, os.Rename(path+".away", path))
+	if got := p.unhandled(); got != "one\ntwo" {
+		t.Errorf("the one that was moved away has %q", got)
+	}
 }

@@ -1,0 +1,30 @@
+package store
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/ace-toolkit/ace/core/suite"
+)
+
+// No further connection is opened to a store that is gone: it would make an empty file
+// that others can read, which keeps the next process from starting.
+func TestGoneStoreIsNotMadeAgain(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "ace", "store.db")
+	s, err := Open(t.Context(), path, suite.NewSeed())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if err := os.Remove(path); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.View(t.Context(), func(*Tx) error { return nil }); !errors.Is(err, ErrGone) {
+		t.Errorf("read: %v", err)
+	}
+	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("there is a file again: %v", err)
+	}
+}
