@@ -132,7 +132,7 @@ func (e *Endpoint) drain(ctx context.Context, most int, on func(Event)) (PullRep
 	report.Fetched = pulled.Fetched
 	report.Held = pulled.Last == delivery.Hold
 	report.Retrying = pulled.Last == delivery.Retry
-	if report.Retrying && pulled.Ended && pulled.Code.Category() == fault.Local {
+	if report.Retrying && pulled.Code.Category() == fault.Local {
 		report.Stopped = pulled.Code
 	}
 	return report, err

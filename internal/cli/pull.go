@@ -109,7 +109,7 @@ func runPull(ctx context.Context, a *app, most int) error {
 		return pullEnded(ctx, err)
 	}
 	if r.Stopped != "" {
-		return hintf(fault.New(r.Stopped, "a packet could not be processed here, and waits at the relay with all behind it"), "ace doctor looks at the store and the keys")
+		return hintf(fault.New(r.Stopped, "a packet could not be processed here, and waits at the relay"), "ace doctor looks at the store and the keys")
 	}
 	return a.print(pullAnswer{
 		Fetched: r.Fetched, Messages: r.Delivered, Duplicates: r.Duplicates, Receipts: r.Receipts,
