@@ -116,16 +116,35 @@ func runSend(ctx context.Context, a *app, args []string, o sendOptions) error {
 // contact, and one that was queued with the same --request-id is completed as it
 // was then.
 func (a *app) enqueue(ctx context.Context, s *session, peer string, body wire.Value, o sendOptions) (core.Outgoing, error) {
-	earlier, again, err := s.Requested(ctx, peer, o.requestID)
+	if out, again, err := s.enqueueAgain(ctx, peer, body, o); err != nil || again {
+		return out, err
+	}
+	ready, err := a.readyToSend(ctx, s, peer, body, o)
 	if err != nil {
 		return core.Outgoing{}, err
 	}
-	if again {
-		body = o.repeats(earlier, body)
-	} else if body, err = a.readyToSend(ctx, s, peer, body, o); err != nil {
-		return core.Outgoing{}, err
+	out, err := s.Enqueue(ctx, o.message(peer, ready))
+	if errors.Is(err, fault.InvalidArgument) { // another process may have been first
+		if out, again, err := s.enqueueAgain(ctx, peer, body, o); again {
+			return out, err
+		}
 	}
-	return s.Enqueue(ctx, core.OutMessage{To: peer, Type: o.messageType, ThreadID: o.thread, Body: body, RequestID: o.requestID})
+	return out, err
+}
+
+// enqueueAgain reports whether a message has the --request-id, and returns it if this
+// one says the same.
+func (s *session) enqueueAgain(ctx context.Context, peer string, body wire.Value, o sendOptions) (out core.Outgoing, again bool, err error) {
+	if out, again, err = s.Requested(ctx, peer, o.requestID); err != nil || !again {
+		return out, false, err
+	}
+	body = o.repeats(out, body)
+	out, err = s.Enqueue(ctx, o.message(peer, body))
+	return out, true, err
+}
+
+func (o *sendOptions) message(peer string, body wire.Value) core.OutMessage {
+	return core.OutMessage{To: peer, Type: o.messageType, ThreadID: o.thread, Body: body, RequestID: o.requestID}
 }
 
 // readyToSend asks the policy, and for contact, and returns the body of the message.
