@@ -15,8 +15,13 @@ func newAckCmd(a *app) *cobra.Command {
 		Long: `Mark received messages as handled, which is the same as read: no handler of ace
 listen --exec gets them any more, and they make room for others. The mark is
 yours alone; the sender and the relay hear nothing of it. ace unack takes it away.
-The start of a message ID is enough, at least 8 characters.`,
-		Example: "  ace inbox list --unhandled --json | ./handle && ace ack --all",
+The start of a message ID is enough, at least 8 characters.
+
+--all also marks what has come since you last looked: a script names the messages
+that it has handled.`,
+		Example: `  for id in $(ace inbox list --unhandled --jq '.[].message_id'); do
+    ace read "$id" --json | ./handle && ace ack "$id"
+  done`,
 	}
 	o.addFlags(a, c)
 	c.Flags().BoolVar(&o.all, "all", false, "every message that has no mark")

@@ -60,3 +60,26 @@ func TestPermitsAheadOfTheClock(t *testing.T) {
 		t.Error(out)
 	}
 }
+
+// A new key leaves each backup behind the log. What it holds is not lost by that.
+func TestAdviceAboutABackupOfAnOlderKey(t *testing.T) {
+	oneThing(t)
+	p := newPair(t)
+	mustWrite(t, p.path("pass"), "a long passphrase\n")
+	backup, pass, home := p.path("backup"), "--backup-passphrase-file="+p.path("pass"), "--home="+p.path("new")
+	p.must("--as", "alice", "identity", "backup", "create", "-o", backup, "--include", "store", pass)
+	p.says(exitOK, "make a new backup", "--as", "alice", "identity", "delegate", "--yes")
+	p.says(exitNotAuthentic, "restore --offline", home, "identity", "backup", "restore", backup, pass)
+	p.must(home, "identity", "backup", "restore", backup, pass, "--offline")
+	p.must(home, "identity", "recover", "--yes", "--next-root", p.path(".config/ace-recovery/alice.next-root"), "--new-next-root-out", p.path("next"))
+	p.says(exitOK, "relayed", home, "send", p.bob, "back")
+}
+
+// A listener needs the passphrase again at the next signing key, maybe months later.
+func TestAdviceAboutAListenerWithTheOldPassphrase(t *testing.T) {
+	oneThing(t)
+	p := newPair(t)
+	mustWrite(t, p.path("pass"), "a long passphrase\n")
+	p.listen(nil)
+	p.says(exitOK, "start it again with the new passphrase", "identity", "passphrase", "bob", "--new-passphrase-file", p.path("pass"))
+}

@@ -7,6 +7,9 @@ import (
 	"github.com/ace-toolkit/ace/core/ownerfile"
 )
 
+// receiveLock is the ending of the file beside a store that who receives has locked.
+const receiveLock = "-receive.lock"
+
 // examineLocks tells who holds what only one process may have.
 func (c *checkup) examineLocks(context.Context) {
 	before := len(c.found)
@@ -18,7 +21,7 @@ func (c *checkup) examineLocks(context.Context) {
 	if c.name != "" {
 		dir := c.identityDir(c.name)
 		locks = append(locks, lock{"changes of " + c.name, filepath.Join(dir, "identity.lock")},
-			lock{"receiving", filepath.Join(dir, storeFile+"-receive.lock")}, lock{"handlers", filepath.Join(dir, storeFile+"-handlers.lock")})
+			lock{"receiving", filepath.Join(dir, storeFile+receiveLock)}, lock{"handlers", filepath.Join(dir, storeFile+"-handlers.lock")})
 	}
 	for _, l := range locks {
 		c.examineLock(l.what, l.path)

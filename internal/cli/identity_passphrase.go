@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/audit"
+	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -30,8 +31,9 @@ Whatever happens on the way, all keys are under the old passphrase or all under
 the new one.
 
 The next root keeps its own passphrase, unless its file is named with --next-root:
-then it gets the new one too, after the keys. A process that runs has its keys
-open and is not disturbed. Backups keep the passphrase they were made with.`,
+then it gets the new one too, after the keys. A listener that runs has its keys open,
+but needs the passphrase again for the next signing key: start it again with the
+new one. Backups keep the passphrase they were made with.`,
 		Example: `  ace identity passphrase
   ace identity passphrase work --passphrase-file old --new-passphrase-file new`,
 		ValidArgsFunction: a.complete(1, identityValues),
@@ -119,6 +121,9 @@ func runIdentityPassphrase(ctx context.Context, a *app, args []string, o passphr
 	}
 	if fresh == nil {
 		a.warn("no passphrase: the keys of %s are protected by the mode of their files alone", id.name)
+	}
+	if _, runs, _ := ownerfile.Held(id.storePath() + receiveLock); runs && fresh != nil {
+		a.warn("a listener runs for %s: start it again with the new passphrase, or it ends at the next signing key", id.name)
 	}
 	return a.print(answer)
 }

@@ -372,6 +372,7 @@ func (r *renewal) renewed(ctx context.Context, o renewOptions, event audit.Event
 	if err != nil {
 		answer.ToCome = append([]string{"the publication, which failed: ace --as " + r.id.name + " publish"}, answer.ToCome...)
 	}
+	defer r.a.say("make a new backup if you keep one: those of before lack this key, and need the next root to be of use")
 	return errors.Join(r.a.print(answer), withHint(err, "the new keys are in force here and kept; publish them with ace --as %s publish", r.id.name))
 }
 

@@ -201,7 +201,7 @@ func (r *restoring) compare(ctx context.Context, c *keystore.BackupContents) (st
 }
 
 // behindHint helps with an installation that is not the newest one.
-const behindHint = "another installation went on after the backup: use that one, or take the identity back with the next root (ace identity recover)"
+const behindHint = "another installation went on after the backup: use that one, or take the identity back with the next root (ace identity recover); ace identity backup restore --offline before that keeps the contacts and messages of the backup"
 
 // settleRestored is done before the first thing a restored identity does at its
 // relay: it makes sure that nobody knows of events that the log lacks, and
