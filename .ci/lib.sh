@@ -39,7 +39,7 @@ beside() {
   set -m
   (
     set +m
-    renice -n 10 -p "$BASHPID" >/dev/null
+    renice -n 10 -p "$BASHPID" >/dev/null || true # it may be lower already
     "$@"
   ) >"$WORK/lane.${#lanes[@]}" 2>&1 &
   lanes+=($!)
