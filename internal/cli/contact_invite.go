@@ -225,7 +225,7 @@ type importAnswer struct {
 }
 
 func (r importAnswer) text(p *page) {
-	p.line("%s lets you ask for contact until %s", p.peer(r.ACEID, r.PeerName), p.timeOr(r.HeldPermitExpiresAt))
+	p.line("%s lets you ask for contact; its permit ends %s", p.peer(r.ACEID, r.PeerName), p.timeOr(r.HeldPermitExpiresAt))
 	p.line("ask with ace connect %s", r.ACEID)
 }
 

@@ -148,7 +148,7 @@ func (r whyAnswer) sentence(p *page, peer string, way policy.Direction, w whyRea
 	case core.WhyPermitVoid:
 		return fmt.Sprintf("The permit you hold of %s is void: it was signed with another key than the one in force. If it still holds you as admitted, its next upkeep sends another, and ace pull fetches that. Upkeep does so only once: if none comes, ask it to run ace permit renew, which sends another.", peer)
 	case core.WhyRequestSent:
-		return fmt.Sprintf("Your contact request waits for an answer until %s: ace pull fetches it.", at)
+		return fmt.Sprintf("Your contact request waits for an answer, and ends %s: ace pull fetches the answer.", at)
 	case core.WhyRequestUnsent:
 		return "Your contact request was taken by no relay and is not sent again by itself: ace connect asks again."
 	case core.WhyLogTooLong:
@@ -186,9 +186,9 @@ func (r whyAnswer) sentence(p *page, peer string, way policy.Direction, w whyRea
 		}
 		return fmt.Sprintf("%s has no permit of yours that is valid: ace connect sends one with another request.", peer)
 	case core.WhyPermitOutstanding:
-		return fmt.Sprintf("%s still holds a permit of yours until %s, which admits it with its next retry.", peer, at)
+		return fmt.Sprintf("%s still holds a permit of yours, which ends %s and admits it with its next retry.", peer, at)
 	case core.WhyRequestWaiting:
-		return fmt.Sprintf("%s asks for contact until %s: ace contact accept or reject decides.", peer, at)
+		return fmt.Sprintf("%s asks for contact, and the request ends %s: ace contact accept or reject decides.", peer, at)
 	case core.WhyOpenToRequests:
 		return fmt.Sprintf("%s is a stranger and may only ask for contact.", peer)
 	case core.WhyPolicyAsks:
