@@ -27,59 +27,38 @@ func (s *settling) send(ctx context.Context, entries []*taken, beside bool) *sen
 
 func (s *sending) post(entries []*taken) {
 	defer close(s.sent)
-	for i := range entries {
-		s.sent <- s.postFirst(entries[i:])
+	for _, t := range entries {
+		s.sent <- s.postOne(t)
 	}
 }
 
-// sealAtOnce is how many receipts are sealed before they are posted. Each errand behind a
-// signature wakes a core that has gone to sleep meanwhile; errands in a row find it awake.
-const sealAtOnce = 16
-
-// postFirst has the receipt of the first entry posted by an errand. It is sealed here: in
-// the goroutine of one, with a stack that has to grow first, a signature is dearer.
-func (s *sending) postFirst(entries []*taken) error {
-	t := entries[0]
-	if t.receipt == nil {
-		return nil
-	}
-	if t.receipt.sealed == nil {
-		if err := s.seal(t); err != nil {
-			return receiptFailure(s.ctx, err)
-		}
-		for _, behind := range entries[1:min(sealAtOnce, len(entries))] {
-			_ = s.seal(behind) // one that fails is tried again in its turn
-		}
-	}
-	return s.outside.do(s.ctx, s.errand(t))
-}
-
-// seal seals the receipt of an entry, unless its errand would not be run.
-func (s *sending) seal(t *taken) error {
-	if t.receipt == nil || t.receipt.sealed != nil {
-		return nil
-	}
-	if err := s.outside.refusal(s.errand(t)); err != nil {
-		return err
-	}
-	return s.n.sealReceipt(t.receipt)
-}
-
-func (s *sending) errand(t *taken) *errand {
+// postOne seals a receipt here and has it posted by an errand: in the goroutine of one,
+// with a stack that has to grow first and often on the other core, a signature is dearer.
+func (s *sending) postOne(t *taken) error {
 	r := t.receipt
-	return s.outside.receipt(t.entry, r.to.id, r.to.agent.Relays, func(ctx context.Context) error {
+	if r == nil {
+		return nil
+	}
+	e := s.outside.receipt(t.entry, r.to.id, r.to.agent.Relays, func(ctx context.Context) error {
 		return receiptFailure(ctx, s.n.postReceipt(ctx, r))
 	})
+	if err := s.outside.refusal(e); err != nil {
+		return err
+	}
+	if err := s.n.sealReceipt(r); err != nil {
+		return receiptFailure(s.ctx, err)
+	}
+	return s.outside.do(s.ctx, e)
 }
 
 // next waits for the receipt of the next entry and returns that entry.
 func (s *sending) next() (*taken, error) {
-	left := s.left
-	s.left = left[1:]
+	t := s.left[0]
+	s.left = s.left[1:]
 	if s.sent == nil {
-		return left[0], s.postFirst(left)
+		return t, s.postOne(t)
 	}
-	return left[0], <-s.sent
+	return t, <-s.sent
 }
 
 // stop ends the posting, and returns when it has ended.
