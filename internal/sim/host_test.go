@@ -64,6 +64,7 @@ type host struct {
 	rivalry      bool            // another process of it is at work
 	raced        bool            // one was, in this step
 	unregistered bool            // at its relay
+	unsure       bool            // its disk has failed: a commit that was refused may show after a death
 	withdrew     bool            // it has been
 	awaited      bool            // something may be queued for it
 	keys         map[string]bool // IDs of the prekeys it ever held, by this store
@@ -327,6 +328,7 @@ func (h *host) look() {
 	}
 	h.looked = h.disk.written
 	if h.disk.failed {
+		h.unsure = true
 		clear(h.issued) // what could not be written
 		clear(h.lookups)
 	}
@@ -377,6 +379,8 @@ func (h *host) expect(what string, err error, codes ...fault.Code) {
 	case h.raced && refusedAs(err, fault.StaleDescriptor): // another process has published a later one
 	case h.excused() && h.withdrew && refusedAs(err, fault.StaleDescriptor): // it has forgotten what was published before, which nobody served since
 	case h.w.anyExcused() && code == fault.StaleDescriptor: // by a peer that has forgotten what was seen of it
+	case code == fault.KELConflict && (what == "decide" || what == "accept") && h.w.anyRecovered(): // a request of before the fork
+	case code == fault.InvalidAuthorization && h.seesADescriptorEnded():
 	case (h.rivalry || h.listening) && code == fault.LockBusy:
 	case h.disk.failed && (code == fault.StorageFailed || code == fault.LockBusy):
 	case !h.w.calm && (slices.Contains(ofNetwork, code) || refusedAs(err, relayapi.Replay)):

@@ -101,7 +101,7 @@ func (w *world) carry(c *call) (*http.Response, error) {
 		return nil, errNetwork
 	}
 	h.answered(c, res, err)
-	if c.url.Path == "/v1/inbox" && h.asleep > 0 && err == nil && res.StatusCode == http.StatusOK {
+	if c.url.Path == "/v1/inbox" && h.asleep > 0 && !h.rivalry && err == nil && res.StatusCode == http.StatusOK {
 		w.now += h.asleep
 		h.asleep = 0
 	}
@@ -255,11 +255,13 @@ func (w *world) serve(c *call) *http.Response {
 	return res
 }
 
-// show notes that an entry was shown to a host, which then has a receipt to send.
+// show notes that an entry was shown to a host, which then has a receipt to send: one for
+// the entry, which comes again while another before it is to be fetched again.
 func (h *host) show(e relayapi.Entry) {
+	again := h.fetches[e.StreamID] > 0
 	h.shown[e.StreamID] = e.Packet
 	h.fetches[strings.Clone(e.StreamID)]++ // not with the page
-	if p, err := packet.DecodeValue(e.Packet); err == nil {
+	if p, err := packet.DecodeValue(e.Packet); err == nil && !(again && h.receipted[p.MessageID]) {
 		delete(h.receipted, p.MessageID)
 		delete(h.routeless, p.MessageID)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/profile/delegation"
@@ -104,6 +105,7 @@ func outboxStates(h *host, before, after *view) string {
 		case was == nil:
 		case was.Attempts > e.Attempts || was.Attempts > 0 && was.FirstAttemptAt != e.FirstAttemptAt && !datedAnew(was, e):
 			return fmt.Sprintf("%s had %d attempts, and now %d", e.MessageID, was.Attempts, e.Attempts)
+		case was.State == store.PendingApproval && e.Abandoned && h.owner.approved[e.MessageID]: // both in one step
 		case was.State != e.State && !slices.Contains(next[was.State], e.State):
 			return fmt.Sprintf("%s was %s and is %s", e.MessageID, was.State, e.State)
 		}
@@ -156,6 +158,9 @@ func delaysGrow(h *host, before, after *view) string {
 			delay = 60 << (e.Attempts - 1)
 		}
 		delay = max(delay, h.retryAfter[nthAttempt{e.MessageID, e.Attempts}])
+		if h.unsure && e.Attempts == 1 && e.NextAttemptAt == e.FirstAttemptAt+delay {
+			continue // it may be of an earlier step
+		}
 		// It was made at some time of this step.
 		if waits := e.NextAttemptAt - h.clock(); waits < delay-(h.w.now-h.w.began) || waits > max(delay, maxRetryAfter) {
 			return fmt.Sprintf("%s waits %d s after attempt %d", e.MessageID, waits, e.Attempts)
@@ -249,11 +254,17 @@ func offersMove(h *host, before, after *view) string {
 
 func takenInTime(h *host, before, after *view) string {
 	for key := range after.seen {
-		if _, was := before.seen[key]; !was && !inTime(h.w.packets[key.id], h.clock()) {
+		if _, was := before.seen[key]; !was && !inTime(h.w.packets[key.id], h.clock()) && !beforeAWait(h, key.id) {
 			return key.id
 		}
 	}
 	return ""
+}
+
+// beforeAWait reports whether a packet was in time at the start of a step in which nobody
+// slept, but a listener may have waited.
+func beforeAWait(h *host, id string) bool {
+	return h.w.now-h.w.began <= maxSlow && inTime(h.w.packets[id], h.w.began+h.skew)
 }
 
 // lookupsPin: a lookup that was answered leaves the log it showed pinned, unless
@@ -577,15 +588,15 @@ func prekeysKept(h *host, before, after *view) string {
 }
 
 // prekeysEnd: opening a packet deletes every seed whose time has ended. That one
-// was opened and committed shows in the seen store. The clock may have passed
-// some seconds since, with the network: none here.
+// was opened and committed shows in the seen store. That was at some time of this
+// step.
 func prekeysEnd(h *host, before, after *view) string {
 	if len(after.seen) <= len(before.seen) {
 		return ""
 	}
 	for peer, kept := range after.prekeys {
 		for _, k := range kept {
-			if k.Slot != store.SlotCurrent && h.clock()-k.At >= wire.OfflineWindowSeconds {
+			if k.Slot != store.SlotCurrent && h.w.began+h.skew-k.At >= wire.OfflineWindowSeconds {
 				return fmt.Sprintf("a %s key of %q is %d s old", k.Slot, peer, h.clock()-k.At)
 			}
 		}
@@ -648,6 +659,27 @@ func (h *host) renewed(peer string) bool { return h.rotated || h.w.other(peer).r
 
 func (w *world) anyRotated() bool {
 	return slices.ContainsFunc(w.hosts, func(h *host) bool { return h.rotated })
+}
+
+func (w *world) anyRecovered() bool {
+	return slices.ContainsFunc(w.hosts, func(h *host) bool { return h.recovered })
+}
+
+// seesADescriptorEnded reports whether that of a peer has ended by the clock of a host,
+// and not yet by that of the relays.
+func (h *host) seesADescriptorEnded() (ended bool) {
+	for _, peer := range h.w.hosts {
+		peer.read(func(tx *store.Tx) error {
+			own, ok, err := tx.Own(store.OwnDescriptor)
+			if err != nil || !ok {
+				return err
+			}
+			agent, err := descriptor.DecodeStored(own.Raw)
+			ended = ended || err == nil && h.w.began < agent.ExpiresAt && agent.ExpiresAt <= h.clock()
+			return err
+		})
+	}
+	return ended
 }
 
 func (w *world) anyExcused() bool { return slices.ContainsFunc(w.hosts, (*host).excused) }

@@ -230,6 +230,9 @@ func (w *world) mustHaveEnded(hopeful []hope) {
 		return
 	}
 	for _, m := range hopeful {
+		if m.from.restored && !m.from.opensReceiptsOf(w.other(m.to)) {
+			continue // the peer has fetched the descriptor of a lost prekey since
+		}
 		if e := m.from.view.entry(m.id); e.State != store.Delivered {
 			w.violate("a message is delivered once the faults have stopped", "06#outbox-sender",
 				"%s of %s is %s after %d attempts, the last failed with %q", m.id, m.from.name, e.State, e.Attempts, e.LastError)

@@ -97,11 +97,33 @@ func playShare(t *testing.T, first uint64, count int) tally {
 // steps as still break the same rule.
 func report(t *testing.T, stages *stages, p plan, w *world) {
 	again := fmt.Sprintf("go test ./internal/sim -run 'TestSim$' -seed %d -v", p.seed)
+	// A test tells of its errors at its end, and a long round may be ended by hand.
+	fmt.Printf("seed %d broke %s\n", p.seed, w.broken)
 	if *reduce && p.keep == nil {
 		p, w = reduced(t, stages, p, w)
 		again += " -keep " + stepList(p.keep)
 	}
 	t.Errorf("seed %d broke %s\n%s\n\nagain: %s", p.seed, w.broken, strings.Join(w.trace, "\n"), again)
+}
+
+// TestWorldsThatBrokeARule plays those again that a long round has found.
+func TestWorldsThatBrokeARule(t *testing.T) {
+	stages := newStages(t)
+	for _, seed := range []uint64{
+		500222, 502838, 503606, // receipts that were sealed ahead left under a replaced key
+		501416, 506230, 506283, 507155, // a receipted entry is fetched again behind another
+		500990, 501860, 505655, // a held request is of before its sender's recovery
+		502590, 506392, // a descriptor has ended by a clock that is ahead
+		502637, // approved and abandoned in one step
+		503071, // a commit whose sync failed shows after a death
+		504545, // a seed ends later in the step than the last packet is opened
+		508880, // a peer fetches the descriptor that a store which was put back cannot open
+		508928, // the sleep of one process fell on another
+	} {
+		if w := play(t, stages, drawPlan(seed)); w.broken != nil {
+			t.Errorf("seed %d broke %s", seed, w.broken)
+		}
+	}
 }
 
 // TestSimIsDeterministic: a failure that is seen once can be seen again.
