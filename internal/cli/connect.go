@@ -63,7 +63,7 @@ func runConnect(ctx context.Context, a *app, typed string, o connectOptions) err
 			return err
 		}
 		if o.wait {
-			if c, err = s.awaitPermit(ctx, peer); err != nil {
+			if c, err = s.awaitPermit(ctx, peer, stateAdmitted); err != nil {
 				return stillAsked(err)
 			}
 		}
@@ -113,15 +113,16 @@ func (s *session) blocks(ctx context.Context, peer string) bool {
 }
 
 // awaitPermit receives until the peer, who has been asked, has given a permit
-// to send to it. A refusal takes the peer out of the admission table.
-func (s *session) awaitPermit(ctx context.Context, peer string) (core.Contact, error) {
+// to send to it and is in one of the states: that of an invitation is held before any
+// answer. A refusal takes the peer out of the admission table.
+func (s *session) awaitPermit(ctx context.Context, peer string, states ...string) (core.Contact, error) {
 	var found core.Contact
 	err := s.await(ctx, func(ctx context.Context) (done bool, err error) {
 		found, done, err = s.permitted(ctx, peer)
 		if err == nil && found.State == "" {
 			err = fault.New(fault.DeliveryRejected, "the peer declined the contact request")
 		}
-		return done, err
+		return done && slices.Contains(states, found.State), err
 	})
 	return found, err
 }

@@ -60,3 +60,18 @@ func TestWhyBehindTheEndOfTheKey(t *testing.T) {
 		t.Errorf("advised what needs a signature:\n%s", got)
 	}
 }
+
+// The permit of an invitation was taken for the answer to the request (05#invitations
+// step 3).
+func TestConnectWaitsBehindAnInvitation(t *testing.T) {
+	oneThing(t)
+	p := newPair(t)
+	carl := p.must("init", "--yes", "--name", "carl", "--relay", "dev", "--jq", ".ace_id")
+	p.must("--as", "bob", "contact", "invite", carl, "-o", p.path("invitation"))
+	p.must("--as", "carl", "contact", "import", p.path("invitation"))
+	if r := p.try("--as", "carl", "connect", p.bob, "--wait", "--timeout", "1s"); r.status == exitOK {
+		t.Errorf("nobody has answered: %+v", r)
+	}
+	p.listen(nil)
+	p.says(exitOK, "admitted", "--as", "carl", "connect", p.bob, "--wait")
+}

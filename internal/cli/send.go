@@ -182,7 +182,7 @@ func (a *app) connectFirst(ctx context.Context, s *session, peer string, o sendO
 		return err
 	}
 	a.say("asked for contact; waiting for the answer")
-	_, err = s.awaitPermit(ctx, peer)
+	_, err = s.awaitPermit(ctx, peer, statePending, stateAdmitted)
 	if errors.Is(err, errDeadline) {
 		return hintf(err, "nothing was queued; the request waits at the peer, so run the same command again later")
 	}
