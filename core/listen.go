@@ -31,7 +31,7 @@ const resendSeconds = 1
 // Listen follows the inbox until ctx ends, which is a nil error, and reports
 // each event, in order, after it is durable. It holds the receive lock. Codes:
 // lock_busy, which names the holder, relay_unavailable after ten failures in a
-// row (07#client-rules), not_registered when a registration does not help,
+// row (07#client-rules), not_registered when registering does not help,
 // storage_failed.
 func (e *Endpoint) Listen(ctx context.Context, on func(Event)) (err error) {
 	release, err := e.lockListening()
@@ -63,11 +63,10 @@ type listening struct {
 	reading *delivery.Reading
 	began   bool   // the first page of the inbox is read
 	through string // stream ID of the last entry acknowledged, "" for none
-	// registered says that a registration has not led to a stream yet: another would
-	// not help.
-	registered bool
-	refetched  bool // since the last entry was acknowledged
-	connected  bool // as it was told
+
+	registrations int  // since the last stream or acknowledgement
+	refetched     bool // since the last entry was acknowledged
+	connected     bool // as it was told
 
 	again  *refetch    // what the stream goes on in spite of, nil for nothing
 	due    *time.Timer // until then
@@ -102,15 +101,51 @@ func (l *listening) run(ctx context.Context) error {
 			if err := sleep(ctx, delay); err != nil {
 				return err
 			}
-		case !l.registered && l.needsRegistration(ctx, err):
-			l.registered = true
-			if err := l.registerAgain(ctx); err != nil {
+		case l.registrations < mostRegistrations && l.needsRegistration(ctx, err):
+			l.registrations++
+			if err := l.comeBack(ctx); err != nil {
 				return err
 			}
 		default:
 			return err
 		}
 	}
+}
+
+// comeBack registers, and waits out what may pass as for a stream: a relay that has
+// just lost its store is likely to be restarted, or to have all its clients ask at once.
+func (l *listening) comeBack(ctx context.Context) error {
+	reconnect := relayclient.NewReconnect(delivery.InboxStart)
+	for {
+		err := l.registerAgain(ctx)
+		if ctx.Err() != nil || fault.CodeOf(err).Category() != fault.Transient {
+			return err
+		}
+		delay, over := backOff(reconnect, err)
+		if over != nil {
+			return over
+		}
+		l.retrying(err, delay)
+		if err := sleep(ctx, delay); err != nil {
+			return err
+		}
+	}
+}
+
+// backOff counts a failure that may pass and returns the seconds to wait for that, or
+// the error after ten in a row (07#client-rules).
+func backOff(r *relayclient.Reconnect, err error) (seconds int64, ended error) {
+	var f *fault.Error
+	ending := relayclient.Ending{}
+	if errors.As(err, &f) {
+		ending.RetryAfter = f.RetryAfter
+	}
+	delay, over := r.Next(ending)
+	if over != nil {
+		return 0, fault.Wrapf(fault.CodeOf(over), err, "%v, the last with", over)
+	}
+	const longest = 1 << 32 // seconds; more would overflow a Duration
+	return min(delay, longest), nil
 }
 
 func (l *listening) refetchDelay(r *refetch) int64 {
@@ -198,14 +233,14 @@ func (l *listening) begin(ctx context.Context, entries int) {
 }
 
 func (l *listening) processed(through string) {
-	l.through, l.refetched = through, false
+	l.through, l.refetched, l.registrations = through, false, 0
 	l.on(Event{Kind: EventCursor, Cursor: through})
 }
 
 func (l *listening) handle(ctx context.Context, e relayclient.Event) (processed bool, err error) {
 	switch e.Type {
 	case relayapi.EventConnected:
-		l.registered = false
+		l.registrations = 0
 		if !l.connected {
 			l.connected = true
 			l.on(Event{Kind: EventConnection, Connection: &ConnectionEvent{State: "connected"}})

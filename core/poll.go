@@ -134,17 +134,11 @@ func (p *polling) succeed() {
 // fail tells of a failure that may pass and returns the seconds to wait for that,
 // or the error after ten in a row.
 func (p *polling) fail(err error) (wait int64, ended error) {
-	var f *fault.Error
-	ending := relayclient.Ending{}
-	if errors.As(err, &f) {
-		ending.RetryAfter = f.RetryAfter
-	}
-	delay, over := p.reconnect.Next(ending)
+	delay, over := backOff(p.reconnect, err)
 	if over != nil {
-		return 0, fault.Wrapf(fault.CodeOf(over), err, "%v, the last with", over)
+		return 0, over
 	}
-	const longest = 1 << 32 // seconds; more would overflow a Duration
-	delay = min(max(delay, p.seconds), longest)
+	delay = max(delay, p.seconds)
 	p.reconnecting(delay, err)
 	return delay, nil
 }

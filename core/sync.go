@@ -156,17 +156,21 @@ func finishes(ctx context.Context, r *delivery.Reading, pulled delivery.Report) 
 // afterPull is what a pull leaves of the time of its command.
 const afterPull = 2 * time.Second
 
-// pullRegistered pulls, and once more after a registration when the relay needs
-// one.
+// mostRegistrations is how often in a row a receiver registers at a relay that does
+// not know it afterwards. Once does not tell a relay that will not keep it from one
+// that has lost its store again.
+const mostRegistrations = 3
+
+// pullRegistered pulls, and again after a registration when the relay needs one.
 func (e *Endpoint) pullRegistered(ctx context.Context, p delivery.Pulling) (delivery.Report, error) {
 	pulled, err := e.node.Pull(ctx, p)
-	if !e.needsRegistration(ctx, err) {
-		return pulled, err
+	for n := 0; n < mostRegistrations && e.needsRegistration(ctx, err); n++ {
+		if err := e.registerAgain(ctx); err != nil {
+			return pulled, err
+		}
+		pulled, err = e.node.Pull(ctx, p)
 	}
-	if err := e.registerAgain(ctx); err != nil {
-		return pulled, err
-	}
-	return e.node.Pull(ctx, p)
+	return pulled, err
 }
 
 // cursor returns the stream ID through which an earlier pull or listener processed
