@@ -3,6 +3,7 @@ package core
 import (
 	"context"
 
+	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 )
@@ -101,7 +102,7 @@ func (e *Endpoint) BeginHandling(ctx context.Context, from, messageID string) (m
 		}
 		if stored.Damaged != nil {
 			row.GivenUp, row.LastError = true, "its body does not open"
-			return tx.SetHandling(row)
+			return giveUp(tx, row, fault.StorageFailed, now)
 		}
 		if wait = untilDue(row, now); wait > 0 {
 			return nil
@@ -184,10 +185,23 @@ func (e *Endpoint) endHandling(ctx context.Context, from, messageID string, chan
 		}
 		row.Running = false
 		change(&row, now)
-		h = handlingOf(row)
+		if h = handlingOf(row); row.GivenUp {
+			return giveUp(tx, row, "", now)
+		}
 		return tx.SetHandling(row)
 	})
 	return h, err
+}
+
+// giveUp stores the row of a message that is given up, and notes that where it outlasts
+// the row.
+func giveUp(tx *store.Tx, row store.Handling, code fault.Code, now int64) error {
+	if err := tx.SetHandling(row); err != nil {
+		return err
+	}
+	return tx.AddAudit(store.Audit{
+		At: now, Event: audit.MessageGivenUp, Code: string(code), Peer: row.Peer, MessageID: row.MessageID, Count: int64(row.Failures),
+	})
 }
 
 // handlerDelayMost is the longest time between two attempts, in seconds.

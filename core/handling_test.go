@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
@@ -121,6 +122,8 @@ func TestHandlingEnds(t *testing.T) {
 	if h := alice.fail(two, 1); !h.GivenUp {
 		t.Errorf("not given up: %+v", h)
 	}
+	wantEvents(t, alice.events(core.AuditFilter{MessageID: one.MessageID}))
+	wantEvents(t, alice.events(core.AuditFilter{MessageID: two.MessageID}), audit.MessageGivenUp)
 	for _, w := range []core.Waiting{one, two} {
 		if _, _, wait, ok, err := alice.BeginHandling(t.Context(), w.From, w.MessageID); ok || wait != 0 || err != nil {
 			t.Errorf("an attempt after the end: %v, %d s, %v", ok, wait, err)
@@ -187,6 +190,7 @@ func TestHandlingDamaged(t *testing.T) {
 	if err != nil || len(all) != 1 || !all[0].GivenUp || all[0].Attempts != 0 {
 		t.Errorf("attempts %+v: %v", all, err)
 	}
+	wantEvents(t, alice.events(core.AuditFilter{MessageID: w.MessageID}), audit.MessageGivenUp)
 	m, err := alice.FindMessage(t.Context(), w.MessageID[:8], "")
 	if err != nil || !m.Damaged || m.MessageID != w.MessageID {
 		t.Errorf("found %+v: %v", m, err)

@@ -282,8 +282,8 @@ func stateAfter(before string, e audit.Event) string {
 // of returns the trace that a row is about, nil for a message of which too little
 // is left.
 func (t *tracer) of(r store.Audit) *Trace {
-	if slices.Contains(audit.Match("approval.*"), r.Event) {
-		return nil // the entry itself says so
+	if slices.Contains(audit.Match("approval.*"), r.Event) || r.Event == audit.MessageGivenUp {
+		return nil // the entry or the message itself says so
 	}
 	outgoing := r.Event == audit.ReceiptUnknownPrekey || r.Event == audit.MessageContradicted
 	for _, trace := range t.traces {

@@ -25,6 +25,7 @@ const (
 	MessageWithheld     Event = "message.withheld"
 	MessageDenied       Event = "message.denied"
 	MessageContradicted Event = "message.contradicted"
+	MessageGivenUp      Event = "message.given_up"
 	QuarantineReleased  Event = "quarantine.released"
 	QuarantineDropped   Event = "quarantine.dropped"
 
@@ -92,6 +93,7 @@ func Events() []Described {
 		{MessageWithheld, "A message was taken in, and your policy set it aside in quarantine, or with the code invalid_argument a rule of it that cannot be followed."},
 		{MessageDenied, "Your policy refused a message of yours to the peer; nothing of it is stored."},
 		{MessageContradicted, "The peer rejected a message of yours and then took in a retry of it. It stays rejected here, so the two ends of its thread differ."},
+		{MessageGivenUp, "Your handler gets a message no more, after so many failures or, with the code storage_failed, because its body does not open. It stays in the inbox."},
 		{QuarantineReleased, "You released a message from quarantine into the inbox."},
 		{QuarantineDropped, "You removed a packet or a message from quarantine or, with the code receiver_capacity, a message was removed that there was no room for."},
 		{ApprovalHeld, "A message of yours is held for your approval, as your policy asks."},
