@@ -7,6 +7,15 @@ SIM_FIRST=1000 # the first of the simulated worlds, behind those of the tests
 SIM_SEEDS=1840 # 2,000 with those
 FUZZ_TOTAL=120 # seconds for all targets together, building apart
 
+# go_test is go test, and keeps what failed for the end of the run: one dump of
+# goroutines buries all else in a log.
+go_test() {
+  local log=$WORK/test.$BASHPID
+  go test "$@" 2>&1 | tee "$log" && return
+  grep -E -B 2 -A 5 -m 4 -e '--- FAIL|FAIL: .*txtar|^panic: |DATA RACE|unexpected goroutines' "$log" | cut -c 1-240 >>"$WORK/complaints" || true
+  return 1
+}
+
 check_format() {
   local files
   files=$(gofmt -l .)
@@ -55,25 +64,25 @@ race_tests() {
     unfollowed+=("-gcflags=$name=-race=false")
   done
   # shellcheck disable=SC2086 # one argument each
-  GORACE=atexit_sleep_ms=0 CGO_ENABLED=1 go test -race "${unfollowed[@]}" -gcflags=modernc.org/libc=-d=checkptr=0 -p 3 -short -shuffle=on -vet=off -timeout 15m $packages
+  GORACE=atexit_sleep_ms=0 CGO_ENABLED=1 go_test -race "${unfollowed[@]}" -gcflags=modernc.org/libc=-d=checkptr=0 -p 3 -short -shuffle=on -vet=off -timeout 15m $packages
 }
 
 # crash_round is a short round of the crash harness; make crash KILLS=10000 is
 # the long one.
 crash_round() {
   go vet -tags failpoint ./internal/failpoint # no other package has files for the tag
-  go test ./internal/crash -count=1 -run 'TestCrash$' -kills "$CRASH_KILLS" -timeout 5m -v
+  go_test ./internal/crash -count=1 -run 'TestCrash$' -kills "$CRASH_KILLS" -timeout 5m -v
 }
 
 # soak_minute is a short soak of each kind, and the stream of a listener cut at
 # every offset; make soak MINUTES=10 and make soak-node MINUTES=10 are longer ones.
 soak_minute() {
-  go test ./internal/crash -count=1 -run 'TestSoak$|TestNodeSoak$|TestListenCut$' -minutes 1 -stride 50 -timeout 15m -v
+  go_test ./internal/crash -count=1 -run 'TestSoak$|TestNodeSoak$|TestListenCut$' -minutes 1 -stride 50 -timeout 15m -v
 }
 
 # play_worlds is a short round of the simulation; make sim SEEDS=100000 is a long one.
 play_worlds() {
-  go test ./internal/sim -count=1 -run 'TestSim$' -seed "$SIM_FIRST" -seeds "$SIM_SEEDS" -timeout 60m
+  go_test ./internal/sim -count=1 -run 'TestSim$' -seed "$SIM_FIRST" -seeds "$SIM_SEEDS" -timeout 60m
 }
 
 # fuzz_all runs every fuzz target for a short while.

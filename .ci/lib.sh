@@ -3,6 +3,7 @@
 
 SKIP_STATUS=75
 touch "$WORK"/{passed,failed,skipped} # a line for each step
+touch "$WORK/complaints"              # of the tests that failed
 
 # step NAME COMMAND… runs one step. What a step starts, it ends: its shell kills
 # the children it has noted with "child" when it leaves.
@@ -124,6 +125,7 @@ summary() {
   for what in passed failed skipped; do mapfile -t "$what" <"$WORK/$what"; done
   for what in "${skipped[@]}"; do frame "SKIPPED: $what"; done
   [ ${#failed[@]} -eq 0 ] || printf '\n'
+  cat "$WORK/complaints"
   for what in "${failed[@]}"; do printf 'FAILED: %s\n' "$what"; done
   printf '\n%d s in all\n' "$SECONDS"
   printf '%d passed, %d failed, %d skipped\n' "${#passed[@]}" "${#failed[@]}" "${#skipped[@]}"
