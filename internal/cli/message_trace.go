@@ -222,7 +222,7 @@ func (e traceEvent) attempt(p *page) string {
 		fmt.Fprintf(&b, "; %s prekey %.12s", *e.PrekeyKind, *e.Prekey)
 	}
 	if e.PermitExpiresAt != nil {
-		fmt.Fprintf(&b, "; permit until %s", p.time(*e.PermitExpiresAt))
+		fmt.Fprintf(&b, "; end of the permit %s", p.at(*e.PermitExpiresAt))
 	}
 	if e.NextAttemptAt != nil {
 		fmt.Fprintf(&b, "; next attempt %s", p.time(*e.NextAttemptAt))

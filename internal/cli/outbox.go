@@ -104,7 +104,7 @@ func (r outgoingAnswer) text(p *page) {
 		p.line("rejected %s by %s: %s", r.MessageID, to, clean(orDash(r.RemoteCode), false))
 	case core.StatePendingApproval:
 		p.line("%s %s to %s: nothing of it has left", r.State, r.MessageID, to)
-		p.line("ace outbox approve lets it go, until %s", p.timeOr(r.ApprovalEnds))
+		p.line("ace outbox approve lets it go; the time for that ends %s", p.timeOr(r.ApprovalEnds))
 	case core.StateQueued, core.StateRelayed:
 		p.line("%s %s to %s", r.State, r.MessageID, to)
 		if r.Reason != nil {
