@@ -55,16 +55,17 @@ func Example() {
 
 // An agent that answers every text, and somebody who waits for an answer.
 func ExampleEndpoint_Listen() {
-	ctx, end := context.WithCancel(context.Background())
+	ctx := context.Background()
 	relay, stop := startRelay()
 	defer stop()
 	echo, alice := join(ctx, relay), join(ctx, relay)
 	defer alice.Close()
 	defer echo.Close()
 
+	answering, end := context.WithCancel(ctx) // its end cuts off no answer under way
 	ended := make(chan error, 1)
 	go func() {
-		ended <- echo.Listen(ctx, func(e core.Event) {
+		ended <- echo.Listen(answering, func(e core.Event) {
 			if e.Message == nil {
 				return
 			}
