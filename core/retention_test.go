@@ -212,6 +212,7 @@ func TestUpkeepPrunesTheInbox(t *testing.T) {
 // What else was said in the thread does not.
 func TestPruneLeavesTheThreads(t *testing.T) {
 	r, buyer, seller := traders(t)
+	r.stand()
 	seller.reopen(func(c *core.Config) { c.KeepHandled = core.MinInboxAge })
 	buyer.deliver(seller, commerce.RFQ, wire.M("need", wire.NewString("x")))
 	seller.deliver(buyer, commerce.Offer, wire.M("price", wire.NewString("1")), wire.M("currency", wire.NewString("USDC")))

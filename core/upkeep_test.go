@@ -69,8 +69,8 @@ func (a *agent) delegate(r *relay) {
 	a.t.Helper()
 	r.ahead.Add(1)
 	a.reopen(func(c *core.Config) {
-		key := newKey()
-		state, err := c.Identity.State().Delegate(a.root, key.PublicKey(), r.clock(), r.clock()+wire.MaxSigningKeyLifetime)
+		key, now := newKey(), r.clock()
+		state, err := c.Identity.State().Delegate(a.root, key.PublicKey(), now, now+wire.MaxSigningKeyLifetime)
 		if err != nil {
 			a.t.Fatal(err)
 		}
@@ -84,10 +84,10 @@ func (a *agent) recover(r *relay) {
 	a.t.Helper()
 	r.ahead.Add(1)
 	a.reopen(func(c *core.Config) {
-		key := newKey()
-		state, err := c.Identity.State().Recover(a.next, kel.Commitment(wire.SchemeMLDSA65, newKey().PublicKey()), r.clock())
+		key, now := newKey(), r.clock()
+		state, err := c.Identity.State().Recover(a.next, kel.Commitment(wire.SchemeMLDSA65, newKey().PublicKey()), now)
 		if err == nil {
-			state, err = state.Delegate(a.next, key.PublicKey(), r.clock(), r.clock()+wire.MaxSigningKeyLifetime)
+			state, err = state.Delegate(a.next, key.PublicKey(), now, now+wire.MaxSigningKeyLifetime)
 		}
 		if err != nil {
 			a.t.Fatal(err)
