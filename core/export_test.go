@@ -22,5 +22,13 @@ func (e *Endpoint) TestOnlyKeep(ctx context.Context, o KeepOptions, tick <-chan 
 // TestOnlyServe is another pass at a peer.
 func (e *Endpoint) TestOnlyServe(peer string) { e.slow.begin(peer, "", map[string]bool{}) }
 
+// TestOnlyServes reports whether a pass is at a peer.
+func (e *Endpoint) TestOnlyServes(peer string) bool {
+	e.slow.mu.Lock()
+	defer e.slow.mu.Unlock()
+	_, under := e.slow.underWay[peer]
+	return under
+}
+
 // TestOnlySoon reports whether another pass of upkeep comes soon.
 func (r UpkeepReport) TestOnlySoon() bool { return r.mayPass() }

@@ -38,6 +38,7 @@ func (m *manyMute) RoundTrip(q *http.Request) (*http.Response, error) {
 func besideMuteRelays(t *testing.T, many, atOnce int) (bob, quick *agent, behind []*agent, way *manyMute, near *relay) {
 	t.Helper()
 	near = newRelay(t)
+	near.stand() // or routes count as slow on a slow machine
 	bob, quick = newAgent(t, near, closed()), newAgent(t, near, open())
 	befriend(bob, quick)
 	for range many {

@@ -55,6 +55,16 @@ type kept struct {
 	asked *atomic.Int64 // how often a pass of upkeep could have begun
 }
 
+// leaves waits until no pass is at a peer: one that began before would leave him out.
+func (k kept) leaves(peer *agent) {
+	k.t.Helper()
+	for end := time.Now().Add(30 * time.Second); k.TestOnlyServes(peer.ACEID()); time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			k.t.Fatal("a pass stays at the peer")
+		}
+	}
+}
+
 // keepBesideMuteRelay makes bob keep what is due, upkeep too or not, to one peer at
 // his own relay and three behind a mute one, two peers at once.
 func keepBesideMuteRelay(t *testing.T, upkeep bool) (bob kept, quick *agent, behind []*agent, way *muteRelay, near *relay) {
@@ -119,8 +129,8 @@ func TestPassesOverlap(t *testing.T) {
 		if host := way.next(t); host == way.host {
 			t.Fatal("another pass waits for the relay that says nothing")
 		}
-		for quick.pullTexts() == 0 { // or that attempt is still under way at the next tick
-		}
+		quick.mustPull()
+		bob.leaves(quick)
 	}
 	close(way.speak)
 	for left := len(behind); left > 0; {
@@ -140,6 +150,7 @@ func TestUpkeepKeepsNobody(t *testing.T) {
 	bob, quick, _, way, near := keepBesideMuteRelay(t, true)
 	<-way.waiting
 	<-way.waiting
+	bob.leaves(quick)
 	for len(way.asked) > 0 {
 		<-way.asked
 	}

@@ -62,6 +62,7 @@ func (d *deafRelay) times() (n int, behind bool) {
 func besideDeafRelay(t *testing.T) (bob, quick *agent, behind []*agent, way *deafRelay) {
 	t.Helper()
 	near, far := newRelay(t), newRelay(t)
+	near.stand() // what is slow, and what is due, is for the test to say
 	bob, quick = newAgent(t, near, closed()), newAgent(t, near, open())
 	befriend(bob, quick)
 	for range 3 {
