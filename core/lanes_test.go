@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/relayclient"
 )
 
 // manyMute is the way to relays of which all but one say nothing until they are told
@@ -138,6 +139,31 @@ func TestMuteRelaysKeepPermitsAlone(t *testing.T) {
 	var pass sync.WaitGroup
 	pass.Go(func() {
 		if report := bob.upkeep(); report.Permits != len(behind)+1 || report.Relayed != len(behind)+1 || len(report.Failures) > 0 {
+			t.Errorf("%+v", report)
+		}
+	})
+	quick.mustPull()
+	close(way.speak)
+	pass.Wait()
+}
+
+// A message behind a permit refresh that took a moment too long for its lane waited for
+// the refreshes of all others.
+func TestMessageFollowsItsLatePermit(t *testing.T) {
+	t.Parallel()
+	bob, quick, _, way, near := besideMuteRelays(t, 1, 2)
+	bob.delegate(near)
+	late := sync.OnceFunc(func() { time.Sleep(1500 * time.Millisecond) })
+	bob.reopen(func(c *core.Config) {
+		c.Trace = func(e relayclient.Exchange) {
+			if e.Path == "/v1/send" {
+				late()
+			}
+		}
+	})
+	var pass sync.WaitGroup
+	pass.Go(func() {
+		if report := bob.healthy(); report.Permits != 2 || report.Relayed != 2 {
 			t.Errorf("%+v", report)
 		}
 	})

@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -48,6 +49,8 @@ type upkeep struct {
 	mu     sync.Mutex // of the report while permits are under way
 	report UpkeepReport
 	rest   func() // waits for the permits whose relays take long; nil: there are none
+
+	attempting atomic.Bool // the Outbox has had its turn, or has it now
 }
 
 // Upkeep does once what an endpoint does on start and at least every 3600 seconds
@@ -152,8 +155,8 @@ func (u *upkeep) refreshPermits(ctx context.Context) error {
 	for i, row := range due {
 		peers[i] = row.Peer
 	}
-	var sent atomic.Int64
-	wait := u.eachPeerInReach(ctx, peers, func(ctx context.Context, peer string, _ func()) (slow bool, err error) {
+	var sent, relayed atomic.Int64
+	wait := u.eachPeerInReach(ctx, peers, func(ctx context.Context, peer string, step func()) (slow bool, err error) {
 		var due bool
 		slow = u.timed(func() { due, err = u.refreshIfDue(ctx, peer) })
 		if ctx.Err() != nil {
@@ -163,10 +166,19 @@ func (u *upkeep) refreshPermits(ctx context.Context) error {
 			return slow, nil // it went ahead of a message meanwhile
 		}
 		u.failed(UpkeepPermit, peer, err)
-		if err == nil {
-			sent.Add(1)
+		if err != nil {
+			return slow, nil
 		}
-		return slow, nil
+		sent.Add(1)
+		if slow || !u.attempting.Load() {
+			return slow, nil
+		}
+		n, slow, err := u.attemptBehindRefresh(ctx, peer, step)
+		relayed.Add(n)
+		if ctx.Err() == nil {
+			u.failed(UpkeepOutbox, peer, err)
+		}
+		return slow, ctx.Err()
 	})
 	u.rest = func() {
 		left, err := wait()
@@ -174,8 +186,24 @@ func (u *upkeep) refreshPermits(ctx context.Context) error {
 			u.failed(UpkeepPermit, "", err)
 		}
 		u.report.left, u.report.Permits = left, int(sent.Load())
+		u.report.Relayed += int(relayed.Load())
 	}
 	return nil
+}
+
+// attemptBehindRefresh attempts what is due to a peer whom the pass over the Outbox
+// leaves out for his permit refresh: it does not wait for the refreshes of others.
+func (u *upkeep) attemptBehindRefresh(ctx context.Context, peer string, step func()) (accepted int64, slow bool, err error) {
+	var due []store.Due
+	err = u.store.View(ctx, func(tx *store.Tx) (err error) {
+		due, err = tx.OutboxDue(u.now)
+		return err
+	})
+	due = slices.DeleteFunc(due, func(d store.Due) bool { return d.Peer != peer })
+	if err != nil || len(due) == 0 {
+		return 0, false, err
+	}
+	return u.attemptTo(ctx, peer, due, step)
 }
 
 // refreshIfDue sends a peer its permit refresh as of when its turn comes, unless it
@@ -228,6 +256,7 @@ func (e *Endpoint) refreshBeforeMessage(ctx context.Context, messageID string, n
 // attemptDue makes the attempts for those as well whose permit refresh was under way,
 // once that is over.
 func (u *upkeep) attemptDue(ctx context.Context) (err error) {
+	u.attempting.Store(true)
 	var left int
 	u.report.Relayed, left, err = u.retryDue(ctx, u.now)
 	if err != nil || left == 0 || u.rest == nil {
