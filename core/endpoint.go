@@ -92,6 +92,8 @@ type Config struct {
 	KeepHandled int64
 	// AuditSeconds and AuditRows bound the audit log. 0: 90 days and 100,000 rows.
 	AuditSeconds, AuditRows int64
+
+	testOnlyPatience time.Duration // see [delivery.Config]
 }
 
 // Endpoint is one identity at work. It is safe for concurrent use.
@@ -166,6 +168,7 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 	e.node, err = delivery.New(ctx, delivery.Config{
 		Identity: c.Identity, Store: e.store, Net: e.net, Profiles: e.profiles,
 		Accept: c.Accept, Home: c.Relay, URLs: e.urls, Policy: c.Policy, Capacity: c.Capacity,
+		Patience: c.testOnlyPatience,
 	}, now)
 	if err == nil {
 		err = e.foldJournal(ctx)

@@ -115,6 +115,7 @@ func newAgent(t *testing.T, r *relay, card descriptor.CardRecord) *agent {
 		Identity: kel.NewIdentity(state, key), StorePath: filepath.Join(t.TempDir(), "ace", "store.db"), VaultKey: suite.NewSeed(),
 		Relay: r.url, Profiles: []*profile.Manifest{profile.OfficialByID(profile.TextID)}, Card: card, Loopback: true, Clock: r.clock, ReceiveBy: "test",
 	}}
+	a.config.TestOnlyPatience(time.Minute) // a busy machine is no slow relay
 	a.open()
 	t.Cleanup(func() { a.Close() })
 	return a

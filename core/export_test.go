@@ -19,6 +19,10 @@ func (e *Endpoint) TestOnlyKeep(ctx context.Context, o KeepOptions, tick <-chan 
 	e.keep(ctx, o, tick)
 }
 
+// TestOnlyPatience sets how long who receives waits for a receipt to leave, 0 for as
+// long as the program does.
+func (c *Config) TestOnlyPatience(d time.Duration) { c.testOnlyPatience = d }
+
 // TestOnlyServe is another pass at a peer.
 func (e *Endpoint) TestOnlyServe(peer string) { e.slow.begin(peer, "", map[string]bool{}) }
 

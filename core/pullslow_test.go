@@ -47,7 +47,7 @@ func TestPullPastASlowRelay(t *testing.T) {
 	befriend(bob, alice)
 	befriend(carol, alice)
 	slow := &hanging{peer: bob.ACEID(), after: time.Hour}
-	alice.reopen(func(c *core.Config) { c.Transport = slow })
+	alice.reopen(func(c *core.Config) { c.Transport = slow; c.TestOnlyPatience(0) })
 	bob.send(alice, "slow")
 	carol.send(alice, "quick")
 	settled := func(a *agent, want string) {
@@ -79,8 +79,9 @@ func TestPullPastASlowRelay(t *testing.T) {
 	bob.send(alice, "slow again")
 	slow.after = time.Hour
 	stopped, stop := context.WithCancel(t.Context())
-	time.AfterFunc(2*time.Second, stop)
-	if report, err := alice.Pull(stopped, 0, nil); !errors.Is(err, context.Canceled) || report.Delivered != 1 {
+	defer stop()
+	soon := func(core.Event) { time.AfterFunc(time.Second, stop) }
+	if report, err := alice.Pull(stopped, 0, soon); !errors.Is(err, context.Canceled) || report.Delivered != 1 {
 		t.Errorf("stopped: %+v, %v", report, err)
 	}
 }

@@ -11,8 +11,10 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
+	"time"
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/descriptor"
@@ -43,6 +45,9 @@ type Config struct {
 	URLs     wire.URLPolicy
 	Policy   policy.Policy
 	Capacity int64 // messages not yet handled, 0: 100,000
+	// Patience is how long a reading that was started waits for somebody else's relay
+	// before it goes on with what is behind. 0: a second.
+	Patience time.Duration
 }
 
 // Node sends and receives for one identity. It is safe for concurrent use,
@@ -57,6 +62,7 @@ type Node struct {
 	seen     SeenStore
 	owner    atomic.Pointer[ownerRules]
 	capacity int64
+	patience time.Duration
 
 	// What rows say that were read before.
 	logs    parsed[wire.Value]
@@ -89,6 +95,7 @@ func New(ctx context.Context, c Config, now int64) (*Node, error) {
 		verify:   descriptor.Options{URLs: c.URLs, KELs: kel.NewCache(cachedLogs)},
 		seen:     SeenStore{Capacity: minSeenCapacity},
 		capacity: c.Capacity,
+		patience: cmp.Or(c.Patience, defaultPatience),
 		checked:  admission.NewPermitCache(2 * cachedLogs),
 	}
 	n.Follow(c.Policy, c.Accept)

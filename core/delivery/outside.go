@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	// patience is how long who receives waits for an errand before it goes on with
-	// what is behind, half as long for the next one that takes longer, and so on. For
-	// relays that took longer the last time it is an eighth.
-	patience = time.Second
+	// defaultPatience is how long who receives waits for an errand before it goes on
+	// with what is behind, half as long for the next one that takes longer, and so on.
+	// For relays that took longer the last time it is an eighth.
+	defaultPatience = time.Second
 	// lastPatience is how long errands have to end once the reading has: who shows one
 	// message and ends has its receipt sent.
 	lastPatience = 2 * time.Second
@@ -49,9 +49,10 @@ type errand struct {
 // what others have sent: one that takes long goes on by itself, and of many that fail
 // for now one is run. It is safe for concurrent use.
 type outside struct {
-	ctx     context.Context // nil: each errand is waited for, however long it takes
-	cancel  context.CancelFunc
-	running sync.WaitGroup
+	ctx      context.Context // nil: each errand is waited for, however long it takes
+	cancel   context.CancelFunc
+	running  sync.WaitGroup
+	patience time.Duration // for the first errand
 
 	mu        sync.Mutex
 	wait      time.Duration      // for the next errand
@@ -72,8 +73,9 @@ func newOutside() *outside { return &outside{failed: map[string]failure{}} }
 
 // startOutside is newOutside that leaves what takes long. The errands outlast ctx, until
 // they are stopped. Who starts it stops it.
-func startOutside(ctx context.Context) *outside {
+func startOutside(ctx context.Context, patience time.Duration) *outside {
 	o := newOutside()
+	o.patience = patience
 	o.wait, o.underWay, o.slow, o.settled = patience, map[string]bool{}, map[string]bool{}, map[string]digest{}
 	o.ctx, o.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	return o
@@ -95,7 +97,7 @@ func (o *outside) restart() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	clear(o.failed)
-	o.wait = patience
+	o.wait = o.patience
 }
 
 // do runs an errand and returns its error, or that of one like it which failed, or
@@ -165,7 +167,7 @@ func (o *outside) run(e *errand) {
 	defer o.running.Done()
 	began := time.Now()
 	e.err = e.run(o.ctx)
-	left := o.end(o.ctx, e, time.Since(began) >= patience)
+	left := o.end(o.ctx, e, time.Since(began) >= o.patience)
 	if close(e.done); left && e.late != nil && o.ctx.Err() == nil {
 		e.late(o.ctx, e.err)
 	}

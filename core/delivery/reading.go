@@ -39,7 +39,9 @@ func (n *Node) NewReading() *Reading { return n.newReading(newOutside()) }
 // StartReading begins at the start of the inbox, and has what somebody else's relay
 // takes long for go on by itself, beside what is behind, until the reading is stopped.
 // Who starts it stops it.
-func (n *Node) StartReading(ctx context.Context) *Reading { return n.newReading(startOutside(ctx)) }
+func (n *Node) StartReading(ctx context.Context) *Reading {
+	return n.newReading(startOutside(ctx, n.patience))
+}
 
 func (n *Node) newReading(o *outside) *Reading {
 	return &Reading{n: n, at: InboxStart, ahead: map[string]digest{}, outside: o}
