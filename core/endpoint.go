@@ -93,7 +93,8 @@ type Config struct {
 	// AuditSeconds and AuditRows bound the audit log. 0: 90 days and 100,000 rows.
 	AuditSeconds, AuditRows int64
 
-	testOnlyPatience time.Duration // see [delivery.Config]
+	testOnlyPatience time.Duration                           // see [delivery.Config]
+	testOnlyAfter    func(time.Duration, func()) *time.Timer // nil: [time.AfterFunc]
 }
 
 // Endpoint is one identity at work. It is safe for concurrent use.

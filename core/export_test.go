@@ -23,6 +23,11 @@ func (e *Endpoint) TestOnlyKeep(ctx context.Context, o KeepOptions, tick <-chan 
 // long as the program does.
 func (c *Config) TestOnlyPatience(d time.Duration) { c.testOnlyPatience = d }
 
+// TestOnlyAfter sets what makes the timer after which a stream fetches again.
+func (c *Config) TestOnlyAfter(after func(time.Duration, func()) *time.Timer) {
+	c.testOnlyAfter = after
+}
+
 // TestOnlyServe is another pass at a peer.
 func (e *Endpoint) TestOnlyServe(peer string) { e.slow.begin(peer, "", map[string]bool{}) }
 

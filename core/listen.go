@@ -208,7 +208,11 @@ func (l *listening) waitFor(so delivery.Page) {
 	}
 	l.again = refetchOf(so)
 	delay := l.refetchDelay(l.again)
-	l.due = time.AfterFunc(time.Duration(delay)*failpoint.Second(), l.hangUp)
+	after := time.AfterFunc
+	if l.config.testOnlyAfter != nil {
+		after = l.config.testOnlyAfter
+	}
+	l.due = after(time.Duration(delay)*failpoint.Second(), l.hangUp)
 	l.on(refetching(l.again, delay))
 }
 

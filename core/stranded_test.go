@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
@@ -55,7 +56,15 @@ func TestStrandedReceiptHoldsUpNobody(t *testing.T) {
 			befriend(bob, alice)
 			befriend(carol, alice)
 			network := &without{peer: bob.ACEID()}
-			alice.reopen(func(c *core.Config) { c.Transport = network })
+			beginWait := func() {} // of the stream: a second may be too short for what comes behind
+			alice.reopen(func(c *core.Config) {
+				c.Transport = network
+				c.TestOnlyAfter(func(wait time.Duration, fetch func()) *time.Timer {
+					timer := time.AfterFunc(time.Minute, fetch)
+					beginWait = func() { timer.Reset(wait) }
+					return timer
+				})
+			})
 			listening, stop := context.WithCancel(t.Context())
 			defer stop()
 			var texts, states []string
@@ -66,6 +75,7 @@ func TestStrandedReceiptHoldsUpNobody(t *testing.T) {
 					texts = append(texts, profile.TextOf(e.Message.Body))
 					if len(texts) == 3 {
 						network.back.Store(true)
+						beginWait()
 					}
 				case core.EventConnection:
 					states = append(states, e.Connection.State)
