@@ -184,10 +184,11 @@ func TestOrder(t *testing.T) {
 	p.receive("a", "", "a1", "a2", "a3")
 	p.receive("b", "", "bad", "b2")
 	p.receive("c", "", "c1", "c2")
-	stop := p.run(p.queue(`text=$(cat); echo $text >>log; test $text != bad || test -e mended`, nil))
+	stop := p.run(p.queue(`text=$(cat); test $text != bad || test -e mended; good=$?; echo $text >>log; exit $good`, nil))
 	p.await(6 + 1) // all but b2, and a failure
 	p.receive("a", "", "a4")
-	p.await(8)
+	p.waitFile("log", "a4")
+	p.waitFile("log", "c2")
 	if err := os.WriteFile(filepath.Join(p.dir, "mended"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -456,13 +457,15 @@ func TestEnded(t *testing.T) {
 func TestGrace(t *testing.T) {
 	p := newPlace(t)
 	p.receive("a", "", "x", "y")
-	stop := p.run(p.queue(`cat >>log; while ! test -e go; do sleep 0.01; done`, nil))
-	p.waitFile("log", "x")
-	go func() {
-		time.Sleep(20 * time.Millisecond)
-		_ = os.WriteFile(filepath.Join(p.dir, "go"), nil, 0o600)
-	}()
-	must(t, stop())
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	q := p.queue(`cat >>log; echo runs; while ! test -e go; do sleep 0.01; done; sleep 0.02`, func(c *Config) {
+		c.Line = func(_, _ string) {
+			stop()
+			_ = os.WriteFile(filepath.Join(p.dir, "go"), nil, 0o600)
+		}
+	})
+	must(t, q.Run(ctx))
 	if got := p.await(1); len(got) != 1 || !got[0].Handled || p.file("log") != "x" || p.unhandled() != 1 {
 		t.Errorf("results %+v, log %q", got, p.file("log"))
 	}

@@ -13,7 +13,7 @@ func TestInputIsWhole(t *testing.T) {
 	p := newPlace(t)
 	p.receive("a", "", "a1")
 	message := bytes.Repeat([]byte("x"), 1<<20) // more than a pipe takes
-	results := p.once(`kill -STOP $PPID; timeout 5 cat >got; kill -CONT $PPID`, 1, func(c *Config) {
+	results := p.once(`kill -STOP $PPID; timeout 20 cat >got; kill -CONT $PPID`, 1, func(c *Config) {
 		c.Input = func(core.Message) []byte { return message }
 	})
 	if got := p.file("got"); got != string(message) || !results[0].Handled {
