@@ -47,6 +47,8 @@ type run struct {
 	out     *output
 	timeout time.Duration
 	grace   time.Duration // that it gets when it is to end early
+	stray   time.Duration // see strayGrace
+	timer   func(time.Duration) *time.Timer
 	groups  *groups
 }
 
@@ -65,7 +67,6 @@ type outcome struct {
 func (c Command) prepare(env []string, input []byte, out *output) *exec.Cmd {
 	cmd := exec.Command(c.path, c.args...)
 	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = env, wholeInput(input), out, out
-	cmd.WaitDelay = strayGrace
 	cmd.SysProcAttr = processGroup()
 	return cmd
 }
@@ -103,6 +104,7 @@ func (r *run) do(ctx context.Context) outcome {
 // start starts the run, and waits for it on the thread that started it: a system
 // that ends children with their parent takes the thread for the parent.
 func (r *run) start(ended chan<- error) error {
+	r.cmd.WaitDelay = r.stray
 	started := make(chan error)
 	go lockedToThread(func() {
 		err := r.groups.start(r.cmd)
@@ -133,7 +135,7 @@ const (
 
 // await waits for the end of a run and brings it about when its time is over.
 func (r *run) await(ctx context.Context, pid int, ended <-chan error) (why, error) {
-	limit := time.NewTimer(r.timeout)
+	limit := r.timer(r.timeout)
 	defer limit.Stop()
 	stop := ctx.Done()
 	var grace <-chan time.Time

@@ -48,7 +48,7 @@ func (q *Queue) attempt(ctx context.Context, m core.Message, h core.Handling) Re
 	began := time.Now()
 	r := &run{
 		cmd: q.Command.prepare(environment(q.Environ, q.Endpoint.ACEID(), m, h.Attempts), q.Input(m), out),
-		out: out, timeout: q.Timeout, grace: min(q.Timeout, q.grace), groups: &q.groups,
+		out: out, timeout: q.Timeout, grace: min(q.Timeout, q.grace), stray: q.stray, timer: q.timer, groups: &q.groups,
 	}
 	o := r.do(ctx)
 	h.LastExit, h.LastError = o.exit, o.reason

@@ -77,6 +77,8 @@ type Result struct {
 type Queue struct {
 	Config
 	grace   time.Duration
+	stray   time.Duration
+	timer   func(time.Duration) *time.Timer // for the time that a run has
 	groups  groups
 	news    chan struct{}
 	results chan ended
@@ -116,8 +118,8 @@ func New(c Config) *Queue {
 	sealProcess()
 	c.Environ = scrubbed(c.Environ)
 	return &Queue{
-		Config: c, grace: graceMost, groups: groups{pids: map[int]bool{}}, news: make(chan struct{}, 1), results: make(chan ended),
-		senders: map[string]*sender{},
+		Config: c, grace: graceMost, stray: strayGrace, timer: time.NewTimer, groups: groups{pids: map[int]bool{}},
+		news: make(chan struct{}, 1), results: make(chan ended), senders: map[string]*sender{},
 	}
 }
 

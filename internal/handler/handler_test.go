@@ -110,7 +110,22 @@ func (p *place) queue(script string, change func(*Config)) *Queue {
 	if change != nil {
 		change(&c)
 	}
-	return New(c)
+	q := New(c)
+	if !strings.Contains(script, " & ") {
+		q.stray = patience // nothing is left behind: all output is waited for
+	}
+	if strings.Contains(script, ">trapped") {
+		q.timer = p.onceTrapped
+	}
+	return q
+}
+
+// onceTrapped has the time of a run begin when its shell has set its trap.
+func (p *place) onceTrapped(d time.Duration) *time.Timer {
+	for until := time.Now().Add(patience); p.file("trapped") == "" && time.Now().Before(until); {
+		time.Sleep(5 * time.Millisecond)
+	}
+	return time.NewTimer(d)
 }
 
 // run runs a queue until the function it returns is called, which returns the
@@ -261,8 +276,8 @@ func TestOutcomes(t *testing.T) {
 		{"a status", "exit 7", nil, 7, "exit status 7"},
 		{"a signal", "kill -SEGV $$", nil, 139, "signal 11 (segmentation fault)"},
 		{"too long", "exec sleep 60", short, 143, "it took longer than 300ms"},
-		{"too long, and then it says that it is done", `trap 'exit 0' TERM; sleep 60 & wait`, short, 143, "it took longer than 300ms"},
-		{"does not want to end", `trap '' TERM; while :; do sleep 0.1; done`, short, 137, "it took longer than 300ms"},
+		{"too long, and then it says that it is done", `trap 'exit 0' TERM; echo >trapped; sleep 60 & wait`, short, 143, "it took longer than 300ms"},
+		{"does not want to end", `trap '' TERM; echo >trapped; while :; do sleep 0.1; done`, short, 137, "it took longer than 300ms"},
 		{"reads nothing", "exit 0", func(c *Config) { c.Input = large }, 0, ""},
 		{"reads nothing and goes on", "exec sleep 60", func(c *Config) { c.Input = large; c.Timeout = 300 * time.Millisecond }, 143, "it took longer than 300ms"},
 		{"a child holds the pipes", "sleep 60 & exit 0", nil, 0, ""},
