@@ -2,12 +2,16 @@ package relayclient
 
 import (
 	"bufio"
+	"context"
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
 )
@@ -17,10 +21,9 @@ import (
 func TestFreshNonceOnADeadConnection(t *testing.T) {
 	relay := newKeptRelay(t, "")
 	client, _ := newClient(t, newIdentity(t))
-	for range 2 {
-		_, err := client.Inbox(t.Context(), relay.url, "-", 1, now)
-		must(t, err)
-	}
+	relay.connect(t, client)
+	_, err := client.Inbox(t.Context(), relay.url, "-", 1, now)
+	must(t, err)
 	nonces := map[string]bool{}
 	for _, r := range relay.requests() {
 		nonces[r.Header.Get("X-ACE-Nonce")] = true
@@ -39,9 +42,8 @@ func TestFreshNonceOnADeadConnection(t *testing.T) {
 func TestHalfAnAnswerIsAFailure(t *testing.T) {
 	relay := newKeptRelay(t, "HTTP/1.1 200 OK\r\nContent-")
 	client, _ := newClient(t, newIdentity(t))
+	relay.connect(t, client)
 	_, err := client.Inbox(t.Context(), relay.url, "-", 1, now)
-	must(t, err)
-	_, err = client.Inbox(t.Context(), relay.url, "-", 1, now)
 	wantCode(t, err, fault.RelayUnavailable)
 	if got := len(relay.requests()); got != 2 {
 		t.Fatalf("%d requests, want 2", got)
@@ -73,6 +75,23 @@ func newKeptRelay(t *testing.T, part string) *keptRelay {
 		}
 	}()
 	return r
+}
+
+// connect leaves the client with a kept connection, and the relay with its one request.
+// net/http keeps none whose writer is 50 ms late to say that it has written.
+func (r *keptRelay) connect(t *testing.T, client *Client) {
+	t.Helper()
+	var kept atomic.Bool
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{PutIdleConn: func(err error) { kept.Store(err == nil) }})
+	for !kept.Load() {
+		r.mu.Lock()
+		r.seen = nil
+		r.mu.Unlock()
+		_, err := client.Inbox(ctx, r.url, "-", 1, now)
+		must(t, err)
+	}
 }
 
 func (r *keptRelay) serve(conn net.Conn) {
