@@ -39,5 +39,8 @@ func Held(path string) (holder *fault.Holder, held bool, err error) {
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		return holder, true, nil
 	}
-	return holder, false, fault.Wrap(fault.StorageFailed, err) // closing the file gives the lock back
+	if err == nil {
+		err = unlock(f)
+	}
+	return holder, false, fault.Wrap(fault.StorageFailed, err)
 }

@@ -76,5 +76,9 @@ func busy(f *os.File) error {
 func (l *Lock) Release() error {
 	// The name of the past holder must not be read as that of the next one.
 	err := l.f.Truncate(0)
-	return fault.Wrap(fault.StorageFailed, errors.Join(err, l.f.Close()))
+	return fault.Wrap(fault.StorageFailed, errors.Join(err, unlock(l.f), l.f.Close()))
 }
+
+// unlock gives back the lock on f. Closing f is not enough: a child that is being
+// started has the file open too, and with it the lock, until it runs its program.
+func unlock(f *os.File) error { return syscall.Flock(int(f.Fd()), syscall.LOCK_UN) }
