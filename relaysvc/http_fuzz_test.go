@@ -70,6 +70,7 @@ func startFuzzing(f *testing.F) *fuzzing {
 		c.Limits.Publications, c.Limits.StrangersFrom, c.Limits.StrangersTo = 1<<40, 1<<40, 1<<40
 		c.WakeGateways = []string{"https://gateway.example"}
 	})
+	p.running().lenient.Store(true)
 	p.publish("alice")
 	return p
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -213,11 +214,19 @@ func hostileRequests(a *agent) []hostile {
 // its JSON body, whether net/http or a route refuses it, and the connection
 // then answers another request or is closed.
 func TestHostileBytes(t *testing.T) {
-	r := start(t, func(c *relaysvc.Config) {
-		c.Timeouts.Body, c.Timeouts.Header = 200*time.Millisecond, 200*time.Millisecond
-	})
-	for _, c := range hostileRequests(r.published()) {
+	// Only bodies that never end go to a relay with little time for them.
+	unfinished := []string{
+		"a body that ends early", "chunks that do not end",
+		"a length beyond the bound", "an enormous length",
+	}
+	patient := start(t, nil)
+	hasty := start(t, func(c *relaysvc.Config) { c.Timeouts.Body = 200 * time.Millisecond })
+	for _, c := range hostileRequests(patient.published()) {
 		t.Run(c.name, func(t *testing.T) {
+			r := patient
+			if slices.Contains(unfinished, c.name) {
+				r = hasty
+			}
 			w := r.tap(t)
 			go w.write(c.bytes)
 			var last answer

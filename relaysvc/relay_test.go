@@ -44,6 +44,10 @@ type relay struct {
 	server *relaysvc.Server
 	ended  chan error // gets what Serve returns
 	stop   func()
+
+	// lenient has the timeouts be short for taps alone, and longer for the
+	// connections that client makes from now on.
+	lenient atomic.Bool
 }
 
 func start(t testing.TB, change func(*relaysvc.Config)) *relay {
@@ -79,7 +83,11 @@ func (r *relay) run(change func(*relaysvc.Config)) {
 	must(r.t, err)
 	r.server = server
 	address := ln.Addr().String()
-	dial := func(ctx context.Context, network, _ string) (net.Conn, error) {
+	lenient := &lenientListener{Listener: ln, spared: map[string]bool{}}
+	dial := func(ctx context.Context, network, host string) (net.Conn, error) {
+		if host != "" && r.lenient.Load() { // a tap names none
+			return lenient.dialSpared(ctx)
+		}
 		return new(net.Dialer).DialContext(ctx, network, address)
 	}
 	transport := &http.Transport{DialContext: dial}
@@ -87,7 +95,7 @@ func (r *relay) run(change func(*relaysvc.Config)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	r.ended = ended
-	go func() { ended <- server.Serve(ctx, ln) }()
+	go func() { ended <- server.Serve(ctx, lenient) }()
 	stopped := false
 	r.stop = func() {
 		if stopped {

@@ -47,6 +47,7 @@ func (b *bystander) isServed(t *testing.T) {
 // gives it up, says so and closes.
 func TestOneByteAtATime(t *testing.T) {
 	r := start(t, func(c *relaysvc.Config) { c.Timeouts.Body = 300 * time.Millisecond })
+	r.lenient.Store(true)
 	other := r.bystander()
 	w := r.tap(t)
 	w.write("POST /v1/send HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 2000000\r\n\r\n")
@@ -84,6 +85,7 @@ func TestHalfOpenBodies(t *testing.T) {
 		c.Limits.BodyMemory = memory
 		c.Timeouts.Body = 4 * time.Second
 	})
+	r.lenient.Store(true)
 	other := r.bystander()
 	taps := make([]*wireTap, 100)
 	for i := range taps {
@@ -122,6 +124,7 @@ func TestSilentConnections(t *testing.T) {
 		c.Limits.Connections = places
 		c.Timeouts.Header, c.Timeouts.Idle = time.Second, time.Second
 	})
+	r.lenient.Store(true)
 	// A kept connection may go for its silence while a request is written to it.
 	r.client.Transport.(*http.Transport).DisableKeepAlives = true
 	other := r.bystander()
@@ -139,6 +142,7 @@ func TestUnreadPages(t *testing.T) {
 		write = 10 * time.Second
 	}
 	r := start(t, func(c *relaysvc.Config) { c.Timeouts.Body, c.Timeouts.Write = time.Second, write })
+	r.lenient.Store(true)
 	a, other := r.registered(), r.bystander()
 	from := strangerID()
 	for range 5 {
@@ -155,7 +159,9 @@ func TestUnreadPages(t *testing.T) {
 	}
 	other.isServed(t)
 	other.isServed(t)
-	for deadline := time.Now().Add(patience); r.connections() > 3; time.Sleep(20 * time.Millisecond) {
+	// Until the one that asks is the only one: a page that is read in time comes whole.
+	for deadline := time.Now().Add(write + patience); r.connections() > 1; time.Sleep(20 * time.Millisecond) {
+		r.client.CloseIdleConnections()
 		if time.Now().After(deadline) {
 			t.Fatal("the relay waits for clients that do not read")
 		}
