@@ -4,6 +4,7 @@ import (
 	"context"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -12,33 +13,35 @@ import (
 // TestProber asks a store that hangs: everybody gets an answer, and the store
 // one question.
 func TestProber(t *testing.T) {
-	var p prober
-	asked, hung := 0, make(chan struct{})
-	check := func() error {
-		asked++
-		<-hung
-		return nil
-	}
-	impatient, cancel := context.WithCancel(t.Context())
-	cancel()
-	for range 3 {
-		if err := p.ask(check).wait(impatient); fault.CodeOf(err) != fault.StorageFailed {
-			t.Fatalf("got %v", err)
+	synctest.Test(t, func(t *testing.T) { // in which an answer stays fresh
+		var p prober
+		asked, hung := 0, make(chan struct{})
+		check := func() error {
+			asked++
+			<-hung
+			return nil
 		}
-	}
-	close(hung)
-	if err := p.ask(check).wait(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	p.tasks.Wait()
-	if asked != 1 {
-		t.Errorf("asked %d times", asked)
-	}
-	p.close()
-	if err := p.ask(check).wait(t.Context()); err != nil || asked != 2 {
-		t.Errorf("after the end: %v, asked %d times", err, asked)
-	}
-	p.tasks.Wait()
+		impatient, cancel := context.WithCancel(t.Context())
+		cancel()
+		for range 3 {
+			if err := p.ask(check).wait(impatient); fault.CodeOf(err) != fault.StorageFailed {
+				t.Fatalf("got %v", err)
+			}
+		}
+		close(hung)
+		if err := p.ask(check).wait(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		p.tasks.Wait()
+		if asked != 1 {
+			t.Errorf("asked %d times", asked)
+		}
+		p.close()
+		if err := p.ask(check).wait(t.Context()); err != nil || asked != 2 {
+			t.Errorf("after the end: %v, asked %d times", err, asked)
+		}
+		p.tasks.Wait()
+	})
 }
 
 // TestWatchedDrain drains a relay without streams. Where somebody has asked

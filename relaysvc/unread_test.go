@@ -57,16 +57,13 @@ func TestUnreadDirectory(t *testing.T) {
 
 	w := r.tap(t)
 	must(t, w.conn.(interface{ SetReadBuffer(int) error }).SetReadBuffer(4096))
+	r.expect("ok", r.get("/health")) // behind the page on its connection: that has given its memory back
 	w.write("GET /v1/cards HTTP/1.1\r\nHost: x\r\n\r\n")
-	for deadline := time.Now().Add(patience); ; {
-		got := page()
-		if got.status == http.StatusTooManyRequests {
-			got.expect(t, "rate_limited")
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("a page that nobody reads takes no memory from the next")
-		}
+	if line, err := w.in.ReadString('\n'); line != "HTTP/1.1 200 OK\r\n" {
+		t.Fatalf("the page begins with %q: %v", line, err)
+	}
+	if got := page(); got.outcome(t) != "rate_limited" {
+		t.Fatalf("status %d: a page that nobody reads takes no memory from the next", got.status)
 	}
 	if got := r.do(call{method: "GET", path: "/v1/card/" + agents[0]}); got.status != http.StatusTooManyRequests {
 		t.Fatalf("status %d for a lookup while the memory is taken", got.status)
@@ -148,6 +145,16 @@ func TestSlowClientsMakeRoom(t *testing.T) {
 		"streams": {16, func() string { return authenticated("/v1/listen", kel.ActionListen, relayapi.ListenPayload("-")) }},
 	} {
 		t.Run(name, func(t *testing.T) {
+			// Who has waited for two seconds is told to ask again, and does while the
+			// answer still comes before the first of the flood is out of time.
+			last := time.Now().Add(9 * time.Second)
+			insist := func(ask func() answer) answer {
+				for {
+					if got := ask(); got.status != http.StatusTooManyRequests || time.Now().After(last) {
+						return got
+					}
+				}
+			}
 			for range flood.clients {
 				w := r.tap(t)
 				must(t, w.conn.(interface{ SetReadBuffer(int) error }).SetReadBuffer(4096))
@@ -156,8 +163,8 @@ func TestSlowClientsMakeRoom(t *testing.T) {
 			}
 			time.Sleep(1500 * time.Millisecond) // the memory is theirs, and so was their time
 			large := opaque(from, other.aceID(), epoch, 40_000)
-			r.send(large, other.permit(from)).expect(t, "ok")
-			got := other.inbox()
+			insist(func() answer { return r.send(large, other.permit(from)) }).expect(t, "ok")
+			got := insist(other.inbox)
 			got.expect(t, "ok")
 			if len(got.body) < 5*20_000 {
 				t.Fatalf("a page of %d bytes", len(got.body))
