@@ -59,17 +59,20 @@ type running struct {
 func start(t *testing.T) running {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "d")
-	server, err := relaysvc.New(relaysvc.Config{
-		Development: true, DBPath: filepath.Join(dir, "relay.db"), Clock: func() int64 { return now },
-	})
-	must(t, err)
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	url, err := relaysvc.LoopbackURL(ln.Addr())
 	must(t, err)
+	server, err := relaysvc.New(relaysvc.Config{
+		PublicURL: url, Development: true, DBPath: filepath.Join(dir, "relay.db"), Clock: func() int64 { return now },
+	})
+	must(t, err)
 	r := running{operator: server.Operator(), url: url, dir: dir, shut: sync.OnceValue(server.Close), ended: make(chan error, 1)}
 	serving, stop := context.WithCancel(ctx)
-	go func() { r.ended <- server.Serve(serving, ln) }()
+	go func() {
+		defer close(r.ended) // for the cleanup, when a test has waited for it
+		r.ended <- server.Serve(serving, ln)
+	}()
 
 	socket := filepath.Join(dir, "admin.sock")
 	audit, err := relayadmin.OpenAuditLog(filepath.Join(dir, "audit.log"))
@@ -89,11 +92,7 @@ func start(t *testing.T) running {
 		stopAdmin()
 		must(t, <-adminEnded)
 		must(t, audit.Close())
-		select {
-		case err := <-r.ended:
-			must(t, err)
-		default: // a test has waited for it
-		}
+		must(t, <-r.ended)
 		must(t, r.shut())
 	})
 	return r
