@@ -66,6 +66,12 @@ func (d *DB) MoveOne() { d.eraser.moveOne() }
 // that it is at apart.
 func (d *DB) HandedOver() int { return len(d.syncer.groups) }
 
+// HoldEraser keeps the eraser waiting as a reader does.
+func (d *DB) HoldEraser() (release func()) {
+	r := d.grace.enter()
+	return func() { d.grace.leave(r) }
+}
+
 // Turn tells the moments apart at which the eraser has begun to wait for
 // readers.
 func (d *DB) Turn() any {

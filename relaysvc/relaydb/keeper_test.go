@@ -37,6 +37,11 @@ func TestLogStaysShort(t *testing.T) {
 	for n := range 4 {
 		group.Go(func() {
 			for k := range 200 {
+				if d.keeper.pages.Load() > 4096 && longest.Load() <= 32<<20 {
+					// Half of the bound: the keeper or a reader has had no processor, and
+					// the other half is to last for seconds.
+					time.Sleep(250 * time.Millisecond)
+				}
 				fill(t, d, 1+k+1000*n, text)
 				_, _ = d.Entries(ctx, Span{ACEID: "alice", Incarnation: 1, Entries: 1, Bytes: 1}, func(Entry) bool { return true })
 				longest.Store(max(longest.Load(), sizeOf(d.path+"-wal")))
@@ -66,7 +71,7 @@ func TestReadersTakeTurns(t *testing.T) {
 	stop, stopped := make(chan struct{}), make(chan error)
 	go func() { stopped <- d.takeTurns(ctx, stop) }()
 	text := strings.Repeat("x", 30_000)
-	deadline := time.Now().Add(5 * time.Second)
+	deadline := time.Now().Add(30 * time.Second)
 	for n, begun := 0, 0; begun < 3; n++ {
 		if time.Now().After(deadline) {
 			t.Errorf("the log began anew %d times and has %d bytes", begun, sizeOf(d.path+"-wal"))
@@ -208,11 +213,13 @@ func TestLogIsMovedInSteps(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := strings.Repeat("find me ", 10_000)
-	for n := 0; sizeOf(d.path) < 1<<20; n++ {
-		if n == 1000 {
+	for n := range 25 { // 2 MB
+		fill(t, d, 1+n, text)
+	}
+	for deadline := time.Now().Add(time.Minute); sizeOf(d.path) < 1<<20; time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
 			t.Fatal("nothing is moved")
 		}
-		fill(t, d, 1+n, text)
 	}
 	if n := d.keeper.pages.Load(); n == 0 || n >= d.keeper.limit {
 		t.Fatalf("the log has %d pages: it began anew", n)

@@ -82,6 +82,7 @@ func TestReplayBringsNothingBack(t *testing.T) {
 	must(t, d.Close())
 
 	d, tap := openTapped(t, path, 0)
+	defer d.HoldEraser()() // what it overwrites does not go with an earlier database
 	held, release := tap.holdSync(t)
 	answers := make(chan answer, 9)
 	go func() {
