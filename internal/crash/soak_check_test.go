@@ -125,11 +125,6 @@ func (s *soak) lose(x *side) {
 		x.queued[i].lost = true
 	}
 	x.mu.Unlock()
-	x.peer.mu.Lock()
-	for i := range x.peer.queued {
-		x.peer.queued[i].early = true
-	}
-	x.peer.mu.Unlock()
 	x.using.Unlock()
 	x.start()
 	s.heal(x.name + " has lost all state")
@@ -202,7 +197,7 @@ func (x *side) checkQueued(own, peer state) {
 			}
 			continue
 		case lost != nil && lost.side == x.peer:
-			before = m.early && lost.inbox[m.id]
+			before = lost.inbox[m.id]
 			if arrived && lost.settled[m.id] {
 				x.t.Errorf("%s had its outcome and arrived again", m.text)
 			}

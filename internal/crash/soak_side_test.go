@@ -30,7 +30,7 @@ type side struct {
 	changes     []change // of its keys
 	appendsLeft int      // of its log after them
 
-	using sync.RWMutex // held while a command uses the state that may be lost
+	using sync.RWMutex // held while a message is queued in the state that may be lost, and noted
 
 	mu     sync.Mutex
 	queued []queuedMessage // guarded by mu, as what follows
@@ -47,14 +47,11 @@ type change struct {
 type queuedMessage struct {
 	id, text string
 	lost     bool // with the state of its sender
-	early    bool // queued before the state of its recipient was lost
 }
 
 // try runs a command, and returns what it printed and the code that it failed
 // with, "" for none.
 func (x *side) try(args ...string) (stdout, code string) {
-	x.using.RLock()
-	defer x.using.RUnlock()
 	c := exec.Command(x.p.binary, append(args, "--json")...)
 	c.Env = x.env
 	var out, stderr bytes.Buffer
@@ -89,8 +86,11 @@ func (x *side) send() {
 // sendOne queues one message. A command that failed for a reason that passes is
 // given again, with the key that keeps it from queueing a second message.
 func (x *side) sendOne(n int) error {
+	x.using.RLock()
+	defer x.using.RUnlock()
 	text := fmt.Sprint(x.name, " ", n)
 	for {
+		barred := x.isBarred() // that may be over before the command is
 		out, code := x.try("send", x.peer.id, text, "--request-id", text)
 		switch code {
 		case "":
@@ -108,7 +108,7 @@ func (x *side) sendOne(n int) error {
 			// Who has lost the permits of others can send again when one of them
 			// has written (05#admission-recovery), and whose peer has a new key
 			// when a fresh permit has come (05#delivery-permits).
-			if !x.isBarred() {
+			if !barred && !x.isBarred() {
 				return fmt.Errorf("refused with %s", code)
 			}
 			return nil
