@@ -306,8 +306,12 @@ func TestListenForeverWithoutAPassphrase(t *testing.T) {
 	alice, bob := acquainted(t, p)
 	bob.env = append(bob.env, "ACE_FAILPOINT_SECOND=1ms", "PATH="+os.Getenv("PATH"))
 	pass, gone := filepath.Join(bob.dir, "pass"), filepath.Join(bob.dir, "gone")
-	write := func(path string) {
-		if err := os.WriteFile(path, []byte("correct horse battery staple\n"), 0o600); err != nil {
+	write := func(path string) { // at once: the command may look at any time
+		err := os.WriteFile(path+".new", []byte("correct horse battery staple\n"), 0o600)
+		if err == nil {
+			err = os.Rename(path+".new", path)
+		}
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -326,7 +330,7 @@ func TestListenForeverWithoutAPassphrase(t *testing.T) {
 	write(pass)
 	alice.must("send", bob.aceID(), "there")
 	l.waitMessage("there")
-
+	l.wait("upkeep with the old key", func() bool { return len(l.seen("upkeep")) > 0 })
 	if err := os.Remove(pass); err != nil {
 		t.Fatal(err)
 	}

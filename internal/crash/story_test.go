@@ -154,10 +154,13 @@ func TestListenKilled(t *testing.T) {
 
 // waitUp waits until the listener is at its stream, or dead.
 func (l *listener) waitUp() {
-	for len(l.seen("ready")) == 0 {
+	for {
 		l.mu.Lock()
 		more := l.more
 		l.mu.Unlock()
+		if len(l.seen("ready")) > 0 {
+			return
+		}
 		select {
 		case <-more:
 		case <-l.dead:
