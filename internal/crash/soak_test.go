@@ -224,7 +224,7 @@ func (s *soak) acts(n int) (acts []act) {
 		acts = append(acts, x.changesOfKeys()...)
 	}
 	if n == 0 {
-		add("the state of one is lost", func() { s.lose(s.sides[s.seed%2]) })
+		add("the state of one is lost", func() { s.lose(s.sides[s.seed/2%2]) }) // a seed that is drawn is odd
 	}
 	return acts
 }
