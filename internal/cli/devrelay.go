@@ -129,6 +129,10 @@ func readDevRelay(path string) (devRelay, error) {
 	return d, nil
 }
 
+// devRelayPatience is how long a relay may take to answer that has taken the
+// connection: on a busy machine it is slow, not gone.
+const devRelayPatience = 10 * time.Second
+
 // answers reports whether the relay runs: its process exists, and its URL
 // answers that it is not about to end. The number of the process alone could be
 // that of another one by now.
@@ -137,7 +141,7 @@ func (d devRelay) answers() bool {
 		return false
 	}
 	client := http.Client{
-		Timeout:       devRelayWait,
+		Timeout:       devRelayPatience,
 		Transport:     &http.Transport{DisableKeepAlives: true}, // and no proxy
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
