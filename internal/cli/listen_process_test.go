@@ -184,11 +184,13 @@ func TestListenersEnd(t *testing.T) {
 	attempt := func(n string) func() bool {
 		return func() bool { return regexp.MustCompile(`(?m)^` + n + ` \d+$`).MatchString(p.file("log")) }
 	}
-	l := p.listen(nil, handle...)
+	manager, told := serviceManager(t)
+	l := p.listen([]string{"NOTIFY_SOCKET=" + manager.LocalAddr().String()}, handle...)
 	p.send("x")
 	p.eventually("the command runs", attempt("1"))
 	l.signal(syscall.SIGINT)
-	time.Sleep(2 * oneWish)
+	told("STOPPING=1")
+	time.Sleep(oneWish)
 	l.signal(syscall.SIGINT)
 	l.ends(exitInterrupted)
 	p.eventually("the command has ended with it", func() bool { return gone(t, p.file("log")) })

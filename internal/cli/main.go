@@ -46,8 +46,9 @@ func catchSignals(stop func(error), last *atomic.Pointer[func()]) {
 	// processes.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	go func() {
-		stop(signalError(<-signals))
-		first := time.Now()
+		s := <-signals
+		first := time.Now() // before anybody can see its effect
+		stop(signalError(s))
 		second := secondSignal(signals, func() time.Duration { return time.Since(first) })
 		if f := last.Load(); f != nil {
 			doBriefly(*f, signals)
