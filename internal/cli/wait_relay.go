@@ -43,7 +43,9 @@ func runWaitRelay(ctx context.Context, a *app, readyFile string) error {
 	ctx, cancel := a.deadline(ctx)
 	defer cancel()
 	var relay string
-	err := keepAsking(ctx, func(ctx context.Context) (bool, error) {
+	var last error // also of a first try that the deadline overtakes
+	err := keepAsking(ctx, func(ctx context.Context) (_ bool, err error) {
+		defer func() { last = err }()
 		url, urls, err := a.awaitedRelay(readyFile)
 		if err != nil {
 			return false, err
@@ -55,6 +57,9 @@ func runWaitRelay(ctx context.Context, a *app, readyFile string) error {
 		}
 		return err == nil, err
 	})
+	if err != nil && last != nil {
+		return whenDeadline(err, "the last try: %s", clean(causeOf(ctx, last).Error(), false))
+	}
 	if err != nil {
 		return err
 	}
