@@ -94,6 +94,7 @@ func TestScripts(t *testing.T) {
 			"capture":   capture,
 			"exits":     exits,
 			"waitfor":   waitForText,
+			"emptied":   waitForAcks,
 			"gone":      waitForEnd,
 			"fetch":     fetch,
 			"mode":      mode,
@@ -144,6 +145,23 @@ func waitForEnd(ts *testscript.TestScript, neg bool, args []string) {
 		}
 		if time.Now().After(until) {
 			ts.Fatalf("%s is still there", args[0])
+		}
+	}
+}
+
+// waitForAcks waits until the relay of --data store holds nothing for an identity:
+// emptied ACE_ID. A listener acknowledges a message after its event and its receipt.
+func waitForAcks(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 1 {
+		ts.Fatalf("usage: emptied ACE_ID")
+	}
+	for until := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+		ts.Check(ts.Exec("ace", "relay", "id", "show", args[0], "--data", "store", "--jq", ".entries"))
+		if ts.ReadFile("stdout") == "0\n" {
+			return
+		}
+		if time.Now().After(until) {
+			ts.Fatalf("packets still wait for %s", args[0])
 		}
 	}
 }
