@@ -41,7 +41,7 @@ func TestDoctorOfBlocks(t *testing.T) {
 	s.must("init", "--yes", "--relay", "dev")
 	bob := s.befriend()
 	s.suffer(illness{code: "blocks", severity: severityWarning, make: func(s *stage) {
-		s.must("contact", "block", bob, "--yes", "--relay", "http://127.0.0.1:1", "--timeout", "1s")
+		s.must("contact", "block", bob, "--yes", "--relay", "http://127.0.0.1:1")
 	}})
 }
 

@@ -263,21 +263,28 @@ func TestBadCommands(t *testing.T) {
 		late) trap "" TERM; while :; do sleep 0.1; done ;;
 		*escape*) printf '\033]52;c;aGk=\007' ;;
 	esac`)
-	l := p.listen(nil, append([]string{"--exec", "--exec-attempts", "1", "--exec-timeout", "2s", "-v"}, handle...)...)
-	p.send("flood", "deaf", "stray", "signal", "late", "\x1b]0;escape\a")
+	l := p.listen(nil, append([]string{"--exec", "--exec-attempts", "1", "-v"}, handle...)...)
+	p.send("flood", "deaf", "stray", "signal", "\x1b]0;escape\a")
 	for _, want := range []string{
 		`"event":"handled".*"output_bytes":6000000`,
 		`"event":"handler_failed".*"exit":137,"reason":"signal 9 \(killed\)"`,
-		`"event":"handler_failed".*"exit":137,"reason":"it took longer than 2s"`,
 		`"event":"handled".*"output_bytes":12`,
 	} {
 		l.prints(want)
 	}
-	if got := p.unhandled(); got != "signal\nlate" {
-		t.Errorf("%q are left", got)
-	}
+	l.eventuallyLogs("standard error has come as far", func() bool { return strings.Contains(l.log.String(), "aGk=") })
 	if log := l.log.String(); len(log) > 64<<10*64 || strings.ContainsAny(log, "\x1b\a") || !strings.Contains(log, `\u001b]52;c;aGk=\u0007`) {
 		t.Errorf("%d bytes on standard error, %.300q", len(log), log[max(0, len(log)-300):])
+	}
+	l.signal(syscall.SIGTERM)
+	l.ends(exitOK)
+
+	// No command has to succeed in so short a time.
+	l = p.listen(nil, append([]string{"--exec", "--exec-attempts", "1", "--exec-timeout", "2s"}, handle...)...)
+	p.send("late", "signal")
+	l.prints(`"event":"handler_failed".*"exit":137,"reason":"it took longer than 2s"(?s:.*)"event":"handler_failed"`)
+	if got := p.unhandled(); got != "signal\nlate\nsignal" {
+		t.Errorf("%q are left", got)
 	}
 	l.signal(syscall.SIGTERM)
 	l.ends(exitOK)
