@@ -37,7 +37,11 @@ type IO struct {
 	catchSignals func()       // makes signals end the context, see Main
 	beforeExit   func(func()) // sets what a second signal still does, see Main
 	notifyReload func(...os.Signal) (signals <-chan os.Signal, stop func())
+	withTimeout  timeoutFunc // the clock of --timeout, nil for that of the system
 }
+
+// timeoutFunc is the type of [context.WithTimeoutCause].
+type timeoutFunc func(context.Context, time.Duration, error) (context.Context, context.CancelFunc)
 
 // System returns the IO of this process.
 func System() IO {

@@ -134,6 +134,9 @@ func (a *app) deadline(ctx context.Context) (context.Context, context.CancelFunc
 	if a.flags.timeout == 0 {
 		return context.WithCancel(ctx)
 	}
+	if a.io.withTimeout != nil {
+		return a.io.withTimeout(ctx, a.flags.timeout, errDeadline)
+	}
 	return context.WithTimeoutCause(ctx, a.flags.timeout, errDeadline)
 }
 

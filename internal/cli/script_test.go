@@ -27,7 +27,20 @@ import (
 // tests have the program as it is built.
 func TestMain(m *testing.M) {
 	failpoint.CheapKeys()
-	testscript.Main(leakChecked{m}, map[string]func(){"ace": func() { os.Exit(Main(os.Args[1:], System())) }})
+	testscript.Main(leakChecked{m}, map[string]func(){"ace": scriptedAce})
+}
+
+// scriptedAce is the program. With RECEIVER=NAME its --timeout does not pass before
+// that identity receives, as a command does that has nothing left but to wait.
+func scriptedAce() {
+	o := System()
+	if name := os.Getenv("RECEIVER"); name != "" {
+		o.withTimeout = timeoutBehind(func() bool {
+			holder, _ := os.ReadFile(filepath.Join(os.Getenv("HOME"), ".local/share/ace/identities", name, "store.db-receive.lock"))
+			return len(holder) > 0
+		})
+	}
+	os.Exit(Main(os.Args[1:], o))
 }
 
 // leakChecked fails a run that leaves goroutines behind.

@@ -21,10 +21,11 @@ func TestSendToARelayThatIsSilent(t *testing.T) {
 	must(t, err)
 	pass, transport := httputil.NewSingleHostReverseProxy(target), &http.Transport{}
 	pass.Transport = transport
-	var silent atomic.Bool
+	var silent, posted atomic.Bool
 	proxy := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if silent.Load() && r.URL.Path == "/v1/send" {
 			_, _ = io.Copy(io.Discard, r.Body) // else the end of the connection is not noticed
+			posted.Store(true)
 			<-r.Context().Done()
 			return
 		}
@@ -38,6 +39,7 @@ func TestSendToARelayThatIsSilent(t *testing.T) {
 	bob := s.befriend()
 
 	silent.Store(true)
+	s.timeout = timeoutBehind(posted.Load)
 	r := s.try("send", bob, "hello", "--timeout", "1s")
 	want := "warning: not relayed yet: the time of --timeout, 1s, passed before a relay had answered; those of the peer: " + relay + "\n"
 	if r.status != exitOK || !strings.HasPrefix(r.out, "queued ") || !strings.Contains(r.err, want) || strings.Contains(r.err, "context") {

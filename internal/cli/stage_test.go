@@ -22,6 +22,8 @@ type stage struct {
 	// ahead is by how many seconds the clock of all that runs here is ahead of the
 	// system's.
 	ahead atomic.Int64
+	// timeout is the clock of --timeout, nil for that of the system.
+	timeout timeoutFunc
 }
 
 func newStage(t *testing.T) *stage {
@@ -40,6 +42,8 @@ func (s *stage) io(in string) IO {
 		Getenv:   func(name string) (string, bool) { v, ok := s.env[name]; return v, ok },
 		Unsetenv: func(name string) { delete(s.env, name) },
 		Now:      func() int64 { return time.Now().Unix() + s.ahead.Load() },
+
+		withTimeout: s.timeout,
 	}
 }
 
