@@ -3,8 +3,13 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -64,20 +69,25 @@ func TestListenLosesItsRole(t *testing.T) {
 	p := newPair(t)
 	l := p.listen(nil)
 	store := filepath.Join(p.dir, ".local/share/ace/identities/bob", storeFile)
-	change := func() { p.must("--as", "bob", "card", "set", "--no-publish", "--description", time.Now().String()) }
-	change()
-	var release func() error
-	p.eventually("the role is free for a moment", func() bool {
-		for begun := time.Now(); time.Since(begun) < 3*time.Second; {
-			var err error
-			if release, err = core.LockReceive(store, "test", time.Now().Unix()); err == nil {
-				return true
-			}
+	// While the role is free the listener looks for the newest development relay, and
+	// waits for its answer.
+	taken := make(chan func() error, 1)
+	var once atomic.Bool
+	newest := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusServiceUnavailable)
+		if once.Load() {
+			return
 		}
-		change()
-		return false
-	})
+		if release, err := core.LockReceive(store, "test", time.Now().Unix()); err == nil {
+			once.Store(true)
+			taken <- release
+		}
+	}))
+	defer newest.Close()
+	p.write("runtime/ace/dev-relay-newest.json", fmt.Sprintf(`{"url":%q,"pid":%d}`, newest.URL, os.Getpid()))
+	p.must("--as", "bob", "card", "set", "--no-publish", "--description", "another")
 	l.prints(`"reconnecting","in_s":1,"reason":"another process holds`)
+	release := <-taken
 	must(t, release())
 	p.send("there")
 	l.prints(`"message":"there"`)
@@ -117,7 +127,7 @@ func TestListenKeepsItsTime(t *testing.T) {
 	p.ahead.Store(60)
 	p.must("--as", "bob", "card", "set", "--no-publish", "--description", "another")
 	sees("another command has changed the settings")
-	sees(`"state":"connected"`)
+	sees(p.send("there"))
 	if again := since(); again != first {
 		t.Errorf("the holder has the role since %d, then %d", first, again)
 	}
