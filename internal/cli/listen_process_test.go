@@ -106,13 +106,17 @@ func (p *pair) launch(env []string, command ...string) *listening {
 	l := &listening{pair: p, cmd: exec.Command(command[0], command[1:]...), out: &lockedBuffer{}, log: &lockedBuffer{}, status: make(chan int, 1)}
 	l.cmd.Env = append(append(os.Environ(), "HOME="+p.dir, "XDG_RUNTIME_DIR="+p.env["XDG_RUNTIME_DIR"]), env...)
 	l.cmd.Stdout, l.cmd.Stderr = l.out, l.log
-	l.cmd.WaitDelay = time.Second
+	l.cmd.WaitDelay = patience / 3
 	must(p.t, l.cmd.Start())
 	go func() {
 		_ = l.cmd.Wait() // the status tells
 		l.status <- l.cmd.ProcessState.ExitCode()
+		close(l.status)
 	}()
-	p.t.Cleanup(func() { _ = l.cmd.Process.Kill() })
+	p.t.Cleanup(func() {
+		_ = l.cmd.Process.Kill()
+		<-l.status // before its folder is removed
+	})
 	return l
 }
 
@@ -412,12 +416,12 @@ func TestWatchdog(t *testing.T) {
 		manager: systemd{socket: manager.LocalAddr().String(), watchdog: 20 * time.Millisecond},
 		silence: listenOptions{}.silence(), began: time.Now(),
 	}
-	asked := make(chan bool, 100)
-	stop := d.watch(t.Context(), func(context.Context) bool { asked <- true; return true })
+	var asked atomic.Int64
+	stop := d.watch(t.Context(), func(context.Context) bool { asked.Add(1); return true })
 	defer stop()
 	must(t, manager.SetReadDeadline(time.Now().Add(200*time.Millisecond)))
-	if n, err := manager.Read(make([]byte, 100)); err == nil || len(asked) > 0 {
-		t.Errorf("told %d bytes, asked %d times", n, len(asked))
+	if n, err := manager.Read(make([]byte, 100)); err == nil || asked.Load() > 0 {
+		t.Errorf("told %d bytes, asked %d times", n, asked.Load())
 	}
 	d.heard()
 	told("WATCHDOG=1")

@@ -54,7 +54,9 @@ func (l *lockedBuffer) String() string {
 	return l.b.String()
 }
 
-// freeAddress returns a loopback address with a port that was free just now.
+// freeAddress returns a loopback address with a port that was free just now. It leaves
+// a connection in TIME_WAIT there: for that minute Linux gives the port to nobody who
+// asks for any, and to a listener that names it.
 func freeAddress(t *testing.T) string {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -62,6 +64,12 @@ func freeAddress(t *testing.T) string {
 		t.Fatal(err)
 	}
 	defer ln.Close()
+	client, err := net.Dial("tcp", ln.Addr().String())
+	must(t, err)
+	defer client.Close()
+	server, err := ln.Accept()
+	must(t, err)
+	must(t, server.Close()) // the end that closes first is the one that stays
 	return ln.Addr().String()
 }
 
@@ -329,6 +337,7 @@ func TestReload(t *testing.T) {
 			return strings.Contains(p.fetch("/metrics"), "\nace_relay_listen_streams_limit "+want+"\n")
 		}
 	}
+	p.logs("read anew")
 	p.eventually("5 streams", limit("5"))
 
 	config("7", "127.0.0.1:1")
@@ -452,11 +461,17 @@ func TestServiceManagerHearsOfADrain(t *testing.T) {
 			end(p)
 			p.ends(exitOK)
 			// What it was told waits to be read, and nothing else comes.
+			const last = "LAST=1"
+			conn, err := net.Dial("unixgram", manager.LocalAddr().String())
+			must(t, err)
+			defer conn.Close()
+			_, err = conn.Write([]byte(last))
+			must(t, err)
 			var told []string
 			for buffer := make([]byte, 4096); ; {
-				must(t, manager.SetReadDeadline(time.Now().Add(50*time.Millisecond)))
 				n, err := manager.Read(buffer)
-				if err != nil {
+				must(t, err)
+				if string(buffer[:n]) == last {
 					break
 				}
 				told = append(told, string(buffer[:n]))

@@ -84,6 +84,7 @@ func (s *stage) relay(options ...string) string {
 	o.Out, o.Err = first, stderr
 	go func() {
 		ended <- Run(ctx, append([]string{"relay", "serve", "--dev", "--data", filepath.Join(s.dir, "relay")}, options...), o)
+		close(ended)
 	}()
 	s.t.Cleanup(func() {
 		cancel()

@@ -17,13 +17,8 @@ func TestStatusOfARelayThatIsSilent(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer hanging.Close()
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	closed.Close()
-	for name, l := range map[string]net.Listener{"hangs": hanging, "refuses": closed} {
-		r := s.try("--as", "alice", "status", "--timeout", "1s", "--allow-loopback", "--relay", "http://"+l.Addr().String())
+	for name, address := range map[string]string{"hangs": hanging.Addr().String(), "refuses": freeAddress(t)} {
+		r := s.try("--as", "alice", "status", "--timeout", "1s", "--allow-loopback", "--relay", "http://"+address)
 		for _, want := range []string{"reachable\tno", "unread\t0", "warning\tthe relay does not answer"} {
 			if r.status != exitOK || !strings.Contains(r.out, want) {
 				t.Errorf("%s: no %q: %+v", name, want, r)
