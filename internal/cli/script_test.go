@@ -168,7 +168,8 @@ func waitForAcks(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: emptied ACE_ID")
 	}
-	for until := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+	// One whose receipt was slow is fetched again after half a minute.
+	for until := time.Now().Add(3 * patience); ; time.Sleep(50 * time.Millisecond) {
 		ts.Check(ts.Exec("ace", "relay", "id", "show", args[0], "--data", "store", "--jq", ".entries"))
 		if ts.ReadFile("stdout") == "0\n" {
 			return
