@@ -169,7 +169,7 @@ func countVisits(t *testing.T) (url string, visits *atomic.Int64) {
 }
 
 // TestListenGivesUp is a listener whose relay fails ten times in a row, and one
-// that its relay does not know, also after it has registered again.
+// that its relay does not know, also after it has registered three times.
 func TestListenGivesUp(t *testing.T) {
 	x, p := newProxy(t, newPlace(t, program(t)))
 	defer p.serve(t)()
@@ -182,7 +182,7 @@ func TestListenGivesUp(t *testing.T) {
 		exit               int
 	}{
 		{"unavailable", "HTTP/1.1 503 Service Unavailable\r\n\r\n", "relay_unavailable", 10, "[1 2 4 8 16 30 30 30 30]", 20},
-		{"unknown", "HTTP/1.1 403 Forbidden\r\nContent-Length: 26\r\n\r\n{\"error\":\"not_registered\"}", "not_registered", 2, "[]", 12},
+		{"unknown", "HTTP/1.1 403 Forbidden\r\nContent-Length: 26\r\n\r\n{\"error\":\"not_registered\"}", "not_registered", 4, "[]", 12},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var asked atomic.Int64
