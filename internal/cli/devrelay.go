@@ -67,13 +67,13 @@ func (a *app) findDevRelay() (string, error) {
 		"start one with ace relay serve --dev")
 }
 
-// devRelayWait is how long awaitDevRelay waits.
+// devRelayWait is how long a command waits for a development relay to appear.
 const devRelayWait = 2 * time.Second
 
 // awaitDevRelay is findDevRelay for a relay that may have been started a moment
 // ago, by the line before this one.
-func (a *app) awaitDevRelay() (url string, err error) {
-	for until := time.Now().Add(devRelayWait); ; time.Sleep(20 * time.Millisecond) {
+func (a *app) awaitDevRelay(most time.Duration) (url string, err error) {
+	for until := time.Now().Add(most); ; time.Sleep(20 * time.Millisecond) {
 		url, err = a.findDevRelay()
 		if !errors.Is(err, fault.RelayUnavailable) || time.Now().After(until) {
 			return url, err

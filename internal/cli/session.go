@@ -264,7 +264,7 @@ func (a *app) homeRelay(id *identity) (string, error) {
 // relayURL returns the canonical URL of what was given as --relay.
 func (a *app) relayURL(given string, loopback bool) (string, error) {
 	if given == relayDev {
-		return a.awaitDevRelay()
+		return a.awaitDevRelay(devRelayWait)
 	}
 	policy := wire.Production
 	if loopback {
