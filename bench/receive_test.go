@@ -131,7 +131,7 @@ func fetch(b *testing.B, inbox *[][]byte) (entries []delivery.Entry) {
 
 // receive has an endpoint take entries, in pages of a size.
 func (k *receiveKit) receive(b *testing.B, waiting []delivery.Entry, e *receiveEnd, page int) {
-	reading := e.node.StartReading(b.Context())
+	reading := e.node.StartReading(b.Context(), func() int64 { return e.now })
 	defer reading.Stop()
 	for chunk := range slices.Chunk(waiting, page) {
 		_, err := reading.Receive(b.Context(), chunk, func() int64 { return e.now }, func(r delivery.Result) {

@@ -39,7 +39,7 @@ func (e *Endpoint) Listen(ctx context.Context, on func(Event)) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, release()) }() // also when on panics
-	l := &listening{Endpoint: e, on: orNobody(on), reading: e.node.StartReading(ctx)}
+	l := &listening{Endpoint: e, on: orNobody(on), reading: e.node.StartReading(ctx, e.config.Clock)}
 	defer l.reading.Stop()
 	err = l.run(ctx)
 	if ctx.Err() != nil {
@@ -75,17 +75,13 @@ type listening struct {
 
 // refetch says why an entry has to be fetched again.
 type refetch struct {
-	code        fault.Code
-	unreceipted bool
-	ended       bool // it holds up all behind it
-	due         bool // the wait is over: others were listened to meanwhile
+	delivery.Page
+	due bool // the wait is over: others were listened to meanwhile
 }
 
-func refetchOf(p delivery.Page) *refetch {
-	return &refetch{code: p.Code, unreceipted: p.Unreceipted, ended: p.Ended}
-}
+func refetchOf(p delivery.Page) *refetch { return &refetch{Page: p} }
 
-func (r *refetch) Error() string { return "an entry is to be fetched again: " + string(r.code) }
+func (r *refetch) Error() string { return "an entry is to be fetched again: " + string(r.Code) }
 
 // run drains the inbox by pages, which is the faster way to catch up, and then
 // follows the stream, over and over when an entry has to be fetched again.
@@ -152,9 +148,9 @@ func (l *listening) refetchDelay(r *refetch) int64 {
 	first := !l.refetched
 	l.refetched = true
 	switch {
-	case r.unreceipted && first:
+	case r.Unreceipted && first && !r.Owed, r.Ready && !r.Ended:
 		return resendSeconds
-	case r.unreceipted || first || r.ended:
+	case r.Unreceipted || first || r.Ended:
 		return refetchSeconds
 	}
 	return lastRefetchSeconds
@@ -201,11 +197,12 @@ func (l *listening) stream(ctx context.Context, so delivery.Page) error {
 }
 
 // waitFor has what a page leaves to be fetched again fetched after a while: all of it
-// with the first.
+// with the first, or soon when a pin has come that it waits for.
 func (l *listening) waitFor(so delivery.Page) {
-	if so.Last.Final() || l.again != nil {
+	if so.Last.Final() || l.again != nil && l.again.Ready == so.Ready {
 		return
 	}
+	l.stopWaiting()
 	l.again = refetchOf(so)
 	delay := l.refetchDelay(l.again)
 	after := time.AfterFunc

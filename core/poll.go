@@ -26,7 +26,7 @@ func (e *Endpoint) Poll(ctx context.Context, seconds int64, on func(Event)) (err
 		return err
 	}
 	defer func() { err = errors.Join(err, release()) }()
-	p := &polling{Endpoint: e, seconds: seconds, on: orNobody(on), reconnect: relayclient.NewReconnect(delivery.InboxStart), reading: e.node.StartReading(ctx)}
+	p := &polling{Endpoint: e, seconds: seconds, on: orNobody(on), reconnect: relayclient.NewReconnect(delivery.InboxStart), reading: e.node.StartReading(ctx, e.config.Clock)}
 	defer p.reading.Stop()
 	err = p.run(ctx)
 	if ctx.Err() != nil {
@@ -101,6 +101,9 @@ func (p *polling) next(so delivery.Page) (wait int64) {
 		wait = max(p.seconds, refetchSeconds)
 		p.reconnecting(wait, refetchOf(so))
 		return wait
+	case so.Ready:
+		p.again = resendSeconds
+		p.on(refetching(refetchOf(so), p.again))
 	case p.again == 0 && !so.Last.Final():
 		p.again = refetchSeconds
 		p.on(refetching(refetchOf(so), p.again))

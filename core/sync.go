@@ -112,7 +112,7 @@ func (e *Endpoint) drain(ctx context.Context, most int, on func(Event)) (PullRep
 		report.add(r)
 		e.tell(ctx, r, on)
 	}
-	reading := e.node.StartReading(ctx)
+	reading := e.node.StartReading(ctx, e.config.Clock)
 	defer reading.Stop()
 	pulling := delivery.Pulling{Reading: reading, Max: most, Clock: e.config.Clock, On: observe}
 	pulled, err := e.pullRegistered(ctx, pulling)
@@ -122,6 +122,9 @@ func (e *Endpoint) drain(ctx context.Context, most int, on func(Event)) (PullRep
 		pulled, err = e.pullRegistered(ctx, pulling)
 		pulled.Fetched = max(before.Fetched, pulled.Fetched) // most of them again
 		pulled.Through = cmp.Or(pulled.Through, before.Through)
+	}
+	if err == nil && ctx.Err() == nil {
+		err = e.acknowledgeSettled(ctx, reading, &pulled)
 	}
 	if err == nil && errors.Is(ctx.Err(), context.Canceled) {
 		err = ctx.Err()
@@ -138,12 +141,26 @@ func (e *Endpoint) drain(ctx context.Context, most int, on func(Event)) (PullRep
 	return report, err
 }
 
+// acknowledgeSettled keeps the next pull from beginning with the same receipts, where
+// this one had the time for some of them alone.
+func (e *Endpoint) acknowledgeSettled(ctx context.Context, r *delivery.Reading, pulled *delivery.Report) error {
+	through, err := r.Settled(ctx)
+	if err != nil || through == "" {
+		return err
+	}
+	pulled.Through = through
+	return e.net.Ack(ctx, through, e.config.Clock())
+}
+
 // finishes waits for what a pull has left to go on by itself, and reports whether to
 // read from the start again settles more. It waits for no longer than the command has,
 // and leaves some of that for what is to be done yet.
 func finishes(ctx context.Context, r *delivery.Reading, pulled delivery.Report) bool {
 	if pulled.Last != delivery.Retry || pulled.Ended {
 		return false
+	}
+	if pulled.Ready {
+		return true
 	}
 	if deadline, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc

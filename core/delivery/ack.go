@@ -15,6 +15,8 @@ type Page struct {
 	Code    fault.Code // why it has, "" otherwise
 
 	Unreceipted bool // it has for want of receipts alone
+	Owed        bool // some of which are under way since an earlier fetch
+	Ready       bool // a pin has come that entries wait for: to fetch again now takes them in
 	Ended       bool // by what holds up all behind it: a hold, or a failure of this endpoint
 }
 
@@ -25,9 +27,9 @@ func (n *Node) ReceivePage(ctx context.Context, entries []Entry, clock func() in
 }
 
 // countFetch counts a fetch that ended in retry and quarantines the entry at
-// the last one allowed. A hold does not count.
+// the last one allowed. A hold does not count, nor does what only waits for its turn.
 func (n *Node) countFetch(ctx context.Context, e Entry, r *Result, now int64) error {
-	if r.Outcome == Hold {
+	if r.Outcome == Hold || r.early {
 		return nil
 	}
 	if r.Outcome != Retry {

@@ -33,6 +33,7 @@ type Result struct {
 	// is behind it depends on it. Unreceipted says that the packet itself is done with:
 	// only its receipt could not be sent.
 	Elsewhere, Unreceipted bool
+	early                  bool // a retry that only waits for its turn
 
 	Message  *store.Message // delivered
 	Withheld *store.Message // delivered for its sender, and set aside by the policy

@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"context"
-	"maps"
 	"strings"
 	"sync"
 	"time"
@@ -13,8 +12,10 @@ import (
 const (
 	// defaultPatience is how long who receives waits for an errand before it goes on
 	// with what is behind, half as long for the next one that takes longer, and so on.
-	// For relays that took longer the last time it is an eighth.
+	// For relays that took longer the last time it is an eighth, and for all once many
+	// that took a little less have cost it mostLag times over.
 	defaultPatience = time.Second
+	mostLag         = 3
 	// lastPatience is how long errands have to end once the reading has: who shows one
 	// message and ends has its receipt sent.
 	lastPatience = 2 * time.Second
@@ -38,11 +39,14 @@ type errand struct {
 	where string // the relays, or the peer where they are not known
 	run   func(context.Context) error
 	late  func(context.Context, error) // told of the end of one that was left, may be nil
+	debt  *debt                        // nil for what is no receipt
 
-	done chan struct{}
-	err  error // valid once it is over
-	left bool  // guarded by outside.mu, as is
-	over bool
+	done    chan struct{}
+	err     error // valid once it is over
+	left    bool  // guarded by outside.mu, as what follows
+	over    bool
+	settles mark      // the entry of a receipt that was left
+	since   time.Time // in line
 }
 
 // outside runs the errands of one reading of the inbox, so that none of them holds up
@@ -53,14 +57,21 @@ type outside struct {
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
 	patience time.Duration // for the first errand
+	clock    func() int64
+
+	unpinned map[string]int64 // of who reads alone: by sender, the lowest seq that waits at step 3
 
 	mu        sync.Mutex
-	wait      time.Duration      // for the next errand
-	failed    map[string]failure // by key, for a while
-	underWay  map[string]bool    // by key
-	slow      map[string]bool    // where one took long the last time
-	settled   map[string]digest
-	succeeded bool // one that was left
+	wait      time.Duration // for the next errand
+	lag       time.Duration // see waited
+	lagAt     time.Time
+	failed    map[string]failure   // by key, for a while
+	underWay  map[string]bool      // by key
+	slow      map[string]bool      // where one took long the last time
+	lines     map[string][]*errand // by key, behind the one under way
+	owed      map[mark]bool        // entries whose receipts were left or are in line
+	settled   map[mark]bool        // and have left since
+	succeeded bool                 // one that was left
 }
 
 // failure is that of an errand, and when it is to be run again.
@@ -69,14 +80,17 @@ type failure struct {
 	until time.Time
 }
 
-func newOutside() *outside { return &outside{failed: map[string]failure{}} }
+func newOutside() *outside {
+	return &outside{failed: map[string]failure{}, unpinned: map[string]int64{}}
+}
 
 // startOutside is newOutside that leaves what takes long. The errands outlast ctx, until
 // they are stopped. Who starts it stops it.
-func startOutside(ctx context.Context, patience time.Duration) *outside {
+func startOutside(ctx context.Context, patience time.Duration, clock func() int64) *outside {
 	o := newOutside()
-	o.patience = patience
-	o.wait, o.underWay, o.slow, o.settled = patience, map[string]bool{}, map[string]bool{}, map[string]digest{}
+	o.patience, o.wait, o.clock = patience, patience, clock
+	o.underWay, o.slow = map[string]bool{}, map[string]bool{}
+	o.lines, o.owed, o.settled = map[string][]*errand{}, map[mark]bool{}, map[mark]bool{}
 	o.ctx, o.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	return o
 }
@@ -97,11 +111,13 @@ func (o *outside) restart() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	clear(o.failed)
+	clear(o.unpinned)
 	o.wait = o.patience
 }
 
 // do runs an errand and returns its error, or that of one like it which failed, or
 // errUnderWay: when it takes long, another like it is under way or there are too many.
+// A receipt behind another one waits in line.
 func (o *outside) do(ctx context.Context, e *errand) error {
 	wait, err := o.begin(e)
 	switch {
@@ -112,6 +128,7 @@ func (o *outside) do(ctx context.Context, e *errand) error {
 		o.end(ctx, e, false)
 		return e.err
 	}
+	defer o.waited(time.Now())
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	select {
@@ -129,7 +146,18 @@ func (o *outside) do(ctx context.Context, e *errand) error {
 	return errUnderWay
 }
 
-// refusal returns what do would return without running an errand, nil if it would run.
+// waited adds to the lag what an errand has cost beyond a quick one. Time in which none
+// is waited for takes from it.
+func (o *outside) waited(since time.Time) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	now := time.Now()
+	o.lag, o.lagAt = o.lagOf(since)+max(0, now.Sub(since)-o.patience/8), now
+}
+
+func (o *outside) lagOf(t time.Time) time.Duration { return max(0, o.lag-t.Sub(o.lagAt)) }
+
+// refusal is do for an errand that would not run now, and nil for one that would.
 func (o *outside) refusal(e *errand) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -141,7 +169,11 @@ func (o *outside) refuses(e *errand) error {
 	if f := o.failed[e.key]; time.Now().Before(f.until) {
 		return f.why
 	}
-	if o.underWay[e.key] || len(o.underWay) >= maxUnderWay {
+	if o.underWay[e.key] {
+		o.lineUp(e)
+		return errUnderWay
+	}
+	if len(o.underWay) >= maxUnderWay {
 		return errUnderWay
 	}
 	return nil
@@ -157,23 +189,27 @@ func (o *outside) begin(e *errand) (wait time.Duration, err error) {
 	e.done = make(chan struct{})
 	o.running.Add(1)
 	go o.run(e)
-	if o.slow[e.where] {
+	if o.slow[e.where] || o.lagOf(time.Now()) >= mostLag*o.patience {
 		return o.wait / 8, nil
 	}
 	return o.wait, nil
 }
 
+// run runs an errand and those that come to stand behind it.
 func (o *outside) run(e *errand) {
 	defer o.running.Done()
-	began := time.Now()
-	e.err = e.run(o.ctx)
-	left := o.end(o.ctx, e, time.Since(began) >= o.patience)
-	if close(e.done); left && e.late != nil && o.ctx.Err() == nil {
-		e.late(o.ctx, e.err)
+	for e != nil {
+		began := time.Now()
+		e.err = e.run(o.ctx)
+		left, next := o.end(o.ctx, e, time.Since(began) >= o.patience)
+		if close(e.done); left && e.late != nil && o.ctx.Err() == nil {
+			e.late(o.ctx, e.err)
+		}
+		e = next
 	}
 }
 
-func (o *outside) end(ctx context.Context, e *errand, slow bool) (left bool) {
+func (o *outside) end(ctx context.Context, e *errand, slow bool) (left bool, next *errand) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if isTransient(e.err) && ctx.Err() == nil {
@@ -183,12 +219,14 @@ func (o *outside) end(ctx context.Context, e *errand, slow bool) (left bool) {
 		o.failed[e.key] = failure{e.err, time.Now().Add(failPause)}
 	}
 	e.over = true
-	delete(o.underWay, e.key)
+	if next = o.nextInLine(e); next == nil {
+		delete(o.underWay, e.key)
+	}
 	if !slow {
 		delete(o.slow, e.where)
 	}
 	o.succeeded = o.succeeded || e.left && e.err == nil
-	return e.left
+	return e.left, next
 }
 
 // leave has an errand go on by itself, unless it is over.
@@ -198,7 +236,9 @@ func (o *outside) leave(e *errand) (over bool) {
 	if e.over {
 		return true
 	}
-	e.left = true
+	if e.left = true; e.debt != nil {
+		o.owe(e, e.debt.entry)
+	}
 	o.wait /= 2
 	if len(o.slow) >= maxSlow {
 		clear(o.slow)
@@ -207,43 +247,12 @@ func (o *outside) leave(e *errand) (over bool) {
 	return false
 }
 
-// receipt is the errand of sending the receipt of an entry: one that leaves after it
-// was left settles the entry.
-func (o *outside) receipt(of Entry, peer string, relays []string, run func(context.Context) error) *errand {
-	e := newErrand("receipt", peer, relays, run)
-	e.late = func(_ context.Context, err error) {
-		if err == nil {
-			o.settle(of)
-		}
-	}
-	return e
-}
-
 func newErrand(what, peer string, relays []string, run func(context.Context) error) *errand {
 	where := strings.Join(relays, " ")
 	if where == "" {
 		where = peer
 	}
 	return &errand{key: what + " " + peer, where: where, run: run}
-}
-
-// settle notes that the receipt of an entry left after the errand was.
-func (o *outside) settle(e Entry) {
-	d := digestOf(e.Packet)
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if len(o.settled) < maxAhead {
-		o.settled[e.StreamID] = d
-	}
-}
-
-// takeSettled returns the entries of which that was noted, once.
-func (o *outside) takeSettled() map[string]digest {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	settled := maps.Clone(o.settled)
-	clear(o.settled)
-	return settled
 }
 
 // finish waits until no errand is under way, or for the end of ctx, which ends them,

@@ -3,6 +3,7 @@ package delivery_test
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -72,6 +73,7 @@ type slowWorld struct {
 	*world
 	alice, bob, carol *endpoint
 	net               *slowNet
+	late              *atomic.Int64 // seconds by which the clock of the reading is ahead
 	reading
 }
 
@@ -81,9 +83,10 @@ func newSlowWorld(t *testing.T) *slowWorld {
 	befriend(carol, alice)
 	net := &slowNet{endpointNet: endpointNet{w, alice.id.ACEID()}, take: map[string]time.Duration{}}
 	alice.replaceNet(net)
-	r := reading{alice.node.StartReading(t.Context()), alice}
+	late := new(atomic.Int64)
+	r := reading{alice.node.StartReading(t.Context(), func() int64 { return w.now + late.Load() }), alice}
 	t.Cleanup(r.Stop)
-	return &slowWorld{t, w, alice, bob, carol, net, r}
+	return &slowWorld{t, w, alice, bob, carol, net, late, r}
 }
 
 // took returns how long it takes to take all that waits.
@@ -118,20 +121,20 @@ func TestSlowRelayHoldsUpNobody(t *testing.T) {
 			t.Errorf("another waits for %s", took)
 		}
 
-		// Not yet: the same again.
+		// Not yet: they are passed over.
 		w.Restart()
-		if page, took = w.took(entries, "retry", "retry"); took != 0 || page.Through != "" {
+		if page, took = w.took(entries); took != 0 || page.Through != "" {
 			t.Errorf("page %+v after %s", page, took)
 		}
 		if !w.Finish(t.Context()) {
 			t.Error("nothing came of it")
 		}
-		if got := len(w.queues[w.bob.id.ACEID()]); got != 1 {
+		if got := len(w.queues[w.bob.id.ACEID()]); got != 2 {
 			t.Errorf("%d receipts for the slow one", got)
 		}
 		w.Restart()
 		w.net.set(w.bob.id.ACEID(), 0)
-		page, _ = w.took(append(entries, more...), "duplicate")
+		page, _ = w.took(append(entries, more...))
 		if page.Through != more[0].StreamID || !page.Last.Final() {
 			t.Errorf("page %+v", page)
 		}

@@ -25,9 +25,13 @@ func (r *Reading) settling(entries []Entry, clock func() int64, on func(Result))
 		return r.n.receive(ctx, e, now, r.outside)
 	}
 	for _, e := range entries {
-		if r.passes(e) {
+		switch {
+		case r.passes(e):
 			s.final[e.StreamID] = true
-		} else {
+		case r.outside.owes(e):
+			s.page.Owed = true
+			s.stopAt(Result{Outcome: Retry, Code: errUnderWay.Code, Elsewhere: true, Unreceipted: true})
+		default:
 			s.fresh = append(s.fresh, e)
 		}
 	}
@@ -129,6 +133,7 @@ func (s *settling) tell(e Entry, r Result, err error) error {
 // stopAt ends the prefix before an entry. Of several the one that ends the page is
 // told of, and otherwise the first; one that is not done with counts for all.
 func (s *settling) stopAt(r Result) {
+	s.page.Ready = s.page.Ready || r.early
 	ended := !r.Elsewhere
 	if s.page.Last.Final() || ended {
 		unreceipted := r.Unreceipted && (s.page.Last.Final() || s.page.Unreceipted)
@@ -159,8 +164,12 @@ func (s *settling) keepAhead() {
 	s.r.stopped, s.r.first = true, s.page
 	s.r.first.Through, s.r.first.Ended = "", false
 	for _, e := range s.left {
-		if s.final[e.StreamID] && !s.r.passes(e) {
-			s.r.ahead[e.StreamID] = digestOf(e.Packet)
+		m := markOf(e)
+		if s.final[e.StreamID] {
+			s.r.ahead[e.StreamID] = m.packet
+		}
+		if len(s.r.behind) < maxAhead {
+			s.r.behind = append(s.r.behind, m)
 		}
 	}
 }

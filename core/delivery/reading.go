@@ -26,11 +26,20 @@ type Reading struct {
 	at      string // stream ID of the last entry processed
 	stopped bool   // the prefix has ended before what comes next
 	first   Page   // what it is that ended it
+	behind  []mark // the prefix, in order
 	ahead   map[string]digest
 	outside *outside
 }
 
 type digest [sha256.Size]byte
+
+// mark is what is kept of an entry to know it again.
+type mark struct {
+	streamID string
+	packet   digest
+}
+
+func markOf(e Entry) mark { return mark{e.StreamID, digestOf(e.Packet)} }
 
 // NewReading begins at the start of the inbox, and waits for relays as long as each
 // takes.
@@ -38,9 +47,9 @@ func (n *Node) NewReading() *Reading { return n.newReading(newOutside()) }
 
 // StartReading begins at the start of the inbox, and has what somebody else's relay
 // takes long for go on by itself, beside what is behind, until the reading is stopped.
-// Who starts it stops it.
-func (n *Node) StartReading(ctx context.Context) *Reading {
-	return n.newReading(startOutside(ctx, n.patience))
+// The clock dates the receipts that leave late. Who starts it stops it.
+func (n *Node) StartReading(ctx context.Context, clock func() int64) *Reading {
+	return n.newReading(startOutside(ctx, n.patience, clock))
 }
 
 func (n *Node) newReading(o *outside) *Reading {
@@ -56,13 +65,29 @@ func (r *Reading) Stop() { r.outside.stop() }
 // more.
 func (r *Reading) Finish(ctx context.Context) bool { return r.outside.finish(ctx) }
 
+// Settled returns the stream ID through which to acknowledge because of the receipts that
+// have left by themselves, "" for none: for who will not read from the start again.
+// Codes: lock_busy, storage_failed.
+func (r *Reading) Settled(ctx context.Context) (through string, err error) {
+	if err := r.takeSettled(ctx); err != nil {
+		return "", err
+	}
+	for _, m := range r.behind {
+		if r.ahead[m.streamID] != m.packet {
+			break
+		}
+		through = m.streamID
+	}
+	return through, nil
+}
+
 // At returns the stream ID of the last entry that was processed, behind which to
 // read on, InboxStart before the first.
 func (r *Reading) At() string { return r.at }
 
 // Restart goes back to the start of the inbox: to what is to be fetched again.
 func (r *Reading) Restart() {
-	r.at, r.stopped, r.first = InboxStart, false, Page{}
+	r.at, r.stopped, r.first, r.behind = InboxStart, false, Page{}, nil
 	r.outside.restart()
 }
 
@@ -101,11 +126,11 @@ func (r *Reading) atEnd() {
 
 // takeSettled takes in whose receipts have left since, by themselves.
 func (r *Reading) takeSettled(ctx context.Context) error {
-	for streamID, packet := range r.outside.takeSettled() {
-		if err := r.n.forgetFetches(ctx, streamID); err != nil {
+	for _, m := range r.outside.takeSettled() {
+		if err := r.n.forgetFetches(ctx, m.streamID); err != nil {
 			return err
 		}
-		r.ahead[streamID] = packet
+		r.ahead[m.streamID] = m.packet
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ func (s *sending) postOne(t *taken) error {
 	if r == nil {
 		return nil
 	}
-	e := s.outside.receipt(t.entry, r.to.id, r.to.agent.Relays, func(ctx context.Context) error {
+	e := t.in.receiptErrand(r.to.agent.Relays, func(ctx context.Context) error {
 		return receiptFailure(ctx, s.n.postReceipt(ctx, r))
 	})
 	if err := s.outside.refusal(e); err != nil {

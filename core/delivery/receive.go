@@ -96,6 +96,9 @@ func (in *incoming) run(ctx context.Context, raw wire.Value) error {
 	if behind {
 		return in.receiveCandidate(ctx)
 	}
+	if err := in.checkOrder(); err != nil {
+		return err
+	}
 	return in.receivePinned(ctx)
 }
 
@@ -199,7 +202,7 @@ func (in *incoming) answer(ctx context.Context) error {
 		return nil
 	}
 	n, to, now := in.n, in.packet.From, in.now
-	return in.answered(ctx, in.outside.do(ctx, in.outside.receipt(in.entry, to, nil, func(ctx context.Context) error {
+	return in.answered(ctx, in.outside.do(ctx, in.receiptErrand(nil, func(ctx context.Context) error {
 		return n.sendReceipt(ctx, to, body, now)
 	})))
 }

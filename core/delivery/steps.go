@@ -54,7 +54,7 @@ func (in *incoming) refreshPin(ctx context.Context) (behind bool, err error) {
 	p, err := in.refreshed(ctx)
 	switch {
 	case isTransient(err):
-		return false, retry(err)
+		return false, in.awaitPin(err)
 	case err != nil:
 		// The pin may have moved although no descriptor was usable.
 		return true, in.loadSender(ctx)
@@ -96,7 +96,7 @@ func (in *incoming) claimRefresh(ctx context.Context) error {
 			return err
 		}
 		if since := in.now - at; ok && since >= 0 && since < wire.PinRefreshIntervalSeconds {
-			return retry(fault.New(fault.FetchFailed, "the pin of %s was refreshed %d s ago", in.packet.From, since))
+			return in.awaitPin(fault.New(fault.FetchFailed, "the pin of %s was refreshed %d s ago", in.packet.From, since))
 		}
 		return tx.SetPinRefreshed(in.packet.From, in.now)
 	})
