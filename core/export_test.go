@@ -41,3 +41,12 @@ func (e *Endpoint) TestOnlyServes(peer string) bool {
 
 // TestOnlySoon reports whether another pass of upkeep comes soon.
 func (r UpkeepReport) TestOnlySoon() bool { return r.mayPass() }
+
+// TestOnlyLooks returns one look of a Keep, which waits for the pass that it begins.
+func (e *Endpoint) TestOnlyLooks(ctx context.Context, o KeepOptions) (look func()) {
+	k := &keeper{e: e, o: o, free: make(chan struct{}, passesAtOnce)}
+	return func() {
+		k.look(ctx)
+		k.passes.Wait()
+	}
+}

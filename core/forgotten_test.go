@@ -75,3 +75,45 @@ func TestForgottenAgain(t *testing.T) {
 		}
 	}
 }
+
+// When another process was the first to register at a relay that had lost its store,
+// nothing was published for up to an hour. One pass follows, whatever comes of it.
+func TestForgottenAsAnotherProcessFinds(t *testing.T) {
+	for name, c := range map[string]struct{ away, withdrawn bool }{
+		"published": {}, "the relay is away": {away: true}, "withdrawn": {withdrawn: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRelay(t)
+			r.stand()
+			alice, bob := newAgent(t, r, open()), newAgent(t, r, open())
+			alice.publish(false)
+			alice.reopen(func(*core.Config) {})
+			var passes []core.Published
+			look := alice.TestOnlyLooks(t.Context(), core.KeepOptions{OnUpkeep: func(u core.UpkeepReport) { passes = append(passes, u.Published) }})
+			look()
+			other, err := core.Open(t.Context(), alice.config)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer other.Close()
+			r.recreate(t)
+			if _, err := other.Block(t.Context(), bob.ACEID()); err != nil {
+				t.Fatal(err)
+			}
+			if c.withdrawn {
+				if _, err := other.Unregister(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if c.away {
+				r.stop()
+			}
+			for range 4 {
+				look()
+			}
+			if want := !c.away && !c.withdrawn; len(passes) != 2 || passes[1].Descriptor != want || passes[1].Card != want {
+				t.Errorf("passes %+v", passes)
+			}
+		})
+	}
+}

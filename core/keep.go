@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 )
 
@@ -42,7 +43,8 @@ type KeepOptions struct {
 
 // Keep makes the attempts of the Outbox that fall due, and runs upkeep at once,
 // then at least every 3600 seconds, and when the relay turned out to know nothing
-// of the identity, until ctx ends. What fails is tried again.
+// of the identity, to this process or another, until ctx ends. What fails is tried
+// again.
 func (e *Endpoint) Keep(ctx context.Context, o KeepOptions) {
 	ticker := time.NewTicker(keepInterval)
 	defer ticker.Stop()
@@ -74,12 +76,13 @@ type keeper struct {
 	upkeeping bool  // guarded by mu, as what follows
 	next      int64 // when upkeep is due
 	failed    int   // passes of it in a row with a failure that may pass
+	stood     bool  // a descriptor stood at the relay at the last look, or has since
 }
 
 // look begins the pass that is due. One over the Outbox alone it leaves out while
 // enough are under way.
 func (k *keeper) look(ctx context.Context) {
-	if k.upkeepIsDue() {
+	if k.upkeepIsDue(ctx) {
 		k.passes.Go(func() { k.upkeep(ctx) })
 		return
 	}
@@ -95,16 +98,34 @@ func (k *keeper) look(ctx context.Context) {
 }
 
 // upkeepIsDue reports whether it is, and takes down that it is under way then.
-func (k *keeper) upkeepIsDue() bool {
+func (k *keeper) upkeepIsDue(ctx context.Context) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.upkeeping || k.o.NoUpkeep || k.o.PutOff != nil && k.o.PutOff() {
 		return false
 	}
 	now := k.e.config.Clock()
+	lost := k.descriptorIsLost(ctx)
 	// A clock set back delays nothing.
-	k.upkeeping = now >= k.next || k.next > now+upkeepInterval || k.e.forgotten.Swap(false)
+	k.upkeeping = now >= k.next || k.next > now+upkeepInterval || k.e.forgotten.Swap(false) || lost
 	return k.upkeeping
+}
+
+// descriptorIsLost reports whether the store says that a descriptor which stood at the
+// relay does no longer. It does so once for each loss: a pass that cannot publish is
+// repeated in its own time. The caller holds mu.
+func (k *keeper) descriptorIsLost(ctx context.Context) bool {
+	var own store.Document
+	err := k.e.store.View(ctx, func(tx *store.Tx) (err error) {
+		own, _, err = tx.Own(store.OwnDescriptor)
+		return err
+	})
+	if err != nil {
+		return false // the next look asks again
+	}
+	stood := k.stood
+	k.stood = own.Relay != ""
+	return stood && !k.stood
 }
 
 func (k *keeper) upkeep(ctx context.Context) {
@@ -116,6 +137,7 @@ func (k *keeper) upkeep(ctx context.Context) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.upkeeping = false
+	k.stood = k.stood || report.Published.Descriptor
 	k.failed++
 	if err == nil && !report.mayPass() {
 		k.failed = 0

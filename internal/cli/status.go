@@ -61,7 +61,7 @@ func (r statusAnswer) text(p *page) {
 	if r.DescriptorExpiresAt != nil {
 		p.row("descriptor until", p.time(*r.DescriptorExpiresAt))
 	} else {
-		p.row("descriptor", "never published")
+		p.row("descriptor", "not published")
 	}
 	if r.KeyExpiresAt != nil {
 		p.row("signing key until", p.time(*r.KeyExpiresAt))
