@@ -197,3 +197,15 @@ func TestNotesOfManyAtOnce(t *testing.T) {
 		}
 	}
 }
+
+// The card record that a relay took again after the loss of its store was not noted.
+func TestPublicationsAreNotedAgain(t *testing.T) {
+	r := newRelay(t)
+	a := newAgent(t, r, open())
+	a.publish(false)
+	once := a.events(core.AuditFilter{})
+	r.recreate(t)
+	a.publish(false)
+	a.publish(false) // nothing changed
+	wantEvents(t, a.events(core.AuditFilter{}), slices.Repeat(once, 2)...)
+}

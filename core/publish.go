@@ -486,8 +486,12 @@ var publications = map[store.DocumentKind]audit.Event{
 func (p *publication) confirm(ctx context.Context, kind store.DocumentKind, issuedAt int64) error {
 	return p.store.Update(ctx, func(tx *store.Tx) error {
 		own, _, err := tx.Own(kind)
-		if err != nil || own.IssuedAt != issuedAt || own.Relay == p.config.Relay {
+		if err != nil || own.IssuedAt != issuedAt {
 			return err
+		}
+		// A card record that the relay has lost is still noted as there: forgetStanding.
+		if taken := kind == store.OwnCard && p.done.Card; own.Relay == p.config.Relay && !taken {
+			return nil
 		}
 		if err := tx.AddAudit(store.Audit{At: p.now, Event: publications[kind], Relay: p.config.Relay}); err != nil {
 			return err
