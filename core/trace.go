@@ -40,8 +40,11 @@ const (
 	TraceHandled = "handled" // by the Attempt of a handler, 0: by another mark
 
 	// Of the last attempt of a handler, that of a message which is not handled yet.
-	TraceHandling       = "handling" // under way, or cut off with its process
-	TraceHandlerFailed  = "handler_failed"
+	TraceHandling      = "handling" // under way, or cut off with its process
+	TraceHandlerFailed = "handler_failed"
+
+	// TraceHandlerGivenUp is after Count failures, or with a Code. It has an Attempt and
+	// a Reason until the message is marked or put before the handler again.
 	TraceHandlerGivenUp = "handler_given_up"
 )
 
@@ -125,11 +128,11 @@ func (t *tracer) gather(id, from string) error {
 			MessageID: m.MessageID, Peer: m.Peer, Type: m.Type, State: stateReceived, Handled: m.Handled,
 			Events: []TraceEvent{{At: m.SentAt, Event: TraceSigned}, {At: m.ReceivedAt, Event: TraceReceived}},
 		}
-		if m.HandledAt != 0 {
-			trace.Events = append(trace.Events, TraceEvent{At: m.HandledAt, Event: TraceHandled, Attempt: m.HandledRun})
-		}
 		if err := t.addHandling(trace); err != nil {
 			return err
+		}
+		if m.HandledAt != 0 {
+			trace.Events = append(trace.Events, TraceEvent{At: m.HandledAt, Event: TraceHandled, Attempt: m.HandledRun})
 		}
 		t.traces = append(t.traces, trace)
 	}
@@ -160,16 +163,27 @@ func (t *tracer) addSeen(id, from string) error {
 }
 
 // addHandling adds what came of handing the message to a handler, as far as that is
-// kept: until it is handled.
+// kept: each time that it was given up, and the last attempt until it is handled.
 func (t *tracer) addHandling(trace *Trace) error {
+	givenUp, err := t.tx.Audits(store.AuditFilter{MessageID: trace.MessageID, Peer: trace.Peer, Events: []audit.Event{audit.MessageGivenUp}})
+	if err != nil {
+		return err
+	}
+	for _, r := range givenUp {
+		trace.Events = append(trace.Events, TraceEvent{At: r.At, Event: TraceHandlerGivenUp, Code: r.Code, Count: int(r.Count)})
+	}
 	h, err := t.tx.Handling(trace.Peer, trace.MessageID)
 	if err != nil || h.Attempts == 0 || trace.Handled {
 		return err
 	}
 	event := TraceEvent{At: h.StartedAt, Event: TraceHandling, Attempt: h.Attempts}
 	switch {
-	case h.GivenUp:
-		event.Event, event.Reason = TraceHandlerGivenUp, h.LastError
+	case h.GivenUp && len(givenUp) > 0:
+		last := &trace.Events[len(trace.Events)-1]
+		last.Attempt, last.Reason = h.Attempts, h.LastError
+		return nil
+	case h.GivenUp: // the audit log has it no more
+		event.Event, event.Reason, event.Count = TraceHandlerGivenUp, h.LastError, h.Failures
 	case !h.Running:
 		event.Event, event.Reason, event.NextAttemptAt = TraceHandlerFailed, h.LastError, h.NextAttemptAt
 	}
@@ -283,7 +297,7 @@ func stateAfter(before string, e audit.Event) string {
 // is left.
 func (t *tracer) of(r store.Audit) *Trace {
 	if slices.Contains(audit.Match("approval.*"), r.Event) || r.Event == audit.MessageGivenUp {
-		return nil // the entry or the message itself says so
+		return nil // addOutgoing and addHandling tell of these
 	}
 	outgoing := r.Event == audit.ReceiptUnknownPrekey || r.Event == audit.MessageContradicted
 	for _, trace := range t.traces {

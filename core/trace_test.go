@@ -272,3 +272,34 @@ func TestTraceOfHeldMessages(t *testing.T) {
 	wantSteps(t, a.trace("00000002"), "held", "approval_expired")
 	wantSteps(t, a.trace("00000003"), "held", "queued")
 }
+
+// That a handler gave a message up was dated by the start of its run, and gone with
+// the next mark.
+func TestTraceOfAMessageGivenUp(t *testing.T) {
+	r, alice, waiting := handled(t, "one")
+	w := waiting[0]
+	alice.begin(w, 0, 1)
+	r.ahead.Add(30)
+	alice.fail(w, 1)
+	at := r.clock()
+	want := func(err error, steps ...string) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		trace := alice.trace(w.MessageID)
+		wantSteps(t, trace, append([]string{"signed", "received"}, steps...)...)
+		if len(trace.Events) > 2 && trace.Events[2].At != at {
+			t.Errorf("given up at %d, want %d", trace.Events[2].At, at)
+		}
+	}
+	want(nil, "handler_given_up 1 of 1")
+	want(alice.MarkHandled(t.Context(), w.From, w.MessageID), "handler_given_up of 1", "handled")
+	want(alice.UnmarkHandled(t.Context(), w.From, w.MessageID), "handler_given_up of 1")
+	alice.begin(w, 0, 1)
+	want(nil, "handler_given_up of 1", "handling 1")
+	alice.fail(w, 1)
+	want(nil, "handler_given_up of 1", "handler_given_up 1 of 1")
+	alice.sql("DELETE FROM audit")
+	want(nil, "handler_given_up 1 of 1")
+}

@@ -21,7 +21,8 @@ func newTraceCmd(a *app) *cobra.Command {
 		Short:             "Show what happened to a message, step by step",
 		Long: `Show what happened to a message that you have queued or received, step by step, from
 what is known here. The start of its ID is enough, at least 8 characters. Of the
-attempts to send it the first 3 and the last 13 are kept.
+attempts to send it the first 3 and the last 13 are kept. That a handler has given it
+up stays after ace ack and ace unack, for as long as ace audit has it.
 
 Two senders may have chosen the same ID: each is shown, with --json as a line of
 its own. Of a packet that was dropped, the peer is who it states to be from. Of a
@@ -176,7 +177,7 @@ func (e traceEvent) sentence(p *page) string {
 	case core.TraceHandlerFailed:
 		return fmt.Sprintf("handed on, attempt %d: %s; again %s", *e.Attempt, clean(orDash(e.Reason), false), p.timeOr(e.NextAttemptAt))
 	case core.TraceHandlerGivenUp:
-		return fmt.Sprintf("handed on, attempt %d: %s; given up", *e.Attempt, clean(orDash(e.Reason), false))
+		return e.givenUp()
 	}
 	switch audit.Event(e.Event) {
 	case audit.MessageContradicted:
@@ -197,6 +198,17 @@ func (e traceEvent) sentence(p *page) string {
 		return strings.TrimPrefix(e.Event, "message.") + ": " + code
 	}
 	return e.Event
+}
+
+// givenUp tells why a handler got a message no more, as far as that is kept.
+func (e traceEvent) givenUp() string {
+	switch {
+	case e.Code != nil || e.Count == nil:
+		return "given up: its body does not open"
+	case e.Attempt == nil:
+		return fmt.Sprintf("given up at failure %d of the handler", *e.Count)
+	}
+	return fmt.Sprintf("handed on, attempt %d: %s; given up", *e.Attempt, clean(orDash(e.Reason), false))
 }
 
 // attempt tells what an attempt came to.
