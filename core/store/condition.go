@@ -15,6 +15,11 @@ import (
 // between them come to more than eight minutes.
 const ManyFailures = 10
 
+// ManyCutOffs are so many attempts at one message without an outcome that its handler
+// may be what ends the listener. With the one begun last, which does not count, they
+// are fewer than the five starts after which systemd gives up by default.
+const ManyCutOffs = 3
+
 // Condition is how a store on disk is.
 type Condition struct {
 	Exists   bool
@@ -31,6 +36,7 @@ type Condition struct {
 	Unhandled           int64
 	GivenUp             int64 // of these, those that a handler gets no more
 	Failing             int64 // of these, those that it still gets after ManyFailures or more
+	CutOff              int64 // of these, those that it still gets after ManyCutOffs or more
 	Pending             int64 // messages of the Outbox without an outcome
 	Overdue             int64 // of these, the attempts that should have been made
 	Postponed           int64 // of these, those that a clock which was ahead has put off
@@ -106,6 +112,7 @@ func (c *Condition) read(tx *Tx, now, overdue, ending int64) error {
 		{countUnhandled, nil, &c.Unhandled},
 		{"SELECT count(*) FROM handling WHERE given_up <> 0", nil, &c.GivenUp},
 		{"SELECT count(*) FROM handling WHERE given_up = 0 AND failures >= ?", []any{ManyFailures}, &c.Failing},
+		{"SELECT count(*) FROM handling WHERE given_up = 0 AND attempts - failures - running >= ?", []any{ManyCutOffs}, &c.CutOff},
 		{"SELECT count(*) FROM outbox WHERE state = 'pending'", nil, &c.Pending},
 		{"SELECT count(*) FROM outbox WHERE state = 'pending' AND next_attempt_at <= ?", []any{overdue}, &c.Overdue},
 		{"SELECT count(*) FROM outbox WHERE " + postponed, []any{now, LongestDelay}, &c.Postponed},

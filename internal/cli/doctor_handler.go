@@ -21,26 +21,44 @@ func (c *checkup) examineHandler(ctx context.Context) {
 		f := c.add(severityWarning, "handler_failing", "The handler has failed %d times or more at %s: later ones of the same sender wait.", store.ManyFailures, areMessages(n))
 		c.adviseUnack(ctx, f, func(h core.Handling) bool { return !h.GivenUp && h.Failures >= store.ManyFailures })
 	}
+	if n := c.condition.CutOff; n > 0 {
+		f := c.add(severityWarning, "handler_cut_off", "The handler was cut off %d times or more at %s: it may be what ends the listener, and later ones of the same sender wait.", store.ManyCutOffs, areMessages(n))
+		f.advise("see what ends the listener, as a lack of memory: ace inbox list --unhandled shows the attempts; ace ack MESSAGE_ID takes a message from the handler, and ace unack MESSAGE_ID gives it back once that is mended")
+		c.fixMessages(ctx, f, "ack", oftenCutOff)
+	}
 }
 
-// unackMost is how many messages the command of a finding names.
-const unackMost = 20
+// oftenCutOff reports whether a message is one that [store.Condition] counts as CutOff.
+func oftenCutOff(h core.Handling) bool {
+	n := h.Attempts - h.Failures
+	if h.Running {
+		n-- // it may be under way
+	}
+	return !h.GivenUp && n >= store.ManyCutOffs
+}
 
-// adviseUnack says how messages come before the handler again. They are named where
-// the keys are open.
+// fixMessagesMost is how many messages the command of a finding names.
+const fixMessagesMost = 20
+
+// adviseUnack says how messages come before the handler again.
 func (c *checkup) adviseUnack(ctx context.Context, f *finding, meant func(core.Handling) bool) {
 	f.advise("mend the handler first: ace inbox list --unhandled shows each failure; ace unack MESSAGE_ID then begins anew, and ace ack MESSAGE_ID ends the attempts")
+	c.fixMessages(ctx, f, "unack", meant)
+}
+
+// fixMessages gives a finding the command that names its messages, where the keys are open.
+func (c *checkup) fixMessages(ctx context.Context, f *finding, verb string, meant func(core.Handling) bool) {
 	if c.session == nil {
 		return
 	}
 	all, _ := c.session.Handlings(ctx) // the advice holds without them
 	var ids []string
 	for _, h := range all {
-		if meant(h) && len(ids) < unackMost {
+		if meant(h) && len(ids) < fixMessagesMost {
 			ids = append(ids, shellQuote(h.MessageID))
 		}
 	}
 	if len(ids) > 0 {
-		f.Fix = orNull(c.ace("unack %s", strings.Join(ids, " ")))
+		f.Fix = orNull(c.ace("%s %s", verb, strings.Join(ids, " ")))
 	}
 }

@@ -46,3 +46,23 @@ func TestDoctorDiscardsNoBacklog(t *testing.T) {
 		}
 	}
 }
+
+// A handler that took the listener down did so at each start, and nobody was told.
+func TestDoctorOfAHandlerCutOff(t *testing.T) {
+	p := newPair(t)
+	p.send("fatal")
+	p.send("next")
+	p.must("--as", "bob", "pull")
+	handle := append([]string{"--exec-attempts", "1", "--exec"}, p.script(`kill -9 $PPID`)...)
+	start := func(*stage) { p.listen(nil, handle...).ends(-1) }
+	for range 3 {
+		start(nil)
+	}
+	p.suffer(illness{code: "handler_cut_off", severity: severityWarning, args: []string{"--as", "bob"}, make: func(s *stage) {
+		start(s)
+		s.examine("--as", "bob", "--fix") // takes no message from the handler
+	}})
+	if got := p.unhandled(); got != "next" {
+		t.Errorf("left for the handler: %q", got)
+	}
+}

@@ -10,6 +10,9 @@ import (
 // receiveLock is the ending of the file beside a store that who receives has locked.
 const receiveLock = "-receive.lock"
 
+// handlersLock is the same for who hands messages to a handler.
+const handlersLock = "-handlers.lock"
+
 // examineLocks tells who holds what only one process may have.
 func (c *checkup) examineLocks(context.Context) {
 	before := len(c.found)
@@ -21,7 +24,7 @@ func (c *checkup) examineLocks(context.Context) {
 	if c.name != "" {
 		dir := c.identityDir(c.name)
 		locks = append(locks, lock{"changes of " + c.name, filepath.Join(dir, "identity.lock")},
-			lock{"receiving", filepath.Join(dir, storeFile+receiveLock)}, lock{"handlers", filepath.Join(dir, storeFile+"-handlers.lock")})
+			lock{"receiving", filepath.Join(dir, storeFile+receiveLock)}, lock{"handlers", filepath.Join(dir, storeFile+handlersLock)})
 	}
 	for _, l := range locks {
 		c.examineLock(l.what, l.path)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/ownerfile"
 )
 
 // inboxEntry is a received message in a list. Handling is null for one that is
@@ -21,6 +22,8 @@ type handlingAnswer struct {
 	Failures int `json:"failures"`
 	// Running says that an attempt is under way, or was cut off with its process.
 	Running bool `json:"running"`
+	// CutOff says that it is the latter: no process hands messages on.
+	CutOff bool `json:"cut_off"`
 	// LastExit is the status of the last failure, 128 and its number for a signal,
 	// null before there is one; Reason says it in words.
 	LastExit      *int    `json:"last_exit"`
@@ -50,6 +53,8 @@ func (r *handlingAnswer) next(p *page) string {
 		return "-"
 	case r.GivenUp:
 		return "given up"
+	case r.CutOff:
+		return "cut off"
 	case r.Running:
 		return "under way"
 	}
@@ -64,7 +69,12 @@ func (s *session) listed(ctx context.Context, messages []core.Message) (inboxLis
 	}
 	of := map[[2]string]*handlingAnswer{}
 	for _, h := range attempts {
-		of[[2]string{h.From, h.MessageID}] = newHandlingAnswer(h)
+		r := newHandlingAnswer(h)
+		if h.Running {
+			_, held, err := ownerfile.Held(s.id.storePath() + handlersLock)
+			r.CutOff = err == nil && !held
+		}
+		of[[2]string{h.From, h.MessageID}] = r
 	}
 	list := inboxList{}
 	for _, m := range messages {

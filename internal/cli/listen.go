@@ -49,6 +49,7 @@ shell.
 A message counts as handled once its command has exited with 0. Otherwise the
 command runs again, after 1 s, 2 s, 4 s and so on up to 5 minutes, and at once
 when it was cut off with ace: it may see a message twice, and ACE_ATTEMPT counts.
+Being cut off is no failure; ace doctor names a message at which it happens often.
 The messages of one sender are handled in order: one that fails
 holds those behind it back, and those of nobody else. After --exec-attempts
 failures a message is given up and stays in ace inbox list --unhandled; the next

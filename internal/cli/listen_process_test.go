@@ -218,14 +218,22 @@ func TestListenersEnd(t *testing.T) {
 func TestListenersKilled(t *testing.T) {
 	p := newPair(t)
 	handle := append([]string{"--exec"}, p.script(`echo $ACE_ATTEMPT $$ >>log; test $ACE_ATTEMPT -ge 3 || exec sleep 60`)...)
+	listed := func(want string) {
+		t.Helper()
+		if got := p.must("--as", "bob", "inbox", "list", "--unhandled"); !strings.Contains(got, want) {
+			t.Errorf("not %s: %s", want, got)
+		}
+	}
 	for attempt := range 2 {
 		l := p.listen(nil, handle...)
 		if attempt == 0 {
 			p.send("x", "y")
 		}
 		p.eventually("the command runs", func() bool { return strings.Count(p.file("log"), "\n") == attempt+1 })
+		listed("under way")
 		l.signal(syscall.SIGKILL)
 		l.ends(-1)
+		listed("cut off")
 		if runtime.GOOS == "linux" {
 			p.eventually("the command has ended with it", func() bool { return gone(t, p.file("log")) })
 		}
