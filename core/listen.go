@@ -76,7 +76,8 @@ type listening struct {
 // refetch says why an entry has to be fetched again.
 type refetch struct {
 	delivery.Page
-	due bool // the wait is over: others were listened to meanwhile
+	first bool // since the last entry was acknowledged
+	due   bool // the wait is over: others were listened to meanwhile
 }
 
 func refetchOf(p delivery.Page) *refetch { return &refetch{Page: p} }
@@ -145,12 +146,15 @@ func backOff(r *relayclient.Reconnect, err error) (seconds int64, ended error) {
 }
 
 func (l *listening) refetchDelay(r *refetch) int64 {
-	first := !l.refetched
+	if r.Ready && !r.Ended {
+		return resendSeconds // and takes the place of no other
+	}
+	r.first = !l.refetched
 	l.refetched = true
 	switch {
-	case r.Unreceipted && first && !r.Owed, r.Ready && !r.Ended:
+	case r.Unreceipted && r.first && !r.Owed:
 		return resendSeconds
-	case r.Unreceipted || first || r.Ended:
+	case r.Unreceipted || r.first || r.Ended:
 		return refetchSeconds
 	}
 	return lastRefetchSeconds
@@ -202,7 +206,9 @@ func (l *listening) waitFor(so delivery.Page) {
 	if so.Last.Final() || l.again != nil && l.again.Ready == so.Ready {
 		return
 	}
-	l.stopWaiting()
+	if l.stopWaiting(); l.again != nil && l.again.first {
+		l.refetched = false // that wait is yet to come
+	}
 	l.again = refetchOf(so)
 	delay := l.refetchDelay(l.again)
 	after := time.AfterFunc

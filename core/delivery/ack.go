@@ -27,9 +27,9 @@ func (n *Node) ReceivePage(ctx context.Context, entries []Entry, clock func() in
 }
 
 // countFetch counts a fetch that ended in retry and quarantines the entry at
-// the last one allowed. A hold does not count, nor does what only waits for its turn.
+// the last one allowed. A hold does not count.
 func (n *Node) countFetch(ctx context.Context, e Entry, r *Result, now int64) error {
-	if r.Outcome == Hold || r.early {
+	if r.Outcome == Hold {
 		return nil
 	}
 	if r.Outcome != Retry {

@@ -12,14 +12,12 @@ import (
 const (
 	// defaultPatience is how long who receives waits for an errand before it goes on
 	// with what is behind, half as long for the next one that takes longer, and so on.
-	// For relays that took longer the last time it is an eighth, and for all once many
-	// that took a little less have cost it mostLag times over.
+	// For relays that took longer the last time it is an eighth.
 	defaultPatience = time.Second
-	mostLag         = 3
 	// lastPatience is how long errands have to end once the reading has: who shows one
 	// message and ends has its receipt sent.
 	lastPatience = 2 * time.Second
-	// maxUnderWay bounds the errands that go on at a time.
+	// maxUnderWay bounds the errands that go on at a time, a line counting as one.
 	maxUnderWay = 64
 	// failPause is how long no errand is run like one that failed for now: many in a
 	// row would fail for the same reason.
@@ -45,6 +43,7 @@ type errand struct {
 	err     error // valid once it is over
 	left    bool  // guarded by outside.mu, as what follows
 	over    bool
+	lagging bool      // its peer was when it began
 	settles mark      // the entry of a receipt that was left
 	since   time.Time // in line
 }
@@ -62,11 +61,10 @@ type outside struct {
 	unpinned map[string]int64 // of who reads alone: by sender, the lowest seq that waits at step 3
 
 	mu        sync.Mutex
-	wait      time.Duration // for the next errand
-	lag       time.Duration // see waited
-	lagAt     time.Time
+	wait      time.Duration        // for the next errand
+	lags      map[string]lag       // by key
 	failed    map[string]failure   // by key, for a while
-	underWay  map[string]bool      // by key
+	underWay  map[string]int       // by key
 	slow      map[string]bool      // where one took long the last time
 	lines     map[string][]*errand // by key, behind the one under way
 	owed      map[mark]bool        // entries whose receipts were left or are in line
@@ -89,7 +87,7 @@ func newOutside() *outside {
 func startOutside(ctx context.Context, patience time.Duration, clock func() int64) *outside {
 	o := newOutside()
 	o.patience, o.wait, o.clock = patience, patience, clock
-	o.underWay, o.slow = map[string]bool{}, map[string]bool{}
+	o.underWay, o.slow, o.lags = map[string]int{}, map[string]bool{}, map[string]lag{}
 	o.lines, o.owed, o.settled = map[string][]*errand{}, map[mark]bool{}, map[mark]bool{}
 	o.ctx, o.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	return o
@@ -128,7 +126,7 @@ func (o *outside) do(ctx context.Context, e *errand) error {
 		o.end(ctx, e, false)
 		return e.err
 	}
-	defer o.waited(time.Now())
+	defer o.waited(e, time.Now())
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	select {
@@ -146,17 +144,6 @@ func (o *outside) do(ctx context.Context, e *errand) error {
 	return errUnderWay
 }
 
-// waited adds to the lag what an errand has cost beyond a quick one. Time in which none
-// is waited for takes from it.
-func (o *outside) waited(since time.Time) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	now := time.Now()
-	o.lag, o.lagAt = o.lagOf(since)+max(0, now.Sub(since)-o.patience/8), now
-}
-
-func (o *outside) lagOf(t time.Time) time.Duration { return max(0, o.lag-t.Sub(o.lagAt)) }
-
 // refusal is do for an errand that would not run now, and nil for one that would.
 func (o *outside) refusal(e *errand) error {
 	o.mu.Lock()
@@ -169,7 +156,7 @@ func (o *outside) refuses(e *errand) error {
 	if f := o.failed[e.key]; time.Now().Before(f.until) {
 		return f.why
 	}
-	if o.underWay[e.key] {
+	if o.underWay[e.key] > 0 {
 		o.lineUp(e)
 		return errUnderWay
 	}
@@ -185,31 +172,32 @@ func (o *outside) begin(e *errand) (wait time.Duration, err error) {
 	if err := o.refuses(e); err != nil || o.ctx == nil {
 		return 0, err
 	}
-	o.underWay[e.key] = true
-	e.done = make(chan struct{})
-	o.running.Add(1)
-	go o.run(e)
-	if o.slow[e.where] || o.lagOf(time.Now()) >= mostLag*o.patience {
+	o.start(e)
+	if e.lagging = o.lagging(e); e.lagging || o.slow[e.where] {
 		return o.wait / 8, nil
 	}
 	return o.wait, nil
 }
 
-// run runs an errand and those that come to stand behind it.
+// start runs an errand by itself. mu is held.
+func (o *outside) start(e *errand) {
+	o.underWay[e.key]++
+	e.done = make(chan struct{})
+	o.running.Add(1)
+	go o.run(e)
+}
+
 func (o *outside) run(e *errand) {
 	defer o.running.Done()
-	for e != nil {
-		began := time.Now()
-		e.err = e.run(o.ctx)
-		left, next := o.end(o.ctx, e, time.Since(began) >= o.patience)
-		if close(e.done); left && e.late != nil && o.ctx.Err() == nil {
-			e.late(o.ctx, e.err)
-		}
-		e = next
+	began := time.Now()
+	e.err = e.run(o.ctx)
+	left := o.end(o.ctx, e, time.Since(began) >= o.patience)
+	if close(e.done); left && e.late != nil && o.ctx.Err() == nil {
+		e.late(o.ctx, e.err)
 	}
 }
 
-func (o *outside) end(ctx context.Context, e *errand, slow bool) (left bool, next *errand) {
+func (o *outside) end(ctx context.Context, e *errand, slow bool) (left bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if isTransient(e.err) && ctx.Err() == nil {
@@ -219,14 +207,17 @@ func (o *outside) end(ctx context.Context, e *errand, slow bool) (left bool, nex
 		o.failed[e.key] = failure{e.err, time.Now().Add(failPause)}
 	}
 	e.over = true
-	if next = o.nextInLine(e); next == nil {
+	if o.underWay[e.key] > 1 {
+		o.underWay[e.key]--
+	} else {
 		delete(o.underWay, e.key)
 	}
+	o.moveLine(e)
 	if !slow {
 		delete(o.slow, e.where)
 	}
 	o.succeeded = o.succeeded || e.left && e.err == nil
-	return e.left, next
+	return e.left
 }
 
 // leave has an errand go on by itself, unless it is over.
@@ -238,6 +229,9 @@ func (o *outside) leave(e *errand) (over bool) {
 	}
 	if e.left = true; e.debt != nil {
 		o.owe(e, e.debt.entry)
+	}
+	if e.lagging {
+		return false // which says nothing of others
 	}
 	o.wait /= 2
 	if len(o.slow) >= maxSlow {

@@ -46,9 +46,9 @@ func TestReceiptsWaitInLine(t *testing.T) {
 			}
 		}
 		w.late.Store(100)
-		time.Sleep(6 * time.Second)
-		if through, err := w.Settled(t.Context()); through != entries[2].StreamID || err != nil {
-			t.Errorf("settled through %q, want %s: %v", through, entries[2].StreamID, err)
+		time.Sleep(4 * time.Second)
+		if through, err := w.Settled(t.Context()); through != entries[8].StreamID || err != nil {
+			t.Errorf("settled through %q, want %s: %v", through, entries[8].StreamID, err)
 		}
 		last, err := packet.DecodeValue(w.wantReceipts(10)[9].Packet)
 		if err != nil || last.Timestamp != w.now+100 {
@@ -67,17 +67,19 @@ func TestLineEnds(t *testing.T) {
 	for name, c := range map[string]struct {
 		fails    bool
 		receipts int // of a round
-	}{"by a failure": {true, 0}, "after five minutes": {false, 3}} {
+	}{"by a failure": {true, 0}, "after its time": {false, 9}} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newSlowWorld(t)
 				w.net.fail = c.fails
-				entries := w.burst(8, 2*time.Minute)
+				entries := w.burst(20, time.Minute)
 				for round, outcome := range []string{"retry message", "retry", "quarantined"} {
 					w.Restart()
-					w.took(entries[max(0, round-1)*c.receipts:], times(8-round*c.receipts, outcome)...)
-					w.wantReceipts(min(c.receipts, 8-round*c.receipts))
+					w.took(entries[max(0, round-1)*c.receipts:], times(20-round*c.receipts, outcome)...)
+					w.wantReceipts(min(c.receipts, 20-round*c.receipts))
 				}
+				// Nothing is kept of what was given up.
+				w.took(entries[19:], "retry")
 			})
 		})
 	}
@@ -101,10 +103,11 @@ func TestNearlySlowRelayHoldsUpNobody(t *testing.T) {
 		w := newSlowWorld(t)
 		for range 6 { // one now and then is waited for
 			w.took(w.burst(1, 800*time.Millisecond), "delivered message")
-			time.Sleep(time.Second)
+			time.Sleep(3 * time.Second)
 		}
 		entries := w.burst(20, 800*time.Millisecond)
-		w.carol.send(w.alice, "quick")
+		w.net.set(w.carol.id.ACEID(), 800*time.Millisecond)
+		w.carol.send(w.alice, "has the whole second")
 		want := slices.Concat(times(5, "delivered message"), times(15, "retry message"), times(1, "delivered message"))
 		w.took(append(entries, w.takeQueue(w.alice)...), want...)
 		w.wantReceipts(26)
@@ -140,5 +143,29 @@ func TestUnknownKeyKeepsNoPlace(t *testing.T) {
 		w.took(w.burst(1, time.Hour), "retry")
 		w.net.set(w.bob.id.ACEID(), 0)
 		w.took(genuine, "delivered message")
+	})
+}
+
+// Two new keys of one peer used up the fetches of another, whose relay was away for a
+// moment.
+func TestEarlyFetchesCountForNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newSlowWorld(t)
+		delegated(w.world, w.carol)
+		w.net.set(w.carol.id.ACEID(), time.Hour)
+		w.carol.send(w.alice, "x")
+		waiting := w.takeQueue(w.alice)
+		w.took(waiting, "retry")
+		// One in three minutes does count, or she would wait for as long as he likes.
+		for _, outcome := range append(times(5, "retry"), "quarantined") {
+			w.now += wire.PinRefreshIntervalSeconds
+			delegated(w.world, w.bob)
+			w.took(w.burst(1, 2*time.Second), "retry")
+			time.Sleep(100 * time.Second)
+			synctest.Wait()
+			w.took(w.burst(1, 0), "retry")
+			w.Restart()
+			w.took(waiting, outcome)
+		}
 	})
 }

@@ -93,7 +93,7 @@ func (s *settling) settleTaken(ctx context.Context, t *taken, failed error) erro
 	}
 	r := &t.in.result
 	if err == nil && (t.retried || r.Outcome == Retry) {
-		err = s.n.countFetch(ctx, t.entry, r, t.in.now)
+		err = s.countFetch(ctx, t.entry, r, t.in.now)
 	}
 	return s.tell(t.entry, *r, err)
 }
@@ -103,9 +103,22 @@ func (s *settling) alone(ctx context.Context, e Entry) error {
 	now := s.clock()
 	r, err := s.receive(ctx, e, now)
 	if err == nil {
-		err = s.n.countFetch(ctx, e, &r, now)
+		err = s.countFetch(ctx, e, &r, now)
 	}
 	return s.tell(e, r, err)
+}
+
+// countFetch leaves out what is this endpoint's own doing to keep a sender's order: that
+// a packet waits behind another, and that others are fetched early with the two.
+func (s *settling) countFetch(ctx context.Context, e Entry, r *Result, now int64) error {
+	if r.early || r.Elsewhere && s.r.spared[e.StreamID] {
+		return nil
+	}
+	err := s.n.countFetch(ctx, e, r, now)
+	if r.Outcome == Quarantined {
+		s.r.outside.writeOff(e)
+	}
+	return err
 }
 
 // tell tells a result, and moves the end of the prefix that may be acknowledged.

@@ -3,6 +3,7 @@ package delivery
 import (
 	"context"
 	"crypto/sha256"
+	"time"
 
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -29,6 +30,9 @@ type Reading struct {
 	behind  []mark // the prefix, in order
 	ahead   map[string]digest
 	outside *outside
+
+	spared  map[string]bool // stream IDs that are fetched again before their time
+	sparing time.Time       // since when no other fetch was made
 }
 
 type digest [sha256.Size]byte
@@ -87,8 +91,28 @@ func (r *Reading) At() string { return r.at }
 
 // Restart goes back to the start of the inbox: to what is to be fetched again.
 func (r *Reading) Restart() {
+	r.spare()
 	r.at, r.stopped, r.first, r.behind = InboxStart, false, Page{}, nil
 	r.outside.restart()
+}
+
+// longestSparing is how long a peer can put off the fetches that count, with one new
+// key after the other.
+const longestSparing = 3 * time.Minute
+
+// spare notes what is fetched again only because other entries are ready.
+func (r *Reading) spare() {
+	if r.spared == nil {
+		r.sparing = time.Now()
+	}
+	if !r.first.Ready || time.Since(r.sparing) >= longestSparing {
+		r.spared = nil
+		return
+	}
+	r.spared = map[string]bool{}
+	for _, m := range r.behind {
+		r.spared[m.streamID] = true
+	}
 }
 
 // Receive processes the entries that follow in stream order, and says through which
@@ -121,6 +145,7 @@ func (r *Reading) Receive(ctx context.Context, entries []Entry, clock func() int
 func (r *Reading) atEnd() {
 	if !r.stopped {
 		clear(r.ahead)
+		r.spared = nil
 	}
 }
 
