@@ -68,4 +68,4 @@ sim:
 
 # Against the JavaScript implementation beside the specification.
 interop:
-	.ci/run interop
+	.ci/run interop conformance
