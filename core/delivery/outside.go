@@ -33,7 +33,7 @@ var errUnderWay = fault.New(fault.RelayUnavailable, "the relay has not answered 
 // the sender (06#receive-pipeline step 3), the receipt (step 11, 06#receipts) or the
 // reply to a contact request (05#flow).
 type errand struct {
-	key   string // what it is and for which peer: one at a time
+	key   string // what it is and for which peer: one at a time, but for a line
 	where string // the relays, or the peer where they are not known
 	run   func(context.Context) error
 	late  func(context.Context, error) // told of the end of one that was left, may be nil
