@@ -1,6 +1,7 @@
 package relaysvc_test
 
 import (
+	"bufio"
 	"io"
 	"net/http"
 	"path/filepath"
@@ -167,13 +168,17 @@ func TestHTTP10(t *testing.T) {
 		request += name + ": " + values[0] + "\r\n"
 	}
 	w.write(request + "\r\n")
+	resp, err := http.ReadResponse(w.in, nil)
+	must(t, err)
 	from := strangerID()
 	p := a.packet(from)
 	r.expect("ok", r.send(p, a.permit(from)))
-	r.stop()
-	resp, err := http.ReadResponse(w.in, nil)
+	// A drain does not wait for what is queued: the packet has to have begun.
+	stream := bufio.NewReader(resp.Body)
+	_, err = stream.Peek(len(relayapi.Event(relayapi.EventConnected)) + 1)
 	must(t, err)
-	body, err := io.ReadAll(resp.Body)
+	r.stop()
+	body, err := io.ReadAll(stream)
 	must(t, err)
 	events := strings.Split(string(body), "\n\n")
 	if len(resp.TransferEncoding) > 0 || resp.Header.Get("Content-Type") != "text/event-stream" || len(events) != 4 ||
