@@ -52,8 +52,12 @@ func oddAnswers(elsewhere string) []struct {
 	}
 }
 
-// text answers with bytes and the end of the connection.
+// text answers with bytes and the end of the connection. An HTTP answer says that
+// it is the last, or the client's next request would race with that end.
 func text(answer string) func(*opening) {
+	if strings.HasPrefix(answer, "HTTP/") {
+		answer = strings.Replace(answer, "\r\n", "\r\nConnection: close\r\n", 1)
+	}
 	return func(o *opening) { _, _ = o.client.Write([]byte(answer)) }
 }
 
@@ -203,7 +207,7 @@ func TestListenGivesUp(t *testing.T) {
 				t.Errorf("the relay was asked %d times, want %d", got, c.asked)
 			}
 			if got := fmt.Sprint(delays(l.seen(""))); got != c.waited {
-				t.Errorf("the listener waited %s, want %s", got, c.waited)
+				t.Errorf("the listener waited %s, want %s\n%+v", got, c.waited, l.seen("connection"))
 			}
 			if got := l.state.ExitCode(); got != c.exit {
 				t.Errorf("the exit status is %d, want %d\n%s", got, c.exit, l.stderr)
