@@ -146,7 +146,7 @@ func (l *listener) begin(b *core.BacklogEvent) {
 		return
 	}
 	l.ready = true
-	close(l.began)
+	defer close(l.began) // no handler runs before the line is out
 	if l.o.idleExit > 0 {
 		l.idle = time.AfterFunc(l.o.idleExit, l.onIdle)
 	}
