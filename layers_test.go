@@ -21,7 +21,7 @@ const module = "github.com/ace-toolkit/ace"
 // import only packages of a lower layer, and a package listed nowhere fails
 // the test. The programs of bench/ measure the product and are no part of it.
 var layers = [][]string{
-	{"core/fault", "core/audit", "internal/faultdisk", "internal/sentences", "internal/span", "internal/spelling"},
+	{"core/fault", "core/audit", "internal/faultdisk", "internal/sentences", "internal/span", "internal/spelling", "internal/termtext"},
 	{"core/wire", "core/suite", "core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint"},
 	{"core/kel", "core/policy", "core/profile", "core/prekey", "core/safety", "core/store", "relaysvc/packetlog"},
 	{"core/packet", "core/descriptor", "core/profile/delegation", "core/profile/commerce", "keystore", "relaysvc/relaydb"},
@@ -48,6 +48,7 @@ var forbidden = map[string][]string{
 // packages that may import it. A module listed nowhere fails the test.
 var owners = map[string][]string{
 	"github.com/cloudflare/circl": {"core/suite"},
+	"github.com/rivo/uniseg":      {"internal/termtext"},
 	"golang.org/x/crypto":         {"core/suite", "keystore"},
 	"golang.org/x/sys":            {"core/suite", "keystore", "internal/cli", "internal/handler"},
 	"golang.org/x/term":           {"internal/cli"},
