@@ -10,36 +10,50 @@ import (
 var (
 	sectionRow = regexp.MustCompile("^\\| `((?:[0-9]{2}|delegation|commerce)#[a-z0-9-]+)` \\| (.+) \\|$")
 	quoted     = regexp.MustCompile("`([^`]+)`")
-	layerRow   = regexp.MustCompile("^\\| [0-9] \\| `([^`]+)` \\|")
+	layerRow   = regexp.MustCompile("^\\| [0-9]+ \\| `([^`]+)` \\|")
 )
 
-// TestArchitecture compares ARCHITECTURE.md with the repository: its table has
-// a row for every section of the chapters and of the two official profiles, every
-// file that it names is there, and so is every package of the layers.
+// TestArchitecture checks that ARCHITECTURE.md lists exactly the packages of
+// the layer map.
 func TestArchitecture(t *testing.T) {
-	text, err := os.ReadFile("ARCHITECTURE.md")
-	if err != nil {
-		t.Fatal(err)
+	const page = "ARCHITECTURE.md"
+	packages := map[string]bool{}
+	for _, row := range tableRows(t, page, layerRow) {
+		packages[row[1]] = true
 	}
-	rows, packages := map[string]bool{}, map[string]bool{}
-	for line := range strings.Lines(string(text)) {
-		line = strings.TrimSpace(line)
-		if m := layerRow.FindStringSubmatch(line); m != nil {
-			packages[m[1]] = true
-		}
-		m := sectionRow.FindStringSubmatch(line)
-		if m == nil {
-			continue
-		}
-		rows[m[1]] = true
-		for _, file := range quoted.FindAllStringSubmatch(m[2], -1) {
+	compare(t, page, packages, listedPackages())
+}
+
+// TestSpecificationMap checks that the map has a row for every section of the
+// chapters and the two official profiles, and that the files it names exist.
+func TestSpecificationMap(t *testing.T) {
+	const page = "docs/spec-map.md"
+	sections := map[string]bool{}
+	for _, row := range tableRows(t, page, sectionRow) {
+		sections[row[1]] = true
+		for _, file := range quoted.FindAllStringSubmatch(row[2], -1) {
 			if _, err := os.Stat(file[1]); err != nil {
-				t.Errorf("ARCHITECTURE.md places %s in %s, which is not there", m[1], file[1])
+				t.Errorf("%s, row %s: %v", page, row[1], err)
 			}
 		}
 	}
-	compare(t, "section", rows, sectionsWithRow(t))
-	compare(t, "package", packages, listedPackages())
+	compare(t, page, sections, sectionsWithRow(t))
+}
+
+// tableRows returns the submatches of each line of page that matches row.
+func tableRows(t *testing.T, page string, row *regexp.Regexp) [][]string {
+	t.Helper()
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var rows [][]string
+	for line := range strings.Lines(string(text)) {
+		if m := row.FindStringSubmatch(strings.TrimSpace(line)); m != nil {
+			rows = append(rows, m)
+		}
+	}
+	return rows
 }
 
 // sectionsWithRow returns the sections the table has to have: all but the
@@ -67,16 +81,16 @@ func listedPackages() map[string]bool {
 	return want
 }
 
-func compare(t *testing.T, what string, got, want map[string]bool) {
+func compare(t *testing.T, page string, got, want map[string]bool) {
 	t.Helper()
 	for name := range want {
 		if !got[name] {
-			t.Errorf("ARCHITECTURE.md has no row for %s %s", what, name)
+			t.Errorf("%s has no row for %s", page, name)
 		}
 	}
 	for name := range got {
 		if !want[name] {
-			t.Errorf("ARCHITECTURE.md has a row for %s, which is no %s", name, what)
+			t.Errorf("%s has a row for %s, which does not exist", page, name)
 		}
 	}
 }
