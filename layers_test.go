@@ -21,7 +21,7 @@ const module = "github.com/ace-toolkit/ace"
 // import only packages of a lower layer, and a package listed nowhere fails
 // the test. The programs of bench/ measure the product and are no part of it.
 var layers = [][]string{
-	{"core/fault", "core/audit", "internal/faultdisk", "internal/sentences", "internal/span", "internal/spelling", "internal/termtext"},
+	{"core/fault", "core/audit", "internal/faultdisk", "internal/sentences", "internal/span", "internal/spelling", "internal/testsize", "internal/termtext"},
 	{"core/wire", "core/suite", "core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint"},
 	{"core/kel", "core/policy", "core/profile", "core/prekey", "core/safety", "core/store", "relaysvc/packetlog"},
 	{"core/packet", "core/descriptor", "core/profile/delegation", "core/profile/commerce", "keystore", "relaysvc/relaydb"},
@@ -66,7 +66,7 @@ var owners = map[string][]string{
 const pureBelow = 5
 
 var (
-	impure  = []string{"core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint", "core/store", "relaysvc/packetlog", "relaysvc/relaydb", "keystore"}
+	impure  = []string{"core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint", "internal/testsize", "core/store", "relaysvc/packetlog", "relaysvc/relaydb", "keystore"}
 	effects = []string{"os", "os/exec", "os/signal", "net", "net/http", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "database/sql"}
 )
 

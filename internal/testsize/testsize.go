@@ -1,0 +1,27 @@
+// Package testsize chooses between the quick and the full round of a test that
+// loops over many seeds, crash points or offsets.
+//
+// "go test ./..." runs the quick rounds. With ACE_TEST_FULL=1 in the environment
+// it runs the full ones. ".ci/run full" sets the variable for every package whose
+// tests import this one.
+//
+// Call these functions inside a test, not in a package-level initializer: the go
+// command's test cache only tracks variables that are read while tests run.
+package testsize
+
+import "os"
+
+// Full reports whether ACE_TEST_FULL asks for the full rounds. Any value other
+// than "" and "0" does.
+func Full() bool {
+	value := os.Getenv("ACE_TEST_FULL")
+	return value != "" && value != "0"
+}
+
+// Pick returns full in a full round and quick otherwise.
+func Pick[T any](quick, full T) T {
+	if Full() {
+		return full
+	}
+	return quick
+}
