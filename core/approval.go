@@ -8,15 +8,18 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// CheckPolicy checks that each peer whom a policy names is known here: a rule
-// about somebody else could not be followed. Codes: invalid_argument with a
-// [*policy.UnknownPeer], storage_failed.
+// CheckPolicy checks that every peer named in p is known locally. A rule that
+// names an unknown peer cannot be applied.
+//
+// Codes: invalid_argument with a [*policy.UnknownPeer], storage_failed.
 func (e *Endpoint) CheckPolicy(ctx context.Context, p policy.Policy) error {
 	return e.node.CheckPolicy(ctx, p)
 }
 
-// MaySend fails as [Endpoint.Enqueue] does when the policy denies a type of message
-// to a peer. Codes: not_permitted with a [*policy.Denied], invalid_argument.
+// MaySend returns the error that [Endpoint.Enqueue] would return if the policy
+// denies sending messageType to the peer. An empty messageType means ace:text:1.
+//
+// Codes: not_permitted with a [*policy.Denied], invalid_argument.
 func (e *Endpoint) MaySend(ctx context.Context, to, messageType string) error {
 	if messageType == "" {
 		messageType = profile.TextType
@@ -28,8 +31,8 @@ func (e *Endpoint) MaySend(ctx context.Context, to, messageType string) error {
 	return e.node.MaySend(ctx, to, messageType, now)
 }
 
-// Requested returns the message that was made for a peer with an idempotency key,
-// and whether there is one.
+// Requested returns the outbox entry that was enqueued for the peer with the
+// idempotency key requestID, and reports whether it exists.
 func (e *Endpoint) Requested(ctx context.Context, to, requestID string) (out Outgoing, ok bool, err error) {
 	var entry store.OutboxEntry
 	err = e.store.View(ctx, func(tx *store.Tx) error {
@@ -43,11 +46,13 @@ func (e *Endpoint) Requested(ctx context.Context, to, requestID string) (out Out
 	return out, err == nil, err
 }
 
-// Approve lets a message go that is held for its owner: it is queued, as of now,
-// behind the others to its peer. What is asked of a message that is enqueued is
-// asked now, and a failure leaves it held. Codes: invalid_argument for a message
-// that waits for no approval, identity_unavailable or a transient one for one whose time
-// is over by a clock that the home relay has not taken, and those of [Endpoint.Enqueue].
+// Approve queues a message that is awaiting approval, after the messages already
+// queued for its peer. It applies the checks of [Endpoint.Enqueue] at the
+// current time. If they fail, the message keeps waiting.
+//
+// Codes: invalid_argument if the message is not awaiting approval;
+// identity_unavailable or a transient code if it appears expired but the home
+// relay has not confirmed the local clock; and those of Enqueue.
 func (e *Endpoint) Approve(ctx context.Context, messageID string) (Outgoing, error) {
 	now, err := e.now()
 	if err != nil {
@@ -59,8 +64,9 @@ func (e *Endpoint) Approve(ctx context.Context, messageID string) (Outgoing, err
 	return e.decide(ctx, messageID, e.node.Approve)
 }
 
-// Deny ends a message that is held for its owner: it is rejected, and nothing of
-// it ever left. Code: invalid_argument for a message that waits for no approval.
+// Deny rejects a message that is awaiting approval. The message is never sent.
+//
+// Code: invalid_argument if the message is not awaiting approval.
 func (e *Endpoint) Deny(ctx context.Context, messageID string) (Outgoing, error) {
 	return e.decide(ctx, messageID, e.node.Deny)
 }

@@ -9,34 +9,35 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// AuditEntry is one row of the audit log (see package audit). Members that do not
-// apply are "" and 0.
+// AuditEntry is one row of the audit log (see package [audit]). Fields that do
+// not apply to the event are zero.
 type AuditEntry struct {
-	Seq       int64 // in the order of the log
+	Seq       int64 // position in the log
 	At        int64
 	Event     audit.Event
 	Code      string
-	Peer      string // of a packet as it states it, which need not be true
+	Peer      string // ACE ID; for a packet, the claimed sender, which may be forged
 	PeerName  string
-	MessageID string // likewise
+	MessageID string // for a packet, the claimed ID, which may be forged
 	Relay     string
 	KELSeq    int64
 	ExpiresAt int64
 	Count     int64
 }
 
-// AuditFilter selects rows of the audit log. Zero members select everything.
+// AuditFilter selects rows of the audit log. A zero field matches every row.
 type AuditFilter struct {
-	After     int64 // rows behind this Seq
-	Since     int64 // at or after
+	After     int64 // only rows with a greater Seq
+	Since     int64 // only rows at or after this time
 	Peer      string
-	MessageID string // or at least 8 characters that it begins with
+	MessageID string // a message ID, or a prefix of at least 8 characters
 	Events    []audit.Event
-	Limit     int // the newest Limit, 0: all
+	Limit     int // return only this many of the newest rows; 0 means all
 }
 
-// Audit returns the selected rows of the audit log, in its order. Code:
-// invalid_argument for a MessageID that cannot be one.
+// Audit returns the audit log rows that match f, oldest first.
+//
+// Code: invalid_argument if f.MessageID is malformed.
 func (e *Endpoint) Audit(ctx context.Context, f AuditFilter) (list []AuditEntry, err error) {
 	if f.MessageID != "" {
 		if err := checkMessagePrefix(f.MessageID); err != nil {
@@ -60,7 +61,8 @@ func (e *Endpoint) Audit(ctx context.Context, f AuditFilter) (list []AuditEntry,
 	return list, err
 }
 
-// checkMessagePrefix refuses what is neither a message ID nor the start of one.
+// checkMessagePrefix checks that id is a message ID or a long enough prefix of
+// one.
 func checkMessagePrefix(id string) error {
 	if len(id) < minMessagePrefix || strings.Trim(id, "0123456789abcdef-") != "" {
 		return fault.New(fault.InvalidArgument, "%.80q is not a message ID nor %d characters of one", id, minMessagePrefix)

@@ -8,26 +8,30 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// BlockDecision is what was decided about a peer, and what the home relay makes
-// of it.
+// BlockDecision is a decision to block or unblock a peer, with its status at the
+// home relay.
 type BlockDecision struct {
 	ACEID, Name string
 	Blocked     bool
 	Revision    int64
-	Confirmed   bool // the relay has registered it
+	Confirmed   bool // the relay has recorded the decision
 	Superseded  bool // the relay holds a later decision instead
 }
 
-// Block blocks a peer: its packets are dropped here from now on, and refused by
-// the home relay once that has registered the decision (05#blocks). The decision
-// stands when its ACEID is set, also beside an error, which is the relay's then:
-// upkeep registers it. Codes: invalid_argument, and those of 07#client-rules.
+// Block blocks a peer (05#blocks). The endpoint drops the peer's packets
+// immediately, and the home relay refuses them once it has recorded the block.
+//
+// If the result's ACEID is set, the block is in effect locally even when an
+// error is returned. Upkeep then retries sending it to the relay.
+//
+// Codes: invalid_argument and the relay codes (07#client-rules).
 func (e *Endpoint) Block(ctx context.Context, aceID string) (BlockDecision, error) {
 	return e.decideBlock(ctx, aceID, e.node.Block)
 }
 
-// Unblock lifts a block: the peer is a stranger then, whom a permit that it still
-// holds admits again (05#blocks). The result is as that of Block.
+// Unblock removes a block. The peer becomes a stranger, but a valid permit that
+// it still holds admits it again (05#blocks). Results and errors are as for
+// [Endpoint.Block].
 func (e *Endpoint) Unblock(ctx context.Context, aceID string) (BlockDecision, error) {
 	return e.decideBlock(ctx, aceID, e.node.Unblock)
 }
@@ -64,11 +68,11 @@ func (e *Endpoint) settled(b store.Block) bool {
 	return e.config.Relay != "" && b.Settled == e.config.Relay
 }
 
-// registerBlock registers a decision at the home relay (07#blocks), with the
-// revision it has, and returns it as it stands then.
+// registerBlock sends a decision and its revision to the home relay (07#blocks),
+// and returns the updated decision.
 //
-// A relay that answers stale_revision holds a later decision, unless the same
-// one was handed to it before: then its first answer was lost.
+// A stale_revision response means that the relay holds a later decision, unless
+// this one was sent before. In that case the first response was lost.
 func (e *Endpoint) registerBlock(ctx context.Context, b store.Block, now int64) (store.Block, error) {
 	relay := e.config.Relay
 	if relay == "" {
@@ -90,7 +94,7 @@ func (e *Endpoint) registerBlock(ctx context.Context, b store.Block, now int64) 
 	return b, e.saveBlock(context.WithoutCancel(ctx), b)
 }
 
-// saveBlock notes what became of a decision, unless another one was made since.
+// saveBlock stores the status of a decision, unless a newer one has replaced it.
 func (e *Endpoint) saveBlock(ctx context.Context, b store.Block) error {
 	return e.store.Update(ctx, func(tx *store.Tx) error {
 		current, _, err := tx.Block(b.Peer)

@@ -11,11 +11,11 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// clockPatience bounds how long the home relay is asked about the clock.
+// clockPatience limits the request that checks the clock against the home relay.
 const clockPatience = 5 * time.Second
 
-// endDue ends the messages whose time is over at now, once the home relay has taken the
-// clock that says so: until then they wait. Code: storage_failed.
+// endDue expires overdue messages, but only if the home relay accepts the local
+// clock. Code: storage_failed.
 func (e *Endpoint) endDue(ctx context.Context, now int64) error {
 	ends, err := e.node.EndsByNow(ctx, now)
 	if err != nil || ends && e.checkClock(ctx, now) != nil {
@@ -24,8 +24,8 @@ func (e *Endpoint) endDue(ctx context.Context, now int64) error {
 	return e.node.ExpireDue(ctx, now)
 }
 
-// endIfOver is endDue before something is done with one message. Codes: those of
-// checkClock where its time is over by a clock that was not taken, storage_failed.
+// endIfOver is like endDue, but acts only if the given message is overdue.
+// Codes: those of checkClock, storage_failed.
 func (e *Endpoint) endIfOver(ctx context.Context, messageID string, now int64) error {
 	var over bool
 	err := e.store.View(ctx, func(tx *store.Tx) error {
@@ -42,13 +42,13 @@ func (e *Endpoint) endIfOver(ctx context.Context, messageID string, now int64) e
 	return e.node.ExpireDue(ctx, now)
 }
 
-// checkClock asks the home relay whether it takes what is signed now, before what the
-// clock says ends anything. By a clock behind the end of the signing key nobody can be
-// asked. Codes: identity_unavailable, and transient ones where the relay does not
-// answer.
+// checkClock checks that the home relay accepts a request signed at the current
+// time. Callers use it before expiring anything. It fails without a request if
+// the clock is past the signing key's expiry. Codes: identity_unavailable, or a
+// transient code if the relay does not respond.
 func (e *Endpoint) checkClock(ctx context.Context, now int64) error {
 	if e.config.Relay == "" {
-		return nil // there is nobody to ask
+		return nil // no relay to check against
 	}
 	if err := e.config.Identity.CheckSigning(e.config.Identity.SigningTime(now)); err != nil {
 		return err
@@ -61,8 +61,8 @@ func (e *Endpoint) checkClock(ctx context.Context, now int64) error {
 	return nil
 }
 
-// clockIsRefused is checkClock before the owner has removed what is old by the clock,
-// who may say so himself where the relay does not answer. Code: identity_unavailable.
+// clockIsRefused is checkClock for pruning that the owner requested, which may
+// proceed when the relay does not respond. Code: identity_unavailable.
 func (e *Endpoint) clockIsRefused(ctx context.Context, now int64) error {
 	if err := e.checkClock(ctx, now); errors.Is(err, fault.IdentityUnavailable) {
 		return err
@@ -70,9 +70,9 @@ func (e *Endpoint) clockIsRefused(ctx context.Context, now int64) error {
 	return nil
 }
 
-// clockCause returns the clock as the cause of a document of ours that could not be made
-// or was refused, where it is that, and else the error. Code: identity_unavailable for the
-// clock.
+// clockCause returns a clock error (identity_unavailable) if a wrong clock
+// explains why a document could not be built or was refused. Otherwise it
+// returns err.
 func (p *publication) clockCause(ctx context.Context, err error) error {
 	last := p.config.Identity.State().LastTS()
 	switch {

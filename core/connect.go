@@ -10,11 +10,12 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Accept accepts a held contact request: it pins the requester, admits it and
-// replies with a permit (05#flow step 3). When only the reply fails, the contact
-// is returned beside the error and accepting again sends it again. Codes:
-// invalid_argument when no request is held, not_permitted for a blocked peer,
-// those of 04#verification, and those of 07#client-rules.
+// Accept accepts a pending contact request. It pins and admits the requester and
+// replies with a permit (05#flow step 3). If only the reply fails, Accept
+// returns both the contact and the error; call it again to resend the reply.
+//
+// Codes: invalid_argument if there is no such request, not_permitted if the peer
+// is blocked, those of 04#verification, and the relay codes (07#client-rules).
 func (e *Endpoint) Accept(ctx context.Context, from string) (Contact, error) {
 	now, err := e.now()
 	if err != nil {
@@ -34,8 +35,11 @@ func (e *Endpoint) Accept(ctx context.Context, from string) (Contact, error) {
 	return c, err
 }
 
-// Reject declines a held contact request and replies so. The request is gone
-// also when the reply fails, which is [delivery.ErrNoReply] then. Codes as Accept.
+// Reject declines a pending contact request and notifies the requester. The
+// request is removed even if the reply fails; the error then wraps
+// [delivery.ErrNoReply].
+//
+// Codes: as for [Endpoint.Accept].
 func (e *Endpoint) Reject(ctx context.Context, from string) error {
 	now, err := e.now()
 	if err != nil {
@@ -47,13 +51,18 @@ func (e *Endpoint) Reject(ctx context.Context, from string) error {
 	return e.node.RejectRequest(ctx, from, now)
 }
 
-// Connect sends a peer a contact request (05#flow step 1): through its relays
-// with a permit held from it, else to the home of its card record, which has to
-// be open. The result is pending, or admitted for a peer already admitted: then
-// the request refreshes permits and the row stays. Codes: not_permitted (the
-// peer is blocked here, or its card record is closed or missing),
-// invalid_argument (the profile is not shared, or the note too long), those of
-// Lookup, and those of 07#client-rules.
+// Connect sends a contact request for a profile, with an optional note (05#flow
+// step 1). It does not wait for the reply. If the endpoint holds a permit from
+// the peer, the request goes to the peer's relays. Otherwise it goes to the home
+// relay in the peer's card record, which must be open.
+//
+// The returned contact is pending. A peer that is already admitted stays
+// admitted, and the request only refreshes the permits.
+//
+// Codes: not_permitted if the peer is blocked locally or its card record is
+// closed or missing, invalid_argument if the profile is not shared or the note
+// is too long, those of [Endpoint.Lookup], and the relay codes
+// (07#client-rules).
 func (e *Endpoint) Connect(ctx context.Context, aceID, profileID, note string) (Contact, error) {
 	now, err := e.now()
 	if err != nil {
@@ -80,8 +89,7 @@ func (e *Endpoint) Connect(ctx context.Context, aceID, profileID, note string) (
 	return e.viewContact(ctx, row)
 }
 
-// contactRequest looks a peer up and returns a request to it that says where it
-// may go.
+// contactRequest looks up a peer and returns a request addressed to it.
 func (e *Endpoint) contactRequest(ctx context.Context, aceID string, now int64) (delivery.ContactRequest, error) {
 	found, err := e.node.Lookup(ctx, aceID, now)
 	if err != nil {
@@ -91,8 +99,8 @@ func (e *Endpoint) contactRequest(ctx context.Context, aceID string, now int64) 
 	return delivery.ContactRequest{To: aceID, Home: home}, err
 }
 
-// openHome returns the relay for a request without a permit, "" when a permit
-// is held. Without one the card record is asked for, and has to be open.
+// openHome returns the relay for a request without a permit, or "" if a permit
+// is held. It fetches the peer's card record, which must be open.
 func (e *Endpoint) openHome(ctx context.Context, agent *descriptor.PublishedAgent, now int64) (string, error) {
 	withPermit, err := e.node.CanSend(ctx, agent.ACEID, now)
 	if err != nil || withPermit {

@@ -8,29 +8,31 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Contact is one row of the admission table.
+// Contact is a peer's entry in the admission table, which records the peers that
+// are pending, admitted or blocked.
 type Contact struct {
 	ACEID        string
 	Name         string // petname
 	State        string // pending, admitted or blocked; "" when a reply removed the row
 	Profile      string
 	Since        int64
-	ExpiresAt    int64 // of a pending entry, else 0
-	HeldPermit   int64 // expiry of the newest permit held from the peer, 0 none
-	IssuedPermit int64 // expiry of the newest permit issued to it, 0 none
+	ExpiresAt    int64 // when a pending entry expires; otherwise 0
+	HeldPermit   int64 // expiry of the newest permit from the peer, or 0
+	IssuedPermit int64 // expiry of the newest permit issued to the peer, or 0
 }
 
-// ContactRequest is a request that waits for a decision.
+// ContactRequest is an incoming request that awaits [Endpoint.Accept] or
+// [Endpoint.Reject].
 type ContactRequest struct {
 	From       string
 	Profile    string
-	Note       string // untrusted
+	Note       string // untrusted text from the requester
 	ReceivedAt int64
 	ExpiresAt  int64
-	Damaged    bool // the stored request does not open: Profile and Note are ""
+	Damaged    bool // the stored request cannot be decrypted; Profile and Note are ""
 }
 
-// Contacts returns the admission table, oldest rows first.
+// Contacts returns all pending, admitted and blocked peers, oldest first.
 func (e *Endpoint) Contacts(ctx context.Context) (list []Contact, err error) {
 	now, err := e.now()
 	if err != nil {
@@ -76,9 +78,10 @@ func (e *Endpoint) viewContact(ctx context.Context, row store.Contact) (c Contac
 	return c, err
 }
 
-// Requests returns the held contact requests, oldest first. One that does not open
-// is listed as damaged: nothing can be decided about it, and it goes when it
-// expires, or when the peer is forgotten or asks again.
+// Requests returns the contact requests that await a decision, oldest first. A
+// request that cannot be decrypted has Damaged set and cannot be accepted or
+// rejected. It is removed when it expires, the peer is forgotten, or the peer
+// sends a new request.
 func (e *Endpoint) Requests(ctx context.Context) (list []ContactRequest, err error) {
 	now, err := e.now()
 	if err != nil {

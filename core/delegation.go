@@ -7,10 +7,12 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// IssueCredential signs that subject acts on behalf of this identity for the next
-// seconds, at most 604800 (delegation#credentials). It is not sent: that is for a
-// message of type ace:delegation:1. Codes: invalid_argument,
-// identity_unavailable.
+// IssueCredential signs a credential stating that subject acts on behalf of this
+// identity for the given number of seconds, at most 604800
+// (delegation#credentials). To deliver the credential, send it in a message of
+// type ace:delegation:1.
+//
+// Codes: invalid_argument, identity_unavailable.
 func (e *Endpoint) IssueCredential(subject string, seconds int64) (*delegation.Credential, error) {
 	now, err := e.now()
 	if err != nil {
@@ -19,10 +21,13 @@ func (e *Endpoint) IssueCredential(subject string, seconds int64) (*delegation.C
 	return delegation.Build(e.config.Identity, subject, now+seconds, now)
 }
 
-// VerifyCredential looks the issuer of a credential up, pins it, and verifies the
-// credential under that pin (delegation#verifying-a-credential). A failure to look
-// the issuer up is returned as it is, and says nothing about the delegation.
-// Codes: invalid_authorization, stale_peer_binding, and those of a lookup.
+// VerifyCredential looks up and pins a credential's issuer, then verifies the
+// credential against the pinned log (delegation#verifying-a-credential). A
+// lookup error is returned unchanged and does not mean that the credential is
+// invalid.
+//
+// Codes: invalid_authorization, stale_peer_binding, and those of
+// [Endpoint.Lookup].
 func (e *Endpoint) VerifyCredential(ctx context.Context, credential wire.Value) (*delegation.Credential, error) {
 	now, err := e.now()
 	if err != nil {
@@ -43,10 +48,11 @@ func (e *Endpoint) VerifyCredential(ctx context.Context, credential wire.Value) 
 	return c, c.Verify(issuer, now)
 }
 
-// CheckCredential verifies a credential under the pin that is held of its issuer,
-// and asks nobody: a newer log of the issuer may void it all the same. Codes:
-// unknown_peer without a pin, invalid_authorization, stale_peer_binding,
-// storage_failed.
+// CheckCredential verifies a credential offline against its issuer's pinned log.
+// The issuer may have published a newer log that voids the credential.
+//
+// Codes: unknown_peer if the issuer is not pinned, invalid_authorization,
+// stale_peer_binding, storage_failed.
 func (e *Endpoint) CheckCredential(ctx context.Context, c *delegation.Credential) error {
 	now, err := e.now()
 	if err != nil {

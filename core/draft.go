@@ -10,18 +10,20 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Draft is what an identity says of itself, without what each publication adds:
-// times, prekey and signatures.
+// Draft is the content of an identity's descriptor and card record, without the
+// timestamps, prekey and signatures that each publication adds.
 type Draft struct {
-	Card     *descriptor.CardRecord // nil: no card record
-	Relays   []string               // nil: no descriptor
+	Card     *descriptor.CardRecord // nil if there is no card record
+	Relays   []string               // nil if there is no descriptor
 	Profiles []descriptor.Profile
-	Ext      wire.Value // null for none
+	Ext      wire.Value // descriptor extensions, or null
 }
 
-// Draft returns what a publication would say now. Nothing is stored or sent.
-// Codes: invalid_argument for fields that no verifier accepts, also without a
-// relay, identity_unavailable.
+// Draft returns what [Endpoint.Publish] would publish now. It stores and sends
+// nothing.
+//
+// Codes: invalid_argument if a field is invalid or no relay is configured,
+// identity_unavailable.
 func (e *Endpoint) Draft() (Draft, error) {
 	now, err := e.now()
 	if err != nil {
@@ -49,9 +51,11 @@ func (e *Endpoint) checkExt(d Draft, now int64) error {
 	return profile.CheckExt(d.Ext, ids, e.ACEID(), now)
 }
 
-// Served returns what the home relay serves of this identity, verified under its
-// own log, and when the descriptor ends, 0 without one. Codes: those of
-// 04#verification, 04#card-record and 07#client-rules.
+// Served fetches this identity's documents from the home relay and verifies them
+// against the local log. expiresAt is the descriptor's expiry, or 0 if the relay
+// has no descriptor.
+//
+// Codes: those of 04#verification, 04#card-record and 07#client-rules.
 func (e *Endpoint) Served(ctx context.Context) (d Draft, expiresAt int64, err error) {
 	now, err := e.now()
 	if err != nil {
@@ -82,8 +86,9 @@ func (e *Endpoint) Served(ctx context.Context) (d Draft, expiresAt int64, err er
 	return d, expiresAt, nil
 }
 
-// ext returns the configured ext at now. What an issuer does not renew is revoked
-// (delegation#credentials), so a credential that has ended is not published on.
+// ext returns the configured extensions without expired credentials. A
+// credential that its issuer does not renew counts as revoked
+// (delegation#credentials).
 func (e *Endpoint) ext(now int64) wire.Value {
 	value, ok := e.config.Ext.Get(profile.DelegationID)
 	if !ok {
@@ -94,7 +99,7 @@ func (e *Endpoint) ext(now int64) wire.Value {
 	for _, c := range credentials.Items() {
 		end, _ := c.Get("expiresAt")
 		if at, ok := end.AsInt(); !ok || now < at {
-			valid = append(valid, c) // one that is malformed is for the verifier to refuse
+			valid = append(valid, c) // keep malformed ones so that the verifier reports them
 		}
 	}
 	ext := e.config.Ext.Without(profile.DelegationID)

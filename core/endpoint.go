@@ -1,16 +1,3 @@
-// Package core is the endpoint of ACE: one local identity, its durable store,
-// and the operations an agent performs over relays.
-//
-// An identity comes from package keystore, which keeps its keys, or from
-// [kel.Ephemeral] for a test. Start with [Open], then [Endpoint.Publish]. A peer
-// is found with [Endpoint.Resolve] and [Endpoint.Lookup] and asked with
-// [Endpoint.Connect]. Messages go out with [Endpoint.Enqueue] and
-// [Endpoint.Attempt], and come in with [Endpoint.Pull] or [Endpoint.Listen]; the
-// rest reads what the store holds. The examples begin there. Every failure
-// carries a code of 06#error-codes.
-//
-// The endpoint owns the clock: it reads it once for each operation, and once
-// for each packet it receives. The root key is never needed here.
 package core
 
 import (
@@ -32,72 +19,74 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Config says who the endpoint is and how it behaves. Identity is required.
+// Config configures an [Endpoint]. Only Identity is required.
 type Config struct {
 	Identity *kel.Identity
-	// StorePath is the SQLite file, in a folder of mode 0700. Without one ("")
-	// the store is in memory: for tests, and for agents that end with their
-	// process, whose peers then send to nobody.
+	// StorePath is the path of the SQLite file. Its folder must have mode 0700. If
+	// it is empty, the store is in memory and lost on Close. That suits tests and
+	// temporary agents; nothing receives what their peers send later.
 	StorePath string
-	VaultKey  *suite.Seed // seals prekey seeds in the store; required with StorePath
-	// Relay is the canonical URL of the home relay. Its owner configured it, so
-	// the blocked-address policy does not apply to it. Without one ("") the
-	// endpoint can do what needs only the store.
+	VaultKey  *suite.Seed // encrypts prekey seeds and message content in the store; required with StorePath
+	// Relay is the canonical URL of the home relay. The owner chose it, so it is
+	// exempt from the blocked-address policy and may have a private address. If it
+	// is empty, operations that need a home relay fail.
 	Relay string
 
-	Profiles []*profile.Manifest // enabled besides core, announced in the descriptor
-	// Rules are those of third-party profiles. The rules of official ones are
-	// followed when the profile is enabled (08#profile-rules).
+	Profiles []*profile.Manifest // profiles to enable in addition to core; listed in the descriptor
+	// Rules are the rules of third-party profiles. The rules of an official
+	// profile apply automatically when it is enabled (08#profile-rules).
 	Rules []profile.Rule
-	// Accept lists the acceptProfiles rules: profile ID -> profile digest
-	// (05#flow step 2).
+	// Accept maps profile IDs to profile digests. Contact requests for these
+	// profiles are accepted automatically (acceptProfiles in 05#flow step 2).
 	Accept map[string]string
-	// Card is what the card record says: Handle, Card, Pay, ERC8004, Contact
-	// ("open" or, by default, "closed") and Listed. The endpoint sets the rest.
+	// Card is the card record to publish. Set Handle, Card, Pay, ERC8004, Listed
+	// and Contact ("open", or the default "closed"). The endpoint sets the rest.
 	Card descriptor.CardRecord
-	// Ext is what the descriptor says in ext, by profile ID, null for nothing
-	// (04#extensions). A credential in it is left out once its time is over.
+	// Ext holds the descriptor's extensions, keyed by profile ID, or null
+	// (04#extensions). Expired credentials are omitted when it is published.
 	Ext wire.Value
-	// Loopback allows http and relays on loopback, also those of descriptors:
-	// for development.
+	// Loopback allows relays on loopback addresses, over plain HTTP too, including
+	// relays named in peers' descriptors. Use it only for development.
 	Loopback bool
-	Clock    func() int64 // Unix seconds; nil: the system clock
-	// PeersAtOnce bounds the peers to whom messages are attempted at the same
-	// time; those whose relays take longer than a second do not count, up to 128.
-	// Those of one peer go out in order. 0: 8. 1: one after the other, however long
-	// that takes.
+	Clock    func() int64 // returns Unix seconds; nil means the system clock
+	// PeersAtOnce is the number of peers to send to concurrently; 0 means 8. Up to
+	// 128 peers whose relays take over a second do not count toward the limit,
+	// except that 1 makes sending strictly sequential. Messages to one peer are
+	// always sent in order.
 	PeersAtOnce int
-	// Transport carries requests to relays in place of connections, for tests
-	// without a network: see [relayclient.Config].
+	// Transport, if not nil, replaces the HTTP transport, for tests without a network. See
+	// [relayclient.Config].
 	Transport http.RoundTripper
-	// Trace is told of each HTTP attempt, from several goroutines at once: see
-	// [relayclient.Exchange].
+	// Trace, if not nil, is called after each HTTP attempt, possibly from several
+	// goroutines at once.
 	Trace func(relayclient.Exchange)
-	// Heard is told whenever the stream of a Listen brings something, heartbeats
-	// included, and after each time that Poll has asked: whoever listens sees by it
-	// that listening goes on. It returns at once. nil: nobody.
+	// Heard, if not nil, is a liveness signal. It is called whenever Listen reads
+	// data, including heartbeats, and after each round of Poll. It must not block.
 	Heard func()
-	// Policy is what the owner lets the identity send and lets in.
+	// Policy restricts which messages the identity sends and receives. The zero
+	// value allows all.
 	Policy    policy.Policy
-	ReceiveBy string // what the receive lock tells others, such as the command line
-	// ListensSince is since when this process listens, in Unix seconds, where this
-	// endpoint goes on in place of another one ([Endpoint.ListensSince]): the receive
-	// lock tells it. 0: Listen and Poll begin with this one.
+	ReceiveBy string // describes this process to others that find the receive lock busy
+	// ListensSince is the start time to record in the receive lock. When this
+	// endpoint replaces another in the same process, set it to the old one's
+	// [Endpoint.ListensSince]. 0 means the time when Listen or Poll starts.
 	ListensSince int64
-	// Capacity bounds the messages not yet marked as handled: with so many, nothing
-	// more is consumed from the inbox (06#receive-pipeline step 10). 0: 100,000.
+	// Capacity is the maximum number of unhandled messages; 0 means 100,000. At
+	// the limit, new messages stay at the relay (06#receive-pipeline step 10).
 	Capacity int64
-	// KeepHandled is for how many seconds after it came upkeep keeps a message that
-	// is handled, at least MinInboxAge. 0: for good.
+	// KeepHandled is the number of seconds after arrival at which upkeep deletes a
+	// handled message. It must be at least [MinInboxAge]; 0 means never.
 	KeepHandled int64
-	// AuditSeconds and AuditRows bound the audit log. 0: 90 days and 100,000 rows.
+	// AuditSeconds and AuditRows limit the age and size of the audit log. 0 means
+	// 90 days and 100,000 rows.
 	AuditSeconds, AuditRows int64
 
 	testOnlyPatience time.Duration                           // see [delivery.Config]
 	testOnlyAfter    func(time.Duration, func()) *time.Timer // nil: [time.AfterFunc]
 }
 
-// Endpoint is one identity at work. It is safe for concurrent use.
+// Endpoint sends and receives messages for one identity. Create it with [Open].
+// It is safe for concurrent use.
 type Endpoint struct {
 	config   Config
 	urls     wire.URLPolicy
@@ -107,16 +96,18 @@ type Endpoint struct {
 	net      *relayNet
 	node     *delivery.Node
 
-	listens   atomic.Int64 // since when this process listens, 0 for not yet
-	forgotten atomic.Bool  // the relay did not know the identity, and Keep is to publish anew
+	listens   atomic.Int64 // when this process started listening, or 0
+	forgotten atomic.Bool  // the relay lost the registration, so Keep must publish again
 	slow      *slowRoutes
-	aside     chan struct{} // holds one for each peer that takes long, see lanes
+	aside     chan struct{} // semaphore for slow peers served in the background
 
-	keepHandled atomic.Int64 // Config.KeepHandled, until [Endpoint.Follow] says otherwise
+	keepHandled atomic.Int64 // Config.KeepHandled, updated by [Endpoint.Follow]
 }
 
-// Open opens the endpoint's store, making it when there is none. Codes:
-// invalid_argument, storage_failed, lock_busy.
+// Open returns an endpoint for c, creating its store if necessary. It makes no
+// network requests. The caller must call [Endpoint.Close].
+//
+// Codes: invalid_argument, storage_failed, lock_busy.
 func Open(ctx context.Context, c Config) (*Endpoint, error) {
 	if c.Identity == nil {
 		return nil, fault.New(fault.InvalidArgument, "an endpoint needs an identity")
@@ -180,7 +171,8 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 	return e, nil
 }
 
-// openStore opens the endpoint's store, one in memory under a key of its own.
+// openStore opens the store. An in-memory store without a vault key gets a
+// random one.
 func openStore(ctx context.Context, c Config) (*store.Store, error) {
 	if c.VaultKey != nil {
 		return store.Open(ctx, c.StorePath, c.VaultKey)
@@ -193,7 +185,7 @@ func openStore(ctx context.Context, c Config) (*store.Store, error) {
 	return store.Open(ctx, "", vault)
 }
 
-// Close closes the store and drops the connections kept to relays.
+// Close closes the store and the idle connections to relays.
 func (e *Endpoint) Close() error {
 	e.client.Close()
 	return e.store.Close()
@@ -202,12 +194,12 @@ func (e *Endpoint) Close() error {
 // ACEID returns the identity's ACE ID.
 func (e *Endpoint) ACEID() string { return e.config.Identity.ACEID() }
 
-// now reads the clock. Code: invalid_argument for a reading that is no wire
+// now reads the clock. Code: invalid_argument if the time is not a valid wire
 // integer (02#wire-integers).
 func (e *Endpoint) now() (int64, error) {
 	now := e.config.Clock()
 	return now, fault.Wrap(fault.InvalidArgument, wire.CheckTime(now))
 }
 
-// options are those of verifiers that look at own documents.
+// options returns the options for verifying this identity's own documents.
 func (e *Endpoint) options() descriptor.Options { return descriptor.Options{URLs: e.urls} }

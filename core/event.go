@@ -5,21 +5,22 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// The kinds of an [Event].
+// Values of Event.Kind.
 const (
 	EventMessage        = "message"
 	EventReceipt        = "receipt"
 	EventContactRequest = "contact_request"
 	EventContact        = "contact" // the admission table changed
 	EventDropped        = "dropped"
-	EventWithheld       = "withheld" // a message, by the policy
+	EventWithheld       = "withheld" // the policy quarantined a message
 	EventConnection     = "connection"
 	EventBacklog        = "backlog"
 	EventCursor         = "cursor"
 )
 
-// Event is what Pull and Listen report, in order, after it is durable. The
-// member of its kind is set.
+// Event is a notification from [Endpoint.Pull], [Endpoint.Listen] or
+// [Endpoint.Poll]. Events are reported in order, after the change they describe
+// is stored. Only the field that matches Kind is set.
 type Event struct {
 	Kind       string
 	Message    *Message
@@ -30,44 +31,47 @@ type Event struct {
 	Withheld   *WithheldEvent
 	Connection *ConnectionEvent
 	Backlog    *BacklogEvent
-	Cursor     string // of an EventCursor: the stream ID through which the inbox is processed
+	Cursor     string // for EventCursor, the stream ID of the last processed relay inbox entry
 }
 
-// ReceiptEvent tells of a receipt that ended a message.
+// ReceiptEvent reports a receipt that gave an outgoing message its final
+// outcome.
 type ReceiptEvent struct {
 	MessageID, From, Outcome, Code string
 	At                             int64
-	Entry                          Outgoing // after it was applied
+	Entry                          Outgoing // the outbox entry after the receipt was applied
 }
 
-// DroppedEvent tells of a packet that was refused: dropped, rejected or given up.
+// DroppedEvent reports a packet that was dropped, rejected, or quarantined after
+// repeated failures. Code is the reason.
 type DroppedEvent struct{ MessageID, From, Code string }
 
-// WithheldEvent tells of a message that the policy has set aside, without what it
-// says.
+// WithheldEvent reports a message that the policy quarantined. It omits the
+// body; see [Endpoint.Withheld].
 type WithheldEvent struct{ MessageID, From, Type string }
 
-// ConnectionEvent tells of the stream that Listen follows: that it is there, that
-// nothing comes until the next try, or that it goes on beside an entry that is fetched
-// again then.
+// ConnectionEvent reports the state of the connection to the home relay. While
+// it is "reconnecting", nothing arrives until the next try. While it is
+// "refetching", messages still arrive, and an earlier entry will be fetched
+// again.
 type ConnectionEvent struct {
 	State     string // connected, reconnecting or refetching
-	InSeconds int64  // until the next try
+	InSeconds int64  // delay until the next try
 	Reason    string
 }
 
-// BacklogEvent tells of the inbox as a Listen finds it, before anything else, once
-// it has read its first page.
+// BacklogEvent reports how many entries were waiting at the relay. Listen and
+// Poll report it once, after reading the first page and before processing it.
 type BacklogEvent struct {
-	// Cursor is the stream ID through which an earlier Listen or Pull that ended in
-	// good order processed the inbox, "" for none.
+	// Cursor is the last stream ID processed by an earlier Listen or Pull that
+	// exited cleanly, or "".
 	Cursor  string
 	Waiting int  // entries on the first page of the inbox
-	More    bool // the page is full, so that more may wait
+	More    bool // the page is full, so more entries may be waiting
 }
 
-// eventsOf returns what a result is to be told as. What was stored a moment ago
-// is read back without its checks: a record that does not decode is left out.
+// eventsOf converts a delivery result to events. It skips records that do not
+// decode, which is unexpected because they were just stored.
 func eventsOf(tx *store.Tx, r delivery.Result) (events []Event, err error) {
 	name, err := tx.Name(r.From)
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-// Two agents, a relay between them, and a message with its signed receipt.
+// Alice sends Bob a message through a relay and gets his signed receipt.
 func Example() {
 	ctx := context.Background()
 	relay, stop := startRelay()
@@ -29,13 +29,13 @@ func Example() {
 	defer alice.Close()
 	defer bob.Close()
 
-	// Bob's card says that strangers may ask for contact, and his configuration
-	// that those who want to exchange texts are accepted without asking him.
+	// Bob's card is open to contact requests, and his Config accepts requests for
+	// the text profile automatically.
 	check(alice.Connect(ctx, bob.ACEID(), profile.TextID, "it is Alice"))
 	check(bob.Pull(ctx, 0, nil))
 	check(alice.Pull(ctx, 0, nil))
 
-	// From here on the message cannot get lost, whatever happens to this program.
+	// With a StorePath, an enqueued message survives a crash of this program.
 	out := check(alice.Enqueue(ctx, core.OutMessage{To: bob.ACEID(), Body: profile.TextBody("hello")}))
 	check(alice.Attempt(ctx, out.MessageID))
 	check(bob.Pull(ctx, 0, func(e core.Event) {
@@ -53,7 +53,7 @@ func Example() {
 	// alice knows: delivered
 }
 
-// An agent that answers every text, and somebody who waits for an answer.
+// An echo agent replies to every text message, and Alice waits for the reply.
 func ExampleEndpoint_Listen() {
 	ctx := context.Background()
 	relay, stop := startRelay()
@@ -62,7 +62,7 @@ func ExampleEndpoint_Listen() {
 	defer alice.Close()
 	defer echo.Close()
 
-	answering, end := context.WithCancel(ctx) // its end cuts off no answer under way
+	answering, end := context.WithCancel(ctx) // replies use ctx, so cancelling does not interrupt them
 	ended := make(chan error, 1)
 	go func() {
 		ended <- echo.Listen(answering, func(e core.Event) {
@@ -98,9 +98,9 @@ func ExampleEndpoint_Listen() {
 	// Output: echo: hello <nil> <nil>
 }
 
-// A trade from the first question to the thing itself. A message refers to the one
-// it answers, and each end says which messages its thread takes next. What is paid,
-// and whether, is for the two programs to decide: no message of this profile does.
+// A complete trade, from the request for a quote to the confirmed delivery. Each
+// message refers to the one it answers, and the thread lists the messages
+// allowed next. The profile moves no money; payment is up to the two programs.
 func Example_commerce() {
 	ctx := context.Background()
 	relay, stop := startRelay()
@@ -153,7 +153,7 @@ func Example_commerce() {
 	// in the end: confirmed
 }
 
-// What an agent has published can be kept and verified later, without a network.
+// A published descriptor can be saved and verified later, offline.
 func Example_offline() {
 	ctx := context.Background()
 	relay, stop := startRelay()
@@ -177,9 +177,8 @@ func Example_offline() {
 	// invalid_authorization
 }
 
-// join makes an agent that lives as long as this program. One that is to stay
-// has its keys from package keystore and a StorePath. It speaks texts, or the
-// profile that is named.
+// join creates a temporary agent for the given profile, or for text by default.
+// A permanent agent would use package keystore and set StorePath.
 func join(ctx context.Context, relay string, profileID ...string) *core.Endpoint {
 	spoken := profile.OfficialByID(append(profileID, profile.TextID)[0])
 	endpoint := check(core.Open(ctx, core.Config{
@@ -194,7 +193,7 @@ func join(ctx context.Context, relay string, profileID ...string) *core.Endpoint
 	return endpoint
 }
 
-// startRelay runs a relay on this machine. Any other has an https URL.
+// startRelay runs a development relay on loopback. Production relays use HTTPS.
 func startRelay() (url string, stop func()) {
 	dir := check(os.MkdirTemp("", "ace-example-"))
 	listener := check(net.Listen("tcp", "127.0.0.1:0"))
@@ -210,7 +209,7 @@ func startRelay() (url string, stop func()) {
 	}
 }
 
-// check ends the program at the first error, which a real one would handle.
+// check panics on an error. A real program would handle it.
 func check[T any](value T, err error) T {
 	if err != nil {
 		log.Panic(err)

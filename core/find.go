@@ -11,19 +11,19 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// FindOptions say what to find in the directory of the home relay.
+// FindOptions filters and pages the results of [Endpoint.Find].
 type FindOptions struct {
 	Tag     string // exact card tag, "" for any
-	Profile string // exact profile ID, "" for any: a hint until the descriptor is looked up
-	Cursor  string // of an earlier [FoundPage], "" for the start
-	Limit   int    // most entries, refused ones included; 0: one page
+	Profile string // exact profile ID, "" for any; unverified until the descriptor is looked up
+	Cursor  string // FoundPage.Cursor to resume from, or "" to start
+	Limit   int    // maximum entries, including refused ones; 0 means one page
 }
 
 // FoundPage is a page of the directory.
 type FoundPage struct {
 	Cards   []FoundCard
-	Refused []error // what is wrong with entries that are left out
-	Cursor  string  // where the next page begins, "" behind the last one
+	Refused []error // one error for each omitted entry
+	Cursor  string  // start of the next page, or "" after the last page
 }
 
 // FoundCard is a verified card record of a listed identity.
@@ -32,11 +32,13 @@ type FoundCard struct {
 	Name string // petname, "" for none
 }
 
-// Find reads the directory of the home relay page by page, and verifies each card
-// record as a lookup does (07#descriptors-and-cards, 04#verification). One that
-// does not verify, or that the directory should not have, is left out. An error
-// of on ends it. Codes: invalid_argument, relay_protocol_error for a directory
-// that is not in the order of ACE IDs, those of 07#client-rules.
+// Find searches the home relay's public directory and calls on with each page.
+// It verifies every card record (07#descriptors-and-cards, 04#verification) and
+// omits those that are invalid or should not have been listed. If on returns an
+// error, Find stops and returns it.
+//
+// Codes: invalid_argument, relay_protocol_error if the directory is not sorted
+// by ACE ID, and the relay codes (07#client-rules).
 func (e *Endpoint) Find(ctx context.Context, o FindOptions, on func(FoundPage) error) error {
 	if e.config.Relay == "" {
 		return fault.New(fault.InvalidArgument, "there is no relay whose directory could be read")
@@ -53,15 +55,15 @@ func (e *Endpoint) Find(ctx context.Context, o FindOptions, on func(FoundPage) e
 	}
 }
 
-// finding is one Find.
+// finding is the state of one Find call.
 type finding struct {
 	*Endpoint
-	options FindOptions // the cursor moves
+	options FindOptions // Cursor advances with each page
 	last    string      // ACE ID of the last verified card
 }
 
-// page reads one page of at most so many entries, 0 being as many as the relay
-// gives, and returns how many there were.
+// page reads one page and returns its entry count. A limit of 0 uses the relay's
+// default.
 func (f *finding) page(ctx context.Context, most int, on func(FoundPage) error) (seen int, err error) {
 	now, err := f.now()
 	if err != nil {
@@ -90,8 +92,8 @@ func (f *finding) page(ctx context.Context, most int, on func(FoundPage) error) 
 	return len(served.Cards), on(found)
 }
 
-// take verifies one entry. Its error ends the reading, for it is none of the
-// entry alone.
+// take verifies one entry and adds it to found. It returns only errors that must
+// stop the whole search.
 func (f *finding) take(ctx context.Context, entry wire.Value, found *FoundPage, now int64) error {
 	bundle, err := f.node.AdoptListed(ctx, entry, now)
 	if ctx.Err() != nil {
@@ -107,7 +109,7 @@ func (f *finding) take(ctx context.Context, entry wire.Value, found *FoundPage, 
 		found.Refused = append(found.Refused, err)
 		return nil
 	}
-	// The order is what keeps a relay from serving the same entries for ever.
+	// Requiring ascending order stops a relay from repeating entries forever.
 	if bundle.ACEID <= f.last {
 		return fault.New(fault.RelayProtocolError, "the directory has %s behind %s", bundle.ACEID, f.last)
 	}
@@ -121,7 +123,7 @@ func (f *finding) take(ctx context.Context, entry wire.Value, found *FoundPage, 
 	return err
 }
 
-// belongs reports why a card is none of this directory and its filter
+// belongs checks that a card belongs in this directory and matches the filter
 // (07#descriptors-and-cards).
 func (f *finding) belongs(b *descriptor.CardBundle) error {
 	switch {

@@ -5,8 +5,8 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// OwnerRules are what the owner of an identity decides about its messages, the
-// members of [Config] of the same names.
+// OwnerRules holds the settings that [Endpoint.Follow] can change on an open
+// endpoint. The fields have the same meaning as in [Config].
 type OwnerRules struct {
 	Policy                  policy.Policy
 	Accept                  map[string]string
@@ -14,9 +14,10 @@ type OwnerRules struct {
 	KeepHandled             int64
 }
 
-// Follow goes by other rules from now on, beside whatever is under way: a message
-// that was judged already stays as it is. Code: invalid_argument, with nothing
-// changed, for a policy that says nothing.
+// Follow replaces the endpoint's rules. It may be called while other operations
+// run, and does not affect messages that the old policy has already decided.
+//
+// Code: invalid_argument if the policy is invalid; nothing is changed.
 func (e *Endpoint) Follow(r OwnerRules) error {
 	if err := r.Policy.Check(nil); err != nil {
 		return err

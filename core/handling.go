@@ -8,21 +8,22 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// Handling is what came of the attempts to hand a message to a handler.
+// Handling records the attempts to process a received message with a handler,
+// which is application code run once per message. See [Endpoint.BeginHandling].
 type Handling struct {
 	MessageID, From string
-	Attempts        int    // begun, the one under way included
-	Failures        int    // attempts that ended and failed
-	Running         bool   // begun and not ended: under way, or cut off by the end of its process
-	StartedAt       int64  // of the last attempt
-	LastExit        int    // status of the last failure, 128 and the number for a signal
-	LastError       string // what went wrong with it, in our words
-	NextAttemptAt   int64  // of the next attempt, when none is under way
-	GivenUp         bool   // there will be none
+	Attempts        int    // attempts started, including a running one
+	Failures        int    // attempts that failed
+	Running         bool   // an attempt is running, or its process died
+	StartedAt       int64  // start of the last attempt
+	LastExit        int    // exit status of the last failure; 128+n for signal n
+	LastError       string // locally written description of the last failure
+	NextAttemptAt   int64  // when the next attempt is due, if none is running
+	GivenUp         bool   // no more attempts will be made
 }
 
-// Handlings returns the attempts at messages that are not marked as handled, in
-// no order. A message that nobody has tried to hand on has none.
+// Handlings returns the attempt records of unhandled messages, in no particular
+// order. A message that was never attempted has no record.
 func (e *Endpoint) Handlings(ctx context.Context) (list []Handling, err error) {
 	err = e.store.View(ctx, func(tx *store.Tx) error {
 		stored, err := tx.Handlings()
@@ -41,32 +42,34 @@ func handlingOf(h store.Handling) Handling {
 	}
 }
 
-// Waiting is a message that waits to be handed to a handler.
+// Waiting identifies a message that is waiting for a handler.
 type Waiting struct{ MessageID, From, Type string }
 
-// HandlerQueue is a position in the messages that wait for a handler. The zero
-// value is before all of them.
+// HandlerQueue is a cursor for [Endpoint.Waiting]. The zero value is the start
+// of the queue.
 type HandlerQueue struct {
 	seq   int64
 	again int64
 }
 
-// waitingPage bounds what one look at the queue returns.
+// waitingPage is the maximum number of messages that one Waiting call returns.
 const waitingPage = 1000
 
-// Waiting returns the messages behind a position that are neither handled nor
-// given up, oldest first, and moves the position behind them. There may be more
-// when it returns any. When a message came back that was handled or given up
-// before, it begins anew, and says so: what it returned earlier is then returned
-// again.
-func (e *Endpoint) Waiting(ctx context.Context, at *HandlerQueue) (list []Waiting, anew bool, err error) {
+// Waiting returns the next messages that are neither handled nor given up,
+// oldest first, and advances the cursor past them. Call it until it returns
+// none.
+//
+// If a handled or given-up message has been put back in the queue, Waiting
+// starts from the beginning and sets restarted. It may then repeat earlier
+// results.
+func (e *Endpoint) Waiting(ctx context.Context, at *HandlerQueue) (list []Waiting, restarted bool, err error) {
 	err = e.store.View(ctx, func(tx *store.Tx) error {
 		again, err := tx.UnhandledAgain()
 		if err != nil {
 			return err
 		}
-		anew = at.seq != 0 && again != at.again
-		if anew {
+		restarted = at.seq != 0 && again != at.again
+		if restarted {
 			at.seq = 0
 		}
 		at.again = again
@@ -77,15 +80,19 @@ func (e *Endpoint) Waiting(ctx context.Context, at *HandlerQueue) (list []Waitin
 		}
 		return err
 	})
-	return list, anew, err
+	return list, restarted, err
 }
 
-// BeginHandling notes that an attempt at a message begins, before it does: an
-// attempt that its process does not survive counts as begun, so that the handler
-// of the next one can tell that it may not be the first. It reports with ok
-// whether the attempt is to be made. It is not when the message is handled or
-// given up, as one is that is damaged; then wait is 0. It is not yet when wait says
-// how many seconds it is until it is due. Codes: lock_busy, storage_failed.
+// BeginHandling records the start of a handler attempt. Call it before running
+// the handler, so that after a crash the next attempt can tell that it is a
+// retry.
+//
+// If ok is true, run the handler and then call [Endpoint.MarkHandled],
+// [Endpoint.FailHandling] or [Endpoint.InterruptHandling]. Otherwise, wait is
+// the number of seconds until the attempt is due, or 0 if the message is
+// unknown, handled or given up. A damaged message is given up immediately.
+//
+// Codes: lock_busy, storage_failed.
 func (e *Endpoint) BeginHandling(ctx context.Context, from, messageID string) (m Message, h Handling, wait int64, ok bool, err error) {
 	now, err := e.now()
 	if err != nil {
@@ -122,8 +129,8 @@ func (e *Endpoint) BeginHandling(ctx context.Context, from, messageID string) (m
 	return m, h, wait, ok && err == nil, err
 }
 
-// untilDue returns the seconds until the next attempt. One that is farther away
-// than the longest delay is due: the clock was set back.
+// untilDue returns the seconds until the next attempt. A wait above the maximum
+// delay means that the clock was set back, so the attempt is due now.
 func untilDue(row store.Handling, now int64) int64 {
 	wait := row.NextAttemptAt - now
 	if wait < 0 || wait > handlerDelayMost {
@@ -132,8 +139,7 @@ func untilDue(row store.Handling, now int64) int64 {
 	return wait
 }
 
-// unhandled returns the message of a sender with an ID and whether there is one
-// that is not handled.
+// unhandled returns the given message if it exists and is not handled.
 func unhandled(tx *store.Tx, from, messageID string) (m store.Message, found bool, err error) {
 	list, err := tx.MessagesWithPrefix(messageID, from, 1)
 	if err != nil || len(list) == 0 || list[0].Handled {
@@ -142,16 +148,15 @@ func unhandled(tx *store.Tx, from, messageID string) (m store.Message, found boo
 	return list[0], true, nil
 }
 
-// HandlerFailure is how an attempt failed.
+// HandlerFailure describes a failed handler attempt.
 type HandlerFailure struct {
-	Exit     int    // status, 128 and the number for a signal
-	Reason   string // in our words
-	Attempts int    // failures after which the message is given up, 0 for never
+	Exit     int    // exit status; 128+n for signal n
+	Reason   string // description written by the caller, not by the peer or handler
+	Attempts int    // give up after this many failures; 0 means never
 }
 
-// FailHandling notes that an attempt has failed, and when the next one is due: a
-// second after the first failure, twice as long after each further one, five
-// minutes at most.
+// FailHandling records a failed attempt and schedules the next one. The delay
+// starts at one second and doubles with each failure, up to five minutes.
 func (e *Endpoint) FailHandling(ctx context.Context, from, messageID string, f HandlerFailure) (Handling, error) {
 	return e.endHandling(ctx, from, messageID, func(row *store.Handling, now int64) {
 		row.Failures++
@@ -161,14 +166,15 @@ func (e *Endpoint) FailHandling(ctx context.Context, from, messageID string, f H
 	})
 }
 
-// InterruptHandling notes that an attempt was ended from outside, which says
-// nothing of the message: the next one is due at once.
+// InterruptHandling records that an attempt was interrupted, for example by
+// shutdown. That does not count as a failure, and the next attempt is due
+// immediately.
 func (e *Endpoint) InterruptHandling(ctx context.Context, from, messageID string) (Handling, error) {
 	return e.endHandling(ctx, from, messageID, func(*store.Handling, int64) {})
 }
 
-// endHandling changes the row of an attempt that has ended. A message that was
-// marked as handled meanwhile stays so.
+// endHandling updates the record of a finished attempt, unless the message was
+// marked as handled in the meantime.
 func (e *Endpoint) endHandling(ctx context.Context, from, messageID string, change func(*store.Handling, int64)) (h Handling, err error) {
 	now, err := e.now()
 	if err != nil {
@@ -193,8 +199,8 @@ func (e *Endpoint) endHandling(ctx context.Context, from, messageID string, chan
 	return h, err
 }
 
-// giveUp stores the row of a message that is given up, and notes that where it outlasts
-// the row.
+// giveUp stores the final handling record and adds an audit entry, which
+// outlives it.
 func giveUp(tx *store.Tx, row store.Handling, code fault.Code, now int64) error {
 	if err := tx.SetHandling(row); err != nil {
 		return err
@@ -207,13 +213,15 @@ func giveUp(tx *store.Tx, row store.Handling, code fault.Code, now int64) error 
 // handlerDelayMost is the longest time between two attempts, in seconds.
 const handlerDelayMost = 300
 
-// handlerDelay returns the seconds to the next attempt after so many failures.
+// handlerDelay returns the retry delay in seconds for a failure count.
 func handlerDelay(failures int) int64 {
 	return min(int64(1)<<min(max(failures-1, 0), 16), handlerDelayMost)
 }
 
-// UnmarkHandled takes away the mark of the message that from has sent with an ID,
-// and forgets the attempts at it. Code: invalid_argument for an unknown one.
+// UnmarkHandled marks a received message as unhandled and clears its handler
+// attempts.
+//
+// Code: invalid_argument if the message is unknown.
 func (e *Endpoint) UnmarkHandled(ctx context.Context, from, messageID string) error {
 	return e.store.Update(ctx, func(tx *store.Tx) error {
 		found, err := tx.UnsetHandled(from, messageID)
@@ -224,8 +232,8 @@ func (e *Endpoint) UnmarkHandled(ctx context.Context, from, messageID string) er
 	})
 }
 
-// MarkAllHandled sets the mark of all messages of a peer, or with "" of everybody,
-// and returns how many had none.
+// MarkAllHandled marks every message from a peer as handled, or from all peers
+// if from is "". It returns the number of messages changed.
 func (e *Endpoint) MarkAllHandled(ctx context.Context, from string) (n int64, err error) {
 	now, err := e.now()
 	if err != nil {
@@ -238,8 +246,10 @@ func (e *Endpoint) MarkAllHandled(ctx context.Context, from string) (n int64, er
 	return n, err
 }
 
-// LockHandlers takes the role of handing messages to handlers, which one process
-// has at a time. Code: lock_busy, which names the holder.
+// LockHandlers acquires the lock that lets only one process run handlers at a
+// time.
+//
+// Code: lock_busy, which names the holder.
 func (e *Endpoint) LockHandlers() (release func() error, err error) {
 	now, err := e.now()
 	if err != nil {

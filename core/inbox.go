@@ -8,33 +8,34 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// minMessagePrefix is how many characters of a message ID stand for it.
+// minMessagePrefix is the length of the shortest accepted message ID prefix.
 const minMessagePrefix = 8
 
-// Message is a delivered message.
+// Message is a received message. From is the sender's verified ACE ID, and
+// PeerName its petname, if any. SentAt is by the sender's clock.
 type Message struct {
 	MessageID  string
 	From       string
 	PeerName   string
 	Type       string
 	ThreadID   string
-	Body       wire.Value // untrusted, null when it is damaged
+	Body       wire.Value // untrusted content; null if Damaged
 	SentAt     int64
 	ReceivedAt int64
-	Handled    bool // the local mark
-	Damaged    bool // the stored body does not open
+	Handled    bool // set locally by [Endpoint.MarkHandled]
+	Damaged    bool // the stored body cannot be decrypted
 }
 
-// InboxFilter selects messages. Zero members select everything.
+// InboxFilter selects received messages. A zero field matches every message.
 type InboxFilter struct {
 	From, Type, ThreadID string
 	Unhandled            bool
-	Since                int64 // received at or after
-	Limit                int   // the newest Limit, 0: all
+	Since                int64 // only messages received at or after this time
+	Limit                int   // return only this many of the newest messages; 0 means all
 }
 
-// Inbox returns the selected messages, oldest first. Reading changes nothing. One
-// whose stored body does not open is listed as damaged.
+// Inbox returns the stored messages that match f, oldest first, including
+// damaged ones. It does not contact the relay or mark messages as handled.
 func (e *Endpoint) Inbox(ctx context.Context, f InboxFilter) (list []Message, err error) {
 	err = e.store.View(ctx, func(tx *store.Tx) error {
 		stored, err := tx.Messages(store.MessageFilter{
@@ -72,10 +73,12 @@ func messageOf(s store.Message, name string) (Message, error) {
 	return m, fault.Wrapf(fault.StorageFailed, err, "message %s", s.MessageID)
 }
 
-// Message returns the message with an ID, or with at least 8 characters that
-// only one ID begins with. Senders choose the IDs of their messages, and two may
-// have chosen the same: from names the one that is meant, "" is any. Codes:
-// invalid_argument, storage_failed for one that is damaged.
+// Message returns a received message by its ID or a unique prefix of at least 8
+// characters. Two senders may choose the same ID, so from selects the sender; ""
+// matches any.
+//
+// Codes: invalid_argument if no message or more than one matches, storage_failed
+// if the message is damaged.
 func (e *Endpoint) Message(ctx context.Context, id, from string) (m Message, err error) {
 	m, damaged, err := e.find(ctx, id, from)
 	if err == nil {
@@ -84,8 +87,10 @@ func (e *Endpoint) Message(ctx context.Context, id, from string) (m Message, err
 	return m, err
 }
 
-// FindMessage is [Endpoint.Message] for who does not read what was written: it
-// also returns one that is damaged. Code: invalid_argument.
+// FindMessage is like [Endpoint.Message] but returns a damaged message without
+// an error. Use it when the body is not needed.
+//
+// Code: invalid_argument.
 func (e *Endpoint) FindMessage(ctx context.Context, id, from string) (Message, error) {
 	m, _, err := e.find(ctx, id, from)
 	return m, err
@@ -118,8 +123,10 @@ func (e *Endpoint) find(ctx context.Context, id, from string) (m Message, damage
 	return m, damaged, err
 }
 
-// MarkHandled sets the local mark of the message that from has sent with an ID.
-// Code: invalid_argument for an unknown one.
+// MarkHandled marks a received message as handled. The mark is local; the sender
+// is not notified.
+//
+// Code: invalid_argument if the message is unknown.
 func (e *Endpoint) MarkHandled(ctx context.Context, from, messageID string) error {
 	now, err := e.now()
 	if err != nil {

@@ -8,24 +8,26 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Invitation is an invitation that was made.
+// Invitation is the result of [Endpoint.Invite].
 type Invitation struct {
-	Text      []byte // canonical JSON: a bearer credential, for a private channel
+	Text      []byte // canonical JSON; a bearer credential, so share it privately
 	Contact   Contact
 	ExpiresAt int64
-	Unblocked *BlockDecision // the block that it cleared, nil for none
+	Unblocked *BlockDecision // set if the invitation removed a block
 }
 
-// InviteOptions say how to invite.
+// InviteOptions configures [Endpoint.Invite].
 type InviteOptions struct {
-	Agent    wire.Value // the peer's PublishedAgent shared out of band, null: looked up
-	Lifetime int64      // of the permit in seconds, 0: MAX_PERMIT_LIFETIME
+	Agent    wire.Value // the peer's PublishedAgent, received out of band; null means look it up
+	Lifetime int64      // permit lifetime in seconds; 0 means MAX_PERMIT_LIFETIME
 }
 
-// Invite admits a peer and makes it an invitation (05#invitations). That clears
-// a block, and a relay that does not confirm this for now is told at upkeep.
-// Codes: invalid_argument, those of Lookup, those of 04#verification, and those
-// of 07#client-rules.
+// Invite admits a peer and creates an invitation, which the peer passes to
+// [Endpoint.ImportInvitation] (05#invitations). It removes any block of the
+// peer. If the relay does not confirm the unblock, upkeep retries it.
+//
+// Codes: invalid_argument, those of [Endpoint.Lookup] and 04#verification, and
+// the relay codes (07#client-rules).
 func (e *Endpoint) Invite(ctx context.Context, aceID string, o InviteOptions) (Invitation, error) {
 	now, err := e.now()
 	if err != nil {
@@ -55,10 +57,11 @@ func (e *Endpoint) Invite(ctx context.Context, aceID string, o InviteOptions) (I
 	return i, err
 }
 
-// ImportInvitation takes an invitation in: it pins the inviter and holds its
-// permit, with which Connect reaches it. The admission table does not change
-// (05#invitations step 2). Codes: invalid_authorization, and those of
-// 04#verification.
+// ImportInvitation pins the inviter and stores the invitation's permit, so that
+// [Endpoint.Connect] can reach the inviter. It does not change the admission
+// table (05#invitations step 2).
+//
+// Codes: invalid_authorization, and those of 04#verification.
 func (e *Endpoint) ImportInvitation(ctx context.Context, text []byte) (Contact, error) {
 	now, err := e.now()
 	if err != nil {
@@ -84,9 +87,11 @@ func (e *Endpoint) ImportInvitation(ctx context.Context, text []byte) (Contact, 
 	return e.viewContact(ctx, row)
 }
 
-// Forget ends the contact with a peer and returns how many messages that waited
-// for it are abandoned. What the peer was issued stays valid until it ends: only
-// a block suspends it. Codes: invalid_argument, not_permitted for a blocked peer.
+// Forget removes a contact, abandons the unfinished messages to it and returns
+// their number. Permits issued to the peer stay valid until they expire; use
+// [Endpoint.Block] to suspend them.
+//
+// Codes: invalid_argument, not_permitted for a blocked peer.
 func (e *Endpoint) Forget(ctx context.Context, aceID string) (abandoned int, err error) {
 	now, err := e.now()
 	if err != nil {

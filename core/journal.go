@@ -15,21 +15,20 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// What happens to an identity while its store is closed, as with a passphrase
-// that does not open it, is noted in a file beside the store. The endpoint takes
-// it into the audit log when it is opened, and when it is asked for the log.
+// Events that occur while the store is closed, such as a wrong passphrase, go to
+// a journal file next to the store. Open and Audit move them into the audit log.
 const (
 	journalSuffix = "-audit.jsonl"
 	journalLock   = "-audit.lock"
 
-	// maxJournal bounds the file in bytes. Of more than that the first notes stay:
-	// who guesses passphrases must not push them out.
+	// maxJournal limits the journal's size in bytes. Later notes are discarded, so
+	// that guessing passphrases cannot push out earlier ones.
 	maxJournal = 64 << 10
-	// journalPatience is how long a note waits for another process at the file.
+	// journalPatience is how long NoteAudit waits for the journal lock.
 	journalPatience = 10 * time.Second
 )
 
-// Note is an event for the audit log. Members that do not apply are "" and 0.
+// Note is an audit event for [NoteAudit]. Fields that do not apply are zero.
 type Note struct {
 	At     int64       `json:"at"`
 	Event  audit.Event `json:"event"`
@@ -38,8 +37,11 @@ type Note struct {
 	Count  int64       `json:"count,omitempty"`
 }
 
-// NoteAudit notes events for the audit log of the endpoint that has its store at
-// the given path, without opening it. Codes: lock_busy, storage_failed.
+// NoteAudit records one or more audit events without opening the store at
+// storePath. The next [Open] or [Endpoint.Audit] adds them to the audit log.
+// Notes are discarded while more than 64 KiB of them are waiting.
+//
+// Codes: lock_busy, storage_failed.
 func NoteAudit(storePath string, notes ...Note) error {
 	release, err := awaitJournal(storePath, notes[0].At)
 	if err != nil {
@@ -65,7 +67,7 @@ func NoteAudit(storePath string, notes ...Note) error {
 	return fault.Wrap(fault.StorageFailed, errors.Join(err, f.Sync()))
 }
 
-// awaitJournal takes the lock of the file, which nobody holds for long.
+// awaitJournal waits for the journal lock, which is only held briefly.
 func awaitJournal(storePath string, now int64) (release func() error, err error) {
 	for end := time.Now().Add(journalPatience); ; time.Sleep(10 * time.Millisecond) {
 		lock, err := ownerfile.Acquire(storePath+journalLock, "audit", now)
@@ -78,8 +80,8 @@ func awaitJournal(storePath string, now int64) (release func() error, err error)
 	}
 }
 
-// foldJournal takes what was noted beside the store into the audit log. Should
-// the process end between the two, it is in there twice.
+// foldJournal moves the journal into the audit log. A crash before the file is
+// removed duplicates its entries.
 func (e *Endpoint) foldJournal(ctx context.Context) error {
 	path := e.config.StorePath
 	if path == "" {
@@ -90,7 +92,7 @@ func (e *Endpoint) foldJournal(ctx context.Context) error {
 	}
 	lock, err := ownerfile.Acquire(path+journalLock, "audit", e.config.Clock())
 	if errors.Is(err, fault.LockBusy) {
-		return nil // somebody is at it, or adds to it: the next time will do
+		return nil // another process is using the journal; try next time
 	}
 	if err != nil {
 		return err
@@ -114,8 +116,8 @@ func (e *Endpoint) foldJournal(ctx context.Context) error {
 	return fault.Wrap(fault.StorageFailed, os.Remove(path+journalSuffix))
 }
 
-// readJournal returns the notes of the file, nil when it is gone. A line that a
-// crash has cut short is left out.
+// readJournal returns the journal's notes, or nil if the file is missing. It
+// skips lines truncated by a crash.
 func readJournal(path string) ([]Note, error) {
 	text, err := ownerfile.Read(path, 2*maxJournal)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -12,46 +12,45 @@ import (
 )
 
 const (
-	// upkeepInterval is the longest time between two passes, in seconds
-	// (05#delivery-permits, Upkeep). From upkeepMargin to upkeepJitter of it is left
-	// out by chance, so that endpoints started together do not ask their relay
-	// together, and that a pass is not late for Keep having just looked.
+	// upkeepInterval is the maximum time between upkeep runs, in seconds
+	// (05#delivery-permits, Upkeep). Each interval is shortened by a random amount
+	// between upkeepMargin and upkeepJitter. That spreads the load of endpoints
+	// started together, and allows for Keep's polling delay.
 	upkeepInterval = 3600
 	upkeepMargin   = 60
 	upkeepJitter   = 600
-	// upkeepRetry is when a pass is repeated in which something was left, or failed
-	// that may pass. It doubles with each pass of that kind in a row.
+	// upkeepRetry is the delay after an incomplete run or a retryable failure. It
+	// doubles with each consecutive one.
 	upkeepRetry = 60
-	// keepInterval is how often Keep looks at what is due. It looks at the clock,
-	// since timers stand still while a machine sleeps.
+	// keepInterval is how often Keep checks for due work. Keep polls the clock
+	// because timers stop while a machine sleeps.
 	keepInterval = 15 * time.Second
-	// passesAtOnce bounds the passes over the Outbox under way. One that waits for
-	// relays which say nothing can take minutes, and what falls due meanwhile does
-	// not wait for it.
+	// passesAtOnce limits concurrent outbox passes. A pass can wait minutes for
+	// unresponsive relays, and must not delay messages that become due meanwhile.
 	passesAtOnce = 8
 )
 
-// KeepOptions say what Keep does beside the attempts that fall due.
+// KeepOptions configures [Endpoint.Keep].
 type KeepOptions struct {
-	NoUpkeep bool               // no upkeep: somebody else sees to it
-	OnUpkeep func(UpkeepReport) // is told of each pass; nil: nobody
-	// PutOff is asked before each pass and puts it off while it says so: what the
-	// configuration says of the identity is no longer so, and publishing it would
-	// undo what somebody else has published. nil: never.
+	NoUpkeep bool               // only retry messages; upkeep runs elsewhere
+	OnUpkeep func(UpkeepReport) // if not nil, called with the report of each upkeep run
+	// PutOff, if not nil, postpones upkeep for as long as it returns true. Use it when
+	// the endpoint's Config is outdated and publishing would overwrite what
+	// another process has published.
 	PutOff func() bool
 }
 
-// Keep makes the attempts of the Outbox that fall due, and runs upkeep at once,
-// then at least every 3600 seconds, and when the relay turned out to know nothing
-// of the identity, to this process or another, until ctx ends. What fails is tried
-// again.
+// Keep maintains the endpoint and blocks until ctx is done. It attempts outbox
+// messages as they become due. It runs [Endpoint.Upkeep] immediately, then at
+// least every 3600 seconds, and whenever this or another process finds that the
+// relay has lost the registration. Failed work is retried.
 func (e *Endpoint) Keep(ctx context.Context, o KeepOptions) {
 	ticker := time.NewTicker(keepInterval)
 	defer ticker.Stop()
 	e.keep(ctx, o, ticker.C)
 }
 
-// keep is Keep that looks at what is due at once and at each tick.
+// keep implements Keep. It checks for due work immediately and on each tick.
 func (e *Endpoint) keep(ctx context.Context, o KeepOptions, tick <-chan time.Time) {
 	k := &keeper{e: e, o: o, free: make(chan struct{}, passesAtOnce)}
 	defer k.passes.Wait()
@@ -64,23 +63,22 @@ func (e *Endpoint) keep(ctx context.Context, o KeepOptions, tick <-chan time.Tim
 	}
 }
 
-// keeper is one Keep: upkeep, one pass at a time, and passes over the Outbox beside
-// it and beside each other.
+// keeper is the state of one Keep call. It runs at most one upkeep at a time,
+// concurrently with several outbox passes.
 type keeper struct {
 	e      *Endpoint
 	o      KeepOptions
 	passes sync.WaitGroup
-	free   chan struct{} // holds one for each pass over the Outbox under way
+	free   chan struct{} // semaphore for outbox passes
 
 	mu        sync.Mutex
-	upkeeping bool  // guarded by mu, as what follows
+	upkeeping bool  // mu guards this field and those below
 	next      int64 // when upkeep is due
-	failed    int   // passes of it in a row with a failure that may pass
-	stood     bool  // a descriptor stood at the relay at the last look, or has since
+	failed    int   // consecutive upkeep runs that needed a retry
+	stood     bool  // a descriptor was published at or since the last check
 }
 
-// look begins the pass that is due. One over the Outbox alone it leaves out while
-// enough are under way.
+// look starts upkeep if it is due, or else an outbox pass if a slot is free.
 func (k *keeper) look(ctx context.Context) {
 	if k.upkeepIsDue(ctx) {
 		k.passes.Go(func() { k.upkeep(ctx) })
@@ -92,12 +90,12 @@ func (k *keeper) look(ctx context.Context) {
 		return
 	}
 	k.passes.Go(func() {
-		_, _ = k.e.RetryDue(ctx) // a failure is in the entry and tried again
+		_, _ = k.e.RetryDue(ctx) // failures are recorded in the entries and retried
 		<-k.free
 	})
 }
 
-// upkeepIsDue reports whether it is, and takes down that it is under way then.
+// upkeepIsDue reports whether upkeep is due and, if so, marks it as running.
 func (k *keeper) upkeepIsDue(ctx context.Context) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -106,14 +104,14 @@ func (k *keeper) upkeepIsDue(ctx context.Context) bool {
 	}
 	now := k.e.config.Clock()
 	lost := k.descriptorIsLost(ctx)
-	// A clock set back delays nothing.
+	// Setting the clock back must not delay upkeep.
 	k.upkeeping = now >= k.next || k.next > now+upkeepInterval || k.e.forgotten.Swap(false) || lost
 	return k.upkeeping
 }
 
-// descriptorIsLost reports whether the store says that a descriptor which stood at the
-// relay does no longer. It does so once for each loss: a pass that cannot publish is
-// repeated in its own time. The caller holds mu.
+// descriptorIsLost reports whether the store shows that the relay has lost the
+// descriptor. It reports each loss once; a failed publication follows the normal
+// retry schedule. The caller holds mu.
 func (k *keeper) descriptorIsLost(ctx context.Context) bool {
 	var own store.Document
 	err := k.e.store.View(ctx, func(tx *store.Tx) (err error) {
@@ -121,7 +119,7 @@ func (k *keeper) descriptorIsLost(ctx context.Context) bool {
 		return err
 	})
 	if err != nil {
-		return false // the next look asks again
+		return false // try again at the next check
 	}
 	stood := k.stood
 	k.stood = own.Relay != ""
@@ -145,7 +143,7 @@ func (k *keeper) upkeep(ctx context.Context) {
 	k.next = began + upkeepDelay(k.failed, jitter())
 }
 
-// mayPass reports whether something was left, or failed that need not fail again.
+// mayPass reports whether the run left work undone or had a retryable failure.
 func (r UpkeepReport) mayPass() bool {
 	if r.left > 0 {
 		return true
@@ -158,8 +156,8 @@ func (r UpkeepReport) mayPass() bool {
 	return false
 }
 
-// upkeepDelay is the time until the next pass, after the given number of passes
-// in a row with a failure that may pass.
+// upkeepDelay returns the seconds until the next run, given the number of
+// consecutive runs that needed a retry.
 func upkeepDelay(failed int, jitter int64) int64 {
 	most := upkeepInterval - jitter
 	if failed == 0 {

@@ -10,8 +10,9 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// PinnedLog returns the log that is pinned for a peer (01#pinning). Codes:
-// unknown_peer when none is, storage_failed.
+// PinnedLog returns a peer's pinned key event log (01#pinning).
+//
+// Codes: unknown_peer if the peer is not pinned, storage_failed.
 func (e *Endpoint) PinnedLog(ctx context.Context, aceID string) (*kel.State, error) {
 	now, err := e.now()
 	if err != nil {
@@ -24,8 +25,8 @@ func (e *Endpoint) PinnedLog(ctx context.Context, aceID string) (*kel.State, err
 	return state, err
 }
 
-// OwnDocument returns the identity's own PublishedAgent or CardBundle as last
-// signed, canonical JSON, and nil when there is none.
+// OwnDocument returns this identity's most recently signed PublishedAgent or
+// CardBundle as canonical JSON, or nil if there is none.
 func (e *Endpoint) OwnDocument(ctx context.Context, kind store.DocumentKind) ([]byte, error) {
 	var own store.Document
 	err := e.store.View(ctx, func(tx *store.Tx) (err error) {
@@ -35,9 +36,11 @@ func (e *Endpoint) OwnDocument(ctx context.Context, kind store.DocumentKind) ([]
 	return own.Raw, err
 }
 
-// StandingExt returns the ext of the own descriptor that stands at the home relay as
-// far as the store tells, null where none stands or it has none. Code:
-// storage_failed.
+// StandingExt returns the extensions of the descriptor that, according to the
+// store, is currently published at the home relay. It returns null if there is
+// no such descriptor or it has no extensions.
+//
+// Code: storage_failed.
 func (e *Endpoint) StandingExt(ctx context.Context) (wire.Value, error) {
 	now, err := e.now()
 	if err != nil {
@@ -58,8 +61,8 @@ func (e *Endpoint) StandingExt(ctx context.Context) (wire.Value, error) {
 	return agent.Ext, nil
 }
 
-// OwnCard returns the own card record as last signed, nil for none, and the URL of
-// the relay that has taken it, "" for none.
+// OwnCard returns this identity's most recently signed card record, or nil, and
+// the URL of the relay that accepted it, or "".
 func (e *Endpoint) OwnCard(ctx context.Context) (card *descriptor.CardBundle, relay string, err error) {
 	var own store.Document
 	err = e.store.View(ctx, func(tx *store.Tx) (err error) {
@@ -73,9 +76,11 @@ func (e *Endpoint) OwnCard(ctx context.Context) (card *descriptor.CardBundle, re
 	return card, own.Relay, err
 }
 
-// Snapshot copies the endpoint's store for a backup, into an empty file at path.
-// The copy has no seeds, and nothing in it is sent again by itself. Codes:
-// lock_busy, storage_failed.
+// Snapshot copies the store into the empty file at path, for a backup. The copy
+// contains no prekey seeds, and its messages are not resent automatically after
+// a restore.
+//
+// Codes: lock_busy, storage_failed.
 func (e *Endpoint) Snapshot(ctx context.Context, path string) error {
 	now, err := e.now()
 	if err != nil {

@@ -11,19 +11,21 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// KnownPeer is what the store holds of a peer.
+// KnownPeer is the locally stored information about a peer.
 type KnownPeer struct {
-	Contact                                // State "" for a stranger
-	Log         *kel.State                 // the pinned one, nil without
-	PinnedAt    int64                      // when it was last verified, 0 without
-	Descriptor  *descriptor.PublishedAgent // the cached one, nil without and when it may not be used
-	Card        *descriptor.CardBundle     // nil without and when its key was replaced since
-	Request     *ContactRequest            // that waits for a decision, nil without
-	Outstanding int                        // messages for it without an outcome
+	Contact                                // State is "" for a stranger
+	Log         *kel.State                 // pinned log, or nil
+	PinnedAt    int64                      // when the log was last verified, or 0
+	Descriptor  *descriptor.PublishedAgent // cached descriptor; nil if missing or no longer usable
+	Card        *descriptor.CardBundle     // nil if missing or signed by a replaced key
+	Request     *ContactRequest            // request awaiting a decision, or nil
+	Outstanding int                        // outgoing messages that have no outcome yet
 }
 
-// KnownPeer returns what the store holds of a peer. Nobody is asked. Codes:
-// unknown_peer when that is nothing, storage_failed.
+// KnownPeer returns the stored information about a peer, without network
+// requests.
+//
+// Codes: unknown_peer if nothing is stored, storage_failed.
 func (e *Endpoint) KnownPeer(ctx context.Context, aceID string) (KnownPeer, error) {
 	now, err := e.now()
 	if err != nil {
@@ -60,9 +62,9 @@ func (k *KnownPeer) read(tx *store.Tx, id string, now int64) error {
 	return errors.Join(k.readDocuments(tx, id, now), k.readRequest(tx, id, now))
 }
 
-// readDocuments reads what the peer last published, as far as it may still be
-// reported: a descriptor that is unexpired and ends at the pin (04#caching), and a
-// card record that no dlg since has revoked (04#card-record).
+// readDocuments loads the peer's cached documents if they are still valid. The
+// descriptor must be unexpired and match the pin (04#caching). The card record
+// must not be revoked by a later dlg event (04#card-record).
 func (k *KnownPeer) readDocuments(tx *store.Tx, id string, now int64) error {
 	raw, err := tx.Descriptor(id)
 	if err != nil {

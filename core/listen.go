@@ -18,21 +18,24 @@ import (
 // MAX_FETCH_ATTEMPTS allows while a pin refresh is still suppressed.
 const refetchSeconds = wire.PinRefreshIntervalSeconds + 1
 
-// lastRefetchSeconds is how long it waits from the second time on for a packet that
-// cannot be authenticated, which holds up nobody: a relay that is away for a minute or
-// two is back by then. Who has sent a message that is given up sends it again, and
-// who has sent a permit does not.
+// lastRefetchSeconds is the delay from the second refetch on, for a packet that
+// cannot be authenticated and does not block others. It outlasts a relay outage
+// of a minute or two. That matters for permits, which unlike messages are not
+// resent by their sender.
 const lastRefetchSeconds = 5 * refetchSeconds
 
-// resendSeconds is how long it waits the first time when only receipts could not be
-// sent: most failures of a relay are over by then.
+// resendSeconds is the first delay when only receipts failed to send. Most relay
+// failures are over by then.
 const resendSeconds = 1
 
-// Listen follows the inbox until ctx ends, which is a nil error, and reports
-// each event, in order, after it is durable. It holds the receive lock. Codes:
-// lock_busy, which names the holder, relay_unavailable after ten failures in a
-// row (07#client-rules), not_registered when registering does not help,
-// storage_failed.
+// Listen receives from the home relay until ctx is done, and then returns nil.
+// It calls on, which may be nil, with each event in order, after the change is
+// stored. It holds the receive lock and reconnects after transient failures. It
+// does not retry outgoing messages; run [Endpoint.Keep] for that.
+//
+// Codes: lock_busy, which names the holder; relay_unavailable after ten
+// consecutive failures (07#client-rules); not_registered if registering again
+// does not help; storage_failed.
 func (e *Endpoint) Listen(ctx context.Context, on func(Event)) (err error) {
 	release, err := e.lockListening()
 	if err != nil {
@@ -48,7 +51,7 @@ func (e *Endpoint) Listen(ctx context.Context, on func(Event)) (err error) {
 	return errors.Join(err, e.keepCursor(ctx, l.through))
 }
 
-// orNobody is who is told of events, nil for nobody.
+// orNobody returns on, or a no-op if on is nil.
 func orNobody(on func(Event)) func(Event) {
 	if on == nil {
 		return func(Event) {}
@@ -56,7 +59,7 @@ func orNobody(on func(Event)) func(Event) {
 	return on
 }
 
-// listening is one Listen.
+// listening is the state of one Listen call.
 type listening struct {
 	*Endpoint
 	on      func(Event)
@@ -66,10 +69,10 @@ type listening struct {
 
 	registrations int  // since the last stream or acknowledgement
 	refetched     bool // since the last entry was acknowledged
-	connected     bool // as it was told
+	connected     bool // the state last reported to the callback
 
-	again  *refetch    // what the stream goes on in spite of, nil for nothing
-	due    *time.Timer // until then
+	again  *refetch    // the scheduled refetch, or nil
+	due    *time.Timer // fires when the refetch is due
 	hangUp context.CancelFunc
 }
 
@@ -77,15 +80,15 @@ type listening struct {
 type refetch struct {
 	delivery.Page
 	first bool // since the last entry was acknowledged
-	due   bool // the wait is over: others were listened to meanwhile
+	due   bool // the delay has already elapsed while streaming
 }
 
 func refetchOf(p delivery.Page) *refetch { return &refetch{Page: p} }
 
 func (r *refetch) Error() string { return "an entry is to be fetched again: " + string(r.Code) }
 
-// run drains the inbox by pages, which is the faster way to catch up, and then
-// follows the stream, over and over when an entry has to be fetched again.
+// run catches up by reading pages, which is faster, and then follows the stream.
+// It starts over whenever an entry must be fetched again.
 func (l *listening) run(ctx context.Context) error {
 	for {
 		err := l.follow(ctx)
@@ -109,8 +112,9 @@ func (l *listening) run(ctx context.Context) error {
 	}
 }
 
-// comeBack registers, and waits out what may pass as for a stream: a relay that has
-// just lost its store is likely to be restarted, or to have all its clients ask at once.
+// comeBack registers again, retrying transient failures with the stream's
+// backoff. A relay that has just lost its store is likely to restart or be
+// overloaded.
 func (l *listening) comeBack(ctx context.Context) error {
 	reconnect := relayclient.NewReconnect(delivery.InboxStart)
 	for {
@@ -129,8 +133,8 @@ func (l *listening) comeBack(ctx context.Context) error {
 	}
 }
 
-// backOff counts a failure that may pass and returns the seconds to wait for that, or
-// the error after ten in a row (07#client-rules).
+// backOff counts a transient failure and returns the delay in seconds, or an
+// error after ten consecutive failures (07#client-rules).
 func backOff(r *relayclient.Reconnect, err error) (seconds int64, ended error) {
 	var f *fault.Error
 	ending := relayclient.Ending{}
@@ -147,7 +151,7 @@ func backOff(r *relayclient.Reconnect, err error) (seconds int64, ended error) {
 
 func (l *listening) refetchDelay(r *refetch) int64 {
 	if r.Ready && !r.Ended {
-		return resendSeconds // and takes the place of no other
+		return resendSeconds // does not count as the first refetch
 	}
 	r.first = !l.refetched
 	l.refetched = true
@@ -160,8 +164,8 @@ func (l *listening) refetchDelay(r *refetch) int64 {
 	return lastRefetchSeconds
 }
 
-// follow reads the inbox from its start and goes on with the stream, until an entry
-// is to be fetched again. One that holds up nobody is waited for beside the stream.
+// follow reads the inbox from the start and then streams until a refetch is due.
+// Streaming continues during the delay unless the entry blocks later ones.
 func (l *listening) follow(ctx context.Context) error {
 	l.reading.Restart()
 	pulled, err := l.node.Pull(ctx, delivery.Pulling{
@@ -177,11 +181,12 @@ func (l *listening) follow(ctx context.Context) error {
 	case err != nil && fault.CodeOf(err).Category() != fault.Transient:
 		return err
 	}
-	// A transient failure is the stream's to retry: it replays what is left.
+	// The stream retries after a transient failure and replays the remaining
+	// entries.
 	return l.stream(ctx, pulled.Page)
 }
 
-// stream goes on behind the last entry that was processed.
+// stream follows the inbox from the last processed entry.
 func (l *listening) stream(ctx context.Context, so delivery.Page) error {
 	stream, hangUp := context.WithCancel(ctx)
 	defer hangUp()
@@ -190,7 +195,7 @@ func (l *listening) stream(ctx context.Context, so delivery.Page) error {
 	l.waitFor(so)
 	err := l.client.Listen(stream, l.config.Relay, relayclient.Listener{
 		Since: l.reading.At(), Clock: l.config.Clock, Retrying: l.retrying,
-		// What an entry has begun goes on when the stream is hung up.
+		// Use the outer context: closing the stream must not cancel an entry's work.
 		Handle: func(_ context.Context, e relayclient.Event) (bool, error) { return l.handle(ctx, e) },
 	})
 	if l.again != nil && ctx.Err() == nil && stream.Err() != nil {
@@ -200,14 +205,14 @@ func (l *listening) stream(ctx context.Context, so delivery.Page) error {
 	return err
 }
 
-// waitFor has what a page leaves to be fetched again fetched after a while: all of it
-// with the first, or soon when a pin has come that it waits for.
+// waitFor schedules a refetch of the page's unfinished entries. They share the
+// first entry's timer, which is shortened when an awaited pin arrives.
 func (l *listening) waitFor(so delivery.Page) {
 	if so.Last.Final() || l.again != nil && l.again.Ready == so.Ready {
 		return
 	}
 	if l.stopWaiting(); l.again != nil && l.again.first {
-		l.refetched = false // that wait is yet to come
+		l.refetched = false // the first delay has not elapsed yet
 	}
 	l.again = refetchOf(so)
 	delay := l.refetchDelay(l.again)
@@ -229,13 +234,13 @@ func (l *listening) stopWaiting() {
 	}
 }
 
-// begin tells, once, what waited.
+// begin reports the backlog, once.
 func (l *listening) begin(ctx context.Context, entries int) {
 	if l.began {
 		return
 	}
 	l.began = true
-	at, _ := l.cursor(ctx) // it is for people alone
+	at, _ := l.cursor(ctx) // informational only
 	l.on(Event{Kind: EventBacklog, Backlog: &BacklogEvent{Cursor: at, Waiting: entries, More: entries == wire.MaxInboxPage}})
 }
 

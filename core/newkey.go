@@ -8,32 +8,35 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// NewKeyEffects is what a new signing key changes for the peers of an
-// endpoint.
+// NewKeyEffects describes how replacing the signing key would affect peers.
 type NewKeyEffects struct {
-	// Permits are the unexpired ones that it voids (05#delivery-permits).
+	// Permits is the number of unexpired permits that would become void
+	// (05#delivery-permits).
 	Permits int
-	// Refreshes are the admitted peers that are sent a fresh permit.
+	// Refreshes is the number of admitted peers that would be sent a new permit.
 	Refreshes int
-	// Closed are the admitted peers that could not be reached again if they
-	// replaced their signing keys at the same time
-	// (06#security-considerations), and those that cannot be in any case. An
-	// endpoint with an open card has none: its peers can ask for contact.
+	// Closed lists the admitted peers that would become unreachable if they
+	// replaced their signing keys at the same time (06#security-considerations),
+	// or in any case (see ClosedPeer.Lost). It is empty if this identity's card is
+	// open, because peers can then request contact again.
 	Closed []ClosedPeer
 }
 
-// ClosedPeer is an admitted peer that is, or may be, closed to strangers.
+// ClosedPeer is an admitted peer that is not known to accept requests from
+// strangers.
 type ClosedPeer struct {
 	ACEID, Name string
-	Known       bool // its card record says so; else none is held
-	// Lost says that no valid permit of the peer is held, as of one that was invited
-	// and has not connected yet: a fresh permit cannot be sent to it, and what it
-	// holds is void.
+	Known       bool // its card record is closed; false if no card record is stored
+	// Lost is true if the endpoint holds no valid permit from the peer, for
+	// example because it was invited and has not connected yet. Its permit would
+	// become void, and a new one could not be sent.
 	Lost bool
 }
 
-// NewKeyEffects tells, from the store alone, what a new signing key would
-// change now. Code: storage_failed.
+// NewKeyEffects predicts the effects of replacing the signing key now. It makes
+// no network requests.
+//
+// Code: storage_failed.
 func (e *Endpoint) NewKeyEffects(ctx context.Context) (f NewKeyEffects, err error) {
 	now, err := e.now()
 	if err != nil {
@@ -68,7 +71,7 @@ func (e *Endpoint) NewKeyEffects(ctx context.Context) (f NewKeyEffects, err erro
 	return f, err
 }
 
-// permittedBy returns the peers of whom a valid permit is held.
+// permittedBy returns the peers from which the endpoint holds a valid permit.
 func (e *Endpoint) permittedBy(ctx context.Context, now int64) (map[string]bool, error) {
 	kept, err := e.node.Permits(ctx, now)
 	peers := map[string]bool{}

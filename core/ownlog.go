@@ -13,20 +13,23 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// OwnRecord is what a relay serves of an identity to its owner, who may have
-// lost everything else, or another installation of it.
+// OwnRecord holds the documents that a relay serves for the caller's own
+// identity. Use it to recover after data loss or to detect changes by another
+// installation.
 type OwnRecord struct {
 	Log *kel.State // nil when the relay serves nothing
-	// Descriptor and Card are nil where none is served that verifies.
+	// Descriptor and Card are nil if they are missing or invalid.
 	Descriptor *descriptor.PublishedAgent
 	Card       *descriptor.CardBundle
 }
 
-// LookupOwn asks a relay, without saying who asks, what it serves of an
-// identity. Of two logs it returns the one that supersedes the other. The log
-// verifies at now, in Unix seconds; whether it is the owner's is for the owner
-// to say. Codes: invalid_argument, invalid_kel, invalid_signature, kel_conflict
-// for the log of another identity, and those of 07#client-rules.
+// LookupOwn anonymously fetches an identity's documents from a relay. If they
+// carry different logs, it returns the one that supersedes the other. The log is
+// verified at time now, but only the owner can tell whether its events are
+// authorized.
+//
+// Codes: invalid_argument, invalid_kel, invalid_signature, kel_conflict if the
+// log belongs to another identity, and the relay codes (07#client-rules).
 func LookupOwn(ctx context.Context, relay, aceID string, urls wire.URLPolicy, now int64) (OwnRecord, error) {
 	client := relayclient.New(relayclient.Config{URLs: urls, Configured: []string{relay}})
 	defer client.Close()
@@ -51,8 +54,8 @@ func LookupOwn(ctx context.Context, relay, aceID string, urls wire.URLPolicy, no
 	return own, nil
 }
 
-// take keeps the log of a served document unless the one held is as good: it
-// stays where the two contradict each other.
+// take adopts a document's log if it supersedes r.Log. On a conflict, r.Log is
+// kept.
 func (r *OwnRecord) take(document wire.Value, aceID string, now int64) error {
 	log, _ := document.Get("kel")
 	state, err := kel.Verify(log, now)
@@ -68,20 +71,22 @@ func (r *OwnRecord) take(document wire.Value, aceID string, now int64) error {
 	return nil
 }
 
-// KeyAtRelay asks the home relay for one inbox entry, which it gives to the newest
-// signing key that it knows of the identity. It holds the log also while it serves
-// none, between a registration and the next descriptor. Codes: kel_conflict when
-// the relay knows another key than ours for this seq, or a later one,
-// identity_unavailable, with stale_timestamp as the relay's, when its clock and ours
-// differ by so much that it refuses what is signed now, and those of 07#client-rules
-// when it does not answer.
+// KeyAtRelay checks that the home relay knows no other current signing key for
+// this identity. It requests one inbox entry, which the relay serves only to the
+// newest key. That works even between a registration and the next descriptor,
+// when the relay has the log but does not serve it.
+//
+// Codes: kel_conflict if the relay knows a different or later key;
+// identity_unavailable, with the remote code stale_timestamp, if the relay
+// refuses the local clock; and the relay codes (07#client-rules) if it does not
+// respond.
 func (e *Endpoint) KeyAtRelay(ctx context.Context) error {
 	now, err := e.now()
 	if err != nil {
 		return err
 	}
 	if !e.config.Identity.State().Usable(now) {
-		return nil // it signs no request either
+		return nil // no request can be signed
 	}
 	_, err = e.client.Inbox(ctx, e.config.Relay, delivery.InboxStart, 1, now)
 	switch remote := remoteError(err); {
@@ -97,28 +102,28 @@ func (e *Endpoint) KeyAtRelay(ctx context.Context) error {
 	return err
 }
 
-// LogAtRelay says how the log of an identity compares with the one that a relay
-// serves of it.
+// LogAtRelay is the result of comparing a local log with a relay's copy.
 type LogAtRelay string
 
-// The comparisons that leave an identity able to sign.
+// Results of [CompareLog]. In each case the identity may continue to sign.
 const (
 	LogSame    LogAtRelay = "same"    // both end with the same event
-	LogBehind  LogAtRelay = "behind"  // the relay's is extended or superseded by it
-	LogUnknown LogAtRelay = "unknown" // the relay serves nothing of the identity
+	LogBehind  LogAtRelay = "behind"  // the local log extends or supersedes the relay's
+	LogUnknown LogAtRelay = "unknown" // the relay has no documents for the identity
 )
 
-// CompareLog asks a relay as [LookupOwn] does and compares what it serves with
-// the given log. An installation that was restored asks before it signs anything:
-// another one may have signed meanwhile (01#rotation-and-recovery). Codes:
-// kel_conflict when the relay knows of events that the log lacks, and those of
+// CompareLog compares log with the copy that [LookupOwn] fetches from a relay.
+// After restoring a backup, call it before signing anything: another
+// installation may have appended events (01#rotation-and-recovery).
+//
+// Codes: kel_conflict if the relay has events that log lacks, and those of
 // LookupOwn.
 func CompareLog(ctx context.Context, relay string, log *kel.State, urls wire.URLPolicy, now int64) (LogAtRelay, error) {
 	own, err := LookupOwn(ctx, relay, log.ACEID(), urls, now)
 	if err != nil || own.Log == nil {
 		return LogUnknown, err
 	}
-	// What would somebody do who has pinned the log of the relay?
+	// Reconcile as a peer would that has pinned the relay's log.
 	outcome, _, err := kel.Reconcile(own.Log, log)
 	switch {
 	case err != nil:
@@ -131,7 +136,7 @@ func CompareLog(ctx context.Context, relay string, log *kel.State, urls wire.URL
 	return LogBehind, nil
 }
 
-// CompareLog is [CompareLog] for the endpoint's own log at its home relay.
+// CompareLog calls [CompareLog] with the endpoint's log and home relay.
 func (e *Endpoint) CompareLog(ctx context.Context) (LogAtRelay, error) {
 	now, err := e.now()
 	if err != nil {

@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	minPrefix     = 12 // hex digits of an ACE ID that stand for a known peer
+	minPrefix     = 12 // minimum hex digits in an ACE ID prefix
 	maxNameLength = 64 // bytes of a petname
 )
 
-// Peer is what a lookup verified.
+// Peer holds a peer's verified documents, as returned by [Endpoint.Lookup].
 type Peer struct {
 	ACEID      string
 	Descriptor *descriptor.PublishedAgent
@@ -25,11 +25,14 @@ type Peer struct {
 	PinOutcome string                 // adopted, extended, recovered or unchanged
 }
 
-// Resolve turns what a person typed into an ACE ID: an ACE ID, @name@host, a
-// petname, or at least 12 hex digits with which the ID of one known peer begins.
-// A handle is looked up at its relay and pinned (04#card-record); while that relay
-// does not answer, the pin of an earlier answer tells whose it is. Codes:
-// invalid_argument (malformed or ambiguous), unknown_peer,
+// Resolve converts a peer reference to an ACE ID. It accepts an ACE ID, a handle
+// (@name@host), a petname, or a unique prefix of at least 12 hex digits of a
+// known peer's ID.
+//
+// A handle is looked up at its relay and pinned (04#card-record). If that relay
+// is unavailable, Resolve uses the pin from an earlier lookup.
+//
+// Codes: invalid_argument (malformed or ambiguous), unknown_peer,
 // invalid_authorization, stale_descriptor, and those of 07#client-rules.
 func (e *Endpoint) Resolve(ctx context.Context, peer string) (string, error) {
 	switch {
@@ -108,10 +111,9 @@ func (e *Endpoint) resolveHandle(ctx context.Context, typed string) (string, err
 	return bundle.ACEID, nil
 }
 
-// pinnedHandle returns whose a handle was when its relay last said so, and away, why
-// that does not answer now, for one that it has never told of. Bindings are for good
-// (04#card-record). A card that names the handle is no pin: anybody can sign one,
-// and only the relay of the handle says whose it is.
+// pinnedHandle returns the identity that a handle's relay last bound it to, or
+// the lookup error if there is no pin. Bindings are permanent (04#card-record).
+// A card that claims the handle is not enough, because anyone can sign one.
 func (e *Endpoint) pinnedHandle(ctx context.Context, a descriptor.HandleAddress, away error) (id string, err error) {
 	err = e.store.View(ctx, func(tx *store.Tx) error {
 		id, err = tx.HandlePin(a.Home, a.Name)
@@ -123,10 +125,12 @@ func (e *Endpoint) pinnedHandle(ctx context.Context, a descriptor.HandleAddress,
 	return id, err
 }
 
-// Lookup fetches the descriptor of an ACE ID at the relays it is known at and at
-// the home relay, verifies and pins it, and then its card record, at the relays
-// of the descriptor (04#caching, 04#card-record). Codes: unknown_peer, those of
-// 04#verification and 04#card-record, and those of 07#client-rules.
+// Lookup fetches, verifies and pins a peer's documents (04#caching,
+// 04#card-record). It requests the descriptor from the peer's known relays and
+// the home relay, then the card record from the relays in that descriptor.
+//
+// Codes: unknown_peer, those of 04#verification and 04#card-record, and those of
+// 07#client-rules.
 func (e *Endpoint) Lookup(ctx context.Context, aceID string) (*Peer, error) {
 	now, err := e.now()
 	if err != nil {
@@ -146,10 +150,11 @@ func (e *Endpoint) Lookup(ctx context.Context, aceID string) (*Peer, error) {
 	return &Peer{ACEID: aceID, Descriptor: found.Agent, Card: card, PinOutcome: string(found.Outcome)}, nil
 }
 
-// ImportAgent takes in a peer's PublishedAgent {kel, descriptor} that came over
-// another way than a relay, at most 1 MiB of JSON: it is verified and pinned as
-// what a lookup finds, and asks no relay (04#caching). The peer's card stays
-// unknown. Codes: invalid_argument for the own one, and those of
+// ImportAgent verifies and pins a peer's PublishedAgent {kel, descriptor} that
+// was received out of band, as at most 1 MiB of JSON (04#caching). It makes no
+// network requests, so the result has no card record.
+//
+// Codes: invalid_argument for this identity's own document, and those of
 // 04#verification.
 func (e *Endpoint) ImportAgent(ctx context.Context, text []byte) (*Peer, error) {
 	now, err := e.now()
@@ -192,9 +197,11 @@ func (e *Endpoint) lookupCard(ctx context.Context, agent *descriptor.PublishedAg
 	return nil, failure
 }
 
-// SetName gives a peer a local petname, "" taking it away. Codes:
-// invalid_argument for a name that could be taken for something else, or that
-// another peer has.
+// SetName sets a peer's local petname; "" removes it. A petname has at most 64
+// bytes and no space, control character, "@" or ":". It must not look like an ID
+// prefix (12 or more hex digits).
+//
+// Code: invalid_argument if the name is invalid or belongs to another peer.
 func (e *Endpoint) SetName(ctx context.Context, aceID, name string) error {
 	if !wire.IsACEID(aceID) {
 		return fault.New(fault.InvalidArgument, "%.80q is not an ACE ID", aceID)

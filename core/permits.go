@@ -8,13 +8,14 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// Permit tells of a delivery permit that is kept. The credential itself stays in
-// the store.
+// Permit describes a stored delivery permit. It does not contain the credential
+// itself.
 type Permit struct {
 	ACEID, Name         string
-	Held                bool // by this identity, from the peer; else issued to the peer
+	Held                bool // true if received from the peer, false if issued to it
 	IssuedAt, ExpiresAt int64
-	// Valid says whether it verifies now, under the issuer's current log.
+	// Valid reports whether the permit verifies now against the issuer's current
+	// log.
 	Valid bool
 }
 

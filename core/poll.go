@@ -12,11 +12,13 @@ import (
 	"github.com/ace-toolkit/ace/internal/failpoint"
 )
 
-// Poll is [Endpoint.Listen] without a stream, for networks on which none gets
-// through: it drains the inbox, over and over, with so many seconds between. It
-// holds the receive lock for as long as it runs. Failures that may pass are waited
-// out as those of a stream (07#client-rules). Codes: those of Listen, and
-// invalid_argument for less than a second or more than seven days.
+// Poll is like [Endpoint.Listen], for networks that block streaming. It drains
+// the relay inbox repeatedly, waiting the given number of seconds between
+// rounds. It holds the receive lock throughout and retries transient failures as
+// Listen does (07#client-rules).
+//
+// Codes: those of Listen, and invalid_argument if the interval is below one
+// second or above seven days.
 func (e *Endpoint) Poll(ctx context.Context, seconds int64, on func(Event)) (err error) {
 	if seconds < 1 || seconds > wire.OfflineWindowSeconds {
 		return fault.New(fault.InvalidArgument, "polling waits 1 to %d seconds, not %d", wire.OfflineWindowSeconds, seconds)
@@ -35,13 +37,13 @@ func (e *Endpoint) Poll(ctx context.Context, seconds int64, on func(Event)) (err
 	return err
 }
 
-// polling is one Poll.
+// polling is the state of one Poll call.
 type polling struct {
 	*Endpoint
 	seconds   int64
 	on        func(Event)
 	reading   *delivery.Reading
-	again     int64 // seconds until what is to be fetched again is, 0 for nothing or now
+	again     int64 // seconds until the refetch; 0 if none is scheduled or it is due
 	began     bool  // the first page of the inbox is read
 	connected bool  // the last round has reached the relay
 	reconnect *relayclient.Reconnect
@@ -92,8 +94,8 @@ func (p *polling) round(ctx context.Context) (wait int64, err error) {
 	return p.next(pulled.Page), nil
 }
 
-// next returns the seconds until the next round. What is to be fetched again and holds
-// up nobody is left alone by the rounds until its time has come.
+// next returns the seconds until the next round. Rounds skip an entry that
+// awaits a refetch until it is due, unless it blocks later entries.
 func (p *polling) next(so delivery.Page) (wait int64) {
 	switch {
 	case so.Ended:
@@ -116,13 +118,13 @@ func (p *polling) next(so delivery.Page) (wait int64) {
 	return wait
 }
 
-// begin tells, once, what waited.
+// begin reports the backlog, once.
 func (p *polling) begin(ctx context.Context, entries int) {
 	if p.began {
 		return
 	}
 	p.began = true
-	at, _ := p.cursor(ctx) // it is for people alone
+	at, _ := p.cursor(ctx) // informational only
 	p.on(Event{Kind: EventBacklog, Backlog: &BacklogEvent{Cursor: at, Waiting: entries, More: entries == wire.MaxInboxPage}})
 }
 
@@ -134,8 +136,8 @@ func (p *polling) succeed() {
 	}
 }
 
-// fail tells of a failure that may pass and returns the seconds to wait for that,
-// or the error after ten in a row.
+// fail reports a transient failure and returns the delay in seconds, or an error
+// after ten consecutive failures.
 func (p *polling) fail(err error) (wait int64, ended error) {
 	delay, over := backOff(p.reconnect, err)
 	if over != nil {
@@ -146,13 +148,13 @@ func (p *polling) fail(err error) (wait int64, ended error) {
 	return delay, nil
 }
 
-// reconnecting tells why nothing comes for a while.
+// reconnecting reports why receiving is paused and for how long.
 func (p *polling) reconnecting(wait int64, why error) {
 	p.connected = false
 	p.on(Event{Kind: EventConnection, Connection: &ConnectionEvent{State: "reconnecting", InSeconds: wait, Reason: why.Error()}})
 }
 
-// heard tells that listening goes on.
+// heard calls Config.Heard, if set.
 func (e *Endpoint) heard() {
 	if e.config.Heard != nil {
 		e.config.Heard()

@@ -17,28 +17,27 @@ import (
 )
 
 const (
-	// descriptorLifetime is as long as 04#fields allows: an agent that runs now
-	// and then stays reachable between.
+	// descriptorLifetime is the maximum that 04#fields allows, so that an agent
+	// that runs only occasionally stays reachable.
 	descriptorLifetime = wire.MaxDescriptorLifetime
 	// prekeyLife is how long a published prekey is the current one. With
 	// MAX_RETAINED_PREKEYS superseded ones it is well within 04#prekey.
 	prekeyLife = 86400
 )
 
-// PublishOptions say how to publish.
+// PublishOptions configures [Endpoint.Publish].
 type PublishOptions struct {
-	Force  bool // publish anew although nothing asks for it
-	Prekey bool // with a new prekey: others may have the seed of the last one
-	// After is the issuedAt, in Unix seconds, of a document that this store has
-	// not signed and that peers may have seen, 0 for none: what is published is
-	// issued later.
+	Force  bool // publish even if the documents are up to date
+	Prekey bool // replace the prekey, for example because its seed may have leaked
+	// After, if not 0, makes the issuedAt of new documents later than this time. Use
+	// it when peers may have seen a document that was not signed from this store.
 	After int64
-	// Unasked says that the owner has not asked for it: then an identity that was
-	// unregistered stays so.
+	// Unasked marks an automatic publication, which does not undo
+	// [Endpoint.Unregister].
 	Unasked bool
 }
 
-// Published is what a Publish did, and what stands afterwards.
+// Published reports what [Endpoint.Publish] changed and what is now published.
 type Published struct {
 	Relay             string
 	Registered        string // registered, idempotent, refreshed or rotated; "" when no registration was needed
@@ -48,18 +47,22 @@ type Published struct {
 	Handle            string // "@name@host" or ""
 }
 
-// Publish registers the identity at its home relay on demand and publishes its
-// descriptor and card record where they are missing there or changed, and a
-// descriptor with less than half of its life left. It ends what
-// [Endpoint.Unregister] began, unless it is Unasked: then the error is
-// [ErrWithdrawn]. Codes: identity_unavailable, invalid_argument (fields that no
-// verifier accepts), storage_failed, and those of 07#client-rules.
+// Publish makes the identity reachable at its home relay. It registers the
+// identity if necessary, and uploads the descriptor and card record if they are
+// missing or have changed. It also renews a descriptor with less than half of
+// its lifetime left.
+//
+// Publish undoes [Endpoint.Unregister]. With o.Unasked set, it fails with
+// [ErrWithdrawn] instead.
+//
+// Codes: identity_unavailable, invalid_argument for invalid document fields,
+// storage_failed, and the relay codes (07#client-rules).
 func (e *Endpoint) Publish(ctx context.Context, o PublishOptions) (Published, error) {
 	now, err := e.now()
 	if err != nil {
 		return Published{}, err
 	}
-	// What stands may need no signature, but ends with the key all the same.
+	// Check the key even if nothing needs signing: the documents expire with it.
 	if err := e.config.Identity.CheckSigning(e.config.Identity.SigningTime(now)); err != nil {
 		return Published{}, err
 	}
@@ -79,8 +82,8 @@ func (e *Endpoint) Publish(ctx context.Context, o PublishOptions) (Published, er
 	return p.done, e.store.Scrub(ctx)
 }
 
-// mayPublish looks whether the owner has unregistered the identity, and takes a
-// publication that is asked for as the end of that.
+// mayPublish refuses an automatic publication of an unregistered identity. An
+// explicit publication clears the unregistered mark.
 func (e *Endpoint) mayPublish(ctx context.Context, o PublishOptions) error {
 	if !o.Unasked {
 		_, err := e.withdraw(ctx, false)
@@ -93,7 +96,7 @@ func (e *Endpoint) mayPublish(ctx context.Context, o PublishOptions) error {
 	return err
 }
 
-// handle returns the own handle address, "" without one.
+// handle returns this identity's handle address, or "".
 func (e *Endpoint) handle() string {
 	if e.config.Card.Handle == "" {
 		return ""
@@ -102,18 +105,19 @@ func (e *Endpoint) handle() string {
 	return descriptor.HandleAddress{Name: e.config.Card.Handle, Host: host}.String()
 }
 
-// publication is one Publish.
+// publication is the state of one Publish call.
 type publication struct {
 	*Endpoint
 	now       int64
 	force     bool
 	newPrekey bool
-	after     int64 // of PublishOptions
+	after     int64 // PublishOptions.After
 	done      Published
 }
 
-// registerOnDemand registers when this relay has not seen the current log from
-// this store yet. What the relay has forgotten shows later, as not_registered.
+// registerOnDemand registers if this store has not sent the current log to the
+// relay. A registration that the relay has lost shows up later as
+// not_registered.
 func (p *publication) registerOnDemand(ctx context.Context) error {
 	shown, err := p.hasShownLog(ctx)
 	if err != nil || shown {
@@ -122,8 +126,8 @@ func (p *publication) registerOnDemand(ctx context.Context) error {
 	return p.register(ctx)
 }
 
-// hasShownLog reports whether the relay has, as far as this store knows, taken
-// the current log in.
+// hasShownLog reports whether, according to the store, the relay has accepted
+// the current log.
 func (e *Endpoint) hasShownLog(ctx context.Context) (bool, error) {
 	var known store.Registration
 	err := e.store.View(ctx, func(tx *store.Tx) (err error) {
@@ -139,8 +143,8 @@ func (p *publication) register(ctx context.Context) error {
 	return err
 }
 
-// registered runs f, and once more after a registration when the relay answers
-// that it needs one.
+// registered runs f. If the relay requires a registration, it registers and
+// retries once.
 func (p *publication) registered(ctx context.Context, f func() error) error {
 	err := f()
 	if !p.needsRegistration(ctx, err) {
@@ -152,17 +156,16 @@ func (p *publication) registered(ctx context.Context, f func() error) error {
 	return f()
 }
 
-// conflictSteps are the seconds by which a registration is dated ahead when the
-// relay holds a newer one that the store knows nothing of, as after its loss.
-// All are within TIMESTAMP_WINDOW_SECONDS.
+// conflictSteps are the offsets, in seconds, tried for a registration's
+// timestamp when the relay holds a newer one, for example after the local store
+// was lost. All are within TIMESTAMP_WINDOW_SECONDS.
 var conflictSteps = []int64{0, 2, 20, 120, 280}
 
-// needsRegistration reports whether err says that the relay does not know the
-// identity, or another log than the current one, as when the registration that
-// follows a new key did not come through. Requests have a future_seq then, and
-// documents a kel_conflict; after a recovery, which takes the place of events,
-// requests may have a stale_seq, or an invalid_signature where another key was
-// delegated to at the same seq (07#errors).
+// needsRegistration reports whether err shows that the relay lacks the identity
+// or its current log, for example because registration failed after a key
+// change. Requests then fail with future_seq, and documents with kel_conflict. A
+// recovery replaces events, so requests may also fail with stale_seq, or with
+// invalid_signature if another key had the same seq (07#errors).
 func (e *Endpoint) needsRegistration(ctx context.Context, err error) bool {
 	if errors.Is(err, fault.NotRegistered) {
 		return true
@@ -177,8 +180,8 @@ func (e *Endpoint) needsRegistration(ctx context.Context, err error) bool {
 	return false
 }
 
-// onceRegistered runs f, and once more after a registration when the relay
-// answers that it needs one.
+// onceRegistered runs f. If the relay requires a registration, it registers and
+// retries once.
 func (e *Endpoint) onceRegistered(ctx context.Context, now int64, f func() error) error {
 	err := f()
 	if !e.needsRegistration(ctx, err) {
@@ -190,14 +193,15 @@ func (e *Endpoint) onceRegistered(ctx context.Context, now int64, f func() error
 	return f()
 }
 
-// register registers the identity at its home relay. Registrations have strictly
-// increasing timestamps, across processes (07#registration step 6). Code:
-// not_registered for an identity that its owner has taken from the relay.
+// register registers the identity at its home relay. Timestamps increase
+// strictly, across processes (07#registration step 6). Code: not_registered if
+// the owner has unregistered the identity.
 func (e *Endpoint) register(ctx context.Context, now int64) (relayapi.Status, error) {
 	return e.registerWith(ctx, now, false)
 }
 
-// registerWith is register, toEnd for a registration that is to end at once.
+// registerWith implements register. toEnd allows a registration made only in
+// order to unregister.
 func (e *Endpoint) registerWith(ctx context.Context, now int64, toEnd bool) (status relayapi.Status, err error) {
 	for _, ahead := range conflictSteps {
 		var at int64
@@ -215,7 +219,7 @@ func (e *Endpoint) registerWith(ctx context.Context, now int64, toEnd bool) (sta
 	return "", err
 }
 
-// reserveTimestamp reserves a timestamp for a registration or its end.
+// reserveTimestamp reserves a timestamp for registering or unregistering.
 func (e *Endpoint) reserveTimestamp(ctx context.Context, now int64, toEnd bool) (at int64, err error) {
 	err = e.store.Update(ctx, func(tx *store.Tx) error {
 		withdrawn, err := tx.Withdrawn()
@@ -238,8 +242,8 @@ func (e *Endpoint) reserveTimestamp(ctx context.Context, now int64, toEnd bool) 
 	return at, err
 }
 
-// recordRegistration records that the relay has taken a registration, dated at,
-// with the current log.
+// recordRegistration records that the relay accepted the current log with
+// timestamp at.
 func (e *Endpoint) recordRegistration(ctx context.Context, status relayapi.Status, at, now int64) error {
 	log := e.config.Identity.State()
 	err := e.store.Update(ctx, func(tx *store.Tx) error {
@@ -263,9 +267,9 @@ func (e *Endpoint) recordRegistration(ctx context.Context, status relayapi.Statu
 	return err
 }
 
-// forgetStanding takes note that the relay did not know the identity: no block of
-// ours is held there and no descriptor stands. The card record is still noted as there, because its handle is set for as long as the
-// home is the same (04#card-record).
+// forgetStanding records that the relay has none of this identity's blocks and
+// no descriptor. The card record stays marked as published, because its handle
+// is fixed while the home relay is unchanged (04#card-record).
 func (e *Endpoint) forgetStanding(tx *store.Tx) error {
 	if err := tx.ForgetSettledBlocks(e.config.Relay); err != nil {
 		return err
@@ -304,8 +308,9 @@ func (p *publication) publishDescriptor(ctx context.Context) error {
 	return p.confirm(ctx, store.OwnDescriptor, agent.IssuedAt)
 }
 
-// prepareDescriptor returns the descriptor to stand at the relay: the last one,
-// or a new one that is stored before anybody sees it, as is its prekey.
+// prepareDescriptor returns the descriptor to publish: the previous one if it is
+// up to date, or else a new one. A new descriptor and its prekey are stored
+// before they are sent.
 func (p *publication) prepareDescriptor(tx *store.Tx, served int64) (agent *descriptor.PublishedAgent, fresh bool, err error) {
 	own, ok, err := tx.Own(store.OwnDescriptor)
 	if err != nil {
@@ -339,15 +344,14 @@ func (p *publication) expiry(previous int64) int64 {
 	return max(p.config.Identity.SigningTime(p.now), previous+1) + descriptorLifetime
 }
 
-// stands reports whether a descriptor still says what the endpoint would say.
+// stands reports whether a descriptor is up to date and needs no renewal.
 func (p *publication) stands(a *descriptor.PublishedAgent) bool {
 	return a.Usable(p.now, p.config.Identity.State()) && !tooEarly(a.IssuedAt, p.now) &&
 		2*(a.ExpiresAt-p.now) >= a.ExpiresAt-a.IssuedAt &&
 		slices.Equal(a.Relays, []string{p.config.Relay}) && slices.Equal(a.Profiles, p.listed()) && a.Ext.Equal(p.ext(p.now))
 }
 
-// prekey returns the public key of the current prekey, a new one when it has
-// been current for long enough.
+// prekey returns the current public prekey, rotating it first if that is due.
 func (p *publication) prekey(tx *store.Tx) (publicKey []byte, rotated bool, err error) {
 	kept, err := tx.Prekeys("")
 	if err != nil {
@@ -399,10 +403,9 @@ func (p *publication) publishCard(ctx context.Context) error {
 	return p.confirm(ctx, store.OwnCard, card.IssuedAt)
 }
 
-// prepareCard returns the card record to stand at the relay. An agent re-signs
-// its record after every dlg (04#card-record). Codes: invalid_argument for a
-// handle other than the one claimed at that relay, those of
-// [descriptor.BuildCard].
+// prepareCard returns the card record to publish. It must be signed again after
+// every dlg event (04#card-record). Codes: invalid_argument for a handle other
+// than the one claimed at that relay, those of [descriptor.BuildCard].
 func (p *publication) prepareCard(tx *store.Tx, served int64) (card *descriptor.CardBundle, fresh bool, err error) {
 	own, ok, err := tx.Own(store.OwnCard)
 	if err != nil {
@@ -429,7 +432,7 @@ func (p *publication) prepareCard(tx *store.Tx, served int64) (card *descriptor.
 	return card, true, tx.SetOwn(store.OwnCard, store.Document{IssuedAt: card.IssuedAt, Raw: card.Raw()})
 }
 
-// sameCard reports whether two records say the same, whoever issued them when.
+// sameCard compares the content of two records, ignoring issuer and time.
 func sameCard(a, b descriptor.CardRecord) bool {
 	return a.Home == b.Home && a.Handle == b.Handle && a.Contact == b.Contact && a.Listed == b.Listed &&
 		a.Card.Description == b.Card.Description && a.Card.Image == b.Card.Image &&
@@ -445,14 +448,13 @@ func (p *publication) served(ctx context.Context, lookup func(ctx context.Contex
 	return v, err
 }
 
-// tooEarly reports whether no verifier accepts a time at now. Such a time comes
-// from a clock that ran ahead or from a relay that lies, and what followed it
-// would be refused everywhere.
+// tooEarly reports whether at is too far in the future for verifiers to accept.
+// Such a time comes from a fast clock or a dishonest relay, and any document
+// dated after it would be refused too.
 func tooEarly(at, now int64) bool { return at > now+wire.TimestampWindowSeconds }
 
-// previous returns the issuedAt that the next own document has to exceed: that of
-// the last one signed here, of the one served or of one that is known otherwise,
-// -1 without any.
+// previous returns the issuedAt that the next document must exceed: the latest
+// of the stored document, the served document and p.after, or -1.
 func (p *publication) previous(own store.Document, served int64) int64 {
 	if p.after > 0 && !tooEarly(p.after, p.now) {
 		served = max(served, p.after)
@@ -463,8 +465,8 @@ func (p *publication) previous(own store.Document, served int64) int64 {
 	return max(served, own.IssuedAt)
 }
 
-// issuedAt returns the issuedAt of a served own document, -1 without one. A
-// store that was lost knows less than its relay, which refuses what is not
+// issuedAt returns the issuedAt of a served document, or -1. After a store is
+// lost, only the relay knows this time, and it refuses documents that are not
 // newer.
 func (p *publication) issuedAt(served wire.Value, member string) int64 {
 	document, _ := served.Get(member)
@@ -475,21 +477,22 @@ func (p *publication) issuedAt(served wire.Value, member string) int64 {
 	return -1
 }
 
-// publications are the events of documents that a relay has taken.
+// publications maps each document kind to the audit event for publishing it.
 var publications = map[store.DocumentKind]audit.Event{
 	store.OwnDescriptor: audit.DescriptorPublished,
 	store.OwnCard:       audit.CardPublished,
 }
 
-// confirm records that an own document stands at the relay: it took it, now or
-// with an answer that was lost.
+// confirm records that the relay has a document, accepted now or by an earlier
+// request whose response was lost.
 func (p *publication) confirm(ctx context.Context, kind store.DocumentKind, issuedAt int64) error {
 	return p.store.Update(ctx, func(tx *store.Tx) error {
 		own, _, err := tx.Own(kind)
 		if err != nil || own.IssuedAt != issuedAt {
 			return err
 		}
-		// A card record that the relay has lost is still noted as there: forgetStanding.
+		// A card record that the relay lost is still marked as published; see
+		// forgetStanding.
 		if taken := kind == store.OwnCard && p.done.Card; own.Relay == p.config.Relay && !taken {
 			return nil
 		}
@@ -501,8 +504,8 @@ func (p *publication) confirm(ctx context.Context, kind store.DocumentKind, issu
 	})
 }
 
-// ensurePublished publishes when no unexpired own descriptor stands at the
-// relay: contact packets carry it.
+// ensurePublished publishes unless the relay has a usable descriptor. Contact
+// packets must carry one.
 func (e *Endpoint) ensurePublished(ctx context.Context, now int64) error {
 	var stands bool
 	err := e.store.View(ctx, func(tx *store.Tx) error {

@@ -9,25 +9,27 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// Quarantined is an inbox entry that was given up after MAX_FETCH_ATTEMPTS
-// fetches (06#receive-pipeline). It is acknowledged at the relay, so this is the
-// only copy.
+// Quarantined is a relay inbox entry that could not be processed in
+// MAX_FETCH_ATTEMPTS fetches (06#receive-pipeline). It has been acknowledged at
+// the relay, so this is the only copy.
 type Quarantined struct {
 	ID       int64
 	StreamID string
 	Packet   []byte // canonical JSON, untrusted and still encrypted
-	Code     string // of the last failure
+	Code     string // error code of the last failure
 	At       int64
-	// Unreceipted says that the packet was verified and is done with, as a message in
-	// the inbox: only its receipt could not be sent.
+	// Unreceipted is true if the packet was verified and processed, for example
+	// stored as a message, and only its receipt could not be sent.
 	Unreceipted bool
-	// What the packet states, "" and 0 when it does not decode.
+	// MessageID, From and Timestamp are the packet's own claims. They are zero if
+	// it cannot be decoded.
 	MessageID, From string
 	Timestamp       int64
 }
 
-// Quarantine returns the entries that were given up, oldest first. The newest
-// 100 are kept.
+// Quarantine returns the packets that could not be processed, oldest first. The
+// newest 100 are kept. For messages quarantined by the policy, see
+// [Endpoint.Withheld].
 func (e *Endpoint) Quarantine(ctx context.Context) (list []Quarantined, err error) {
 	var kept []store.Quarantined
 	err = e.store.View(ctx, func(tx *store.Tx) error {
@@ -44,8 +46,9 @@ func (e *Endpoint) Quarantine(ctx context.Context) (list []Quarantined, err erro
 	return list, err
 }
 
-// DropQuarantined removes an entry that was given up, for good. Code:
-// invalid_argument for an unknown one.
+// DropQuarantined permanently deletes a quarantined packet.
+//
+// Code: invalid_argument if id is unknown.
 func (e *Endpoint) DropQuarantined(ctx context.Context, id int64) error {
 	now, err := e.now()
 	if err != nil {
@@ -63,15 +66,16 @@ func (e *Endpoint) DropQuarantined(ctx context.Context, id int64) error {
 	})
 }
 
-// Withheld is a message that the policy keeps from its reader. Its sender is
-// known, and has its receipt.
+// Withheld is a received message that the policy put in quarantine instead of
+// the inbox. Its sender is authenticated and gets a receipt as usual.
 type Withheld struct {
-	Number int64 // in quarantine
+	Number int64 // identifies the message to Release and DropWithheld
 	Message
 }
 
-// Withheld returns the messages that the policy has set aside, oldest first. Of more
-// than 10,000 the oldest one goes of whom most are from.
+// Withheld returns the messages that the policy quarantined, oldest first. At
+// most 10,000 are kept. Beyond that, the oldest message of the sender with the
+// most is deleted.
 func (e *Endpoint) Withheld(ctx context.Context) (list []Withheld, err error) {
 	err = e.store.View(ctx, func(tx *store.Tx) error {
 		list = nil
@@ -91,8 +95,9 @@ func (e *Endpoint) Withheld(ctx context.Context) (list []Withheld, err error) {
 	return list, err
 }
 
-// Release puts a message that was set aside into the inbox. Code:
-// invalid_argument when none has the number.
+// Release moves a withheld message to the inbox.
+//
+// Code: invalid_argument if number is unknown.
 func (e *Endpoint) Release(ctx context.Context, number int64) (m Message, err error) {
 	now, err := e.now()
 	if err != nil {
@@ -110,8 +115,9 @@ func (e *Endpoint) Release(ctx context.Context, number int64) (m Message, err er
 	return m, err
 }
 
-// DropWithheld removes a message that was set aside, for good. Code:
-// invalid_argument when none has the number.
+// DropWithheld permanently deletes a withheld message.
+//
+// Code: invalid_argument if number is unknown.
 func (e *Endpoint) DropWithheld(ctx context.Context, number int64) error {
 	now, err := e.now()
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// relayNet is delivery's network over HTTP, with the home relay's inbox.
+// relayNet implements package delivery's network interface over HTTP.
 type relayNet struct {
 	client *relayclient.Client
 	home   string
@@ -33,19 +33,20 @@ func (n *relayNet) Inbox(ctx context.Context, since string, now int64) ([]delive
 	return entries, err
 }
 
-// ackTimeout bounds an acknowledgement: it is all that keeps a caller that was
-// told to stop.
+// ackTimeout limits an acknowledgement, and so how long it delays a cancelled
+// caller.
 const ackTimeout = 5 * time.Second
 
-// Ack also goes out when ctx has ended: what it acknowledges is processed, and
-// would come again as a duplicate otherwise.
+// Ack is sent even if ctx is done. The entries are already processed and would
+// otherwise return as duplicates.
 func (n *relayNet) Ack(ctx context.Context, through string, now int64) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ackTimeout)
 	defer cancel()
 	return n.client.Ack(ctx, n.home, through, now)
 }
 
-// ClockRefused asks for one entry of the inbox, which changes nothing.
+// ClockRefused reports whether the relay refuses the local clock, using a
+// read-only request.
 func (n *relayNet) ClockRefused(ctx context.Context, now int64) bool {
 	_, err := n.client.Inbox(ctx, n.home, delivery.InboxStart, 1, now)
 	return remoteError(err) == string(fault.StaleTimestamp)

@@ -6,17 +6,19 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 )
 
-// MinInboxAge is how long a received message stays at least, in seconds: 14 days,
-// twice OFFLINE_WINDOW_SECONDS, in which its sender may send it again
-// (06#deduplication).
+// MinInboxAge is the minimum time, in seconds, that a received message is kept.
+// It is 14 days: twice the OFFLINE_WINDOW_SECONDS during which the sender may
+// resend it (06#deduplication).
 const MinInboxAge int64 = delivery.MinInboxAge
 
-// PruneInbox removes the messages that are marked as handled and were received at
-// least age seconds ago, and returns how many there were. A message that is not
-// marked stays, and so does one in the history of a thread for as long as the
-// thread is kept (commerce#bounds-and-retention). What is removed leaves the
-// store's files, too. Codes: invalid_argument for an age below MinInboxAge,
-// storage_failed, lock_busy; what was removed before a failure is counted.
+// PruneInbox deletes the handled messages received at least age seconds ago and
+// erases them from the store's files. Messages in a thread's history are kept as
+// long as the thread (commerce#bounds-and-retention). It returns the number
+// deleted, even with an error.
+//
+// Codes: invalid_argument if age is below [MinInboxAge], identity_unavailable if
+// the signing key has expired or the home relay refuses the local clock,
+// storage_failed, lock_busy.
 func (e *Endpoint) PruneInbox(ctx context.Context, age int64) (removed int64, err error) {
 	now, err := e.now()
 	if err != nil {
@@ -41,7 +43,7 @@ func (e *Endpoint) CountPrunable(ctx context.Context, age int64) (int64, error) 
 	return e.node.CountPrunable(ctx, age, now)
 }
 
-// pruneKept removes the messages that the owner does not want to keep longer.
+// pruneKept deletes handled messages older than Config.KeepHandled.
 func (u *upkeep) pruneKept(ctx context.Context) (removed int64, err error) {
 	keep := u.keepHandled.Load()
 	if keep == 0 {

@@ -7,9 +7,9 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/delegation"
 )
 
-// install installs the enabled profiles with the rules of the official ones, and
-// then the given rules. The rules of official profiles that are not enabled commit what
-// was sent before. Code: invalid_argument.
+// install builds the profile set from the enabled profiles, their official rules
+// and the given rules. Rules of disabled official profiles still commit messages
+// that were sent earlier. Code: invalid_argument.
 func install(profiles []*profile.Manifest, rules []profile.Rule) (*profile.Set, error) {
 	set := profile.NewSet()
 	for _, m := range profiles {

@@ -16,56 +16,63 @@ import (
 
 // OutMessage is a message to send.
 type OutMessage struct {
-	To        string // ACE ID
-	Type      string // "": ace:text:1
-	ThreadID  string
-	Body      wire.Value
-	RequestID string // local idempotency key: the same key to the same peer returns the first entry, which has to say the same
+	To       string // ACE ID
+	Type     string // message type; "" means ace:text:1
+	ThreadID string
+	Body     wire.Value
+	// RequestID is an optional local idempotency key. Enqueuing with the same key
+	// and peer returns the first entry; the content must match.
+	RequestID string
 }
 
-// The states of a message: of an [Outgoing] one, and of one that has come.
-// Nothing is called sent before its receipt has come.
+// States of outgoing and received messages. A message counts as delivered only
+// when its receipt has arrived.
 const (
-	StatePendingApproval = "pending_approval" // held for the owner: nothing of it has left
-	StateQueued          = "queued"           // no relay has taken it yet
+	StatePendingApproval = "pending_approval" // awaiting the owner's approval; not sent
+	StateQueued          = "queued"           // not yet accepted by a relay
 	StateRelayed         = "relayed"          // a relay queued it for the peer
-	StateDelivered       = "delivered"        // the peer's receipt says so
-	StateRejected        = "rejected"         // the peer's receipt says so, or with a Reason the owner
+	StateDelivered       = "delivered"        // confirmed by the peer's receipt
+	StateRejected        = "rejected"         // refused by the peer's receipt, or locally if Reason is set
 	StateExpired         = "expired"          // retries ended without a receipt; the outcome is unknown
-	StateAbandoned       = "abandoned"        // the same, by the owner's will
+	StateAbandoned       = "abandoned"        // the owner stopped the retries; the outcome is unknown
 
 	StateReceived    = "received"    // in the inbox
-	StateQuarantined = "quarantined" // set aside by the policy
+	StateQuarantined = "quarantined" // withheld by the policy
 )
 
-// Outgoing is one entry of the Outbox.
+// Outgoing is a message in the outbox, with its delivery status. State is one of
+// the State constants, and RemoteCode is the error code from the peer's receipt,
+// if any.
 type Outgoing struct {
 	MessageID     string
 	To            string
 	PeerName      string
 	Type          string
 	ThreadID      string
-	Body          wire.Value // null when it is damaged
+	Body          wire.Value // null if Damaged
 	RequestID     string
 	State         string
-	Reason        string // of this host for the state, one of delivery's, "" for none
+	Reason        string // local reason for State, such as [delivery.ReasonDenied], or ""
 	Attempts      int
-	Relay         string // that took it last
-	HeldAt        int64  // when it was written that had to wait for its owner, 0 for any other
-	HeldUntil     int64  // when it is rejected unless its owner has decided, 0 for any other
-	QueuedAt      int64  // when it was written or, after an approval, approved
-	NextAttemptAt int64  // 0 when settled or held
-	ExpiresAt     int64  // 0 before the first attempt
-	SettledAt     int64  // 0 before
+	Relay         string // the last relay that accepted the message
+	HeldAt        int64  // when it was held for approval, or 0
+	HeldUntil     int64  // when it is rejected unless approved, or 0
+	QueuedAt      int64  // when it was enqueued or approved
+	NextAttemptAt int64  // 0 if it has an outcome or awaits approval
+	ExpiresAt     int64  // when retries stop; 0 before the first attempt
+	SettledAt     int64  // when it reached its outcome, or 0
 	RemoteCode    string
-	LastError     string // code of the last attempt, "" when it succeeded
-	Damaged       bool   // the stored content does not open: no attempt of it can succeed
+	LastError     string // error code of the last attempt, or "" on success
+	Damaged       bool   // the stored content cannot be decrypted, so it cannot be sent
 }
 
-// Enqueue stores a message durably, due at once (06#outbox-sender), or held for
-// the owner when the policy asks him. Codes: unknown_peer, not_permitted,
-// invalid_argument, unsupported_schema, invalid_body, thread_busy, those of
-// profile rules, and transient ones.
+// Enqueue validates a message and stores it durably in the outbox
+// (06#outbox-sender). It does not send it: call [Endpoint.Attempt] or run
+// [Endpoint.Keep]. The message is due immediately, unless the policy requires
+// [Endpoint.Approve] first.
+//
+// Codes: unknown_peer, not_permitted, invalid_argument, unsupported_schema,
+// invalid_body, thread_busy, those of profile rules, and transient ones.
 func (e *Endpoint) Enqueue(ctx context.Context, m OutMessage) (Outgoing, error) {
 	now, err := e.now()
 	if err != nil {
@@ -81,11 +88,15 @@ func (e *Endpoint) Enqueue(ctx context.Context, m OutMessage) (Outgoing, error) 
 	return e.viewOutgoing(ctx, entry)
 }
 
-// Attempt makes one attempt now. The error is that of the attempt; the entry
-// stays queued. Codes: invalid_argument for an unknown message, lock_busy while
-// another process makes an attempt, identity_unavailable or a transient one for a
-// message whose time is over by a clock that the home relay has not taken,
-// not_permitted without a valid permit of the peer, and those of lookups and relays.
+// Attempt tries once to send a message to the peer's relay, whether or not it is
+// due. If the attempt fails, Attempt returns its error and the message stays
+// queued.
+//
+// Codes: invalid_argument if the message is unknown; lock_busy if another
+// process is attempting it; identity_unavailable or a transient code if it
+// appears expired but the home relay has not confirmed the local clock;
+// not_permitted without a valid permit from the peer; those of
+// [Endpoint.Lookup]; and the relay codes (07#client-rules).
 func (e *Endpoint) Attempt(ctx context.Context, messageID string) (Outgoing, error) {
 	now, err := e.now()
 	if err != nil {
@@ -101,8 +112,9 @@ func (e *Endpoint) Attempt(ctx context.Context, messageID string) (Outgoing, err
 	return e.attempted(ctx, entry, failure)
 }
 
-// AttemptDue is Attempt for a message that is due, or was only queued. Any other is
-// returned as it is: another process has made the attempt meanwhile.
+// AttemptDue is like [Endpoint.Attempt], but sends only a message that is due or
+// newly queued. Otherwise another process has made the attempt, and the entry is
+// returned unchanged.
 func (e *Endpoint) AttemptDue(ctx context.Context, messageID string) (Outgoing, error) {
 	now, err := e.now()
 	if err != nil {
@@ -126,11 +138,11 @@ func (e *Endpoint) attempted(ctx context.Context, entry store.OutboxEntry, failu
 	return out, failure
 }
 
-// Abandon stops the attempts of a message that has no outcome yet: it is
-// abandoned, which says nothing about whether the peer got it
-// (06#outbox-sender). One that is held for the owner is denied. Any other is
-// returned as it is. Code: invalid_argument for
-// an unknown message.
+// Abandon stops retrying a message. The peer may still have received it
+// (06#outbox-sender). A message awaiting approval is denied, and one that
+// already has an outcome is returned unchanged.
+//
+// Code: invalid_argument for an unknown message.
 func (e *Endpoint) Abandon(ctx context.Context, messageID string) (Outgoing, error) {
 	now, err := e.now()
 	if err != nil {
@@ -143,8 +155,9 @@ func (e *Endpoint) Abandon(ctx context.Context, messageID string) (Outgoing, err
 	return e.viewOutgoing(ctx, entry)
 }
 
-// RetryDue ends what is over, makes every attempt that is due and returns how many
-// a relay accepted. What an attempt fails with is kept in its entry.
+// RetryDue expires overdue messages, attempts those that are due, and returns
+// how many were accepted by a relay. A failed attempt is recorded in its entry's
+// LastError.
 func (e *Endpoint) RetryDue(ctx context.Context) (accepted int, err error) {
 	now, err := e.now()
 	if err != nil {
@@ -154,7 +167,8 @@ func (e *Endpoint) RetryDue(ctx context.Context) (accepted int, err error) {
 	return accepted, err
 }
 
-// retryDue is RetryDue that returns as well how many peers it has left to a later pass.
+// retryDue is like RetryDue, and also returns the number of peers deferred to a
+// later pass.
 func (e *Endpoint) retryDue(ctx context.Context, now int64) (accepted, left int, err error) {
 	if err := e.endDue(ctx, now); err != nil {
 		return 0, 0, err
@@ -170,10 +184,10 @@ func (e *Endpoint) retryDue(ctx context.Context, now int64) (accepted, left int,
 	return e.attemptAll(ctx, due)
 }
 
-// attemptAll attempts messages, those to one peer in their order, that peer first
-// whose attempts were not stopped or were longest ago: a process that ends before all
-// are served has others served by the next. By a slow route it makes one attempt: the
-// others are still due then.
+// attemptAll attempts messages, in order for each peer. Peers whose attempts
+// were never interrupted, or were interrupted longest ago, go first, so that
+// short-lived processes reach every peer eventually. A slow route gets one
+// attempt; its other messages stay due.
 func (e *Endpoint) attemptAll(ctx context.Context, due []store.Due) (accepted, left int, err error) {
 	var peers []string
 	to := map[string][]store.Due{}
@@ -194,11 +208,10 @@ func (e *Endpoint) attemptAll(ctx context.Context, due []store.Due) (accepted, l
 	return int(taken.Load()), left, err
 }
 
-// SideBySide does something for each of the messages, for those to one peer one after
-// the other, in the order of the list, and for those to different peers side by side:
-// who waits for a relay that says nothing keeps nobody else from his turn (agentlink:
-// different recipients never wait for each other). The first error of do ends it and is
-// returned, as is that of ctx.
+// SideBySide calls do for each message: sequentially, in list order, for one
+// peer, and concurrently for different peers. An unresponsive relay therefore
+// does not delay other recipients. It stops at the first error from do or ctx
+// and returns it.
 func (e *Endpoint) SideBySide(ctx context.Context, list []Outgoing, do func(ctx context.Context, o Outgoing) error) error {
 	var peers []string
 	to := map[string][]Outgoing{}
@@ -219,8 +232,8 @@ func (e *Endpoint) SideBySide(ctx context.Context, list []Outgoing, do func(ctx 
 	})()
 }
 
-// attemptTo attempts messages to one peer, each as of when its turn comes, which a
-// pass over many can reach minutes later: claim and next attempt count from then.
+// attemptTo attempts messages to one peer. It reads the clock for each, because
+// a pass can take minutes and the claim and retry delay count from the attempt.
 func (e *Endpoint) attemptTo(ctx context.Context, peer string, messages []store.Due, step func()) (accepted int64, slow bool, err error) {
 	now, err := e.now()
 	if err != nil {
@@ -236,13 +249,13 @@ func (e *Endpoint) attemptTo(ctx context.Context, peer string, messages []store.
 		switch {
 		case ctx.Err() != nil:
 			return accepted, slow, ctx.Err()
-		case errors.Is(err, store.ErrDamaged): // it is that entry alone
+		case errors.Is(err, store.ErrDamaged): // affects only this entry
 		case errors.Is(err, fault.StorageFailed):
 			return accepted, slow, err
 		case taken:
 			accepted++
 		case remoteError(err) == string(fault.StaleTimestamp):
-			return accepted, slow, nil // of the others too
+			return accepted, slow, nil // the remaining messages would fail too
 		}
 		if slow {
 			break
@@ -252,10 +265,11 @@ func (e *Endpoint) attemptTo(ctx context.Context, peer string, messages []store.
 	return accepted, slow, nil
 }
 
-// PruneOutbox removes the messages whose outcome is at least age seconds old,
-// and returns how many there were. Upkeep removes them after 30 days. Code:
-// invalid_argument for an age below OFFLINE_WINDOW_SECONDS, 7 days, and
-// identity_unavailable for a clock that the home relay refuses.
+// PruneOutbox deletes the messages whose outcome is at least age seconds old and
+// returns their number. Upkeep deletes them after 30 days.
+//
+// Codes: invalid_argument if age is below OFFLINE_WINDOW_SECONDS (7 days),
+// identity_unavailable if the home relay refuses the local clock.
 func (e *Endpoint) PruneOutbox(ctx context.Context, age int64) (removed int64, err error) {
 	now, err := e.now()
 	if err != nil {
@@ -267,8 +281,9 @@ func (e *Endpoint) PruneOutbox(ctx context.Context, age int64) (removed int64, e
 	return e.node.PruneSettled(ctx, age, now)
 }
 
-// Outbox returns all entries as they are now, oldest first. It ends none: that is for
-// what has asked the relay about the clock.
+// Outbox returns all outgoing messages, oldest first. Overdue messages are
+// reported in their final state, but the store is not changed: that requires
+// checking the clock against the relay.
 func (e *Endpoint) Outbox(ctx context.Context) (list []Outgoing, err error) {
 	now, err := e.now()
 	if err != nil {
@@ -299,8 +314,9 @@ func (e *Endpoint) Outbox(ctx context.Context) (list []Outgoing, err error) {
 	return list, err
 }
 
-// OutboxEntry returns one entry as it is now, and ends none either. Code:
-// invalid_argument for an unknown message.
+// OutboxEntry returns one message as [Endpoint.Outbox] would report it.
+//
+// Code: invalid_argument for an unknown message.
 func (e *Endpoint) OutboxEntry(ctx context.Context, messageID string) (Outgoing, error) {
 	now, err := e.now()
 	if err != nil {
@@ -322,7 +338,7 @@ func (e *Endpoint) OutboxEntry(ctx context.Context, messageID string) (Outgoing,
 	return e.viewOutgoing(ctx, entry)
 }
 
-// asOf returns an entry as it is now. One of those that are postponed is due.
+// asOf returns an entry's state at now. A postponed entry is reported as due.
 func asOf(entry store.OutboxEntry, postponed []string, now int64) store.OutboxEntry {
 	if slices.Contains(postponed, entry.MessageID) {
 		entry.NextAttemptAt = now

@@ -8,23 +8,25 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// Shown is what the packet of a message's latest attempt has shown to a relay,
-// as far as the store knows (06#security-considerations, Relay).
+// Shown is the metadata that a relay could see in a message's latest attempt,
+// according to the store (06#security-considerations, Relay).
 type Shown struct {
 	MessageID, From, To string
 	Attempts            int
-	Relay               string // that took a packet last, "" for none
-	Prekey              string // hex ID it was encrypted to, "" when nothing was
-	PrekeyIsPeer        bool   // that is a peer prekey
-	// PlaintextBytes is the length of the private content, 0 when it is damaged. An
-	// attempt after the first may carry admission data as well
-	// (05#admission-recovery): MayBeMore says so.
+	Relay               string // the last relay that accepted a packet, or ""
+	Prekey              string // hex ID of the prekey used, or "" if nothing was encrypted
+	PrekeyIsPeer        bool   // the prekey was a peer prekey, not the published one
+	// PlaintextBytes is the length of the private content, or 0 if it is damaged.
+	// MayBeMore is true after a retry, which may also carry admission data
+	// (05#admission-recovery).
 	PlaintextBytes int
 	MayBeMore      bool
 }
 
-// Shown tells what a relay has seen of a message of the Outbox. Nothing is sealed
-// or signed for it. Code: invalid_argument for an unknown message.
+// Shown reports what a relay could see of an outgoing message. It encrypts and
+// signs nothing.
+//
+// Code: invalid_argument for an unknown message.
 func (e *Endpoint) Shown(ctx context.Context, messageID string) (s Shown, err error) {
 	var entry store.OutboxEntry
 	err = e.store.View(ctx, func(tx *store.Tx) error {
@@ -49,7 +51,7 @@ func (e *Endpoint) Shown(ctx context.Context, messageID string) (s Shown, err er
 	if err != nil {
 		return s, err
 	}
-	plaintext, err := content.Canonical() // with a prekey of zeros in the place of the one that was offered
+	plaintext, err := content.Canonical() // zeros stand in for the offered prekey
 	s.PlaintextBytes = len(plaintext)
 	clear(plaintext)
 	return s, err

@@ -14,43 +14,45 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// usableWarningSeconds is how long before its end a signing key is warned of.
+// usableWarningSeconds is how long before the signing key expires that Status
+// warns.
 const usableWarningSeconds = 30 * 86400
 
-// StatusOptions say how to ask.
+// StatusOptions configures [Endpoint.Status].
 type StatusOptions struct {
-	Offline bool // do not ask the relay
+	Offline bool // do not contact the relay
 }
 
-// Status is where an endpoint stands.
+// Status summarizes an endpoint's keys, publication and queues. Warnings are for
+// people to read, and their wording may change.
 type Status struct {
 	ACEID             string
-	UsableUntil       int64 // notAfter of the delegation, 0: until replaced
+	UsableUntil       int64 // when the signing key expires; 0 if there is no expiry
 	KELSeq            int64
 	Relay             string
-	Reachable         bool   // peers can send to it, as far as the store and the relay tell
-	Answered          bool   // the relay was asked, and answered
-	Registered        bool   // as the relay answers now
-	Unclear           bool   // it answers, and does not say whether: it is busy, or refuses our clock
-	ClockRefused      bool   // the relay refuses what is signed now
-	DescriptorExpires int64  // of the last published one, 0 never
-	DescriptorStale   bool   // an event was appended to the log after it
-	DescriptorAt      string // the relay that confirmed it
+	Reachable         bool   // the identity is registered and has a usable descriptor
+	Answered          bool   // the relay was contacted and responded
+	Registered        bool   // the relay confirmed the registration
+	Unclear           bool   // registration is unknown: the relay is busy or refuses the local clock
+	ClockRefused      bool   // the relay refuses the local clock
+	DescriptorExpires int64  // expiry of the last published descriptor, or 0
+	DescriptorStale   bool   // the log has changed since the descriptor was signed
+	DescriptorAt      string // the relay that accepted the descriptor
 	Handle            string
 	Contact           string
 	Unhandled         int
 	OutboxPending     int
-	Held              int // messages that wait for their owner
+	Held              int // messages awaiting approval
 	Requests          int
-	Quarantined       int  // messages set aside, and packets given up
+	Quarantined       int  // withheld messages plus quarantined packets
 	Withdrawn         bool // the owner has unregistered the identity
-	UnconfirmedBlocks int  // decisions that the relay has not answered yet
+	UnconfirmedBlocks int  // blocks and unblocks that the relay has not confirmed
 	Warnings          []string
 }
 
-// Status reads the store and asks the relay once, unless the identity cannot sign
-// the question. A relay that does not answer is no error, nor is one that does not
-// before the deadline of ctx.
+// Status reads the store and makes one request to the home relay, unless
+// o.Offline is set or the identity cannot sign. It is not an error if the relay
+// is unreachable or misses ctx's deadline; Answered is then false.
 func (e *Endpoint) Status(ctx context.Context, o StatusOptions) (Status, error) {
 	now, err := e.now()
 	if err != nil {
@@ -124,14 +126,14 @@ func (s *Status) count(tx *store.Tx, state *kel.State, now int64) error {
 	return err
 }
 
-// published reports whether peers who look the identity up at its relay get a
-// descriptor that they can use, as far as the store tells.
+// published reports whether, according to the store, the home relay has a usable
+// descriptor.
 func (s *Status) published(now int64) bool {
 	return now < s.DescriptorExpires && !s.DescriptorStale && s.DescriptorAt == s.Relay
 }
 
-// askRelay fetches one inbox entry, which only a registered identity may. The
-// error is that ctx was cancelled.
+// askRelay tests the registration by fetching one inbox entry. It fails only if
+// ctx is cancelled.
 func (e *Endpoint) askRelay(ctx context.Context, s *Status, now int64) error {
 	_, err := e.client.Inbox(ctx, e.config.Relay, delivery.InboxStart, 1, now)
 	if errors.Is(ctx.Err(), context.Canceled) {
@@ -144,7 +146,7 @@ func (e *Endpoint) askRelay(ctx context.Context, s *Status, now int64) error {
 	return nil
 }
 
-// answered reports whether a failure is one that the relay stated itself.
+// answered reports whether err came from a relay's HTTP response.
 func answered(err error) bool {
 	var f *fault.Error
 	return errors.As(err, &f) && f.Status != 0
@@ -171,16 +173,16 @@ func (s *Status) warnOfIdentity(now int64, usable bool) {
 	case s.DescriptorExpires <= now:
 		s.add("the published descriptor has expired: peers cannot reach this identity until it is published again")
 	case s.DescriptorStale:
-		// A relay drops the descriptor of a log that has gone on (07#registration),
-		// so one that was not published in the same breath stands nowhere.
+		// A relay drops the descriptor when the log changes (07#registration), so it
+		// has none until a new one is published.
 		s.add("the published descriptor is of an earlier key: peers cannot look this identity up until it is published again")
 	case s.Relay != "" && s.DescriptorAt != s.Relay:
 		s.add("the published descriptor stands at %s: peers cannot find this identity at its relay until it is published again", s.DescriptorAt)
 	}
 }
 
-// warnOfRelay tells of what the relay has not confirmed. One that was not asked
-// says nothing.
+// warnOfRelay adds warnings about the relay. asked reports whether it was
+// contacted.
 func (s *Status) warnOfRelay(asked bool) {
 	if s.UnconfirmedBlocks > 0 && s.Relay != "" {
 		s.add("the relay has not confirmed %d of your decisions to block or unblock: until the next upkeep it goes by the ones before", s.UnconfirmedBlocks)

@@ -12,18 +12,18 @@ import (
 	"github.com/ace-toolkit/ace/internal/failpoint"
 )
 
-// PullReport counts what a pull did.
+// PullReport counts the results of [Endpoint.Pull].
 type PullReport struct {
 	Fetched, Delivered, Duplicates, Receipts, ContactRequests, Dropped, Rejected, Quarantined int
 
-	// ReceiptsGivenUp counts the packets that are done with, as messages in the inbox,
-	// and were given up for want of a receipt alone. They are not among Quarantined.
+	// ReceiptsGivenUp counts packets that were processed, for example stored as
+	// messages, but whose receipts could not be sent. Quarantined excludes them.
 	ReceiptsGivenUp int
 
-	Held     bool // stopped for lack of capacity
-	Retrying bool // something is to be fetched again
+	Held     bool // the pull stopped for lack of capacity (Config.Capacity)
+	Retrying bool // an entry must be fetched again
 
-	// Stopped is the failure of this endpoint for which it is, "" for none.
+	// Stopped is the code of the local failure that caused Retrying, or "".
 	Stopped fault.Code
 }
 
@@ -53,10 +53,13 @@ func (r *PullReport) add(result delivery.Result) {
 	}
 }
 
-// Pull drains the inbox once, at most max entries, 0 being all, and reports
-// each event, in order, after it is durable. It holds the receive lock while it
-// runs. The report is valid also beside an error. Codes: lock_busy, which names
-// the holder, storage_failed, and those of 07#client-rules.
+// Pull receives the entries waiting at the home relay, up to max (0 means all),
+// and returns. It calls on, which may be nil, with each event in order, after
+// the change is stored. It holds the receive lock while it runs. The report is
+// valid even with an error.
+//
+// Codes: lock_busy, which names the holder, storage_failed, and those of
+// 07#client-rules.
 func (e *Endpoint) Pull(ctx context.Context, max int, on func(Event)) (report PullReport, err error) {
 	release, err := e.lockReceive()
 	if err != nil {
@@ -74,9 +77,8 @@ func (e *Endpoint) lockReceive() (release func() error, err error) {
 	return e.store.LockReceive(e.config.ReceiveBy, now)
 }
 
-// lockListening is lockReceive for who listens. One that begins again, as after a
-// failure or with other settings, has the role since it took it first, unless another
-// process was found to have it in between.
+// lockListening is lockReceive for Listen and Poll. A restarted listener keeps
+// its original start time, unless it found the lock busy in between.
 func (e *Endpoint) lockListening() (release func() error, err error) {
 	since, err := e.now()
 	if err != nil {
@@ -95,13 +97,15 @@ func (e *Endpoint) lockListening() (release func() error, err error) {
 	return release, err
 }
 
-// ListensSince returns when Listen or Poll took the receive lock first, in Unix
-// seconds, 0 for not yet: for the Config of an endpoint that goes on in its place.
+// ListensSince returns when Listen or Poll first acquired the receive lock, or
+// 0. Pass it as Config.ListensSince to an endpoint that replaces this one.
 func (e *Endpoint) ListensSince() int64 { return e.listens.Load() }
 
-// LockReceive takes the receive lock of the endpoint that has its store at the
-// given path, without opening it: for what must not happen while somebody
-// receives. Codes: lock_busy, which names the holder, and storage_failed.
+// LockReceive acquires the receive lock of the store at storePath without
+// opening the store. Use it for work that must not overlap with receiving.
+// command describes the caller to other processes.
+//
+// Codes: lock_busy, which names the holder, and storage_failed.
 func LockReceive(storePath, command string, now int64) (release func() error, err error) {
 	return store.LockReceive(storePath, command, now)
 }
@@ -120,7 +124,7 @@ func (e *Endpoint) drain(ctx context.Context, most int, on func(Event)) (PullRep
 		before := pulled
 		reading.Restart()
 		pulled, err = e.pullRegistered(ctx, pulling)
-		pulled.Fetched = max(before.Fetched, pulled.Fetched) // most of them again
+		pulled.Fetched = max(before.Fetched, pulled.Fetched) // mostly the same entries
 		pulled.Through = cmp.Or(pulled.Through, before.Through)
 	}
 	if err == nil && ctx.Err() == nil {
@@ -141,8 +145,8 @@ func (e *Endpoint) drain(ctx context.Context, most int, on func(Event)) (PullRep
 	return report, err
 }
 
-// acknowledgeSettled keeps the next pull from beginning with the same receipts, where
-// this one had the time for some of them alone.
+// acknowledgeSettled acknowledges finished entries when a pull had time for only
+// some receipts, so that the next pull does not repeat them.
 func (e *Endpoint) acknowledgeSettled(ctx context.Context, r *delivery.Reading, pulled *delivery.Report) error {
 	through, err := r.Settled(ctx)
 	if err != nil || through == "" {
@@ -152,9 +156,9 @@ func (e *Endpoint) acknowledgeSettled(ctx context.Context, r *delivery.Reading, 
 	return e.net.Ack(ctx, through, e.config.Clock())
 }
 
-// finishes waits for what a pull has left to go on by itself, and reports whether to
-// read from the start again settles more. It waits for no longer than the command has,
-// and leaves some of that for what is to be done yet.
+// finishes waits for a pull's background work and reports whether reading the
+// inbox again would finish more entries. It stops waiting afterPull before ctx's
+// deadline.
 func finishes(ctx context.Context, r *delivery.Reading, pulled delivery.Report) bool {
 	if pulled.Last != delivery.Retry || pulled.Ended {
 		return false
@@ -170,12 +174,12 @@ func finishes(ctx context.Context, r *delivery.Reading, pulled delivery.Report) 
 	return r.Finish(ctx) && ctx.Err() == nil
 }
 
-// afterPull is what a pull leaves of the time of its command.
+// afterPull is the time that a pull reserves for the caller's remaining work.
 const afterPull = 2 * time.Second
 
-// mostRegistrations is how often in a row a receiver registers at a relay that does
-// not know it afterwards. Once does not tell a relay that will not keep it from one
-// that has lost its store again.
+// mostRegistrations limits consecutive registrations at a relay that keeps
+// forgetting the identity. One try cannot distinguish a relay that never keeps
+// it from one that lost its store again.
 const mostRegistrations = 3
 
 // pullRegistered pulls, and again after a registration when the relay needs one.
@@ -200,8 +204,8 @@ func (e *Endpoint) cursor(ctx context.Context) (at string, err error) {
 	return at, err
 }
 
-// keepCursor notes through which stream ID the inbox is processed, "" for no more
-// than before. It is for people alone: the relay keeps what it needs itself.
+// keepCursor stores the last processed stream ID; "" leaves it unchanged. The
+// value is informational, because the relay tracks acknowledgements itself.
 func (e *Endpoint) keepCursor(ctx context.Context, through string) error {
 	if through == "" {
 		return nil
@@ -229,8 +233,8 @@ func sleep(ctx context.Context, seconds int64) error {
 	}
 }
 
-// tell reports the events of one result. They are durable, and not being able to
-// read the store for a moment takes nothing from that.
+// tell reports the events of one result. It ignores store read errors, because
+// the result is already durable.
 func (e *Endpoint) tell(ctx context.Context, r delivery.Result, on func(Event)) {
 	if on == nil {
 		return

@@ -13,31 +13,33 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Thread is a thread of the commerce profile (commerce#threads).
+// Thread is a negotiation between a buyer and a seller in the commerce profile
+// (commerce#threads).
 type Thread struct {
-	ThreadID string // as the one who opened it chose it: untrusted
+	ThreadID string // untrusted; chosen by the party that opened the thread
 	Peer     string // ACE ID
 	PeerName string
 	State    commerce.State
-	Role     commerce.Role // of this identity
-	// Enabled is whether this identity has the commerce profile enabled: else it
-	// neither sends nor takes a message of the thread.
+	Role     commerce.Role // this identity's role
+	// Enabled reports whether the commerce profile is enabled. If not, this
+	// identity cannot send or accept the thread's messages.
 	Enabled bool
-	// Next lists the messages that the state takes, from either party, none unless
-	// the profile is enabled.
+	// Next lists the messages that either party may send in this state. It is
+	// empty unless Enabled is true.
 	Next []commerce.Move
-	// Pending is the ID of the own message that waits for its receipt: until
-	// then the thread is busy. "" for none.
+	// Pending is the ID of the outgoing message that awaits its receipt, or "".
+	// The thread is busy until the receipt arrives.
 	Pending string
-	// Held has the IDs of the own messages on it that wait for their owner: they
-	// make nothing busy, and do not go before he approves.
+	// Held lists the IDs of outgoing messages that await approval. They do not
+	// make the thread busy.
 	Held      []string
-	Entries   int // of the history
+	Entries   int // number of messages in the history
 	UpdatedAt int64
-	// ExpiresAt is when the rfq or offer that waits for its answer ends, as it
-	// states (commerce#messages), 0 where it states nothing or is not kept.
+	// ExpiresAt is the expiry stated by the unanswered rfq or offer
+	// (commerce#messages). It is 0 if the message states none or is no longer
+	// stored.
 	ExpiresAt int64
-	Expired   bool // it has ended, which refuses no message: what follows is for the parties
+	Expired   bool // ExpiresAt has passed; advisory only, messages are still accepted
 }
 
 // MyTurn reports whether this identity may send the next message now.
@@ -54,9 +56,9 @@ type ThreadEntry struct {
 	From      string // ACE ID
 }
 
-// Threads returns the commerce threads with a peer, or all when peer is "", the
-// one that changed last at the end. One that a message of this identity opens,
-// once its receipt comes, is there as idle and without a history.
+// Threads returns the commerce threads with a peer, or with all peers if peer is
+// "", most recently updated last. A thread whose opening message still awaits
+// its receipt is listed as idle, with no history.
 func (e *Endpoint) Threads(ctx context.Context, peer string) (list []Thread, err error) {
 	now, err := e.now()
 	if err != nil {
@@ -89,8 +91,8 @@ func (e *Endpoint) Threads(ctx context.Context, peer string) (list []Thread, err
 	return list, err
 }
 
-// openings returns the threads that have no history yet, and of which the message
-// that opens them waits for its receipt.
+// openings returns the threads that have no history because their opening
+// message awaits its receipt.
 func (e *Endpoint) openings(tx *store.Tx, now int64) (list []store.Thread, err error) {
 	waiting, err := tx.PendingOf(commerce.RFQ, e.ACEID(), now-wire.OfflineWindowSeconds)
 	for _, row := range waiting {
@@ -106,8 +108,8 @@ func (e *Endpoint) openings(tx *store.Tx, now int64) (list []store.Thread, err e
 	return list, err
 }
 
-// ThreadPeers returns the peers with whom there is a commerce thread of the given
-// ID: each party chooses its own.
+// ThreadPeers returns the peers that have a commerce thread with the given ID.
+// Thread IDs are unique only per peer.
 func (e *Endpoint) ThreadPeers(ctx context.Context, threadID string) (peers []string, err error) {
 	now, err := e.now()
 	if err != nil {
@@ -192,8 +194,8 @@ func (e *Endpoint) threadOf(tx *store.Tx, row store.Thread, now int64) (t Thread
 	return t, e.addExpiry(tx, &t, now)
 }
 
-// heldOn returns the IDs of the commerce messages on a thread that wait for their
-// owner. What else is said on it holds nothing up.
+// heldOn returns the IDs of a thread's commerce messages that await approval.
+// Other message types do not affect the thread.
 func heldOn(tx *store.Tx, peer, threadID string) (ids []string, err error) {
 	held, err := tx.HeldOn(peer, threadID)
 	for _, h := range held {
@@ -204,10 +206,10 @@ func heldOn(tx *store.Tx, peer, threadID string) (ids []string, err error) {
 	return ids, err
 }
 
-// Reference returns the member by which a commerce message refers to an earlier
-// one of its thread, and that message's ID as the thread stands now; the member is
-// "" for a type without one, the ID is "" where the thread has no such message
-// (commerce#references).
+// Reference returns the body member with which the next message of messageType
+// must refer to an earlier message in the thread, and the ID to put there
+// (commerce#references). member is "" if the type needs no reference. messageID
+// is "" if the thread has no such earlier message.
 func (e *Endpoint) Reference(ctx context.Context, peer, threadID, messageType string) (member, messageID string, err error) {
 	err = e.store.View(ctx, func(tx *store.Tx) error {
 		t, err := delivery.Threads(tx, profile.CommerceID, e.ACEID()).Thread(peer, threadID)
@@ -217,7 +219,8 @@ func (e *Endpoint) Reference(ctx context.Context, peer, threadID, messageType st
 	return member, messageID, err
 }
 
-// pruneThreads deletes what commerce#bounds-and-retention lets go.
+// pruneThreads deletes threads past their retention period
+// (commerce#bounds-and-retention).
 func (e *Endpoint) pruneThreads(ctx context.Context, now int64) error {
 	return e.store.Update(ctx, func(tx *store.Tx) error {
 		_, err := tx.DeleteThreads(profile.CommerceID, commerce.DeletableBefore(now))

@@ -8,8 +8,8 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// addExpiry adds the end of the rfq or the offer that a thread rests on
-// (commerce#messages). One that is not kept any more, or does not open, has none.
+// addExpiry sets the expiry of the thread's unanswered rfq or offer
+// (commerce#messages). A deleted or damaged message has no expiry.
 func (e *Endpoint) addExpiry(tx *store.Tx, t *Thread, now int64) error {
 	if t.State != commerce.Requested && t.State != commerce.Offered {
 		return nil

@@ -12,72 +12,76 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// Trace is what this store knows of one message that went to a peer or came from
-// it: one timeline.
+// Trace is the locally recorded timeline of one outgoing or incoming message.
 type Trace struct {
 	MessageID      string
 	Outgoing       bool
-	Peer, PeerName string // of a packet that was dropped, who it states to be from
-	Type           string // "" for a packet that was not taken in, or of which nothing else is kept
-	State          string // of an outgoing message as in [Outgoing], else received, removed or what became of its packet
-	Handled        bool   // the local mark of a received message
+	Peer, PeerName string // for a dropped packet, the claimed sender
+	Type           string // "" if the packet was not accepted or its message is no longer stored
+	State          string // as in [Outgoing]; if incoming, "received", "removed" or the packet's outcome
+	Handled        bool   // the received message is marked as handled
 	Events         []TraceEvent
 }
 
-// The names of trace events. Beside them are those of the audit log.
+// Values of TraceEvent.Event. Audit event names also occur.
 const (
 	TraceQueued   = "queued"
-	TraceHeld     = "held"             // for the approval of the owner, before it was queued
-	TraceAttempt  = "attempt"          // Attempt, and what it came to
-	TraceOmitted  = "attempts_omitted" // Count of them are not kept
-	TraceSigned   = "signed"           // the peer's clock says when
+	TraceHeld     = "held"             // held for approval before being queued
+	TraceAttempt  = "attempt"          // a send attempt and its result
+	TraceOmitted  = "attempts_omitted" // Count attempts are no longer stored
+	TraceSigned   = "signed"           // signed by the peer; At is by the peer's clock
 	TraceReceived = "received"
-	TraceSeen     = "seen" // the packet was taken in or refused, by its entry in the seen store alone
+	TraceSeen     = "seen" // accepted or refused; only the deduplication record remains
 
-	// TraceReceiptGivenUp is that of a message which itself is done with.
+	// TraceReceiptGivenUp means that the message was processed but its receipt
+	// could not be sent.
 	TraceReceiptGivenUp = "receipt_given_up"
 
-	TraceHandled = "handled" // by the Attempt of a handler, 0: by another mark
+	TraceHandled = "handled" // handled by handler attempt Attempt, or marked directly if that is 0
 
-	// Of the last attempt of a handler, that of a message which is not handled yet.
-	TraceHandling      = "handling" // under way, or cut off with its process
+	// These two describe the last handler attempt of an unhandled message.
+	TraceHandling      = "handling" // still running, or its process died
 	TraceHandlerFailed = "handler_failed"
 
-	// TraceHandlerGivenUp is after Count failures, or with a Code. It has an Attempt and
-	// a Reason until the message is marked or put before the handler again.
+	// TraceHandlerGivenUp means that handling stopped after Count failures or
+	// because of Code. Attempt and Reason are set until the message is marked as
+	// handled or queued for the handler again.
 	TraceHandlerGivenUp = "handler_given_up"
 )
 
-// TraceEvent is one thing that happened to a message. Beside its own names an
-// event has one of the audit log, the state in which an outgoing message ended, or
-// the reason why it did not leave.
+// TraceEvent is one step in a [Trace]. Event is a Trace constant, an audit event
+// name, the final state of an outgoing message, or the reason why it was never
+// sent.
 type TraceEvent struct {
 	At         int64
 	Event      string
-	Attempt    int    // its number, from 1
-	Relay      string // that took the packet, or whose failure counts
-	Status     int    // HTTP
-	Code       string // of a failure, or that the receipt states
-	RemoteCode string // that the relay stated
-	Prekey     string // that the packet was encrypted to
-	PeerPrekey bool   // that was a peer prekey, else the published one
-	// PermitExpiresAt is the end of the permit that was presented.
+	Attempt    int    // attempt number, starting at 1
+	Relay      string // the relay that accepted the packet or whose failure is reported
+	Status     int    // HTTP status
+	Code       string // error code of the failure or from the receipt
+	RemoteCode string // error code from the relay
+	Prekey     string // ID of the prekey that the packet was encrypted to
+	PeerPrekey bool   // the prekey was a peer prekey, not the published one
+	// PermitExpiresAt is the expiry of the permit used. NextAttemptAt is the time
+	// of the scheduled retry.
 	PermitExpiresAt, NextAttemptAt int64
 	Count                          int
 	Reason                         string // how a handler's attempt failed
 }
 
-// The states of what has come: a message that was taken in, and a packet of which
-// only the seen store still knows.
+// States of incoming messages: stored in the inbox, or known only from the
+// deduplication record.
 const (
 	stateReceived = "received"
 	stateRemoved  = "removed"
 )
 
-// Trace returns what is known of the message with an ID, or with at least 8
-// characters that only one ID begins with: more than one result where several
-// peers have chosen the same. With from, only what came from that peer. Code:
-// invalid_argument where nothing is kept: messages are removed in time.
+// Trace returns the timeline of a message, given its ID or a unique prefix of at
+// least 8 characters. There are several results if several senders chose the
+// same ID. If from is not "", only messages received from that peer match.
+//
+// Code: invalid_argument if id is malformed, ambiguous or unknown. Old messages
+// may have been pruned.
 func (e *Endpoint) Trace(ctx context.Context, id, from string) (traces []Trace, err error) {
 	if err := checkMessagePrefix(id); err != nil {
 		return nil, err
@@ -104,7 +108,7 @@ type tracer struct {
 	traces []*Trace
 }
 
-// tracedMost bounds how many messages of one start of an ID are looked at.
+// tracedMost limits the messages examined for one ID prefix.
 const tracedMost = 16
 
 func (t *tracer) gather(id, from string) error {
@@ -142,8 +146,8 @@ func (t *tracer) gather(id, from string) error {
 	return t.addSeen(id, from)
 }
 
-// addSeen adds the packets of which there is nothing but that they were seen: the
-// message was removed since, or the packet carried none (06#deduplication).
+// addSeen adds packets known only from their deduplication record: the message
+// was pruned, or the packet carried none (06#deduplication).
 func (t *tracer) addSeen(id, from string) error {
 	entries, err := t.tx.SeenWithPrefix(id, from, tracedMost)
 	if err != nil {
@@ -162,8 +166,8 @@ func (t *tracer) addSeen(id, from string) error {
 	return nil
 }
 
-// addHandling adds what came of handing the message to a handler, as far as that is
-// kept: each time that it was given up, and the last attempt until it is handled.
+// addHandling adds the stored handler history: each time the message was given
+// up and, if it is unhandled, the last attempt.
 func (t *tracer) addHandling(trace *Trace) error {
 	givenUp, err := t.tx.Audits(store.AuditFilter{MessageID: trace.MessageID, Peer: trace.Peer, Events: []audit.Event{audit.MessageGivenUp}})
 	if err != nil {
@@ -182,7 +186,7 @@ func (t *tracer) addHandling(trace *Trace) error {
 		last := &trace.Events[len(trace.Events)-1]
 		last.Attempt, last.Reason = h.Attempts, h.LastError
 		return nil
-	case h.GivenUp: // the audit log has it no more
+	case h.GivenUp: // the audit entry was pruned
 		event.Event, event.Reason, event.Count = TraceHandlerGivenUp, h.LastError, h.Failures
 	case !h.Running:
 		event.Event, event.Reason, event.NextAttemptAt = TraceHandlerFailed, h.LastError, h.NextAttemptAt
@@ -230,14 +234,14 @@ func (t *tracer) addOutgoing(e store.OutboxEntry) error {
 	return nil
 }
 
-// endedHere reports whether an entry was rejected by its owner, and not by a
-// receipt: it was held for approval, and nothing of it has left.
+// endedHere reports whether an entry was rejected locally while awaiting
+// approval, and so was never sent.
 func endedHere(e store.OutboxEntry) bool {
 	return e.Reason == delivery.ReasonDenied || e.Reason == delivery.ReasonApprovalExpired
 }
 
-// addAudits adds what the audit log has about the messages, and those packets
-// that only it knows.
+// addAudits adds audit events, including those of packets that have no other
+// record.
 func (t *tracer) addAudits(id, from string) error {
 	rows, err := t.tx.Audits(store.AuditFilter{MessageID: id, Peer: from})
 	if err != nil {
@@ -253,17 +257,17 @@ func (t *tracer) addAudits(id, from string) error {
 			continue
 		}
 		trace.Events = append(trace.Events, TraceEvent{At: r.At, Event: string(r.Event), Code: r.Code})
-		if trace.Type == "" { // no record, so that the log alone says what became of it
+		if trace.Type == "" { // no message record, so derive the state from the audit log
 			trace.State = stateAfter(trace.State, r.Event)
 		}
 	}
 	return nil
 }
 
-// lacksReceipt reports whether a row, behind those that are in the trace, says that a
-// packet was given up for want of its receipt alone: the message was received,
-// withheld or rejected before. The log has the same event for a packet that was never
-// opened.
+// lacksReceipt reports whether r quarantined a packet only because its receipt
+// failed. The audit log uses the same event for packets that were never
+// decrypted, so this checks for an earlier received, withheld, rejected or
+// duplicate event.
 func (t *Trace) lacksReceipt(r store.Audit) bool {
 	return r.Event == audit.MessageQuarantined && slices.ContainsFunc(t.Events, func(e TraceEvent) bool {
 		switch e.Event {
@@ -274,9 +278,8 @@ func (t *Trace) lacksReceipt(r store.Audit) bool {
 	})
 }
 
-// stateAfter returns what has become of a packet that has no record, by an event of
-// the audit log: the words are those of the inbox and of quarantine. One that comes
-// again, or has no receipt, stays what it was.
+// stateAfter derives the state of a packet without a message record from an
+// audit event. A duplicate or an unsent receipt leaves the state unchanged.
 func stateAfter(before string, e audit.Event) string {
 	switch e {
 	case audit.MessageWithheld, audit.MessageQuarantined:
@@ -293,11 +296,11 @@ func stateAfter(before string, e audit.Event) string {
 	return what
 }
 
-// of returns the trace that a row is about, nil for a message of which too little
-// is left.
+// of returns the trace that an audit row belongs to, or nil if the row should be
+// skipped.
 func (t *tracer) of(r store.Audit) *Trace {
 	if slices.Contains(audit.Match("approval.*"), r.Event) || r.Event == audit.MessageGivenUp {
-		return nil // addOutgoing and addHandling tell of these
+		return nil // reported by addOutgoing and addHandling
 	}
 	outgoing := r.Event == audit.ReceiptUnknownPrekey || r.Event == audit.MessageContradicted
 	for _, trace := range t.traces {
@@ -322,7 +325,7 @@ func (t *tracer) finish(id string) (traces []Trace, err error) {
 			return nil, err
 		}
 		timed := trace.Events
-		if trace.Type != "" { // the record comes first, whatever clock has dated it
+		if trace.Type != "" { // the first event stays first, even if another clock dated it
 			timed = timed[1:]
 		}
 		slices.SortStableFunc(timed, func(a, b TraceEvent) int { return cmp.Compare(a.At, b.At) })

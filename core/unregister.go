@@ -10,16 +10,18 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// ErrWithdrawn is in the chain of the error, not_registered, of what needs a
-// registration after [Endpoint.Unregister]. [Endpoint.Publish] ends it.
+// ErrWithdrawn is wrapped, with code not_registered, by operations that need a
+// registration after [Endpoint.Unregister]. Call [Endpoint.Publish] to register
+// again.
 var ErrWithdrawn = errors.New("the identity was taken from its relay, and only its owner publishes it again")
 
-// Unregister removes the identity's registration at its home relay, and with it
-// the queue, the descriptor, the card record and the blocks there
-// (07#registration). It holds the receive lock, and nothing but
-// [Endpoint.Publish] registers the identity again. It reports false for an
-// identity that the relay did not know. Codes: lock_busy, invalid_argument
-// without a relay, and those of 07#client-rules.
+// Unregister removes the identity from its home relay, including its queued
+// packets, descriptor, card record and blocks (07#registration). It reports
+// whether the identity was registered. It holds the receive lock while it runs.
+// Afterwards, only [Endpoint.Publish] registers the identity again.
+//
+// Codes: lock_busy, invalid_argument without a relay, and those of
+// 07#client-rules.
 func (e *Endpoint) Unregister(ctx context.Context) (registered bool, err error) {
 	if e.config.Relay == "" {
 		return false, fault.New(fault.InvalidArgument, "the identity has no relay")
@@ -33,8 +35,8 @@ func (e *Endpoint) Unregister(ctx context.Context) (registered bool, err error) 
 	if err != nil {
 		return false, err
 	}
-	// The mark comes first: a registration under way elsewhere, whose timestamp is
-	// then below the barrier, has to take another one and sees it.
+	// Set the mark first. A concurrent registration whose timestamp falls below
+	// the relay's barrier must reserve a new one, and then sees the mark.
 	before, err := e.withdraw(ctx, true)
 	if err != nil {
 		return false, err
@@ -62,8 +64,7 @@ func (e *Endpoint) Withdrawn(ctx context.Context) (withdrawn bool, err error) {
 	return withdrawn, err
 }
 
-// withdraw marks whether the identity is taken from its relay, and returns what
-// was marked before.
+// withdraw sets the unregistered mark and returns its previous value.
 func (e *Endpoint) withdraw(ctx context.Context, withdrawn bool) (before bool, err error) {
 	before, err = e.Withdrawn(ctx)
 	if err != nil || before == withdrawn {
@@ -72,16 +73,15 @@ func (e *Endpoint) withdraw(ctx context.Context, withdrawn bool) (before bool, e
 	return before, e.store.Update(ctx, func(tx *store.Tx) error { return tx.SetWithdrawn(withdrawn) })
 }
 
-// errWithdrawn refuses what needs a registration.
+// errWithdrawn returns ErrWithdrawn with its code.
 func errWithdrawn() error { return fault.Wrap(fault.NotRegistered, ErrWithdrawn) }
 
-// unregister asks the relay, which wants a timestamp after that of the last
-// registration (07#registration), and first of all the log under which the
-// request is signed.
+// unregister sends the request. The relay requires a timestamp after the last
+// registration (07#registration), and must already have the current log.
 func (e *Endpoint) unregister(ctx context.Context, now int64) (registered bool, err error) {
 	err = e.tryUnregister(ctx, now)
 	if !errors.Is(err, fault.NotRegistered) && e.needsRegistration(ctx, err) {
-		// The registration that follows a new key did not come through.
+		// The registration after a key change did not reach the relay.
 		if _, err = e.registerWith(ctx, now, true); err == nil {
 			err = e.tryUnregister(ctx, now)
 		}
@@ -105,8 +105,9 @@ func (e *Endpoint) tryUnregister(ctx context.Context, now int64) (err error) {
 	return err
 }
 
-// forgetPublication records that nothing stands at the home relay. The time of
-// the last registration stays: the next one has to be later than the barrier.
+// forgetPublication records that nothing is published at the home relay. It
+// keeps the last timestamp, because the next registration must be later than the
+// relay's barrier.
 func (e *Endpoint) forgetPublication(tx *store.Tx) error {
 	last, _, err := tx.Registration(e.config.Relay)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// The steps of upkeep, by which an [UpkeepFailure] names them.
+// Values of UpkeepFailure.Step.
 const (
 	UpkeepKey          = "key"
 	UpkeepRegistration = "registration"
@@ -22,14 +22,14 @@ const (
 	UpkeepPrune        = "prune"
 )
 
-// UpkeepReport is what one pass of upkeep did.
+// UpkeepReport is the result of one [Endpoint.Upkeep] run.
 type UpkeepReport struct {
 	Published Published
-	Blocks    int   // decisions that the relay answered for good
+	Blocks    int   // blocks and unblocks settled with the relay
 	Permits   int   // permit refreshes sent
-	Relayed   int   // queued messages that a relay took
-	Pruned    int64 // rows removed whose time was over
-	KeyEnds   int64 // when the signing key ends, which only its owner can replace; 0: never
+	Relayed   int   // queued messages accepted by a relay
+	Pruned    int64 // expired rows deleted
+	KeyEnds   int64 // when the signing key expires, or 0 for never; upkeep cannot replace it
 	Withdrawn bool  // the owner has unregistered the identity: nothing was published
 	Failures  []UpkeepFailure
 
@@ -39,31 +39,35 @@ type UpkeepReport struct {
 // UpkeepFailure is a step that failed. The next upkeep tries it again.
 type UpkeepFailure struct {
 	Step string
-	Peer string // ACE ID of whom it was about, "" for nobody
+	Peer string // ACE ID of the affected peer, or ""
 	Err  error
 }
 
-// upkeep is one pass.
+// upkeep is the state of one Upkeep run.
 type upkeep struct {
 	publication
-	mu     sync.Mutex // of the report while permits are under way
+	mu     sync.Mutex // guards report while permit refreshes run
 	report UpkeepReport
-	rest   func() // waits for the permits whose relays take long; nil: there are none
+	rest   func() // waits for refreshes to slow relays; nil if there are none
 
-	attempting atomic.Bool // the Outbox has had its turn, or has it now
+	attempting atomic.Bool // the outbox step has started
 }
 
-// Upkeep does once what an endpoint does on start and at least every 3600 seconds
-// (05#delivery-permits, Upkeep): it registers and publishes where that is due,
-// registers block decisions that the relay has not confirmed, sends permit
-// refreshes after a new delegation, after a loss of the prekeys and before permits end,
-// makes the attempts of the Outbox that are due, and removes what has ended. For an identity
-// that its owner has unregistered it leaves out all that needs a registration, and so
-// it does behind the end of the signing key, which is a failure of the report whether
-// anything was due or not: only the owner can mend it (01#operational-signatures). No
-// other step keeps the next from being made; what failed is in the report. The error
-// is the end of ctx, a clock that cannot be read, or storage_failed for a store that
-// cannot be.
+// Upkeep runs the maintenance that an endpoint needs at startup and at least
+// every 3600 seconds (05#delivery-permits, Upkeep). [Endpoint.Keep] schedules
+// it.
+//
+// It registers and publishes if necessary, and resends unconfirmed blocks. It
+// refreshes permits after a key change, after prekeys are lost, and before the
+// permits expire. It then attempts due messages and deletes expired data.
+//
+// Steps that need a registration are skipped if the identity is unregistered or
+// its signing key has expired. An expired key is always reported as a failure,
+// because only the owner can replace it (01#operational-signatures).
+//
+// A failed step is listed in the report and does not stop later steps. Upkeep
+// returns an error only if ctx is done, the clock is invalid, or the store
+// cannot be read (storage_failed).
 func (e *Endpoint) Upkeep(ctx context.Context) (UpkeepReport, error) {
 	now, err := e.now()
 	if err != nil {
@@ -84,8 +88,8 @@ func (e *Endpoint) Upkeep(ctx context.Context) (UpkeepReport, error) {
 		{UpkeepDescriptor, true, u.publishDescriptor},
 		{UpkeepCard, true, u.publishCard},
 		{UpkeepBlock, true, u.registerBlocks},
-		{UpkeepPermit, true, u.refreshPermits}, // behind the descriptor, which the requests carry
-		{UpkeepOutbox, false, u.attemptDue},    // whose entries say why they wait
+		{UpkeepPermit, true, u.refreshPermits}, // after the descriptor, which the requests carry
+		{UpkeepOutbox, false, u.attemptDue},    // always runs, so that entries record why they wait
 		{UpkeepPrune, false, u.prune},
 	} {
 		if step.registered && (u.report.Withdrawn || unsigned != nil) {
@@ -100,7 +104,7 @@ func (e *Endpoint) Upkeep(ctx context.Context) (UpkeepReport, error) {
 	return u.finish(), ctx.Err()
 }
 
-// finishPermits waits for the permits that are under way.
+// finishPermits waits for the permit refreshes in flight.
 func (u *upkeep) finishPermits() {
 	if u.rest != nil {
 		u.rest()
@@ -141,8 +145,8 @@ func (u *upkeep) registerBlocks(ctx context.Context) error {
 	return err
 }
 
-// refreshPermits leaves those under way whose relays take long: the messages behind
-// them do not wait (agentlink: different recipients never wait for each other).
+// refreshPermits sends the due permit refreshes. Those to slow relays continue
+// in the background, so that they do not delay messages to other peers.
 func (u *upkeep) refreshPermits(ctx context.Context) error {
 	due, err := u.node.RefreshesDue(ctx, u.now)
 	if err == nil && len(due) > 0 {
@@ -163,7 +167,7 @@ func (u *upkeep) refreshPermits(ctx context.Context) error {
 			return slow, ctx.Err()
 		}
 		if err == nil && !due {
-			return slow, nil // it went ahead of a message meanwhile
+			return slow, nil // already sent ahead of a message
 		}
 		u.failed(UpkeepPermit, peer, err)
 		if err != nil {
@@ -191,8 +195,8 @@ func (u *upkeep) refreshPermits(ctx context.Context) error {
 	return nil
 }
 
-// attemptBehindRefresh attempts what is due to a peer whom the pass over the Outbox
-// leaves out for his permit refresh: it does not wait for the refreshes of others.
+// attemptBehindRefresh sends the due messages of a peer that the outbox pass
+// skipped during its permit refresh, without waiting for other peers' refreshes.
 func (u *upkeep) attemptBehindRefresh(ctx context.Context, peer string, step func()) (accepted int64, slow bool, err error) {
 	var due []store.Due
 	err = u.store.View(ctx, func(tx *store.Tx) (err error) {
@@ -206,8 +210,8 @@ func (u *upkeep) attemptBehindRefresh(ctx context.Context, peer string, step fun
 	return u.attemptTo(ctx, peer, due, step)
 }
 
-// refreshIfDue sends a peer its permit refresh as of when its turn comes, unless it
-// has gone meanwhile.
+// refreshIfDue sends a peer's permit refresh if it is still due at the current
+// time.
 func (e *Endpoint) refreshIfDue(ctx context.Context, peer string) (due bool, err error) {
 	now, err := e.now()
 	if err != nil {
@@ -229,12 +233,11 @@ func (e *Endpoint) refreshPermit(ctx context.Context, aceID string, now int64) e
 	return err
 }
 
-// refreshBefore sends a peer its permit refresh, when one is due, ahead of the
-// first message that is signed with the new key. Behind such messages the peer
-// could receipt none of them before it has come: the permit it holds is void, and
-// without one a closed relay queue takes nothing and an open one a few packets.
-// After a loss of the prekeys its receipts would come, and none of them open. What
-// fails is the next upkeep's to repeat.
+// refreshBefore sends a due permit refresh ahead of the first message signed
+// with a new key. Until the refresh arrives, the peer cannot send receipts: its
+// permit is void, and without one a closed relay queue accepts no packets and an
+// open one only a few. After a loss of prekeys, receipts would arrive but could
+// not be decrypted. The next upkeep retries a failed refresh.
 func (e *Endpoint) refreshBefore(ctx context.Context, peer string, now int64) {
 	if due, err := e.node.RefreshDue(ctx, peer, now); err == nil && due {
 		_ = e.refreshPermit(ctx, peer, now)
@@ -253,8 +256,8 @@ func (e *Endpoint) refreshBeforeMessage(ctx context.Context, messageID string, n
 	return err
 }
 
-// attemptDue makes the attempts for those as well whose permit refresh was under way,
-// once that is over.
+// attemptDue attempts due messages, and makes a second pass for peers whose
+// permit refresh was in flight.
 func (u *upkeep) attemptDue(ctx context.Context) (err error) {
 	u.attempting.Store(true)
 	var left int
@@ -268,16 +271,16 @@ func (u *upkeep) attemptDue(ctx context.Context) (err error) {
 	return err
 }
 
-// prune removes what has ended, by a clock that the relay has taken: one that is far
-// ahead would end all of it, for good.
+// prune deletes expired data after checking the clock against the relay. A clock
+// set far ahead would otherwise delete everything.
 func (u *upkeep) prune(ctx context.Context) (err error) {
 	if u.config.Identity.CheckSigning(u.config.Identity.SigningTime(u.now)) != nil {
-		return nil // the clock may be why, and nobody can be asked
+		return nil // the clock may be wrong, and no request can be signed to check it
 	}
 	switch err := u.checkClock(ctx, u.now); {
 	case remoteError(err) == string(fault.StaleTimestamp):
 		return err
-	case err != nil: // the steps before have told: nobody says that the clock is right
+	case err != nil: // the clock is unconfirmed; earlier steps have reported the error
 		if err := u.node.DeleteEndedSeeds(ctx, u.now); err != nil {
 			return err
 		}
@@ -289,7 +292,7 @@ func (u *upkeep) prune(ctx context.Context) (err error) {
 	if err := u.pruneThreads(ctx, u.now); err != nil {
 		return err
 	}
-	inbox, err := u.pruneKept(ctx) // behind the threads, which keep their messages
+	inbox, err := u.pruneKept(ctx) // after threads, which retain their messages
 	u.report.Pruned += inbox
 	if err != nil {
 		return err

@@ -8,14 +8,16 @@ import (
 	"github.com/ace-toolkit/ace/core/relayapi"
 )
 
-// SetWake has the home relay tell a gateway when the identity's queue there has
-// entries, so that an endpoint that is not running can be woken to fetch them.
-// token is what the gateway issued for this endpoint: 22 to 512 letters, digits,
-// "_" and "-". It replaces an earlier registration, and ends with the identity's
-// registration or after seven days without a fetch. Delivery does not depend on
-// it (07#wake-hints).
-// Codes: invalid_argument; relay_rejected, with not_found where the relay does
-// not offer wake hints; and those of 07#client-rules.
+// SetWake asks the home relay to notify a push gateway when packets are waiting,
+// so that a stopped endpoint can be woken (07#wake-hints). Delivery does not
+// depend on it. token is issued by the gateway and has 22 to 512 letters,
+// digits, "_" or "-".
+//
+// The setting replaces any earlier one. It lasts until the identity is
+// unregistered or has not fetched for seven days.
+//
+// Codes: invalid_argument; relay_rejected with the remote code not_found if the
+// relay does not support wake hints; and the relay codes (07#client-rules).
 func (e *Endpoint) SetWake(ctx context.Context, gateway, token string) error {
 	wake, err := relayapi.NewWake(gateway, token, e.urls)
 	if err != nil {
@@ -32,7 +34,7 @@ func (e *Endpoint) ClearWake(ctx context.Context) error {
 	return e.atHome(ctx, func(now int64) error {
 		err := e.client.DeleteWake(ctx, e.config.Relay, now)
 		if errors.Is(err, fault.NotRegistered) {
-			return nil // and has no wake
+			return nil // an unregistered identity has no wake setting
 		}
 		return err
 	})

@@ -10,11 +10,11 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// What a process asks that waits for something, again and again: a few rows that
-// an index finds, in a transaction that takes no turn of the writer.
+// These queries suit polling: they read a few indexed rows and do not block
+// writers.
 
-// NextMessage returns the oldest of the selected messages that is not damaged, and
-// whether there is one. The Limit of the filter does not count.
+// NextMessage returns the oldest undamaged message that matches f, and reports
+// whether there is one. It does not wait, and it ignores f.Limit.
 func (e *Endpoint) NextMessage(ctx context.Context, f InboxFilter) (m Message, ok bool, err error) {
 	err = e.store.View(ctx, func(tx *store.Tx) error {
 		var found store.Message
@@ -34,9 +34,10 @@ func (e *Endpoint) NextMessage(ctx context.Context, f InboxFilter) (m Message, o
 	return m, ok, err
 }
 
-// ViewOutgoing is [Endpoint.OutboxEntry] as the store has the entry: one whose
-// time has ended a moment ago may not be settled yet. Code: invalid_argument for
-// an unknown message.
+// ViewOutgoing is like [Endpoint.OutboxEntry] but returns the stored state, so
+// an overdue message may not appear as expired yet.
+//
+// Code: invalid_argument for an unknown message.
 func (e *Endpoint) ViewOutgoing(ctx context.Context, messageID string) (Outgoing, error) {
 	var entry store.OutboxEntry
 	err := e.store.View(ctx, func(tx *store.Tx) (err error) {
@@ -57,8 +58,8 @@ func findOutgoing(tx *store.Tx, messageID string) (store.OutboxEntry, error) {
 	return entry, err
 }
 
-// CountDamaged returns how many messages, messages of the Outbox without an outcome
-// and contact requests in the store do not open. It tries each of them.
+// CountDamaged tries to decrypt every stored message, unfinished outgoing
+// message and contact request, and returns the number that fail.
 func (e *Endpoint) CountDamaged(ctx context.Context) (n int64, err error) {
 	err = e.store.View(ctx, func(tx *store.Tx) error {
 		n, err = tx.CountDamaged()
@@ -67,7 +68,8 @@ func (e *Endpoint) CountDamaged(ctx context.Context) (n int64, err error) {
 	return n, err
 }
 
-// Contact returns the row of a peer in the admission table and whether it has one.
+// Contact returns a peer's entry in the admission table and reports whether it
+// exists.
 func (e *Endpoint) Contact(ctx context.Context, aceID string) (c Contact, ok bool, err error) {
 	now, err := e.now()
 	if err != nil {
@@ -85,8 +87,8 @@ func (e *Endpoint) Contact(ctx context.Context, aceID string) (c Contact, ok boo
 	return c, ok, err
 }
 
-// Permitted reports whether a permit of a peer is held that verifies now, under the
-// newest log of the peer that is known here (05#delivery-permits).
+// Permitted reports whether the endpoint holds a permit from the peer that is
+// valid now against the peer's newest locally known log (05#delivery-permits).
 func (e *Endpoint) Permitted(ctx context.Context, aceID string) (bool, error) {
 	now, err := e.now()
 	if err != nil {
@@ -96,9 +98,11 @@ func (e *Endpoint) Permitted(ctx context.Context, aceID string) (bool, error) {
 	return standing.Held.Valid, err
 }
 
-// Registered asks the home relay whether it knows the identity with the log that
-// it has now, and registers nothing. Codes: kel_conflict and others for good when
-// the relay holds something against the identity, and those of 07#client-rules.
+// Registered asks the home relay whether the identity is registered with its
+// current log. It does not register it.
+//
+// Codes: a permanent code if the relay refuses the identity, and the other relay
+// codes (07#client-rules).
 func (e *Endpoint) Registered(ctx context.Context) (bool, error) {
 	now, err := e.now()
 	if err != nil {
@@ -111,11 +115,13 @@ func (e *Endpoint) Registered(ctx context.Context) (bool, error) {
 	return err == nil, err
 }
 
-// RelayHealth is what a relay says of itself to anybody.
+// RelayHealth is the result of a relay's public health check.
 type RelayHealth = relayclient.Health
 
-// AskHealth asks the owner's relay, without an identity, whether it serves. Codes:
-// as [relayclient.Client.Health].
+// AskHealth checks anonymously whether a relay is serving requests. The URL must
+// come from the owner, because the blocked-address policy is not applied.
+//
+// Codes: as [relayclient.Client.Health].
 func AskHealth(ctx context.Context, relay string, urls wire.URLPolicy) (RelayHealth, error) {
 	client := relayclient.New(relayclient.Config{URLs: urls, Configured: []string{relay}})
 	defer client.Close()

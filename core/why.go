@@ -14,78 +14,81 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Why tells what decides whether messages to a peer, and from it, get through.
-// It is what this store knows: only the peer's own decides about the other end.
+// Why explains whether messages to and from a peer can be delivered. It reflects
+// local knowledge only; the peer's own settings may still prevent delivery.
 type Why struct {
 	ACEID, Name string
 	State       string // pending, admitted or blocked; "" for a stranger
-	CanSend     bool   // nothing known keeps a message from being relayed and receipted
-	CanReceive  bool   // nothing known keeps the peer's messages out
+	CanSend     bool   // nothing known prevents sending a message and getting its receipt
+	CanReceive  bool   // nothing known prevents receiving the peer's messages
 	Send        []Reason
 	Receive     []Reason
 }
 
-// Reason is one thing that decides, or helps to.
+// Reason is one fact that affects delivery. Code determines which other fields
+// are set.
 type Reason struct {
 	Code   ReasonCode
-	Stops  bool   // no message gets through because of it
-	At     int64  // the time it is about, 0 for none
-	Count  int    // of messages or events, 0 for none
+	Stops  bool   // this reason prevents all delivery in its direction
+	At     int64  // the relevant time, or 0
+	Count  int    // number of messages or log events, or 0
 	Detail string // an error code, "" for none
-	Thread string // a thread ID, which a peer may have chosen, "" for none
-	Rule   int    // of the policy, from 1, 0 for none
+	Thread string // a thread ID, possibly chosen by the peer, or ""
+	Rule   int    // policy rule number, starting at 1, or 0
 	Types  []string
 }
 
-// ReasonCode says which reason it is.
+// ReasonCode identifies the kind of a [Reason].
 type ReasonCode string
 
-// The reasons.
+// Reason codes. The comments name the [Reason] fields that each one sets.
 const (
-	WhyOwnKeyEnded       ReasonCode = "own_key_ended"       // both ways: no signing key is in force here
-	WhyBlocked           ReasonCode = "blocked"             // both ways: blocked here
-	WhyLookupFailed      ReasonCode = "lookup_failed"       // Detail
-	WhyNeverLookedUp     ReasonCode = "never_looked_up"     // no descriptor is held
-	WhyPeerKeyEnded      ReasonCode = "peer_key_ended"      // no signing key of the peer is in force
-	WhyDescriptorStale   ReasonCode = "descriptor_stale"    // an attempt has to refresh it
+	WhyOwnKeyEnded       ReasonCode = "own_key_ended"       // both directions: this identity has no valid signing key
+	WhyBlocked           ReasonCode = "blocked"             // both directions: the peer is blocked locally
+	WhyLookupFailed      ReasonCode = "lookup_failed"       // the lookup failed with code Detail
+	WhyNeverLookedUp     ReasonCode = "never_looked_up"     // no descriptor of the peer is stored
+	WhyPeerKeyEnded      ReasonCode = "peer_key_ended"      // the peer has no valid signing key
+	WhyDescriptorStale   ReasonCode = "descriptor_stale"    // the peer's descriptor must be fetched again
 	WhyDescriptorDue     ReasonCode = "descriptor_due"      // the peer may encrypt receipts to a prekey that was lost here
-	WhyPermitHeld        ReasonCode = "permit_held"         // valid until At
-	WhyPermitMissing     ReasonCode = "permit_missing"      // none is held
-	WhyPermitEnded       ReasonCode = "permit_ended"        // at At
-	WhyPermitAhead       ReasonCode = "permit_ahead"        // dated At, ahead of the clock
-	WhyPermitVoid        ReasonCode = "permit_void"         // the issuer has another signing key now
-	WhyReceiptsDropped   ReasonCode = "receipts_dropped"    // the peer is a stranger here, whose receipts do not come through
-	WhyRequestSent       ReasonCode = "request_sent"        // it waits until At
-	WhyRequestUnsent     ReasonCode = "request_unsent"      // no relay took it
-	WhyLogTooLong        ReasonCode = "log_too_long"        // the own log, of Count events, for a request to a stranger
-	WhyCardOpen          ReasonCode = "card_open"           // the peer takes requests
-	WhyCardClosed        ReasonCode = "card_closed"         // it takes none
+	WhyPermitHeld        ReasonCode = "permit_held"         // the peer's permit is valid until At
+	WhyPermitMissing     ReasonCode = "permit_missing"      // no permit from the peer is stored
+	WhyPermitEnded       ReasonCode = "permit_ended"        // the peer's permit expired at At
+	WhyPermitAhead       ReasonCode = "permit_ahead"        // the peer's permit is dated At, in the future
+	WhyPermitVoid        ReasonCode = "permit_void"         // the permit's issuer has replaced its signing key
+	WhyReceiptsDropped   ReasonCode = "receipts_dropped"    // the peer is not a contact, so its receipts are dropped
+	WhyRequestSent       ReasonCode = "request_sent"        // a contact request is pending until At
+	WhyRequestUnsent     ReasonCode = "request_unsent"      // no relay accepted the contact request
+	WhyLogTooLong        ReasonCode = "log_too_long"        // the local log (Count events) is too long to send to a stranger
+	WhyCardOpen          ReasonCode = "card_open"           // the peer accepts contact requests
+	WhyCardClosed        ReasonCode = "card_closed"         // the peer does not accept contact requests
 	WhyCardUnknown       ReasonCode = "card_unknown"        // no card record is known
-	WhyMessagesWaiting   ReasonCode = "messages_waiting"    // Count of them
-	WhyAttemptFailed     ReasonCode = "attempt_failed"      // the last one, with Detail
-	WhyThreadBusy        ReasonCode = "thread_busy"         // both ways, on Thread alone: an own message on it waits for its receipt
-	WhyNotPublished      ReasonCode = "not_published"       // no unexpired own descriptor stands at the relay
-	WhyBlockUnconfirmed  ReasonCode = "block_unconfirmed"   // the relay has not answered to a decision yet
+	WhyMessagesWaiting   ReasonCode = "messages_waiting"    // Count outgoing messages have no outcome yet
+	WhyAttemptFailed     ReasonCode = "attempt_failed"      // the last attempt failed with code Detail
+	WhyThreadBusy        ReasonCode = "thread_busy"         // both directions: Thread awaits the receipt of an outgoing message
+	WhyNotPublished      ReasonCode = "not_published"       // this identity has no usable descriptor at its relay
+	WhyBlockUnconfirmed  ReasonCode = "block_unconfirmed"   // the relay has not confirmed a block or unblock
 	WhyBlockSuperseded   ReasonCode = "block_superseded"    // the relay holds a later decision
-	WhyPermitIssued      ReasonCode = "permit_issued"       // to an admitted or pending peer, valid until At
-	WhyPermitDue         ReasonCode = "permit_due"          // it holds no permit that its relay would take
-	WhyPermitOutstanding ReasonCode = "permit_outstanding"  // a stranger holds one until At
-	WhyRequestWaiting    ReasonCode = "request_waiting"     // for a decision here, until At
-	WhyOpenToRequests    ReasonCode = "open_to_requests"    // a stranger may ask
-	WhyClosedToStrangers ReasonCode = "closed_to_strangers" // and may not
-	WhyPolicyAsks        ReasonCode = "policy_asks"         // Rule holds messages of Types for the owner
-	WhyPolicyDenies      ReasonCode = "policy_denies"       // Rule refuses to send Types, or sets them aside when they come
-	WhyPolicyUnclear     ReasonCode = "policy_unclear"      // it names a peer whom nobody knows, and nothing goes on
+	WhyPermitIssued      ReasonCode = "permit_issued"       // the admitted or pending peer has a permit valid until At
+	WhyPermitDue         ReasonCode = "permit_due"          // the peer has no valid permit from this identity
+	WhyPermitOutstanding ReasonCode = "permit_outstanding"  // the peer is a stranger with a permit valid until At
+	WhyRequestWaiting    ReasonCode = "request_waiting"     // the peer's contact request awaits a decision until At
+	WhyOpenToRequests    ReasonCode = "open_to_requests"    // the peer is a stranger and may request contact
+	WhyClosedToStrangers ReasonCode = "closed_to_strangers" // the peer is a stranger and may not request contact
+	WhyPolicyAsks        ReasonCode = "policy_asks"         // Rule requires approval to send Types
+	WhyPolicyDenies      ReasonCode = "policy_denies"       // Rule refuses to send Types, or quarantines them on arrival
+	WhyPolicyUnclear     ReasonCode = "policy_unclear"      // the policy names an unknown peer and cannot be applied
 )
 
-// WhyOptions say how to ask.
+// WhyOptions configures [Endpoint.Why].
 type WhyOptions struct {
 	Offline bool // do not look the peer up
 }
 
-// Why explains whether a peer can be reached, and whether it can reach this
-// endpoint. It looks the peer up first, which pins it; a failure of that is one
-// of the reasons. Codes: invalid_argument, storage_failed.
+// Why explains whether this endpoint and a peer can reach each other. Unless
+// o.Offline is set, it first looks up and pins the peer. A failed lookup is
+// reported as a reason, not as an error.
+//
+// Codes: invalid_argument, storage_failed.
 func (e *Endpoint) Why(ctx context.Context, aceID string, o WhyOptions) (Why, error) {
 	now, err := e.now()
 	if err != nil {
@@ -122,23 +125,23 @@ func passes(reasons []Reason) bool {
 	return true
 }
 
-// facts are what the reasons follow from.
+// facts holds the inputs from which reasons are derived.
 type facts struct {
 	delivery.Standing
 	endpoint  *Endpoint
 	now       int64
-	lookup    error // of the peer
+	lookup    error // error from looking up the peer
 	name      string
-	card      *descriptor.CardBundle // of the peer, nil without
+	card      *descriptor.CardBundle // the peer's card, or nil
 	lost      bool                   // the peer may encrypt to a prekey that was lost here
 	block     store.Block
 	request   store.Request
-	published bool // an own descriptor stands at the relay
-	open      bool // the own card record is
+	published bool // this identity's descriptor is published
+	open      bool // this identity's card record is open
 	waiting   int
 	failed    string   // code of the last attempt of a waiting message
 	busy      []string // thread IDs (08#sender-state-and-busy-threads)
-	out, in   []Reason // of the policy
+	out, in   []Reason // policy reasons
 }
 
 func (f *facts) read(tx *store.Tx, id string) (err error) {
@@ -283,8 +286,8 @@ func (f *facts) send() (reasons []Reason) {
 	return append(reasons, f.busyReasons()...)
 }
 
-// sendPermit tells of the permit that an attempt needs and, without one, of the
-// ways to get it.
+// sendPermit describes the permit needed to send or, if there is none, how to
+// get one.
 func (f *facts) sendPermit() (reasons []Reason) {
 	r, held := permitReason(f.Held, f.now)
 	if held {

@@ -7,9 +7,8 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// policyReasons tell what the owner's policy does with messages to or from a peer:
-// one for each rule that decides about a type that the identity knows and does not
-// allow it. A denial of all types stops all messages.
+// policyReasons returns one reason for each policy rule that holds or denies an
+// enabled message type for the peer. Stops is set only if every type is denied.
 func (f *facts) policyReasons(tx *store.Tx, d policy.Direction, peer string) (reasons []Reason, err error) {
 	types, denied := f.endpoint.messageTypes(), 0
 	for _, messageType := range types {
@@ -46,7 +45,7 @@ func addByRule(reasons []Reason, code ReasonCode, rule int, messageType string) 
 	return append(reasons, Reason{Code: code, Rule: rule, Types: []string{messageType}})
 }
 
-// messageTypes are those that a message can have, in the order of their profiles.
+// messageTypes returns the enabled application message types, in profile order.
 func (e *Endpoint) messageTypes() (types []string) {
 	for _, m := range e.profiles.Manifests() {
 		for _, msg := range m.Messages {
