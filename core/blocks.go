@@ -13,9 +13,9 @@ import (
 type BlockDecision struct {
 	ACEID, Name string
 	Blocked     bool
-	Revision    int64
-	Confirmed   bool // the relay has recorded the decision
-	Superseded  bool // the relay holds a later decision instead
+	Revision    int64 // increases with each decision about the peer
+	Confirmed   bool  // the relay has recorded the decision
+	Superseded  bool  // the relay holds a later decision instead
 }
 
 // Block blocks a peer (05#blocks). The endpoint drops the peer's packets

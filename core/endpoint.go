@@ -21,7 +21,7 @@ import (
 
 // Config configures an [Endpoint]. Only Identity is required.
 type Config struct {
-	Identity *kel.Identity
+	Identity *kel.Identity // from keystore, or [kel.Ephemeral] in tests
 	// StorePath is the path of the SQLite file. Its folder must have mode 0700. If
 	// it is empty, the store is in memory and lost on Close. That suits tests and
 	// temporary agents; nothing receives what their peers send later.
@@ -54,8 +54,8 @@ type Config struct {
 	// except that 1 makes sending strictly sequential. Messages to one peer are
 	// always sent in order.
 	PeersAtOnce int
-	// Transport, if not nil, replaces the HTTP transport, for tests without a network. See
-	// [relayclient.Config].
+	// Transport, if not nil, replaces the HTTP transport, for tests without a
+	// network. See [relayclient.Config].
 	Transport http.RoundTripper
 	// Trace, if not nil, is called after each HTTP attempt, possibly from several
 	// goroutines at once.

@@ -34,8 +34,8 @@ const (
 type KeepOptions struct {
 	NoUpkeep bool               // only retry messages; upkeep runs elsewhere
 	OnUpkeep func(UpkeepReport) // if not nil, called with the report of each upkeep run
-	// PutOff, if not nil, postpones upkeep for as long as it returns true. Use it when
-	// the endpoint's Config is outdated and publishing would overwrite what
+	// PutOff, if not nil, postpones upkeep for as long as it returns true. Use it
+	// when the endpoint's Config is outdated and publishing would overwrite what
 	// another process has published.
 	PutOff func() bool
 }

@@ -29,8 +29,9 @@ const (
 type PublishOptions struct {
 	Force  bool // publish even if the documents are up to date
 	Prekey bool // replace the prekey, for example because its seed may have leaked
-	// After, if not 0, makes the issuedAt of new documents later than this time. Use
-	// it when peers may have seen a document that was not signed from this store.
+	// After, if not 0, makes the issuedAt of new documents later than this time.
+	// Use it when peers may have seen a document that was not signed from this
+	// store.
 	After int64
 	// Unasked marks an automatic publication, which does not undo
 	// [Endpoint.Unregister].

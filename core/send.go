@@ -16,10 +16,10 @@ import (
 
 // OutMessage is a message to send.
 type OutMessage struct {
-	To       string // ACE ID
-	Type     string // message type; "" means ace:text:1
-	ThreadID string
-	Body     wire.Value
+	To       string     // ACE ID
+	Type     string     // message type; "" means ace:text:1
+	ThreadID string     // groups related messages; required by some types
+	Body     wire.Value // must match the type's schema; see [profile.TextBody]
 	// RequestID is an optional local idempotency key. Enqueuing with the same key
 	// and peer returns the first entry; the content must match.
 	RequestID string

@@ -28,7 +28,7 @@ type StatusOptions struct {
 type Status struct {
 	ACEID             string
 	UsableUntil       int64 // when the signing key expires; 0 if there is no expiry
-	KELSeq            int64
+	KELSeq            int64 // sequence number of the last log event
 	Relay             string
 	Reachable         bool   // the identity is registered and has a usable descriptor
 	Answered          bool   // the relay was contacted and responded
@@ -39,14 +39,14 @@ type Status struct {
 	DescriptorStale   bool   // the log has changed since the descriptor was signed
 	DescriptorAt      string // the relay that accepted the descriptor
 	Handle            string
-	Contact           string
-	Unhandled         int
-	OutboxPending     int
-	Held              int // messages awaiting approval
-	Requests          int
-	Quarantined       int  // withheld messages plus quarantined packets
-	Withdrawn         bool // the owner has unregistered the identity
-	UnconfirmedBlocks int  // blocks and unblocks that the relay has not confirmed
+	Contact           string // the card's contact mode: "open" or "closed"
+	Unhandled         int    // received messages not marked as handled
+	OutboxPending     int    // queued or relayed messages with no outcome yet
+	Held              int    // messages awaiting approval
+	Requests          int    // contact requests awaiting a decision
+	Quarantined       int    // withheld messages plus quarantined packets
+	Withdrawn         bool   // the owner has unregistered the identity
+	UnconfirmedBlocks int    // blocks and unblocks that the relay has not confirmed
 	Warnings          []string
 }
 

@@ -29,13 +29,13 @@ type Why struct {
 // are set.
 type Reason struct {
 	Code   ReasonCode
-	Stops  bool   // this reason prevents all delivery in its direction
-	At     int64  // the relevant time, or 0
-	Count  int    // number of messages or log events, or 0
-	Detail string // an error code, "" for none
-	Thread string // a thread ID, possibly chosen by the peer, or ""
-	Rule   int    // policy rule number, starting at 1, or 0
-	Types  []string
+	Stops  bool     // this reason prevents all delivery in its direction
+	At     int64    // the relevant time, or 0
+	Count  int      // number of messages or log events, or 0
+	Detail string   // an error code, "" for none
+	Thread string   // a thread ID, possibly chosen by the peer, or ""
+	Rule   int      // policy rule number, starting at 1, or 0
+	Types  []string // message types that Rule applies to
 }
 
 // ReasonCode identifies the kind of a [Reason].

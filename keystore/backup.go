@@ -15,10 +15,10 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// A backup is a container with an archive of the tar format in it: what it is
-// (backupFile), then the log, the two key files as they are, the settings, and
-// at most one more file, a copy of the endpoint's store. The next root is never
-// part of it (01#rotation-and-recovery: it is stored apart).
+// A backup is an encrypted container holding a tar archive: the metadata
+// (backupFile), the log, the two key files unchanged, the settings and,
+// optionally, a copy of the endpoint's store. It never includes the next root,
+// which must be stored separately (01#rotation-and-recovery).
 const (
 	kindBackup   = "identity-backup"
 	backupFile   = "backup.json"
@@ -29,14 +29,14 @@ const (
 // settingsLimit bounds the settings in a backup, in bytes.
 const settingsLimit = 1 << 20
 
-// BackupInfo says what a backup is of.
+// BackupInfo is the metadata of a backup.
 type BackupInfo struct {
-	Name      string // the local name it had
+	Name      string // the identity's local name when it was backed up
 	ACEID     string
-	Seq       int64  // of the last event of the log
-	LastHash  string // hex hash of it
+	Seq       int64  // sequence number of the last log event
+	LastHash  string // hex hash of that event
 	CreatedAt int64
-	Store     bool // the endpoint's store is in it
+	Store     bool // the backup includes the endpoint's store
 }
 
 func (b BackupInfo) encode() []byte {
@@ -63,22 +63,25 @@ func decodeInfo(text []byte) (b BackupInfo, err error) {
 	return b, r.Close()
 }
 
-// BackupOptions say what goes into a backup and where it goes.
+// BackupOptions configures [Store.Backup].
 type BackupOptions struct {
-	Path       string // the file, which must not exist
-	Snapshot   string // the file with a copy of the endpoint's store, "" for none
-	Passphrase []byte // seals the backup; a backup is never unsealed
-	Command    string
+	Path       string // the file to create; must not exist
+	Snapshot   string // file written by Endpoint.Snapshot, or "" to omit the store
+	Passphrase []byte // encrypts the backup; required
+	Command    string // describes the caller to processes that find the lock busy
 }
 
-// Backup writes the identity into one sealed file at now. Before the file gets
-// its name it is read back and verified. The caller destroys the contents. Codes: invalid_argument, lock_busy, identity_unavailable,
-// storage_failed.
+// Backup writes the identity's log, key files and settings.toml to one encrypted
+// file. settings.toml must exist in the identity's folder, but may be empty (see
+// CreateOptions.Files). The backup is read back and verified before it appears
+// at o.Path. The caller must call [BackupContents.Destroy].
+//
+// Codes: invalid_argument, lock_busy, identity_unavailable, storage_failed.
 func (s *Store) Backup(o BackupOptions, now int64) (c *BackupContents, err error) {
 	if len(o.Passphrase) == 0 {
 		return nil, fault.New(fault.InvalidArgument, "a backup needs a passphrase")
 	}
-	lock, err := s.Lock(o.Command, now) // no event is appended while the files are read
+	lock, err := s.Lock(o.Command, now) // prevents key changes while the files are read
 	if err != nil {
 		return nil, err
 	}
@@ -134,7 +137,7 @@ func (s *Store) writeBackup(w io.Writer, info BackupInfo, o BackupOptions) error
 	return sealed.Close()
 }
 
-// parts are the files of a backup that are read whole, in order.
+// parts lists the archive's files that are read into memory, in order.
 var parts = [...]struct {
 	name  string
 	limit int64
@@ -169,12 +172,12 @@ func copyToArchive(w *tar.Writer, name, path string) error {
 	return fault.Wrap(fault.StorageFailed, err)
 }
 
-// BackupContents is a backup that was read to its end.
+// BackupContents is a fully read and verified backup.
 type BackupContents struct {
 	BackupInfo
-	Encrypted bool   // the keys in it are sealed under the identity's passphrase
-	SHA256    string // of the file
-	Size      int64  // of the file, in bytes
+	Encrypted bool   // the key files inside are also encrypted with the identity's passphrase
+	SHA256    string // hex digest of the backup file
+	Size      int64  // size of the backup file in bytes
 
 	files map[string][]byte
 	log   *kel.State
@@ -186,16 +189,18 @@ func (c *BackupContents) Log() *kel.State { return c.log }
 // Settings returns the text of settings.toml.
 func (c *BackupContents) Settings() []byte { return c.files[settingsFile] }
 
-// Destroy clears the key files.
+// Destroy zeroes the files held in memory, including the result of Settings.
 func (c *BackupContents) Destroy() {
 	for _, text := range c.files {
 		clear(text)
 	}
 }
 
-// OpenKeys opens the two key files in memory, with the identity's passphrase,
-// nil for none, and checks that they are those of the log. Codes:
-// identity_unavailable, storage_failed.
+// OpenKeys decrypts the backup's two key files in memory and checks that they
+// match its log. passphrase is the identity's passphrase, not the backup's, or
+// nil.
+//
+// Codes: identity_unavailable, storage_failed.
 func (c *BackupContents) OpenKeys(passphrase []byte) error {
 	for _, f := range keyFiles {
 		k, err := decodeKeyFile(c.files[f.name], f.name, f.kind)
@@ -215,8 +220,8 @@ func (c *BackupContents) OpenKeys(passphrase []byte) error {
 	return nil
 }
 
-// keyFiles are the key files of an identity, and whose key the first seed of each
-// has to be.
+// keyFiles lists an identity's key files, each with the public key that its
+// first seed must produce.
 var keyFiles = [...]struct {
 	name, kind string
 	count      int
@@ -233,11 +238,13 @@ func delegatedKey(log *kel.State) []byte {
 	return nil
 }
 
-// ReadBackup reads a backup to its end and verifies what is in it: the log, and
-// that the key files are those of the identity; see [BackupContents.OpenKeys] for
-// the keys themselves. The copy of the store, if there is one, is written to
-// store. The caller destroys the contents. Codes: identity_unavailable for a
-// wrong passphrase, storage_failed for what is no whole backup.
+// ReadBackup decrypts a whole backup, verifies its log and checks that the key
+// files name the same identity. Use [BackupContents.OpenKeys] to check the keys
+// themselves. If the backup includes the endpoint's store, it is written to
+// store. The caller must call [BackupContents.Destroy].
+//
+// Codes: identity_unavailable for a wrong passphrase, storage_failed if the
+// input is not a complete backup.
 func ReadBackup(r io.Reader, passphrase []byte, store io.Writer, now int64) (*BackupContents, error) {
 	digest, size := sha256.New(), &counter{}
 	sealed, err := openContainer(io.TeeReader(r, io.MultiWriter(digest, size)), kindBackup, passphrase)
@@ -248,7 +255,7 @@ func ReadBackup(r io.Reader, passphrase []byte, store io.Writer, now int64) (*Ba
 	c := &BackupContents{files: map[string][]byte{}}
 	err = c.read(tar.NewReader(sealed), store)
 	if err == nil {
-		_, err = io.Copy(io.Discard, sealed) // what pads the archive, and the end
+		_, err = io.Copy(io.Discard, sealed) // authenticate the tar padding and the final chunk
 	}
 	if err == nil {
 		err = c.verify(sealed.head, now)
@@ -264,8 +271,10 @@ func ReadBackup(r io.Reader, passphrase []byte, store io.Writer, now int64) (*Ba
 	return c, nil
 }
 
-// PeekBackup reads what a backup says of itself, which is authentic, and no
-// further. Codes as [ReadBackup].
+// PeekBackup returns a backup's authenticated metadata without verifying the
+// rest of the file.
+//
+// Codes: as for [ReadBackup].
 func PeekBackup(r io.Reader, passphrase []byte) (BackupInfo, error) {
 	sealed, err := openContainer(r, kindBackup, passphrase)
 	if err != nil {
@@ -315,7 +324,7 @@ func (c *BackupContents) read(archive *tar.Reader, store io.Writer) error {
 	return nil
 }
 
-// nextPart goes on to the file that has to come next.
+// nextPart advances to the next archive entry and checks its name.
 func nextPart(archive *tar.Reader, name string) error {
 	h, err := archive.Next()
 	switch {
@@ -340,7 +349,7 @@ func readPart(archive *tar.Reader, name string, limit int64) ([]byte, error) {
 	return text, err
 }
 
-// verify checks that all parts are of one identity, that of the head.
+// verify checks that every part belongs to the identity named in the header.
 func (c *BackupContents) verify(head containerHead, now int64) (err error) {
 	if c.log, err = decodeLog(c.files[logFile], now); err != nil {
 		return err

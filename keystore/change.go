@@ -14,19 +14,19 @@ import (
 	"github.com/ace-toolkit/ace/internal/failpoint"
 )
 
-// The log and the keys change together. What they are to become is written
-// into a folder of its own, whose name tells whether it holds: from the rename
-// on, every reader takes a file from there before it looks in its place, and
-// whoever holds the lock next moves what is left. Killed before the rename, a
-// change has not been; killed after it, it is made.
+// The log and keys change atomically. New files are written to fillingDir, and
+// renaming it to changeDir commits the change. Readers look in changeDir first,
+// and the next lock holder moves any remaining files into place. A crash before
+// the rename discards the change; a crash after it keeps the change.
 const (
-	fillingDir = "change.new" // holds nothing yet
-	changeDir  = "change"     // holds
-	nextNote   = "next-root"  // in fillingDir: the next root written for this change
-	replaced   = ".old"       // ends the name of a key file on its way out
+	fillingDir = "change.new" // not yet committed
+	changeDir  = "change"     // committed
+	nextNote   = "next-root"  // in fillingDir: digest and path of this change's next root
+	replaced   = ".old"       // suffix of a key file that awaits erasure
 )
 
-// change is a change of the files being written. The lock is held.
+// change is an uncommitted update of the identity's files. The caller holds the
+// lock.
 type change struct {
 	store *Store
 	dir   string
@@ -40,9 +40,9 @@ func (s *Store) beginChange() (*change, error) {
 	return c, nil
 }
 
-// writeNextRoot writes a next-root file. It is noted first, so that it goes
-// with a change that is never made: it would be taken for the next root of a
-// log that does not commit to it.
+// writeNextRoot records the path of a next-root file and then writes it. The
+// record lets an abandoned change delete the file, which could otherwise be
+// mistaken for a valid recovery key.
 func (c *change) writeNextRoot(path string, text []byte) error {
 	note := suite.Hex256(text) + " " + path
 	if err := ownerfile.Create(filepath.Join(c.dir, nextNote), []byte(note)); err != nil {
@@ -56,7 +56,7 @@ func (c *change) writeNextRoot(path string, text []byte) error {
 	return nil
 }
 
-// commit makes the given files those of the identity, all or none.
+// commit atomically installs the given files.
 func (c *change) commit(files map[string][]byte) error {
 	for name, text := range files {
 		failpoint.Here(failpoint.ChangeWrite)
@@ -69,15 +69,17 @@ func (c *change) commit(files map[string][]byte) error {
 		return fault.Wrap(fault.StorageFailed, err)
 	}
 	if err := ownerfile.SyncDir(c.store.dir); err != nil {
-		return err // made, but not known to be durable: nothing may be published yet
+		return err // committed, but maybe not durable, so it must not be published yet
 	}
 	failpoint.Here(failpoint.ChangeHolds)
-	_ = c.store.finish() // what is left is moved by the next holder of the lock
+	_ = c.store.finish() // the next lock holder moves any remaining files
 	return nil
 }
 
-// Settle brings a change to its end whose process has died, unless another
-// process holds the lock: then that one does. Codes: storage_failed.
+// Settle completes or rolls back a key change that a crash interrupted. It does
+// nothing if another process holds the lock, because that process does the same.
+//
+// Codes: storage_failed.
 func (s *Store) Settle(command string, now int64) error {
 	if !s.has(fillingDir) && !s.has(changeDir) {
 		return nil
@@ -97,8 +99,8 @@ func (s *Store) has(name string) bool {
 	return err == nil
 }
 
-// settle finishes a change that holds and removes one that does not. The lock
-// is held.
+// settle finishes a committed change and removes an uncommitted one. The caller
+// holds the lock.
 func (s *Store) settle() error {
 	if s.has(changeDir) {
 		if err := s.finish(); err != nil {
@@ -111,7 +113,7 @@ func (s *Store) settle() error {
 	return nil
 }
 
-// abandon removes a change that was not made, and its next root.
+// abandon removes an uncommitted change and its next root.
 func (s *Store) abandon() error {
 	filling := filepath.Join(s.dir, fillingDir)
 	note, err := ownerfile.Read(filepath.Join(filling, nextNote), keyFileLimit)
@@ -124,7 +126,7 @@ func (s *Store) abandon() error {
 	return fault.Wrap(fault.StorageFailed, os.RemoveAll(filling))
 }
 
-// removeNoted removes the next root of a note if it is the very file.
+// removeNoted deletes the recorded next-root file if its digest still matches.
 func removeNoted(note string) error {
 	digest, path, ok := strings.Cut(note, " ")
 	if !ok {
@@ -137,9 +139,9 @@ func removeNoted(note string) error {
 	return fault.Wrap(fault.StorageFailed, os.Remove(path))
 }
 
-// finish moves the files of a change that holds to their places, the log
-// first. What a key file held before is overwritten once its successor is
-// durable; whether the disk keeps a copy is beyond a program.
+// finish moves the files of a committed change into place, the log first. Old
+// key files are overwritten once the new ones are durable, though the disk may
+// still retain copies.
 func (s *Store) finish() error {
 	entries, err := os.ReadDir(filepath.Join(s.dir, changeDir))
 	if err != nil {
@@ -164,8 +166,8 @@ func (s *Store) finish() error {
 	return s.eraseReplaced()
 }
 
-// move gives a file of the change its place and keeps hold of the key file that
-// was there.
+// move moves one file into place. It keeps a link to a replaced key file so that
+// it can be erased.
 func (s *Store) move(name string) error {
 	from, to := filepath.Join(s.dir, changeDir, name), filepath.Join(s.dir, name)
 	if _, err := os.Lstat(from); errors.Is(err, fs.ErrNotExist) {
@@ -194,7 +196,7 @@ func (s *Store) eraseReplaced() error {
 	return ownerfile.SyncDir(s.dir)
 }
 
-// find calls read with the path at which a file of the identity is.
+// find calls read with a file's current path, preferring a committed change.
 func (s *Store) find(name string, read func(path string) error) error {
 	err := read(filepath.Join(s.dir, changeDir, name))
 	if errors.Is(err, fs.ErrNotExist) {

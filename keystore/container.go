@@ -13,11 +13,11 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// A container is a file sealed under a passphrase: one line of canonical JSON,
-// the head, then the content in chunks. Each chunk is the length of its sealed
-// form in 4 bytes, the greatest first, and that form, bound to the head, to its
-// number and to whether it is the last. So none can be changed, moved, left out
-// or added, and the end cannot be cut off.
+// A container is a file encrypted with a passphrase. It starts with a header,
+// one line of canonical JSON, followed by chunks. Each chunk is a 4-byte
+// big-endian length and a ciphertext that also authenticates the header, the
+// chunk number and whether it is the last chunk. Changing, reordering, adding or
+// removing chunks is therefore detected.
 const (
 	chunkBytes     = 64 << 10
 	sealedOverhead = suite.GCMNonceBytes + suite.GCMTagBytes
@@ -25,11 +25,11 @@ const (
 	chunkLabel     = "ace/container/1"
 )
 
-// ErrNoBackup is in the chain of the error, storage_failed, of a file that does not
-// begin as a backup.
+// ErrNoBackup is wrapped, with code storage_failed, when a file does not start
+// with a valid backup header.
 var ErrNoBackup = errors.New("this is no backup of an identity")
 
-// containerHead is what a container says openly of itself.
+// containerHead is a container's unencrypted header.
 type containerHead struct {
 	kind      string
 	aceID     string
@@ -64,7 +64,7 @@ func decodeHead(line []byte, kind string) (h containerHead, err error) {
 	h.aceID, h.createdAt = r.ACEID("aceId"), r.Int("createdAt")
 	kdf := r.Object("kdf")
 	h.cost, h.salt = readCost(kdf)
-	_ = kdf.Close() // the error is r's as well
+	_ = kdf.Close() // r.Close reports the same error
 	if err := r.Close(); err != nil {
 		return h, err
 	}
@@ -74,7 +74,7 @@ func decodeHead(line []byte, kind string) (h containerHead, err error) {
 	return h, nil
 }
 
-// chunk is the name of a chunk, to which it is bound.
+// chunk returns the additional authenticated data of chunk n.
 func chunk(head string, n int64, last bool) []byte {
 	end := ""
 	if last {
@@ -138,27 +138,27 @@ func (c *containerWriter) Close() error {
 	return c.flush(true)
 }
 
-// containerReader opens a container, chunk by chunk. What it returns is
-// authentic; that nothing is missing is known with the io.EOF.
+// containerReader decrypts a container chunk by chunk. The data it returns is
+// authentic, but is known to be complete only at io.EOF.
 type containerReader struct {
 	r     *bufio.Reader
 	head  containerHead
 	key   []byte
 	bound string // hex digest of the head
 	n     int64
-	rest  []byte // of the chunk being read
+	rest  []byte // unread part of the current chunk
 	ended bool
 }
 
-// openContainer reads the head and derives the key. Codes: storage_failed for
-// what is no container of the kind, identity_unavailable.
+// openContainer reads the header and derives the key. Codes: storage_failed if
+// the input is not a container of this kind, identity_unavailable.
 func openContainer(r io.Reader, kind string, passphrase []byte) (*containerReader, error) {
 	c := &containerReader{r: bufio.NewReaderSize(r, headLimit)}
 	line, err := c.r.ReadSlice('\n')
 	if err != nil {
 		return nil, fault.Wrap(fault.StorageFailed, ErrNoBackup)
 	}
-	line = bytes.Clone(line) // the buffer is read into again
+	line = bytes.Clone(line) // the reader reuses its buffer
 	if c.head, err = decodeHead(line, kind); err != nil {
 		return nil, fault.Wrap(fault.StorageFailed, fmt.Errorf("%w: %w", ErrNoBackup, err))
 	}

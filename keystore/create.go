@@ -14,32 +14,32 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// CreateOptions says where a new identity goes and what protects it.
+// CreateOptions configures [Create].
 type CreateOptions struct {
-	// Dir is the folder of the identity. It must not exist; its parent is
-	// made if need be.
+	// Dir is the identity's folder. It must not exist. Its parent is created if
+	// necessary and must have mode 0700.
 	Dir string
-	// NextRootPath is the file for the next root, outside Dir. It must not
-	// exist; its folder is made if need be.
+	// NextRootPath is the file for the next root (the recovery key). It must be
+	// outside Dir and must not exist. Its folder is created if necessary.
 	NextRootPath string
-	// Passphrase seals root.key and agent.key, NextPassphrase the next
-	// root. nil leaves the file unsealed.
+	// Passphrase encrypts root.key and agent.key, and NextPassphrase encrypts the
+	// next root. nil leaves the files unencrypted.
 	Passphrase, NextPassphrase []byte
-	// Lifetime is that of the signing key in seconds, at most
-	// MAX_SIGNING_KEY_LIFETIME.
+	// Lifetime is the signing key's lifetime in seconds, from 1 to
+	// [wire.MaxSigningKeyLifetime].
 	Lifetime int64
-	// Files are more files of the folder, by name, that have to appear
-	// together with the keys.
+	// Files holds additional files, by name, to create atomically with the keys.
 	Files map[string][]byte
-	// Command is what the lock tells another process.
+	// Command describes the caller to processes that find the lock busy.
 	Command string
 }
 
-// Create makes an identity at now: a root, a next root, a signing key and a
-// vault key, and the log icp, dlg. The next root is durable before anything
-// else, and the folder appears whole or not at all. Create never replaces
-// anything. Codes: invalid_argument, lock_busy, storage_failed,
-// identity_unavailable.
+// Create generates an identity: a root, a next root, a signing key, a vault key,
+// and a log with the events icp and dlg. It first writes the next root durably,
+// then creates the folder atomically. It never overwrites an existing identity
+// or next root.
+//
+// Codes: invalid_argument, lock_busy, storage_failed, identity_unavailable.
 func Create(o CreateOptions, now int64) (*Store, error) {
 	return o.create(now, func() (*newKeys, error) { return generate(now, o.Lifetime) })
 }
@@ -74,18 +74,18 @@ func (o CreateOptions) create(now int64, generate func() (*newKeys, error)) (*St
 	}
 	if err := keys.writeDir(o); err != nil {
 		if _, made := os.Lstat(o.Dir); errors.Is(made, fs.ErrNotExist) {
-			os.Remove(o.NextRootPath) // it commits to an identity that was not made
+			os.Remove(o.NextRootPath) // its identity was never created
 		}
 		return nil, err
 	}
 	return Open(o.Dir)
 }
 
-// unfinished begins the names of the folders that writeDir fills.
+// unfinished is the name prefix of temporary identity folders.
 const unfinished = ".new-"
 
-// removeUnfinished removes what a Create left that was killed. The caller holds
-// the lock, so no other Create is at work.
+// removeUnfinished deletes folders left by an interrupted Create. The caller
+// holds the lock, so no other Create is running.
 func removeUnfinished(parent string) error {
 	entries, err := os.ReadDir(parent)
 	for _, e := range entries {
@@ -106,7 +106,7 @@ func (o CreateOptions) check() error {
 	return checkApart(o.Dir, o.NextRootPath)
 }
 
-// checkApart refuses a next root that would lie beside the root.
+// checkApart refuses a next-root path inside the identity's folder.
 func checkApart(dir, nextRootPath string) error {
 	rel, err := filepath.Rel(dir, nextRootPath)
 	if err == nil && filepath.IsLocal(rel) {

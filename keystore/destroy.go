@@ -16,28 +16,31 @@ import (
 	"github.com/ace-toolkit/ace/internal/failpoint"
 )
 
-// ErrDestroyed is in the chain of the error with which a destroyed identity does
-// not open.
+// ErrDestroyed is wrapped by the error from opening or signing with a destroyed
+// identity.
 var ErrDestroyed = errors.New("the identity was destroyed")
 
-// Tombstone is what is left of a destroyed identity, beside its public log. It
-// keeps the name taken, and says up to which seq the keys have signed: no event
-// of such a seq is ever to be signed again (01#rotation-and-recovery).
+// Tombstone is the record that remains, along with the public log, after
+// [Store.Destroy]. It reserves the local name and records the last signed event,
+// because no sequence number may be signed twice (01#rotation-and-recovery).
 type Tombstone struct {
 	ACEID       string
-	Seq         int64  // of the last event
-	LastHash    string // hex hash of it
+	Seq         int64  // sequence number of the last event
+	LastHash    string // hex hash of that event
 	DestroyedAt int64  // Unix seconds
 }
 
 const tombstoneFile = "destroyed.json"
 
-// Destroy ends the identity at now: its keys are overwritten and all files of
-// its folder are removed, except the log and a tombstone. From the moment that
-// the tombstone is on disk the identity does not open any more; what a kill
-// leaves is erased by the next [Open]. Next roots are not in the folder and
-// stay. Overwriting is all that a program can do: a disk may keep older copies
-// of what it was given. Codes: lock_busy, storage_failed, identity_unavailable.
+// Destroy overwrites the identity's keys and deletes everything in its folder
+// except the log, the lock file and a new [Tombstone]. Once the tombstone is
+// written, the identity cannot be opened. If Destroy is interrupted, the next
+// [Open] erases the rest.
+//
+// Next-root files are outside the folder and are not deleted. The disk may
+// retain copies of overwritten data.
+//
+// Codes: lock_busy, storage_failed, identity_unavailable.
 func (s *Store) Destroy(command string, now int64) (t Tombstone, err error) {
 	lock, err := s.Lock(command, now)
 	if err != nil {
@@ -92,10 +95,12 @@ func ReadTombstone(dir string) (t Tombstone, ok bool, err error) {
 	return t, true, fault.Wrapf(fault.StorageFailed, r.Close(), "%s", path)
 }
 
-// DestroyedLog returns what is left, below a folder of identities, of the log of
-// one that was destroyed there, the longest where it was more than once, and nil
-// where it never was. What its keys have signed is not signed anew
-// (01#rotation-and-recovery). Code: storage_failed, and those of [Store.Log].
+// DestroyedLog returns the log of a destroyed identity in parent, the folder of
+// all identities. It returns the longest log if there are several, and nil if
+// there is none. Use it to avoid signing a sequence number twice
+// (01#rotation-and-recovery).
+//
+// Code: storage_failed, and those of [Store.Log].
 func DestroyedLog(parent, aceID string, now int64) (longest *kel.State, err error) {
 	entries, err := os.ReadDir(parent)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -127,8 +132,8 @@ func DestroyedLog(parent, aceID string, now int64) (longest *kel.State, err erro
 	return longest, nil
 }
 
-// refuseDestroyed refuses a destroyed identity, after erasing what a kill left of
-// it.
+// refuseDestroyed fails if the identity was destroyed, after erasing any files
+// left by an interrupted Destroy.
 func refuseDestroyed(dir string) error {
 	t, destroyed, err := ReadTombstone(dir)
 	if err != nil || !destroyed {
@@ -161,10 +166,10 @@ func eraseLeft(dir string, t Tombstone) error {
 // process may be about to take it.
 var kept = [...]string{logFile, tombstoneFile, lockFile}
 
-// Outlives reports whether a file of the folder is there after [Store.Destroy].
+// Outlives reports whether [Store.Destroy] keeps the file with the given name.
 func Outlives(name string) bool { return slices.Contains(kept[:], name) }
 
-// eraseAll removes what is in the folder but the files that are kept, keys first.
+// eraseAll erases everything in the folder except the kept files, keys first.
 func eraseAll(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -189,8 +194,8 @@ func eraseAll(dir string) error {
 	return ownerfile.SyncDir(dir)
 }
 
-// erase removes a file or a folder. What is short enough to be a key file is
-// overwritten first.
+// erase removes a file or folder. It first overwrites every file small enough to
+// be a key file.
 func erase(path string) error {
 	err := filepath.WalkDir(path, func(path string, e fs.DirEntry, err error) error {
 		if err != nil || !e.Type().IsRegular() {

@@ -1,20 +1,70 @@
-// Package keystore keeps the secrets of one identity in files that only the
-// owner can read.
+// Package keystore stores the keys of an ACE identity in files that only their
+// owner can read, optionally encrypted with a passphrase.
 //
-// The folder of an identity holds kel.json (its key event log), root.key (the
-// root seed) and agent.key (the signing seed and the vault key, all that a
-// running endpoint needs). The next root is not in that folder: it is a file
-// of its own at a path the owner chooses, because it has to be kept apart from
-// the root (01#rotation-and-recovery).
+// # Getting started
 //
-// [Create] makes an identity, [Open] finds it again and [Store.Unlock] gives
-// an endpoint what it signs with. [Store.Delegate], [Store.Rotate] and
-// [Store.Recover] append to the log and replace keys, all files or none,
-// whenever the process dies. A key file is sealed under a passphrase when
-// there is one; the parameters of the derivation stand in the file.
+// Call [Create] once to generate an identity, and [Open] on later runs.
+// [Store.Unlock] loads the keys that an endpoint needs: pass its Identity and
+// Vault as Identity and VaultKey in [github.com/ace-toolkit/ace/core.Config].
+// Call [Unlocked.Destroy] after closing the endpoint.
 //
-// Codes: identity_unavailable for a key that is missing, does not open or does
-// not belong to the log, storage_failed for a file that cannot be read or
-// trusted, lock_busy for a store that another process is changing, and
-// invalid_argument for what the caller asks wrongly.
+// # Keys and files
+//
+// Each identity has its own folder, with mode 0700 and files of mode 0600:
+//
+//   - kel.json is the key event log, the public, signed history of the keys.
+//     Its events are icp (inception), dlg (new signing key) and rot (new root).
+//   - root.key holds the root key, which signs log events.
+//   - agent.key holds all that a running endpoint needs: the signing key, which
+//     signs messages and expires, and the vault key, which encrypts secrets in
+//     the endpoint's store.
+//
+// The next root is the recovery key. It can replace the root, even a stolen one,
+// so it must be stored separately (01#rotation-and-recovery). Its file is outside
+// the folder, at a path that the owner chooses, and is never part of a backup.
+//
+// Key files are JSON text. With a passphrase, the keys are encrypted with
+// AES-256-GCM under a key derived by scrypt, whose parameters are in the file.
+//
+// # Replacing keys
+//
+//   - [Store.Delegate] replaces the signing key, for example before it expires.
+//   - [Store.Rotate] uses the next root to replace the root, the next root and
+//     the signing key.
+//   - [Store.Recover] does the same and discards events signed by a stolen root.
+//   - [CreateRecovered] rebuilds a lost folder from the next root and the log.
+//
+// This package makes no network requests. After replacing keys, unlock the store
+// again, open a new endpoint and publish the new log.
+//
+// # Backups
+//
+// [Store.Backup] writes an encrypted binary file, [ReadBackup] verifies one, and
+// [Restore] recreates the identity from it.
+//
+// # Common parameters
+//
+// now is the current time in Unix seconds. command describes the caller to other
+// processes that find a lock busy. A nil passphrase means no encryption; an empty,
+// non-nil one cannot be set. A reference such as 01#pinning names a chapter and
+// section of the ACE specification.
+//
+// # Concurrency and crashes
+//
+// Several goroutines and processes may use the same [Store]. Key changes hold a
+// file lock and fail immediately with lock_busy if it is taken. They are atomic:
+// a crash leaves either the old log and keys or the new ones. After a change to
+// the log, keys unlocked earlier refuse to sign, with [ErrReplaced].
+//
+// # Errors
+//
+// Errors carry a [fault.Code], which errors.Is matches:
+//
+//   - identity_unavailable: a key is missing, cannot be decrypted, or does not
+//     match the log.
+//   - storage_failed: a file cannot be read or written, is malformed, or is
+//     accessible to other users.
+//   - lock_busy: another process is changing the identity.
+//   - kel_conflict: a recovery or restore conflicts with a known log.
+//   - invalid_argument: an argument is invalid.
 package keystore

@@ -22,8 +22,8 @@ const (
 	kindAgent    = "agent"     // the signing seed, then the vault key
 )
 
-// The cost of new key files is about a third of a second and 128 MiB. The floor
-// and the ceiling bound what a file may ask for.
+// Deriving the key of a new file takes about a third of a second and 128 MiB.
+// The minimum and maximum limit the parameters accepted from a file.
 const (
 	scryptN    = 1 << 17
 	scryptR    = 8
@@ -67,9 +67,8 @@ func readCost(r *wire.Reader) (c cost, salt []byte) {
 	return c, salt
 }
 
-// sealKeyFile returns the text of a key file that holds the given seeds of the
-// identity. Without a passphrase the seeds stand in it as they are, and the
-// mode of the file is all that protects them.
+// sealKeyFile encodes seeds as a key file. Without a passphrase they are not
+// encrypted, and only the file mode protects them.
 func sealKeyFile(kind, aceID string, passphrase []byte, seeds ...*suite.Seed) ([]byte, error) {
 	secret := join(seeds)
 	defer clear(secret)
@@ -106,10 +105,10 @@ func join(seeds []*suite.Seed) []byte {
 	return secret
 }
 
-// keyFile is a parsed key file, still sealed if it has a derivation.
+// keyFile is a parsed key file that has not been decrypted.
 type keyFile struct {
 	aceID  string
-	head   []byte // canonical, without the secret: authenticated with it
+	head   []byte // canonical JSON without the secret; the additional authenticated data
 	sealed []byte
 	plain  []byte
 	cost   cost
@@ -151,7 +150,7 @@ func parseKeyFile(v wire.Value, kind string) (*keyFile, error) {
 	}
 	kdf := r.Object("kdf")
 	k.cost, k.salt = readCost(kdf)
-	_ = kdf.Close() // the error is r's as well
+	_ = kdf.Close() // r.Close reports the same error
 	k.sealed = r.Base64("sealed", 1, 4*suite.SeedBytes)
 	k.head = v.Without("sealed").Canonical()
 	return k, r.Close()
@@ -159,8 +158,8 @@ func parseKeyFile(v wire.Value, kind string) (*keyFile, error) {
 
 func (k *keyFile) encrypted() bool { return k.sealed != nil }
 
-// errPassphrase does not tell a wrong passphrase from a damaged file, because
-// nothing before the authentication of the whole file could.
+// errPassphrase covers both a wrong passphrase and a damaged file, because
+// authenticated decryption cannot distinguish them.
 var errPassphrase = errors.New("the passphrase is wrong or the key file is damaged")
 
 // open returns the count seeds of the file.

@@ -10,9 +10,10 @@ import (
 	"github.com/ace-toolkit/ace/core/suite"
 )
 
-// NextRootInfo tells what can be told of a next-root file without opening it:
-// whose it is, and whether a passphrase seals it. Codes: identity_unavailable
-// when there is none, storage_failed.
+// NextRootInfo returns the identity that a next-root file names and whether the
+// file is encrypted. It needs no passphrase.
+//
+// Codes: identity_unavailable if the file does not exist, storage_failed.
 func NextRootInfo(path string) (aceID string, encrypted bool, err error) {
 	k, err := readNextRoot(path)
 	if err != nil {
@@ -22,8 +23,10 @@ func NextRootInfo(path string) (aceID string, encrypted bool, err error) {
 	return k.aceID, k.encrypted(), nil
 }
 
-// NextRoot opens a next-root file and checks that the log commits to it. The
-// caller destroys the seed. Codes: identity_unavailable, storage_failed.
+// NextRoot loads a next-root file (the recovery key) and checks that log commits
+// to it. The caller must destroy the seed.
+//
+// Codes: identity_unavailable, storage_failed.
 func NextRoot(path string, log *kel.State, passphrase []byte) (*suite.Seed, error) {
 	k, err := readNextRoot(path)
 	if err != nil {
@@ -52,8 +55,8 @@ func readNextRoot(path string) (*keyFile, error) {
 	return k, err
 }
 
-// checkNextRoot tells a next root that was used from one that never was the
-// log's.
+// checkNextRoot checks that log commits to seed. Its error distinguishes a key
+// that was already used from an unrelated one.
 func checkNextRoot(path string, log *kel.State, seed *suite.Seed) error {
 	if commitment(seed) == log.Next() {
 		return nil

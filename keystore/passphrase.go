@@ -7,11 +7,12 @@ import (
 	"github.com/ace-toolkit/ace/core/suite"
 )
 
-// ChangePassphrase seals root.key and agent.key under another passphrase, nil
-// for none on either side. A crash at any instant leaves both files under the
-// one or both under the other. What is written is opened once before it holds. A
-// next root keeps its own passphrase, see [ChangeNextRootPassphrase]. Codes:
-// invalid_argument, lock_busy, identity_unavailable, storage_failed.
+// ChangePassphrase re-encrypts root.key and agent.key. Either passphrase may be
+// nil, meaning no encryption. The new files are checked by decrypting them and
+// are then installed atomically. The next root has its own passphrase; see
+// [ChangeNextRootPassphrase].
+//
+// Codes: invalid_argument, lock_busy, identity_unavailable, storage_failed.
 func (s *Store) ChangePassphrase(old, fresh []byte, command string, now int64) error {
 	if fresh != nil && len(fresh) == 0 {
 		return fault.New(fault.InvalidArgument, "the passphrase is empty")
@@ -48,8 +49,7 @@ func (s *Store) ChangePassphrase(old, fresh []byte, command string, now int64) e
 	return nil
 }
 
-// reseal returns the text of a key file, which it opens to see that it holds the
-// seeds.
+// reseal encodes a key file and checks that it decrypts to the same seeds.
 func reseal(name, kind, aceID string, passphrase []byte, seeds []*suite.Seed) ([]byte, error) {
 	text, err := sealKeyFile(kind, aceID, passphrase, seeds...)
 	if err != nil {
@@ -72,10 +72,11 @@ func reseal(name, kind, aceID string, passphrase []byte, seeds []*suite.Seed) ([
 	return text, nil
 }
 
-// ChangeNextRootPassphrase seals a next root under another passphrase, nil for
-// none on either side, after checking that the log commits to it. The file is
-// replaced atomically. Codes: invalid_argument, identity_unavailable,
-// storage_failed.
+// ChangeNextRootPassphrase checks that log commits to a next-root file, then
+// atomically replaces the file with a re-encrypted one. Either passphrase may be
+// nil, meaning no encryption.
+//
+// Codes: invalid_argument, identity_unavailable, storage_failed.
 func ChangeNextRootPassphrase(path string, log *kel.State, old, fresh []byte) error {
 	if fresh != nil && len(fresh) == 0 {
 		return fault.New(fault.InvalidArgument, "the passphrase is empty")

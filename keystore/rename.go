@@ -10,9 +10,11 @@ import (
 	"github.com/ace-toolkit/ace/core/ownerfile"
 )
 
-// Rename gives the folder of an identity another name beside it. Codes:
-// invalid_argument for a name that is taken, identity_unavailable, lock_busy,
-// storage_failed.
+// Rename renames an identity's folder. from and to are paths with the same
+// parent.
+//
+// Codes: invalid_argument for a name that is taken, identity_unavailable,
+// lock_busy, storage_failed.
 func Rename(from, to, command string, now int64) (renamed *Store, err error) {
 	s, err := Open(from)
 	if err != nil {
@@ -41,13 +43,12 @@ func Rename(from, to, command string, now int64) (renamed *Store, err error) {
 	return Open(to)
 }
 
-// lockNames takes the lock under which names are given in a folder of
-// identities.
+// lockNames acquires the lock for creating and renaming identities in parent.
 func lockNames(parent, command string, now int64) (*ownerfile.Lock, error) {
 	return ownerfile.Acquire(filepath.Join(parent, ".create.lock"), command, now)
 }
 
-// checkFree refuses a folder that is there. The caller holds the lock of names.
+// checkFree fails if dir exists. The caller holds the lock from lockNames.
 func checkFree(dir string) error {
 	if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return fault.New(fault.InvalidArgument, "%s exists already; an identity is never replaced", dir)

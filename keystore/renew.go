@@ -12,41 +12,42 @@ import (
 	"github.com/ace-toolkit/ace/internal/failpoint"
 )
 
-// Renewal says how the keys of an identity are replaced.
+// Renewal configures the replacement of the signing key.
 type Renewal struct {
-	// After is the hash of the last event that the caller has seen. A log that
-	// ends elsewhere by now is left alone.
+	// After is the LastHash of the log that the caller read. If the log has
+	// changed since, the operation fails with [ErrLogChanged].
 	After string
-	// Passphrase opens the keys of the folder and seals the new ones, nil for
-	// none.
+	// Passphrase decrypts the current keys and encrypts the new ones, or is nil.
 	Passphrase []byte
-	// NotAfter ends the new signing key, in Unix seconds.
+	// NotAfter is when the new signing key expires, in Unix seconds.
 	NotAfter int64
-	// Files returns more files of the folder, by name, that change together with
-	// the keys. It is called under the lock, so that it may read what is there. Nil:
-	// there are none.
+	// Files, if not nil, returns additional files, by name, to replace atomically
+	// with the keys. It runs under the lock, so it can safely read the current
+	// files.
 	Files func() (map[string][]byte, error)
-	// Command is what the lock tells another process.
+	// Command describes the caller to processes that find the lock busy.
 	Command string
 }
 
 // Rotation is a Renewal that replaces the root as well.
 type Rotation struct {
 	Renewal
-	// NextRoot is the key that the log commits to (see [NextRoot]).
+	// NextRoot is the current recovery key, as returned by [NextRoot]. The
+	// operation may destroy this seed, even if it fails.
 	NextRoot *suite.Seed
-	// NextRootPath is the file for the new next root, outside the folder. It
-	// must not exist; its own folder is made if need be.
+	// NextRootPath is the file for the new next root. It must be outside the
+	// identity's folder and must not exist. Its folder is created if necessary.
 	NextRootPath string
-	// NextPassphrase seals the new next root, nil for none.
+	// NextPassphrase encrypts the new next root, or is nil.
 	NextPassphrase []byte
 }
 
-// Delegate replaces the signing key (01#rotation-and-recovery): it appends a
-// dlg at max(now, ts of the last event) and returns the log, which is durable
-// with its keys and not yet published. Killed at any instant, it leaves the old
-// log and keys or the new ones. Codes: invalid_argument (times, no room),
-// identity_unavailable, lock_busy ([ErrLogChanged] too), storage_failed.
+// Delegate atomically replaces the signing key (01#rotation-and-recovery). It
+// appends a dlg event dated now, or at the last event's time if that is later.
+// The returned log and its keys are stored durably but not yet published.
+//
+// Codes: invalid_argument for invalid times or a full log, identity_unavailable,
+// lock_busy (including [ErrLogChanged]), storage_failed.
 func (s *Store) Delegate(r Renewal, now int64) (*kel.State, error) {
 	if err := s.checkRestored(); err != nil {
 		return nil, err
@@ -62,10 +63,12 @@ func (s *Store) Delegate(r Renewal, now int64) (*kel.State, error) {
 	})
 }
 
-// Rotate makes the next root the root, commits to a new one and delegates a new
-// signing key: rot, dlg (01#rotation-and-recovery). The new next root is
-// durable before the log, and the old root is erased after it. It needs no
-// root. Codes as [Store.Delegate].
+// Rotate promotes the next root to root and generates a new next root and
+// signing key, appending the events rot and dlg (01#rotation-and-recovery). It
+// does not need the old root. The new next root is stored durably before the log
+// changes, and the old root is erased afterwards.
+//
+// Codes: as for [Store.Delegate].
 func (s *Store) Rotate(r Rotation, now int64) (*kel.State, error) {
 	if err := s.checkRestored(); err != nil {
 		return nil, err
@@ -75,13 +78,16 @@ func (s *Store) Rotate(r Rotation, now int64) (*kel.State, error) {
 	})
 }
 
-// Recover is Rotate at the start of the root epoch of seen, a verified log of
-// the identity that may have more or other events of this epoch than the one
-// on disk: a thief of the root has appended them. It is refused where the two
-// differ before that, with kel_conflict.
+// Recover regains control of an identity whose root was stolen. It is like
+// [Store.Rotate], but continues from the event that established the current root
+// and discards the events after it. seen is a verified log of the identity, such
+// as the relay's, and may contain the thief's events.
 //
-// It is also how an identity goes on that was restored from a backup and lacks
-// events that another installation has signed: see [Store.Restored].
+// Recover also lets a restored identity continue when its backup lacks events
+// that another installation signed; see [Store.Restored].
+//
+// Codes: kel_conflict if seen does not contain the event that established the
+// local log's root, and those of Rotate.
 func (s *Store) Recover(r Rotation, seen *kel.State, now int64) (*kel.State, error) {
 	log, err := s.rotate(r, now, func(log *kel.State, root *suite.SigningKey, next string) (*kel.State, error) {
 		start := log.EpochStart()
@@ -100,8 +106,8 @@ func recoverFrom(log *kel.State, root *suite.SigningKey, next string, now int64)
 	return log.Recover(root, next, recoveryTime(log, now))
 }
 
-// recoveryTime returns the ts of a recovery: the events that it drops do not
-// count.
+// recoveryTime returns the timestamp for a recovery, ignoring the events that it
+// discards.
 func recoveryTime(log *kel.State, now int64) int64 {
 	return max(now, log.Events()[log.EpochStart()].TS)
 }
@@ -134,7 +140,8 @@ func (r Rotation) check(dir string) error {
 	return checkApart(dir, r.NextRootPath)
 }
 
-// succeed appends a rot with the given function, and a dlg at its time.
+// succeed appends a rot event using rotate, then a dlg event with the same
+// timestamp.
 func (k *newKeys) succeed(rotate func(root *suite.SigningKey, next string) (*kel.State, error), notAfter int64) (*kel.State, error) {
 	root := suite.NewSigningKey(k.root)
 	defer root.Destroy()
@@ -157,12 +164,12 @@ func (r Renewal) files(keys *newKeys) (map[string][]byte, error) {
 	return keys.files(r.Passphrase, more)
 }
 
-// ErrLogChanged is in the chain of the error, lock_busy, of a change of keys that
-// was planned on a log to which another process has appended since.
+// ErrLogChanged is wrapped, with code lock_busy, when the log no longer ends at
+// Renewal.After because another process has changed it.
 var ErrLogChanged = errors.New("the log of the identity has changed meanwhile")
 
-// renew replaces the signing key under the lock. Of the keys that sign is given
-// it takes the log, and the root where sign sets one; the vault key stays.
+// renew replaces the signing key under the lock and keeps the vault key. sign
+// must set the new log in the keys it is given, and may set a new root.
 func (s *Store) renew(r Renewal, now int64, sign func(*kel.State, *newKeys, *change) error) (*kel.State, error) {
 	lock, err := s.Lock(r.Command, now)
 	if err != nil {
@@ -202,15 +209,15 @@ func (s *Store) renew(r Renewal, now int64, sign func(*kel.State, *newKeys, *cha
 	return keys.log, nil
 }
 
-// abandoned removes what a failed change has written, unless it holds. What
-// cannot be removed now is removed by the next holder of the lock.
+// abandoned rolls back an uncommitted change and returns err. The next lock
+// holder removes anything left over.
 func (s *Store) abandoned(err error) error {
 	_ = s.abandon()
 	return err
 }
 
-// files returns the texts of the folder's files, with those given. The root is
-// among them if there is one.
+// files returns the contents of the log and key files, plus more. It includes
+// root.key only if k has a root.
 func (k *newKeys) files(passphrase []byte, more map[string][]byte) (map[string][]byte, error) {
 	files := maps.Clone(more)
 	if files == nil {
@@ -233,10 +240,10 @@ func clearKeys(files map[string][]byte) {
 	clear(files[agentFile])
 }
 
-// CreateRecovered makes the folder of an identity of which nothing is left on
-// this machine but its next root and a verified log: the log continues at the
-// start of its root epoch with rot, dlg (01#rotation-and-recovery). The vault
-// key is new. Options and codes are those of [Create].
+// CreateRecovered rebuilds a lost identity folder from its next root and a
+// verified log. It appends rot and dlg events as [Store.Recover] does
+// (01#rotation-and-recovery). The vault key is new, so it cannot decrypt an old
+// endpoint store. Options and codes are as for [Create].
 func CreateRecovered(o CreateOptions, seen *kel.State, nextRoot *suite.Seed, now int64) (*Store, error) {
 	notAfter := recoveryTime(seen, now) + o.Lifetime
 	return o.create(now, func() (*newKeys, error) {

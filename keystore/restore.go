@@ -14,24 +14,27 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// RestoreOptions say where a backup is restored to.
+// RestoreOptions configures [Restore].
 type RestoreOptions struct {
 	// Dir is the folder of the identity. It must not exist.
 	Dir        string
-	Passphrase []byte // of the backup
-	Command    string
-	// Check looks at what was read before it gets its name. store is the file
-	// with the copy of the endpoint's store, "" when there is none. It answers
-	// true where somebody else may know of events that the log in the backup
-	// lacks: the identity then signs none before [Store.ConfirmRestored].
+	Passphrase []byte // the backup's passphrase
+	Command    string // describes the caller to processes that find the lock busy
+	// Check is required. It inspects the backup before the identity is created,
+	// and can return an error to cancel. store is the path of the unpacked
+	// endpoint store, or "". Check returns true if events may exist that the
+	// backup lacks. The identity then refuses to delegate or rotate until
+	// [Store.ConfirmRestored] is called.
 	Check func(c *BackupContents, store string) (unsettled bool, err error)
 }
 
-// Restore makes an identity of a backup at now. It appears whole or not at all,
-// and never beside another installation of itself in the same folder of
-// identities, nor where one was destroyed that had signed more: two would sign
-// different events for one seq (01#rotation-and-recovery). Codes:
-// invalid_argument, kel_conflict, lock_busy, identity_unavailable,
+// Restore atomically recreates an identity from a backup. It refuses if the
+// parent folder already contains the identity, or a destroyed copy with events
+// that the backup lacks. Two copies could sign different events with the same
+// sequence number (01#rotation-and-recovery). The returned contents are already
+// destroyed; only their metadata and log are usable.
+//
+// Codes: invalid_argument, kel_conflict, lock_busy, identity_unavailable,
 // storage_failed, and those of Check.
 func Restore(backup io.Reader, o RestoreOptions, now int64) (*Store, *BackupContents, error) {
 	parent := filepath.Dir(o.Dir)
@@ -76,8 +79,8 @@ func Restore(backup io.Reader, o RestoreOptions, now int64) (*Store, *BackupCont
 	return s, c, err
 }
 
-// unpack writes the files of a backup into a folder, and returns which of them is
-// the copy of the endpoint's store, "" for none.
+// unpack extracts a backup into dir and returns the path of the endpoint store,
+// or "".
 func (o RestoreOptions) unpack(backup io.Reader, dir string, now int64) (c *BackupContents, store string, err error) {
 	store = filepath.Join(dir, storeFile)
 	f, err := os.OpenFile(store, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
@@ -108,7 +111,8 @@ func (o RestoreOptions) unpack(backup io.Reader, dir string, now int64) (c *Back
 	return c, store, nil
 }
 
-// refuseTwins refuses to restore beside the same identity.
+// refuseTwins fails if parent contains the same identity, or a destroyed copy
+// with events that the backup lacks.
 func refuseTwins(parent string, c *BackupContents, now int64) error {
 	entries, err := os.ReadDir(parent)
 	if err != nil {
@@ -158,8 +162,9 @@ func encodeRestored(backupAt, now int64) []byte {
 	).Canonical(), '\n')
 }
 
-// Restored reports whether the identity was restored from a backup and its log
-// has not been compared with its relay's since, and when the backup was made.
+// Restored reports whether the identity was restored and its log still has to be
+// compared with the relay's. If so, backupAt is when the backup was created.
+//
 // Code: storage_failed.
 func (s *Store) Restored() (backupAt int64, pending bool, err error) {
 	path := filepath.Join(s.dir, restoredFile)
@@ -179,8 +184,10 @@ func (s *Store) Restored() (backupAt int64, pending bool, err error) {
 	return backupAt, true, fault.Wrapf(fault.StorageFailed, r.Close(), "%s", path)
 }
 
-// ConfirmRestored lets a restored identity sign events again: nobody knows of
-// events that its log lacks. Code: storage_failed.
+// ConfirmRestored allows a restored identity to sign log events again. Call it
+// after confirming that no newer events exist, for example with core.CompareLog.
+//
+// Code: storage_failed.
 func (s *Store) ConfirmRestored() error {
 	err := os.Remove(filepath.Join(s.dir, restoredFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -192,8 +199,8 @@ func (s *Store) ConfirmRestored() error {
 	return ownerfile.SyncDir(s.dir)
 }
 
-// ErrUnsettled is in the chain of the error, identity_unavailable, of an event that
-// a restored identity was to sign too early.
+// ErrUnsettled is wrapped, with code identity_unavailable, when a restored
+// identity is asked to sign a log event before [Store.ConfirmRestored].
 var ErrUnsettled = errors.New("was restored from a backup, and its log has not been compared with its relay's yet")
 
 // checkRestored refuses to sign an event while another installation may have

@@ -12,21 +12,20 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// ErrReplaced is in the chain of the error of a signature that an unlocked
-// identity refuses because another process has delegated to a new key.
+// ErrReplaced is wrapped by the error from signing with a key that was replaced
+// after it was unlocked. Call [Store.Unlock] again.
 var ErrReplaced = errors.New("another process has replaced the signing key")
 
-// signer is a kel.Signer over a key held in memory. Before each signature it
-// looks whether the log on disk is still the one that the key was unlocked
-// under (01#operational-signatures: the key is that of the current
-// delegation): another process may have delegated to a new key meanwhile.
+// signer is a kel.Signer for a key in memory. Only the currently delegated key
+// may sign (01#operational-signatures), so before each signature it checks that
+// no other process has changed the log.
 type signer struct {
 	key   *suite.SigningKey
 	store *Store
 	log   *kel.State
 
 	mu   sync.Mutex
-	seen os.FileInfo // the file of the log when it was last read; guarded by mu
+	seen os.FileInfo // the log file as last read; guarded by mu
 }
 
 func (s *signer) PublicKey() []byte { return s.key.PublicKey() }
@@ -38,8 +37,9 @@ func (s *signer) Sign(message []byte, context string) ([]byte, error) {
 	return s.key.Sign(message, context)
 }
 
-// checkCurrent costs a look at the file unless it was replaced, and one at where
-// a tombstone would be. Code: identity_unavailable.
+// checkCurrent checks that the identity is not destroyed and its log is
+// unchanged. It costs only stat calls unless the log file was replaced. Code:
+// identity_unavailable.
 func (s *signer) checkCurrent() error {
 	if s.store.has(tombstoneFile) {
 		return fault.Wrap(fault.IdentityUnavailable, ErrDestroyed)
@@ -66,8 +66,7 @@ func (s *signer) checkCurrent() error {
 	})
 }
 
-// lastHash returns the hash of the last event of a log that is not verified
-// again.
+// lastHash returns the hash of a log's last event without verifying the log.
 func lastHash(text []byte) (string, bool) {
 	v, err := wire.Parse(text, wire.MaxJSONDepth)
 	if err != nil || len(v.Items()) == 0 {

@@ -23,13 +23,14 @@ const (
 	lockFile  = "identity.lock"
 )
 
-// Store is the folder of one identity.
+// Store gives access to one identity's folder. It holds no keys or open files
+// and does not need to be closed.
 type Store struct {
 	dir string
 }
 
-// List returns the names of the identities below a folder of identities, in
-// order, and none when the folder does not exist. Destroyed ones are left out.
+// List returns the sorted names of the identities in parent, excluding destroyed
+// ones. A missing parent has no identities.
 func List(parent string) ([]string, error) {
 	entries, err := os.ReadDir(parent)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -49,9 +50,12 @@ func List(parent string) ([]string, error) {
 	return names, nil
 }
 
-// Open finds the identity of a folder. It opens no key. Codes:
-// identity_unavailable when there is none or it was destroyed ([ErrDestroyed]),
-// storage_failed when the folder or a file of the identity is open to others.
+// Open returns the identity stored in dir. It checks permissions but loads no
+// keys.
+//
+// Codes: identity_unavailable if there is no identity or it was destroyed
+// ([ErrDestroyed]), storage_failed if other users can access its folder or
+// files.
 func Open(dir string) (*Store, error) {
 	if _, err := os.Stat(filepath.Join(dir, logFile)); errors.Is(err, fs.ErrNotExist) {
 		return nil, fault.New(fault.IdentityUnavailable, "there is no identity in %s", dir)
@@ -70,13 +74,15 @@ func Open(dir string) (*Store, error) {
 	return &Store{dir: dir}, nil
 }
 
-// Dir returns the folder.
+// Dir returns the path of the identity's folder.
 func (s *Store) Dir() string { return s.dir }
 
-// Log reads the identity's key event log and verifies it at
-// t = max(now, ts of its last event), as 01#operational-signatures has a signer
-// do: a clock that is behind takes no identity away. Codes: storage_failed, and
-// identity_unavailable for a log that does not verify.
+// Log reads and verifies the key event log. It verifies at now, or at the last
+// event's time if that is later (01#operational-signatures), so a slow clock
+// does not make the identity unusable.
+//
+// Codes: storage_failed, and identity_unavailable for a log that does not
+// verify.
 func (s *Store) Log(now int64) (*kel.State, error) {
 	var text []byte
 	err := s.find(logFile, func(path string) (err error) {
@@ -99,8 +105,8 @@ func decodeLog(text []byte, now int64) (*kel.State, error) {
 	return log, fault.Wrapf(fault.IdentityUnavailable, err, "%s", logFile)
 }
 
-// lastTime returns the ts that the last event of a log states, 0 for what is no
-// log.
+// lastTime returns the timestamp of a log's last event, or 0 if the log is
+// malformed.
 func lastTime(log wire.Value) int64 {
 	events := log.Items()
 	if len(events) == 0 {
@@ -111,7 +117,7 @@ func lastTime(log wire.Value) int64 {
 	return t
 }
 
-// Encrypted reports whether the keys are sealed under a passphrase.
+// Encrypted reports whether the keys are protected by a passphrase.
 func (s *Store) Encrypted() (bool, error) {
 	k, err := s.keyFile(agentFile, kindAgent)
 	if err != nil {
@@ -121,31 +127,34 @@ func (s *Store) Encrypted() (bool, error) {
 	return k.encrypted(), nil
 }
 
-// Unlocked is what a running endpoint needs of an identity. The root is not
-// part of it.
+// Unlocked holds the keys that a running endpoint needs. It excludes the root
+// key.
 type Unlocked struct {
 	Identity *kel.Identity
-	// Vault seals the prekey seeds in the endpoint's store.
+	// Vault encrypts prekey seeds and message content in the endpoint's store.
 	Vault  *suite.Seed
 	signer *signer
 }
 
-// CheckCurrent fails when the keys are not those of the log on disk any more, with
-// [ErrReplaced] when another process has delegated to a new key. A signature does
-// that by itself, but for one behind the end of the delegation, which comes to no
-// key. Code: identity_unavailable.
+// CheckCurrent checks that the keys still match the log on disk. The error wraps
+// [ErrReplaced] if the signing key was replaced. Signing makes the same check,
+// but an expired key fails before reaching it; use CheckCurrent to find out
+// whether such a key has been renewed.
+//
+// Code: identity_unavailable.
 func (u *Unlocked) CheckCurrent() error { return u.signer.checkCurrent() }
 
-// Destroy clears the keys.
+// Destroy zeroes the keys in memory. It does not change any files.
 func (u *Unlocked) Destroy() {
 	u.signer.key.Destroy()
 	u.Vault.Destroy()
 }
 
-// Unlock opens agent.key with the passphrase, nil for none, and checks that
-// its signing key is the one the log delegates. The key signs for as long as
-// the log on disk stays as it is. Codes: identity_unavailable, storage_failed,
-// and those of [Store.Log].
+// Unlock loads agent.key and checks that its signing key matches the log.
+// passphrase is nil for unencrypted keys. The key can sign only while the log on
+// disk is unchanged. The caller must call [Unlocked.Destroy].
+//
+// Codes: identity_unavailable, storage_failed, and those of [Store.Log].
 func (s *Store) Unlock(passphrase []byte, now int64) (*Unlocked, error) {
 	log, err := s.Log(now)
 	if err != nil {
@@ -178,10 +187,11 @@ func (s *Store) unlock(log *kel.State, passphrase []byte) (*Unlocked, error) {
 	return u, nil
 }
 
-// Root opens root.key for the verbs that append to the log, and checks that it
-// is the log's current root. It refuses a restored identity that was not
-// compared with its relay yet ([Store.Restored]). The caller destroys the key.
-// Codes as Unlock.
+// Root loads the root key, which signs log events, and checks that it matches
+// the log. It fails for a restored identity that is not yet confirmed (see
+// [Store.Restored]). The caller must destroy the key.
+//
+// Codes: as for [Store.Unlock].
 func (s *Store) Root(passphrase []byte, now int64) (*suite.SigningKey, error) {
 	if err := s.checkRestored(); err != nil {
 		return nil, err
@@ -229,9 +239,11 @@ func (s *Store) seeds(name, kind string, log *kel.State, passphrase []byte, coun
 	return k.open(passphrase, count)
 }
 
-// Lock takes the lock of the identity for a verb that changes it, and brings a
-// change to its end that a dead process has left. Codes: lock_busy, naming the
-// holder, and storage_failed.
+// Lock acquires the identity's lock, then completes or rolls back any
+// interrupted change. Methods that change keys acquire the lock themselves, so
+// do not hold it when calling them.
+//
+// Codes: lock_busy, naming the holder, and storage_failed.
 func (s *Store) Lock(command string, now int64) (*ownerfile.Lock, error) {
 	lock, err := ownerfile.Acquire(filepath.Join(s.dir, lockFile), command, now)
 	if err != nil {

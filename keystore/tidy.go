@@ -9,15 +9,17 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-// Interrupted reports whether a change of the log and the keys in the folder of an
-// identity has not come to its end: it is under way, or its process has died.
+// Interrupted reports whether the identity in dir has an unfinished key change,
+// either in progress or left by a crash. See [Store.Settle].
 func Interrupted(dir string) bool {
 	s := &Store{dir: dir}
 	return s.has(fillingDir) || s.has(changeDir)
 }
 
-// Unfinished returns the folders below a folder of identities that are being
-// filled with a new one, or whose process has died. Code: storage_failed.
+// Unfinished returns the temporary folders in parent of identities that are
+// being created, or whose creation was interrupted.
+//
+// Code: storage_failed.
 func Unfinished(parent string) (paths []string, err error) {
 	entries, err := os.ReadDir(parent)
 	if err != nil {
@@ -31,8 +33,10 @@ func Unfinished(parent string) (paths []string, err error) {
 	return paths, nil
 }
 
-// RemoveUnfinished removes what [Unfinished] finds, unless a process fills one:
-// code lock_busy, which names it. Nobody has seen the keys of such a folder. Code:
+// RemoveUnfinished deletes the folders that [Unfinished] returns. They never
+// became usable identities.
+//
+// Codes: lock_busy, which names the holder, if an identity is being created;
 // storage_failed.
 func RemoveUnfinished(parent, command string, now int64) (err error) {
 	lock, err := lockNames(parent, command, now)

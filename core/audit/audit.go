@@ -1,9 +1,10 @@
-// Package audit is the vocabulary of the audit log: what an endpoint notes of its
-// own decisions, and of packets that it did not take in.
+// Package audit defines the events of an endpoint's audit log, which records
+// local decisions and packets that were not accepted.
 //
-// A row of the log names one event of [Events], a time, and where they apply a
-// code, a peer, a message and a few numbers. It never has content, names, notes
-// or secrets. A message that was taken in has no row: it is its own record.
+// Each row has one of [Events], a time and, where relevant, an error code, a
+// peer, a message ID and a few numbers. Rows never contain message content,
+// names, notes or secrets. An accepted message has no row, because the inbox
+// records it.
 package audit
 
 import (
@@ -11,10 +12,10 @@ import (
 	"slices"
 )
 
-// Event is what a row of the log is about.
+// Event is the name of an audit event, such as "pin.adopted".
 type Event string
 
-// The events. What each means is said in [Events].
+// Audit events. [Events] describes each one.
 const (
 	MessageDropped     Event = "message.dropped"
 	MessageRejected    Event = "message.rejected"
@@ -76,13 +77,13 @@ const (
 	PassphraseChanged Event = "passphrase.changed"
 )
 
-// Described is an event and what it means, in one sentence.
+// Described pairs an event with a short description for users.
 type Described struct {
 	Event   Event
 	Meaning string
 }
 
-// Events returns the whole vocabulary, related events together.
+// Events returns every event with its description, grouped by topic.
 func Events() []Described {
 	return []Described{
 		{MessageDropped, "A packet was dropped without an answer, for the reason that the code gives."},
@@ -140,8 +141,8 @@ func (e Event) Known() bool {
 	return slices.ContainsFunc(Events(), func(d Described) bool { return d.Event == e })
 }
 
-// Match returns the events that a pattern stands for: a name, or one with * for
-// any characters, as in pin.*. It returns none for a pattern that fits none.
+// Match returns the events whose names match a [path.Match] pattern, such as
+// "pin.*". It returns nil if none match.
 func Match(pattern string) (matching []Event) {
 	for _, d := range Events() {
 		if fits, err := path.Match(pattern, string(d.Event)); err == nil && fits {

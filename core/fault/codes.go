@@ -8,10 +8,12 @@ type Code string
 // Error returns the code's text.
 func (c Code) Error() string { return string(c) }
 
-// Category says whether repeating an operation can help (06#error-codes).
+// Category indicates whether retrying an operation can help (06#error-codes).
 type Category string
 
-// The categories of 06#error-codes.
+// The categories of 06#error-codes. A Permanent failure recurs on retry. A
+// Transient one comes from the network or a relay, and a Local one from this
+// endpoint's own state; both may be retried.
 const (
 	Permanent Category = "permanent"
 	Transient Category = "transient"
@@ -61,8 +63,8 @@ const (
 	ThreadBusy          Code = "thread_busy"
 )
 
-// Category returns the category of c. Codes that 06#error-codes does not list
-// are those of profile rules and of relays, which are permanent.
+// Category returns the category of c. Codes not listed in 06#error-codes come
+// from profile rules or relays and are permanent.
 func (c Code) Category() Category {
 	switch c {
 	case RelayUnavailable, RelayProtocolError, FetchFailed:

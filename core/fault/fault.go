@@ -1,15 +1,17 @@
-// Package fault is the one error type of the module: every failure carries a
-// protocol code whose category is fixed by the specification
-// (06#error-codes).
+// Package fault defines the module's error type. Each error carries a protocol
+// code, whose category is fixed by the specification (06#error-codes).
 //
-// Create errors with [New] and [Wrap], read them with [CodeOf], and compare
-// them with errors.Is against a [Code]:
+// Create errors with [New] and [Wrap]. Read the code with [CodeOf], or compare
+// it with errors.Is:
 //
-//	if errors.Is(err, fault.UnknownPeer) { … }
+//	if errors.Is(err, fault.UnknownPeer) { ... }
 //
-// Packages that only decode bytes (core/wire, core/suite) return plain errors;
-// the package that owns the surface wraps them once with the code of that
-// surface.
+// Use errors.As with [*Error] for details such as the HTTP status. Error texts
+// are for people and may change.
+//
+// Packages that only decode bytes (core/wire, core/suite) return plain errors.
+// The caller, which knows what was being decoded, wraps them once with the right
+// code.
 package fault
 
 import (
@@ -20,13 +22,13 @@ import (
 // Error is a failure with a protocol code.
 type Error struct {
 	Code Code
-	// Msg says what failed, in lower case, with the position and the rule.
-	// It never holds secrets, and text chosen by a peer only quoted.
+	// Msg describes in lower case what failed, where, and which rule was broken.
+	// It never contains secrets, and any text from a peer is quoted.
 	Msg string
-	// Remote is the code that a peer or relay stated: the receipt's code of
-	// a delivery_rejected, the error member of a relay's answer.
+	// Remote is the code reported by the other side: the receipt's code for
+	// delivery_rejected, or the "error" member of a relay's response.
 	Remote string
-	// Status is the HTTP status of a relay's answer, or 0.
+	// Status is the HTTP status of the relay's response, or 0.
 	Status int
 	// RetryAfter is the delay in seconds a relay asked for, or 0.
 	RetryAfter int64
@@ -57,7 +59,7 @@ func Wrap(code Code, err error) error {
 	return &Error{Code: code, Err: err}
 }
 
-// Wrapf is Wrap with a message put before the text of err.
+// Wrapf is like [Wrap] but prefixes the text of err with a formatted message.
 func Wrapf(code Code, err error, format string, args ...any) error {
 	if err == nil {
 		return nil

@@ -11,10 +11,12 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-// Held tells who holds the lock of a file, for somebody who only looks. A holder
-// without held has ended without releasing it, as one that was killed: the lock is
-// free. Who holds it has not written its name yet when there is held and no
-// holder. The file need not exist. Code: storage_failed.
+// Held reports whether the lock at path is held, and by which process. The file
+// need not exist. A holder with held false is a process that exited without
+// releasing the lock, which is free. A nil holder with held true has not
+// finished recording its details.
+//
+// Code: storage_failed.
 func Held(path string) (holder *fault.Holder, held bool, err error) {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -29,7 +31,7 @@ func Held(path string) (holder *fault.Holder, held bool, err error) {
 		return nil, false, fault.Wrap(fault.StorageFailed, err)
 	}
 	if len(data) == 0 {
-		return nil, false, nil // released; taking it to see would be in the way of others
+		return nil, false, nil // released; probing the lock could make an Acquire fail
 	}
 	var h fault.Holder
 	if json.Unmarshal(data, &h) == nil {

@@ -12,17 +12,16 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-// Lock is a lock that one process holds. The operating system releases it when
-// the process ends, however it ends.
+// Lock is an exclusive file lock. The operating system releases it if the
+// process exits or is killed.
 type Lock struct {
 	f *os.File
 }
 
-// Acquire takes the lock of the given file, making the file if need be, and
-// writes there who holds it: this process, the command line given and the time
-// now in Unix seconds. It never waits: when another process holds the lock the
-// error is lock_busy and names the holder. A file that others can open is refused:
-// they could hold the lock.
+// Acquire locks the file at path, creating it if necessary. It records the
+// process ID, command and now (Unix seconds) in the file. It never waits: if the
+// lock is held, it fails with lock_busy and names the holder. It refuses a file
+// that other users can open, because they could hold the lock.
 func Acquire(path, command string, now int64) (*Lock, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -71,14 +70,14 @@ func busy(f *os.File) error {
 	return e
 }
 
-// Release gives the lock back. The file stays: removing it would let two
-// processes lock two files of one name.
+// Release releases the lock. It keeps the file, because deleting it would let
+// two processes lock different files with the same name.
 func (l *Lock) Release() error {
-	// The name of the past holder must not be read as that of the next one.
+	// Clear the record so that it is not mistaken for the next holder's.
 	err := l.f.Truncate(0)
 	return fault.Wrap(fault.StorageFailed, errors.Join(err, unlock(l.f), l.f.Close()))
 }
 
-// unlock gives back the lock on f. Closing f is not enough: a child that is being
-// started has the file open too, and with it the lock, until it runs its program.
+// unlock releases the lock on f. Closing f is not enough: a forked child shares
+// the lock until it calls exec.
 func unlock(f *os.File) error { return syscall.Flock(int(f.Fd()), syscall.LOCK_UN) }

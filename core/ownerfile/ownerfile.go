@@ -1,10 +1,10 @@
-// Package ownerfile keeps files that only their owner can read: folders of
-// mode 0700 and files of mode 0600, checked whenever they are opened, written
-// so that a crash leaves the old content or the new one, and locked against a
-// second process.
+// Package ownerfile reads, writes and locks files that only their owner may
+// access. Folders have mode 0700 and files mode 0600; owner and mode are checked
+// when a file is opened. [Write] and [Create] are atomic, so a crash leaves
+// either the old content or the new.
 //
-// Every failure is storage_failed, except that of a lock that another process
-// holds, which is lock_busy.
+// Errors have the code storage_failed, or lock_busy if another process holds a
+// lock.
 package ownerfile
 
 import (
@@ -18,7 +18,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-// EnsureDir is [MakeDir], then it checks the folder as [CheckDir] does.
+// EnsureDir calls [MakeDir] and then [CheckDir].
 func EnsureDir(dir string) error {
 	if err := MakeDir(dir); err != nil {
 		return err
@@ -26,8 +26,8 @@ func EnsureDir(dir string) error {
 	return CheckDir(dir)
 }
 
-// MakeDir makes the folder with its missing parents, mode 0700, durably. One
-// that is there stays as it is.
+// MakeDir durably creates dir and any missing parents with mode 0700. It does
+// not change an existing folder.
 func MakeDir(dir string) error {
 	if _, err := os.Stat(dir); err == nil {
 		return nil
@@ -42,8 +42,8 @@ func MakeDir(dir string) error {
 	return SyncDir(parent)
 }
 
-// CheckDir refuses a folder that others can enter or that another user owns.
-// The error says which chmod mends it.
+// CheckDir fails if other users can access dir or another user owns it. For a
+// wrong mode, the error includes the chmod command that fixes it.
 func CheckDir(dir string) error {
 	info, err := os.Stat(dir)
 	if err != nil {
@@ -68,8 +68,8 @@ func CheckFile(path string) error {
 	return checkFileInfo(info, path)
 }
 
-// checkOpen is CheckFile for a file that is open, so that no other can take its
-// place between.
+// checkOpen is like CheckFile for an open file, which cannot be swapped between
+// check and use.
 func checkOpen(f *os.File) error {
 	info, err := f.Stat()
 	if err != nil {
@@ -78,7 +78,7 @@ func checkOpen(f *os.File) error {
 	return checkFileInfo(info, f.Name())
 }
 
-// checkFileInfo lets a pipe pass for a file: shells hand secrets over in one.
+// checkFileInfo also accepts pipes, which shells use to pass secrets.
 func checkFileInfo(info fs.FileInfo, path string) error {
 	switch {
 	case info.IsDir():
@@ -99,8 +99,8 @@ func checkInfo(info fs.FileInfo, path, mode string) error {
 	return nil
 }
 
-// Read returns the content of a file of at most limit bytes, after checking
-// the owner and mode of the file it opened.
+// Read returns a file's content after checking its owner and mode. It fails if
+// the file is larger than limit bytes.
 func Read(path string, limit int64) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -120,20 +120,20 @@ func Read(path string, limit int64) ([]byte, error) {
 	return data, nil
 }
 
-// Write replaces or makes the file, mode 0600, atomically and durably: the
-// data reaches the disk before the name does, and the name before Write
-// returns.
+// Write atomically creates or replaces a file with mode 0600. It syncs the data
+// before the rename, and the folder before returning.
 func Write(path string, data []byte) error {
 	return write(path, content(data), os.Rename)
 }
 
-// Create is Write for a file that must not exist yet.
+// Create is like [Write] but fails if the file exists.
 func Create(path string, data []byte) error {
 	return write(path, content(data), publishNew)
 }
 
-// CreateWith is [Create] for a content that fill writes into the file. An error
-// of fill that has a code is returned as it is, and nothing is made.
+// CreateWith is like [Create] but calls fill to write the content. If fill
+// fails, no file is created. An error that already has a code is returned
+// unchanged.
 func CreateWith(path string, fill func(*os.File) error) error {
 	return write(path, fill, publishNew)
 }
@@ -145,9 +145,10 @@ func content(data []byte) func(*os.File) error {
 	}
 }
 
-// publishNew gives a file its name unless there is one of that name. A hard link,
-// unlike a rename, never replaces a file; where the disk knows none, as those of
-// sticks often do, an empty file holds the name for the rename.
+// publishNew gives temp its final name unless that name exists. It uses a hard
+// link, which unlike a rename never replaces a file. Where hard links are
+// unsupported, as on many USB drives, it reserves the name with an empty file
+// and renames over that.
 func publishNew(temp, path string) error {
 	err := os.Link(temp, path)
 	if errors.Is(err, syscall.EPERM) || errors.Is(err, syscall.ENOTSUP) || errors.Is(err, syscall.EOPNOTSUPP) {
@@ -193,10 +194,10 @@ func write(path string, fill func(*os.File) error, publish func(temp, path strin
 	return SyncDir(dir)
 }
 
-// Append opens a regular file to add to it, making it, mode 0600, when there is
-// none, after checking owner and mode of what it opened.
+// Append opens a regular file for appending and checks its owner and mode. A
+// missing file is created with mode 0600.
 func Append(path string) (*os.File, error) {
-	// Without O_NONBLOCK a pipe would be waited for before it can be refused.
+	// Without O_NONBLOCK, opening a pipe would block before it could be refused.
 	f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY|syscall.O_NONBLOCK, 0o600)
 	if err != nil {
 		return nil, fault.Wrap(fault.StorageFailed, err)
@@ -217,9 +218,9 @@ func Append(path string) (*os.File, error) {
 	return f, nil
 }
 
-// Erase overwrites a file with zeros, durably, and removes it. One that is not
-// there is erased already. A disk or a file system that writes elsewhere keeps
-// the old content for some time all the same.
+// Erase overwrites a file with zeros, syncs it and removes it. A missing file is
+// not an error. Disks and file systems that do not write in place may retain the
+// old content.
 func Erase(path string) error {
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -241,7 +242,7 @@ func Erase(path string) error {
 	return fault.Wrap(fault.StorageFailed, err)
 }
 
-// SyncDir makes the names in a folder durable.
+// SyncDir flushes a folder's entries to disk.
 func SyncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {

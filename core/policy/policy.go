@@ -1,6 +1,9 @@
-// Package policy is what the owner of an identity lets it send and lets in: rules
-// in order, of which the first that matches decides. It is local, like a spam
-// filter: no peer learns of it, and the protocol knows nothing of it.
+// Package policy decides which messages an identity may send and receive. A
+// [Policy] is an ordered list of rules. The first matching rule applies, and a
+// message that matches none is allowed.
+//
+// A policy is local, like a spam filter. It is not part of the protocol and is
+// not revealed to peers.
 package policy
 
 import (
@@ -12,13 +15,13 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Direction says which messages a rule is about.
+// Direction selects outgoing or incoming messages.
 type Direction string
 
 // The directions.
 const (
 	Out Direction = "out" // messages to a peer
-	In  Direction = "in"  // messages of a peer
+	In  Direction = "in"  // messages from a peer
 )
 
 // Action is what a rule does with a message.
@@ -27,40 +30,45 @@ type Action string
 // The actions.
 const (
 	Allow Action = "allow"
-	Ask   Action = "ask"  // hold it until the owner decides: of messages to a peer
-	Deny  Action = "deny" // refuse to send it, or set it aside when it came
+	Ask   Action = "ask"  // hold for the owner's approval; outgoing messages only
+	Deny  Action = "deny" // refuse an outgoing message, or quarantine an incoming one
 )
 
-// DefaultApprovalTTL is how long a held message waits for its owner, in seconds.
+// DefaultApprovalTTL is how long a message awaits approval by default, in
+// seconds.
 const DefaultApprovalTTL = 86400
 
-// Rule is one rule. An empty Type matches every type, an empty Peer every peer.
+// Rule applies an action to matching messages. An empty Type or Peer matches
+// all.
 type Rule struct {
-	Direction Direction // "" is Out
-	Type      string    // a message type, or the start of one, up to a colon, and an asterisk: ace:commerce:*
+	Direction Direction // "" means Out
+	Type      string    // a message type, or a prefix ending in ":*", such as ace:commerce:*
 	Peer      string    // an ACE ID, a petname or @name@host
 	Do        Action
 }
 
-// Policy is the rules of one identity. Without any, every message is allowed.
+// Policy holds an identity's rules. The zero value allows every message.
 type Policy struct {
 	Rules       []Rule
-	ApprovalTTL int64 // seconds a held message waits for its owner, 0: a day
+	ApprovalTTL int64 // seconds that a message awaits approval; 0 means one day
 }
 
-// Decision is what the policy says of a message. Rule is the number of the rule
-// that says so, from 1, and 0 for the default.
+// Decision is the result of [Policy.Decide]. Rule is the number of the matching
+// rule, starting at 1, or 0 if none matched.
 type Decision struct {
 	Do   Action
 	Rule int
 }
 
-// Names tells whose ACE ID a petname or handle stands for, "" for nobody's.
+// Names resolves a petname or handle to an ACE ID. It returns "" for an unknown
+// name.
 type Names func(name string) (aceID string, err error)
 
-// Decide returns what becomes of a message from or to a peer. A rule whose peer
-// nobody is known as is no rule that does not match: it cannot be followed. Code:
-// invalid_argument for such a rule, if none before it decides.
+// Decide returns the action for a message to or from a peer. If it reaches a
+// rule for this direction and type that names an unknown peer, it fails instead
+// of skipping the rule.
+//
+// Code: invalid_argument with an [*UnknownPeer].
 func (p Policy) Decide(d Direction, peer, messageType string, names Names) (Decision, error) {
 	for i, r := range p.Rules {
 		if r.direction() != d || !r.matchesType(messageType) {
@@ -77,8 +85,9 @@ func (p Policy) Decide(d Direction, peer, messageType string, names Names) (Deci
 	return Decision{Do: Allow}, nil
 }
 
-// Resolve checks that each peer that the rules name is known. Code:
-// invalid_argument for one that is not.
+// Resolve checks that every peer named in the rules is known.
+//
+// Code: invalid_argument with an [*UnknownPeer].
 func (p Policy) Resolve(names Names) error {
 	for i, r := range p.Rules {
 		if _, err := r.isAbout("", i+1, names); err != nil {
@@ -88,7 +97,7 @@ func (p Policy) Resolve(names Names) error {
 	return nil
 }
 
-// TTL returns how long a held message waits for its owner, in seconds.
+// TTL returns ApprovalTTL, or [DefaultApprovalTTL] if that is 0.
 func (p Policy) TTL() int64 {
 	if p.ApprovalTTL == 0 {
 		return DefaultApprovalTTL
@@ -110,29 +119,29 @@ func (r Rule) matchesType(messageType string) bool {
 	return r.Type == "" || r.Type == messageType
 }
 
-// isAbout reports whether a rule, the one of the given number, is about a peer.
+// isAbout reports whether the rule applies to peer. number is used in errors.
 func (r Rule) isAbout(peer string, number int, names Names) (bool, error) {
 	if r.Peer == "" || wire.IsACEID(r.Peer) {
 		return r.Peer == "" || r.Peer == peer, nil
 	}
 	id, err := names(r.Peer)
-	if err == nil && id == "" || fault.CodeOf(err) == fault.InvalidArgument { // also what is no name at all
+	if err == nil && id == "" || fault.CodeOf(err) == fault.InvalidArgument { // a malformed name counts as unknown
 		err = fault.Wrap(fault.InvalidArgument, &UnknownPeer{number, r.Peer})
 	}
 	return id == peer, err
 }
 
-// Denied says which rule denies a message.
+// Denied is the error for a message that a rule denies.
 type Denied struct {
-	Rule int // from 1
+	Rule int // rule number, starting at 1
 	Type string
 }
 
 func (e *Denied) Error() string { return fmt.Sprintf("policy rule %d denies %.80q", e.Rule, e.Type) }
 
-// UnknownPeer says that a rule names a peer that nobody is known as.
+// UnknownPeer is the error for a rule that names an unknown peer.
 type UnknownPeer struct {
-	Rule int // from 1
+	Rule int // rule number, starting at 1
 	Name string
 }
 
@@ -140,23 +149,24 @@ func (e *UnknownPeer) Error() string {
 	return fmt.Sprintf("policy rule %d: no peer is known as %.80q", e.Rule, e.Name)
 }
 
-// BadRule says what is wrong with a rule.
+// BadRule is the error for an invalid rule.
 type BadRule struct {
-	Number int    // from 1
-	Key    string // direction, type, peer or do
+	Number int    // rule number, starting at 1
+	Key    string // the invalid setting: direction, type, peer or do
 	Value  string
 	Why    string
-	Known  []string // what the key can be, nil where that is no list
+	Known  []string // the allowed values, or nil if they cannot be listed
 }
 
 func (e *BadRule) Error() string {
 	return fmt.Sprintf("policy rule %d: %s %.80q: %s", e.Number, e.Key, e.Value, e.Why)
 }
 
-// Check refuses a policy that has a rule which can never be followed, with a
-// [*BadRule] for its first fault. types are the types that a message can have, nil
-// where they are not known: a pattern that matches none of them is taken for a
-// mistake. Code: invalid_argument.
+// Check validates the policy and reports the first invalid rule as a [*BadRule].
+// If types is not nil, it lists the known message types, and a rule that matches
+// none of them is invalid.
+//
+// Code: invalid_argument.
 func (p Policy) Check(types []string) error {
 	for i, r := range p.Rules {
 		if bad := r.check(types); bad != nil {

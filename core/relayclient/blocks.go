@@ -8,8 +8,8 @@ import (
 	"github.com/ace-toolkit/ace/core/relayapi"
 )
 
-// Block tells relay to refuse, or no longer to refuse, packets of a peer. The
-// revision has to exceed that of the last one for the peer (07#blocks).
+// Block blocks or unblocks a peer at relay. The revision must be greater than
+// the previous one for that peer (07#blocks).
 func (c *Client) Block(ctx context.Context, relay string, b relayapi.Block, now int64) error {
 	return c.command(ctx, relay, request{
 		method: http.MethodPost, path: "/v1/blocks", body: b.Body(),
@@ -17,9 +17,9 @@ func (c *Client) Block(ctx context.Context, relay string, b relayapi.Block, now 
 	}, now)
 }
 
-// SetWake registers where relay sends a wake when the queue has entries,
-// replacing an earlier registration. A relay without wake hints answers
-// relay_rejected with the remote code not_found (07#wake-hints).
+// SetWake sets the gateway that relay notifies when packets are waiting,
+// replacing any earlier one. If the relay does not support wake hints, the error
+// is relay_rejected with the remote code not_found (07#wake-hints).
 func (c *Client) SetWake(ctx context.Context, relay string, w relayapi.Wake, now int64) error {
 	return c.command(ctx, relay, request{
 		method: http.MethodPut, path: "/v1/wake", body: w.Body(),

@@ -1,11 +1,24 @@
-// Package relayclient speaks the relay's HTTP binding from the client's side
-// (07#client-rules): one exchange per method, the stream of 07#listen, the
-// blocked-address policy on every dial, and the mapping of refusals to codes.
+// Package relayclient is the low-level HTTP client for ACE relays
+// (07#client-rules), including the event stream of 07#listen. Most programs use
+// package core instead.
 //
-// Start at [New]. Methods take the relay's base URL and the clock reading.
-// What a relay returns is bounded, parsed strictly and handed on unverified:
-// the caller verifies every descriptor, card record and packet. Nothing here
-// logs.
+// Create a [Client] with [New]. Its methods take the relay's base URL and, for
+// signed requests, the current time in Unix seconds. The package does not log.
+//
+// # Trust
+//
+// Responses are size-limited and parsed strictly, but not verified. The caller
+// must verify every descriptor, card record and packet. Unless a relay is listed
+// in Config.Configured, each connection is subject to the blocked-address
+// policy, which refuses private and other non-public addresses. The client does
+// not follow redirects or use proxies.
+//
+// # Errors
+//
+// Errors carry the codes of 07#client-rules. relay_unavailable and
+// relay_protocol_error are transient. relay_rejected, blocked_address,
+// not_registered, not_permitted and unknown_peer are permanent. See
+// [ResponseError].
 package relayclient
 
 import (
@@ -23,35 +36,35 @@ import (
 	"github.com/ace-toolkit/ace/internal/failpoint"
 )
 
-// Config of a Client. The zero value makes anonymous requests in production.
+// Config configures a [Client]. The zero value allows anonymous requests to
+// public HTTPS relays.
 type Config struct {
 	// Identity signs requests; nil allows only those that need no signature.
 	Identity *kel.Identity
-	// URLs says which relay URLs are accepted. Development also accepts http
-	// with a loopback host, and loopback addresses everywhere.
+	// URLs selects the accepted relay URLs. [wire.Development] also allows
+	// loopback addresses, and plain HTTP to them.
 	URLs wire.URLPolicy
-	// Configured lists the relays that the owner chose, by canonical URL. Their
-	// hosts may have any address. Every other URL counts as taken from a
-	// descriptor, and its addresses have to pass 07#client-rules.
+	// Configured lists the canonical URLs of relays chosen by the owner, which may
+	// have any address. All other URLs are treated as coming from a peer and are
+	// subject to the blocked-address policy (07#client-rules).
 	Configured []string
-	// RootCAs are the certificate authorities trusted; nil is the system's.
+	// RootCAs are the trusted certificate authorities; nil means the system's.
 	RootCAs *x509.CertPool
-	// Timeout bounds one exchange, connecting included. 0 is 30 seconds.
+	// Timeout limits one request, including connecting; 0 means 30 seconds.
 	Timeout time.Duration
-	// Idle bounds the silence of a stream, heartbeats included. 0 is 5 minutes:
-	// 07 states no interval for heartbeats.
+	// Idle limits how long a stream may deliver nothing, not even a heartbeat. 0
+	// means 5 minutes; chapter 07 does not specify a heartbeat interval.
 	Idle time.Duration
 
-	// Transport carries the requests in place of connections of the client's own,
-	// for tests without a network. The blocked-address policy, which is one on
-	// connections, is then not applied. Default: nil.
+	// Transport, if not nil, replaces the HTTP transport, for tests without a
+	// network. The blocked-address policy is then not applied.
 	Transport http.RoundTripper
 
-	// Trace is told of each HTTP attempt when it has an answer or has failed, also
-	// from several goroutines at once. Default: nil.
+	// Trace, if not nil, is called when an HTTP attempt gets a response or fails,
+	// possibly from several goroutines at once.
 	Trace func(Exchange)
-	// Heard is told whenever a stream brings something, heartbeats included.
-	// Default: nil.
+	// Heard, if not nil, is called whenever a stream delivers data, including
+	// heartbeats.
 	Heard func()
 
 	testOnlyResolve dial.Resolver                                  // nil: the system's
@@ -66,8 +79,8 @@ const (
 	keptFor        = 90 * time.Second
 )
 
-// Client makes requests to relays, over connections that it keeps. It is safe
-// for concurrent use and does not change once made.
+// Client sends requests to relays and reuses its connections. It is immutable
+// and safe for concurrent use.
 type Client struct {
 	id         *kel.Identity
 	urls       wire.URLPolicy
@@ -75,15 +88,15 @@ type Client struct {
 	timeout    time.Duration
 	idle       time.Duration
 	wait       func(ctx context.Context, seconds int64) error
-	trace      func(Exchange) // nil: nobody is told
-	heard      func()         // nil: nobody is told
+	trace      func(Exchange) // may be nil
+	heard      func()         // may be nil
 
 	// Two pools, so that a connection made without the address policy never
 	// carries a request that needs it.
 	own, other *http.Client
 }
 
-// New returns a client. Close it to drop its kept connections.
+// New returns a client. Call [Client.Close] to release its connections.
 func New(c Config) *Client {
 	client := &Client{
 		id:         c.Identity,
@@ -136,21 +149,21 @@ func (c *Client) newHTTP(d *dial.Dialer, config Config) *http.Client {
 	}
 	return &http.Client{
 		Transport: transport,
-		// 07#client-rules: redirects are never followed. The 3xx answer itself
-		// is what the exchange then judges.
+		// 07#client-rules: never follow redirects. The 3xx response becomes an
+		// error.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }
 
-// As returns a client that signs as id over the same connections: the owner
-// makes one after changing the signing key.
+// As returns a client that shares c's connections but signs as id. Use it after
+// replacing the signing key.
 func (c *Client) As(id *kel.Identity) *Client {
 	other := *c
 	other.id = id
 	return &other
 }
 
-// Close drops the kept connections, also those shared through As.
+// Close closes idle connections, including those shared through [Client.As].
 func (c *Client) Close() {
 	c.own.CloseIdleConnections()
 	c.other.CloseIdleConnections()

@@ -10,10 +10,10 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// ResponseError maps a response that is not the expected one to an error by the
-// table of 07#client-rules. It keeps the status, the relay's error and, for
-// transient codes, a Retry-After in delay-seconds; retryAfter is the header's
-// text, "" when absent.
+// ResponseError converts an unexpected HTTP response to an error, following the
+// table in 07#client-rules. The error holds the status, the relay's error code
+// and, if transient, the Retry-After delay in seconds. retryAfter is that
+// header's value, or "".
 func ResponseError(status int, body []byte, retryAfter string) *fault.Error {
 	remote, _ := relayapi.ParseError(body)
 	code := responseCode(status, remote)
@@ -47,9 +47,8 @@ func responseCode(status int, remote string) fault.Code {
 	return fault.RelayRejected
 }
 
-// delaySeconds reads ^[0-9]+$, and is 0 for any other form of Retry-After, such
-// as a date (07#client-rules). A number beyond a wire integer is the greatest
-// one.
+// delaySeconds parses a decimal Retry-After value, capped at the largest wire
+// integer. It returns 0 for other forms, such as a date (07#client-rules).
 func delaySeconds(s string) int64 {
 	for i := range len(s) {
 		if s[i] < '0' || s[i] > '9' {
@@ -63,9 +62,9 @@ func delaySeconds(s string) int64 {
 	return n
 }
 
-// unavailable maps a failure below HTTP. The cause stays reachable, so that a
-// caller who cancelled finds context.Canceled. Codes: blocked_address, and
-// relay_unavailable for everything else.
+// unavailable gives a transport error a code. It wraps the cause, so errors.Is
+// still finds context.Canceled. Codes: blocked_address, and relay_unavailable
+// for everything else.
 func unavailable(err error) error {
 	// url.Error repeats the whole URL, which the caller knows.
 	var outer *url.Error

@@ -32,10 +32,10 @@ type request struct {
 	method string
 	path   string // with the query, below the relay's base URL
 	body   []byte // JSON, nil for none
-	limit  int64  // bytes of the body of a 200
+	limit  int64  // maximum size of a 200 response body
 
-	action  string // of 02#signing-actions, "" for an anonymous request
-	payload []byte // of the action
+	action  string // signing action (02#signing-actions), or "" if anonymous
+	payload []byte // the action's signed payload
 }
 
 // exchange makes a request and returns the JSON body of the 200.
@@ -71,25 +71,24 @@ func (c *Client) send(ctx context.Context, relay string, r request, now int64) (
 	return res, err
 }
 
-// errDeadConnection is in the chain of a failure that says nothing about the
-// relay: the connection had been kept, and the relay may have closed it before
-// the request came. One that has brought a byte of the answer was alive.
+// errDeadConnection marks a failure on a reused connection before any response
+// byte arrived. The relay may simply have closed the idle connection.
 var errDeadConnection = errors.New("the kept connection was dead")
 
-// Exchange is one HTTP attempt, for a trace. It has nothing of the header and of
-// the bodies, which hold what authenticates a request.
+// Exchange describes one HTTP attempt for Config.Trace. It omits headers and
+// bodies, which contain credentials.
 type Exchange struct {
-	Method, Relay, Path string // Path with the query
-	Action              string // of 02#signing-actions, "" for an anonymous request
-	Sent                int    // bytes of the body
-	Status              int    // of the answer, 0 without one
-	Kept                bool   // the connection was there before
-	Err                 error  // nil for a 200, else with a code of 07#client-rules
+	Method, Relay, Path string // Path includes the query
+	Action              string // signing action (02#signing-actions), or "" if anonymous
+	Sent                int    // request body size in bytes
+	Status              int    // HTTP status, or 0 if there was no response
+	Kept                bool   // an existing connection was reused
+	Err                 error  // nil for status 200; otherwise has a code from 07#client-rules
 	Took                time.Duration
 }
 
-// attempt makes one HTTP attempt, with its own nonce when it is authenticated,
-// and tells the trace of it.
+// attempt makes and traces one HTTP attempt. Each signed attempt has a new
+// nonce.
 func (c *Client) attempt(ctx context.Context, relay string, r request, now int64) (*http.Response, error) {
 	if c.trace == nil {
 		res, _, err := c.attemptOnce(ctx, relay, r, now)
@@ -149,11 +148,11 @@ func (c *Client) attemptOnce(ctx context.Context, relay string, r request, now i
 	return res, kept, nil
 }
 
-// bodyReader returns the body to send. On a dead connection net/http sends a GET
-// without one again by itself, but a nonce is fresh for every HTTP attempt
-// (07#authentication): a signed GET gets an empty body that cannot be read
-// twice, and on the wire it still has none. A POST is sent again only when
-// nothing of it was written.
+// bodyReader returns the request body. On a dead connection, net/http
+// automatically resends a GET that has no body, but every attempt needs a new
+// nonce (07#authentication). A signed GET therefore gets an empty body that
+// cannot be rewound and is not sent on the wire. net/http resends a POST only if
+// none of it was written.
 func bodyReader(r request) io.Reader {
 	switch {
 	case isSignedGet(r):
@@ -180,14 +179,14 @@ func (c *Client) authenticate(h http.Header, relay string, r request, now int64)
 	return nil
 }
 
-// refusal reads the error of a response that is no 200.
+// refusal converts a non-200 response to an error.
 func refusal(res *http.Response) *fault.Error {
 	return ResponseError(res.StatusCode, refusalBody(res), res.Header.Get("Retry-After"))
 }
 
-// refusalBody returns the body of a refusal; one that is cut or too long to be
-// an error counts as none. After 101 there is no body but a connection, whose
-// reads would outlast the context.
+// refusalBody returns an error response's body, or nil if it is truncated or too
+// long. The body of a 101 is a raw connection, whose reads would outlast the
+// context.
 func refusalBody(res *http.Response) []byte {
 	if res.StatusCode == http.StatusSwitchingProtocols {
 		return nil

@@ -10,16 +10,18 @@ import (
 	"github.com/ace-toolkit/ace/core/relayapi"
 )
 
-// Health is what a relay says of itself to anybody.
+// Health is the result of a relay's public health check.
 type Health struct {
-	Date int64 // Unix seconds of the answer's Date header, 0 without one that can be read
+	Date int64 // the response's Date header in Unix seconds; 0 if missing or invalid
 }
 
-// Health asks a relay, without saying who asks, whether it serves. The answer to
-// GET /health is the operator's own (07#operations), and a relay may keep that
-// route elsewhere: that it knows no such route is an answer as good as any. The
-// date is valid also beside an error. Codes: invalid_argument, blocked_address,
-// and those of 07#client-rules, relay_unavailable for a relay that drains.
+// Health checks anonymously whether a relay is serving requests. GET /health is
+// defined by the operator (07#operations) and may be served elsewhere, so the
+// relay's own not_found response also counts as healthy. Date is valid even with
+// an error.
+//
+// Codes: invalid_argument, blocked_address, and those of 07#client-rules,
+// including relay_unavailable while the relay shuts down.
 func (c *Client) Health(ctx context.Context, relay string) (Health, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
@@ -52,7 +54,7 @@ func readHealth(res *http.Response, err error) (h Health, status int, failed err
 		h.Date = at.Unix()
 	}
 	if res.StatusCode == http.StatusOK {
-		_, _ = io.Copy(io.Discard, io.LimitReader(res.Body, maxShortBody)) // so that the connection is kept
+		_, _ = io.Copy(io.Discard, io.LimitReader(res.Body, maxShortBody)) // allows the connection to be reused
 		return h, res.StatusCode, nil
 	}
 	refused := refusal(res)

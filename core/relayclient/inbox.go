@@ -34,8 +34,8 @@ func (c *Client) Inbox(ctx context.Context, relay, since string, limit, now int6
 	return entries, err
 }
 
-// Ack deletes the entries up to and including through (07#inbox). The caller
-// acknowledges as 06#receive-pipeline states.
+// Ack deletes inbox entries up to and including the stream ID through
+// (07#inbox). 06#receive-pipeline defines when an entry may be acknowledged.
 func (c *Client) Ack(ctx context.Context, relay, through string, now int64) error {
 	query := url.Values{"through": {through}}
 	if _, err := relayapi.ParseAck(query); err != nil {

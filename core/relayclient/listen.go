@@ -14,18 +14,18 @@ import (
 	"github.com/ace-toolkit/ace/internal/failpoint"
 )
 
-// Listener says what to do while listening.
+// Listener configures [Client.Listen]. Only Retrying is optional.
 type Listener struct {
 	// Since is the stream ID to start after, "-" for the start.
 	Since string
 	// Clock returns the time in Unix seconds, read once for each connection.
 	Clock func() int64
-	// Handle gets each event of the types of 07#listen, in order. It reports
-	// whether the entry was processed, which moves since, and an error that
-	// ends listening.
+	// Handle is called with each event defined in 07#listen, in order. If it
+	// reports an entry as processed, a reconnect resumes after that entry. An
+	// error stops Listen.
 	Handle func(ctx context.Context, e Event) (processed bool, err error)
-	// Retrying, if set, is told of each failed connection and of the seconds
-	// until the next one.
+	// Retrying,, if not nil, is called with each connection failure and the
+	// seconds until the next try.
 	Retrying func(err error, delay int64)
 }
 
@@ -35,16 +35,16 @@ type Event struct {
 	Entry relayapi.Entry
 }
 
-// maxIdleDrains is how many connections in a row may end with drain and without
-// an entry before the next one waits for a second: "immediately" is for a relay
-// that moves its clients, not for one that keeps them busy.
+// maxIdleDrains is how many consecutive connections may end with drain and no
+// entry before reconnects wait one second. It prevents a busy loop.
 const maxIdleDrains = 3
 
-// Listen keeps a stream open at relay and hands on its events, reconnecting as
-// 07#client-rules states, until ctx ends or the handler fails, whose errors it
-// returns as they are. It ends at once when the relay refuses the stream for
-// good, as with not_registered: ten failures are for transient trouble. Codes:
-// relay_unavailable after ten failures in a row, invalid_argument,
+// Listen streams events from relay to l.Handle, reconnecting after transient
+// failures (07#client-rules). It runs until ctx is done or the handler fails,
+// and returns that error unchanged. A permanent refusal, such as not_registered,
+// stops it immediately.
+//
+// Codes: relay_unavailable after ten failures in a row, invalid_argument,
 // identity_unavailable, blocked_address, and the permanent ones of
 // 07#client-rules.
 func (c *Client) Listen(ctx context.Context, relay string, l Listener) error {
@@ -84,7 +84,7 @@ func (c *Client) Listen(ctx context.Context, relay string, l Listener) error {
 	}
 }
 
-// ended names the last failure as the cause of the end, if there is one.
+// ended adds the last connection failure, if any, to err.
 func ended(err, failure error) error {
 	if failure == nil {
 		return err
@@ -100,7 +100,7 @@ func retryAfter(err error) int64 {
 	return 0
 }
 
-// wait waits for so many seconds, or for the end of ctx, whose error it returns.
+// wait sleeps for the given seconds, or returns ctx's error if it is done first.
 func wait(ctx context.Context, seconds int64) error {
 	const longest = 1 << 32 // seconds; more would overflow a Duration
 	t := time.NewTimer(time.Duration(min(seconds, longest)) * failpoint.Second())
@@ -121,7 +121,7 @@ type stream struct {
 	reconnect *Reconnect
 
 	ending     Ending
-	entries    bool // it brought one
+	entries    bool // at least one entry arrived
 	handlerErr error
 }
 
@@ -153,13 +153,13 @@ func (s *stream) run(ctx context.Context) error {
 
 var errSilent = errors.New("the relay was silent for too long")
 
-// watched ends a stream that is silent for too long. The time the handler takes
-// does not count.
+// watched applies the idle timeout to a stream. Time spent in the handler does
+// not count.
 type watched struct {
 	src   io.Reader
 	timer *time.Timer
 	idle  time.Duration
-	heard func() // nil: nobody is told
+	heard func() // may be nil
 }
 
 func (w *watched) Read(p []byte) (int, error) {
@@ -190,7 +190,8 @@ func (s *stream) read(ctx context.Context, events *EventReader) error {
 	}
 }
 
-// dispatch hands on one event. Types that 07#listen does not name are ignored.
+// dispatch passes one event to the handler. It ignores types not defined in
+// 07#listen.
 func (s *stream) dispatch(ctx context.Context, raw StreamEvent) error {
 	e := Event{Type: raw.Type}
 	switch raw.Type {

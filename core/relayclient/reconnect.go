@@ -7,14 +7,15 @@ const (
 	maxFailures       = 10
 )
 
-// Reconnect decides how listening goes on after a connection has ended: the
-// reconnect rules of 07#client-rules, without clock or socket.
+// Reconnect tracks a stream's position and backoff according to 07#client-rules.
+// It does no I/O and is not safe for concurrent use.
 type Reconnect struct {
 	since    string
 	failures int // consecutive
 }
 
-// NewReconnect starts listening after since, "-" being the start.
+// NewReconnect returns a Reconnect positioned after the stream ID since; "-" is
+// the start.
 func NewReconnect(since string) *Reconnect { return &Reconnect{since: since} }
 
 // Since returns the ID of the last processed entry, or the start.
@@ -23,19 +24,20 @@ func (r *Reconnect) Since() string { return r.since }
 // Processed records the ID of an entry that was processed.
 func (r *Reconnect) Processed(id string) { r.since = id }
 
-// Ending is how one connection ended, or failed to open.
+// Ending describes how a connection closed or failed to open.
 type Ending struct {
-	Progress   bool  // it delivered catchup, message or drain
-	Drain      bool  // it delivered drain
-	Clean      bool  // the relay ended it in order
+	Progress   bool  // a catchup, message or drain event arrived
+	Drain      bool  // a drain event arrived
+	Clean      bool  // the relay closed the stream normally
 	RetryAfter int64 // seconds the relay asked for, or 0
 }
 
-// Next returns the seconds to wait before reconnecting. After drain, or a clean
-// end following progress, that is 0; otherwise 1, 2, 4 … 30, and at least what
-// the relay asked for. Progress ends a run of failures, the failure of its own
-// connection being the first of a new one. Code: relay_unavailable for the
-// tenth failure in a row.
+// Next returns the seconds to wait before reconnecting. The delay is 0 after a
+// drain event, or after a clean close with progress. Otherwise it doubles from 1
+// up to 30, and is at least e.RetryAfter. Progress resets the failure count
+// before this connection's failure is counted.
+//
+// Code: relay_unavailable for the tenth failure in a row.
 func (r *Reconnect) Next(e Ending) (delay int64, err error) {
 	if e.Progress {
 		r.failures = 0

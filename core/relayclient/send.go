@@ -9,9 +9,11 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Post hands relay a packet, with the permit of its recipient or nil for none,
-// both as canonical JSON (07#send). Success means queued, never delivered. Codes:
-// invalid_argument, not_permitted, and those of 07#client-rules.
+// Post submits a packet with the recipient's permit, which may be nil. Both are
+// canonical JSON (07#send). Success means that the relay queued the packet, not
+// that it was delivered.
+//
+// Codes: invalid_argument, not_permitted, and those of 07#client-rules.
 func (c *Client) Post(ctx context.Context, relay string, packet, permit []byte) error {
 	body := relayapi.SendBody(packet, permit)
 	if len(body) > wire.MaxSendBodyBytes {

@@ -11,8 +11,8 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// maxEventBytes bounds the data of one event and each line of a stream. A relay
-// takes a packet in a body of MAX_SEND_BODY_BYTES and wraps it here again.
+// maxEventBytes limits each event's data and each line. An event wraps a packet
+// that the relay received in at most MAX_SEND_BODY_BYTES.
 const maxEventBytes = wire.MaxSendBodyBytes
 
 var errEventTooLong = errors.New("an event or line of the stream is longer than a packet can be")
@@ -25,10 +25,11 @@ type StreamEvent struct {
 	Data  []byte
 }
 
-// EventReader reads the events of a stream. Lines end with CR, LF or CRLF; an
-// event is dispatched only if it has a data field, and id and event apply to
-// their own event alone (07#client-rules). Where 07 is silent, on the leading
-// byte order mark and on U+0000 in an id, it follows Server-Sent Events.
+// EventReader parses Server-Sent Events. Lines end with CR, LF or CRLF. An event
+// is returned only if it has a data field, and its id and event fields do not
+// carry over to the next one (07#client-rules). A leading byte order mark and
+// U+0000 in an id, which chapter 07 does not cover, follow the Server-Sent
+// Events standard.
 type EventReader struct {
 	src     *bufio.Reader
 	line    []byte
@@ -41,9 +42,9 @@ func NewEventReader(src io.Reader) *EventReader {
 	return &EventReader{src: bufio.NewReaderSize(src, 32<<10)}
 }
 
-// Next returns the next event. It returns io.EOF at the end of the stream,
-// dropping an unfinished event, the error of the source, or an error for an
-// event or line above 2162688 bytes.
+// Next returns the next event. At the end of the stream it discards any
+// incomplete event and returns io.EOF. It fails on a read error, or if an event
+// or line exceeds 2162688 bytes.
 func (r *EventReader) Next() (StreamEvent, error) {
 	var e StreamEvent
 	dispatch := false
