@@ -23,8 +23,8 @@ const module = "github.com/ace-toolkit/ace"
 var layers = [][]string{
 	{"core/fault", "core/audit", "internal/faultdisk", "internal/sentences", "internal/span", "internal/spelling", "internal/testsize", "internal/termtext"},
 	{"core/wire", "core/suite", "core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint"},
-	{"core/kel", "core/policy", "core/profile", "core/prekey", "core/safety", "core/store", "relaysvc/packetlog"},
-	{"core/packet", "core/descriptor", "core/profile/delegation", "core/profile/commerce", "keystore", "relaysvc/relaydb"},
+	{"core/kel", "core/policy", "core/profile", "core/prekey", "core/safety", "core/store", "relaysvc/packetlog", "internal/userinput"},
+	{"core/packet", "core/descriptor", "core/profile/delegation", "core/profile/commerce", "keystore", "relaysvc/relaydb", "internal/tomlfile"},
 	{"core/admission", "core/relayapi"},
 	{"core/relayclient", "core/delivery", "relaysvc"},
 	{"core", "relaysvc/loadgen", "relaysvc/relayadmin", "relaysvc/relayconf"},
@@ -56,7 +56,7 @@ var owners = map[string][]string{
 	"modernc.org/sqlite":          {"core/sqlconn", "relaysvc/relaydb", "internal/faultdisk"},
 	"github.com/spf13/cobra":      {"internal/cli"},
 	"github.com/spf13/pflag":      {"internal/cli"},
-	"github.com/BurntSushi/toml":  {"internal/cli", "relaysvc/relayconf"},
+	"github.com/BurntSushi/toml":  {"internal/cli", "relaysvc/relayconf", "internal/tomlfile"},
 	"github.com/itchyny/gojq":     {"internal/cli"},
 }
 
@@ -66,7 +66,7 @@ var owners = map[string][]string{
 const pureBelow = 5
 
 var (
-	impure  = []string{"core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint", "internal/testsize", "core/store", "relaysvc/packetlog", "relaysvc/relaydb", "keystore"}
+	impure  = []string{"core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint", "internal/testsize", "core/store", "relaysvc/packetlog", "relaysvc/relaydb", "keystore", "internal/userinput", "internal/tomlfile"}
 	effects = []string{"os", "os/exec", "os/signal", "net", "net/http", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "database/sql"}
 )
 

@@ -1,16 +1,16 @@
-// Package span reads lengths of time as people write them: those of Go, with days
-// and weeks before them.
+// Package span parses and formats Go durations extended with days and weeks.
 package span
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"time"
 )
 
-// longest is the most that is read, in days: what a time.Duration holds is little
-// more than twice that.
+// longest limits the weeks and the days, each counted in days, so that their sum
+// fits a time.Duration.
 const longest = 100 * 366
 
 // Parse reads "90s" and "1h30m" as [time.ParseDuration] does, and also "7d", "2w"
@@ -24,8 +24,8 @@ func Parse(text string) (time.Duration, error) {
 		return time.Duration(days) * 24 * time.Hour, nil
 	}
 	d, err := time.ParseDuration(rest)
-	if err != nil || days >= 0 && d < 0 {
-		return 0, fmt.Errorf("%q is no duration such as 90s, 12h or 7d", text)
+	if err != nil || days >= 0 && (d < 0 || d > math.MaxInt64-time.Duration(days)*24*time.Hour) {
+		return 0, fmt.Errorf("%q is not a duration such as 90s, 12h or 7d", text)
 	}
 	return time.Duration(max(days, 0))*24*time.Hour + d, nil
 }
@@ -43,7 +43,7 @@ func cutDays(text string) (rest string, days int64, err error) {
 		}
 		n, err := strconv.ParseUint(number, 10, 31)
 		if err != nil || int64(n)*unit.days > longest {
-			return "", 0, fmt.Errorf("%q is no duration such as 90s, 12h or 7d", text)
+			return "", 0, fmt.Errorf("%q is not a duration such as 90s, 12h or 7d", text)
 		}
 		rest, days = after, max(days, 0)+int64(n)*unit.days
 	}

@@ -1,4 +1,4 @@
-// Package spelling finds the name that somebody meant who has written another.
+// Package spelling suggests corrections and lists names for error messages.
 package spelling
 
 // Nearest returns the candidate that differs from word by the fewest edits, the
