@@ -1,0 +1,83 @@
+package compat_test
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/rogpeppe/go-internal/txtar"
+)
+
+// replay runs the recorded commands whose command line contains filter and
+// compares their output with the release's.
+func (s *sandbox) replay(transcript, filter string) {
+	s.t.Helper()
+	ran := 0
+	for _, file := range txtar.Parse([]byte(transcript)).Files {
+		if !strings.Contains(file.Name, filter) {
+			continue
+		}
+		ran++
+		if got := s.run(strings.Fields(file.Name)...); !extends(got, string(file.Data)) {
+			s.t.Errorf("ace %s printed\n%sbut the release printed\n%s", file.Name, got, file.Data)
+		}
+	}
+	if ran == 0 {
+		s.t.Errorf("no recorded command contains %q", filter)
+	}
+}
+
+// extends reports whether output equals the released output, apart from new
+// JSON members, new trailing columns, and lines of prose.
+func extends(output, released string) bool {
+	var got, want any
+	if json.Unmarshal([]byte(released), &want) == nil {
+		return json.Unmarshal([]byte(output), &got) == nil && extendsJSON(got, want)
+	}
+	return slices.EqualFunc(rows(output), rows(released), func(got, want string) bool {
+		return strings.HasPrefix(got+"\t", want+"\t")
+	})
+}
+
+func rows(text string) []string {
+	return slices.DeleteFunc(lines(text), func(line string) bool { return !strings.Contains(line, "\t") })
+}
+
+func extendsJSON(got, want any) bool {
+	switch want := want.(type) {
+	case map[string]any:
+		object, ok := got.(map[string]any)
+		for name, member := range want {
+			if value, has := object[name]; !has || !extendsJSON(value, member) {
+				return false
+			}
+		}
+		return ok
+	case []any:
+		array, ok := got.([]any)
+		return ok && slices.EqualFunc(array, want, extendsJSON)
+	}
+	return got == want
+}
+
+func TestOutputAllowsOnlyAdditions(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		output, released string
+		want             bool
+	}{
+		{"a\tb\tc\nnew prose\n", "a\tb\nold prose\n", true},
+		{"a\tc\tb\n", "a\tb\n", false},
+		{"a\tbc\n", "a\tb\n", false},
+		{"", "a\tb\n", false},
+		{`[{"a":1,"b":2}]`, `[{"a":1}]`, true},
+		{`[{"a":"1"}]`, `[{"a":1}]`, false},
+		{`[{}]`, `[{"a":null}]`, false},
+		{`[]`, `[{"a":1}]`, false},
+	} {
+		if got := extends(c.output, c.released); got != c.want {
+			t.Errorf("extends(%q, %q) = %v", c.output, c.released, got)
+		}
+	}
+}
