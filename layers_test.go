@@ -28,7 +28,7 @@ var layers = [][]string{
 	{"core/admission", "core/relayapi"},
 	{"core/relayclient", "core/delivery", "relaysvc"},
 	{"core", "relaysvc/loadgen", "relaysvc/relayadmin", "relaysvc/relayconf"},
-	{"internal/interop", "internal/echo", "internal/handler"},
+	{"internal/interop", "internal/echo", "internal/handler", "internal/mailbox", "internal/mailbox/mailboxtest"},
 	{"internal/cli"},
 	{"cmd/ace"},
 }
@@ -52,6 +52,7 @@ var owners = map[string][]string{
 	"golang.org/x/crypto":         {"core/suite", "keystore"},
 	"golang.org/x/sys":            {"core/suite", "keystore", "internal/cli", "internal/handler"},
 	"golang.org/x/term":           {"internal/cli"},
+	"golang.org/x/text":           {"internal/mailbox"},
 	"modernc.org/libc":            {"core/sqlconn", "internal/faultdisk"},
 	"modernc.org/sqlite":          {"core/sqlconn", "relaysvc/relaydb", "internal/faultdisk"},
 	"github.com/spf13/cobra":      {"internal/cli"},

@@ -45,9 +45,5 @@ func (e *Endpoint) CountPrunable(ctx context.Context, age int64) (int64, error) 
 
 // pruneKept deletes handled messages older than Config.KeepHandled.
 func (u *upkeep) pruneKept(ctx context.Context) (removed int64, err error) {
-	keep := u.keepHandled.Load()
-	if keep == 0 {
-		return 0, nil
-	}
-	return u.node.PruneHandled(ctx, keep, u.now)
+	return u.node.PruneMailbox(ctx, u.keepHandled.Load(), u.now)
 }

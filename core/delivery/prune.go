@@ -11,6 +11,7 @@ import (
 
 // settledRetention is how long an ended message stays in the Outbox for its
 // sender to look at. It is longer than any has to stay (06#outbox-sender).
+// A message that the owner has seen in a conversation or filed stays longer.
 const settledRetention = 30 * 86400
 
 // minRetention is how long an ended message stays whatever its sender wants: as
@@ -98,7 +99,7 @@ func (n *Node) Prune(ctx context.Context, now int64) (removed int64, err error) 
 		if err != nil {
 			return err
 		}
-		messages, err := tx.DeleteSettled(now - settledRetention)
+		messages, err := tx.RetireSettled(now - settledRetention)
 		if err != nil {
 			return err
 		}

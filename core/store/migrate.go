@@ -27,6 +27,7 @@ var migrations = []string{
 	"migrations/10_lostkey.sql",
 	"migrations/11_handled.sql",
 	"migrations/12_renewal.sql",
+	"migrations/13_mailbox.sql",
 }
 
 // rewrites are what a migration does to the rows that are there, where SQL alone

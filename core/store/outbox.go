@@ -169,6 +169,12 @@ func (tx *Tx) CountPending() (int, error) {
 	return n, err
 }
 
+// CountHeld returns how many entries wait for their owner's decision at now.
+func (tx *Tx) CountHeld(now int64) (n int, err error) {
+	_, err = tx.get("SELECT count(*) FROM outbox WHERE state = 'pending_approval' AND held_until > ?", []any{now}, &n)
+	return n, err
+}
+
 // SaveOutbox writes what changes about an entry. The message itself stays.
 func (tx *Tx) SaveOutbox(e OutboxEntry) error {
 	return tx.run(`UPDATE outbox SET state = ?, attempts = ?, first_attempt_at = ?, next_attempt_at = ?, claimed_until = ?, prekey = ?,

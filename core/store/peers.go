@@ -85,6 +85,13 @@ func (tx *Tx) PinnedHandle(peer, home string) (string, error) {
 	return handle, err
 }
 
+// AnyPinnedHandle returns a handle that is pinned for a peer, and its home relay.
+// Both are "" if there is none.
+func (tx *Tx) AnyPinnedHandle(peer string) (home, handle string, err error) {
+	_, err = tx.get("SELECT home, handle FROM handle_pin WHERE peer = ? ORDER BY home LIMIT 1", []any{peer}, &home, &handle)
+	return home, handle, err
+}
+
 // SetHandlePin pins (home, handle) to a peer, unless it is pinned already.
 func (tx *Tx) SetHandlePin(home, handle, peer string) error {
 	return tx.run("INSERT INTO handle_pin VALUES (?, ?, ?) ON CONFLICT DO NOTHING", home, handle, peer)

@@ -20,6 +20,7 @@ const (
 	requestTable = "request"
 
 	withheldTable = "withheld"
+	draftTable    = "draft"
 )
 
 // bodyKeys seal what people wrote, by table, each under a subkey of its own of
@@ -31,7 +32,7 @@ func newBodyKeys(vaultKey *suite.Seed) (bodyKeys, error) {
 	vault := vaultKey.Expose()
 	defer clear(vault)
 	keys := bodyKeys{}
-	for _, table := range []string{messageTable, outboxTable, requestTable, withheldTable} {
+	for _, table := range []string{messageTable, outboxTable, requestTable, withheldTable, draftTable} {
 		subkey := suite.Subkey(vault, "ace/store/"+table+"/1")
 		key, err := suite.NewSealKey(subkey)
 		clear(subkey)

@@ -29,16 +29,17 @@ import (
 
 // Store is an open store. It is safe for concurrent use.
 type Store struct {
-	path   string
-	files  openedFiles // nil in memory
-	seal   []byte      // subkey that prekey seeds are sealed under
-	bodies bodyKeys
-	writer *pool
-	reader *pool
-	scrub  atomic.Bool // rows were deleted whose bytes have to leave the files
-	held   atomic.Bool // the receive role of a store in memory is
-	closed atomic.Bool
-	keys   keyring
+	path    string
+	files   openedFiles // nil in memory
+	seal    []byte      // subkey that prekey seeds are sealed under
+	bodies  bodyKeys
+	writer  *pool
+	reader  *pool
+	watcher *pool       // one connection, for Revision
+	scrub   atomic.Bool // rows were deleted whose bytes have to leave the files
+	held    atomic.Bool // the receive role of a store in memory is
+	closed  atomic.Bool
+	keys    keyring
 
 	auditBounds atomic.Pointer[AuditBounds] // nil: the usual ones
 
@@ -72,6 +73,7 @@ func Open(ctx context.Context, path string, vaultKey *suite.Seed) (*Store, error
 	uri := sqlconn.FileURI(path)
 	s.writer = newPool(uri, "BEGIN IMMEDIATE", 1, pragmas...)
 	s.reader = newPool(uri, "BEGIN", maxReaders, append(pragmas, "query_only(1)")...)
+	s.watcher = newPool(uri, "BEGIN", 1, s.reader.pragmas...)
 	if err := s.prepare(ctx); err != nil {
 		s.reader.close()
 		s.writer.close()
@@ -135,7 +137,7 @@ func (s *Store) prepare(ctx context.Context) error {
 	if s.files, err = noteFiles(s.path); err != nil {
 		return err
 	}
-	s.reader.files = s.files
+	s.reader.files, s.watcher.files = s.files, s.files
 	// A process that ended before its Scrub may have left deleted bytes behind.
 	s.scrub.Store(true)
 	if err := s.Scrub(ctx); err != nil || !rebuilt || s.scrub.Load() {
@@ -153,6 +155,7 @@ func (s *Store) Close() error {
 		s.scrub.Store(true) // which moves it into the file that is open
 	}
 	err := s.Scrub(context.Background())
+	s.watcher.close()
 	s.reader.close()
 	s.writer.close()
 	s.keys.clear()

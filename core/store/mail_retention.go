@@ -1,0 +1,44 @@
+package store
+
+// inSentHistory is true for an Outbox entry that the owner has seen in a
+// conversation or has moved to another folder.
+const inSentHistory = "EXISTS (SELECT 1 FROM mail WHERE source = -outbox.seq AND (seen OR folder <> 'inbox'))"
+
+// RetireSettled is like [Tx.DeleteSettled], but keeps the entries that the owner
+// has seen or filed. Their request IDs become free, as if they had been deleted.
+func (tx *Tx) RetireSettled(until int64) (removed int64, err error) {
+	if removed, err = tx.exec(deleteOutbox+" AND NOT "+inSentHistory, until); err != nil {
+		return 0, err
+	}
+	return removed, tx.run("UPDATE outbox SET request_id = '' WHERE "+settledBy+" AND request_id <> ''", until)
+}
+
+// The trash keeps a message while a thread's history refers to it
+// (commerce#bounds-and-retention). It also keeps one that arrived or settled after
+// ?2, and an outgoing one that has no outcome.
+const (
+	trashedBy = `folder = 'trash' AND trashed_at <= ?1
+		AND NOT EXISTS (SELECT 1 FROM thread_entry AS e WHERE e.message_id = m.message_id AND e.peer = m.peer)`
+	purgeReceived = "DELETE FROM message WHERE seq IN (SELECT seq FROM mail CROSS JOIN message AS m ON seq = source WHERE " +
+		trashedBy + " AND received_at <= ?2 LIMIT ?3)"
+	purgeOutgoing = "DELETE FROM outbox WHERE seq IN (SELECT seq FROM mail CROSS JOIN outbox AS m ON seq = -source WHERE " +
+		trashedBy + " AND state <> 'pending' AND settled_at BETWEEN 1 AND ?2 LIMIT ?3)"
+)
+
+// purgeBatch bounds the rows of each direction that one PurgeTrash deletes.
+const purgeBatch = 64
+
+// PurgeTrash deletes a batch of the messages that were trashed at or before
+// trashed and that arrived or settled at or before finished. It returns how many
+// it deleted; call it until that is 0.
+func (tx *Tx) PurgeTrash(trashed, finished int64) (removed int64, err error) {
+	for _, statement := range []string{purgeReceived, purgeOutgoing} {
+		n, err := tx.exec(statement, trashed, finished, purgeBatch)
+		if err != nil {
+			return 0, err
+		}
+		removed += n
+	}
+	tx.scrub = tx.scrub || removed > 0
+	return removed, nil
+}

@@ -1,0 +1,139 @@
+// Package mailbox presents the messages in an endpoint's store as conversations
+// in folders. It lists, searches and files them, and keeps drafts.
+//
+// It never uses the network and never changes delivery or handler state. Bodies
+// and thread IDs come from peers; callers sanitise them for display.
+package mailbox
+
+import (
+	"context"
+	"strings"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/descriptor"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/wire"
+)
+
+// Mailbox is a view of one store. It is safe for concurrent use.
+type Mailbox struct {
+	store *store.Store
+	now   func() int64
+}
+
+// New returns the mailbox of a store. The clock returns Unix seconds.
+func New(s *store.Store, clock func() int64) *Mailbox { return &Mailbox{s, clock} }
+
+// Counts returns the totals for a status bar. Its cost depends on the number of
+// pending and quarantined messages, not on the size of the folders.
+func (b *Mailbox) Counts(ctx context.Context) (c Counts, err error) {
+	now := b.now()
+	err = b.store.View(ctx, func(tx *store.Tx) (err error) {
+		for folder, count := range map[Folder]*FolderCount{Inbox: &c.Inbox, Archive: &c.Archive, Trash: &c.Trash} {
+			if count.Messages, count.Unread, err = tx.CountFolder(string(folder)); err != nil {
+				return err
+			}
+		}
+		if c.Outbox, err = tx.CountPending(); err != nil {
+			return err
+		}
+		if c.Approvals, err = tx.CountHeld(now); err != nil {
+			return err
+		}
+		if c.Quarantine, err = tx.CountQuarantined(); err != nil {
+			return err
+		}
+		requests, err := tx.RequestHeads(now - wire.ContactRequestTTLSeconds)
+		c.Requests = len(requests)
+		return err
+	})
+	return c, err
+}
+
+// PeerNames returns the names that the store has for an ACE ID.
+func (b *Mailbox) PeerNames(ctx context.Context, aceID string) (p Peer, err error) {
+	err = b.store.View(ctx, func(tx *store.Tx) error {
+		p, err = readPeer(tx, aceID)
+		return err
+	})
+	return p, err
+}
+
+// readPeer uses only a pinned handle. The handle in a card is the peer's own claim
+// until its home relay has confirmed it (04#card-record).
+func readPeer(tx *store.Tx, id string) (p Peer, err error) {
+	p.ID = id
+	if p.Petname, err = tx.Name(id); err != nil {
+		return p, err
+	}
+	home, handle, err := tx.AnyPinnedHandle(id)
+	if handle != "" {
+		_, host, _ := strings.Cut(home, "://")
+		p.Handle = descriptor.HandleAddress{Name: handle, Host: host}.String()
+	}
+	return p, err
+}
+
+// read decrypts the message of an index row and appends it to list if it matches.
+func (b *Mailbox) read(tx *store.Tx, list []Message, row store.Mail, match matcher) (_ []Message, err error) {
+	m := Message{
+		Position: Position(row.Position), Peer: Peer{ID: row.Peer}, Outgoing: row.Outgoing(), Type: row.Type, ThreadID: row.ThreadID,
+		At: row.At, Folder: Folder(row.Folder), TrashedAt: row.TrashedAt, Unread: !row.Outgoing() && !row.Seen,
+	}
+	if !match.header(m) {
+		return list, nil
+	}
+	if m.Outgoing {
+		err = m.readOutgoing(tx, row, b.now())
+	} else {
+		err = m.readReceived(tx, row)
+	}
+	if err != nil || !match.message(m) {
+		return list, err
+	}
+	if !m.Outgoing && !m.Handled {
+		handling, err := tx.Handling(row.Peer, m.MessageID)
+		if err != nil {
+			return list, err
+		}
+		m.HandlerError = handling.LastError
+	}
+	m.Peer, err = readPeer(tx, row.Peer)
+	return append(list, m), err
+}
+
+// readAll returns the messages of the rows that match.
+func (b *Mailbox) readAll(tx *store.Tx, rows []store.Mail, match matcher) (list []Message, err error) {
+	for _, row := range rows {
+		if list, err = b.read(tx, list, row, match); err != nil {
+			return nil, err
+		}
+	}
+	return list, nil
+}
+
+func (m *Message) readReceived(tx *store.Tx, row store.Mail) error {
+	stored, err := tx.ReceivedMail(row)
+	if err != nil {
+		return err
+	}
+	m.MessageID, m.State, m.SentAt, m.Handled = stored.MessageID, core.StateReceived, stored.SentAt, stored.Handled
+	body, malformed := wire.Parse(stored.Body, wire.MaxJSONDepth)
+	m.Body, m.Damaged = body, stored.Damaged != nil || malformed != nil
+	return nil
+}
+
+func (m *Message) readOutgoing(tx *store.Tx, row store.Mail, now int64) error {
+	entry, err := tx.OutgoingMail(row)
+	if err != nil {
+		return err
+	}
+	entry = delivery.AsOf(entry, now)
+	m.MessageID, m.State, m.SettledAt = entry.MessageID, core.OutgoingState(entry), entry.SettledAt
+	m.RemoteCode, m.LastError, m.Reason = entry.RemoteCode, entry.LastError, entry.Reason
+	content, malformed := wire.Parse(entry.Content, wire.MaxJSONDepth)
+	m.Body, _ = content.Get("body")
+	m.Damaged = entry.Damaged != nil || malformed != nil
+	return nil
+}
