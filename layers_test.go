@@ -57,7 +57,7 @@ var owners = map[string][]string{
 	"modernc.org/sqlite":          {"core/sqlconn", "relaysvc/relaydb", "internal/faultdisk"},
 	"github.com/spf13/cobra":      {"internal/cli"},
 	"github.com/spf13/pflag":      {"internal/cli"},
-	"github.com/BurntSushi/toml":  {"internal/cli", "relaysvc/relayconf", "internal/tomlfile"},
+	"github.com/BurntSushi/toml":  {"internal/cli", "internal/tomlfile"},
 	"github.com/itchyny/gojq":     {"internal/cli"},
 }
 

@@ -12,10 +12,41 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-// check finds what is wrong with the values taken together, puts the public URL
+// normalize converts string values from the forms that people type.
+func (l *loader) normalize() {
+	for _, address := range []*string{&l.PublicURL, &l.Listen, &l.OpsListen} {
+		*address = userinput.Trim(*address)
+	}
+	l.expandPath("data", &l.Data)
+	l.expandPath("admin_socket", &l.AdminSocket)
+	l.expandPath("tls.cert", &l.TLSCert)
+	l.expandPath("tls.key", &l.TLSKey)
+	var err error
+	l.LogFormat, err = userinput.Enum("", l.LogFormat, FormatText, FormatJSON)
+	l.refuse("log.format", err)
+	for i, handle := range l.ReservedHandles {
+		l.ReservedHandles[i], err = userinput.Handle("a handle", handle)
+		l.refuse("reserved_handles", err)
+	}
+}
+
+// expandPath replaces a leading ~ and reports whether the path is usable.
+func (l *loader) expandPath(key string, path *string) bool {
+	home, _ := l.src.Env("HOME")
+	expanded, err := userinput.Path(*path, home)
+	if err != nil {
+		l.refuse(key, err)
+		return false
+	}
+	*path = expanded
+	return true
+}
+
+// check validates the combined values, puts the public URL
 // into its canonical form and fills in the defaults of limits and timeouts.
 func (l *loader) check() {
 	l.refuse("public_url", l.checkPublicURL())
@@ -26,26 +57,18 @@ func (l *loader) check() {
 	if l.OpsListen != "" {
 		l.refuse("ops_listen", checkAddress(l.OpsListen))
 		if l.OpsListen == l.Listen {
-			l.refuse("ops_listen", errors.New("is the same as listen"))
+			l.refuse("ops_listen", errors.New("must differ from listen"))
 		}
 	}
 	if l.TLSCert != "" && l.TLSKey == "" {
-		l.refuse("tls.cert", errors.New("goes with tls.key, which is not set"))
+		l.refuse("tls.cert", errors.New("requires tls.key, which is not set"))
 	}
 	if l.TLSKey != "" && l.TLSCert == "" {
-		l.refuse("tls.key", errors.New("goes with tls.cert, which is not set"))
-	}
-	if l.LogFormat != FormatText && l.LogFormat != FormatJSON {
-		l.refuse("log.format", fmt.Errorf("%q is neither text nor json", l.LogFormat))
+		l.refuse("tls.key", errors.New("requires tls.cert, which is not set"))
 	}
 	for _, g := range l.WakeGateways {
 		if err := relaysvc.CheckWakeGateway(g, l.urls()); err != nil {
 			l.refuse("wake.gateways", fmt.Errorf("%q: %w", g, err))
-		}
-	}
-	for _, h := range l.ReservedHandles {
-		if !wire.IsHandle(h) {
-			l.refuse("reserved_handles", fmt.Errorf("%q is no handle", h))
 		}
 	}
 	if n := l.Limits.BlockPeers; n != 0 && n < wire.MinBlockCap {
@@ -57,20 +80,19 @@ func (l *loader) check() {
 	}
 }
 
-// checkTimeouts looks at those that have to fit each other, where a default is
-// one of the two.
+// checkTimeouts checks the timeouts that depend on each other, with defaults applied.
 func (l *loader) checkTimeouts() {
 	t := l.Timeouts
 	t.SetDefaults(l.src.Development)
 	if t.WakeInterval < time.Second {
-		l.refuse("timeouts.wake_interval", errors.New("counts in whole seconds, from 1s"))
+		l.refuse("timeouts.wake_interval", errors.New("must be at least 1s"))
 	}
 	if t.Spread >= t.Drain {
-		l.refusePair("timeouts.drain", "timeouts.spread", fmt.Errorf("a drain of %s leaves no time after a spread of %s", t.Drain, t.Spread))
+		l.refusePair("timeouts.drain", "timeouts.spread", fmt.Errorf("drain (%s) must be longer than spread (%s)", t.Drain, t.Spread))
 	}
 	if l.TLSCert != "" && t.Heartbeat >= t.Write {
 		// HTTP/2 ends a stream on which nothing was written for so long.
-		l.refusePair("timeouts.heartbeat", "timeouts.write", fmt.Errorf("heartbeats every %s are too rare for a write timeout of %s", t.Heartbeat, t.Write))
+		l.refusePair("timeouts.heartbeat", "timeouts.write", fmt.Errorf("with TLS, heartbeat (%s) must be shorter than write (%s)", t.Heartbeat, t.Write))
 	}
 }
 
@@ -110,7 +132,7 @@ func (l *loader) checkPublicURL() error {
 		if l.src.Development {
 			return nil
 		}
-		return errors.New("is required: it is what clients sign for")
+		return errors.New("is required: set it to the URL that clients use, such as https://relay.example")
 	}
 	url, err := wire.NormalizeRelayURL(l.PublicURL)
 	if err == nil {
@@ -126,7 +148,7 @@ func (l *loader) checkPublicURL() error {
 func checkAddress(text string) error {
 	_, port, err := net.SplitHostPort(text)
 	if err != nil {
-		return fmt.Errorf("%q is no address with a port, such as 127.0.0.1:8420", text)
+		return fmt.Errorf("%q is not an address with a port, such as 127.0.0.1:8420", text)
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || strconv.FormatUint(n, 10) != port {
 		return fmt.Errorf("%q has no port from 0 to 65535", text)
@@ -134,29 +156,29 @@ func checkAddress(text string) error {
 	return nil
 }
 
-// Warnings returns what is allowed and most likely not meant.
+// Warnings returns the settings that are valid but probably unintended.
 func (l *Loaded) Warnings() []Problem {
 	all := slices.Clone(l.strays)
 	warn := func(key, text string) { all = append(all, Problem{Key: key, Text: text}) }
 	open := !isLoopback(l.Listen)
 	switch {
 	case open && l.TLSCert == "" && len(l.TrustedProxies) == 0:
-		warn("listen", "others reach "+l.Listen+", and the relay speaks plain HTTP: set tls.cert and tls.key, or trusted_proxies when a proxy does TLS")
+		warn("listen", l.Listen+" serves plain HTTP to other machines: set tls.cert and tls.key, or trusted_proxies when a proxy does TLS")
 	case l.TLSCert == "" && len(l.TrustedProxies) == 0:
-		warn("trusted_proxies", "none is set: behind a proxy, all clients would be one client network")
+		warn("trusted_proxies", "is not set: behind a proxy, all clients would share the limits of one network")
 	}
 	if l.OpsListen != "" && !isLoopback(l.OpsListen) {
-		warn("ops_listen", "others reach "+l.OpsListen+", which asks nobody who they are")
+		warn("ops_listen", l.OpsListen+" is reachable from other machines and has no authentication")
 	}
 	if l.OpsListen == "" && open {
 		warn("ops_listen", "is not set: anybody can read /metrics")
 	}
 	if l.LogMetadata {
-		warn("log.metadata", "is on: the log tells which networks and which callers use the relay")
+		warn("log.metadata", "is on: the log records which networks and which callers use the relay")
 	}
 	for _, p := range l.TrustedProxies {
 		if p.Bits() == 0 {
-			warn("trusted_proxies", p.String()+" is everybody: any client can choose its network")
+			warn("trusted_proxies", p.String()+" trusts every address: any client can forge its own")
 		}
 	}
 	all = append(all, fileWarnings("", l.file, 0o022)...)
@@ -175,7 +197,7 @@ func fileWarnings(key, path string, mask os.FileMode) []Problem {
 	}
 	info, err := os.Stat(path)
 	if err != nil {
-		return []Problem{{Key: key, Text: path + " cannot be looked at: " + errors.Unwrap(err).Error()}}
+		return []Problem{{Key: key, Text: "cannot access " + path + ": " + errors.Unwrap(err).Error()}}
 	}
 	if info.Mode().Perm()&mask != 0 {
 		return []Problem{{Key: key, Text: fmt.Sprintf("%s has mode %04o, which lets others use it: run chmod %04o %q", path, info.Mode().Perm(), info.Mode().Perm()&^mask, path)}}

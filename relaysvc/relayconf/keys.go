@@ -1,6 +1,6 @@
 package relayconf
 
-// Key is a setting as its readers know it.
+// Key describes one setting.
 type Key struct {
 	// Name is the key in the file, with its table: limits.queue_bytes.
 	Name string
@@ -10,7 +10,7 @@ type Key struct {
 	Kind Kind
 	// Doc says what the setting does, in one line, with its unit.
 	Doc string
-	// Live tells that a running relay takes over a change when it gets SIGHUP.
+	// Live is true if a running relay applies a change on SIGHUP.
 	Live bool
 
 	at func(*Settings) any // pointer to the value
@@ -33,49 +33,49 @@ const (
 // Keys returns every setting, in the order of the reference.
 func Keys() []Key {
 	return []Key{
-		{"public_url", "public-url", KindText, "`URL` under which clients reach the relay; it is what they sign for. Required", false, func(s *Settings) any { return &s.PublicURL }},
+		{"public_url", "public-url", KindText, "`URL` that clients use to reach the relay and sign requests for. Required", false, func(s *Settings) any { return &s.PublicURL }},
 		{"listen", "listen", KindText, "`ADDRESS` and port to listen on", false, func(s *Settings) any { return &s.Listen }},
-		{"data", "data", KindText, "`DIR` of the store", false, func(s *Settings) any { return &s.Data }},
-		{"trusted_proxies", "trusted-proxy", KindList, "networks of reverse proxies to believe about clients (X-Forwarded-For), as `CIDR`", false, func(s *Settings) any { return &s.TrustedProxies }},
-		{"ops_listen", "ops-listen", KindText, "`ADDRESS` and port for /metrics and what is below /health, which are then not where the rest is", false, func(s *Settings) any { return &s.OpsListen }},
-		{"admin_socket", "admin-socket", KindText, "`PATH` of the socket for the operator's commands; admin.sock in the folder of the store when not set", false, func(s *Settings) any { return &s.AdminSocket }},
-		{"reserved_handles", "", KindList, "handles that nobody can claim, nor one that looks like them", false, func(s *Settings) any { return &s.ReservedHandles }},
+		{"data", "data", KindText, "`DIR` for the relay's database and packet log", false, func(s *Settings) any { return &s.Data }},
+		{"trusted_proxies", "trusted-proxy", KindList, "`CIDR` networks of reverse proxies whose X-Forwarded-For header is trusted", false, func(s *Settings) any { return &s.TrustedProxies }},
+		{"ops_listen", "ops-listen", KindText, "serve /metrics and the routes under /health/ only on this `ADDRESS` and port", false, func(s *Settings) any { return &s.OpsListen }},
+		{"admin_socket", "admin-socket", KindText, "`PATH` of the admin socket; defaults to admin.sock in the data folder", false, func(s *Settings) any { return &s.AdminSocket }},
+		{"reserved_handles", "", KindList, "handles that cannot be claimed, including their look-alikes", false, func(s *Settings) any { return &s.ReservedHandles }},
 
-		{"tls.cert", "tls-cert", KindText, "PEM `FILE` of the certificate and its chain; the relay then speaks TLS itself. Followed when it changes", false, func(s *Settings) any { return &s.TLSCert }},
-		{"tls.key", "tls-key", KindText, "PEM `FILE` of the key of that certificate, readable by its owner alone", false, func(s *Settings) any { return &s.TLSKey }},
+		{"tls.cert", "tls-cert", KindText, "PEM `FILE` with the certificate chain; enables TLS and is reloaded when it changes", false, func(s *Settings) any { return &s.TLSCert }},
+		{"tls.key", "tls-key", KindText, "PEM `FILE` with the certificate's private key, readable only by its owner", false, func(s *Settings) any { return &s.TLSKey }},
 
-		{"log.level", "log-level", KindLevel, "least `LEVEL` that is logged: debug, info, warn or error. A refused request is info, an answered one debug", true, func(s *Settings) any { return &s.LogLevel }},
+		{"log.level", "log-level", KindLevel, "minimum `LEVEL` to log: debug, info, warn or error. Refused requests are info, successful ones debug", true, func(s *Settings) any { return &s.LogLevel }},
 		{"log.format", "log-format", KindText, "`FORMAT` of the log: text or json", false, func(s *Settings) any { return &s.LogFormat }},
 		{"log.metadata", "", KindBool, "log the client network of a request and a salted hash of its caller", false, func(s *Settings) any { return &s.LogMetadata }},
 
-		{"wake.gateways", "", KindList, "URLs of the gateways to which wake hints may be sent, or * for all whose address is not blocked; none are offered when empty", false, func(s *Settings) any { return &s.WakeGateways }},
+		{"wake.gateways", "", KindList, "gateway URLs allowed for wake hints, or * for any address that is not blocked; empty disables wake hints", false, func(s *Settings) any { return &s.WakeGateways }},
 
-		{"limits.queue_entries", "", KindCount, "packets queued for one recipient, strangers' apart", true, func(s *Settings) any { return &s.Limits.QueueEntries }},
-		{"limits.queue_bytes", "", KindBytes, "bytes queued for one recipient, strangers' apart", true, func(s *Settings) any { return &s.Limits.QueueBytes }},
+		{"limits.queue_entries", "", KindCount, "packets queued per recipient, excluding those from strangers", true, func(s *Settings) any { return &s.Limits.QueueEntries }},
+		{"limits.queue_bytes", "", KindBytes, "bytes queued per recipient, excluding those from strangers", true, func(s *Settings) any { return &s.Limits.QueueBytes }},
 		{"limits.sender_entries", "", KindCount, "packets of one sender in the queue of one recipient", true, func(s *Settings) any { return &s.Limits.SenderEntries }},
 		{"limits.sender_bytes", "", KindBytes, "bytes of one sender in the queue of one recipient", true, func(s *Settings) any { return &s.Limits.SenderBytes }},
-		{"limits.network_stored", "", KindBytes, "bytes stored of the identities that registered from one client network", true, func(s *Settings) any { return &s.Limits.NetworkStored }},
-		{"limits.network_queued", "", KindBytes, "bytes queued for the identities that registered from one client network", true, func(s *Settings) any { return &s.Limits.NetworkQueued }},
+		{"limits.network_stored", "", KindBytes, "bytes stored for all identities registered from one client network", true, func(s *Settings) any { return &s.Limits.NetworkStored }},
+		{"limits.network_queued", "", KindBytes, "bytes queued for all identities registered from one client network", true, func(s *Settings) any { return &s.Limits.NetworkQueued }},
 		{"limits.block_peers", "", KindCount, "peers whose blocks are tracked for one identity", true, func(s *Settings) any { return &s.Limits.BlockPeers }},
-		{"limits.streams_per_identity", "", KindCount, "listen streams of one identity", true, func(s *Settings) any { return &s.Limits.StreamsPerIdentity }},
-		{"limits.streams", "", KindCount, "listen streams in all", true, func(s *Settings) any { return &s.Limits.Streams }},
-		{"limits.publications", "", KindCount, "registrations, descriptors and cards from one client network a minute", true, func(s *Settings) any { return &s.Limits.Publications }},
-		{"limits.strangers_from", "", KindCount, "packets without a permit from one client network a minute", true, func(s *Settings) any { return &s.Limits.StrangersFrom }},
-		{"limits.strangers_to", "", KindCount, "packets without a permit to one recipient a minute", true, func(s *Settings) any { return &s.Limits.StrangersTo }},
-		{"limits.connections", "", KindCount, "connections open at the same time; for one more, the one that is idle the longest is closed, or it waits. And requests in progress over HTTP/2", true, func(s *Settings) any { return &s.Limits.Connections }},
-		{"limits.body_memory", "", KindBytes, "bytes of request bodies in memory at the same time; as much for inbox pages and streams, and for lookups", false, func(s *Settings) any { return &s.Limits.BodyMemory }},
-		{"limits.disk_floor", "", KindBytes, "free bytes on the disk below which nothing more is taken in", true, func(s *Settings) any { return &s.Limits.DiskFloor }},
+		{"limits.streams_per_identity", "", KindCount, "open listen streams per identity", true, func(s *Settings) any { return &s.Limits.StreamsPerIdentity }},
+		{"limits.streams", "", KindCount, "open listen streams in total", true, func(s *Settings) any { return &s.Limits.Streams }},
+		{"limits.publications", "", KindCount, "registrations, descriptors and cards per minute from one client network", true, func(s *Settings) any { return &s.Limits.Publications }},
+		{"limits.strangers_from", "", KindCount, "packets without a permit per minute from one client network", true, func(s *Settings) any { return &s.Limits.StrangersFrom }},
+		{"limits.strangers_to", "", KindCount, "packets without a permit per minute to one recipient", true, func(s *Settings) any { return &s.Limits.StrangersTo }},
+		{"limits.connections", "", KindCount, "open connections, and HTTP/2 requests in flight. At the limit, a new connection replaces the longest idle one or waits", true, func(s *Settings) any { return &s.Limits.Connections }},
+		{"limits.body_memory", "", KindBytes, "bytes of memory for each of: request bodies, inbox pages and streams, and lookups", false, func(s *Settings) any { return &s.Limits.BodyMemory }},
+		{"limits.disk_floor", "", KindBytes, "free disk space below which the relay refuses new data", true, func(s *Settings) any { return &s.Limits.DiskFloor }},
 
-		{"timeouts.header", "", KindDuration, "for the header of a request", false, func(s *Settings) any { return &s.Timeouts.Header }},
-		{"timeouts.body", "", KindDuration, "for the body of a request", false, func(s *Settings) any { return &s.Timeouts.Body }},
-		{"timeouts.write", "", KindDuration, "for a response, or one event of a stream", false, func(s *Settings) any { return &s.Timeouts.Write }},
-		{"timeouts.idle", "", KindDuration, "of a connection between two requests", false, func(s *Settings) any { return &s.Timeouts.Idle }},
-		{"timeouts.heartbeat", "", KindDuration, "between two comment lines on a silent stream", false, func(s *Settings) any { return &s.Timeouts.Heartbeat }},
-		{"timeouts.drain", "", KindDuration, "for everything that goes on when the relay is asked to end", false, func(s *Settings) any { return &s.Timeouts.Drain }},
-		{"timeouts.spread", "", KindDuration, "of the drain for asking streams to reconnect, a few at a time", false, func(s *Settings) any { return &s.Timeouts.Spread }},
-		{"timeouts.wake", "", KindDuration, "for one request to a gateway", false, func(s *Settings) any { return &s.Timeouts.Wake }},
-		{"timeouts.wake_interval", "", KindDuration, "between two wakes of one identity at least", false, func(s *Settings) any { return &s.Timeouts.WakeInterval }},
-		{"timeouts.sweep", "", KindDuration, "between two removals of what has expired", false, func(s *Settings) any { return &s.Timeouts.Sweep }},
+		{"timeouts.header", "", KindDuration, "time limit for reading a request's headers", false, func(s *Settings) any { return &s.Timeouts.Header }},
+		{"timeouts.body", "", KindDuration, "time limit for reading a request's body", false, func(s *Settings) any { return &s.Timeouts.Body }},
+		{"timeouts.write", "", KindDuration, "time limit for writing a response or one stream event", false, func(s *Settings) any { return &s.Timeouts.Write }},
+		{"timeouts.idle", "", KindDuration, "how long an idle connection stays open", false, func(s *Settings) any { return &s.Timeouts.Idle }},
+		{"timeouts.heartbeat", "", KindDuration, "interval between keep-alive comments on an idle stream", false, func(s *Settings) any { return &s.Timeouts.Heartbeat }},
+		{"timeouts.drain", "", KindDuration, "time limit for a graceful shutdown", false, func(s *Settings) any { return &s.Timeouts.Drain }},
+		{"timeouts.spread", "", KindDuration, "part of the drain during which streams are asked to reconnect, a few at a time", false, func(s *Settings) any { return &s.Timeouts.Spread }},
+		{"timeouts.wake", "", KindDuration, "time limit for one request to a wake gateway", false, func(s *Settings) any { return &s.Timeouts.Wake }},
+		{"timeouts.wake_interval", "", KindDuration, "minimum interval between wake hints for one identity", false, func(s *Settings) any { return &s.Timeouts.WakeInterval }},
+		{"timeouts.sweep", "", KindDuration, "interval between removals of expired data", false, func(s *Settings) any { return &s.Timeouts.Sweep }},
 	}
 }
 

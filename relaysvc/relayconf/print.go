@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Setting is one value as it holds.
+// Setting is the effective value of one key.
 type Setting struct {
 	Key    string
 	Value  string // as the file has it
@@ -71,7 +71,7 @@ func Reference() string {
 	defaults, _ := Load(Source{
 		Env:    func(string) (string, bool) { return "", false },
 		Flags:  map[string]string{"public_url": "https://relay.example"},
-		Listen: DefaultListen, Data: "relay in the folder of all state",
+		Listen: DefaultListen, Data: "<ace data folder>/relay",
 	})
 	defaults.PublicURL = ""
 	var b strings.Builder

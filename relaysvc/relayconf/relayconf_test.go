@@ -165,6 +165,17 @@ func TestSources(t *testing.T) {
 	}
 }
 
+func TestTypedForms(t *testing.T) {
+	clean := source{file: "public_url='https://r.example'\ndata='/h/relay'\nreserved_handles=['admin']\nlimits.streams=5\ntimeouts.idle='5m'\nlog={level='debug', format='json', metadata=true}"}.must(t)
+	typed := source{
+		file: "\ufeffdata='~/relay'\r\nreserved_handles=['@Admin']\r\ntimeouts.idle='5 min'\r\nlog={level='DEBUG', format='JSON'}",
+		env:  map[string]string{"HOME": "/h", "ACE_RELAY_PUBLIC_URL": "https://r.example\r", "ACE_RELAY_LIMITS_STREAMS": " 5", "ACE_RELAY_LOG_METADATA": "1"},
+	}.must(t)
+	if !reflect.DeepEqual(typed.Settings, clean.Settings) {
+		t.Errorf("got %+v\nwant %+v", typed.Settings, clean.Settings)
+	}
+}
+
 func TestPrecedence(t *testing.T) {
 	s := source{
 		file:  "public_url = 'https://file.example'\nlisten = '127.0.0.1:1'\ndata = '/file'\n[limits]\nstreams = 5\n",
@@ -236,32 +247,32 @@ metadata = "yes"
 [nowhere.at]
 all = 1
 `,
-		env:   map[string]string{"ACE_RELAY_TRUSTED_PROXIES": "10.0.0.0/8, nonsense", "ACE_RELAY_LOG_METADATA": "1"},
+		env:   map[string]string{"ACE_RELAY_TRUSTED_PROXIES": "10.0.0.0/8, nonsense", "ACE_RELAY_LOG_METADATA": "2"},
 		flags: map[string]string{"admin_socket": "/run/x", "log.format": "xml"},
 	}
 	_, got := s.load(t)
 	want := []string{
 		`relay.toml:2: public_ulr: unknown key: did you mean "public_url"?`,
-		`relay.toml:3: listen: wants a text`,
+		`relay.toml:3: listen: must be a quoted string`,
 		`relay.toml:4: tls: is a table of settings, not a value`,
 		`relay.toml:5: "limits.streams": unknown key: did you mean "limits.streams"?`,
 		`relay.toml:8: limits.queue_entrys: unknown key: did you mean "limits.queue_entries"?`,
-		`relay.toml:9: limits.streams: wants a number`,
-		`relay.toml:10: limits.queue_bytes: "64Mb" is no number of bytes such as 64MiB`,
+		`relay.toml:9: limits.streams: must be an integer`,
+		`relay.toml:10: limits.queue_bytes: "64Mb" is not a size such as 64MiB`,
 		`relay.toml:12: limits.network_stored: 9999999999TiB is too large`,
 		`relay.toml:13: limits.connections: 3000000000 is too large`,
 		`relay.toml:14: limits.block_peers: 0 is less than 1`,
-		`relay.toml:17: timeouts.body: -3s is not above zero`,
-		`relay.toml:18: timeouts.write: wants a text with a duration such as "90s"`,
-		`relay.toml:19: timeouts.spread: "soon" is no duration such as "90s"`,
-		`relay.toml:22: wake.gateways: wants a list of texts`,
-		`relay.toml:26: log.level: "loud" is none of debug, info, warn and error`,
-		`relay.toml:27: log.metadata: wants true or false`,
+		`relay.toml:17: timeouts.body: -3s must be greater than zero`,
+		`relay.toml:18: timeouts.write: must be a quoted duration such as "90s"`,
+		`relay.toml:19: timeouts.spread: must be a duration such as 90s, 12h or 7d, not "soon"`,
+		`relay.toml:22: wake.gateways: must be a list of quoted strings`,
+		`relay.toml:26: log.level: must be debug, info, warn or error, not "loud"`,
+		`relay.toml:27: log.metadata: must be true or false`,
 		`relay.toml:29: nowhere: unknown key`,
-		`ACE_RELAY_TRUSTED_PROXIES: trusted_proxies: "nonsense" is no network such as 10.0.0.0/8`,
-		`ACE_RELAY_LOG_METADATA: log.metadata: "1" is neither true nor false`,
-		`public_url: is required: it is what clients sign for`,
-		`--log-format: log.format: "xml" is neither text nor json`,
+		`ACE_RELAY_TRUSTED_PROXIES: trusted_proxies: "nonsense" is not a network such as 10.0.0.0/8`,
+		`ACE_RELAY_LOG_METADATA: log.metadata: must be true or false, not "2"`,
+		`--log-format: log.format: must be text or json, not "xml"`,
+		`public_url: is required: set it to the URL that clients use, such as https://relay.example`,
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
@@ -273,27 +284,29 @@ func TestChecks(t *testing.T) {
 	for name, c := range map[string]struct{ file, want string }{
 		"good":                {"", ""},
 		"http":                {"public_url = 'http://relay.example'", "relay.toml:1: public_url: "},
-		"no port":             {"listen = '127.0.0.1'", `relay.toml:2: listen: "127.0.0.1" is no address with a port`},
+		"no port":             {"listen = '127.0.0.1'", `relay.toml:2: listen: "127.0.0.1" is not an address with a port`},
 		"port by name":        {"listen = ':http'", `relay.toml:2: listen: ":http" has no port`},
-		"one address for two": {"ops_listen = '127.0.0.1:8420'", "relay.toml:2: ops_listen: is the same as listen"},
-		"certificate alone":   {"tls.cert = '/x'", "relay.toml:2: tls.cert: goes with tls.key"},
-		"key alone":           {"tls.key = '/x'", "relay.toml:2: tls.key: goes with tls.cert"},
+		"one address for two": {"ops_listen = '127.0.0.1:8420'", "relay.toml:2: ops_listen: must differ from listen"},
+		"certificate alone":   {"tls.cert = '/x'", "relay.toml:2: tls.cert: requires tls.key"},
+		"key alone":           {"tls.key = '/x'", "relay.toml:2: tls.key: requires tls.cert"},
 		"no folder":           {"data = ''", "relay.toml:2: data: is empty"},
 		"format":              {"log.format = 'xml'", "relay.toml:2: log.format: "},
 		"gateway":             {"wake.gateways = ['http://wake.example']", "relay.toml:2: wake.gateways: "},
-		"two handles":         {"reserved_handles = ['Admin', 'Root']", `relay.toml:2: reserved_handles: "Admin" is no handle|relay.toml:2: reserved_handles: "Root" is no handle`},
+		"two handles":         {"reserved_handles = ['a', 'r t']", `relay.toml:2: reserved_handles: a handle must be|relay.toml:2: reserved_handles: a handle must be`},
 		"a timeout too short": {"timeouts.sweep = '1ns'", "relay.toml:2: timeouts.sweep: 1ns is less than 1ms"},
 		"a timeout too long":  {"timeouts.body = '2562047h'", "relay.toml:2: timeouts.body: 2562047h is more than a year"},
-		"a part of a second":  {"timeouts.wake_interval = '10ms'", "relay.toml:2: timeouts.wake_interval: counts in whole seconds"},
-		"wrong once":          {"listen = 5\ndata = 5", "relay.toml:2: listen: wants a text|relay.toml:3: data: wants a text"},
-		"handle":              {"reserved_handles = ['Admin']", `relay.toml:2: reserved_handles: "Admin" is no handle`},
+		"a part of a second":  {"timeouts.wake_interval = '10ms'", "relay.toml:2: timeouts.wake_interval: must be at least 1s"},
+		"wrong once":          {"listen = 5\ndata = 5", "relay.toml:2: listen: must be a quoted string|relay.toml:3: data: must be a quoted string"},
+		"handle":              {"reserved_handles = ['a']", `relay.toml:2: reserved_handles: a handle must be`},
 		"few blocks":          {"limits.block_peers = 3", "relay.toml:2: limits.block_peers: 3 is less than 256"},
-		"a short drain":       {"timeouts.drain = '5s'", "relay.toml:2: timeouts.drain: a drain of 5s leaves no time after a spread of 10s"},
-		"a long spread":       {"timeouts.spread = '30s'", "relay.toml:2: timeouts.spread: a drain of 30s leaves no time after a spread of 30s"},
-		"rare heartbeats":     {"tls.cert = '/x'\ntls.key = '/y'\ntimeouts.heartbeat = '1m'", "relay.toml:4: timeouts.heartbeat: heartbeats every 1m0s are too rare for a write timeout of 1m0s"},
+		"a short drain":       {"timeouts.drain = '5s'", "relay.toml:2: timeouts.drain: drain (5s) must be longer than spread (10s)"},
+		"a long spread":       {"timeouts.spread = '30s'", "relay.toml:2: timeouts.spread: drain (30s) must be longer than spread (30s)"},
+		"rare heartbeats":     {"tls.cert = '/x'\ntls.key = '/y'\ntimeouts.heartbeat = '1m'", "relay.toml:4: timeouts.heartbeat: with TLS, heartbeat (1m0s) must be shorter than write (1m0s)"},
 		"all at once": {"listen = 5\nlimits.block_peers = 3\ntimeouts.drain = '5s'",
-			"relay.toml:2: listen: wants a text|relay.toml:3: limits.block_peers: |relay.toml:4: timeouts.drain: "},
+			"relay.toml:2: listen: must be a quoted string|relay.toml:3: limits.block_peers: |relay.toml:4: timeouts.drain: "},
 		"no table":    {"queue_entires = 4", `relay.toml:2: queue_entires: unknown key: did you mean "limits.queue_entries"?`},
+		"deep":        {strings.Repeat("a.", 10_000) + "a = 1", "relay.toml:2: nested more than 16"},
+		"no home":     {"data = '~/relay'", "relay.toml:2: data: cannot expand"},
 		"no TOML":     {"limits = [", "relay.toml:2: "},
 		"a key twice": {"listen = 'x'\nlisten = 'y'", "relay.toml:3: "},
 	} {

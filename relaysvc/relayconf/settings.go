@@ -44,7 +44,7 @@ const (
 	FormatJSON = "json"
 )
 
-// DefaultListen is where a relay for others listens unless it is told.
+// DefaultListen is the default listen address of a production relay.
 const DefaultListen = "127.0.0.1:8420"
 
 // Source says where the configuration comes from. A value on the command line

@@ -27,7 +27,7 @@ func strays(environ []string) []Problem {
 		name, value, _ := strings.Cut(line, "=")
 		rest, ok := strings.CutPrefix(name, envPrefix)
 		if ok && value != "" && !known[name] && !(cluster && isLink(rest)) {
-			all = append(all, Problem{Where: name, Text: "no setting has this variable" + variableMeant(rest)})
+			all = append(all, Problem{Where: name, Text: "unknown variable" + variableMeant(rest)})
 		}
 	}
 	return all

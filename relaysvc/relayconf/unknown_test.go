@@ -9,7 +9,7 @@ import (
 
 // TestStrays finds the variables that no setting has, and offers what is near.
 func TestStrays(t *testing.T) {
-	const no = ": no setting has this variable"
+	const no = ": unknown variable"
 	for _, c := range []struct {
 		name    string
 		environ []string

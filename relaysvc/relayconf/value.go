@@ -11,7 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ace-toolkit/ace/internal/span"
+	"github.com/ace-toolkit/ace/internal/tomlfile"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 // unit is one of numbers of bytes.
@@ -28,7 +29,7 @@ var (
 	units = append(binaryUnits[:len(binaryUnits):len(binaryUnits)], unit{"kB", 1e3}, unit{"MB", 1e6}, unit{"GB", 1e9}, unit{"TB", 1e12}, unit{"B", 1})
 )
 
-// setTOML puts a value of the file where it belongs.
+// setTOML stores a value from the file.
 func (k Key) setTOML(s *Settings, value any) error {
 	switch v := value.(type) {
 	case string:
@@ -58,15 +59,19 @@ func (k Key) setTOML(s *Settings, value any) error {
 func (k Key) wrongKind() error {
 	switch k.Kind {
 	case KindBytes:
-		return errors.New(`wants a number of bytes, or a text with a unit such as "64MiB"`)
+		return errors.New(`must be a number of bytes or a quoted size such as "64MiB"`)
 	case KindDuration:
-		return errors.New(`wants a text with a duration such as "90s"`)
+		return errors.New(`must be a quoted duration such as "90s"`)
 	case KindLevel:
-		return errors.New("wants a text: debug, info, warn or error")
+		return errors.New(`must be "debug", "info", "warn" or "error"`)
 	case KindBool:
-		return errors.New("wants true or false")
+		return errors.New("must be true or false")
+	case KindCount:
+		return errors.New("must be an integer")
+	case KindList:
+		return errors.New("must be a list of quoted strings")
 	}
-	return fmt.Errorf("wants a %s", k.Kind)
+	return errors.New("must be a quoted string")
 }
 
 func (k Key) setList(s *Settings, values []any) error {
@@ -76,35 +81,30 @@ func (k Key) setList(s *Settings, values []any) error {
 		if !ok {
 			return k.wrongKind()
 		}
-		texts = append(texts, text)
+		texts = append(texts, userinput.Trim(text))
 	}
 	return k.setTexts(s, texts)
 }
 
-// setText puts a value of the environment or the command line where it belongs.
-// A list has commas in between.
+// setText stores the value of a variable or flag. Lists are comma-separated.
 func (k Key) setText(s *Settings, text string) (err error) {
 	switch at := k.at(s).(type) {
 	case *string:
 		*at = text
 	case *bool:
-		*at, err = parseBool(text)
+		*at, err = userinput.Bool("", text)
 	case *int:
 		var n int64
-		n, err = k.parseNumber(text, math.MaxInt32)
+		n, err = k.parseNumber(userinput.Trim(text), math.MaxInt32)
 		*at = int(n)
 	case *int64:
-		*at, err = k.parseNumber(text, math.MaxInt64)
+		*at, err = k.parseNumber(userinput.Trim(text), math.MaxInt64)
 	case *time.Duration:
 		*at, err = parseDuration(text)
 	case *slog.Level:
 		*at, err = parseLevel(text)
 	default:
-		var texts []string
-		for part := range strings.SplitSeq(text, ",") {
-			texts = append(texts, strings.TrimSpace(part))
-		}
-		err = k.setTexts(s, texts)
+		err = k.setTexts(s, userinput.List(text))
 	}
 	return err
 }
@@ -129,29 +129,19 @@ func (k Key) setTexts(s *Settings, texts []string) error {
 	return k.wrongKind()
 }
 
-func parseBool(text string) (bool, error) {
-	switch text {
-	case "true":
-		return true, nil
-	case "false":
-		return false, nil
-	}
-	return false, fmt.Errorf("%q is neither true nor false", text)
-}
-
 // parseNumber reads a count or a number of bytes, both at least 1.
 func (k Key) parseNumber(text string, most int64) (int64, error) {
 	if k.Kind == KindBytes {
 		return ParseBytes(text)
 	}
-	return parseInt(text, text, 1, most, "no number")
+	return parseInt(text, text, 1, most, "not an integer")
 }
 
 // ParseBytes reads a number of bytes, at least 1: digits alone, or with one of
 // the units B, KiB, MiB, GiB and TiB, or kB, MB, GB and TB.
 func ParseBytes(text string) (int64, error) {
 	digits, factor := cutUnit(text)
-	return parseInt(text, digits, factor, math.MaxInt64, "no number of bytes such as 64MiB")
+	return parseInt(text, digits, factor, math.MaxInt64, "not a size such as 64MiB")
 }
 
 // parseInt reads the digits of a text, each worth factor.
@@ -177,20 +167,20 @@ func cutUnit(text string) (digits string, factor int64) {
 	return text, 1
 }
 
-// What a timeout can be. Below lies work without a pause, above what sums of
-// them cannot express.
+// The range of a timeout. Shorter ones cause busy loops, and sums of much longer
+// ones overflow.
 const (
 	leastDuration = time.Millisecond
 	mostDuration  = 365 * 24 * time.Hour
 )
 
 func parseDuration(text string) (time.Duration, error) {
-	d, err := span.Parse(text)
+	d, err := userinput.Duration("", text)
 	switch {
 	case err != nil:
-		return 0, fmt.Errorf(`%q is no duration such as "90s"`, text)
+		return 0, err
 	case d <= 0:
-		return 0, fmt.Errorf("%s is not above zero", text)
+		return 0, fmt.Errorf("%s must be greater than zero", text)
 	case d < leastDuration:
 		return 0, fmt.Errorf("%s is less than %s", text, leastDuration)
 	case d > mostDuration:
@@ -199,13 +189,11 @@ func parseDuration(text string) (time.Duration, error) {
 	return d, nil
 }
 
-func parseLevel(text string) (slog.Level, error) {
-	for _, level := range []slog.Level{slog.LevelDebug, slog.LevelInfo, slog.LevelWarn, slog.LevelError} {
-		if text == levelText(level) {
-			return level, nil
-		}
+func parseLevel(text string) (level slog.Level, err error) {
+	if text, err = userinput.Enum("", text, "debug", "info", "warn", "error"); err == nil {
+		err = level.UnmarshalText([]byte(text))
 	}
-	return 0, fmt.Errorf("%q is none of debug, info, warn and error", text)
+	return level, err
 }
 
 func levelText(level slog.Level) string { return strings.ToLower(level.String()) }
@@ -222,7 +210,7 @@ func parsePrefix(text string) (netip.Prefix, error) {
 	}
 	p, err := netip.ParsePrefix(text)
 	if err != nil {
-		return p, fmt.Errorf("%q is no network such as 10.0.0.0/8", text)
+		return p, fmt.Errorf("%q is not a network such as 10.0.0.0/8", text)
 	}
 	if p.Addr().Is4In6() && p.Bits() >= mappedBits {
 		p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-mappedBits)
@@ -249,13 +237,13 @@ func (k Key) format(s *Settings) string {
 	case *slog.Level:
 		return quote(levelText(*at))
 	case *[]string:
-		return quoteAll(*at)
+		return quote(*at)
 	case *[]netip.Prefix:
 		var texts []string
 		for _, p := range *at {
 			texts = append(texts, p.String())
 		}
-		return quoteAll(texts)
+		return quote(texts)
 	}
 	return ""
 }
@@ -283,29 +271,8 @@ func formatDuration(d time.Duration) string {
 	return text
 }
 
-// quote writes a basic string of TOML.
-func quote(text string) string {
-	var b strings.Builder
-	b.WriteByte('"')
-	for _, r := range text {
-		switch {
-		case r == '"' || r == '\\':
-			b.WriteByte('\\')
-			b.WriteRune(r)
-		case r < 0x20 || r == 0x7f:
-			fmt.Fprintf(&b, `\u%04X`, r)
-		default:
-			b.WriteRune(r)
-		}
-	}
-	b.WriteByte('"')
-	return b.String()
-}
-
-func quoteAll(texts []string) string {
-	var quoted []string
-	for _, t := range texts {
-		quoted = append(quoted, quote(t))
-	}
-	return "[" + strings.Join(quoted, ", ") + "]"
+// quote returns a string or a list of strings as TOML.
+func quote[T string | []string](value T) string {
+	text, _ := tomlfile.Format(value) // cannot fail for these types
+	return text
 }
