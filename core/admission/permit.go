@@ -7,11 +7,18 @@
 package admission
 
 import (
+	"errors"
+
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/span"
 )
+
+// ErrWrongSubject is the cause of the invalid_authorization error for a permit or
+// invitation that was issued to another identity.
+var ErrWrongSubject = errors.New("the permit was issued to someone else")
 
 // Permit is a delivery permit: it lets Subject deliver packets to Issuer through
 // the issuer's relays (05#delivery-permits). It is a bearer credential.
@@ -47,9 +54,9 @@ func DecodePermit(v wire.Value) (*Permit, error) {
 	}
 	switch {
 	case p.Issuer == p.Subject:
-		r.FailMember("subject", "equals issuer")
+		r.FailMember("subject", "must differ from the issuer")
 	case p.IssuedAt >= p.ExpiresAt:
-		r.FailMember("expiresAt", "not after issuedAt")
+		r.FailMember("expiresAt", "must be later than issuedAt")
 	case p.ExpiresAt-p.IssuedAt > wire.MaxPermitLifetime:
 		r.FailMember("expiresAt", "more than %d s after issuedAt", wire.MaxPermitLifetime)
 	}
@@ -90,13 +97,13 @@ func (t terms) check(state *kel.State, issuer, subject string, now int64) error 
 	}
 	switch {
 	case t.issuer != issuer || state.ACEID() != issuer:
-		return fault.New(fault.InvalidAuthorization, "permit.issuer: not %s", issuer)
+		return fault.New(fault.InvalidAuthorization, "permit.issuer: the permit was not issued by %s", issuer)
 	case t.subject != subject:
-		return fault.New(fault.InvalidAuthorization, "permit.subject: not %s", subject)
+		return fault.Wrapf(fault.InvalidAuthorization, ErrWrongSubject, "permit.subject")
 	case t.issuedAt > now+wire.TimestampWindowSeconds:
-		return fault.New(fault.InvalidAuthorization, "permit.issuedAt: more than %d s ahead", wire.TimestampWindowSeconds)
+		return fault.New(fault.InvalidAuthorization, "permit.issuedAt: more than %d seconds in the future; check both clocks", wire.TimestampWindowSeconds)
 	case now >= t.expiresAt:
-		return fault.New(fault.InvalidAuthorization, "permit.expiresAt: %d has passed", t.expiresAt)
+		return fault.New(fault.InvalidAuthorization, "permit.expiresAt: expired at %s", span.UTC(t.expiresAt))
 	}
 	return nil
 }
@@ -132,7 +139,7 @@ func IssuePermit(id *kel.Identity, subject string, now, lifetime int64) (*Permit
 	case !wire.IsACEID(subject) || subject == id.ACEID():
 		return nil, fault.New(fault.InvalidArgument, "permit: subject %.80q is not the ACE ID of another agent", subject)
 	case lifetime < 1 || lifetime > wire.MaxPermitLifetime:
-		return nil, fault.New(fault.InvalidArgument, "permit: lifetime of %d s, outside [1, %d]", lifetime, wire.MaxPermitLifetime)
+		return nil, fault.New(fault.InvalidArgument, "permit: the lifetime must be 1 to %d seconds, not %d", wire.MaxPermitLifetime, lifetime)
 	case wire.CheckTime(t+lifetime) != nil:
 		return nil, fault.New(fault.InvalidArgument, "permit: expiresAt %d is not a wire integer", t+lifetime)
 	}

@@ -76,7 +76,7 @@ func IsContactCandidate(sender State, localContact, messageType string, body wir
 func (c *Contact) CheckStrangerSource() error {
 	log, _ := c.Source.Get("kel")
 	if n := len(log.Items()); n > wire.MaxStrangerKELEvents {
-		return fault.New(fault.InvalidAuthorization, "body.source.kel: %d events, more than %d of a stranger", n, wire.MaxStrangerKELEvents)
+		return fault.New(fault.InvalidAuthorization, "body.source.kel: %d events, more than the %d allowed for a stranger", n, wire.MaxStrangerKELEvents)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/span"
 )
 
 const (
@@ -52,7 +53,7 @@ func decode(v wire.Value, policy wire.URLPolicy) (*PublishedAgent, error) {
 	}
 	switch {
 	case a.IssuedAt >= a.ExpiresAt:
-		r.FailMember("expiresAt", "not after issuedAt")
+		r.FailMember("expiresAt", "must be later than issuedAt")
 	case a.ExpiresAt-a.IssuedAt > wire.MaxDescriptorLifetime:
 		r.FailMember("expiresAt", "more than %d seconds after issuedAt", wire.MaxDescriptorLifetime)
 	}
@@ -67,14 +68,14 @@ func readRelays(r *wire.Reader, policy wire.URLPolicy) []string {
 	for i, item := range r.Array("relays", 1, maxRelays) {
 		s, isString := item.AsString()
 		if !isString {
-			r.FailMember("relays", "element %d is no string", i)
+			r.FailMember("relays", "element %d is not a string", i)
 			continue
 		}
 		if err := wire.CheckRelayURL(s, policy); err != nil {
 			r.FailMember("relays", "element %d: %v", i, err)
 		}
 		if slices.Contains(relays, s) {
-			r.FailMember("relays", "element %d is there twice", i)
+			r.FailMember("relays", "element %d is a duplicate", i)
 		}
 		relays = append(relays, s)
 	}
@@ -96,13 +97,13 @@ func readProfiles(r *wire.Reader) []Profile {
 	var profiles []Profile
 	for i, item := range r.Array("profiles", 0, maxProfiles) {
 		o := r.Element("profiles", i, item)
-		p := Profile{ID: o.Matching("id", "namespaced identifier", wire.IsNamespacedID), Digest: o.HexDigest("digest")}
+		p := Profile{ID: o.Matching("id", "namespaced identifier, such as example:note:1", wire.IsNamespacedID), Digest: o.HexDigest("digest")}
 		_ = o.Close() // the error is r's as well
 		if p.ID == profile.CoreID {
-			o.FailMember("id", "the core profile is never listed")
+			o.FailMember("id", "the core profile must not be listed")
 		}
 		if slices.ContainsFunc(profiles, func(q Profile) bool { return q.ID == p.ID }) {
-			o.FailMember("id", "is there twice")
+			o.FailMember("id", "is a duplicate")
 		}
 		profiles = append(profiles, p)
 	}
@@ -115,7 +116,7 @@ func (a *PublishedAgent) checkTimes(now int64) error {
 		return fmt.Errorf("descriptor.%w", err)
 	}
 	if now >= a.ExpiresAt {
-		return fmt.Errorf("descriptor.expiresAt: passed at %d", now)
+		return fmt.Errorf("descriptor.expiresAt: expired at %s", span.UTC(a.ExpiresAt))
 	}
 	return nil
 }

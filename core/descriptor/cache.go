@@ -4,6 +4,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/span"
 )
 
 // Usable reports whether a cached descriptor may be used at now, to encrypt or
@@ -33,13 +34,13 @@ func Replaces(cached, candidate *PublishedAgent, pin *kel.State) error {
 		// 04 is silent on a candidate whose kel is a prefix of the pin. The
 		// signature does not cover the kel, so a relay can cut it short; were
 		// it to replace the cached descriptor, none would be left to use.
-		return fault.New(fault.StalePeerBinding, "descriptor: its kel ends before the pin")
+		return fault.New(fault.StalePeerBinding, "descriptor: its key log is older than the pinned one")
 	}
 	switch {
 	case candidate.IssuedAt < cached.IssuedAt:
-		return fault.New(fault.StalePeerBinding, "descriptor: issued at %d, before the one held (%d)", candidate.IssuedAt, cached.IssuedAt)
+		return fault.New(fault.StalePeerBinding, "descriptor: issued at %s, before the cached one (%s)", span.UTC(candidate.IssuedAt), span.UTC(cached.IssuedAt))
 	case candidate.IssuedAt == cached.IssuedAt && candidate.claimsDigest != cached.claimsDigest:
-		return fault.New(fault.InvalidAuthorization, "descriptor: other claims than those held with the same issuedAt")
+		return fault.New(fault.InvalidAuthorization, "descriptor: differs from the cached one with the same issuedAt")
 	}
 	return nil
 }
@@ -59,9 +60,9 @@ func (h CardHorizon) Accept(b *CardBundle) error {
 	case h.ClaimsDigest == "":
 		return nil
 	case b.IssuedAt < h.IssuedAt:
-		return fault.New(fault.StaleDescriptor, "card record: issued at %d, before one seen (%d)", b.IssuedAt, h.IssuedAt)
+		return fault.New(fault.StaleDescriptor, "card record: issued at %s, before the latest known one (%s)", span.UTC(b.IssuedAt), span.UTC(h.IssuedAt))
 	case b.IssuedAt == h.IssuedAt && b.claimsDigest != h.ClaimsDigest:
-		return fault.New(fault.StaleDescriptor, "card record: other claims than those seen with the same issuedAt")
+		return fault.New(fault.StaleDescriptor, "card record: differs from a known one with the same issuedAt")
 	}
 	return nil
 }

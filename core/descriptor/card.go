@@ -67,9 +67,9 @@ func decodeCard(v wire.Value, policy wire.URLPolicy) (*CardBundle, error) {
 	b.ACEID, b.IssuedAt = r.ACEID("aceId"), r.Int("issuedAt")
 	b.Home, b.Handle = readHome(r, policy)
 	b.Card = readCard(r.Object("card"))
-	b.Pay = readDistinct(r, "pay", 1, wire.MaxPayAccounts, "CAIP-10 account", wire.IsCAIP10)
+	b.Pay = readDistinct(r, "pay", 1, wire.MaxPayAccounts, "CAIP-10 account, such as eip155:1:0x…", wire.IsCAIP10)
 	b.ERC8004 = readERC8004(r)
-	b.Contact = r.Matching("contact", "contact setting", func(s string) bool { return s == ContactOpen || s == ContactClosed })
+	b.Contact = r.Matching("contact", "contact setting (open or closed)", func(s string) bool { return s == ContactOpen || s == ContactClosed })
 	b.Listed = r.Bool("listed")
 	b.Signature = r.Signature("signature")
 	if err := r.Close(); err != nil {
@@ -90,21 +90,23 @@ func readHome(r *wire.Reader, policy wire.URLPolicy) (home, handle string) {
 		return home, ""
 	}
 	if wire.RelayHasPath(home) {
-		r.FailMember("handle", "only with a home without a path")
+		r.FailMember("handle", "needs a home relay whose URL has no path")
 	}
-	return home, r.Matching("handle", "handle", wire.IsHandle)
+	return home, r.Matching("handle", "handle (3 to 32 lower-case letters, digits and single hyphens, starting with a letter)", wire.IsHandle)
 }
 
 // readCard reads the closed object of 04#card.
 func readCard(r *wire.Reader) Card {
 	var c Card
 	if r.Has("description") {
-		c.Description = r.Matching("description", "description of at most 256 characters without control characters", isDescription)
+		if c.Description = r.String("description"); !isDescription(c.Description) {
+			r.FailMember("description", "must be one line of at most %d characters", maxDescription)
+		}
 	}
 	if r.Has("image") {
 		c.Image = r.Matching("image", "HTTPS URL", wire.IsHTTPSURL)
 	}
-	c.Tags = readDistinct(r, "tags", 0, maxTags, "tag", isTag)
+	c.Tags = readDistinct(r, "tags", 0, maxTags, "tag (1 to 32 lower-case letters, digits and hyphens)", isTag)
 	_ = r.Close() // the error is that of the record's reader as well
 	return c
 }
@@ -128,10 +130,10 @@ func readDistinct(r *wire.Reader, name string, low, high int, what string, is fu
 	for i, item := range r.Array(name, low, high) {
 		s, isString := item.AsString()
 		if !isString || !is(s) {
-			r.FailMember(name, "element %d is no %s", i, what)
+			r.FailMember(name, "%.80q is not a valid %s", s, what)
 		}
 		if slices.Contains(list, s) {
-			r.FailMember(name, "element %d is there twice", i)
+			r.FailMember(name, "element %d, %.80q, is a duplicate", i, s)
 		}
 		list = append(list, s)
 	}
@@ -145,12 +147,12 @@ func readERC8004(r *wire.Reader) []ERC8004 {
 	var list []ERC8004
 	for i, item := range r.Array("erc8004", 1, maxERC8004) {
 		o := r.Element("erc8004", i, item)
-		e := ERC8004{AgentRegistry: o.Matching("agentRegistry", "CAIP-10 account", wire.IsCAIP10), AgentID: o.String("agentId")}
+		e := ERC8004{AgentRegistry: o.Matching("agentRegistry", "CAIP-10 account, such as eip155:1:0x…", wire.IsCAIP10), AgentID: o.String("agentId")}
 		if !isAgentID(e.AgentID, e.AgentRegistry) {
 			o.FailMember("agentId", "not an agent ID of that registry")
 		}
 		if slices.Contains(list, e) {
-			o.Fail("is there twice")
+			o.Fail("is a duplicate")
 		}
 		_ = o.Close() // the error is r's as well
 		list = append(list, e)

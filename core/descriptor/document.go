@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/span"
 )
 
 // maxText bounds the text of a document before it is parsed, in bytes. Its
@@ -91,10 +92,10 @@ func (d *document) authenticate(action, aceID string, sig wire.Signature, issued
 		return err
 	}
 	if !state.Usable(now) {
-		return fault.New(fault.InvalidKEL, "kel: not usable at %d", now)
+		return fault.New(fault.InvalidKEL, "kel: the key log has no usable signing key at %s", span.UTC(now))
 	}
 	if state.ACEID() != aceID {
-		return fault.New(fault.InvalidAuthorization, "aceId: not that of the kel")
+		return fault.New(fault.InvalidAuthorization, "aceId: does not match the key log")
 	}
 	// 01#pinning: the signature is judged under the state after
 	// reconciliation, so that a prefix of the pinned log never reinstates a
@@ -113,7 +114,7 @@ func (d *document) authenticate(action, aceID string, sig wire.Signature, issued
 func sign(id *kel.Identity, action, name string, claims wire.Value, t int64) (wire.Value, error) {
 	payload := claims.Canonical()
 	if !utf8.Valid(payload) {
-		return wire.Value{}, fault.New(fault.InvalidArgument, "%s: text that is not UTF-8", name)
+		return wire.Value{}, fault.New(fault.InvalidArgument, "%s: contains text that is not UTF-8", name)
 	}
 	sig, err := id.Sign(action, t, payload)
 	if err != nil {
@@ -138,7 +139,7 @@ func issueTime(id *kel.Identity, now, previous int64) (int64, error) {
 // 04#card-record).
 func checkIssued(issuedAt, now int64) error {
 	if issuedAt > now+wire.TimestampWindowSeconds {
-		return fmt.Errorf("issuedAt: more than %d seconds ahead", wire.TimestampWindowSeconds)
+		return fmt.Errorf("issuedAt: more than %d seconds in the future; check both clocks", wire.TimestampWindowSeconds)
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ func ClaimsACE(registration []byte, aceID string) (bool, error) {
 		return false, fmt.Errorf("registration file: %w", err)
 	}
 	if file.Kind() != wire.Object {
-		return false, errors.New("registration file: is no object")
+		return false, errors.New("registration file: is not a JSON object")
 	}
 	services, _ := file.Get("services")
 	for _, service := range services.Items() {

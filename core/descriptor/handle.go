@@ -21,7 +21,7 @@ func (a HandleAddress) String() string { return "@" + a.Name + "@" + a.Host }
 func ParseHandleAddress(text string, policy wire.URLPolicy) (HandleAddress, error) {
 	name, host, ok := strings.Cut(wire.LowerASCII(strings.TrimPrefix(text, "@")), "@")
 	if !ok || !wire.IsHandle(name) {
-		return HandleAddress{}, fault.New(fault.InvalidArgument, "handle address %.80q: not @name@host", text)
+		return HandleAddress{}, fault.New(fault.InvalidArgument, "handle address %.80q: must have the form @name@host", text)
 	}
 	if strings.Contains(host, "/") {
 		return HandleAddress{}, fault.New(fault.InvalidArgument, "handle address %.80q: the host has a path", text)

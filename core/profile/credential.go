@@ -29,11 +29,11 @@ func ReadCredential(r *wire.Reader, now int64) Credential {
 	}
 	switch {
 	case c.Issuer == c.Subject:
-		r.FailMember("subject", "is the issuer")
+		r.FailMember("subject", "must differ from the issuer")
 	case c.IssuedAt > now+wire.TimestampWindowSeconds:
-		r.FailMember("issuedAt", "more than %d seconds ahead", wire.TimestampWindowSeconds)
+		r.FailMember("issuedAt", "more than %d seconds in the future; check both clocks", wire.TimestampWindowSeconds)
 	case c.IssuedAt >= c.ExpiresAt:
-		r.FailMember("expiresAt", "not after issuedAt")
+		r.FailMember("expiresAt", "must be later than issuedAt")
 	case c.ExpiresAt-c.IssuedAt > MaxCredentialLifetime:
 		r.FailMember("expiresAt", "more than %d seconds after issuedAt", MaxCredentialLifetime)
 	}

@@ -60,7 +60,7 @@ func checkDelegationExt(v wire.Value, aceID string, now int64) error {
 			o.FailMember("subject", "is not the descriptor's aceId")
 		}
 		if issuers[c.Issuer] {
-			o.FailMember("issuer", "is there twice")
+			o.FailMember("issuer", "is a duplicate")
 		}
 		issuers[c.Issuer] = true
 	}
@@ -75,13 +75,13 @@ func checkCommerceExt(v wire.Value) error {
 		o := r.Element("settlement", i, item)
 		switch method := o.String("method"); method {
 		case "stablecoin":
-			o.Matching("asset", "CAIP-19 asset ID", wire.IsCAIP19)
+			o.Matching("asset", "CAIP-19 asset ID, such as eip155:1/erc20:0x…", wire.IsCAIP19)
 		case "stripe-link":
 		default:
-			o.FailMember("method", "%.40q is no settlement method", method)
+			o.FailMember("method", "must be stablecoin or stripe-link, not %.40q", method)
 		}
 		if slices.ContainsFunc(entries[:i], item.Equal) {
-			o.Fail("is there twice")
+			o.Fail("is a duplicate")
 		}
 		_ = o.Close() // the error is r's as well
 	}

@@ -83,7 +83,7 @@ func parseManifest(data []byte) (*Manifest, error) {
 		return nil, fmt.Errorf("manifest: canonical size of %d bytes, more than %d", len(raw), wire.MaxManifestBytes)
 	}
 	r := wire.NewReader(v, "manifest")
-	m := &Manifest{ID: r.Matching("id", "namespaced identifier", wire.IsNamespacedID), Digest: suite.Hex256(raw), raw: raw}
+	m := &Manifest{ID: r.Matching("id", "namespaced identifier, such as example:note:1", wire.IsNamespacedID), Digest: suite.Hex256(raw), raw: raw}
 	messages := r.Array("messages", 1, maxMessages)
 	for i, item := range messages {
 		m.Messages = append(m.Messages, readMessage(r.Element("messages", i, item), m.ID))
@@ -97,7 +97,7 @@ func parseManifest(data []byte) (*Manifest, error) {
 // readMessage reads the closed object {type, schema}; the schema is left for
 // parseSchemas.
 func readMessage(r *wire.Reader, id string) *Message {
-	msg := &Message{Type: r.Matching("type", "namespaced identifier", wire.IsNamespacedID), Profile: id}
+	msg := &Message{Type: r.Matching("type", "namespaced identifier, such as example:note:1", wire.IsNamespacedID), Profile: id}
 	r.Value("schema")
 	_ = r.Close() // the error is the manifest's as well
 	return msg
@@ -107,7 +107,7 @@ func (m *Manifest) parseSchemas(messages []wire.Value) error {
 	types := map[string]bool{}
 	for i, msg := range m.Messages {
 		if types[msg.Type] {
-			return fmt.Errorf("manifest.messages[%d].type: %q is there twice", i, msg.Type)
+			return fmt.Errorf("manifest.messages[%d].type: %q is a duplicate", i, msg.Type)
 		}
 		types[msg.Type] = true
 		v, _ := messages[i].Get("schema")
@@ -116,7 +116,7 @@ func (m *Manifest) parseSchemas(messages []wire.Value) error {
 			return err
 		}
 		if schema.kind != wire.Object {
-			return fmt.Errorf("manifest.messages[%d].schema.type: not %q", i, "object")
+			return fmt.Errorf("manifest.messages[%d].schema.type: must be %q", i, "object")
 		}
 		msg.Schema, msg.Digest = schema, messageDigest(msg.Type, v)
 	}

@@ -95,7 +95,7 @@ func (s *Set) Govern(r Rule) error {
 		case !ok:
 			return fault.New(fault.InvalidArgument, "rule for %q: the type is not installed", name)
 		case msg.Profile == CoreID:
-			return fault.New(fault.InvalidArgument, "rule for %q: the type is of the core profile", name)
+			return fault.New(fault.InvalidArgument, "rule for %q: the type belongs to the core profile", name)
 		case s.rules[name] != nil:
 			return fault.New(fault.InvalidArgument, "rule for %q: another rule governs the type", name)
 		}

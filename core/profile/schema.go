@@ -46,7 +46,7 @@ func (s *Schema) Value() wire.Value { return s.value }
 // parseNode reads the node at the given number of edges below the root.
 func parseNode(v wire.Value, path string, edges int) (*Schema, error) {
 	if edges > maxSchemaEdges {
-		return nil, fmt.Errorf("%s: nested more than %d edges below the root", path, maxSchemaEdges)
+		return nil, fmt.Errorf("%s: nested more than %d levels deep", path, maxSchemaEdges)
 	}
 	r := wire.NewReader(v, path)
 	s := &Schema{value: v, max: noBound, minimum: -wire.MaxInt, maximum: wire.MaxInt}
@@ -74,7 +74,7 @@ func parseNode(v wire.Value, path string, edges int) (*Schema, error) {
 	case "null":
 		s.kind = wire.Null
 	default:
-		r.FailMember("type", "%.40q is no type of the dialect", name)
+		r.FailMember("type", "must be object, array, string, integer, boolean or null, not %.40q", name)
 	}
 	// The reader names a missing keyword; the child could only call it a null.
 	if err = cmp.Or(r.Err(), err); err != nil {
@@ -92,7 +92,7 @@ func readBound(r *wire.Reader, name string, low, absent int64) int64 {
 	}
 	n, ok := v.AsSignedInt()
 	if !ok || n < low {
-		r.FailMember(name, "not an integer in [%d, 2^53-1]", low)
+		r.FailMember(name, "must be an integer from %d to 2^53-1", low)
 	}
 	return n
 }
@@ -126,11 +126,11 @@ func (s *Schema) readRequired(r *wire.Reader) {
 		p := s.property(name)
 		switch {
 		case !isString:
-			r.FailMember("required", "element %d is no string", i)
+			r.FailMember("required", "element %d is not a string", i)
 		case p == nil:
 			r.FailMember("required", "%.40q is not in properties", name)
 		case p.required:
-			r.FailMember("required", "%.40q is there twice", name)
+			r.FailMember("required", "%.40q is a duplicate", name)
 		default:
 			p.required = true
 		}
@@ -160,7 +160,7 @@ func (s *Schema) readEnum(r *wire.Reader) {
 	}
 	for i, m := range members {
 		if f := s.matchType(m); f != nil {
-			r.FailMember("enum", "element %d%s: %s", i, f.path, f.rule)
+			r.FailMember("enum", "element %d%s: %s", i, f.Path, f.Rule)
 			return
 		}
 	}

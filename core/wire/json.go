@@ -120,7 +120,7 @@ func (p *parser) value(depth int) Value {
 	case p.at == len(p.text):
 		p.fail("unexpected end of the text")
 	default:
-		p.fail("no JSON value starts here")
+		p.fail("expected a JSON value")
 	}
 	return Value{}
 }
@@ -205,7 +205,7 @@ func (p *parser) object(depth int) Value {
 // memberName reads the name of a member and the colon after it.
 func (p *parser) memberName() (string, bool) {
 	if p.peek() != '"' {
-		p.fail("expected a member name")
+		p.fail("expected a member name in double quotes")
 		return "", false
 	}
 	key := p.string()
@@ -289,7 +289,7 @@ func (p *parser) string() string {
 	p.at = end
 	switch {
 	case end == len(p.text):
-		p.fail("string without end")
+		p.fail("unterminated string")
 	case p.text[end] == '"':
 		p.at++
 		return p.text[start:end]
@@ -322,7 +322,7 @@ func (p *parser) escaped(start int) string {
 		}
 		p.at++
 	}
-	p.fail("string without end")
+	p.fail("unterminated string")
 	return ""
 }
 

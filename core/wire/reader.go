@@ -1,8 +1,34 @@
 package wire
 
 import (
+	"errors"
 	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/ace-toolkit/ace/internal/spelling"
 )
+
+// MemberError is the failure that a [Reader] reports. A front end can use it to
+// name the flag or field that supplied the member.
+type MemberError struct {
+	Path   string // of the object, such as "card record.card"
+	Member string // "" if the failure concerns the whole object
+	Rule   string // what is wrong, such as "is not a valid HTTPS URL"
+
+	missing []string // Member and the later members that are also absent
+}
+
+// Error returns the path and the rule.
+func (e *MemberError) Error() string {
+	switch {
+	case e.Member == "":
+		return e.Path + ": " + e.Rule
+	case len(e.missing) > 1:
+		return e.Path + ": missing " + spelling.List(e.missing, "and")
+	}
+	return e.Path + "." + e.Member + ": " + e.Rule
+}
 
 // Reader reads the members of one closed object. Its errors are sticky: read
 // every member, then call [Reader.Close], which returns the first failure with
@@ -31,21 +57,17 @@ func (r *Reader) open(v Value) {
 	}
 	r.members = v.members
 	if len(v.members) > 64 {
-		r.Fail("has more members than any closed object")
+		r.Fail("has more than 64 members")
 	}
 }
 
 // Fail records a failure of this object, unless there is an earlier one.
-func (r *Reader) Fail(format string, args ...any) {
-	if *r.err == nil {
-		*r.err = fmt.Errorf("%s: %s", r.path, fmt.Sprintf(format, args...))
-	}
-}
+func (r *Reader) Fail(format string, args ...any) { r.FailMember("", format, args...) }
 
 // FailMember records a failure of the named member.
 func (r *Reader) FailMember(name, format string, args ...any) {
 	if *r.err == nil {
-		*r.err = fmt.Errorf("%s.%s: %s", r.path, name, fmt.Sprintf(format, args...))
+		*r.err = &MemberError{Path: r.path, Member: name, Rule: fmt.Sprintf(format, args...)}
 	}
 }
 
@@ -89,9 +111,21 @@ func (r *Reader) Has(name string) bool {
 func (r *Reader) Value(name string) Value {
 	v, ok := r.Optional(name)
 	if !ok {
-		r.FailMember(name, "missing")
+		r.failMissing(name)
 	}
 	return v
+}
+
+// failMissing records an absent member. If the first failure is an absent member
+// of the same object, the error lists both.
+func (r *Reader) failMissing(name string) {
+	first, failed := errors.AsType[*MemberError](*r.err)
+	switch {
+	case !failed:
+		*r.err = &MemberError{Path: r.path, Member: name, Rule: "missing", missing: []string{name}}
+	case first.Path == r.path && first.missing != nil && !slices.Contains(first.missing, name):
+		first.missing = append(first.missing, name)
+	}
 }
 
 // String returns the named member, which has to be a string.
@@ -117,7 +151,7 @@ func (r *Reader) Bool(name string) bool {
 func (r *Reader) Int(name string) int64 {
 	n, ok := r.Value(name).AsInt()
 	if !ok {
-		r.FailMember(name, "not a wire integer")
+		r.FailMember(name, "must be an integer from 0 to 2^53-1")
 	}
 	return n
 }
@@ -127,7 +161,7 @@ func (r *Reader) Int(name string) int64 {
 func (r *Reader) Matching(name, what string, is func(string) bool) string {
 	s := r.String(name)
 	if !is(s) {
-		r.FailMember(name, "is no %s", what)
+		r.FailMember(name, "is not a valid %s", what)
 	}
 	return s
 }
@@ -157,7 +191,7 @@ func (r *Reader) Base64(name string, low, high int) []byte {
 		return nil
 	}
 	if len(b) < low || len(b) > high {
-		r.FailMember(name, "%d decoded bytes, outside [%d, %d]", len(b), low, high)
+		r.FailMember(name, "must decode to %s bytes, not %d", countRange(low, high), len(b))
 		return nil
 	}
 	return b
@@ -172,10 +206,20 @@ func (r *Reader) Array(name string, low, high int) []Value {
 		return nil
 	}
 	if len(v.items) < low || len(v.items) > high {
-		r.FailMember(name, "%d elements, outside [%d, %d]", len(v.items), low, high)
+		r.FailMember(name, "must have %s elements, not %d", countRange(low, high), len(v.items))
 		return nil
 	}
 	return v.items
+}
+
+func countRange(low, high int) string {
+	switch low {
+	case high:
+		return strconv.Itoa(high)
+	case 0:
+		return fmt.Sprintf("at most %d", high)
+	}
+	return fmt.Sprintf("%d to %d", low, high)
 }
 
 // Object starts reading the named member, which has to be an object. The

@@ -70,11 +70,11 @@ func NormalizeRelayURL(s string) (string, error) {
 	scheme, rest, ok := strings.Cut(s, "://")
 	scheme = LowerASCII(scheme)
 	if !ok || scheme != "http" && scheme != "https" {
-		return "", errors.New("relay url: scheme is not http or https")
+		return "", errors.New("relay url: must start with https:// (or http:// for a development relay)")
 	}
 	for i := range len(s) {
 		if c := s[i]; c <= 0x20 || c == 0x7f || c == '?' || c == '#' {
-			return "", fmt.Errorf("relay url: character %q at %d", c, i)
+			return "", fmt.Errorf("relay url: must not contain %q", c)
 		}
 	}
 	authority, path := rest, ""
@@ -105,12 +105,12 @@ func splitAuthority(authority string) (host, port string, err error) {
 	}
 	host, rest := authority[:end], authority[end:]
 	if !isRelayHost(host) {
-		return "", "", errors.New("relay url: host is empty or has a character that no host has")
+		return "", "", errors.New("relay url: the host is empty or has an invalid character")
 	}
 	if rest != "" {
 		port = rest[1:]
 		if rest[0] != ':' || !isPort(port) || port[0] == '0' {
-			return "", "", errors.New("relay url: port is not a number in 1..65535 without leading zeros")
+			return "", "", errors.New("relay url: the port must be a number from 1 to 65535 without leading zeros")
 		}
 	}
 	return LowerASCII(host), port, nil
@@ -145,7 +145,7 @@ func CheckRelayURL(s string, policy URLPolicy) error {
 		return err
 	}
 	if n != s {
-		return errors.New("relay url: not in normal form")
+		return fmt.Errorf("relay url: must be written as %.100q", n)
 	}
 	if len([]rune(s)) > maxURLLength {
 		return errors.New("relay url: longer than 2048 characters")
@@ -158,7 +158,7 @@ func CheckRelayURL(s string, policy URLPolicy) error {
 		return errors.New("relay url: scheme is not https")
 	}
 	if !isDNSHost(host) {
-		return errors.New("relay url: host does not match the HTTPS URL grammar")
+		return errors.New("relay url: the host is not a valid DNS name")
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ func TestSyntaxErrorsNameThePosition(t *testing.T) {
 		rule   string
 	}{
 		{"", 0, "unexpected end of the text"},
-		{" [1,]", 4, "no JSON value starts here"},
+		{" [1,]", 4, "expected a JSON value"},
 		{`{"a":1,"a":2}`, 0, `duplicate member "a"`},
 		{`{"a" 1}`, 5, "expected ':'"},
 		{`[1 2]`, 3, "expected ',' or ']'"},
@@ -113,17 +113,17 @@ func TestClosedReader(t *testing.T) {
 		t.Fatalf("%q, %v", id, err)
 	}
 	for _, c := range []struct{ from, to, want string }{
-		{`"n":1e3`, `"n":1.5`, "thing.n: not a wire integer"},
-		{`"n":1e3`, `"n":"1"`, "thing.n: not a wire integer"},
+		{`"n":1e3`, `"n":1.5`, "thing.n: must be an integer from 0 to 2^53-1"},
+		{`"n":1e3`, `"n":"1"`, "thing.n: must be an integer from 0 to 2^53-1"},
 		{`"b":true`, `"b":true,"c":1`, `thing.inner: unknown member "c"`},
 		{`"b":true`, `"b":null`, "thing.inner.b: is null, not a boolean"},
 		{`{"b":true}`, `[]`, "thing.inner: is an array, not an object"},
-		{`["x"]`, `[]`, "thing.list: 0 elements, outside [1, 2]"},
+		{`["x"]`, `[]`, "thing.list: must have 1 to 2 elements, not 0"},
 		{`"QQ=="`, `"QR=="`, "thing.data: not canonical base64"},
-		{`"QQ=="`, `"QUE="`, "thing.data: 2 decoded bytes, outside [1, 1]"},
+		{`"QQ=="`, `"QUE="`, "thing.data: must decode to 1 bytes, not 2"},
 		{`"QQ=="`, `"QQ==","extra":0`, `thing: unknown member "extra"`},
 		{`,"data":"QQ=="`, ``, "thing.data: missing"},
-		{`:sha256:`, `:sha512:`, "thing.id: is no ACE ID"},
+		{`:sha256:`, `:sha512:`, "thing.id: is not a valid ACE ID"},
 	} {
 		_, err := read(strings.Replace(text, c.from, c.to, 1))
 		if err == nil || err.Error() != c.want {

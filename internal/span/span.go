@@ -66,3 +66,6 @@ func String(d time.Duration) string {
 	}
 	return text
 }
+
+// UTC formats Unix seconds as an RFC 3339 time for error messages.
+func UTC(seconds int64) string { return time.Unix(seconds, 0).UTC().Format(time.RFC3339) }

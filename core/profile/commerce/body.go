@@ -29,6 +29,6 @@ func checkDeliver(r *wire.Reader) {
 		member = "uri"
 	}
 	if !r.Has(member) {
-		r.FailMember(member, "missing in a delivery of this type")
+		r.FailMember(member, "is required when type is %.40q", r.String("type"))
 	}
 }

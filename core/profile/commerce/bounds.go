@@ -21,13 +21,13 @@ const (
 func checkBounds(threads profile.Threads, t profile.Thread, peer, messageType string) error {
 	switch {
 	case messageType == Offer && t.Length >= maxHistory:
-		return fault.New(LimitExceeded, "the thread has %d messages", t.Length)
+		return fault.New(LimitExceeded, "the thread has reached its limit of %d messages for offers", maxHistory)
 	case messageType != RFQ:
 		return nil
 	}
 	open, err := threads.CountOpen(peer)
 	if err == nil && open >= maxOpenThreads {
-		err = fault.New(LimitExceeded, "%d threads with the peer are open", open)
+		err = fault.New(LimitExceeded, "the limit of %d open threads with this peer is reached", maxOpenThreads)
 	}
 	return err
 }

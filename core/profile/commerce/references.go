@@ -30,7 +30,7 @@ func checkReference(messageType string, t profile.Thread, body wire.Value) error
 	}
 	stated, _ := body.Get(member)
 	if id, ok := stated.AsString(); !ok || id != want {
-		return fault.New(BadReference, "body.%s: not %s, the message that it has to name", member, want)
+		return fault.New(BadReference, "body.%s must be %s, the ID of the message it answers", member, want)
 	}
 	return nil
 }

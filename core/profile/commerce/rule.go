@@ -37,10 +37,10 @@ func (Rule) Check(s profile.State, e profile.Event, body wire.Value) error {
 	}
 	m, ok := move(StateOf(t), e.Type) // 4
 	if !ok {
-		return fault.New(TransitionNotAllowed, "%s does not follow in a thread that is %s", e.Type, StateOf(t))
+		return fault.Wrap(TransitionNotAllowed, &TransitionError{Type: e.Type, State: StateOf(t)})
 	}
 	if role := RoleOf(t, e.From); role != m.By { // 5
-		return fault.New(WrongRole, "%s is for the %s to send, not the %s", e.Type, m.By, role)
+		return fault.New(WrongRole, "only the %s can send %s now, not the %s", m.By, shortName(e.Type), role)
 	}
 	if err := checkReference(e.Type, t, body); err != nil { // 6
 		return err

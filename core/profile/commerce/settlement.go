@@ -13,13 +13,13 @@ const (
 func checkInvoiceSettlement(r *wire.Reader) {
 	switch method := r.String("method"); method {
 	case stablecoin:
-		r.Matching("asset", "CAIP-19 asset ID", wire.IsCAIP19)
+		r.Matching("asset", "CAIP-19 asset ID, such as eip155:1/erc20:0x…", wire.IsCAIP19)
 		r.Matching("recipient", "address", notEmpty)
 		r.Optional("memo")
 	case stripeLink:
 		r.Matching("url", "HTTPS URL", wire.IsHTTPSURL)
 	default:
-		r.FailMember("method", "%.40q is no settlement method", method)
+		r.FailMember("method", "must be stablecoin or stripe-link, not %.40q", method)
 	}
 	_ = r.Close() // the error stays with r
 }
@@ -34,7 +34,7 @@ func checkPaymentSettlement(r *wire.Reader) {
 	case stripeLink:
 		proof.Matching("paymentId", "payment ID", notEmpty)
 	default:
-		r.FailMember("method", "%.40q is no settlement method", method)
+		r.FailMember("method", "must be stablecoin or stripe-link, not %.40q", method)
 	}
 	_ = proof.Close() // the error stays with r
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/span"
 )
 
 // Action is the signing action of a credential, its profile's ID
@@ -52,10 +53,10 @@ func (c *Credential) Verify(issuer *kel.State, now int64) error {
 		return fault.Wrap(fault.InvalidArgument, err)
 	}
 	if issuer.ACEID() != c.Issuer {
-		return fault.New(fault.InvalidAuthorization, "credential.issuer: not the identity of that log")
+		return fault.New(fault.InvalidAuthorization, "credential.issuer: does not match the key log")
 	}
 	if now >= c.ExpiresAt {
-		return fault.New(fault.InvalidAuthorization, "credential.expiresAt: passed at %d", now)
+		return fault.New(fault.InvalidAuthorization, "credential.expiresAt: expired at %s", span.UTC(c.ExpiresAt))
 	}
 	return issuer.VerifySignature(Action, c.Signature, c.IssuedAt, now, c.claims(), fault.InvalidAuthorization)
 }

@@ -5,6 +5,7 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/span"
 )
 
 // MessageType is the type of the message that hands a credential over.
@@ -64,7 +65,7 @@ func readCredential(body wire.Value, from, to string, now int64) (*Credential, e
 	case err != nil:
 		return nil, err
 	case now >= c.ExpiresAt:
-		return nil, fault.New(fault.InvalidBody, "credential.expiresAt: passed at %d", now)
+		return nil, fault.New(fault.InvalidBody, "credential.expiresAt: expired at %s", span.UTC(c.ExpiresAt))
 	case c.Issuer != from:
 		return nil, fault.New(fault.InvalidBody, "credential.issuer: not the sender")
 	case c.Subject != to:

@@ -1,0 +1,32 @@
+package profile
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/ace-toolkit/ace/core/wire"
+)
+
+func TestMatchErrors(t *testing.T) {
+	set := NewSet()
+	set.add(official("commerce"))
+	for _, c := range []struct {
+		name, body, want string
+		missing          []string
+	}{
+		{"offer", `{}`, "needs currency and price", []string{"currency", "price"}},
+		{"deliver", `{"type":"file"}`, `type must be inline or reference, not "file"`, nil},
+		{"accept", `{"offerId":"x","\u001b":1}`, `has an unknown member "\x1b"; expected offerId`, nil},
+	} {
+		msg, _ := set.Type("ace:commerce:" + c.name + ":1")
+		body, err := wire.Parse([]byte(c.body), wire.MaxJSONDepth)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, ok := errors.AsType[*MatchError](msg.Schema.Match(body))
+		if !ok || got.Error() != c.want || !slices.Equal(got.Missing, c.missing) {
+			t.Errorf("%s: got %#v, want %s", c.name, got, c.want)
+		}
+	}
+}
