@@ -22,11 +22,11 @@ const module = "github.com/ace-toolkit/ace"
 // the test. The programs of bench/ measure the product and are no part of it.
 var layers = [][]string{
 	{"core/fault", "core/audit", "internal/faultdisk", "internal/sentences", "internal/span", "internal/spelling", "internal/testsize", "internal/termtext"},
-	{"core/wire", "core/suite", "core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint"},
+	{"core/wire", "core/suite", "core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint", "internal/tui/keymap", "internal/tui/theme"},
 	{"core/kel", "core/policy", "core/profile", "core/prekey", "core/safety", "core/store", "relaysvc/packetlog", "internal/userinput"},
 	{"core/packet", "core/descriptor", "core/profile/delegation", "core/profile/commerce", "keystore", "relaysvc/relaydb", "internal/tomlfile"},
-	{"core/admission", "core/relayapi"},
-	{"core/relayclient", "core/delivery", "relaysvc"},
+	{"core/admission", "core/relayapi", "internal/tui/deal", "internal/tui/draw"},
+	{"core/relayclient", "core/delivery", "relaysvc", "internal/tui/widget"},
 	{"core", "relaysvc/loadgen", "relaysvc/relayadmin", "relaysvc/relayconf"},
 	{"internal/interop", "internal/echo", "internal/handler", "internal/mailbox", "internal/mailbox/mailboxtest"},
 	{"internal/cli"},
@@ -48,7 +48,7 @@ var forbidden = map[string][]string{
 // packages that may import it. A module listed nowhere fails the test.
 var owners = map[string][]string{
 	"github.com/cloudflare/circl": {"core/suite"},
-	"github.com/rivo/uniseg":      {"internal/termtext"},
+	"github.com/rivo/uniseg":      {"internal/termtext", "internal/tui/draw"},
 	"golang.org/x/crypto":         {"core/suite", "keystore"},
 	"golang.org/x/sys":            {"core/suite", "keystore", "internal/cli", "internal/handler"},
 	"golang.org/x/term":           {"internal/cli"},
@@ -59,6 +59,11 @@ var owners = map[string][]string{
 	"github.com/spf13/pflag":      {"internal/cli"},
 	"github.com/BurntSushi/toml":  {"internal/cli", "internal/tomlfile"},
 	"github.com/itchyny/gojq":     {"internal/cli"},
+
+	"github.com/charmbracelet/bubbles":   {"internal/tui/widget"},
+	"github.com/charmbracelet/bubbletea": {"internal/tui", "internal/tui/widget"},
+	"github.com/charmbracelet/lipgloss":  {"internal/tui/theme", "internal/tui/widget"},
+	"github.com/muesli/termenv":          {"internal/tui", "internal/tui/theme", "internal/tui/widget"},
 }
 
 // Packages of the layers below pureBelow reach no file, socket, log or random

@@ -1,0 +1,135 @@
+package keymap
+
+// Command is the name of something that a key or the command line runs.
+type Command string
+
+// The commands. Their names are configuration keys and must not change.
+const (
+	Down        Command = "down"
+	Up          Command = "up"
+	Top         Command = "top"
+	Bottom      Command = "bottom"
+	PageDown    Command = "page-down"
+	PageUp      Command = "page-up"
+	Open        Command = "open"
+	Back        Command = "back"
+	NextPane    Command = "next-pane"
+	NextMailbox Command = "next-mailbox"
+	PrevMailbox Command = "prev-mailbox"
+	Mailbox     Command = "mailbox"
+	Zoom        Command = "zoom"
+
+	Reply     Command = "reply"
+	NewThread Command = "new-thread"
+	Compose   Command = "compose"
+	Quote     Command = "quote"
+	Deal      Command = "deal"
+
+	Accept  Command = "accept"
+	Reject  Command = "reject"
+	Retry   Command = "retry"
+	Abandon Command = "abandon"
+	Block   Command = "block"
+	Name    Command = "name"
+	Safety  Command = "safety"
+	Details Command = "details"
+	Copy    Command = "copy"
+
+	Search    Command = "search"
+	NextMatch Command = "next-match"
+	PrevMatch Command = "prev-match"
+	Filter    Command = "filter"
+	Mark      Command = "mark"
+	Archive   Command = "archive"
+	Trash     Command = "trash"
+	Restore   Command = "restore"
+	Undo      Command = "undo"
+
+	Help     Command = "help"
+	Prompt   Command = "command"
+	Status   Command = "status"
+	Log      Command = "log"
+	Identity Command = "identity"
+	Redraw   Command = "redraw"
+	Suspend  Command = "suspend"
+	Quit     Command = "quit"
+
+	Send   Command = "send"
+	Editor Command = "editor"
+	Close  Command = "close"
+)
+
+// Scope says when a binding is active.
+type Scope int
+
+// The scopes. A key has one meaning in each.
+const (
+	Browsing Scope = 1 << iota // no text field has the focus
+	Typing                     // a text field has the focus
+	Always   = Browsing | Typing
+)
+
+// Binding is one row of the key table.
+type Binding struct {
+	Group   string
+	Command Command
+	Scope   Scope
+	Keys    []string
+	Help    string
+}
+
+type keys = []string
+
+var defaults = []Binding{
+	{"Move", Down, Browsing, keys{"j", "down"}, "next row, or scroll down"},
+	{"Move", Up, Browsing, keys{"k", "up"}, "previous row, or scroll up"},
+	{"Move", Top, Browsing, keys{"g", "home"}, "go to the top"},
+	{"Move", Bottom, Browsing, keys{"G", "end"}, "go to the bottom"},
+	{"Move", PageDown, Browsing, keys{"ctrl+d", "pgdown"}, "half a page down"},
+	{"Move", PageUp, Browsing, keys{"ctrl+u", "pgup"}, "half a page up"},
+	{"Move", Open, Browsing, keys{"enter", "l", "right"}, "open the selected row"},
+	{"Move", Back, Browsing, keys{"esc", "h", "left"}, "go back; clear marks or search"},
+	{"Move", NextPane, Browsing, keys{"tab", "shift+tab"}, "switch between list and reader"},
+	{"Move", NextMailbox, Browsing, keys{"]"}, "next mailbox"},
+	{"Move", PrevMailbox, Browsing, keys{"["}, "previous mailbox"},
+	{"Move", Mailbox, Browsing, keys{"1", "2", "3", "4", "5", "6", "7", "8", "9", "0"}, "go to a mailbox"},
+	{"Move", Zoom, Browsing, keys{"+", "-"}, "show one pane or all"},
+
+	{"Write", Reply, Browsing, keys{"r"}, "reply"},
+	{"Write", NewThread, Browsing, keys{"R"}, "reply in a new thread"},
+	{"Write", Compose, Browsing, keys{"c"}, "write to a contact or a new peer"},
+	{"Write", Quote, Browsing, keys{"Q"}, "ask the peer for a quote"},
+	{"Write", Deal, Browsing, keys{"m"}, "next message of a commerce thread"},
+	{"Write", Send, Typing, keys{"ctrl+s"}, "send the draft or form"},
+	{"Write", Editor, Typing, keys{"ctrl+e"}, "edit the draft in $EDITOR"},
+	{"Write", Close, Typing, keys{"esc"}, "close and keep the draft"},
+
+	{"Decide", Accept, Browsing, keys{"a"}, "accept, approve or release"},
+	{"Decide", Reject, Browsing, keys{"x"}, "reject, deny or delete"},
+	{"Decide", Retry, Browsing, keys{"y"}, "retry an outgoing message now"},
+	{"Decide", Abandon, Browsing, keys{"A"}, "stop retrying a message"},
+	{"Decide", Block, Browsing, keys{"B"}, "block or unblock the peer"},
+	{"Decide", Name, Browsing, keys{"p"}, "give the peer a petname"},
+	{"Decide", Safety, Browsing, keys{"s"}, "show card and safety words"},
+	{"Decide", Details, Browsing, keys{"i", "t"}, "show IDs, timeline and JSON"},
+	{"Decide", Copy, Browsing, keys{"Y"}, "copy the peer's ACE ID"},
+
+	{"Organise", Search, Browsing, keys{"/"}, "search all messages"},
+	{"Organise", NextMatch, Browsing, keys{"n"}, "next search result"},
+	{"Organise", PrevMatch, Browsing, keys{"N"}, "previous search result"},
+	{"Organise", Filter, Browsing, keys{`\`}, "filter this mailbox"},
+	{"Organise", Mark, Browsing, keys{"space", "v"}, "mark a conversation"},
+	{"Organise", Archive, Browsing, keys{"e"}, "archive"},
+	{"Organise", Trash, Browsing, keys{"d"}, "move to the trash"},
+	{"Organise", Restore, Browsing, keys{"u"}, "move back to the inbox"},
+	{"Organise", Undo, Browsing, keys{"z"}, "undo the last move"},
+
+	{"General", Help, Browsing, keys{"?"}, "list the keys"},
+	{"General", Prompt, Browsing, keys{":"}, "run a command by name"},
+	{"General", Status, Browsing, keys{"S"}, "show your address and warnings"},
+	{"General", Log, Browsing, keys{"L"}, "show the command log"},
+	{"General", Identity, Browsing, keys{"I"}, "switch identity"},
+	{"General", Redraw, Always, keys{"ctrl+l"}, "reload and redraw"},
+	{"General", Suspend, Always, keys{"ctrl+z"}, "suspend to the shell"},
+	{"General", Quit, Browsing, keys{"q"}, "leave the reader, or quit"},
+}

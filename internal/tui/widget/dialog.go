@@ -1,0 +1,68 @@
+package widget
+
+import (
+	"slices"
+	"strings"
+
+	tea "github.com/charmbracelet/bubbletea"
+
+	"github.com/ace-toolkit/ace/internal/tui/draw"
+	"github.com/ace-toolkit/ace/internal/tui/keymap"
+	"github.com/ace-toolkit/ace/internal/tui/theme"
+)
+
+// Dialog is a modal window. It receives every key while it is on top.
+type Dialog interface {
+	// Key handles a key and reports whether the dialog is finished.
+	Key(key tea.KeyMsg, keys *keymap.Map) (done bool)
+	// Box returns the content for at most width by height cells.
+	Box(width, height int) draw.Box
+}
+
+// Hint returns a key with a short description.
+func Hint(key, label string) draw.Line {
+	return draw.Text(theme.Title, key).Add(theme.Muted, " "+label)
+}
+
+func footer(key, label, escape string) draw.Line {
+	return draw.Join(Hint(key, label), draw.Space(2), Hint("esc", escape))
+}
+
+func closes(name string, keys *keymap.Map) bool {
+	return name == "esc" || keys.Lookup(keymap.Typing, name) == keymap.Close
+}
+
+// Notice shows a document. With Answer set, it asks a question whose default is no.
+type Notice struct {
+	Title  string
+	Verb   string // what "y" does
+	Answer func(yes bool)
+	Pager
+}
+
+// Key implements Dialog.
+func (n *Notice) Key(key tea.KeyMsg, keys *keymap.Map) bool {
+	name := KeyName(key)
+	if slices.Contains([]string{"y", "Y", "n", "N", "q", "enter"}, name) || closes(name, keys) {
+		if n.Answer != nil {
+			n.Answer(strings.EqualFold(name, "y"))
+		}
+		return true
+	}
+	distance, _ := Distance(keys.Lookup(keymap.Browsing, name), n.Scroll())
+	n.Move(distance)
+	return false
+}
+
+// Box implements Dialog.
+func (n *Notice) Box(width, height int) draw.Box {
+	n.Resize(width, height)
+	b := draw.Box{Title: draw.Text(theme.Title, n.Title), Lines: n.Lines(), Scroll: n.Scroll(), Footer: Hint("esc", "close")}
+	if n.Answer != nil {
+		b.Footer = footer("y", n.Verb, "cancel")
+	}
+	if !n.AtEnd() {
+		b.Footer = draw.Join(Hint("↓", "more  "), b.Footer)
+	}
+	return b
+}

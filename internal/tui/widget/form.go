@@ -1,0 +1,107 @@
+package widget
+
+import (
+	"slices"
+
+	tea "github.com/charmbracelet/bubbletea"
+
+	"github.com/ace-toolkit/ace/internal/tui/draw"
+	"github.com/ace-toolkit/ace/internal/tui/keymap"
+	"github.com/ace-toolkit/ace/internal/tui/theme"
+)
+
+// Form is a dialog with one or more text fields.
+type Form struct {
+	Title string
+	Intro *draw.Doc
+	Verb  string // what submitting does
+	// Submit receives one value per field and reports whether the form closes.
+	Submit func(values []string) (done bool)
+	Cancel func() // may be nil
+	Error  string // shown under the fields until the next key
+	Busy   bool   // the submitted values are being processed
+
+	labels []string
+	inputs []*input
+	focus  int
+}
+
+// Add appends a field.
+func (f *Form) Add(label, value, placeholder string) *Form {
+	f.labels, f.inputs = append(f.labels, label), append(f.inputs, newInput(value, placeholder))
+	return f
+}
+
+// AddSecret appends a field that hides what is typed.
+func (f *Form) AddSecret(label string) *Form {
+	f.Add(label, "", "")
+	f.inputs[len(f.inputs)-1].secret = true
+	return f
+}
+
+// Key implements Dialog.
+func (f *Form) Key(key tea.KeyMsg, keys *keymap.Map) bool {
+	f.Error = ""
+	switch name, n := KeyName(key), len(f.inputs); {
+	case closes(name, keys):
+		if f.Cancel != nil {
+			f.Cancel()
+		}
+		return true
+	case f.Busy:
+	case name == "enter" && f.focus == n-1, keys.Lookup(keymap.Typing, name) == keymap.Send:
+		values := make([]string, n)
+		for i, in := range f.inputs {
+			values[i] = in.value()
+		}
+		return f.Submit(values)
+	case name == "enter", name == "tab", name == "down":
+		f.focus = (f.focus + 1) % n
+	case name == "shift+tab", name == "up":
+		f.focus = (f.focus + n - 1) % n
+	default:
+		f.inputs[f.focus].key(key)
+	}
+	return false
+}
+
+// Box implements Dialog. When space is short, the focused field and the error
+// take precedence over the other fields and the introduction.
+func (f *Form) Box(width, height int) draw.Box {
+	var problem []draw.Line
+	if f.Error != "" {
+		problem = draw.Wrap(theme.Bad, "✗ "+f.Error, width)
+	}
+	fields, room := f.fields(width), max(1, height-len(problem))
+	first := max(0, f.focus+1-room)
+	fields = fields[first:min(len(fields), first+room)]
+	intro, _ := f.Intro.Layout(width)
+	if len(intro) > 0 {
+		intro = append(intro, nil)[:min(len(intro)+1, room-len(fields))]
+	}
+	b := draw.Box{Title: draw.Text(theme.Title, f.Title), Lines: slices.Concat(intro, fields, problem)}
+	switch {
+	case f.Busy:
+		b.Footer = draw.Text(theme.Muted, "working…")
+	case f.focus < len(f.inputs)-1:
+		b.Footer = footer("enter", "next", "cancel")
+	default:
+		b.Footer = footer("enter", f.Verb, "cancel")
+	}
+	return b
+}
+
+func (f *Form) fields(width int) (lines []draw.Line) {
+	column := 0
+	for _, label := range f.labels {
+		column = max(column, len(label))
+	}
+	for i, in := range f.inputs {
+		label := draw.Text(theme.Muted, f.labels[i]).Fit(column + 3)
+		if i == f.focus {
+			label = draw.Text(theme.Title, f.labels[i]).Fit(column).Add(theme.Accent, " › ")
+		}
+		lines = append(lines, draw.Join(label, in.line(width-label.Width(), i == f.focus)))
+	}
+	return lines
+}
