@@ -121,3 +121,9 @@ func (tx *Tx) CountFolder(folder string) (messages, unread int, err error) {
 		(SELECT value FROM counter WHERE name = ?1 || '_unread')`, []any{folder}, &messages, &unread)
 	return messages, unread, err
 }
+
+// MailThreads returns the thread IDs of the mailbox that contain part, ignoring the
+// case of ASCII letters. It reads every conversation.
+func (tx *Tx) MailThreads(part string) ([]string, error) {
+	return rows(tx, text, "SELECT DISTINCT thread_id FROM conversation WHERE instr(lower(thread_id), lower(?))", part)
+}

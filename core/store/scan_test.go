@@ -42,6 +42,7 @@ var reads = map[string]struct {
 	"OutboxEntries":    {"the owner lists them", []string{"core/send.go"}},
 	"Messages":         {"the owner lists them, the newest first", []string{"core/inbox.go"}},
 	"FirstMessage":     {"somebody waits for it: of the unhandled ones, which an index has", []string{"core/watch.go"}},
+	"MailThreads":      {"the owner filters by thread", nil},
 	"Drafts":           {"the owner lists them", nil},
 	"Handlings":        {"the owner lists them", []string{"core/handling.go"}},
 	"SetAllHandled":    {"the owner marks all of them", []string{"core/handling.go"}},

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 // Conversations returns one page of the conversations in q.Filter.Folder that have
@@ -100,4 +101,20 @@ func (b *Mailbox) hasMatch(ctx context.Context, c Conversation, f Filter) (found
 		return nil
 	})
 	return found, err
+}
+
+// ResolveThread completes a typed thread ID from the threads in the mailbox; see
+// [userinput.ThreadID].
+func (b *Mailbox) ResolveThread(ctx context.Context, typed string) (id string, err error) {
+	if typed == "" {
+		return "", nil
+	}
+	err = b.store.View(ctx, func(tx *store.Tx) error {
+		known, err := tx.MailThreads(userinput.Trim(typed))
+		if err == nil {
+			id, err = userinput.ThreadID(typed, known)
+		}
+		return err
+	})
+	return id, err
 }

@@ -126,7 +126,7 @@ func TestFilters(t *testing.T) {
 		{Filter{Peer: bob, Received: true}, "[1]"},
 		{Filter{Sent: true}, "[2]"},
 		{Filter{State: "delivered"}, "[2]"},
-		{Filter{Thread: "job"}, "[3]"},
+		{Filter{Thread: "job-7"}, "[3]"},
 		{Filter{Type: "ace:commerce:rfq:1"}, "[]"},
 		{Filter{Unread: true}, "[3]"},
 		{Filter{Read: true}, "[2 1]"},

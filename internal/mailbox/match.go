@@ -35,7 +35,7 @@ func (f Filter) folders() []Folder {
 
 // key checks the conditions that are the same for a whole conversation.
 func (f matcher) key(k Key) bool {
-	return (f.Peer == "" || f.Peer == k.Peer) && strings.HasPrefix(k.ThreadID, f.Thread)
+	return (f.Peer == "" || f.Peer == k.Peer) && (f.Thread == "" || f.Thread == k.ThreadID)
 }
 
 // header checks the conditions that need only the index.

@@ -101,7 +101,7 @@ type Filter struct {
 	Folder         Folder // "": Inbox for conversations, Inbox and Archive for messages
 	Peer           string // ACE ID
 	Type           string // full type name
-	Thread         string // a thread ID or its start
+	Thread         string // full thread ID
 	State          string
 	Received, Sent bool
 	Unread, Read   bool
