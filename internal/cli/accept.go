@@ -2,8 +2,11 @@ package cli
 
 import (
 	"maps"
+	"reflect"
 	"slices"
+	"time"
 
+	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
@@ -38,4 +41,42 @@ func profileMeant(word string) string {
 		return "did you mean \"" + m.ID + "\"?"
 	}
 	return listsDigests
+}
+
+func (c *config) acceptRules(own settings) map[string]string {
+	rules := map[string]string{}
+	for profile, digest := range own.Accept {
+		rules[profile] = digest
+	}
+	for profile, rule := range c.Accept {
+		rules[profile] = rule.Digest
+	}
+	return rules
+}
+
+// ownerRules returns what the configuration says of an identity's messages, but for
+// the policy.
+func (c *config) ownerRules(own settings) core.OwnerRules {
+	return core.OwnerRules{
+		Accept:       c.acceptRules(own),
+		AuditSeconds: int64(c.Audit.Age.Duration / time.Second),
+		AuditRows:    c.Audit.Rows,
+		KeepHandled:  int64(c.Inbox.Keep.Duration / time.Second),
+	}
+}
+
+// rules returns c with the rules of another configuration about the messages of an
+// identity.
+func (c config) rules(of config, identity string) config {
+	c.Policy, c.Accept, c.Audit, c.Inbox = of.Policy, of.Accept, of.Audit, of.Inbox
+	own := c.Identities[identity]
+	if reflect.DeepEqual(own.Policy, of.Identities[identity].Policy) {
+		return c
+	}
+	own.Policy = of.Identities[identity].Policy
+	others := c.Identities
+	c.Identities = map[string]identityConfig{}
+	maps.Copy(c.Identities, others)
+	c.Identities[identity] = own
+	return c
 }

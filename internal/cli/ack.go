@@ -88,13 +88,13 @@ func runAck(ctx context.Context, a *app, ids []string, o ackOptions) error {
 	}
 	defer s.Close()
 	if o.all {
-		n, err := s.MarkAllHandled(ctx, from)
+		n, err := s.Endpoint().MarkAllHandled(ctx, from)
 		if err != nil {
 			return err
 		}
 		return a.print(ackAllAnswer{int(n)})
 	}
-	return s.mark(ctx, ids, from, true, s.MarkHandled)
+	return a.mark(ctx, s, ids, from, true, s.Endpoint().MarkHandled)
 }
 
 func runUnack(ctx context.Context, a *app, ids []string, o ackOptions) error {
@@ -103,7 +103,7 @@ func runUnack(ctx context.Context, a *app, ids []string, o ackOptions) error {
 		return err
 	}
 	defer s.Close()
-	return s.mark(ctx, ids, from, false, s.UnmarkHandled)
+	return a.mark(ctx, s, ids, from, false, s.Endpoint().UnmarkHandled)
 }
 
 // open opens the identity and finds the sender that was named.
@@ -119,15 +119,15 @@ func (o ackOptions) open(ctx context.Context, a *app) (s *session, from string, 
 }
 
 // mark sets or takes away the mark of messages.
-func (s *session) mark(ctx context.Context, ids []string, from string, handled bool, set func(ctx context.Context, from, messageID string) error) error {
-	return s.app.forEach(ctx, ids, func(id string) error {
-		m, err := s.FindMessage(ctx, id, from)
+func (a *app) mark(ctx context.Context, s *session, ids []string, from string, handled bool, set func(ctx context.Context, from, messageID string) error) error {
+	return a.forEach(ctx, ids, func(id string) error {
+		m, err := s.Endpoint().FindMessage(ctx, id, from)
 		if err != nil {
 			return withHint(err, "ace inbox list shows the messages; --from PEER names a sender")
 		}
 		if err := set(ctx, m.From, m.MessageID); err != nil {
 			return err
 		}
-		return s.app.print(ackAnswer{m.MessageID, m.From, handled})
+		return a.print(ackAnswer{m.MessageID, m.From, handled})
 	})
 }

@@ -10,23 +10,6 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// app is one run of the program.
-type app struct {
-	io    IO
-	flags flags
-	conf  config
-	// confFaults are those of the configuration that the command tolerates.
-	confFaults []error
-	tracer     *tracer // nil without --trace
-	heard      func()  // is told that listening goes on, nil: nobody
-	// listensSince is since when a listener that has opened its identity again holds
-	// the role of receiving, 0 for not yet.
-	listensSince int64
-	command      string // the path of the running command, "ace contact list"
-	// answers has, for each command, a value of each type it answers with.
-	answers map[*cobra.Command][]any
-}
-
 // The groups of commands in help.
 const (
 	groupIdentity = "identity"
@@ -101,6 +84,7 @@ func wholeTree() []entry {
 // start more than most commands take. It makes all of them when no argument is
 // a command, or when there are no arguments.
 func (a *app) root(args []string) *cobra.Command {
+	a.WholeTree = func() *cobra.Command { return newInvocation(a.io).root(nil) }
 	a.answers = map[*cobra.Command][]any{}
 	root := a.bareRoot()
 	for _, e := range entries() {
@@ -166,7 +150,7 @@ audit-events, operations.`,
 
 // execute runs one command line.
 func (a *app) execute(ctx context.Context, args []string) error {
-	a.command = "ace"
+	a.Options.Command = "ace"
 	root := a.root(args)
 	for _, arg := range args { // errors before the flags are parsed know the format as well
 		if arg == "--json" || strings.HasPrefix(arg, "--jq") || strings.HasPrefix(arg, "--fields") {
@@ -191,13 +175,13 @@ func (a *app) leaf(c *cobra.Command, least, most int, answers []any, do func(ctx
 		c.ValidArgsFunction = cobra.NoFileCompletions
 	}
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		a.command = cmd.CommandPath()
+		a.Options.Command = cmd.CommandPath()
 		if err := a.prepare(cmd); err != nil {
 			return err
 		}
 		switch {
 		case len(answers) == 0 && (a.flags.json || a.flags.schema):
-			return usagef("%s does not answer with JSON", a.command)
+			return usagef("%s does not answer with JSON", a.Options.Command)
 		case a.flags.schema:
 			return a.printSchema(answers)
 		case len(a.flags.fields) == 1 && a.flags.fields[0] == "help":
@@ -226,7 +210,7 @@ func (a *app) group(c *cobra.Command, commands ...*cobra.Command) *cobra.Command
 func (a *app) asGroup(c *cobra.Command) {
 	c.Args = cobra.ArbitraryArgs
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		a.command = cmd.CommandPath()
+		a.Options.Command = cmd.CommandPath()
 		if len(args) > 0 {
 			return a.unknownCommand(cmd, args[0])
 		}
@@ -248,7 +232,7 @@ func (a *app) asGroup(c *cobra.Command) {
 
 // flagError is the error of options that cobra does not take.
 func (a *app) flagError(cmd *cobra.Command, err error) error {
-	a.command = cmd.CommandPath()
+	a.Options.Command = cmd.CommandPath()
 	usage := usagef("%s", optionText(err))
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) {
@@ -259,13 +243,13 @@ func (a *app) flagError(cmd *cobra.Command, err error) error {
 	if near := nearest(unknown.GetSpecifiedName(), names); near != "" {
 		return hintf(usage, "did you mean --%s?", near)
 	}
-	return hintf(usage, "%s --help lists the options", a.command)
+	return hintf(usage, "%s --help lists the options", a.Options.Command)
 }
 
 func (a *app) unknownCommand(parent *cobra.Command, name string) error {
 	err := usagef("%s has no command %q", parent.CommandPath(), name)
 	if !parent.HasParent() {
-		parent = (&app{io: a.io}).root(nil) // the options of this run stay
+		parent = a.WholeTree()
 	}
 	parent.SuggestionsMinimumDistance = 2
 	if near := parent.SuggestionsFor(name); len(near) > 0 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/audit"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 type auditOptions struct {
@@ -91,7 +92,7 @@ func (r auditEntry) text(p *page) {
 	if r.MessageID != nil {
 		message = p.messageID(*r.MessageID)
 	}
-	p.row(p.time(r.At), r.Event, clean(orDash(r.Code), false), peer, message, r.detail(p))
+	p.row(p.time(r.At), r.Event, termtext.Line(orDash(r.Code)), peer, message, r.detail(p))
 }
 
 // detail is what else there is to say, as the last column.
@@ -136,7 +137,7 @@ func runAudit(ctx context.Context, a *app, o auditOptions) error {
 	if o.follow {
 		return a.followAudit(ctx, s, f)
 	}
-	entries, err := s.Audit(ctx, f)
+	entries, err := s.Endpoint().Audit(ctx, f)
 	if err != nil {
 		return err
 	}
@@ -161,7 +162,7 @@ func (o auditOptions) filter(a *app) (f core.AuditFilter, err error) {
 			return f, noEvent(o.event)
 		}
 	}
-	f.Since, err = parseSince(o.since, a.io.Now())
+	f.Since, err = parseSince(o.since, a.Now())
 	return f, err
 }
 
@@ -188,7 +189,7 @@ func (a *app) followAudit(ctx context.Context, s *session, f core.AuditFilter) e
 	ticker := time.NewTicker(followInterval)
 	defer ticker.Stop()
 	for {
-		entries, err := s.Audit(ctx, f)
+		entries, err := s.Endpoint().Audit(ctx, f)
 		for _, e := range entries {
 			f.After = e.Seq
 			if err := a.print(newAuditEntry(e)); err != nil {
@@ -215,17 +216,6 @@ func (a *app) followed(ctx context.Context) error {
 		return errDrained
 	}
 	return a.streamError(cause)
-}
-
-// note notes what happens to an identity beside its store. Not being able to is
-// no reason for a command to fail.
-func (a *app) note(id *identity, notes ...core.Note) {
-	for i := range notes {
-		notes[i].At = a.io.Now()
-	}
-	if err := core.NoteAudit(id.storePath(), notes...); err != nil {
-		a.warn("the audit log could not be told: %v", err)
-	}
 }
 
 func writeAuditEvents(w io.Writer, _ *cobra.Command) {

@@ -19,7 +19,8 @@ import (
 // text.
 func (s *stage) noted(name string, pass []byte) string {
 	s.t.Helper()
-	app := &app{io: s.io(""), flags: flags{as: name}}
+	app := newInvocation(s.io(""))
+	app.Options.Identity = name
 	id, err := app.identity()
 	must(s.t, err)
 	unlocked, err := id.store.Unlock(pass, time.Now().Unix())

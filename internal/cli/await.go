@@ -7,6 +7,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 const (
@@ -23,6 +24,7 @@ const (
 // identity it watches the store, which that process fills, and it receives itself
 // once that one has ended. A relay that does not answer is waited for.
 func (s *session) await(ctx context.Context, check func(context.Context) (bool, error)) error {
+	defer s.hold()()
 	// What has come about already needs no time at all.
 	if done, err := check(context.WithoutCancel(ctx)); done || err != nil {
 		return err
@@ -77,9 +79,9 @@ func (s *session) receiveWhile(ctx context.Context, news chan<- struct{}) error 
 		if !passes {
 			return err
 		}
-		if !told && s.app.flags.verbose > 0 {
+		if !told {
 			told = true
-			s.app.say("not receiving for now: %s", clean(err.Error(), false))
+			s.app.notify(LevelDetail, "not receiving for now: %s", termtext.Line(err.Error()))
 		}
 		select {
 		case <-ctx.Done():
@@ -116,7 +118,7 @@ func keepAsking(ctx context.Context, ask func(context.Context) (bool, error)) er
 			if cause := context.Cause(ctx); last == nil || !errors.Is(cause, errDeadline) {
 				return cause
 			}
-			return hintf(errDeadline, "the last try: %s", clean(last.Error(), false))
+			return hintf(errDeadline, "the last try: %s", termtext.Line(last.Error()))
 		case <-time.After(pause):
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newCardCmd(a *app) *cobra.Command {
@@ -76,7 +77,7 @@ func (r ownCardAnswer) text(p *page) {
 
 func runCardShowPeer(ctx context.Context, a *app, typed string) error {
 	return a.withPeer(ctx, a.open, (*session).peer, typed, func(ctx context.Context, s *session, id string) error {
-		found, err := s.Lookup(ctx, id)
+		found, err := s.Endpoint().Lookup(ctx, id)
 		if err != nil {
 			return err
 		}
@@ -98,26 +99,26 @@ func runCardShow(ctx context.Context, a *app) error {
 }
 
 func newOwnCardAnswer(ctx context.Context, s *session) (ownCardAnswer, error) {
-	if s.relay == "" {
-		return ownCardAnswer{}, errNoRelay(s.id)
+	if s.Relay() == "" {
+		return ownCardAnswer{}, errNoRelay(s.Identity())
 	}
-	d, err := s.Draft()
+	d, err := s.Endpoint().Draft()
 	if err != nil {
 		return ownCardAnswer{}, err
 	}
-	signed, at, err := s.OwnCard(ctx)
+	signed, at, err := s.Endpoint().OwnCard(ctx)
 	if err != nil {
 		return ownCardAnswer{}, err
 	}
 	r := ownCardAnswer{
-		Name: s.id.name, ACEID: s.ACEID(), Relay: orNull(at), Home: d.Card.Home, Handle: orNull(handleAddress(d.Card.Handle, d.Card.Home)),
+		Name: s.Identity().name, ACEID: s.ACEID(), Relay: orNull(at), Home: d.Card.Home, Handle: orNull(handleAddress(d.Card.Handle, d.Card.Home)),
 		Contact: d.Card.Contact, Listed: d.Card.Listed, Card: describeClaims(*d.Card), Profiles: describeProfiles(d.Profiles), Ext: rawExt(d.Ext),
 		Accept: []string{},
 	}
 	if signed != nil {
 		r.IssuedAt = &signed.IssuedAt
 	}
-	for id := range s.app.conf.acceptRules(s.id) {
+	for id := range s.AcceptRules() {
 		r.Accept = append(r.Accept, id)
 	}
 	slices.Sort(r.Accept)
@@ -149,7 +150,7 @@ func profileNames(profiles []profileDigest) string {
 	for _, p := range profiles {
 		names = append(names, p.ID)
 	}
-	return clean(strings.Join(names, " "), false)
+	return termtext.Line(strings.Join(names, " "))
 }
 
 // rawExt is an ext as JSON, null for none.
@@ -165,7 +166,7 @@ func textExt(p *page, raw json.RawMessage) {
 	commerce, _ := ext.Get(profile.CommerceID)
 	methods, _ := commerce.Get("settlement")
 	for _, m := range methods.Items() {
-		p.row("takes", clean(settlementText(m), false))
+		p.row("takes", termtext.Line(settlementText(m)))
 	}
 	delegation, _ := ext.Get(profile.DelegationID)
 	credentials, _ := delegation.Get("credentials")
@@ -174,7 +175,7 @@ func textExt(p *page, raw json.RawMessage) {
 		end, _ := c.Get("expiresAt")
 		id, _ := issuer.AsString()
 		until, _ := end.AsInt()
-		p.row("claims to act for", clean(id, false), "ends "+p.time(until)+", not verified")
+		p.row("claims to act for", termtext.Line(id), "ends "+p.time(until)+", not verified")
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newCardDiffCmd(a *app) *cobra.Command {
@@ -46,7 +47,7 @@ func (r cardDiffAnswer) text(p *page) {
 	}
 	p.head("MEMBER", "AT THE RELAY", "NOW")
 	for _, c := range r.Changes {
-		p.row(clean(c.Member, false), memberText(c.Published), memberText(c.Now))
+		p.row(termtext.Line(c.Member), memberText(c.Published), memberText(c.Now))
 	}
 }
 
@@ -59,11 +60,11 @@ func memberText(raw json.RawMessage) string {
 	case string(raw) == "null":
 		return "-"
 	case json.Unmarshal(raw, &text) == nil:
-		return clean(text, false)
+		return termtext.Line(text)
 	case json.Unmarshal(raw, &list) == nil:
-		return clean(strings.Join(list, " "), false)
+		return termtext.Line(strings.Join(list, " "))
 	}
-	return string(cleanJSON(raw))
+	return string(termtext.JSON(raw))
 }
 
 func runCardDiff(ctx context.Context, a *app) error {
@@ -74,11 +75,11 @@ func runCardDiff(ctx context.Context, a *app) error {
 	defer s.Close()
 	ctx, cancel := a.deadline(ctx)
 	defer cancel()
-	now, err := s.Draft()
+	now, err := s.Endpoint().Draft()
 	if err != nil {
 		return err
 	}
-	served, expires, err := s.Served(ctx)
+	served, expires, err := s.Endpoint().Served(ctx)
 	if err != nil {
 		return err
 	}
@@ -86,7 +87,7 @@ func runCardDiff(ctx context.Context, a *app) error {
 	if err != nil {
 		return err
 	}
-	return a.print(cardDiffAnswer{Relay: s.relay, DescriptorExpiresAt: timeOrNull(expires), Changes: changes})
+	return a.print(cardDiffAnswer{Relay: s.Relay(), DescriptorExpiresAt: timeOrNull(expires), Changes: changes})
 }
 
 func compareDrafts(served, now core.Draft) ([]cardDiffed, error) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newCardRegistrationCmd(a *app) *cobra.Command {
@@ -43,7 +44,7 @@ func (r registrationCheck) text(p *page) {
 	p.row("ace id", r.ACEID)
 	p.row("named by the file", yesNo(r.Named))
 	for _, e := range r.Untrusted.ERC8004 {
-		p.row("the card claims", clean(e.AgentRegistry+"="+e.AgentID, false))
+		p.row("the card claims", termtext.Line(e.AgentRegistry+"="+e.AgentID))
 	}
 	if len(r.Untrusted.ERC8004) == 0 {
 		p.row("the card claims", "nothing")
@@ -61,7 +62,7 @@ func runCardRegistration(ctx context.Context, a *app, typed, file string) error 
 		if err != nil {
 			return fault.Wrap(fault.InvalidArgument, err)
 		}
-		found, err := s.Lookup(ctx, id)
+		found, err := s.Endpoint().Lookup(ctx, id)
 		if err != nil {
 			return err
 		}

@@ -97,13 +97,13 @@ func runCardSet(ctx context.Context, a *app, o cardChange) error {
 		return err
 	}
 	defer s.Close()
-	if _, err := s.Draft(); err != nil {
+	if _, err := s.Endpoint().Draft(); err != nil {
 		if errors.Is(err, fault.InvalidArgument) {
 			err = &statusError{exitUsage, "", err}
 		}
 		return err
 	}
-	if err := o.claim(ctx, s, before); err != nil {
+	if err := o.claim(ctx, a, s, before); err != nil {
 		return err
 	}
 	if err := a.changeSettings(id, o.apply); err != nil {
@@ -112,7 +112,7 @@ func runCardSet(ctx context.Context, a *app, o cardChange) error {
 	answer := cardSetAnswer{}
 	var publishErr error
 	if !o.noPublish {
-		answer.Published, publishErr = o.publish(ctx, s, before)
+		answer.Published, publishErr = o.publish(ctx, a, s, before)
 	}
 	if answer.ownCardAnswer, err = newOwnCardAnswer(ctx, s); err != nil {
 		return err
@@ -224,7 +224,7 @@ func (o cardChange) applyAccept(s *settings) error {
 
 // claim asks before a handle is claimed. One that the relay has bound is the only
 // one that the identity can have there (04#card-record).
-func (o cardChange) claim(ctx context.Context, s *session, before settings) error {
+func (o cardChange) claim(ctx context.Context, a *app, s *session, before settings) error {
 	if !o.flags.Changed("handle") {
 		if o.confirm != "" {
 			return usagef("--confirm is for --handle")
@@ -234,34 +234,34 @@ func (o cardChange) claim(ctx context.Context, s *session, before settings) erro
 	if !wire.IsHandle(o.handle) {
 		return usagef("%q is no handle: that is 3 to 32 of a-z, 0-9 and single hyphens, a letter first", o.handle)
 	}
-	signed, at, err := s.OwnCard(ctx)
+	signed, at, err := s.Endpoint().OwnCard(ctx)
 	if err != nil {
 		return err
 	}
-	if signed != nil && at == s.relay && signed.Home == s.relay && signed.Handle != "" && signed.Handle != o.handle {
-		return usagef("a handle is for good: this identity is %s", handleAddress(signed.Handle, s.relay))
+	if signed != nil && at == s.Relay() && signed.Home == s.Relay() && signed.Handle != "" && signed.Handle != o.handle {
+		return usagef("a handle is for good: this identity is %s", handleAddress(signed.Handle, s.Relay()))
 	}
 	if o.handle == before.Handle {
 		return nil
 	}
-	return s.app.confirmName(ctx, "The handle "+handleAddress(o.handle, s.relay)+" is for good.", o.handle, o.confirm)
+	return a.confirmName(ctx, "The handle "+handleAddress(o.handle, s.Relay())+" is for good.", o.handle, o.confirm)
 }
 
 // publish publishes what is kept. A handle that the relay refuses is given up: it
 // is not to be had.
-func (o cardChange) publish(ctx context.Context, s *session, before settings) (*publishedAnswer, error) {
-	answer, err := s.app.publishWith(ctx, s, core.PublishOptions{Unasked: true})
+func (o cardChange) publish(ctx context.Context, a *app, s *session, before settings) (*publishedAnswer, error) {
+	answer, err := a.publishWith(ctx, s, core.PublishOptions{Unasked: true})
 	switch {
 	case err == nil:
 		return &answer, nil
 	case errors.Is(err, core.ErrWithdrawn):
-		s.app.warn("%s is unregistered: the change is kept, and ace --as %s publish publishes it", s.id.name, s.id.name)
+		a.warn("%s is unregistered: the change is kept, and ace --as %s publish publishes it", s.Identity().name, s.Identity().name)
 		return nil, nil
 	case o.flags.Changed("handle") && o.handle != before.Handle && errors.Is(err, fault.RelayRejected):
-		return nil, errors.Join(err, s.app.changeSettings(s.id, func(s *settings) error {
+		return nil, errors.Join(err, a.changeSettings(s.Identity(), func(s *settings) error {
 			s.Handle = before.Handle
 			return nil
 		}))
 	}
-	return nil, withHint(err, "the change is kept; publish it with ace --as %s publish", s.id.name)
+	return nil, withHint(err, "the change is kept; publish it with ace --as %s publish", s.Identity().name)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -35,7 +36,7 @@ func (a *app) complete(most int, values func(*app) []offered) cobra.CompletionFu
 		var list []string
 		for _, v := range values(a) {
 			if isHarmless(v.value) && strings.HasPrefix(v.value, typed) && !slices.Contains(args, v.value) {
-				list = append(list, v.value+"\t"+clean(v.about, false))
+				list = append(list, v.value+"\t"+termtext.Line(v.about))
 			}
 		}
 		return list, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveKeepOrder

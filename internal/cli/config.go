@@ -1,16 +1,12 @@
 package cli
 
 import (
-	"errors"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/BurntSushi/toml"
-	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
@@ -80,53 +76,6 @@ func (d *duration) UnmarshalText(text []byte) (err error) {
 
 // configLimit bounds a configuration file in bytes.
 const configLimit = 1 << 20
-
-// readConfig reads the configuration files, the most specific last, and sets
-// the options that neither the command line nor the environment gave.
-func (a *app) readConfig(cmd *cobra.Command) error {
-	for _, path := range a.configFiles() {
-		err := a.conf.read(path)
-		switch {
-		case err == nil, errors.Is(err, fs.ErrNotExist) && path != a.flags.config:
-		case cmd.Annotations[toleratesConfig] != "":
-			a.confFaults = append(a.confFaults, err)
-		default:
-			return err
-		}
-	}
-	return a.applyConfig(cmd)
-}
-
-// configFiles are those that count, the most specific last.
-func (a *app) configFiles() []string {
-	files := []string{"/etc/ace/config.toml", filepath.Join(a.configDir(), "ace", "config.toml")}
-	if a.flags.config != "" {
-		files = append(files, a.flags.config)
-	}
-	return files
-}
-
-// toleratesConfig marks a command that runs whatever the configuration says, to
-// say what is wrong with it.
-const toleratesConfig = "tolerates_config"
-
-func (a *app) applyConfig(cmd *cobra.Command) error {
-	c, given := &a.conf, cmd.Flags().Changed
-	a.flags.timeoutGiven = given("timeout")
-	if c.Timeout.Duration != 0 && !given("timeout") {
-		a.flags.timeout = c.Timeout.Duration
-	}
-	if c.Time != "" && !given("time") {
-		a.flags.timeText = c.Time
-	}
-	if c.Color != "" && !given("color") {
-		a.flags.color = c.Color
-	}
-	if c.UTC && !given("utc") {
-		a.flags.utc = true
-	}
-	return nil
-}
 
 // read takes over what one more file says. An unknown key is an error.
 func (c *config) read(path string) error {

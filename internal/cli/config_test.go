@@ -129,7 +129,7 @@ func TestConfigKeys(t *testing.T) {
 		}
 		for i := range of.NumField() {
 			key := of.Field(i).Tag.Get("toml")
-			if key != "" && !slices.Contains(configKeys(), key) {
+			if key != "" && key != "-" && !slices.Contains(configKeys(), key) {
 				t.Errorf("configKeys lacks %s", key)
 			}
 			if key != "" {
@@ -143,7 +143,7 @@ func TestConfigKeys(t *testing.T) {
 // TestConfigLayers shows that a more specific file wins key by key, and that of
 // two sources of a passphrase one wins whole.
 func TestConfigLayers(t *testing.T) {
-	s := newStage(t)
+	anyDigest, path := strings.Repeat("48fa", 16), filepath.Join(t.TempDir(), "layer.toml")
 	var c config
 	for _, text := range []string{`
 relay = "https://one.example"
@@ -178,7 +178,10 @@ policy = { approval_ttl = "2h" }
 [[policy.rules]]
 do = "ask"
 `, `relay = "https://three.example"`} {
-		if err := c.read(s.write("layer.toml", text)); err != nil {
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.read(path); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -2,14 +2,11 @@ package cli
 
 import (
 	"context"
-	"errors"
-	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/delivery"
-	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newContactCmd(a *app) *cobra.Command {
@@ -85,7 +82,7 @@ type requestList []requestAnswer
 func (r requestList) text(p *page) {
 	p.head("FROM", "PROFILE", "RECEIVED", "EXPIRES", "NOTE (unverified)")
 	for _, q := range r {
-		p.row(p.id(q.From), clean(q.Profile, false), p.time(q.ReceivedAt), p.time(q.ExpiresAt), q.note(p))
+		p.row(p.id(q.From), termtext.Line(q.Profile), p.time(q.ReceivedAt), p.time(q.ExpiresAt), q.note(p))
 	}
 }
 
@@ -95,7 +92,7 @@ func runContactRequests(ctx context.Context, a *app, failEmpty bool) error {
 		return err
 	}
 	defer s.Close()
-	requests, err := s.Requests(ctx)
+	requests, err := s.Endpoint().Requests(ctx)
 	if err != nil {
 		return err
 	}
@@ -161,7 +158,7 @@ type contactList []contactAnswer
 func (r contactList) text(p *page) {
 	p.head("PEER", "NAME", "STATE", "PROFILE", "MAY SEND UNTIL", "MAY RECEIVE UNTIL")
 	for _, c := range r {
-		p.row(p.id(c.ACEID), orDash(c.PeerName), c.State, clean(orDash(c.Profile), false), p.timeOr(c.HeldPermitExpiresAt), p.timeOr(c.IssuedPermitExpiresAt))
+		p.row(p.id(c.ACEID), orDash(c.PeerName), c.State, termtext.Line(orDash(c.Profile)), p.timeOr(c.HeldPermitExpiresAt), p.timeOr(c.IssuedPermitExpiresAt))
 	}
 }
 
@@ -176,7 +173,7 @@ func runContactList(ctx context.Context, a *app, state string) error {
 		return err
 	}
 	defer s.Close()
-	contacts, err := s.Contacts(ctx)
+	contacts, err := s.Endpoint().Contacts(ctx)
 	if err != nil {
 		return err
 	}
@@ -191,87 +188,12 @@ func runContactList(ctx context.Context, a *app, state string) error {
 
 func runContactAccept(ctx context.Context, a *app, typed, name string) error {
 	return a.withPeer(ctx, a.open, (*session).requester, typed, func(ctx context.Context, s *session, from string) error {
-		if name != "" { // first: a name that cannot be is no acceptance
-			if err := s.nameRequester(ctx, from, name); err != nil {
-				return err
-			}
-		}
-		c, err := s.Accept(ctx, from)
-		if errors.Is(err, fault.InvalidArgument) {
-			c, err = s.accepted(ctx, from, err)
-		}
+		c, err := s.AcceptRequest(ctx, from, name)
 		if err != nil {
-			return acceptFailed(err)
+			return err
 		}
 		return a.print(newContactAnswer(c))
 	})
-}
-
-// acceptFailed says what stands of an acceptance that failed, and the way on.
-func acceptFailed(err error) error {
-	switch unanswered := errors.Is(err, delivery.ErrNoReply); {
-	case unanswered && fault.CodeOf(err) != "" && !fault.CodeOf(err).Retryable():
-		return hintf(err, "the peer is admitted and does not know it; it may have a new key since it asked. Its next ace connect is accepted without a decision")
-	case unanswered:
-		return hintf(err, "the peer is admitted and does not know it: accepting again sends the reply again")
-	case errors.Is(err, fault.StalePeerBinding):
-		return hintf(err, "the request is signed with a key that is in force no longer: the peer has to ask again; ace contact reject removes this one")
-	case errors.Is(err, fault.UnsupportedSchema):
-		return hintf(err, "enable the profile with ace profile install and accept then, or decline with ace contact reject")
-	}
-	return err
-}
-
-// accepted returns the contact of a peer that was admitted before, so that
-// accepting twice is accepting once, and else that no request waits.
-func (s *session) accepted(ctx context.Context, from string, none error) (core.Contact, error) {
-	contacts, err := s.Contacts(ctx)
-	if err != nil {
-		return core.Contact{}, err
-	}
-	for _, c := range contacts {
-		if c.ACEID == from && c.State == stateAdmitted {
-			return c, nil
-		}
-	}
-	return core.Contact{}, noRequest(none)
-}
-
-// noRequest says where requests are to be found to who decides about one that is
-// not held.
-func noRequest(err error) error {
-	if !errors.Is(err, fault.InvalidArgument) {
-		return err
-	}
-	return hintf(err, "ace pull fetches requests, and ace contact requests lists those that wait")
-}
-
-// nameRequester names somebody whose request waits, and nobody else.
-func (s *session) nameRequester(ctx context.Context, from, name string) error {
-	requests, err := s.Requests(ctx)
-	if err != nil || !slices.ContainsFunc(requests, func(r core.ContactRequest) bool { return r.From == from }) {
-		return err
-	}
-	return s.SetName(ctx, from, name)
-}
-
-// requester turns what a person typed into the ACE ID of somebody whose
-// request waits: nobody has pinned that one yet, so the start of the ID is
-// compared with the requests first.
-func (s *session) requester(ctx context.Context, typed string) (string, error) {
-	requests, err := s.Requests(ctx)
-	if err != nil {
-		return "", err
-	}
-	var ids []string
-	for _, r := range requests {
-		ids = append(ids, r.From)
-	}
-	id, err := completeID(typed, ids)
-	if errors.Is(err, errNoPrefix) {
-		return s.peer(ctx, typed)
-	}
-	return id, err
 }
 
 // rejectedAnswer is the answer of ace contact reject.
@@ -292,13 +214,10 @@ func (r rejectedAnswer) text(p *page) {
 
 func runContactReject(ctx context.Context, a *app, typed string) error {
 	return a.withPeer(ctx, a.open, (*session).requester, typed, func(ctx context.Context, s *session, from string) error {
-		switch err := s.Reject(ctx, from); {
-		case errors.Is(err, delivery.ErrNoReply): // none is owed (05#flow step 3)
-			a.warn("%v", err)
-		case err != nil:
-			return noRequest(err)
+		if err := s.RejectRequest(ctx, from); err != nil {
+			return err
 		}
-		c, _, err := s.Contact(context.WithoutCancel(ctx), from)
+		c, _, err := s.Endpoint().Contact(context.WithoutCancel(ctx), from)
 		if err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newContactBlockCmd(a *app) *cobra.Command {
@@ -91,17 +92,17 @@ func runContactBlock(ctx context.Context, a *app, typed string, dry bool) error 
 		if dry {
 			return a.planContact(ctx, s, "block", peer)
 		}
-		question := fmt.Sprintf("Block %s? Nothing it sends reaches you then, receipts for your messages neither", clean(typed, false))
+		question := fmt.Sprintf("Block %s? Nothing it sends reaches you then, receipts for your messages neither", termtext.Line(typed))
 		if err := a.confirm(ctx, question); err != nil {
 			return err
 		}
-		return a.printDecision(s.Block(ctx, peer))
+		return a.printDecision(s.Endpoint().Block(ctx, peer))
 	})
 }
 
 func runContactUnblock(ctx context.Context, a *app, typed string) error {
 	return a.withPeer(ctx, a.openStore, (*session).peer, typed, func(ctx context.Context, s *session, peer string) error {
-		return a.printDecision(s.Unblock(ctx, peer))
+		return a.printDecision(s.Endpoint().Unblock(ctx, peer))
 	})
 }
 
@@ -111,7 +112,7 @@ func (a *app) printDecision(d core.BlockDecision, err error) error {
 		return err
 	}
 	if err != nil {
-		a.warn("%s", clean(err.Error(), false))
+		a.warn("%s", termtext.Line(err.Error()))
 	}
 	return a.print(newBlockAnswer(d, err))
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newContactForgetCmd(a *app) *cobra.Command {
@@ -41,7 +42,7 @@ type contactPlan struct {
 // planContact is --dry-run.
 func (a *app) planContact(ctx context.Context, s *session, action, peer string) error {
 	plan := contactPlan{Action: action, ACEID: peer}
-	contacts, err := s.Contacts(ctx)
+	contacts, err := s.Endpoint().Contacts(ctx)
 	if err != nil {
 		return err
 	}
@@ -50,7 +51,7 @@ func (a *app) planContact(ctx context.Context, s *session, action, peer string) 
 			plan.State = orNull(c.State)
 		}
 	}
-	requests, err := s.Requests(ctx)
+	requests, err := s.Endpoint().Requests(ctx)
 	if err != nil {
 		return err
 	}
@@ -91,14 +92,14 @@ func runContactForget(ctx context.Context, a *app, typed string, dry bool) error
 	if err != nil {
 		return err
 	}
-	question := fmt.Sprintf("Forget %s?", clean(typed, false))
+	question := fmt.Sprintf("Forget %s?", termtext.Line(typed))
 	if waiting > 0 {
-		question = fmt.Sprintf("Forget %s and abandon %s?", clean(typed, false), count(waiting, "message"))
+		question = fmt.Sprintf("Forget %s and abandon %s?", termtext.Line(typed), count(waiting, "message"))
 	}
 	if err := a.confirm(ctx, question); err != nil {
 		return err
 	}
-	abandoned, err := s.Forget(ctx, peer)
+	abandoned, err := s.Endpoint().Forget(ctx, peer)
 	if errors.Is(err, fault.NotPermitted) {
 		return hintf(err, "a block goes only with ace contact unblock; forget the peer then")
 	}
@@ -110,7 +111,7 @@ func runContactForget(ctx context.Context, a *app, typed string, dry bool) error
 
 // waitingFor counts the messages to a peer that have no outcome.
 func (s *session) waitingFor(ctx context.Context, peer string) (n int, err error) {
-	entries, err := s.Outbox(ctx)
+	entries, err := s.Endpoint().Outbox(ctx)
 	for _, e := range entries {
 		if e.To == peer && e.SettledAt == 0 {
 			n++

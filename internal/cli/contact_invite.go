@@ -173,16 +173,16 @@ func runContactInvite(ctx context.Context, a *app, typed string, o inviteOptions
 		return hintf(unwritten(err), "nothing was changed: name a place that can be written with -o")
 	}
 	return a.withPeer(ctx, a.open, (*session).other, typed, func(ctx context.Context, s *session, peer string) error {
-		before, _, err := s.Contact(ctx, peer)
+		before, _, err := s.Endpoint().Contact(ctx, peer)
 		if err != nil {
 			return err
 		}
 		if o.name != "" { // first: a name that cannot be is no invitation
-			if err := s.SetName(ctx, peer, o.name); err != nil {
+			if err := s.Endpoint().SetName(ctx, peer, o.name); err != nil {
 				return err
 			}
 		}
-		made, err := s.Invite(ctx, peer, core.InviteOptions{Agent: agent, Lifetime: lifetime})
+		made, err := s.Endpoint().Invite(ctx, peer, core.InviteOptions{Agent: agent, Lifetime: lifetime})
 		if err != nil {
 			return err
 		}
@@ -239,12 +239,12 @@ func runContactImport(ctx context.Context, a *app, file, name string) error {
 		return err
 	}
 	defer s.Close()
-	from, err := s.ImportInvitation(ctx, text)
+	from, err := s.Endpoint().ImportInvitation(ctx, text)
 	if err != nil {
 		return hintf(err, "ask the peer for a new invitation: it is for one identity, and can be imported for at most seven days")
 	}
 	if name != "" {
-		if err := s.SetName(ctx, from.ACEID, name); err != nil {
+		if err := s.Endpoint().SetName(ctx, from.ACEID, name); err != nil {
 			return err
 		}
 		from.Name = name

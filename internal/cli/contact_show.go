@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newContactShowCmd(a *app) *cobra.Command {
@@ -66,14 +67,14 @@ type knownAnswer struct {
 
 func (r knownAnswer) text(p *page) {
 	p.row("ace id", r.ACEID)
-	p.row("name", clean(orDash(r.PeerName), false))
+	p.row("name", termtext.Line(orDash(r.PeerName)))
 	if r.State == nil {
 		p.row("admission", "none")
 	} else {
 		p.row("admission", *r.State, "since "+p.timeOr(r.SinceAt))
 	}
 	if r.Request != nil {
-		p.row("asks for contact", clean(r.Request.Profile, false), "until "+p.time(r.Request.ExpiresAt))
+		p.row("asks for contact", termtext.Line(r.Request.Profile), "until "+p.time(r.Request.ExpiresAt))
 		p.row("note (unverified)", r.Request.note(p))
 	}
 	p.row("you may send until", p.timeOr(r.HeldPermitExpiresAt))
@@ -125,11 +126,11 @@ func newKnownAnswer(k core.KnownPeer, now int64) knownAnswer {
 
 func runContactShow(ctx context.Context, a *app, typed string) error {
 	return a.withPeer(ctx, a.openStore, (*session).requester, typed, func(ctx context.Context, s *session, peer string) error {
-		known, err := s.KnownPeer(ctx, peer)
+		known, err := s.Endpoint().KnownPeer(ctx, peer)
 		if err != nil {
 			return hintf(err, "ace lookup asks the relays")
 		}
-		return a.print(newKnownAnswer(known, a.io.Now()))
+		return a.print(newKnownAnswer(known, a.Now()))
 	})
 }
 
@@ -144,12 +145,12 @@ func (r namedAnswer) text(p *page) {
 		p.line("%s has no name here", p.id(r.ACEID))
 		return
 	}
-	p.line("%s is called %s here", p.id(r.ACEID), clean(*r.PeerName, false))
+	p.line("%s is called %s here", p.id(r.ACEID), termtext.Line(*r.PeerName))
 }
 
 func runContactName(ctx context.Context, a *app, typed, name string) error {
 	return a.withPeer(ctx, a.openStore, (*session).other, typed, func(ctx context.Context, s *session, peer string) error {
-		if err := s.SetName(ctx, peer, name); err != nil {
+		if err := s.Endpoint().SetName(ctx, peer, name); err != nil {
 			if fault.CodeOf(err) == fault.InvalidArgument {
 				return withHint(err, "ace contact list shows the names")
 			}

@@ -16,7 +16,8 @@ import (
 // vault key, so that they do not open.
 func (s *stage) damage(name string, add func(*store.Tx) error) {
 	s.t.Helper()
-	app := &app{io: s.io(""), flags: flags{as: name}}
+	app := newInvocation(s.io(""))
+	app.Options.Identity = name
 	id, err := app.identity()
 	if err != nil {
 		s.t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/delegation"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/span"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newDelegationCmd(a *app) *cobra.Command {
@@ -65,7 +66,7 @@ func newCredentialAnswer(c *delegation.Credential) credentialAnswer {
 }
 
 // text prints the credential as others take it.
-func (r credentialAnswer) text(p *page) { p.line("%s", cleanJSON(r.Credential)) }
+func (r credentialAnswer) text(p *page) { p.line("%s", termtext.JSON(r.Credential)) }
 
 // verifiedCredential is a credential whose contents people ask for.
 type verifiedCredential struct{ credentialAnswer }
@@ -90,7 +91,7 @@ func runDelegationIssue(ctx context.Context, a *app, peer string, expires time.D
 	if err != nil {
 		return err
 	}
-	c, err := s.IssueCredential(subject, int64(expires/time.Second))
+	c, err := s.Endpoint().IssueCredential(subject, int64(expires/time.Second))
 	if err != nil {
 		return err
 	}
@@ -126,7 +127,7 @@ func (s *session) verifyCredential(ctx context.Context, text []byte) (*delegatio
 	if inner, ok := v.Get("credential"); ok && len(v.Members()) == 1 {
 		v = inner
 	}
-	c, err := s.VerifyCredential(ctx, v)
+	c, err := s.Endpoint().VerifyCredential(ctx, v)
 	if c != nil && errors.Is(err, fault.StalePeerBinding) { // a lookup that fails returns no credential
 		return nil, hintf(err, "the credential is signed with a key that is not in force: ask the issuer for a new one, which ace delegation issue makes")
 	}

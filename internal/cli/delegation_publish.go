@@ -54,7 +54,7 @@ Of a void or ended one the JSON member shown says whether the descriptor has it.
 			return err
 		}
 		defer s.Close()
-		return s.printShown(ctx, nil)
+		return a.printShown(ctx, s, nil)
 	})
 }
 
@@ -99,7 +99,7 @@ func runDelegationPublish(ctx context.Context, a *app, file string, noPublish bo
 	case c.Subject != s.ACEID():
 		return fault.New(fault.InvalidAuthorization, "the subject of the credential is %s, not %s", c.Subject, id.name)
 	}
-	now := a.io.Now()
+	now := a.Now()
 	err = a.changeSettings(id, func(s *settings) error {
 		list, err := s.credentials()
 		if err != nil {
@@ -130,7 +130,7 @@ func runDelegationWithdraw(ctx context.Context, a *app, issuer string, noPublish
 	if issuer, err = s.peer(ctx, issuer); err != nil {
 		return err
 	}
-	err = a.changeSettings(s.id, func(s *settings) error {
+	err = a.changeSettings(s.Identity(), func(s *settings) error {
 		list, err := s.credentials()
 		if err != nil {
 			return err
@@ -151,16 +151,16 @@ func runDelegationWithdraw(ctx context.Context, a *app, issuer string, noPublish
 // publishShown publishes what is kept, with the settings as they are now.
 func (a *app) publishShown(ctx context.Context, opened *session, noPublish bool) error {
 	if noPublish {
-		return opened.printShown(ctx, nil)
+		return a.printShown(ctx, opened, nil)
 	}
-	s, err := a.openAs(ctx, opened.id)
+	s, err := a.openAs(ctx, opened.Identity())
 	if err != nil {
 		return err
 	}
 	defer s.Close()
 	answer, err := a.publishWith(ctx, s, core.PublishOptions{Unasked: true})
 	if err != nil {
-		return withHint(err, "the change is kept; publish it with ace --as %s publish", s.id.name)
+		return withHint(err, "the change is kept; publish it with ace --as %s publish", s.Identity().name)
 	}
-	return s.printShown(ctx, &answer)
+	return a.printShown(ctx, s, &answer)
 }

@@ -52,8 +52,8 @@ func (r shownCredentials) text(p *page) {
 
 // printShown prints where the credentials of the settings stand, and those that the
 // standing descriptor has beside them.
-func (s *session) printShown(ctx context.Context, published *publishedAnswer) error {
-	kept, err := s.id.settings.credentials()
+func (a *app) printShown(ctx context.Context, s *session, published *publishedAnswer) error {
+	kept, err := s.Identity().settings.credentials()
 	if err != nil {
 		return err
 	}
@@ -76,14 +76,14 @@ func (s *session) printShown(ctx context.Context, published *publishedAnswer) er
 		}
 		answer.Credentials = append(answer.Credentials, view)
 	}
-	return s.app.print(answer)
+	return a.print(answer)
 }
 
 func (s *session) credentialState(ctx context.Context, c keptCredential, view shownCredential, kept bool) (string, error) {
 	if view.Ended {
 		return credentialEnded, nil
 	}
-	switch err := s.CheckCredential(ctx, c.Credential); {
+	switch err := s.Endpoint().CheckCredential(ctx, c.Credential); {
 	case errors.Is(err, fault.StalePeerBinding), errors.Is(err, fault.InvalidAuthorization):
 		return credentialVoid, nil
 	case errors.Is(err, fault.StorageFailed):
@@ -98,7 +98,7 @@ func (s *session) credentialState(ctx context.Context, c keptCredential, view sh
 
 // standingCredentials returns those of the descriptor that stands at the relay.
 func (s *session) standingCredentials(ctx context.Context) (list []keptCredential, err error) {
-	ext, err := s.StandingExt(ctx)
+	ext, err := s.Endpoint().StandingExt(ctx)
 	if err != nil {
 		return nil, err
 	}

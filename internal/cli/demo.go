@@ -75,7 +75,7 @@ func (d *demo) startRelay(ctx context.Context) (url string, stop func() error, e
 		}
 		return nil
 	}
-	sub := &app{io: d.ioOf("relay", io.Discard, io.Discard)}
+	sub := newInvocation(d.ioOf("relay", io.Discard, io.Discard))
 	url, err = sub.findDevRelay()
 	if err != nil {
 		return "", nil, errors.Join(err, stop())
@@ -181,7 +181,7 @@ func (d *demo) ioOf(who string, out, stderr io.Writer) IO {
 		"XDG_RUNTIME_DIR": filepath.Join(d.dir, "runtime"),
 	}
 	return IO{
-		In: strings.NewReader(""), Out: out, Err: stderr, Now: d.app.io.Now,
+		In: strings.NewReader(""), Out: out, Err: stderr, Now: d.app.Now,
 		OutTTY: true, Columns: demoColumns, // what is shown is for people
 		Getenv:   func(name string) (string, bool) { v, ok := env[name]; return v, ok },
 		Unsetenv: func(name string) { delete(env, name) },

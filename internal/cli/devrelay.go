@@ -41,19 +41,19 @@ const (
 
 // devRelayDir returns the folder of these files: the user's runtime folder,
 // else a folder of the user's own among the temporary files.
-func (a *app) devRelayDir() string {
-	if dir := a.io.env("XDG_RUNTIME_DIR"); filepath.IsAbs(dir) {
+func (a *App) devRelayDir() string {
+	if dir := a.Options.Process.env("XDG_RUNTIME_DIR"); filepath.IsAbs(dir) {
 		return filepath.Join(dir, "ace")
 	}
 	return filepath.Join(os.TempDir(), fmt.Sprintf("ace-%d", os.Getuid()))
 }
 
-func (a *app) devRelayPath() string { return filepath.Join(a.devRelayDir(), devRelayLink) }
+func (a *App) devRelayPath() string { return filepath.Join(a.devRelayDir(), devRelayLink) }
 
 // findDevRelay returns the URL of a development relay that answers, the one
 // that was started last if there are several. The files of relays that were
 // killed count for nothing.
-func (a *app) findDevRelay() (string, error) {
+func (a *App) findDevRelay() (string, error) {
 	relays, err := a.devRelays()
 	if err != nil {
 		return "", err
@@ -72,7 +72,7 @@ const devRelayWait = 2 * time.Second
 
 // awaitDevRelay is findDevRelay for a relay that may have been started a moment
 // ago, by the line before this one.
-func (a *app) awaitDevRelay(most time.Duration) (url string, err error) {
+func (a *App) awaitDevRelay(most time.Duration) (url string, err error) {
 	for until := time.Now().Add(most); ; time.Sleep(20 * time.Millisecond) {
 		url, err = a.findDevRelay()
 		if !errors.Is(err, fault.RelayUnavailable) || time.Now().After(until) {
@@ -84,7 +84,7 @@ func (a *app) awaitDevRelay(most time.Duration) (url string, err error) {
 // devRelays returns what the files say, newest first. The folder is checked
 // before a file is believed: anybody can make a folder among the temporary
 // files.
-func (a *app) devRelays() ([]devRelay, error) {
+func (a *App) devRelays() ([]devRelay, error) {
 	dir := a.devRelayDir()
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -172,7 +172,7 @@ func checkDevRelayDir(dir string) error {
 
 // announceDevRelay writes the file of a relay, points the link at it, and
 // returns what takes both back.
-func (a *app) announceDevRelay(d devRelay) (withdraw func(), err error) {
+func (a *App) announceDevRelay(d devRelay) (withdraw func(), err error) {
 	dir := a.devRelayDir()
 	if err := ownerfile.EnsureDir(dir); err != nil {
 		return nil, err
@@ -202,7 +202,7 @@ func (a *app) announceDevRelay(d devRelay) (withdraw func(), err error) {
 
 // settleDevRelays removes the files of processes that are gone, and points the
 // link at the newest relay that answers, or removes it.
-func (a *app) settleDevRelays() error {
+func (a *App) settleDevRelays() error {
 	relays, err := a.devRelays()
 	if err != nil {
 		return err

@@ -11,7 +11,7 @@ import (
 func TestDevRelayIsAwaited(t *testing.T) {
 	s := newStage(t)
 	next := &stage{env: maps.Clone(s.env)}
-	a := &app{io: next.io("")}
+	a := newInvocation(next.io(""))
 	var found string
 	var err error
 	var search sync.WaitGroup

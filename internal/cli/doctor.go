@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -85,7 +86,7 @@ func (r doctorAnswer) text(p *page) {
 
 func runDoctor(ctx context.Context, a *app, o doctorOptions) error {
 	a.io.catchSignals()
-	c := &checkup{app: a, o: o, now: a.io.Now()}
+	c := &checkup{app: a, o: o, now: a.Now()}
 	defer c.close()
 	if err := c.chooseIdentity(); err != nil {
 		return err
@@ -199,7 +200,7 @@ func (c *checkup) mend(found []*finding) (did bool) {
 
 // add records a finding. Its sentence may hold texts of others.
 func (c *checkup) add(severity, code, format string, args ...any) *finding {
-	f := &finding{Code: code, Severity: severity, Message: clean(fmt.Sprintf(format, args...), false)}
+	f := &finding{Code: code, Severity: severity, Message: termtext.Line(fmt.Sprintf(format, args...))}
 	c.found = append(c.found, f)
 	return f
 }
@@ -208,7 +209,7 @@ func (c *checkup) ok(code, format string, args ...any) { c.add(severityOK, code,
 
 // failed records an error, with its own next step as the advice.
 func (c *checkup) failed(severity, code string, err error) *finding {
-	r := newReport(causeOf(context.Background(), err), c.app.command)
+	r := newReport(causeOf(context.Background(), err), c.app.Options.Command)
 	f := c.add(severity, code, "%s (%s).", r.Message, r.Code)
 	if r.Hint != "" {
 		f.advise("%s", r.Hint)
@@ -223,7 +224,7 @@ func (f *finding) command(line string) *finding {
 }
 
 func (f *finding) advise(format string, args ...any) *finding {
-	text := clean(fmt.Sprintf(format, args...), false)
+	text := termtext.Line(fmt.Sprintf(format, args...))
 	f.Advice = &text
 	return f
 }
@@ -234,7 +235,7 @@ func (f *finding) safely(mend func() error) { f.mend = mend }
 // ace returns the command line of one that acts as the identity of the checkup.
 func (c *checkup) ace(format string, args ...any) string {
 	line := "ace"
-	for _, option := range [...]struct{ name, value string }{{"home", c.flags.home}, {"config", c.flags.config}, {"as", c.name}} {
+	for _, option := range [...]struct{ name, value string }{{"home", c.Options.Home}, {"config", c.Options.ConfigFile}, {"as", c.name}} {
 		if option.value != "" {
 			line += " --" + option.name + " " + shellQuote(option.value)
 		}

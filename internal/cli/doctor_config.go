@@ -20,7 +20,7 @@ func (c *checkup) examineConfig(context.Context) {
 			f.advise("correct the file; ace help config shows what it takes")
 		}
 	}
-	for _, path := range []string{"/etc/ace/config.toml", filepath.Join(c.configDir(), "ace", "config.toml"), c.flags.config} {
+	for _, path := range []string{"/etc/ace/config.toml", filepath.Join(c.configDir(), "ace", "config.toml"), c.Options.ConfigFile} {
 		info, err := os.Stat(path)
 		if path != "" && err == nil && info.Mode().Perm()&0o022 != 0 {
 			c.add(severityProblem, "config_mode", "Other users can write to %s (mode %04o), and so choose what runs for the passphrase.", path, info.Mode().Perm()).
@@ -39,7 +39,7 @@ func (c *checkup) examineConfig(context.Context) {
 // examineNames compares the identities that the configuration names with those
 // that there are.
 func (c *checkup) examineNames(names []string) {
-	if d := c.conf.DefaultIdentity; d != "" && !slices.Contains(names, d) {
+	if d := c.Config().DefaultIdentity; d != "" && !slices.Contains(names, d) {
 		f := c.add(severityProblem, "config_identity", "The configuration has %q as the identity to act as, and there is none of that name.", d)
 		if len(names) == 1 {
 			f.command(c.aceWithout("identity use " + names[0]))
@@ -47,7 +47,7 @@ func (c *checkup) examineNames(names []string) {
 			f.advise("choose one with ace identity use NAME")
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(c.conf.Identities)) {
+	for _, name := range slices.Sorted(maps.Keys(c.Config().Identities)) {
 		if !slices.Contains(names, name) {
 			c.add(severityNotice, "config_identity", "The configuration has settings for %q, and there is no identity of that name.", name).
 				advise("remove [identities.%s] from it, if it is not yet to come", name)
@@ -59,7 +59,7 @@ func (c *checkup) examineNames(names []string) {
 // profiles that the identity has enabled, in the form that it knows
 // (08#installation-and-announcement). What is not may be installed some day.
 func (c *checkup) examineAccept(context.Context) {
-	if c.id == nil || len(c.conf.Accept) == 0 {
+	if c.id == nil || len(c.Config().Accept) == 0 {
 		return
 	}
 	known, err := c.id.settings.vocabulary()
@@ -67,8 +67,8 @@ func (c *checkup) examineAccept(context.Context) {
 		return // examineKeys tells of it, which opens the identity with its profiles
 	}
 	before := len(c.found)
-	for _, id := range slices.Sorted(maps.Keys(c.conf.Accept)) {
-		c.examineRule(known, id, c.conf.Accept[id].Digest)
+	for _, id := range slices.Sorted(maps.Keys(c.Config().Accept)) {
+		c.examineRule(known, id, c.Config().Accept[id].Digest)
 	}
 	if len(c.found) == before {
 		c.ok("config_accept", "Requests can match each rule of [accept].")

@@ -177,5 +177,5 @@ func (c *checkup) examineUnfinished(path string) {
 	}
 	c.add(severityNotice, "unfinished_identity", "%s is of an identity that was never made: its command was killed.", path).
 		command("rm -r " + shellQuote(path)).
-		safely(func() error { return keystore.RemoveUnfinished(c.identitiesDir(), c.app.command, c.now) })
+		safely(func() error { return keystore.RemoveUnfinished(c.identitiesDir(), c.app.Options.Command, c.now) })
 }

@@ -51,7 +51,7 @@ func (c *checkup) fixMessages(ctx context.Context, f *finding, verb string, mean
 	if c.session == nil {
 		return
 	}
-	all, _ := c.session.Handlings(ctx) // the advice holds without them
+	all, _ := c.session.Endpoint().Handlings(ctx) // the advice holds without them
 	var ids []string
 	for _, h := range all {
 		if meant(h) && len(ids) < fixMessagesMost {

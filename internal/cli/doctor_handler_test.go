@@ -39,7 +39,7 @@ func TestDoctorOfAFailingHandler(t *testing.T) {
 // The command for a full inbox took all that waited from the handler.
 func TestDoctorDiscardsNoBacklog(t *testing.T) {
 	for _, n := range []int64{capacity - 1, capacity} {
-		c := &checkup{app: &app{}}
+		c := &checkup{app: newInvocation(IO{})}
 		c.examineRows(store.Condition{Unhandled: n})
 		if f := c.found[0]; f.Code != "inbox_full" || f.Fix != nil || !strings.Contains(orDash(f.Advice), "handler") {
 			t.Errorf("%d messages: fix %s, advice %s", n, orDash(f.Fix), orDash(f.Advice))

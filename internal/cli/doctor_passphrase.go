@@ -23,8 +23,8 @@ func (c *checkup) examinePassphrase(ctx context.Context) {
 		return
 	}
 	source := c.configuredSource(c.name)
-	if c.flags.passphrase.given() {
-		source = c.flags.passphrase
+	if c.Options.Passphrase.given() {
+		source = c.Options.Passphrase
 	}
 	var pass []byte
 	if encrypted {
@@ -57,7 +57,7 @@ func (c *checkup) unsealed(source passphraseSource) {
 // sealedBy gets the passphrase of sealed keys from its source.
 func (c *checkup) sealedBy(ctx context.Context, source passphraseSource) (pass []byte, ok bool) {
 	env, fromEnv := c.io.Getenv("ACE_PASSPHRASE")
-	fromEnv = fromEnv && env != "" && !c.flags.passphrase.given()
+	fromEnv = fromEnv && env != "" && !c.Options.Passphrase.given()
 	if !fromEnv && !c.readable(source) {
 		return nil, false
 	}
@@ -91,7 +91,7 @@ func (c *checkup) readable(source passphraseSource) bool {
 		case errors.Is(err, fs.ErrNotExist):
 			c.add(severityProblem, "passphrase", "The passphrase file %s is not there.", path).advise("put it back, or name another source: ace help config")
 			return false
-		case err == nil && !c.io.isCredential(path) && ownerfile.CheckFile(path) != nil:
+		case err == nil && !c.Options.Process.isCredential(path) && ownerfile.CheckFile(path) != nil:
 			f := c.failed(severityProblem, "passphrase", ownerfile.CheckFile(path))
 			f.mode(path, 0o600)
 			return false
@@ -109,7 +109,7 @@ func (c *checkup) readable(source passphraseSource) bool {
 
 func describeSource(s passphraseSource) string {
 	switch {
-	case s.fd >= 0:
+	case s.fd != nil:
 		return "a file descriptor"
 	case s.shell != "":
 		return "the command of --passphrase-command"

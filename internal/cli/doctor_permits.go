@@ -17,7 +17,7 @@ func (c *checkup) examinePermits(ctx context.Context) {
 	if c.session == nil {
 		return
 	}
-	contacts, err := c.session.Contacts(ctx)
+	contacts, err := c.session.Endpoint().Contacts(ctx)
 	if err != nil {
 		c.failed(severityProblem, "permit", err)
 		return
@@ -28,7 +28,7 @@ func (c *checkup) examinePermits(ctx context.Context) {
 			admitted[contact.ACEID] = true
 		}
 	}
-	permits, err := c.session.Permits(ctx)
+	permits, err := c.session.Endpoint().Permits(ctx)
 	if err != nil {
 		c.failed(severityProblem, "permit", err)
 		return

@@ -17,12 +17,12 @@ func (c *checkup) examinePublished(ctx context.Context) {
 	if c.session == nil {
 		return
 	}
-	if c.session.relay == "" {
+	if c.session.Relay() == "" {
 		c.add(severityWarning, "no_relay", "There is no relay yet: nobody can reach this identity.").
 			advise("choose one: %s", c.ace("publish --relay URL"))
 		return
 	}
-	st, err := c.session.Status(ctx, core.StatusOptions{Offline: true})
+	st, err := c.session.Endpoint().Status(ctx, core.StatusOptions{Offline: true})
 	if err != nil {
 		c.failed(severityProblem, "descriptor", err)
 		return
@@ -58,12 +58,12 @@ func inSeconds(seconds int64) string { return relative(max(5, seconds)) }
 
 // examineServed compares what the relay serves with what would be published now.
 func (c *checkup) examineServed(ctx context.Context) {
-	wanted, err := c.session.Draft()
+	wanted, err := c.session.Endpoint().Draft()
 	if err != nil {
 		c.failed(severityProblem, "card", err)
 		return
 	}
-	served, expires, err := c.session.Served(ctx)
+	served, expires, err := c.session.Endpoint().Served(ctx)
 	if err != nil {
 		c.failed(severityProblem, "served", err)
 		return
@@ -90,11 +90,11 @@ func (c *checkup) examineServed(ctx context.Context) {
 
 // examineHandle looks whether the handle leads here (04#card-record).
 func (c *checkup) examineHandle(ctx context.Context) {
-	address := handleAddress(c.id.settings.Handle, c.session.relay)
+	address := handleAddress(c.id.settings.Handle, c.session.Relay())
 	if address == "" {
 		return
 	}
-	id, err := c.session.Resolve(ctx, address)
+	id, err := c.session.Endpoint().Resolve(ctx, address)
 	switch {
 	case err != nil:
 		c.failed(severityProblem, "handle", fmt.Errorf("%s: %w", address, err)).command(c.ace("publish --force"))

@@ -32,9 +32,9 @@ func (c *checkup) examineRelay(ctx context.Context) {
 	c.examineLocalRelay(relay)
 	asking, cancel := c.deadline(ctx)
 	defer cancel()
-	before := c.io.Now()
+	before := c.Now()
 	health, err := core.AskHealth(asking, relay, c.urls(c.id))
-	c.examineClock(health.Date, before, c.io.Now())
+	c.examineClock(health.Date, before, c.Now())
 	if err != nil {
 		c.failed(severityProblem, "relay", fmt.Errorf("%s: %w", relay, err))
 		return
@@ -76,11 +76,11 @@ func (c *checkup) examineClock(date, before, after int64) {
 
 // examineAtRelay looks at the registration, and behind it at what is served.
 func (c *checkup) examineAtRelay(ctx context.Context) {
-	withdrawn, err := c.session.Withdrawn(ctx)
+	withdrawn, err := c.session.Endpoint().Withdrawn(ctx)
 	if err != nil || withdrawn {
 		return // that was found before
 	}
-	registered, err := c.session.Registered(ctx)
+	registered, err := c.session.Endpoint().Registered(ctx)
 	switch {
 	case err != nil:
 		c.failed(severityProblem, "registration", err)

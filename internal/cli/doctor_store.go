@@ -118,7 +118,7 @@ func (c *checkup) examineDamage(ctx context.Context) {
 	if c.session == nil {
 		return
 	}
-	damaged, err := c.session.CountDamaged(ctx)
+	damaged, err := c.session.Endpoint().CountDamaged(ctx)
 	switch {
 	case err != nil:
 		c.failed(severityProblem, "damaged_rows", err)

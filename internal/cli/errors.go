@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -10,8 +9,10 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
+	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -65,7 +66,7 @@ type relayReport struct {
 
 // newReport describes an error of a command.
 func newReport(err error, command string) report {
-	r := report{Exit: exitOf(err), Message: clean(strings.ReplaceAll(err.Error(), "\n", "; "), false), Command: command}
+	r := report{Exit: exitOf(err), Message: termtext.Line(strings.ReplaceAll(err.Error(), "\n", "; ")), Command: command}
 	var s *statusError
 	switch code := fault.CodeOf(err); {
 	case code != "":
@@ -79,9 +80,9 @@ func newReport(err error, command string) report {
 	if errors.As(err, &e) {
 		r.Holder = e.Holder
 		if e.Status != 0 {
-			r.Relay = &relayReport{Status: e.Status, Error: clean(e.Remote, false)}
+			r.Relay = &relayReport{Status: e.Status, Error: termtext.Line(e.Remote)}
 		} else if e.Remote != "" {
-			remote := clean(e.Remote, false)
+			remote := termtext.Line(e.Remote)
 			r.RemoteCode = &remote
 		}
 		if e.RetryAfter > 0 {
@@ -154,42 +155,20 @@ func hintFor(err error, r report) string {
 	return e.Do
 }
 
-// printError writes an error to standard error: one JSON line, or one line of
-// text and a hint.
-func (a *app) printError(err error) {
-	r := newReport(err, a.command)
-	if a.flags.json {
-		line, _ := json.Marshal(map[string]report{"error": r})
-		fmt.Fprintf(a.io.Err, "%s\n", line)
-		return
+// reasonOf returns the reason of this host for an error, "" for none.
+func reasonOf(err error) string {
+	var denied *policy.Denied
+	if errors.As(err, &denied) {
+		return reasonDeniedByPolicy
 	}
-	fmt.Fprintf(a.io.Err, "%s %s (%s)\n", a.paint(inkError, "ace:", a.io.ErrTTY), r.Message, r.Code)
-	if r.ReportID != "" {
-		fmt.Fprintf(a.io.Err, "report id: %s\n", r.ReportID)
-	}
-	if r.Hint != "" {
-		fmt.Fprintf(a.io.Err, "%s %s\n", a.paint(inkHint, "hint:", a.io.ErrTTY), r.Hint)
-	}
+	return ""
 }
 
-// warn writes a warning to standard error, unless --quiet asks for silence.
-func (a *app) warn(format string, args ...any) {
-	if a.flags.quiet {
-		return
-	}
-	text := clean(fmt.Sprintf(format, args...), true) // an error may have a relay's words
-	if a.flags.json {
-		line, _ := json.Marshal(map[string]string{"warning": text})
-		fmt.Fprintf(a.io.Err, "%s\n", line)
-		return
-	}
-	fmt.Fprintf(a.io.Err, "%s %s\n", a.paint(inkWarning, "warning:", a.io.ErrTTY), text)
-}
+// reasonDeniedByPolicy is the reason for what the policy neither sends nor shows.
+const reasonDeniedByPolicy = "denied_by_policy"
 
-// say writes progress to standard error, where --quiet and --json leave room
-// for it.
-func (a *app) say(format string, args ...any) {
-	if !a.flags.quiet && !a.flags.json {
-		fmt.Fprintln(a.io.Err, clean(fmt.Sprintf(format, args...), true))
-	}
+// remoteIs reports whether a relay stated that code.
+func remoteIs(err error, code fault.Code) bool {
+	var f *fault.Error
+	return errors.As(err, &f) && f.Remote == string(code)
 }

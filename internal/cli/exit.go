@@ -136,3 +136,6 @@ func exitOf(err error) int {
 	}
 	return exitPermanent // the codes of profile rules
 }
+
+// errDeadline is the end of --timeout while the work goes on.
+var errDeadline = &statusError{exitDeadline, codeDeadline, errors.New("the deadline passed")}

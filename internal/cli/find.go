@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 type findOptions struct {
@@ -72,7 +73,7 @@ func (r findAnswer) text(p *page) {
 		if c.PeerName == nil && c.Handle != nil {
 			name = *c.Handle
 		}
-		p.row(p.id(c.ACEID), name, c.Contact, clean(strings.Join(u.Tags, " "), false), p.quote(u.Description))
+		p.row(p.id(c.ACEID), name, c.Contact, termtext.Line(strings.Join(u.Tags, " ")), p.quote(u.Description))
 	}
 }
 
@@ -82,7 +83,7 @@ func (a *app) newFindAnswer(relay string, page core.FoundPage) findAnswer {
 		r.Cards = append(r.Cards, foundAnswer{c.ACEID, orNull(c.Name), describeCard(c.CardBundle)})
 	}
 	for _, err := range page.Refused {
-		r.Refused = append(r.Refused, newReport(err, a.command))
+		r.Refused = append(r.Refused, newReport(err, a.Options.Command))
 	}
 	return r
 }
@@ -105,9 +106,9 @@ func runFind(ctx context.Context, a *app, o findOptions) error {
 	defer s.Close()
 	ctx, cancel := a.findDeadline(ctx, o.all)
 	defer cancel()
-	answer, read := a.newFindAnswer(s.relay, core.FoundPage{}), 0
-	err = s.Find(ctx, o.FindOptions, func(page core.FoundPage) error {
-		part := a.newFindAnswer(s.relay, page)
+	answer, read := a.newFindAnswer(s.Relay(), core.FoundPage{}), 0
+	err = s.Endpoint().Find(ctx, o.FindOptions, func(page core.FoundPage) error {
+		part := a.newFindAnswer(s.Relay(), page)
 		answer.join(part)
 		read += len(page.Cards) + len(page.Refused)
 		if !o.all {
@@ -168,13 +169,13 @@ func (o findOptions) failed(ctx context.Context, err error, cursor *string) erro
 	if errors.Is(context.Cause(ctx), errDeadline) {
 		err = fault.New(fault.RelayUnavailable, "the time of --timeout passed")
 	}
-	return withHint(err, "go on behind what was read with --cursor %s", clean(*cursor, false))
+	return withHint(err, "go on behind what was read with --cursor %s", termtext.Line(*cursor))
 }
 
 // endFind ends a search whose pages have been printed.
 func (a *app) endFind(o findOptions, answer findAnswer) error {
 	if answer.Cursor != nil {
-		a.warn("the directory goes on behind %d entries: give a larger --limit, or --cursor %s", o.Limit, clean(*answer.Cursor, false))
+		a.warn("the directory goes on behind %d entries: give a larger --limit, or --cursor %s", o.Limit, termtext.Line(*answer.Cursor))
 	}
 	if len(answer.Cards) == 0 && o.failEmpty {
 		return &statusError{exitEmpty, codeEmpty, errors.New("nothing found")}

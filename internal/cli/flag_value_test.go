@@ -12,7 +12,7 @@ import (
 // its kind, also through its variable: the error names the option and says so
 // in plain words.
 func TestFlagValues(t *testing.T) {
-	a := &app{io: newStage(t).io("")}
+	a := newInvocation(newStage(t).io(""))
 	checked := 0
 	var visit func(c *cobra.Command)
 	visit = func(c *cobra.Command) {

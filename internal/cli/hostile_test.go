@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 // owned is what a peer writes where the protocol lets it: a C1 control that ends a
@@ -39,7 +40,7 @@ func (s *stage) show(tty bool, args ...string) string {
 func harmless(t *testing.T, what, out string) {
 	t.Helper()
 	for _, r := range out {
-		if hostile(r) && r != '\n' && r != '\t' {
+		if termtext.Unsafe(r) && r != '\n' && r != '\t' {
 			t.Errorf("%s lets %U through:\n%q", what, r, out)
 			return
 		}

@@ -63,7 +63,7 @@ func (r identityAnswer) text(p *page) {
 
 // describe reads what the files of an identity say.
 func (a *app) describe(id *identity) (identityAnswer, error) {
-	log, err := id.store.Log(a.io.Now())
+	log, err := id.store.Log(a.Now())
 	if err != nil {
 		return identityAnswer{}, err
 	}
@@ -87,7 +87,7 @@ func (a *app) describe(id *identity) (identityAnswer, error) {
 // as.
 func (a *app) named(args []string) (*identity, error) {
 	if len(args) == 1 {
-		a.flags.as = args[0]
+		a.Options.Identity = args[0]
 	}
 	return a.identity()
 }

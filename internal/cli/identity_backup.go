@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -102,7 +103,7 @@ type backupAnswer struct {
 
 func (r backupAnswer) text(p *page) {
 	p.row("backup", r.Path)
-	p.row("of", clean(r.Name, false)+" "+r.ACEID)
+	p.row("of", termtext.Line(r.Name)+" "+r.ACEID)
 	p.row("made", p.time(r.CreatedAt))
 	p.row("log events", p.number(r.KELSeq+1))
 	p.row("keys", r.Keys)
@@ -154,7 +155,7 @@ func runBackupCreate(ctx context.Context, a *app, args []string, o backupOptions
 	if err != nil {
 		return err
 	}
-	c, err := id.store.Backup(keystore.BackupOptions{Path: path, Snapshot: snapshot, Passphrase: sealing, Command: a.command}, a.io.Now())
+	c, err := id.store.Backup(keystore.BackupOptions{Path: path, Snapshot: snapshot, Passphrase: sealing, Command: a.Options.Command}, a.Now())
 	if err != nil {
 		return err
 	}
@@ -191,7 +192,7 @@ func (a *app) snapshot(ctx context.Context, id *identity, pass []byte, o backupO
 	}
 	defer s.Close()
 	path = filepath.Join(work, "store.db")
-	if err := s.Snapshot(ctx, path); err != nil {
+	if err := s.Endpoint().Snapshot(ctx, path); err != nil {
 		return "", nil, err
 	}
 	c, err := store.CheckSnapshot(ctx, path, s.ACEID())
@@ -205,7 +206,7 @@ func (a *app) scratch() (dir string, remove func(), err error) {
 	if err := ownerfile.MakeDir(a.dataDir()); err != nil {
 		return "", nil, err
 	}
-	lock, err := ownerfile.Acquire(filepath.Join(a.dataDir(), ".scratch.lock"), a.command, a.io.Now())
+	lock, err := ownerfile.Acquire(filepath.Join(a.dataDir(), ".scratch.lock"), a.Options.Command, a.Now())
 	if err != nil {
 		return "", nil, err
 	}
@@ -227,7 +228,7 @@ func (a *app) scratch() (dir string, remove func(), err error) {
 func (a *app) backupPassphrase(ctx context.Context, s passphraseSource, fresh bool) (pass []byte, err error) {
 	switch {
 	case s.given():
-		return s.read(ctx, a.io)
+		return s.read(ctx, a.Options.Process)
 	case !a.interactive():
 		return nil, hintf(declined("no passphrase of the backup", ""), "use --backup-passphrase-file, --backup-passphrase-fd or --backup-passphrase-command")
 	case fresh:
@@ -263,7 +264,7 @@ func runBackupVerify(ctx context.Context, a *app, file string, source passphrase
 	if err != nil {
 		return fault.Wrap(fault.StorageFailed, err)
 	}
-	c, err := keystore.ReadBackup(f, opening, copied, a.io.Now())
+	c, err := keystore.ReadBackup(f, opening, copied, a.Now())
 	if err := errors.Join(unreadable(err), copied.Close()); err != nil {
 		return err
 	}

@@ -54,5 +54,5 @@ func runIdentityDelegate(ctx context.Context, a *app, o renewOptions) error {
 }
 
 func (r *renewal) renewal() keystore.Renewal {
-	return keystore.Renewal{After: r.log.LastHash(), Passphrase: r.pass, NotAfter: r.plan.KeyExpiresAt, Command: r.a.command}
+	return keystore.Renewal{After: r.log.LastHash(), Passphrase: r.pass, NotAfter: r.plan.KeyExpiresAt, Command: r.a.Options.Command}
 }

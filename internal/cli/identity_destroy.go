@@ -78,7 +78,7 @@ type destroyPlan struct {
 }
 
 func planDestroy(a *app, id *identity, unregister bool) error {
-	log, err := id.store.Log(a.io.Now())
+	log, err := id.store.Log(a.Now())
 	if err != nil {
 		return err
 	}
@@ -102,14 +102,14 @@ func runIdentityDestroy(ctx context.Context, a *app, id *identity, unregister bo
 			return withHint(err, "nothing is destroyed yet; without --unregister the relay is not asked")
 		}
 	}
-	now := a.io.Now()
+	now := a.Now()
 	// Who listens has the keys in memory and would go on.
-	release, err := core.LockReceive(id.storePath(), a.command, now)
+	release, err := core.LockReceive(id.storePath(), a.Options.Command, now)
 	if err != nil {
 		return err
 	}
 	defer release()
-	tomb, err := id.store.Destroy(a.command, now)
+	tomb, err := id.store.Destroy(a.Options.Command, now)
 	if err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func runIdentityDestroy(ctx context.Context, a *app, id *identity, unregister bo
 			answer.NextRoot = &path
 		}
 	}
-	if a.conf.DefaultIdentity == id.name {
+	if a.Config().DefaultIdentity == id.name {
 		a.warn("the configuration still has %s as its default identity: choose another one with ace identity use NAME", id.name)
 	}
 	return a.print(answer)

@@ -78,7 +78,7 @@ func runIdentityExport(ctx context.Context, a *app, args []string, o exportOptio
 	if err != nil {
 		return err
 	}
-	log, err := id.store.Log(a.io.Now())
+	log, err := id.store.Log(a.Now())
 	if err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func (a *app) ownDescriptor(ctx context.Context, id *identity) (raw []byte, expi
 		return nil, nil, err
 	}
 	defer s.Close()
-	raw, err = s.OwnDocument(ctx, store.OwnDescriptor)
+	raw, err = s.Endpoint().OwnDocument(ctx, store.OwnDescriptor)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -130,7 +130,7 @@ func (a *app) ownDescriptor(ctx context.Context, id *identity) (raw []byte, expi
 		if err != nil {
 			return nil, nil, err
 		}
-		if d.Usable(a.io.Now(), s.unlocked.Identity.State()) {
+		if d.Usable(a.Now(), s.Keys().Identity.State()) {
 			return raw, &d.ExpiresAt, nil
 		}
 	}
@@ -146,11 +146,11 @@ func (a *app) ownCard(ctx context.Context, id *identity) ([]byte, error) {
 		return nil, err
 	}
 	defer s.Close()
-	card, relay, err := s.OwnCard(ctx)
+	card, relay, err := s.Endpoint().OwnCard(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if card == nil || relay == "" || card.KELEnd() != s.unlocked.Identity.State().LastHash() {
+	if card == nil || relay == "" || card.KELEnd() != s.Keys().Identity.State().LastHash() {
 		return nil, hintf(fault.New(fault.IdentityUnavailable, "%s has no published card record that is valid now", id.name), "publish one with ace --as %s publish", id.name)
 	}
 	return card.Raw(), nil

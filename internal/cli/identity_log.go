@@ -81,7 +81,7 @@ func (p *page) digest(d *string) string {
 	if d == nil {
 		return "-"
 	}
-	if p.app.io.OutTTY {
+	if p.TTY {
 		return (*d)[:16] + "…"
 	}
 	return *d
@@ -95,20 +95,20 @@ const (
 
 func runIdentityLog(ctx context.Context, a *app, args []string, verify bool, since int64) error {
 	if len(args) == 1 {
-		a.flags.as = args[0]
+		a.Options.Identity = args[0]
 	}
 	id, err := a.identity()
 	if err != nil {
 		return err
 	}
-	log, err := id.store.Log(a.io.Now())
+	log, err := id.store.Log(a.Now())
 	if err != nil {
 		return err
 	}
 	if since < 0 || since > log.Seq() {
 		return usagef("--since %d: the log has the events 0 to %d", since, log.Seq())
 	}
-	answer := describeOwnLog(id.name, log, since, a.io.Now())
+	answer := describeOwnLog(id.name, log, since, a.Now())
 	if verify {
 		relayCopy, err := a.compareWithRelay(ctx, id, log)
 		if err != nil {
@@ -146,7 +146,7 @@ func (a *app) compareWithRelay(ctx context.Context, id *identity, log *kel.State
 	}
 	ctx, cancel := a.deadline(ctx)
 	defer cancel()
-	own, err := core.LookupOwn(ctx, relay, log.ACEID(), a.urls(id), a.io.Now())
+	own, err := core.LookupOwn(ctx, relay, log.ACEID(), a.urls(id), a.Now())
 	if err != nil {
 		return "", err
 	}

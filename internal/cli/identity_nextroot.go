@@ -41,7 +41,7 @@ func (n *nextRoots) open(ctx context.Context, a *app, log *kel.State, pass []byt
 	switch {
 	case !encrypted:
 	case n.pass.given():
-		o.pass, err = n.pass.read(ctx, a.io)
+		o.pass, err = n.pass.read(ctx, a.Options.Process)
 	case a.interactive():
 		o.pass, err = a.askPassphrase(ctx, "Passphrase of the next root")
 	default:
@@ -89,8 +89,8 @@ func (a *app) nextRootOut(path, byDefault string) (string, error) {
 func (n *nextRoots) newPass(ctx context.Context, a *app, last, pass []byte, name string) ([]byte, error) {
 	switch {
 	case n.outPass.given():
-		return n.outPass.read(ctx, a.io)
-	case a.interactive() && !a.flags.yes && !a.flags.passphrase.given() && a.configuredSource(name).Source != sourceNone:
+		return n.outPass.read(ctx, a.Options.Process)
+	case a.interactive() && !a.flags.yes && !a.Options.Passphrase.given() && a.configuredSource(name).Source != sourceNone:
 		return a.askNewPassphrase(ctx, "the new next root")
 	case last != nil:
 		return last, nil

@@ -77,7 +77,7 @@ func runIdentityPassphrase(ctx context.Context, a *app, args []string, o passphr
 	if err != nil {
 		return err
 	}
-	now := a.io.Now()
+	now := a.Now()
 	log, err := id.store.Log(now)
 	if err != nil {
 		return err
@@ -104,7 +104,7 @@ func runIdentityPassphrase(ctx context.Context, a *app, args []string, o passphr
 		return err
 	}
 	defer clear(fresh)
-	if err := id.store.ChangePassphrase(old, fresh, a.command, now); err != nil {
+	if err := id.store.ChangePassphrase(old, fresh, a.Options.Command, now); err != nil {
 		return a.wrongPassphrase(id, err, old)
 	}
 	a.note(id, core.Note{Event: audit.PassphraseChanged})
@@ -145,7 +145,7 @@ func (a *app) passphraseOfNextRoot(ctx context.Context, o passphraseOptions, old
 	case o.nextPass.given() && o.nextRoot == "":
 		return nil, usagef("a passphrase of the next root is given and no --next-root")
 	case o.nextPass.given():
-		return o.nextPass.read(ctx, a.io)
+		return o.nextPass.read(ctx, a.Options.Process)
 	case o.nextRoot != "" && a.interactive():
 		pass, err := a.askPassphrase(ctx, "Passphrase that the next root has now (empty for none)")
 		if len(pass) == 0 {
@@ -162,7 +162,7 @@ func (a *app) freshPassphrase(ctx context.Context, name string, o passphraseOpti
 	case o.remove:
 		return nil, nil
 	case o.fresh.given():
-		return o.fresh.read(ctx, a.io)
+		return o.fresh.read(ctx, a.Options.Process)
 	case !a.interactive():
 		return nil, hintf(declined("no new passphrase", ""), "use --new-passphrase-file, --new-passphrase-fd or --new-passphrase-command, or --remove")
 	}

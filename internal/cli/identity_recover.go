@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -74,7 +75,7 @@ type rehearsalAnswer struct {
 
 func (r rehearsalAnswer) text(p *page) {
 	p.line("%s opens, and the log of %s commits to it", r.NextRoot, r.ACEID)
-	p.row("log", "up to seq "+p.number(r.KELSeq), "from "+clean(strings.Join(r.Sources, ", "), false))
+	p.row("log", "up to seq "+p.number(r.KELSeq), "from "+termtext.Line(strings.Join(r.Sources, ", ")))
 	for _, e := range r.Drops {
 		p.row("a recovery would drop", "seq "+p.number(e.Seq), e.Type)
 	}
@@ -139,17 +140,17 @@ func (r *recovery) find() (err error) {
 		if err != nil {
 			return err
 		}
-		log, err := id.store.Log(r.io.Now())
+		log, err := id.store.Log(r.Now())
 		if err != nil {
 			return err
 		}
 		if log.ACEID() == r.aceID {
 			r.id = id
-		} else if name == r.flags.as {
+		} else if name == r.Options.Identity {
 			return usagef("%s is the next root of %s, not of the identity %s", r.next.file, r.aceID, name)
 		}
 	}
-	if r.id != nil && r.flags.as != "" && r.flags.as != r.id.name {
+	if r.id != nil && r.Options.Identity != "" && r.Options.Identity != r.id.name {
 		return usagef("the identity of %s is in this home as %s: leave --as out", r.next.file, r.id.name)
 	}
 	return nil
@@ -163,7 +164,7 @@ func (r *recovery) gather(ctx context.Context) error {
 		return err
 	}
 	if r.id != nil {
-		log, err := r.id.store.Log(r.io.Now())
+		log, err := r.id.store.Log(r.Now())
 		if err == nil {
 			err = r.take(log, "this machine")
 		}
@@ -171,7 +172,7 @@ func (r *recovery) gather(ctx context.Context) error {
 			return err
 		}
 	}
-	left, err := keystore.DestroyedLog(r.identitiesDir(), r.aceID, r.io.Now())
+	left, err := keystore.DestroyedLog(r.identitiesDir(), r.aceID, r.Now())
 	if err == nil && left != nil {
 		err = r.take(left, "what was left when it was destroyed here")
 	}
@@ -202,7 +203,7 @@ func (r *recovery) gather(ctx context.Context) error {
 func (r *recovery) chooseRelay() (err error) {
 	given := r.fromRelay
 	if given == "" && r.id == nil {
-		given = r.flags.relay
+		given = r.Options.Relay
 	}
 	switch {
 	case given != "":
@@ -216,7 +217,7 @@ func (r *recovery) chooseRelay() (err error) {
 // mayLoopback reports whether a relay on this machine is taken: with the
 // development relay it always is.
 func (r *recovery) mayLoopback(given string) bool {
-	return given == relayDev || r.id != nil && r.loopback(r.id) || r.flags.allowLoopback
+	return given == relayDev || r.id != nil && r.loopback(r.id) || r.Options.AllowLoopback
 }
 
 // ask gets the log from the relay. A rehearsal that has one already goes on without
@@ -233,7 +234,7 @@ func (r *recovery) ask(ctx context.Context) error {
 		urls = wire.Development
 	}
 	var err error
-	r.own, err = core.LookupOwn(asking, r.relay, r.aceID, urls, r.io.Now())
+	r.own, err = core.LookupOwn(asking, r.relay, r.aceID, urls, r.Now())
 	if err != nil && r.log != nil && !named {
 		if r.rehearsal && ctx.Err() == nil {
 			r.warn("the home relay could not be asked: %v", err)
@@ -346,7 +347,7 @@ func (r *recovery) complete(plan *renewalPlan) {
 
 // recoverBare recovers on a machine that has nothing but the next root.
 func (r *recovery) recoverBare(ctx context.Context) error {
-	name := r.flags.as
+	name := r.Options.Identity
 	if name == "" {
 		name = "default"
 	}
@@ -356,7 +357,7 @@ func (r *recovery) recoverBare(ctx context.Context) error {
 	if _, err := keystore.Open(r.identityDir(name)); !errors.Is(err, fault.IdentityUnavailable) {
 		return usagef("the identity %q exists and is never replaced: name the one to be made with --as", name)
 	}
-	now := r.io.Now()
+	now := r.Now()
 	end, err := parseEnd(r.notAfter, now)
 	if err != nil {
 		return err
@@ -398,7 +399,7 @@ func (r *recovery) recoverBare(ctx context.Context) error {
 	}
 	n.id.store, err = keystore.CreateRecovered(keystore.CreateOptions{
 		Dir: r.identityDir(name), NextRootPath: rotation.NextRootPath, Files: map[string][]byte{settingsFile: text},
-		Passphrase: n.pass, NextPassphrase: rotation.NextPassphrase, Lifetime: end - now, Command: r.command,
+		Passphrase: n.pass, NextPassphrase: rotation.NextPassphrase, Lifetime: end - now, Command: r.Options.Command,
 	}, r.log, rotation.NextRoot, now)
 	if err != nil {
 		return err

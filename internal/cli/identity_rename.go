@@ -44,31 +44,31 @@ func runIdentityRename(a *app, from, to string) error {
 	if err != nil {
 		return err
 	}
-	now := a.io.Now()
+	now := a.Now()
 	log, err := id.store.Log(now)
 	if err != nil {
 		return err
 	}
 	// Who listens has the store open under its old name.
-	release, err := core.LockReceive(id.storePath(), a.command, now)
+	release, err := core.LockReceive(id.storePath(), a.Options.Command, now)
 	if err != nil {
 		return err
 	}
 	defer release()
-	store, err := keystore.Rename(id.store.Dir(), a.identityDir(to), a.command, now)
+	store, err := keystore.Rename(id.store.Dir(), a.identityDir(to), a.Options.Command, now)
 	if errors.Is(err, fault.InvalidArgument) {
 		return hintf(&statusError{exitUsage, "", err}, "choose another name")
 	}
 	if err != nil {
 		return err
 	}
-	answer := renamedAnswer{Name: to, Before: from, ACEID: log.ACEID(), Folder: store.Dir(), Default: a.conf.DefaultIdentity == from}
+	answer := renamedAnswer{Name: to, Before: from, ACEID: log.ACEID(), Folder: store.Dir(), Default: a.Config().DefaultIdentity == from}
 	if answer.Default {
 		if err := setDefaultIdentity(a.configFile(), to); err != nil {
 			return withHint(err, "the identity is %s already", to)
 		}
 	}
-	if _, ok := a.conf.Identities[from]; ok {
+	if _, ok := a.Config().Identities[from]; ok {
 		a.warn("the configuration has a section [identities.%s]: rename it to [identities.%s]", from, to)
 	}
 	return a.print(answer)

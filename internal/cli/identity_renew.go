@@ -18,6 +18,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/failpoint"
 	"github.com/ace-toolkit/ace/internal/span"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 // renewOptions are those of every command that replaces keys.
@@ -47,8 +48,8 @@ type renewal struct {
 // ace writes a command for the identity, in its home.
 func (r *renewal) ace(command string) string {
 	line := "ace"
-	if r.a.flags.home != "" {
-		line += " --home " + shellQuote(r.a.flags.home)
+	if r.a.Options.Home != "" {
+		line += " --home " + shellQuote(r.a.Options.Home)
 	}
 	return line + " --as " + r.id.name + " " + command
 }
@@ -158,7 +159,7 @@ func (r renewalPlan) text(p *page) {
 		peer.risk(p)
 	}
 	for _, left := range r.NotTakenOver {
-		p.row("not taken over", clean(left.What, false), left.Command)
+		p.row("not taken over", termtext.Line(left.What), left.Command)
 	}
 }
 
@@ -182,11 +183,11 @@ func (a *app) beginRenewal(ctx context.Context, o renewOptions) (*renewal, error
 	if err != nil {
 		return nil, err
 	}
-	return a.beginRenewalOf(ctx, id, o, a.checkNewest)
+	return a.beginRenewalOf(ctx, id, o, func(ctx context.Context, s *session) error { return a.checkNewest(ctx, s) })
 }
 
 func (a *app) beginRenewalOf(ctx context.Context, id *identity, o renewOptions, check func(context.Context, *session) error) (*renewal, error) {
-	now := a.io.Now()
+	now := a.Now()
 	end, err := parseEnd(o.notAfter, now)
 	if err != nil {
 		return nil, err
@@ -206,12 +207,12 @@ func (a *app) beginRenewalOf(ctx context.Context, id *identity, o renewOptions, 
 		return nil, err
 	}
 	defer s.Close()
-	r.log = s.unlocked.Identity.State()
+	r.log = s.Keys().Identity.State()
 	r.plan.ACEID = r.log.ACEID()
 	if ahead := r.log.LastTS() - now; ahead > 0 {
 		a.warn("the clock is %d s behind the last event of the identity: the new event is dated like it", ahead)
 	}
-	if !o.noPublish && s.relay != "" {
+	if !o.noPublish && s.Relay() != "" {
 		if err := check(ctx, s); err != nil {
 			return nil, err
 		}
@@ -221,7 +222,7 @@ func (a *app) beginRenewalOf(ctx context.Context, id *identity, o renewOptions, 
 }
 
 func (r *renewal) addEffects(ctx context.Context, s *session) error {
-	effects, err := s.NewKeyEffects(ctx)
+	effects, err := s.Endpoint().NewKeyEffects(ctx)
 	if err != nil {
 		return err
 	}
@@ -257,12 +258,12 @@ func (a *app) checkNewest(ctx context.Context, s *session) error {
 	if served == nil {
 		return a.checkKey(ctx, s)
 	}
-	log := s.unlocked.Identity.State()
+	log := s.Keys().Identity.State()
 	outcome, _, err := kel.Reconcile(log, served)
 	if err == nil && outcome == kel.Unchanged {
 		return a.checkKey(ctx, s)
 	}
-	return notNewest(s.relay, log, served, outcome, err)
+	return notNewest(s.Relay(), log, served, outcome, err)
 }
 
 // checkKey is checkNewest for a relay that may hold a newer log than it serves. It
@@ -271,10 +272,10 @@ func (a *app) checkNewest(ctx context.Context, s *session) error {
 func (a *app) checkKey(ctx context.Context, s *session) error {
 	ctx, cancel := a.deadline(ctx)
 	defer cancel()
-	if !s.unlocked.Identity.State().Usable(a.io.Now()) {
-		return a.checkClock(ctx, s.relay, a.urls(s.id)) // it signs no request either
+	if !s.Keys().Identity.State().Usable(a.Now()) {
+		return a.checkClock(ctx, s.Relay(), a.urls(s.Identity())) // it signs no request either
 	}
-	err := s.KeyAtRelay(ctx)
+	err := s.Endpoint().KeyAtRelay(ctx)
 	switch {
 	case errors.Is(err, fault.KELConflict):
 		return hintf(err, newestHint)
@@ -290,7 +291,7 @@ func (a *app) checkKey(ctx context.Context, s *session) error {
 // request: its key may have ended only by a clock that is wrong.
 func (a *app) checkClock(ctx context.Context, relay string, urls wire.URLPolicy) error {
 	health, _ := core.AskHealth(ctx, relay, urls) // the date is valid also beside an error
-	ahead := a.io.Now() - health.Date
+	ahead := a.Now() - health.Date
 	if health.Date == 0 || ahead <= wire.TimestampWindowSeconds {
 		return nil
 	}
@@ -323,14 +324,14 @@ func notNewest(relay string, log, served *kel.State, outcome kel.Outcome, err er
 func (a *app) servedLog(ctx context.Context, s *session) (*kel.State, error) {
 	ctx, cancel := a.deadline(ctx)
 	defer cancel()
-	own, err := core.LookupOwn(ctx, s.relay, s.ACEID(), a.urls(s.id), a.io.Now())
+	own, err := core.LookupOwn(ctx, s.Relay(), s.ACEID(), a.urls(s.Identity()), a.Now())
 	if err != nil {
 		return nil, hintf(err, relayFirstHint)
 	}
 	return own.Log, nil
 }
 
-func (a *app) urls(id *identity) wire.URLPolicy {
+func (a *App) urls(id *identity) wire.URLPolicy {
 	if a.loopback(id) {
 		return wire.Development
 	}
@@ -341,7 +342,7 @@ func (a *app) urls(id *identity) wire.URLPolicy {
 func (r *renewal) confirm(ctx context.Context, question string) error {
 	if !r.a.flags.yes && r.a.interactive() {
 		columns := tabwriter.NewWriter(r.a.io.Err, 0, 8, 2, ' ', 0)
-		r.plan.text(&page{w: columns, app: r.a})
+		r.plan.text(r.a.newPage(columns))
 		if err := columns.Flush(); err != nil {
 			return err
 		}
@@ -382,7 +383,7 @@ func (r *renewal) publish(ctx context.Context, o core.PublishOptions) (*publishe
 		return nil, err
 	}
 	defer s.Close()
-	if s.relay == "" {
+	if s.Relay() == "" {
 		return nil, nil
 	}
 	o.Unasked = true

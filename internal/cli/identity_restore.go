@@ -10,9 +10,9 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -105,7 +105,7 @@ func runBackupRestore(ctx context.Context, a *app, file string, o restoreOptions
 		return err
 	}
 	defer clear(pass)
-	now := a.io.Now()
+	now := a.Now()
 	if o.name == "" {
 		if o.name, err = a.nameInBackup(file, pass); err != nil {
 			return unreadable(err)
@@ -116,7 +116,7 @@ func runBackupRestore(ctx context.Context, a *app, file string, o restoreOptions
 	}
 	r := &restoring{app: a, offline: o.offline, now: now}
 	s, c, err := keystore.Restore(f, keystore.RestoreOptions{
-		Dir: a.identityDir(o.name), Passphrase: pass, Command: a.command,
+		Dir: a.identityDir(o.name), Passphrase: pass, Command: a.Options.Command,
 		Check: func(c *keystore.BackupContents, path string) (bool, error) { return r.check(ctx, c, path) },
 	}, now)
 	switch {
@@ -186,7 +186,7 @@ func (r *restoring) compare(ctx context.Context, c *keystore.BackupContents) (st
 	ctx, cancel := r.deadline(ctx)
 	defer cancel()
 	policy := wire.Production
-	if r.settings.Dev || r.flags.allowLoopback {
+	if r.settings.Dev || r.Options.AllowLoopback {
 		policy = wire.Development
 	}
 	found, err := core.CompareLog(ctx, r.settings.Relay, c.Log(), policy, r.now)
@@ -194,53 +194,8 @@ func (r *restoring) compare(ctx context.Context, c *keystore.BackupContents) (st
 	case errors.Is(err, fault.KELConflict):
 		return "", hintf(err, "%s", behindHint)
 	case err != nil && (fault.CodeOf(err).Category() == fault.Transient || ctx.Err() != nil):
-		r.warn("the relay %s did not answer: %s", r.settings.Relay, clean(err.Error(), false))
+		r.warn("the relay %s did not answer: %s", r.settings.Relay, termtext.Line(err.Error()))
 		return checkFailed, nil
 	}
 	return string(found), err
-}
-
-// behindHint helps with an installation that is not the newest one.
-const behindHint = "another installation went on after the backup: use that one, or take the identity back with the next root (ace identity recover); ace identity backup restore --offline before that keeps the contacts and messages of the backup"
-
-// settleRestored is done before the first thing a restored identity does at its
-// relay: it makes sure that nobody knows of events that the log lacks, and
-// publishes a new prekey, before anything is received. A sender whose packet
-// cannot be opened any more then finds another prekey than the one it used,
-// which ends its message otherwise (06#outbox-sender). Who sends nothing is told
-// of it by a request (see [core.Endpoint.Upkeep]).
-//
-// Unasked says that the command is no ace publish: what was unregistered before the
-// backup does nothing at its relay until then.
-func (a *app) settleRestored(ctx context.Context, s *session, unasked bool) error {
-	backupAt, pending, err := s.id.store.Restored()
-	if err != nil || !pending {
-		return err
-	}
-	ctx, cancel := a.deadline(ctx)
-	defer cancel()
-	found, err := s.CompareLog(ctx)
-	if err == nil {
-		// A log that no descriptor carries any more still bounds a registration
-		// (07#registration).
-		_, err = s.Publish(ctx, core.PublishOptions{Force: true, Unasked: unasked})
-	}
-	if errors.Is(err, fault.KELConflict) || remoteIs(err, relayapi.StaleSeq) || remoteIs(err, fault.KELConflict) {
-		return hintf(err, "%s", behindHint)
-	}
-	if err != nil {
-		return err
-	}
-	if err := s.id.store.ConfirmRestored(); err != nil {
-		return err
-	}
-	a.say("%s was restored from a backup of %s; its relay's log: %s; a new descriptor is published",
-		s.id.name, utc(backupAt), found)
-	return nil
-}
-
-// remoteIs reports whether a relay stated that code.
-func remoteIs(err error, code fault.Code) bool {
-	var f *fault.Error
-	return errors.As(err, &f) && f.Remote == string(code)
 }

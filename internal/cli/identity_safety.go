@@ -61,14 +61,14 @@ func runIdentitySafety(ctx context.Context, a *app, args []string) error {
 		if err != nil {
 			return err
 		}
-		log, err := id.store.Log(a.io.Now())
+		log, err := id.store.Log(a.Now())
 		if err != nil {
 			return err
 		}
 		return a.print(newSafetyAnswer(log, id.name, true))
 	}
 	return a.withPeer(ctx, a.openStore, (*session).peer, args[0], func(ctx context.Context, s *session, peer string) error {
-		log, err := s.PinnedLog(ctx, peer)
+		log, err := s.Endpoint().PinnedLog(ctx, peer)
 		if err != nil {
 			return withHint(err, "ace lookup %s fetches and pins what they publish", peer)
 		}

@@ -25,7 +25,7 @@ func (r *renewal) leave(what, command string) {
 // Whoever stole the signing key may have written both (06#security-considerations).
 func (r *renewal) takeOver(from *recovery) {
 	r.id.settings = settings{
-		Relay: from.relay, Dev: onLoopback(from.relay), FollowDev: from.fromRelay == relayDev || from.fromRelay == "" && from.flags.relay == relayDev,
+		Relay: from.relay, Dev: onLoopback(from.relay), FollowDev: from.fromRelay == relayDev || from.fromRelay == "" && from.Options.Relay == relayDev,
 		Contact: descriptor.ContactClosed, Profiles: []string{profile.TextID},
 	}
 	r.takeCard(from.own.Card)

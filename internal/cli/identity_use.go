@@ -43,7 +43,7 @@ func runIdentityUse(a *app, name string) error {
 	if err != nil {
 		return err
 	}
-	log, err := id.store.Log(a.io.Now())
+	log, err := id.store.Log(a.Now())
 	if err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func runIdentityUse(a *app, name string) error {
 	if err := setDefaultIdentity(path, name); err != nil {
 		return err
 	}
-	if as := a.flags.as; as != "" && as != name {
+	if as := a.Options.Identity; as != "" && as != name {
 		a.warn("--as or ACE_AS names %s, which counts for more", as)
 	}
 	return a.print(usedAnswer{name, log.ACEID(), path})
@@ -59,8 +59,8 @@ func runIdentityUse(a *app, name string) error {
 
 // configFile is the most specific configuration file.
 func (a *app) configFile() string {
-	if a.flags.config != "" {
-		return a.flags.config
+	if a.Options.ConfigFile != "" {
+		return a.Options.ConfigFile
 	}
 	return filepath.Join(a.configDir(), "ace", "config.toml")
 }

@@ -31,7 +31,7 @@ func newInboxCmd(a *app) *cobra.Command {
 	a.leaf(c, 0, 0, []any{inboxList{}}, run)
 	listed := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		a.command = cmd.CommandPath()
+		a.Options.Command = cmd.CommandPath()
 		if len(args) > 0 {
 			return a.unknownCommand(cmd, args[0])
 		}
@@ -101,7 +101,7 @@ func (r messageAnswer) preview() string {
 const damaged = "(damaged: does not open)"
 
 func runInboxList(ctx context.Context, a *app, o inboxOptions) error {
-	since, err := parseSince(o.since, a.io.Now())
+	since, err := parseSince(o.since, a.Now())
 	if err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func runInboxList(ctx context.Context, a *app, o inboxOptions) error {
 			return err
 		}
 	}
-	messages, err := s.Inbox(ctx, core.InboxFilter{From: from, Type: o.messageType, ThreadID: o.thread, Unhandled: o.unread || o.unhandled, Since: since, Limit: o.limit})
+	messages, err := s.Endpoint().Inbox(ctx, core.InboxFilter{From: from, Type: o.messageType, ThreadID: o.thread, Unhandled: o.unread || o.unhandled, Since: since, Limit: o.limit})
 	if err != nil {
 		return err
 	}
@@ -135,24 +135,24 @@ func runInboxList(ctx context.Context, a *app, o inboxOptions) error {
 		return err
 	}
 	if o.markRead {
-		return s.markRead(ctx, messages)
+		return a.markRead(ctx, s, messages)
 	}
 	return nil
 }
 
 // markRead marks messages as read, which is the same as handled, and warns of each
 // that it so takes from a handler that has failed at it.
-func (s *session) markRead(ctx context.Context, messages []core.Message) error {
+func (a *app) markRead(ctx context.Context, s *session, messages []core.Message) error {
 	list, err := s.listed(ctx, messages)
 	if err != nil {
 		return err
 	}
 	for _, m := range list {
-		if err := s.MarkHandled(ctx, m.From, m.MessageID); err != nil {
+		if err := s.Endpoint().MarkHandled(ctx, m.From, m.MessageID); err != nil {
 			return err
 		}
 		if m.Handling != nil && m.Handling.Failures > 0 {
-			s.app.warn("a message that the handler failed at is now marked as read, so the handler gets it no more: ace unack %s gives it back", m.MessageID)
+			a.warn("a message that the handler failed at is now marked as read, so the handler gets it no more: ace unack %s gives it back", m.MessageID)
 		}
 	}
 	return nil

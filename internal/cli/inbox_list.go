@@ -63,7 +63,7 @@ func (r *handlingAnswer) next(p *page) string {
 
 // listed adds to messages what came of handing them on.
 func (s *session) listed(ctx context.Context, messages []core.Message) (inboxList, error) {
-	attempts, err := s.Handlings(ctx)
+	attempts, err := s.Endpoint().Handlings(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func (s *session) listed(ctx context.Context, messages []core.Message) (inboxLis
 	for _, h := range attempts {
 		r := newHandlingAnswer(h)
 		if h.Running {
-			_, held, err := ownerfile.Held(s.id.storePath() + handlersLock)
+			_, held, err := ownerfile.Held(s.Identity().storePath() + handlersLock)
 			r.CutOff = err == nil && !held
 		}
 		of[[2]string{h.From, h.MessageID}] = r

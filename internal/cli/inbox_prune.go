@@ -50,13 +50,13 @@ func runInboxPrune(ctx context.Context, a *app, age time.Duration, dry bool) err
 	defer s.Close()
 	seconds := int64(age / time.Second)
 	if dry {
-		n, err := s.CountPrunable(ctx, seconds)
+		n, err := s.Endpoint().CountPrunable(ctx, seconds)
 		if err != nil {
 			return err
 		}
 		return a.printJSON(newInboxPrunePlan(n))
 	}
-	removed, err := s.PruneInbox(ctx, seconds)
+	removed, err := s.Endpoint().PruneInbox(ctx, seconds)
 	if err != nil {
 		return err
 	}

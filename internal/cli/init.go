@@ -178,12 +178,12 @@ func (a *app) checkHandle(ctx context.Context, s settings) error {
 }
 
 func (a *app) chooseRelay(ctx context.Context, s *settings, name string) error {
-	given := a.flags.relay
+	given := a.Options.Relay
 	if given == "" {
-		given = a.conf.Identities[name].Relay
+		given = a.Config().Identities[name].Relay
 	}
 	if given == "" {
-		given = a.conf.Relay
+		given = a.Config().Relay
 	}
 	if given == "" && a.interactive() && !a.flags.yes {
 		var err error
@@ -195,7 +195,7 @@ func (a *app) chooseRelay(ctx context.Context, s *settings, name string) error {
 		return nil
 	}
 	s.FollowDev = given == relayDev
-	url, err := a.relayURL(given, a.flags.allowLoopback)
+	url, err := a.relayURL(given, a.Options.AllowLoopback)
 	s.Relay, s.Dev = url, err == nil && onLoopback(url)
 	return err
 }
@@ -222,8 +222,8 @@ func (a *app) create(ctx context.Context, o initOptions, s settings) (id *identi
 		Dir: a.identityDir(o.name), NextRootPath: nextRoot,
 		Passphrase: pass, NextPassphrase: next,
 		Files:    map[string][]byte{settingsFile: text},
-		Lifetime: signingKeyLifetime, Command: a.command,
-	}, a.io.Now())
+		Lifetime: signingKeyLifetime, Command: a.Options.Command,
+	}, a.Now())
 	if err != nil {
 		return nil, nil, "", err
 	}
@@ -308,9 +308,9 @@ func (a *app) newPassphrase(ctx context.Context, name string) ([]byte, error) {
 // given, else that of the identity.
 func (a *app) nextPassphrase(ctx context.Context, o initOptions, pass []byte) ([]byte, error) {
 	if o.nextPass.given() {
-		return o.nextPass.read(ctx, a.io)
+		return o.nextPass.read(ctx, a.Options.Process)
 	}
-	if a.interactive() && !a.flags.yes && !a.flags.passphrase.given() && a.configuredSource(o.name).Source != sourceNone {
+	if a.interactive() && !a.flags.yes && !a.Options.Passphrase.given() && a.configuredSource(o.name).Source != sourceNone {
 		return a.askNewPassphrase(ctx, "the next root")
 	}
 	return pass, nil

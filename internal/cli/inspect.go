@@ -17,6 +17,7 @@ import (
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 type inspectOptions struct {
@@ -126,7 +127,7 @@ func (r relayView) value(p *page, field string) string {
 		return r.size()
 	case "attempts":
 		if r.Relay != nil {
-			return fmt.Sprintf("%d, last taken by %s", *r.Attempts, clean(*r.Relay, false))
+			return fmt.Sprintf("%d, last taken by %s", *r.Attempts, termtext.Line(*r.Relay))
 		}
 		return fmt.Sprint(*r.Attempts)
 	}
@@ -196,14 +197,14 @@ func (a *app) prekeyKind(p *packet.Packet, recipient string) (string, error) {
 		return "", err
 	}
 	o := descriptor.Options{}
-	if a.flags.allowLoopback {
+	if a.Options.AllowLoopback {
 		o.URLs = wire.Development
 	}
 	v, err := wire.Parse(text, wire.MaxJSONDepth)
 	if err != nil {
 		return "", fault.Wrap(fault.InvalidAuthorization, err)
 	}
-	d, err := descriptor.VerifyValue(v, a.io.Now(), o)
+	d, err := descriptor.VerifyValue(v, a.Now(), o)
 	switch {
 	case err != nil:
 		return "", err
@@ -225,7 +226,7 @@ func inspectSent(ctx context.Context, a *app, typed string) error {
 	if err != nil {
 		return hintf(err, "ace outbox list shows the messages you have queued")
 	}
-	shown, err := s.Shown(ctx, entry.MessageID)
+	shown, err := s.Endpoint().Shown(ctx, entry.MessageID)
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"os"
-	"path/filepath"
 	"strconv"
 	"time"
 
@@ -39,9 +38,6 @@ type IO struct {
 	notifyReload func(...os.Signal) (signals <-chan os.Signal, stop func())
 	withTimeout  timeoutFunc // the clock of --timeout, nil for that of the system
 }
-
-// timeoutFunc is the type of [context.WithTimeoutCause].
-type timeoutFunc func(context.Context, time.Duration, error) (context.Context, context.CancelFunc)
 
 // System returns the IO of this process.
 func System() IO {
@@ -94,11 +90,4 @@ func (o IO) environ() []string {
 		return nil
 	}
 	return o.Environ()
-}
-
-// isCredential reports whether systemd has handed a file over. Its owner and mode
-// say nothing then: it belongs to root, and an access list opens it to the service.
-func (o IO) isCredential(path string) bool {
-	dir := o.env("CREDENTIALS_DIRECTORY")
-	return dir != "" && filepath.Dir(path) == filepath.Clean(dir)
 }

@@ -214,7 +214,8 @@ func (s *stage) operate(do func(...string) string, alice string) {
 // permit writes a permit of alice's for bob to a file.
 func (s *stage) permit(alice string) string {
 	s.t.Helper()
-	app := &app{io: s.io(""), flags: flags{as: "alice"}}
+	app := newInvocation(s.io(""))
+	app.Options.Identity = "alice"
 	id, err := app.identity()
 	if err != nil {
 		s.t.Fatal(err)
@@ -248,7 +249,7 @@ func (s *stage) write(name, text string) string {
 // commandOf returns the path of the command that the arguments name.
 func commandOf(t *testing.T, args []string) string {
 	t.Helper()
-	root := (&app{io: newStage(t).io("")}).root(nil)
+	root := newInvocation(newStage(t).io("")).root(nil)
 	c, _, err := root.Find(args)
 	if err != nil {
 		t.Fatal(err)

@@ -11,11 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/core/kel"
-	"github.com/ace-toolkit/ace/internal/failpoint"
 	"github.com/ace-toolkit/ace/internal/handler"
-	"github.com/ace-toolkit/ace/keystore"
 )
 
 func newListenCmd(a *app) *cobra.Command {
@@ -80,16 +76,15 @@ too, and the environment of your other processes.`,
 
 // listener prints what is received.
 type listener struct {
-	app       *app
-	o         listenOptions
-	enough    func() // ends the listening
-	replaced  bool   // the signing key, by another process
-	config    configFollower
-	daemon    *daemon
-	began     chan struct{}                 // closed with the first line
-	queue     atomic.Pointer[handler.Queue] // nil: no command runs
-	mu        sync.Mutex
-	session   *session // guarded by mu, as what follows
+	app     *app
+	o       listenOptions
+	enough  func() // ends the listening
+	daemon  *daemon
+	began   chan struct{}                 // closed with the first line
+	queue   atomic.Pointer[handler.Queue] // nil: no command runs
+	session *session
+
+	mu        sync.Mutex // guards the fields below
 	ready     bool
 	connected bool
 	cursor    string              // in the inbox, "" for none yet
@@ -102,153 +97,54 @@ type listener struct {
 }
 
 func runListen(ctx context.Context, a *app, o listenOptions) error {
-	l := &listener{app: a, o: o, daemon: a.newDaemon(o.silence()), began: make(chan struct{}), config: configFollower{app: a}}
-	a.heard = l.daemon.heard
-	l.config.stray = a.warnOfStrayRules(&a.conf, nil)
-	if o.forever { // the wait for a passphrase counts, which has no other end
+	l := &listener{app: a, o: o, daemon: a.newDaemon(o.silence()), began: make(chan struct{})}
+	open := a.open
+	if o.forever { // --timeout also limits the wait for a passphrase
 		var cancel context.CancelFunc
 		ctx, cancel = a.givenDeadline(ctx)
 		defer cancel()
+		open = a.OpenUnattended
 	}
-	s, err := l.open(ctx)
+	s, err := open(ctx)
 	if err != nil {
 		return a.streamError(err)
 	}
+	defer s.Close()
 	ctx, cancel := a.givenDeadline(ctx)
 	defer cancel()
 	listening, stop := context.WithCancel(ctx)
 	defer stop()
-	l.enough = stop
+	l.session, l.enough = s, stop
 	if o.command != nil {
-		release, err := s.LockHandlers()
+		release, err := s.Endpoint().LockHandlers()
 		if err != nil {
-			s.Close()
 			return a.streamError(err)
 		}
-		defer release() // the file says nothing any more
+		defer release()
 		a.io.beforeExit(l.kill)
 	}
+	l.daemon.heard()
 	defer l.daemon.watch(listening, l.responds)()
-	for {
-		err = l.listen(listening, s)
-		a.listensSince = s.ListensSince()
-		switch {
-		case errors.Is(err, keystore.ErrReplaced):
-			s, err = l.openAgain(ctx, s, err)
-		case errors.Is(err, errSettingsChanged):
-			s, err = l.reopen(ctx, s)
-		default:
-			s.Close()
-			return l.end(ctx, errors.Join(l.failed, err))
-		}
-		if err != nil {
-			return a.streamError(err)
-		}
+	err = s.Run(listening, RunOptions{
+		PollSeconds: int64(o.poll), NoUpkeep: o.noMaintain, Forever: o.forever,
+		OnAlive: l.daemon.heard, CanReopen: l.drained,
+		Worker: func(ctx context.Context) error { return l.handle(ctx, s) },
+	}, l.dispatch)
+	if errors.As(err, new(ReopenError)) {
+		return a.streamError(err)
 	}
+	return l.end(ctx, errors.Join(l.failed, err))
 }
 
-// mostBusy is how often a listener asks again for the role of receiving, a second
-// after the other, which an ace pull may have taken while it opened its identity
-// again.
-const mostBusy = 60
-
-// hasBegun reports whether this process had that role.
-func (l *listener) hasBegun() bool {
-	select {
-	case <-l.began:
-		return true
+func (l *listener) dispatch(e Event) {
+	switch {
+	case e.Upkeep != nil:
+		l.onUpkeep(*e.Upkeep)
+	case e.ConfigReloaded:
+		l.onConfig()
 	default:
-		return false
+		l.on(e.Event)
 	}
-}
-
-// foreverSeconds is how long --forever waits before it begins again.
-const foreverSeconds = 30
-
-// listen follows the inbox with the signing key of the moment.
-func (l *listener) listen(ctx context.Context, s *session) error {
-	l.use(s)
-	if l.replaced {
-		// Whoever replaced the key may not have registered it yet, and the relay
-		// would refuse it.
-		if _, err := l.app.publishWith(ctx, s, core.PublishOptions{Unasked: true}); err != nil {
-			l.app.warn("the new signing key could not be published: %v", err)
-		}
-		l.replaced = false
-	}
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	var tasks sync.WaitGroup
-	var handling, stale, changed error
-	tasks.Go(func() {
-		if changed = l.followSettings(ctx, s); changed != nil {
-			stop()
-		}
-	})
-	tasks.Go(func() {
-		s.Keep(ctx, core.KeepOptions{NoUpkeep: l.o.noMaintain, PutOff: s.settingsChanged, OnUpkeep: func(u core.UpkeepReport) {
-			l.onUpkeep(u)
-			// A stream can stay open behind the end of the key, and sign nothing.
-			if current := s.unlocked.CheckCurrent(); errors.Is(current, keystore.ErrReplaced) {
-				stale = current
-				stop()
-			}
-		}})
-	})
-	tasks.Go(func() {
-		if handling = l.handle(ctx, s); handling != nil {
-			stop()
-		}
-	})
-	err := l.receive(ctx, s)
-	stop()
-	tasks.Wait()
-	return errors.Join(err, handling, stale, changed)
-}
-
-// receive receives until ctx ends or receiving fails, with --forever for good. The
-// commands go on meanwhile.
-func (l *listener) receive(ctx context.Context, s *session) (err error) {
-	for busy := 0; ; {
-		if l.o.poll > 0 {
-			err = s.Poll(ctx, int64(l.o.poll), l.on)
-		} else {
-			err = s.Listen(ctx, l.on)
-		}
-		if current := s.unlocked.CheckCurrent(); errors.Is(err, kel.ErrDelegationEnded) && current != nil {
-			return current
-		}
-		wait := int64(foreverSeconds)
-		switch {
-		case ctx.Err() != nil:
-			return err
-		case errors.Is(err, fault.LockBusy) && l.hasBegun() && busy < mostBusy:
-			busy, wait = busy+1, 1
-		case !l.o.forever || !passes(err):
-			return err
-		}
-		l.on(core.Event{Connection: &core.ConnectionEvent{State: "reconnecting", InSeconds: wait, Reason: err.Error()}})
-		select {
-		case <-time.After(time.Duration(wait) * failpoint.Second()):
-		case <-ctx.Done():
-			return nil
-		}
-	}
-}
-
-// passes reports whether an error ends by itself, or once its owner has done what
-// the daily warning says: a clock that the relay does not agree with is set at some
-// time, as after the start of a machine, and a signing key replaced.
-func passes(err error) bool {
-	var f *fault.Error
-	wrongClock := errors.As(err, &f) && f.Remote == string(fault.StaleTimestamp)
-	return wrongClock || errors.Is(err, kel.ErrDelegationEnded) || fault.CodeOf(err).Category() == fault.Transient
-}
-
-func (l *listener) use(s *session) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.session = s
 }
 
 // end prints the last line. A signal or the deadline is the usual end.
@@ -277,7 +173,7 @@ func (l *listener) end(ctx context.Context, err error) error {
 // streamError makes an error the last line of a stream and returns it.
 func (a *app) streamError(err error) error {
 	if a.flags.json {
-		a.printJSON(errorEvent{"error", newReport(err, a.command)})
+		a.printJSON(errorEvent{"error", newReport(err, a.Options.Command)})
 	}
 	return err
 }
@@ -292,3 +188,9 @@ func (l *listener) last(reason string) error {
 
 // errDrained ends a stream that a signal ended in good order: that is success.
 var errDrained = errors.New("drained")
+
+// errorEvent is the last line of a JSON stream that failed.
+type errorEvent struct {
+	Event string `json:"event"`
+	Error report `json:"error"`
+}

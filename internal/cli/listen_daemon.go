@@ -31,7 +31,7 @@ type daemon struct {
 }
 
 func (a *app) newDaemon(silence time.Duration) *daemon {
-	d := &daemon{manager: a.systemd(), silence: silence, began: time.Now()}
+	d := &daemon{manager: Connect(a.Options.Process.takeEnv), silence: silence, began: time.Now()}
 	d.heard()
 	return d
 }
@@ -114,11 +114,9 @@ func (l *listener) responds(ctx context.Context) bool {
 		case <-time.After(time.Millisecond):
 		}
 	}
-	s := l.session
 	l.mu.Unlock()
-	if s == nil {
-		return true // it has only begun
-	}
-	_, err := s.Withdrawn(ctx)
-	return err == nil
+	return l.session.Use(func(e *core.Endpoint) error {
+		_, err := e.Withdrawn(ctx)
+		return err
+	}) == nil
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 // The events of ace listen --json.
@@ -61,10 +62,6 @@ type (
 		Cursor    *string `json:"cursor"` // of the last entry processed, null for none
 		Processed int     `json:"processed"`
 	}
-	errorEvent struct {
-		Event string `json:"event"`
-		Error report `json:"error"`
-	}
 )
 
 func listenEvents() []any {
@@ -81,7 +78,7 @@ func (e readyEvent) text(p *page) {
 		if e.More {
 			more = " or more"
 		}
-		p.app.say("%d%s waited at the relay", *e.Backlog, more)
+		p.Say("%d%s waited at the relay", *e.Backlog, more)
 	}
 }
 func (e messageEvent) text(p *page) {
@@ -94,12 +91,12 @@ func (e requestEvent) text(p *page) {
 	p.line("%s\t%s\tasks for contact\t%s", p.time(e.ReceivedAt), p.id(e.From), p.quote(e.Untrusted.Note))
 }
 func (e contactEvent) text(p *page) {
-	p.line("%s\t%s", p.time(p.app.io.Now()), e.news(p))
+	p.line("%s\t%s", p.time(p.Now()), e.news(p))
 }
 func (e connectionEvent) text(*page) {}
 func (e upkeepEvent) text(*page)     {}
 func (e configurationEvent) text(p *page) {
-	p.app.say("the configuration has changed and is followed")
+	p.Say("the configuration has changed and is followed")
 }
 func (e endEvent) text(*page) {}
 
@@ -108,7 +105,7 @@ func connectionText(c core.ConnectionEvent) string {
 	if c.Reason == "" {
 		return c.State
 	}
-	return fmt.Sprintf("%s in %d s: %s", c.State, c.InSeconds, clean(c.Reason, false))
+	return fmt.Sprintf("%s in %d s: %s", c.State, c.InSeconds, termtext.Line(c.Reason))
 }
 
 // The events of --no-content. Their JSON has the members of the whole ones.

@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/handler"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 // handlerOptions are those of the command that handles messages.
@@ -114,7 +115,7 @@ type (
 )
 
 func (e handledEvent) text(p *page) {
-	p.line("%s\t%s\t%s\thandled in %s", p.time(p.app.io.Now()), p.peer(e.From, e.PeerName), p.messageID(e.MessageID), e.took())
+	p.line("%s\t%s\t%s\thandled in %s", p.time(p.Now()), p.peer(e.From, e.PeerName), p.messageID(e.MessageID), e.took())
 }
 
 func (e handledEvent) took() time.Duration { return time.Duration(e.Took) * time.Millisecond }
@@ -129,7 +130,7 @@ func (e handlerFailedEvent) text(p *page) {
 	case !e.Interrupted:
 		next = "again " + p.time(*e.NextAttemptAt)
 	}
-	p.line("%s\t%s\t%s\tnot handled, attempt %d: %s; %s", p.time(p.app.io.Now()), p.peer(e.From, e.PeerName), p.messageID(e.MessageID), e.Attempt, e.Reason, next)
+	p.line("%s\t%s\t%s\tnot handled, attempt %d: %s; %s", p.time(p.Now()), p.peer(e.From, e.PeerName), p.messageID(e.MessageID), e.Attempt, e.Reason, next)
 }
 
 func newHandledEvent(name string, r handler.Result) handledEvent {
@@ -172,7 +173,7 @@ func (l *listener) handle(ctx context.Context, s *session) error {
 		return nil
 	}
 	c := handler.Config{
-		Endpoint: s.Endpoint, Command: *l.o.command, Input: l.o.input, Environ: s.handlerEnviron(), Types: l.o.types,
+		Endpoint: s.Endpoint(), Command: *l.o.command, Input: l.o.input, Environ: l.app.handlerEnviron(s), Types: l.o.types,
 		AtOnce: l.o.concurrency, Timeout: l.o.timeout, Attempts: l.o.attempts, On: l.onHandled, Line: l.app.handlerLine(),
 	}
 	if l.o.once {
@@ -196,7 +197,7 @@ func (o handlerOptions) input(m core.Message) []byte {
 	switch {
 	case o.execJSON:
 		data, _ := json.Marshal(messageEvent{Event: "message", messageAnswer: newMessageAnswer(m)})
-		return append(cleanJSON(data), '\n')
+		return append(termtext.JSON(data), '\n')
 	case m.Type == profileText:
 		return []byte(profile.TextOf(m.Body))
 	}
@@ -205,18 +206,17 @@ func (o handlerOptions) input(m core.Message) []byte {
 
 // handlerEnviron is the environment of the command: ace in it acts as the same
 // identity.
-func (s *session) handlerEnviron() []string {
-	a := s.app
-	environ := append(a.io.environ(), envName("as")+"="+s.id.name)
-	for option, value := range map[string]string{"home": a.dataDir(), "config": a.flags.config} {
+func (a *app) handlerEnviron(s *session) []string {
+	environ := append(a.io.environ(), envName("as")+"="+s.Identity().name)
+	for option, value := range map[string]string{"home": a.dataDir(), "config": a.Options.ConfigFile} {
 		if path, err := filepath.Abs(value); err == nil && value != "" {
 			environ = append(environ, envName(option)+"="+path)
 		}
 	}
-	if a.flags.relay != "" {
-		environ = append(environ, envName("relay")+"="+a.flags.relay)
+	if a.Options.Relay != "" {
+		environ = append(environ, envName("relay")+"="+a.Options.Relay)
 	}
-	if a.flags.allowLoopback {
+	if a.Options.AllowLoopback {
 		environ = append(environ, envName("allow-loopback")+"=1")
 	}
 	return environ
@@ -229,11 +229,11 @@ func (a *app) handlerLine() func(messageID, line string) {
 	}
 	return func(messageID, line string) {
 		if !a.flags.json {
-			fmt.Fprintf(a.io.Err, "%s: %s\n", messageID, clean(line, false))
+			fmt.Fprintf(a.io.Err, "%s: %s\n", messageID, termtext.Line(line))
 			return
 		}
 		data, _ := json.Marshal(outputLine{handlerOutput{messageID, untrustedLine{line}}})
-		fmt.Fprintf(a.io.Err, "%s\n", cleanJSON(data))
+		fmt.Fprintf(a.io.Err, "%s\n", termtext.JSON(data))
 	}
 }
 
@@ -261,4 +261,22 @@ func (l *listener) onHandled(r handler.Result) {
 	case !r.Interrupted:
 		l.endFor(handlerFailed)
 	}
+}
+
+// A listener with other settings lets no command begin for drainLooks of each
+// drainEvery looks: short ones have ended by then, and a long one holds up those of
+// other senders no longer.
+const (
+	drainLooks = 10
+	drainEvery = 60
+)
+
+// drained reports whether no command of --exec runs, and none begins.
+func (l *listener) drained(looks int) bool {
+	q := l.queue.Load()
+	if q == nil {
+		return true
+	}
+	q.Hold(looks%drainEvery < drainLooks || !q.Busy())
+	return !q.Busy()
 }

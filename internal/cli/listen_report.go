@@ -108,14 +108,14 @@ func (l *listener) printUpkeep(u core.UpkeepReport) {
 		l.app.say("%s", line)
 	}
 	for _, e := range answer.Errors {
-		l.app.say("%s", e.line(&page{app: l.app}))
+		l.app.say("%s", e.line(l.app.newPage(nil)))
 	}
 }
 
 // warnDaily tells once a day of a signing key that ends soon. The caller holds mu.
 func (l *listener) warnDaily(ends int64) {
 	const day = 86400
-	now := l.app.io.Now()
+	now := l.app.Now()
 	if now-l.warned < day && now >= l.warned {
 		return
 	}
@@ -127,13 +127,13 @@ func (l *listener) warnDaily(ends int64) {
 // warnOfKey tells of a signing key that ends soon, 0 for never, and reports whether
 // it did: what runs unattended has no root to replace it.
 func (a *app) warnOfKey(ends int64) bool {
-	now := a.io.Now()
+	now := a.Now()
 	if ends == 0 || ends-now >= keyEndsSoon {
 		return false
 	}
-	when := "ends " + (&page{app: a}).time(ends)
+	when := "ends " + a.newPage(nil).time(ends)
 	if ends <= now {
-		when = "ended " + (&page{app: a}).time(ends) + ", and nothing leaves or is taken in"
+		when = "ended " + a.newPage(nil).time(ends) + ", and nothing leaves or is taken in"
 	}
 	a.warn("the signing key %s: ace identity delegate makes a new one", when)
 	return true
@@ -150,7 +150,7 @@ func (l *listener) begin(b *core.BacklogEvent) {
 	if l.o.idleExit > 0 {
 		l.idle = time.AfterFunc(l.o.idleExit, l.onIdle)
 	}
-	ready := readyEvent{Event: "ready", Identity: l.session.ACEID(), Relay: l.session.relay}
+	ready := readyEvent{Event: "ready", Identity: l.session.ACEID(), Relay: l.session.Relay()}
 	if b != nil {
 		ready.Cursor, ready.Backlog, ready.More = orNull(b.Cursor), &b.Waiting, b.More
 		if l.cursor == "" {

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/internal/span"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newListenUnitCmd(a *app) *cobra.Command {
@@ -63,7 +64,7 @@ func runListenUnit(a *app, o unitOptions, command []string) error {
 	if err != nil {
 		return err
 	}
-	if a.flags.passphrase.fd >= 0 {
+	if a.Options.Passphrase.fd != nil {
 		return usagef("a unit has no file descriptor for --passphrase-fd: give --passphrase-file or --passphrase-command")
 	}
 	if err := checkPoll(o.poll); err != nil {
@@ -123,20 +124,20 @@ func (o unitOptions) words(a *app, name string, command []string) (words []strin
 		return nil, "", err
 	}
 	words = []string{program, "--home", home, "--as", name}
-	if a.flags.config != "" {
-		path, err := filepath.Abs(a.flags.config)
+	if a.Options.ConfigFile != "" {
+		path, err := filepath.Abs(a.Options.ConfigFile)
 		if err != nil {
 			return nil, "", err
 		}
 		words = append(words, "--config", path)
 	}
-	if a.flags.relay != "" {
-		words = append(words, "--relay", a.flags.relay)
+	if a.Options.Relay != "" {
+		words = append(words, "--relay", a.Options.Relay)
 	}
-	if a.flags.allowLoopback {
+	if a.Options.AllowLoopback {
 		words = append(words, "--allow-loopback")
 	}
-	switch p := a.flags.passphrase; {
+	switch p := a.Options.Passphrase; {
 	case p.File != "":
 		path, err := filepath.Abs(p.File)
 		if err != nil {
@@ -195,7 +196,7 @@ func unitLine(words []string) (string, error) {
 			quoted = append(quoted, w[1:])
 			continue
 		}
-		if w != clean(w, false) {
+		if w != termtext.Line(w) {
 			return "", usagef("%q cannot be in a unit", w)
 		}
 		plain := w != "" && !strings.ContainsFunc(w, func(r rune) bool { return r > 0x7e || strings.ContainsRune(" \t\"'\\;$%", r) })
@@ -211,7 +212,7 @@ func unitLine(words []string) (string, error) {
 // would drop a space at the end, and join the next line to a backslash. Code:
 // invalid_argument for a path that cannot be written.
 func unitPath(path string) (string, error) {
-	if path != clean(path, false) || path != strings.TrimRight(path, " \t\\") {
+	if path != termtext.Line(path) || path != strings.TrimRight(path, " \t\\") {
 		return "", usagef("%q cannot be in a unit", path)
 	}
 	return strings.ReplaceAll(path, "%", "%%"), nil
@@ -220,7 +221,7 @@ func unitPath(path string) (string, error) {
 // unitFolder has the commands of a unit run in this folder: any of their words may
 // be a path from here.
 func (a *app) unitFolder(command []string) (string, error) {
-	if len(command) == 0 && a.flags.passphrase.shell == "" {
+	if len(command) == 0 && a.Options.Passphrase.shell == "" {
 		return "", nil
 	}
 	dir, err := os.Getwd()
@@ -236,7 +237,7 @@ func (a *app) unitFolder(command []string) (string, error) {
 // warnOfNoSource warns of a unit that cannot open the keys. It is printed all the
 // same: the configuration may get a source later.
 func (a *app) warnOfNoSource(id *identity) error {
-	if s := a.configuredSource(id.name); a.flags.passphrase.given() || s.given() || len(s.Command) > 0 {
+	if s := a.configuredSource(id.name); a.Options.Passphrase.given() || s.given() || len(s.Command) > 0 {
 		return nil
 	}
 	sealed, err := id.store.Encrypted()
@@ -254,7 +255,7 @@ func unitConfigDir(dir string) (string, error) {
 	if dir == filepath.Join(accountHome(), ".config") {
 		return "", nil
 	}
-	if dir != clean(dir, false) {
+	if dir != termtext.Line(dir) {
 		return "", usagef("%q cannot be in a unit", dir)
 	}
 	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`)

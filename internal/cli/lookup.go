@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newLookupCmd(a *app) *cobra.Command {
@@ -50,7 +51,7 @@ type peerAnswer struct {
 	Descriptor descriptorAnswer `json:"descriptor"`
 	Card       *cardAnswer      `json:"card"`
 
-	fromFile bool // no card was asked for
+	fromFile bool `json:"-"` // no card was asked for
 }
 
 type descriptorAnswer struct {
@@ -125,19 +126,19 @@ func (c cardAnswer) text(p *page) {
 
 func (u cardUntrusted) text(p *page) {
 	if u.Description != "" {
-		p.row("says of itself", clean(u.Description, false))
+		p.row("says of itself", termtext.Line(u.Description))
 	}
 	if u.Image != "" {
-		p.row("image", clean(u.Image, false))
+		p.row("image", termtext.Line(u.Image))
 	}
 	if len(u.Tags) > 0 {
-		p.row("tags", clean(strings.Join(u.Tags, " "), false))
+		p.row("tags", termtext.Line(strings.Join(u.Tags, " ")))
 	}
 	for _, account := range u.Pay {
-		p.row("asks to be paid at", clean(account, false))
+		p.row("asks to be paid at", termtext.Line(account))
 	}
 	for _, e := range u.ERC8004 {
-		p.row("claims the registry entry", clean(e.AgentID, false), "of "+clean(e.AgentRegistry, false))
+		p.row("claims the registry entry", termtext.Line(e.AgentID), "of "+termtext.Line(e.AgentRegistry))
 	}
 }
 
@@ -154,7 +155,7 @@ func runLookup(ctx context.Context, a *app, peers []string) error {
 		if err != nil {
 			return err
 		}
-		found, err := s.Lookup(ctx, id)
+		found, err := s.Endpoint().Lookup(ctx, id)
 		if err != nil {
 			return err
 		}
@@ -172,7 +173,7 @@ func runLookupFile(ctx context.Context, a *app, file string) error {
 		return err
 	}
 	defer s.Close()
-	found, err := s.ImportAgent(ctx, text)
+	found, err := s.Endpoint().ImportAgent(ctx, text)
 	if err != nil {
 		return err
 	}

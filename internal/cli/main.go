@@ -111,7 +111,7 @@ func Run(ctx context.Context, args []string, o IO) (status int) {
 	if o.beforeExit == nil {
 		o.beforeExit = func(func()) {}
 	}
-	a := &app{io: o}
+	a := newInvocation(o)
 	defer func() {
 		if p := recover(); p != nil {
 			a.printPanic(p)

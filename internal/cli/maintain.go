@@ -58,7 +58,7 @@ func (a *app) newMaintainAnswer(u core.UpkeepReport) maintainAnswer {
 		BlocksSynced: u.Blocks, PermitsSent: u.Permits, Retried: u.Relayed, Pruned: u.Pruned, Withdrawn: u.Withdrawn, Errors: []upkeepError{},
 	}
 	for _, f := range u.Failures {
-		r.Errors = append(r.Errors, upkeepError{f.Step, orNull(f.Peer), newReport(f.Err, a.command)})
+		r.Errors = append(r.Errors, upkeepError{f.Step, orNull(f.Peer), newReport(f.Err, a.Options.Command)})
 	}
 	return r
 }
@@ -127,7 +127,7 @@ func runMaintain(ctx context.Context, a *app) error {
 	ctx, cancel := a.givenDeadline(ctx)
 	defer cancel()
 	var u core.UpkeepReport
-	beside := s.retryBeside(ctx, func() { u, err = s.Upkeep(ctx) })
+	beside := s.retryBeside(ctx, func() { u, err = s.Endpoint().Upkeep(ctx) })
 	u.Relayed += beside
 	if err != nil {
 		if errors.Is(context.Cause(ctx), errDeadline) {
@@ -138,7 +138,7 @@ func runMaintain(ctx context.Context, a *app) error {
 	if err := a.print(a.newMaintainAnswer(u)); err != nil {
 		return err
 	}
-	if u.KeyEnds > a.io.Now() { // one that has ended is among the failures
+	if u.KeyEnds > a.Now() { // one that has ended is among the failures
 		a.warnOfKey(u.KeyEnds)
 	}
 	worst := exitOK

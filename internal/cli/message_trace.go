@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newTraceCmd(a *app) *cobra.Command {
@@ -124,7 +125,7 @@ func (r traceAnswer) text(p *page) {
 		p.row("from", p.peerFull(r.Peer, r.PeerName))
 	}
 	if r.Type != nil {
-		p.row("type", clean(*r.Type, false))
+		p.row("type", termtext.Line(*r.Type))
 	}
 	state := r.State
 	if r.Read {
@@ -141,7 +142,7 @@ func (r traceAnswer) text(p *page) {
 
 // sentence tells a step.
 func (e traceEvent) sentence(p *page) string {
-	code := clean(orDash(e.Code), false)
+	code := termtext.Line(orDash(e.Code))
 	switch e.Event {
 	case core.TraceAttempt:
 		return e.attempt(p)
@@ -175,7 +176,7 @@ func (e traceEvent) sentence(p *page) string {
 	case core.TraceHandling:
 		return fmt.Sprintf("handed on, attempt %d: under way, or cut off", *e.Attempt)
 	case core.TraceHandlerFailed:
-		return fmt.Sprintf("handed on, attempt %d: %s; again %s", *e.Attempt, clean(orDash(e.Reason), false), p.timeOr(e.NextAttemptAt))
+		return fmt.Sprintf("handed on, attempt %d: %s; again %s", *e.Attempt, termtext.Line(orDash(e.Reason)), p.timeOr(e.NextAttemptAt))
 	case core.TraceHandlerGivenUp:
 		return e.givenUp()
 	}
@@ -208,7 +209,7 @@ func (e traceEvent) givenUp() string {
 	case e.Attempt == nil:
 		return fmt.Sprintf("given up at failure %d of the handler", *e.Count)
 	}
-	return fmt.Sprintf("handed on, attempt %d: %s; given up", *e.Attempt, clean(orDash(e.Reason), false))
+	return fmt.Sprintf("handed on, attempt %d: %s; given up", *e.Attempt, termtext.Line(orDash(e.Reason)))
 }
 
 // attempt tells what an attempt came to.
@@ -218,7 +219,7 @@ func (e traceEvent) attempt(p *page) string {
 	if e.Code == nil {
 		fmt.Fprintf(&b, ": relayed by %s", orDash(e.Relay))
 	} else {
-		fmt.Fprintf(&b, " failed: %s", clean(*e.Code, false))
+		fmt.Fprintf(&b, " failed: %s", termtext.Line(*e.Code))
 	}
 	if e.Code != nil && e.Relay != nil {
 		fmt.Fprintf(&b, " at %s", *e.Relay)
@@ -226,7 +227,7 @@ func (e traceEvent) attempt(p *page) string {
 	if e.Status != nil {
 		fmt.Fprintf(&b, " (HTTP %d", *e.Status)
 		if e.RemoteCode != nil {
-			fmt.Fprintf(&b, " %s", clean(*e.RemoteCode, false))
+			fmt.Fprintf(&b, " %s", termtext.Line(*e.RemoteCode))
 		}
 		b.WriteString(")")
 	}
@@ -293,7 +294,7 @@ func explainStep(code *string) string {
 	if code == nil {
 		return ""
 	}
-	return "ace explain " + clean(*code, false)
+	return "ace explain " + termtext.Line(*code)
 }
 
 func runTrace(ctx context.Context, a *app, id, from string) error {
@@ -307,7 +308,7 @@ func runTrace(ctx context.Context, a *app, id, from string) error {
 			return err
 		}
 	}
-	traces, err := s.Trace(ctx, id, from)
+	traces, err := s.Endpoint().Trace(ctx, id, from)
 	if err != nil {
 		return withHint(err, "ace outbox list and ace inbox list show the messages, ace audit --event 'message.*' what was refused")
 	}

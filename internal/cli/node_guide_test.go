@@ -17,7 +17,7 @@ func TestNodeGuide(t *testing.T) {
 	text, err := os.ReadFile("../../docs/node/README.md")
 	must(t, err)
 	s := newStage(t)
-	a := &app{io: s.io("")}
+	a := newInvocation(s.io(""))
 	root := a.root(nil)
 	checked := 0
 	for _, m := range guideCommands.FindAllStringSubmatch(string(text), -1) {

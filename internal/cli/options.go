@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/itchyny/gojq"
@@ -12,31 +11,27 @@ import (
 
 // flags are the options that all commands share.
 type flags struct {
-	home, as, config, relay string
-	json, schema, quiet     bool
-	jq                      string
-	query                   *gojq.Code // of jq
-	fields                  []string
-	verbose, width          int
-	timeText                string
-	color, trace            string
-	time                    timeStyle // of timeText
-	utc                     bool
-	timeout                 time.Duration
-	timeoutGiven            bool // by the caller, in any way
-	noInput, yes            bool
-	passphrase              passphraseSource
-	allowLoopback           bool
+	json, schema, quiet bool
+	jq                  string
+	query               *gojq.Code // of jq
+	fields              []string
+	verbose, width      int
+	timeText            string
+	color, trace        string
+	time                timeStyle // of timeText
+	utc                 bool
+	timeoutGiven        bool // by the caller, in any way
+	noInput, yes        bool
 }
 
 const defaultTimeout = 30 * time.Second
 
 func (a *app) addGlobalFlags(root *cobra.Command) {
 	f, g := &a.flags, root.PersistentFlags()
-	g.StringVar(&f.home, "home", "", "`DIR` of all state (default $XDG_DATA_HOME/ace)")
-	g.StringVar(&f.as, "as", "", "local `NAME` of the identity to act as")
-	g.StringVar(&f.config, "config", "", "configuration `FILE` (default $XDG_CONFIG_HOME/ace/config.toml)")
-	g.StringVar(&f.relay, "relay", "", "home relay for this call, a `URL` or dev")
+	g.StringVar(&a.Options.Home, "home", "", "`DIR` of all state (default $XDG_DATA_HOME/ace)")
+	g.StringVar(&a.Options.Identity, "as", "", "local `NAME` of the identity to act as")
+	g.StringVar(&a.Options.ConfigFile, "config", "", "configuration `FILE` (default $XDG_CONFIG_HOME/ace/config.toml)")
+	g.StringVar(&a.Options.Relay, "relay", "", "home relay for this call, a `URL` or dev")
 	g.BoolVar(&f.json, "json", false, "answer with JSON")
 	g.BoolVar(&f.schema, "json-schema", false, "print the JSON Schema of the command's answer and do nothing else")
 	g.StringVar(&f.jq, "jq", "", "filter the JSON answer with a jq `EXPR`")
@@ -49,14 +44,13 @@ func (a *app) addGlobalFlags(root *cobra.Command) {
 	g.IntVar(&f.width, "width", 0, "width of text in `COLUMNS` (default that of the terminal)")
 	g.BoolVar(&f.utc, "utc", false, "show times in UTC")
 	g.StringVar(&f.timeText, "time", "", "`STYLE` of times in text: rfc3339, unix or relative")
-	durationVar(g, &f.timeout, "timeout", defaultTimeout, "`DURATION` to wait on the network at most, 0 for no limit")
+	durationVar(g, &a.Options.Timeout, "timeout", defaultTimeout, "`DURATION` to wait on the network at most, 0 for no limit")
 	g.BoolVar(&f.noInput, "no-input", false, "never ask")
 	g.BoolVarP(&f.yes, "yes", "y", false, "answer yes to the command's question")
-	g.StringVar(&f.passphrase.File, "passphrase-file", "", "`FILE` to read the passphrase from")
-	g.IntVar(&f.passphrase.fd, "passphrase-fd", -1, "file descriptor `N` to read the passphrase from")
-	g.StringVar(&f.passphrase.shell, "passphrase-command", "", "`COMMAND` that prints the passphrase")
-	g.BoolVar(&f.allowLoopback, "allow-loopback", false, "allow relays at http://localhost (development only)")
-	g.Lookup("passphrase-fd").DefValue = "0" // keeps "-1" out of help
+	g.StringVar(&a.Options.Passphrase.File, "passphrase-file", "", "`FILE` to read the passphrase from")
+	g.Var(fdValue{&a.Options.Passphrase.fd}, "passphrase-fd", "file descriptor `N` to read the passphrase from")
+	g.StringVar(&a.Options.Passphrase.shell, "passphrase-command", "", "`COMMAND` that prints the passphrase")
+	g.BoolVar(&a.Options.AllowLoopback, "allow-loopback", false, "allow relays at http://localhost (development only)")
 }
 
 // prepare completes the global options from the environment and the
@@ -89,7 +83,7 @@ func (a *app) prepare(cmd *cobra.Command) error {
 	default:
 		return usagef("--time is rfc3339, unix or relative, not %q", f.timeText)
 	}
-	if f.timeout < 0 || f.width < 0 {
+	if a.Options.Timeout < 0 || f.width < 0 {
 		return usagef("--timeout and --width are not negative")
 	}
 	if f.width > 0 {
@@ -129,17 +123,6 @@ func (a *app) compileQuery() error {
 	return nil
 }
 
-// deadline bounds ctx by --timeout.
-func (a *app) deadline(ctx context.Context) (context.Context, context.CancelFunc) {
-	if a.flags.timeout == 0 {
-		return context.WithCancel(ctx)
-	}
-	if a.io.withTimeout != nil {
-		return a.io.withTimeout(ctx, a.flags.timeout, errDeadline)
-	}
-	return context.WithTimeoutCause(ctx, a.flags.timeout, errDeadline)
-}
-
 // givenDeadline is deadline for a command that takes as long as it takes, unless
 // its caller says how long that may be.
 func (a *app) givenDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -154,5 +137,34 @@ func (a *app) interactive() bool {
 	return a.io.InTTY && a.io.ErrTTY && !a.flags.noInput && !a.flags.json
 }
 
-// errDeadline is the end of --timeout while the work goes on.
-var errDeadline = &statusError{exitDeadline, codeDeadline, errors.New("the deadline passed")}
+// readConfig reads the configuration files and sets the options that neither the
+// command line nor the environment gave.
+func (a *app) readConfig(cmd *cobra.Command) error {
+	a.confFaults = a.LoadConfig()
+	if len(a.confFaults) > 0 && cmd.Annotations[toleratesConfig] == "" {
+		return a.confFaults[0]
+	}
+	return a.applyConfig(cmd)
+}
+
+// toleratesConfig marks a command that runs whatever the configuration says, to
+// say what is wrong with it.
+const toleratesConfig = "tolerates_config"
+
+func (a *app) applyConfig(cmd *cobra.Command) error {
+	c, given := a.Config(), cmd.Flags().Changed
+	a.flags.timeoutGiven = given("timeout")
+	if c.Timeout.Duration != 0 && !given("timeout") {
+		a.Options.Timeout = c.Timeout.Duration
+	}
+	if c.Time != "" && !given("time") {
+		a.flags.timeText = c.Time
+	}
+	if c.Color != "" && !given("color") {
+		a.flags.color = c.Color
+	}
+	if c.UTC && !given("utc") {
+		a.flags.utc = true
+	}
+	return nil
+}

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newOutboxCmd(a *app) *cobra.Command {
@@ -101,7 +101,7 @@ func (r outgoingAnswer) text(p *page) {
 			p.line("rejected %s to %s here: %s; nothing of it left", r.MessageID, to, *r.Reason)
 			break
 		}
-		p.line("rejected %s by %s: %s", r.MessageID, to, clean(orDash(r.RemoteCode), false))
+		p.line("rejected %s by %s: %s", r.MessageID, to, termtext.Line(orDash(r.RemoteCode)))
 	case core.StatePendingApproval:
 		p.line("%s %s to %s: nothing of it has left", r.State, r.MessageID, to)
 		p.line("ace outbox approve lets it go; the time for that ends %s", p.timeOr(r.ApprovalEnds))
@@ -117,7 +117,7 @@ func (r outgoingAnswer) text(p *page) {
 		p.line("%s %s to %s", r.State, r.MessageID, to)
 	}
 	if r.ThreadID != nil {
-		p.line("on thread %s", clean(*r.ThreadID, false))
+		p.line("on thread %s", termtext.Line(*r.ThreadID))
 	}
 }
 
@@ -126,7 +126,7 @@ type outgoingList []outgoingAnswer
 func (r outgoingList) text(p *page) {
 	p.head("MESSAGE", "TO", "STATE", "TYPE", "ATTEMPTS", "QUEUED", "NEXT ATTEMPT", "REASON")
 	for _, o := range r {
-		p.row(p.messageID(o.MessageID), p.peer(o.To, o.PeerName), o.State, clean(o.Type, false), fmt.Sprint(o.Attempts), p.time(o.QueuedAt), p.timeOr(o.NextAttemptAt), clean(o.why(), false))
+		p.row(p.messageID(o.MessageID), p.peer(o.To, o.PeerName), o.State, termtext.Line(o.Type), fmt.Sprint(o.Attempts), p.time(o.QueuedAt), p.timeOr(o.NextAttemptAt), termtext.Line(o.why()))
 	}
 }
 
@@ -150,7 +150,7 @@ func runOutboxList(ctx context.Context, a *app, state string, failEmpty bool) er
 		return err
 	}
 	defer s.Close()
-	entries, err := s.Outbox(ctx)
+	entries, err := s.Endpoint().Outbox(ctx)
 	if err != nil {
 		return err
 	}
@@ -174,7 +174,7 @@ func (r outgoingDetail) text(p *page) {
 	p.row("to", p.peer(r.To, r.PeerName))
 	p.row("type", r.Type)
 	if r.ThreadID != nil {
-		p.row("thread", clean(*r.ThreadID, false))
+		p.row("thread", termtext.Line(*r.ThreadID))
 	}
 	p.row("state", r.State)
 	switch r.State {
@@ -182,7 +182,7 @@ func (r outgoingDetail) text(p *page) {
 		p.row("receipt", "verified, signed by "+r.To)
 	case core.StateRejected:
 		if r.Reason == nil {
-			p.row("receipt", "verified, rejected with "+clean(orDash(r.RemoteCode), false))
+			p.row("receipt", "verified, rejected with "+termtext.Line(orDash(r.RemoteCode)))
 		}
 	}
 	if r.Reason != nil {
@@ -207,31 +207,13 @@ func (r outgoingDetail) text(p *page) {
 		p.row("settled", p.time(*r.SettledAt))
 	}
 	if r.LastError != nil {
-		p.row("last error", clean(*r.LastError, false))
+		p.row("last error", termtext.Line(*r.LastError))
 	}
 	if r.Damaged {
 		p.row("body", damaged)
 		return
 	}
-	p.row("body", string(cleanJSON(r.Body)))
-}
-
-// outgoing finds an entry by its message ID or, as lists on a terminal show it,
-// by the start of it.
-func (s *session) outgoing(ctx context.Context, typed string) (core.Outgoing, error) {
-	entries, err := s.Outbox(ctx)
-	if err != nil {
-		return core.Outgoing{}, err
-	}
-	entries = slices.DeleteFunc(entries, func(e core.Outgoing) bool { return !strings.HasPrefix(e.MessageID, typed) })
-	if len(typed) >= messageIDShown && len(entries) == 1 {
-		return entries[0], nil
-	}
-	entry, err := s.OutboxEntry(ctx, typed)
-	if fault.CodeOf(err) == fault.InvalidArgument {
-		return entry, hintf(err, "ace outbox list shows the messages")
-	}
-	return entry, err
+	p.row("body", string(termtext.JSON(r.Body)))
 }
 
 func runOutboxShow(ctx context.Context, a *app, id string) error {

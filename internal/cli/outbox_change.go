@@ -3,15 +3,12 @@ package cli
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/delivery"
-	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
@@ -97,7 +94,7 @@ func runOutboxPrune(ctx context.Context, a *app, age time.Duration) error {
 		return err
 	}
 	defer s.Close()
-	removed, err := s.PruneOutbox(ctx, int64(age/time.Second))
+	removed, err := s.Endpoint().PruneOutbox(ctx, int64(age/time.Second))
 	if err != nil {
 		return err
 	}
@@ -147,7 +144,7 @@ func (a *app) retryAll(ctx context.Context, s *session) error {
 	}
 	var telling sync.Mutex
 	t, left := &several{app: a, worst: exitOK}, len(list)
-	err = s.SideBySide(ctx, list, func(ctx context.Context, out core.Outgoing) error {
+	err = s.Endpoint().SideBySide(ctx, list, func(ctx context.Context, out core.Outgoing) error {
 		out, failed := s.retried(ctx, out)
 		telling.Lock()
 		defer telling.Unlock()
@@ -177,28 +174,6 @@ func (a *app) retry(ctx context.Context, s *session, out core.Outgoing) error {
 	return a.print(newOutgoingAnswer(out))
 }
 
-// retried is a message behind an attempt, if it had no outcome.
-func (s *session) retried(ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
-	if out.State == core.StatePendingApproval {
-		return out, hintf(fault.New(fault.NotPermitted, "message %s waits for your approval", out.MessageID), "ace outbox approve %s lets it go", out.MessageID)
-	}
-	if out.SettledAt != 0 && out.State != core.StateExpired { // by the clock, which may be wrong
-		return out, nil
-	}
-	out, err := s.attempt(ctx, out, s.Attempt)
-	switch {
-	case err == nil, remoteIs(err, fault.StaleTimestamp), errors.Is(err, delivery.ErrClockBehind): // the hint for that helps
-		return out, err
-	}
-	return out, hintf(err, "the message stays queued: ace outbox show %s", out.MessageID)
-}
-
-// unsettled returns the messages without an outcome, oldest first.
-func (s *session) unsettled(ctx context.Context) (list []core.Outgoing, err error) {
-	list, err = s.Outbox(ctx)
-	return slices.DeleteFunc(list, func(o core.Outgoing) bool { return o.SettledAt != 0 || o.State == core.StatePendingApproval }), err
-}
-
 func runOutboxAbandon(ctx context.Context, a *app, ids []string, dry bool) error {
 	s, err := a.openStore(ctx)
 	if err != nil {
@@ -219,7 +194,7 @@ func runOutboxAbandon(ctx context.Context, a *app, ids []string, dry bool) error
 		if err := a.confirm(ctx, "Stop attempting "+out.MessageID+" ("+abandonRisk(out)+")?"); err != nil {
 			return err
 		}
-		if out, err = s.Abandon(ctx, out.MessageID); err != nil {
+		if out, err = s.Endpoint().Abandon(ctx, out.MessageID); err != nil {
 			return err
 		}
 		return a.print(newOutgoingAnswer(out))

@@ -2,12 +2,10 @@ package cli
 
 import (
 	"context"
-	"errors"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/profile/commerce"
 )
 
 func newOutboxApproveCmd(a *app) *cobra.Command {
@@ -56,7 +54,7 @@ func runOutboxApprove(ctx context.Context, a *app, ids []string, all, noAttempt 
 	defer s.Close()
 	ctx, cancel := a.deadline(ctx)
 	defer cancel()
-	if ids, err = s.held(ctx, ids, all, "Approve all of them?"); err != nil {
+	if ids, err = a.held(ctx, s, ids, all, "Approve all of them?"); err != nil {
 		return err
 	}
 	return a.forEach(ctx, ids, func(id string) error {
@@ -64,16 +62,13 @@ func runOutboxApprove(ctx context.Context, a *app, ids []string, all, noAttempt 
 		if err != nil {
 			return err
 		}
-		if out.State == core.StatePendingApproval {
-			if err := s.confirmExpired(ctx, core.OutMessage{To: out.To, Type: out.Type, ThreadID: out.ThreadID, Body: out.Body}); err != nil {
-				return err
-			}
+		if out, err = s.approveHeld(ctx, out); err != nil {
+			return err
 		}
-		approved, err := s.Approve(ctx, out.MessageID)
-		if err != nil {
-			return undecided(err, out)
+		if !noAttempt {
+			out = s.FirstAttempt(ctx, out)
 		}
-		return a.attemptAndWait(ctx, s, approved, sendOptions{noAttempt: noAttempt})
+		return a.print(newOutgoingAnswer(out))
 	})
 }
 
@@ -83,7 +78,7 @@ func runOutboxDeny(ctx context.Context, a *app, ids []string, all bool) error {
 		return err
 	}
 	defer s.Close()
-	if ids, err = s.held(ctx, ids, all, "Reject all of them?"); err != nil {
+	if ids, err = a.held(ctx, s, ids, all, "Reject all of them?"); err != nil {
 		return err
 	}
 	return a.forEach(ctx, ids, func(id string) error {
@@ -91,37 +86,24 @@ func runOutboxDeny(ctx context.Context, a *app, ids []string, all bool) error {
 		if err != nil {
 			return err
 		}
-		denied, err := s.Deny(ctx, out.MessageID)
+		denied, err := s.denyHeld(ctx, out)
 		if err != nil {
-			return undecided(err, out)
+			return err
 		}
 		return a.print(newOutgoingAnswer(denied))
 	})
 }
 
-// undecided says of a message about which there is nothing to decide what has
-// become of it, and of one that its thread has overtaken how to begin again: its
-// reference was written with it.
-func undecided(err error, out core.Outgoing) error {
-	switch {
-	case errors.Is(err, commerce.BadReference):
-		return hintf(err, "the thread has gone on since it was written: ace outbox deny %s, then send it anew", out.MessageID)
-	case out.State == core.StatePendingApproval:
-		return err
-	}
-	return hintf(err, "it is %s: ace outbox show %s", out.State, out.MessageID)
-}
-
 // held returns the IDs of the messages to decide about: those named, or with all
 // of them those that are held, once the owner has said yes.
-func (s *session) held(ctx context.Context, ids []string, all bool, question string) ([]string, error) {
+func (a *app) held(ctx context.Context, s *session, ids []string, all bool, question string) ([]string, error) {
 	if all == (len(ids) > 0) {
 		return nil, usagef("name messages, or all of them with --all")
 	}
 	if !all {
 		return ids, nil
 	}
-	entries, err := s.Outbox(ctx)
+	entries, err := s.Endpoint().Outbox(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -133,5 +115,5 @@ func (s *session) held(ctx context.Context, ids []string, all bool, question str
 	if len(ids) == 0 {
 		return nil, nil
 	}
-	return ids, s.app.confirm(ctx, count(len(ids), "message")+" waiting for your approval. "+question)
+	return ids, a.confirm(ctx, count(len(ids), "message")+" waiting for your approval. "+question)
 }

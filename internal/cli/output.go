@@ -6,33 +6,19 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
-	"strings"
 	"text/tabwriter"
 
 	"github.com/itchyny/gojq"
+
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
-
-// result is the answer of a command. Its JSON form is the contract; text is a
-// rendering of the same value.
-type result interface {
-	// text writes the answer for people.
-	text(p *page)
-}
-
-// page renders text: aligned on a terminal, tab-separated in a pipe.
-type page struct {
-	w      io.Writer
-	app    *app
-	headed bool // the first line has the titles of columns
-}
 
 // print writes the one answer of a command to standard output.
 func (a *app) print(r result) error {
 	if a.flags.json {
 		return a.printJSON(r)
 	}
-	p := &page{w: a.io.Out, app: a}
+	p := a.newPage(a.io.Out)
 	if !a.io.OutTTY {
 		r.text(p)
 		return nil
@@ -84,7 +70,7 @@ func (a *app) printJSON(v any) error {
 }
 
 func (a *app) writeJSON(data []byte) error {
-	_, err := fmt.Fprintf(a.io.Out, "%s\n", cleanJSON(data))
+	_, err := fmt.Fprintf(a.io.Out, "%s\n", termtext.JSON(data))
 	return err
 }
 
@@ -109,10 +95,10 @@ func (a *app) printQuery(doc any) error {
 			if err != nil {
 				return err
 			}
-			text = string(cleanJSON(data))
+			text = string(termtext.JSON(data))
 		}
 		if isString && a.io.OutTTY {
-			text = clean(text, true)
+			text = termtext.Text(text)
 		}
 		if _, err := fmt.Fprintln(a.io.Out, text); err != nil {
 			return err
@@ -142,110 +128,6 @@ func selectFields(doc any, names []string) any {
 	return doc
 }
 
-// row writes one line of columns.
-func (p *page) row(columns ...string) {
-	fmt.Fprintln(p.w, strings.Join(columns, "\t"))
-}
-
-// head writes the titles of columns, on a terminal only.
-func (p *page) head(titles ...string) {
-	if p.app.io.OutTTY {
-		p.headed = true
-		p.row(titles...)
-	}
-}
-
-// line writes one formatted line.
-func (p *page) line(format string, args ...any) {
-	fmt.Fprintf(p.w, format+"\n", args...)
-}
-
-// id shows an ACE ID: whole in a pipe, shortened on a terminal.
-func (p *page) id(aceID string) string {
-	if p.app.io.OutTTY {
-		return shortID(aceID)
-	}
-	return aceID
-}
-
-// time shows Unix seconds as the flags ask: by default relative on a terminal
-// and RFC 3339 in a pipe.
-func (p *page) time(t int64) string {
-	return formatTime(t, p.app.io.Now(), p.timeStyle(), p.app.flags.utc)
-}
-
-// at is time in a sentence: "at" a point in time, or a span "ago".
-func (p *page) at(t int64) string {
-	if p.timeStyle() == timeRelative {
-		return p.time(t)
-	}
-	return "at " + p.time(t)
-}
-
-func (p *page) timeStyle() timeStyle {
-	if style := p.app.flags.time; style != "" || !p.app.io.OutTTY {
-		return style
-	}
-	return timeRelative
-}
-
-// timeOr shows a time that may be missing.
-func (p *page) timeOr(t *int64) string {
-	if t == nil {
-		return "-"
-	}
-	return p.time(*t)
-}
-
-// number shows an integer.
-func (p *page) number(n int64) string { return strconv.FormatInt(n, 10) }
-
-// numberOr shows an integer that may be missing.
-func (p *page) numberOr(n *int64, missing string) string {
-	if n == nil {
-		return missing
-	}
-	return p.number(*n)
-}
-
-// peer shows a peer by the name you gave it, else by its ACE ID.
-func (p *page) peer(aceID string, name *string) string {
-	if name != nil {
-		return clean(*name, false)
-	}
-	return p.id(aceID)
-}
-
-// peerFull shows a peer by both.
-func (p *page) peerFull(aceID string, name *string) string {
-	if name != nil {
-		return clean(*name, false) + " (" + aceID + ")"
-	}
-	return aceID
-}
-
-// messageID shows a message ID: whole in a pipe, on a terminal the part that is
-// enough for ace read and ace outbox show.
-func (p *page) messageID(id string) string {
-	if p.app.io.OutTTY && len(id) > messageIDShown {
-		return id[:messageIDShown]
-	}
-	return id
-}
-
-const messageIDShown = 8
-
-// quote shows text of others as the last column of a line: cleaned, on one
-// line, and on a terminal cut to half of its width.
-func (p *page) quote(text string) string {
-	text = clean(strings.Join(strings.Fields(text), " "), false)
-	most := p.app.io.Columns / 2
-	if runes := []rune(text); p.app.io.OutTTY && most > 8 && len(runes) > most {
-		return string(runes[:most-1]) + "…"
-	}
-	return text
-}
-
 // printList is print for a list, which may be asked to fail when it is empty.
 func (a *app) printList(r result, length int, failEmpty bool) error {
 	if err := a.print(r); err != nil {
@@ -255,4 +137,12 @@ func (a *app) printList(r result, length int, failEmpty bool) error {
 		return &statusError{exitEmpty, codeEmpty, errors.New("nothing found")}
 	}
 	return nil
+}
+
+// newPage returns a page that writes to w in the style of standard output.
+func (a *app) newPage(w io.Writer) *page {
+	return &page{
+		w: w, TTY: a.io.OutTTY, Columns: a.io.Columns, Style: a.flags.time, UTC: a.flags.utc,
+		Command: a.Options.Command, Now: a.Now, Say: a.say,
+	}
 }

@@ -8,11 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"strings"
 	"time"
-
-	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/ownerfile"
@@ -30,8 +26,8 @@ type passphraseSource struct {
 	// Timeout bounds the command, as in "5s".
 	Timeout duration `toml:"timeout"`
 
-	fd    int    // file descriptor of the first line, < 0 none
-	shell string // a command for the shell
+	fd    *int   `toml:"-"` // file descriptor of the first line, nil for none
+	shell string `toml:"-"` // a command for the shell
 }
 
 // sourceNone is the source of an identity whose keys are not encrypted.
@@ -41,15 +37,6 @@ const (
 	passphraseLimit   = 4096 // bytes
 	passphraseTimeout = time.Minute
 )
-
-// addOptions adds the options that name the source: prefix-file, prefix-fd and
-// prefix-command.
-func (s *passphraseSource) addOptions(f *pflag.FlagSet, prefix, what string) {
-	f.StringVar(&s.File, prefix+"-file", "", "`FILE` to read "+what+" from")
-	f.IntVar(&s.fd, prefix+"-fd", -1, "file descriptor `N` to read "+what+" from")
-	f.StringVar(&s.shell, prefix+"-command", "", "`COMMAND` that prints "+what)
-	f.Lookup(prefix + "-fd").DefValue = "0" // keeps "-1" out of help
-}
 
 // check refuses a source whose parts do not fit together.
 func (s passphraseSource) check() error {
@@ -72,82 +59,16 @@ func (s passphraseSource) check() error {
 	return nil
 }
 
-// sourceOption says whose passphrase an option is a source of: "" stands for
-// the identity.
-func sourceOption(name string) (whose string, ok bool) {
-	for _, source := range []string{"file", "fd", "command"} {
-		if whose, ok = strings.CutSuffix(name, "passphrase-"+source); ok {
-			return whose, true
-		}
-	}
-	return "", false
-}
-
-// sourcesGiven returns the options that name a source, by whose passphrase it
-// is.
-func sourcesGiven(cmd *cobra.Command) map[string][]string {
-	given := map[string][]string{}
-	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if whose, ok := sourceOption(f.Name); ok {
-			given[whose] = append(given[whose], "--"+f.Name)
-		}
-	})
-	return given
-}
-
-// checkSources refuses two sources of one passphrase, and a descriptor that
-// cannot be one: it must not be taken for no source.
-func checkSources(cmd *cobra.Command) error {
-	for _, names := range sourcesGiven(cmd) {
-		if len(names) > 1 {
-			return usagef("%s exclude each other", strings.Join(names, " and "))
-		}
-	}
-	var err error
-	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if _, ok := sourceOption(f.Name); ok && strings.HasPrefix(f.Value.String(), "-") && f.Value.Type() == "int" {
-			err = usagef("--%s is the number of a file descriptor, not %s", f.Name, f.Value)
-		}
-	})
-	return err
-}
-
 // given reports whether an option names a source.
-func (s passphraseSource) given() bool { return s.File != "" || s.shell != "" || s.fd >= 0 }
-
-// passphrase returns the passphrase that the options, the environment or the
-// configuration of an identity give, and nil when they name no source.
-func (a *app) passphrase(ctx context.Context, identity string) ([]byte, error) {
-	if s := a.flags.passphrase; s.given() {
-		return s.read(ctx, a.io)
-	}
-	if pass, ok := a.io.Getenv("ACE_PASSPHRASE"); ok {
-		a.io.Unsetenv("ACE_PASSPHRASE")
-		if pass != "" {
-			return []byte(pass), nil
-		}
-	}
-	return a.configuredSource(identity).read(ctx, a.io)
-}
-
-// configuredSource returns the source that the configuration has for an
-// identity.
-func (a *app) configuredSource(identity string) passphraseSource {
-	s := a.conf.Identities[identity].Passphrase
-	if s.Source == "" {
-		s = a.conf.Passphrase
-	}
-	s.fd = -1
-	return s
-}
+func (s passphraseSource) given() bool { return s.File != "" || s.shell != "" || s.fd != nil }
 
 // read gets the passphrase from the source, nil when it names none.
-func (s passphraseSource) read(ctx context.Context, o IO) ([]byte, error) {
+func (s passphraseSource) read(ctx context.Context, o Process) ([]byte, error) {
 	var text []byte
 	var err error
 	switch {
-	case s.fd >= 0:
-		text, err = readDescriptor(ctx, s.fd, o)
+	case s.fd != nil:
+		text, err = readDescriptor(ctx, *s.fd, o)
 	case s.shell != "":
 		text, err = runForPassphrase(ctx, o, []string{"sh", "-c", s.shell}, passphraseTimeout)
 	case s.File != "" && o.isCredential(s.File):
@@ -185,7 +106,7 @@ func (e sourceError) Unwrap() error { return e.error }
 
 // fails returns err as a sourceError, unless the source gives what it has once.
 func (s passphraseSource) fails(err error) error {
-	if s.fd >= 0 {
+	if s.fd != nil {
 		return err
 	}
 	return sourceError{err}
@@ -203,7 +124,7 @@ func readCredential(path string) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, passphraseLimit+1))
 }
 
-func readDescriptor(ctx context.Context, fd int, o IO) ([]byte, error) {
+func readDescriptor(ctx context.Context, fd int, o Process) ([]byte, error) {
 	in := o.In
 	if fd != 0 {
 		f := os.NewFile(uintptr(fd), "passphrase")
@@ -217,7 +138,7 @@ func readDescriptor(ctx context.Context, fd int, o IO) ([]byte, error) {
 	return []byte(line), err
 }
 
-func runForPassphrase(ctx context.Context, o IO, argv []string, timeout time.Duration) ([]byte, error) {
+func runForPassphrase(ctx context.Context, o Process, argv []string, timeout time.Duration) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
@@ -242,16 +163,5 @@ func runForPassphrase(ctx context.Context, o IO, argv []string, timeout time.Dur
 	return text, readErr
 }
 
-// unlockPassphrase returns the passphrase of an encrypted identity, asking for
-// it where there is somebody to ask.
-func (a *app) unlockPassphrase(ctx context.Context, identity string) ([]byte, error) {
-	pass, err := a.passphrase(ctx, identity)
-	if err != nil || pass != nil {
-		return pass, err
-	}
-	if a.interactive() {
-		return a.askPassphrase(ctx, "Passphrase of "+identity)
-	}
-	return nil, hintf(fault.New(fault.IdentityUnavailable, "the identity %q needs its passphrase", identity),
-		"use --passphrase-file, --passphrase-fd, --passphrase-command or ACE_PASSPHRASE_FILE")
-}
+// usesStdin reports whether the passphrase is read from standard input.
+func (s passphraseSource) usesStdin() bool { return s.fd != nil && *s.fd == 0 }

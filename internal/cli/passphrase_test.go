@@ -16,7 +16,7 @@ import (
 
 // TestNoSecretOnTheCommandLine: every option about a passphrase names a source.
 func TestNoSecretOnTheCommandLine(t *testing.T) {
-	a := &app{io: newStage(t).io("")}
+	a := newInvocation(newStage(t).io(""))
 	found := 0
 	var walk func(c *cobra.Command)
 	walk = func(c *cobra.Command) {
@@ -45,7 +45,7 @@ func TestNoSecretOnTheCommandLine(t *testing.T) {
 func TestPassphraseSources(t *testing.T) {
 	s := newStage(t)
 	file := s.write("pass", "from a file\r\nsecond line\n")
-	none := passphraseSource{fd: -1}
+	none := passphraseSource{}
 	for name, c := range map[string]struct {
 		flags   passphraseSource
 		conf    passphraseSource
@@ -54,25 +54,26 @@ func TestPassphraseSources(t *testing.T) {
 		fails   bool
 	}{
 		"nothing":              {flags: none},
-		"file":                 {flags: passphraseSource{fd: -1, File: file}, want: "from a file"},
-		"standard input":       {flags: passphraseSource{fd: 0}, in: "from stdin\nbody", want: "from stdin"},
-		"command":              {flags: passphraseSource{fd: -1, shell: "printf 'one\\ntwo'"}, want: "one"},
+		"file":                 {flags: passphraseSource{File: file}, want: "from a file"},
+		"standard input":       {flags: passphraseSource{fd: new(0)}, in: "from stdin\nbody", want: "from stdin"},
+		"command":              {flags: passphraseSource{shell: "printf 'one\\ntwo'"}, want: "one"},
 		"environment":          {flags: none, env: "from env", want: "from env"},
-		"option before env":    {flags: passphraseSource{fd: -1, File: file}, env: "from env", want: "from a file"},
+		"option before env":    {flags: passphraseSource{File: file}, env: "from env", want: "from a file"},
 		"configured":           {flags: none, conf: passphraseSource{Source: "command", Command: []string{"echo", "configured"}}, want: "configured"},
 		"env before config":    {flags: none, env: "from env", conf: passphraseSource{Source: "file", File: file}, want: "from env"},
-		"missing file":         {flags: passphraseSource{fd: -1, File: filepath.Join(s.dir, "nowhere")}, fails: true},
-		"failing command":      {flags: passphraseSource{fd: -1, shell: "echo x; exit 1"}, fails: true},
-		"empty line":           {flags: passphraseSource{fd: -1, shell: "echo"}, fails: true},
-		"nothing on stdin":     {flags: passphraseSource{fd: 0}, fails: true},
-		"command over the top": {flags: passphraseSource{fd: -1, shell: "head -c 9999 /dev/zero | tr '\\0' x"}, fails: true},
+		"missing file":         {flags: passphraseSource{File: filepath.Join(s.dir, "nowhere")}, fails: true},
+		"failing command":      {flags: passphraseSource{shell: "echo x; exit 1"}, fails: true},
+		"empty line":           {flags: passphraseSource{shell: "echo"}, fails: true},
+		"nothing on stdin":     {flags: passphraseSource{fd: new(0)}, fails: true},
+		"command over the top": {flags: passphraseSource{shell: "head -c 9999 /dev/zero | tr '\\0' x"}, fails: true},
 	} {
 		o := s.io(c.in)
 		delete(s.env, "ACE_PASSPHRASE")
 		if c.env != "" {
 			s.env["ACE_PASSPHRASE"] = c.env
 		}
-		a := &app{io: o, flags: flags{passphrase: c.flags}, conf: config{Passphrase: c.conf}}
+		a := newInvocation(o)
+		a.Options.Passphrase, a.Config().Passphrase = c.flags, c.conf
 		got, err := a.passphrase(context.Background(), "default")
 		if string(got) != c.want || (err != nil) != c.fails {
 			t.Errorf("%s: %q, %v", name, got, err)

@@ -64,9 +64,9 @@ func (r permitList) text(p *page) {
 		state := "valid"
 		switch {
 		case k.Valid:
-		case k.ExpiresAt <= p.app.io.Now():
+		case k.ExpiresAt <= p.Now():
 			state = "ended"
-		case datedAhead(k.IssuedAt, p.app.io.Now()):
+		case datedAhead(k.IssuedAt, p.Now()):
 			state = "ahead"
 		default:
 			state = "void"
@@ -84,7 +84,7 @@ func runPermitList(ctx context.Context, a *app, listed func(core.Permit) bool) e
 		return err
 	}
 	defer s.Close()
-	permits, err := s.Permits(ctx)
+	permits, err := s.Endpoint().Permits(ctx)
 	if err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func runPermitList(ctx context.Context, a *app, listed func(core.Permit) bool) e
 
 func runPermitRenew(ctx context.Context, a *app, typed string) error {
 	return a.withPeer(ctx, a.open, (*session).other, typed, func(ctx context.Context, s *session, peer string) error {
-		c, err := s.RenewPermit(ctx, peer)
+		c, err := s.Endpoint().RenewPermit(ctx, peer)
 		if errors.Is(err, fault.NotPermitted) && s.blocks(ctx, peer) {
 			return hintf(err, "you have blocked the peer: ace contact unblock lifts that, and ace connect then makes contact again")
 		}

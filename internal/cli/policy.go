@@ -1,21 +1,16 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/BurntSushi/toml"
 
-	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile"
-	"github.com/ace-toolkit/ace/core/store"
-	"github.com/ace-toolkit/ace/keystore"
 )
 
 // policyConfig is the policy in a configuration file: rules of which the first
@@ -27,7 +22,7 @@ type policyConfig struct {
 	// together from two files would be nobody's.
 	Rules []policyRule `toml:"rules"`
 
-	origin string // file and key of the rules
+	origin string `toml:"-"` // file and key of the rules
 }
 
 // policyRule is a rule as it is written: nil is a key that is left out.
@@ -149,20 +144,6 @@ func keysBeside(unknown toml.Key) []string {
 	return configKeys()
 }
 
-// policyOf returns the policy of an identity, with the name of the place it is
-// from.
-func (c *config) policyOf(id *identity) (policy.Policy, string, error) {
-	conf := c.Policy.override(c.Identities[id.name].Policy)
-	if len(conf.Rules) == 0 {
-		return conf.compile(nil), "", nil
-	}
-	known, err := id.settings.vocabulary()
-	if err != nil {
-		return policy.Policy{}, "", err
-	}
-	return conf.compile(known), conf.origin, conf.check(known, known.messageTypes())
-}
-
 // messageTypes returns the types that a message can have: those of core are no
 // messages.
 func (v vocabulary) messageTypes() []string {
@@ -177,120 +158,16 @@ func (v vocabulary) messageTypes() []string {
 	return types
 }
 
-// checkPolicy refuses to go on under rules about somebody whom nobody knows: they
-// would let through what they are there to stop.
-func (s *session) checkPolicy(ctx context.Context) error {
-	p := s.policy.Load()
-	return s.policyError(ctx, s.CheckPolicy(ctx, p.rules), p.origin)
-}
-
-// sessionPolicy is the policy by which a session goes, and where its rules stand, ""
-// without any.
-type sessionPolicy struct {
-	rules  policy.Policy
-	origin string
-}
-
-// warnOfPolicy says that a change of names leaves a policy that cannot be followed:
-// a listener that runs sets aside or holds what its rules are about, and none starts.
-func (s *session) warnOfPolicy(ctx context.Context) {
-	if err := s.checkPolicy(ctx); err != nil {
-		s.app.warn("%v; nothing goes out or comes in until the rule is corrected", err)
+// policyOf returns the policy of an identity, with the name of the place it is
+// from.
+func (c *config) policyOf(name string, own settings) (policy.Policy, string, error) {
+	conf := c.Policy.override(c.Identities[name].Policy)
+	if len(conf.Rules) == 0 {
+		return conf.compile(nil), "", nil
 	}
-}
-
-// warnOfStrayRules warns of the rules for identities that there are not, but for
-// those told of before, and returns the names of all. It is no error: an identity
-// may be yet to come, or be in another home.
-func (a *app) warnOfStrayRules(c *config, told []string) (stray []string) {
-	if len(c.Identities) == 0 {
-		return nil
-	}
-	names, err := keystore.List(a.identitiesDir())
+	known, err := own.vocabulary()
 	if err != nil {
-		return told // whoever opens an identity tells of that
+		return policy.Policy{}, "", err
 	}
-	for _, name := range slices.Sorted(maps.Keys(c.Identities)) {
-		p := c.Identities[name].Policy
-		if len(p.Rules) == 0 || slices.Contains(names, name) {
-			continue
-		}
-		stray = append(stray, name)
-		if !slices.Contains(told, name) {
-			a.warn("%s apply to nobody: there is no identity %q; ace identity list shows the names", p.origin, name)
-		}
-	}
-	return stray
+	return conf.compile(known), conf.origin, conf.check(known, known.messageTypes())
 }
-
-// policyError says where the rule stands that an error is about.
-func (s *session) policyError(ctx context.Context, err error, origin string) error {
-	var denied *policy.Denied
-	var unknown *policy.UnknownPeer
-	switch {
-	case errors.As(err, &denied):
-		return hintf(err, "rule %d in %s is yours to change", denied.Rule, origin)
-	case errors.As(err, &unknown):
-		usage := usagef("%s, rule %d: peer %q: nobody is known here by that name", origin, unknown.Rule, unknown.Name)
-		if strings.Contains(unknown.Name, "@") {
-			return hintf(usage, "ace lookup %s finds out whose it is", unknown.Name)
-		}
-		if near := nearest(unknown.Name, s.petnames(ctx)); near != "" {
-			return hintf(usage, "did you mean %q?", near)
-		}
-		return hintf(usage, "ace contact name PEER NAME gives a name")
-	}
-	return err
-}
-
-// petnames returns names of peers, for a suggestion.
-func (s *session) petnames(ctx context.Context) (names []string) {
-	known, err := store.ReadKnown(ctx, s.id.storePath(), knownNames)
-	if err != nil {
-		return nil // a suggestion is worth no second error
-	}
-	for _, p := range known.Peers {
-		if p[1] != "" {
-			names = append(names, p[1])
-		}
-	}
-	return names
-}
-
-const knownNames = 1000
-
-// Listen is that of the endpoint, unless the policy cannot be followed.
-func (s *session) Listen(ctx context.Context, on func(core.Event)) error {
-	if err := s.checkPolicy(ctx); err != nil {
-		return err
-	}
-	return s.Endpoint.Listen(ctx, on)
-}
-
-// Poll is that of the endpoint, unless the policy cannot be followed.
-func (s *session) Poll(ctx context.Context, seconds int64, on func(core.Event)) error {
-	if err := s.checkPolicy(ctx); err != nil {
-		return err
-	}
-	return s.Endpoint.Poll(ctx, seconds, on)
-}
-
-// Pull is that of the endpoint, unless the policy cannot be followed.
-func (s *session) Pull(ctx context.Context, most int, on func(core.Event)) (core.PullReport, error) {
-	if err := s.checkPolicy(ctx); err != nil {
-		return core.PullReport{}, err
-	}
-	return s.Endpoint.Pull(ctx, most, on)
-}
-
-// reasonOf returns the reason of this host for an error, "" for none.
-func reasonOf(err error) string {
-	var denied *policy.Denied
-	if errors.As(err, &denied) {
-		return reasonDeniedByPolicy
-	}
-	return ""
-}
-
-// reasonDeniedByPolicy is the reason for what the policy neither sends nor shows.
-const reasonDeniedByPolicy = "denied_by_policy"

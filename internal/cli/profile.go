@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newProfileCmd(a *app) *cobra.Command {
@@ -74,21 +75,6 @@ func runProfileList(a *app) error {
 	return a.print(answer)
 }
 
-// vocabulary returns the profiles that the identity knows, with it, or the
-// official ones and nil where it is not clear which identity is meant.
-func (a *app) vocabulary() (*identity, vocabulary, error) {
-	name, err := a.identityName()
-	if err != nil {
-		return nil, official(), nil
-	}
-	id, err := a.openIdentity(name)
-	if err != nil {
-		return nil, nil, err
-	}
-	known, err := id.settings.vocabulary()
-	return id, known, err
-}
-
 // profileAnswer shows one manifest.
 type profileAnswer struct {
 	ID       string           `json:"id"`
@@ -103,11 +89,11 @@ type profileMessage struct {
 }
 
 func (r profileAnswer) text(p *page) {
-	p.row("profile", clean(r.ID, false), r.Digest)
+	p.row("profile", termtext.Line(r.ID), r.Digest)
 	for _, m := range r.Messages {
-		p.row("message", clean(m.Type, false), m.Digest)
-		if p.app.command == "ace profile show" {
-			p.line("%s", cleanJSON(m.Schema))
+		p.row("message", termtext.Line(m.Type), m.Digest)
+		if p.Command == "ace profile show" {
+			p.line("%s", termtext.JSON(m.Schema))
 		}
 	}
 }

@@ -5,12 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 )
-
-// answerLimit bounds an answer typed at a prompt, in bytes.
-const answerLimit = 4096
 
 // ask asks a question on the terminal and returns the answer, or the default
 // for an empty one.
@@ -27,7 +23,7 @@ func (a *app) ask(ctx context.Context, question, byDefault string) (string, erro
 		return "", err
 	}
 	if err != nil {
-		return "", declined("no answer", a.command+" --help lists the options that answer it")
+		return "", declined("no answer", a.Options.Command+" --help lists the options that answer it")
 	}
 	if line = strings.TrimSpace(line); line == "" {
 		return byDefault, nil
@@ -110,46 +106,4 @@ func (a *app) askNewPassphrase(ctx context.Context, what string) ([]byte, error)
 // declined is the error of a question without the answer it needs.
 func declined(what, hint string) error {
 	return hintf(&statusError{exitDeclined, codeDeclined, errors.New(what)}, "%s", hint)
-}
-
-// interruptible reads from somebody who may never answer: the end of ctx ends
-// the waiting. The read itself is left to end with the process.
-func interruptible[T any](ctx context.Context, read func() (T, error)) (T, error) {
-	type result struct {
-		value T
-		err   error
-	}
-	done := make(chan result, 1)
-	go func() {
-		value, err := read()
-		done <- result{value, err}
-	}()
-	select {
-	case r := <-done:
-		return r.value, r.err
-	case <-ctx.Done():
-		var none T
-		return none, context.Cause(ctx)
-	}
-}
-
-// readLine reads up to a line break and no further, so that what follows is
-// left to whoever reads next.
-func readLine(r io.Reader) (string, error) {
-	var line []byte
-	one := make([]byte, 1)
-	for len(line) < answerLimit {
-		n, err := r.Read(one)
-		if n == 1 && one[0] == '\n' {
-			return string(line), nil
-		}
-		line = append(line, one[:n]...)
-		if err == io.EOF && len(line) > 0 {
-			return string(line), nil
-		}
-		if err != nil {
-			return "", err
-		}
-	}
-	return "", fmt.Errorf("answer of more than %d bytes", answerLimit)
 }

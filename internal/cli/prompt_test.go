@@ -13,7 +13,7 @@ func at(t *testing.T, typed string) (a *app, asked *strings.Builder) {
 	o := newStage(t).io(typed)
 	asked = &strings.Builder{}
 	o.Err, o.InTTY, o.ErrTTY = asked, true, true
-	return &app{io: o}, asked
+	return newInvocation(o), asked
 }
 
 func TestConfirm(t *testing.T) {
@@ -69,8 +69,11 @@ func TestSignalEndsAQuestion(t *testing.T) {
 	typed, terminal := io.Pipe()
 	defer terminal.Close() // ends the read
 	for name, ask := range map[string]func(*app, context.Context) error{
-		"question":   func(a *app, ctx context.Context) error { return a.confirm(ctx, "Go?") },
-		"descriptor": func(a *app, ctx context.Context) error { _, err := readDescriptor(ctx, 0, a.io); return err },
+		"question": func(a *app, ctx context.Context) error { return a.confirm(ctx, "Go?") },
+		"descriptor": func(a *app, ctx context.Context) error {
+			_, err := readDescriptor(ctx, 0, Process{In: a.io.In})
+			return err
+		},
 	} {
 		a, _ := at(t, "")
 		a.io.In = typed

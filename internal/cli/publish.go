@@ -7,7 +7,6 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/core/relayapi"
 )
 
 func newPublishCmd(a *app) *cobra.Command {
@@ -46,7 +45,7 @@ func (r publishedAnswer) text(p *page) {
 		p.line("registered at %s (%s)", r.Relay, *r.Registered)
 	}
 	if r.Descriptor {
-		p.line("published the descriptor, valid until %s", formatTime(r.DescriptorExpiresAt, p.app.io.Now(), p.app.flags.time, p.app.flags.utc))
+		p.line("published the descriptor, valid until %s", formatTime(r.DescriptorExpiresAt, p.Now(), p.Style, p.UTC))
 	}
 	if r.Card {
 		p.line("published the card")
@@ -79,7 +78,7 @@ func runPublish(ctx context.Context, a *app, force bool, handle string) error {
 		err = a.refusedClock(ctx, s)
 	}
 	if err != nil && before.Handle != "" && before.Handle != id.settings.Handle {
-		return withHint(err, "a handle is for good: %s cannot be given up once it is claimed", handleAddress(before.Handle, s.relay))
+		return withHint(err, "a handle is for good: %s cannot be given up once it is claimed", handleAddress(before.Handle, s.Relay()))
 	}
 	if err != nil {
 		return err
@@ -102,7 +101,7 @@ func runPublish(ctx context.Context, a *app, force bool, handle string) error {
 func (a *app) refusedClock(ctx context.Context, s *session) error {
 	ctx, cancel := a.deadline(ctx)
 	defer cancel()
-	if err := s.KeyAtRelay(ctx); remoteIs(err, fault.StaleTimestamp) {
+	if err := s.Endpoint().KeyAtRelay(ctx); remoteIs(err, fault.StaleTimestamp) {
 		return err
 	}
 	return nil
@@ -112,7 +111,7 @@ func (a *app) refusedClock(ctx context.Context, s *session) error {
 // handle. They are kept once they have been published.
 func (a *app) adopt(ctx context.Context, id *identity, handle string) (changed bool, err error) {
 	s := &id.settings
-	if s.Relay == "" && a.flags.relay != "" {
+	if s.Relay == "" && a.Options.Relay != "" {
 		if err := a.chooseRelay(ctx, s, id.name); err != nil {
 			return false, err
 		}
@@ -125,23 +124,12 @@ func (a *app) adopt(ctx context.Context, id *identity, handle string) (changed b
 	return true, a.checkHandle(ctx, *s)
 }
 
-// handleTaken reports whether a relay refused a handle because somebody else has
-// it, which is for good.
-func handleTaken(err error) bool {
-	return remoteIs(err, relayapi.HandleTaken)
-}
-
 func (a *app) publish(ctx context.Context, s *session, force bool) (publishedAnswer, error) {
 	return a.publishWith(ctx, s, core.PublishOptions{Force: force})
 }
 
 func (a *app) publishWith(ctx context.Context, s *session, o core.PublishOptions) (publishedAnswer, error) {
-	ctx, cancel := a.deadline(ctx)
-	defer cancel()
-	p, err := s.Publish(ctx, o)
-	if handleTaken(err) {
-		err = hintf(err, "choose another one: ace --as %s publish --handle NAME", s.id.name)
-	}
+	p, err := s.publishNow(ctx, o)
 	return publishedAnswer{
 		ACEID: s.ACEID(), Relay: p.Relay, Registered: orNull(p.Registered), Descriptor: p.Descriptor,
 		Card: p.Card, DescriptorExpiresAt: p.DescriptorExpires, Handle: orNull(p.Handle),

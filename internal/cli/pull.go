@@ -1,15 +1,13 @@
 package cli
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newPullCmd(a *app) *cobra.Command {
@@ -95,70 +93,19 @@ func runPull(ctx context.Context, a *app, most int) error {
 	defer s.Close()
 	ctx, cancel := a.givenDeadline(ctx)
 	defer cancel()
-	p := &pulling{app: a, contacts: []contactAnswer{}}
-	var r core.PullReport
-	beside := s.retryBeside(ctx, func() { r, err = s.Pull(ctx, most, p.on) })
-	if err == nil && p.unopened {
-		err = a.publishIfLost(ctx, s)
+	r, err := s.Pull(ctx, most, a.tellEvent)
+	if err != nil {
+		return err
 	}
-	if err != nil && fault.CodeOf(err).Category() != fault.Transient {
-		return pullEnded(ctx, err)
-	}
-	relayed, failed := s.RetryDue(ctx) // peers' relays answer when ours does not
-	if err = cmp.Or(err, failed); err != nil {
-		return pullEnded(ctx, err)
-	}
-	if r.Stopped != "" {
-		return hintf(fault.New(r.Stopped, "a packet could not be processed here, and waits at the relay"), "ace doctor looks at the store and the keys")
+	contacts := []contactAnswer{}
+	for _, c := range r.Answered {
+		contacts = append(contacts, newContactAnswer(c))
 	}
 	return a.print(pullAnswer{
 		Fetched: r.Fetched, Messages: r.Delivered, Duplicates: r.Duplicates, Receipts: r.Receipts,
-		ContactRequests: r.ContactRequests, Contacts: p.contacts, Dropped: r.Dropped, Rejected: r.Rejected, Quarantined: r.Quarantined, Withheld: p.withheld,
-		ReceiptsGivenUp: r.ReceiptsGivenUp, Relayed: beside + relayed, Held: r.Held, Retrying: r.Retrying,
+		ContactRequests: r.ContactRequests, Contacts: contacts, Dropped: r.Dropped, Rejected: r.Rejected, Quarantined: r.Quarantined, Withheld: r.Withheld,
+		ReceiptsGivenUp: r.ReceiptsGivenUp, Relayed: r.Relayed, Held: r.Held, Retrying: r.Retrying,
 	})
-}
-
-// pulling is what the events of a pull have told.
-type pulling struct {
-	app      *app
-	contacts []contactAnswer
-	withheld int
-	unopened bool // a packet was for a prekey that is not here
-}
-
-func (p *pulling) on(e core.Event) {
-	p.app.tellEvent(e)
-	switch {
-	case e.Contact != nil:
-		p.contacts = append(p.contacts, newContactAnswer(*e.Contact))
-	case e.Withheld != nil:
-		p.withheld++
-	case e.Dropped != nil && e.Dropped.Code == string(fault.UnknownPrekey):
-		p.unopened = true
-	}
-}
-
-// publishIfLost publishes for a store that never has, although peers have a descriptor:
-// the store with its prekey is lost, and no retry opens until they find another
-// (05#admission-recovery).
-func (a *app) publishIfLost(ctx context.Context, s *session) error {
-	status, err := s.Status(ctx, core.StatusOptions{Offline: true})
-	if err != nil || status.DescriptorAt != "" {
-		return err
-	}
-	if _, err := a.publishWith(ctx, s, core.PublishOptions{Unasked: true}); err != nil {
-		return err
-	}
-	a.warn("packets came for a prekey that this store never had: a new one is published, and their senders will try again")
-	return nil
-}
-
-// pullEnded says what became of a pull that --timeout ended.
-func pullEnded(ctx context.Context, err error) error {
-	if errors.Is(context.Cause(ctx), errDeadline) {
-		return hintf(errDeadline, "what was fetched is stored, and the rest waits at the relay: run ace pull again")
-	}
-	return err
 }
 
 // tellEvent tells on standard error, with --verbose, what was received.
@@ -178,6 +125,6 @@ func (a *app) tellEvent(e core.Event) {
 	case e.Withheld != nil:
 		a.say("message %s from %s set aside by the policy", e.Withheld.MessageID, e.Withheld.From)
 	case e.Dropped != nil:
-		a.say("dropped %s from %s: %s", clean(e.Dropped.MessageID, false), clean(e.Dropped.From, false), e.Dropped.Code)
+		a.say("dropped %s from %s: %s", termtext.Line(e.Dropped.MessageID), termtext.Line(e.Dropped.From), e.Dropped.Code)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newQuarantineCmd(a *app) *cobra.Command {
@@ -165,19 +166,19 @@ func (r quarantineDetail) text(p *page) {
 	if r.Kind == kindMessage {
 		p.row("message", *r.MessageID)
 		p.row("from", p.peerFull(*r.From, r.PeerName))
-		p.row("type", clean(*r.Type, false))
+		p.row("type", termtext.Line(*r.Type))
 		if r.Untrusted.ThreadID != nil {
-			p.row("thread", clean(*r.Untrusted.ThreadID, false))
+			p.row("thread", termtext.Line(*r.Untrusted.ThreadID))
 		}
 		p.row("signed", p.time(*r.SentAt))
 		if r.Damaged {
 			p.row("body", damaged)
 			return
 		}
-		p.row("body", string(cleanJSON(r.Untrusted.Body)))
+		p.row("body", string(termtext.JSON(r.Untrusted.Body)))
 		return
 	}
-	p.row("stream", clean(orDash(r.StreamID), false))
+	p.row("stream", termtext.Line(orDash(r.StreamID)))
 	if r.Kind == kindReceipt {
 		p.row("message", orDash(r.MessageID))
 		p.row("from", p.id(orDash(r.From)))
@@ -189,19 +190,19 @@ func (r quarantineDetail) text(p *page) {
 	if r.Untrusted.SentAt != nil {
 		p.row("signed (unverified)", p.time(*r.Untrusted.SentAt))
 	}
-	p.row("packet", string(cleanJSON(r.Packet)))
+	p.row("packet", string(termtext.JSON(r.Packet)))
 }
 
 // quarantined returns all that is in quarantine, by number.
 func (s *session) quarantined(ctx context.Context) (all []quarantineDetail, err error) {
-	packets, err := s.Quarantine(ctx)
+	packets, err := s.Endpoint().Quarantine(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, q := range packets {
 		all = append(all, quarantineDetail{newQuarantineLine(q), q.Packet})
 	}
-	messages, err := s.Withheld(ctx)
+	messages, err := s.Endpoint().Withheld(ctx)
 	for _, m := range messages {
 		line := newWithheldLine(m)
 		line.Untrusted.Body = m.Body.Canonical()
@@ -277,7 +278,7 @@ func runQuarantineRelease(ctx context.Context, a *app, numbers []string) error {
 		if q.Kind != kindMessage {
 			return hintf(fault.New(fault.InvalidArgument, "%d is a packet that was given up: it was never opened", q.Number), "ace packet open tries once more: ace quarantine show %d --jq .packet", q.Number)
 		}
-		m, err := s.Release(ctx, q.Number)
+		m, err := s.Endpoint().Release(ctx, q.Number)
 		if err != nil {
 			return err
 		}
@@ -301,9 +302,9 @@ func runQuarantineDrop(ctx context.Context, a *app, typed string, dry bool) erro
 	if err := a.confirm(ctx, "Remove the "+q.Kind+" "+typed+"? There is no other copy."); err != nil {
 		return err
 	}
-	drop := s.DropQuarantined
+	drop := s.Endpoint().DropQuarantined
 	if q.Kind == kindMessage {
-		drop = s.DropWithheld
+		drop = s.Endpoint().DropWithheld
 	}
 	if err := drop(ctx, q.Number); err != nil {
 		return err

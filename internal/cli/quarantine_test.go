@@ -26,7 +26,8 @@ func (s *stage) quarantine(name string, packets ...string) {
 // inStore changes the store of an identity behind the program's back.
 func (s *stage) inStore(name string, change func(*store.Tx) error) {
 	s.t.Helper()
-	app := &app{io: s.io(""), flags: flags{as: name}}
+	app := newInvocation(s.io(""))
+	app.Options.Identity = name
 	id, err := app.identity()
 	if err != nil {
 		s.t.Fatal(err)

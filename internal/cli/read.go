@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newReadCmd(a *app) *cobra.Command {
@@ -35,14 +36,14 @@ type readOptions struct {
 func (r messageAnswer) text(p *page) {
 	p.row("message", r.MessageID)
 	p.row("from", p.peerFull(r.From, r.PeerName))
-	p.row("type", clean(r.Type, false))
+	p.row("type", termtext.Line(r.Type))
 	if id := r.Untrusted.ThreadID; id != nil {
-		p.row("thread", clean(*id, false))
+		p.row("thread", termtext.Line(*id))
 	}
 	p.row("signed", p.time(r.SentAt))
 	p.row("received", p.time(r.ReceivedAt))
 	p.line("")
-	for line := range strings.Lines(clean(r.preview(), true)) {
+	for line := range strings.Lines(termtext.Text(r.preview())) {
 		p.line("  %s", strings.TrimSuffix(line, "\n")) // no line of the body can pass for one of ours
 	}
 }
@@ -50,7 +51,7 @@ func (r messageAnswer) text(p *page) {
 // rawBody prints the body of a message alone.
 type rawBody struct{ messageAnswer }
 
-func (r rawBody) text(p *page) { p.line("%s", cleanJSON(r.Untrusted.Body)) }
+func (r rawBody) text(p *page) { p.line("%s", termtext.JSON(r.Untrusted.Body)) }
 
 func runRead(ctx context.Context, a *app, ids []string, o readOptions) error {
 	s, err := a.openStore(ctx)
@@ -65,7 +66,7 @@ func runRead(ctx context.Context, a *app, ids []string, o readOptions) error {
 		}
 	}
 	return a.forEach(ctx, ids, func(id string) error {
-		m, err := s.Message(ctx, id, from)
+		m, err := s.Endpoint().Message(ctx, id, from)
 		if err != nil {
 			return withHint(err, "ace inbox list shows the messages; --from PEER names a sender")
 		}
@@ -76,6 +77,6 @@ func runRead(ctx context.Context, a *app, ids []string, o readOptions) error {
 		if err := a.print(answer); err != nil || !o.markRead {
 			return err
 		}
-		return s.markRead(ctx, []core.Message{m})
+		return a.markRead(ctx, s, []core.Message{m})
 	})
 }

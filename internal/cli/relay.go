@@ -173,7 +173,7 @@ func (a *app) serve(ctx context.Context, server *relaysvc.Server, ln net.Listene
 	if reload.started.Exposed() {
 		a.warn("others reach %s over plain HTTP: set --tls-cert and --tls-key, or --trusted-proxy when a proxy does TLS", reload.started.Listen)
 	}
-	manager := a.systemd()
+	manager := Connect(a.Options.Process.takeEnv)
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
@@ -192,7 +192,7 @@ func (a *app) serve(ctx context.Context, server *relaysvc.Server, ln net.Listene
 // relayListener opens the listeners of a relay, or takes those that the service
 // manager opened, and gives the one for operations to the server.
 func (a *app) relayListener(server *relaysvc.Server, l *relayconf.Loaded) (net.Listener, error) {
-	ln, ops, err := a.inheritedListeners()
+	ln, ops, err := inheritedListeners(a.Options.Process.takeEnv)
 	if err != nil {
 		return nil, err
 	}
@@ -239,3 +239,6 @@ func (a *app) relayLogLevel(l *relayconf.Loaded, dev bool) *slog.LevelVar {
 	}
 	return level
 }
+
+// readyLimit is the maximum size of a relay's ready line in bytes.
+const readyLimit = 64 << 10

@@ -56,7 +56,7 @@ func TestStatusOfAStoreThatFails(t *testing.T) {
 
 // TestOneOfEach prints what there is one of.
 func TestOneOfEach(t *testing.T) {
-	a := &app{io: newStage(t).io("")}
+	a := newInvocation(newStage(t).io(""))
 	one := relayadmin.Report{Entries: 1, Bytes: 1, Problems: []string{"it"}}
 	for _, r := range []result{
 		relayBackup{Report: one, Size: 1}, storeReport(one),

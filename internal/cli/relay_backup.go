@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/relaysvc/relayadmin"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
@@ -37,7 +38,7 @@ func (r storeReport) text(p *page) {
 	p.row("queued", packets(r.Entries, r.Bytes))
 	p.row("quarantined", p.number(r.Quarantined))
 	for _, problem := range r.Problems {
-		p.row("problem", clean(problem, false))
+		p.row("problem", termtext.Line(problem))
 	}
 }
 
@@ -87,7 +88,7 @@ func runRelayBackup(ctx context.Context, a *app, t *adminTarget, path string) (b
 	if err := t.needStore(); err != nil {
 		return b, err
 	}
-	now := a.io.Now()
+	now := a.Now()
 	if relaydb.ReadOnly(t.db()) {
 		made, err := relaydb.BackupFile(ctx, t.db(), path, now)
 		if err == nil {
@@ -181,7 +182,7 @@ func runRelayVerify(ctx context.Context, a *app, t *adminTarget, args []string) 
 }
 
 func (a *app) verifyFile(ctx context.Context, path string) (relayadmin.Report, error) {
-	r, err := relaydb.VerifyFile(ctx, path, a.io.Now())
+	r, err := relaydb.VerifyFile(ctx, path, a.Now())
 	if err == nil {
 		a.warnUnguarded(r)
 	}
@@ -234,7 +235,7 @@ func runRelayRestore(ctx context.Context, a *app, t *adminTarget, backup string,
 	if err != nil {
 		return r, usagef("%v", err)
 	}
-	now := a.io.Now()
+	now := a.Now()
 	if r, err = relaydb.Restore(ctx, path, t.db(), force, now); err != nil {
 		return r, hintForce(err, force)
 	}
@@ -256,7 +257,7 @@ func planRelayRestore(ctx context.Context, a *app, t *adminTarget, backup string
 	if err != nil {
 		return err
 	}
-	if err := storeHeld(t.data, a.io.Now()); err != nil {
+	if err := storeHeld(t.data, a.Now()); err != nil {
 		return err
 	}
 	_, missing := os.Stat(t.db())

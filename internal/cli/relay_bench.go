@@ -12,6 +12,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/relaysvc/loadgen"
 )
 
@@ -128,7 +129,7 @@ func (o *relayBench) run(ctx context.Context, do func(ctx context.Context, own b
 		o.url, o.pid = r.URL, r.PID
 	}
 	l, err := loadgen.Open(ctx, loadgen.Config{
-		URL: o.url, Senders: o.clients, Recipients: o.recipients, Size: o.size, Clock: o.app.io.Now,
+		URL: o.url, Senders: o.clients, Recipients: o.recipients, Size: o.size, Clock: o.app.Now,
 	})
 	if err != nil {
 		return asUsage(err)
@@ -149,7 +150,7 @@ func (o *relayBench) run(ctx context.Context, do func(ctx context.Context, own b
 // checkURL refuses a relay that others may be using, unless the caller says
 // that it is theirs.
 func (o *relayBench) checkURL() error {
-	if o.app.flags.relay != "" {
+	if o.app.Options.Relay != "" {
 		return hintf(usagef("--relay is not the relay to load"), "--url URL is; without it, the command runs one of its own")
 	}
 	if o.url == "" {
@@ -199,7 +200,7 @@ func showErrors(failures []loadgen.ErrorCount) string {
 	}
 	var all []string
 	for _, e := range failures {
-		all = append(all, fmt.Sprintf("%d × %s", e.Count, clean(e.Code, false)))
+		all = append(all, fmt.Sprintf("%d × %s", e.Count, termtext.Line(e.Code)))
 	}
 	return strings.Join(all, ", ")
 }

@@ -103,8 +103,8 @@ func relayProblems(problems []relayconf.Problem) error {
 // relayConfig returns the configuration of the relay itself.
 func (a *app) relayConfig(l *relayconf.Loaded) relaysvc.Config {
 	c := l.Config()
-	c.Clock, c.Elapsed = a.io.Now, relaysvc.Stopwatch() // the first is set by people, and by mistake
-	c.TLSKeyGuarded = a.io.isCredential(c.TLSKey)
+	c.Clock, c.Elapsed = a.Now, relaysvc.Stopwatch() // the first is set by people, and by mistake
+	c.TLSKeyGuarded = a.Options.Process.isCredential(c.TLSKey)
 	return c
 }
 

@@ -202,7 +202,7 @@ func (d *devRun) untilHangup(ctx context.Context) (context.Context, context.Canc
 func (d *devRun) listen() (err error) {
 	if d.ln, err = net.Listen("tcp", d.loaded.Listen); err != nil {
 		// A relay that has the store as well is the whole reason.
-		return cmp.Or(storeHeld(d.ready.Data, d.io.Now()), usagef("--listen: %v", err))
+		return cmp.Or(storeHeld(d.ready.Data, d.Now()), usagef("--listen: %v", err))
 	}
 	d.ready.URL, err = d.url()
 	if err == nil && d.config.TLSCert != "" && !strings.HasPrefix(d.ready.URL, "https://") {
@@ -336,7 +336,7 @@ func (d *devRun) use(ctx context.Context, server *relaysvc.Server) error {
 		dir := filepath.Join(d.ready.Data, "echo")
 		os.RemoveAll(dir) // what a relay left here that was killed
 		defer os.RemoveAll(dir)
-		agent, err := echo.Start(ctx, echo.Config{Relay: d.ready.URL, Dir: dir, Clock: d.io.Now})
+		agent, err := echo.Start(ctx, echo.Config{Relay: d.ready.URL, Dir: dir, Clock: d.Now})
 		if err != nil {
 			return err
 		}

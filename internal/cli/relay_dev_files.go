@@ -10,6 +10,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/ownerfile"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 const (
@@ -21,7 +22,6 @@ const (
 	// to see whether a relay holds it: one that is just starting has not
 	// locked it yet.
 	devLockAge = 10 * time.Second
-	readyLimit = 64 << 10 // bytes of a ready line
 )
 
 // checkReadyFile refuses to replace, and to remove at the end, what is anything
@@ -58,7 +58,7 @@ func (d *devRun) writeReadyFile() (remove func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	text = append(cleanJSON(text), '\n')
+	text = append(termtext.JSON(text), '\n')
 	path := d.o.readyFile
 	if err := ownerfile.Write(path, text); err != nil {
 		return nil, err

@@ -165,7 +165,7 @@ func TestDevURL(t *testing.T) {
 // Only a relay of a living process that answers at its URL counts.
 func TestFindDevRelay(t *testing.T) {
 	s := newStage(t)
-	a := &app{io: s.io("")}
+	a := newInvocation(s.io(""))
 	var ready relayReady
 	must(t, json.Unmarshal([]byte(s.relay()), &ready))
 	find := func(want string) {
@@ -230,7 +230,7 @@ func TestNameEcho(t *testing.T) {
 		}
 	}
 
-	a := &app{io: s.io("")}
+	a := newInvocation(s.io(""))
 	next := devRelay{URL: ready.URL, PID: ready.PID, Echo: friend}
 	withdraw, err := a.announceDevRelay(next) // as the next relay would
 	must(t, err)
@@ -258,7 +258,7 @@ func TestCommandStatus(t *testing.T) {
 	} {
 		c := exec.Command("sh", "-c", script)
 		err := c.Run()
-		if got := (&app{io: newStage(t).io("")}).finish(context.Background(), commandStatus(c.ProcessState, err)); got != want {
+		if got := newInvocation(newStage(t).io("")).finish(context.Background(), commandStatus(c.ProcessState, err)); got != want {
 			t.Errorf("%s: %d, want %d", script, got, want)
 		}
 	}
@@ -267,7 +267,7 @@ func TestCommandStatus(t *testing.T) {
 func TestActivityLine(t *testing.T) {
 	var stderr bytes.Buffer
 	s := newStage(t)
-	d := &devRun{app: &app{io: s.io("")}}
+	d := &devRun{app: newInvocation(s.io(""))}
 	d.io.Err = &stderr
 	busy := relaysvc.Activity{Sends: 12, Streams: 1, Agents: 4, Queued: 2}
 	d.drawActivity(busy)

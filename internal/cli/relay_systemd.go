@@ -18,22 +18,15 @@ type systemd struct {
 	watchdog time.Duration // between two signs of life at most, 0 for none
 }
 
-// systemd reads what the service manager asks for. Child processes are not
+// Connect reads what the service manager asks for. Child processes are not
 // asked the same.
-func (a *app) systemd() systemd {
-	s := systemd{socket: a.takeEnv("NOTIFY_SOCKET")}
-	every, pid := a.takeEnv("WATCHDOG_USEC"), a.takeEnv("WATCHDOG_PID")
+func Connect(takeEnv func(string) string) systemd {
+	s := systemd{socket: takeEnv("NOTIFY_SOCKET")}
+	every, pid := takeEnv("WATCHDOG_USEC"), takeEnv("WATCHDOG_PID")
 	if n, err := strconv.ParseInt(every, 10, 64); err == nil && n > 0 && (pid == "" || pid == strconv.Itoa(os.Getpid())) {
 		s.watchdog = time.Duration(n) * time.Microsecond
 	}
 	return s
-}
-
-// takeEnv returns a variable of the environment and removes it.
-func (a *app) takeEnv(name string) string {
-	value := a.io.env(name)
-	a.io.Unsetenv(name)
-	return value
 }
 
 // tellPatience is how long the service manager may take to read what it was told
@@ -97,8 +90,8 @@ const (
 // inheritedListeners returns the sockets that the service manager opened for
 // this process: the main one and, by the name ops, that for operations. Both
 // are nil when there is none.
-func (a *app) inheritedListeners() (ln, ops net.Listener, err error) {
-	pid, count, names := a.takeEnv("LISTEN_PID"), a.takeEnv("LISTEN_FDS"), a.takeEnv("LISTEN_FDNAMES")
+func inheritedListeners(takeEnv func(string) string) (ln, ops net.Listener, err error) {
+	pid, count, names := takeEnv("LISTEN_PID"), takeEnv("LISTEN_FDS"), takeEnv("LISTEN_FDNAMES")
 	n, err := strconv.Atoi(count)
 	if pid != strconv.Itoa(os.Getpid()) || err != nil {
 		return nil, nil, nil

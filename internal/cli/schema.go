@@ -12,7 +12,7 @@ import (
 func (a *app) printSchema(answers []any) error {
 	schema := schemaOf(answers)
 	schema["$schema"] = "https://json-schema.org/draft/2020-12/schema"
-	schema["title"] = a.command
+	schema["title"] = a.Options.Command
 	text, err := json.MarshalIndent(schema, "", "  ")
 	if err != nil {
 		return err
@@ -88,7 +88,7 @@ func membersOf(t reflect.Type) []member {
 			continue
 		}
 		name, rest, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if name != "" {
+		if name != "" && name != "-" {
 			all = append(all, member{name, f.Type, rest == "omitempty"})
 		}
 	}
@@ -119,7 +119,7 @@ func (a *app) checkFields(answers []any) error {
 		if slices.Contains(names, f) {
 			continue
 		}
-		err := usagef("--fields: %s answers with no member %q", a.command, f)
+		err := usagef("--fields: %s answers with no member %q", a.Options.Command, f)
 		if near := nearest(f, names); near != "" {
 			return hintf(err, "did you mean %s?", near)
 		}

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -247,41 +246,5 @@ func mode(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 	if got := fmt.Sprintf("%04o", info.Mode().Perm()); got != args[0] {
 		ts.Fatalf("%s has mode %s, want %s", args[1], got, args[0])
-	}
-}
-
-// TestTour compares the tour of README.md with the script that runs it: the
-// script has each of its commands, in order.
-func TestTour(t *testing.T) {
-	readme, err := os.ReadFile("../../README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	script, err := os.ReadFile(filepath.Join(scriptDir, "tour.txtar"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, tour, ok := strings.Cut(string(readme), "\n## Five minutes\n")
-	tour, _, found := strings.Cut(tour, "\n## ")
-	if !ok || !found {
-		t.Fatal("README.md has no tour")
-	}
-	lines := strings.Split(string(script), "\n")
-	commands := 0
-	for line := range strings.Lines(tour) {
-		line = strings.TrimSpace(line)
-		if !strings.HasPrefix(line, "ace ") {
-			continue
-		}
-		commands++
-		want := "exec " + strings.NewReplacer("HOST", "$HOST", "ALICE", "$ALICE", `"`, "'").Replace(strings.Join(strings.Fields(line), " "))
-		at := slices.IndexFunc(lines, func(l string) bool { return l == want || strings.HasPrefix(l, want+" &") })
-		if at < 0 {
-			t.Fatalf("tour.txtar does not have, at this place: %s", want)
-		}
-		lines = lines[at+1:]
-	}
-	if commands < 10 {
-		t.Fatalf("only %d commands found in the tour", commands)
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 // warnOfAmounts warns of an amount or a price that is no decimal string
 // (commerce#messages). No receiver refuses one for that, so the message goes on.
-func (a *app) warnOfAmounts(messageType string, body wire.Value) {
+func (a *App) warnOfAmounts(messageType string, body wire.Value) {
 	if !isCommerce(messageType) {
 		return
 	}

@@ -14,15 +14,12 @@ import (
 // takes it, so that where nobody can be asked a warning has to do: a script goes on
 // as it does with any other message.
 func (s *session) confirmExpired(ctx context.Context, m core.OutMessage) error {
+	defer s.hold()()
 	late, err := s.expired(ctx, m)
-	switch {
-	case err != nil || late == "":
+	if err != nil || late == "" {
 		return err
-	case !s.app.interactive() || s.app.flags.yes:
-		s.app.warn("%s", late)
-		return nil
 	}
-	return s.app.confirm(ctx, late+". Send it all the same?")
+	return s.app.confirmUnusual(ctx, Question{late, "Send it all the same?"})
 }
 
 // expired says what has expired of a message, or of the one that it answers: at its
@@ -35,7 +32,7 @@ func (s *session) expired(ctx context.Context, m core.OutMessage) (string, error
 	if m.Type != commerce.Offer && m.Type != commerce.Accept {
 		return "", nil
 	}
-	t, _, err := s.Thread(ctx, m.To, m.ThreadID)
+	t, _, err := s.Endpoint().Thread(ctx, m.To, m.ThreadID)
 	if errors.Is(err, fault.InvalidArgument) {
 		return "", nil // the rule says what is wrong
 	}

@@ -54,7 +54,7 @@ func TestSetBody(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			body, err := (&app{}).setBody(m.Messages[0].Schema, tt.set, nil)
+			body, err := (newInvocation(IO{})).setBody(m.Messages[0].Schema, tt.set, nil)
 			if tt.want == "" {
 				if !errors.Is(err, fault.InvalidArgument) || exitOf(err) != exitUsage {
 					t.Errorf("%s: %v", body.Canonical(), err)

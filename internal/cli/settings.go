@@ -2,10 +2,8 @@ package cli
 
 import (
 	"bytes"
-	"errors"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/BurntSushi/toml"
 
@@ -82,44 +80,6 @@ func handleAddress(handle, relay string) string {
 	}
 	_, host, _ := strings.Cut(relay, "://")
 	return descriptor.HandleAddress{Name: handle, Host: host}.String()
-}
-
-// settingsPatience is how long a change waits for another process that is
-// changing the same identity.
-const settingsPatience = 5 * time.Second
-
-// changeSettings changes the settings of an identity as they are on disk now,
-// under the lock of the identity: two commands at once lose nothing of each other.
-// An error of change leaves them as they are. Codes: lock_busy, storage_failed.
-func (a *app) changeSettings(id *identity, change func(*settings) error) (err error) {
-	lock, err := a.lockIdentity(id)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, lock.Release()) }()
-	s, err := readSettings(id.store.Dir())
-	if err != nil {
-		return err
-	}
-	if err := change(&s); err != nil {
-		return err
-	}
-	if err := s.write(id.store.Dir()); err != nil {
-		return err
-	}
-	id.settings = s
-	return nil
-}
-
-// lockIdentity takes the lock of an identity, waiting for a while for whoever has
-// it: changes are short.
-func (a *app) lockIdentity(id *identity) (*ownerfile.Lock, error) {
-	for until := time.Now().Add(settingsPatience); ; time.Sleep(20 * time.Millisecond) {
-		lock, err := id.store.Lock(a.command, a.io.Now())
-		if !errors.Is(err, fault.LockBusy) || time.Now().After(until) {
-			return lock, err
-		}
-	}
 }
 
 // write is for settings that nobody else can see yet; see changeSettings.

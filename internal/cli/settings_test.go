@@ -16,7 +16,7 @@ func TestSettingsChangedAtOnce(t *testing.T) {
 	var wait sync.WaitGroup
 	for n := range each {
 		wait.Go(func() {
-			a := &app{io: s.io("")}
+			a := newInvocation(s.io(""))
 			id, err := a.openIdentity("alice")
 			if err == nil {
 				err = a.changeSettings(id, func(s *settings) error {
@@ -30,7 +30,7 @@ func TestSettingsChangedAtOnce(t *testing.T) {
 		})
 	}
 	wait.Wait()
-	a := &app{io: s.io("")}
+	a := newInvocation(s.io(""))
 	id, err := a.openIdentity("alice")
 	if err != nil || len(id.settings.Tags) != each {
 		t.Errorf("%d of %d changes are kept: %v", len(id.settings.Tags), each, err)

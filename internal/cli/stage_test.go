@@ -77,7 +77,7 @@ func (s *stage) must(args ...string) string {
 func (s *stage) relay(options ...string) string {
 	s.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	first := &firstLine{line: make(chan string, 1)}
+	first := make(firstWrite, 1)
 	stderr := &lockedBuffer{} // the activity line and what is said are two goroutines'
 	ended := make(chan int, 1)
 	o := s.io("")
@@ -91,7 +91,7 @@ func (s *stage) relay(options ...string) string {
 		<-ended
 	})
 	select {
-	case line := <-first.line:
+	case line := <-first:
 		return line
 	case <-ended:
 		s.t.Fatalf("the relay did not start: %s", stderr.String())
@@ -104,7 +104,7 @@ func (s *stage) relay(options ...string) string {
 // leaves returns the answers of every command of the tree, by path.
 func leaves(t *testing.T) map[string][]any {
 	t.Helper()
-	a := &app{io: newStage(t).io("")}
+	a := newInvocation(newStage(t).io(""))
 	a.root(nil)
 	all := map[string][]any{}
 	for c, answers := range a.answers {
@@ -114,4 +114,15 @@ func leaves(t *testing.T) map[string][]any {
 		t.Fatalf("only %d commands found: %v", len(all), slices.Sorted(maps.Keys(all)))
 	}
 	return all
+}
+
+// firstWrite is an output that passes on the first line and drops the others.
+type firstWrite chan string
+
+func (first firstWrite) Write(line []byte) (int, error) {
+	select {
+	case first <- strings.TrimSpace(string(line)):
+	default:
+	}
+	return len(line), nil
 }

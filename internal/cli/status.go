@@ -3,11 +3,11 @@ package cli
 import (
 	"context"
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newStatusCmd(a *app) *cobra.Command {
@@ -76,7 +76,7 @@ func (r statusAnswer) text(p *page) {
 		p.row("in quarantine", fmt.Sprint(r.Quarantined))
 	}
 	for _, w := range r.Warnings {
-		p.row("warning", clean(w, false))
+		p.row("warning", termtext.Line(w))
 	}
 }
 
@@ -88,14 +88,14 @@ func runStatus(ctx context.Context, a *app, offline bool) error {
 	defer s.Close()
 	asking, cancel := a.deadline(ctx) // what is told from this machine waits for nobody
 	defer cancel()
-	offline = offline || s.relay == ""
-	st, err := s.Status(asking, core.StatusOptions{Offline: offline})
+	offline = offline || s.Relay() == ""
+	st, err := s.Endpoint().Status(asking, core.StatusOptions{Offline: offline})
 	if err != nil {
 		return err
 	}
 	answer := statusAnswer{
-		Name: s.id.name, ACEID: st.ACEID, KELSeq: st.KELSeq, KeyExpiresAt: timeOrNull(st.UsableUntil), Relay: orNull(st.Relay),
-		DescriptorExpiresAt: timeOrNull(st.DescriptorExpires), Handle: orNull(handleAddress(s.id.settings.Handle, s.relay)), Contact: st.Contact, Dev: s.id.settings.Dev,
+		Name: s.Identity().name, ACEID: st.ACEID, KELSeq: st.KELSeq, KeyExpiresAt: timeOrNull(st.UsableUntil), Relay: orNull(st.Relay),
+		DescriptorExpiresAt: timeOrNull(st.DescriptorExpires), Handle: orNull(handleAddress(s.Identity().settings.Handle, s.Relay())), Contact: st.Contact, Dev: s.Identity().settings.Dev,
 		Unread: st.Unhandled, OutboxPending: st.OutboxPending, ContactRequests: st.Requests, ApprovalsPending: st.Held, Quarantined: st.Quarantined,
 		Warnings: append(append([]string{}, st.Warnings...), s.warnings(ctx)...),
 	}
@@ -106,27 +106,4 @@ func runStatus(ctx context.Context, a *app, offline bool) error {
 		answer.Registered = &st.Registered
 	}
 	return a.print(answer)
-}
-
-// warnings tells what is missing or wrong with the settings, the policy and the
-// files of an identity. A next root that lies on the same machine is stolen together with
-// the root it is to recover from (01#rotation-and-recovery).
-func (s *session) warnings(ctx context.Context) (all []string) {
-	if err := s.checkPolicy(ctx); err != nil {
-		all = append(all, fmt.Sprintf("%v; nothing goes out or comes in until the rule is corrected", err))
-	}
-	if s.relay == "" {
-		all = append(all, fmt.Sprintf("there is no relay yet: set one with ace --as %s publish --relay URL", s.id.name))
-	}
-	if at, pending, err := s.id.store.Restored(); err != nil || pending {
-		all = append(all, fmt.Sprintf("restored from a backup of %s and not yet settled with its relay: ace --as %s publish", utc(at), s.id.name))
-	}
-	path := s.id.settings.NextRoot
-	if path == "" || s.id.settings.Dev {
-		return all
-	}
-	if _, err := os.Stat(path); err == nil {
-		all = append(all, fmt.Sprintf("the next root is still on this machine: move %s to a safe place", path))
-	}
-	return all
 }

@@ -47,7 +47,7 @@ func (s *several) tell(target string, err error) error {
 		s.worst = status
 	}
 	if s.flags.json {
-		return s.printJSON(targetError{target, newReport(err, s.command)})
+		return s.printJSON(targetError{target, newReport(err, s.Options.Command)})
 	}
 	s.printError(withHint(err, "this was about %s", target))
 	return nil

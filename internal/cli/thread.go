@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newThreadCmd(a *app) *cobra.Command {
@@ -155,7 +156,7 @@ type threadList []threadAnswer
 func (r threadList) text(p *page) {
 	p.head("THREAD", "WITH", "YOU", "STATE", "NEXT", "CHANGED")
 	for _, t := range r {
-		p.row(clean(t.Untrusted.ThreadID, false), p.peer(t.Peer, t.PeerName), t.Role, t.State, t.turn(p), p.time(t.UpdatedAt))
+		p.row(termtext.Line(t.Untrusted.ThreadID), p.peer(t.Peer, t.PeerName), t.Role, t.State, t.turn(p), p.time(t.UpdatedAt))
 	}
 }
 
@@ -171,7 +172,7 @@ func runThreadList(ctx context.Context, a *app, args []string, failEmpty bool) e
 			return err
 		}
 	}
-	threads, err := s.Threads(ctx, peer)
+	threads, err := s.Endpoint().Threads(ctx, peer)
 	if err != nil {
 		return err
 	}
@@ -199,7 +200,7 @@ type threadEntry struct {
 }
 
 func (r threadDetail) text(p *page) {
-	p.row("thread", clean(r.Untrusted.ThreadID, false))
+	p.row("thread", termtext.Line(r.Untrusted.ThreadID))
 	p.row("with", p.peerFull(r.Peer, r.PeerName))
 	p.row("you", r.Role)
 	p.row("state", r.State)
@@ -218,7 +219,7 @@ func runThreadShow(ctx context.Context, a *app, threadID, peer string) error {
 	if peer, err = s.threadPeer(ctx, threadID, peer); err != nil {
 		return err
 	}
-	t, history, err := s.Thread(ctx, peer, threadID)
+	t, history, err := s.Endpoint().Thread(ctx, peer, threadID)
 	if err != nil {
 		return err
 	}
@@ -238,7 +239,7 @@ func (s *session) threadPeer(ctx context.Context, threadID, given string) (strin
 	if given != "" {
 		return s.peer(ctx, given)
 	}
-	peers, err := s.ThreadPeers(ctx, threadID)
+	peers, err := s.Endpoint().ThreadPeers(ctx, threadID)
 	switch {
 	case err != nil:
 		return "", err

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -54,6 +55,8 @@ func TestThreadsOfOthersMaking(t *testing.T) {
 // too late; nobody else is stopped by it.
 func TestExpiredIsConfirmed(t *testing.T) {
 	late := core.OutMessage{Type: commerce.Offer, Body: wire.NewObject(wire.M("expiresAt", wire.NewInt(1)))}
+	home := filepath.Join(t.TempDir(), "home")
+	newStage(t).must("init", "--yes", "--home", home)
 	const says = "the offer states that it expired at 1970-01-01T00:00:01Z"
 	for _, c := range []struct {
 		typed        string
@@ -68,8 +71,12 @@ func TestExpiredIsConfirmed(t *testing.T) {
 	} {
 		a, asked := at(t, c.typed)
 		a.flags.yes, a.flags.noInput = c.yes, c.noInput
-		s := &session{app: a, now: a.io.Now}
-		if got := exitOf(s.confirmExpired(t.Context(), late)); got != c.want || !strings.HasSuffix(asked.String(), c.shown) {
+		a.Options.Home = home
+		s, err := a.openStore(t.Context())
+		must(t, err)
+		err = s.confirmExpired(t.Context(), late)
+		s.Close()
+		if got := exitOf(err); got != c.want || !strings.HasSuffix(asked.String(), c.shown) {
 			t.Errorf("%+v: status %d, shown %q", c, got, asked)
 		}
 	}

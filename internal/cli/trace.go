@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/relayclient"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 // traceToError is --trace without a file.
@@ -79,14 +80,15 @@ func (a *app) openTrace() error {
 		t.w, t.file = f, f
 	}
 	a.tracer = t
-	t.write(traceStep{Trace: "begin", At: a.io.Now(), PID: os.Getpid(), Command: a.command})
+	a.Options.OnRequest = a.traceRequests()
+	t.write(traceStep{Trace: "begin", At: a.Now(), PID: os.Getpid(), Command: a.Options.Command})
 	return nil
 }
 
 // traceOpened notes that an identity was opened.
 func (a *app) traceOpened(id *identity, relay string) {
 	if a.tracer != nil {
-		a.tracer.write(traceStep{Trace: "open", At: a.io.Now(), PID: os.Getpid(), Command: a.command, Identity: id.name, Relay: relay})
+		a.tracer.write(traceStep{Trace: "open", At: a.Now(), PID: os.Getpid(), Command: a.Options.Command, Identity: id.name, Relay: relay})
 	}
 }
 
@@ -98,7 +100,7 @@ func (a *app) traceRequests() func(relayclient.Exchange) {
 	}
 	return func(e relayclient.Exchange) {
 		line := traceRequest{
-			Trace: "request", At: a.io.Now(), PID: os.Getpid(), Method: e.Method, Relay: e.Relay, Path: e.Path, Action: e.Action,
+			Trace: "request", At: a.Now(), PID: os.Getpid(), Method: e.Method, Relay: e.Relay, Path: e.Path, Action: e.Action,
 			SentBytes: e.Sent, Kept: e.Kept, Status: e.Status, Took: e.Took.Milliseconds(),
 		}
 		if e.Err != nil {
@@ -118,7 +120,7 @@ func (a *app) endTrace(err error, status int) {
 	if t == nil {
 		return
 	}
-	t.write(traceEnd{Trace: "end", At: a.io.Now(), PID: os.Getpid(), Exit: status, Code: string(fault.CodeOf(err)), Took: time.Since(t.began).Milliseconds()})
+	t.write(traceEnd{Trace: "end", At: a.Now(), PID: os.Getpid(), Exit: status, Code: string(fault.CodeOf(err)), Took: time.Since(t.began).Milliseconds()})
 	if t.file != nil {
 		t.file.Close() // each line was written already
 	}
@@ -133,5 +135,5 @@ func (t *tracer) write(line any) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	fmt.Fprintf(t.w, "%s\n", cleanJSON(data))
+	fmt.Fprintf(t.w, "%s\n", termtext.JSON(data))
 }

@@ -72,6 +72,6 @@ func (a *app) unregister(ctx context.Context, id *identity) (unpublishedAnswer, 
 	defer s.Close()
 	ctx, cancel := a.deadline(ctx)
 	defer cancel()
-	was, err := s.Unregister(ctx)
-	return unpublishedAnswer{s.ACEID(), s.relay, was}, err
+	was, err := s.Endpoint().Unregister(ctx)
+	return unpublishedAnswer{s.ACEID(), s.Relay(), was}, err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newPacketCmd(a *app) *cobra.Command {
@@ -101,10 +102,10 @@ func runPacketVerify(a *app, file, sender string) error {
 		if err != nil {
 			return err
 		}
-		if err := p.VerifySignature(log, a.io.Now()); err != nil {
+		if err := p.VerifySignature(log, a.Now()); err != nil {
 			return err
 		}
-		if err := p.CheckWindow(a.io.Now()); err != nil {
+		if err := p.CheckWindow(a.Now()); err != nil {
 			return err
 		}
 		r.Signature = signatureVerified
@@ -143,7 +144,7 @@ func runKELVerify(a *app, file string) error {
 	if err != nil {
 		return err
 	}
-	return a.print(describeLog(log, a.io.Now()))
+	return a.print(describeLog(log, a.Now()))
 }
 
 func describeLog(log *kel.State, now int64) kelAnswer {
@@ -171,7 +172,7 @@ func (a *app) readLog(file string) (*kel.State, error) {
 	if log, ok := v.Get("kel"); ok {
 		v = log
 	}
-	return kel.Verify(v, a.io.Now())
+	return kel.Verify(v, a.Now())
 }
 
 // documentAnswer describes a verified document: one of its two members is null.
@@ -192,7 +193,7 @@ func (r documentAnswer) text(p *page) {
 			p.row("relay", url)
 		}
 		for _, f := range d.Profiles {
-			p.row("profile", clean(f.ID, false), f.Digest)
+			p.row("profile", termtext.Line(f.ID), f.Digest)
 		}
 		p.row("prekey", d.PrekeyID)
 		return
@@ -208,7 +209,7 @@ func runDescriptorVerify(a *app, file string) error {
 		return err
 	}
 	o := descriptor.Options{}
-	if a.flags.allowLoopback {
+	if a.Options.AllowLoopback {
 		o.URLs = wire.Development
 	}
 	v, err := wire.Parse(text, wire.MaxJSONDepth)
@@ -216,14 +217,14 @@ func runDescriptorVerify(a *app, file string) error {
 		return fault.Wrap(fault.InvalidAuthorization, err)
 	}
 	if _, isCard := v.Get("card"); isCard {
-		b, err := descriptor.VerifyCardValue(v, a.io.Now(), o)
+		b, err := descriptor.VerifyCardValue(v, a.Now(), o)
 		if err != nil {
 			return err
 		}
 		card := describeCard(b)
 		return a.print(documentAnswer{ACEID: b.ACEID, KELSeq: b.State().Seq(), Card: &card})
 	}
-	d, err := descriptor.VerifyValue(v, a.io.Now(), o)
+	d, err := descriptor.VerifyValue(v, a.Now(), o)
 	if err != nil {
 		return err
 	}
@@ -271,7 +272,7 @@ func runPermitVerify(a *app, file, issuer string) error {
 		if err != nil {
 			return err
 		}
-		if err := p.Verify(log, p.Issuer, p.Subject, a.io.Now()); err != nil {
+		if err := p.Verify(log, p.Issuer, p.Subject, a.Now()); err != nil {
 			return err
 		}
 		r.Signature = signatureVerified

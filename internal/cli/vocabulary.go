@@ -3,6 +3,7 @@ package cli
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
@@ -107,4 +108,19 @@ func (v vocabulary) typeNames() (names []string) {
 		}
 	}
 	return append(names, full...)
+}
+
+// shortType is the short name of a type of an official profile, and the type
+// itself of any other.
+func shortType(messageType string) string {
+	if parts := strings.Split(messageType, ":"); len(parts) > 2 && parts[0] == "ace" {
+		return parts[len(parts)-2]
+	}
+	return messageType
+}
+
+// isCommerce reports whether a type is one of those that belong to a thread.
+func isCommerce(messageType string) bool {
+	msg, ok := official().messageType(messageType)
+	return ok && msg.Profile == profile.CommerceID
 }

@@ -97,10 +97,10 @@ func runWaitRegistered(ctx context.Context, a *app) error {
 	defer s.Close()
 	ctx, cancel := a.deadline(ctx)
 	defer cancel()
-	if err := keepAsking(ctx, s.Registered); err != nil {
-		return whenDeadline(err, "ace --as %s publish registers it", s.id.name)
+	if err := keepAsking(ctx, s.Endpoint().Registered); err != nil {
+		return whenDeadline(err, "ace --as %s publish registers it", s.Identity().name)
 	}
-	return a.print(waitRegisteredAnswer{s.ACEID(), s.relay})
+	return a.print(waitRegisteredAnswer{s.ACEID(), s.Relay()})
 }
 
 // whenDeadline is withHint for the deadline alone.
@@ -178,7 +178,7 @@ func runWaitPeer(ctx context.Context, a *app, typed string) error {
 	err = keepAsking(ctx, func(ctx context.Context) (bool, error) {
 		id, err := s.peer(ctx, typed)
 		if err == nil {
-			found, err = s.Lookup(ctx, id)
+			found, err = s.Endpoint().Lookup(ctx, id)
 		} else if !isAddress(typed) {
 			return false, err // a name of one's own that nobody has
 		}

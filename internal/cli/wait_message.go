@@ -37,7 +37,7 @@ and the next wait finds it again, unless --mark-read is given.`,
 }
 
 func runWaitMessage(ctx context.Context, a *app, o waitMessageOptions) error {
-	since, err := parseSince(o.since, a.io.Now())
+	since, err := parseSince(o.since, a.Now())
 	if err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func runWaitMessage(ctx context.Context, a *app, o waitMessageOptions) error {
 	}
 	var m core.Message
 	err = s.await(ctx, func(ctx context.Context) (found bool, err error) {
-		m, found, err = s.NextMessage(ctx, wanted)
+		m, found, err = s.Endpoint().NextMessage(ctx, wanted)
 		return found, err
 	})
 	if o.failEmpty && errors.Is(err, errDeadline) {
@@ -68,5 +68,5 @@ func runWaitMessage(ctx context.Context, a *app, o waitMessageOptions) error {
 	if err := a.print(newMessageAnswer(m)); err != nil || !o.markRead {
 		return err
 	}
-	return s.MarkHandled(ctx, m.From, m.MessageID)
+	return s.Endpoint().MarkHandled(ctx, m.From, m.MessageID)
 }

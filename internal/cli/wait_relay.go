@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newWaitRelayCmd(a *app) *cobra.Command {
@@ -58,7 +59,7 @@ func runWaitRelay(ctx context.Context, a *app, readyFile string) error {
 		return err == nil, err
 	})
 	if err != nil && last != nil {
-		return whenDeadline(err, "the last try: %s", clean(causeOf(ctx, last).Error(), false))
+		return whenDeadline(err, "the last try: %s", termtext.Line(causeOf(ctx, last).Error()))
 	}
 	if err != nil {
 		return err
@@ -73,11 +74,11 @@ func (a *app) awaitedRelay(readyFile string) (url string, urls wire.URLPolicy, e
 		url, err = readReadyFile(readyFile)
 		return url, wire.Development, err
 	}
-	if a.flags.allowLoopback || a.flags.relay == relayDev {
+	if a.Options.AllowLoopback || a.Options.Relay == relayDev {
 		urls = wire.Development
 	}
-	if a.flags.relay != "" {
-		url, err = a.relayURL(a.flags.relay, a.flags.allowLoopback)
+	if a.Options.Relay != "" {
+		url, err = a.relayURL(a.Options.Relay, a.Options.AllowLoopback)
 		return url, urls, err
 	}
 	id, err := a.identity()

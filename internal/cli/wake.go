@@ -39,7 +39,7 @@ or after seven days in which nothing is fetched.`,
 		if err != nil {
 			return err
 		}
-		return a.changeWake(ctx, args[0], func(ctx context.Context, s *session) error { return s.SetWake(ctx, args[0], token) })
+		return a.changeWake(ctx, args[0], func(ctx context.Context, s *session) error { return s.Endpoint().SetWake(ctx, args[0], token) })
 	})
 }
 
@@ -50,7 +50,7 @@ func newWakeClearCmd(a *app) *cobra.Command {
 		Long:  "Remove the registration of a gateway at the home relay, if there is one.",
 	}
 	return a.leaf(c, 0, 0, []any{wakeAnswer{}}, func(ctx context.Context, _ []string) error {
-		return a.changeWake(ctx, "", func(ctx context.Context, s *session) error { return s.ClearWake(ctx) })
+		return a.changeWake(ctx, "", func(ctx context.Context, s *session) error { return s.Endpoint().ClearWake(ctx) })
 	})
 }
 
@@ -83,7 +83,7 @@ func (a *app) changeWake(ctx context.Context, gateway string, change func(contex
 		}
 		return err
 	}
-	return a.print(wakeAnswer{s.ACEID(), s.relay, orNull(gateway)})
+	return a.print(wakeAnswer{s.ACEID(), s.Relay(), orNull(gateway)})
 }
 
 // wakeTokenLimit is larger than any token, with the end of its line.

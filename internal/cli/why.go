@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 func newWhyCmd(a *app) *cobra.Command {
@@ -119,7 +120,7 @@ func (r whyAnswer) holdsPermit() bool {
 
 // sentence is one plain sentence for each reason, about the messages that go one way.
 func (r whyAnswer) sentence(p *page, peer string, way policy.Direction, w whyReason) string {
-	at, detail := p.timeOr(w.At), clean(orDash(w.Detail), false)
+	at, detail := p.timeOr(w.At), termtext.Line(orDash(w.Detail))
 	switch core.ReasonCode(w.Code) {
 	case core.WhyOwnKeyEnded:
 		return "Your identity has no signing key in force, if the clock is right: ace identity delegate makes one, and ace why then tells the rest."
@@ -167,7 +168,7 @@ func (r whyAnswer) sentence(p *page, peer string, way policy.Direction, w whyRea
 		}
 		return fmt.Sprintf("The last attempt to deliver one failed with %s.", detail)
 	case core.WhyThreadBusy:
-		return fmt.Sprintf("The thread %s is busy until the receipt of your message on it comes: meanwhile it takes no other from either of you.", clean(orDash(w.Untrusted.ThreadID), false))
+		return fmt.Sprintf("The thread %s is busy until the receipt of your message on it comes: meanwhile it takes no other from either of you.", termtext.Line(orDash(w.Untrusted.ThreadID)))
 	case core.WhyNotPublished:
 		return "No descriptor of yours that is valid stands at the relay: ace publish."
 	case core.WhyBlockUnconfirmed:
@@ -206,11 +207,11 @@ func (r whyAnswer) sentence(p *page, peer string, way policy.Direction, w whyRea
 	return w.Code
 }
 
-func (w whyReason) types() string { return clean(strings.Join(w.Types, ", "), false) }
+func (w whyReason) types() string { return termtext.Line(strings.Join(w.Types, ", ")) }
 
 func runWhy(ctx context.Context, a *app, typed string, offline bool) error {
 	return a.withPeer(ctx, a.openStore, (*session).requester, typed, func(ctx context.Context, s *session, peer string) error {
-		y, err := s.Why(ctx, peer, core.WhyOptions{Offline: offline || s.relay == ""})
+		y, err := s.Endpoint().Why(ctx, peer, core.WhyOptions{Offline: offline || s.Relay() == ""})
 		if err != nil {
 			return err
 		}

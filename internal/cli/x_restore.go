@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/relayapi"
+)
+
+// behindHint helps with an installation that is not the newest one.
+const behindHint = "another installation went on after the backup: use that one, or take the identity back with the next root (ace identity recover); ace identity backup restore --offline before that keeps the contacts and messages of the backup"
+
+// settleRestored is done before the first thing a restored identity does at its
+// relay: it makes sure that nobody knows of events that the log lacks, and
+// publishes a new prekey, before anything is received. A sender whose packet
+// cannot be opened any more then finds another prekey than the one it used,
+// which ends its message otherwise (06#outbox-sender). Who sends nothing is told
+// of it by a request (see [core.Endpoint.Upkeep]).
+//
+// Unasked says that the command is no ace publish: what was unregistered before the
+// backup does nothing at its relay until then.
+func (a *App) settleRestored(ctx context.Context, s *session, unasked bool) error {
+	backupAt, pending, err := s.Identity().store.Restored()
+	if err != nil || !pending {
+		return err
+	}
+	ctx, cancel := a.deadline(ctx)
+	defer cancel()
+	found, err := s.Endpoint().CompareLog(ctx)
+	if err == nil {
+		// A log that no descriptor carries any more still bounds a registration
+		// (07#registration).
+		_, err = s.Endpoint().Publish(ctx, core.PublishOptions{Force: true, Unasked: unasked})
+	}
+	if errors.Is(err, fault.KELConflict) || remoteIs(err, relayapi.StaleSeq) || remoteIs(err, fault.KELConflict) {
+		return hintf(err, "%s", behindHint)
+	}
+	if err != nil {
+		return err
+	}
+	if err := s.Identity().store.ConfirmRestored(); err != nil {
+		return err
+	}
+	a.say("%s was restored from a backup of %s; its relay's log: %s; a new descriptor is published",
+		s.Identity().name, utc(backupAt), found)
+	return nil
+}
+
+// warnings tells what is missing or wrong with the settings, the policy and the
+// files of an identity. A next root that lies on the same machine is stolen together with
+// the root it is to recover from (01#rotation-and-recovery).
+func (s *session) warnings(ctx context.Context) (all []string) {
+	if err := s.checkPolicy(ctx); err != nil {
+		all = append(all, fmt.Sprintf("%v; nothing goes out or comes in until the rule is corrected", err))
+	}
+	if s.Relay() == "" {
+		all = append(all, fmt.Sprintf("there is no relay yet: set one with ace --as %s publish --relay URL", s.Identity().name))
+	}
+	if at, pending, err := s.Identity().store.Restored(); err != nil || pending {
+		all = append(all, fmt.Sprintf("restored from a backup of %s and not yet settled with its relay: ace --as %s publish", utc(at), s.Identity().name))
+	}
+	path := s.Identity().settings.NextRoot
+	if path == "" || s.Identity().settings.Dev {
+		return all
+	}
+	if _, err := os.Stat(path); err == nil {
+		all = append(all, fmt.Sprintf("the next root is still on this machine: move %s to a safe place", path))
+	}
+	return all
+}
