@@ -29,6 +29,22 @@ var layers = [][]string{
 	{"core/relayclient", "core/delivery", "relaysvc", "internal/tui/widget"},
 	{"core", "relaysvc/loadgen", "relaysvc/relayadmin", "relaysvc/relayconf"},
 	{"internal/interop", "internal/echo", "internal/handler", "internal/mailbox", "internal/mailbox/mailboxtest"},
+	{"internal/apperr"},
+	{"internal/config", "internal/systemd"},
+	{"internal/view"},
+	{"internal/app"},
+	{"internal/cli/command"},
+	{ // one layer, so that command packages cannot import each other
+		"internal/cli/clitest",
+		"internal/cli/doctorcmd",
+		"internal/cli/identitycmd",
+		"internal/cli/inspectcmd",
+		"internal/cli/listencmd",
+		"internal/cli/mailboxcmd",
+		"internal/cli/messagecmd",
+		"internal/cli/peercmd",
+		"internal/cli/relaycmd",
+	},
 	{"internal/cli"},
 	{"cmd/ace"},
 }
@@ -47,18 +63,21 @@ var forbidden = map[string][]string{
 // owners lists every third-party module that the product links and the
 // packages that may import it. A module listed nowhere fails the test.
 var owners = map[string][]string{
+	"github.com/rogpeppe/go-internal": {"internal/cli/clitest"},
+	"go.uber.org/goleak":              {"internal/cli/clitest"},
+
 	"github.com/cloudflare/circl": {"core/suite"},
 	"github.com/rivo/uniseg":      {"internal/termtext", "internal/tui/draw"},
 	"golang.org/x/crypto":         {"core/suite", "keystore"},
-	"golang.org/x/sys":            {"core/suite", "keystore", "internal/cli", "internal/handler"},
-	"golang.org/x/term":           {"internal/cli"},
+	"golang.org/x/sys":            {"core/suite", "keystore", "internal/cli/...", "internal/handler"},
+	"golang.org/x/term":           {"internal/cli/..."},
 	"golang.org/x/text":           {"internal/mailbox"},
 	"modernc.org/libc":            {"core/sqlconn", "internal/faultdisk"},
 	"modernc.org/sqlite":          {"core/sqlconn", "relaysvc/relaydb", "internal/faultdisk"},
-	"github.com/spf13/cobra":      {"internal/cli"},
-	"github.com/spf13/pflag":      {"internal/cli"},
-	"github.com/BurntSushi/toml":  {"internal/cli", "internal/tomlfile"},
-	"github.com/itchyny/gojq":     {"internal/cli"},
+	"github.com/spf13/cobra":      {"internal/cli/..."},
+	"github.com/spf13/pflag":      {"internal/cli/..."},
+	"github.com/BurntSushi/toml":  {"internal/config", "internal/cli/...", "internal/tomlfile"},
+	"github.com/itchyny/gojq":     {"internal/cli/..."},
 
 	"github.com/charmbracelet/bubbles":   {"internal/tui/widget"},
 	"github.com/charmbracelet/bubbletea": {"internal/tui", "internal/tui/widget"},
@@ -115,7 +134,7 @@ func TestKeysAreDear(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if bytes.Contains(text, []byte("CheapKeys()")) && name != "internal/failpoint/cost.go" {
+		if bytes.Contains(text, []byte("CheapKeys()")) && name != "internal/failpoint/cost.go" && path.Dir(name) != testSupport {
 			t.Errorf("%s makes key files cheap", name)
 		}
 	}
@@ -141,6 +160,8 @@ func refuseOwn(pkg, dep string, level map[string]int) string {
 	switch {
 	case !ok:
 		return "it is in no layer"
+	case dep == testSupport:
+		return "it is for tests only"
 	case at >= level[pkg]:
 		return fmt.Sprintf("layer %d does not look at layer %d", level[pkg], at)
 	case slices.Contains(forbidden[pkg], dep):
@@ -154,7 +175,7 @@ func refuseForeign(pkg, imp string) string {
 		if imp != mod && !strings.HasPrefix(imp, mod+"/") {
 			continue
 		}
-		if slices.Contains(pkgs, pkg) {
+		if slices.ContainsFunc(pkgs, func(pattern string) bool { return matchesPackage(pattern, pkg) }) {
 			return ""
 		}
 		return fmt.Sprintf("only %s may", strings.Join(pkgs, ", "))
@@ -212,4 +233,13 @@ func importsOf(t *testing.T, name string) []string {
 		imports = append(imports, imp)
 	}
 	return imports
+}
+
+// testSupport is the package that only tests may import.
+const testSupport = "internal/cli/clitest"
+
+// matchesPackage reports whether pkg is pattern, or lies below one that ends in "/...".
+func matchesPackage(pattern, pkg string) bool {
+	root, tree := strings.CutSuffix(pattern, "/...")
+	return pkg == root || tree && strings.HasPrefix(pkg, root+"/")
 }

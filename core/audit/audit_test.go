@@ -73,7 +73,7 @@ func TestEachEventHasASentence(t *testing.T) {
 // does not wait for nothing.
 func TestEachEventIsWritten(t *testing.T) {
 	var source strings.Builder
-	for _, dir := range []string{"../../core", "../../internal/cli"} {
+	for _, dir := range []string{"../../core", "../../internal/app", "../../internal/cli"} {
 		err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err

@@ -111,7 +111,7 @@ func TestNoStatementReadsAWholeTable(t *testing.T) {
 
 // Only who is named calls what reads a whole table.
 func TestWhoReadsAWholeTable(t *testing.T) {
-	for _, dir := range []string{"..", "../delivery", "../../internal/cli", "../profile/commerce", "../profile/delegation"} {
+	for _, dir := range []string{"..", "../delivery", "../../internal/app", "../../internal/cli/command", "../../internal/cli/doctorcmd", "../../internal/cli/identitycmd", "../profile/commerce", "../profile/delegation"} {
 		for name, file := range filesOf(t, dir) {
 			name := strings.TrimPrefix(filepath.ToSlash(filepath.Join("core/store", name)), "/")
 			ast.Inspect(file, func(n ast.Node) bool {

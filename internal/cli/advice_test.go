@@ -5,81 +5,84 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
 // Who accepted a stranger by itself was once told that the stranger had admitted it.
 func TestNewsOfAContactIsTrueForBoth(t *testing.T) {
-	oneThing(t)
-	s := besideRelay(t)
-	bob := s.must("init", "--yes", "--name", "bob", "--relay", "dev", "--contact", "open", "--accept", "text", "--jq", ".ace_id")
-	s.must("--as", "default", "connect", bob)
-	s.says(exitOK, "is in contact with you", "--as", "bob", "pull")
-	s.says(exitOK, "is in contact with you", "--as", "default", "pull")
+	clitest.SkipUnderRace(t)
+	s := clitest.BesideRelay(t)
+	bob := s.Must("init", "--yes", "--name", "bob", "--relay", "dev", "--contact", "open", "--accept", "text", "--jq", ".ace_id")
+	s.Must("--as", "default", "connect", bob)
+	s.Says(apperr.ExitOK, "is in contact with you", "--as", "bob", "pull")
+	s.Says(apperr.ExitOK, "is in contact with you", "--as", "default", "pull")
 }
 
 func TestProfileThatCannotBeRemoved(t *testing.T) {
-	oneThing(t)
-	s := besideRelay(t)
-	s.says(exitUsage, "is always enabled and cannot be removed", "profile", "remove", "core")
-	s.says(exitUsage, `there is no profile "other"`, "profile", "remove", "other")
+	clitest.SkipUnderRace(t)
+	s := clitest.BesideRelay(t)
+	s.Says(apperr.ExitUsage, "is always enabled and cannot be removed", "profile", "remove", "core")
+	s.Says(apperr.ExitUsage, `there is no profile "other"`, "profile", "remove", "other")
 }
 
 // The advice was once to connect, which fails for a blocked peer too.
 func TestRenewalForABlockedPeer(t *testing.T) {
-	oneThing(t)
-	s := besideRelay(t)
-	bob := s.befriend()
-	s.must("contact", "block", "--yes", bob)
-	s.says(exitNotAllowed, "ace contact unblock", "permit", "renew", bob)
-	s.must("contact", "unblock", bob)
-	s.must("connect", bob)
+	clitest.SkipUnderRace(t)
+	s := clitest.BesideRelay(t)
+	bob := s.Befriend()
+	s.Must("contact", "block", "--yes", bob)
+	s.Says(apperr.ExitNotAllowed, "ace contact unblock", "permit", "renew", bob)
+	s.Must("contact", "unblock", bob)
+	s.Must("connect", bob)
 }
 
 // The advice was once to look the issuer up, which the command has just done.
 func TestVoidCredentialNeedsANewOne(t *testing.T) {
-	oneThing(t)
-	s := besideRelay(t)
-	file := filepath.Join(s.dir, "credential.json")
-	must(t, os.WriteFile(file, []byte(s.must("delegation", "issue", s.befriend())), 0o600))
-	s.must("identity", "delegate")
-	if r := s.try("--as", "bob", "delegation", "verify", file); r.status == exitOK || !strings.Contains(r.err, "ask the issuer for a new one") {
+	clitest.SkipUnderRace(t)
+	s := clitest.BesideRelay(t)
+	file := filepath.Join(s.Dir, "credential.json")
+	clitest.Must(t, os.WriteFile(file, []byte(s.Must("delegation", "issue", s.Befriend())), 0o600))
+	s.Must("identity", "delegate")
+	if r := s.Try("--as", "bob", "delegation", "verify", file); r.Status == apperr.ExitOK || !strings.Contains(r.Err, "ask the issuer for a new one") {
 		t.Errorf("%+v", r)
 	}
 }
 
 // By a clock that is behind, young permits were once called void.
 func TestPermitsAheadOfTheClock(t *testing.T) {
-	oneThing(t)
-	s := besideRelay(t)
-	s.befriend()
-	s.ahead.Store(-900)
-	if r := s.try("doctor"); strings.Count(r.out, "is dated ahead of the clock") != 2 || strings.Contains(r.out, "permit renew") {
+	clitest.SkipUnderRace(t)
+	s := clitest.BesideRelay(t)
+	s.Befriend()
+	s.Ahead.Store(-900)
+	if r := s.Try("doctor"); strings.Count(r.Out, "is dated ahead of the clock") != 2 || strings.Contains(r.Out, "permit renew") {
 		t.Errorf("%+v", r)
 	}
-	if out := s.must("permit", "list"); strings.Count(out, "\tahead\t") != 2 {
+	if out := s.Must("permit", "list"); strings.Count(out, "\tahead\t") != 2 {
 		t.Error(out)
 	}
 }
 
 // A new key leaves each backup behind the log. What it holds is not lost by that.
 func TestAdviceAboutABackupOfAnOlderKey(t *testing.T) {
-	oneThing(t)
-	p := newPair(t)
-	mustWrite(t, p.path("pass"), "a long passphrase\n")
-	backup, pass, home := p.path("backup"), "--backup-passphrase-file="+p.path("pass"), "--home="+p.path("new")
-	p.must("--as", "alice", "identity", "backup", "create", "-o", backup, "--include", "store", pass)
-	p.says(exitOK, "make a new backup", "--as", "alice", "identity", "delegate", "--yes")
-	p.says(exitNotAuthentic, "restore --offline", home, "identity", "backup", "restore", backup, pass)
-	p.must(home, "identity", "backup", "restore", backup, pass, "--offline")
-	p.must(home, "identity", "recover", "--yes", "--next-root", p.path(".config/ace-recovery/alice.next-root"), "--new-next-root-out", p.path("next"))
-	p.says(exitOK, "relayed", home, "send", p.bob, "back")
+	clitest.SkipUnderRace(t)
+	p := clitest.NewPair(t)
+	clitest.MustWrite(t, p.Path("pass"), "a long passphrase\n")
+	backup, pass, home := p.Path("backup"), "--backup-passphrase-file="+p.Path("pass"), "--home="+p.Path("new")
+	p.Must("--as", "alice", "identity", "backup", "create", "-o", backup, "--include", "store", pass)
+	p.Says(apperr.ExitOK, "make a new backup", "--as", "alice", "identity", "delegate", "--yes")
+	p.Says(apperr.ExitNotAuthentic, "restore --offline", home, "identity", "backup", "restore", backup, pass)
+	p.Must(home, "identity", "backup", "restore", backup, pass, "--offline")
+	p.Must(home, "identity", "recover", "--yes", "--next-root", p.Path(".config/ace-recovery/alice.next-root"), "--new-next-root-out", p.Path("next"))
+	p.Says(apperr.ExitOK, "relayed", home, "send", p.Bob, "back")
 }
 
 // A listener needs the passphrase again at the next signing key, maybe months later.
 func TestAdviceAboutAListenerWithTheOldPassphrase(t *testing.T) {
-	oneThing(t)
-	p := newPair(t)
-	mustWrite(t, p.path("pass"), "a long passphrase\n")
-	p.listen(nil)
-	p.says(exitOK, "start it again with the new passphrase", "identity", "passphrase", "bob", "--new-passphrase-file", p.path("pass"))
+	clitest.SkipUnderRace(t)
+	p := clitest.NewPair(t)
+	clitest.MustWrite(t, p.Path("pass"), "a long passphrase\n")
+	p.Listen(nil)
+	p.Says(apperr.ExitOK, "start it again with the new passphrase", "identity", "passphrase", "bob", "--new-passphrase-file", p.Path("pass"))
 }

@@ -5,6 +5,9 @@ import (
 	"context"
 	"strings"
 	"testing"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
 // TestColor goes through what decides whether an error has colour.
@@ -31,38 +34,38 @@ func TestColor(t *testing.T) {
 		"an option wins over that":     {config: `color = "never"`, args: []string{"--color", "always"}, want: true},
 		"JSON has none":                {tty: true, args: []string{"--color", "always", "--json"}},
 	} {
-		s := newStage(t)
+		s := clitest.NewStage(t)
 		for k, v := range c.env {
-			s.env[k] = v
+			s.Env[k] = v
 		}
 		if c.config != "" {
-			c.args = append(c.args, "--config", s.write("config.toml", c.config))
+			c.args = append(c.args, "--config", s.Write("config.toml", c.config))
 		}
 		var stderr bytes.Buffer
-		o := s.io("")
+		o := s.IO("")
 		o.Err, o.ErrTTY = &stderr, c.tty
-		if status := Run(context.Background(), append(c.args, "explain", "no such code"), o); status == exitOK {
+		if status := Run(context.Background(), append(c.args, "explain", "no such code"), o); status == apperr.ExitOK {
 			t.Fatalf("%s: no error", name)
 		}
 		if got := strings.Contains(stderr.String(), "\x1b["); got != c.want {
 			t.Errorf("%s: %q", name, stderr.String())
 		}
 	}
-	s := newStage(t)
-	if r := s.try("version", "--color", "sometimes"); r.status != exitUsage || !strings.Contains(r.err, "--color is auto, always or never") {
-		t.Errorf("status %d: %s", r.status, r.err)
+	s := clitest.NewStage(t)
+	if r := s.Try("version", "--color", "sometimes"); r.Status != apperr.ExitUsage || !strings.Contains(r.Err, "--color is auto, always or never") {
+		t.Errorf("status %d: %s", r.Status, r.Err)
 	}
 }
 
 // The titles of columns are bold on a terminal and as wide as without.
 func TestColoredTitles(t *testing.T) {
-	s := newStage(t)
-	s.must("init", "--yes", "--name", "alice")
+	s := clitest.NewStage(t)
+	s.Must("init", "--yes", "--name", "alice")
 	show := func(color string) string {
 		var out bytes.Buffer
-		o := s.io("")
+		o := s.IO("")
 		o.Out, o.OutTTY, o.Columns = &out, true, 200
-		if status := Run(context.Background(), []string{"profile", "list", "--color", color}, o); status != exitOK {
+		if status := Run(context.Background(), []string{"profile", "list", "--color", color}, o); status != apperr.ExitOK {
 			t.Fatalf("status %d", status)
 		}
 		return out.String()

@@ -5,6 +5,9 @@ import (
 	"io"
 
 	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
 )
 
 // shells writes the completion script for each shell.
@@ -17,18 +20,18 @@ func shells(root *cobra.Command) map[string]func(io.Writer) error {
 	}
 }
 
-func newCompletionCmd(a *app) *cobra.Command {
+func newCompletionCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:       "completion bash|zsh|fish|powershell",
 		Short:     "Print the completion script for a shell",
 		Example:   "  ace completion bash > ~/.local/share/bash-completion/completions/ace",
 		ValidArgs: []string{"bash", "zsh", "fish", "powershell"},
 	}
-	return a.leaf(c, 1, 1, nil, func(_ context.Context, args []string) error {
+	return a.Leaf(c, 1, 1, nil, func(_ context.Context, args []string) error {
 		write, ok := shells(c.Root())[args[0]]
 		if !ok {
-			return usagef("no completion for %q: bash, zsh, fish or powershell", args[0])
+			return apperr.Usagef("no completion for %q: bash, zsh, fish or powershell", args[0])
 		}
-		return write(a.io.Out)
+		return write(a.IO.Out)
 	})
 }

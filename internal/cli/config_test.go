@@ -3,11 +3,11 @@ package cli
 import (
 	"os"
 	"path/filepath"
-	"reflect"
-	"slices"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
 // anyDigest has the form of a digest.
@@ -73,13 +73,13 @@ do = "ask"
 		"a time that is none":          {"[policy]\napproval_ttl = \"soon\"", "config.toml"},
 		"no passphrase in it":          {"[passphrase]\nvalue = \"secret\"", "unknown key"},
 	} {
-		s := newStage(t)
-		r := s.try("version", "--config", s.write("config.toml", c.text))
+		s := clitest.NewStage(t)
+		r := s.Try("version", "--config", s.Write("config.toml", c.text))
 		switch {
-		case c.want == "" && r.status != exitOK:
-			t.Errorf("%s: status %d: %s", name, r.status, r.err)
-		case c.want != "" && (r.status != exitUsage || !strings.Contains(r.err, c.want)):
-			t.Errorf("%s: status %d: %s", name, r.status, r.err)
+		case c.want == "" && r.Status != apperr.ExitOK:
+			t.Errorf("%s: status %d: %s", name, r.Status, r.Err)
+		case c.want != "" && (r.Status != apperr.ExitUsage || !strings.Contains(r.Err, c.want)):
+			t.Errorf("%s: status %d: %s", name, r.Status, r.Err)
 		}
 	}
 }
@@ -87,129 +87,32 @@ do = "ask"
 // TestPrecedence: an option wins over its variable, that over the file of
 // --config, that over the file in the configuration folder.
 func TestPrecedence(t *testing.T) {
-	s := newStage(t)
+	s := clitest.NewStage(t)
 	now := `--jq`
-	at := func(args ...string) string { return s.must(append(args, "explain", "expired", now, ".exit")...) }
+	at := func(args ...string) string { return s.Must(append(args, "explain", "expired", now, ".exit")...) }
 	if got := at(); got != "15" {
 		t.Fatal(got)
 	}
 	for _, name := range []string{"ops", "home", "work", "lab"} {
-		s.must("init", "--yes", "--no-publish", "--name", name)
+		s.Must("init", "--yes", "--no-publish", "--name", name)
 	}
-	who := func(args ...string) string { return s.must(append(args, "identity", "show", "--jq", ".name")...) }
-	if err := os.MkdirAll(filepath.Join(s.dir, ".config", "ace"), 0o700); err != nil {
+	who := func(args ...string) string { return s.Must(append(args, "identity", "show", "--jq", ".name")...) }
+	if err := os.MkdirAll(filepath.Join(s.Dir, ".config", "ace"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	s.write(".config/ace/config.toml", `default_identity = "ops"`)
-	file := s.write("mine.toml", `default_identity = "home"`)
+	s.Write(".config/ace/config.toml", `default_identity = "ops"`)
+	file := s.Write("mine.toml", `default_identity = "home"`)
 	if got := who(); got != "ops" {
 		t.Errorf("the configuration folder gives %s", got)
 	}
 	if got := who("--config", file); got != "home" {
 		t.Errorf("--config gives %s", got)
 	}
-	s.env["ACE_AS"] = "work"
+	s.Env["ACE_AS"] = "work"
 	if got := who("--config", file); got != "work" {
 		t.Errorf("the variable gives %s", got)
 	}
 	if got := who("--config", file, "--as", "lab"); got != "lab" {
 		t.Errorf("the option gives %s", got)
-	}
-}
-
-// TestConfigKeys keeps the list for suggestions complete.
-func TestConfigKeys(t *testing.T) {
-	var walk func(of reflect.Type)
-	walk = func(of reflect.Type) {
-		for of.Kind() == reflect.Map {
-			of = of.Elem()
-		}
-		if of.Kind() != reflect.Struct || of == reflect.TypeFor[duration]() {
-			return
-		}
-		for i := range of.NumField() {
-			key := of.Field(i).Tag.Get("toml")
-			if key != "" && key != "-" && !slices.Contains(configKeys(), key) {
-				t.Errorf("configKeys lacks %s", key)
-			}
-			if key != "" {
-				walk(of.Field(i).Type)
-			}
-		}
-	}
-	walk(reflect.TypeFor[config]())
-}
-
-// TestConfigLayers shows that a more specific file wins key by key, and that of
-// two sources of a passphrase one wins whole.
-func TestConfigLayers(t *testing.T) {
-	anyDigest, path := strings.Repeat("48fa", 16), filepath.Join(t.TempDir(), "layer.toml")
-	var c config
-	for _, text := range []string{`
-relay = "https://one.example"
-utc = true
-[passphrase]
-source = "file"
-file = "/one"
-[accept]
-"a:b:1" = { digest = "` + anyDigest + `" }
-[policy]
-approval_ttl = "1h"
-rules = [{ do = "deny" }]
-[inbox]
-keep = "30d"
-[identities.ops]
-relay = "https://ops.example"
-policy = { rules = [] }
-[identities.home]
-passphrase = { source = "file", file = "/home" }
-`, `
-utc = false
-[passphrase]
-source = "command"
-command = ["two"]
-[accept]
-"c:d:1" = { digest = "` + anyDigest + `" }
-[identities.ops]
-passphrase = { source = "none" }
-[identities.home]
-passphrase = { source = "prompt" }
-policy = { approval_ttl = "2h" }
-[[policy.rules]]
-do = "ask"
-`, `relay = "https://three.example"`} {
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if err := c.read(path); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if got := c.Policy.override(c.Identities["ops"].Policy); got.ApprovalTTL.Duration != time.Hour || got.Rules == nil || len(got.Rules) != 0 {
-		t.Errorf("the policy of ops is %+v", got)
-	}
-	if got := c.Policy.override(c.Identities["home"].Policy); got.ApprovalTTL.Duration != 2*time.Hour || len(got.Rules) != 1 || got.Rules[0].Do != "ask" || !strings.HasSuffix(got.origin, "layer.toml: policy.rules") {
-		t.Errorf("the policy of home is %+v", got)
-	}
-	if c.Inbox.Keep.Duration != 30*24*time.Hour {
-		t.Errorf("the inbox is %+v", c.Inbox)
-	}
-	c.Inbox = inboxConfig{}
-	c.Policy = policyConfig{}
-	for name, identity := range c.Identities {
-		identity.Policy = policyConfig{}
-		c.Identities[name] = identity
-	}
-	want := config{
-		Relay:      "https://three.example",
-		Passphrase: passphraseSource{Source: "command", Command: []string{"two"}},
-		Accept:     map[string]acceptRule{"a:b:1": {anyDigest}, "c:d:1": {anyDigest}},
-		Identities: map[string]identityConfig{
-			"ops":  {Relay: "https://ops.example", Passphrase: passphraseSource{Source: "none"}},
-			"home": {Passphrase: passphraseSource{Source: "prompt"}},
-		},
-	}
-	if !reflect.DeepEqual(c, want) {
-		t.Errorf("got  %+v\nwant %+v", c, want)
 	}
 }

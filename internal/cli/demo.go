@@ -13,9 +13,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/config"
 )
 
-func newDemoCmd(a *app) *cobra.Command {
+func newDemoCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "demo",
 		Short: "Watch two new identities exchange a message",
@@ -23,18 +26,18 @@ func newDemoCmd(a *app) *cobra.Command {
 them find each other and exchange a message, and show the command of each step.
 It uses no other network and leaves nothing behind.`,
 	}
-	return a.leaf(c, 0, 0, nil, func(ctx context.Context, _ []string) error { return runDemo(ctx, a) })
+	return a.Leaf(c, 0, 0, nil, func(ctx context.Context, _ []string) error { return runDemo(ctx, a) })
 }
 
 // demo is a run of ace demo. It runs the very commands that it shows.
 type demo struct {
-	app *app
+	app *command.Invocation
 	dir string
 }
 
 // runDemo prints to standard output: the demonstration is the answer.
-func runDemo(ctx context.Context, a *app) error {
-	a.io.catchSignals()
+func runDemo(ctx context.Context, a *command.Invocation) error {
+	a.IO.CatchSignals()
 	dir, err := os.MkdirTemp("", "ace-demo-")
 	if err != nil {
 		return fault.Wrap(fault.StorageFailed, err)
@@ -70,13 +73,13 @@ func (d *demo) startRelay(ctx context.Context) (url string, stop func() error, e
 	}
 	stop = func() error {
 		cancel()
-		if status := <-ended; status != exitOK {
+		if status := <-ended; status != apperr.ExitOK {
 			return fmt.Errorf("the relay ended with status %d: %s", status, stderr.String())
 		}
 		return nil
 	}
-	sub := newInvocation(d.ioOf("relay", io.Discard, io.Discard))
-	url, err = sub.findDevRelay()
+	sub := command.NewInvocation(d.ioOf("relay", io.Discard, io.Discard))
+	url, err = sub.FindDevRelay()
 	if err != nil {
 		return "", nil, errors.Join(err, stop())
 	}
@@ -97,7 +100,7 @@ func (d *demo) story(ctx context.Context, url string) error {
 		}},
 		{"Alice looks Bob up by his handle and asks for contact.", [][]string{
 			{"alice", "lookup", bob},
-			{"alice", "connect", bob, "--profile", profileText, "--note", "it is Alice"},
+			{"alice", "connect", bob, "--profile", config.ProfileText, "--note", "it is Alice"},
 		}},
 		{"Bob fetches the request, reads the note and accepts.", [][]string{
 			{"bob", "pull"},
@@ -167,20 +170,20 @@ func (d *demo) ask(ctx context.Context, who string, args ...string) (string, err
 func (d *demo) run(ctx context.Context, who string, args []string) (string, error) {
 	var out, stderr bytes.Buffer
 	o := d.ioOf(who, &out, &stderr)
-	if status := Run(ctx, args, o); status != exitOK {
+	if status := Run(ctx, args, o); status != apperr.ExitOK {
 		return out.String(), fmt.Errorf("ace %s ended with status %d: %s", strings.Join(args, " "), status, strings.TrimSpace(stderr.String()))
 	}
 	return out.String(), nil
 }
 
 // ioOf is the world of one person: a home and a configuration of their own.
-func (d *demo) ioOf(who string, out, stderr io.Writer) IO {
+func (d *demo) ioOf(who string, out, stderr io.Writer) command.IO {
 	dir := filepath.Join(d.dir, who)
 	env := map[string]string{
 		"HOME": dir, "ACE_HOME": filepath.Join(dir, "ace"), "XDG_CONFIG_HOME": filepath.Join(dir, "config"),
 		"XDG_RUNTIME_DIR": filepath.Join(d.dir, "runtime"),
 	}
-	return IO{
+	return command.IO{
 		In: strings.NewReader(""), Out: out, Err: stderr, Now: d.app.Now,
 		OutTTY: true, Columns: demoColumns, // what is shown is for people
 		Getenv:   func(name string) (string, bool) { v, ok := env[name]; return v, ok },
@@ -188,7 +191,7 @@ func (d *demo) ioOf(who string, out, stderr io.Writer) IO {
 	}
 }
 
-func (d *demo) showStep(title string) { fmt.Fprintf(d.app.io.Out, "\n# %s\n", title) }
+func (d *demo) showStep(title string) { fmt.Fprintf(d.app.IO.Out, "\n# %s\n", title) }
 
 // showCommand prints a command as it is typed in a shell.
 func (d *demo) showCommand(who string, args ...string) {
@@ -197,12 +200,12 @@ func (d *demo) showCommand(who string, args ...string) {
 			args[i] = "'" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
 		}
 	}
-	fmt.Fprintf(d.app.io.Out, "%s$ %s\n", who, strings.Join(args, " "))
+	fmt.Fprintf(d.app.IO.Out, "%s$ %s\n", who, strings.Join(args, " "))
 }
 
 func (d *demo) show(text string) {
 	for line := range strings.Lines(text) {
-		fmt.Fprintf(d.app.io.Out, "  %s\n", strings.TrimRight(line, "\n"))
+		fmt.Fprintf(d.app.IO.Out, "  %s\n", strings.TrimRight(line, "\n"))
 	}
 }
 

@@ -15,6 +15,9 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/relayapi"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/cli/command"
 )
 
 // protocolCodes reads the constants of core/fault, so that a new code cannot be
@@ -50,7 +53,7 @@ func protocolCodes(t *testing.T) []fault.Code {
 func TestEveryCodeHasAStatusAndAnExplanation(t *testing.T) {
 	for _, code := range protocolCodes(t) {
 		rows := 0
-		for _, row := range exitTable() {
+		for _, row := range apperr.ExitTable() {
 			for _, c := range row.Codes {
 				if c == code {
 					rows++
@@ -60,30 +63,30 @@ func TestEveryCodeHasAStatusAndAnExplanation(t *testing.T) {
 		if rows != 1 {
 			t.Errorf("%s is in %d rows of the exit table", code, rows)
 		}
-		status := exitOf(fault.New(code, "x"))
+		status := apperr.ExitOf(fault.New(code, "x"))
 		decade := map[fault.Category]int{fault.Permanent: 1, fault.Transient: 2, fault.Local: 3}[code.Category()]
 		if status/10 != decade {
 			t.Errorf("%s is %s and exits with %d", code, code.Category(), status)
 		}
-		if _, ok := explanationOf(string(code)); !ok {
+		if _, ok := apperr.ExplanationOf(string(code)); !ok {
 			t.Errorf("%s has no explanation", code)
 		}
 	}
 	for code := range relayapi.Statuses() {
-		if _, ok := explanationOf(string(code)); !ok {
+		if _, ok := apperr.ExplanationOf(string(code)); !ok {
 			t.Errorf("the relay's %s has no explanation", code)
 		}
 	}
-	if r := newReport(errDeadline, ""); r.Category != string(fault.Transient) || r.Exit/10 != 2 || !r.Retryable {
+	if r := apperr.NewReport(apperr.ErrDeadline, ""); r.Category != string(fault.Transient) || r.Exit/10 != 2 || !r.Retryable {
 		t.Errorf("the deadline is %s and exits with %d", r.Category, r.Exit)
 	}
-	for _, code := range []string{codeInternal, codeDeadline, codeInterrupted, codeDeclined, codeEmpty, handlerFailed} {
-		if _, ok := explanationOf(code); !ok {
+	for _, code := range []string{apperr.CodeInternal, apperr.CodeDeadline, apperr.CodeInterrupted, apperr.CodeDeclined, apperr.CodeEmpty, apperr.HandlerFailed} {
+		if _, ok := apperr.ExplanationOf(code); !ok {
 			t.Errorf("%s has no explanation", code)
 		}
 	}
 	seen := map[string]bool{}
-	for _, e := range explanations() {
+	for _, e := range apperr.Explanations() {
 		if seen[e.Code] || e.Meaning == "" || e.Do == "" {
 			t.Errorf("explanation of %s is incomplete or there twice", e.Code)
 		}
@@ -94,7 +97,7 @@ func TestEveryCodeHasAStatusAndAnExplanation(t *testing.T) {
 // TestHintOfALapsedKey: nobody who has an identity is told to make one.
 func TestHintOfALapsedKey(t *testing.T) {
 	err := fault.Wrap(fault.IdentityUnavailable, fmt.Errorf("%w at 5", kel.ErrDelegationEnded))
-	if r := newReport(err, ""); !strings.Contains(r.Hint, "ace identity delegate") || strings.Contains(r.Hint, "ace init") {
+	if r := apperr.NewReport(err, ""); !strings.Contains(r.Hint, "ace identity delegate") || strings.Contains(r.Hint, "ace init") {
 		t.Errorf("the hint is %q", r.Hint)
 	}
 }
@@ -107,17 +110,17 @@ func TestExitOf(t *testing.T) {
 		want int
 	}{
 		"nothing":           {nil, 0},
-		"no code":           {errors.New("x"), exitBug},
-		"usage":             {usagef("x"), exitUsage},
-		"wrapped":           {fmt.Errorf("x: %w", fault.New(fault.KELConflict, "y")), exitNotAuthentic},
-		"hinted":            {hintf(usagef("x"), "y"), exitUsage},
-		"transient, a time": {slow, exitTransientAt},
-		"deadline":          {hintf(errDeadline, "x"), exitDeadline},
-		"a profile's code":  {fault.New("budget_exceeded", "x"), exitPermanent},
-		"SIGINT":            {signalError(syscall.SIGINT), exitInterrupted},
-		"SIGTERM":           {signalError(syscall.SIGTERM), exitTerminated},
+		"no code":           {errors.New("x"), apperr.ExitBug},
+		"usage":             {apperr.Usagef("x"), apperr.ExitUsage},
+		"wrapped":           {fmt.Errorf("x: %w", fault.New(fault.KELConflict, "y")), apperr.ExitNotAuthentic},
+		"hinted":            {apperr.Hintf(apperr.Usagef("x"), "y"), apperr.ExitUsage},
+		"transient, a time": {slow, apperr.ExitTransientAt},
+		"deadline":          {apperr.Hintf(apperr.ErrDeadline, "x"), apperr.ExitDeadline},
+		"a profile's code":  {fault.New("budget_exceeded", "x"), apperr.ExitPermanent},
+		"SIGINT":            {command.SignalError(syscall.SIGINT), apperr.ExitInterrupted},
+		"SIGTERM":           {command.SignalError(syscall.SIGTERM), apperr.ExitTerminated},
 	} {
-		if got := exitOf(c.err); got != c.want {
+		if got := apperr.ExitOf(c.err); got != c.want {
 			t.Errorf("%s: status %d, want %d", name, got, c.want)
 		}
 	}
@@ -125,9 +128,9 @@ func TestExitOf(t *testing.T) {
 
 // TestWorstStatus orders one status of each kind, the worst first.
 func TestWorstStatus(t *testing.T) {
-	order := []int{exitBug, exitNotAuthentic, exitNoPeer, exitStorage, exitTransient, exitOK}
+	order := []int{apperr.ExitBug, apperr.ExitNotAuthentic, apperr.ExitNoPeer, apperr.ExitStorage, apperr.ExitTransient, apperr.ExitOK}
 	for i := range order[1:] {
-		if !worse(order[i], order[i+1]) || worse(order[i+1], order[i]) {
+		if !apperr.Worse(order[i], order[i+1]) || apperr.Worse(order[i+1], order[i]) {
 			t.Errorf("%d is not worse than %d", order[i], order[i+1])
 		}
 	}
@@ -136,14 +139,14 @@ func TestWorstStatus(t *testing.T) {
 // TestSignalEndsACommand cancels a command as the first signal does. The bare
 // relay URL answers nothing, so the command fails by itself otherwise.
 func TestSignalEndsACommand(t *testing.T) {
-	s := newStage(t)
-	s.must("init", "--yes", "--no-publish", "--relay", "http://127.0.0.1:9", "--allow-loopback")
+	s := clitest.NewStage(t)
+	s.Must("init", "--yes", "--no-publish", "--relay", "http://127.0.0.1:9", "--allow-loopback")
 	ctx, cancel := context.WithCancelCause(context.Background())
-	cancel(signalError(syscall.SIGTERM))
-	o := s.io("")
+	cancel(command.SignalError(syscall.SIGTERM))
+	o := s.IO("")
 	var stderr strings.Builder
 	o.Err = &stderr
-	if status := Run(ctx, []string{"publish", "--json"}, o); status != exitTerminated {
+	if status := Run(ctx, []string{"publish", "--json"}, o); status != apperr.ExitTerminated {
 		t.Errorf("status %d: %s", status, stderr.String())
 	}
 	if !strings.Contains(stderr.String(), `"code":"interrupted"`) {
@@ -157,9 +160,9 @@ type failingWriter struct{ err error }
 func (w failingWriter) Write([]byte) (int, error) { return 0, w.err }
 
 func TestStandardOutputFails(t *testing.T) {
-	for err, want := range map[error]int{syscall.EPIPE: exitOK, syscall.ENOSPC: exitStorage} {
+	for err, want := range map[error]int{syscall.EPIPE: apperr.ExitOK, syscall.ENOSPC: apperr.ExitStorage} {
 		for _, args := range [][]string{{"version"}, {"version", "--json"}, {"help", "exit-codes"}, {"man"}, {"completion", "bash"}} {
-			o := newStage(t).io("")
+			o := clitest.NewStage(t).IO("")
 			o.Out = failingWriter{err}
 			if got := Run(context.Background(), args, o); got != want {
 				t.Errorf("ace %s with %v: status %d, want %d", args, err, got, want)
@@ -170,13 +173,13 @@ func TestStandardOutputFails(t *testing.T) {
 
 // TestPanic shows that a bug is reported with an id and never as success.
 func TestPanic(t *testing.T) {
-	s := newStage(t)
+	s := clitest.NewStage(t)
 	var stderr strings.Builder
-	o := s.io("")
+	o := s.IO("")
 	o.Err = &stderr
 	o.Now = nil // identity show reads the clock
-	s.must("init", "--yes", "--no-publish")
-	if status := Run(context.Background(), []string{"identity", "show"}, o); status != exitBug {
+	s.Must("init", "--yes", "--no-publish")
+	if status := Run(context.Background(), []string{"identity", "show"}, o); status != apperr.ExitBug {
 		t.Errorf("status %d", status)
 	}
 	if !strings.Contains(stderr.String(), "report id: ") {
@@ -188,13 +191,13 @@ func TestPanic(t *testing.T) {
 // be told to run it again, which would queue a second message.
 func TestSignalKeepsTheNextStep(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(context.Background())
-	cancel(signalError(syscall.SIGINT))
-	err := causeOf(ctx, hintf(context.Canceled, "the message is queued"))
-	if r := newReport(err, ""); r.Exit != exitInterrupted || r.Hint != "the message is queued" {
+	cancel(command.SignalError(syscall.SIGINT))
+	err := command.CauseOf(ctx, apperr.Hintf(context.Canceled, "the message is queued"))
+	if r := apperr.NewReport(err, ""); r.Exit != apperr.ExitInterrupted || r.Hint != "the message is queued" {
 		t.Errorf("%+v", r)
 	}
-	timedOut := newReport(causeOf(context.Background(), fmt.Errorf("x: %w", context.DeadlineExceeded)), "")
-	if timedOut.Exit != exitTransient || !timedOut.Retryable {
+	timedOut := apperr.NewReport(command.CauseOf(context.Background(), fmt.Errorf("x: %w", context.DeadlineExceeded)), "")
+	if timedOut.Exit != apperr.ExitTransient || !timedOut.Retryable {
 		t.Errorf("%+v", timedOut)
 	}
 }
@@ -221,7 +224,7 @@ func TestExitStatuses(t *testing.T) {
 	for status, names := range want {
 		for name := range strings.FieldsSeq(names) {
 			codes++
-			if got := exitOf(fault.Code(name)); got != status {
+			if got := apperr.ExitOf(fault.Code(name)); got != status {
 				t.Errorf("%s: status %d, want %d", name, got, status)
 			}
 		}

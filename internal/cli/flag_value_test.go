@@ -6,13 +6,17 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/cli/command"
 )
 
 // TestFlagValues gives every option of every command a value that is none of
 // its kind, also through its variable: the error names the option and says so
 // in plain words.
 func TestFlagValues(t *testing.T) {
-	a := newInvocation(newStage(t).io(""))
+	a := command.NewInvocation(clitest.NewStage(t).IO(""))
 	checked := 0
 	var visit func(c *cobra.Command)
 	visit = func(c *cobra.Command) {
@@ -23,7 +27,7 @@ func TestFlagValues(t *testing.T) {
 					continue
 				}
 				checked++
-				text := optionText(err)
+				text := command.OptionText(err)
 				if !strings.HasPrefix(text, "--"+f.Name+": ") || strings.Contains(text, "strconv") || strings.Contains(text, "time: ") {
 					t.Errorf("%s --%s %s: %s", c.CommandPath(), f.Name, value, text)
 				}
@@ -33,22 +37,22 @@ func TestFlagValues(t *testing.T) {
 			visit(sub)
 		}
 	}
-	visit(a.root(nil))
+	visit(root(a, nil))
 	if checked < 50 {
 		t.Errorf("only %d values were refused", checked)
 	}
-	s := newStage(t)
-	s.env["ACE_TIMEOUT"] = "soon"
-	if r := s.try("version"); r.status != exitUsage || !strings.Contains(r.err, `ace: ACE_TIMEOUT: "soon" is no duration`) {
-		t.Errorf("status %d: %s", r.status, r.err)
+	s := clitest.NewStage(t)
+	s.Env["ACE_TIMEOUT"] = "soon"
+	if r := s.Try("version"); r.Status != apperr.ExitUsage || !strings.Contains(r.Err, `ace: ACE_TIMEOUT: "soon" is no duration`) {
+		t.Errorf("status %d: %s", r.Status, r.Err)
 	}
 }
 
 // TestConnectTakesOneProfile: a contact request is about one profile
 // (05#contact-requests), and of two the last one went out without a word.
 func TestConnectTakesOneProfile(t *testing.T) {
-	r := newStage(t).try("connect", "@bob@relay.example", "--profile", "text", "--profile", "commerce")
-	if r.status != exitUsage || !strings.Contains(r.err, "--profile: only one can be given") {
-		t.Errorf("status %d: %s", r.status, r.err)
+	r := clitest.NewStage(t).Try("connect", "@bob@relay.example", "--profile", "text", "--profile", "commerce")
+	if r.Status != apperr.ExitUsage || !strings.Contains(r.Err, "--profile: only one can be given") {
+		t.Errorf("status %d: %s", r.Status, r.Err)
 	}
 }

@@ -8,14 +8,16 @@ import (
 	"path/filepath"
 
 	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/internal/cli/command"
 )
 
 // newGenCmd writes the files of the repository that are made from the commands.
-func newGenCmd(a *app) *cobra.Command {
+func newGenCmd(a *command.Invocation) *cobra.Command {
 	var check bool
 	c := &cobra.Command{Use: "gen [DIR]", Short: "Write man/ and completions/", Hidden: true}
 	c.Flags().BoolVar(&check, "check", false, "write nothing, and fail when a file would change")
-	return a.leaf(c, 0, 1, nil, func(_ context.Context, args []string) error {
+	return a.Leaf(c, 0, 1, nil, func(_ context.Context, args []string) error {
 		dir := "."
 		if len(args) == 1 {
 			dir = args[0]
@@ -24,8 +26,8 @@ func newGenCmd(a *app) *cobra.Command {
 	})
 }
 
-func runGen(a *app, root *cobra.Command, dir string, check bool) error {
-	files, err := a.generated(root)
+func runGen(a *command.Invocation, root *cobra.Command, dir string, check bool) error {
+	files, err := generated(a, root)
 	if err != nil {
 		return err
 	}
@@ -43,7 +45,7 @@ func runGen(a *app, root *cobra.Command, dir string, check bool) error {
 }
 
 // generated returns the generated files by folder and name.
-func (a *app) generated(root *cobra.Command) (map[string]map[string][]byte, error) {
+func generated(a *command.Invocation, root *cobra.Command) (map[string]map[string][]byte, error) {
 	names := map[string]string{"bash": "ace.bash", "zsh": "_ace", "fish": "ace.fish", "powershell": "ace.ps1"}
 	completions := map[string][]byte{}
 	for shell, write := range shells(root) {
@@ -53,7 +55,7 @@ func (a *app) generated(root *cobra.Command) (map[string]map[string][]byte, erro
 		}
 		completions[names[shell]] = b.Bytes()
 	}
-	return map[string]map[string][]byte{"man": a.manPages(root), "completions": completions}, nil
+	return map[string]map[string][]byte{"man": manPages(a, root), "completions": completions}, nil
 }
 
 // compareFiles reports a file of a folder that differs, is missing or should

@@ -8,28 +8,31 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
 var update = flag.Bool("update", false, "write man/ and completions/ anew")
 
 // TestGenerated compares man/ and completions/ with the commands.
 func TestGenerated(t *testing.T) {
-	s := newStage(t)
+	s := clitest.NewStage(t)
 	if *update {
-		s.must("gen", "../..")
+		s.Must("gen", "../..")
 	}
-	if r := s.try("gen", "../..", "--check"); r.status != exitOK {
-		t.Errorf("run make gen: %s", r.err)
+	if r := s.Try("gen", "../..", "--check"); r.Status != apperr.ExitOK {
+		t.Errorf("run make gen: %s", r.Err)
 	}
 }
 
 // TestManPages shows that the manual has every option, status and variable, and
 // that groff has nothing to complain about where it is installed.
 func TestManPages(t *testing.T) {
-	oneThing(t)
+	clitest.SkipUnderRace(t)
 	dir := t.TempDir()
-	s := newStage(t)
-	s.must("man", "-o", dir)
+	s := clitest.NewStage(t)
+	s.Must("man", "-o", dir)
 	pages, err := filepath.Glob(filepath.Join(dir, "*"))
 	if err != nil || len(pages) < 20 {
 		t.Fatalf("%d pages, %v", len(pages), err)
@@ -41,7 +44,7 @@ func TestManPages(t *testing.T) {
 		"ace-exit-codes.7":  {"kel_conflict", "143"},
 		"ace-environment.7": {"ACE_PASSPHRASE", "ACE_NO_INPUT"},
 	} {
-		text := s.must("man", page)
+		text := s.Must("man", page)
 		for _, w := range words {
 			if !strings.Contains(text, w) {
 				t.Errorf("%s lacks %s", page, w)
@@ -50,7 +53,7 @@ func TestManPages(t *testing.T) {
 	}
 	for _, page := range pages {
 		text, err := os.ReadFile(page)
-		must(t, err)
+		clitest.Must(t, err)
 		if strings.Contains(string(text), ".br\n.SH") {
 			t.Errorf("%s: a break before a heading, which mandoc warns of", filepath.Base(page))
 		}

@@ -8,6 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/cli/inspectcmd"
 )
 
 // topic is a page of help that is about no command.
@@ -22,29 +26,29 @@ func topics() []topic {
 		{"environment", "The variables of the environment", writeEnvironment},
 		{"json", "What --json promises", writeJSONContract},
 		{"config", "The configuration file", writeConfigHelp},
-		{"audit-events", "The events of the audit log", writeAuditEvents},
+		{"audit-events", "The events of the audit log", inspectcmd.WriteAuditEvents},
 		{"operations", "Running a relay for others", writeOperations},
 	}
 }
 
-func newHelpCmd(a *app) *cobra.Command {
+func newHelpCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{Use: "help [COMMAND | TOPIC]", Short: "Show help about a command or a topic"}
 	for _, t := range topics() {
 		c.ValidArgs = append(c.ValidArgs, t.name)
 	}
-	return a.leaf(c, 0, -1, nil, func(_ context.Context, args []string) error { return runHelp(a, c.Root(), args) })
+	return a.Leaf(c, 0, -1, nil, func(_ context.Context, args []string) error { return runHelp(a, c.Root(), args) })
 }
 
-func runHelp(a *app, root *cobra.Command, args []string) error {
+func runHelp(a *command.Invocation, root *cobra.Command, args []string) error {
 	for _, t := range topics() {
 		if len(args) == 1 && args[0] == t.name {
-			t.write(a.io.Out, root)
+			t.write(a.IO.Out, root)
 			return nil
 		}
 	}
 	c, rest, err := root.Find(args)
 	if err != nil || len(rest) > 0 {
-		return a.unknownCommand(c, rest[0])
+		return a.UnknownCommand(c, rest[0])
 	}
 	c.InitDefaultHelpFlag()
 	return c.Help()
@@ -53,7 +57,7 @@ func runHelp(a *app, root *cobra.Command, args []string) error {
 func writeExitCodes(w io.Writer, _ *cobra.Command) {
 	fmt.Fprintln(w, "The tens digit of the exit status is the category: 1x it will not work like\nthis, 2x try again later, 3x something on this machine.")
 	fmt.Fprintln(w)
-	for _, row := range exitTable() {
+	for _, row := range apperr.ExitTable() {
 		fmt.Fprintf(w, "%4d  %s\n", row.Status, row.Meaning)
 		if len(row.Codes) > 0 {
 			fmt.Fprintf(w, "      %s\n", joinCodes(row))
@@ -62,7 +66,7 @@ func writeExitCodes(w io.Writer, _ *cobra.Command) {
 	fmt.Fprintln(w, "\nA stream (ace listen, ace relay serve) that a signal ends in good order exits\nwith 0. ace explain CODE says more about a code.")
 }
 
-func joinCodes(row exitStatus) string {
+func joinCodes(row apperr.ExitStatus) string {
 	var names []string
 	for _, c := range row.Codes {
 		names = append(names, string(c))
@@ -92,8 +96,8 @@ func writeEnvironment(w io.Writer, root *cobra.Command) {
 	fmt.Fprintln(w, "Each option that takes a value has a variable: ACE_ and its name, with _ for -.\nAn option that is given wins over its variable, which wins over the\nconfiguration. Switches of a single command, --yes and --json have none.")
 	fmt.Fprintln(w)
 	root.PersistentFlags().VisitAll(func(f *pflag.Flag) {
-		if hasEnv(f, true) {
-			fmt.Fprintf(w, "  %-24s  %s\n", envName(f.Name), strings.ReplaceAll(f.Usage, "`", ""))
+		if command.HasEnv(f, true) {
+			fmt.Fprintf(w, "  %-24s  %s\n", command.EnvName(f.Name), strings.ReplaceAll(f.Usage, "`", ""))
 		}
 	})
 	for _, v := range variables() {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
@@ -26,10 +27,10 @@ const (
 )
 
 // show runs a command for a terminal or a pipe and returns all that it prints.
-func (s *stage) show(tty bool, args ...string) string {
-	s.t.Helper()
+func show(s *clitest.Stage, tty bool, args ...string) string {
+	s.T.Helper()
 	var out bytes.Buffer
-	o := s.io("")
+	o := s.IO("")
 	o.Out, o.Err, o.OutTTY, o.ErrTTY, o.Columns = &out, &out, tty, tty, 200
 	Run(context.Background(), append(args, "--color", "never"), o)
 	return out.String()
@@ -86,15 +87,15 @@ var mine = map[string]bool{
 // terminal, and JSON has it below untrusted (agentlink-messages: "Content from
 // other agents is always marked untrusted").
 func TestWhatPeersWriteIsHarmless(t *testing.T) {
-	s := newStage(t)
-	s.relay()
-	s.must("init", "--yes", "--name", "alice", "--relay", "dev", "--contact", "open", "--profiles", "text,commerce")
-	s.must("init", "--yes", "--name", "bob", "--relay", "dev", "--contact", "open", "--handle", "bob", "--listed", "--profiles", "text,commerce")
-	s.must("--as", "bob", "card", "set", "--description", owned, "--tag", "t", "--yes")
-	id := func(name string) string { return s.must("--as", name, "identity", "show", "--jq", ".ace_id") }
+	s := clitest.NewStage(t)
+	s.Relay()
+	s.Must("init", "--yes", "--name", "alice", "--relay", "dev", "--contact", "open", "--profiles", "text,commerce")
+	s.Must("init", "--yes", "--name", "bob", "--relay", "dev", "--contact", "open", "--handle", "bob", "--listed", "--profiles", "text,commerce")
+	s.Must("--as", "bob", "card", "set", "--description", owned, "--tag", "t", "--yes")
+	id := func(name string) string { return s.Must("--as", name, "identity", "show", "--jq", ".ace_id") }
 	alice, bob := id("alice"), id("bob")
-	s.must("--as", "bob", "connect", alice, "--note", ownedLines)
-	s.must("--as", "alice", "pull")
+	s.Must("--as", "bob", "connect", alice, "--note", ownedLines)
+	s.Must("--as", "alice", "pull")
 
 	const message = "01234567-89ab-4def-8123-456789abcdef"
 	now := time.Now().Unix()
@@ -103,7 +104,7 @@ func TestWhatPeersWriteIsHarmless(t *testing.T) {
 		t.Fatal(err)
 	}
 	content := `{"body":` + string(body) + `,"schemaDigest":"` + strings.Repeat("0", 64) + `","threadId":"` + owned + `","type":"ace:text:1"}`
-	s.inStore("alice", func(tx *store.Tx) error {
+	s.InStore("alice", func(tx *store.Tx) error {
 		return errors.Join(
 			tx.AddMessage(store.Message{MessageID: message, Peer: bob, Type: "ace:text:1", ThreadID: owned, Body: body, ReceivedAt: now}),
 			tx.AddMessage(store.Message{MessageID: "1" + message[1:], Peer: bob, Type: "x:" + odd, ThreadID: owned, Body: body, ReceivedAt: now}),
@@ -129,11 +130,11 @@ func TestWhatPeersWriteIsHarmless(t *testing.T) {
 	} {
 		command := commandOf(t, args)
 		args = append([]string{"--as", "alice"}, args...)
-		harmless(t, command+" for a terminal", s.show(true, args...))
+		harmless(t, command+" for a terminal", show(s, true, args...))
 		if !strings.Contains(strings.Join(args, " "), "--raw") { // which is the document, for a program
-			harmless(t, command+" for a pipe", s.show(false, args...))
+			harmless(t, command+" for a pipe", show(s, false, args...))
 		}
-		out := s.show(false, append(args, "--json")...)
+		out := show(s, false, append(args, "--json")...)
 		harmless(t, command+" as JSON", out)
 		for line := range strings.Lines(out) {
 			var v any
@@ -165,19 +166,19 @@ func TestWhatARelayAnswersIsHarmless(t *testing.T) {
 		w.Write(answer)
 	}))
 	defer relay.Close()
-	s := newStage(t)
-	s.must("init", "--yes", "--no-publish", "--allow-loopback", "--relay", relay.URL)
+	s := clitest.NewStage(t)
+	s.Must("init", "--yes", "--no-publish", "--allow-loopback", "--relay", relay.URL)
 	told := false
 	for _, args := range [][]string{
 		{"publish"}, {"pull"}, {"listen", "--timeout", "5s"}, {"maintain"}, {"status"}, {"find"}, {"lookup", "@bob@" + strings.TrimPrefix(relay.URL, "http://")},
 		{"unpublish", "--yes"}, {"wake", "clear"}, {"card", "diff"}, {"identity", "log", "--verify"},
 	} {
 		for _, tty := range []bool{true, false} {
-			out := s.show(tty, args...)
+			out := show(s, tty, args...)
 			harmless(t, strings.Join(args, " "), out)
 			told = told || strings.Contains(out, "owned")
 		}
-		harmless(t, strings.Join(args, " ")+" as JSON", s.show(false, append(args, "--json")...))
+		harmless(t, strings.Join(args, " ")+" as JSON", show(s, false, append(args, "--json")...))
 	}
 	if !told {
 		t.Error("no command tells what the relay answers: the test does not look")

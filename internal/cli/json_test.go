@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -12,6 +10,9 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/view"
 )
 
 // withoutJSON lists the commands whose answer is no JSON document.
@@ -20,27 +21,27 @@ var withoutJSON = []string{"ace completion", "ace demo", "ace gen", "ace help", 
 // TestJSONContract runs every command with --json against a real relay and
 // holds what it prints against the schema that ace --json-schema prints.
 func TestJSONContract(t *testing.T) {
-	oneThing(t)
-	s := newStage(t)
+	clitest.SkipUnderRace(t)
+	s := clitest.NewStage(t)
 	seen := map[string]bool{}
 	check := func(command, out string) {
 		t.Helper()
 		seen[command] = true
-		validateLines(t, s, command, out)
+		clitest.ValidateLines(t, s, command, out)
 	}
 	do := func(args ...string) string {
 		t.Helper()
-		out := s.must(append(args, "--json")...)
+		out := s.Must(append(args, "--json")...)
 		check(commandOf(t, args), out)
 		return out
 	}
 
-	check("ace relay serve", s.relay())
+	check("ace relay serve", s.Relay())
 	do("init", "--yes", "--name", "alice", "--relay", "dev", "--profiles", "text,commerce")
 	do("init", "--yes", "--name", "alice", "--if-missing")
 	do("init", "--yes", "--name", "bob", "--relay", "dev", "--handle", "bob", "--contact", "open", "--profiles", "text,commerce")
-	bob := s.must("--as", "bob", "identity", "show", "--jq", ".ace_id")
-	alice := s.must("--as", "alice", "identity", "show", "--jq", ".ace_id")
+	bob := s.Must("--as", "bob", "identity", "show", "--jq", ".ace_id")
+	alice := s.Must("--as", "alice", "identity", "show", "--jq", ".ace_id")
 	do("identity", "show", "bob")
 	do("identity", "list")
 	do("--as", "alice", "status")
@@ -53,26 +54,26 @@ func TestJSONContract(t *testing.T) {
 	do("--as", "bob", "pull")
 	do("--as", "bob", "contact", "requests")
 	do("--as", "bob", "contact", "reject", alice)
-	s.must("--as", "alice", "pull")
-	s.must("--as", "alice", "connect", bob)
-	s.must("--as", "bob", "pull")
+	s.Must("--as", "alice", "pull")
+	s.Must("--as", "alice", "connect", bob)
+	s.Must("--as", "bob", "pull")
 	do("--as", "bob", "contact", "accept", alice, "--name", "ally")
-	s.must("--as", "alice", "pull")
+	s.Must("--as", "alice", "pull")
 	do("--as", "alice", "contact", "list")
-	s.wait(do, bob)
+	wait(s, do, bob)
 
 	do("--as", "alice", "send", bob, "hello")
 	do("--as", "bob", "listen", "--once")
 	do("--as", "bob", "inbox")
 	do("--as", "bob", "inbox", "list")
-	message := s.must("--as", "bob", "inbox", "--jq", ".[0].message_id")
+	message := s.Must("--as", "bob", "inbox", "--jq", ".[0].message_id")
 	do("--as", "bob", "read", message)
 	for _, command := range []string{"false", "true"} {
-		r := s.try("--as", "bob", "listen", "--once", "--json", "--exec", "--", command)
-		check("ace listen", r.out)
+		r := s.Try("--as", "bob", "listen", "--once", "--json", "--exec", "--", command)
+		check("ace listen", r.Out)
 	}
 	do("--as", "bob", "unack", message)
-	s.try("--as", "bob", "listen", "--once", "--exec", "--", "false")
+	s.Try("--as", "bob", "listen", "--once", "--exec", "--", "false")
 	do("--as", "bob", "inbox", "list", "--unhandled")
 	do("--as", "bob", "ack", message)
 	do("--as", "bob", "ack", "--all")
@@ -80,7 +81,7 @@ func TestJSONContract(t *testing.T) {
 	do("--as", "bob", "trace", message)
 	do("--as", "alice", "trace", message)
 	do("--as", "alice", "audit")
-	s.must("--as", "alice", "pull")
+	s.Must("--as", "alice", "pull")
 	do("--as", "alice", "outbox", "list")
 	do("--as", "alice", "outbox", "show", message)
 	do("--as", "alice", "wait", "receipt", message)
@@ -89,42 +90,42 @@ func TestJSONContract(t *testing.T) {
 	do("--as", "alice", "outbox", "retry", message)
 	do("--as", "alice", "outbox", "abandon", message)
 	do("--as", "alice", "send", bob, "--type", "rfq", "--thread", "t", "--set", "need=x")
-	s.must("--as", "bob", "pull")
+	s.Must("--as", "bob", "pull")
 	do("--as", "bob", "thread", "list")
 	do("--as", "bob", "thread", "show", "t")
 	do("--as", "bob", "delegation", "issue", alice)
-	s.say(do, bob)
-	do("--as", "alice", "delegation", "verify", s.write("credential.json", s.must("--as", "bob", "delegation", "issue", alice)))
-	s.quarantine("alice", `{"a":1}`)
+	say(s, do, bob)
+	do("--as", "alice", "delegation", "verify", s.Write("credential.json", s.Must("--as", "bob", "delegation", "issue", alice)))
+	s.Quarantine("alice", `{"a":1}`)
 	do("--as", "alice", "quarantine", "list")
 	do("--as", "alice", "quarantine", "show", "1")
 	do("--as", "alice", "quarantine", "drop", "1", "--yes")
-	s.decide(do, bob)
+	decide(s, do, bob)
 
 	do("--as", "alice", "contact", "show", bob)
 	do("--as", "alice", "contact", "name", bob, "bob")
 	do("--as", "alice", "outbox", "prune")
 	do("--as", "bob", "inbox", "prune", "--older-than", "14d", "--dry-run")
 	do("--as", "bob", "inbox", "prune", "--older-than", "14d")
-	do("--as", "alice", "wake", "set", "http://127.0.0.1:9", "--token-file", s.write("token", strings.Repeat("A", 22)))
+	do("--as", "alice", "wake", "set", "http://127.0.0.1:9", "--token-file", s.Write("token", strings.Repeat("A", 22)))
 	do("--as", "alice", "wake", "clear")
 
-	s.admit(do, alice, bob)
-	s.renew(do)
+	admit(s, do, alice, bob)
+	renew(s, do)
 
 	do("profile", "list")
 	do("profile", "show", "commerce")
 	do("--as", "alice", "profile", "install", "delegation")
 	do("--as", "alice", "profile", "remove", "delegation", "--yes")
 	do("profile", "new", "example:note:1")
-	do("profile", "digest", s.write("manifest.json", manifest))
+	do("profile", "digest", s.Write("manifest.json", manifest))
 	do("explain")
 	do("explain", "kel_conflict")
 	do("version")
 	do("relay", "check-config", "--public-url", "https://relay.example", "--print")
-	s.inspect(do, alice)
-	s.keep(do, alice)
-	s.operate(do, alice)
+	inspect(s, do, alice)
+	keep(s, do, alice)
+	operate(s, do, alice)
 
 	for command, answers := range leaves(t) {
 		if slices.Contains(withoutJSON, command) != (len(answers) == 0) {
@@ -139,9 +140,9 @@ func TestJSONContract(t *testing.T) {
 const manifest = `{"id":"example:note:1","messages":[{"type":"example:note:1","schema":{"type":"object","properties":{},"required":[],"additionalProperties":false}}]}`
 
 // renew runs the commands that replace keys, once for each form of answer.
-func (s *stage) renew(do func(...string) string) {
-	s.t.Helper()
-	next := func(n string) string { return filepath.Join(s.dir, ".config/ace-recovery/bob"+n+".next-root") }
+func renew(s *clitest.Stage, do func(...string) string) {
+	s.T.Helper()
+	next := func(n string) string { return filepath.Join(s.Dir, ".config/ace-recovery/bob"+n+".next-root") }
 	do("--as", "bob", "identity", "log", "--verify")
 	do("--as", "bob", "identity", "delegate", "--dry-run")
 	do("--as", "bob", "identity", "delegate")
@@ -151,9 +152,9 @@ func (s *stage) renew(do func(...string) string) {
 }
 
 // admit runs the commands about who may write to whom.
-func (s *stage) admit(do func(...string) string, alice, bob string) {
-	s.t.Helper()
-	invitation := filepath.Join(s.dir, "invitation")
+func admit(s *clitest.Stage, do func(...string) string, alice, bob string) {
+	s.T.Helper()
+	invitation := filepath.Join(s.Dir, "invitation")
 	do("--as", "alice", "permit", "list")
 	do("--as", "alice", "permit", "renew", bob)
 	do("--as", "alice", "why", bob)
@@ -169,27 +170,27 @@ func (s *stage) admit(do func(...string) string, alice, bob string) {
 }
 
 // inspect runs the commands that look into objects.
-func (s *stage) inspect(do func(...string) string, alice string) {
-	s.t.Helper()
-	a, b := filepath.Join(s.dir, "driver-a"), filepath.Join(s.dir, "driver-b")
+func inspect(s *clitest.Stage, do func(...string) string, alice string) {
+	s.T.Helper()
+	a, b := filepath.Join(s.Dir, "driver-a"), filepath.Join(s.Dir, "driver-b")
 	now := fmt.Sprint(time.Now().Unix())
-	packet := filepath.Join(s.dir, "packet.json")
-	s.must("interop", "gen-identity", a, "--handle", "alice", "--now", now)
-	s.must("interop", "gen-identity", b, "--now", now)
-	s.must("interop", "create-packet", a, "--to-agent", filepath.Join(b, "agent.json"), "--kind", "text", "--message", "hi", "--out", packet, "--now", now)
+	packet := filepath.Join(s.Dir, "packet.json")
+	s.Must("interop", "gen-identity", a, "--handle", "alice", "--now", now)
+	s.Must("interop", "gen-identity", b, "--now", now)
+	s.Must("interop", "create-packet", a, "--to-agent", filepath.Join(b, "agent.json"), "--kind", "text", "--message", "hi", "--out", packet, "--now", now)
 	do("packet", "verify", packet, "--sender", filepath.Join(a, "card.json"))
 	do("inspect", packet, "--as-relay", "--recipient", filepath.Join(b, "agent.json"))
 	do("kel", "verify", filepath.Join(a, "agent.json"))
 	do("descriptor", "verify", filepath.Join(a, "agent.json"))
 	do("descriptor", "verify", filepath.Join(a, "card.json"))
-	do("permit", "verify", s.permit(alice), "--issuer", filepath.Join(s.dir, ".local/share/ace/identities/alice/kel.json"))
+	do("permit", "verify", permit(s, alice), "--issuer", filepath.Join(s.Dir, ".local/share/ace/identities/alice/kel.json"))
 }
 
 // operate runs the operator's commands on the relay of the stage, and ends it.
-func (s *stage) operate(do func(...string) string, alice string) {
-	s.t.Helper()
-	s.env["ACE_RELAY_DATA"] = filepath.Join(s.dir, "relay")
-	backup := filepath.Join(s.dir, "one.backup")
+func operate(s *clitest.Stage, do func(...string) string, alice string) {
+	s.T.Helper()
+	s.Env["ACE_RELAY_DATA"] = filepath.Join(s.Dir, "relay")
+	backup := filepath.Join(s.Dir, "one.backup")
 	do("relay", "status")
 	do("relay", "id", "list")
 	do("relay", "id", "show", alice)
@@ -204,160 +205,48 @@ func (s *stage) operate(do func(...string) string, alice string) {
 	do("relay", "verify")
 	do("relay", "gc")
 	do("relay", "id", "purge", alice, "--yes", "--confirm", alice)
-	url := s.must("relay", "status", "--jq", ".public_url")
+	url := s.Must("relay", "status", "--jq", ".public_url")
 	do("relay", "bench", "send", "--url", url, "--count", "4", "--warmup", "0s", "--clients", "1", "--recipients", "1")
 	do("relay", "bench", "listen", "--url", url, "--duration", "100ms", "--streams", "1")
 	do("relay", "drain")
-	do("relay", "restore", backup, "--data", filepath.Join(s.dir, "restored"))
+	do("relay", "restore", backup, "--data", filepath.Join(s.Dir, "restored"))
 }
 
 // permit writes a permit of alice's for bob to a file.
-func (s *stage) permit(alice string) string {
-	s.t.Helper()
-	app := newInvocation(s.io(""))
+func permit(s *clitest.Stage, alice string) string {
+	s.T.Helper()
+	app := command.NewInvocation(s.IO(""))
 	app.Options.Identity = "alice"
-	id, err := app.identity()
+	id, err := app.CurrentIdentity()
 	if err != nil {
-		s.t.Fatal(err)
+		s.T.Fatal(err)
 	}
 	now := time.Now().Unix()
-	unlocked, err := id.store.Unlock(nil, now)
+	unlocked, err := id.Store.Unlock(nil, now)
 	if err != nil {
-		s.t.Fatal(err)
+		s.T.Fatal(err)
 	}
 	defer unlocked.Destroy()
-	subject := s.must("--as", "bob", "identity", "show", "--jq", ".ace_id")
+	subject := s.Must("--as", "bob", "identity", "show", "--jq", ".ace_id")
 	p, err := admission.IssuePermit(unlocked.Identity, subject, now, 3600)
 	if err != nil {
-		s.t.Fatal(err)
+		s.T.Fatal(err)
 	}
 	if p.Issuer != alice {
-		s.t.Fatalf("permit of %s", p.Issuer)
+		s.T.Fatalf("permit of %s", p.Issuer)
 	}
-	return s.write("permit.json", string(p.Raw()))
-}
-
-func (s *stage) write(name, text string) string {
-	s.t.Helper()
-	path := filepath.Join(s.dir, name)
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		s.t.Fatal(err)
-	}
-	return path
+	return s.Write("permit.json", string(p.Raw()))
 }
 
 // commandOf returns the path of the command that the arguments name.
 func commandOf(t *testing.T, args []string) string {
 	t.Helper()
-	root := newInvocation(newStage(t).io("")).root(nil)
+	root := root(command.NewInvocation(clitest.NewStage(t).IO("")), nil)
 	c, _, err := root.Find(args)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return c.CommandPath()
-}
-
-// validateLines holds each line of an answer against the schema of a command.
-func validateLines(t *testing.T, s *stage, command, out string) {
-	t.Helper()
-	var schema map[string]any
-	text := s.must(append(strings.Fields(command)[1:], "--json-schema")...)
-	if err := json.Unmarshal([]byte(text), &schema); err != nil {
-		t.Fatal(err)
-	}
-	if out == "" {
-		t.Errorf("%s printed nothing", command)
-	}
-	for line := range strings.Lines(out) {
-		var doc any
-		if err := json.Unmarshal([]byte(line), &doc); err != nil {
-			t.Fatalf("%s: %v: %s", command, err, line)
-		}
-		if why := mismatch(schema, doc, "answer"); why != "" {
-			t.Errorf("%s: %s: %s", command, why, line)
-		}
-	}
-}
-
-// mismatch tells where a document breaks a schema, "" for nowhere. It knows
-// what schemas of this program use, and refuses members that a schema does not
-// name: the contract lets a later version add some, not this one.
-func mismatch(schema map[string]any, doc any, at string) string {
-	if some, ok := schema["anyOf"].([]any); ok {
-		why := ""
-		for _, one := range some {
-			if why = mismatch(one.(map[string]any), doc, at); why == "" {
-				return ""
-			}
-		}
-		return at + " is none of the events, not even the last: " + why
-	}
-	if why := mismatchType(schema["type"], doc, at); why != "" || doc == nil {
-		return why
-	}
-	switch v := doc.(type) {
-	case []any:
-		items, _ := schema["items"].(map[string]any)
-		for i, item := range v {
-			if why := mismatch(items, item, fmt.Sprintf("%s[%d]", at, i)); why != "" {
-				return why
-			}
-		}
-	case map[string]any:
-		if schema["type"] != nil {
-			return mismatchMembers(schema, v, at)
-		}
-	}
-	return ""
-}
-
-func mismatchType(want, doc any, at string) string {
-	if want == nil {
-		return ""
-	}
-	kinds, ok := want.([]any)
-	if !ok {
-		kinds = []any{want}
-	}
-	got := "null"
-	switch v := doc.(type) {
-	case string:
-		got = "string"
-	case bool:
-		got = "boolean"
-	case []any:
-		got = "array"
-	case map[string]any:
-		got = "object"
-	case float64:
-		if got = "number"; v == float64(int64(v)) {
-			got = "integer"
-		}
-	}
-	whole := got == "integer" && slices.Contains(kinds, any("number")) // every integer is a number
-	if !whole && !slices.Contains(kinds, any(got)) {
-		return fmt.Sprintf("%s is %s, not %v", at, got, want)
-	}
-	return ""
-}
-
-func mismatchMembers(schema map[string]any, doc map[string]any, at string) string {
-	properties := schema["properties"].(map[string]any)
-	for _, name := range schema["required"].([]any) {
-		if _, ok := doc[name.(string)]; !ok {
-			return fmt.Sprintf("%s lacks %s", at, name)
-		}
-	}
-	for name, value := range doc {
-		member, ok := properties[name].(map[string]any)
-		if !ok {
-			return fmt.Sprintf("%s has %s, which the schema does not name", at, name)
-		}
-		if why := mismatch(member, value, at+"."+name); why != "" {
-			return why
-		}
-	}
-	return ""
 }
 
 // quantities lists the members that are integers and no times.
@@ -376,27 +265,27 @@ func TestMemberNames(t *testing.T) {
 	free := []string{"body", "note", "description", "image", "tags", "pay"}
 	var walk func(command string, of reflect.Type, untrusted bool)
 	walk = func(command string, of reflect.Type, untrusted bool) {
-		for of.Kind() == reflect.Pointer || of.Kind() == reflect.Slice && of != rawType {
+		for of.Kind() == reflect.Pointer || of.Kind() == reflect.Slice && of != view.RawType {
 			of = of.Elem()
 		}
 		if of.Kind() != reflect.Struct {
 			return
 		}
-		for _, m := range membersOf(of) {
-			base := m.of
+		for _, m := range view.MembersOf(of) {
+			base := m.Of
 			if base.Kind() == reflect.Pointer {
 				base = base.Elem()
 			}
-			isTime := base.Kind() == reflect.Int64 && !slices.Contains(quantities, m.name)
-			if strings.HasSuffix(m.name, "_at") != isTime && m.name != "at" && m.name != "since" {
-				t.Errorf("%s: member %s is %s", command, m.name, base)
+			isTime := base.Kind() == reflect.Int64 && !slices.Contains(quantities, m.Name)
+			if strings.HasSuffix(m.Name, "_at") != isTime && m.Name != "at" && m.Name != "since" {
+				t.Errorf("%s: member %s is %s", command, m.Name, base)
 			}
-			own := command == "ace outbox show" && m.name == "body"
-			ownCard := m.name == "card" && m.of == reflect.TypeFor[cardUntrusted]()
-			if slices.Contains(free, m.name) && !untrusted && !own {
-				t.Errorf("%s: member %s is not below untrusted", command, m.name)
+			own := command == "ace outbox show" && m.Name == "body"
+			ownCard := m.Name == "card" && m.Of == reflect.TypeFor[view.CardUntrusted]()
+			if slices.Contains(free, m.Name) && !untrusted && !own {
+				t.Errorf("%s: member %s is not below untrusted", command, m.Name)
 			}
-			walk(command, m.of, untrusted || ownCard || m.name == "untrusted")
+			walk(command, m.Of, untrusted || ownCard || m.Name == "untrusted")
 		}
 	}
 	for command, answers := range leaves(t) {
@@ -407,10 +296,10 @@ func TestMemberNames(t *testing.T) {
 }
 
 // say runs the commands about what identities say of themselves.
-func (s *stage) say(do func(...string) string, bob string) {
-	s.t.Helper()
-	credential := s.write("handed.json", s.must("--as", "bob", "delegation", "issue", s.must("--as", "alice", "identity", "show", "--jq", ".ace_id")))
-	s.must("--as", "alice", "profile", "install", "delegation")
+func say(s *clitest.Stage, do func(...string) string, bob string) {
+	s.T.Helper()
+	credential := s.Write("handed.json", s.Must("--as", "bob", "delegation", "issue", s.Must("--as", "alice", "identity", "show", "--jq", ".ace_id")))
+	s.Must("--as", "alice", "profile", "install", "delegation")
 	do("--as", "alice", "delegation", "publish", credential)
 	do("--as", "alice", "delegation", "list")
 	do("--as", "alice", "card", "set", "--description", "x", "--tag", "a,b", "--pay", "eip155:1:0xab", "--erc8004", "eip155:1:0xab=7", "--listed", "--settlement", "stripe-link")
@@ -418,30 +307,30 @@ func (s *stage) say(do func(...string) string, bob string) {
 	do("--as", "alice", "card", "show", bob)
 	do("--as", "alice", "card", "set", "--clear", "tag", "--no-publish")
 	do("--as", "alice", "card", "diff")
-	do("--as", "alice", "card", "registration", bob, s.write("registration.json", `{}`))
+	do("--as", "alice", "card", "registration", bob, s.Write("registration.json", `{}`))
 	do("--as", "bob", "find")
 	do("--as", "bob", "find", "--all")
 	do("--as", "alice", "delegation", "withdraw", bob)
-	s.must("--as", "alice", "profile", "remove", "delegation", "--yes")
+	s.Must("--as", "alice", "profile", "remove", "delegation", "--yes")
 }
 
 // decide runs the commands about what the policy keeps back.
-func (s *stage) decide(do func(...string) string, bob string) {
-	s.t.Helper()
-	s.env["ACE_CONFIG"] = s.write("policy.toml", `
+func decide(s *clitest.Stage, do func(...string) string, bob string) {
+	s.T.Helper()
+	s.Env["ACE_CONFIG"] = s.Write("policy.toml", `
 [identities.alice.policy]
 rules = [{ do = "ask" }]
 [identities.bob.policy]
 rules = [{ direction = "in", do = "deny" }]
 `)
-	defer delete(s.env, "ACE_CONFIG")
-	held := func() string { return s.must("--as", "alice", "send", bob, "held", "--jq", ".message_id") }
+	defer delete(s.Env, "ACE_CONFIG")
+	held := func() string { return s.Must("--as", "alice", "send", bob, "held", "--jq", ".message_id") }
 	do("--as", "alice", "send", bob, "held")
 	do("--as", "alice", "outbox", "deny", held())
 	do("--as", "alice", "outbox", "approve", held())
-	s.must("--as", "bob", "pull")
+	s.Must("--as", "bob", "pull")
 	do("--as", "bob", "quarantine", "list")
-	number := s.must("--as", "bob", "quarantine", "list", "--jq", ".[0].number")
+	number := s.Must("--as", "bob", "quarantine", "list", "--jq", ".[0].number")
 	do("--as", "bob", "quarantine", "show", number)
 	do("--as", "bob", "quarantine", "release", number)
 }

@@ -6,14 +6,16 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
 const bobsStore = ".local/share/ace/identities/bob/store.db"
 
 // loseStore removes files of bob's store, by their endings.
-func (p *pair) loseStore(endings ...string) {
+func loseStore(p *clitest.Pair, endings ...string) {
 	for _, ending := range endings {
-		must(p.t, os.RemoveAll(p.path(bobsStore+ending)))
+		clitest.Must(p.T, os.RemoveAll(p.Path(bobsStore+ending)))
 	}
 }
 
@@ -22,19 +24,19 @@ func (p *pair) loseStore(endings ...string) {
 func TestStoreLostUnderAListener(t *testing.T) {
 	for name, endings := range map[string][]string{"all": {"", "-wal", "-shm"}, "its log": {"-wal"}} {
 		t.Run(name, func(t *testing.T) {
-			p := newPair(t)
-			l := p.listen(nil, "--no-maintain")
-			p.loseStore(endings...)
-			id := p.send("hello")
-			l.ends(exitStorage)
-			l.prints(store.ErrGone.Error())
-			p.says(exitOK, "nothing new", "--as", "alice", "pull")
+			p := clitest.NewPair(t)
+			l := p.Listen(nil, "--no-maintain")
+			loseStore(p, endings...)
+			id := p.Send("hello")
+			l.Ends(apperr.ExitStorage)
+			l.Prints(store.ErrGone.Error())
+			p.Says(apperr.ExitOK, "nothing new", "--as", "alice", "pull")
 
 			// Whoever only pulls has a new prekey published too, and gets the retry.
-			p.must("--as", "bob", "pull")
-			p.must("--as", "alice", "outbox", "retry", id)
-			p.must("--as", "bob", "pull")
-			if got := p.unhandled(); got != "hello" {
+			p.Must("--as", "bob", "pull")
+			p.Must("--as", "alice", "outbox", "retry", id)
+			p.Must("--as", "bob", "pull")
+			if got := p.Unhandled(); got != "hello" {
 				t.Errorf("the inbox has %q", got)
 			}
 		})
@@ -43,34 +45,34 @@ func TestStoreLostUnderAListener(t *testing.T) {
 
 // A pull that its own store stopped blamed somebody's relay, and ended well.
 func TestPullWithADamagedPin(t *testing.T) {
-	oneThing(t)
-	p := newPair(t)
-	alice := p.must("--as", "alice", "identity", "show", "--jq", ".ace_id")
-	p.send("hello")
-	p.inStore("bob", func(tx *store.Tx) error {
+	clitest.SkipUnderRace(t)
+	p := clitest.NewPair(t)
+	alice := p.Must("--as", "alice", "identity", "show", "--jq", ".ace_id")
+	p.Send("hello")
+	p.InStore("bob", func(tx *store.Tx) error {
 		return tx.SetPin(alice, store.Pin{KEL: []byte("[]"), FetchedAt: time.Now().Unix()})
 	})
-	p.says(exitStorage, "ace doctor", "--as", "bob", "pull")
+	p.Says(apperr.ExitStorage, "ace doctor", "--as", "bob", "pull")
 }
 
 // The log of a store that was replaced stayed beside the other one, and was played into
 // it. It belongs to the file that was moved away.
 func TestStoreReplacedUnderAListener(t *testing.T) {
-	p := newPair(t)
-	path := p.path(bobsStore)
-	before := p.file(bobsStore)
-	l := p.listen(nil, "--no-maintain")
-	l.prints(p.send("one"))
-	l.prints(p.send("two")) // no seed is deleted for it, so that it stays in the log
-	must(t, os.Rename(path, path+".away"))
-	must(t, os.WriteFile(path, []byte(before), 0o600))
-	p.send("three")
-	l.ends(exitStorage)
-	if got := p.unhandled(); got != "" {
+	p := clitest.NewPair(t)
+	path := p.Path(bobsStore)
+	before := p.File(bobsStore)
+	l := p.Listen(nil, "--no-maintain")
+	l.Prints(p.Send("one"))
+	l.Prints(p.Send("two")) // no seed is deleted for it, so that it stays in the log
+	clitest.Must(t, os.Rename(path, path+".away"))
+	clitest.Must(t, os.WriteFile(path, []byte(before), 0o600))
+	p.Send("three")
+	l.Ends(apperr.ExitStorage)
+	if got := p.Unhandled(); got != "" {
 		t.Errorf("the older store has %q", got)
 	}
-	must(t, os.Rename(path+".away", path))
-	if got := p.unhandled(); got != "one\ntwo" {
+	clitest.Must(t, os.Rename(path+".away", path))
+	if got := p.Unhandled(); got != "one\ntwo" {
 		t.Errorf("the one that was moved away has %q", got)
 	}
 }

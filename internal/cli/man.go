@@ -13,9 +13,11 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
 )
 
-func newManCmd(a *app) *cobra.Command {
+func newManCmd(a *command.Invocation) *cobra.Command {
 	var dir string
 	c := &cobra.Command{
 		Use:     "man [-o DIR] [PAGE]",
@@ -23,11 +25,11 @@ func newManCmd(a *app) *cobra.Command {
 		Example: "  ace man | man -l -\n  ace man -o man",
 	}
 	c.Flags().StringVarP(&dir, "output", "o", "", "write all pages to this `DIR`")
-	return a.leaf(c, 0, 1, nil, func(_ context.Context, args []string) error { return runMan(a, c.Root(), args, dir) })
+	return a.Leaf(c, 0, 1, nil, func(_ context.Context, args []string) error { return runMan(a, c.Root(), args, dir) })
 }
 
-func runMan(a *app, root *cobra.Command, args []string, dir string) error {
-	pages := a.manPages(root)
+func runMan(a *command.Invocation, root *cobra.Command, args []string, dir string) error {
+	pages := manPages(a, root)
 	if dir != "" {
 		return writeFiles(dir, pages)
 	}
@@ -40,9 +42,9 @@ func runMan(a *app, root *cobra.Command, args []string, dir string) error {
 		page, ok = pages[name+".1"]
 	}
 	if !ok {
-		return usagef("no manual page %q", name)
+		return apperr.Usagef("no manual page %q", name)
 	}
-	_, err := a.io.Out.Write(page)
+	_, err := a.IO.Out.Write(page)
 	return err
 }
 
@@ -61,13 +63,13 @@ func writeFiles(dir string, files map[string][]byte) error {
 
 // manPages returns the manual, by file name: ace(1), one page for each command
 // directly below it, and the topics of help.
-func (a *app) manPages(root *cobra.Command) map[string][]byte {
-	pages := map[string][]byte{"ace.1": a.manPage(root, 1)}
+func manPages(a *command.Invocation, root *cobra.Command) map[string][]byte {
+	pages := map[string][]byte{"ace.1": manPage(a, root, 1)}
 	for _, c := range root.Commands() {
 		if c.Hidden || c.Name() == "help" {
 			continue
 		}
-		pages["ace-"+c.Name()+".1"] = a.manPage(c, 1)
+		pages["ace-"+c.Name()+".1"] = manPage(a, c, 1)
 	}
 	for _, t := range topics() {
 		at := topicPages[t.name]
@@ -106,11 +108,11 @@ func topicPage(t topic, root *cobra.Command, at manPlace) []byte {
 }
 
 // manPage renders a command and the commands below it.
-func (a *app) manPage(c *cobra.Command, section int) []byte {
+func manPage(a *command.Invocation, c *cobra.Command, section int) []byte {
 	var b bytes.Buffer
 	manHead(&b, strings.ReplaceAll(c.CommandPath(), " ", "-"), c.Short, section)
 	b.WriteString(".SH SYNOPSIS\n")
-	for i, l := range a.leavesOf(c) {
+	for i, l := range leavesOf(a, c) {
 		if i > 0 {
 			b.WriteString(".br\n")
 		}
@@ -120,7 +122,7 @@ func (a *app) manPage(c *cobra.Command, section int) []byte {
 	if !c.HasParent() {
 		manCommands(&b, c)
 	}
-	for _, l := range a.leavesOf(c) {
+	for _, l := range leavesOf(a, c) {
 		if c.HasParent() {
 			manOptions(&b, l, l != c)
 		}
@@ -135,7 +137,7 @@ func (a *app) manPage(c *cobra.Command, section int) []byte {
 
 // leavesOf returns the commands that a page describes: the command itself, unless
 // it only holds others, and those below it.
-func (a *app) leavesOf(c *cobra.Command) []*cobra.Command {
+func leavesOf(a *command.Invocation, c *cobra.Command) []*cobra.Command {
 	if !c.HasParent() {
 		return []*cobra.Command{c}
 	}
@@ -143,11 +145,11 @@ func (a *app) leavesOf(c *cobra.Command) []*cobra.Command {
 		return []*cobra.Command{c}
 	}
 	var leaves []*cobra.Command
-	if _, isLeaf := a.answers[c]; isLeaf {
+	if _, isLeaf := a.Answers[c]; isLeaf {
 		leaves = append(leaves, c)
 	}
 	for _, sub := range c.Commands() {
-		leaves = append(leaves, a.leavesOf(sub)...)
+		leaves = append(leaves, leavesOf(a, sub)...)
 	}
 	return leaves
 }

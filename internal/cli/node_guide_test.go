@@ -5,6 +5,10 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/config"
 )
 
 // guideCommands finds the commands of a page, each up to what the shell does with
@@ -15,10 +19,10 @@ var guideCommands = regexp.MustCompile("(?m)(?:^|`)(ace [^`\n>#|]*)")
 // its configuration is in order.
 func TestNodeGuide(t *testing.T) {
 	text, err := os.ReadFile("../../docs/node/README.md")
-	must(t, err)
-	s := newStage(t)
-	a := newInvocation(s.io(""))
-	root := a.root(nil)
+	clitest.Must(t, err)
+	s := clitest.NewStage(t)
+	a := command.NewInvocation(s.IO(""))
+	root := root(a, nil)
 	checked := 0
 	for _, m := range guideCommands.FindAllStringSubmatch(string(text), -1) {
 		words := strings.Fields(m[1])[1:]
@@ -33,7 +37,7 @@ func TestNodeGuide(t *testing.T) {
 			t.Errorf("%s: %v", m[1], err)
 			continue
 		}
-		if c.HasSubCommands() && a.answers[c] == nil {
+		if c.HasSubCommands() && a.Answers[c] == nil {
 			t.Errorf("%s: a command is missing", m[1])
 		}
 		for _, w := range rest {
@@ -49,8 +53,8 @@ func TestNodeGuide(t *testing.T) {
 	}
 	_, example, _ := strings.Cut(string(text), "```toml\n")
 	example, _, _ = strings.Cut(example, "```")
-	var c config
-	if err := c.read(s.write("config.toml", example)); err != nil || len(c.Policy.Rules) != 2 {
+	var c config.Config
+	if err := c.Read(s.Write("config.toml", example)); err != nil || len(c.Policy.Rules) != 2 {
 		t.Errorf("the configuration: %v", err)
 	}
 }

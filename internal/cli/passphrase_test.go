@@ -12,11 +12,15 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/config"
 )
 
 // TestNoSecretOnTheCommandLine: every option about a passphrase names a source.
 func TestNoSecretOnTheCommandLine(t *testing.T) {
-	a := newInvocation(newStage(t).io(""))
+	a := command.NewInvocation(clitest.NewStage(t).IO(""))
 	found := 0
 	var walk func(c *cobra.Command)
 	walk = func(c *cobra.Command) {
@@ -36,52 +40,52 @@ func TestNoSecretOnTheCommandLine(t *testing.T) {
 			walk(sub)
 		}
 	}
-	walk(a.root(nil))
+	walk(root(a, nil))
 	if found < 6 {
 		t.Fatalf("only %d options found", found)
 	}
 }
 
 func TestPassphraseSources(t *testing.T) {
-	s := newStage(t)
-	file := s.write("pass", "from a file\r\nsecond line\n")
-	none := passphraseSource{}
+	s := clitest.NewStage(t)
+	file := s.Write("pass", "from a file\r\nsecond line\n")
+	none := config.PassphraseSource{}
 	for name, c := range map[string]struct {
-		flags   passphraseSource
-		conf    passphraseSource
+		flags   config.PassphraseSource
+		conf    config.PassphraseSource
 		env, in string
 		want    string
 		fails   bool
 	}{
 		"nothing":              {flags: none},
-		"file":                 {flags: passphraseSource{File: file}, want: "from a file"},
-		"standard input":       {flags: passphraseSource{fd: new(0)}, in: "from stdin\nbody", want: "from stdin"},
-		"command":              {flags: passphraseSource{shell: "printf 'one\\ntwo'"}, want: "one"},
+		"file":                 {flags: config.PassphraseSource{File: file}, want: "from a file"},
+		"standard input":       {flags: config.PassphraseSource{FD: new(0)}, in: "from stdin\nbody", want: "from stdin"},
+		"command":              {flags: config.PassphraseSource{Shell: "printf 'one\\ntwo'"}, want: "one"},
 		"environment":          {flags: none, env: "from env", want: "from env"},
-		"option before env":    {flags: passphraseSource{File: file}, env: "from env", want: "from a file"},
-		"configured":           {flags: none, conf: passphraseSource{Source: "command", Command: []string{"echo", "configured"}}, want: "configured"},
-		"env before config":    {flags: none, env: "from env", conf: passphraseSource{Source: "file", File: file}, want: "from env"},
-		"missing file":         {flags: passphraseSource{File: filepath.Join(s.dir, "nowhere")}, fails: true},
-		"failing command":      {flags: passphraseSource{shell: "echo x; exit 1"}, fails: true},
-		"empty line":           {flags: passphraseSource{shell: "echo"}, fails: true},
-		"nothing on stdin":     {flags: passphraseSource{fd: new(0)}, fails: true},
-		"command over the top": {flags: passphraseSource{shell: "head -c 9999 /dev/zero | tr '\\0' x"}, fails: true},
+		"option before env":    {flags: config.PassphraseSource{File: file}, env: "from env", want: "from a file"},
+		"configured":           {flags: none, conf: config.PassphraseSource{Source: "command", Command: []string{"echo", "configured"}}, want: "configured"},
+		"env before config":    {flags: none, env: "from env", conf: config.PassphraseSource{Source: "file", File: file}, want: "from env"},
+		"missing file":         {flags: config.PassphraseSource{File: filepath.Join(s.Dir, "nowhere")}, fails: true},
+		"failing command":      {flags: config.PassphraseSource{Shell: "echo x; exit 1"}, fails: true},
+		"empty line":           {flags: config.PassphraseSource{Shell: "echo"}, fails: true},
+		"nothing on stdin":     {flags: config.PassphraseSource{FD: new(0)}, fails: true},
+		"command over the top": {flags: config.PassphraseSource{Shell: "head -c 9999 /dev/zero | tr '\\0' x"}, fails: true},
 	} {
-		o := s.io(c.in)
-		delete(s.env, "ACE_PASSPHRASE")
+		o := s.IO(c.in)
+		delete(s.Env, "ACE_PASSPHRASE")
 		if c.env != "" {
-			s.env["ACE_PASSPHRASE"] = c.env
+			s.Env["ACE_PASSPHRASE"] = c.env
 		}
-		a := newInvocation(o)
+		a := command.NewInvocation(o)
 		a.Options.Passphrase, a.Config().Passphrase = c.flags, c.conf
-		got, err := a.passphrase(context.Background(), "default")
+		got, err := a.Passphrase(context.Background(), "default")
 		if string(got) != c.want || (err != nil) != c.fails {
 			t.Errorf("%s: %q, %v", name, got, err)
 		}
 		if err != nil && !errors.Is(err, fault.IdentityUnavailable) {
 			t.Errorf("%s: code %s", name, fault.CodeOf(err))
 		}
-		if _, left := s.env["ACE_PASSPHRASE"]; left && c.want == c.env {
+		if _, left := s.Env["ACE_PASSPHRASE"]; left && c.want == c.env {
 			t.Errorf("%s: ACE_PASSPHRASE stays in the environment", name)
 		}
 	}
@@ -89,18 +93,18 @@ func TestPassphraseSources(t *testing.T) {
 
 // TestInitAsks goes through ace init at a terminal.
 func TestInitAsks(t *testing.T) {
-	s := newStage(t)
-	next := filepath.Join(s.dir, "usb-next-root")
+	s := clitest.NewStage(t)
+	next := filepath.Join(s.Dir, "usb-next-root")
 	var asked strings.Builder
 	typed := [][]byte{[]byte("correct horse"), []byte("correct horse"), nil}
-	o := s.io("https://relay.example\n" + next + "\n")
+	o := s.IO("https://relay.example\n" + next + "\n")
 	o.Err, o.InTTY, o.ErrTTY = &asked, true, true
 	o.Password = func(context.Context) ([]byte, error) {
 		p := typed[0]
 		typed = typed[1:]
 		return p, nil
 	}
-	if status := Run(context.Background(), []string{"init", "--no-publish"}, o); status != exitOK {
+	if status := Run(context.Background(), []string{"init", "--no-publish"}, o); status != apperr.ExitOK {
 		t.Fatalf("status %d: %s", status, asked.String())
 	}
 	for _, question := range []string{"Home relay", "File for the next root", "Passphrase for the identity default", "The same again", "Passphrase for the next root"} {
@@ -111,22 +115,22 @@ func TestInitAsks(t *testing.T) {
 	if _, err := os.Stat(next); err != nil {
 		t.Error(err)
 	}
-	if got := s.must("identity", "show", "--jq", ".relay, .encrypted"); got != "https://relay.example\ntrue" {
+	if got := s.Must("identity", "show", "--jq", ".relay, .encrypted"); got != "https://relay.example\ntrue" {
 		t.Errorf("made: %s", got)
 	}
 }
 
 // TestDifferentPassphrases makes nothing when the two do not agree.
 func TestDifferentPassphrases(t *testing.T) {
-	s := newStage(t)
+	s := clitest.NewStage(t)
 	n := byte('a')
-	o := s.io("\n\n")
+	o := s.IO("\n\n")
 	o.InTTY, o.ErrTTY = true, true
 	o.Password = func(context.Context) ([]byte, error) { n++; return []byte{n}, nil }
-	if status := Run(context.Background(), []string{"init", "--no-publish"}, o); status != exitDeclined {
+	if status := Run(context.Background(), []string{"init", "--no-publish"}, o); status != apperr.ExitDeclined {
 		t.Errorf("status %d", status)
 	}
-	if got := s.must("identity", "list", "--json"); got != "[]" {
+	if got := s.Must("identity", "list", "--json"); got != "[]" {
 		t.Errorf("made: %s", got)
 	}
 }

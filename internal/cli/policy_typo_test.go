@@ -3,11 +3,15 @@ package cli
 import (
 	"strings"
 	"testing"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/config"
 )
 
 // Each of these was taken, and could allow what its writer meant to stop.
 func TestPolicyTyposAreRefused(t *testing.T) {
-	s := newStage(t)
+	s := clitest.NewStage(t)
 	for _, c := range []struct{ name, text, want string }{
 		{"empty peer", `policy.rules = [{peer = "", do = "allow"}]`, "rule 1: peer is empty"},
 		{"empty type", `policy.rules = [{do = "ask"}, {type = "", do = "allow"}]`, "rule 2: type is empty"},
@@ -16,29 +20,29 @@ func TestPolicyTyposAreRefused(t *testing.T) {
 		{"key of a rule", `policy = {rules = [{do = "deny", Do = "allow"}]}`, `unknown key "policy.rules.Do"`},
 		{"of an identity", "[identities.a.POLICY]\nrules = []", `unknown key "identities.a.POLICY"`},
 	} {
-		var conf config
-		if err := conf.read(s.write("config.toml", c.text)); exitOf(err) != exitUsage || !strings.Contains(err.Error(), c.want) {
+		var conf config.Config
+		if err := conf.Read(s.Write("config.toml", c.text)); apperr.ExitOf(err) != apperr.ExitUsage || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}
-	var conf config
-	must(t, conf.read(s.write("config.toml", `identities = {a = {policy = {rules = [{do = "ask"}, {do = "deny"}]}}, b.policy.rules = []}`)))
+	var conf config.Config
+	clitest.Must(t, conf.Read(s.Write("config.toml", `identities = {a = {policy = {rules = [{do = "ask"}, {do = "deny"}]}}, b.policy.rules = []}`)))
 }
 
 // Rules under a misspelt name held for nobody, and only doctor said so.
 func TestPolicyOfNoIdentityIsWarnedOf(t *testing.T) {
-	p := newPair(t)
+	p := clitest.NewPair(t)
 	const rules = ".policy]\nrules = [{do = 'deny'}]\n"
-	file := p.write("config.toml", "[identities.alcie"+rules+"[identities.bob"+rules)
-	r := p.try("--config", file, "--as", "alice", "send", p.bob, "hello")
-	if r.status != exitOK || !strings.Contains(r.err, "identities.alcie.policy") || strings.Contains(r.err, "identities.bob") {
-		t.Fatalf("status %d: %s", r.status, r.err)
+	file := p.Write("config.toml", "[identities.alcie"+rules+"[identities.bob"+rules)
+	r := p.Try("--config", file, "--as", "alice", "send", p.Bob, "hello")
+	if r.Status != apperr.ExitOK || !strings.Contains(r.Err, "identities.alcie.policy") || strings.Contains(r.Err, "identities.bob") {
+		t.Fatalf("status %d: %s", r.Status, r.Err)
 	}
-	l := p.listen(nil, "--config", file)
-	p.eventually("a warning at the start", func() bool { return strings.Contains(l.log.String(), "identities.alcie.policy") })
-	p.write("config.toml", "[identities.alcie"+rules+"[identities.bbo"+rules)
-	p.eventually("a warning of the change", func() bool { return strings.Contains(l.log.String(), "identities.bbo.policy") })
-	if n := strings.Count(l.log.String(), "identities.alcie.policy"); n != 1 {
+	l := p.Listen(nil, "--config", file)
+	p.Eventually("a warning at the start", func() bool { return strings.Contains(l.Log.String(), "identities.alcie.policy") })
+	p.Write("config.toml", "[identities.alcie"+rules+"[identities.bbo"+rules)
+	p.Eventually("a warning of the change", func() bool { return strings.Contains(l.Log.String(), "identities.bbo.policy") })
+	if n := strings.Count(l.Log.String(), "identities.alcie.policy"); n != 1 {
 		t.Errorf("warned %d times", n)
 	}
 }

@@ -6,31 +6,28 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-)
 
-// at returns an app whose user types the given text at a terminal.
-func at(t *testing.T, typed string) (a *app, asked *strings.Builder) {
-	o := newStage(t).io(typed)
-	asked = &strings.Builder{}
-	o.Err, o.InTTY, o.ErrTTY = asked, true, true
-	return newInvocation(o), asked
-}
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/config"
+)
 
 func TestConfirm(t *testing.T) {
 	for typed, want := range map[string]int{
-		"y\n": exitOK, "YES\n": exitOK, " Y \n": exitOK, "n\n": exitDeclined, "\n": exitDeclined, "": exitDeclined, "yep\n": exitDeclined,
+		"y\n": apperr.ExitOK, "YES\n": apperr.ExitOK, " Y \n": apperr.ExitOK, "n\n": apperr.ExitDeclined, "\n": apperr.ExitDeclined, "": apperr.ExitDeclined, "yep\n": apperr.ExitDeclined,
 	} {
-		a, asked := at(t, typed)
-		if got := exitOf(a.confirm(context.Background(), "Go?")); got != want {
+		a, asked := clitest.At(t, typed)
+		if got := apperr.ExitOf(a.Confirm(context.Background(), "Go?")); got != want {
 			t.Errorf("%q: status %d, want %d", typed, got, want)
 		}
 		if !strings.HasPrefix(asked.String(), "Go? (y/N): ") {
 			t.Errorf("asked %q", asked)
 		}
 	}
-	a, asked := at(t, "y\n")
-	a.flags.noInput = true
-	if got := exitOf(a.confirm(context.Background(), "Go?")); got != exitDeclined || asked.Len() > 0 {
+	a, asked := clitest.At(t, "y\n")
+	a.Flags.NoInput = true
+	if got := apperr.ExitOf(a.Confirm(context.Background(), "Go?")); got != apperr.ExitDeclined || asked.Len() > 0 {
 		t.Errorf("--no-input: status %d, asked %q", got, asked)
 	}
 }
@@ -43,23 +40,23 @@ func TestConfirmName(t *testing.T) {
 		want          int
 		asked, hinted string
 	}{
-		{"store\n", "", false, false, exitOK, "Go? Type store", ""},
-		{"stor\n", "", false, false, exitDeclined, "Go? Type store", "that was not store: nothing was changed"},
-		{"\n", "", false, false, exitDeclined, "Go? Type store", "that was not store: nothing was changed"},
-		{"", "store", true, false, exitOK, "", ""},
-		{"store\n", "other", true, false, exitDeclined, "", "give --yes and --confirm store"},
-		{"store\n", "", true, false, exitDeclined, "", "give --yes and --confirm store"},
-		{"store\n", "store", false, false, exitDeclined, "", "give --yes and --confirm store"},
-		{"store\n", "", false, true, exitDeclined, "", "give --yes and --confirm store"},
+		{"store\n", "", false, false, apperr.ExitOK, "Go? Type store", ""},
+		{"stor\n", "", false, false, apperr.ExitDeclined, "Go? Type store", "that was not store: nothing was changed"},
+		{"\n", "", false, false, apperr.ExitDeclined, "Go? Type store", "that was not store: nothing was changed"},
+		{"", "store", true, false, apperr.ExitOK, "", ""},
+		{"store\n", "other", true, false, apperr.ExitDeclined, "", "give --yes and --confirm store"},
+		{"store\n", "", true, false, apperr.ExitDeclined, "", "give --yes and --confirm store"},
+		{"store\n", "store", false, false, apperr.ExitDeclined, "", "give --yes and --confirm store"},
+		{"store\n", "", false, true, apperr.ExitDeclined, "", "give --yes and --confirm store"},
 	} {
-		a, asked := at(t, c.typed)
-		a.flags.yes, a.flags.noInput = c.yes, c.noInput
-		err := a.confirmName(context.Background(), "Go?", "store", c.given)
-		if got := exitOf(err); got != c.want || !strings.HasPrefix(asked.String(), c.asked) || c.asked == "" && asked.Len() > 0 {
+		a, asked := clitest.At(t, c.typed)
+		a.Flags.Yes, a.Flags.NoInput = c.yes, c.noInput
+		err := a.ConfirmName(context.Background(), "Go?", "store", c.given)
+		if got := apperr.ExitOf(err); got != c.want || !strings.HasPrefix(asked.String(), c.asked) || c.asked == "" && asked.Len() > 0 {
 			t.Errorf("%+v: status %d, asked %q", c, got, asked)
 		}
-		if err != nil && newReport(err, "").Hint != c.hinted {
-			t.Errorf("%+v: hint %q", c, newReport(err, "").Hint)
+		if err != nil && apperr.NewReport(err, "").Hint != c.hinted {
+			t.Errorf("%+v: hint %q", c, apperr.NewReport(err, "").Hint)
 		}
 	}
 }
@@ -68,18 +65,18 @@ func TestConfirmName(t *testing.T) {
 func TestSignalEndsAQuestion(t *testing.T) {
 	typed, terminal := io.Pipe()
 	defer terminal.Close() // ends the read
-	for name, ask := range map[string]func(*app, context.Context) error{
-		"question": func(a *app, ctx context.Context) error { return a.confirm(ctx, "Go?") },
-		"descriptor": func(a *app, ctx context.Context) error {
-			_, err := readDescriptor(ctx, 0, Process{In: a.io.In})
+	for name, ask := range map[string]func(*command.Invocation, context.Context) error{
+		"question": func(a *command.Invocation, ctx context.Context) error { return a.Confirm(ctx, "Go?") },
+		"descriptor": func(a *command.Invocation, ctx context.Context) error {
+			_, err := config.ReadDescriptor(ctx, 0, config.Process{In: a.IO.In})
 			return err
 		},
 	} {
-		a, _ := at(t, "")
-		a.io.In = typed
+		a, _ := clitest.At(t, "")
+		a.IO.In = typed
 		ctx, cancel := context.WithCancelCause(context.Background())
-		cancel(signalError(syscall.SIGINT))
-		if got := exitOf(ask(a, ctx)); got != exitInterrupted {
+		cancel(command.SignalError(syscall.SIGINT))
+		if got := apperr.ExitOf(ask(a, ctx)); got != apperr.ExitInterrupted {
 			t.Errorf("%s: status %d", name, got)
 		}
 	}

@@ -16,43 +16,9 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
-	"go.uber.org/goleak"
 
-	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
-
-// TestMain makes the test binary the program ace for the scripts: they run it
-// as processes of its own. It writes keys at a cost that tests can pay; the crash
-// tests have the program as it is built.
-func TestMain(m *testing.M) {
-	failpoint.CheapKeys()
-	testscript.Main(leakChecked{m}, map[string]func(){"ace": scriptedAce})
-}
-
-// scriptedAce is the program. With RECEIVER=NAME its --timeout does not pass before
-// that identity receives, as a command does that has nothing left but to wait.
-func scriptedAce() {
-	o := System()
-	if name := os.Getenv("RECEIVER"); name != "" {
-		o.withTimeout = timeoutBehind(func() bool {
-			holder, _ := os.ReadFile(filepath.Join(os.Getenv("HOME"), ".local/share/ace/identities", name, "store.db-receive.lock"))
-			return len(holder) > 0
-		})
-	}
-	os.Exit(Main(os.Args[1:], o))
-}
-
-// leakChecked fails a run that leaves goroutines behind.
-type leakChecked struct{ *testing.M }
-
-func (m leakChecked) Run() int {
-	status := m.M.Run()
-	if err := goleak.Find(); err != nil && status == 0 {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	return status
-}
 
 const scriptDir = "../../testdata/script"
 
@@ -72,14 +38,6 @@ func scripts() (files []string) {
 		}
 	}
 	return files
-}
-
-// oneThing leaves a test out of a short run in which one thing happens at a time.
-func oneThing(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("the race detector has nothing to see here")
-	}
 }
 
 // TestScripts runs the program against a real relay, without a terminal.
@@ -168,7 +126,7 @@ func waitForAcks(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: emptied ACE_ID")
 	}
 	// One whose receipt was slow is fetched again after half a minute.
-	for until := time.Now().Add(3 * patience); ; time.Sleep(50 * time.Millisecond) {
+	for until := time.Now().Add(3 * clitest.Timeout); ; time.Sleep(50 * time.Millisecond) {
 		ts.Check(ts.Exec("ace", "relay", "id", "show", args[0], "--data", "store", "--jq", ".entries"))
 		if ts.ReadFile("stdout") == "0\n" {
 			return

@@ -5,21 +5,25 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/config"
 )
 
 // Two commands at once changed the settings of one identity, and one change was
 // lost: each writes the whole file.
 func TestSettingsChangedAtOnce(t *testing.T) {
-	s := newStage(t)
-	s.must("init", "--yes", "--name", "alice")
+	s := clitest.NewStage(t)
+	s.Must("init", "--yes", "--name", "alice")
 	const each = 8
 	var wait sync.WaitGroup
 	for n := range each {
 		wait.Go(func() {
-			a := newInvocation(s.io(""))
-			id, err := a.openIdentity("alice")
+			a := command.NewInvocation(s.IO(""))
+			id, err := a.FindIdentity("alice")
 			if err == nil {
-				err = a.changeSettings(id, func(s *settings) error {
+				err = a.ChangeSettings(id, func(s *config.Settings) error {
 					s.Tags = append(s.Tags, fmt.Sprintf("t%d", n))
 					return nil
 				})
@@ -30,17 +34,17 @@ func TestSettingsChangedAtOnce(t *testing.T) {
 		})
 	}
 	wait.Wait()
-	a := newInvocation(s.io(""))
-	id, err := a.openIdentity("alice")
-	if err != nil || len(id.settings.Tags) != each {
-		t.Errorf("%d of %d changes are kept: %v", len(id.settings.Tags), each, err)
+	a := command.NewInvocation(s.IO(""))
+	id, err := a.FindIdentity("alice")
+	if err != nil || len(id.Settings.Tags) != each {
+		t.Errorf("%d of %d changes are kept: %v", len(id.Settings.Tags), each, err)
 	}
 	refused := errors.New("refused")
-	err = a.changeSettings(id, func(s *settings) error {
+	err = a.ChangeSettings(id, func(s *config.Settings) error {
 		s.Tags = nil
 		return refused
 	})
-	if again, _ := readSettings(id.store.Dir()); !errors.Is(err, refused) || len(again.Tags) != each || len(id.settings.Tags) != each {
+	if again, _ := config.ReadSettings(id.Store.Dir()); !errors.Is(err, refused) || len(again.Tags) != each || len(id.Settings.Tags) != each {
 		t.Errorf("a refused change: %v, %d tags", err, len(again.Tags))
 	}
 }

@@ -8,14 +8,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/view"
 )
 
-func newVersionCmd(a *app) *cobra.Command {
+func newVersionCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{Use: "version", Short: "Show the version of the program and of the protocol"}
-	return a.leaf(c, 0, 0, []any{versionAnswer{}}, func(context.Context, []string) error { return a.print(version()) })
+	return a.Leaf(c, 0, 0, []any{versionResult{}}, func(context.Context, []string) error { return a.Print(version()) })
 }
 
-type versionAnswer struct {
+type versionResult struct {
 	Version  string  `json:"version"`
 	Revision *string `json:"revision"`
 	Protocol string  `json:"protocol"`
@@ -23,12 +25,12 @@ type versionAnswer struct {
 	Platform string  `json:"platform"`
 }
 
-func (r versionAnswer) text(p *page) {
-	p.line("ace %s (ACE protocol %s, %s, %s)", r.Version, r.Protocol, r.Go, r.Platform)
+func (r versionResult) Render(p *view.Page) {
+	p.Line("ace %s (ACE protocol %s, %s, %s)", r.Version, r.Protocol, r.Go, r.Platform)
 }
 
-func version() versionAnswer {
-	r := versionAnswer{Version: "devel", Protocol: wire.Version, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+func version() versionResult {
+	r := versionResult{Version: "devel", Protocol: wire.Version, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return r
@@ -38,7 +40,7 @@ func version() versionAnswer {
 	}
 	for _, s := range info.Settings {
 		if s.Key == "vcs.revision" {
-			r.Revision = orNull(s.Value)
+			r.Revision = view.OrNull(s.Value)
 		}
 	}
 	return r

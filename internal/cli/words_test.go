@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
 // notOfMessages is where the word may stand, since it is not said of a message: of
@@ -40,13 +42,13 @@ func TestNothingSaysSent(t *testing.T) {
 		}
 		for _, name := range files {
 			text, err := os.ReadFile(name)
-			must(t, err)
+			clitest.Must(t, err)
 			look(name, string(text))
 		}
 	}
-	for _, dir := range []string{".", "..", "../../core", "../../core/delivery", "../../core/policy"} {
+	for _, dir := range []string{".", "*", "../app", "../apperr", "../config", "../view", "../../core", "../../core/delivery", "../../core/policy"} {
 		files, err := filepath.Glob(filepath.Join(dir, "*.go"))
-		must(t, err)
+		clitest.Must(t, err)
 		for _, name := range files {
 			if !strings.HasSuffix(name, "_test.go") {
 				eachText(t, name, look)
@@ -63,26 +65,13 @@ func eachText(t *testing.T, name string, look func(where, text string)) {
 	t.Helper()
 	set := token.NewFileSet()
 	file, err := parser.ParseFile(set, name, nil, 0)
-	must(t, err)
+	clitest.Must(t, err)
 	ast.Inspect(file, func(n ast.Node) bool {
 		if lit, ok := n.(*ast.BasicLit); ok && lit.Kind == token.STRING {
 			text, err := strconv.Unquote(lit.Value)
-			must(t, err)
+			clitest.Must(t, err)
 			look(set.Position(lit.Pos()).String(), text)
 		}
 		return true
 	})
-}
-
-// TestStates: the states that lists take and help names are those of the endpoint,
-// each in help.
-func TestStates(t *testing.T) {
-	for _, state := range outgoingStates() {
-		if !strings.Contains(outboxLong, "\n  "+state+" ") {
-			t.Errorf("the help of ace outbox list lacks %s", state)
-		}
-	}
-	if len(outgoingStates()) != 7 {
-		t.Errorf("states %v", outgoingStates())
-	}
 }

@@ -4,18 +4,11 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
-)
 
-// besideRelay returns a stage for commands whose clock is not that of the development
-// relay.
-func besideRelay(t *testing.T) *stage {
-	t.Helper()
-	relay, s := newStage(t), newStage(t)
-	relay.relay()
-	s.env["XDG_RUNTIME_DIR"] = relay.env["XDG_RUNTIME_DIR"]
-	s.must("init", "--yes", "--relay", "dev", "--contact", "open")
-	return s
-}
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/view"
+)
 
 // Who has a wrong clock is told of the clock, and not to distrust a peer, to ask for a
 // permit or that there is nothing to do.
@@ -27,27 +20,27 @@ func TestWrongClockIsNamed(t *testing.T) {
 		exit  int
 		says  string // beside the next step
 	}{
-		{"publish ahead", 3600, "publish", exitNoIdentity, "refuses what is signed by the clock of this machine"},
-		{"publish far ahead", 8 * day, "publish", exitNoIdentity, "refuses what is signed by the clock of this machine"},
-		{"publish by force ahead", 3600, "publish --force", exitNoIdentity, "refuses what is signed by the clock of this machine"},
-		{"publish behind", -3600, "publish --force", exitNoIdentity, "the clock of this machine is behind"},
-		{"upkeep ahead", 8 * day, "maintain", exitNoIdentity, "failed: descriptor: the relay"},
-		{"upkeep behind", -3600, "maintain", exitNoIdentity, "failed: descriptor: the clock of this machine is behind"},
-		{"send behind", -3600, "send bob hi", exitNotAllowed, "the clock of this machine is behind: the delivery permit"},
-		{"retry ahead", 3600, "outbox retry ID", exitPermanent, "stale_timestamp"},
-		{"retry behind", -3600, "outbox retry ID", exitNotAllowed, "the clock of this machine is behind: the delivery permit"},
-		{"retry far ahead", 8 * day, "outbox retry ID", exitNoIdentity, "refuses what is signed by the clock of this machine"},
-		{"pull ahead", 3600, "pull", exitPermanent, "stale_timestamp"},
+		{"publish ahead", 3600, "publish", apperr.ExitNoIdentity, "refuses what is signed by the clock of this machine"},
+		{"publish far ahead", 8 * clitest.Day, "publish", apperr.ExitNoIdentity, "refuses what is signed by the clock of this machine"},
+		{"publish by force ahead", 3600, "publish --force", apperr.ExitNoIdentity, "refuses what is signed by the clock of this machine"},
+		{"publish behind", -3600, "publish --force", apperr.ExitNoIdentity, "the clock of this machine is behind"},
+		{"upkeep ahead", 8 * clitest.Day, "maintain", apperr.ExitNoIdentity, "failed: descriptor: the relay"},
+		{"upkeep behind", -3600, "maintain", apperr.ExitNoIdentity, "failed: descriptor: the clock of this machine is behind"},
+		{"send behind", -3600, "send bob hi", apperr.ExitNotAllowed, "the clock of this machine is behind: the delivery permit"},
+		{"retry ahead", 3600, "outbox retry ID", apperr.ExitPermanent, "stale_timestamp"},
+		{"retry behind", -3600, "outbox retry ID", apperr.ExitNotAllowed, "the clock of this machine is behind: the delivery permit"},
+		{"retry far ahead", 8 * clitest.Day, "outbox retry ID", apperr.ExitNoIdentity, "refuses what is signed by the clock of this machine"},
+		{"pull ahead", 3600, "pull", apperr.ExitPermanent, "stale_timestamp"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := besideRelay(t)
-			bob := s.befriend()
-			s.must("contact", "name", bob, "bob")
-			id := s.must("send", "bob", "hi", "--jq", ".message_id")
-			s.ahead.Store(c.ahead)
-			r := s.try(strings.Fields(strings.ReplaceAll(c.args, "ID", id))...)
-			if r.status != c.exit || !strings.Contains(r.out+r.err, c.says) || !strings.Contains(r.out+r.err, setClock) || strings.Contains(r.out+r.err, "do not trust") {
-				t.Errorf("status %d: %s%s", r.status, r.out, r.err)
+			s := clitest.BesideRelay(t)
+			bob := s.Befriend()
+			s.Must("contact", "name", bob, "bob")
+			id := s.Must("send", "bob", "hi", "--jq", ".message_id")
+			s.Ahead.Store(c.ahead)
+			r := s.Try(strings.Fields(strings.ReplaceAll(c.args, "ID", id))...)
+			if r.Status != c.exit || !strings.Contains(r.Out+r.Err, c.says) || !strings.Contains(r.Out+r.Err, apperr.SetClock) || strings.Contains(r.Out+r.Err, "do not trust") {
+				t.Errorf("status %d: %s%s", r.Status, r.Out, r.Err)
 			}
 		})
 	}
@@ -56,47 +49,35 @@ func TestWrongClockIsNamed(t *testing.T) {
 // Programs are told of the clock too, also by the upkeep of a listener, which has the
 // same answer.
 func TestWrongClockInJSON(t *testing.T) {
-	s := besideRelay(t)
-	s.ahead.Store(8 * day)
-	r := s.try("maintain", "--json")
-	var answer struct{ Errors []upkeepError }
-	must(t, json.Unmarshal([]byte(r.out), &answer))
+	s := clitest.BesideRelay(t)
+	s.Ahead.Store(8 * clitest.Day)
+	r := s.Try("maintain", "--json")
+	var answer struct{ Errors []view.UpkeepError }
+	clitest.Must(t, json.Unmarshal([]byte(r.Out), &answer))
 	if len(answer.Errors) == 0 || answer.Errors[0].Step != "descriptor" {
-		t.Fatalf("%s%s", r.out, r.err)
+		t.Fatalf("%s%s", r.Out, r.Err)
 	}
-	if e := answer.Errors[0].Error; e.RemoteCode == nil || *e.RemoteCode != "stale_timestamp" || !strings.HasPrefix(e.Hint, setClock) {
+	if e := answer.Errors[0].Error; e.RemoteCode == nil || *e.RemoteCode != "stale_timestamp" || !strings.HasPrefix(e.Hint, apperr.SetClock) {
 		t.Errorf("%+v", e)
 	}
 }
 
 // To look at the Outbox by a clock that is ahead ends nothing, and puts nothing off.
 func TestOutboxByAClockAhead(t *testing.T) {
-	s := besideRelay(t)
-	bob := s.befriend()
-	s.must("send", bob, "hi")
-	s.ahead.Store(8 * day)
-	s.must("send", bob, "and now")
-	for _, args := range [][]string{{"list"}, {"list", "--state", "expired"}, {"show", s.must("outbox", "list", "--jq", ".[0].message_id")}} {
-		s.must(append([]string{"outbox"}, args...)...)
+	s := clitest.BesideRelay(t)
+	bob := s.Befriend()
+	s.Must("send", bob, "hi")
+	s.Ahead.Store(8 * clitest.Day)
+	s.Must("send", bob, "and now")
+	for _, args := range [][]string{{"list"}, {"list", "--state", "expired"}, {"show", s.Must("outbox", "list", "--jq", ".[0].message_id")}} {
+		s.Must(append([]string{"outbox"}, args...)...)
 	}
-	s.ahead.Store(0)
-	now := s.must("outbox", "list", "--jq", "[.[] | [.state, .next_attempt_at < now + 3600]]")
+	s.Ahead.Store(0)
+	now := s.Must("outbox", "list", "--jq", "[.[] | [.state, .next_attempt_at < now + 3600]]")
 	if now != `[["relayed",true],["queued",true]]` {
 		t.Errorf("with the clock right: %s", now)
 	}
-	if r := s.must("maintain", "--json"); !strings.Contains(r, `"retried":1`) {
+	if r := s.Must("maintain", "--json"); !strings.Contains(r, `"retried":1`) {
 		t.Errorf("%s", r)
-	}
-}
-
-// Doctor advised a new signing key, which a clock far ahead would have dated.
-func TestDoctorDelegatesByNoWrongClock(t *testing.T) {
-	s := besideRelay(t)
-	s.must("identity", "delegate", "--not-after", "100d")
-	for severity, ahead := range map[string]int64{severityWarning: 90 * day, severityProblem: 400 * day} {
-		s.ahead.Store(ahead)
-		if f := s.examine().has("signing_key", severity); f == nil || f.Fix != nil || !strings.Contains(orDash(f.Advice), "clock") {
-			t.Errorf("%s: %+v", severity, f)
-		}
 	}
 }

@@ -1,0 +1,124 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/ace-toolkit/ace/core/relayclient"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/keystore"
+)
+
+// Options select the state that an [App] works on and describe its process.
+type Options struct {
+	Home          string                  // data folder; "" selects the XDG default
+	Identity      string                  // identity to act as; "" selects the default one
+	ConfigFile    string                  // an additional configuration file, which must exist
+	Relay         string                  // overrides the home relay: a URL or "dev"
+	Timeout       time.Duration           // limit for network operations; 0 means none
+	Passphrase    config.PassphraseSource // overrides the configured source
+	AllowLoopback bool                    // allows http relays on this machine
+	Command       string                  // shown to other processes as the holder of locks
+
+	// Process provides the environment and streams. The zero value selects those
+	// of the running process.
+	Process config.Process
+	// Now returns Unix seconds. Nil selects the system clock.
+	Now func() int64
+	// WithTimeout replaces [context.WithTimeoutCause] in [App.Deadline], if not nil.
+	WithTimeout TimeoutFunc
+	// BeforeUnlock, if not nil, is called before an identity's keys are read.
+	BeforeUnlock func()
+	// OnOpen, if not nil, is called after an identity has been opened.
+	OnOpen func(id *Identity, relay string)
+	// OnRequest, if not nil, is called after each request to a relay.
+	OnRequest func(relayclient.Exchange)
+}
+
+// App finds, configures and opens the identities of one data folder.
+type App struct {
+	// Options must not change while a session is open.
+	Options Options
+
+	ui     UI
+	loaded atomic.Pointer[config.Config]
+}
+
+// New returns an App that has read the configuration files.
+func New(o Options, ui UI) (*App, error) {
+	a := Unconfigured(o, ui)
+	if faults := a.LoadConfig(); len(faults) > 0 {
+		return nil, faults[0]
+	}
+	return a, nil
+}
+
+// Unconfigured returns an App that has read no file yet. The caller completes
+// its Options and then calls [App.LoadConfig].
+func Unconfigured(o Options, ui UI) *App {
+	if o.Process.Getenv == nil {
+		o.Process = config.CurrentProcess()
+	}
+	if o.Now == nil {
+		o.Now = func() int64 { return time.Now().Unix() }
+	}
+	a := &App{Options: o, ui: ui}
+	a.loaded.Store(&config.Config{})
+	return a
+}
+
+// Now returns the current time in Unix seconds.
+func (a *App) Now() int64 { return a.Options.Now() }
+
+// Config returns the configuration in force. The caller must not change it.
+func (a *App) Config() *config.Config { return a.loaded.Load() }
+
+// LoadConfig reads the configuration files. It returns one error for each file
+// that is invalid; the other files take effect.
+func (a *App) LoadConfig() []error {
+	c, faults := a.parseConfig()
+	a.loaded.Store(&c)
+	return faults
+}
+
+func (a *App) parseConfig() (c config.Config, faults []error) {
+	for _, path := range a.configFiles() {
+		err := c.Read(path)
+		optional := errors.Is(err, fs.ErrNotExist) && path != a.Options.ConfigFile
+		if err != nil && !optional {
+			faults = append(faults, err)
+		}
+	}
+	return c, faults
+}
+
+// Identities returns the names of the identities in the data folder.
+func (a *App) Identities() ([]string, error) { return keystore.List(a.IdentitiesDir()) }
+
+// configFiles are those that count, the most specific last.
+func (a *App) configFiles() []string {
+	files := []string{"/etc/ace/config.toml", filepath.Join(a.ConfigDir(), "ace", "config.toml")}
+	if a.Options.ConfigFile != "" {
+		files = append(files, a.Options.ConfigFile)
+	}
+	return files
+}
+
+// Deadline bounds ctx by --timeout.
+func (a *App) Deadline(ctx context.Context) (context.Context, context.CancelFunc) {
+	if a.Options.Timeout == 0 {
+		return context.WithCancel(ctx)
+	}
+	if a.Options.WithTimeout != nil {
+		return a.Options.WithTimeout(ctx, a.Options.Timeout, apperr.ErrDeadline)
+	}
+	return context.WithTimeoutCause(ctx, a.Options.Timeout, apperr.ErrDeadline)
+}
+
+// TimeoutFunc is the type of [context.WithTimeoutCause].
+type TimeoutFunc func(context.Context, time.Duration, error) (context.Context, context.CancelFunc)

@@ -1,0 +1,59 @@
+package app
+
+import (
+	"context"
+	"errors"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/config"
+)
+
+// echoName is the petname of the echo agent of a development relay.
+const echoName = "echo"
+
+// nameEcho gives the echo agent of the development relay that s is at its
+// petname. The next relay has another echo agent, and the name goes over to it,
+// but never away from a peer whom its owner gave that name.
+func (a *App) nameEcho(ctx context.Context, s *Session) error {
+	if !s.Identity().Settings.Dev {
+		return nil
+	}
+	echo := a.echoAt(s.Relay())
+	if echo == "" || echo == s.Identity().Settings.Echo {
+		return nil
+	}
+	named, err := s.Endpoint().Resolve(ctx, echoName)
+	switch {
+	case errors.Is(err, fault.UnknownPeer):
+	case err != nil:
+		return err
+	case named != s.Identity().Settings.Echo:
+		return nil
+	default:
+		if err := s.Endpoint().SetName(ctx, named, ""); err != nil {
+			return err
+		}
+	}
+	if err := s.Endpoint().SetName(ctx, echo, echoName); err != nil {
+		return err
+	}
+	return a.ChangeSettings(s.Identity(), func(s *config.Settings) error {
+		s.Echo = echo
+		return nil
+	})
+}
+
+// echoAt returns the ACE ID of the echo agent at a development relay of this
+// user, "" when there is none to know of.
+func (a *App) echoAt(relay string) string {
+	relays, err := a.DevRelays()
+	if err != nil {
+		return "" // who needs the relay is told
+	}
+	for _, d := range relays {
+		if d.URL == relay {
+			return d.Echo
+		}
+	}
+	return ""
+}

@@ -1,0 +1,69 @@
+package app
+
+import (
+	"os"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strconv"
+)
+
+// DataDir returns the folder of all state.
+func (a *App) DataDir() string {
+	if a.Options.Home != "" {
+		return a.Options.Home
+	}
+	return filepath.Join(a.baseDir("XDG_DATA_HOME", ".local", "share"), "ace")
+}
+
+// ConfigDir returns the folder that holds the configuration of all programs.
+func (a *App) ConfigDir() string { return a.baseDir("XDG_CONFIG_HOME", ".config") }
+
+// baseDir returns a folder of the XDG base directory specification, which
+// ignores relative values of its variables.
+func (a *App) baseDir(variable string, below ...string) string {
+	if dir := a.Options.Process.Env(variable); filepath.IsAbs(dir) {
+		return dir
+	}
+	return filepath.Join(append([]string{a.homeDir()}, below...)...)
+}
+
+// homeDir returns the user's home. Where the environment names none, as under a
+// service manager, it is that of the user's account; state never goes to
+// whatever folder happens to be the current one.
+func (a *App) homeDir() string {
+	if dir := a.Options.Process.Env("HOME"); filepath.IsAbs(dir) {
+		return dir
+	}
+	return AccountHome()
+}
+
+// AccountHome returns the home of the user's account, whatever the environment
+// says.
+func AccountHome() string {
+	account, err := user.LookupId(strconv.Itoa(os.Getuid()))
+	if err == nil && filepath.IsAbs(account.HomeDir) {
+		return account.HomeDir
+	}
+	return "/"
+}
+
+func (a *App) IdentitiesDir() string { return filepath.Join(a.DataDir(), "identities") }
+
+func (a *App) IdentityDir(name string) string { return filepath.Join(a.IdentitiesDir(), name) }
+
+// RecoveryPath returns a free path for the next root of a new identity, apart
+// from the folder of the identity.
+func (a *App) RecoveryPath(name string) string {
+	dir := filepath.Join(a.ConfigDir(), "ace-recovery")
+	var taken []string
+	entries, _ := os.ReadDir(dir) // a folder that is not there has no file
+	for _, e := range entries {
+		taken = append(taken, e.Name())
+	}
+	file := name + ".next-root"
+	for n := 2; slices.Contains(taken, file); n++ {
+		file = name + "-" + strconv.Itoa(n) + ".next-root"
+	}
+	return filepath.Join(dir, file)
+}

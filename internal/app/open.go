@@ -1,0 +1,209 @@
+package app
+
+import (
+	"context"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/keystore"
+)
+
+// Mode says what a session is opened for.
+type Mode int
+
+const (
+	// Local needs no relay. [Session.Run] settles a restored identity by itself.
+	Local Mode = iota
+	// Signing first settles an identity that was restored from a backup.
+	Signing
+	// Online is Signing for an identity that must have a relay.
+	Online
+)
+
+// Open opens the named identity, or the default one if name is "". It reads the
+// identity's rules from the configuration again, so that a long-running front end
+// does not start from an outdated policy.
+func (a *App) Open(ctx context.Context, name string, mode Mode) (s *Session, err error) {
+	if name == "" {
+		if name, err = a.IdentityName(); err != nil {
+			return nil, err
+		}
+	}
+	id, err := a.FindIdentity(name)
+	if err != nil {
+		return nil, err
+	}
+	latest, faults := a.parseConfig()
+	if len(faults) > 0 {
+		return nil, faults[0]
+	}
+	a.loaded.Store(new(a.Config().Rules(latest, name)))
+	if mode == Online {
+		return a.OpenAs(ctx, id)
+	}
+	if s, err = a.Unlock(ctx, id); err != nil || mode == Local {
+		return s, err
+	}
+	return a.settled(ctx, s, true)
+}
+
+// settled returns s once it has settled with its relay, and closes it otherwise.
+func (a *App) settled(ctx context.Context, s *Session, unasked bool) (*Session, error) {
+	if err := a.settleRestored(ctx, s, unasked); err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// OpenOnline opens the identity to act as, for a command that needs its relay.
+func (a *App) OpenOnline(ctx context.Context) (*Session, error) {
+	id, err := a.CurrentIdentity()
+	if err != nil {
+		return nil, err
+	}
+	return a.OpenAs(ctx, id)
+}
+
+// OpenAs is open for the given identity.
+func (a *App) OpenAs(ctx context.Context, id *Identity) (*Session, error) {
+	return a.OpenSettled(ctx, id, true)
+}
+
+// OpenSettled opens an identity that has settled with its relay: see
+// settleRestored.
+func (a *App) OpenSettled(ctx context.Context, id *Identity, unasked bool) (*Session, error) {
+	relay, err := a.HomeRelay(id)
+	if err != nil {
+		return nil, err
+	}
+	if relay == "" {
+		return nil, ErrNoRelay(id)
+	}
+	s, err := a.Unlock(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	return a.settled(ctx, s, unasked)
+}
+
+func ErrNoRelay(id *Identity) error {
+	return apperr.Hintf(apperr.Usagef("the identity %q has no relay", id.Name), "set one with ace --as %s publish --relay URL", id.Name)
+}
+
+// OpenLocal opens the identity to act as, for a command that needs no relay.
+func (a *App) OpenLocal(ctx context.Context) (*Session, error) {
+	id, err := a.CurrentIdentity()
+	if err != nil {
+		return nil, err
+	}
+	return a.Unlock(ctx, id)
+}
+
+// OpenSigning is OpenLocal for a command that signs what others believe. One that was
+// restored settles first: what is signed under a log that lacks events is worth
+// nothing, and says that there are two installations.
+func (a *App) OpenSigning(ctx context.Context) (*Session, error) {
+	s, err := a.OpenLocal(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return a.settled(ctx, s, true)
+}
+
+// Unlock opens an identity, asking for its passphrase if necessary.
+func (a *App) Unlock(ctx context.Context, id *Identity) (*Session, error) {
+	if a.Options.BeforeUnlock != nil {
+		a.Options.BeforeUnlock()
+	}
+	pass, err := a.passphraseIfEncrypted(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	defer clear(pass)
+	return a.OpenSession(ctx, id, pass)
+}
+
+func (a *App) passphraseIfEncrypted(ctx context.Context, id *Identity) ([]byte, error) {
+	encrypted, err := id.Store.Encrypted()
+	if err != nil || !encrypted {
+		return nil, err
+	}
+	return a.UnlockPassphrase(ctx, id.Name)
+}
+
+// OpenSession opens an identity with a passphrase, which is nil for plain keys.
+func (a *App) OpenSession(ctx context.Context, id *Identity, pass []byte) (*Session, error) {
+	s := &Session{app: a}
+	if err := s.load(ctx, id, nil, pass); err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// load opens an endpoint for id and makes it the session's current one. It uses
+// keys, or unlocks the identity with pass if keys is nil.
+func (s *Session) load(ctx context.Context, id *Identity, keys *keystore.Unlocked, pass []byte) error {
+	a := s.app
+	c, origin, err := a.endpointConfig(id)
+	if err != nil {
+		return err
+	}
+	fresh := keys == nil
+	if fresh {
+		if keys, err = id.Store.Unlock(pass, a.Now()); err != nil {
+			return a.WrongPassphrase(id, err, pass)
+		}
+	}
+	if a.Options.AllowLoopback && !id.Settings.Dev {
+		a.Warn("--allow-loopback: the identity %s takes relays on this machine, which is for development only", id.Name)
+	}
+	c.Identity, c.VaultKey, c.Heard = keys.Identity, keys.Vault, s.reportAlive
+	if previous := s.Endpoint(); previous != nil {
+		c.ListensSince = previous.ListensSince()
+	}
+	endpoint, err := core.Open(ctx, c)
+	if err != nil {
+		if fresh {
+			keys.Destroy()
+		}
+		return err
+	}
+	if a.Options.OnOpen != nil {
+		a.Options.OnOpen(id, c.Relay)
+	}
+	s.Policy.Store(&sessionPolicy{c.Policy, origin})
+	s.replace(opened{endpoint, id, keys, c.Relay})
+	return a.nameEcho(ctx, s)
+}
+
+// endpointConfig translates settings and configuration into the configuration of
+// an endpoint, without keys. It also returns where the policy's rules are written.
+func (a *App) endpointConfig(id *Identity) (c core.Config, origin string, err error) {
+	own := a.Config().OwnerRules(id.Settings)
+	c = core.Config{
+		StorePath:    id.StorePath(),
+		Accept:       own.Accept,
+		Card:         id.Settings.CardRecord(),
+		Loopback:     a.Loopback(id),
+		Clock:        a.Now,
+		ReceiveBy:    a.Options.Command,
+		Trace:        a.Options.OnRequest,
+		KeepHandled:  own.KeepHandled,
+		AuditSeconds: own.AuditSeconds,
+		AuditRows:    own.AuditRows,
+	}
+	if c.Relay, err = a.HomeRelay(id); err != nil {
+		return c, "", err
+	}
+	if c.Profiles, err = id.Settings.Enabled(); err != nil {
+		return c, "", err
+	}
+	if c.Ext, err = id.Settings.Ext(); err != nil {
+		return c, "", fault.Wrap(fault.StorageFailed, err)
+	}
+	c.Policy, origin, err = a.Config().PolicyOf(id.Name, id.Settings)
+	return c, origin, err
+}

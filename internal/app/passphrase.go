@@ -1,0 +1,94 @@
+package app
+
+import (
+	"context"
+	"errors"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/audit"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/config"
+)
+
+// Passphrase returns the passphrase that the options, the environment or the
+// configuration of an identity give, and nil when they name no source.
+func (a *App) Passphrase(ctx context.Context, identity string) ([]byte, error) {
+	if s := a.Options.Passphrase; s.Given() {
+		return s.Read(ctx, a.Options.Process)
+	}
+	if pass, ok := a.Options.Process.Getenv("ACE_PASSPHRASE"); ok {
+		a.Options.Process.Unsetenv("ACE_PASSPHRASE")
+		if pass != "" {
+			return []byte(pass), nil
+		}
+	}
+	return a.ConfiguredSource(identity).Read(ctx, a.Options.Process)
+}
+
+// ConfiguredSource returns the source that the configuration has for an
+// identity.
+func (a *App) ConfiguredSource(identity string) config.PassphraseSource {
+	s := a.Config().Identities[identity].Passphrase
+	if s.Source == "" {
+		s = a.Config().Passphrase
+	}
+	return s
+}
+
+// UnlockPassphrase returns the passphrase of an encrypted identity. It asks the
+// user if no source is configured.
+func (a *App) UnlockPassphrase(ctx context.Context, identity string) ([]byte, error) {
+	pass, err := a.Passphrase(ctx, identity)
+	if err != nil || pass != nil {
+		return pass, err
+	}
+	if a.ui.Passphrase == nil {
+		return nil, NeedsPassphrase(identity)
+	}
+	return a.ui.Passphrase(ctx, identity)
+}
+
+// NeedsPassphrase returns the error for an encrypted identity whose passphrase has
+// no source.
+func NeedsPassphrase(identity string) error {
+	return apperr.Hintf(fault.New(fault.IdentityUnavailable, "the identity %q needs its passphrase", identity),
+		"use --passphrase-file, --passphrase-fd, --passphrase-command or ACE_PASSPHRASE_FILE")
+}
+
+// WrongPassphrase says what helps with keys that do not open under the
+// passphrase that was given, which the audit log is told.
+func (a *App) WrongPassphrase(id *Identity, err error, pass []byte) error {
+	if !errors.Is(err, fault.IdentityUnavailable) || pass == nil {
+		return err
+	}
+	a.Note(id, core.Note{Event: audit.PassphraseRefused, Code: string(fault.IdentityUnavailable)})
+	return apperr.WithHint(err, "give the passphrase that the keys of %s have now", id.Name)
+}
+
+// OpenUnattended opens the default identity in mode [Online]. It waits while the
+// passphrase source fails, for example because it needs a service that starts later.
+func (a *App) OpenUnattended(ctx context.Context) (s *Session, err error) {
+	err = a.retrySource(ctx, func() (err error) {
+		s, err = a.OpenOnline(ctx)
+		return err
+	})
+	return s, err
+}
+
+// retrySource repeats open for as long as it fails because of the passphrase source.
+func (a *App) retrySource(ctx context.Context, open func() error) error {
+	for reported := ""; ; {
+		err := open()
+		if !errors.As(err, new(config.SourceError)) {
+			return err
+		}
+		if err.Error() != reported && ctx.Err() == nil {
+			reported = err.Error()
+			a.Warn("%v; it is tried again every %d s", err, retrySeconds)
+		}
+		if !sleep(ctx, retrySeconds) {
+			return apperr.Hintf(context.Cause(ctx), "the source of the passphrase has given none: ace doctor says why")
+		}
+	}
+}

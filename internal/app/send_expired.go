@@ -1,0 +1,54 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile/commerce"
+	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// ConfirmExpired asks about a commerce message that comes too late. The protocol
+// takes it, so that where nobody can be asked a warning has to do: a script goes on
+// as it does with any other message.
+func (s *Session) ConfirmExpired(ctx context.Context, m core.OutMessage) error {
+	defer s.hold()()
+	late, err := s.expired(ctx, m)
+	if err != nil || late == "" {
+		return err
+	}
+	return s.app.confirmUnusual(ctx, Question{late, "Send it all the same?"})
+}
+
+// expired says what has expired of a message, or of the one that it answers: at its
+// expiresAt an rfq is closed and an offer should be treated as withdrawn
+// (commerce#messages). It is "" where nothing has.
+func (s *Session) expired(ctx context.Context, m core.OutMessage) (string, error) {
+	if at, stated := commerce.ExpiresAt(m.Type, m.Body); stated && at <= s.Now() {
+		return fmt.Sprintf("the %s states that it expired at %s", config.ShortType(m.Type), view.UTC(at)), nil
+	}
+	if m.Type != commerce.Offer && m.Type != commerce.Accept {
+		return "", nil
+	}
+	t, _, err := s.Endpoint().Thread(ctx, m.To, m.ThreadID)
+	if errors.Is(err, fault.InvalidArgument) {
+		return "", nil // the rule says what is wrong
+	}
+	// A counter-offer takes the place of the offer that has expired.
+	if err != nil || !t.Expired || m.Type == commerce.Offer && t.State == commerce.Offered {
+		return "", err
+	}
+	return fmt.Sprintf("the %s that this answers expired at %s", Expiring(t.State), view.UTC(t.ExpiresAt)), nil
+}
+
+// Expiring names the message of a thread that may expire in a state.
+func Expiring(s commerce.State) string {
+	if s == commerce.Requested {
+		return config.ShortType(commerce.RFQ)
+	}
+	return config.ShortType(commerce.Offer)
+}

@@ -1,0 +1,63 @@
+package app
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ace-toolkit/ace/internal/termtext"
+)
+
+// UI is how an [App] talks to the user. Every field may be nil. The functions may
+// be called from any goroutine.
+type UI struct {
+	// Passphrase asks for the passphrase of an identity that has no other source.
+	Passphrase func(ctx context.Context, identity string) ([]byte, error)
+	// Confirm returns nil to continue, or the error that stops the operation.
+	// Without it, the operation continues with a warning.
+	Confirm func(ctx context.Context, q Question) error
+	// Notify shows a notice.
+	Notify func(Notice)
+}
+
+// Question asks whether to continue with something that is allowed but unusual.
+type Question struct {
+	Warning string // what is unusual
+	Prompt  string // a yes-or-no question
+}
+
+// Level is the importance of a [Notice].
+type Level int
+
+// The levels of notices, least important first.
+const (
+	LevelDetail Level = iota
+	LevelInfo
+	LevelWarning
+)
+
+// Notice is a message for the user. Its text is safe to print on a terminal.
+type Notice struct {
+	Level Level
+	Text  string
+}
+
+// Warn shows a warning.
+func (a *App) Warn(format string, args ...any) { a.notify(LevelWarning, format, args...) }
+
+// Say reports progress.
+func (a *App) Say(format string, args ...any) { a.notify(LevelInfo, format, args...) }
+
+func (a *App) notify(level Level, format string, args ...any) {
+	if a.ui.Notify != nil {
+		// The arguments may contain text from a relay or a peer.
+		a.ui.Notify(Notice{level, termtext.Text(fmt.Sprintf(format, args...))})
+	}
+}
+
+func (a *App) confirmUnusual(ctx context.Context, q Question) error {
+	if a.ui.Confirm == nil {
+		a.Warn("%s", q.Warning)
+		return nil
+	}
+	return a.ui.Confirm(ctx, q)
+}

@@ -1,0 +1,54 @@
+package clitest
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"go.uber.org/goleak"
+
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/failpoint"
+)
+
+// Run runs a command line in this process. [Main] sets it: the tests inside a
+// command package cannot import the package that imports theirs.
+var Run func(ctx context.Context, args []string, o command.IO) int
+
+// Main is the TestMain of a package that tests commands. It also makes the test
+// binary available as the program "ace", with cheap key encryption. Pass cli.Main
+// and cli.Run from an external test package.
+func Main(m *testing.M, main func([]string, command.IO) int, run func(context.Context, []string, command.IO) int) {
+	Run = run
+	failpoint.CheapKeys()
+	testscript.Main(leakChecked{m}, map[string]func(){"ace": func() { scriptedAce(main) }})
+}
+
+// scriptedAce is the program. With RECEIVER=NAME its --timeout does not pass before
+// that identity receives, as a command does that has nothing left but to wait.
+func scriptedAce(main func([]string, command.IO) int) {
+	o := command.System()
+	if name := os.Getenv("RECEIVER"); name != "" {
+		o.WithTimeout = TimeoutBehind(func() bool {
+			holder, _ := os.ReadFile(filepath.Join(os.Getenv("HOME"), ".local/share/ace/identities", name, "store.db-receive.lock"))
+			return len(holder) > 0
+		})
+	}
+	os.Exit(main(os.Args[1:], o))
+}
+
+// leakChecked fails a run that leaves goroutines behind.
+type leakChecked struct{ *testing.M }
+
+func (m leakChecked) Run() int {
+	status := m.M.Run()
+	if err := goleak.Find(); err != nil && status == 0 {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	return status
+}

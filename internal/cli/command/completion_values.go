@@ -1,0 +1,156 @@
+package command
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/view"
+	"github.com/ace-toolkit/ace/keystore"
+)
+
+// mostOffered is how many values of a kind a shell is offered.
+const mostOffered = 50
+
+// Offered is a value and what it is, for a shell to show beside it.
+type Offered struct{ Value, About string }
+
+// Complete offers values for the first so many arguments of a command, or for all
+// (most < 0), and for the value of an option. It looks into files of this machine
+// alone and asks for no passphrase: a shell waits for it.
+func (a *Invocation) Complete(most int, values func(*Invocation) []Offered) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+		if most >= 0 && len(args) >= most {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		// The environment and the configuration say where to look. What is wrong with
+		// them is told when the command runs.
+		if a.readEnv(cmd) != nil || a.readConfig(cmd) != nil {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		var list []string
+		for _, v := range values(a) {
+			if isHarmless(v.Value) && strings.HasPrefix(v.Value, typed) && !slices.Contains(args, v.Value) {
+				list = append(list, v.Value+"\t"+termtext.Line(v.About))
+			}
+		}
+		return list, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveKeepOrder
+	}
+}
+
+// isHarmless reports whether a shell takes a value as it is. A peer that names a
+// thread "$(…)" would otherwise have it typed.
+func isHarmless(value string) bool {
+	return value != "" && value[0] != '-' && !strings.ContainsFunc(value, func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("._:-@", r)
+	})
+}
+
+// Known returns what the store of the identity to act as knows by name.
+func (a *Invocation) Known() store.Known {
+	name, err := a.IdentityName()
+	if err != nil || app.CheckName(name) != nil {
+		return store.Known{}
+	}
+	k, _ := store.ReadKnown(context.Background(), filepath.Join(a.IdentityDir(name), app.StoreFile), mostOffered)
+	return k // as far as it was read
+}
+
+// label names a peer beside a value.
+func label(k store.Known, aceID string) string {
+	for _, p := range k.Peers {
+		if p[0] == aceID && p[1] != "" {
+			return p[1]
+		}
+	}
+	return view.ShortID(aceID)
+}
+
+func PeerValues(a *Invocation) (list []Offered) {
+	for _, p := range a.Known().Peers {
+		if p[1] != "" {
+			list = append(list, Offered{p[1], view.ShortID(p[0])})
+		} else {
+			list = append(list, Offered{p[0], "no name yet"})
+		}
+	}
+	return list
+}
+
+func ThreadValues(a *Invocation) []Offered {
+	k := a.Known()
+	return Labelled(k, k.Threads, "with ")
+}
+
+func ReceivedValues(a *Invocation) []Offered {
+	k := a.Known()
+	return Labelled(k, k.Received, "from ")
+}
+
+func SentValues(a *Invocation) []Offered {
+	k := a.Known()
+	return Labelled(k, k.Sent, "to ")
+}
+
+func Labelled(k store.Known, pairs [][2]string, preposition string) (list []Offered) {
+	for _, p := range pairs {
+		list = append(list, Offered{p[0], preposition + label(k, p[1])})
+	}
+	return list
+}
+
+func IdentityValues(a *Invocation) (list []Offered) {
+	names, _ := keystore.List(a.IdentitiesDir())
+	for _, name := range names {
+		list = append(list, Offered{Value: name})
+	}
+	return list
+}
+
+// ProfileValues offers what --profiles and ace profile take.
+func ProfileValues(a *Invocation) (list []Offered) {
+	known := config.Official()
+	if name, err := a.IdentityName(); err == nil {
+		if s, err := config.ReadSettings(a.IdentityDir(name)); err == nil {
+			if all, err := s.Vocabulary(); err == nil {
+				known = all
+			}
+		}
+	}
+	for _, m := range known[1:] {
+		list = append(list, Offered{Value: m.ID})
+	}
+	return list
+}
+
+func CodeValues(*Invocation) (list []Offered) {
+	for _, e := range apperr.Explanations() {
+		list = append(list, Offered{e.Code, e.Meaning})
+	}
+	return list
+}
+
+// Fixed offers values that are always the same.
+func Fixed(values ...string) func(*Invocation) []Offered {
+	return func(*Invocation) (list []Offered) {
+		for _, v := range values {
+			list = append(list, Offered{Value: v})
+		}
+		return list
+	}
+}
+
+// CompleteOption offers values for an option of a command.
+func (a *Invocation) CompleteOption(c *cobra.Command, option string, values func(*Invocation) []Offered) {
+	// The option was added just before, so registering cannot fail.
+	_ = c.RegisterFlagCompletionFunc(option, a.Complete(-1, values))
+}

@@ -1,0 +1,110 @@
+package command
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/config"
+)
+
+// Invocation is one run of the program: the application layer, the streams and the
+// global flags.
+type Invocation struct {
+	*app.App
+	IO    IO
+	Flags flags
+	// ConfFaults are the configuration errors that the command tolerates.
+	ConfFaults []error
+	// Answers has, for each command, a value of each type that it prints.
+	Answers map[*cobra.Command][]any
+	// WholeTree builds all commands, for suggestions. It leaves the flags of this run alone.
+	WholeTree func() *cobra.Command
+
+	tracer *tracer // nil without --trace
+}
+
+// NewInvocation prepares a run of the program on the given streams.
+func NewInvocation(o IO) *Invocation {
+	a := NewInvocation(o)
+	a.App = app.Unconfigured(app.Options{
+		Process:      config.Process{In: o.In, Err: o.Err, Getenv: o.Getenv, Unsetenv: o.Unsetenv},
+		Now:          o.Now,
+		WithTimeout:  o.WithTimeout,
+		BeforeUnlock: o.CatchSignals,
+		OnOpen:       a.traceOpened,
+	}, app.UI{Passphrase: a.promptPassphrase, Confirm: a.promptUnusual, Notify: a.printNotice})
+	return a
+}
+
+func (a *Invocation) promptPassphrase(ctx context.Context, identity string) ([]byte, error) {
+	if !a.Interactive() {
+		return nil, app.NeedsPassphrase(identity)
+	}
+	return a.AskPassphrase(ctx, "Passphrase of "+identity)
+}
+
+// promptUnusual asks on a terminal. A script gets a warning and continues.
+func (a *Invocation) promptUnusual(ctx context.Context, q app.Question) error {
+	if !a.Interactive() || a.Flags.Yes {
+		a.Warn("%s", q.Warning)
+		return nil
+	}
+	return a.Confirm(ctx, q.Warning+". "+q.Prompt)
+}
+
+// printNotice writes a notice to standard error. --quiet hides all notices, and
+// --json hides all but warnings.
+func (a *Invocation) printNotice(n app.Notice) {
+	switch {
+	case a.Flags.Quiet:
+	case n.Level == app.LevelWarning && a.Flags.JSON:
+		line, _ := json.Marshal(map[string]string{"warning": n.Text})
+		fmt.Fprintf(a.IO.Err, "%s\n", line)
+	case n.Level == app.LevelWarning:
+		fmt.Fprintf(a.IO.Err, "%s %s\n", a.paint(inkWarning, "warning:", a.IO.ErrTTY), n.Text)
+	case !a.Flags.JSON && (n.Level == app.LevelInfo || a.Flags.Verbose > 0):
+		fmt.Fprintln(a.IO.Err, n.Text)
+	}
+}
+
+// printError writes an error to standard error: one JSON line, or one line of
+// text and a hint.
+func (a *Invocation) printError(err error) {
+	r := apperr.NewReport(err, a.Options.Command)
+	if a.Flags.JSON {
+		line, _ := json.Marshal(map[string]apperr.Report{"error": r})
+		fmt.Fprintf(a.IO.Err, "%s\n", line)
+		return
+	}
+	fmt.Fprintf(a.IO.Err, "%s %s (%s)\n", a.paint(inkError, "ace:", a.IO.ErrTTY), r.Message, r.Code)
+	if r.ReportID != "" {
+		fmt.Fprintf(a.IO.Err, "report id: %s\n", r.ReportID)
+	}
+	if r.Hint != "" {
+		fmt.Fprintf(a.IO.Err, "%s %s\n", a.paint(inkHint, "hint:", a.IO.ErrTTY), r.Hint)
+	}
+}
+
+// WithPeer runs f with the endpoint that open opens and the peer that find makes
+// of what was typed, within the time of --timeout.
+func (a *Invocation) WithPeer(ctx context.Context, open func(context.Context) (*app.Session, error),
+	find func(*app.Session, context.Context, string) (string, error), typed string,
+	f func(ctx context.Context, s *app.Session, peer string) error) error {
+	s, err := open(ctx)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	ctx, cancel := a.Deadline(ctx)
+	defer cancel()
+	peer, err := find(s, ctx, typed)
+	if err != nil {
+		return err
+	}
+	return f(ctx, s, peer)
+}

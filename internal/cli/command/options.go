@@ -1,0 +1,176 @@
+package command
+
+import (
+	"context"
+	"time"
+
+	"github.com/itchyny/gojq"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// flags are the options that all commands share.
+type flags struct {
+	JSON, schema, Quiet bool
+	jq                  string
+	query               *gojq.Code // of jq
+	fields              []string
+	Verbose, width      int
+	timeText            string
+	color, trace        string
+	time                view.TimeStyle // of timeText
+	utc                 bool
+	TimeoutGiven        bool // by the caller, in any way
+	NoInput, Yes        bool
+}
+
+const defaultTimeout = 30 * time.Second
+
+func (a *Invocation) AddGlobalFlags(root *cobra.Command) {
+	f, g := &a.Flags, root.PersistentFlags()
+	g.StringVar(&a.Options.Home, "home", "", "`DIR` of all state (default $XDG_DATA_HOME/ace)")
+	g.StringVar(&a.Options.Identity, "as", "", "local `NAME` of the identity to act as")
+	g.StringVar(&a.Options.ConfigFile, "config", "", "configuration `FILE` (default $XDG_CONFIG_HOME/ace/config.toml)")
+	g.StringVar(&a.Options.Relay, "relay", "", "home relay for this call, a `URL` or dev")
+	g.BoolVar(&f.JSON, "json", false, "answer with JSON")
+	g.BoolVar(&f.schema, "json-schema", false, "print the JSON Schema of the command's answer and do nothing else")
+	g.StringVar(&f.jq, "jq", "", "filter the JSON answer with a jq `EXPR`")
+	g.StringSliceVar(&f.fields, "fields", nil, "keep only these JSON `MEMBERS`; help lists them")
+	g.BoolVarP(&f.Quiet, "quiet", "q", false, "print nothing but the answer and errors")
+	g.CountVarP(&f.Verbose, "verbose", "v", "tell more about what happens")
+	g.StringVar(&f.trace, "trace", "", "write a line for each request to this `FILE`, without one to standard error")
+	g.Lookup("trace").NoOptDefVal = traceToError
+	g.StringVar(&f.color, "color", "", "`WHEN` to use colour: auto, always or never (default auto)")
+	g.IntVar(&f.width, "width", 0, "width of text in `COLUMNS` (default that of the terminal)")
+	g.BoolVar(&f.utc, "utc", false, "show times in UTC")
+	g.StringVar(&f.timeText, "time", "", "`STYLE` of times in text: rfc3339, unix or relative")
+	DurationVar(g, &a.Options.Timeout, "timeout", defaultTimeout, "`DURATION` to wait on the network at most, 0 for no limit")
+	g.BoolVar(&f.NoInput, "no-input", false, "never ask")
+	g.BoolVarP(&f.Yes, "yes", "y", false, "answer yes to the command's question")
+	g.StringVar(&a.Options.Passphrase.File, "passphrase-file", "", "`FILE` to read the passphrase from")
+	g.Var(fdValue{&a.Options.Passphrase.FD}, "passphrase-fd", "file descriptor `N` to read the passphrase from")
+	g.StringVar(&a.Options.Passphrase.Shell, "passphrase-command", "", "`COMMAND` that prints the passphrase")
+	g.BoolVar(&a.Options.AllowLoopback, "allow-loopback", false, "allow relays at http://localhost (development only)")
+}
+
+// prepare completes the global options from the environment and the
+// configuration, and checks them.
+func (a *Invocation) prepare(cmd *cobra.Command) error {
+	if err := checkNotEmpty(cmd); err != nil {
+		return err
+	}
+	if err := a.readEnv(cmd); err != nil {
+		return err
+	}
+	if err := checkSources(cmd); err != nil {
+		return err
+	}
+	f := &a.Flags
+	if f.jq != "" || len(f.fields) > 0 {
+		f.JSON = true
+	}
+	if err := a.readConfig(cmd); err != nil {
+		return err
+	}
+	switch colorChoice(f.color) {
+	case "", colorAuto, colorAlways, colorNever:
+	default:
+		return apperr.Usagef("--color is auto, always or never, not %q", f.color)
+	}
+	f.time = view.TimeStyle(f.timeText)
+	switch f.time {
+	case "", view.TimeRFC3339, view.TimeUnix, view.TimeRelative:
+	default:
+		return apperr.Usagef("--time is rfc3339, unix or relative, not %q", f.timeText)
+	}
+	if a.Options.Timeout < 0 || f.width < 0 {
+		return apperr.Usagef("--timeout and --width are not negative")
+	}
+	if f.width > 0 {
+		a.IO.Columns = f.width
+	}
+	if err := a.compileQuery(); err != nil {
+		return err
+	}
+	return a.openTrace()
+}
+
+// checkNotEmpty refuses an option that is given with an empty value, as a script
+// does whose variable is not set: without it the command would do something
+// else, such as leaving keys unencrypted. A note may be empty.
+func checkNotEmpty(cmd *cobra.Command) error {
+	var err error
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		empty := f.Value.Type() == "string" && f.Value.String() == "" || f.Value.String() == "[]"
+		if empty && f.Name != "note" && f.Name != "profiles" && err == nil {
+			err = apperr.Usagef("--%s is empty", f.Name)
+		}
+	})
+	return err
+}
+
+func (a *Invocation) compileQuery() error {
+	if a.Flags.jq == "" {
+		return nil
+	}
+	query, err := gojq.Parse(a.Flags.jq)
+	if err == nil {
+		a.Flags.query, err = gojq.Compile(query)
+	}
+	if err != nil {
+		return apperr.Usagef("--jq: %v", err)
+	}
+	return nil
+}
+
+// GivenDeadline is deadline for a command that takes as long as it takes, unless
+// its caller says how long that may be.
+func (a *Invocation) GivenDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
+	if !a.Flags.TimeoutGiven {
+		return context.WithCancel(ctx)
+	}
+	return a.Deadline(ctx)
+}
+
+// Interactive reports whether somebody can be asked.
+func (a *Invocation) Interactive() bool {
+	return a.IO.InTTY && a.IO.ErrTTY && !a.Flags.NoInput && !a.Flags.JSON
+}
+
+// readConfig reads the configuration files and sets the options that neither the
+// command line nor the environment gave.
+func (a *Invocation) readConfig(cmd *cobra.Command) error {
+	a.ConfFaults = a.LoadConfig()
+	if len(a.ConfFaults) > 0 && cmd.Annotations[ToleratesConfig] == "" {
+		return a.ConfFaults[0]
+	}
+	return a.applyConfig(cmd)
+}
+
+// ToleratesConfig marks a command that runs whatever the configuration says, to
+// say what is wrong with it.
+const ToleratesConfig = "tolerates_config"
+
+func (a *Invocation) applyConfig(cmd *cobra.Command) error {
+	c, given := a.Config(), cmd.Flags().Changed
+	a.Flags.TimeoutGiven = given("timeout")
+	if c.Timeout.Duration != 0 && !given("timeout") {
+		a.Options.Timeout = c.Timeout.Duration
+	}
+	if c.Time != "" && !given("time") {
+		a.Flags.timeText = c.Time
+	}
+	if c.Color != "" && !given("color") {
+		a.Flags.color = c.Color
+	}
+	if c.UTC && !given("utc") {
+		a.Flags.utc = true
+	}
+	return nil
+}
+
+// DryRunUsage is what --dry-run does, in the words of its help.
+const DryRunUsage = "print as JSON what would be done, and do nothing"

@@ -1,0 +1,150 @@
+package command
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"text/tabwriter"
+
+	"github.com/itchyny/gojq"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// Print writes the one answer of a command to standard output.
+func (a *Invocation) Print(r view.Result) error {
+	if a.Flags.JSON {
+		return a.PrintJSON(r)
+	}
+	p := a.NewPage(a.IO.Out)
+	if !a.IO.OutTTY {
+		r.Render(p)
+		return nil
+	}
+	var aligned bytes.Buffer
+	columns := tabwriter.NewWriter(&aligned, 0, 8, 2, ' ', 0)
+	p.W = columns
+	r.Render(p)
+	if err := columns.Flush(); err != nil {
+		return err
+	}
+	return a.writeAligned(aligned.Bytes(), p.Headed)
+}
+
+// writeAligned writes columns that are aligned already: ink has no width, which
+// the aligning would not know.
+func (a *Invocation) writeAligned(text []byte, headed bool) error {
+	if head, rest, ok := bytes.Cut(text, []byte("\n")); ok && headed {
+		_, err := fmt.Fprintf(a.IO.Out, "%s\n%s", a.paint(inkHead, string(head), a.IO.OutTTY), rest)
+		return err
+	}
+	_, err := a.IO.Out.Write(text)
+	return err
+}
+
+// PrintJSON writes one JSON document on one line, after --fields and --jq.
+func (a *Invocation) PrintJSON(v any) error {
+	data, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	if len(a.Flags.fields) == 0 && a.Flags.query == nil {
+		return a.writeJSON(data)
+	}
+	var doc any
+	if err := json.Unmarshal(data, &doc); err != nil {
+		return err
+	}
+	if len(a.Flags.fields) > 0 {
+		doc = selectFields(doc, a.Flags.fields)
+	}
+	if a.Flags.query != nil {
+		return a.printQuery(doc)
+	}
+	if data, err = json.Marshal(doc); err != nil {
+		return err
+	}
+	return a.writeJSON(data)
+}
+
+func (a *Invocation) writeJSON(data []byte) error {
+	_, err := fmt.Fprintf(a.IO.Out, "%s\n", termtext.JSON(data))
+	return err
+}
+
+// printQuery writes what --jq makes of a document: the strings themselves, made
+// safe where a terminal would act on them, and the rest as JSON.
+func (a *Invocation) printQuery(doc any) error {
+	iter := a.Flags.query.Run(doc)
+	for {
+		v, ok := iter.Next()
+		if !ok {
+			return nil
+		}
+		if halt, isHalt := v.(*gojq.HaltError); isHalt && halt.Value() == nil {
+			return nil
+		}
+		if err, isErr := v.(error); isErr {
+			return apperr.Usagef("--jq: %v", err)
+		}
+		text, isString := v.(string)
+		if !isString {
+			data, err := gojq.Marshal(v)
+			if err != nil {
+				return err
+			}
+			text = string(termtext.JSON(data))
+		}
+		if isString && a.IO.OutTTY {
+			text = termtext.Text(text)
+		}
+		if _, err := fmt.Fprintln(a.IO.Out, text); err != nil {
+			return err
+		}
+	}
+}
+
+// selectFields keeps the named members of an object, or of every object of a
+// list.
+func selectFields(doc any, names []string) any {
+	switch v := doc.(type) {
+	case []any:
+		out := make([]any, len(v))
+		for i, item := range v {
+			out[i] = selectFields(item, names)
+		}
+		return out
+	case map[string]any:
+		out := map[string]any{}
+		for _, name := range names {
+			if m, ok := v[name]; ok {
+				out[name] = m
+			}
+		}
+		return out
+	}
+	return doc
+}
+
+// PrintList is print for a list, which may be asked to fail when it is empty.
+func (a *Invocation) PrintList(r view.Result, length int, failEmpty bool) error {
+	if err := a.Print(r); err != nil {
+		return err
+	}
+	if length == 0 && failEmpty {
+		return &apperr.StatusError{Status: apperr.ExitEmpty, Code: apperr.CodeEmpty, Err: errors.New("nothing found")}
+	}
+	return nil
+}
+
+// NewPage returns a page that writes to w in the style of standard output.
+func (a *Invocation) NewPage(w io.Writer) *view.Page {
+	return &view.Page{
+		W: w, TTY: a.IO.OutTTY, Columns: a.IO.Columns, Style: a.Flags.time, UTC: a.Flags.utc,
+		Command: a.Options.Command, Now: a.Now, Say: a.Say,
+	}
+}

@@ -1,0 +1,112 @@
+package command
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/config"
+)
+
+// Ask asks a question on the terminal and returns the answer, or the default
+// for an empty one.
+func (a *Invocation) Ask(ctx context.Context, question, byDefault string) (string, error) {
+	if byDefault != "" {
+		question += " [" + byDefault + "]"
+	}
+	fmt.Fprintf(a.IO.Err, "%s: ", question)
+	line, err := config.Interruptible(ctx, func() (string, error) { return config.ReadLine(a.IO.In) })
+	if err != nil {
+		fmt.Fprintln(a.IO.Err) // the line of the question has not ended
+	}
+	if err != nil && ctx.Err() != nil {
+		return "", err
+	}
+	if err != nil {
+		return "", Declined("no answer", a.Options.Command+" --help lists the options that answer it")
+	}
+	if line = strings.TrimSpace(line); line == "" {
+		return byDefault, nil
+	}
+	return line, nil
+}
+
+// Confirm asks for a yes and fails without one. Every yes or no question of
+// the program is asked here.
+func (a *Invocation) Confirm(ctx context.Context, question string) error {
+	if a.Flags.Yes {
+		return nil
+	}
+	if !a.Interactive() {
+		return &apperr.StatusError{Status: apperr.ExitDeclined, Code: apperr.CodeDeclined, Err: fmt.Errorf("nobody can be asked: %s", question)}
+	}
+	answer, err := a.Ask(ctx, question+" (y/N)", "")
+	if err != nil {
+		return err
+	}
+	if answer = strings.ToLower(answer); answer != "y" && answer != "yes" {
+		return &apperr.StatusError{Status: apperr.ExitDeclined, Code: apperr.CodeDeclined, Err: errors.New("not confirmed")}
+	}
+	return nil
+}
+
+// ConfirmName asks for the name of what is about to be lost and fails unless it
+// is typed, or given by a script beside --yes.
+func (a *Invocation) ConfirmName(ctx context.Context, question, name, given string) error {
+	switch {
+	case a.Flags.Yes && given == name:
+		return nil
+	case a.Flags.Yes || given != "":
+		return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitDeclined, Code: apperr.CodeDeclined, Err: errors.New("not confirmed: " + question)}, "give --yes and --confirm %s", name)
+	case !a.Interactive():
+		return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitDeclined, Code: apperr.CodeDeclined, Err: fmt.Errorf("nobody can be asked: %s", question)}, "give --yes and --confirm %s", name)
+	}
+	answer, err := a.Ask(ctx, question+" Type "+name, "")
+	if err != nil {
+		return err
+	}
+	if answer != name {
+		return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitDeclined, Code: apperr.CodeDeclined, Err: errors.New("not confirmed")}, "that was not %s: nothing was changed", name)
+	}
+	return nil
+}
+
+// AskPassphrase asks for a passphrase without showing it.
+func (a *Invocation) AskPassphrase(ctx context.Context, question string) ([]byte, error) {
+	fmt.Fprintf(a.IO.Err, "%s: ", question)
+	pass, err := a.IO.Password(ctx)
+	fmt.Fprintln(a.IO.Err)
+	if err != nil && ctx.Err() != nil {
+		return nil, err
+	}
+	if err != nil {
+		return nil, Declined("no passphrase", "type it, or name its source with --passphrase-file, --passphrase-fd or --passphrase-command")
+	}
+	return pass, nil
+}
+
+// AskNewPassphrase asks twice. An empty answer is none: the result is nil.
+func (a *Invocation) AskNewPassphrase(ctx context.Context, what string) ([]byte, error) {
+	first, err := a.AskPassphrase(ctx, "Passphrase for "+what+" (empty for none)")
+	if err != nil || len(first) == 0 {
+		return nil, err
+	}
+	second, err := a.AskPassphrase(ctx, "The same again")
+	if err != nil {
+		return nil, err
+	}
+	defer clear(second)
+	if !bytes.Equal(first, second) {
+		clear(first)
+		return nil, Declined("the two passphrases differ", "nothing was made: run it again")
+	}
+	return first, nil
+}
+
+// Declined is the error of a question without the answer it needs.
+func Declined(what, hint string) error {
+	return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitDeclined, Code: apperr.CodeDeclined, Err: errors.New(what)}, "%s", hint)
+}

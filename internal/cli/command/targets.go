@@ -1,0 +1,65 @@
+package command
+
+import (
+	"context"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+)
+
+// TargetError is the line of a target for which a command failed.
+type TargetError struct {
+	Target string        `json:"target"`
+	Error  apperr.Report `json:"error"`
+}
+
+// Reported is the end of a command whose errors have been printed.
+type Reported struct{ Status int }
+
+func (e *Reported) Error() string { return "the errors have been printed" }
+
+// ForEach does the same for several targets. One failure does not keep the
+// others from being tried, and the worst decides the exit status.
+func (a *Invocation) ForEach(ctx context.Context, targets []string, do func(target string) error) error {
+	if len(targets) == 1 {
+		return do(targets[0])
+	}
+	t := &Batch{Invocation: a, Worst: apperr.ExitOK}
+	for _, target := range targets {
+		err := do(target)
+		if err != nil && ctx.Err() != nil {
+			return err
+		}
+		if err := t.Record(target, err); err != nil {
+			return err
+		}
+	}
+	return t.End()
+}
+
+// Batch tells what failed of several targets.
+type Batch struct {
+	*Invocation
+	Worst int // exit status
+}
+
+// Record tells of one, if it failed. The error is that of telling.
+func (s *Batch) Record(target string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if status := apperr.ExitOf(err); apperr.Worse(status, s.Worst) {
+		s.Worst = status
+	}
+	if s.Flags.JSON {
+		return s.PrintJSON(TargetError{target, apperr.NewReport(err, s.Options.Command)})
+	}
+	s.printError(apperr.WithHint(err, "this was about %s", target))
+	return nil
+}
+
+func (s *Batch) End() error {
+	if s.Worst == apperr.ExitOK {
+		return nil
+	}
+	return &Reported{s.Worst}
+}

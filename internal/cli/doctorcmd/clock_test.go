@@ -1,0 +1,21 @@
+package doctorcmd
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// Doctor advised a new signing key, which a clock far ahead would have dated.
+func TestDoctorDelegatesByNoWrongClock(t *testing.T) {
+	s := clitest.BesideRelay(t)
+	s.Must("identity", "delegate", "--not-after", "100d")
+	for severity, ahead := range map[string]int64{severityWarning: 90 * clitest.Day, severityProblem: 400 * clitest.Day} {
+		s.Ahead.Store(ahead)
+		if f := examine(s).has("signing_key", severity); f == nil || f.Fix != nil || !strings.Contains(view.OrDash(f.Advice), "clock") {
+			t.Errorf("%s: %+v", severity, f)
+		}
+	}
+}

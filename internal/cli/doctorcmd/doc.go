@@ -1,0 +1,2 @@
+// Package doctorcmd implements ace doctor and its checks.
+package doctorcmd

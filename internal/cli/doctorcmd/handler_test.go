@@ -1,0 +1,63 @@
+package doctorcmd
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// Doctor found nothing wrong with a node whose handler had given messages up.
+func TestDoctorOfAMessageGivenUp(t *testing.T) {
+	p := clitest.NewPair(t)
+	sufferFrom(p.Stage, illness{code: "handler_given_up", severity: severityProblem, args: []string{"--as", "bob"}, make: func(*clitest.Stage) { p.FailHandler("1") }})
+	if got := p.Unhandled(); got != "hello" {
+		t.Errorf("left for the handler: %q", got)
+	}
+}
+
+func TestDoctorOfAFailingHandler(t *testing.T) {
+	s := clitest.NewStage(t)
+	s.Relay()
+	s.Must("init", "--yes", "--relay", "dev")
+	s.Befriend()
+	s.Must("--as", "bob", "pull")
+	s.Must("--as", "bob", "send", s.Must("identity", "show", "--jq", ".ace_id"), "hello")
+	s.Try("listen", "--once", "--exec", "--", "false")
+	s.Sql("UPDATE handling SET failures = 9")
+	sufferFrom(s, illness{code: "handler_failing", severity: severityWarning, make: func(s *clitest.Stage) { s.Sql("UPDATE handling SET failures = 10") }})
+}
+
+// The command for a full inbox took all that waited from the handler.
+func TestDoctorDiscardsNoBacklog(t *testing.T) {
+	for _, n := range []int64{capacity - 1, capacity} {
+		c := &checkup{Invocation: command.NewInvocation(command.IO{})}
+		c.examineRows(store.Condition{Unhandled: n})
+		if f := c.found[0]; f.Code != "inbox_full" || f.Fix != nil || !strings.Contains(view.OrDash(f.Advice), "handler") {
+			t.Errorf("%d messages: fix %s, advice %s", n, view.OrDash(f.Fix), view.OrDash(f.Advice))
+		}
+	}
+}
+
+// A handler that took the listener down did so at each start, and nobody was told.
+func TestDoctorOfAHandlerCutOff(t *testing.T) {
+	p := clitest.NewPair(t)
+	p.Send("fatal")
+	p.Send("next")
+	p.Must("--as", "bob", "pull")
+	handle := append([]string{"--exec-attempts", "1", "--exec"}, p.Script(`kill -9 $PPID`)...)
+	start := func(*clitest.Stage) { p.Listen(nil, handle...).Ends(-1) }
+	for range 3 {
+		start(nil)
+	}
+	sufferFrom(p.Stage, illness{code: "handler_cut_off", severity: severityWarning, args: []string{"--as", "bob"}, make: func(s *clitest.Stage) {
+		start(s)
+		examine(s, "--as", "bob", "--fix") // takes no message from the handler
+	}})
+	if got := p.Unhandled(); got != "next" {
+		t.Errorf("left for the handler: %q", got)
+	}
+}

@@ -1,0 +1,126 @@
+package identitycmd
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+func NewCardCmd(a *command.Invocation) *cobra.Command {
+	return a.Group(&cobra.Command{Use: "card", Short: "Show and change what an identity says of itself"},
+		newCardShowCmd(a), newCardSetCmd(a), newCardDiffCmd(a), newCardRegistrationCmd(a))
+}
+
+func newCardShowCmd(a *command.Invocation) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "show [PEER]",
+		Short: "Show your card as it would be published now, or that of a peer",
+		Long: `Show your card, and what your descriptor says beside it, as they would be published
+now; ace card diff compares that with what the relay serves. Of a PEER it is what a
+lookup verifies, which also pins the peer. Nobody but its author vouches for a
+card: an account to pay to is claimed, not proven.`,
+		Example:           "  ace card show @bob@relay.example",
+		ValidArgsFunction: a.Complete(1, command.PeerValues),
+	}
+	return a.Leaf(c, 0, 1, []any{ownCardResult{}, view.PeerResult{}}, func(ctx context.Context, args []string) error {
+		if len(args) == 1 {
+			return runCardShowPeer(ctx, a, args[0])
+		}
+		return runCardShow(ctx, a)
+	})
+}
+
+// ownCardResult is the own card as the settings have it. Profiles and ext are those
+// of the descriptor.
+type ownCardResult struct {
+	Name     string               `json:"name"`
+	ACEID    string               `json:"ace_id"`
+	IssuedAt *int64               `json:"issued_at"` // of the card last signed, null for none
+	Relay    *string              `json:"relay"`     // that has taken it, null for none
+	Home     string               `json:"home"`
+	Handle   *string              `json:"handle"`
+	Contact  string               `json:"contact"`
+	Listed   bool                 `json:"listed"`
+	Card     view.CardUntrusted   `json:"card"`
+	Profiles []view.ProfileDigest `json:"profiles"`
+	Ext      json.RawMessage      `json:"ext"`
+	Accept   []string             `json:"accept"` // profiles whose requests are accepted by themselves
+}
+
+func (r ownCardResult) Render(p *view.Page) {
+	p.Row("identity", r.Name)
+	p.Row("ace id", r.ACEID)
+	p.Row("home", r.Home)
+	p.Row("handle", view.OrDash(r.Handle))
+	p.Row("contact", r.Contact)
+	p.Row("listed", view.YesNo(r.Listed))
+	r.Card.Render(p)
+	p.Row("profiles", view.ProfileNames(r.Profiles))
+	view.TextExt(p, r.Ext)
+	if len(r.Accept) > 0 {
+		p.Row("accepts by itself", strings.Join(r.Accept, " "))
+	}
+	if r.Relay == nil {
+		p.Row("published", "no")
+		return
+	}
+	p.Row("published", p.TimeOr(r.IssuedAt))
+}
+
+func runCardShowPeer(ctx context.Context, a *command.Invocation, typed string) error {
+	return a.WithPeer(ctx, a.OpenOnline, (*app.Session).Resolve, typed, func(ctx context.Context, s *app.Session, id string) error {
+		found, err := s.Endpoint().Lookup(ctx, id)
+		if err != nil {
+			return err
+		}
+		return a.Print(view.NewPeerResult(found))
+	})
+}
+
+func runCardShow(ctx context.Context, a *command.Invocation) error {
+	s, err := a.OpenLocal(ctx)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	answer, err := newOwnCardResult(ctx, s)
+	if err != nil {
+		return err
+	}
+	return a.Print(answer)
+}
+
+func newOwnCardResult(ctx context.Context, s *app.Session) (ownCardResult, error) {
+	if s.Relay() == "" {
+		return ownCardResult{}, app.ErrNoRelay(s.Identity())
+	}
+	d, err := s.Endpoint().Draft()
+	if err != nil {
+		return ownCardResult{}, err
+	}
+	signed, at, err := s.Endpoint().OwnCard(ctx)
+	if err != nil {
+		return ownCardResult{}, err
+	}
+	r := ownCardResult{
+		Name: s.Identity().Name, ACEID: s.ACEID(), Relay: view.OrNull(at), Home: d.Card.Home, Handle: view.OrNull(config.HandleAddress(d.Card.Handle, d.Card.Home)),
+		Contact: d.Card.Contact, Listed: d.Card.Listed, Card: view.DescribeClaims(*d.Card), Profiles: view.DescribeProfiles(d.Profiles), Ext: view.RawExt(d.Ext),
+		Accept: []string{},
+	}
+	if signed != nil {
+		r.IssuedAt = &signed.IssuedAt
+	}
+	for id := range s.AcceptRules() {
+		r.Accept = append(r.Accept, id)
+	}
+	slices.Sort(r.Accept)
+	return r, nil
+}

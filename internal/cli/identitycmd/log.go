@@ -1,0 +1,168 @@
+package identitycmd
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/kel"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+func newIdentityLogCmd(a *command.Invocation) *cobra.Command {
+	var verify bool
+	var since int64
+	c := &cobra.Command{
+		Use:   "log [NAME] [--verify] [--since SEQ]",
+		Short: "Show the key event log of an identity",
+		Long: `Show the key event log of an identity, without opening its keys, and how much
+room is left in it. The log is verified before it is shown. --verify also asks
+the home relay for its copy, and fails when that has other or more events.`,
+	}
+	c.Flags().BoolVar(&verify, "verify", false, "compare with the log that the home relay serves")
+	c.Flags().Int64Var(&since, "since", 0, "show the events from this `SEQ` on")
+	return a.Leaf(c, 0, 1, []any{logResult{}}, func(ctx context.Context, args []string) error {
+		return runIdentityLog(ctx, a, args, verify, since)
+	})
+}
+
+// logResult is the answer of ace identity log. RelayCopy is same, older or none,
+// null when the relay was not asked.
+type logResult struct {
+	Name      string      `json:"name"`
+	ACEID     string      `json:"ace_id"`
+	Usable    bool        `json:"usable"`
+	Events    []loggedKey `json:"events"`
+	Budget    budgetUsed  `json:"budget"`
+	RelayCopy *string     `json:"relay_copy"`
+}
+
+// loggedKey is an event with its key by digest: a root's is the one that an
+// earlier event committed to as next.
+type loggedKey struct {
+	Seq          int64   `json:"seq"`
+	Type         string  `json:"type"`
+	CreatedAt    int64   `json:"created_at"`
+	KeyDigest    string  `json:"key_digest"`
+	NextDigest   *string `json:"next_digest"`
+	KeyExpiresAt *int64  `json:"key_expires_at"`
+	Hash         string  `json:"hash"`
+}
+
+// budgetUsed is how much of a log's room is used. StrangerEvents is how long a
+// log may be whose identity asks strangers for contact.
+type budgetUsed struct {
+	Events         int `json:"events_used"`
+	MostEvents     int `json:"events_limit"`
+	Bytes          int `json:"bytes_used"`
+	MostBytes      int `json:"bytes_limit"`
+	Appends        int `json:"appends_left"`
+	StrangerEvents int `json:"stranger_events_limit"`
+}
+
+func (r logResult) Render(p *view.Page) {
+	p.Head("SEQ", "TYPE", "TIME", "KEY", "NEXT", "UNTIL")
+	for _, e := range r.Events {
+		p.Row(p.Number(e.Seq), e.Type, p.Time(e.CreatedAt), digest(p, &e.KeyDigest), digest(p, e.NextDigest), p.TimeOr(e.KeyExpiresAt))
+	}
+	b := r.Budget
+	p.Line("%d of %d events and %d of %d bytes used: room for %s", b.Events, b.MostEvents, b.Bytes, b.MostBytes, view.Count(b.Appends, "more event"))
+	if b.Events > b.StrangerEvents {
+		p.Line("strangers take no contact request with a log of more than %d events", b.StrangerEvents)
+	}
+	if r.RelayCopy != nil {
+		p.Line("%s", map[string]string{copySame: "the relay serves the same log", copyOlder: "the relay serves an older log", copyNone: "the relay serves no log"}[*r.RelayCopy])
+	}
+}
+
+// digest shows a digest: whole in a pipe, shortened on a terminal.
+func digest(p *view.Page, d *string) string {
+	if d == nil {
+		return "-"
+	}
+	if p.TTY {
+		return (*d)[:16] + "…"
+	}
+	return *d
+}
+
+const (
+	copySame  = "same"
+	copyOlder = "older"
+	copyNone  = "none"
+)
+
+func runIdentityLog(ctx context.Context, a *command.Invocation, args []string, verify bool, since int64) error {
+	if len(args) == 1 {
+		a.Options.Identity = args[0]
+	}
+	id, err := a.CurrentIdentity()
+	if err != nil {
+		return err
+	}
+	log, err := id.Store.Log(a.Now())
+	if err != nil {
+		return err
+	}
+	if since < 0 || since > log.Seq() {
+		return apperr.Usagef("--since %d: the log has the events 0 to %d", since, log.Seq())
+	}
+	answer := describeOwnLog(id.Name, log, since, a.Now())
+	if verify {
+		relayCopy, err := compareWithRelay(ctx, a, id, log)
+		if err != nil {
+			return err
+		}
+		answer.RelayCopy = &relayCopy
+	}
+	return a.Print(answer)
+}
+
+func describeOwnLog(name string, log *kel.State, since, now int64) logResult {
+	left, used := log.Budget(), len(log.Raw())
+	r := logResult{Name: name, ACEID: log.ACEID(), Usable: log.Usable(now), Events: []loggedKey{}, Budget: budgetUsed{
+		Events: len(log.Events()), MostEvents: wire.MaxKELEvents, Bytes: used, MostBytes: used + left.Bytes,
+		Appends: left.Appends(), StrangerEvents: wire.MaxStrangerKELEvents,
+	}}
+	for _, e := range log.Events()[since:] {
+		r.Events = append(r.Events, loggedKey{
+			Seq: e.Seq, Type: e.Type, CreatedAt: e.TS, KeyDigest: kel.Commitment(wire.SchemeMLDSA65, e.Key),
+			NextDigest: view.OrNull(e.Next), KeyExpiresAt: view.TimeOrNull(e.NotAfter), Hash: e.Hash,
+		})
+	}
+	return r
+}
+
+// compareWithRelay says how the home relay's copy of the log stands to this one.
+// Code: kel_conflict when it has other or more events.
+func compareWithRelay(ctx context.Context, a *command.Invocation, id *app.Identity, log *kel.State) (string, error) {
+	relay, err := a.HomeRelay(id)
+	if err != nil {
+		return "", err
+	}
+	if relay == "" {
+		return "", apperr.Usagef("--verify: the identity %q has no relay to ask", id.Name)
+	}
+	ctx, cancel := a.Deadline(ctx)
+	defer cancel()
+	own, err := core.LookupOwn(ctx, relay, log.ACEID(), a.URLPolicy(id), a.Now())
+	if err != nil {
+		return "", err
+	}
+	if own.Log == nil {
+		return copyNone, nil
+	}
+	outcome, _, err := kel.Reconcile(log, own.Log)
+	switch {
+	case err != nil || outcome != kel.Unchanged:
+		return "", notNewest(relay, log, own.Log, outcome, err)
+	case own.Log.Seq() < log.Seq():
+		return copyOlder, nil
+	}
+	return copySame, nil
+}

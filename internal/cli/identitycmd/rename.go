@@ -1,0 +1,79 @@
+package identitycmd
+
+import (
+	"context"
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/view"
+	"github.com/ace-toolkit/ace/keystore"
+)
+
+func newIdentityRenameCmd(a *command.Invocation) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "rename NAME NEW_NAME",
+		Short: "Give an identity another local name",
+		Long: `Give an identity another name on this machine. Nobody else sees it: the ACE ID
+and the handle stay. The default of the configuration follows. No other process
+may be at work with the identity.`,
+		ValidArgsFunction: a.Complete(1, command.IdentityValues),
+	}
+	return a.Leaf(c, 2, 2, []any{renamedResult{}}, func(_ context.Context, args []string) error {
+		return runIdentityRename(a, args[0], args[1])
+	})
+}
+
+// renamedResult says what became of a name.
+type renamedResult struct {
+	Name    string `json:"name"`
+	Before  string `json:"before"`
+	ACEID   string `json:"ace_id"`
+	Folder  string `json:"folder"`
+	Default bool   `json:"default"` // the configuration follows
+}
+
+func (r renamedResult) Render(p *view.Page) { p.Line("%s is now %s: %s", r.Before, r.Name, r.ACEID) }
+
+func runIdentityRename(a *command.Invocation, from, to string) error {
+	if err := app.CheckName(to); err != nil {
+		return err
+	}
+	id, err := a.FindIdentity(from)
+	if err != nil {
+		return err
+	}
+	now := a.Now()
+	log, err := id.Store.Log(now)
+	if err != nil {
+		return err
+	}
+	// Who listens has the store open under its old name.
+	release, err := core.LockReceive(id.StorePath(), a.Options.Command, now)
+	if err != nil {
+		return err
+	}
+	defer release()
+	store, err := keystore.Rename(id.Store.Dir(), a.IdentityDir(to), a.Options.Command, now)
+	if errors.Is(err, fault.InvalidArgument) {
+		return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitUsage, Code: "", Err: err}, "choose another name")
+	}
+	if err != nil {
+		return err
+	}
+	answer := renamedResult{Name: to, Before: from, ACEID: log.ACEID(), Folder: store.Dir(), Default: a.Config().DefaultIdentity == from}
+	if answer.Default {
+		if err := setDefaultIdentity(configFile(a), to); err != nil {
+			return apperr.WithHint(err, "the identity is %s already", to)
+		}
+	}
+	if _, ok := a.Config().Identities[from]; ok {
+		a.Warn("the configuration has a section [identities.%s]: rename it to [identities.%s]", from, to)
+	}
+	return a.Print(answer)
+}

@@ -1,0 +1,70 @@
+package identitycmd
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+)
+
+// A recovery on a bare machine once dropped the settlement methods without a word.
+func TestBareRecoveryNamesWhatItLeaves(t *testing.T) {
+	clitest.SkipUnderRace(t)
+	s := clitest.BesideRelay(t)
+	s.Befriend()
+	file := func(text string) string {
+		name := filepath.Join(t.TempDir(), "file.json")
+		clitest.Must(t, os.WriteFile(name, []byte(text), 0o600))
+		return name
+	}
+	for _, p := range []string{"commerce", "delegation", file(s.Must("profile", "new", "example:note:1"))} {
+		s.Must("profile", "install", "--yes", p)
+	}
+	s.Must("delegation", "publish", file(s.Must("--as", "bob", "delegation", "issue", s.Must("identity", "show", "--jq", ".ace_id"))))
+	s.Must("card", "set", "--settlement", "stripe-link,stablecoin:eip155:1/erc20:0xbad", "--pay", "eip155:1:0xbad", "--erc8004", "eip155:1:0xbad=7")
+
+	bare := bare(s)
+	log := filepath.Join(s.Dir, ".local", "share", "ace", "identities", "default", "kel.json")
+	for _, want := range []string{`"permits_voided":null`, "no relay has shown a card", "no relay has shown a descriptor"} {
+		bare.Says(apperr.ExitOK, want, recovering(s, "--kel", log, "--dry-run", "--json")...)
+	}
+	plan := bare.Must(recovering(s, "--from-relay", "dev")...)
+	for _, want := range []string{
+		"permits voided\tall", "ace --as default card set --pay ACCOUNT", "card set --erc8004", "card set --settlement stripe-link,stablecoin:ASSET",
+		"card set --accept", "delegation publish FILE", "example:note:1", "profile install FILE", "connect PEER",
+	} {
+		if !strings.Contains(plan, want) {
+			t.Errorf("no %q in:\n%s", want, plan)
+		}
+	}
+	if card := bare.Must("card", "show"); !strings.Contains(card, "stripe-link") || strings.Contains(card+plan, "0xbad") || strings.Contains(plan, "ace:core") {
+		t.Errorf("%s\n%s", plan, card)
+	}
+}
+
+// A peer that has pinned a dropped key drops the fresh permit, which goes out once.
+func TestPermitAfterAFork(t *testing.T) {
+	clitest.SkipUnderRace(t)
+	for name, command := range map[string]string{"folder": "permit renew", "bare": "connect"} {
+		t.Run(name, func(t *testing.T) {
+			s := clitest.BesideRelay(t)
+			s.Must("identity", "delegate")
+			bob, own := s.Befriend(), s.Must("identity", "show", "--jq", ".ace_id")
+			owner := s
+			if name == "bare" {
+				owner = bare(s)
+			}
+			owner.Says(apperr.ExitOK, "after that, ace --as default "+command+" PEER gives it a permit", recovering(s, "--from-relay", "dev")...)
+			owner.Must("maintain")
+			s.Must("--as", "bob", "pull")
+			s.Must("--as", "bob", "lookup", own)
+			s.Says(apperr.ExitOK, `"can_send":false`, "--as", "bob", "why", own, "--json")
+			owner.Must(append(strings.Fields(command), bob)...)
+			s.Must("--as", "bob", "pull")
+			s.Says(apperr.ExitOK, `"state":"relayed"`, "--as", "bob", "send", own, "hi", "--json")
+		})
+	}
+}

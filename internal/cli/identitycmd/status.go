@@ -1,0 +1,112 @@
+package identitycmd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+func NewStatusCmd(a *command.Invocation) *cobra.Command {
+	var offline bool
+	c := &cobra.Command{
+		Use:   "status [--offline]",
+		Short: "Show whether you can be reached, and what waits",
+		Long: `Show whether you can be reached, and what waits. You can be when the signing key is
+in force, the relay answers that you are registered, and a descriptor of yours
+stands there as far as is known here. A relay that does not answer within --timeout
+is no failure of the command.`,
+	}
+	c.Flags().BoolVar(&offline, "offline", false, "do not ask the relay")
+	return a.Leaf(c, 0, 0, []any{statusResult{}}, func(ctx context.Context, _ []string) error { return runStatus(ctx, a, offline) })
+}
+
+// statusResult is the answer of ace status. Reachable is null with --offline and
+// without a relay, registered besides when the relay has not answered.
+type statusResult struct {
+	Name                string   `json:"name"`
+	ACEID               string   `json:"ace_id"`
+	KELSeq              int64    `json:"kel_seq"`
+	KeyExpiresAt        *int64   `json:"key_expires_at"`
+	Relay               *string  `json:"relay"`
+	Reachable           *bool    `json:"reachable"`
+	Registered          *bool    `json:"registered"`
+	DescriptorExpiresAt *int64   `json:"descriptor_expires_at"`
+	Handle              *string  `json:"handle"`
+	Contact             string   `json:"contact"`
+	Dev                 bool     `json:"dev"`
+	Unread              int      `json:"unread"`
+	OutboxPending       int      `json:"outbox_pending"`
+	ContactRequests     int      `json:"contact_requests"`
+	ApprovalsPending    int      `json:"approvals_pending"`
+	Quarantined         int      `json:"quarantined"`
+	Warnings            []string `json:"warnings"`
+}
+
+func (r statusResult) Render(p *view.Page) {
+	p.Row("identity", r.Name)
+	p.Row("ace id", r.ACEID)
+	p.Row("handle", view.OrDash(r.Handle))
+	p.Row("relay", view.OrDash(r.Relay))
+	if r.Reachable != nil {
+		p.Row("reachable", view.YesNo(*r.Reachable))
+	}
+	if r.Registered != nil {
+		p.Row("registered", view.YesNo(*r.Registered))
+	}
+	p.Row("contact", r.Contact)
+	if r.DescriptorExpiresAt != nil {
+		p.Row("descriptor until", p.Time(*r.DescriptorExpiresAt))
+	} else {
+		p.Row("descriptor", "not published")
+	}
+	if r.KeyExpiresAt != nil {
+		p.Row("signing key until", p.Time(*r.KeyExpiresAt))
+	}
+	p.Row("unread", fmt.Sprint(r.Unread))
+	p.Row("outbox pending", fmt.Sprint(r.OutboxPending))
+	p.Row("contact requests", fmt.Sprint(r.ContactRequests))
+	if r.ApprovalsPending > 0 {
+		p.Row("waiting for approval", fmt.Sprint(r.ApprovalsPending))
+	}
+	if r.Quarantined > 0 {
+		p.Row("in quarantine", fmt.Sprint(r.Quarantined))
+	}
+	for _, w := range r.Warnings {
+		p.Row("warning", termtext.Line(w))
+	}
+}
+
+func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
+	s, err := a.OpenLocal(ctx)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	asking, cancel := a.Deadline(ctx) // what is told from this machine waits for nobody
+	defer cancel()
+	offline = offline || s.Relay() == ""
+	st, err := s.Endpoint().Status(asking, core.StatusOptions{Offline: offline})
+	if err != nil {
+		return err
+	}
+	answer := statusResult{
+		Name: s.Identity().Name, ACEID: st.ACEID, KELSeq: st.KELSeq, KeyExpiresAt: view.TimeOrNull(st.UsableUntil), Relay: view.OrNull(st.Relay),
+		DescriptorExpiresAt: view.TimeOrNull(st.DescriptorExpires), Handle: view.OrNull(config.HandleAddress(s.Identity().Settings.Handle, s.Relay())), Contact: st.Contact, Dev: s.Identity().Settings.Dev,
+		Unread: st.Unhandled, OutboxPending: st.OutboxPending, ContactRequests: st.Requests, ApprovalsPending: st.Held, Quarantined: st.Quarantined,
+		Warnings: append(append([]string{}, st.Warnings...), s.Warnings(ctx)...),
+	}
+	if !offline {
+		answer.Reachable = &st.Reachable
+	}
+	if st.Answered && !st.Unclear {
+		answer.Registered = &st.Registered
+	}
+	return a.Print(answer)
+}

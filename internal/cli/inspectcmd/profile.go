@@ -1,0 +1,175 @@
+package inspectcmd
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+func NewProfileCmd(a *command.Invocation) *cobra.Command {
+	return a.Group(&cobra.Command{Use: "profile", Short: "Show and enable the message vocabularies"},
+		newProfileListCmd(a), newProfileShowCmd(a), newProfileInstallCmd(a), newProfileRemoveCmd(a), newProfileNewCmd(a), newProfileDigestCmd(a))
+}
+
+func newProfileListCmd(a *command.Invocation) *cobra.Command {
+	c := &cobra.Command{Use: "list", Short: "List the profiles that ace knows"}
+	return a.Leaf(c, 0, 0, []any{profileList{}}, func(context.Context, []string) error { return runProfileList(a) })
+}
+
+func newProfileShowCmd(a *command.Invocation) *cobra.Command {
+	c := &cobra.Command{Use: "show ID", Short: "Show the messages of a profile with their schemas", ValidArgsFunction: a.Complete(1, command.ProfileValues)}
+	return a.Leaf(c, 1, 1, []any{profileResult{}}, func(_ context.Context, args []string) error { return runProfileShow(a, args[0]) })
+}
+
+func newProfileDigestCmd(a *command.Invocation) *cobra.Command {
+	c := &cobra.Command{Use: "digest FILE|-", Short: "Check a manifest and print its digests"}
+	return a.Leaf(c, 1, 1, []any{profileResult{}}, func(_ context.Context, args []string) error { return runProfileDigest(a, args[0]) })
+}
+
+// profileLine is one profile of ace profile list.
+type profileLine struct {
+	ID     string   `json:"id"`
+	Digest string   `json:"digest"`
+	Types  []string `json:"types"`
+	// Enabled is whether the identity announces the profile, null without an
+	// identity.
+	Enabled *bool `json:"enabled"`
+}
+
+type profileList []profileLine
+
+func (r profileList) Render(p *view.Page) {
+	p.Head("ID", "ENABLED", "DIGEST", "TYPES")
+	for _, l := range r {
+		enabled := "-"
+		if l.Enabled != nil {
+			enabled = view.YesNo(*l.Enabled)
+		}
+		p.Row(l.ID, enabled, l.Digest, strings.Join(l.Types, " "))
+	}
+}
+
+func runProfileList(a *command.Invocation) error {
+	id, known, err := a.Vocabulary()
+	if err != nil {
+		return err
+	}
+	answer := profileList{}
+	for _, m := range known {
+		var enabled *bool
+		if id != nil {
+			is := m.ID == profile.CoreID || slices.Contains(id.Settings.Profiles, m.ID)
+			enabled = &is
+		}
+		answer = append(answer, newProfileLine(m, enabled))
+	}
+	return a.Print(answer)
+}
+
+// profileResult shows one manifest.
+type profileResult struct {
+	ID       string           `json:"id"`
+	Digest   string           `json:"digest"`
+	Messages []profileMessage `json:"messages"`
+}
+
+type profileMessage struct {
+	Type   string          `json:"type"`
+	Digest string          `json:"digest"`
+	Schema json.RawMessage `json:"schema"`
+}
+
+func (r profileResult) Render(p *view.Page) {
+	p.Row("profile", termtext.Line(r.ID), r.Digest)
+	for _, m := range r.Messages {
+		p.Row("message", termtext.Line(m.Type), m.Digest)
+		if p.Command == "ace profile show" {
+			p.Line("%s", termtext.JSON(m.Schema))
+		}
+	}
+}
+
+// showManifest returns the answer for a manifest. The schemas are taken from
+// its text, which is the form people compare.
+func showManifest(m *profile.Manifest) (profileResult, error) {
+	var text struct {
+		Messages []struct {
+			Schema json.RawMessage `json:"schema"`
+		} `json:"messages"`
+	}
+	if err := json.Unmarshal(m.Raw(), &text); err != nil {
+		return profileResult{}, err
+	}
+	r := profileResult{ID: m.ID, Digest: m.Digest}
+	for i, msg := range m.Messages {
+		r.Messages = append(r.Messages, profileMessage{msg.Type, msg.Digest, text.Messages[i].Schema})
+	}
+	return r, nil
+}
+
+func runProfileShow(a *command.Invocation, name string) error {
+	_, known, err := a.Vocabulary()
+	if err != nil {
+		return err
+	}
+	m, ok := known.Profile(name)
+	if !ok {
+		return apperr.Hintf(apperr.Usagef("no profile %q", name), "ace profile list shows those there are")
+	}
+	answer, err := showManifest(m)
+	if err != nil {
+		return err
+	}
+	return a.Print(answer)
+}
+
+// manifestLimit bounds the text of a manifest in bytes; its canonical form has
+// a narrower bound of its own.
+const manifestLimit = 1 << 20
+
+func runProfileDigest(a *command.Invocation, file string) error {
+	text, err := a.ReadArg(file, manifestLimit, fault.InvalidArgument)
+	if err != nil {
+		return err
+	}
+	m, err := parseManifest(text)
+	if err != nil {
+		return err
+	}
+	answer, err := showManifest(m)
+	if err != nil {
+		return err
+	}
+	return a.Print(answer)
+}
+
+// parseManifest reads a manifest of a third party, or an official one, which
+// alone may use the reserved prefix (08#manifest-format).
+func parseManifest(text []byte) (*profile.Manifest, error) {
+	m, err := profile.ParseManifest(text)
+	if err == nil {
+		return m, nil
+	}
+	v, syntax := wire.Parse(text, wire.MaxJSONDepth)
+	if syntax != nil {
+		return nil, err
+	}
+	for _, o := range profile.Official() {
+		if bytes.Equal(o.Raw(), v.Canonical()) {
+			return o, nil
+		}
+	}
+	return nil, err
+}

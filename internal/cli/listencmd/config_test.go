@@ -1,0 +1,75 @@
+package listencmd
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+)
+
+// TestListenFollowsConfig: what the owner writes into the configuration beside a
+// listener holds for what it receives and sends from then on, and what cannot be
+// followed changes nothing until it is mended.
+func TestListenFollowsConfig(t *testing.T) {
+	p := clitest.NewPair(t)
+	file := p.Path("conf/ace/config.toml") // of the listener alone
+	clitest.Must(t, os.MkdirAll(filepath.Dir(file), 0o700))
+	l := p.Listen([]string{"XDG_CONFIG_HOME=" + p.Path("conf")})
+	logged := func(text string) int { return strings.Count(l.Log.String(), text) }
+	follows := func(times int) {
+		l.EventuallyLogs("it follows the configuration", func() bool {
+			return strings.Count(l.Out.String(), `{"event":"configuration"}`) == times
+		})
+	}
+
+	clitest.MustWrite(t, file, "[[policy.rules]]\ndirection = \"in\"\npeer = \"alice\"\ndo = \"deny\"\n")
+	l.EventuallyLogs("it tells of a name that nobody has", func() bool { return logged("nobody is known here by that name") == 1 })
+	p.Send("first")
+	l.Prints(`"message":"first"`)
+
+	alice := p.Must("--as", "alice", "identity", "show", "--jq", ".ace_id")
+	p.Must("--as", "bob", "contact", "name", alice, "alice")
+	follows(1)
+	p.Send("second")
+	p.Eventually("it is set aside", func() bool { return p.Must("--as", "bob", "quarantine", "list", "--jq", ".[].kind") == "message" })
+
+	clitest.MustWrite(t, file, "[[policy.rules]]\ndirection = \"in\"\ndo = \"dney\"\n")
+	l.EventuallyLogs("it tells of a typo", func() bool { return logged("dney") == 1 })
+	p.Send("third")
+	p.Eventually("the rules of before hold", func() bool {
+		return p.Must("--as", "bob", "quarantine", "list", "--jq", ".[].kind") == "message\nmessage"
+	})
+
+	clitest.MustWrite(t, file, "")
+	follows(2)
+	p.Send("fourth")
+	l.Prints(`"message":"fourth"`)
+	if n := logged("cannot be followed"); n != 2 {
+		t.Errorf("told %d times", n)
+	}
+	l.Signal(syscall.SIGTERM)
+	l.Ends(apperr.ExitOK)
+}
+
+// TestConfigBesideHandler: rules that change while a command runs hold at once, and
+// the command goes on.
+func TestConfigBesideHandler(t *testing.T) {
+	p := clitest.NewPair(t)
+	file := p.Path("conf/ace/config.toml")
+	clitest.Must(t, os.MkdirAll(filepath.Dir(file), 0o700))
+	l := p.Listen([]string{"XDG_CONFIG_HOME=" + p.Path("conf")}, append([]string{"--exec"}, p.Script(`cat >>log; echo begun >>log; until test -e go; do sleep 0.02; done; echo done >>log`)...)...)
+	p.Send("first ")
+	p.Eventually("the command runs", func() bool { return p.File("log") == "first begun\n" })
+	clitest.MustWrite(t, file, "[[policy.rules]]\ndirection = \"in\"\ndo = \"deny\"\n")
+	l.Prints(`{"event":"configuration"}`)
+	p.Send("second")
+	p.Eventually("it is set aside", func() bool { return p.Must("--as", "bob", "quarantine", "list", "--jq", ".[].kind") == "message" })
+	clitest.MustWrite(t, p.Path("go"), "")
+	p.Eventually("the command has ended by itself", func() bool { return p.File("log") == "first begun\ndone\n" && p.Unhandled() == "" })
+	l.Signal(syscall.SIGTERM)
+	l.Ends(apperr.ExitOK)
+}

@@ -1,0 +1,2 @@
+// Package listencmd implements ace listen: its events, handlers and systemd unit.
+package listencmd

@@ -1,0 +1,133 @@
+package listencmd
+
+import (
+	"fmt"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// The events of ace listen --json.
+type (
+	readyEvent struct {
+		Event    string `json:"event"`
+		Identity string `json:"identity"`
+		Relay    string `json:"relay"`
+		// Cursor is the stream ID of the last entry that an earlier listen or pull
+		// processed, null for none.
+		Cursor *string `json:"cursor"`
+		// Backlog is how many entries wait at the relay, null when it has not told.
+		// With more it is how many the first page has, and there may be others.
+		Backlog *int `json:"backlog"`
+		More    bool `json:"more"`
+	}
+	messageEvent struct {
+		Event string `json:"event"`
+		view.MessageResult
+		Duplicate bool `json:"duplicate"`
+	}
+	receiptEvent struct {
+		Event     string  `json:"event"`
+		MessageID string  `json:"message_id"`
+		Outcome   string  `json:"outcome"`
+		From      string  `json:"from"`
+		Code      *string `json:"code"`
+		At        int64   `json:"at"`
+	}
+	requestEvent struct {
+		Event string `json:"event"`
+		view.RequestResult
+	}
+	contactEvent struct {
+		Event string `json:"event"`
+		view.ContactResult
+	}
+	connectionEvent struct {
+		Event  string `json:"event"`
+		State  string `json:"state"`
+		In     int64  `json:"in_s"`
+		Reason string `json:"reason"`
+	}
+	upkeepEvent struct {
+		Event string `json:"event"`
+		view.MaintainResult
+	}
+	// configurationEvent says that the rules of a changed configuration are followed.
+	configurationEvent struct {
+		Event string `json:"event"`
+	}
+	endEvent struct {
+		Event     string  `json:"event"`
+		Reason    string  `json:"reason"`
+		Cursor    *string `json:"cursor"` // of the last entry processed, null for none
+		Processed int     `json:"processed"`
+	}
+)
+
+func listenEvents() []any {
+	return []any{
+		readyEvent{}, messageEvent{}, handledEvent{}, handlerFailedEvent{}, receiptEvent{}, requestEvent{}, contactEvent{}, connectionEvent{},
+		upkeepEvent{}, configurationEvent{}, endEvent{}, command.ErrorEvent{},
+	}
+}
+
+func (e readyEvent) Render(p *view.Page) {
+	p.Line("listening as %s at %s", e.Identity, e.Relay)
+	if e.Backlog != nil && *e.Backlog > 0 {
+		more := ""
+		if e.More {
+			more = " or more"
+		}
+		p.Say("%d%s waited at the relay", *e.Backlog, more)
+	}
+}
+
+func (e messageEvent) Render(p *view.Page) {
+	p.Line("%s\t%s\t%s\t%s", p.Time(e.ReceivedAt), p.Peer(e.From, e.PeerName), p.MessageID(e.MessageID), p.Quote(e.Preview()))
+}
+
+func (e receiptEvent) Render(p *view.Page) {
+	p.Line("%s\t%s\t%s\t%s", p.Time(e.At), p.ID(e.From), p.MessageID(e.MessageID), e.Outcome)
+}
+
+func (e requestEvent) Render(p *view.Page) {
+	p.Line("%s\t%s\tasks for contact\t%s", p.Time(e.ReceivedAt), p.ID(e.From), p.Quote(e.Untrusted.Note))
+}
+
+func (e contactEvent) Render(p *view.Page) {
+	p.Line("%s\t%s", p.Time(p.Now()), e.News(p))
+}
+
+func (e connectionEvent) Render(*view.Page) {}
+
+func (e upkeepEvent) Render(*view.Page) {}
+
+func (e configurationEvent) Render(p *view.Page) {
+	p.Say("the configuration has changed and is followed")
+}
+
+func (e endEvent) Render(*view.Page) {}
+
+// connectionText tells people of the stream.
+func connectionText(c core.ConnectionEvent) string {
+	if c.Reason == "" {
+		return c.State
+	}
+	return fmt.Sprintf("%s in %d s: %s", c.State, c.InSeconds, termtext.Line(c.Reason))
+}
+
+// The events of --no-content. Their JSON has the members of the whole ones.
+type (
+	bareMessageEvent struct{ messageEvent }
+	bareRequestEvent struct{ requestEvent }
+)
+
+func (e bareMessageEvent) Render(p *view.Page) {
+	p.Line("%s\t%s\t%s\t(left out)", p.Time(e.ReceivedAt), p.Peer(e.From, e.PeerName), p.MessageID(e.MessageID))
+}
+
+func (e bareRequestEvent) Render(p *view.Page) {
+	p.Line("%s\t%s\tasks for contact\t(left out)", p.Time(e.ReceivedAt), p.ID(e.From))
+}

@@ -1,0 +1,17 @@
+package listencmd
+
+import (
+	"testing"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+)
+
+// --timeout began only when the source of the passphrase had given one.
+func TestListenTimeoutWithoutAPassphrase(t *testing.T) {
+	p := &clitest.Pair{Stage: clitest.NewStage(t)}
+	p.Must("init", "--yes", "--no-publish", "--relay", "https://relay.example", "--passphrase-file", p.Write("pass", "tuba yacht\n"))
+	l := p.Launch(nil, "ace", "listen", "--json", "--forever", "--timeout", "50ms", "--passphrase-command", "false")
+	l.Ends(apperr.ExitDeadline)
+	l.Prints(`"event":"error".*passphrase`)
+}

@@ -1,0 +1,139 @@
+package listencmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+)
+
+// TestListenFollowsSettings: what another command says of the identity beside a
+// listener is what the listener's upkeep publishes, and holds for what it receives.
+// It went on with the settings of its start, and opened a card again that had been
+// closed.
+func TestListenFollowsSettings(t *testing.T) {
+	p := clitest.NewPair(t)
+	l := p.Listen(nil)
+	l.Prints(`"event":"upkeep"`)
+	p.Must("--as", "bob", "card", "set", "--contact", "closed", "--no-publish")
+	l.Prints(`"state":"reconnecting","in_s":0,"reason":"another command has changed the settings"`)
+	l.Prints(`"event":"upkeep","published":true,"registered":null,"descriptor":false,"card":true`)
+	if got := p.Must("--as", "alice", "card", "show", p.Bob, "--jq", ".card.contact"); got != "closed" {
+		t.Errorf("the card of bob is %s", got)
+	}
+
+	// A profile that is enabled beside it is one of those that it takes.
+	p.Must("--as", "bob", "profile", "install", "commerce")
+	l.Prints(`"descriptor":true`)
+	p.Must("--as", "alice", "profile", "install", "commerce")
+	p.Must("--as", "alice", "send", p.Bob, "--type", "rfq", "--set", "need=a logo")
+	l.Prints(`"event":"message".*"type":"ace:commerce:rfq:1"`)
+	l.Signal(syscall.SIGTERM)
+	l.Ends(apperr.ExitOK)
+}
+
+// TestHandlerChangesSettings: a command that changes the settings of the listener
+// that runs it has its time, and messages are received meanwhile.
+func TestHandlerChangesSettings(t *testing.T) {
+	p := clitest.NewPair(t)
+	l := p.Listen(nil, append([]string{"--exec"}, p.Script(`ace card set --description "$(cat)" --no-publish >&2
+		sleep 2; echo $ACE_ATTEMPT >>log; until test -e go; do sleep 0.02; done`)...)...)
+	p.Send("first")
+	p.Eventually("the command has changed them a while ago", func() bool { return p.File("log") == "1\n" })
+	p.Send("second")
+	l.Prints(`"message":"second"`)
+	clitest.MustWrite(t, p.Path("go"), "")
+	p.Eventually("both are handled", func() bool { return p.Unhandled() == "" })
+	if got := p.File("log"); got != "1\n1\n" {
+		t.Errorf("attempts: %q", got)
+	}
+	l.Prints("another command has changed the settings")
+	l.Signal(syscall.SIGTERM)
+	l.Ends(apperr.ExitOK)
+}
+
+// TestListenLosesItsRole: whoever receives while a listener opens its identity
+// again has the role for as long as that takes, and the listener goes on then.
+func TestListenLosesItsRole(t *testing.T) {
+	p := clitest.NewPair(t)
+	l := p.Listen(nil)
+	store := filepath.Join(p.Dir, ".local/share/ace/identities/bob", app.StoreFile)
+	// While the role is free the listener looks for the newest development relay, and
+	// waits for its answer.
+	taken := make(chan func() error, 1)
+	var once atomic.Bool
+	newest := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusServiceUnavailable)
+		if once.Load() {
+			return
+		}
+		if release, err := core.LockReceive(store, "test", time.Now().Unix()); err == nil {
+			once.Store(true)
+			taken <- release
+		}
+	}))
+	defer newest.Close()
+	p.Write("runtime/ace/dev-relay-newest.json", fmt.Sprintf(`{"url":%q,"pid":%d}`, newest.URL, os.Getpid()))
+	p.Must("--as", "bob", "card", "set", "--no-publish", "--description", "another")
+	l.Prints(`"reconnecting","in_s":1,"reason":"another process holds`)
+	release := <-taken
+	clitest.Must(t, release())
+	p.Send("there")
+	l.Prints(`"message":"there"`)
+	l.Signal(syscall.SIGTERM)
+	l.Ends(apperr.ExitOK)
+}
+
+// TestListenKeepsItsTime: whoever asks who receives is told since when the process
+// does, not since when it has its settings.
+func TestListenKeepsItsTime(t *testing.T) {
+	p := clitest.NewPair(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	o := p.IO("")
+	out := &clitest.LockedBuffer{}
+	o.Out, o.Err = out, out
+	ended := make(chan int, 1)
+	go func() { ended <- clitest.Run(ctx, []string{"--as", "bob", "listen", "--json"}, o) }()
+	sees := func(text string) {
+		t.Helper()
+		p.Eventually(text, func() bool { return strings.Contains(out.String(), text) })
+	}
+	since := func() int64 {
+		t.Helper()
+		var holder *fault.Error
+		release, err := core.LockReceive(filepath.Join(p.Dir, ".local/share/ace/identities/bob", app.StoreFile), "test", time.Now().Unix())
+		if err == nil {
+			release()
+		}
+		if !errors.As(err, &holder) || holder.Holder == nil {
+			t.Fatalf("nobody receives: %v", err)
+		}
+		return holder.Holder.Since
+	}
+	sees(`"event":"ready"`)
+	first := since()
+	p.Ahead.Store(60)
+	p.Must("--as", "bob", "card", "set", "--no-publish", "--description", "another")
+	sees("another command has changed the settings")
+	sees(p.Send("there"))
+	if again := since(); again != first {
+		t.Errorf("the holder has the role since %d, then %d", first, again)
+	}
+	cancel()
+	<-ended
+}

@@ -1,0 +1,64 @@
+package listencmd
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+)
+
+// systemd takes quotes in these settings for a part of the path, and starts a unit
+// in another folder than the one it was printed in.
+func TestListenUnitPaths(t *testing.T) {
+	s := clitest.NewStage(t)
+	s.Must("init", "--yes", "--no-publish")
+	dir := filepath.Join(s.Dir, "my $node %h")
+	clitest.Must(t, os.Mkdir(dir, 0o700))
+	t.Chdir(dir)
+	written := filepath.Join(s.Dir, "my $node %%h")
+	for args, want := range map[string]string{
+		"--passphrase-file pass":      "LoadCredential=passphrase:" + written + "/pass",
+		"--exec -- sh ./handle":       "WorkingDirectory=" + written,
+		"--passphrase-command ./pass": "WorkingDirectory=" + written,
+	} {
+		unit := s.Must(strings.Fields("listen unit --program /bin/sh "+args)...) + "\n"
+		if !strings.Contains(unit, "\n"+want+"\n") {
+			t.Errorf("%s: the unit has no %s", args, want)
+		}
+		verifyUnit(t, unit)
+	}
+	for _, path := range []string{"pass ", `pass\`, "a\nb"} {
+		if r := s.Try("listen", "unit", "--passphrase-file", path); r.Status != apperr.ExitUsage {
+			t.Errorf("%q: status %d", path, r.Status)
+		}
+	}
+}
+
+// A passphrase in the environment gave a unit that could not open the keys.
+func TestListenUnitWithoutAPassphrase(t *testing.T) {
+	s := clitest.NewStage(t)
+	pass := s.Write("pass", "tuba yacht\n")
+	s.Must("init", "--yes", "--no-publish", "--name", "plain")
+	s.Must("init", "--yes", "--no-publish", "--name", "sealed", "--passphrase-file", pass)
+	file := s.Write("config.toml", "passphrase = {source = 'file', file = '"+pass+"'}")
+	s.Env["ACE_PASSPHRASE"] = "tuba yacht"
+	for args, warns := range map[string]bool{"sealed": true, "plain": false, "sealed --passphrase-file " + pass: false, "sealed --config " + file: false} {
+		if r := s.Try(strings.Fields("listen unit --as " + args)...); r.Status != apperr.ExitOK || strings.Contains(r.Err, "--passphrase-file") != warns {
+			t.Errorf("%s: status %d: %s", args, r.Status, r.Err)
+		}
+	}
+}
+
+// A handler on a disk that was mounted late ended the node with a status for which
+// its unit does not start it again.
+func TestListenForeverWithoutItsHandler(t *testing.T) {
+	s := clitest.NewStage(t)
+	for args, want := range map[string]int{"--forever": apperr.ExitLocal, "--once": apperr.ExitUsage, "--forever --exec-timeout 0": apperr.ExitUsage} {
+		if r := s.Try(strings.Fields("listen " + args + " --exec -- ./gone")...); r.Status != want {
+			t.Errorf("%s: status %d: %s", args, r.Status, r.Err)
+		}
+	}
+}

@@ -1,0 +1,2 @@
+// Package messagecmd implements the commands that send, fetch and track messages.
+package messagecmd

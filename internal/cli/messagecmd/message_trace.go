@@ -1,0 +1,327 @@
+package messagecmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/audit"
+	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+func NewTraceCmd(a *command.Invocation) *cobra.Command {
+	var from string
+	c := &cobra.Command{
+		Use:               "trace MESSAGE_ID [--from PEER]",
+		ValidArgsFunction: a.Complete(1, tracedValues),
+		Short:             "Show what happened to a message, step by step",
+		Long: `Show what happened to a message that you have queued or received, step by step, from
+what is known here. The start of its ID is enough, at least 8 characters. Of the
+attempts to send it the first 3 and the last 13 are kept. That a handler has given it
+up stays after ace ack and ace unack, for as long as ace audit has it.
+
+Two senders may have chosen the same ID: each is shown, with --json as a line of
+its own. Of a packet that was dropped, the peer is who it states to be from. Of a
+message that was removed, as by ace inbox prune, it is known for a while that it
+came, and then nothing.`,
+	}
+	c.Flags().StringVar(&from, "from", "", "only what came from this `PEER`")
+	a.CompleteOption(c, "from", command.PeerValues)
+	return a.Leaf(c, 1, 1, []any{traceResult{}}, func(ctx context.Context, args []string) error {
+		return runTrace(ctx, a, args[0], from)
+	})
+}
+
+func tracedValues(a *command.Invocation) []command.Offered {
+	k := a.Known()
+	return append(command.Labelled(k, k.Sent, "to "), command.Labelled(k, k.Received, "from ")...)
+}
+
+// The directions of a message.
+const (
+	directionOut = "out"
+	directionIn  = "in"
+)
+
+// traceResult is the timeline of one message.
+type traceResult struct {
+	MessageID string       `json:"message_id"`
+	Direction string       `json:"direction"` // out or in
+	Peer      string       `json:"peer"`
+	PeerName  *string      `json:"peer_name"`
+	Type      *string      `json:"type"` // null for a packet that was not taken in, or of which nothing else is kept
+	State     string       `json:"state"`
+	Read      bool         `json:"read"`
+	Events    []traceEvent `json:"events"`
+	Next      *string      `json:"next"` // what to look at next, null for nothing
+}
+
+// traceEvent is one step. Members that do not apply are null.
+type traceEvent struct {
+	At              int64   `json:"at"`
+	Event           string  `json:"event"`
+	Attempt         *int    `json:"attempt"` // number, from 1
+	Relay           *string `json:"relay"`
+	Status          *int    `json:"status"` // HTTP
+	Code            *string `json:"code"`
+	RemoteCode      *string `json:"remote_code"`
+	Prekey          *string `json:"prekey"`
+	PrekeyKind      *string `json:"prekey_kind"` // peer or published
+	PermitExpiresAt *int64  `json:"permit_expires_at"`
+	NextAttemptAt   *int64  `json:"next_attempt_at"`
+	Count           *int    `json:"count"`
+	Reason          *string `json:"reason"` // how a handler's attempt failed
+}
+
+func newTraceResult(t core.Trace) traceResult {
+	r := traceResult{
+		MessageID: t.MessageID, Direction: directionIn, Peer: t.Peer, PeerName: view.OrNull(t.PeerName), Type: view.OrNull(t.Type),
+		State: t.State, Read: t.Handled, Events: []traceEvent{},
+	}
+	if t.Outgoing {
+		r.Direction = directionOut
+	}
+	for _, e := range t.Events {
+		r.Events = append(r.Events, newTraceEvent(e))
+	}
+	r.Next = view.OrNull(r.next())
+	return r
+}
+
+func newTraceEvent(e core.TraceEvent) traceEvent {
+	r := traceEvent{
+		At: e.At, Event: e.Event, Attempt: numberOrNull(e.Attempt), Relay: view.OrNull(e.Relay), Status: numberOrNull(e.Status), Code: view.OrNull(e.Code),
+		RemoteCode: view.OrNull(e.RemoteCode), Prekey: view.OrNull(e.Prekey), PermitExpiresAt: view.TimeOrNull(e.PermitExpiresAt),
+		NextAttemptAt: view.TimeOrNull(e.NextAttemptAt), Count: numberOrNull(e.Count), Reason: view.OrNull(e.Reason),
+	}
+	switch {
+	case e.Prekey == "":
+	case e.PeerPrekey:
+		r.PrekeyKind = view.OrNull("peer")
+	default:
+		r.PrekeyKind = view.OrNull("published")
+	}
+	return r
+}
+
+// numberOrNull is nil for 0: the JSON null of a number that is not set.
+func numberOrNull(n int) *int {
+	if n == 0 {
+		return nil
+	}
+	return &n
+}
+
+func (r traceResult) Render(p *view.Page) {
+	p.Row("message", r.MessageID)
+	if r.Direction == directionOut {
+		p.Row("to", p.PeerFull(r.Peer, r.PeerName))
+	} else {
+		p.Row("from", p.PeerFull(r.Peer, r.PeerName))
+	}
+	if r.Type != nil {
+		p.Row("type", termtext.Line(*r.Type))
+	}
+	state := r.State
+	if r.Read {
+		state += ", read"
+	}
+	p.Row("state", state)
+	for _, e := range r.Events {
+		p.Row(p.Time(e.At), e.sentence(p))
+	}
+	if r.Next != nil {
+		p.Row("next", *r.Next)
+	}
+}
+
+// sentence tells a step.
+func (e traceEvent) sentence(p *view.Page) string {
+	code := termtext.Line(view.OrDash(e.Code))
+	switch e.Event {
+	case core.TraceAttempt:
+		return e.attempt(p)
+	case core.TraceHeld:
+		return "held for your approval"
+	case delivery.ReasonDenied:
+		return "denied by you: nothing of it has left"
+	case delivery.ReasonApprovalExpired:
+		return "rejected, as you did not decide in time: nothing of it has left"
+	case core.TraceOmitted:
+		return view.Count(*e.Count, "attempt") + " of which nothing is kept"
+	case core.StateDelivered:
+		return "delivered: its signed receipt is verified"
+	case core.StateRejected:
+		return "rejected with " + code + ": its signed receipt is verified"
+	case core.StateExpired:
+		return "expired: attempts have ended without a receipt, and the outcome is unknown"
+	case core.StateAbandoned:
+		return "abandoned by you"
+	case core.TraceSigned:
+		return "signed, by the clock of its sender"
+	case core.TraceSeen:
+		return "signed, by the clock of its sender, and taken in or refused since; what it was is not kept here any more"
+	case core.TraceReceiptGivenUp:
+		return "only its receipt was given up, after several fetches: " + code
+	case core.TraceHandled:
+		if e.Attempt == nil {
+			return "marked as handled"
+		}
+		return fmt.Sprintf("handed on, attempt %d: handled", *e.Attempt)
+	case core.TraceHandling:
+		return fmt.Sprintf("handed on, attempt %d: under way, or cut off", *e.Attempt)
+	case core.TraceHandlerFailed:
+		return fmt.Sprintf("handed on, attempt %d: %s; again %s", *e.Attempt, termtext.Line(view.OrDash(e.Reason)), p.TimeOr(e.NextAttemptAt))
+	case core.TraceHandlerGivenUp:
+		return e.givenUp()
+	}
+	switch audit.Event(e.Event) {
+	case audit.MessageContradicted:
+		return "the peer took in a retry after all; the first receipt stands, so the two ends of its thread differ: agree on a new one"
+	case audit.ReceiptUnknownPrekey:
+		return "a receipt says that the prekey is not known any more: the next attempt uses the published one"
+	case audit.ReceiptUnsent:
+		return "no receipt can be sent: " + code
+	case audit.MessageRetried:
+		return "to be fetched again: " + code
+	case audit.MessageWithheld:
+		return "set aside by your policy"
+	case audit.QuarantineReleased:
+		return "released into the inbox by you"
+	case audit.MessageDuplicate:
+		return "came again, and was ignored"
+	case audit.MessageDropped, audit.MessageRejected, audit.MessageQuarantined:
+		return strings.TrimPrefix(e.Event, "message.") + ": " + code
+	}
+	return e.Event
+}
+
+// givenUp tells why a handler got a message no more, as far as that is kept.
+func (e traceEvent) givenUp() string {
+	switch {
+	case e.Code != nil || e.Count == nil:
+		return "given up: its body does not open"
+	case e.Attempt == nil:
+		return fmt.Sprintf("given up at failure %d of the handler", *e.Count)
+	}
+	return fmt.Sprintf("handed on, attempt %d: %s; given up", *e.Attempt, termtext.Line(view.OrDash(e.Reason)))
+}
+
+// attempt tells what an attempt came to.
+func (e traceEvent) attempt(p *view.Page) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "attempt %d", *e.Attempt)
+	if e.Code == nil {
+		fmt.Fprintf(&b, ": relayed by %s", view.OrDash(e.Relay))
+	} else {
+		fmt.Fprintf(&b, " failed: %s", termtext.Line(*e.Code))
+	}
+	if e.Code != nil && e.Relay != nil {
+		fmt.Fprintf(&b, " at %s", *e.Relay)
+	}
+	if e.Status != nil {
+		fmt.Fprintf(&b, " (HTTP %d", *e.Status)
+		if e.RemoteCode != nil {
+			fmt.Fprintf(&b, " %s", termtext.Line(*e.RemoteCode))
+		}
+		b.WriteString(")")
+	}
+	if e.Prekey != nil {
+		fmt.Fprintf(&b, "; %s prekey %.12s", *e.PrekeyKind, *e.Prekey)
+	}
+	if e.PermitExpiresAt != nil {
+		fmt.Fprintf(&b, "; end of the permit %s", p.At(*e.PermitExpiresAt))
+	}
+	if e.NextAttemptAt != nil {
+		fmt.Fprintf(&b, "; next attempt %s", p.Time(*e.NextAttemptAt))
+	}
+	return b.String()
+}
+
+// next is the next step for a message that is not where it should be, "" for one
+// that is.
+func (r traceResult) next() string {
+	last := func(event string) *string {
+		for i := len(r.Events) - 1; i >= 0; i-- {
+			if r.Events[i].Event == event {
+				return r.Events[i].Code
+			}
+		}
+		return nil
+	}
+	switch {
+	case r.State == core.StateRejected && r.Direction == directionOut:
+		return explainStep(last(core.StateRejected))
+	case r.State == core.StateQueued || r.State == core.StateRelayed:
+		if code := last(core.TraceAttempt); code != nil {
+			return sendStep(*code, r.Peer)
+		}
+		if r.State == core.StateQueued {
+			return "ace outbox retry " + r.MessageID
+		}
+		return "ace pull"
+	case r.State == core.StateExpired || r.State == core.StateAbandoned:
+		return "ace why " + r.Peer
+	case r.Direction == directionIn && (last(string(audit.ReceiptUnsent)) != nil || last(core.TraceReceiptGivenUp) != nil):
+		return "ace why " + r.Peer
+	case r.State == core.StatePendingApproval:
+		return "ace outbox approve " + r.MessageID
+	case r.State == core.StateQuarantined:
+		return "ace quarantine list"
+	case r.State == "dropped" || r.State == "rejected":
+		return explainStep(r.Events[len(r.Events)-1].Code)
+	}
+	return ""
+}
+
+// sendStep is the next step after an attempt that failed.
+func sendStep(code, peer string) string {
+	switch fault.Code(code) {
+	case fault.NotPermitted, fault.UnknownPeer, fault.StalePeerBinding, fault.StaleDescriptor, fault.KELConflict:
+		return "ace why " + peer
+	case fault.IdentityUnavailable, fault.NotRegistered:
+		return "ace publish"
+	}
+	return "ace explain " + code
+}
+
+func explainStep(code *string) string {
+	if code == nil {
+		return ""
+	}
+	return "ace explain " + termtext.Line(*code)
+}
+
+func runTrace(ctx context.Context, a *command.Invocation, id, from string) error {
+	s, err := a.OpenLocal(ctx)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	if from != "" {
+		if from, err = s.Resolve(ctx, from); err != nil {
+			return err
+		}
+	}
+	traces, err := s.Endpoint().Trace(ctx, id, from)
+	if err != nil {
+		return apperr.WithHint(err, "ace outbox list and ace inbox list show the messages, ace audit --event 'message.*' what was refused")
+	}
+	for i, t := range traces {
+		if i > 0 && !a.Flags.JSON {
+			fmt.Fprintln(a.IO.Out)
+		}
+		if err := a.Print(newTraceResult(t)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,49 @@
+package messagecmd
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/ace-toolkit/ace/core/audit"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// Receipts that were given up count as no packets that were not taken in.
+func TestPullTellsOfReceiptsApart(t *testing.T) {
+	for want, r := range map[string]pullResult{
+		"nothing new\n30 receipts given up, of what was taken in or refused before: ace quarantine list\n":                                                        {ReceiptsGivenUp: 30},
+		"nothing new\n2 packets not taken: 0 rejected, 0 dropped, 2 set aside\n1 receipt given up, of what was taken in or refused before: ace quarantine list\n": {Quarantined: 2, ReceiptsGivenUp: 1},
+	} {
+		var b strings.Builder
+		r.Render(&view.Page{W: &b})
+		if b.String() != want {
+			t.Errorf("got %q, want %q", b.String(), want)
+		}
+	}
+}
+
+// The timeline of a message in the inbox says that its receipt alone was given up.
+func TestTraceTellsOfAReceiptGivenUp(t *testing.T) {
+	clitest.SkipUnderRace(t)
+	s := clitest.NewStage(t)
+	s.Must("init", "--yes", "--no-publish")
+	s.Must("status", "--offline") // which makes the store
+	const id = "4b0e4ee7-0000-4000-8000-000000000001"
+	peer := "ace:sha256:" + strings.Repeat("0", 64)
+	s.InStore("default", func(tx *store.Tx) error {
+		m := store.Message{MessageID: id, Peer: peer, Type: "ace:text:1", Body: []byte("{}"), SentAt: 1700000000, ReceivedAt: 1700000000}
+		if err := tx.AddMessage(m); err != nil {
+			return err
+		}
+		return tx.AddAudit(store.Audit{At: 1700000100, Event: audit.MessageQuarantined, Code: "relay_unavailable", Peer: peer, MessageID: id})
+	})
+	got := s.Must("trace", id)
+	if !strings.Contains(got, "only its receipt was given up, after several fetches: relay_unavailable") || strings.Contains(got, "quarantined") {
+		t.Errorf("%s", got)
+	}
+	if !strings.Contains(got, "ace why "+peer) {
+		t.Errorf("no next step: %s", got)
+	}
+}

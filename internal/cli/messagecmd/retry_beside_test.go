@@ -1,0 +1,58 @@
+package messagecmd
+
+import (
+	"context"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+)
+
+// muteRelay returns the URL of something that is connected to and says nothing.
+func muteRelay(t *testing.T) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	return "http://" + l.Addr().String()
+}
+
+// What cron runs with a --timeout spent all of it on a home relay that hangs, and never
+// came to the messages for other relays.
+func TestHangingHomeKeepsNoMessage(t *testing.T) {
+	for _, verb := range []string{"pull", "maintain"} {
+		t.Run(verb, func(t *testing.T) {
+			t.Parallel()
+			p := clitest.NewPair(t)
+			id := p.Must("--as", "alice", "send", p.Bob, "hello", "--jq", ".message_id")
+			p.Ahead.Store(61) // the second attempt is due
+			ctx, stop := context.WithCancel(t.Context())
+			home, ended := muteRelay(t), make(chan struct{})
+			go func() {
+				defer close(ended)
+				clitest.Run(ctx, []string{"--as", "alice", "--relay", home, verb, "--timeout", "25s"}, p.IO(""))
+			}()
+			defer func() { stop(); <-ended }()
+			for p.Must("--as", "alice", "outbox", "show", id, "--jq", ".attempts") != "2" {
+				select {
+				case <-ended:
+					t.Fatal("no attempt was made")
+				case <-time.After(200 * time.Millisecond):
+				}
+			}
+		})
+	}
+}
+
+// A deadline that leaves work queued has one status, however many messages it is about.
+func TestRetryAtItsDeadline(t *testing.T) {
+	clitest.SkipUnderRace(t)
+	p := clitest.NewPair(t)
+	id := p.Must("--as", "alice", "send", p.Bob, "hello", "--jq", ".message_id")
+	for _, which := range []string{id, "--all"} {
+		p.Says(apperr.ExitDeadline, "queued", "--as", "alice", "outbox", "retry", which, "--timeout", "1ns")
+	}
+}

@@ -1,0 +1,51 @@
+package messagecmd
+
+import (
+	"io"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+)
+
+// The relay of the peer takes the connection and says nothing until --timeout is over.
+func TestSendToARelayThatIsSilent(t *testing.T) {
+	s := clitest.NewStage(t)
+	address := clitest.FreeAddress(t)
+	target, err := url.Parse("http://" + address)
+	clitest.Must(t, err)
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	clitest.Must(t, err)
+	pass, transport := httputil.NewSingleHostReverseProxy(target), &http.Transport{}
+	pass.Transport = transport
+	var silent, posted atomic.Bool
+	proxy := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if silent.Load() && r.URL.Path == "/v1/send" {
+			_, _ = io.Copy(io.Discard, r.Body) // else the end of the connection is not noticed
+			posted.Store(true)
+			<-r.Context().Done()
+			return
+		}
+		pass.ServeHTTP(w, r)
+	})}
+	go func() { _ = proxy.Serve(ln) }()
+	t.Cleanup(func() { proxy.Close(); transport.CloseIdleConnections() })
+	relay := "http://" + ln.Addr().String()
+	s.Relay("--public-url", relay, "--listen", address)
+	s.Must("init", "--yes", "--relay", "dev")
+	bob := s.Befriend()
+
+	silent.Store(true)
+	s.Timeout = clitest.TimeoutBehind(posted.Load)
+	r := s.Try("send", bob, "hello", "--timeout", "1s")
+	want := "warning: not relayed yet: the time of --timeout, 1s, passed before a relay had answered; those of the peer: " + relay + "\n"
+	if r.Status != apperr.ExitOK || !strings.HasPrefix(r.Out, "queued ") || !strings.Contains(r.Err, want) || strings.Contains(r.Err, "context") {
+		t.Errorf("status %d: %s%s", r.Status, r.Out, r.Err)
+	}
+}

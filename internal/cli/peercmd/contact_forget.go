@@ -1,0 +1,125 @@
+package peercmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+func newContactForgetCmd(a *command.Invocation) *cobra.Command {
+	var dry bool
+	c := &cobra.Command{
+		Use:               "forget PEER [--dry-run]",
+		ValidArgsFunction: a.Complete(1, command.PeerValues),
+		Short:             "End the contact with a peer",
+		Long: `End the contact with a peer: the contact, its request, its permit and the name
+you gave it are removed, and messages that wait for it are abandoned. Messages
+received stay, and so does the pinned key event log. A permit that the peer still
+holds admits it again with its next message: ace contact block keeps it out.`,
+	}
+	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
+	return a.Leaf(c, 1, 1, []any{forgottenResult{}, contactPlan{}}, func(ctx context.Context, args []string) error {
+		return runContactForget(ctx, a, args[0], dry)
+	})
+}
+
+// contactPlan is what --dry-run says that a command would do to a contact.
+type contactPlan struct {
+	Action string  `json:"action"`
+	ACEID  string  `json:"ace_id"`
+	State  *string `json:"state"`   // of the contact, null for a stranger
+	Asks   bool    `json:"asks"`    // a contact request of the peer would be discarded
+	Queued int     `json:"waiting"` // messages that wait for it
+}
+
+// planContact is --dry-run.
+func planContact(ctx context.Context, a *command.Invocation, s *app.Session, action, peer string) error {
+	plan := contactPlan{Action: action, ACEID: peer}
+	contacts, err := s.Endpoint().Contacts(ctx)
+	if err != nil {
+		return err
+	}
+	for _, c := range contacts {
+		if c.ACEID == peer {
+			plan.State = view.OrNull(c.State)
+		}
+	}
+	requests, err := s.Endpoint().Requests(ctx)
+	if err != nil {
+		return err
+	}
+	plan.Asks = slices.ContainsFunc(requests, func(r core.ContactRequest) bool { return r.From == peer })
+	if plan.Queued, err = waitingFor(ctx, s, peer); err != nil {
+		return err
+	}
+	return a.PrintJSON(plan)
+}
+
+// forgottenResult is the answer of ace contact forget.
+type forgottenResult struct {
+	ACEID     string `json:"ace_id"`
+	Abandoned int    `json:"abandoned"`
+}
+
+func (r forgottenResult) Render(p *view.Page) {
+	p.Line("%s: forgotten", p.ID(r.ACEID))
+	if r.Abandoned > 0 {
+		p.Line("%s abandoned", view.Count(r.Abandoned, "message"))
+	}
+}
+
+func runContactForget(ctx context.Context, a *command.Invocation, typed string, dry bool) error {
+	s, err := a.OpenLocal(ctx)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	peer, err := s.ResolveRequester(ctx, typed)
+	if err != nil {
+		return err
+	}
+	if dry {
+		return planContact(ctx, a, s, "forget", peer)
+	}
+	waiting, err := waitingFor(ctx, s, peer)
+	if err != nil {
+		return err
+	}
+	question := fmt.Sprintf("Forget %s?", termtext.Line(typed))
+	if waiting > 0 {
+		question = fmt.Sprintf("Forget %s and abandon %s?", termtext.Line(typed), view.Count(waiting, "message"))
+	}
+	if err := a.Confirm(ctx, question); err != nil {
+		return err
+	}
+	abandoned, err := s.Endpoint().Forget(ctx, peer)
+	if errors.Is(err, fault.NotPermitted) {
+		return apperr.Hintf(err, "a block goes only with ace contact unblock; forget the peer then")
+	}
+	if err != nil {
+		return err
+	}
+	return a.Print(forgottenResult{peer, abandoned})
+}
+
+// waitingFor counts the messages to a peer that have no outcome.
+func waitingFor(ctx context.Context, s *app.Session, peer string) (n int, err error) {
+	entries, err := s.Endpoint().Outbox(ctx)
+	for _, e := range entries {
+		if e.To == peer && e.SettledAt == 0 {
+			n++
+		}
+	}
+	return n, err
+}

@@ -1,0 +1,166 @@
+package peercmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+func newContactShowCmd(a *command.Invocation) *cobra.Command {
+	c := &cobra.Command{
+		Use:               "show PEER",
+		ValidArgsFunction: a.Complete(1, command.PeerValues),
+		Short:             "Show what is known of a peer",
+		Long: `Show what is known here of a peer: the contact with it, the permits, the key
+event log that is pinned and what it last published. No relay is asked: ace
+lookup does that, and ace why says what keeps messages from getting through.`,
+	}
+	return a.Leaf(c, 1, 1, []any{knownResult{}}, func(ctx context.Context, args []string) error {
+		return runContactShow(ctx, a, args[0])
+	})
+}
+
+func newContactNameCmd(a *command.Invocation) *cobra.Command {
+	var remove bool
+	c := &cobra.Command{
+		Use:               "name PEER NAME | PEER --remove",
+		ValidArgsFunction: a.Complete(1, command.PeerValues),
+		Short:             "Give a peer a name of your own",
+		Long: `Give a peer a name of your own, by which commands take it from then on. Nobody
+else sees it. One name stands for one peer.`,
+		Example: "  ace contact name @bob@relay.example bob",
+	}
+	c.Flags().BoolVar(&remove, "remove", false, "take the name away")
+	return a.Leaf(c, 1, 2, []any{namedResult{}}, func(ctx context.Context, args []string) error {
+		if remove == (len(args) == 2) {
+			return apperr.Usagef("give the peer a NAME, or take it away with --remove")
+		}
+		return runContactName(ctx, a, args[0], strings.Join(args[1:], ""))
+	})
+}
+
+// knownResult is what the store holds of a peer; null is nothing. State is null
+// for a stranger. Only the peer vouches for what is below untrusted.
+type knownResult struct {
+	ACEID                 string                 `json:"ace_id"`
+	PeerName              *string                `json:"peer_name"`
+	State                 *string                `json:"state"`
+	Profile               *string                `json:"profile"`
+	SinceAt               *int64                 `json:"since_at"`
+	ExpiresAt             *int64                 `json:"expires_at"`
+	HeldPermitExpiresAt   *int64                 `json:"held_permit_expires_at"`
+	IssuedPermitExpiresAt *int64                 `json:"issued_permit_expires_at"`
+	KELSeq                *int64                 `json:"kel_seq"`
+	PinnedAt              *int64                 `json:"pinned_at"`
+	Usable                bool                   `json:"usable"`
+	Waiting               int                    `json:"waiting"`
+	Descriptor            *view.DescriptorResult `json:"descriptor"`
+	Card                  *view.CardResult       `json:"card"`
+	Request               *view.RequestResult    `json:"request"`
+}
+
+func (r knownResult) Render(p *view.Page) {
+	p.Row("ace id", r.ACEID)
+	p.Row("name", termtext.Line(view.OrDash(r.PeerName)))
+	if r.State == nil {
+		p.Row("admission", "none")
+	} else {
+		p.Row("admission", *r.State, "since "+p.TimeOr(r.SinceAt))
+	}
+	if r.Request != nil {
+		p.Row("asks for contact", termtext.Line(r.Request.Profile), "until "+p.Time(r.Request.ExpiresAt))
+		p.Row("note (unverified)", r.Request.Note(p))
+	}
+	p.Row("you may send until", p.TimeOr(r.HeldPermitExpiresAt))
+	p.Row("it may send until", p.TimeOr(r.IssuedPermitExpiresAt))
+	if r.Waiting > 0 {
+		p.Row("waiting for it", view.Count(r.Waiting, "message"))
+	}
+	if r.KELSeq == nil {
+		p.Row("key event log", "not pinned")
+		return
+	}
+	p.Row("key event log", fmt.Sprintf("pinned to event %d", *r.KELSeq), "verified "+p.TimeOr(r.PinnedAt))
+	p.Row("signing key", map[bool]string{true: "in force", false: "ended"}[r.Usable])
+	if r.Descriptor != nil {
+		r.Descriptor.Render(p)
+	} else {
+		p.Row("descriptor", "none in force: ace lookup asks for one")
+	}
+	if r.Card != nil {
+		r.Card.Render(p)
+	}
+}
+
+func newKnownResult(k core.KnownPeer, now int64) knownResult {
+	r := knownResult{
+		ACEID: k.ACEID, PeerName: view.OrNull(k.Name), State: view.OrNull(k.State), Profile: view.OrNull(k.Profile),
+		SinceAt: view.TimeOrNull(k.Since), ExpiresAt: view.TimeOrNull(k.ExpiresAt),
+		HeldPermitExpiresAt: view.TimeOrNull(k.HeldPermit), IssuedPermitExpiresAt: view.TimeOrNull(k.IssuedPermit),
+		PinnedAt: view.TimeOrNull(k.PinnedAt), Waiting: k.Outstanding,
+	}
+	if k.Log != nil {
+		seq := k.Log.Seq()
+		r.KELSeq, r.Usable = &seq, k.Log.Usable(now)
+	}
+	if k.Descriptor != nil {
+		d := view.DescribeDescriptor(k.Descriptor)
+		r.Descriptor = &d
+	}
+	if k.Card != nil {
+		c := view.DescribeCard(k.Card)
+		r.Card = &c
+	}
+	if k.Request != nil {
+		q := view.NewRequestResult(*k.Request)
+		r.Request = &q
+	}
+	return r
+}
+
+func runContactShow(ctx context.Context, a *command.Invocation, typed string) error {
+	return a.WithPeer(ctx, a.OpenLocal, (*app.Session).ResolveRequester, typed, func(ctx context.Context, s *app.Session, peer string) error {
+		known, err := s.Endpoint().KnownPeer(ctx, peer)
+		if err != nil {
+			return apperr.Hintf(err, "ace lookup asks the relays")
+		}
+		return a.Print(newKnownResult(known, a.Now()))
+	})
+}
+
+// namedResult says what a peer is called here, null for nothing.
+type namedResult struct {
+	ACEID    string  `json:"ace_id"`
+	PeerName *string `json:"peer_name"`
+}
+
+func (r namedResult) Render(p *view.Page) {
+	if r.PeerName == nil {
+		p.Line("%s has no name here", p.ID(r.ACEID))
+		return
+	}
+	p.Line("%s is called %s here", p.ID(r.ACEID), termtext.Line(*r.PeerName))
+}
+
+func runContactName(ctx context.Context, a *command.Invocation, typed, name string) error {
+	return a.WithPeer(ctx, a.OpenLocal, (*app.Session).ResolveOther, typed, func(ctx context.Context, s *app.Session, peer string) error {
+		if err := s.Endpoint().SetName(ctx, peer, name); err != nil {
+			if fault.CodeOf(err) == fault.InvalidArgument {
+				return apperr.WithHint(err, "ace contact list shows the names")
+			}
+			return err
+		}
+		s.WarnOfPolicy(ctx)
+		return a.Print(namedResult{peer, view.OrNull(name)})
+	})
+}

@@ -1,0 +1,45 @@
+package peercmd
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+)
+
+// The permit that follows a new key goes out once, and may be lost.
+func TestWhyOfAVoidPermit(t *testing.T) {
+	clitest.SkipUnderRace(t)
+	s := clitest.BesideRelay(t)
+	bob := s.Befriend()
+	s.Must("--as", "bob", "identity", "delegate")
+	s.Says(apperr.ExitOK, "ask it to run ace permit renew", "why", bob)
+}
+
+// A relay refuses a blocked sender as it does one without a permit.
+func TestWhyOfARefusedPermit(t *testing.T) {
+	clitest.SkipUnderRace(t)
+	s := clitest.BesideRelay(t)
+	bob := s.Befriend()
+	s.Must("--as", "bob", "contact", "block", "--yes", s.Must("identity", "show", "--jq", ".ace_id"))
+	s.Must("send", bob, "hi")
+	s.Says(apperr.ExitOK, "has probably blocked you", "why", bob)
+	s.Must("--as", "bob", "identity", "delegate")
+	if out := s.Must("why", bob); !strings.Contains(out, "failed with not_permitted.") {
+		t.Errorf("a void permit is reason enough:\n%s", out)
+	}
+}
+
+func TestWhyOfADenial(t *testing.T) {
+	clitest.SkipUnderRace(t)
+	s := clitest.BesideRelay(t)
+	bob := s.Befriend()
+	s.Env["ACE_CONFIG"] = filepath.Join(s.Dir, "deny.toml")
+	for direction, want := range map[string]string{"out": ": none leaves.", "in": ": one that comes is set aside in quarantine."} {
+		clitest.Must(t, os.WriteFile(s.Env["ACE_CONFIG"], []byte("[[policy.rules]]\ndo = 'deny'\ndirection = '"+direction+"'\n"), 0o600))
+		s.Says(apperr.ExitOK, want, "why", bob)
+	}
+}

@@ -1,0 +1,2 @@
+// Package relaycmd implements ace relay and its subcommands.
+package relaycmd

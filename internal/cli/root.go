@@ -1,0 +1,173 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/cli/doctorcmd"
+	"github.com/ace-toolkit/ace/internal/cli/identitycmd"
+	"github.com/ace-toolkit/ace/internal/cli/inspectcmd"
+	"github.com/ace-toolkit/ace/internal/cli/listencmd"
+	"github.com/ace-toolkit/ace/internal/cli/mailboxcmd"
+	"github.com/ace-toolkit/ace/internal/cli/messagecmd"
+	"github.com/ace-toolkit/ace/internal/cli/peercmd"
+	"github.com/ace-toolkit/ace/internal/cli/relaycmd"
+)
+
+// The groups of commands in help.
+const (
+	groupIdentity = "identity"
+	groupPeople   = "people"
+	groupMessages = "messages"
+	groupInspect  = "inspect"
+	groupOther    = "other"
+)
+
+// entry is a command directly below ace.
+type entry struct {
+	group string
+	names []string // the name and its aliases
+	make  func(*command.Invocation) *cobra.Command
+}
+
+func entries() []entry {
+	return []entry{
+		{groupIdentity, []string{"init"}, identitycmd.NewInitCmd},
+		{groupIdentity, []string{"identity", "id"}, identitycmd.NewIdentityCmd},
+		{groupIdentity, []string{"status"}, identitycmd.NewStatusCmd},
+		{groupIdentity, []string{"publish"}, identitycmd.NewPublishCmd},
+		{groupIdentity, []string{"unpublish"}, identitycmd.NewUnpublishCmd},
+		{groupIdentity, []string{"card"}, identitycmd.NewCardCmd},
+		{groupPeople, []string{"find"}, peercmd.NewFindCmd},
+		{groupPeople, []string{"lookup"}, peercmd.NewLookupCmd},
+		{groupPeople, []string{"connect"}, peercmd.NewConnectCmd},
+		{groupPeople, []string{"contact"}, peercmd.NewContactCmd},
+		{groupPeople, []string{"why"}, peercmd.NewWhyCmd},
+		{groupMessages, []string{"send"}, messagecmd.NewSendCmd},
+		{groupMessages, []string{"pull"}, messagecmd.NewPullCmd},
+		{groupMessages, []string{"inbox"}, mailboxcmd.NewInboxCmd},
+		{groupMessages, []string{"read"}, mailboxcmd.NewReadCmd},
+		{groupMessages, []string{"ack"}, mailboxcmd.NewAckCmd},
+		{groupMessages, []string{"unack"}, mailboxcmd.NewUnackCmd},
+		{groupMessages, []string{"listen"}, listencmd.NewListenCmd},
+		{groupMessages, []string{"wait"}, messagecmd.NewWaitCmd},
+		{groupMessages, []string{"maintain"}, messagecmd.NewMaintainCmd},
+		{groupMessages, []string{"wake"}, messagecmd.NewWakeCmd},
+		{groupMessages, []string{"outbox"}, messagecmd.NewOutboxCmd},
+		{groupMessages, []string{"trace"}, messagecmd.NewTraceCmd},
+		{groupMessages, []string{"thread"}, messagecmd.NewThreadCmd},
+		{groupMessages, []string{"quarantine"}, messagecmd.NewQuarantineCmd},
+		{groupInspect, []string{"doctor"}, doctorcmd.NewDoctorCmd},
+		{groupInspect, []string{"explain"}, inspectcmd.NewExplainCmd},
+		{groupInspect, []string{"audit"}, inspectcmd.NewAuditCmd},
+		{groupInspect, []string{"profile"}, inspectcmd.NewProfileCmd},
+		{groupInspect, []string{"inspect"}, inspectcmd.NewInspectCmd},
+		{groupInspect, []string{"packet"}, inspectcmd.NewPacketCmd},
+		{groupInspect, []string{"kel"}, inspectcmd.NewKELCmd},
+		{groupInspect, []string{"descriptor"}, inspectcmd.NewDescriptorCmd},
+		{groupInspect, []string{"permit"}, inspectcmd.NewPermitCmd},
+		{groupInspect, []string{"delegation"}, inspectcmd.NewDelegationCmd},
+		{groupOther, []string{"demo"}, newDemoCmd},
+		{groupOther, []string{"relay"}, relaycmd.NewRelayCmd},
+		{groupOther, []string{"version"}, newVersionCmd},
+		{"", []string{"interop"}, newInteropCmd},
+	}
+}
+
+// wholeTree lists the commands that look at all others.
+func wholeTree() []entry {
+	return []entry{
+		{groupOther, []string{"completion"}, newCompletionCmd},
+		{groupOther, []string{"man"}, newManCmd},
+		{"", []string{"gen"}, newGenCmd},
+	}
+}
+
+// root makes the tree of commands, which opens no file. Of the commands below
+// ace it makes only those that the arguments name: the others would cost each
+// start more than most commands take. It makes all of them when no argument is
+// a command, or when there are no arguments.
+func root(a *command.Invocation, args []string) *cobra.Command {
+	a.WholeTree = func() *cobra.Command { return root(command.NewInvocation(a.IO), nil) }
+	a.Answers = map[*cobra.Command][]any{}
+	root := bareRoot(a)
+	for _, e := range entries() {
+		if slices.ContainsFunc(args, func(arg string) bool { return slices.Contains(e.names, arg) }) {
+			root.AddCommand(e.make(a))
+		}
+	}
+	if root.HasSubCommands() && !slices.ContainsFunc(args, needsWholeTree) {
+		return root
+	}
+	root = bareRoot(a)
+	root.AddGroup(
+		&cobra.Group{ID: groupIdentity, Title: "You:"},
+		&cobra.Group{ID: groupPeople, Title: "Peers:"},
+		&cobra.Group{ID: groupMessages, Title: "Messages:"},
+		&cobra.Group{ID: groupInspect, Title: "Looking into things:"},
+		&cobra.Group{ID: groupOther, Title: "Relay and program:"},
+	)
+	for _, e := range append(entries(), wholeTree()...) {
+		c := e.make(a)
+		c.GroupID = e.group
+		root.AddCommand(c)
+	}
+	root.SetHelpCommand(newHelpCmd(a))
+	root.SetHelpCommandGroupID(groupOther)
+	root.InitDefaultHelpCmd()
+	a.CompleteOption(root, "as", command.IdentityValues)
+	a.CompleteOption(root, "color", command.Fixed("auto", "always", "never"))
+	a.CompleteOption(root, "time", command.Fixed("rfc3339", "unix", "relative"))
+	return root
+}
+
+func needsWholeTree(arg string) bool {
+	if arg == "help" || arg == cobra.ShellCompRequestCmd || arg == cobra.ShellCompNoDescRequestCmd {
+		return true
+	}
+	return slices.ContainsFunc(wholeTree(), func(e entry) bool { return slices.Contains(e.names, arg) })
+}
+
+// bareRoot makes the command ace without the commands below it.
+func bareRoot(a *command.Invocation) *cobra.Command {
+	root := &cobra.Command{
+		Use:   "ace",
+		Short: "Post-quantum agent identities and private messages",
+		Long: `ace gives an agent, or a person, an identity that belongs to nobody else, and
+messages that only the recipient can read. See it work: ace demo.
+
+Pages of help about no command: exit-codes, environment, json, config,
+audit-events, operations.`,
+		SilenceErrors:     true,
+		SilenceUsage:      true,
+		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
+	}
+	root.SetIn(a.IO.In)
+	root.SetOut(a.IO.Out)
+	root.SetErr(a.IO.Err)
+	root.SetFlagErrorFunc(a.FlagError)
+	root.SetHelpCommand(&cobra.Command{Use: "help", Hidden: true})
+	a.AddGlobalFlags(root)
+	a.AsGroup(root)
+	return root
+}
+
+// execute runs one command line.
+func execute(ctx context.Context, a *command.Invocation, args []string) error {
+	a.Options.Command = "ace"
+	root := root(a, args)
+	for _, arg := range args { // errors before the flags are parsed know the format as well
+		if arg == "--json" || strings.HasPrefix(arg, "--jq") || strings.HasPrefix(arg, "--fields") {
+			a.Flags.JSON = true
+		}
+		if arg == "--" {
+			break
+		}
+	}
+	root.SetArgs(args)
+	return root.ExecuteContext(ctx)
+}

@@ -1,0 +1,88 @@
+package config
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+)
+
+// Process is the part of a process that configuration depends on.
+type Process struct {
+	In       io.Reader // file descriptor 0, as a source of a passphrase
+	Err      io.Writer // standard error of a passphrase command
+	Getenv   func(string) (string, bool)
+	Unsetenv func(string)
+}
+
+// CurrentProcess describes the running process.
+func CurrentProcess() Process {
+	return Process{In: os.Stdin, Err: os.Stderr, Getenv: os.LookupEnv, Unsetenv: func(name string) { os.Unsetenv(name) }}
+}
+
+// Env returns an environment variable, or "" if it is not set.
+func (p Process) Env(name string) string {
+	v, _ := p.Getenv(name)
+	return v
+}
+
+// TakeEnv returns an environment variable and hides it from child processes.
+func (p Process) TakeEnv(name string) string {
+	value := p.Env(name)
+	p.Unsetenv(name)
+	return value
+}
+
+// IsCredential reports whether systemd passed a file as a credential. Such a file
+// belongs to root and is opened to the service by an access list, so its owner and
+// mode are not checked.
+func (p Process) IsCredential(path string) bool {
+	dir := p.Env("CREDENTIALS_DIRECTORY")
+	return dir != "" && filepath.Dir(path) == filepath.Clean(dir)
+}
+
+// answerLimit bounds an answer typed at a prompt, in bytes.
+const answerLimit = 4096
+
+// Interruptible reads from somebody who may never answer: the end of ctx ends
+// the waiting. The read itself is left to end with the process.
+func Interruptible[T any](ctx context.Context, read func() (T, error)) (T, error) {
+	type result struct {
+		value T
+		err   error
+	}
+	done := make(chan result, 1)
+	go func() {
+		value, err := read()
+		done <- result{value, err}
+	}()
+	select {
+	case r := <-done:
+		return r.value, r.err
+	case <-ctx.Done():
+		var none T
+		return none, context.Cause(ctx)
+	}
+}
+
+// ReadLine reads up to a line break and no further, so that what follows is
+// left to whoever reads next.
+func ReadLine(r io.Reader) (string, error) {
+	var line []byte
+	one := make([]byte, 1)
+	for len(line) < answerLimit {
+		n, err := r.Read(one)
+		if n == 1 && one[0] == '\n' {
+			return string(line), nil
+		}
+		line = append(line, one[:n]...)
+		if err == io.EOF && len(line) > 0 {
+			return string(line), nil
+		}
+		if err != nil {
+			return "", err
+		}
+	}
+	return "", fmt.Errorf("answer of more than %d bytes", answerLimit)
+}

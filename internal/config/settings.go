@@ -1,0 +1,101 @@
+package config
+
+import (
+	"bytes"
+	"path/filepath"
+	"strings"
+
+	"github.com/BurntSushi/toml"
+
+	"github.com/ace-toolkit/ace/core/descriptor"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/ownerfile"
+)
+
+const SettingsFile = "settings.toml"
+
+// Settings is what ace init decided about an identity, in the identity's
+// folder.
+type Settings struct {
+	// Relay is the home relay, a canonical URL, "" for none yet.
+	Relay string `toml:"relay"`
+	// Dev marks an identity made for development: it may use relays on
+	// loopback and no others.
+	Dev bool `toml:"dev,omitempty"`
+	// FollowDev takes the relay that ace relay serve --dev runs now.
+	FollowDev bool `toml:"follow_dev,omitempty"`
+	// Contact is open or closed: whether strangers may ask for contact.
+	Contact string `toml:"contact"`
+	// Listed shows the card in the relay's directory.
+	Listed bool `toml:"listed,omitempty"`
+	// Handle is the name at the relay, "" for none.
+	Handle string `toml:"handle,omitempty"`
+	// Description, Image and Tags are the card (04#card).
+	Description string   `toml:"description,omitempty"`
+	Image       string   `toml:"image,omitempty"`
+	Tags        []string `toml:"tags,omitempty"`
+	// Pay are the CAIP-10 accounts of the card record.
+	Pay []string `toml:"pay,omitempty"`
+	// ERC8004 are the entries in agent registries that the card record claims.
+	ERC8004 []RegistryEntry `toml:"erc8004,omitempty"`
+	// Settlement are the methods that the descriptor advertises: stripe-link, or
+	// stablecoin: and an asset (commerce#descriptor-extension).
+	Settlement []string `toml:"settlement,omitempty"`
+	// Credentials are those that the descriptor shows, canonical JSON each
+	// (delegation#descriptor-extension).
+	Credentials []string `toml:"credentials,omitempty"`
+	// Profiles are the IDs of the enabled profiles besides core.
+	Profiles []string `toml:"profiles"`
+	// Manifests are the profiles of third parties that are installed: ID to
+	// manifest, as canonical JSON.
+	Manifests map[string]string `toml:"manifests,omitempty"`
+	// Accept are the profiles whose contact requests are accepted by
+	// themselves: profile ID to profile digest.
+	Accept map[string]string `toml:"accept,omitempty"`
+	// NextRoot is where the next root was put for want of a better place.
+	NextRoot string `toml:"next_root,omitempty"`
+	// Echo is the ACE ID of the echo agent that has the petname echo.
+	Echo string `toml:"echo,omitempty"`
+}
+
+func ReadSettings(dir string) (Settings, error) {
+	path := filepath.Join(dir, SettingsFile)
+	var s Settings
+	text, err := ownerfile.Read(path, ConfigLimit)
+	if err != nil {
+		return s, err
+	}
+	meta, err := toml.Decode(string(text), &s)
+	if err == nil && len(meta.Undecoded()) > 0 {
+		return s, fault.New(fault.StorageFailed, "%s: unknown key %q", path, meta.Undecoded()[0])
+	}
+	return s, fault.Wrapf(fault.StorageFailed, err, "%s", path)
+}
+
+// HandleAddress returns a handle as others look it up at its relay: the bare
+// handle while there is no relay, and "" without a handle.
+func HandleAddress(handle, relay string) string {
+	if handle == "" || relay == "" {
+		return handle
+	}
+	_, host, _ := strings.Cut(relay, "://")
+	return descriptor.HandleAddress{Name: handle, Host: host}.String()
+}
+
+// Write is for settings that nobody else can see yet; see ChangeSettings.
+func (s Settings) Write(dir string) error {
+	text, err := s.Encode()
+	if err != nil {
+		return err
+	}
+	return ownerfile.Write(filepath.Join(dir, SettingsFile), text)
+}
+
+// Encode returns the text of the file.
+func (s Settings) Encode() ([]byte, error) {
+	var b bytes.Buffer
+	enc := toml.NewEncoder(&b)
+	enc.Indent = ""
+	err := enc.Encode(s)
+	return b.Bytes(), fault.Wrap(fault.StorageFailed, err)
+}

@@ -1,0 +1,74 @@
+package view
+
+import (
+	"encoding/json"
+	"strings"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/termtext"
+)
+
+// MessageResult is one received message.
+type MessageResult struct {
+	MessageID  string  `json:"message_id"`
+	From       string  `json:"from"`
+	PeerName   *string `json:"peer_name"`
+	Type       string  `json:"type"`
+	State      string  `json:"state"`
+	SentAt     int64   `json:"sent_at"`
+	ReceivedAt int64   `json:"received_at"`
+	Read       bool    `json:"read"`
+	// Damaged says that the stored body does not open; it is null then.
+	Damaged   bool          `json:"damaged"`
+	Untrusted BodyUntrusted `json:"untrusted"`
+}
+
+type BodyUntrusted struct {
+	ThreadID *string         `json:"thread_id"`
+	Body     json.RawMessage `json:"body"`
+}
+
+func NewMessageResult(m core.Message) MessageResult {
+	return MessageResult{
+		MessageID: m.MessageID, From: m.From, PeerName: OrNull(m.PeerName), Type: m.Type, State: core.StateReceived,
+		SentAt: m.SentAt, ReceivedAt: m.ReceivedAt, Read: m.Handled, Damaged: m.Damaged, Untrusted: BodyUntrusted{OrNull(m.ThreadID), m.Body.Canonical()},
+	}
+}
+
+// Preview is the text of a message, or its body as JSON, unsafe to print as it
+// is.
+func (r MessageResult) Preview() string {
+	v, err := wire.Parse(r.Untrusted.Body, wire.MaxJSONDepth)
+	if err == nil && r.Type == config.ProfileText {
+		return profile.TextOf(v)
+	}
+	return string(r.Untrusted.Body)
+}
+
+// Damaged stands, without quotes, for what was written and does not open any more.
+const Damaged = "(damaged: does not open)"
+
+// PrunedResult says how many messages were removed.
+type PrunedResult struct {
+	Removed int64 `json:"removed"`
+}
+
+func (r PrunedResult) Render(p *Page) { p.Line("removed %s", Count(int(r.Removed), "message")) }
+
+func (r MessageResult) Render(p *Page) {
+	p.Row("message", r.MessageID)
+	p.Row("from", p.PeerFull(r.From, r.PeerName))
+	p.Row("type", termtext.Line(r.Type))
+	if id := r.Untrusted.ThreadID; id != nil {
+		p.Row("thread", termtext.Line(*id))
+	}
+	p.Row("signed", p.Time(r.SentAt))
+	p.Row("received", p.Time(r.ReceivedAt))
+	p.Line("")
+	for line := range strings.Lines(termtext.Text(r.Preview())) {
+		p.Line("  %s", strings.TrimSuffix(line, "\n")) // no line of the body can pass for one of ours
+	}
+}

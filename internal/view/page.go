@@ -1,0 +1,136 @@
+package view
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/ace-toolkit/ace/internal/termtext"
+)
+
+// Result is the answer of a command. Its JSON form is the contract; text is a
+// rendering of the same value.
+type Result interface {
+	// Render writes the answer for people.
+	Render(p *Page)
+}
+
+// Page renders text: aligned on a terminal, tab-separated in a pipe.
+type Page struct {
+	W       io.Writer
+	TTY     bool         // the output is a terminal
+	Columns int          // width of the terminal, or 0
+	Style   TimeStyle    // how to show times; "" selects by TTY
+	UTC     bool         // show times in UTC
+	Command string       // the command whose result this is
+	Now     func() int64 // Unix seconds
+	// Say writes a remark that is not part of the result.
+	Say func(format string, args ...any)
+
+	Headed bool // the first line has the titles of columns
+}
+
+// Row writes one line of columns.
+func (p *Page) Row(columns ...string) {
+	fmt.Fprintln(p.W, strings.Join(columns, "\t"))
+}
+
+// Head writes the titles of columns, on a terminal only.
+func (p *Page) Head(titles ...string) {
+	if p.TTY {
+		p.Headed = true
+		p.Row(titles...)
+	}
+}
+
+// Line writes one formatted line.
+func (p *Page) Line(format string, args ...any) {
+	fmt.Fprintf(p.W, format+"\n", args...)
+}
+
+// ID shows an ACE ID: whole in a pipe, shortened on a terminal.
+func (p *Page) ID(aceID string) string {
+	if p.TTY {
+		return ShortID(aceID)
+	}
+	return aceID
+}
+
+// Time shows Unix seconds as the flags ask: by default relative on a terminal
+// and RFC 3339 in a pipe.
+func (p *Page) Time(t int64) string {
+	return formatTime(t, p.Now(), p.timeStyle(), p.UTC)
+}
+
+// At is time in a sentence: "at" a point in time, or a span "ago".
+func (p *Page) At(t int64) string {
+	if p.timeStyle() == TimeRelative {
+		return p.Time(t)
+	}
+	return "at " + p.Time(t)
+}
+
+func (p *Page) timeStyle() TimeStyle {
+	if style := p.Style; style != "" || !p.TTY {
+		return style
+	}
+	return TimeRelative
+}
+
+// TimeOr shows a time that may be missing.
+func (p *Page) TimeOr(t *int64) string {
+	if t == nil {
+		return "-"
+	}
+	return p.Time(*t)
+}
+
+// Number shows an integer.
+func (p *Page) Number(n int64) string { return strconv.FormatInt(n, 10) }
+
+// NumberOr shows an integer that may be missing.
+func (p *Page) NumberOr(n *int64, missing string) string {
+	if n == nil {
+		return missing
+	}
+	return p.Number(*n)
+}
+
+// Peer shows a peer by the name you gave it, else by its ACE ID.
+func (p *Page) Peer(aceID string, name *string) string {
+	if name != nil {
+		return termtext.Line(*name)
+	}
+	return p.ID(aceID)
+}
+
+// PeerFull shows a peer by both.
+func (p *Page) PeerFull(aceID string, name *string) string {
+	if name != nil {
+		return termtext.Line(*name) + " (" + aceID + ")"
+	}
+	return aceID
+}
+
+// MessageID shows a message ID: whole in a pipe, on a terminal the part that is
+// enough for ace read and ace outbox show.
+func (p *Page) MessageID(id string) string {
+	if p.TTY && len(id) > MessageIDShown {
+		return id[:MessageIDShown]
+	}
+	return id
+}
+
+const MessageIDShown = 8
+
+// Quote shows text of others as the last column of a line: cleaned, on one
+// line, and on a terminal cut to half of its width.
+func (p *Page) Quote(text string) string {
+	text = termtext.Line(strings.Join(strings.Fields(text), " "))
+	most := p.Columns / 2
+	if runes := []rune(text); p.TTY && most > 8 && len(runes) > most {
+		return string(runes[:most-1]) + "…"
+	}
+	return text
+}

@@ -1,0 +1,33 @@
+package view
+
+// PublishedResult says what a publication changed.
+type PublishedResult struct {
+	ACEID               string  `json:"ace_id"`
+	Relay               string  `json:"relay"`
+	Registered          *string `json:"registered"` // null when no registration was needed
+	Descriptor          bool    `json:"descriptor"`
+	Card                bool    `json:"card"`
+	DescriptorExpiresAt int64   `json:"descriptor_expires_at"`
+	Handle              *string `json:"handle"`
+}
+
+// Nothing reports whether all stood already.
+func (r PublishedResult) Nothing() bool { return r.Registered == nil && !r.Descriptor && !r.Card }
+
+func (r PublishedResult) Render(p *Page) {
+	if r.Registered != nil {
+		p.Line("registered at %s (%s)", r.Relay, *r.Registered)
+	}
+	if r.Descriptor {
+		p.Line("published the descriptor, valid until %s", formatTime(r.DescriptorExpiresAt, p.Now(), p.Style, p.UTC))
+	}
+	if r.Card {
+		p.Line("published the card")
+	}
+	if r.Nothing() {
+		p.Line("nothing to publish at %s", r.Relay)
+	}
+	if r.Handle != nil {
+		p.Line("reachable as %s", *r.Handle)
+	}
+}

@@ -1,0 +1,116 @@
+package view
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// ShortID shortens an ACE ID for people: it keeps enough to be given back as
+// the prefix of a known peer.
+func ShortID(id string) string {
+	digest, ok := strings.CutPrefix(id, "ace:sha256:")
+	if !ok || len(digest) < 16 {
+		return id
+	}
+	return "ace:sha256:" + digest[:16] + "…"
+}
+
+// TimeStyle is how text shows a time.
+type TimeStyle string
+
+const (
+	TimeRFC3339  TimeStyle = "rfc3339"
+	TimeUnix     TimeStyle = "unix"
+	TimeRelative TimeStyle = "relative"
+)
+
+// formatTime shows Unix seconds t in the given style; 0 is "-".
+func formatTime(t, now int64, style TimeStyle, utc bool) string {
+	switch {
+	case t == 0:
+		return "-"
+	case style == TimeUnix:
+		return fmt.Sprint(t)
+	case style == TimeRelative:
+		return Relative(t - now)
+	}
+	at := time.Unix(t, 0)
+	if utc {
+		at = at.UTC()
+	}
+	return at.Format(time.RFC3339)
+}
+
+// UTC is the form of a time in the sentences of warnings and errors.
+func UTC(t int64) string { return time.Unix(t, 0).UTC().Format(time.RFC3339) }
+
+func Relative(seconds int64) string {
+	d, format := seconds, "in %s"
+	if d < 0 {
+		d, format = -d, "%s ago"
+	}
+	var text string
+	switch {
+	case d < 5:
+		return "now"
+	case d < 120:
+		text = fmt.Sprintf("%d s", d)
+	case d < 2*3600:
+		text = fmt.Sprintf("%d min", d/60)
+	case d < 2*86400:
+		text = fmt.Sprintf("%d h", d/3600)
+	default:
+		text = fmt.Sprintf("%d d", d/86400)
+	}
+	return fmt.Sprintf(format, text)
+}
+
+// OrNull is nil for "": the JSON null of a text that is not there.
+func OrNull(s string) *string {
+	if s == "" {
+		return nil
+	}
+	return &s
+}
+
+// TimeOrNull is nil for 0: the JSON null of a time that is not set.
+func TimeOrNull(t int64) *int64 {
+	if t == 0 {
+		return nil
+	}
+	return &t
+}
+
+func OrDash(s *string) string {
+	if s == nil {
+		return "-"
+	}
+	return *s
+}
+
+func YesNo(yes bool) string {
+	if yes {
+		return "yes"
+	}
+	return "no"
+}
+
+// Count says how many there are of something: "1 message", "2 messages".
+func Count[N int | int64](n N, what string) string {
+	if n != 1 {
+		what += "s"
+	}
+	return fmt.Sprintf("%d %s", n, what)
+}
+
+// ShellQuote writes a word so that a shell takes it as it is.
+func ShellQuote(word string) string {
+	plain := word != "" && !strings.ContainsFunc(word, func(r rune) bool {
+		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_./:@,+=", r))
+	})
+	if plain {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
