@@ -60,6 +60,18 @@ func (b *Mailbox) PeerNames(ctx context.Context, aceID string) (p Peer, err erro
 	return p, err
 }
 
+// PeerWithHandle returns the ACE ID that is pinned for a handle address, or "".
+func (b *Mailbox) PeerWithHandle(ctx context.Context, address string) (id string, err error) {
+	name, host, _ := strings.Cut(strings.TrimPrefix(address, "@"), "@")
+	err = b.store.View(ctx, func(tx *store.Tx) error {
+		if id, err = tx.HandlePin("https://"+host, name); id == "" && err == nil {
+			id, err = tx.HandlePin("http://"+host, name) // a development relay
+		}
+		return err
+	})
+	return id, err
+}
+
 // readPeer uses only a pinned handle. The handle in a card is the peer's own claim
 // until its home relay has confirmed it (04#card-record).
 func readPeer(tx *store.Tx, id string) (p Peer, err error) {

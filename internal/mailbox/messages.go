@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 const (
@@ -140,6 +141,7 @@ func (b *Mailbox) After(ctx context.Context, after Position, f Filter, hit func(
 // Find returns the message, in any folder, that matches f and whose ID starts with
 // id. It fails with invalid_argument unless there is exactly one.
 func (b *Mailbox) Find(ctx context.Context, id string, f Filter) (Message, error) {
+	id = userinput.MessageID(id)
 	if len(id) < minIDPrefix || strings.Trim(id, "0123456789abcdef-") != "" {
 		return Message{}, fault.New(fault.InvalidArgument, "%.80q is not a message ID or its first %d characters", id, minIDPrefix)
 	}

@@ -1,0 +1,67 @@
+package app
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/userinput"
+)
+
+// ParseFilter parses a filter such as "from:bob type:rfq is:unread before:2d" and
+// resolves its names. It does not use the network.
+func (s *Session) ParseFilter(ctx context.Context, text string) (f mailbox.Filter, warnings []string, err error) {
+	if f, warnings, err = mailbox.ParseFilter(text, time.Unix(s.Now(), 0)); err != nil {
+		return f, nil, &apperr.StatusError{Status: apperr.ExitUsage, Err: err}
+	}
+	f, more, err := s.ResolveFilter(ctx, f)
+	return f, append(warnings, more...), err
+}
+
+// ResolveFilter replaces the typed peer, type and thread of f with their full forms.
+// An unknown type is only a warning, because messages outlive their profile.
+func (s *Session) ResolveFilter(ctx context.Context, f mailbox.Filter) (_ mailbox.Filter, warnings []string, err error) {
+	defer s.hold()()
+	if f.Peer, err = s.resolveOffline(ctx, f.Peer); err != nil {
+		return f, nil, err
+	}
+	if f.Thread, err = s.mailbox().ResolveThread(ctx, f.Thread); err != nil || f.Type == "" {
+		return f, nil, err
+	}
+	known, err := s.Identity().Settings.Vocabulary()
+	if err != nil {
+		return f, nil, err
+	}
+	var types []string
+	for _, manifest := range known {
+		for _, m := range manifest.Messages {
+			if manifest.ID != profile.CoreID {
+				types = append(types, m.Type)
+			}
+		}
+	}
+	if f.Type, err = userinput.TypeName("type", f.Type, types); err != nil {
+		warnings = append(warnings, apperr.NewReport(err, "").Message)
+	}
+	return f, warnings, nil
+}
+
+// resolveOffline is like Resolve, but takes a handle only from an earlier lookup.
+func (s *Session) resolveOffline(ctx context.Context, typed string) (string, error) {
+	if typed == "" {
+		return "", nil
+	}
+	if typed = userinput.Peer(typed); !strings.Contains(typed, "@") {
+		return s.Resolve(ctx, typed)
+	}
+	id, err := s.mailbox().PeerWithHandle(ctx, typed)
+	if id == "" && err == nil {
+		unknown := fault.New(fault.UnknownPeer, "the handle %.80q has not been looked up yet", typed)
+		return "", apperr.Hintf(unknown, "run ace lookup with it once, or use the peer's name from ace contact list")
+	}
+	return id, err
+}
