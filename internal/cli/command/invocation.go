@@ -30,7 +30,7 @@ type Invocation struct {
 
 // NewInvocation prepares a run of the program on the given streams.
 func NewInvocation(o IO) *Invocation {
-	a := NewInvocation(o)
+	a := &Invocation{IO: o}
 	a.App = app.Unconfigured(app.Options{
 		Process:      config.Process{In: o.In, Err: o.Err, Getenv: o.Getenv, Unsetenv: o.Unsetenv},
 		Now:          o.Now,
