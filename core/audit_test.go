@@ -36,6 +36,7 @@ func wantEvents(t *testing.T, got []audit.Event, want ...audit.Event) {
 
 // What an agent does at its relay is noted with the relay.
 func TestPublicationsAreNoted(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, open())
 	a.publish(false)
@@ -54,6 +55,7 @@ func TestPublicationsAreNoted(t *testing.T) {
 }
 
 func TestAuditSelects(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob, carol := newAgent(t, r, closed()), newAgent(t, r, open()), newAgent(t, r, open())
 	befriend(alice, bob)
@@ -74,6 +76,7 @@ func TestAuditSelects(t *testing.T) {
 
 // The bounds of the configuration reach the store.
 func TestAuditBounds(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, open())
 	a.reopen(func(c *core.Config) { c.AuditRows, c.AuditSeconds = 4, 1000 })
@@ -96,6 +99,7 @@ func TestAuditBounds(t *testing.T) {
 // What is noted while the store is closed, or by another process, is in the log
 // when it is asked for, once and in order.
 func TestNotesBesideTheStore(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, open())
 	path := a.config.StorePath
@@ -128,6 +132,7 @@ func TestNotesBesideTheStore(t *testing.T) {
 // A file that a crash has cut short, or that somebody has written into, adds no
 // event that the log does not know, and one that others can read is refused.
 func TestNotesThatAreDamaged(t *testing.T) {
+	t.Parallel()
 	a := newAgent(t, newRelay(t), open())
 	path := a.config.StorePath + "-audit.jsonl"
 	write := func(text string, mode os.FileMode) {
@@ -146,6 +151,7 @@ func TestNotesThatAreDamaged(t *testing.T) {
 
 // However many passphrases somebody tries, the file stays small.
 func TestNotesAreBounded(t *testing.T) {
+	t.Parallel()
 	a := newAgent(t, newRelay(t), open())
 	many := make([]core.Note, 100)
 	for i := range many {
@@ -167,6 +173,7 @@ func TestNotesAreBounded(t *testing.T) {
 
 // Notes of many at once are all there, while the log is read.
 func TestNotesOfManyAtOnce(t *testing.T) {
+	t.Parallel()
 	a := newAgent(t, newRelay(t), open())
 	var noting sync.WaitGroup
 	for range 8 {
@@ -200,6 +207,7 @@ func TestNotesOfManyAtOnce(t *testing.T) {
 
 // The card record that a relay took again after the loss of its store was not noted.
 func TestPublicationsAreNotedAgain(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, open())
 	a.publish(false)

@@ -21,7 +21,7 @@ func (f intercepted) RoundTrip(q *http.Request) (*http.Response, error) {
 	if err := f(q); err != nil {
 		return nil, err
 	}
-	return http.DefaultTransport.RoundTrip(q)
+	return loopbackTransport.RoundTrip(q)
 }
 
 // A message that waited for the new key of its sender comes before his next one, and

@@ -105,6 +105,7 @@ func TestClockAheadEndsNothing(t *testing.T) {
 // What is over by a clock that is right is shown as it is, and written down by whatever
 // has asked the relay.
 func TestEndedIsShownBeforeItIsStored(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -126,6 +127,7 @@ func TestEndedIsShownBeforeItIsStored(t *testing.T) {
 // days of the message, and one for a clock ahead puts it off by minutes. Those behind it
 // wait with it: each would be refused.
 func TestRefusedForTheClock(t *testing.T) {
+	t.Parallel()
 	for name, by := range map[string]int64{"behind": -8 * day, "ahead": 5 * day} {
 		t.Run(name, func(t *testing.T) {
 			r := newRelay(t)

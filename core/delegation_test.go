@@ -21,7 +21,7 @@ type serving struct {
 
 func (s *serving) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Path != s.path {
-		return http.DefaultTransport.RoundTrip(r)
+		return loopbackTransport.RoundTrip(r)
 	}
 	answer := httptest.NewRecorder()
 	answer.Header().Set("Content-Type", relayapi.MediaJSON)
@@ -32,6 +32,7 @@ func (s *serving) RoundTrip(r *http.Request) (*http.Response, error) {
 // TestCredential holds delegation#verifying-a-credential: the answer follows the
 // issuer's pin, and an issuer who cannot be looked up is no answer.
 func TestCredential(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob, carol := newAgent(t, r, closed()), newAgent(t, r, closed()), newAgent(t, r, closed())
 	carol.publish(false)

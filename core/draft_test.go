@@ -22,6 +22,7 @@ func extOf(t *testing.T, text string) wire.Value {
 // TestDraft: a draft says what a publication then says, and is refused when no
 // verifier would accept it.
 func TestDraft(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, open())
 	if d, _, err := a.Served(t.Context()); err != nil || d.Card != nil || d.Relays != nil {
@@ -61,6 +62,7 @@ func TestDraft(t *testing.T) {
 // A credential is published for as long as it is valid, and then left out by
 // itself: an issuer revokes by not renewing (delegation#credentials).
 func TestEndedCredentialIsNotPublished(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a, issuer := newAgent(t, r, open()), newAgent(t, r, open())
 	short, err := issuer.IssueCredential(a.ACEID(), 60)

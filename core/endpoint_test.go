@@ -3,6 +3,7 @@ package core_test
 import (
 	"context"
 	"net"
+	"net/http"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -32,6 +33,8 @@ type relay struct {
 	stood  atomic.Int64 // since when it stands
 	config relaysvc.Config
 	stop   func()
+
+	transport http.RoundTripper // how agents reach a pipe relay; nil on loopback
 }
 
 func (r *relay) clock() int64 {
@@ -47,12 +50,18 @@ func (r *relay) stand() { r.stood.Store(time.Now().Unix()) }
 
 func newRelay(t *testing.T, changes ...func(*relaysvc.Config)) *relay {
 	t.Helper()
+	r := configureRelay(t, changes...)
+	r.serve(t, "127.0.0.1:0")
+	return r
+}
+
+// configureRelay returns a relay that does not serve yet.
+func configureRelay(t *testing.T, changes ...func(*relaysvc.Config)) *relay {
 	r := &relay{}
 	r.config = relaysvc.Config{Development: true, DBPath: filepath.Join(t.TempDir(), "relay", "relay.db"), Clock: r.clock}
 	for _, change := range changes {
 		change(&r.config)
 	}
-	r.serve(t, "127.0.0.1:0")
 	return r
 }
 
@@ -63,6 +72,12 @@ func (r *relay) serve(t *testing.T, address string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	r.serveOn(t, listener)
+}
+
+func (r *relay) serveOn(t *testing.T, listener net.Listener) {
+	t.Helper()
+	var err error
 	if r.url, err = relaysvc.LoopbackURL(listener.Addr()); err != nil {
 		t.Fatal(err)
 	}
@@ -114,6 +129,7 @@ func newAgent(t *testing.T, r *relay, card descriptor.CardRecord) *agent {
 	a := &agent{t: t, root: root, next: next, config: core.Config{
 		Identity: kel.NewIdentity(state, key), StorePath: filepath.Join(t.TempDir(), "ace", "store.db"), VaultKey: suite.NewSeed(),
 		Relay: r.url, Profiles: []*profile.Manifest{profile.OfficialByID(profile.TextID)}, Card: card, Loopback: true, Clock: r.clock, ReceiveBy: "test",
+		Transport: r.transport,
 	}}
 	a.config.TestOnlyPatience(time.Minute) // a busy machine is no slow relay
 	a.open()
@@ -190,6 +206,7 @@ func befriend(a, b *agent) {
 }
 
 func TestMainJob(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice := newAgent(t, r, descriptor.CardRecord{Contact: "open", Handle: "alice", Card: descriptor.Card{Description: "hello"}})
 	bob := newAgent(t, r, closed())
@@ -249,6 +266,7 @@ func wantKinds(t *testing.T, got []string, want ...string) {
 }
 
 func TestPublishOnlyWhatChanged(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, open())
 	a.publish(false)
@@ -271,6 +289,7 @@ func TestPublishOnlyWhatChanged(t *testing.T) {
 // TestAnnouncedProfiles: the descriptor lists each enabled profile by its ID and
 // digest, and never core (08#installation-and-announcement).
 func TestAnnouncedProfiles(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, open())
 	text, trade := profile.OfficialByID(profile.TextID), profile.OfficialByID(profile.CommerceID)
@@ -294,6 +313,7 @@ func TestAnnouncedProfiles(t *testing.T) {
 // TestPublishAfter: whoever lost its store publishes later than what others have
 // seen, also where the relay has forgotten it.
 func TestPublishAfter(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, open())
 	seen := r.clock() + 100
@@ -307,6 +327,7 @@ func TestPublishAfter(t *testing.T) {
 }
 
 func TestPublishAfterANewSigningKey(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, open())
 	a.publish(false)
@@ -320,6 +341,7 @@ func TestPublishAfterANewSigningKey(t *testing.T) {
 // The relay was away when the identity got a new signing key: the inbox could
 // not be read any more, with future_seq, until the next publication.
 func TestReceiveUnderANewSigningKey(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -337,6 +359,7 @@ func TestReceiveUnderANewSigningKey(t *testing.T) {
 // So it was with block decisions, and with the descriptor, which had a
 // kel_conflict, when upkeep went on after a registration that failed.
 func TestRegisterUnderANewSigningKeyWhenAsked(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -357,6 +380,7 @@ func TestRegisterUnderANewSigningKeyWhenAsked(t *testing.T) {
 // publication. Where the relay has as many events as the recovered log it says
 // invalid_signature, and where it has more, stale_seq.
 func TestAskAfterARecovery(t *testing.T) {
+	t.Parallel()
 	for name, keys := range map[string]int{"as many events": 1, "more events": 2} {
 		t.Run(name, func(t *testing.T) {
 			for what, ask := range map[string]func(a, b *agent) error{
@@ -394,6 +418,7 @@ func listenUntilConnected(a, _ *agent) error {
 // An endpoint that lost its store publishes again although its relay holds newer
 // documents and a newer registration.
 func TestPublishAfterTheStoreIsLost(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, open())
 	a.publish(false)
@@ -406,6 +431,7 @@ func TestPublishAfterTheStoreIsLost(t *testing.T) {
 
 // An identity that its relay no longer knows is registered again on demand.
 func TestPublishAtARelayThatForgot(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, open())
 	a.publish(false)
@@ -421,6 +447,7 @@ func TestPublishAtARelayThatForgot(t *testing.T) {
 }
 
 func TestPublishAtAnotherRelay(t *testing.T) {
+	t.Parallel()
 	first, second := newRelay(t), newRelay(t)
 	a := newAgent(t, first, open())
 	a.publish(false)
@@ -433,6 +460,7 @@ func TestPublishAtAnotherRelay(t *testing.T) {
 // A clock that ran ahead for a while leaves nothing behind that has to be waited
 // for.
 func TestPublishAfterAClockAhead(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, open())
 	a.publish(false)

@@ -15,6 +15,7 @@ import (
 )
 
 func TestConnectRefusals(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	bob := newAgent(t, r, closed())
 	shut := newAgent(t, r, closed())
@@ -44,6 +45,7 @@ func TestConnectRefusals(t *testing.T) {
 
 // A request whose time is over is not listed (05#flow step 2).
 func TestExpiredRequestsAreNotListed(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	alice.publish(false)
@@ -65,6 +67,7 @@ func TestExpiredRequestsAreNotListed(t *testing.T) {
 }
 
 func TestRejectedRequest(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	alice.publish(false)
@@ -82,6 +85,7 @@ func TestRejectedRequest(t *testing.T) {
 }
 
 func TestResolve(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -112,6 +116,7 @@ func TestResolve(t *testing.T) {
 }
 
 func TestOneProcessReceives(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, closed())
 	a.publish(false)
@@ -140,6 +145,7 @@ func TestOneProcessReceives(t *testing.T) {
 }
 
 func TestListen(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -182,6 +188,7 @@ func TestListen(t *testing.T) {
 // A listener that is stopped by what it was told of leaves nothing to be fetched
 // again.
 func TestListenThatStopsAtAnEvent(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -211,6 +218,7 @@ func TestListenThatStopsAtAnEvent(t *testing.T) {
 }
 
 func TestListenRegistersOnce(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, closed())
 	listening, stop := context.WithCancel(t.Context())
@@ -249,6 +257,7 @@ func TestStatus(t *testing.T) {
 }
 
 func TestMessages(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -280,6 +289,7 @@ func TestMessages(t *testing.T) {
 // A message is known by its sender and its ID (06#deduplication): that of a peer
 // who has chosen the ID of another's neither hides that nor marks it.
 func TestMessagesOfTwoSendersWithOneID(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob, carol := newAgent(t, r, open()), newAgent(t, r, closed()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -309,6 +319,7 @@ func TestMessagesOfTwoSendersWithOneID(t *testing.T) {
 }
 
 func TestRetryDue(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -334,6 +345,7 @@ func TestRetryDue(t *testing.T) {
 }
 
 func TestStoreOfAnotherIdentity(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a, b := newAgent(t, r, open()), newAgent(t, r, open())
 	config := b.config

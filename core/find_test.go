@@ -35,6 +35,7 @@ func (a *agent) find(o core.FindOptions) (ids []string, pages, refused int, err 
 // TestFind: the directory has who is listed there, in the order of ACE IDs, and
 // the filters of 07#descriptors-and-cards narrow it.
 func TestFind(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a, b, c := newAgent(t, r, listed("red")), newAgent(t, r, listed("red", "blue")), newAgent(t, r, listed())
 	hidden := newAgent(t, r, open())
@@ -74,6 +75,7 @@ func TestFind(t *testing.T) {
 // A card of the directory counts for the horizon, also of a stranger, whose record
 // itself is not kept (04#card-record).
 func TestFindKeepsTheHorizon(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a, b := newAgent(t, r, listed()), newAgent(t, r, closed())
 	b.publish(false)
@@ -120,11 +122,10 @@ func (r *relay) cards(t *testing.T, a *agent) string {
 
 func (r *relay) get(t *testing.T, path string) string {
 	t.Helper()
-	res, err := http.Get(r.url + path)
+	res, err := (&http.Client{Transport: loopbackTransport}).Get(r.url + path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer http.DefaultClient.CloseIdleConnections()
 	defer res.Body.Close()
 	body, err := io.ReadAll(res.Body)
 	if err != nil {
@@ -136,6 +137,7 @@ func (r *relay) get(t *testing.T, path string) string {
 // A relay that lies does not get its entries believed, and cannot keep a client
 // for ever.
 func TestFindAtALyingRelay(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a, b := newAgent(t, r, listed("red")), newAgent(t, r, closed())
 	b.publish(false)
@@ -185,7 +187,7 @@ type answering struct {
 
 func (f *answering) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Path != f.path {
-		return http.DefaultTransport.RoundTrip(r)
+		return loopbackTransport.RoundTrip(r)
 	}
 	body := f.bodies[0]
 	if len(f.bodies) > 1 {

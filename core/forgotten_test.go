@@ -36,7 +36,7 @@ func (f *forgetful) RoundTrip(q *http.Request) (*http.Response, error) {
 			Body: io.NopCloser(strings.NewReader(`{"error":"not_registered"}`)),
 		}, nil
 	}
-	return http.DefaultTransport.RoundTrip(q)
+	return loopbackTransport.RoundTrip(q)
 }
 
 // A listener outlasts a relay that is lost once more while it comes back to it, and

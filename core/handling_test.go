@@ -55,6 +55,7 @@ func (a *agent) fail(w core.Waiting, most int) core.Handling {
 // TestHandlingBacksOff: the delay doubles from a second to five minutes, and is
 // there after a restart. A clock that is set back delays nothing for longer.
 func TestHandlingBacksOff(t *testing.T) {
+	t.Parallel()
 	r, alice, waiting := handled(t, "one")
 	w := waiting[0]
 	attempt := 0
@@ -79,6 +80,7 @@ func TestHandlingBacksOff(t *testing.T) {
 // next one is due at once; so is one behind an attempt that was ended from
 // outside. Neither is a failure of the message.
 func TestHandlingCutOff(t *testing.T) {
+	t.Parallel()
 	_, alice, waiting := handled(t, "one")
 	w := waiting[0]
 	if m := alice.begin(w, 0, 1); m.MessageID != w.MessageID || m.From != w.From {
@@ -102,6 +104,7 @@ func TestHandlingCutOff(t *testing.T) {
 // TestHandlingEnds: by the mark, which somebody else may set while an attempt is
 // under way, or after so many failures.
 func TestHandlingEnds(t *testing.T) {
+	t.Parallel()
 	_, alice, waiting := handled(t, "one", "two", "three")
 	if len(waiting) != 3 {
 		t.Fatalf("waiting %+v", waiting)
@@ -153,6 +156,7 @@ func TestHandlingEnds(t *testing.T) {
 // TestLockHandlers: one process hands messages to handlers, and the next is told
 // which.
 func TestLockHandlers(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice := newAgent(t, r, open())
 	release, err := alice.LockHandlers()
@@ -177,6 +181,7 @@ func TestLockHandlers(t *testing.T) {
 // TestHandlingDamaged: a message that does not open is given up before anything
 // is run for it, so that it holds nothing back, and can be marked by hand.
 func TestHandlingDamaged(t *testing.T) {
+	t.Parallel()
 	_, alice, waiting := handled(t, "one", "two")
 	alice.sql("UPDATE message SET sealed = (SELECT sealed FROM message ORDER BY seq DESC LIMIT 1) WHERE seq = (SELECT min(seq) FROM message)")
 	w := waiting[0]

@@ -14,6 +14,7 @@ import (
 // What ended is kept for as long as a receipt of it may come, and what has not
 // ended for good.
 func TestPruneOutbox(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, open())
 	befriend(alice, bob)
@@ -71,6 +72,7 @@ func TestKnownPeer(t *testing.T) {
 // A descriptor is reported until it expires or the pin moves on, and a card record
 // until its key is replaced (04#caching, 04#card-record).
 func TestKnownDocumentsThatHaveEnded(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, open())
 	alice.publish(false)

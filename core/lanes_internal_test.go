@@ -45,6 +45,7 @@ func served(t *testing.T, steps int, each time.Duration, beside int) (began [3]t
 // TestLanes: a peer has his lane while something is done for him, and a second when
 // nothing is, if there is room beside.
 func TestLanes(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		steps  int
 		each   time.Duration

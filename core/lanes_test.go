@@ -31,7 +31,7 @@ func (m *manyMute) RoundTrip(q *http.Request) (*http.Response, error) {
 			return nil, q.Context().Err()
 		}
 	}
-	return http.DefaultTransport.RoundTrip(q)
+	return loopbackTransport.RoundTrip(q)
 }
 
 // besideMuteRelays makes bob, who has a message for each of some peers behind as many
@@ -56,7 +56,6 @@ func besideMuteRelays(t *testing.T, many, atOnce int) (bob, quick *agent, behind
 	bob.mustEnqueue(quick, "x")
 	way = &manyMute{strings.TrimPrefix(near.url, "http://"), make(chan string, 100), make(chan struct{})}
 	bob.reopen(func(c *core.Config) { c.Transport, c.PeersAtOnce = way, atOnce })
-	t.Cleanup(func() { http.DefaultTransport.(*http.Transport).CloseIdleConnections() })
 	return bob, quick, behind, way, near
 }
 
@@ -91,6 +90,7 @@ func (a *agent) mustPull() {
 // nothing: the message to somebody else leaves beside them, in the same pass
 // (agentlink: different recipients never wait for each other).
 func TestMuteRelaysLeaveTheirLanes(t *testing.T) {
+	t.Parallel()
 	bob, quick, behind, way, _ := besideMuteRelays(t, 3, 2)
 	var pass sync.WaitGroup
 	pass.Go(func() {
@@ -111,6 +111,7 @@ func TestMuteRelaysLeaveTheirLanes(t *testing.T) {
 
 // Nor does who wants all messages attempted at once wait for such relays.
 func TestMuteRelaysKeepNobodyAside(t *testing.T) {
+	t.Parallel()
 	bob, quick, behind, way, _ := besideMuteRelays(t, 3, 2)
 	list, told := bob.outbox(), make(chan string, 100)
 	var pass sync.WaitGroup
@@ -134,6 +135,7 @@ func TestMuteRelaysKeepNobodyAside(t *testing.T) {
 // The messages of a pass of upkeep do not wait for permit refreshes that such relays
 // do not take either, but those behind such a refresh (05#delivery-permits, Upkeep).
 func TestMuteRelaysKeepPermitsAlone(t *testing.T) {
+	t.Parallel()
 	bob, quick, behind, way, near := besideMuteRelays(t, 3, 2)
 	bob.delegate(near)
 	var pass sync.WaitGroup
@@ -175,6 +177,7 @@ func TestMessageFollowsItsLatePermit(t *testing.T) {
 // TestStoppedPassesTakeTurns: a process that ends before it has served all leaves no
 // attempt, and the next one begins with the others.
 func TestStoppedPassesTakeTurns(t *testing.T) {
+	t.Parallel()
 	bob, _, _, way, _ := besideMuteRelays(t, 1, 1)
 	ctx, stop := context.WithCancel(t.Context())
 	var pass sync.WaitGroup
@@ -200,6 +203,7 @@ func TestStoppedPassesTakeTurns(t *testing.T) {
 // TestOneOfEachRoute: of many peers behind one relay that says nothing one goes ahead
 // of somebody else.
 func TestOneOfEachRoute(t *testing.T) {
+	t.Parallel()
 	bob, quick, behind, deaf := besideDeafRelay(t)
 	for _, peer := range behind {
 		bob.mustEnqueue(peer, "x")
@@ -212,5 +216,4 @@ func TestOneOfEachRoute(t *testing.T) {
 	if deaf.asked[1] == deaf.host {
 		t.Errorf("asked were %v", deaf.asked)
 	}
-	http.DefaultTransport.(*http.Transport).CloseIdleConnections()
 }

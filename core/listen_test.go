@@ -17,6 +17,7 @@ import (
 // TestListenTellsWhereItIs: the first event says how much waits and where the one
 // before ended, and each processed page or entry moves the cursor.
 func TestListenTellsWhereItIs(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -66,6 +67,7 @@ func TestListenTellsWhereItIs(t *testing.T) {
 
 // TestTrace: every attempt is told, with its outcome.
 func TestTrace(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, open())
 	var mu sync.Mutex
@@ -90,6 +92,7 @@ func TestTrace(t *testing.T) {
 // Who listens is told why nothing comes for a while: an entry has to be fetched
 // again, here for lack of room in a page of the inbox, and there in the stream or while polling.
 func TestListenTellsOfWhatIsFetchedAgain(t *testing.T) {
+	t.Parallel()
 	for _, where := range []string{"inbox", "stream", "poll"} {
 		t.Run(where, func(t *testing.T) {
 			r := newRelay(t)
@@ -129,6 +132,7 @@ func TestListenTellsOfWhatIsFetchedAgain(t *testing.T) {
 // A receipt that could not be sent is tried again after a second, once: the fetches
 // that MAX_FETCH_ATTEMPTS allows are not spent on a relay that is away for longer.
 func TestListenResendsAReceiptSoon(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -191,5 +195,5 @@ func (f *refusing) RoundTrip(r *http.Request) (*http.Response, error) {
 		f.times--
 		return nil, net.ErrClosed
 	}
-	return http.DefaultTransport.RoundTrip(r)
+	return loopbackTransport.RoundTrip(r)
 }

@@ -69,6 +69,7 @@ func (a byHand) card(now int64, home *relay) {
 // The relays of a descriptor are asked for the card record in the order in which
 // it lists them, until one serves it (04#card-record).
 func TestCardIsAskedForInListedOrder(t *testing.T) {
+	t.Parallel()
 	first, second := newRelay(t), newRelay(t)
 	alice, bob := newByHand(t, newAgent(t, first, open())), newAgent(t, first, closed())
 	now := first.clock()
@@ -96,6 +97,7 @@ func TestCardIsAskedForInListedOrder(t *testing.T) {
 // A card record older than one seen is told, and looked at no further
 // (04#card-record).
 func TestOlderCardIsTold(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newByHand(t, newAgent(t, r, open())), newAgent(t, r, closed())
 	now := r.clock()
@@ -128,12 +130,13 @@ func (c *counting) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Path == c.path {
 		c.requests++
 	}
-	return http.DefaultTransport.RoundTrip(r)
+	return loopbackTransport.RoundTrip(r)
 }
 
 // Nothing is said of a card record whose identity has no live descriptor, and no
 // request is sent to whom has no card record (04#card-record, 05#flow step 1).
 func TestCardAndDescriptorBelongTogether(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newByHand(t, newAgent(t, r, open())), newAgent(t, r, closed())
 	alice.descriptor(r.clock(), r)
@@ -162,6 +165,7 @@ func TestCardAndDescriptorBelongTogether(t *testing.T) {
 // A handle is set once: no record without it is signed for the relay that has
 // it (04#card-record).
 func TestHandleIsForGood(t *testing.T) {
+	t.Parallel()
 	first, second := newRelay(t), newRelay(t)
 	a := newAgent(t, first, descriptor.CardRecord{Contact: "open", Handle: "alice"})
 	a.publish(false)
@@ -195,6 +199,7 @@ func TestHandleIsForGood(t *testing.T) {
 // The published prekey is replaced, and not more often than its superseded seeds
 // are kept (04#prekey).
 func TestPrekeysAreReplacedInTime(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, closed())
 	seen := map[string]bool{}

@@ -13,6 +13,7 @@ import (
 
 // A program that gives nothing where something is needed gets an error.
 func TestOpenWithNothing(t *testing.T) {
+	t.Parallel()
 	a := newAgent(t, newRelay(t), open())
 	none := a.config
 	none.Identity = nil

@@ -12,6 +12,7 @@ import (
 // A new signing key voids the permits of the current one, and only where both
 // sides are closed can a peer be lost (06#security-considerations).
 func TestNewKeyEffects(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob, carol := newAgent(t, r, open()), newAgent(t, r, closed()), newAgent(t, r, open())
 	befriend(bob, alice)
@@ -79,6 +80,7 @@ func TestNewKeyEffects(t *testing.T) {
 // Of what a relay serves the newest log counts, also while the descriptor is
 // that of an older one.
 func TestLookupOwn(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, open())
 	lookup := func() core.OwnRecord {
@@ -118,6 +120,7 @@ func TestLookupOwn(t *testing.T) {
 // PublishOptions.Prekey takes a new prekey, where others may have the seed of
 // the last one.
 func TestPublishANewPrekey(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, open())
 	prekey := func() string {

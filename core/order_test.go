@@ -18,6 +18,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
@@ -116,10 +117,8 @@ func (p *proxy) see(to, id string) (before, after bool) {
 // and all of them arrive (agentlink: jobs to one recipient leave in the order they
 // were created).
 func TestOutboxKeepsOrder(t *testing.T) {
-	seeds := uint64(3)
-	if testing.Short() {
-		seeds = 1
-	}
+	t.Parallel()
+	seeds := testsize.Pick[uint64](1, 3)
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
@@ -210,6 +209,7 @@ func (p *proxy) allDelivered(t *testing.T, a *agent) bool {
 
 // A relay that does not answer for one recipient holds up nobody else's messages.
 func TestRecipientsDoNotWait(t *testing.T) {
+	t.Parallel()
 	r, p := newProxied(t)
 	bob, slow, quick := newAgent(t, r, closed()), newAgent(t, r, open()), newAgent(t, r, open())
 	befriend(bob, slow)

@@ -33,7 +33,7 @@ func (m *muteRelay) RoundTrip(q *http.Request) (*http.Response, error) {
 			return nil, q.Context().Err()
 		}
 	}
-	return http.DefaultTransport.RoundTrip(q)
+	return loopbackTransport.RoundTrip(q)
 }
 
 // next is the host that is asked next.
@@ -86,7 +86,6 @@ func keepBesideMuteRelay(t *testing.T, upkeep bool) (bob kept, quick *agent, beh
 	t.Cleanup(func() {
 		stop()
 		keeping.Wait()
-		http.DefaultTransport.(*http.Transport).CloseIdleConnections()
 	})
 	return bob, quick, behind, way, deaf.clock
 }
@@ -116,6 +115,7 @@ func (a *agent) mustEnqueue(to *agent, text string) {
 // leaves twice, and all of it once the relay answers (agentlink: different recipients
 // never wait for each other).
 func TestPassesOverlap(t *testing.T) {
+	t.Parallel()
 	bob, quick, behind, way, near := keepBesideMuteRelay(t, false)
 	for range behind { // the third one beside those that take long
 		if host := way.next(t); host != way.host {
@@ -147,6 +147,7 @@ func TestPassesOverlap(t *testing.T) {
 // TestUpkeepKeepsNobody: nor does what falls due wait for upkeep, while permit
 // refreshes wait for such a relay.
 func TestUpkeepKeepsNobody(t *testing.T) {
+	t.Parallel()
 	bob, quick, _, way, near := keepBesideMuteRelay(t, true)
 	<-way.waiting
 	<-way.waiting
@@ -168,6 +169,7 @@ func TestUpkeepKeepsNobody(t *testing.T) {
 // A pass of upkeep that leaves permit refreshes to a later one, for another pass is at
 // those peers, has not done all: the next one comes soon (05#delivery-permits, Upkeep).
 func TestUpkeepLeavesNothing(t *testing.T) {
+	t.Parallel()
 	bob, _, behind, way := besideDeafRelay(t)
 	bob.delegate(way.clock)
 	for _, peer := range behind {
@@ -180,5 +182,4 @@ func TestUpkeepLeavesNothing(t *testing.T) {
 	if report := bob.upkeep(); report.Permits != len(behind) || report.TestOnlySoon() {
 		t.Errorf("alone: %+v", report)
 	}
-	http.DefaultTransport.(*http.Transport).CloseIdleConnections()
 }

@@ -12,6 +12,7 @@ import (
 // TestPollCountsFailuresInARow: a round that succeeds begins the count anew, and
 // is told of once.
 func TestPollCountsFailuresInARow(t *testing.T) {
+	t.Parallel()
 	var told []string
 	p := &polling{seconds: 1, reconnect: relayclient.NewReconnect(delivery.InboxStart), on: func(e Event) { told = append(told, e.Connection.State) }}
 	away := &fault.Error{Code: fault.RelayUnavailable, Msg: "x", RetryAfter: 40}

@@ -15,6 +15,7 @@ import (
 // TestPoll: what waits is told first, then each message as it comes, and the
 // receive role is held all the while.
 func TestPoll(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -62,6 +63,7 @@ func TestPoll(t *testing.T) {
 
 // TestHeard: a listener hears each heartbeat of the stream.
 func TestHeard(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice := newAgent(t, r, open())
 	alice.publish(false)

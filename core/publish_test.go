@@ -14,7 +14,7 @@ import (
 type deaf struct{}
 
 func (deaf) RoundTrip(r *http.Request) (*http.Response, error) {
-	res, err := http.DefaultTransport.RoundTrip(r)
+	res, err := loopbackTransport.RoundTrip(r)
 	upload := r.Method == http.MethodPost && (strings.HasPrefix(r.URL.Path, "/v1/descriptor") || strings.HasPrefix(r.URL.Path, "/v1/card"))
 	if err == nil && upload {
 		res.Body.Close()
@@ -26,6 +26,7 @@ func (deaf) RoundTrip(r *http.Request) (*http.Response, error) {
 // The simulation lost the answer to an upload: the document stood at the relay
 // from then on, and the endpoint did not know it.
 func TestPublishedWithoutAnAnswer(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, open())
 	for range 2 { // the descriptor, then the card record

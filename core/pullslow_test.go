@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
@@ -17,11 +18,12 @@ import (
 type hanging struct {
 	peer  string
 	after time.Duration
+	next  http.RoundTripper
 }
 
 func (h *hanging) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Path != "/v1/send" {
-		return http.DefaultTransport.RoundTrip(r)
+		return h.next.RoundTrip(r)
 	}
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -36,17 +38,22 @@ func (h *hanging) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	r = r.Clone(r.Context())
 	r.Body = io.NopCloser(bytes.NewReader(body))
-	return http.DefaultTransport.RoundTrip(r)
+	return h.next.RoundTrip(r)
 }
 
 // TestPullPastASlowRelay: a pull takes in and settles what others have sent although
 // one relay takes long, and then waits for that, for as long as the command may take.
 func TestPullPastASlowRelay(t *testing.T) {
-	r := newRelay(t)
+	t.Parallel()
+	synctest.Test(t, pullPastASlowRelay)
+}
+
+func pullPastASlowRelay(t *testing.T) {
+	r := newPipeRelay(t)
 	alice, bob, carol := newAgent(t, r, open()), newAgent(t, r, closed()), newAgent(t, r, closed())
 	befriend(bob, alice)
 	befriend(carol, alice)
-	slow := &hanging{peer: bob.ACEID(), after: time.Hour}
+	slow := &hanging{peer: bob.ACEID(), after: time.Hour, next: r.transport}
 	alice.reopen(func(c *core.Config) { c.Transport = slow; c.TestOnlyPatience(0) })
 	bob.send(alice, "slow")
 	carol.send(alice, "quick")
@@ -93,12 +100,13 @@ func (away) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Path == "/v1/send" {
 		return nil, errors.New("connection refused")
 	}
-	return http.DefaultTransport.RoundTrip(r)
+	return loopbackTransport.RoundTrip(r)
 }
 
 // A message whose receipt no relay takes is in the inbox, and counts as no packet that
 // was not taken in.
 func TestPullGivesUpAReceipt(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)

@@ -14,6 +14,7 @@ import (
 // A registration that the relay refused at every timestamp counted as made
 // (07#registration step 6).
 func TestRegistrationInConflictToTheEnd(t *testing.T) {
+	t.Parallel()
 	refusing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(http.StatusConflict)

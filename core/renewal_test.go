@@ -10,6 +10,7 @@ import (
 // Permits were renewed by receipts alone, so that peers who had nothing to say for thirty
 // days lost each other. The upkeep of one side is enough: the other only answers.
 func TestQuietPeersKeepTheirPermits(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -37,6 +38,7 @@ func TestQuietPeersKeepTheirPermits(t *testing.T) {
 // A contact packet has one attempt (06#outbox-sender), and may be lost: a permit refresh
 // is made anew each day until it is answered, or no permit is left to send it with.
 func TestUnansweredRefresh(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)

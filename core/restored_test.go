@@ -62,6 +62,7 @@ func (a *agent) wantDescriptorDue(to *agent, want bool) {
 // What a restored identity sends is receipted although its peer holds a descriptor
 // whose prekey no backup has (04#prekey): a request with the new one goes ahead.
 func TestRestoredSettlesWhatItSends(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := friendsRestored(t, r)
 	alice.wantDescriptorDue(bob, true)
@@ -75,6 +76,7 @@ func TestRestoredSettlesWhatItSends(t *testing.T) {
 // Upkeep sends each admitted peer the request once, and what no relay took again,
 // also by the next process.
 func TestUpkeepAfterARestore(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := friendsRestored(t, r)
 	alice.reopen(func(c *core.Config) { c.Transport = &refusing{path: "/v1/send", times: 1} })
@@ -96,6 +98,7 @@ func TestUpkeepAfterARestore(t *testing.T) {
 // Two that have lost their prekeys at once find each other: whoever asks looks up
 // what the other has published.
 func TestBothRestored(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := friendsRestored(t, r)
 	if report := alice.healthy(); report.Permits != 1 {
@@ -108,6 +111,7 @@ func TestBothRestored(t *testing.T) {
 
 // A request that its owner sends is the one that is due.
 func TestRenewedAfterARestore(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := friendsRestored(t, r)
 	if _, err := alice.RenewPermit(t.Context(), bob.ACEID()); err != nil {
@@ -122,6 +126,7 @@ func TestRenewedAfterARestore(t *testing.T) {
 
 // A receipt brings the peer a permit and no descriptor: the request stays due.
 func TestReceiptAfterARestoreIsNoRequest(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := friendsRestored(t, r)
 	r.ahead.Add(wire.MaxPermitLifetime - wire.PermitRenewalSeconds + 1)
@@ -140,6 +145,7 @@ func TestReceiptAfterARestoreIsNoRequest(t *testing.T) {
 
 // When every descriptor of before has ended, nobody encrypts to its prekey.
 func TestLongAfterARestore(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := friendsRestored(t, r)
 	r.ahead.Add(wire.MaxDescriptorLifetime)

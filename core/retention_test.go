@@ -57,6 +57,7 @@ func (a *agent) prune(age int64) int64 {
 // What is handled and came long enough ago goes, and is no message afterwards; what
 // is not handled stays. The log has how many went, and still what it knew of each.
 func TestPruneInbox(t *testing.T) {
+	t.Parallel()
 	r, alice, waiting := handled(t, "one", "two")
 	first, second := waiting[0], waiting[1]
 	alice.inStore(func(tx *store.Tx) error {
@@ -105,6 +106,7 @@ func TestPruneInbox(t *testing.T) {
 // TestTraceOfAPrunedMessage: for as long as the seen store knows a message that is
 // gone, its trace says so, and then that nothing is kept, never that it did not come.
 func TestTraceOfAPrunedMessage(t *testing.T) {
+	t.Parallel()
 	r, alice, waiting := handled(t, "one")
 	m := waiting[0]
 	if err := alice.MarkHandled(t.Context(), m.From, m.MessageID); err != nil {
@@ -133,6 +135,7 @@ func TestTraceOfAPrunedMessage(t *testing.T) {
 // A handler's queue that has seen all that was there finds what comes after the
 // last message has gone.
 func TestPrunedInboxIsHandledOn(t *testing.T) {
+	t.Parallel()
 	r, alice, waiting := handled(t, "one")
 	queue := &core.HandlerQueue{}
 	alice.waiting(queue)
@@ -155,6 +158,7 @@ func TestPrunedInboxIsHandledOn(t *testing.T) {
 // A message whose receipt was lost is receipted when it comes again, and not taken
 // in a second time, though nothing else is left of it (06#deduplication).
 func TestPrunedMessageComesAgain(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -181,6 +185,7 @@ func TestPrunedMessageComesAgain(t *testing.T) {
 
 // Upkeep keeps what is handled for good, unless its owner has said for how long.
 func TestUpkeepPrunesTheInbox(t *testing.T) {
+	t.Parallel()
 	r, alice, _ := handled(t, "one", "two")
 	alice.handle()
 	r.ahead.Add(365*day + 1)
@@ -211,6 +216,7 @@ func TestUpkeepPrunesTheInbox(t *testing.T) {
 // an open one in which both have spoken for good, one that has ended for 30 days.
 // What else was said in the thread does not.
 func TestPruneLeavesTheThreads(t *testing.T) {
+	t.Parallel()
 	r, buyer, seller := traders(t)
 	r.stand()
 	seller.reopen(func(c *core.Config) { c.KeepHandled = core.MinInboxAge })

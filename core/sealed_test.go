@@ -55,6 +55,7 @@ func (a *agent) sql(statement string) {
 // What was asked, sent and received is in no file of either side, whatever became
 // of it.
 func TestNothingWrittenIsInTheFiles(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	alice.publish(false)
@@ -94,6 +95,7 @@ func TestNothingWrittenIsInTheFiles(t *testing.T) {
 // One row that does not open is shown as damaged, and says so when it is asked
 // for by itself; the others are listed, sent and received as before.
 func TestDamagedRowsStandAlone(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob, carol := newAgent(t, r, open()), newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -154,6 +156,7 @@ func TestDamagedRowsStandAlone(t *testing.T) {
 // A held request that does not open is listed, keeps none from being held, and
 // goes with its peer.
 func TestDamagedRequestStandsAlone(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob, carol := newAgent(t, r, open()), newAgent(t, r, closed()), newAgent(t, r, closed())
 	alice.publish(false)

@@ -41,7 +41,7 @@ func (b *postbox) RoundTrip(r *http.Request) (*http.Response, error) {
 		b.sent = append(b.sent, p)
 		b.mu.Unlock()
 	}
-	return http.DefaultTransport.RoundTrip(r)
+	return loopbackTransport.RoundTrip(r)
 }
 
 func (b *postbox) last(messageID string) *packet.Packet {
@@ -59,6 +59,7 @@ func (b *postbox) last(messageID string) *packet.Packet {
 // and its kind, and the length of a first attempt, to the byte
 // (06#security-considerations, Relay).
 func TestShown(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)

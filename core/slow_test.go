@@ -35,7 +35,7 @@ func (d *deafRelay) RoundTrip(q *http.Request) (*http.Response, error) {
 		d.clock.ahead.Add(30)
 		return nil, errors.New("timeout awaiting response headers")
 	}
-	return http.DefaultTransport.RoundTrip(q)
+	return loopbackTransport.RoundTrip(q)
 }
 
 func (d *deafRelay) set(deaf bool) {
@@ -85,6 +85,7 @@ func besideDeafRelay(t *testing.T) (bob, quick *agent, behind []*agent, way *dea
 // in its order once the relay answers (agentlink: different recipients never wait
 // for each other).
 func TestDeafRelayKeepsNobody(t *testing.T) {
+	t.Parallel()
 	bob, quick, behind, way := besideDeafRelay(t)
 	enqueue := func(to *agent, text string) {
 		if _, err := bob.Enqueue(t.Context(), core.OutMessage{To: to.ACEID(), Body: profile.TextBody(text)}); err != nil {
@@ -126,12 +127,12 @@ func TestDeafRelayKeepsNobody(t *testing.T) {
 			t.Errorf("peer %d received %q", i, got)
 		}
 	}
-	http.DefaultTransport.(*http.Transport).CloseIdleConnections()
 }
 
 // A pass of upkeep waits for such a relay once too, when a new signing key has made
 // permits for all peers due (05#delivery-permits, Upkeep).
 func TestDeafRelayKeepsNoPermit(t *testing.T) {
+	t.Parallel()
 	bob, _, behind, way := besideDeafRelay(t)
 	bob.delegate(way.clock)
 	way.set(true)
@@ -143,5 +144,4 @@ func TestDeafRelayKeepsNoPermit(t *testing.T) {
 	if report := bob.upkeep(); report.Permits != len(behind) {
 		t.Errorf("%d permits were sent once the relay answered", report.Permits)
 	}
-	http.DefaultTransport.(*http.Transport).CloseIdleConnections()
 }

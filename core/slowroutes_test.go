@@ -4,6 +4,7 @@ import "testing"
 
 // TestSlowRoutes: what passes that overlap begin, with two slow routes at a time.
 func TestSlowRoutes(t *testing.T) {
+	t.Parallel()
 	now := int64(100)
 	s := newSlowRoutes(func() int64 { return now }, 2)
 	first, second := map[string]bool{}, map[string]bool{} // what two passes have tried

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
@@ -18,6 +19,7 @@ import (
 // without is a network in which nothing gets to one peer for a while.
 type without struct {
 	peer    string
+	next    http.RoundTripper
 	back    atomic.Bool
 	refused atomic.Int64
 }
@@ -35,82 +37,84 @@ func (w *without) RoundTrip(r *http.Request) (*http.Response, error) {
 		r = r.Clone(r.Context())
 		r.Body = io.NopCloser(bytes.NewReader(body))
 	}
-	return http.DefaultTransport.RoundTrip(r)
+	return w.next.RoundTrip(r)
 }
 
 // TestStrandedReceiptHoldsUpNobody: who listens takes in, shows and receipts what
 // comes behind a message whose receipt does not get to its sender, and acknowledges
 // all of it, once, when that is fetched again.
 func TestStrandedReceiptHoldsUpNobody(t *testing.T) {
+	t.Parallel()
 	for name, listen := range map[string]func(context.Context, *agent, func(core.Event)) error{
 		"stream": func(ctx context.Context, a *agent, on func(core.Event)) error { return a.Listen(ctx, on) },
 		"poll":   func(ctx context.Context, a *agent, on func(core.Event)) error { return a.Poll(ctx, 1, on) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			if name == "poll" && testing.Short() {
-				t.Skip("waits for 31 s")
-			}
 			t.Parallel()
-			r := newRelay(t)
-			alice, bob, carol := newAgent(t, r, open()), newAgent(t, r, closed()), newAgent(t, r, closed())
-			befriend(bob, alice)
-			befriend(carol, alice)
-			network := &without{peer: bob.ACEID()}
-			beginWait := func() {} // of the stream: a second may be too short for what comes behind
-			alice.reopen(func(c *core.Config) {
-				c.Transport = network
-				c.TestOnlyAfter(func(wait time.Duration, fetch func()) *time.Timer {
-					timer := time.AfterFunc(time.Minute, fetch)
-					beginWait = func() { timer.Reset(wait) }
-					return timer
-				})
-			})
-			listening, stop := context.WithCancel(t.Context())
-			defer stop()
-			var texts, states []string
-			through := ""
-			err := listen(listening, alice, func(e core.Event) {
-				switch e.Kind {
-				case core.EventMessage:
-					texts = append(texts, profile.TextOf(e.Message.Body))
-					if len(texts) == 3 {
-						network.back.Store(true)
-						beginWait()
-					}
-				case core.EventConnection:
-					states = append(states, e.Connection.State)
-					switch e.Connection.State {
-					case "connected":
-						bob.send(alice, "stranded")
-					case "refetching":
-						carol.send(alice, "behind")
-						carol.send(alice, "and another")
-					}
-				case core.EventCursor:
-					through = e.Cursor
-					stop()
-				}
-			})
-			if err != nil || !slices.Equal(texts, []string{"stranded", "behind", "and another"}) {
-				t.Errorf("messages %q, %v", texts, err)
-			}
-			if n := network.refused.Load(); n != 1 {
-				t.Errorf("tried %d times before it was fetched again", n)
-			}
-			if !slices.Equal(states, []string{"connected", "refetching"}) {
-				t.Errorf("told %q", states)
-			}
-			if report, err := alice.Pull(t.Context(), 0, nil); err != nil || through == "" || report.Fetched != 0 {
-				t.Errorf("acknowledged through %q, then %+v, %v", through, report, err)
-			}
-			for _, a := range []*agent{bob, carol} {
-				a.pull()
-				for _, out := range a.outbox() {
-					if out.State != core.StateDelivered {
-						t.Errorf("%s", out.State)
-					}
-				}
-			}
+			synctest.Test(t, func(t *testing.T) { receiveAfterFailedReceipt(t, listen) })
 		})
+	}
+}
+
+func receiveAfterFailedReceipt(t *testing.T, listen func(context.Context, *agent, func(core.Event)) error) {
+	r := newPipeRelay(t)
+	alice, bob, carol := newAgent(t, r, open()), newAgent(t, r, closed()), newAgent(t, r, closed())
+	befriend(bob, alice)
+	befriend(carol, alice)
+	network := &without{peer: bob.ACEID(), next: r.transport}
+	beginWait := func() {} // of the stream: a second may be too short for what comes behind
+	alice.reopen(func(c *core.Config) {
+		c.Transport = network
+		c.TestOnlyAfter(func(wait time.Duration, fetch func()) *time.Timer {
+			timer := time.AfterFunc(time.Minute, fetch)
+			beginWait = func() { timer.Reset(wait) }
+			return timer
+		})
+	})
+	listening, stop := context.WithCancel(t.Context())
+	defer stop()
+	var texts, states []string
+	through := ""
+	err := listen(listening, alice, func(e core.Event) {
+		switch e.Kind {
+		case core.EventMessage:
+			texts = append(texts, profile.TextOf(e.Message.Body))
+			if len(texts) == 3 {
+				network.back.Store(true)
+				beginWait()
+			}
+		case core.EventConnection:
+			states = append(states, e.Connection.State)
+			switch e.Connection.State {
+			case "connected":
+				bob.send(alice, "stranded")
+			case "refetching":
+				carol.send(alice, "behind")
+				carol.send(alice, "and another")
+			}
+		case core.EventCursor:
+			through = e.Cursor
+			stop()
+		}
+	})
+	if err != nil || !slices.Equal(texts, []string{"stranded", "behind", "and another"}) {
+		t.Errorf("messages %q, %v", texts, err)
+	}
+	if n := network.refused.Load(); n != 1 {
+		t.Errorf("tried %d times before it was fetched again", n)
+	}
+	if !slices.Equal(states, []string{"connected", "refetching"}) {
+		t.Errorf("told %q", states)
+	}
+	if report, err := alice.Pull(t.Context(), 0, nil); err != nil || through == "" || report.Fetched != 0 {
+		t.Errorf("acknowledged through %q, then %+v, %v", through, report, err)
+	}
+	for _, a := range []*agent{bob, carol} {
+		a.pull()
+		for _, out := range a.outbox() {
+			if out.State != core.StateDelivered {
+				t.Errorf("%s", out.State)
+			}
+		}
 	}
 }

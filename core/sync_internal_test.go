@@ -9,6 +9,7 @@ import (
 // TestRefetchDelay: a receipt alone that failed is tried again soon, once, and what
 // cannot be authenticated waits longer from the second time on, unless others do too.
 func TestRefetchDelay(t *testing.T) {
+	t.Parallel()
 	l := &listening{}
 	for n, c := range []struct {
 		again delivery.Page

@@ -58,6 +58,7 @@ func (a *agent) thread(with *agent) core.Thread {
 // A request about a profile that is disabled since is not accepted: its sender would
 // drop the answer. It waits until the profile is enabled again (05#contact-requests).
 func TestAcceptBehindADisabledProfile(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	enabled := []*profile.Manifest{profile.OfficialByID(profile.CommerceID)}
@@ -86,6 +87,7 @@ func TestAcceptBehindADisabledProfile(t *testing.T) {
 // the thread follows what the peer has applied all the same
 // (08#sender-state-and-busy-threads step 2).
 func TestReceiptBehindADisabledProfile(t *testing.T) {
+	t.Parallel()
 	_, buyer, seller := traders(t)
 	if _, err := buyer.trade(seller, commerce.RFQ, wire.M("need", wire.NewString("x"))); err != nil {
 		t.Fatal(err)
@@ -104,6 +106,7 @@ func TestReceiptBehindADisabledProfile(t *testing.T) {
 }
 
 func TestThreads(t *testing.T) {
+	t.Parallel()
 	r, buyer, seller := traders(t)
 	if _, _, err := buyer.Thread(t.Context(), seller.ACEID(), "t"); !errors.Is(err, fault.InvalidArgument) {
 		t.Errorf("no such thread: %v", err)
@@ -175,6 +178,7 @@ func TestThreads(t *testing.T) {
 // (commerce#messages), on both ends; what follows puts an end to that, and no rule
 // refuses an answer.
 func TestThreadExpires(t *testing.T) {
+	t.Parallel()
 	r, buyer, seller := traders(t)
 	soon := seller.config.Clock() + 1000
 	end := func(at int64) wire.Member { return wire.M("expiresAt", wire.NewInt(at)) }
@@ -204,6 +208,7 @@ func TestThreadExpires(t *testing.T) {
 // TestThreadThatOpens: a thread is there from the message on that opens it, and as
 // long as its receipt may come.
 func TestThreadThatOpens(t *testing.T) {
+	t.Parallel()
 	_, buyer, seller := traders(t)
 	out, err := buyer.trade(seller, commerce.RFQ, wire.M("need", wire.NewString("x")))
 	if err != nil {
@@ -250,6 +255,7 @@ func TestThreadThatOpens(t *testing.T) {
 // TestRulesOfThirdParties: a rule in the configuration governs the types of a
 // profile that is enabled.
 func TestRulesOfThirdParties(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, closed())
 	if err := a.Close(); err != nil {

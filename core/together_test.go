@@ -16,6 +16,7 @@ import (
 // messages to different peers do not wait for each other, and those to one peer
 // arrive in their order.
 func TestPeersAtOnce(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	const peers, each, together = 4, 5, 3
 	gate := newGate(together)
@@ -46,7 +47,6 @@ func TestPeersAtOnce(t *testing.T) {
 			t.Errorf("arrived as %q", got)
 		}
 	}
-	http.DefaultTransport.(*http.Transport).CloseIdleConnections()
 	if gate.most() < together {
 		t.Errorf("%d sends at a time", gate.most())
 	}
@@ -73,7 +73,7 @@ func (g *gate) RoundTrip(q *http.Request) (*http.Response, error) {
 	if q.URL.Path == "/v1/send" {
 		g.pass(q.Context())
 	}
-	return http.DefaultTransport.RoundTrip(q)
+	return loopbackTransport.RoundTrip(q)
 }
 
 func (g *gate) pass(ctx context.Context) {

@@ -57,6 +57,7 @@ func wantSteps(t *testing.T, got core.Trace, want ...string) {
 // One timeline at each end, over a real relay, which refuses an attempt while the
 // sender is blocked.
 func TestTraceOfAMessage(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, closed()), newAgent(t, r, open())
 	befriend(alice, bob)
@@ -121,6 +122,7 @@ func (a *agent) inStore(change func(*store.Tx) error) {
 // Attempts that are not kept are counted: those between the first and the last,
 // and those of before they were kept.
 func TestTraceCountsWhatIsNotKept(t *testing.T) {
+	t.Parallel()
 	a := newAgent(t, newRelay(t), closed())
 	content := []byte(`{"body":{"message":"x"},"schemaDigest":"` + strings.Repeat("0", 64) + `","type":"ace:text:1"}`)
 	a.inStore(func(tx *store.Tx) error {
@@ -150,6 +152,7 @@ func TestTraceCountsWhatIsNotKept(t *testing.T) {
 // Senders choose the IDs of their messages: what several have chosen is told
 // apart, and what was not taken in is told of by the log alone.
 func TestTraceOfSeveral(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, closed())
 	peer := func(digit string) string { return "ace:sha256:" + strings.Repeat(digit, 64) }
@@ -228,6 +231,7 @@ func TestTraceOfSeveral(t *testing.T) {
 // A receipt that was given up is told from a packet that was: the log has one event
 // for both.
 func TestTraceOfAReceiptGivenUp(t *testing.T) {
+	t.Parallel()
 	a := newAgent(t, newRelay(t), closed())
 	peer := "ace:sha256:" + strings.Repeat("1", 64)
 	a.inStore(func(tx *store.Tx) error {
@@ -249,6 +253,7 @@ func TestTraceOfAReceiptGivenUp(t *testing.T) {
 // A message that its owner denied, or did not decide about, was refused here: no
 // receipt is told of.
 func TestTraceOfHeldMessages(t *testing.T) {
+	t.Parallel()
 	a := newAgent(t, newRelay(t), closed())
 	entry := store.OutboxEntry{Peer: "ace:sha256:" + strings.Repeat("0", 64), Content: []byte("{}"), Type: "ace:text:1", CreatedAt: 5, HeldAt: 5, HeldUntil: 1 << 40}
 	a.inStore(func(tx *store.Tx) error {
@@ -276,6 +281,7 @@ func TestTraceOfHeldMessages(t *testing.T) {
 // That a handler gave a message up was dated by the start of its run, and gone with
 // the next mark.
 func TestTraceOfAMessageGivenUp(t *testing.T) {
+	t.Parallel()
 	r, alice, waiting := handled(t, "one")
 	w := waiting[0]
 	alice.begin(w, 0, 1)

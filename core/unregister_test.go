@@ -14,6 +14,7 @@ import (
 // publication, whose timestamp has to be after the barrier (07#registration),
 // also within the same second.
 func TestUnregisterAndBack(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a, b := newAgent(t, r, descriptor.CardRecord{}), newAgent(t, r, descriptor.CardRecord{})
 	ctx := t.Context()
@@ -49,6 +50,7 @@ func TestUnregisterAndBack(t *testing.T) {
 // The simulation unregistered an identity whose new signing key its relay had not
 // seen: the relay refused that as future_seq.
 func TestUnregisterWithANewKey(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, descriptor.CardRecord{})
 	a.publish(false)
@@ -61,6 +63,7 @@ func TestUnregisterWithANewKey(t *testing.T) {
 // What the owner has taken from the relay comes back with the owner's word only:
 // upkeep, listening, pulling, connecting and blocking register nothing.
 func TestUnregisteredStaysSo(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob, carol := newAgent(t, r, descriptor.CardRecord{}), newAgent(t, r, open()), newAgent(t, r, open())
 	carol.publish(false)
@@ -107,6 +110,7 @@ func TestUnregisteredStaysSo(t *testing.T) {
 // A relay that cannot be asked has forgotten nothing: the identity is registered
 // as before.
 func TestUnregisterAtARelayThatIsAway(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, descriptor.CardRecord{})
 	a.publish(false)

@@ -97,6 +97,7 @@ func (a *agent) recover(r *relay) {
 }
 
 func TestBlockAtTheRelay(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -125,6 +126,7 @@ func TestBlockAtTheRelay(t *testing.T) {
 // A decision that no relay has confirmed is registered at upkeep with the same
 // revision (05#blocks).
 func TestBlockWithoutARelay(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -155,6 +157,7 @@ func TestBlockWithoutARelay(t *testing.T) {
 // A relay that answers stale_revision holds a later decision, or had taken this
 // one before its answer was lost. Neither is registered over and over.
 func TestStaleRevision(t *testing.T) {
+	t.Parallel()
 	for _, lost := range []bool{true, false} {
 		r := newRelay(t)
 		alice, bob := newAgent(t, r, closed()), newAgent(t, r, closed())
@@ -188,6 +191,7 @@ func TestStaleRevision(t *testing.T) {
 // A block survives a restart, and at the relay the loss of the store. A decision
 // made without the lost ones outranks them (05#blocks).
 func TestBlockOutlivesTheStore(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -222,6 +226,7 @@ func TestBlockOutlivesTheStore(t *testing.T) {
 
 // A relay that has forgotten the identity has forgotten its blocks too.
 func TestRelayThatForgotTheBlocks(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -245,6 +250,7 @@ func TestRelayThatForgotTheBlocks(t *testing.T) {
 // After a new signing key, upkeep publishes and sends each admitted peer a fresh
 // permit once, so that a closed agent stays in reach (05#delivery-permits).
 func TestPermitsAfterANewKey(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, closed()), newAgent(t, r, open())
 	befriend(alice, bob)
@@ -339,6 +345,7 @@ func TestUpkeepGoesOn(t *testing.T) {
 // well, for as long as the descriptor stood, and so was a publication. Nothing is
 // removed before there is a new key: the clock may be what is wrong.
 func TestUpkeepBehindTheEndOfTheKey(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, open())
 	r.ahead.Add(wire.MaxSigningKeyLifetime - 60)
@@ -363,6 +370,7 @@ func TestUpkeepBehindTheEndOfTheKey(t *testing.T) {
 // A clock that is far ahead ends nothing while the relay refuses what is signed by it:
 // no message expires, and nothing is removed. With a clock that is right all of it is.
 func TestWrongClockEndsNothing(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -409,6 +417,7 @@ func TestWrongClockEndsNothing(t *testing.T) {
 // Upkeep publishes a descriptor before the last one expires, and again what
 // failed the time before (05#delivery-permits, Upkeep).
 func TestUpkeepPublishes(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, closed())
 	if report := a.healthy(); !report.Published.Descriptor || !report.Published.Card {
@@ -432,6 +441,7 @@ func TestUpkeepPublishes(t *testing.T) {
 
 // A permit refresh that no relay took is due at the next upkeep.
 func TestPermitRefreshIsRetried(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, closed()), newAgent(t, r, open())
 	befriend(alice, bob)
@@ -448,6 +458,7 @@ func TestPermitRefreshIsRetried(t *testing.T) {
 
 // Upkeep makes the attempts of the Outbox that are due, and no other.
 func TestUpkeepRetriesWhatIsDue(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -482,6 +493,7 @@ func TestUpkeepRetriesWhatIsDue(t *testing.T) {
 }
 
 func TestUpkeepEndsWithItsContext(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice := newAgent(t, r, closed())
 	ctx, cancel := context.WithCancel(t.Context())
@@ -494,6 +506,7 @@ func TestUpkeepEndsWithItsContext(t *testing.T) {
 // "at least every 3600 seconds" (05#delivery-permits): also for a pass that falls
 // due when Keep has just looked.
 func TestUpkeepIsNeverLate(t *testing.T) {
+	t.Parallel()
 	for range 1000 {
 		if after := core.TestOnlyUpkeepDelay(0, core.TestOnlyJitter()) + core.TestOnlyKeepInterval; after > 3600 || after < 3000 {
 			t.Fatalf("a pass can come %d s after the last one", after)
@@ -503,6 +516,7 @@ func TestUpkeepIsNeverLate(t *testing.T) {
 
 // The first pass comes at once, and a failure brings the next one forward.
 func TestKeep(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		failed       int
 		jitter, want int64
@@ -535,6 +549,7 @@ func TestKeep(t *testing.T) {
 // A pass is put off while somebody else has changed what the identity says of
 // itself: it would publish what was so before.
 func TestKeepPutsOff(t *testing.T) {
+	t.Parallel()
 	alice := newAgent(t, newRelay(t), closed())
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -549,6 +564,7 @@ func TestKeepPutsOff(t *testing.T) {
 
 // A closed agent is reached by whom it invited (05#invitations).
 func TestInvitation(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, closed()), newAgent(t, r, closed())
 	bob.publish(false)
@@ -585,6 +601,7 @@ func TestInvitation(t *testing.T) {
 // it: the peer has what it needs for its receipt (05#delivery-permits). Nobody can
 // receipt what stands before the refresh, least of all to who is closed.
 func TestPermitRefreshGoesFirst(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)
@@ -609,6 +626,7 @@ func TestPermitRefreshGoesFirst(t *testing.T) {
 
 // So it does for what was queued and is attempted later.
 func TestPermitRefreshGoesBeforeRetries(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 	befriend(bob, alice)

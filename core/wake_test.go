@@ -18,6 +18,7 @@ import (
 // A gateway is told once, with its token and nothing else, that something waits
 // (07#wake-hints).
 func TestWake(t *testing.T) {
+	t.Parallel()
 	const first, second = "AAAAAAAAAAAAAAAAAAAAAA", "BBBBBBBBBBBBBBBBBBBBBB"
 	woken := make(chan string, 4)
 	gateway := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -82,6 +83,7 @@ func TestWake(t *testing.T) {
 
 // What no relay takes is not sent; a relay that does not offer wakes says so.
 func TestNoWake(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t)
 	alice := newAgent(t, r, open())
 	const token = "AAAAAAAAAAAAAAAAAAAAAA"

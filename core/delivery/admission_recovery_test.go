@@ -26,6 +26,7 @@ func (e *endpoint) lose() {
 // A receiver that lost everything but its identity takes in the next retry of a
 // peer, answers it, and can write back (05#admission-recovery).
 func TestLostStateComesBackWithARetry(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	sent := bob.send(alice, "x")
 	w.now += 10
@@ -112,6 +113,7 @@ func (r *recoverable) take(t *testing.T) delivery.Result {
 // what comes after the fault is wrong too. Nothing is recorded and nobody is
 // answered.
 func TestRecoveryRefusals(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name  string
 		spoil func(t *testing.T, r *recoverable)
@@ -207,6 +209,7 @@ func (e *endpoint) pin(of *endpoint) (kelDigest string) {
 // Once the sender is recorded, what the later steps say is said to it
 // (06#receive-pipeline, Recovery candidates).
 func TestRecoveredSenderIsAnswered(t *testing.T) {
+	t.Parallel()
 	t.Run("body", func(t *testing.T) {
 		r := newRecoverable(t)
 		r.content.Body = wire.NewObject(wire.M("message", wire.NewInt(1)))
@@ -256,6 +259,7 @@ func TestRecoveredSenderIsAnswered(t *testing.T) {
 // stays; one whose pin is only behind is not a recovery candidate
 // (05#admission-recovery step 2).
 func TestRecoveryOfAPeerWithARow(t *testing.T) {
+	t.Parallel()
 	r := newRecoverable(t)
 	row := store.Contact{Peer: r.from.id.ACEID(), State: string(admission.Pending), Profile: profile.TextID, Since: r.world.now, ExpiresAt: r.world.now + 600}
 	r.to.update(func(tx *store.Tx) error { return tx.SetContact(row) })
@@ -279,6 +283,7 @@ func TestRecoveryOfAPeerWithARow(t *testing.T) {
 
 // A sender that is blocked between step 2 and the record stays so.
 func TestBlockedWhileBeingRecovered(t *testing.T) {
+	t.Parallel()
 	r := newRecoverable(t)
 	p := sealPlaintext(r.to, r.from.id, r.content.Value().Canonical(), r.world.now)
 	got, err := r.to.node.TestOnlyReceiveCandidate(t.Context(), p.Value(), r.world.now, func() {
@@ -301,6 +306,7 @@ func TestBlockedWhileBeingRecovered(t *testing.T) {
 // An admitted peer that lost only its pin keeps its row, and nothing is told of
 // the table.
 func TestRecoveryOfAnAdmittedPeer(t *testing.T) {
+	t.Parallel()
 	r := newRecoverable(t)
 	row := store.Contact{Peer: r.from.id.ACEID(), State: string(admission.Admitted), Profile: profile.TextID, Since: 7}
 	r.to.update(func(tx *store.Tx) error { return tx.SetContact(row) })

@@ -64,6 +64,7 @@ func permitRow(event audit.Event, expires int64) store.Audit {
 
 // Each decision about a peer, on both ends, from the first lookup on.
 func TestDecisionsAreNoted(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
 	full := w.now + wire.MaxPermitLifetime
@@ -121,6 +122,7 @@ func TestDecisionsAreNoted(t *testing.T) {
 // A request that a relay refuses for good leaves the table as it was, and that is
 // noted.
 func TestRefusedRequestIsNoted(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
 	if _, err := bob.node.Lookup(t.Context(), alice.id.ACEID(), w.now); err != nil {
@@ -138,6 +140,7 @@ func TestRefusedRequestIsNoted(t *testing.T) {
 // A rule that accepts is a decision as well, and a peer that loses its state is
 // admitted again by its next attempt.
 func TestAcceptingByRuleIsNoted(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	text := profile.OfficialByID(profile.TextID)
 	alice, bob := w.newEndpoint(t, "open", map[string]string{text.ID: text.Digest}), w.newEndpoint(t, "", nil)
@@ -160,6 +163,7 @@ func TestAcceptingByRuleIsNoted(t *testing.T) {
 // What became of packets: a message that was taken in has no row, and every other
 // outcome has one.
 func TestOutcomesAreNoted(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	about := func(event audit.Event, code fault.Code, id string) store.Audit {
 		return store.Audit{Event: event, Code: string(code), MessageID: id}
@@ -195,6 +199,7 @@ func TestOutcomesAreNoted(t *testing.T) {
 
 // Without a descriptor of the sender there is no receipt either.
 func TestReceiptWithoutADescriptorIsNoted(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	w.now += 86400
 	w.lookup = fault.New(fault.UnknownPeer, "gone")
@@ -205,6 +210,7 @@ func TestReceiptWithoutADescriptorIsNoted(t *testing.T) {
 
 // A new key of a peer: the pin, and the permit held that it makes void.
 func TestPinChangesAreNoted(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	full := w.now + wire.MaxPermitLifetime
 	lookup := func() {
@@ -227,6 +233,7 @@ func TestPinChangesAreNoted(t *testing.T) {
 }
 
 func TestRecoveryOfAPeerIsNoted(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newIdentity(t), w.newEndpoint(t, "", nil)
 	root, next, other := newKey(), newKey(), newKey()
@@ -260,6 +267,7 @@ func TestRecoveryOfAPeerIsNoted(t *testing.T) {
 // A log that contradicts the pinned one changes nothing and is noted, wherever it
 // comes from (01#pinning).
 func TestForkIsNoted(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newIdentity(t), w.newEndpoint(t, "", nil)
 	inception, err := kel.Verify(wire.NewArray(alice.id.State().Value().Items()[0]), w.now)
@@ -299,6 +307,7 @@ func TestForkIsNoted(t *testing.T) {
 
 // Of each attempt it is kept who was asked with what, and what came of it.
 func TestAttemptsAreKept(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	permit := w.now + wire.MaxPermitLifetime
 	entry := bob.enqueue(alice, "x")
@@ -340,6 +349,7 @@ func TestAttemptsAreKept(t *testing.T) {
 // A receipt that only makes the next attempt use another key is noted: it ends
 // nothing that would tell of it.
 func TestUnknownPeerPrekeyIsNoted(t *testing.T) {
+	t.Parallel()
 	_, alice, bob := friends(t)
 	bob.send(alice, "x")
 	alice.pull()
@@ -362,6 +372,7 @@ func TestUnknownPeerPrekeyIsNoted(t *testing.T) {
 
 // What the owner decides about messages under a policy, in both directions.
 func TestApprovalsAreNoted(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	bob.under(policy.Rule{Peer: alice.id.ACEID(), Do: policy.Ask})
 	about := func(event audit.Event, id string) store.Audit { return store.Audit{Event: event, MessageID: id} }

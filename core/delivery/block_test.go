@@ -15,6 +15,7 @@ import (
 // Blocking drops the prekey held of a peer (04#peer-prekeys) and keeps its
 // permits. Unblocking lets the permit it holds admit it again (05#blocks).
 func TestBlockAndUnblock(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	bob.send(alice, "x")
 	alice.pull()
@@ -47,6 +48,7 @@ func TestBlockAndUnblock(t *testing.T) {
 // A store that has lost its block can still tell the relay to lift it, and takes
 // nothing from a peer that is admitted here.
 func TestUnblockWithoutABlock(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	decision, err := alice.node.Unblock(t.Context(), bob.id.ACEID(), w.now)
 	if err != nil || decision.Blocked || decision.Revision != w.now {
@@ -64,6 +66,7 @@ func TestUnblockWithoutABlock(t *testing.T) {
 }
 
 func TestForget(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	carl := w.newEndpoint(t, "open", nil)
 	befriend(alice, carl)
@@ -104,6 +107,7 @@ func TestForget(t *testing.T) {
 // After a new delegation each admitted peer is due a permit, until a request,
 // a receipt or a retry has carried it (05#delivery-permits).
 func TestPermitsDue(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	carl := w.newEndpoint(t, "open", nil)
 	befriend(alice, carl)
@@ -164,6 +168,7 @@ func TestPermitsDue(t *testing.T) {
 // A request without a stated profile is about the recorded one, else about one
 // that both list.
 func TestProfileOfARefresh(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ recorded, want string }{
 		{profile.CommerceID, profile.CommerceID},
 		{profile.TextID, profile.TextID},

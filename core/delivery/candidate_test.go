@@ -20,6 +20,7 @@ import (
 // candidates). Each case is wrong for its step and for those behind it; every
 // failure is drop, and nothing is pinned or looked up.
 func TestOrderOfCandidateSteps(t *testing.T) {
+	t.Parallel()
 	faults := []stepFault{
 		{"5 window", func(s *scene) { s.draft.at = s.world.now + wire.TimestampWindowSeconds + 1 }, delivery.Dropped, fault.StaleTimestamp, false},
 		{"6 prekey", func(s *scene) { s.draft.key = parseKey(s.t, newPrekey()) }, delivery.Dropped, fault.UnknownPrekey, false},
@@ -92,6 +93,7 @@ func behind(t *testing.T) (w *world, alice, bob *endpoint) {
 // step 9 and the checks of step 10; other packets are dropped
 // (06#receive-pipeline, Contact candidates).
 func TestContactOfAPeerBehindItsPin(t *testing.T) {
+	t.Parallel()
 	contact := func(s *scene, kind string) {
 		body := s.bob.requestBody(s.alice, profile.TextID, 600).With("kind", wire.NewString(kind))
 		message, _ := s.alice.set.Type(profile.ContactType)
@@ -173,6 +175,7 @@ func formerAgent(t *testing.T, alice, bob *endpoint) (v wire.Value) {
 // although the packet is signed by the key that the pin names
 // (06#receive-pipeline, Contact candidates: the pin rules of 01#pinning).
 func TestSourceBehindThePin(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := behind(t)
 	w.lookup = nil
 	former := formerAgent(t, alice, bob)
@@ -192,6 +195,7 @@ func TestSourceBehindThePin(t *testing.T) {
 // authenticated from its source too, without a lookup (06#receive-pipeline,
 // Contact candidates).
 func TestContactOfAPeerWithoutAPin(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "", nil), w.newEndpoint(t, "", nil)
 	alice.update(func(tx *store.Tx) error {
@@ -211,6 +215,7 @@ func TestContactOfAPeerWithoutAPin(t *testing.T) {
 // packet that opened, also when its sender is not authenticated
 // (06#receive-pipeline, Peer prekeys).
 func TestCandidateMovesTheIssuerOn(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := behind(t)
 	message, _ := alice.set.Type(profile.TextType)
 	offered := alice.slots(bob)[store.SlotOffered]
@@ -229,6 +234,7 @@ func TestCandidateMovesTheIssuerOn(t *testing.T) {
 // TestRequestIsTakenOnce: a contact packet that comes again is a duplicate, which
 // is answered no second time (06#receive-pipeline step 9).
 func TestRequestIsTakenOnce(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	text := profile.OfficialByID(profile.TextID)
 	alice, bob := w.newEndpoint(t, "open", map[string]string{text.ID: text.Digest}), w.newEndpoint(t, "", nil)

@@ -19,6 +19,7 @@ import (
 
 // A pin is not corrupt because the clock is behind the time it was pinned at.
 func TestClockBehindAPin(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	w.now -= 3600
 	_, err := bob.node.Enqueue(t.Context(), delivery.Message{To: alice.id.ACEID(), Type: profile.TextType, Body: textBody("x")}, w.now)
@@ -44,6 +45,7 @@ func (n *deciding) Post(context.Context, string, []byte, []byte) error {
 
 // A refused request takes back no decision that was made while it was under way.
 func TestRefusedRequestKeepsALaterDecision(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
 	if _, err := bob.node.Lookup(t.Context(), alice.id.ACEID(), w.now); err != nil {
@@ -79,6 +81,7 @@ func (e *endpoint) held(from *endpoint) (held bool) {
 // A request of an admitted peer is accepted without a decision, and leaves none
 // to be made about an earlier one.
 func TestRequestOfAnAdmittedPeerEndsTheHeldOne(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
 	bob.connect(alice)
@@ -103,6 +106,7 @@ func TestRequestOfAnAdmittedPeerEndsTheHeldOne(t *testing.T) {
 
 // A reply to a request whose permit has ended presents none.
 func TestDeclineWithAnEndedPermit(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
 	w.redeliver(bob.request(alice, profile.TextID, 60))
@@ -119,6 +123,7 @@ func TestDeclineWithAnEndedPermit(t *testing.T) {
 // The permit of a request is not presented once its issuer has another signing
 // key, which may show only when the reply is due (04#caching).
 func TestAcceptWithAPermitOfASupersededKey(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
 	// The source of the request is valid for long, and older than what alice looks
@@ -152,6 +157,7 @@ func TestAcceptWithAPermitOfASupersededKey(t *testing.T) {
 // What a stranger's packet carries is not recorded, although the stranger was
 // looked up before: it was not authenticated by that pin (04#peer-prekeys).
 func TestStrangersPrekeyIsNotHeld(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
 	if _, err := alice.node.Lookup(t.Context(), bob.id.ACEID(), w.now); err != nil {
@@ -169,6 +175,7 @@ func TestStrangersPrekeyIsNotHeld(t *testing.T) {
 
 // The window of step 5 holds for contact candidates too.
 func TestOldRequestOfAStranger(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
 	bob.connect(alice)
@@ -198,6 +205,7 @@ func (e *endpoint) requestBody(to *endpoint, profileID string, lifetime int64) w
 // A request is dropped when its packet was not signed by the source it carries,
 // or when the two do not share the profile it names.
 func TestRequestsThatAreNotHeld(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
 	forged := *bob.request(alice, profile.TextID, 60)
@@ -224,6 +232,7 @@ func TestRequestsThatAreNotHeld(t *testing.T) {
 
 // A reply counts only from a peer that is pending for the profile it names.
 func TestReplyForAnotherProfile(t *testing.T) {
+	t.Parallel()
 	for _, accept := range []bool{true, false} {
 		w := newWorld()
 		alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
@@ -250,6 +259,7 @@ func TestReplyForAnotherProfile(t *testing.T) {
 
 // An acceptProfiles rule with another digest accepts nothing.
 func TestAcceptRuleOfAnotherDigest(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	rules := map[string]string{profile.TextID: strings.Repeat("0", 64)}
 	alice, bob := w.newEndpoint(t, "open", rules), w.newEndpoint(t, "", nil)
@@ -262,6 +272,7 @@ func TestAcceptRuleOfAnotherDigest(t *testing.T) {
 // Nothing of a blocked peer is taken in or answered, and none is asked for
 // contact.
 func TestBlockedPeer(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	blocked := store.Contact{Peer: bob.id.ACEID(), State: string(admission.Blocked), Since: w.now}
 	alice.update(func(tx *store.Tx) error { return tx.SetContact(blocked) })
@@ -286,6 +297,7 @@ func TestBlockedPeer(t *testing.T) {
 
 // A permit that comes late takes no newer one's place.
 func TestNewestPermitIsHeld(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	late := bob.request(alice, profile.TextID, 3600)
 	w.now += 10

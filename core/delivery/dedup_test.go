@@ -104,6 +104,7 @@ func (s *naiveSeen) fold() {
 // packets, clocks that go back included: with what it reads remembered for one
 // packet, and for all.
 func TestSeenStoreModel(t *testing.T) {
+	t.Parallel()
 	for i := range uint64(10) {
 		seed, remember := i%5, i >= 5
 		t.Run(fmt.Sprint(seed, remember), func(t *testing.T) {
@@ -202,6 +203,7 @@ func openStore(t *testing.T) *store.Store {
 // A horizon that is missing beside a delivery history is no new store, whichever
 // part of the history is left (06#deduplication).
 func TestSeenStoreRefusesALostHorizon(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		history func(tx *store.Tx) error
 		code    fault.Code
@@ -225,6 +227,7 @@ func TestSeenStoreRefusesALostHorizon(t *testing.T) {
 
 // TestSeenCapacity: C is at least 100,000 (06#deduplication).
 func TestSeenCapacity(t *testing.T) {
+	t.Parallel()
 	if c := newWorld().newEndpoint(t, "", nil).node.TestOnlySeenCapacity(); c < 100_000 {
 		t.Errorf("C is %d", c)
 	}
@@ -234,6 +237,7 @@ func TestSeenCapacity(t *testing.T) {
 // dropped without a receipt, one a second later is new; the next retry, signed
 // with a fresh timestamp, is delivered (06#deduplication).
 func TestRetryBehindTheHorizon(t *testing.T) {
+	t.Parallel()
 	for name, raise := range map[string]func(tx *store.Tx, sender string, h int64) error{
 		"H": func(tx *store.Tx, _ string, h int64) error { return tx.SetSeenHorizon(h) },
 		"H[from]": func(tx *store.Tx, sender string, h int64) error {
@@ -264,6 +268,7 @@ func TestRetryBehindTheHorizon(t *testing.T) {
 // TestSeenStoreIsUndoneTogether: entries and horizons are persisted together
 // (06#deduplication): what a transaction that fails has moved is as it was.
 func TestSeenStoreIsUndoneTogether(t *testing.T) {
+	t.Parallel()
 	s := openStore(t)
 	seen := delivery.SeenStore{Capacity: 2}
 	commit := func(id string, then error) error {
@@ -308,6 +313,7 @@ func TestSeenStoreIsUndoneTogether(t *testing.T) {
 // TestRetryOfAWeek: a retry signed OFFLINE_WINDOW_SECONDS after the first attempt
 // that waited as long at the relay is a duplicate still (06#deduplication).
 func TestRetryOfAWeek(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	const week = wire.OfflineWindowSeconds
 	text := delivery.Message{Type: profile.TextType, Body: textBody("x")}
@@ -329,6 +335,7 @@ func TestRetryOfAWeek(t *testing.T) {
 // TestSameIDOfTwoSenders: a message is known by its sender and its ID: another
 // sender's with the same ID is new (06#deduplication).
 func TestSameIDOfTwoSenders(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	carol := w.newEndpoint(t, "open", nil)
 	befriend(carol, alice)

@@ -19,6 +19,7 @@ import (
 // An accepted that comes when the pending entry has ended is ignored, and
 // connecting again repairs that (05#flow step 4).
 func TestLateReplyIsRepairedByConnectingAgain(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
 	bob.connect(alice)
@@ -49,6 +50,7 @@ func TestLateReplyIsRepairedByConnectingAgain(t *testing.T) {
 // A contact packet is answered by no receipt, and what a stranger asks for makes
 // the receiver ask no relay (05#contact-requests, 05#receiver-admission).
 func TestContactPacketsAreNotReceipted(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
 	bob.connect(alice)
@@ -82,6 +84,7 @@ func TestContactPacketsAreNotReceipted(t *testing.T) {
 // What is received, and a decision about it, makes no rule for the next stranger
 // (05#invitations).
 func TestDecisionsMakeNoRules(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob, carl := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil), w.newEndpoint(t, "", nil)
 	befriend(bob, alice)
@@ -98,6 +101,7 @@ func TestDecisionsMakeNoRules(t *testing.T) {
 // holds its permit, which the reply presents, and admits its sender for the
 // profile it names (05#flow step 3).
 func TestAcceptedRequest(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
 	request := bob.request(alice, profile.TextID, wire.ContactRequestTTLSeconds+1)
@@ -126,6 +130,7 @@ func TestAcceptedRequest(t *testing.T) {
 // which comes again, to be reminded by: it is answered then, since nothing else
 // would tell the requester (05#flow step 3). One that waits for a decision is not.
 func TestAcceptedRequestThatComesAgain(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	official := profile.Official()
 	text := official[slices.IndexFunc(official, func(m *profile.Manifest) bool { return m.ID == profile.TextID })]
@@ -155,6 +160,7 @@ func TestAcceptedRequestThatComesAgain(t *testing.T) {
 
 // The longest note is sent, and a byte more asks nobody (05#contact-requests).
 func TestNoteThatIsTooLong(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
 	if _, err := bob.node.Lookup(t.Context(), alice.id.ACEID(), w.now); err != nil {
@@ -188,6 +194,7 @@ func (n *posting) Post(ctx context.Context, relay string, raw, permit []byte) er
 // A request without a permit goes to the home of the card record, and one with a
 // permit to the relays of the descriptor (05#flow step 1).
 func TestRequestGoesHome(t *testing.T) {
+	t.Parallel()
 	const home = "https://home.example"
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
@@ -216,6 +223,7 @@ func TestRequestGoesHome(t *testing.T) {
 // A sender that is blocked while its request is on its way through the pipeline
 // stays so, also where a rule accepts its profile (05#blocks).
 func TestBlockedWhileAsking(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	text := profile.OfficialByID(profile.TextID)
 	alice, bob := w.newEndpoint(t, "open", map[string]string{text.ID: text.Digest}), w.newEndpoint(t, "", nil)

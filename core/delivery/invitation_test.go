@@ -16,6 +16,7 @@ import (
 // An invitation leads to a contact with somebody who is closed to strangers
 // (05#invitations).
 func TestInvitation(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "closed", nil), w.newEndpoint(t, "", nil)
 	made, err := alice.node.Invite(t.Context(), bob.id.ACEID(), w.agents[bob.id.ACEID()], 3600, w.now)
@@ -51,6 +52,7 @@ func TestInvitation(t *testing.T) {
 }
 
 func TestInvitationsThatAreNotMade(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob, hidden := w.newEndpoint(t, "closed", nil), w.newEndpoint(t, "", nil), w.newIdentity(t)
 	hidden.open()
@@ -80,6 +82,7 @@ func TestInvitationsThatAreNotMade(t *testing.T) {
 
 // What does not verify pins nothing and is not held (05#invitations step 2).
 func TestInvitationsThatAreNotImported(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name  string
 		spoil func(t *testing.T, w *world, i *admission.Invitation, alice, bob *endpoint)

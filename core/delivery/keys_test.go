@@ -50,6 +50,7 @@ func (e *endpoint) keys(peer string) (keys []store.Prekey) {
 // A superseded prekey opens for as long as it is retained and not a second more,
 // although its seed is still there (04#prekey).
 func TestEndedPrekeyOpensNothing(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	old := alice.keys("")[0].PublicKey
 	alice.publish("open") // supersedes it
@@ -70,6 +71,7 @@ func TestEndedPrekeyOpensNothing(t *testing.T) {
 // A peer prekey opens only packets of the peer that it was offered to
 // (04#peer-prekeys).
 func TestPeerPrekeyOfAnotherPeer(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	carl := w.newEndpoint(t, "", nil)
 	befriend(carl, alice)
@@ -91,6 +93,7 @@ func TestPeerPrekeyOfAnotherPeer(t *testing.T) {
 // A permit that the issuer signed with a key it has replaced is presented to no
 // relay, neither with a message nor with a receipt (04#caching).
 func TestPermitOfASupersededKeyIsNotPresented(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	waiting := bob.enqueue(alice, "x")
 	w.now++
@@ -125,6 +128,7 @@ func (n *asking) Lookup(ctx context.Context, relay, id string) (wire.Value, erro
 // home relay. One that has only expired is also asked for at the home of the
 // card record, one of a superseded key is not (04#caching).
 func TestLookupsOfAStaleDescriptor(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newIdentity(t), w.newEndpoint(t, "", nil)
 	net := &asking{endpointNet: endpointNet{w, bob.id.ACEID()}}

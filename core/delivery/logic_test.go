@@ -95,6 +95,7 @@ func text(s string) wire.Value {
 
 // TestLogicAckPrefix covers the acknowledgement rules of 06#receive-pipeline.
 func TestLogicAckPrefix(t *testing.T) {
+	t.Parallel()
 	runLogic(t, "ack-prefix.json", streamIDAnswer, func(t *testing.T, _ *wire.Reader, _ []wire.Value) step {
 		e := newWorld().newEndpoint(t, "", nil)
 		return func(t *testing.T, op string, r *wire.Reader) wire.Value { return ackStep(t, e, op, r) }

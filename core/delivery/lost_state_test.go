@@ -11,6 +11,7 @@ import (
 // Until a peer sends, an endpoint that lost its state reaches it by a request,
 // which an open peer accepts without a decision (05#admission-recovery).
 func TestLostStateComesBackByConnecting(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "open", nil)
 	befriend(alice, bob)
@@ -32,6 +33,7 @@ func TestLostStateComesBackByConnecting(t *testing.T) {
 // The seen store is lost with the rest: a retry of a message that was taken in
 // before is handed over again (05#admission-recovery).
 func TestLostStateHandsAMessageOverAgain(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	sent := bob.send(alice, "x")
 	alice.pullOne(delivery.Delivered, "")
@@ -50,6 +52,7 @@ func TestLostStateHandsAMessageOverAgain(t *testing.T) {
 // recovery data whose permit is none does not harm the message
 // (05#admission-recovery step 4).
 func TestWorthlessAdmissionOfAPinnedPeer(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name  string
 		spoil func(r *recoverable)

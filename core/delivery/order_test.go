@@ -66,6 +66,7 @@ func (e *endpoint) inFiles(b []byte) bool {
 // acknowledgement all of it, with the deleted seed gone from the files
 // (04#peer-prekeys, 06#receive-pipeline).
 func TestOrderOfEffects(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	for range 2 {
 		bob.send(alice, "x")

@@ -23,6 +23,7 @@ func staleTimestamp() error {
 // TestRefusedClockIsNoAttempt: an attempt that was refused for the clock begins none
 // of the seven days. The message had expired as soon as the clock was right again.
 func TestRefusedClockIsNoAttempt(t *testing.T) {
+	t.Parallel()
 	for name, earlier := range map[string]int{"first": 0, "later": 1} {
 		t.Run(name, func(t *testing.T) {
 			w, alice, bob := friends(t)
@@ -66,6 +67,7 @@ func TestRefusedClockIsNoAttempt(t *testing.T) {
 
 // A peer's relay alone whose clock is wrong keeps no message for good: the attempt counts.
 func TestPeersRelayRefusesTheClock(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	sent := bob.enqueue(alice, "x")
 	w.refuse = staleTimestamp()
@@ -88,6 +90,7 @@ func (n *twoRelays) Post(_ context.Context, to string, _, _ []byte) error {
 
 // A relay that refuses for another reason has found the clock right: the attempt counts.
 func TestOneRelayRefusesTheClock(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	agent, err := descriptor.Build(alice.id, descriptor.Fields{
 		ExpiresAt: w.now + 60, Relays: []string{relay, "https://second.example"}, Prekey: newPrekey(),
@@ -111,6 +114,7 @@ func TestOneRelayRefusesTheClock(t *testing.T) {
 // An attempt that a clock far behind made while no relay could be reached does not end
 // the message either: none was made before it was queued.
 func TestAttemptFromBeforeTheMessage(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	queued := start + 10*days
 	w.now = queued
@@ -128,6 +132,7 @@ func TestAttemptFromBeforeTheMessage(t *testing.T) {
 // A clock that is far ahead puts nothing off until its own time: what no delay of the
 // retry rules explains is due.
 func TestPutOffByAClockAhead(t *testing.T) {
+	t.Parallel()
 	for name, retryAfter := range map[string]int64{"unreachable": 0, "asked to wait": 3 * days} {
 		t.Run(name, func(t *testing.T) {
 			w, alice, bob := friends(t)
@@ -162,6 +167,7 @@ func TestPutOffByAClockAhead(t *testing.T) {
 // Nor does one of a message that was queued by that clock as well: the own descriptor
 // shows how late it has been already.
 func TestAttemptFromBeforeTheDescriptor(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	published := start + 10*days
 	w.now = published

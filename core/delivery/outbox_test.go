@@ -19,6 +19,7 @@ import (
 // TestOrderOfEnqueue: each case is wrong in its own way and in those behind it,
 // and stores nothing (06#outbox-sender, 08#sender-state-and-busy-threads step 1).
 func TestOrderOfEnqueue(t *testing.T) {
+	t.Parallel()
 	type queueing struct {
 		alice, bob *endpoint
 		m          delivery.Message
@@ -85,6 +86,7 @@ func (e *endpoint) outboxSize() (n int) {
 // a message and a receipt are signed at the time of its last event
 // (06#outbox-sender step 2).
 func TestPacketsAreSignedAtTheSignersTime(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	w.now += 60
 	bob.delegate(bob.id.State())
@@ -108,6 +110,7 @@ func TestPacketsAreSignedAtTheSignersTime(t *testing.T) {
 // OFFLINE_WINDOW_SECONDS have passed since the packet that carried it
 // (06#outbox-sender step 2).
 func TestHeldPrekeyEnds(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	bob.send(alice, "x")
 	alice.pull()
@@ -141,6 +144,7 @@ func (n *hooked) Lookup(context.Context, string, string) (wire.Value, error) {
 // descriptor only while it is bound to the current pin, the one behind the
 // refresh (06#outbox-sender step 1).
 func TestPinMovesDuringARefresh(t *testing.T) {
+	t.Parallel()
 	for name, moves := range map[string]bool{"the pin stays": false, "the pin moves": true} {
 		t.Run(name, func(t *testing.T) {
 			w, alice, bob := friends(t)
@@ -169,6 +173,7 @@ func TestPinMovesDuringARefresh(t *testing.T) {
 // TestPermitIsPresented: a message and a receipt are posted with the permit held
 // of the peer (06#outbox-sender step 3, 06#receipts).
 func TestPermitIsPresented(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	bob.send(alice, "x")
 	if want := bob.permit(alice, store.PermitHeld).Raw; want == nil || !bytes.Equal(w.permit[len(w.permit)-1], want) {
@@ -184,6 +189,7 @@ func TestPermitIsPresented(t *testing.T) {
 // expired one not before OFFLINE_WINDOW_SECONDS have passed since; a pending one
 // stays (06#outbox-sender).
 func TestPruneKeepsWhatWaits(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	expired, waiting := bob.enqueue(alice, "x"), bob.enqueue(alice, "y")
 	if _, err := bob.node.Abandon(t.Context(), expired.MessageID, w.now); err != nil {
@@ -210,6 +216,7 @@ func TestPruneKeepsWhatWaits(t *testing.T) {
 // message, and not once its time is over, whether or not somebody has noticed
 // (06#outbox-sender).
 func TestUnknownPrekeyBehindTheEnd(t *testing.T) {
+	t.Parallel()
 	for after, counts := range map[int64]bool{wire.OfflineWindowSeconds - 1: true, wire.OfflineWindowSeconds: false} {
 		w, alice, bob := friends(t)
 		bob.send(alice, "x")
@@ -236,6 +243,7 @@ func TestUnknownPrekeyBehindTheEnd(t *testing.T) {
 // due, and the second made its attempt right behind the first (06#outbox-sender,
 // the delay after attempt n).
 func TestAttemptDueWaitsForItsTime(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	e := bob.send(alice, "x")
 	posted := len(w.permit)
@@ -256,6 +264,7 @@ func TestAttemptDueWaitsForItsTime(t *testing.T) {
 // Who has queued a message and finds that another process has made its first
 // attempt meanwhile leaves the second one to its time (06#outbox-sender).
 func TestFirstAttemptOfAnotherProcess(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	queued := bob.enqueue(alice, "once")
 	bob.attempt(queued.MessageID) // of the other one

@@ -101,6 +101,7 @@ func (w *slowWorld) took(entries []delivery.Entry, want ...string) (page deliver
 // A relay that takes long holds up what is behind for a second, once: its receipt
 // leaves all the same, and settles its message when that is fetched again.
 func TestSlowRelayHoldsUpNobody(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		w.net.set(w.bob.id.ACEID(), 20*time.Second)
@@ -154,6 +155,7 @@ func TestSlowRelayHoldsUpNobody(t *testing.T) {
 // A lookup that takes long goes on by itself: the packet that needs it is
 // authenticated when it is fetched again (06#receive-pipeline step 3).
 func TestSlowLookupHoldsUpNobody(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		delegated(w.world, w.bob)
@@ -180,6 +182,7 @@ func TestSlowLookupHoldsUpNobody(t *testing.T) {
 // The reply to a contact request that is accepted goes on by itself as well. Until it
 // has left the request is held, so that it can be accepted again; not when it has.
 func TestSlowReplyHoldsUpNobody(t *testing.T) {
+	t.Parallel()
 	for name, fails := range map[string]bool{"leaves": false, "fails": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -221,6 +224,7 @@ func TestSlowReplyHoldsUpNobody(t *testing.T) {
 // What goes on by itself ends soon after its reading, and what failed for now is tried again
 // after a while.
 func TestErrandsEnd(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		w.net.set(w.bob.id.ACEID(), 2*time.Second)
@@ -248,6 +252,7 @@ func TestErrandsEnd(t *testing.T) {
 
 // Who shows one message and ends has its receipt sent, if that takes a moment.
 func TestReceiptLeavesBehindTheEnd(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		w.net.set(w.bob.id.ACEID(), 2*time.Second)

@@ -35,6 +35,7 @@ func times(n int, outcome string) []string { return slices.Repeat([]string{outco
 // Behind a relay that took two seconds, three messages of a burst got their receipts,
 // and the others were given up untried.
 func TestReceiptsWaitInLine(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		entries := w.burst(10, 2*time.Second)
@@ -64,6 +65,7 @@ func TestReceiptsWaitInLine(t *testing.T) {
 // What has left the line without a receipt is processed again, and that counts
 // (06#receive-pipeline: "never permanently unconsumable").
 func TestLineEnds(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		fails    bool
 		receipts int // of a round
@@ -86,6 +88,7 @@ func TestLineEnds(t *testing.T) {
 }
 
 func TestLineOfABlockedPeer(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		w.took(w.burst(3, 2*time.Second), times(3, "retry message")...)
@@ -99,6 +102,7 @@ func TestLineOfABlockedPeer(t *testing.T) {
 // Each receipt of a burst took just less than is waited for one, and everybody else
 // waited for them all.
 func TestNearlySlowRelayHoldsUpNobody(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		for range 6 { // one now and then is waited for
@@ -116,6 +120,7 @@ func TestNearlySlowRelayHoldsUpNobody(t *testing.T) {
 
 // What came once the pin was there overtook what had waited for the pin.
 func TestSlowLookupKeepsTheOrder(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		delegated(w.world, w.bob)
@@ -136,6 +141,7 @@ func TestSlowLookupKeepsTheOrder(t *testing.T) {
 // A packet that names a key which nobody can look up keeps none of its supposed sender
 // waiting.
 func TestUnknownKeyKeepsNoPlace(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		genuine := w.burst(1, 0)
@@ -149,6 +155,7 @@ func TestUnknownKeyKeepsNoPlace(t *testing.T) {
 // Two new keys of one peer used up the fetches of another, whose relay was away for a
 // moment.
 func TestEarlyFetchesCountForNobody(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		delegated(w.world, w.carol)

@@ -85,6 +85,7 @@ func (e *endpoint) replaceNet(net delivery.Net) {
 // its message is told, is not acknowledged, and comes again as a duplicate. After
 // MAX_FETCH_ATTEMPTS all of them are given up.
 func TestReceiptFailsWithinAPage(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	for i := range 5 {
 		bob.send(alice, fmt.Sprint(i))
@@ -123,6 +124,7 @@ func TestReceiptFailsWithinAPage(t *testing.T) {
 // The chunk that was processed while the receipt of an earlier one failed comes
 // again too, and what is new of it is told once.
 func TestReceiptFailsBesideTheNextChunk(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	const count = 70 // more than one chunk
 	for i := range count {
@@ -147,6 +149,7 @@ func TestReceiptFailsBesideTheNextChunk(t *testing.T) {
 
 // The count of fetches of an entry is gone when it has come to its end.
 func TestFetchCountIsForgotten(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	bob.send(alice, "x")
 	entries := w.takeQueue(alice)
@@ -166,6 +169,7 @@ func TestFetchCountIsForgotten(t *testing.T) {
 // A packet under a newer key makes its receiver ask the network: those before
 // and behind it are taken in all the same, in order (06#receive-pipeline step 3).
 func TestPinIsRefreshedWithinAPage(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	bob.send(alice, "0")
 	bob.delegate(bob.id.State())
@@ -190,6 +194,7 @@ func TestPinIsRefreshedWithinAPage(t *testing.T) {
 // One packet whose processing fails for a local reason takes nothing from those
 // before it in its page.
 func TestFailureWithinAPage(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	for i := range 3 {
 		bob.send(alice, fmt.Sprint(i))
@@ -292,6 +297,7 @@ func (e *endpoint) kept(peers ...*endpoint) (kept []any) {
 
 // A page comes to the same as its entries one by one, whatever is in it.
 func TestPageIsItsEntriesInOrder(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	carol := w.newEndpoint(t, "open", nil)
 	alice.connect(carol)
@@ -352,6 +358,7 @@ func TestPageIsItsEntriesInOrder(t *testing.T) {
 // The receipt of the first packet that opens under an offered key carries the
 // next one, also when others are processed with it (04#peer-prekeys).
 func TestOfferedKeyChangesWithinAPage(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	for range 2 {
 		w.now++
@@ -382,6 +389,7 @@ func TestOfferedKeyChangesWithinAPage(t *testing.T) {
 // A page renews a permit once (05#delivery-permits), whether or not the
 // descriptor of its sender has to be refreshed before the first receipt.
 func TestPageRenewsAPermitOnce(t *testing.T) {
+	t.Parallel()
 	for name, refresh := range map[string]bool{"descriptor at hand": false, "descriptor expired": true} {
 		t.Run(name, func(t *testing.T) {
 			w, alice, bob := friends(t)
@@ -425,6 +433,7 @@ func (e *endpoint) posted(to *endpoint, text string) int {
 // also one that came behind the message in its chunk: the one held before is void
 // once the peer has a new signing key (05#delivery-permits, 06#receipts).
 func TestReceiptWaitsForThePermitBehind(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	w.now += wire.PinRefreshIntervalSeconds + 1
 	bob.delegate(bob.id.State())

@@ -25,6 +25,7 @@ func (e *endpoint) permit(of *endpoint, d store.PermitDirection) (p store.Permit
 
 // A receipt renews a permit that has less than half of its life left.
 func TestReceiptRenewsThePermit(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	first := bob.permit(alice, store.PermitHeld)
 	bob.send(alice, "early")
@@ -47,6 +48,7 @@ func TestReceiptRenewsThePermit(t *testing.T) {
 
 // The permit of a retry's admission is held by a receiver that has none.
 func TestAdmissionPermitIsHeld(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	entry := bob.enqueue(alice, "x")
 	w.refuse = fault.New(fault.RelayUnavailable, "down")
@@ -67,6 +69,7 @@ func TestAdmissionPermitIsHeld(t *testing.T) {
 
 // It is held also when the retry is a duplicate.
 func TestAdmissionPermitOfADuplicate(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	sent := bob.send(alice, "x")
 	alice.pullOne(delivery.Delivered, "")
@@ -83,6 +86,7 @@ func TestAdmissionPermitOfADuplicate(t *testing.T) {
 
 // The permit that an admission carries counts as issued once it was sent.
 func TestAdmissionPermitCountsOnceSent(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	first := bob.permit(alice, store.PermitIssued)
 	w.now = first.ExpiresAt - wire.PermitRenewalSeconds + 1
@@ -119,6 +123,7 @@ func (e *endpoint) worthless(of *endpoint) store.Permit {
 
 // A retry waits at least as long as the relay asks.
 func TestRetryAfterOfARelay(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	entry := bob.enqueue(alice, "x")
 	full := fault.New(fault.RelayUnavailable, "full")
@@ -132,6 +137,7 @@ func TestRetryAfterOfARelay(t *testing.T) {
 
 // An older descriptor never replaces the cached one, expired or not.
 func TestNoRollbackOfDescriptors(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
 	older := w.agents[alice.id.ACEID()]
@@ -179,6 +185,7 @@ func (e *endpoint) card(r descriptor.CardRecord, issued int64) wire.Value {
 }
 
 func TestCardHorizon(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newIdentity(t), w.newEndpoint(t, "", nil)
 	id := alice.id.ACEID()
@@ -209,6 +216,7 @@ func TestCardHorizon(t *testing.T) {
 }
 
 func TestHandlePins(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, mallory, bob := w.newIdentity(t), w.newIdentity(t), w.newEndpoint(t, "", nil)
 	address, err := descriptor.ParseHandleAddress("@alice@relay.example", wire.Production)
@@ -242,6 +250,7 @@ func TestHandlePins(t *testing.T) {
 
 // A relay that serves the descriptor of another identity pins nothing.
 func TestDescriptorOfAnotherIdentity(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob, carol := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil), w.newEndpoint(t, "", nil)
 	w.agents[alice.id.ACEID()] = w.agents[carol.id.ACEID()]
@@ -260,6 +269,7 @@ func TestDescriptorOfAnotherIdentity(t *testing.T) {
 // A stranger's source is bounded before it is verified, and one that names
 // another identity pins nothing.
 func TestStrangersSource(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob, mallory := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil), w.newIdentity(t)
 	body := func(source wire.Value) wire.Value {
@@ -320,6 +330,7 @@ func TestStrangersLongLog(t *testing.T) {
 // Core packets are dropped where others are rejected, also when their content
 // does not parse.
 func TestBrokenContent(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	text := packet.Content{Type: profile.TextType, SchemaDigest: "e91541145d670369cf651d062e6bb8a94ce2605d4a9f2261ceef1d8a29c2e7da", Body: textBody("x"), Prekey: newPrekey()}
 	for _, c := range []struct {

@@ -18,6 +18,7 @@ import (
 // A peer whose signing key has ended is sent nothing, however long its
 // descriptor is still valid (01#verifier-rules rule 5).
 func TestUnusablePeer(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newIdentity(t), w.newEndpoint(t, "", nil)
 	w.now++
@@ -42,6 +43,7 @@ func TestUnusablePeer(t *testing.T) {
 // A pin stays when the descriptor under it has expired and none can be had, and a
 // log cut short takes no event away from it (01#pinning).
 func TestPinOutlivesItsDescriptor(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
 	short := alice.id.State().Value()
@@ -96,6 +98,7 @@ func (e *endpoint) storedPin(of *endpoint) (pin store.Pin) {
 // A log that forks from the pinned one is kel_conflict wherever it comes from,
 // and changes neither the pin nor what is kept under it (01#pinning).
 func TestForkChangesNothing(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newIdentity(t), w.newEndpoint(t, "", nil)
 	inception, err := kel.Verify(wire.NewArray(alice.id.State().Value().Items()[0]), w.now)
@@ -159,6 +162,7 @@ func TestForkChangesNothing(t *testing.T) {
 
 // A stored pin is verified again whenever it is loaded (01#pinning).
 func TestCorruptPin(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name string
 		log  func(alice, bob *endpoint) []byte

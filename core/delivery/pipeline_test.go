@@ -229,6 +229,7 @@ var stepFaults = []stepFault{
 // the prekey rules take effect exactly once the packet has opened, and nothing
 // else is kept of a packet that was not delivered.
 func TestOrderOfSteps(t *testing.T) {
+	t.Parallel()
 	for i, c := range stepFaults {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

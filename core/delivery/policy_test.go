@@ -53,6 +53,7 @@ func (e *endpoint) order() (ids []string) {
 // approved it is in the Outbox as of then, behind what was queued meanwhile
 // (agentlink: policy "ask", 06#outbox-sender).
 func TestHeldForApproval(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	carl := w.newEndpoint(t, "open", nil)
 	befriend(bob, carl)
@@ -94,6 +95,7 @@ func TestHeldForApproval(t *testing.T) {
 // An approval that comes too late lets nothing go, and ends nothing either: the clock
 // may be what is wrong.
 func TestApprovalTooLate(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	bob.laws.ApprovalTTL = 50
 	bob.under(policy.Rule{Do: policy.Ask})
@@ -112,6 +114,7 @@ func TestApprovalTooLate(t *testing.T) {
 // rejected here, and stays so: no attempt is made, no receipt counts, no approval
 // comes any more.
 func TestApprovalEnds(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		end    func(bob *endpoint, id string) error
 		reason string
@@ -178,6 +181,7 @@ func TestApprovalEnds(t *testing.T) {
 
 // What does not wait for a decision takes none.
 func TestDecisionsAboutOthers(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	queued := bob.enqueue(alice, "x")
 	for _, id := range []string{queued.MessageID, "nothing"} {
@@ -197,6 +201,7 @@ func TestDecisionsAboutOthers(t *testing.T) {
 // (08#sender-state-and-busy-threads). At its approval it meets what has become of
 // the thread, of two only the first passes, and a refusal leaves it held.
 func TestApprovalMeetsTheThread(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := traders(t)
 	bob.under(policy.Rule{Type: "ace:commerce:*", Do: policy.Ask})
 	var held []store.OutboxEntry
@@ -231,6 +236,7 @@ func TestApprovalMeetsTheThread(t *testing.T) {
 // What the policy denies stores nothing and asks nobody, and neither does what no
 // rule can be followed about.
 func TestPolicyDenies(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	bob.update(func(tx *store.Tx) error { return tx.SetName(alice.id.ACEID(), "al") })
 	for name, c := range map[string]struct {
@@ -268,6 +274,7 @@ func TestPolicyDenies(t *testing.T) {
 // What was queued with a request ID is answered with whatever the policy says now:
 // nothing new is sent.
 func TestRequestIDBeforePolicy(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	m := bob.message(alice, "x")
 	m.RequestID = "k"
@@ -286,6 +293,7 @@ func TestRequestIDBeforePolicy(t *testing.T) {
 // and it takes no room (06#receive-pipeline step 10). Released, it is in the inbox
 // once.
 func TestPolicyWithholds(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := traders(t)
 	alice.room = 1
 	alice.under(policy.Rule{Direction: policy.In, Type: "ace:commerce:*", Do: policy.Deny})
@@ -346,6 +354,7 @@ func TestPolicyWithholds(t *testing.T) {
 // TestRuleThatCannotBeFollowedWithholds: a message that such a rule may be about is
 // set aside, and the audit log tells it from one that a rule denies.
 func TestRuleThatCannotBeFollowedWithholds(t *testing.T) {
+	t.Parallel()
 	_, alice, bob := friends(t)
 	for _, c := range []struct {
 		rule policy.Rule
@@ -370,6 +379,7 @@ func TestRuleThatCannotBeFollowedWithholds(t *testing.T) {
 // TestQuarantineFullIsTold: a message that was receipted, and goes for want of room
 // in quarantine, is in the audit log.
 func TestQuarantineFullIsTold(t *testing.T) {
+	t.Parallel()
 	_, alice, bob := friends(t)
 	alice.under(policy.Rule{Direction: policy.In, Do: policy.Deny})
 	err := alice.store.Update(t.Context(), func(tx *store.Tx) error {
@@ -408,6 +418,7 @@ func (e *endpoint) withheld() (list []store.Withheld) {
 // What the seen store has forgotten comes again: a message that is withheld is not
 // judged by its rule a second time, and one that was shown is not withheld.
 func TestWithheldOnceMore(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := traders(t)
 	alice.under(policy.Rule{Direction: policy.In, Do: policy.Deny})
 	sent := bob.trade(alice, commerce.RFQ, members("need", "x"))
@@ -439,6 +450,7 @@ func (e *endpoint) check() error { return e.node.CheckPolicy(e.t.Context(), e.no
 
 // A rule about somebody whom nobody knows any more sets aside what comes.
 func TestUnknownRuleWithholds(t *testing.T) {
+	t.Parallel()
 	_, alice, bob := friends(t)
 	alice.under(policy.Rule{Direction: policy.In, Peer: "mallory", Do: policy.Deny})
 	bob.send(alice, "x")
@@ -461,6 +473,7 @@ func TestUnknownRuleWithholds(t *testing.T) {
 // A message that was abandoned while it was held, as those of a backup are, is not
 // called approved.
 func TestAbandonedIsNotApproved(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	bob.under(policy.Rule{Do: policy.Ask})
 	held := bob.enqueue(alice, "x")
@@ -479,6 +492,7 @@ func TestAbandonedIsNotApproved(t *testing.T) {
 
 // The owner sees what the agent has tried (agentlink: audit log).
 func TestDenialIsNoted(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	bob.under(policy.Rule{Do: policy.Deny})
 	bob.wantAudits(alice, func() {
@@ -490,6 +504,7 @@ func TestDenialIsNoted(t *testing.T) {
 // A request ID returns its message as it is now, also before an upkeep has written that
 // down (agentlink: idempotency key).
 func TestRequestIDOfALapsedApproval(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	bob.under(policy.Rule{Do: policy.Ask})
 	m := bob.message(alice, "x")

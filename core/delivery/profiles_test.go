@@ -41,6 +41,7 @@ func (e *endpoint) list(m *profile.Manifest) {
 // TestSharedProfiles: two endpoints share a profile when ID and digest are equal;
 // a request that names another is dropped (08#installation-and-announcement).
 func TestSharedProfiles(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name       string
 		mine, that string
@@ -68,6 +69,7 @@ func TestSharedProfiles(t *testing.T) {
 // TestNothingThatArrivesInstalls: neither a descriptor that lists a profile, nor a
 // message of its type (08#installation-and-announcement).
 func TestNothingThatArrivesInstalls(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	installed := len(alice.set.Manifests())
 	if err := bob.set.Install(note(t, openSchema)); err != nil {

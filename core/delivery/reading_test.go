@@ -85,6 +85,7 @@ func delegated(_ *world, bob *endpoint) {
 // Acknowledgement). Those behind it are passed over when it is fetched again, and
 // acknowledged with it.
 func TestStrandedPacketHoldsUpNobody(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		before func(*world, *endpoint)
 		first  string
@@ -125,6 +126,7 @@ func TestStrandedPacketHoldsUpNobody(t *testing.T) {
 // What comes behind a stranded packet, page for page, is not acknowledged before it.
 // It is passed over only when it is the same packet.
 func TestPagesBehindAStrandedPacket(t *testing.T) {
+	t.Parallel()
 	alice, bob, net, entries := strand(t, nil)
 	r := alice.reading()
 	r.take(entries[:2]...)
@@ -148,6 +150,7 @@ func TestPagesBehindAStrandedPacket(t *testing.T) {
 // No receipt is tried for a peer that could not be reached until the inbox is read
 // from its start.
 func TestUnreachedPeerIsTriedOncePerReading(t *testing.T) {
+	t.Parallel()
 	alice, bob, net, entries := strand(t, nil)
 	r := alice.reading()
 	r.take(entries...)
@@ -171,6 +174,7 @@ func TestUnreachedPeerIsTriedOncePerReading(t *testing.T) {
 // may be. What was acknowledged between them is remembered no longer, nor what the
 // relay has no more.
 func TestTwoStrandedPackets(t *testing.T) {
+	t.Parallel()
 	alice, bob, net, entries := strand(t, nil)
 	dave := alice.world.newEndpoint(t, "", nil)
 	befriend(dave, alice)
@@ -217,6 +221,7 @@ func TestTwoStrandedPackets(t *testing.T) {
 // How much is remembered is bounded: what would be more is left until the stranded
 // packet has come to its end.
 func TestReadingIsBounded(t *testing.T) {
+	t.Parallel()
 	alice, _, net, entries := strand(t, nil)
 	r := alice.reading()
 	r.take(entries[1])

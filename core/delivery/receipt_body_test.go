@@ -25,6 +25,7 @@ func receiptBody(pairs ...string) wire.Value {
 
 // TestReceiptMembers covers the member rules of 06#receipts.
 func TestReceiptMembers(t *testing.T) {
+	t.Parallel()
 	id := strings.Repeat("a", 64)
 	for _, c := range []struct {
 		name string
@@ -64,6 +65,7 @@ func TestReceiptMembers(t *testing.T) {
 // TestReceiptPermit: a renewal has to be one from the sender of the receipt to
 // its recipient, and is looked at after the other members (06#receipts).
 func TestReceiptPermit(t *testing.T) {
+	t.Parallel()
 	sender, another := newReceiptSender(t), newReceiptSender(t)
 	to := wire.ACEID(strings.Repeat("2", 64))
 	renewal := func(id *kel.Identity, subject string) wire.Value {

@@ -19,6 +19,7 @@ import (
 // TestReceiptsAndContactsUseThePublishedPrekey: although a peer prekey is held.
 // They carry the one that is offered (06#receipts).
 func TestReceiptsAndContactsUseThePublishedPrekey(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	bob.send(alice, "x")
 	alice.pull()
@@ -43,6 +44,7 @@ func TestReceiptsAndContactsUseThePublishedPrekey(t *testing.T) {
 // TestReceiptIsOneAttempt: what no relay takes is not sent again, and is never in
 // the Outbox (06#receipts).
 func TestReceiptIsOneAttempt(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	bob.send(alice, "x")
 	w.refuse = fault.New(fault.NotPermitted, "no")
@@ -74,6 +76,7 @@ func (n *deaf) Post(ctx context.Context, relay string, raw, permit []byte) error
 // TestReceiptsToADeafRelay: a peer that lists a relay which never answers costs
 // the inbox one wait, not one for each of its messages.
 func TestReceiptsToADeafRelay(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	net := &deaf{endpointNet{w, alice.id.ACEID()}, "https://deaf.example", nil}
 	alice.replaceNet(net)
@@ -117,6 +120,7 @@ func (e *endpoint) moveTo(peer *endpoint, relays ...string) {
 // are receipted with the first fetch, and acknowledged after MAX_FETCH_ATTEMPTS, since
 // none of the fetches had a final disposition for any of the others.
 func TestDeafPeerDoesNotKeepTheInbox(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	carol := w.newEndpoint(t, "", nil)
 	befriend(carol, alice)
@@ -145,6 +149,7 @@ func TestDeafPeerDoesNotKeepTheInbox(t *testing.T) {
 // TestReceiptNeedsABoundDescriptor: an expired or stale descriptor is refreshed
 // before a receipt, and none is sent to it when that fails (06#receipts).
 func TestReceiptNeedsABoundDescriptor(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name    string
 		expired bool
@@ -193,6 +198,7 @@ func TestReceiptNeedsABoundDescriptor(t *testing.T) {
 // TestReceiptsAreNotReceipted: neither a receipt nor its duplicate, nor one that
 // answers nothing or is refused (06#receive-pipeline).
 func TestReceiptsAreNotReceipted(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	body := delivery.ReceiptBody{MessageID: suite.NewMessageID(), Outcome: delivery.OutcomeDelivered}
 	receipt := sealTo(alice, bob.id, profile.ReceiptType, body.Value(), w.now)
@@ -220,6 +226,7 @@ func TestReceiptsAreNotReceipted(t *testing.T) {
 // expired is encrypted to the prekey of the one it has now, or not sent
 // (06#receipts).
 func TestContactsNeedABoundDescriptor(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	w.now += 86400
 	alice.publish("open")
@@ -243,6 +250,7 @@ func TestContactsNeedABoundDescriptor(t *testing.T) {
 // its sender's to this endpoint is dropped, whatever its outcome says
 // (06#receipts).
 func TestReceiptWithABadRenewalSettlesNothing(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	sent := bob.send(alice, "x")
 	held := bob.permit(alice, store.PermitHeld)

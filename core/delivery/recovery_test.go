@@ -16,6 +16,7 @@ import (
 // A receiver that lost a peer prekey asks for another; the retry uses the
 // published one and carries what an admission recovery needs.
 func TestLostPeerPrekey(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	bob.send(alice, "one")
 	alice.pull()
@@ -48,6 +49,7 @@ func TestLostPeerPrekey(t *testing.T) {
 // After a new signing key the receiver refreshes its pin once per interval and
 // then takes the packet in.
 func TestSignatureAheadOfThePin(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	w.now += 10
 	bob.delegate(bob.id.State())
@@ -67,6 +69,7 @@ func TestSignatureAheadOfThePin(t *testing.T) {
 }
 
 func TestOldPacketsAndForgedOnes(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	bob.send(alice, "x")
 	genuine := w.last()
@@ -88,6 +91,7 @@ func TestOldPacketsAndForgedOnes(t *testing.T) {
 }
 
 func TestMessageOfAStrangerIsDropped(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	alice.update(func(tx *store.Tx) error { return tx.DeleteContact(bob.id.ACEID()) })
 	bob.send(alice, "x")
@@ -96,6 +100,7 @@ func TestMessageOfAStrangerIsDropped(t *testing.T) {
 }
 
 func TestRestart(t *testing.T) {
+	t.Parallel()
 	_, alice, bob := friends(t)
 	sent := bob.send(alice, "x")
 	alice.open()
@@ -110,6 +115,7 @@ func TestRestart(t *testing.T) {
 
 // Opening a packet deletes the seeds whose retention has ended (04#prekey).
 func TestOpeningDeletesEndedSeeds(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	alice.publish("open")
 	w.now += wire.OfflineWindowSeconds
@@ -138,6 +144,7 @@ func TestOpeningDeletesEndedSeeds(t *testing.T) {
 // Two messages can be encrypted to one peer prekey: the second opens under the
 // key that the first made the one in use.
 func TestPrekeyInUseOpens(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	bob.send(alice, "x")
 	alice.pull()
@@ -157,6 +164,7 @@ func TestPrekeyInUseOpens(t *testing.T) {
 
 // A claim that a clock running ahead left behind keeps nobody from an attempt.
 func TestClaimFromTheFuture(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	entry := bob.enqueue(alice, "x")
 	entry.ClaimedUntil = w.now + 120

@@ -80,6 +80,7 @@ func (e *endpoint) history(with *endpoint) (state string, entries []store.Thread
 // applied (08#sender-state-and-busy-threads step 2), and both keep the same
 // entries.
 func TestBothSidesKeepOneHistory(t *testing.T) {
+	t.Parallel()
 	_, alice, bob := traders(t)
 	bob.trade(alice, commerce.RFQ, members("need", "x"))
 	offer := alice.trade(bob, commerce.Offer, members("price", "1", "currency", "USDC"))
@@ -109,6 +110,7 @@ func TestBothSidesKeepOneHistory(t *testing.T) {
 // TestEventTimes: on send the time is that of the Outbox entry, on receive that
 // of the packet (08#profile-rules).
 func TestEventTimes(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := traders(t)
 	entry, err := bob.enqueueType(alice, commerce.RFQ, "t", members("need", "x"))
 	if err != nil {
@@ -130,6 +132,7 @@ func TestEventTimes(t *testing.T) {
 // has evicted its entry is delivered again, without meeting the state that the
 // message itself has changed (06#deduplication, 06#receive-pipeline step 9).
 func TestForgottenMessageIsNotJudgedAgain(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := traders(t)
 	entry, err := bob.enqueueType(alice, commerce.RFQ, "t", members("need", "x"))
 	if err != nil {
@@ -154,6 +157,7 @@ func TestForgottenMessageIsNotJudgedAgain(t *testing.T) {
 // TestRequestIDComesBeforeBusy: the same idempotency key returns the message that
 // makes the thread busy.
 func TestRequestIDComesBeforeBusy(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := traders(t)
 	m := delivery.Message{To: alice.id.ACEID(), Type: commerce.RFQ, ThreadID: "t", Body: members("need", "x"), RequestID: "k"}
 	first, err := bob.node.Enqueue(t.Context(), m, w.now)
@@ -173,6 +177,7 @@ func TestRequestIDComesBeforeBusy(t *testing.T) {
 // TestExpiryIsNoticedByTheCheck: a message whose time is over makes no thread
 // busy, also before somebody has looked.
 func TestExpiryIsNoticedByTheCheck(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := traders(t)
 	entry, err := bob.enqueueType(alice, commerce.RFQ, "t", members("need", "x"))
 	if err != nil {
@@ -213,6 +218,7 @@ func (f *failing) Commit(s profile.State, e profile.Event, body wire.Value) erro
 // a retry that leaves nothing behind, because the rule's commit, the delivery
 // record and the seen entry are one transaction (06#receive-pipeline step 10).
 func TestRuleFailures(t *testing.T) {
+	t.Parallel()
 	disk := fault.New(fault.StorageFailed, "disk")
 	for name, tt := range map[string]struct {
 		rule    failing
@@ -256,6 +262,7 @@ func TestRuleFailures(t *testing.T) {
 // TestVerdictComesBeforeCapacity: a receiver that is full still rejects what a
 // rule refuses (06#receive-pipeline step 10).
 func TestVerdictComesBeforeCapacity(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := traders(t)
 	bob.trade(alice, commerce.RFQ, members("need", "x"))
 	full, err := delivery.New(t.Context(), delivery.Config{
@@ -279,6 +286,7 @@ func TestVerdictComesBeforeCapacity(t *testing.T) {
 // TestDelegationMessage sends credentials through the whole pipeline
 // (delegation#message-acedelegation1).
 func TestDelegationMessage(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := governed(t, profile.DelegationID, func() profile.Rule { return delegation.Rule{} })
 	c, err := delegation.Build(bob.id, alice.id.ACEID(), w.now+60, w.now)
 	if err != nil {
@@ -325,6 +333,7 @@ func (r *watching) Commit(s profile.State, e profile.Event, body wire.Value) err
 // TestEventOfARule: both steps see one event, and each side its own direction and
 // time (08#profile-rules).
 func TestEventOfARule(t *testing.T) {
+	t.Parallel()
 	var rules []*watching
 	w, alice, bob := governed(t, profile.CommerceID, func() profile.Rule {
 		rules = append(rules, &watching{})

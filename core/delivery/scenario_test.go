@@ -23,6 +23,7 @@ func friends(t *testing.T) (w *world, alice, bob *endpoint) {
 }
 
 func TestConversation(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	sent := bob.send(alice, "hello")
 	if sent.State != store.Pending || sent.Relay != relay || sent.Attempts != 1 {
@@ -50,6 +51,7 @@ func TestConversation(t *testing.T) {
 // The receipt offers a key, the next message uses it, the answer to that moves
 // the issuer on, and the seed it replaces is deleted (04#peer-prekeys).
 func TestPeerPrekeysTakeTurns(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	var used []string
 	for i := range 3 {
@@ -80,6 +82,7 @@ func TestPeerPrekeysTakeTurns(t *testing.T) {
 }
 
 func TestDuplicateIsReceiptedAgain(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	sent := bob.send(alice, "once")
 	w.redeliver(w.last())
@@ -99,6 +102,7 @@ func TestDuplicateIsReceiptedAgain(t *testing.T) {
 }
 
 func TestReceiptThatCannotBeSentForNow(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	bob.send(alice, "x")
 	w.refuse = fault.New(fault.RelayUnavailable, "down")
@@ -112,6 +116,7 @@ func TestReceiptThatCannotBeSentForNow(t *testing.T) {
 }
 
 func TestReceiptWithoutARouteIsNoFailure(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	bob.send(alice, "x")
 	w.refuse = fault.New(fault.NotPermitted, "no")
@@ -119,6 +124,7 @@ func TestReceiptWithoutARouteIsNoFailure(t *testing.T) {
 }
 
 func TestThirdFetchQuarantines(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	bob.send(alice, "x")
 	w.refuse = fault.New(fault.RelayUnavailable, "down")
@@ -139,6 +145,7 @@ func TestThirdFetchQuarantines(t *testing.T) {
 }
 
 func TestFullReceiverHolds(t *testing.T) {
+	t.Parallel()
 	_, alice, bob := friends(t)
 	full, err := delivery.New(t.Context(), delivery.Config{
 		Identity: alice.id, Store: alice.store, Net: &endpointNet{alice.world, alice.id.ACEID()}, Profiles: alice.set, Home: relay, Capacity: 1,
@@ -161,6 +168,7 @@ func TestFullReceiverHolds(t *testing.T) {
 }
 
 func TestStrangersAtAClosedAgent(t *testing.T) {
+	t.Parallel()
 	for _, contact := range []string{"", "closed"} {
 		w := newWorld()
 		alice, bob := w.newEndpoint(t, contact, map[string]string{profile.TextID: "x"}), w.newEndpoint(t, "open", nil)
@@ -171,6 +179,7 @@ func TestStrangersAtAClosedAgent(t *testing.T) {
 }
 
 func TestHeldRequest(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
 	if row := bob.connect(alice); row.State != "pending" || row.ExpiresAt != start+wire.OfflineWindowSeconds {
@@ -194,6 +203,7 @@ func TestHeldRequest(t *testing.T) {
 }
 
 func TestDeclinedRequest(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
 	bob.connect(alice)
@@ -215,6 +225,7 @@ func TestDeclinedRequest(t *testing.T) {
 }
 
 func TestAcceptProfilesRule(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	text := profile.Official()[1]
 	for _, m := range profile.Official() {
@@ -236,6 +247,7 @@ func TestAcceptProfilesRule(t *testing.T) {
 // A reply that cannot be sent for now leaves the request held, so that it can
 // be sent later.
 func TestReplyOfARuleThatCannotBeSent(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	var digest string
 	for _, m := range profile.Official() {
@@ -256,6 +268,7 @@ func TestReplyOfARuleThatCannotBeSent(t *testing.T) {
 }
 
 func TestConnectNeverDemotes(t *testing.T) {
+	t.Parallel()
 	_, alice, bob := friends(t)
 	if row := bob.connect(alice); row.State != "admitted" {
 		t.Fatalf("row %+v", row)
@@ -269,6 +282,7 @@ func TestConnectNeverDemotes(t *testing.T) {
 }
 
 func TestRefusedRequestLeavesTheTable(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
 	if _, err := bob.node.Lookup(t.Context(), alice.id.ACEID(), w.now); err != nil {
@@ -283,6 +297,7 @@ func TestRefusedRequestLeavesTheTable(t *testing.T) {
 }
 
 func TestEnqueueRefusals(t *testing.T) {
+	t.Parallel()
 	w := newWorld()
 	alice, bob := w.newEndpoint(t, "open", nil), w.newEndpoint(t, "", nil)
 	text := delivery.Message{To: alice.id.ACEID(), Type: profile.TextType, Body: textBody("x")}
@@ -324,6 +339,7 @@ func TestEnqueueRefusals(t *testing.T) {
 // become of it, to another peer it means nothing, and for another message it is a
 // mistake that names the first one (agentlink: idempotency key).
 func TestRequestIDIsIdempotent(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	carl := w.newEndpoint(t, "open", nil)
 	befriend(bob, carl)
@@ -358,6 +374,7 @@ func TestRequestIDIsIdempotent(t *testing.T) {
 
 // An attempt that the host stops is none: it leaves no count, no schedule and no claim.
 func TestInterruptedAttempt(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	entry := bob.enqueue(alice, "x")
 	ctx, cancel := context.WithCancel(t.Context())
@@ -381,6 +398,7 @@ func TestInterruptedAttempt(t *testing.T) {
 // One that is stopped when its post has completed counts: the relay has the packet
 // (06#outbox-sender).
 func TestStoppedBehindThePost(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	entry := bob.enqueue(alice, "x")
 	ctx, cancel := context.WithCancel(t.Context())

@@ -17,6 +17,7 @@ import (
 // refresh for one sender is suppressed, and none for another
 // (06#receive-pipeline step 3).
 func TestPinRefreshIsOnePerSender(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	carol := w.newEndpoint(t, "open", nil)
 	befriend(carol, alice)
@@ -53,6 +54,7 @@ func TestPinRefreshIsOnePerSender(t *testing.T) {
 // behind the packet's delegation, a text is dropped and a contact packet goes on
 // as a candidate (06#receive-pipeline step 3).
 func TestRefreshThatLeavesThePinBehind(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := behind(t)
 	body := bob.requestBody(alice, profile.TextID, 600)
 	w.lookup, w.agents[bob.id.ACEID()] = nil, formerAgent(t, alice, bob)
@@ -72,6 +74,7 @@ func TestRefreshThatLeavesThePinBehind(t *testing.T) {
 // TestPrekeyOpensOnlyItsPeersPackets: a peer prekey opens packets of the peer it
 // was offered to, to others it is unknown (06#receive-pipeline step 6).
 func TestPrekeyOpensOnlyItsPeersPackets(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	carol := w.newEndpoint(t, "open", nil)
 	befriend(carol, alice)
@@ -95,6 +98,7 @@ func TestPrekeyOpensOnlyItsPeersPackets(t *testing.T) {
 // OFFLINE_WINDOW_SECONDS have passed since another took its place, and then is
 // unknown although its seed is still there (06#receive-pipeline step 6).
 func TestSupersededPrekeyEnds(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		after   int64
 		outcome delivery.Outcome
@@ -115,6 +119,7 @@ func TestSupersededPrekeyEnds(t *testing.T) {
 // recorded, unless that is what is malformed; the key that opened it is in use
 // either way (06#receive-pipeline, Peer prekeys).
 func TestMalformedContentAndItsPrekey(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name    string
 		spoil   func(content wire.Value) wire.Value

@@ -23,6 +23,7 @@ func (w *world) postedSince(n int) (ids []string) {
 // waits for none and holds up none; those to others neither (agentlink: jobs to one
 // recipient leave in the order they were created).
 func TestFirstAttemptsInOrder(t *testing.T) {
+	t.Parallel()
 	for name, refuse := range map[string]error{"taken": nil, "refused": fault.New(fault.RelayUnavailable, "down")} {
 		t.Run(name, func(t *testing.T) {
 			w, alice, bob := friends(t)
@@ -59,6 +60,7 @@ func TestFirstAttemptsInOrder(t *testing.T) {
 // While another process makes the first attempt of a message, those behind it wait,
 // and nobody else.
 func TestTurnOfAnotherProcess(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	carl := w.newEndpoint(t, "open", nil)
 	befriend(bob, carl)
@@ -90,6 +92,7 @@ func TestTurnOfAnotherProcess(t *testing.T) {
 // The simulation let a message be attempted twice at once: a process that waited for
 // its first attempt made the second one right behind that of another process.
 func TestAttemptAheadIsTheFirst(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	a := bob.send(alice, "a")
 	n := len(w.posted)
@@ -110,6 +113,7 @@ func (e *endpoint) entryIn(tx *store.Tx, messageID string) store.OutboxEntry {
 // A clock that was set back neither lets a later message overtake nor holds it up,
 // and one that is over, held or abandoned is ahead of none.
 func TestTurnsWithoutTime(t *testing.T) {
+	t.Parallel()
 	w, alice, bob := friends(t)
 	gone := bob.enqueue(alice, "gone")
 	if _, err := bob.node.Abandon(t.Context(), gone.MessageID, w.now); err != nil {
@@ -132,6 +136,7 @@ func TestTurnsWithoutTime(t *testing.T) {
 // the retry schedule, with the reason in its entry, and goes on when that is over
 // (agentlink: before each attempt, 06#outbox-sender step 3).
 func TestBeforeEachAttempt(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		spoil, mend func(alice, bob *endpoint)
 		code        fault.Code
