@@ -19,9 +19,10 @@ func TestBlockKilled(t *testing.T) {
 	alice.must("connect", to)
 	bob.must("pull")
 	alice.must("pull")
+	down := newPlace(t, program(t)) // a relay that is never started
 	kills := walk(t, untold, func(int) ([]step, func(int)) {
 		return []step{
-				{bob, []string{"contact", "block", from, "--yes", "--relay", "http://127.0.0.1:1"}},
+				{bob, []string{"contact", "block", from, "--yes", "--relay", down.url()}},
 				{bob, []string{"maintain"}},
 			}, func(int) {
 				if got := bob.must("contact", "list", "--state", "blocked", "--jq", "length"); got != "1" {

@@ -33,6 +33,7 @@
 package crash
 
 import (
+	"cmp"
 	"flag"
 	"math/rand/v2"
 	"os"
@@ -42,12 +43,17 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
 var (
-	kills = flag.Int("kills", 12, "how often the relay is killed")
+	kills = flag.Int("kills", 0, "how often the relay is killed; 0 means 4, or 60 in a full round")
 	seed  = flag.Uint64("seed", 0, "seed of the round; 0 takes one from the clock")
 )
+
+// killCount returns how often TestCrash kills the relay.
+func killCount() int { return cmp.Or(*kills, testsize.Pick(4, 60)) }
 
 func TestMain(m *testing.M) {
 	sideBySide()
@@ -80,7 +86,7 @@ func TestCrash(t *testing.T) {
 	t.Logf("seed %d", s)
 	random := rand.New(rand.NewPCG(s, 0))
 	began := time.Now()
-	for n := 1; n <= *kills; n++ {
+	for n := 1; n <= killCount(); n++ {
 		r.live(n, r.plan(random))
 		if n%100 == 0 {
 			t.Logf("%d kills, %d acknowledged sends, %s", n, r.count.sends.Load(), time.Since(began).Round(time.Second))
@@ -90,11 +96,11 @@ func TestCrash(t *testing.T) {
 		}
 	}
 	for i, end := range []plan{quiet(last()), last()} {
-		r.live(*kills+1+i, end)
-		if r.failed(*kills + 1 + i) {
+		r.live(killCount()+1+i, end)
+		if r.failed(killCount() + 1 + i) {
 			return
 		}
 	}
 	r.checkPlaces()
-	t.Log(r.summary(*kills, time.Since(began)))
+	t.Log(r.summary(killCount(), time.Since(began)))
 }

@@ -2,6 +2,7 @@ package crash
 
 import (
 	"bytes"
+	"cmp"
 	"flag"
 	"fmt"
 	"net"
@@ -12,9 +13,11 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
-var stride = flag.Int("stride", 211, "how many bytes are between two cuts of the stream of one message")
+var stride = flag.Int("stride", 0, "bytes between two cuts in the stream of one message; 0 means 997, or 50 in a full round")
 
 // TestListenCut is a listener whose stream is cut, message after message of
 // fifty, at offsets that lie a stride apart and begin one further with each. A
@@ -27,10 +30,7 @@ var stride = flag.Int("stride", 211, "how many bytes are between two cuts of the
 func TestListenCut(t *testing.T) {
 	t.Parallel()
 	const messages = 50
-	step := *stride
-	if testing.Short() {
-		step = 997
-	}
+	step := cmp.Or(*stride, testsize.Pick(997, 50))
 	x, p := newProxy(t, newPlace(t, program(t)))
 	defer p.serve(t)()
 	alice, bob := acquainted(t, p)

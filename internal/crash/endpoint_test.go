@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"math"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/cli"
 	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
 // home is one person's machine, at the relay of a place.
@@ -94,6 +96,10 @@ var untold = []string{failpoint.Saved, failpoint.Requested}
 
 var everywhere = flag.Bool("everywhere", false, "kill a command at every place that it passes, also where nothing has changed since the one before")
 
+// lastPass limits how often a command is killed at one failpoint. A quick round
+// kills it the first time it gets there, a full round every time.
+func lastPass() int { return testsize.Pick(1, math.MaxInt) }
+
 // walk lets scenario tell the steps of one case after another, and kills each
 // step once at every one of the places that it passes. Whoever was killed runs the
 // same command again. It returns how often that was.
@@ -105,7 +111,7 @@ func walk(t *testing.T, places []string, scenario func(n int) (steps []step, che
 	n := 0
 	for at := 0; ; at++ {
 		for _, name := range places {
-			for pass := 1; ; pass++ {
+			for pass := 1; pass <= lastPass(); pass++ {
 				n++
 				steps, check := scenario(n)
 				if at == len(steps) {
@@ -326,12 +332,13 @@ func lines(t *testing.T, text string) (list []string) {
 	return list
 }
 
-// enough fails when there were fewer kills than there are writes and requests at
-// least: the places would not be where they should.
+// enough fails if there were too few kills, which means that failpoints are
+// missing. least is the number of writes and requests that a full round must hit.
+// A quick round must hit two.
 func enough(t *testing.T, kills, least int) {
 	t.Helper()
 	t.Logf("%d kills", kills)
-	if kills < least {
+	if least = testsize.Pick(2, least); kills < least {
 		t.Errorf("%d kills, less than %d", kills, least)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
 // keeper is a home with one identity, alice, that publishes nowhere.
@@ -148,11 +149,11 @@ func TestIdentityKilled(t *testing.T) {
 		{"rotate", []string{"identity", "rotate", "--no-publish", "--yes"}, 5, "-2", failpoint.IdentityPlaces()},
 		{"recover", []string{"identity", "recover", "--no-publish", "--yes", "--next-root"}, 3, "-2", failpoint.IdentityPlaces()},
 	} {
-		if testing.Short() && c.name != "rotate" {
+		if !testsize.Full() && c.name != "rotate" {
 			continue // rotate passes every place
 		}
 		for _, place := range c.places {
-			for pass := 1; ; pass++ {
+			for pass := 1; pass <= lastPass(); pass++ {
 				o := template.again()
 				args := c.args
 				if c.name == "recover" {
@@ -220,6 +221,7 @@ func (o keeper) checkKilled(before []string, made bool, events int, next string)
 // TestIdentityRaces lets several processes replace the signing key at once: each
 // that succeeds has appended one event, and the others have changed nothing.
 func TestIdentityRaces(t *testing.T) {
+	t.Parallel()
 	const processes = 6
 	o := newKeeper(t)
 	before := len(o.hashes())

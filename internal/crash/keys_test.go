@@ -86,6 +86,7 @@ func TestPassphraseKilled(t *testing.T) {
 // is there the identity opens no more, and the next look at it erases what is
 // left.
 func TestDestroyKilled(t *testing.T) {
+	t.Parallel()
 	first := newKeeper(t)
 	for _, c := range []struct {
 		place string
@@ -109,6 +110,7 @@ func TestDestroyKilled(t *testing.T) {
 // TestPassphraseRaces lets several processes change the passphrase at once, each
 // knowing the first one: one of them does, and the keys are whole.
 func TestPassphraseRaces(t *testing.T) {
+	t.Parallel()
 	o := newKeeper(t)
 	one, two := o.pass("one", "correct horse"), o.pass("two", "battery staple")
 	o.must("identity", "passphrase", "--new-passphrase-file", one)

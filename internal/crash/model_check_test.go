@@ -12,6 +12,7 @@ import (
 // TestModel lets a relay misbehave in every way that the model is there to
 // see, and behave in ways that only look like it.
 func TestModel(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		want []kind
 		run  func(*bench)

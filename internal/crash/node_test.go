@@ -51,7 +51,7 @@ const changeEvery, appendsKept = 4, 24
 
 // nodeActs are those of the n-th time around.
 func (s *soak) nodeActs(n int) (acts []act) {
-	if *minutes == 0 {
+	if soakMinutes() == 0 {
 		return []act{
 			{"alice delegates", func() { s.sides[0].changeKeys("delegate") }},
 			{"bob's listener is killed", func() { s.sides[1].restart(syscall.SIGKILL) }},

@@ -175,6 +175,7 @@ func countVisits(t *testing.T) (url string, visits *atomic.Int64) {
 // TestListenGivesUp is a listener whose relay fails ten times in a row, and one
 // that its relay does not know, also after it has registered three times.
 func TestListenGivesUp(t *testing.T) {
+	t.Parallel()
 	x, p := newProxy(t, newPlace(t, program(t)))
 	defer p.serve(t)()
 	bob := newHome(t, p).init("--handle", "bob")
@@ -219,6 +220,7 @@ func TestListenGivesUp(t *testing.T) {
 // TestListenForever is a listener with --forever, which begins again where one
 // without gives up, and has its messages once the relay is back.
 func TestListenForever(t *testing.T) {
+	t.Parallel()
 	x, p := newProxy(t, newPlace(t, program(t)))
 	defer p.serve(t)()
 	alice, bob := acquainted(t, p)
@@ -251,6 +253,7 @@ func TestListenForever(t *testing.T) {
 // TestListenForeverWithAWrongClock is one whose clock the relay does not agree with
 // until it has been set, as after the start of a machine: it says so and goes on.
 func TestListenForeverWithAWrongClock(t *testing.T) {
+	t.Parallel()
 	x, p := newProxy(t, newPlace(t, program(t)))
 	defer p.serve(t)()
 	alice, bob := acquainted(t, p)
@@ -282,6 +285,7 @@ func TestListenForeverWithAWrongClock(t *testing.T) {
 // TestPollGivesUp is a listener that polls a relay which is not there: it goes on
 // as one with a stream does.
 func TestPollGivesUp(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t, program(t))
 	stop := p.serve(t)
 	bob := newHome(t, p).init("--handle", "bob")
@@ -305,6 +309,7 @@ func TestPollGivesUp(t *testing.T) {
 // one that needs a service which starts later: it says so and goes on, at its start
 // and when its keys have been replaced.
 func TestListenForeverWithoutAPassphrase(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t, program(t))
 	defer p.serve(t)()
 	alice, bob := acquainted(t, p)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
 // The exit statuses of a relay whose store failed, and of one whose data
@@ -27,16 +28,17 @@ const (
 func TestFsyncFailure(t *testing.T) {
 	r := newRound(t, 1)
 	n := 0
+	failAt := testsize.Pick([]int{1, 12}, []int{1, 3, 12, 25, 40})
 	for _, place := range []string{failpoint.SyncError, failpoint.PacketSyncError} {
-		for _, pass := range []int{1, 3, 12, 25, 40} {
+		for _, pass := range failAt {
 			n++
 			r.live(n, plan{place: place, pass: pass, sweep: 40 * time.Millisecond, segment: segments[0], replace: -1, signal: syscall.SIGKILL})
 			if r.failed(n) {
 				return
 			}
 		}
-		if r.died[place] != 5 {
-			t.Errorf("%s: the relay ended with status %d %d times, want 5", place, exitStorage, r.died[place])
+		if r.died[place] != len(failAt) {
+			t.Errorf("%s: the relay ended with status %d %d times, want %d", place, exitStorage, r.died[place], len(failAt))
 		}
 	}
 	for _, end := range []plan{quiet(last()), last()} {
@@ -49,6 +51,7 @@ func TestFsyncFailure(t *testing.T) {
 // TestSecondStart starts a relay on the data and the address of another, as one
 // does by mistake: it says who holds the data, and the other goes on.
 func TestSecondStart(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t, program(t))
 	first, err := p.start()
 	if err != nil {

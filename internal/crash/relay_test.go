@@ -166,7 +166,6 @@ var build = sync.OnceValues(func() (string, error) {
 	}
 	binary := filepath.Join(scratch, "ace")
 	c := exec.Command("go", "build", "-tags", "failpoint", "-o", binary, "github.com/ace-toolkit/ace/cmd/ace")
-	c.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := c.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w: %s", err, bytes.TrimSpace(out))
 	}

@@ -319,7 +319,7 @@ func (r *round) failed(n int) bool {
 // gone from the code, and the round tests less than it says.
 func (r *round) checkPlaces() {
 	const long = 1000
-	if *kills < long {
+	if killCount() < long {
 		return
 	}
 	for _, name := range failpoint.Places() {

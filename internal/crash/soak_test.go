@@ -1,6 +1,7 @@
 package crash
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -10,9 +11,15 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
-var minutes = flag.Float64("minutes", 0, "how long the soak goes on, at least once through all that happens in it; 0 is once through some of that")
+var minutes = flag.Float64("minutes", 0, "minimum length of a soak; 0 means a few faults only, or 1 minute in a full round")
+
+// soakMinutes returns the minimum length of a soak. A soak of 0 minutes injects
+// four faults. Any other injects every kind of fault at least once.
+func soakMinutes() float64 { return cmp.Or(*minutes, testsize.Pick(0.0, 1.0)) }
 
 // TestSoak is the life of two people who write to each other, steadily, through
 // one relay, each with a listener that runs: what happens to computers in months
@@ -194,10 +201,10 @@ type act struct {
 func (s *soak) goOn(acts func(n int) []act) {
 	s.t.Helper()
 	random := rand.New(rand.NewPCG(s.seed, 0))
-	until := time.Now().Add(time.Duration(*minutes * float64(time.Minute)))
+	until := time.Now().Add(time.Duration(soakMinutes() * float64(time.Minute)))
 	for n := 0; n == 0 || time.Now().Before(until); n++ {
 		list := acts(n)
-		if *minutes > 0 {
+		if soakMinutes() > 0 {
 			random.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 		}
 		for i, a := range list {
@@ -212,7 +219,7 @@ func (s *soak) goOn(acts func(n int) []act) {
 // acts are those of the n-th time around.
 func (s *soak) acts(n int) (acts []act) {
 	add := func(name string, do func()) { acts = append(acts, act{name, do}) }
-	if *minutes == 0 {
+	if soakMinutes() == 0 {
 		add("alice delegates", func() { s.sides[0].changeKeys("delegate") })
 		add("bob loses his state", func() { s.lose(s.sides[1]) })
 		add("bob's listener is killed", func() { s.sides[1].restart(syscall.SIGKILL) })
@@ -288,7 +295,7 @@ func (s *soak) heal(after string) {
 // await waits for f, and nudges both sides meanwhile.
 func (s *soak) await(what string, f func() bool) {
 	s.t.Helper()
-	most := 5*time.Minute + time.Duration(*minutes/4*float64(time.Minute)) // also for what has piled up
+	most := 5*time.Minute + time.Duration(soakMinutes()/4*float64(time.Minute)) // also for what has piled up
 	deadline := time.Now().Add(most)
 	for n := 1; !f(); n++ {
 		if time.Now().After(deadline) {

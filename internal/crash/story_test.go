@@ -22,7 +22,7 @@ func tell(t *testing.T, story func(n int, d die)) (kills int) {
 	n := 0
 	for at := 0; ; at++ {
 		for _, name := range untold {
-			for pass := 1; ; pass++ {
+			for pass := 1; pass <= lastPass(); pass++ {
 				n++
 				calls, killed, what := 0, false, ""
 				story(n, func(h *home, args ...string) bool {

@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"testing"
 	"testing/synctest"
+
+	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
 // TestMonthIsFlat: what an endpoint keeps for a time is gone after it, so that a
@@ -13,8 +15,8 @@ import (
 // else, and nothing to its memory (06#deduplication, 06#outbox-sender,
 // 04#prekey).
 func TestMonthIsFlat(t *testing.T) {
-	if testing.Short() {
-		t.Skip("65 days take some seconds")
+	if !testsize.Full() {
+		t.Skip("simulates 87 days; set ACE_TEST_FULL=1 to run it")
 	}
 	stages := newStages(t)
 	synctest.Test(t, func(t *testing.T) {

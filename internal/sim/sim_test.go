@@ -25,19 +25,25 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
 var (
-	seedCount = flag.Int("seeds", 0, "how many worlds TestSim plays, 0: a few")
+	seedCount = flag.Int("seeds", 0, "how many worlds TestSim plays; 0 means 16, or 500 in a full round")
 	firstSeed = flag.Uint64("seed", 0, "the first world; alone when -seeds is 0")
 	kept      = flag.String("keep", "", "the steps of the world to play, such as 3,7,12: what a failure was reduced to")
 	failures  = flag.Int("failures", 1, "how many worlds may break a rule before the test stops")
 	reduce    = flag.Bool("reduce", true, "reduce a world that broke a rule to the steps that matter")
 )
 
-// usualSeeds are the worlds of a test without flags, some thirty seconds on one
-// core. With -short there are shortSeeds.
-const usualSeeds = 160
+// Numbers of worlds. Each takes about 0.2 seconds of CPU time.
+const (
+	quickSeeds = 16
+	fullSeeds  = 500
+	// From this many worlds on, every kind of event must have occurred.
+	coveringSeeds = 160
+)
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(-1) // much garbage, and little that stays
@@ -51,10 +57,8 @@ func TestSim(t *testing.T) {
 	case count > 0:
 	case first > 0:
 		count = 1
-	case testing.Short():
-		first, count = 1, shortSeeds
 	default:
-		first, count = 1, usualSeeds
+		first, count = 1, testsize.Pick(quickSeeds, fullSeeds)
 	}
 	var total tally
 	if count >= parallelSeeds && *share == "" {
@@ -63,7 +67,7 @@ func TestSim(t *testing.T) {
 		total = playShare(t, first, count)
 	}
 	t.Log(total.String())
-	if count >= usualSeeds && *share == "" {
+	if count >= coveringSeeds && *share == "" {
 		total.check(t)
 	}
 }
@@ -129,7 +133,7 @@ func TestWorldsThatBrokeARule(t *testing.T) {
 // TestSimIsDeterministic: a failure that is seen once can be seen again.
 func TestSimIsDeterministic(t *testing.T) {
 	stages := newStages(t)
-	for seed := uint64(1); seed <= replayedSeeds; seed++ {
+	for seed := uint64(1); seed <= testsize.Pick[uint64](2, 6); seed++ {
 		first, second := play(t, stages, drawPlan(seed)), play(t, stages, drawPlan(seed))
 		if slices.Equal(first.trace, second.trace) {
 			continue

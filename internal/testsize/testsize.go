@@ -2,8 +2,8 @@
 // loops over many seeds, crash points or offsets.
 //
 // "go test ./..." runs the quick rounds. With ACE_TEST_FULL=1 in the environment
-// it runs the full ones. ".ci/run full" sets the variable for every package whose
-// tests import this one.
+// it runs the full ones. .ci/run sets the variable for the tests of every file
+// that imports this package, and for all of internal/crash and internal/sim.
 //
 // Call these functions inside a test, not in a package-level initializer: the go
 // command's test cache only tracks variables that are read while tests run.

@@ -1,8 +1,0 @@
-//go:build !race
-
-package sim
-
-const (
-	shortSeeds    = 25
-	replayedSeeds = 6
-)
