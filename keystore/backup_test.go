@@ -54,6 +54,7 @@ func restore(path, dir string, change func(*keystore.RestoreOptions)) (*keystore
 }
 
 func TestBackupAndRestore(t *testing.T) {
+	t.Parallel()
 	o, s, path := backedUp(t, "messages")
 	before, err := s.Log(now)
 	if err != nil {
@@ -92,6 +93,7 @@ func TestBackupAndRestore(t *testing.T) {
 // A backup is read as a whole before it counts for anything, and a restore that
 // fails leaves nothing.
 func TestRestoreRefuses(t *testing.T) {
+	t.Parallel()
 	_, _, path := backedUp(t, "messages")
 	whole := read(t, path)
 	cut := path + ".cut"
@@ -122,6 +124,7 @@ func TestRestoreRefuses(t *testing.T) {
 // (01#rotation-and-recovery), so it is not restored beside itself, nor over
 // events that it signed after the backup.
 func TestRestoreBesideItself(t *testing.T) {
+	t.Parallel()
 	o, s, path := backedUp(t, "")
 	parent := filepath.Dir(o.Dir)
 	if _, err := restore(path, o.Dir, nil); !errors.Is(err, fault.InvalidArgument) {
@@ -156,6 +159,7 @@ func TestRestoreBesideItself(t *testing.T) {
 
 // A restored identity signs no event until it was compared with its relay.
 func TestRestoredSignsNoEvent(t *testing.T) {
+	t.Parallel()
 	_, _, path := backedUp(t, "")
 	dir := filepath.Join(t.TempDir(), "identities", "alice")
 	s, err := restore(path, dir, func(o *keystore.RestoreOptions) {
@@ -193,6 +197,7 @@ func TestRestoredSignsNoEvent(t *testing.T) {
 }
 
 func TestBackupRefuses(t *testing.T) {
+	t.Parallel()
 	o, s, path := backedUp(t, "")
 	before := read(t, path)
 	if _, err := s.Backup(keystore.BackupOptions{Path: path, Passphrase: backupPass}, now); !errors.Is(err, fault.StorageFailed) {

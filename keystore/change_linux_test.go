@@ -20,6 +20,7 @@ func remount(t *testing.T, disk string, flags uintptr) {
 
 // A disk that cannot be written to, or is full, keeps an identity as it is.
 func TestNoChangeOnABadDisk(t *testing.T) {
+	t.Parallel()
 	s, o, disk := onDisk(t)
 	lock, err := s.Lock("test", now) // its file is there before the disk is full
 	if err == nil {

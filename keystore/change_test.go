@@ -61,6 +61,7 @@ func opens(t *testing.T, s *keystore.Store, pass []byte) (root, agent bool) {
 }
 
 func TestChangePassphrase(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	s := create(t, o)
 	log := read(t, filepath.Join(o.Dir, "kel.json"))
@@ -91,6 +92,7 @@ func TestChangePassphrase(t *testing.T) {
 }
 
 func TestChangePassphraseRefusesAndChangesNothing(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	o.Passphrase = []byte("correct horse")
 	s := create(t, o)
@@ -126,6 +128,7 @@ func TestChangePassphraseRefusesAndChangesNothing(t *testing.T) {
 }
 
 func TestChangeNextRootPassphrase(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	s := create(t, o)
 	log, err := s.Log(now)
@@ -150,6 +153,7 @@ func TestChangeNextRootPassphrase(t *testing.T) {
 }
 
 func TestDestroy(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	s := create(t, o)
 	log, err := s.Log(now)
@@ -207,6 +211,7 @@ func TestDestroy(t *testing.T) {
 // A kill after the tombstone leaves keys. The next look at the identity erases
 // them, whatever it was for.
 func TestOpenEndsADestruction(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	s := create(t, o)
 	keys := read(t, filepath.Join(o.Dir, "agent.key"))
@@ -223,6 +228,7 @@ func TestOpenEndsADestruction(t *testing.T) {
 }
 
 func TestRename(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	s := create(t, o)
 	to := filepath.Join(filepath.Dir(o.Dir), "bob")

@@ -46,6 +46,7 @@ func openAll(file []byte) ([]byte, error) {
 }
 
 func TestContainer(t *testing.T) {
+	t.Parallel()
 	for _, size := range []int{0, 1, chunkBytes - 1, chunkBytes, chunkBytes + 1, 3*chunkBytes + 5} {
 		content := bytes.Repeat([]byte("x"), size)
 		file := container(t, content)
@@ -72,6 +73,7 @@ func chunksOf(t *testing.T, file []byte) (head []byte, chunks [][]byte) {
 
 // Whatever is done to a container, it does not pass for whole.
 func TestContainerDamage(t *testing.T) {
+	t.Parallel()
 	file := container(t, bytes.Repeat([]byte("0123456789abcdef"), 3*chunkBytes/16))
 	head, chunks := chunksOf(t, file)
 	if len(chunks) != 3 {

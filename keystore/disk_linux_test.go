@@ -51,6 +51,7 @@ func fill(t *testing.T, disk string, pages int) (clear func()) {
 // A disk that is full, wherever in the change it becomes so, leaves the old log
 // with the old keys or the new one with the new, and the next change works.
 func TestFullDisk(t *testing.T) {
+	t.Parallel()
 	s, _, disk := onDisk(t)
 	before := logOf(t, s)
 	for pages := 0; ; pages++ {
@@ -80,6 +81,7 @@ func TestFullDisk(t *testing.T) {
 // On a disk that nobody can write to the identity is of use, and does not
 // change.
 func TestReadOnlyDisk(t *testing.T) {
+	t.Parallel()
 	s, o, disk := onDisk(t)
 	before := logOf(t, s)
 	r := rotation(t, s, o)

@@ -38,6 +38,7 @@ func create(t *testing.T, o keystore.CreateOptions) *keystore.Store {
 }
 
 func TestCreateThenUse(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	s := create(t, o)
 	log, err := s.Log(now)
@@ -76,6 +77,7 @@ func TestCreateThenUse(t *testing.T) {
 }
 
 func TestFilesAppearWithTheKeys(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	o.Files = map[string][]byte{"settings.toml": []byte("relay = 1\n"), "root.key": []byte("no key")}
 	s := create(t, o)
@@ -91,6 +93,7 @@ func TestFilesAppearWithTheKeys(t *testing.T) {
 }
 
 func TestFilesAreTheOwnersAlone(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	create(t, o)
 	for _, root := range []string{filepath.Dir(o.Dir), filepath.Dir(o.NextRootPath)} {
@@ -111,6 +114,7 @@ func TestFilesAreTheOwnersAlone(t *testing.T) {
 }
 
 func TestCreateRefusesAndChangesNothing(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	create(t, o)
 	kelPath := filepath.Join(o.Dir, "kel.json")
@@ -148,6 +152,7 @@ func TestCreateRefusesAndChangesNothing(t *testing.T) {
 }
 
 func TestPassphrase(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	o.Passphrase, o.NextPassphrase = []byte("correct horse"), []byte("battery staple")
 	s := create(t, o)
@@ -181,6 +186,7 @@ func TestPassphrase(t *testing.T) {
 // TestDamage changes every byte of a sealed key file once and expects no key
 // from any of them.
 func TestDamage(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	s := create(t, o)
 	path := filepath.Join(o.Dir, "agent.key")
@@ -207,6 +213,7 @@ func TestDamage(t *testing.T) {
 }
 
 func TestKeysOfAnotherIdentity(t *testing.T) {
+	t.Parallel()
 	a, b := options(t), options(t)
 	s := create(t, a)
 	create(t, b)
@@ -235,6 +242,7 @@ func TestKeysOfAnotherIdentity(t *testing.T) {
 }
 
 func TestOpenRefusesWhatOthersCanRead(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	s := create(t, o)
 	if err := os.Chmod(filepath.Join(o.Dir, "agent.key"), 0o644); err != nil {
@@ -267,6 +275,7 @@ func TestOpenRefusesWhatOthersCanRead(t *testing.T) {
 }
 
 func TestLockNamesTheHolder(t *testing.T) {
+	t.Parallel()
 	s := create(t, options(t))
 	l, err := s.Lock("ace identity rotate", now)
 	if err != nil {
@@ -284,6 +293,7 @@ func TestLockNamesTheHolder(t *testing.T) {
 
 // A log can be ahead of the clock: its owner's clock was, or is behind now.
 func TestClockBehindTheLog(t *testing.T) {
+	t.Parallel()
 	s := create(t, options(t))
 	for _, at := range []int64{0, now - 3600} {
 		u, err := s.Unlock(nil, at)
@@ -295,6 +305,7 @@ func TestClockBehindTheLog(t *testing.T) {
 }
 
 func TestDamagedLog(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	s := create(t, o)
 	path := filepath.Join(o.Dir, "kel.json")
@@ -322,6 +333,7 @@ func TestDamagedLog(t *testing.T) {
 
 // A Create that was killed leaves a folder behind. The next one removes it.
 func TestCreateAfterOneThatWasKilled(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	parent := filepath.Dir(o.Dir)
 	left := filepath.Join(parent, ".new-1234")

@@ -83,6 +83,7 @@ func files(t *testing.T, dir string) map[string][]byte {
 }
 
 func TestDelegate(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	o.Passphrase = []byte("correct horse")
 	o.Files = map[string][]byte{"settings.toml": []byte("relay = 1\n")}
@@ -117,6 +118,7 @@ func TestDelegate(t *testing.T) {
 // A rotation keeps what it was not asked to change, writes the new next root to
 // a new file, and leaves nothing that opens as the old root.
 func TestRotate(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	o.NextPassphrase = []byte("battery staple")
 	s := create(t, o)
@@ -170,6 +172,7 @@ func TestRotate(t *testing.T) {
 // The holder of the next root takes the identity back from whoever has the
 // root, in its folder and on a machine that has nothing else.
 func TestRecover(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	s := create(t, o)
 	root, err := s.Root(nil, now)
@@ -220,6 +223,7 @@ func TestRecover(t *testing.T) {
 
 // Refusals change no file.
 func TestRenewRefuses(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	s := create(t, o)
 	before := files(t, filepath.Dir(filepath.Dir(o.Dir)))
@@ -270,6 +274,7 @@ func equal(a, b map[string][]byte) bool {
 // A clock that is behind the log dates the event like the last one
 // (01#key-event-log: ts does not decrease).
 func TestDelegateWithAClockBehind(t *testing.T) {
+	t.Parallel()
 	s := create(t, options(t))
 	log, err := s.Delegate(renewal(t, s), now-3600)
 	if err != nil || log.LastTS() != now {
@@ -280,6 +285,7 @@ func TestDelegateWithAClockBehind(t *testing.T) {
 // A key in memory signs nothing once the log on disk delegates to another
 // (01#operational-signatures).
 func TestReplacedKeySignsNothing(t *testing.T) {
+	t.Parallel()
 	s := create(t, options(t))
 	u, err := s.Unlock(nil, later)
 	if err != nil {
@@ -335,6 +341,7 @@ func halfway(t *testing.T, folder string, moved ...string) (s *keystore.Store, w
 // A change that holds is what readers see, whatever was moved, and the next
 // command moves the rest. One that does not hold is as if it had not been.
 func TestChangeOfADeadProcess(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		folder string
 		moved  []string
@@ -384,6 +391,7 @@ func TestChangeOfADeadProcess(t *testing.T) {
 // A change that was not made takes its next root with it, and no other file
 // that lies there.
 func TestNextRootOfAChangeThatWasNotMade(t *testing.T) {
+	t.Parallel()
 	o := options(t)
 	s := create(t, o)
 	path := filepath.Join(t.TempDir(), "next-root")

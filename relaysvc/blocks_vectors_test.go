@@ -12,6 +12,7 @@ import (
 // The traces of blocks-admission.json that are a relay's (07#blocks) run against
 // a real one; those of an endpoint run in core/delivery.
 func TestBlockVectors(t *testing.T) {
+	t.Parallel()
 	data, err := os.ReadFile("../testdata/vectors/logic/blocks-admission.json")
 	must(t, err)
 	var file struct {

@@ -42,6 +42,7 @@ func arriving(t *testing.T) (deadlines, *request, *io.PipeWriter) {
 // TestBodyIsReturned reads a body through every size of a buffer: what it took
 // is given back, and the connection has no deadline any more.
 func TestBodyIsReturned(t *testing.T) {
+	t.Parallel()
 	s := &Server{config: standing, bodies: newMemory(64<<20, 0)}
 	w, r, out := arriving(t)
 	*w.last = longAgo
@@ -69,6 +70,7 @@ func TestBodyIsReturned(t *testing.T) {
 // TestRecalledBody has others need the memory of a body that does not come:
 // its client may try again.
 func TestRecalledBody(t *testing.T) {
+	t.Parallel()
 	s := &Server{bodies: newMemory(1<<20, 0)}
 	w, r, out := arriving(t)
 	read := make(chan error)
@@ -95,6 +97,7 @@ const patience = 20 * time.Second
 
 // TestKeptBody reads bodies that are kept: no later body is in their memory.
 func TestKeptBody(t *testing.T) {
+	t.Parallel()
 	s := &Server{config: standing, bodies: newMemory(64<<20, time.Hour)}
 	var kept [][]byte
 	for n := range 20 {

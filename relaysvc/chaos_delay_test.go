@@ -8,6 +8,7 @@ import (
 
 // A delay keeps nobody waiting whose client is gone, nor a relay that drains.
 func TestChaosDelayEnds(t *testing.T) {
+	t.Parallel()
 	gone, leave := context.WithCancel(t.Context())
 	leave()
 	draining := newHub(1, 1)

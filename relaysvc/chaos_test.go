@@ -37,6 +37,7 @@ func fate(a answer, err error) string {
 // Whatever happens to a send, a packet that was answered with ok is queued, and
 // sending it until it is queues it once.
 func TestChaosLosesNoAcceptedPacket(t *testing.T) {
+	t.Parallel()
 	r := startChaos(t, relaysvc.Chaos{Drop: 0.4, Error: 0.3, Seed: 1})
 	a := r.published()
 	from := strangerID()
@@ -70,6 +71,7 @@ func TestChaosLosesNoAcceptedPacket(t *testing.T) {
 
 // The n-th send of two runs meets the same fault.
 func TestChaosFollowsItsSeed(t *testing.T) {
+	t.Parallel()
 	run := func(seed uint64) (fates []string) {
 		r := startChaos(t, relaysvc.Chaos{Drop: 0.3, Error: 0.3, Dup: 0.1, Seed: seed})
 		a := r.published()
@@ -121,6 +123,7 @@ func readStream(body io.Reader, most int) (whole []event, half bool, err error) 
 // A client that listens again after the last entry it has got gets every entry,
 // in order, although streams break and entries come twice.
 func TestChaosOnStreams(t *testing.T) {
+	t.Parallel()
 	r := startChaos(t, relaysvc.Chaos{Drop: 0.1, Dup: 0.2, Error: 0.2, Seed: 3})
 	a := r.published()
 	from := strangerID()
@@ -172,6 +175,7 @@ func TestChaosOnStreams(t *testing.T) {
 }
 
 func TestChaosConfig(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]relaysvc.Config{
 		"in production":   {PublicURL: elsewhere, Chaos: &relaysvc.Chaos{}},
 		"negative":        {Development: true, Chaos: &relaysvc.Chaos{Drop: -0.1}},

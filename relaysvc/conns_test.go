@@ -21,6 +21,7 @@ func (l fullListener) Accept() (net.Conn, error) { return nil, l.err }
 // TestTooManyFiles accepts where there is no file left: the operator gets to
 // know, without an address, and no place is lost.
 func TestTooManyFiles(t *testing.T) {
+	t.Parallel()
 	address := &net.TCPAddr{IP: net.IPv4(203, 0, 113, 7), Port: 1}
 	for want, err := range map[string]error{
 		syscall.EMFILE.Error(): &net.OpError{Op: "accept", Net: "tcp", Addr: address, Err: syscall.EMFILE},

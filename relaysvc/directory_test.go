@@ -13,6 +13,7 @@ import (
 // TestDirectoryPageGrows makes a page through every size of a buffer: it is in
 // the memory that is counted, and nothing else is.
 func TestDirectoryPageGrows(t *testing.T) {
+	t.Parallel()
 	m := newMemory(64<<20, time.Hour)
 	p := &directoryPage{memory: m, limit: wire.MaxInboxPage, page: relayapi.NewDirectoryPage(wire.MaxInboxPage)}
 	for _, size := range []int{100, 30_000, 100_000, 400_000, 1 << 20, 1 << 20, 1 << 20, 1 << 20, 1 << 20, 1 << 20, 1 << 20, 1 << 20} {

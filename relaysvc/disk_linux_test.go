@@ -90,6 +90,7 @@ func until(t testing.TB, want string, ask func() answer) {
 // the store is refused, what makes room still works, and all is well again
 // once there is room.
 func TestDiskAtItsFloor(t *testing.T) {
+	t.Parallel()
 	d := newSmallDisk(t)
 	r := startOn(t, d, 8<<20, io.Discard)
 	a, b := r.published(), r.registered()
@@ -133,6 +134,7 @@ func TestDiskAtItsFloor(t *testing.T) {
 // room fails, and says so in the log; nothing that was accepted is lost, and
 // the relay goes on once there is room.
 func TestDiskFull(t *testing.T) {
+	t.Parallel()
 	d := newSmallDisk(t)
 	var log bytes.Buffer
 	r := startOn(t, d, 1, &log)
@@ -175,6 +177,7 @@ func TestDiskFull(t *testing.T) {
 
 // TestReadOnlyDisk opens a store that cannot be written.
 func TestReadOnlyDisk(t *testing.T) {
+	t.Parallel()
 	d := newSmallDisk(t)
 	r := startOn(t, d, 1, io.Discard)
 	r.registered()

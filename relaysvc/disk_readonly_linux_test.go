@@ -8,6 +8,7 @@ import (
 
 // TestReadOnlyDisk asks for the room on a file system that nobody can write to.
 func TestReadOnlyDisk(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"); err != nil {
 		t.Skipf("no file system can be mounted: %v", err)

@@ -24,6 +24,7 @@ func (r *relay) wantState(path string, status int, state string) {
 }
 
 func TestHealth(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	for _, path := range []string{"/health", "/health/live", "/health/ready"} {
 		r.wantState(path, 200, "ok")
@@ -34,6 +35,7 @@ func TestHealth(t *testing.T) {
 
 // TestDiskFloor asks a relay whose disk can never be free enough.
 func TestDiskFloor(t *testing.T) {
+	t.Parallel()
 	r := start(t, func(c *relaysvc.Config) { c.Limits.DiskFloor = 1 << 62 })
 	r.wantState("/health/ready", 503, "disk_full")
 	r.wantState("/health/live", 200, "ok")
@@ -43,6 +45,7 @@ func TestDiskFloor(t *testing.T) {
 // turn to be asked away: for the time of the spread others still get in, and
 // learn that they should go elsewhere.
 func TestNotReadyBeforeAcceptingStops(t *testing.T) {
+	t.Parallel()
 	const long = 1000 * time.Hour // the moment within it is a random one
 	r := start(t, func(c *relaysvc.Config) {
 		c.Timeouts.Spread, c.Timeouts.Drain, c.Timeouts.Heartbeat = long, 2*long, long
@@ -112,6 +115,7 @@ func TestOperations(t *testing.T) {
 // TestConnectionsAreBounded fills the places for connections with requests in
 // progress. One more waits until another leaves.
 func TestConnectionsAreBounded(t *testing.T) {
+	t.Parallel()
 	r := start(t, func(c *relaysvc.Config) { c.Limits.Connections = 2 })
 	const unfinished = "POST /v1/send HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n{"
 	first, second, third := r.tap(t), r.tap(t), r.tap(t)
@@ -141,6 +145,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 // is asked any more, which anybody can do for long. Others come in all the same,
 // and a stream stays where it is.
 func TestIdleConnectionsMakeRoom(t *testing.T) {
+	t.Parallel()
 	p := newPairFiles(t)
 	for name, start := range map[string]func(testing.TB, func(*relaysvc.Config)) *relay{
 		"plain": start,

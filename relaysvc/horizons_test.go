@@ -61,6 +61,7 @@ type horizonStep struct {
 // TestHorizonVectors runs the traces of horizons.json against a real relay and
 // its store. Each trace is one identity with real keys.
 func TestHorizonVectors(t *testing.T) {
+	t.Parallel()
 	data, err := os.ReadFile("../testdata/vectors/logic/horizons.json")
 	must(t, err)
 	var file struct {
@@ -260,6 +261,7 @@ func (h *horizonPlay) request(t *testing.T, state *kel.State, timestamp int64) [
 // horizon holds it (07#registration). A document of an earlier KEL bounds
 // nothing.
 func TestBoundsOfDocumentsOutliveThem(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.registered()
 	newest := a.card(descriptor.CardRecord{}, epoch+200).Raw()
@@ -300,6 +302,7 @@ func TestBoundsOfDocumentsOutliveThem(t *testing.T) {
 // TestHorizonHasAFixedSize: whatever an identity stored, what is left of it is
 // the same and stays charged to the network that it registered from.
 func TestHorizonHasAFixedSize(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	var left []int64
 	for i := range 2 {

@@ -17,6 +17,7 @@ func quiet() *stream { return newStream(time.Minute) }
 
 // TestFence opens a stream while registrations of its identity are in progress.
 func TestFence(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h := newHub(1, 2)
 		_, first := h.fence("alice")
@@ -53,6 +54,7 @@ func (*takingSink) finish()                          {}
 // TestSupersede has something to send while a registration is decided: nothing
 // is sent before the outcome, and afterwards only when that is a refusal.
 func TestSupersede(t *testing.T) {
+	t.Parallel()
 	unknown := fault.Wrap(fault.StorageFailed, errors.New("a failed disk"))
 	for _, c := range []struct {
 		name  string
@@ -92,6 +94,7 @@ func TestSupersede(t *testing.T) {
 // TestSupersedeDoesNotWaitForAFrame decides while a client does not take the
 // frame that is being sent to it.
 func TestSupersedeDoesNotWaitForAFrame(t *testing.T) {
+	t.Parallel()
 	h, st := newHub(1, 1), quiet()
 	out := &blockedSink{started: make(chan struct{}), released: make(chan struct{})}
 	if err := h.open(t.Context(), "alice", st); err != nil || !st.begin(out) {
@@ -114,6 +117,7 @@ func TestSupersedeDoesNotWaitForAFrame(t *testing.T) {
 }
 
 func TestDrainingHubOpensNothing(t *testing.T) {
+	t.Parallel()
 	h := newHub(1, 1)
 	h.drain(0)
 	h.drain(0)
@@ -149,6 +153,7 @@ func (*blockedSink) finish() {}
 
 // TestEndWaitsForAFrame ends a stream in the middle of a frame.
 func TestEndWaitsForAFrame(t *testing.T) {
+	t.Parallel()
 	out := &blockedSink{started: make(chan struct{}), released: make(chan struct{})}
 	st := newStream(time.Minute)
 	if !st.begin(out) {

@@ -20,6 +20,7 @@ import (
 // and ahead, with a sweep each time: no nonce is accepted again, no entry is
 // lost, streams go on.
 func TestClockJumps(t *testing.T) {
+	t.Parallel()
 	for name, jump := range map[string]int64{"ahead": 3600, "back": -3600} {
 		t.Run(name, func(t *testing.T) {
 			r := start(t, func(c *relaysvc.Config) { c.Elapsed = func() int64 { return 0 } })
@@ -57,6 +58,7 @@ func TestClockJumps(t *testing.T) {
 // TestServeEndsWithTheStore lets an fsync fail: the relay ends by itself and
 // says why, and answers no request with ok after the failure.
 func TestServeEndsWithTheStore(t *testing.T) {
+	t.Parallel()
 	var failing atomic.Bool
 	r := &relay{t: t, path: filepath.Join(t.TempDir(), "data", "relay.db")}
 	defer faultdisk.Watch(filepath.Dir(r.path), func(op faultdisk.Op) int32 {
@@ -102,6 +104,7 @@ func TestServeEndsWithTheStore(t *testing.T) {
 // recipient gets another: only what the registered one allows goes in, and the
 // order of the chapter holds.
 func TestKnownKEL(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.registered()
 	from, other := strangerID(), strangerID()
@@ -140,6 +143,7 @@ func TestKnownKEL(t *testing.T) {
 // TestSharesAndBudgets fills a sender's share, and the budget of the network
 // that a recipient registered from.
 func TestSharesAndBudgets(t *testing.T) {
+	t.Parallel()
 	r := start(t, func(c *relaysvc.Config) {
 		c.Limits.SenderEntries, c.Limits.NetworkQueued = 2, 60_000
 	})
@@ -160,6 +164,7 @@ func TestSharesAndBudgets(t *testing.T) {
 
 // TestHTTP10 listens with a client that knows no chunks.
 func TestHTTP10(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.registered()
 	w := r.tap(t)

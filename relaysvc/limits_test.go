@@ -8,6 +8,7 @@ import (
 // TestLimiterKeepsCounts fills the limiter: what is over goes first, and never
 // all of the rest.
 func TestLimiterKeepsCounts(t *testing.T) {
+	t.Parallel()
 	const most = 64
 	l := newLimiter()
 	for n := range most {
@@ -32,6 +33,7 @@ func TestLimiterKeepsCounts(t *testing.T) {
 // TestLimiterAfterAClockSetBack uses a count up an hour ahead: it comes back at
 // its rate, not an hour later.
 func TestLimiterAfterAClockSetBack(t *testing.T) {
+	t.Parallel()
 	l := newLimiter()
 	if err := l.allow("x", 1, 5000); err != nil {
 		t.Fatal(err)

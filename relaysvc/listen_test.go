@@ -115,6 +115,7 @@ func (l *listening) wantEnd() {
 }
 
 func TestListen(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.registered()
 	from := strangerID()
@@ -139,6 +140,7 @@ func TestListen(t *testing.T) {
 
 // TestListenMany sends while a stream is being opened.
 func TestListenMany(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.registered()
 	from := strangerID()
@@ -175,6 +177,7 @@ func TestListenMany(t *testing.T) {
 }
 
 func TestStreamEndsWithItsRegistration(t *testing.T) {
+	t.Parallel()
 	// No heartbeat that would end the stream as well.
 	r := start(t, func(c *relaysvc.Config) { c.Timeouts.Heartbeat = time.Hour })
 	a := r.registered()
@@ -203,6 +206,7 @@ func TestStreamEndsWithItsRegistration(t *testing.T) {
 // TestStreamOutlivesWhatIsRefused: a rotation for which the client network has no
 // room, and an unregister that is older than the registration, change nothing.
 func TestStreamOutlivesWhatIsRefused(t *testing.T) {
+	t.Parallel()
 	r := start(t, func(c *relaysvc.Config) { c.Timeouts.Heartbeat = time.Hour })
 	a := r.registered()
 	var stored int64
@@ -223,6 +227,7 @@ func TestStreamOutlivesWhatIsRefused(t *testing.T) {
 }
 
 func TestStreamBounds(t *testing.T) {
+	t.Parallel()
 	r := start(t, func(c *relaysvc.Config) { c.Limits.StreamsPerIdentity, c.Limits.Streams = 2, 3 })
 	a, b, c := r.registered(), r.registered(), r.registered()
 	refused := func(x *agent) {
@@ -287,6 +292,7 @@ func TestHeartbeat(t *testing.T) {
 }
 
 func TestDrain(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.registered()
 	streams := []*listening{a.listen("-"), a.listen("-"), r.registered().listen("-")}
@@ -349,6 +355,7 @@ func TestSlowHeader(t *testing.T) {
 // TestBrokenClock checks that no request is decided on a clock that is no wire
 // integer.
 func TestBrokenClock(t *testing.T) {
+	t.Parallel()
 	var broken atomic.Bool
 	r := start(t, func(c *relaysvc.Config) {
 		clock := c.Clock

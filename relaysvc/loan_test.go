@@ -9,6 +9,7 @@ import (
 // TestLoansAreRecalled waits for memory that clients hold: those who have had
 // their time lose it, as many as it takes and no one else.
 func TestLoansAreRecalled(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const unit = 1 << 20
 		m := newMemory(8*unit, 5*time.Second)

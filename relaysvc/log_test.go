@@ -27,6 +27,7 @@ func logged(t testing.TB, change func(*relaysvc.Config)) (*relay, *syncBuffer) {
 // TestLogOfHostileTraffic looks in the log of every level for what must never
 // be there.
 func TestLogOfHostileTraffic(t *testing.T) {
+	t.Parallel()
 	r, log := logged(t, nil)
 	secrets := traffic(r)
 	r.stop()
@@ -57,6 +58,7 @@ func TestLogOfHostileTraffic(t *testing.T) {
 // TestLogMetadata shows what the operator gets who asked for it: networks, and
 // callers under names that lead back to nobody.
 func TestLogMetadata(t *testing.T) {
+	t.Parallel()
 	r, log := logged(t, func(c *relaysvc.Config) { c.LogMetadata = true })
 	a := r.registered()
 	for range 2 {
@@ -76,6 +78,7 @@ func TestLogMetadata(t *testing.T) {
 // TestLogMetadataOfAStream over HTTP/2, whose request is forgotten while it goes
 // on.
 func TestLogMetadataOfAStream(t *testing.T) {
+	t.Parallel()
 	log := &syncBuffer{}
 	r := startTLS(t, newPairFiles(t), func(c *relaysvc.Config) {
 		c.LogMetadata, c.Log = true, slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})
@@ -92,6 +95,7 @@ func TestLogMetadataOfAStream(t *testing.T) {
 
 // TestPseudonymsDoNotLast logs one identity in two runs of a relay.
 func TestPseudonymsDoNotLast(t *testing.T) {
+	t.Parallel()
 	r, log := logged(t, func(c *relaysvc.Config) { c.LogMetadata = true })
 	a := r.registered()
 	names := regexp.MustCompile(`caller=([0-9a-f]{12})`)
@@ -112,6 +116,7 @@ func TestPseudonymsDoNotLast(t *testing.T) {
 // TestForgottenProxy forwards requests of two clients to a relay that trusts no
 // proxy. It says so, once.
 func TestForgottenProxy(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		trusted  bool
 		networks []string

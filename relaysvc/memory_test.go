@@ -11,6 +11,7 @@ import (
 
 // TestMemoryIsGivenInOrder takes more than there is.
 func TestMemoryIsGivenInOrder(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const unit = 1 << 20
 		m := newMemory(4*unit, time.Hour)
@@ -54,6 +55,7 @@ func TestMemoryIsGivenInOrder(t *testing.T) {
 
 // TestMemoryIsNotWaitedForForever gives up waiting.
 func TestMemoryIsNotWaitedForForever(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemory(1<<20, time.Hour)
 		if !m.try(1 << 20) {
@@ -81,6 +83,7 @@ func TestMemoryIsNotWaitedForForever(t *testing.T) {
 
 // TestWaitingComesFirst asks for what is left while somebody waits for more.
 func TestWaitingComesFirst(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const unit = 1 << 20
 		m := newMemory(8*unit, time.Hour)
@@ -101,6 +104,7 @@ func TestWaitingComesFirst(t *testing.T) {
 }
 
 func TestBuffersGrow(t *testing.T) {
+	t.Parallel()
 	m := newMemory(1<<30, time.Hour)
 	var b buffer
 	take := func(size int) {
@@ -135,6 +139,7 @@ func TestBuffersGrow(t *testing.T) {
 }
 
 func TestCrew(t *testing.T) {
+	t.Parallel()
 	c := newCrew(2)
 	defer c.close()
 	var mu sync.Mutex
@@ -167,6 +172,7 @@ func TestCrew(t *testing.T) {
 
 // TestChunks checks the form of a chunk of HTTP/1.1.
 func TestChunks(t *testing.T) {
+	t.Parallel()
 	for _, text := range []string{"x", "0123456789abcdef", string(bytes.Repeat([]byte("y"), 0x12345))} {
 		frame := framed([]byte(text))
 		setChunkSize(frame)
@@ -184,6 +190,7 @@ func TestChunks(t *testing.T) {
 // TestSpread checks that streams are asked to reconnect within the time and not
 // all at once.
 func TestSpread(t *testing.T) {
+	t.Parallel()
 	seen := map[time.Duration]bool{}
 	for range 100 {
 		d := within(time.Second)

@@ -162,6 +162,7 @@ func (r *relay) get(path string) answer {
 
 // TestMetrics scrapes a relay after traffic of every kind.
 func TestMetrics(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	secrets := traffic(r)
 	s := r.scrape()
@@ -201,6 +202,7 @@ func TestMetrics(t *testing.T) {
 
 // TestMetricsOfABrokenStore scrapes a relay whose store is gone.
 func TestMetricsOfABrokenStore(t *testing.T) {
+	t.Parallel()
 	server, err := relaysvc.New(relaysvc.Config{PublicURL: "https://relay.example", DBPath: filepath.Join(t.TempDir(), "data", "relay.db")})
 	must(t, err)
 	must(t, server.Close())
@@ -219,6 +221,7 @@ var metricName = regexp.MustCompile(`\bace_relay_[a-z_]+\b`)
 // TestOperatorPages checks that what operators copy from docs/relay asks for
 // metrics that there are, and only for them.
 func TestOperatorPages(t *testing.T) {
+	t.Parallel()
 	known := start(t, nil).scrape().kinds
 	for file, least := range map[string]int{"alerts.yml": 8, "grafana.json": 15, "runbook.md": 1, "monitoring.md": 10} {
 		text, err := os.ReadFile("../docs/relay/" + file)
@@ -244,6 +247,7 @@ func TestOperatorPages(t *testing.T) {
 
 // TestAlerts checks that each alert is there, with what it has to have.
 func TestAlerts(t *testing.T) {
+	t.Parallel()
 	text, err := os.ReadFile("../docs/relay/alerts.yml")
 	must(t, err)
 	for _, name := range strings.Fields("Down StoreDown OldestPacket SlowDisk DiskFloor Failures CorruptRows ClockSkew StreamsNearLimit NoBackup") {

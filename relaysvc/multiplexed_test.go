@@ -68,6 +68,7 @@ func wantFrames(t *testing.T, conn io.Reader, kind byte, n int) {
 // TestManyRequestsOverOneConnection whose answers nobody reads: as many stay as
 // there may be connections, and the others are given up soon.
 func TestManyRequestsOverOneConnection(t *testing.T) {
+	t.Parallel()
 	p := newPairFiles(t)
 	r := startTLS(t, p, func(c *relaysvc.Config) {
 		c.Limits.Connections = 10
@@ -87,6 +88,7 @@ func TestManyRequestsOverOneConnection(t *testing.T) {
 // TestUnreadMetrics takes no more memory than there is for what anybody may ask
 // for.
 func TestUnreadMetrics(t *testing.T) {
+	t.Parallel()
 	p := newPairFiles(t)
 	r := startTLS(t, p, func(c *relaysvc.Config) {
 		c.Limits.BodyMemory = 512 << 10 // for four pages

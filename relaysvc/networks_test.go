@@ -33,6 +33,7 @@ func (r *relay) charged(network string) int64 {
 // registered from, wherever its later requests come from; one that unregistered
 // and registers anew, to the new one, with its horizon (07#registration).
 func TestRegisteredNetwork(t *testing.T) {
+	t.Parallel()
 	const x, y = "198.51.100.1", "2001:db8:0:1ff::1"
 	const ofX, ofY = "198.51.100.0/24", "2001:db8:0:100::/56"
 	r := start(t, nil)
@@ -68,6 +69,7 @@ func TestRegisteredNetwork(t *testing.T) {
 // TestNetworkBudget: what would exceed the budget is rate_limited and changes
 // nothing; a network next to it is not concerned.
 func TestNetworkBudget(t *testing.T) {
+	t.Parallel()
 	const x, y = "198.51.100.1", "198.51.101.1"
 	r := start(t, nil)
 	a, b := r.newAgent(), r.newAgent()
@@ -100,6 +102,7 @@ func TestNetworkBudget(t *testing.T) {
 // TestHandleClaimsComeBack: the delay that is asked for after too many claims
 // is the time until the first of them is a day old.
 func TestHandleClaimsComeBack(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	claim := func(name string) answer {
 		a := r.registered()

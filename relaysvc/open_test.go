@@ -18,6 +18,7 @@ func (abroad) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), 
 
 // A development relay listens beyond loopback only when it is told to.
 func TestOpenDevelopmentRelay(t *testing.T) {
+	t.Parallel()
 	for _, open := range []bool{false, true} {
 		ln, err := net.Listen("tcp", "127.0.0.1:0")
 		must(t, err)

@@ -8,6 +8,7 @@ import (
 // TestDrainOr: what is not given is as configured, and streams are asked to
 // reconnect within the time that there is.
 func TestDrainOr(t *testing.T) {
+	t.Parallel()
 	configured := Timeouts{Drain: 30 * time.Second, Spread: 10 * time.Second}
 	at := func(d time.Duration) *time.Duration { return &d }
 	for _, c := range []struct {

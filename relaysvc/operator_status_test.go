@@ -13,6 +13,7 @@ import (
 // TestStatusOfAStoreThatHangs asks a relay whose writer waits for good: the
 // operator is told what does not answer, and the rest.
 func TestStatusOfAStoreThatHangs(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	db, err := sql.Open("sqlite", "file:"+r.path+"?_txlock=immediate")
 	must(t, err)

@@ -38,6 +38,7 @@ func (a answer) whole() string {
 // (07#send): with a permit and without, for a packet that is queued already
 // and a new one, and in every lookup.
 func TestASuspendedIdentityLooksUnknown(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a, unknown := r.listed("alice"), r.newAgent()
 	from := strangerID()
@@ -81,6 +82,7 @@ func TestASuspendedIdentityLooksUnknown(t *testing.T) {
 // TestASuspensionOutlivesARegistration: an identity that is purged and comes
 // back is out of sight all the same.
 func TestASuspensionOutlivesARegistration(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.registered()
 	must(t, r.server.Operator().Suspend(t.Context(), a.aceID(), true))
@@ -94,6 +96,7 @@ func TestASuspensionOutlivesARegistration(t *testing.T) {
 // TestPurgeEndsAStream, and nothing comes on it afterwards. No registration up
 // to then can be played back (07#registration).
 func TestPurgeEndsAStream(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a, from := r.listed("alice"), strangerID()
 	permit := a.permit(from)
@@ -127,6 +130,7 @@ func TestPurgeEndsAStream(t *testing.T) {
 // TestAQuotaBoundsAQueue: at its bound a send is refused, and what is queued
 // stays, also where that is more.
 func TestAQuotaBoundsAQueue(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a, from := r.registered(), strangerID()
 	permit, o := a.permit(from), r.server.Operator()
@@ -157,6 +161,7 @@ func TestAQuotaBoundsAQueue(t *testing.T) {
 // TestReservedHandles keeps all that look like one from being claimed, until it
 // is released.
 func TestReservedHandles(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a, o := r.registered(), r.server.Operator()
 	r.expect("ok", a.post("/v1/descriptor", a.descriptor(-1).Raw()))
@@ -185,6 +190,7 @@ func TestReservedHandles(t *testing.T) {
 
 // TestAccountsAndHandles shows an operator what is stored of each.
 func TestAccountsAndHandles(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a, b, from := r.listed("alice"), r.published(), strangerID()
 	o := r.server.Operator()

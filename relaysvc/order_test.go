@@ -20,6 +20,7 @@ import (
 const elsewhere = "https://relay.example"
 
 func TestOrderAuthentication(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a, stranger := r.registered(), r.newAgent()
 	a2 := *a
@@ -55,6 +56,7 @@ func TestOrderAuthentication(t *testing.T) {
 }
 
 func TestOrderRegister(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.registered()
 	short := *a
@@ -84,6 +86,7 @@ func TestOrderRegister(t *testing.T) {
 }
 
 func TestOrderPublish(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a, stranger := r.registered(), r.newAgent()
 	r.expect("ok", a.post("/v1/descriptor", a.descriptor(epoch+10).Raw()))
@@ -113,6 +116,7 @@ func TestOrderPublish(t *testing.T) {
 }
 
 func TestOrderSend(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.published()
 	closed := r.registered()
@@ -144,6 +148,7 @@ func TestOrderSend(t *testing.T) {
 }
 
 func TestOrderBlocksAndUnregister(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a, stranger := r.registered(), r.newAgent()
 	r.expect("invalid_argument", stranger.block(stranger.aceID(), true, 1))
@@ -162,6 +167,7 @@ func TestOrderBlocksAndUnregister(t *testing.T) {
 // TestReplay sends each authenticated request twice: a nonce is spent across
 // all actions (07#authentication).
 func TestReplay(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a, peer := r.registered(), strangerID()
 	var spent []string
@@ -197,6 +203,7 @@ func TestReplay(t *testing.T) {
 // TestRoutes checks that whatever is no route is refused in JSON where it
 // stands: no path is cleaned and nobody is redirected.
 func TestRoutes(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	for _, c := range []struct{ method, path string }{
 		{"GET", "/"}, {"GET", "/v1"}, {"GET", "/v1/nothing"}, {"POST", "/v2/send"}, {"GET", "/v1/send"}, {"POST", "/v1/send/"},

@@ -13,6 +13,7 @@ import (
 // TestProber asks a store that hangs: everybody gets an answer, and the store
 // one question.
 func TestProber(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) { // in which an answer stays fresh
 		var p prober
 		asked, hung := 0, make(chan struct{})
@@ -47,6 +48,7 @@ func TestProber(t *testing.T) {
 // TestWatchedDrain drains a relay without streams. Where somebody has asked
 // whether it is ready, they get the time of the spread to turn others away.
 func TestWatchedDrain(t *testing.T) {
+	t.Parallel()
 	s, err := New(Config{PublicURL: "https://relay.example", DBPath: filepath.Join(t.TempDir(), "data", "relay.db")})
 	if err != nil {
 		t.Fatal(err)

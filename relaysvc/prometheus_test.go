@@ -7,6 +7,7 @@ import (
 
 // TestExposition spells out a page with a metric of each kind.
 func TestExposition(t *testing.T) {
+	t.Parallel()
 	var e exposition
 	var c counter
 	c.Inc()

@@ -30,6 +30,7 @@ func (a *agent) publications(handle string) publications {
 // TestPublications follows an agent through what makes its documents count and
 // not count (07#descriptors-and-cards).
 func TestPublications(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.registered()
 	const handle = "alice"
@@ -92,6 +93,7 @@ func TestPublications(t *testing.T) {
 // KEL refuses requests for their time. The KEL itself was verified when it was
 // stored, and is no failure of the store now.
 func TestClockSetBack(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.newAgent()
 	a.delegate(epoch)

@@ -258,6 +258,7 @@ func TestHostileBytes(t *testing.T) {
 // TestRefusedBeforeTheBody has a client ask whether to send a body that is
 // refused whatever is in it. The answer is no, at once, and not "go on".
 func TestRefusedBeforeTheBody(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	for _, c := range []struct{ name, media, length, want string }{
 		{"a length beyond the bound", "application/json", fmt.Sprint(wire.MaxSendBodyBytes + 1), "payload_too_large"},
@@ -287,6 +288,7 @@ func TestRefusedBeforeTheBody(t *testing.T) {
 // in it, and does not send it. The answer does not wait for the body, and a
 // client that writes all of it before it reads sees the answer too.
 func TestRefusedWhileTheBodyIsToCome(t *testing.T) {
+	t.Parallel()
 	r := start(t, func(c *relaysvc.Config) { c.Timeouts.Body = time.Hour })
 	signed := "Content-Type: application/json\r\n"
 	for name, values := range r.registered().signed(kel.ActionBlock, nil) {
@@ -324,6 +326,7 @@ func TestRefusedWhileTheBodyIsToCome(t *testing.T) {
 // it is decided when it is complete, or a nonce could be forgotten by then
 // (07#authentication).
 func TestTimeOfASlowBody(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.registered()
 	peer := strangerID()
@@ -377,6 +380,7 @@ func members(n int) string {
 // TestHostileTLS sends requests over TLS that net/http refuses itself, and
 // plain HTTP to a port that speaks TLS.
 func TestHostileTLS(t *testing.T) {
+	t.Parallel()
 	p := newPairFiles(t)
 	r := startTLS(t, p, nil)
 	over := func(t *testing.T, protocols ...string) *wireTap {

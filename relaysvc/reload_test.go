@@ -17,6 +17,7 @@ import (
 
 // TestReloadLimits changes limits under a running relay.
 func TestReloadLimits(t *testing.T) {
+	t.Parallel()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}

@@ -13,6 +13,7 @@ import (
 // was spent after it: the request is not served again, and who signs a new one
 // is (07#authentication "accepted once").
 func TestReplayAfterARestore(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.registered()
 	backup := filepath.Join(t.TempDir(), "backup")

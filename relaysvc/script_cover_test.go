@@ -34,6 +34,7 @@ func readSentences(t *testing.T) []sentences.Line {
 // TestSentences checks that what the list names exists, that it has every
 // section of the chapter, and that every case of a script is in it.
 func TestSentences(t *testing.T) {
+	t.Parallel()
 	known := map[string]bool{}
 	for file, cases := range readScripts(t) {
 		for _, c := range cases {
@@ -92,6 +93,7 @@ func isGoTest(t *testing.T, name string) bool {
 
 // TestChapter compares the list and the quotes of the scripts with the chapter.
 func TestChapter(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(cmp.Or(os.Getenv("ACE_SHARED"), shared), "spec", "07-relay.md")
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -108,6 +108,7 @@ var busyScripts = []string{"listen", "wake-hints"}
 // TestScripts runs the conformance scripts, each case against a relay of its
 // own.
 func TestScripts(t *testing.T) {
+	t.Parallel()
 	for name, cases := range readScripts(t) {
 		if testing.Short() && !slices.Contains(busyScripts, name) {
 			continue

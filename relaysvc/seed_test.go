@@ -26,6 +26,7 @@ func (r *relay) seed(lines ...[]byte) (relaysvc.Seeded, error) {
 }
 
 func TestSeed(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a, b, c := r.newAgent(), r.newAgent(), r.newAgent()
 	listed := descriptor.CardRecord{Handle: "alice", Listed: true}
@@ -66,6 +67,7 @@ func TestSeed(t *testing.T) {
 
 // Handles of a seed are not counted for the day of anybody's client network.
 func TestSeedCountsNoClaims(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	var lines [][]byte
 	for i := range wire.HandleClaimsPerNetworkPerDay + 1 {
@@ -79,6 +81,7 @@ func TestSeedCountsNoClaims(t *testing.T) {
 }
 
 func TestSeedRefuses(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a, b := r.newAgent(), r.newAgent()
 	good, card := a.descriptor(-1).Raw(), a.card(descriptor.CardRecord{Handle: "alice"}, -1).Raw()
@@ -119,6 +122,7 @@ func TestSeedRefuses(t *testing.T) {
 }
 
 func TestSeedIsForDevelopment(t *testing.T) {
+	t.Parallel()
 	server, err := relaysvc.New(relaysvc.Config{PublicURL: elsewhere, DBPath: filepath.Join(t.TempDir(), "data", "relay.db")})
 	must(t, err)
 	defer server.Close()

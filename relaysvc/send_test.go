@@ -16,6 +16,7 @@ import (
 
 // TestAcceptedSurvivesRestart stops a relay and starts it again on its store.
 func TestAcceptedSurvivesRestart(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.published()
 	from := strangerID()
@@ -47,6 +48,7 @@ func TestAcceptedSurvivesRestart(t *testing.T) {
 }
 
 func TestDuplicates(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.published()
 	from := strangerID()
@@ -66,6 +68,7 @@ func TestDuplicates(t *testing.T) {
 }
 
 func TestStrangerAllowances(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.published()
 	network := func(n int) string { return fmt.Sprintf("198.51.%d.7", n) }
@@ -102,6 +105,7 @@ func TestStrangerAllowances(t *testing.T) {
 }
 
 func TestStrangerRates(t *testing.T) {
+	t.Parallel()
 	r := start(t, func(c *relaysvc.Config) { c.Limits.StrangersFrom = 3 })
 	a, b := r.published(), r.published()
 	r.expect("ok", r.send(a.packet(strangerID()), nil))
@@ -132,6 +136,7 @@ func TestStrangerRates(t *testing.T) {
 }
 
 func TestQueueBounds(t *testing.T) {
+	t.Parallel()
 	r := start(t, func(c *relaysvc.Config) { c.Limits.QueueEntries, c.Limits.SenderEntries = 2, 2 })
 	a := r.published()
 	from := strangerID()
@@ -154,6 +159,7 @@ func TestQueueBounds(t *testing.T) {
 
 // TestConcurrentSenders sends at once what is to be queued and what is not.
 func TestConcurrentSenders(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a, b := r.published(), r.registered()
 	const n = 40
@@ -198,6 +204,7 @@ func TestConcurrentSenders(t *testing.T) {
 }
 
 func TestRotationVoidsPermits(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.published()
 	from := strangerID()
@@ -211,6 +218,7 @@ func TestRotationVoidsPermits(t *testing.T) {
 }
 
 func TestHandleClaims(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	claim := func(a *agent, handle, network string) answer {
 		return r.do(call{method: "POST", path: "/v1/card", body: a.card(descriptor.CardRecord{Handle: handle}, -1).Raw(), network: network})
@@ -233,6 +241,7 @@ func TestHandleClaims(t *testing.T) {
 }
 
 func TestForwardedAddressOfAStranger(t *testing.T) {
+	t.Parallel()
 	r := start(t, func(c *relaysvc.Config) { c.TrustedProxies = nil })
 	a := r.published()
 	for i := range 2 {
@@ -242,6 +251,7 @@ func TestForwardedAddressOfAStranger(t *testing.T) {
 }
 
 func TestUnregister(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.published()
 	enemy := strangerID()
@@ -270,6 +280,7 @@ func TestUnregister(t *testing.T) {
 }
 
 func TestDirectoryPages(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	const n = 5
 	for range n {
@@ -318,6 +329,7 @@ func TestDirectoryPages(t *testing.T) {
 // TestNotPermittedIsUniform checks that a sender cannot tell the reasons of
 // not_permitted apart (07#send).
 func TestNotPermittedIsUniform(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	open, closed, unknown := r.published(), r.registered(), r.newAgent()
 	from, enemy := strangerID(), strangerID()

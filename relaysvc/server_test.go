@@ -21,6 +21,7 @@ import (
 )
 
 func TestConfig(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "data", "relay.db")
 	for _, c := range []struct {
 		name   string
@@ -49,6 +50,7 @@ func TestConfig(t *testing.T) {
 }
 
 func TestStoreIsOpenOnce(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	_, err := relaysvc.New(relaysvc.Config{PublicURL: "https://relay.example", DBPath: r.path})
 	if fault.CodeOf(err) != fault.LockBusy {
@@ -57,6 +59,7 @@ func TestStoreIsOpenOnce(t *testing.T) {
 }
 
 func TestLoopbackURL(t *testing.T) {
+	t.Parallel()
 	for address, want := range map[string]string{
 		"127.0.0.1:8080": "http://127.0.0.1:8080", "[::1]:8080": "http://[::1]:8080", "127.0.0.2:8080": "", "192.0.2.1:8080": "", "[::]:8080": "",
 	} {
@@ -71,11 +74,13 @@ func TestLoopbackURL(t *testing.T) {
 
 // TestAudienceFromTheSocket serves a development relay without a public URL.
 func TestAudienceFromTheSocket(t *testing.T) {
+	t.Parallel()
 	r := start(t, func(c *relaysvc.Config) { c.PublicURL = "" })
 	r.expect("ok", r.registered().inbox())
 }
 
 func TestPublicationRate(t *testing.T) {
+	t.Parallel()
 	r := start(t, func(c *relaysvc.Config) { c.Limits.Publications = 2 })
 	a, b := r.registered(), r.newAgent()
 	r.expect("ok", a.post("/v1/descriptor", a.descriptor(-1).Raw()))
@@ -91,6 +96,7 @@ func TestPublicationRate(t *testing.T) {
 
 // TestPageBytes fills a queue with more than a page holds.
 func TestPageBytes(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.registered()
 	from := strangerID()
@@ -126,6 +132,7 @@ func TestPageBytes(t *testing.T) {
 // TestUnregisterCutsABlockedStream unregisters while a stream waits for a
 // client that does not read.
 func TestUnregisterCutsABlockedStream(t *testing.T) {
+	t.Parallel()
 	r := start(t, func(c *relaysvc.Config) { c.Timeouts.Write = time.Hour })
 	a := r.registered()
 	from := strangerID()
@@ -166,6 +173,7 @@ func (l lines) Handle(context.Context, slog.Record) error {
 // internal_error, the log and GET /health say so, and what a client that hangs
 // up leaves behind is logged by nobody.
 func TestFailures(t *testing.T) {
+	t.Parallel()
 	var logged atomic.Int64
 	server, err := relaysvc.New(relaysvc.Config{
 		PublicURL: "https://relay.example",

@@ -80,6 +80,7 @@ func TestOneByteAtATime(t *testing.T) {
 // TestHalfOpenBodies begins many bodies and never ends them. They hold no more
 // memory than there is for bodies, and take it from nobody else.
 func TestHalfOpenBodies(t *testing.T) {
+	t.Parallel()
 	const memory = 8 << 20
 	r := start(t, func(c *relaysvc.Config) {
 		c.Limits.BodyMemory = memory
@@ -119,6 +120,7 @@ func TestHalfOpenBodies(t *testing.T) {
 // TestSilentConnections opens more connections than there are places and says
 // nothing on them. They go, and others come in.
 func TestSilentConnections(t *testing.T) {
+	t.Parallel()
 	const places = 20
 	r := start(t, func(c *relaysvc.Config) {
 		c.Limits.Connections = places
@@ -193,6 +195,7 @@ func (r *relay) connections() int {
 // every one of them. -streams=10000 is what a relay takes by default; it needs
 // twice as many open files.
 func TestManyStreams(t *testing.T) {
+	t.Parallel()
 	const perIdentity = 16
 	n := *manyStreams
 	r := start(t, func(c *relaysvc.Config) {

@@ -9,6 +9,7 @@ import (
 )
 
 func TestStates(t *testing.T) {
+	t.Parallel()
 	const now = int64(1760140800)
 	key := func() *suite.SigningKey { return suite.NewSigningKey(suite.NewSeed()) }
 	root := key()
@@ -53,6 +54,7 @@ func TestStates(t *testing.T) {
 
 // TestStatesLatest uses two logs of one identity.
 func TestStatesLatest(t *testing.T) {
+	t.Parallel()
 	root := suite.NewSigningKey(suite.NewSeed())
 	short, err := kel.Incept(root, kel.Commitment(wire.SchemeMLDSA65, suite.NewSigningKey(suite.NewSeed()).PublicKey()), 1760140800)
 	if err != nil {
@@ -87,6 +89,7 @@ func TestStatesLatest(t *testing.T) {
 // TestNonceMemory pins 07#authentication: a request signed 300 seconds ahead is
 // fresh for 600 seconds, and its nonce is remembered for longer.
 func TestNonceMemory(t *testing.T) {
+	t.Parallel()
 	if nonceMemory < 2*300+1 {
 		t.Fatalf("a nonce is remembered for %d s", nonceMemory)
 	}

@@ -106,6 +106,7 @@ func (r *relay) transport(p *pairFiles) *http.Transport {
 
 // TestHTTP2 registers, sends and listens over one connection of HTTP/2.
 func TestHTTP2(t *testing.T) {
+	t.Parallel()
 	r := startTLS(t, newPairFiles(t), nil)
 	resp, err := r.client.Get(r.url + "/health")
 	must(t, err)
@@ -137,6 +138,7 @@ func TestHTTP2(t *testing.T) {
 }
 
 func TestTLSHeaders(t *testing.T) {
+	t.Parallel()
 	header := func(r *relay) string {
 		resp, err := r.client.Get(r.url + "/nowhere")
 		must(t, err)
@@ -165,6 +167,7 @@ func TestTLSHeaders(t *testing.T) {
 // TestNoHTTP2WithoutTLS speaks HTTP/2 to a plain relay as a client does that
 // knows the server to speak it.
 func TestNoHTTP2WithoutTLS(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	var protocols http.Protocols
 	protocols.SetUnencryptedHTTP2(true)
@@ -196,6 +199,7 @@ func (s *syncBuffer) String() string {
 // TestCertificateFollowsItsFiles renews the certificate under a running relay:
 // whole, in halves and broken.
 func TestCertificateFollowsItsFiles(t *testing.T) {
+	t.Parallel()
 	p, log := newPairFiles(t), &syncBuffer{}
 	r := startTLS(t, p, func(c *relaysvc.Config) { c.Log = slog.NewTextHandler(log, nil) })
 	serial := func() int64 {
@@ -258,6 +262,7 @@ func TestCertificateFollowsItsFiles(t *testing.T) {
 // TestCertificateNobodyTakes loads certificates that clients refuse: the relay
 // serves with them, and says so.
 func TestCertificateNobodyTakes(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		url, want string
 		ends      time.Duration
@@ -291,6 +296,7 @@ func TestCertificateNobodyTakes(t *testing.T) {
 
 // TestTLSFiles refuses to start with files that cannot be used.
 func TestTLSFiles(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		spoil func(*pairFiles, *relaysvc.Config)
 		want  fault.Code
@@ -324,6 +330,7 @@ func TestTLSFiles(t *testing.T) {
 // TestLogHasNoHandshakes fails handshakes and looks for the address of who did
 // it in the log.
 func TestLogHasNoHandshakes(t *testing.T) {
+	t.Parallel()
 	p, log := newPairFiles(t), &syncBuffer{}
 	r := startTLS(t, p, func(c *relaysvc.Config) {
 		c.Log = slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})

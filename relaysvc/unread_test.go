@@ -40,6 +40,7 @@ func (r *relay) list(n int) (aceIDs []string) {
 // authentication, and reads none: they take no more memory than there is for
 // what anybody may ask for, and none from who owns a queue.
 func TestUnreadDirectory(t *testing.T) {
+	t.Parallel()
 	configure := func(c *relaysvc.Config) {
 		c.Limits.BodyMemory = 12 << 20                           // for one page and a half
 		c.Timeouts.Body, c.Timeouts.Write = time.Hour, time.Hour // nobody is too slow
@@ -86,6 +87,7 @@ func TestUnreadDirectory(t *testing.T) {
 // for: all of them come, whole and one after the other. One that has waited
 // for long is told to ask again.
 func TestPagesWaitForMemory(t *testing.T) {
+	t.Parallel()
 	configure := func(c *relaysvc.Config) { c.Limits.BodyMemory = 9 << 20 }
 	r := start(t, configure)
 	r.list(8)
@@ -177,6 +179,7 @@ func TestSlowClientsMakeRoom(t *testing.T) {
 // with streams that nobody reads. Whoever has several small packets queued gets
 // them all the same, on a shorter page or in a shorter part.
 func TestSmallPacketsComeOneByOne(t *testing.T) {
+	t.Parallel()
 	r := start(t, func(c *relaysvc.Config) {
 		c.Limits.BodyMemory = 6_000_000                          // for two of the largest packets
 		c.Timeouts.Body, c.Timeouts.Write = time.Hour, time.Hour // nobody is too slow

@@ -79,6 +79,7 @@ type sendPermit struct {
 }
 
 func TestSendVectors(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("one request at a time: the race detector has nothing to see here")
 	}
@@ -96,6 +97,7 @@ func TestSendVectors(t *testing.T) {
 	}
 	for _, trace := range file.Traces {
 		t.Run(trace.Name, func(t *testing.T) {
+			t.Parallel()
 			p := newPlay(t, trace)
 			for i, step := range trace.Steps {
 				p.where = fmt.Sprintf("step %d", i)

@@ -143,6 +143,7 @@ func (r *relay) quiet(s *sink) {
 }
 
 func TestWakesAreNotOffered(t *testing.T) {
+	t.Parallel()
 	r := start(t, nil)
 	a := r.registered()
 	for range 2 {
@@ -153,6 +154,7 @@ func TestWakesAreNotOffered(t *testing.T) {
 }
 
 func TestWakeRegistration(t *testing.T) {
+	t.Parallel()
 	const listed = "https://push.example/ace"
 	r := wakers(t, func(c *relaysvc.Config) { c.WakeGateways = append(c.WakeGateways, listed) })
 	a := r.registered()
@@ -203,6 +205,7 @@ func TestWakeRegistration(t *testing.T) {
 // TestWakeBudget: a registration is charged to the network that the identity
 // registered from.
 func TestWakeBudget(t *testing.T) {
+	t.Parallel()
 	const gateway = "http://127.0.0.1:1"
 	r := wakers(t, nil)
 	a := r.registered()
@@ -271,6 +274,7 @@ func (r *relay) untilSilent(a *agent) {
 // TestWhatNeedsNoWake: a stream that is open, a duplicate, a refused packet, a
 // deleted or replaced registration.
 func TestWhatNeedsNoWake(t *testing.T) {
+	t.Parallel()
 	s := newSink(t)
 	r := wakers(t, nil)
 	t.Run("a stream", func(t *testing.T) {
@@ -325,6 +329,7 @@ func TestWhatNeedsNoWake(t *testing.T) {
 }
 
 func TestStrangersWakeToo(t *testing.T) {
+	t.Parallel()
 	s := newSink(t)
 	r := wakers(t, nil)
 	a, token := r.published(), newToken()
@@ -336,6 +341,7 @@ func TestStrangersWakeToo(t *testing.T) {
 // TestWakeExpires: a registration is good for OFFLINE_WINDOW_SECONDS after the
 // last request that keeps it alive.
 func TestWakeExpires(t *testing.T) {
+	t.Parallel()
 	s := newSink(t)
 	r := wakers(t, nil)
 	for name, request := range map[string]func(*agent){
@@ -376,6 +382,7 @@ func TestWakeExpires(t *testing.T) {
 // TestWakeIsDeferred keeps the interval between two wakes of one identity, over
 // a restart too.
 func TestWakeIsDeferred(t *testing.T) {
+	t.Parallel()
 	s := newSink(t)
 	r := wakers(t, nil)
 	a, token := r.waking(s)
@@ -504,6 +511,7 @@ func TestForgottenTokenOnly(t *testing.T) {
 // TestGatewayThatHangs changes nothing for senders, nor for the recipients of
 // other gateways, and does not hold up the end of the relay.
 func TestGatewayThatHangs(t *testing.T) {
+	t.Parallel()
 	s, hanging := newSink(t), newSink(t)
 	r := wakers(t, nil)
 	end := make(chan struct{})
@@ -532,6 +540,7 @@ func TestGatewayThatHangs(t *testing.T) {
 // TestWakeAfterACrash: an entry that was queued right before the relay ended
 // has its wake after the next start.
 func TestWakeAfterACrash(t *testing.T) {
+	t.Parallel()
 	s := newSink(t)
 	r := wakers(t, nil)
 	a, token := r.waking(s)
@@ -546,6 +555,7 @@ func TestWakeAfterACrash(t *testing.T) {
 
 // TestWakesAtOnce bounds the requests that are in progress at the same time.
 func TestWakesAtOnce(t *testing.T) {
+	t.Parallel()
 	const atOnce, agents = 32, 36
 	s := newSink(t)
 	r := wakers(t, nil)

@@ -22,6 +22,7 @@ import (
 // gateway's name up by itself, out of reach of the policy. Loopback, where every
 // other test has its gateway, is never asked of a proxy.
 func TestWakesGoThroughNoProxy(t *testing.T) {
+	t.Parallel()
 	if newWakeClient(Config{}).Transport.(*http.Transport).Proxy != nil {
 		t.Error("wakes may go to a proxy")
 	}
@@ -30,6 +31,7 @@ func TestWakesGoThroughNoProxy(t *testing.T) {
 // TestWakeAddresses: the relay makes no request to a blocked address, whatever
 // name stands for it, and a blocked gateway is not tried again.
 func TestWakeAddresses(t *testing.T) {
+	t.Parallel()
 	reached := 0
 	gateway := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { reached++ }))
 	defer gateway.Close()
@@ -72,6 +74,7 @@ func TestWakeTimeout(t *testing.T) {
 // TestNotes: a send leaves a note and waits for nothing, also when there are
 // too many to keep.
 func TestNotes(t *testing.T) {
+	t.Parallel()
 	listening := map[string]bool{"listens": true}
 	w := newWaker(Config{}, nil, func(id string) bool { return listening[id] }, slog.New(slog.DiscardHandler), nil)
 	if noted, all := w.take(); len(noted) != 0 || !all {
@@ -99,6 +102,7 @@ func TestNotes(t *testing.T) {
 // TestNotesRest: those noted while the waker rests are one look at the store,
 // each of them once, and after the rest the next one is looked at right away.
 func TestNotesRest(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		var mu sync.Mutex
@@ -143,6 +147,7 @@ func TestNotesRest(t *testing.T) {
 }
 
 func TestWakeGateways(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		listed      []string
 		development bool

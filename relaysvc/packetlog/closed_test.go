@@ -8,6 +8,7 @@ import (
 // TestReadOfAFileThatWasClosed is the moment between finding a segment and
 // reading in it, in which another goroutine removes it.
 func TestReadOfAFileThatWasClosed(t *testing.T) {
+	t.Parallel()
 	l, err := Open(t.TempDir(), ID{}, Options{})
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 )
 
 func TestReadByPlace(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	l := begin(t, dir, 0, small())
 	packets := fill(t, l, "p", 12)
@@ -64,6 +65,7 @@ func TestReadByPlace(t *testing.T) {
 
 // TestBatch compares what a group says of itself with the file.
 func TestBatch(t *testing.T) {
+	t.Parallel()
 	l := begin(t, t.TempDir(), 0, small())
 	var b packetlog.Batch
 	for i := range 9 {
@@ -106,6 +108,7 @@ func TestBatch(t *testing.T) {
 }
 
 func TestReadWhatIsMissing(t *testing.T) {
+	t.Parallel()
 	l := begin(t, t.TempDir(), 0, small())
 	missing := func(place, size int64) {
 		t.Helper()
@@ -134,6 +137,7 @@ func TestReadWhatIsMissing(t *testing.T) {
 
 // TestPlaceIsGivenOnce takes places through all that could give one again.
 func TestPlaceIsGivenOnce(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	l := begin(t, dir, 0, small())
 	end := int64(0)
@@ -175,6 +179,7 @@ func TestPlaceIsGivenOnce(t *testing.T) {
 
 // TestSync counts what is synced, and when.
 func TestSync(t *testing.T) {
+	t.Parallel()
 	synced := map[string]int{}
 	o := small()
 	o.Before = func(c packetlog.Change) error {
@@ -209,6 +214,7 @@ func TestSync(t *testing.T) {
 // TestSyncDuringWrite syncs the groups before while another is being written:
 // that is not on the disk afterwards, and the next sync has to put it there.
 func TestSyncDuringWrite(t *testing.T) {
+	t.Parallel()
 	var l *packetlog.Log
 	var syncs int
 	during := false
@@ -235,6 +241,7 @@ func TestSyncDuringWrite(t *testing.T) {
 }
 
 func TestSyncFails(t *testing.T) {
+	t.Parallel()
 	var broken error
 	o := small()
 	o.Before = func(c packetlog.Change) error {
@@ -264,6 +271,7 @@ func TestSyncFails(t *testing.T) {
 // TestWriteFails has every kind of change fail while the log grows: the error
 // is returned, and when the disk works again so does the log.
 func TestWriteFails(t *testing.T) {
+	t.Parallel()
 	for _, want := range []error{syscall.EIO, syscall.ENOSPC, syscall.EDQUOT} {
 		dir := t.TempDir()
 		var fails int // the changes until one fails
@@ -321,6 +329,7 @@ func TestWriteFails(t *testing.T) {
 // TestReadersBesideTheWriter reads what is synced while more is appended, synced,
 // erased and removed.
 func TestReadersBesideTheWriter(t *testing.T) {
+	t.Parallel()
 	l := begin(t, t.TempDir(), 0, packetlog.Options{SegmentSize: 4 << 10})
 	const n = 150
 	var known [n]packet
@@ -377,6 +386,7 @@ func TestReadersBesideTheWriter(t *testing.T) {
 // TestFolder opens logs in folders with names that mean something elsewhere,
 // two in one, and none in one that is not there.
 func TestFolder(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), `a[b]*?\c`)
 	must(t, os.Mkdir(dir, 0o700))
 	other := packetlog.ID{9}

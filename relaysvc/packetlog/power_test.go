@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/ace-toolkit/ace/internal/testsize"
 	"github.com/ace-toolkit/ace/relaysvc/packetlog"
 )
 
@@ -29,10 +30,8 @@ type life struct {
 // and again, and recovers each time what Sync has returned for, and nothing
 // that was not written or that was withdrawn.
 func TestPowerCut(t *testing.T) {
-	seeds := uint64(40)
-	if testing.Short() {
-		seeds = 10
-	}
+	t.Parallel()
+	seeds := testsize.Pick[uint64](10, 40)
 	for seed := range seeds {
 		random := rand.New(rand.NewPCG(seed, 7))
 		y := &life{t: t, random: random}

@@ -16,6 +16,7 @@ import (
 )
 
 func TestRecoverNothing(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	for _, from := range []int64{0, 4711} {
 		l := open(t, dir, small())
@@ -29,6 +30,7 @@ func TestRecoverNothing(t *testing.T) {
 // TestRecoverFrom recovers from every end of a group, which are also the starts
 // and ends of segments.
 func TestRecoverFrom(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	l := begin(t, dir, 0, small())
 	var packets []packet
@@ -59,6 +61,7 @@ func TestRecoverFrom(t *testing.T) {
 // TestRecoverBeyondTheEnd opens a log that is shorter than the store believes:
 // what is appended comes after all places that the store may know.
 func TestRecoverBeyondTheEnd(t *testing.T) {
+	t.Parallel()
 	for _, beyond := range []int64{1, 100, 10 * smallSegment} {
 		dir := t.TempDir()
 		l := begin(t, dir, 0, small())
@@ -84,6 +87,7 @@ func TestRecoverBeyondTheEnd(t *testing.T) {
 // TestRecoverRefusesAGap opens a log that has segments after the place that the
 // store is sure of, but not what comes before them. Nothing is cut off.
 func TestRecoverRefusesAGap(t *testing.T) {
+	t.Parallel()
 	for name, harm := range map[string]func(path string) error{
 		"gone":  os.Remove,
 		"short": func(path string) error { return os.Truncate(path, segmentHeader+10) },
@@ -110,6 +114,7 @@ func TestRecoverRefusesAGap(t *testing.T) {
 }
 
 func TestRecoverStopsWhenTold(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	l := begin(t, dir, 0, small())
 	fill(t, l, "p", 6)
@@ -190,6 +195,7 @@ func (x torn) damaged(t *testing.T, what string, content []byte, dropped int64) 
 }
 
 func TestRecoverTruncated(t *testing.T) {
+	t.Parallel()
 	x := newTorn(t, false)
 	content := x.files[x.path]
 	for size := x.at; size < x.end; size++ {
@@ -198,6 +204,7 @@ func TestRecoverTruncated(t *testing.T) {
 }
 
 func TestRecoverFlipped(t *testing.T) {
+	t.Parallel()
 	for _, middle := range []bool{false, true} {
 		x := newTorn(t, middle)
 		for at := x.at; at < x.end; at++ {
@@ -210,6 +217,7 @@ func TestRecoverFlipped(t *testing.T) {
 
 // TestRecoverZeros has the file longer than what was written of it.
 func TestRecoverZeros(t *testing.T) {
+	t.Parallel()
 	x := newTorn(t, false)
 	content := x.files[x.path]
 	for _, kept := range []int64{0, 1, 31, 32, 33, 60} {
@@ -221,6 +229,7 @@ func TestRecoverZeros(t *testing.T) {
 
 // TestRecoverMoved has a group that is whole, but another place's.
 func TestRecoverMoved(t *testing.T) {
+	t.Parallel()
 	x := newTorn(t, false)
 	content := x.files[x.path]
 	groups := content[segmentHeader:x.at]
@@ -245,6 +254,7 @@ func TestRecoverClaims(t *testing.T) {
 // TestRecoverFails has each step of cutting fail where segments follow the torn
 // group: the next attempt does what is left.
 func TestRecoverFails(t *testing.T) {
+	t.Parallel()
 	x := newTorn(t, true)
 	content := slices.Clone(x.files[x.path])
 	content[x.at] = 0
@@ -273,6 +283,7 @@ func TestRecoverFails(t *testing.T) {
 // TestRecoverSyncs makes sure that what is found has reached the disk: a
 // process that was killed may have left it in the system's memory.
 func TestRecoverSyncs(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	l := begin(t, dir, 0, small())
 	fillSegments(t, l, 4)
@@ -298,6 +309,7 @@ func TestRecoverSyncs(t *testing.T) {
 }
 
 func TestWithdraw(t *testing.T) {
+	t.Parallel()
 	for _, made := range []bool{false, true} { // in a segment, in one that is made for it
 		dir := t.TempDir()
 		l := begin(t, dir, 0, small())
@@ -333,6 +345,7 @@ func TestWithdraw(t *testing.T) {
 
 // TestWithdrawReachesTheDisk: a power cut does not bring the group back.
 func TestWithdrawReachesTheDisk(t *testing.T) {
+	t.Parallel()
 	var kinds []packetlog.Kind
 	var broken packetlog.Kind
 	o := small()

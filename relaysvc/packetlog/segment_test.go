@@ -18,6 +18,7 @@ import (
 // TestSegmentBeingMade has the power go while a segment is made: what its file
 // holds of the header is no obstacle, and the segment is made again.
 func TestSegmentBeingMade(t *testing.T) {
+	t.Parallel()
 	for _, first := range []bool{true, false} {
 		for _, content := range [][]byte{nil, make([]byte, 1), make([]byte, segmentHeader), headerOf(storeID, 0)[:9], headerOf(storeID, 0)[:segmentHeader-1]} {
 			dir := t.TempDir()
@@ -61,6 +62,7 @@ func TestSegmentBeingMade(t *testing.T) {
 
 // TestForeignSegments has files at the place of a segment that are none of it.
 func TestForeignSegments(t *testing.T) {
+	t.Parallel()
 	other := storeID // in the 4 bytes that are in the name
 	other[15]++
 	for name, c := range map[string]struct {
@@ -94,6 +96,7 @@ func TestForeignSegments(t *testing.T) {
 }
 
 func TestFilesOthersMayRead(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	l := begin(t, dir, 0, small())
 	packets := fill(t, l, "p", 9)
@@ -109,6 +112,7 @@ func TestFilesOthersMayRead(t *testing.T) {
 }
 
 func TestErase(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	o := packetlog.Options{SegmentSize: 400 << 10}
 	l := begin(t, dir, 0, o)
@@ -168,6 +172,7 @@ func TestErase(t *testing.T) {
 // TestEraseFails also makes sure that what is erased is synced, in every
 // segment once.
 func TestEraseFails(t *testing.T) {
+	t.Parallel()
 	var broken packetlog.Kind
 	var cause error
 	synced := map[string]int{}
@@ -211,6 +216,7 @@ func TestEraseFails(t *testing.T) {
 }
 
 func TestRemove(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	l := begin(t, dir, 0, small())
 	packets := fill(t, l, "p", 16)
@@ -253,6 +259,7 @@ func TestRemove(t *testing.T) {
 // TestRemoveDuringRead removes segments that are being read: a reader is told
 // that they are missing, or still reads what they had.
 func TestRemoveDuringRead(t *testing.T) {
+	t.Parallel()
 	l := begin(t, t.TempDir(), 0, packetlog.Options{SegmentSize: 1})
 	packets := fill(t, l, "p", 40)
 	var tasks sync.WaitGroup
@@ -287,6 +294,7 @@ func TestRemoveDuringRead(t *testing.T) {
 }
 
 func TestRemoveFails(t *testing.T) {
+	t.Parallel()
 	broken := false
 	o := small()
 	o.Before = func(c packetlog.Change) error {
@@ -313,6 +321,7 @@ func TestRemoveFails(t *testing.T) {
 // TestEmpty empties the last segment: what it had is gone from the file, and
 // what comes later is at new places, in another one.
 func TestEmpty(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	l := begin(t, dir, 0, small())
 	must(t, l.Empty()) // there is none

@@ -24,6 +24,7 @@ func dataDir(t *testing.T) string {
 // TestBackupIsWhole takes a backup of a store in use and verifies it from its
 // file.
 func TestBackupIsWhole(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	d := open(t, filepath.Join(dir, "relay.db"))
 	registered(t, d, "alice")
@@ -58,6 +59,7 @@ func TestBackupIsWhole(t *testing.T) {
 
 // TestVerifyFindsAChangedPacket changes one byte of one packet.
 func TestVerifyFindsAChangedPacket(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	path := filepath.Join(dir, "relay.db")
 	d := open(t, path)
@@ -91,6 +93,7 @@ func flip(t *testing.T, path, text string) {
 // every stream ID that was given before it, also above those given after the
 // backup.
 func TestRestoreGoesOnInANewGeneration(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	path, copied := filepath.Join(dir, "relay.db"), filepath.Join(dir, "copy.db")
 	d := open(t, path)
@@ -129,6 +132,7 @@ func TestRestoreGoesOnInANewGeneration(t *testing.T) {
 
 // TestRestoreRefusesWhatIsNoWholeBackup, and leaves no store behind.
 func TestRestoreRefusesWhatIsNoWholeBackup(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	path, copied := filepath.Join(dir, "relay.db"), filepath.Join(dir, "copy.db")
 	d := open(t, path)
@@ -166,6 +170,7 @@ func verifyError(path string) error {
 
 // TestABackupSaysItselfWhatItIs: whole, or the copy of a damaged store.
 func TestABackupSaysItselfWhatItIs(t *testing.T) {
+	t.Parallel()
 	dir, path, copied := backedUp(t)
 	alter(t, path, "UPDATE entries SET digest = zeroblob(32)")
 	d := open(t, path)
@@ -204,6 +209,7 @@ func alter(t *testing.T, path, query string) {
 
 // TestVerifyFindsEachKindOfDamage that SQL can do.
 func TestVerifyFindsEachKindOfDamage(t *testing.T) {
+	t.Parallel()
 	for query, want := range map[string]string{
 		"UPDATE queues SET entries = entries + 1":                                             "its totals",
 		"UPDATE queues SET bytes = bytes + 1":                                                 "its totals",
@@ -228,6 +234,7 @@ func TestVerifyFindsEachKindOfDamage(t *testing.T) {
 
 // TestAReportIsBounded, and counts what there is.
 func TestAReportIsBounded(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(dataDir(t), "relay.db")
 	d := open(t, path)
 	registered(t, d, "alice")
@@ -290,6 +297,7 @@ func backedUp(t *testing.T) (dir, path, copied string) {
 // TestRestoreIsAboveAStoreThatIsLost: the same backup restored twice where
 // nothing is known of the store between gives no stream ID twice.
 func TestRestoreIsAboveAStoreThatIsLost(t *testing.T) {
+	t.Parallel()
 	dir, _, copied := backedUp(t)
 	for i, name := range []string{"one", "two"} {
 		r, err := relaydb.Restore(ctx, copied, filepath.Join(dir, name, "relay.db"), false, now+int64(i))
@@ -326,6 +334,7 @@ func TestRestoreIsAboveAStoreThatIsLost(t *testing.T) {
 
 // TestRestoreReplacesAStoreThatCannotBeRead, and keeps it with all its files.
 func TestRestoreReplacesAStoreThatCannotBeRead(t *testing.T) {
+	t.Parallel()
 	dir, path, copied := backedUp(t)
 	for _, ending := range []string{"", "-wal", "-shm", "-journal"} {
 		must(t, os.WriteFile(path+ending, []byte("no database"+ending), 0o600))
@@ -356,6 +365,7 @@ func TestRestoreReplacesAStoreThatCannotBeRead(t *testing.T) {
 
 // TestRestoreKeepsWhatStandsInTheLog of a store that was killed.
 func TestRestoreKeepsWhatStandsInTheLog(t *testing.T) {
+	t.Parallel()
 	dir, path, copied := backedUp(t)
 	killed := filepath.Join(dir, "killed", "relay.db")
 	must(t, os.Mkdir(filepath.Dir(killed), 0o700))
@@ -378,6 +388,7 @@ func TestRestoreKeepsWhatStandsInTheLog(t *testing.T) {
 // TestWhatACutRestoreLeftIsNotPlayedIn: a log that stands beside a store which
 // was being made belongs to no other.
 func TestWhatACutRestoreLeftIsNotPlayedIn(t *testing.T) {
+	t.Parallel()
 	dir, path, copied := backedUp(t)
 	d := open(t, path)
 	enqueue(t, d, packet("alice", "bob", "in the log alone"))
@@ -411,6 +422,7 @@ func TestWhatACutRestoreLeftIsNotPlayedIn(t *testing.T) {
 
 // TestBackupsOfOneNameAtOnce: one of them is made.
 func TestBackupsOfOneNameAtOnce(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	d := open(t, filepath.Join(dir, "relay.db"))
 	errs := make(chan error, 4)
@@ -438,6 +450,7 @@ func TestBackupsOfOneNameAtOnce(t *testing.T) {
 
 // TestVerifyLeavesABackupAlone: its bytes and its folder stay as they are.
 func TestVerifyLeavesABackupAlone(t *testing.T) {
+	t.Parallel()
 	dir, path, copied := backedUp(t)
 	before, err := os.ReadFile(copied)
 	must(t, err)
@@ -459,6 +472,7 @@ func TestVerifyLeavesABackupAlone(t *testing.T) {
 // TestAStoreBehindALinkIsTheSame: it has one lock, and a restore goes where it
 // is.
 func TestAStoreBehindALinkIsTheSame(t *testing.T) {
+	t.Parallel()
 	dir, path, copied := backedUp(t)
 	link := filepath.Join(dir, "other", "relay.db")
 	must(t, os.Mkdir(filepath.Dir(link), 0o700))
@@ -489,6 +503,7 @@ func TestAStoreBehindALinkIsTheSame(t *testing.T) {
 
 // TestStoresOfOtherVersionsAndOtherFiles are refused with what they are.
 func TestStoresOfOtherVersionsAndOtherFiles(t *testing.T) {
+	t.Parallel()
 	_, _, copied := backedUp(t)
 	db, err := sql.Open("sqlite", copied)
 	must(t, err)

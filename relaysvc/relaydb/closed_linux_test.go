@@ -34,6 +34,7 @@ func frozen(t *testing.T, fill func(dir string)) (dir string) {
 // TestReadOnlyFolder verifies a store where nothing can be written, and makes a
 // backup of it elsewhere.
 func TestReadOnlyFolder(t *testing.T) {
+	t.Parallel()
 	dir := frozen(t, func(dir string) {
 		d := open(t, filepath.Join(dir, "relay.db"))
 		registered(t, d, "alice")
@@ -76,6 +77,7 @@ func TestReadOnlyFolder(t *testing.T) {
 // TestReadOnlyFolderWithoutALock says that it cannot tell who has a store open.
 // A backup needs no lock.
 func TestReadOnlyFolderWithoutALock(t *testing.T) {
+	t.Parallel()
 	dir := frozen(t, func(dir string) {
 		path := filepath.Join(dir, "relay.db")
 		d := open(t, path)
@@ -96,6 +98,7 @@ func TestReadOnlyFolderWithoutALock(t *testing.T) {
 // TestReadOnlyFolderOfAKilledRelay refuses what would have to be written first,
 // and takes it where it can be: nothing that was accepted is left out.
 func TestReadOnlyFolderOfAKilledRelay(t *testing.T) {
+	t.Parallel()
 	live := dataDir(t)
 	d := open(t, filepath.Join(live, "relay.db"))
 	registered(t, d, "alice")
@@ -124,6 +127,7 @@ func TestReadOnlyFolderOfAKilledRelay(t *testing.T) {
 // TestReadOnlyFolderAfterAPowerCut makes no backup of a store whose database has
 // yet to learn what is in the log of packets.
 func TestReadOnlyFolderAfterAPowerCut(t *testing.T) {
+	t.Parallel()
 	live := dataDir(t)
 	d := open(t, filepath.Join(live, "relay.db"))
 	registered(t, d, "alice")
@@ -142,6 +146,7 @@ func TestReadOnlyFolderAfterAPowerCut(t *testing.T) {
 // TestReadOnlyFolderOfAnEmptiedLog makes a backup of a store whose packets were
 // all fetched: its log ends where it began anew.
 func TestReadOnlyFolderOfAnEmptiedLog(t *testing.T) {
+	t.Parallel()
 	dir := frozen(t, func(dir string) {
 		d := openSegmented(t, filepath.Join(dir, "relay.db"), 8<<10)
 		alice := registered(t, d, "alice")

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/testsize"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
@@ -42,6 +43,7 @@ func atRest(t *testing.T, texts []string) []byte {
 // packet of the store: each is found and counted, and the packets between are
 // served as they were sent.
 func TestEachBit(t *testing.T) {
+	t.Parallel()
 	const packets, size = 64, 48
 	random := rand.New(rand.NewPCG(1, 1))
 	var texts []string
@@ -93,10 +95,8 @@ func textsOf(t *testing.T, d *relaydb.DB) (texts []string) {
 // own. Whatever that does, nobody is served a packet that was not sent, nothing
 // panics, and what fails says that the store did.
 func TestEachPage(t *testing.T) {
-	flips := 3 // of a page
-	if testing.Short() {
-		flips = 1
-	}
+	t.Parallel()
+	flips := testsize.Pick(1, 3) // of a page
 	random := rand.New(rand.NewPCG(2, 2))
 	texts := mixed(random)
 	file := atRest(t, texts)
@@ -118,6 +118,7 @@ func TestEachPage(t *testing.T) {
 // which knows nobody; any other is refused, or serves what is whole and says
 // that the rest is not.
 func TestTruncated(t *testing.T) {
+	t.Parallel()
 	texts := mixed(rand.New(rand.NewPCG(3, 3)))
 	file := atRest(t, texts)
 	for size := pageSize; size < len(file); size += pageSize {

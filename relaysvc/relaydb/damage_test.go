@@ -186,6 +186,7 @@ func breakChain(t *testing.T) func([]byte) {
 
 // TestBrokenPagesArePutAside breaks the chain of pages that a packet is kept in.
 func TestBrokenPagesArePutAside(t *testing.T) {
+	t.Parallel()
 	d, reasons := damaged(t, breakChain(t))
 	served(t, d, 0, 1, 3, 4)
 	if len(*reasons) != 1 || (*reasons)[0] != "its pages are damaged" {
@@ -204,6 +205,7 @@ func TestBrokenPagesArePutAside(t *testing.T) {
 // TestBrokenPagesOfAChangedPacket takes a packet for one whose bytes changed,
 // and then finds that its pages cannot be deleted.
 func TestBrokenPagesOfAChangedPacket(t *testing.T) {
+	t.Parallel()
 	path, _ := fivePackets(t, true)
 	changeFile(t, path, breakChain(t))
 	alter(t, path, "INSERT INTO quarantine (identity, generation, seq, at, reason, body) SELECT identity, generation, seq, 1, 'test', body FROM entries WHERE seq = 3; DELETE FROM entries WHERE seq = 3")
@@ -220,6 +222,7 @@ func TestBrokenPagesOfAChangedPacket(t *testing.T) {
 // TestBrokenPagesAreAcknowledged acknowledges entries among which is one whose
 // pages cannot even be deleted.
 func TestBrokenPagesAreAcknowledged(t *testing.T) {
+	t.Parallel()
 	d, reasons := damaged(t, breakChain(t))
 	i, err := d.Identity(ctx, "alice")
 	must(t, err)
@@ -243,6 +246,7 @@ func run(t *testing.T, path, statement string) {
 
 // TestMissingPacket deletes a packet behind the back of its entry.
 func TestMissingPacket(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(dataDir(t), "relay.db")
 	d := open(t, path)
 	registered(t, d, "alice")
@@ -261,6 +265,7 @@ func TestMissingPacket(t *testing.T) {
 
 // TestReadingStopsWhereItIsTold reads parts of a queue.
 func TestReadingStopsWhereItIsTold(t *testing.T) {
+	t.Parallel()
 	d := newDB(t)
 	i := registered(t, d, "alice")
 	for n := range 5 {

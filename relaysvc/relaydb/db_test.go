@@ -100,6 +100,7 @@ func caller(id string, i relaydb.Identity) relaydb.Caller {
 }
 
 func TestDurableAcrossReopen(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "relay.db")
 	must(t, os.Chmod(filepath.Dir(path), 0o700))
 	d := open(t, path)
@@ -133,6 +134,7 @@ func TestDurableAcrossReopen(t *testing.T) {
 }
 
 func TestFilesArePrivate(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	path := filepath.Join(dir, "relay.db")
 	d := open(t, path)
@@ -163,6 +165,7 @@ func TestFilesArePrivate(t *testing.T) {
 }
 
 func TestOpenTwice(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "data", "relay.db")
 	d := open(t, path)
 	if _, err := relaydb.Open(ctx, path, now); fault.CodeOf(err) != fault.LockBusy {
@@ -173,6 +176,7 @@ func TestOpenTwice(t *testing.T) {
 }
 
 func TestLaterSchemaIsRefused(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "data", "relay.db")
 	must(t, open(t, path).Close())
 	// The user version is the big-endian number at byte 60 of the file.
@@ -188,6 +192,7 @@ func TestLaterSchemaIsRefused(t *testing.T) {
 
 // TestForeignFileIsLeftAlone opens what another program made.
 func TestForeignFileIsLeftAlone(t *testing.T) {
+	t.Parallel()
 	for name, statements := range map[string]string{
 		"tables of another program":          "CREATE TABLE foo (x)",
 		"the version of a relay":             "CREATE TABLE foo (x); PRAGMA user_version = 1",
@@ -221,6 +226,7 @@ func TestForeignFileIsLeftAlone(t *testing.T) {
 
 // TestAcknowledgedBytesAreGone looks for a packet in the files themselves.
 func TestAcknowledgedBytesAreGone(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	d := open(t, filepath.Join(dir, "relay.db"))
 	alice := registered(t, d, "alice")
@@ -253,6 +259,7 @@ func inFiles(t *testing.T, dir, text string) bool {
 // TestConcurrentDecisions checks that decisions that share a commit do not
 // touch one another: some senders are refused, the others all get through.
 func TestConcurrentDecisions(t *testing.T) {
+	t.Parallel()
 	d := newDB(t)
 	alice := registered(t, d, "alice")
 	must(t, d.Block(ctx, caller("alice", alice), relaydb.Block{Peer: "eve", Blocked: true, Revision: 1}, 256))
@@ -288,6 +295,7 @@ func TestConcurrentDecisions(t *testing.T) {
 }
 
 func TestNonceOnce(t *testing.T) {
+	t.Parallel()
 	d := newDB(t)
 	alice := registered(t, d, "alice")
 	c := caller("alice", alice)
@@ -317,6 +325,7 @@ func TestNonceOnce(t *testing.T) {
 // TestStaleDecision stores decisions that were made against a registration
 // which another one has changed meanwhile.
 func TestStaleDecision(t *testing.T) {
+	t.Parallel()
 	d := newDB(t)
 	seen := registered(t, d, "alice")
 	r := relaydb.Registration{ACEID: "alice", Timestamp: now + 1, Digest: "m1", KELEnd: seen.KELEnd, KEL: []byte("[]"), Network: "n"}
@@ -336,6 +345,7 @@ func TestStaleDecision(t *testing.T) {
 }
 
 func TestBlockCap(t *testing.T) {
+	t.Parallel()
 	d := newDB(t)
 	alice := registered(t, d, "alice")
 	block := func(peer string, blocked bool, revision int64) error {
@@ -349,6 +359,7 @@ func TestBlockCap(t *testing.T) {
 }
 
 func TestClosedStore(t *testing.T) {
+	t.Parallel()
 	d := newDB(t)
 	registered(t, d, "alice")
 	must(t, d.Close())

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
 // crowd lists n identities, agent-00000 and on, whose descriptors expire at
@@ -51,7 +53,9 @@ func page(t *testing.T, d *DB, l Listing) []string {
 
 // TestDirectoryFilters asks a crowd for what few of it have.
 func TestDirectoryFilters(t *testing.T) {
+	t.Parallel()
 	d := newStore(t)
+	crowdSize := testsize.Pick(2000, 20_000) // identities in the directory
 	last := func(n int) string { return fmt.Sprintf("agent-%05d", crowdSize-n) }
 	crowd(t, d, crowdSize)
 	for _, c := range []struct {
@@ -81,6 +85,7 @@ func TestDirectoryFilters(t *testing.T) {
 // TestExpiredListings lets most of a crowd expire. A page passes over it while
 // that is little work, and the sweep takes it away.
 func TestExpiredListings(t *testing.T) {
+	t.Parallel()
 	d := newStore(t)
 	crowd(t, d, 2000)
 	checkedTotals(t, d)
@@ -110,6 +115,7 @@ func TestExpiredListings(t *testing.T) {
 // TestCrawlWhileItChanges reads page after page while identities come, go and
 // return. Whoever stays is seen once.
 func TestCrawlWhileItChanges(t *testing.T) {
+	t.Parallel()
 	d := newStore(t)
 	crowd(t, d, 500)
 	ctx := context.Background()
@@ -159,6 +165,7 @@ func (t *tx) suspend(aceID string, suspended bool) error {
 
 // TestRelisting follows what makes an identity appear in the directory.
 func TestRelisting(t *testing.T) {
+	t.Parallel()
 	d := newStore(t)
 	a := newActor(t, d, "alice")
 	ok(t, d.SetHome(a.ctx, "home"))
@@ -198,6 +205,7 @@ func TestRelisting(t *testing.T) {
 // TestIdentityPlans checks that what is asked for often or of a large store
 // reads what it returns: it walks an index and sorts nothing.
 func TestIdentityPlans(t *testing.T) {
+	t.Parallel()
 	d := newStore(t)
 	for name, c := range map[string]struct {
 		query string

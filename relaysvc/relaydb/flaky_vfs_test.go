@@ -17,6 +17,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/faultdisk"
+	"github.com/ace-toolkit/ace/internal/testsize"
 	"github.com/ace-toolkit/ace/relaysvc/packetlog"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
@@ -183,11 +184,9 @@ func openFlakyAhead(t *testing.T, path string, ahead int) *relaydb.DB {
 // files, and opens what the disk may hold then: every decision that was told
 // is there, and the one under way is there as a whole or not at all.
 func TestPowerCut(t *testing.T) {
+	t.Parallel()
 	const seed = 1
-	cuts := 30
-	if testing.Short() {
-		cuts = 10
-	}
+	cuts := testsize.Pick(10, 30)
 	random := rand.New(rand.NewPCG(seed, 99))
 	root := t.TempDir()
 	dir := filepath.Join(root, "0")
@@ -252,10 +251,8 @@ func cutPower(t *testing.T, dir, next string, books []*book, random *rand.Rand) 
 // told as taken from then on, nothing is synced again, and what was told before
 // is there when the store is opened anew.
 func TestFsyncFails(t *testing.T) {
-	fails := 12
-	if testing.Short() {
-		fails = 4
-	}
+	t.Parallel()
+	fails := testsize.Pick(4, 12)
 	for n := range fails {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "relay")
@@ -331,6 +328,7 @@ func wantFailed(t *testing.T, err error) {
 // writes. Every decision meanwhile is refused clearly and none is half taken. A
 // full disk that has room again is used again without opening the store anew.
 func TestWritesFail(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		code     int32
 		recovers bool

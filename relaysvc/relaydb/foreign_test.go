@@ -12,6 +12,7 @@ import (
 
 // TestForeignFile is refused for what it is: its mode is its own.
 func TestForeignFile(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	text, folder, copied := filepath.Join(dir, "passwd"), filepath.Join(dir, "folder"), filepath.Join(dir, "copy.db")
 	must(t, os.WriteFile(text, []byte("root:x:0:0:root:/root:/bin/sh\n"), 0o644))

@@ -18,6 +18,7 @@ import (
 // TestClockJumpsAhead sweeps with a clock that is an hour ahead of what has
 // passed: nothing is forgotten. It is forgotten when the time has passed.
 func TestClockJumpsAhead(t *testing.T) {
+	t.Parallel()
 	elapsed := int64(5000) // since some moment
 	d, err := relaydb.OpenWith(ctx, filepath.Join(dataDir(t), "relay.db"), now, relaydb.Options{Elapsed: func() int64 { return elapsed }})
 	must(t, err)
@@ -47,6 +48,7 @@ func TestClockJumpsAhead(t *testing.T) {
 // with a clock that is ahead of what has passed: nothing makes room that is not
 // over.
 func TestFullQueueAfterAJump(t *testing.T) {
+	t.Parallel()
 	for name, room := range map[string]relaydb.Room{
 		"entries": {Entries: 1, Bytes: 1 << 20},
 		"bytes":   {Entries: 10, Bytes: 8},
@@ -75,6 +77,7 @@ func TestFullQueueAfterAJump(t *testing.T) {
 // TestSweepTakesAllThatExpired sweeps more than one transaction takes, of
 // several queues and both kinds, and nothing else.
 func TestSweepTakesAllThatExpired(t *testing.T) {
+	t.Parallel()
 	d := newDB(t)
 	room := relaydb.Room{Entries: 1000, Bytes: 1 << 30, Strangers: 1000, PerNetwork: 1000}
 	var keep int
@@ -107,6 +110,7 @@ func TestSweepTakesAllThatExpired(t *testing.T) {
 // TestLongQueueIsAcknowledged removes more than one transaction takes, up to
 // stream IDs beyond what was given.
 func TestLongQueueIsAcknowledged(t *testing.T) {
+	t.Parallel()
 	for _, through := range []string{"1-299", "1-100000", "2-0", "99999999999999999999-0"} {
 		d := newDB(t)
 		alice := registered(t, d, "alice")
@@ -132,6 +136,7 @@ func TestLongQueueIsAcknowledged(t *testing.T) {
 // TestQueuedDuringRemovalStays acknowledges everything, and more than there is,
 // while packets are queued between the transactions that this takes.
 func TestQueuedDuringRemovalStays(t *testing.T) {
+	t.Parallel()
 	room := relaydb.Room{Entries: 10_000, Bytes: 1 << 30}
 	var d *relaydb.DB
 	var acking atomic.Bool
@@ -174,6 +179,7 @@ func enqueueIn(t *testing.T, d *relaydb.DB, p relaydb.Packet, room relaydb.Room)
 // with its identity is in none of the files, while the store is in use and
 // nobody sweeps.
 func TestBytesGoByThemselves(t *testing.T) {
+	t.Parallel()
 	for name, remove := range map[string]func(*testing.T, *relaydb.DB, relaydb.Identity) error{
 		"acknowledged": func(t *testing.T, d *relaydb.DB, i relaydb.Identity) error {
 			return d.Ack(ctx, caller("alice", i), "1-1")
@@ -206,6 +212,7 @@ func TestBytesGoByThemselves(t *testing.T) {
 // TestBytesGoWithTheEnd closes a store right after an acknowledgement: a relay
 // that is stopped for good leaves nothing of it.
 func TestBytesGoWithTheEnd(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	d := open(t, filepath.Join(dir, "relay.db"))
 	alice := registered(t, d, "alice")
@@ -219,6 +226,7 @@ func TestBytesGoWithTheEnd(t *testing.T) {
 
 // TestStats compares what the store says of itself with what was put in.
 func TestStats(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(dataDir(t), "relay.db")
 	d := open(t, path)
 	alice := registered(t, d, "alice")

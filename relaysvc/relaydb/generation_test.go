@@ -10,6 +10,7 @@ import (
 // A store gives stream IDs of the generation it was made with for as long as it
 // is there, whatever later openings say.
 func TestGenerationOfAStore(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(dataDir(t), "relay.db")
 	for i, want := range []string{"77-1", "77-2"} {
 		d, err := relaydb.OpenWith(ctx, path, now, relaydb.Options{Generation: int64(77 + i)})

@@ -131,6 +131,7 @@ func checkedTotals(t *testing.T, d *DB) {
 // TestCharges follows what a network is charged for through the life of an
 // identity.
 func TestCharges(t *testing.T) {
+	t.Parallel()
 	d := newStore(t)
 	a := newActor(t, d, "alice")
 	const now, week = int64(1000), int64(wire.OfflineWindowSeconds)
@@ -172,6 +173,7 @@ func TestCharges(t *testing.T) {
 // TestBudget lets each write exceed the budget of the network by one byte: it
 // is refused and changes nothing. With that byte it is accepted.
 func TestBudget(t *testing.T) {
+	t.Parallel()
 	d := newStore(t)
 	a, b := newActor(t, d, "alice"), newActor(t, d, "bob")
 	const now = int64(1000)
@@ -237,6 +239,7 @@ func image(t *testing.T, d *DB) string {
 
 // TestTotalsHold does random things and compares the totals with the rows.
 func TestTotalsHold(t *testing.T) {
+	t.Parallel()
 	d := newStore(t)
 	ok(t, d.SetHome(context.Background(), "home"))
 	random := rand.New(rand.NewPCG(1, 2))
@@ -292,6 +295,7 @@ func TestTotalsHold(t *testing.T) {
 
 // TestCheckTotals spoils totals and sees that the check says so.
 func TestCheckTotals(t *testing.T) {
+	t.Parallel()
 	for name, spoil := range map[string]string{
 		"bytes of an identity":           "UPDATE identities SET stored = stored + 1",
 		"bytes of a network":             "UPDATE networks SET stored = stored - 1",
@@ -318,6 +322,7 @@ func TestCheckTotals(t *testing.T) {
 
 // TestUnregisterLeavesNothing looks for what an identity had stored and queued.
 func TestUnregisterLeavesNothing(t *testing.T) {
+	t.Parallel()
 	d := newStore(t)
 	a := newActor(t, d, "alice")
 	const count = `

@@ -25,6 +25,7 @@ func fill(t *testing.T, d *DB, id int, text string) {
 // TestLogStaysShort writes many times the length that the write-ahead log may
 // have, without a pause, and reads meanwhile.
 func TestLogStaysShort(t *testing.T) {
+	t.Parallel()
 	ctx := context.Background()
 	d := newStore(t)
 	d.keeper.limit = 256 // before it has anything to do
@@ -62,6 +63,7 @@ func TestLogStaysShort(t *testing.T) {
 // each begins before the one before it ends. The log begins anew all the same,
 // again and again.
 func TestReadersTakeTurns(t *testing.T) {
+	t.Parallel()
 	ctx := context.Background()
 	d := newStore(t)
 	d.keeper.limit = 64
@@ -122,6 +124,7 @@ func (d *DB) takeTurns(ctx context.Context, stop <-chan struct{}) error {
 // TestReaderInTheWay holds a read transaction open, as a backup does: decisions
 // and sweeps go on, and the log is emptied once it is over.
 func TestReaderInTheWay(t *testing.T) {
+	t.Parallel()
 	ctx := context.Background()
 	d := newStore(t)
 	d.keeper.limit = 16
@@ -169,6 +172,7 @@ func TestReaderInTheWay(t *testing.T) {
 // TestEraseEndsWithTheStore waits for a log to be emptied that a reader holds,
 // and the store closes.
 func TestEraseEndsWithTheStore(t *testing.T) {
+	t.Parallel()
 	ctx := context.Background()
 	d := newStore(t)
 	c, err := d.readers.take(ctx)
@@ -206,6 +210,7 @@ func TestEraseEndsWithTheStore(t *testing.T) {
 // TestLogIsMovedInSteps writes less than the log may have: pages are moved into
 // the file all the same, so that beginning the log anew is little work.
 func TestLogIsMovedInSteps(t *testing.T) {
+	t.Parallel()
 	ctx := context.Background()
 	d := newStore(t)
 	d.keeper.step = 64

@@ -9,6 +9,7 @@ import (
 // TestPurgeIsAnUnregisterByTheOperator: the queue is gone, and no registration
 // up to then can be played back.
 func TestPurgeIsAnUnregisterByTheOperator(t *testing.T) {
+	t.Parallel()
 	d := newDB(t)
 	registered(t, d, "alice")
 	enqueue(t, d, packet("alice", "bob", "one"))
@@ -27,6 +28,7 @@ func TestPurgeIsAnUnregisterByTheOperator(t *testing.T) {
 // TestPurgeIsAboveARegistrationFromAhead: the clock of an identity may be some
 // way ahead.
 func TestPurgeIsAboveARegistrationFromAhead(t *testing.T) {
+	t.Parallel()
 	d := newDB(t)
 	registered(t, d, "alice")
 	must(t, d.Purge(ctx, "alice", now-5))
@@ -38,6 +40,7 @@ func TestPurgeIsAboveARegistrationFromAhead(t *testing.T) {
 }
 
 func TestSuspendAndQuotaShowInTheAccount(t *testing.T) {
+	t.Parallel()
 	d := newDB(t)
 	registered(t, d, "alice")
 	registered(t, d, "bob")
@@ -71,6 +74,7 @@ func TestSuspendAndQuotaShowInTheAccount(t *testing.T) {
 }
 
 func TestReserveAndRelease(t *testing.T) {
+	t.Parallel()
 	d := newDB(t)
 	must(t, d.Reserve(ctx, "ad-min", "admin", now))
 	must(t, d.Reserve(ctx, "admin", "admin", now))

@@ -16,6 +16,7 @@ import (
 // TestBackupOfPackets backs a store up whose packets are in the log, moved out
 // of it, or both, and restores it elsewhere: the backup alone holds them all.
 func TestBackupOfPackets(t *testing.T) {
+	t.Parallel()
 	for name, moved := range map[string]int{"log": 0, "both": 2, "moved": 4} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(dataDir(t), "relay.db")
@@ -62,6 +63,7 @@ func TestBackupOfPackets(t *testing.T) {
 // TestBackupOfADamagedLog says that it is the copy of a damaged store, and
 // holds the other packets.
 func TestBackupOfADamagedLog(t *testing.T) {
+	t.Parallel()
 	d, _ := damagedLog(t, func(file []byte) { file[find(t, file, "packet 1 packet 1")] ^= 1 })
 	copied := filepath.Join(dataDir(t), "copy.db")
 	b, err := d.Backup(ctx, copied, now)
@@ -81,6 +83,7 @@ func TestBackupOfADamagedLog(t *testing.T) {
 // TestBackupUnderLoad backs a store up again and again while packets come, go
 // and are moved. Each copy is whole, and is one moment of the queue.
 func TestBackupUnderLoad(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	d := openSegmented(t, filepath.Join(dir, "relay.db"), 16<<10)
 	alice := registered(t, d, "alice")
@@ -149,6 +152,7 @@ func TestBackupUnderLoad(t *testing.T) {
 // TestBackupKeepsWhatItCopies acknowledges packets while a copy of them is being
 // made: their bytes stay until it is.
 func TestBackupKeepsWhatItCopies(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	d := open(t, filepath.Join(dir, "relay.db"))
 	alice := registered(t, d, "alice")
@@ -187,6 +191,7 @@ func TestBackupKeepsWhatItCopies(t *testing.T) {
 // TestReplacedStoreKeepsItsLog restores a backup over a store. Each of the two
 // goes on with a packet log of its own.
 func TestReplacedStoreKeepsItsLog(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	path, copied := filepath.Join(dir, "relay.db"), filepath.Join(dir, "copy.db")
 	d := open(t, path)

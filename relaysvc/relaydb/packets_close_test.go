@@ -9,12 +9,14 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/faultdisk"
+	"github.com/ace-toolkit/ace/internal/testsize"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
 // TestCloseDuringABackup closes the store while a copy of it is being made: the
 // backup fails, or is whole. It is none of a damaged store.
 func TestCloseDuringABackup(t *testing.T) {
+	t.Parallel()
 	d := open(t, filepath.Join(dataDir(t), "relay.db"))
 	registered(t, d, "alice")
 	for n := range 5 {
@@ -43,10 +45,8 @@ func TestCloseDuringABackup(t *testing.T) {
 // every way that changes the packet log. Who is refused is told that the store
 // failed; what was answered is there.
 func TestCloseAndOpenUnderTraffic(t *testing.T) {
-	rounds := 15
-	if testing.Short() {
-		rounds = 5
-	}
+	t.Parallel()
+	rounds := testsize.Pick(5, 15)
 	path := filepath.Join(dataDir(t), "relay.db")
 	d := openSegmented(t, path, 8192)
 	books := newBooks(t, d, 7)
@@ -92,6 +92,7 @@ func TestCloseAndOpenUnderTraffic(t *testing.T) {
 // TestCloseWhileTheEraserWaits closes a store whose eraser waits for a reader.
 // Both end when the reader does.
 func TestCloseWhileTheEraserWaits(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(dataDir(t), "relay.db")
 	d := openSegmented(t, path, 4096)
 	alice := registered(t, d, "alice")

@@ -16,6 +16,7 @@ import (
 // what comes next is read back right, also when what the database wanted erased
 // of the lost part is.
 func TestLogShorterThanTheDatabase(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	path := filepath.Join(dir, "relay.db")
 	d := open(t, path)
@@ -70,6 +71,7 @@ func TestLogShorterThanTheDatabase(t *testing.T) {
 // put aside when it is read, and what comes later is not taken for it: neither
 // is served in its place, nor removed with it.
 func TestLogShorterThanItWas(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(dataDir(t), "relay.db")
 	const segment = 8192
 	d := openSegmented(t, path, segment)
@@ -104,6 +106,7 @@ func TestLogShorterThanItWas(t *testing.T) {
 // TestMissingLog takes the files of the log away: nothing is served in place of
 // what was acknowledged to its senders, and nothing changes until they are back.
 func TestMissingLog(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	path := filepath.Join(dir, "relay.db")
 	d := openSegmented(t, path, 4096)
@@ -135,6 +138,7 @@ func TestMissingLog(t *testing.T) {
 // TestMissingSegment takes one file of several away: its packets are put aside,
 // the others are served, and what comes later goes where it should.
 func TestMissingSegment(t *testing.T) {
+	t.Parallel()
 	for name, missing := range map[string]int{"first": 0, "middle": 1, "last": 3} {
 		t.Run(name, func(t *testing.T) {
 			dir := dataDir(t)
@@ -180,6 +184,7 @@ func TestMissingSegment(t *testing.T) {
 // to be replayed, after a crash. What follows was answered and must not go with
 // it: nothing is opened until the file is back.
 func TestMissingSegmentBeforeOthers(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	path := filepath.Join(dir, "relay.db")
 	d := openSegmented(t, path, 4096)

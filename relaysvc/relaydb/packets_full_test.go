@@ -25,6 +25,7 @@ func wantFull(t *testing.T, err error) {
 // packet is written, or fail there. The packet is refused, and is not there
 // later either; with room again all goes on, without opening the store anew.
 func TestNoRoomForPackets(t *testing.T) {
+	t.Parallel()
 	const segment = 8192
 	for name, c := range map[string]struct {
 		fails func(faultdisk.Op) bool
@@ -100,6 +101,7 @@ func TestNoRoomForPackets(t *testing.T) {
 // TestRefusedIsNotThereAfterACrash ends the relay right after a packet was
 // refused because the database had no room.
 func TestRefusedIsNotThereAfterACrash(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	path := filepath.Join(dir, "relay.db")
 	var full atomic.Bool
@@ -128,6 +130,7 @@ func TestRefusedIsNotThereAfterACrash(t *testing.T) {
 // TestNewSegmentThatIsNotSynced breaks the store: what the disk has of a file
 // that it failed to take is unknown.
 func TestNewSegmentThatIsNotSynced(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(dataDir(t), "relay.db")
 	d, tap := openTapped(t, path, 4096)
 	registered(t, d, "alice")
@@ -157,6 +160,7 @@ func TestNewSegmentThatIsNotSynced(t *testing.T) {
 // TestNoRoomToErase has no room for zeros, as on a file system that never
 // writes in place: the store goes on, and erases when there is room.
 func TestNoRoomToErase(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	d, tap := openTapped(t, filepath.Join(dir, "relay.db"), 0)
 	alice := registered(t, d, "alice")

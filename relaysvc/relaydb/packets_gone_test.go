@@ -35,6 +35,7 @@ var removals = map[string]func(*testing.T, *relaydb.DB, relaydb.Identity) (now i
 // of it, in every way. After a sweep its bytes are in none of the files, and
 // the packets beside it are whole.
 func TestRemovedBytesAreGone(t *testing.T) {
+	t.Parallel()
 	for name, remove := range removals {
 		for where, moved := range map[string]bool{"log": false, "moved": true} {
 			t.Run(name+" "+where, func(t *testing.T) {
@@ -77,6 +78,7 @@ func TestRemovedBytesAreGone(t *testing.T) {
 // TestReplacedTwinIsGone queues a packet anew whose twin has expired: there is
 // one left in the files.
 func TestReplacedTwinIsGone(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	d := open(t, filepath.Join(dir, "relay.db"))
 	alice := registered(t, d, "alice")
@@ -96,6 +98,7 @@ func TestReplacedTwinIsGone(t *testing.T) {
 // TestErasedAfterACrash ends the relay between an acknowledgement and the
 // erasing: the next one erases.
 func TestErasedAfterACrash(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	d := open(t, filepath.Join(dir, "relay.db"))
 	alice := registered(t, d, "alice")

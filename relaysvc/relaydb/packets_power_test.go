@@ -68,6 +68,7 @@ func (w *eraseWatch) hook(op faultdisk.Op) int32 {
 // to which the log need not be replayed: else replaying would stop at it, and
 // take the packets behind it away that were answered.
 func TestErasedIsDeletedOnTheDisk(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	path := filepath.Join(dir, "relay.db")
 	d := open(t, path)

@@ -24,6 +24,7 @@ func reopened(t *testing.T, d *relaydb.DB, path, keep string) *relaydb.DB {
 // TestReplay opens the database of an earlier moment with the log of a later
 // one, as a power cut leaves them. What came between is as it was.
 func TestReplay(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	path := filepath.Join(dir, "relay.db")
 	d := open(t, path)
@@ -74,6 +75,7 @@ func TestReplay(t *testing.T) {
 // TestReplayBringsNothingBack opens the database of a moment after an
 // acknowledgement, of packets that are in the part of the log which is replayed.
 func TestReplayBringsNothingBack(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	path := filepath.Join(dir, "relay.db")
 	d := open(t, path)
@@ -132,6 +134,7 @@ func contents(t *testing.T, dir string) map[string][]byte {
 
 // TestReplayOfManySegments replays more than one segment.
 func TestReplayOfManySegments(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	path := filepath.Join(dir, "relay.db")
 	d := openSegmented(t, path, 4096)

@@ -6,12 +6,14 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/ace-toolkit/ace/internal/testsize"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
 // TestSparseSegmentsGo acknowledges most of many packets: what is left moves, in
 // order, and the files are not much longer than it is.
 func TestSparseSegmentsGo(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	path := filepath.Join(dir, "relay.db")
 	const segment, size, rounds = 16 << 10, 3000, 40
@@ -59,6 +61,7 @@ func TestSparseSegmentsGo(t *testing.T) {
 // TestLogStaysBounded queues and acknowledges much more than is ever queued at a
 // time.
 func TestLogStaysBounded(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	const segment, size, queued = 16 << 10, 2000, 10
 	d := openSegmented(t, filepath.Join(dir, "relay.db"), segment)
@@ -82,6 +85,7 @@ func TestLogStaysBounded(t *testing.T) {
 // TestReadingKeepsItsSnapshot acknowledges, erases, moves and removes under a
 // reader: it gets what was there when it began, undamaged.
 func TestReadingKeepsItsSnapshot(t *testing.T) {
+	t.Parallel()
 	const segment, size, packets = 4096, 2000, 12
 	path := filepath.Join(dataDir(t), "relay.db")
 	damage := 0
@@ -146,10 +150,8 @@ func TestReadingKeepsItsSnapshot(t *testing.T) {
 // TestReadersBesideTheEraser reads all the time while packets come, go, and are
 // moved: what is read is whole, in order and without a gap.
 func TestReadersBesideTheEraser(t *testing.T) {
-	packets := 300
-	if testing.Short() {
-		packets = 100
-	}
+	t.Parallel()
+	packets := testsize.Pick(100, 300)
 	var damage sync.Map
 	d, err := relaydb.OpenWith(ctx, filepath.Join(dataDir(t), "relay.db"), now,
 		relaydb.Options{Damaged: func(reason string) { damage.Store(reason, true) }}.WithSegments(8<<10))
@@ -211,6 +213,7 @@ func TestReadersBesideTheEraser(t *testing.T) {
 // TestLastSegmentIsEmptied acknowledges all there is: the log keeps no bytes of
 // it, and what comes later is served, also after another start.
 func TestLastSegmentIsEmptied(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	path := filepath.Join(dir, "relay.db")
 	const size, header = 5000, 32
@@ -237,6 +240,7 @@ func TestLastSegmentIsEmptied(t *testing.T) {
 // TestLastSegmentInUse has a packet come while the eraser waits to empty the
 // last segment: it stays, and what was deleted is erased.
 func TestLastSegmentInUse(t *testing.T) {
+	t.Parallel()
 	dir := dataDir(t)
 	path := filepath.Join(dir, "relay.db")
 	d := openSegmented(t, path, 1<<20)

@@ -43,6 +43,7 @@ func wantSilence(t *testing.T, answers chan answer) {
 // TestUnsyncedIsNotSeen has packets wait for the disk. Nobody is answered for
 // them, nor for a duplicate of one, and no reader sees them; decisions go on.
 func TestUnsyncedIsNotSeen(t *testing.T) {
+	t.Parallel()
 	d, tap := openTapped(t, filepath.Join(dataDir(t), "relay.db"), 0)
 	alice := registered(t, d, "alice")
 	enqueue(t, d, packet("alice", "bob", "first"))
@@ -101,6 +102,7 @@ func wantQueued(t *testing.T, d *relaydb.DB, p relaydb.Packet, want bool) {
 // TestUnsyncedIsDeleted acknowledges beyond what was given while a packet waits
 // for the disk: its sender is answered, and it is gone.
 func TestUnsyncedIsDeleted(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(dataDir(t), "relay.db")
 	d, tap := openTapped(t, path, 0)
 	alice := registered(t, d, "alice")
@@ -130,6 +132,7 @@ func TestUnsyncedIsDeleted(t *testing.T) {
 // TestUnsyncedIsNotMoved has a segment become sparse whose packets wait for the
 // disk: one that moved would be seen before those that came before it.
 func TestUnsyncedIsNotMoved(t *testing.T) {
+	t.Parallel()
 	d, tap := openTapped(t, filepath.Join(dataDir(t), "relay.db"), 4096)
 	registered(t, d, "alice")
 	carol := registered(t, d, "carol")

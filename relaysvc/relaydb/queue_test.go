@@ -11,6 +11,7 @@ import (
 // TestEnqueueDecides calls Enqueue alone, without the look at the recipient
 // that comes first and that another request may have made out of date.
 func TestEnqueueDecides(t *testing.T) {
+	t.Parallel()
 	d := newDB(t)
 	alice := registered(t, d, "alice")
 	n := 0

@@ -38,6 +38,7 @@ func try(t *testing.T, d *relaydb.DB, to, from string, size int, room relaydb.Ro
 // TestSenderShare fills a sender's share of a queue. Others have room left, and
 // what the sender has in other queues does not count.
 func TestSenderShare(t *testing.T) {
+	t.Parallel()
 	for name, room := range map[string]relaydb.Room{
 		"entries": {Entries: 5, Bytes: 1 << 20, SenderEntries: 3},
 		"bytes":   {Entries: 100, Bytes: 500, SenderBytes: 300},
@@ -63,6 +64,7 @@ func TestSenderShare(t *testing.T) {
 
 // TestDuplicateComesFirst sends what is queued already where there is no room.
 func TestDuplicateComesFirst(t *testing.T) {
+	t.Parallel()
 	d := newDB(t)
 	registered(t, d, "alice")
 	p := packet("alice", "bob", "once")
@@ -83,6 +85,7 @@ func TestDuplicateComesFirst(t *testing.T) {
 // TestNetworkBudget fills the budget of the network that recipients registered
 // from.
 func TestNetworkBudget(t *testing.T) {
+	t.Parallel()
 	d := newDB(t)
 	alice := registered(t, d, "alice")
 	registered(t, d, "carol")
@@ -99,6 +102,7 @@ func TestNetworkBudget(t *testing.T) {
 
 // TestQuotaInPlaceOfRoom gives one identity less room and another one more.
 func TestQuotaInPlaceOfRoom(t *testing.T) {
+	t.Parallel()
 	d := newDB(t)
 	registered(t, d, "alice")
 	registered(t, d, "carol")
@@ -116,6 +120,7 @@ func TestQuotaInPlaceOfRoom(t *testing.T) {
 // TestSuspendedTakesNothing suspends a recipient, to whom a look and a packet
 // then say what they say of an unknown one.
 func TestSuspendedTakesNothing(t *testing.T) {
+	t.Parallel()
 	d := newDB(t)
 	registered(t, d, "alice")
 	p := packet("alice", "bob", "before")
@@ -134,6 +139,7 @@ func TestSuspendedTakesNothing(t *testing.T) {
 // TestExpiredMakesRoom fills a queue with what expires and then needs its room,
 // before any sweep.
 func TestExpiredMakesRoom(t *testing.T) {
+	t.Parallel()
 	d := newDB(t)
 	registered(t, d, "alice")
 	room := relaydb.Room{Entries: 3, Bytes: 1000, SenderEntries: 2}
@@ -158,6 +164,7 @@ func TestExpiredMakesRoom(t *testing.T) {
 // TestExpiredTwin sends a packet whose expired twin is still stored and has to
 // go, because there is room enough for both.
 func TestExpiredTwin(t *testing.T) {
+	t.Parallel()
 	d := newDB(t)
 	registered(t, d, "alice")
 	p := packet("alice", "bob", "twin")
@@ -173,6 +180,7 @@ func TestExpiredTwin(t *testing.T) {
 // TestTotalsOfGroups takes many decisions at the same time, of which commits
 // take in several, and compares the totals with the rows.
 func TestTotalsOfGroups(t *testing.T) {
+	t.Parallel()
 	d := newDB(t)
 	room := relaydb.Room{Entries: 20, Bytes: 1 << 20, SenderEntries: 12, Strangers: 16, PerNetwork: 2, NetworkQueued: 20_000}
 	var group sync.WaitGroup

@@ -11,6 +11,7 @@ import (
 // whom one gets room only when an entry goes that is over: all totals are those
 // of the entries.
 func TestRoomIsMadeAmongOthers(t *testing.T) {
+	t.Parallel()
 	ctx := context.Background()
 	d := newStore(t)
 	room := Room{Entries: 1, Bytes: 1 << 20}

@@ -10,6 +10,7 @@ import (
 // TestUnwoken asks for those to wake among registrations that are not armed: by
 // name, and for all.
 func TestUnwoken(t *testing.T) {
+	t.Parallel()
 	const now = int64(1000)
 	for _, c := range []struct{ disarmed, armed int }{
 		{0, 0}, {1, 0}, {1, 1}, {armedSample - 1, 1}, {armedSample, 0}, {armedSample, 1}, {armedSample + 1, 0}, {armedSample + 1, 2},

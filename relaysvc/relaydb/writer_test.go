@@ -27,6 +27,7 @@ func newStore(t *testing.T) *DB {
 // others are durable, what it had written is not, and neither is lost what a
 // refused one had settled.
 func TestGroupFailure(t *testing.T) {
+	t.Parallel()
 	d := newStore(t)
 	insert := func(id string) func(*tx) error {
 		return func(t *tx) error {
@@ -77,6 +78,7 @@ func TestGroupFailure(t *testing.T) {
 // TestGroupCommit commits a whole group at once, without the luck of the
 // scheduler.
 func TestGroupCommit(t *testing.T) {
+	t.Parallel()
 	l := newLine()
 	for i := range groupLimit + 1 {
 		l.jobs = append(l.jobs, &job{done: make(chan struct{}, 1), run: func(t *tx) error {
@@ -107,6 +109,7 @@ func TestGroupCommit(t *testing.T) {
 // TestUndoneGroupLeavesNoTotals undoes a group with packets in it and takes each
 // decision again.
 func TestUndoneGroupLeavesNoTotals(t *testing.T) {
+	t.Parallel()
 	w := newWriter(t, Options{})
 	decision := func(run func(*tx) error) *job { return &job{done: make(chan struct{}, 1), run: run} }
 	w.commit([]*job{decision(func(t *tx) error {
@@ -161,6 +164,7 @@ func newWriter(t *testing.T, o Options) *writer {
 // TestBrokenDisk checks that nothing is written after a commit failed to reach
 // the disk.
 func TestBrokenDisk(t *testing.T) {
+	t.Parallel()
 	w := newWriter(t, Options{})
 	w.state.set(fault.New(fault.StorageFailed, "fsync failed"))
 	for range 2 {
@@ -176,6 +180,7 @@ func TestBrokenDisk(t *testing.T) {
 // TestPlans checks that the queries which grow with use walk an index in its
 // order: they sort nothing and scan no table.
 func TestPlans(t *testing.T) {
+	t.Parallel()
 	d := newStore(t)
 	for name, query := range map[string]string{
 		"recipient":        selectRecipient,
@@ -221,6 +226,7 @@ func TestPlans(t *testing.T) {
 // TestDurability checks what a commit rests on: the log is synced before it is
 // answered.
 func TestDurability(t *testing.T) {
+	t.Parallel()
 	w := newWriter(t, Options{})
 	for pragma, want := range map[string]string{"synchronous": "2", "journal_mode": "wal", "foreign_keys": "1", "secure_delete": "1"} {
 		var got string
@@ -232,6 +238,7 @@ func TestDurability(t *testing.T) {
 
 // TestCommitOfPacketsAlone does not wait for the disk, and any other does again.
 func TestCommitOfPacketsAlone(t *testing.T) {
+	t.Parallel()
 	w := newWriter(t, Options{})
 	decision := &job{done: make(chan struct{}, 1), run: func(t *tx) error {
 		return t.insertIdentity(Registration{ACEID: fmt.Sprint(time.Now()), KELEnd: "end", KEL: []byte("[]"), Network: "n"})
@@ -256,6 +263,7 @@ func TestCommitOfPacketsAlone(t *testing.T) {
 // being committed: what the files hold is in doubt, and nobody is told that it
 // is durable.
 func TestCommitBesideAFailure(t *testing.T) {
+	t.Parallel()
 	var d *DB
 	failure := fault.New(fault.StorageFailed, "the disk is gone")
 	fails := false
@@ -279,6 +287,7 @@ func TestCommitBesideAFailure(t *testing.T) {
 
 // TestEndedContext decides nothing for who is gone already.
 func TestEndedContext(t *testing.T) {
+	t.Parallel()
 	d := newStore(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -294,6 +303,7 @@ func TestEndedContext(t *testing.T) {
 // TestGroupIsBounded gathers more than one commit may have, in packets and in
 // bytes.
 func TestGroupIsBounded(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ jobs, bytes, want int }{
 		{3, 10, 3}, {groupLimit + 1, 10, groupLimit}, {4, groupBytes - 1, 2}, {4, groupBytes, 1}, {2, 2 * groupBytes, 1},
 	} {
