@@ -1,16 +1,25 @@
-# The same steps as .ci/run, one at a time.
+# Shortcuts for development. .ci/run runs every check that a change must pass.
 
 export CGO_ENABLED ?= 0
 
-.PHONY: all build test race lint fuzz gen cover bench bench-relay crash soak soak-node sim interop
+.PHONY: all build dist test test-full race lint fuzz gen cover bench bench-relay crash soak soak-node sim interop
 
 all: build lint test
 
 build:
 	go build -o ace ./cmd/ace
 
+# Builds the release archives. TARGETS selects the platforms; see .ci/dist.
+dist:
+	.ci/dist
+
+# Runs the tests, with a quick round of each exhaustive loop.
 test:
 	go test ./...
+
+# Runs the tests with the full rounds, the sizes that .ci/run uses.
+test-full:
+	ACE_TEST_FULL=1 go test -timeout 30m ./...
 
 race:
 	.ci/run race
@@ -18,11 +27,11 @@ race:
 lint:
 	.ci/run static
 
-# A short run of each fuzz target; FUZZ_SECONDS=60 for a longer one.
+# Runs each fuzz target for one second. Use FUZZ_SECONDS=60 for a longer run.
 fuzz:
 	.ci/run fuzz
 
-# man/ and completions/ are made from the commands themselves.
+# Generates man/ and completions/ from the command definitions.
 gen:
 	go run ./cmd/ace gen
 
@@ -33,39 +42,39 @@ cover:
 bench:
 	go test -run '^$$' -bench . -benchmem -count 7 ./bench/...
 
-# The relay beside PostgreSQL, Redis and NATS, as far as they are installed. A
-# short run: make bench-relay ROUNDS=1 SECONDS=1 QUEUED=10000.
+# Compares the relay with PostgreSQL, Redis and NATS, where they are installed.
+# For a short run: make bench-relay ROUNDS=1 SECONDS=1 QUEUED=10000.
 ROUNDS ?= 7
 SECONDS ?= 3
 QUEUED ?= 1000000
 bench-relay:
 	go run -C bench/peers . -rounds $(ROUNDS) -seconds $(SECONDS) -queued $(QUEUED) $(BENCH_FLAGS)
 
-# The relay killed and started again under load, a short round; KILLS=10000 for
-# the long one, SEED=n to repeat the plan of another.
-KILLS ?= 40
+# Kills commands at every failpoint, then kills and restarts the relay under load.
+# Use KILLS=10000 for a long run, and SEED=n to repeat the plan of an earlier run.
+KILLS ?= 60
 SEED ?= 0
 crash:
-	go test ./internal/crash -count=1 -run 'Killed$$' -everywhere -timeout 0
+	ACE_TEST_FULL=1 go test ./internal/crash -count=1 -run 'Killed$$' -everywhere -timeout 0
 	go test ./internal/crash -count=1 -run 'TestCrash$$' -kills $(KILLS) -seed $(SEED) -timeout 0 -v
 
-# Two listeners and their relay, restarted and killed while keys are replaced; a
-# soak that fails leaves its folder.
+# Restarts and kills two listeners and their relay while keys are replaced. A failed
+# soak keeps its folder for inspection.
 MINUTES ?= 1
 soak:
 	go test ./internal/crash -count=1 -run 'TestSoak$$' -minutes $(MINUTES) -seed $(SEED) -timeout 0 -v
 
-# The same with a handler that fails, hangs and floods, over a relay that drops,
-# doubles, delays and refuses.
+# Like soak, with handlers that fail, hang and flood their output, and a relay that
+# drops, duplicates, delays and refuses requests.
 soak-node:
 	go test ./internal/crash -count=1 -run 'TestNodeSoak$$' -minutes $(MINUTES) -seed $(SEED) -timeout 0 -v
 
-# Simulated worlds of endpoints and relays, on all cores; SEEDS=100000 for a long
-# round, which says each minute how far it is, SEED=n SEEDS=1 to see one again.
-SEEDS ?= 1000
+# Simulates endpoints and relays on all cores and reports progress every minute.
+# Use SEEDS=100000 for a long run, and SEED=n SEEDS=1 to replay one seed.
+SEEDS ?= 2000
 sim:
 	go test ./internal/sim -count=1 -run 'TestSim$$' -seeds $(SEEDS) -seed $(SEED) -timeout 0 -v
 
-# Against the JavaScript implementation beside the specification.
+# Tests ace against the JavaScript implementation that comes with the specification.
 interop:
 	.ci/run interop conformance

@@ -1,18 +1,15 @@
-# The steps that need nothing but Go.
+# The steps that use only the Go toolchain.
 
 STATICCHECK=v0.8.2
 FUZZ_SECONDS=${FUZZ_SECONDS:-1}
-CRASH_KILLS=60 # of a round
-SIM_FIRST=1000 # the first of the simulated worlds, behind those of the tests
-SIM_SEEDS=1840 # 2,000 with those
-FUZZ_TOTAL=120 # seconds for all targets together, building apart
+MODULES=(. bench/peers)
 
-# go_test is go test, and keeps what failed for the end of the run: one dump of
-# goroutines buries all else in a log.
-go_test() {
+# record_failures COMMAND... runs tests and saves the first failures for the
+# summary, because one goroutine dump can hide them in the log.
+record_failures() {
   local log=$WORK/test.$BASHPID
-  go test "$@" 2>&1 | tee "$log" && return
-  grep -E -B 2 -A 5 -m 4 -e '--- FAIL|FAIL: .*txtar|^panic: |DATA RACE|unexpected goroutines' "$log" | cut -c 1-240 >>"$WORK/complaints" || true
+  "$@" 2>&1 | tee "$log" && return
+  grep -E -B 2 -A 5 -m 4 -e '--- FAIL|FAIL: .*txtar|^panic: |DATA RACE|unexpected goroutines' "$log" | cut -c 1-240 >>"$WORK/failures" || true
   return 1
 }
 
@@ -23,21 +20,81 @@ check_format() {
 }
 
 check_modules() {
-  go mod tidy -diff
+  local module
+  for module in "${MODULES[@]}"; do go mod tidy -C "$module" -diff; done
   go mod verify
 }
 
-# cross_build builds for another machine, where nothing runs it here, without
-# optimising: that shows as well that it builds, in two thirds of the time.
+run_staticcheck() {
+  GOBIN=$WORK/bin go install "honnef.co/go/tools/cmd/staticcheck@$STATICCHECK"
+  lint "$WORK/bin/staticcheck"
+}
+
+# lint COMMAND... runs a linter on the code and tests of every module.
+lint() {
+  local module status=0
+  for module in "${MODULES[@]}"; do
+    (cd "$module" && "$@" ./...) || status=1
+    (cd "$module" && lint_tagged "$@") || status=1
+  done
+  return $status
+}
+
+# lint_tagged COMMAND... lints the files that build constraints exclude on
+# linux/amd64: the portable fallbacks and the failpoints. It names the files that
+# each such package has on darwin/arm64, because Go ignores the constraints of named
+# files. Running the linter with GOOS=darwin would analyse all dependencies again.
+lint_tagged() {
+  local packages dir excluded files file status=0
+  packages=$(GOOS=linux GOARCH=amd64 go list -f '{{with .IgnoredGoFiles}}{{$.Dir}}:{{join . " "}}{{end}}' ./...) || return
+  [ -n "$packages" ] || return 0
+  while IFS=: read -r dir excluded; do
+    files=$(GOOS=darwin GOARCH=arm64 go list -tags failpoint -f '{{join .GoFiles " "}} {{join .TestGoFiles " "}}' "$dir") || return
+    for file in $excluded; do
+      [[ " $files " == *" $file "* ]] || fail "$dir/$file is never linted: extend lint_tagged in .ci/go.sh"
+    done
+    # shellcheck disable=SC2086 # one argument per file
+    (cd "$dir" && "$@" $files) || status=1
+  done <<<"$packages"
+  return $status
+}
+
+# cross_build OS/ARCH checks that ace builds. Binaries for other platforms are never
+# run here, so they are built without optimisation, which saves a third of the time.
 cross_build() {
   local flags=()
   [ "$1" = "$(go env GOHOSTOS)/$(go env GOHOSTARCH)" ] || flags=('-gcflags=all=-N -l')
   GOOS=${1%/*} GOARCH=${1#*/} go build "${flags[@]}" -o "$WORK/cross/ace" ./cmd/ace
 }
 
-# race_packages are those that start a goroutine or guard something, or whose tests
-# do, but for those that only start the program, which is built without the
-# detector, and the simulation, in which one thing happens at a time.
+# full_round ARGUMENT... is go test with the full sizes; see internal/testsize.
+full_round() { ACE_TEST_FULL=1 record_failures go test -vet=off -timeout 15m "$@"; }
+
+# other_full_rounds runs the tests of each file that imports internal/testsize.
+# The crash tests and the simulation have their own steps.
+other_full_rounds() {
+  local files names
+  mapfile -t files < <(grep -rl --include='*_test.go' --exclude-dir=crash --exclude-dir=sim '/internal/testsize"' .)
+  names=$(sed -nE 's/^func (Test[A-Za-z0-9_]+)\(t .*/\1/p' "${files[@]}" | paste -s -d '|' -)
+  [ -n "$names" ] || fail 'no test uses internal/testsize'
+  full_round -run "^($names)\$" "${files[@]%/*}"
+}
+
+# Some dependencies are compiled without the race detector, to save time:
+# - SQLite uses no Go memory, and instrumenting it makes it five times slower. The
+#   detector still finds a shared connection through its state in modernc.org/libc.
+# - The C memory allocator is guarded by a single lock.
+# - scrypt and circl compute on memory that belongs to one goroutine.
+# Pointer checks are off in modernc.org/libc.
+RACE_FLAGS=(
+  -race
+  -gcflags={modernc.org/sqlite/lib,modernc.org/memory,golang.org/x/crypto/scrypt,github.com/cloudflare/circl/...}=-race=false
+  -gcflags=modernc.org/libc=-d=checkptr=0
+)
+
+# race_packages lists the packages whose code or tests start a goroutine or import
+# sync. It omits the crash tests, which run a binary built without the detector, and
+# the simulation, which is sequential.
 race_packages() {
   local package dir
   go list -f '{{.ImportPath}} {{.Dir}}' ./... | while read -r package dir; do
@@ -46,90 +103,70 @@ race_packages() {
   done
 }
 
-# race_tests also leaves out vet, which the run without the detector has had.
-# Programs that tests start are not to wait a second each at their end, as the
-# detector has them do.
-# It leaves SQLite's own code as it is: the detector follows memory of Go alone, of
-# which that has none, and made it five times slower. A connection that two
-# goroutines use at a time is found all the same, by what modernc.org/libc keeps
-# for each. Nor does it follow scrypt and circl, whose work is one goroutine's own
-# and nothing but reading and writing memory, and the allocator of C memory, which
-# stands behind one lock; and the pointers of libc are not checked.
-race_tests() {
-  command -v "$(go env CC)" >/dev/null || skip "no C compiler, which the race detector needs"
+# race_go VERB FLAG... runs a go command on those packages with the race detector.
+race_go() {
   local packages
-  packages=$(race_packages)
-  local unfollowed=() name
-  for name in modernc.org/sqlite/lib modernc.org/memory golang.org/x/crypto/scrypt 'github.com/cloudflare/circl/...'; do
-    unfollowed+=("-gcflags=$name=-race=false")
-  done
-  # shellcheck disable=SC2086 # one argument each
-  GORACE=atexit_sleep_ms=0 CGO_ENABLED=1 go_test -race "${unfollowed[@]}" -gcflags=modernc.org/libc=-d=checkptr=0 -p 3 -short -shuffle=on -vet=off -timeout 15m $packages
+  packages=$(race_packages) || return
+  # shellcheck disable=SC2086 # one argument per package
+  CGO_ENABLED=1 go "$@" "${RACE_FLAGS[@]}" $packages
 }
 
-# crash_round is a short round of the crash harness; make crash KILLS=10000 is
-# the long one.
-crash_round() {
-  go vet -tags failpoint ./internal/failpoint # no other package has files for the tag
-  go_test ./internal/crash -count=1 -run 'TestCrash$' -kills "$CRASH_KILLS" -timeout 5m -v
+need_c_compiler() {
+  have "$(go env CC)" || apt_install gcc libc6-dev || skip 'the race detector needs a C compiler'
 }
 
-# soak_minute is a short soak of each kind, and the stream of a listener cut at
-# every offset; make soak MINUTES=10 and make soak-node MINUTES=10 are longer ones.
-soak_minute() {
-  go_test ./internal/crash -count=1 -run 'TestSoak$|TestNodeSoak$|TestListenCut$' -minutes 1 -stride 50 -timeout 15m -v
+# race_compile fills the build cache, so that the compiler does not compete with
+# the tests later.
+race_compile() {
+  need_c_compiler
+  race_go list -test -export >/dev/null
 }
 
-# play_worlds is a short round of the simulation; make sim SEEDS=100000 is a long one.
-play_worlds() {
-  go_test ./internal/sim -count=1 -run 'TestSim$' -seed "$SIM_FIRST" -seeds "$SIM_SEEDS" -timeout 60m
+# race_tests uses -short to omit tests without concurrency. GORACE removes the
+# detector's one-second pause at the exit of each process that a test starts.
+race_tests() {
+  need_c_compiler
+  GORACE=atexit_sleep_ms=0 record_failures race_go test -p 3 -short -shuffle=on -vet=off -timeout 15m
 }
 
-# fuzz_all runs every fuzz target for a short while.
+# fuzz_all runs every fuzz target for FUZZ_SECONDS.
 fuzz_all() {
-  local folder targets=() each package names name
-  for folder in $(grep -rl --include='*_test.go' '^func Fuzz' . | xargs -n 1 dirname | sort -u); do
-    package=$(go list "$folder")
-    fuzz_build "$package"
-    names=$(fuzz_binary "$package" -test.list '^Fuzz')
-    for name in $names; do targets+=("$package $name"); done
-  done
-  [ ${#targets[@]} -gt 0 ] || fail 'no fuzz target found'
-  each=$((FUZZ_TOTAL / ${#targets[@]}))
-  [ $each -le "$FUZZ_SECONDS" ] || each=$FUZZ_SECONDS
-  [ $each -ge 1 ] || each=1
-  for name in "${targets[@]}"; do
-    # shellcheck disable=SC2086 # a package and a target
-    fuzz_one $name "$each"
+  local folders folder names name
+  folders=$(grep -rl --include='*_test.go' '^func Fuzz' . | xargs -n 1 dirname | sort -u)
+  [ -n "$folders" ] || fail 'no fuzz target found'
+  for folder in $folders; do
+    fuzz_build "$folder"
+    names=$(cd "$folder" && "$WORK/fuzz.test" -test.list '^Fuzz')
+    for name in $names; do fuzz_one "$folder" "$name"; done
   done
 }
 
-# fuzz_build builds the test program of a package once for all its targets: go
-# test would link it again for each.
-fuzz_build() { go test -c -fuzz . -o "$WORK/fuzz/$1.test" "$1"; }
-
-# fuzz_binary runs it as go test would, in the folder of the package.
-fuzz_binary() {
-  local package=$1
-  shift
-  (cd "$(go list -f '{{.Dir}}' "$package")" && exec "$WORK/fuzz/$package.test" -test.fuzzcachedir "$(go env GOCACHE)/fuzz/$package" "$@") </dev/null
+# fuzz_build FOLDER links one test binary for all targets of a package. For
+# one-second runs it instruments only this module, because compiling the
+# dependencies again would take longer than the fuzzing.
+fuzz_build() {
+  local instrument=-fuzz=.
+  [ "$FUZZ_SECONDS" -gt 1 ] || instrument="-gcflags=$(go list -m)/...=-d=libfuzzer"
+  go test -c -vet=off -ldflags=-w "$instrument" -o "$WORK/fuzz.test" "$1"
 }
 
+# fuzz_one FOLDER TARGET fuzzes one target. Go's fuzzer sometimes reports its own
+# deadline as a failure. Only that failure is retried.
 fuzz_one() {
   local log=$WORK/fuzz.log
-  printf '%s %s: %d s\n' "$1" "$2" "$3"
+  printf '%s %s: %d s\n' "$1" "$2" "$FUZZ_SECONDS"
   if fuzz_target "$@" >"$log" 2>&1; then return; fi
-  # Go's fuzzer now and then reports its own deadline as a failure: only that is
-  # tried again.
   grep -q 'context deadline exceeded' "$log" && ! grep -q 'Failing input written' "$log" || fail "$2 in $1" "$log"
   fuzz_target "$@" >"$log" 2>&1 || fail "$2 in $1" "$log"
 }
 
-fuzz_target() {
-  fuzz_binary "$1" -test.run '^$' -test.fuzz "^$2\$" -test.fuzztime "$3s" -test.fuzzminimizetime 1x -test.parallel 2
-}
+# fuzz_target FOLDER TARGET uses the same working folder and corpus as go test.
+fuzz_target() (
+  cd "$1" && "$WORK/fuzz.test" -test.fuzzcachedir "$(go env GOCACHE)/fuzz/$(go list -find)" \
+    -test.run '^$' -test.fuzz "^$2\$" -test.fuzztime "${FUZZ_SECONDS}s" -test.fuzzminimizetime 1x -test.parallel 2
+)
 
-# run_demo is the first command of README.md.
+# run_demo runs the first command of README.md.
 run_demo() {
   XDG_CONFIG_HOME=$WORK/demo XDG_DATA_HOME=$WORK/demo \
     go run ./cmd/ace demo | tee "$WORK/demo.out"
@@ -138,8 +175,9 @@ run_demo() {
 
 tree_state() { git status --porcelain 2>/dev/null || true; }
 
+# same_tree STATE fails if the run changed a working tree that was clean.
 same_tree() {
-  [ -z "$1" ] || skip 'the tree had changes before'
+  [ -z "$1" ] || skip 'the tree had uncommitted changes before the run'
   local now
   now=$(tree_state)
   [ -z "$now" ] || fail "the run changed the tree: $now"

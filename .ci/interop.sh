@@ -1,19 +1,36 @@
-# The steps that run another implementation against this one. They need node
-# and the folders interop, peer and profiles of $SHARED.
+# The steps that test ace against the JavaScript implementation. They need Node.js
+# and the folders interop, peer and profiles in $SHARED.
 
 JS=$WORK/js
 ACE=$WORK/bin/ace
 
-# need_peers skips the step unless the peers can run, and prepares them once: a
-# copy of the three folders side by side, with their modules installed.
+have_node() {
+  have node && have npm &&
+    node -e 'const [a, b] = process.versions.node.split(".").map(Number); process.exit(a > 20 || (a === 20 && b >= 19) ? 0 : 1)'
+}
+
+# need_node skips the step without a recent Node.js. With CI=true it first tries to
+# install one. It prefers conda-forge, because Debian 12 has only Node.js 18.
+need_node() {
+  PATH=$WORK/node/bin:$PATH
+  if have_node; then return; fi
+  if [ "${CI:-}" = true ] && have micromamba; then
+    micromamba create -q -y -p "$WORK/node" -c conda-forge 'nodejs>=20.19'
+  else
+    apt_install nodejs npm || true
+  fi
+  hash -r
+  have_node || skip 'needs npm and Node.js 20.19 or newer'
+}
+
+# need_peers skips the step if the JavaScript peers cannot run. The first call copies
+# their three folders, installs their modules and builds ace.
 need_peers() {
-  command -v node >/dev/null && command -v npm >/dev/null || skip 'node and npm are not installed'
-  node -e 'const [a, b] = process.versions.node.split(".").map(Number); process.exit(a > 20 || (a === 20 && b >= 19) ? 0 : 1)' ||
-    skip "node $(node --version) is older than 20.19"
   local folder
   for folder in interop peer profiles; do
     [ -d "$SHARED/$folder" ] || skip "no $folder folder in the shared folder: set ACE_SHARED"
   done
+  need_node
   if [ ! -e "$JS/ready" ]; then
     mkdir -p "$JS"
     cp -R "$SHARED/interop" "$SHARED/peer" "$SHARED/profiles" "$JS"
@@ -24,14 +41,14 @@ need_peers() {
   [ -x "$ACE" ] || go build -o "$ACE" ./cmd/ace
 }
 
-# in_private sets up folders that belong to this step alone.
+# in_private DIR gives the current step its own home, config and runtime folders.
 in_private() {
   export ACE_HOME=$1/home XDG_CONFIG_HOME=$1/config XDG_DATA_HOME=$1/data XDG_RUNTIME_DIR=$1/runtime HOME=$1
   mkdir -p "$1" "$XDG_RUNTIME_DIR"
   chmod 0700 "$1" "$XDG_RUNTIME_DIR"
 }
 
-# start_relay DIR sets relay_url and relay_pid to those of a development relay.
+# start_relay DIR starts a development relay and sets relay_url and relay_pid.
 start_relay() {
   in_private "$1"
   "$ACE" relay serve --dev >"$1/relay.out" 2>"$1/relay.err" &
@@ -39,17 +56,17 @@ start_relay() {
   child "$relay_pid"
   local ready
   ready=$(line_within 30 "$1/relay.out" '"event" *: *"ready"' "$relay_pid") ||
-    fail 'the relay did not get ready' "$1/relay.out" "$1/relay.err"
+    fail 'the relay did not become ready' "$1/relay.out" "$1/relay.err"
   relay_url=$(json_string url <<<"$ready")
   [ -n "$relay_url" ] || fail "no url in the relay's first line" "$1/relay.out"
   printf 'relay at %s\n' "$relay_url"
 }
 
-# stop_relay DIR ends the relay as an operator would and wants a clean exit.
+# stop_relay DIR sends the relay SIGTERM and expects exit status 0.
 stop_relay() {
   kill -TERM "$relay_pid"
-  ends_within 20 "$relay_pid" || fail 'the relay did not end within 20 s of SIGTERM' "$1/relay.err"
-  wait "$relay_pid" || fail "the relay ended with status $?" "$1/relay.err"
+  ends_within 20 "$relay_pid" || fail 'the relay did not exit within 20 s of SIGTERM' "$1/relay.err"
+  wait "$relay_pid" || fail "the relay exited with status $?" "$1/relay.err"
 }
 
 interop_matrix() {
@@ -62,7 +79,7 @@ interop_matrix() {
 }
 
 # interop_conformance runs the whole suite. Its last section sends the relay
-# SIGTERM and looks at the drain.
+# SIGTERM and checks how it drains.
 interop_conformance() {
   need_peers
   local dir=$WORK/conformance
@@ -71,8 +88,8 @@ interop_conformance() {
     fail 'the conformance suite' "$dir/log" "$dir/relay.err"
   tail -n 1 "$dir/log"
   grep -q ' passed, 0 failed, ' "$dir/log" || fail 'the suite printed no count' "$dir/log"
-  ends_within 20 "$relay_pid" || fail 'the relay did not end within 20 s of SIGTERM' "$dir/relay.err"
-  wait "$relay_pid" || fail "the relay ended with status $?" "$dir/relay.err"
+  ends_within 20 "$relay_pid" || fail 'the relay did not exit within 20 s of SIGTERM' "$dir/relay.err"
+  wait "$relay_pid" || fail "the relay exited with status $?" "$dir/relay.err"
 }
 
 interop_talk() {
@@ -85,7 +102,7 @@ interop_talk() {
   stop_relay "$dir"
 }
 
-# interop_bot is a newcomer's path, with a stranger's program at the other end.
+# interop_bot runs a new user's first commands against a JavaScript echo bot.
 interop_bot() {
   need_peers
   local dir=$WORK/bot bot peer
@@ -94,9 +111,9 @@ interop_bot() {
   bot=$!
   child "$bot"
   peer=$(line_within 30 "$dir/bot.out" '"event":"ready"' "$bot" | json_string aceId) ||
-    fail 'the bot did not get ready' "$dir/bot.out" "$dir/bot.err"
+    fail 'the bot did not become ready' "$dir/bot.out" "$dir/bot.err"
   "$ACE" init --yes --relay dev
-  "$ACE" send --connect "$peer" "hello" --wait || fail "send ended with status $?" "$dir/bot.out" "$dir/bot.err" "$dir/relay.err"
+  "$ACE" send --connect "$peer" "hello" --wait || fail "send exited with status $?" "$dir/bot.out" "$dir/bot.err" "$dir/relay.err"
   wait_for_echo "$dir"
   stop_relay "$dir"
 }
@@ -115,8 +132,8 @@ wait_for_echo() {
   fail 'no answer from the bot' "$1/inbox.json" "$1/bot.out" "$1/bot.err"
 }
 
-# interop_converse is two endpoints through all of their life: contact, texts,
-# new keys, blocks, lost state, a trade.
+# interop_converse takes two endpoints through contact, messages, key changes,
+# blocks, lost state and a trade.
 interop_converse() {
   need_peers
   local dir=$WORK/converse

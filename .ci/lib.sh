@@ -1,18 +1,18 @@
-# Steps: each runs in a shell of its own, is timed, and is counted as passed,
-# failed or skipped. A failed step does not keep the others from running.
+# Runs steps. Each step has its own shell, is timed, and counts as passed, failed or
+# skipped. A failed step does not stop the later ones.
 
 SKIP_STATUS=75
-touch "$WORK"/{passed,failed,skipped} # a line for each step
-touch "$WORK/complaints"              # of the tests that failed
+touch "$WORK"/{passed,failed,skipped} # one line per step
+touch "$WORK/failures"                # output of failed tests
 
-# step NAME COMMAND… runs one step. What a step starts, it ends: its shell kills
-# the children it has noted with "child" when it leaves.
+# step NAME COMMAND... runs one step. When the step exits, it kills the processes
+# that it registered with "child".
 step() {
   local name=$1 start=$SECONDS status reason=$WORK/skip.$BASHPID
   shift
   printf '\n=== %s\n' "$name"
   rm -f "$reason"
-  # -e is lost in any command whose status is tested, hence the detour.
+  # Bash ignores -e inside a command whose status is tested, so read $? instead.
   set +e
   (
     set -e
@@ -33,41 +33,40 @@ step() {
   esac
 }
 
-# beside COMMAND… runs steps in the time that the others leave, as a group of
-# processes that can be ended as one. join_lanes waits for them and shows their output.
-lanes=()
-beside() {
+# in_background COMMAND... runs steps concurrently, in their own process group.
+# wait_for_background waits for them and prints their output.
+background=()
+in_background() {
   set -m
   (
     set +m
-    renice -n 10 -p "$BASHPID" >/dev/null || true # it may be lower already
     "$@"
-  ) >"$WORK/lane.${#lanes[@]}" 2>&1 &
-  lanes+=($!)
+  ) >"$WORK/background.${#background[@]}" 2>&1 &
+  background+=($!)
   set +m
 }
 
-join_lanes() {
+wait_for_background() {
   local i
-  for i in "${!lanes[@]}"; do
-    wait "${lanes[i]}" || echo 'the steps beside the others' >>"$WORK/failed"
-    cat "$WORK/lane.$i"
+  for i in "${!background[@]}"; do
+    wait "${background[i]}" || echo 'background steps' >>"$WORK/failed"
+    cat "$WORK/background.$i"
   done
-  lanes=()
+  background=()
 }
 
-end_lanes() {
+stop_background() {
   local pid
-  for pid in "${lanes[@]}"; do kill -- "-$pid" 2>/dev/null || true; done
+  for pid in "${background[@]}"; do kill -- "-$pid" 2>/dev/null || true; done
 }
 
-# skip REASON ends the running step as skipped.
+# skip REASON exits the current step and counts it as skipped.
 skip() {
   printf '%s' "$1" >"$reason"
   exit "$SKIP_STATUS"
 }
 
-# fail REASON [FILE…] ends the running step and shows the end of some logs.
+# fail REASON [FILE...] fails the current step and prints the last lines of each file.
 fail() {
   printf 'error: %s\n' "$1" >&2
   shift
@@ -79,6 +78,19 @@ fail() {
   exit 1
 }
 
+have() { command -v "$1" >/dev/null; }
+
+# apt_install PACKAGE... installs Debian packages. It fails unless CI=true, so that
+# it never changes a developer's machine.
+apt_install() {
+  [ "${CI:-}" = true ] && have apt-get || return 1
+  local sudo=()
+  [ $EUID -eq 0 ] || sudo=(sudo -n)
+  "${sudo[@]}" apt-get update -q &&
+    "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends "$@"
+}
+
+# child PID registers a process to be killed when the current step exits.
 child() { children+=("$1"); }
 
 end_children() {
@@ -90,7 +102,7 @@ end_children() {
   exit "$status"
 }
 
-# ends_within SECONDS PID waits for a process to be gone.
+# ends_within SECONDS PID waits for a process to exit.
 ends_within() {
   local until=$((SECONDS + $1))
   while kill -0 "$2" 2>/dev/null; do
@@ -99,8 +111,8 @@ ends_within() {
   done
 }
 
-# line_within SECONDS FILE PATTERN PID waits for a line in what a process
-# writes and prints the first that matches.
+# line_within SECONDS FILE PATTERN PID waits until the process has written a matching
+# line to FILE, and prints that line.
 line_within() {
   local until=$((SECONDS + $1))
   while ! grep -m 1 -e "$3" "$2" 2>/dev/null; do
@@ -119,15 +131,15 @@ frame() {
   printf '\n%s\n# %s #\n%s\n' "$bar" "$1" "$bar"
 }
 
-# summary ends the run; its last line is the count.
+# summary prints the results, with the counts last. It fails if any step failed.
 summary() {
   local what passed failed skipped
   for what in passed failed skipped; do mapfile -t "$what" <"$WORK/$what"; done
   for what in "${skipped[@]}"; do frame "SKIPPED: $what"; done
   [ ${#failed[@]} -eq 0 ] || printf '\n'
-  cat "$WORK/complaints"
+  cat "$WORK/failures"
   for what in "${failed[@]}"; do printf 'FAILED: %s\n' "$what"; done
-  printf '\n%d s in all\n' "$SECONDS"
+  printf '\n%d s in total\n' "$SECONDS"
   printf '%d passed, %d failed, %d skipped\n' "${#passed[@]}" "${#failed[@]}" "${#skipped[@]}"
   [ ${#failed[@]} -eq 0 ]
 }
