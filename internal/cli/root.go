@@ -158,7 +158,7 @@ audit-events, operations.`,
 
 // execute runs one command line.
 func execute(ctx context.Context, a *command.Invocation, args []string) error {
-	a.Options.Command = "ace"
+	a.Options.Command, a.Args = "ace", args
 	root := root(a, args)
 	for _, arg := range args { // errors before the flags are parsed know the format as well
 		if arg == "--json" || strings.HasPrefix(arg, "--jq") || strings.HasPrefix(arg, "--fields") {

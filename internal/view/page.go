@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strconv"
@@ -12,7 +13,7 @@ import (
 // Result is the answer of a command. Its JSON form is the contract; text is a
 // rendering of the same value.
 type Result interface {
-	// Render writes the answer for people.
+	// Render writes the result for people.
 	Render(p *Page)
 }
 
@@ -27,8 +28,11 @@ type Page struct {
 	Now     func() int64 // Unix seconds
 	// Say writes a remark that is not part of the result.
 	Say func(format string, args ...any)
+	// NameOf, if not nil, returns the petname or handle of a peer, or "".
+	NameOf func(aceID string) string
 
-	Headed bool // the first line has the titles of columns
+	// During Layout, these record the lines from Head and the cells from Quote.
+	titles, quotes map[string]bool
 }
 
 // Row writes one line of columns.
@@ -38,8 +42,10 @@ func (p *Page) Row(columns ...string) {
 
 // Head writes the titles of columns, on a terminal only.
 func (p *Page) Head(titles ...string) {
+	if p.titles != nil {
+		p.titles[strings.Join(titles, "\t")] = true
+	}
 	if p.TTY {
-		p.Headed = true
 		p.Row(titles...)
 	}
 }
@@ -97,18 +103,27 @@ func (p *Page) NumberOr(n *int64, missing string) string {
 	return p.Number(*n)
 }
 
-// Peer shows a peer by the name you gave it, else by its ACE ID.
-func (p *Page) Peer(aceID string, name *string) string {
-	if name != nil {
+// PeerName returns name if it is set. Otherwise, on a terminal, it looks up the
+// peer's petname or handle. It returns "" if there is none.
+func (p *Page) PeerName(aceID string, name *string) string {
+	switch {
+	case name != nil:
 		return termtext.Line(*name)
+	case p.TTY && p.NameOf != nil:
+		return termtext.Line(p.NameOf(aceID))
 	}
-	return p.ID(aceID)
+	return ""
 }
 
-// PeerFull shows a peer by both.
+// Peer shows a peer by [Page.PeerName], or else by its ACE ID.
+func (p *Page) Peer(aceID string, name *string) string {
+	return cmp.Or(p.PeerName(aceID, name), p.ID(aceID))
+}
+
+// PeerFull shows a peer by its name and its full ACE ID.
 func (p *Page) PeerFull(aceID string, name *string) string {
-	if name != nil {
-		return termtext.Line(*name) + " (" + aceID + ")"
+	if shown := p.PeerName(aceID, name); shown != "" {
+		return shown + " (" + aceID + ")"
 	}
 	return aceID
 }
@@ -124,13 +139,15 @@ func (p *Page) MessageID(id string) string {
 
 const MessageIDShown = 8
 
-// Quote shows text of others as the last column of a line: cleaned, on one
-// line, and on a terminal cut to half of its width.
+// Quote sanitises untrusted text for the last column of a row. On a terminal the
+// text is cut to half the width, or less if the row needs it.
 func (p *Page) Quote(text string) string {
 	text = termtext.Line(strings.Join(strings.Fields(text), " "))
-	most := p.Columns / 2
-	if runes := []rune(text); p.TTY && most > 8 && len(runes) > most {
-		return string(runes[:most-1]) + "…"
+	if limit := p.Columns / 2; p.TTY && limit > 8 {
+		text = termtext.Truncate(text, limit)
+	}
+	if p.quotes != nil {
+		p.quotes[text] = true
 	}
 	return text
 }

@@ -1,12 +1,10 @@
 package command
 
-// colorChoice says when output has colour.
-type colorChoice string
-
+// The values of --color.
 const (
-	colorAuto   colorChoice = "auto"
-	colorAlways colorChoice = "always"
-	colorNever  colorChoice = "never"
+	colorAuto   = "auto"
+	colorAlways = "always"
+	colorNever  = "never"
 )
 
 // ink is a way to write text: a select graphic rendition of a terminal.
@@ -22,18 +20,18 @@ const (
 // paint writes text in ink on a stream that has colour. It is for words of this
 // program alone: what others wrote has no ink.
 func (a *Invocation) paint(i ink, text string, tty bool) string {
-	if !a.colored(tty) {
+	if !a.Colored(tty) {
 		return text
 	}
 	return "\x1b[" + string(i) + "m" + text + "\x1b[0m"
 }
 
-// colored reports whether a stream has colour. What was asked of this program wins
+// Colored reports whether a stream has colour. What was asked of this program wins
 // over what was asked of all (no-color.org, bixense.com/clicolors), and that over
 // what the stream is.
-func (a *Invocation) colored(tty bool) bool {
+func (a *Invocation) Colored(tty bool) bool {
 	force := a.IO.Env("CLICOLOR_FORCE")
-	switch choice := colorChoice(a.Flags.color); {
+	switch choice := a.Flags.color; {
 	case choice == colorAlways:
 		return true
 	case choice == colorNever, a.IO.Env("NO_COLOR") != "":

@@ -34,7 +34,7 @@ func (a *Invocation) Complete(most int, values func(*Invocation) []Offered) cobr
 		}
 		// The environment and the configuration say where to look. What is wrong with
 		// them is told when the command runs.
-		if a.readEnv(cmd) != nil || a.readConfig(cmd) != nil {
+		if a.readEnv(cmd) != nil || a.expandPaths(cmd) != nil || a.readConfig(cmd) != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		var list []string

@@ -2,14 +2,11 @@ package command
 
 import (
 	"context"
-	"errors"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/ace-toolkit/ace/internal/apperr"
-	"github.com/ace-toolkit/ace/internal/config"
 )
 
 // Leaf completes a command that does something: how many arguments it takes
@@ -29,7 +26,7 @@ func (a *Invocation) Leaf(c *cobra.Command, least, most int, answers []any, do f
 		}
 		switch {
 		case len(answers) == 0 && (a.Flags.JSON || a.Flags.schema):
-			return apperr.Usagef("%s does not answer with JSON", a.Options.Command)
+			return apperr.Usagef("%s has no JSON output", a.Options.Command)
 		case a.Flags.schema:
 			return a.printSchema(answers)
 		case len(a.Flags.fields) == 1 && a.Flags.fields[0] == "help":
@@ -38,8 +35,11 @@ func (a *Invocation) Leaf(c *cobra.Command, least, most int, answers []any, do f
 		if err := a.checkFields(answers); err != nil {
 			return err
 		}
-		if len(args) < least || most >= 0 && len(args) > most {
-			return apperr.Hintf(apperr.Usagef("wrong number of arguments: %d", len(args)), "usage: %s", cmd.UseLine())
+		switch {
+		case len(args) < least:
+			return missingArguments(cmd, len(args), least)
+		case most >= 0 && len(args) > most:
+			return a.extraArguments(cmd, args, most)
 		}
 		return do(cmd.Context(), args)
 	}
@@ -76,32 +76,4 @@ func (a *Invocation) AsGroup(c *cobra.Command) {
 		}
 		return apperr.Hintf(apperr.Usagef("%s needs a command", cmd.CommandPath()), "one of %s", strings.Join(names, ", "))
 	}
-}
-
-// FlagError is the error of options that cobra does not take.
-func (a *Invocation) FlagError(cmd *cobra.Command, err error) error {
-	a.Options.Command = cmd.CommandPath()
-	usage := apperr.Usagef("%s", OptionText(err))
-	var unknown *pflag.NotExistError
-	if !errors.As(err, &unknown) {
-		return usage
-	}
-	var names []string
-	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
-	if near := config.Nearest(unknown.GetSpecifiedName(), names); near != "" {
-		return apperr.Hintf(usage, "did you mean --%s?", near)
-	}
-	return apperr.Hintf(usage, "%s --help lists the options", a.Options.Command)
-}
-
-func (a *Invocation) UnknownCommand(parent *cobra.Command, name string) error {
-	err := apperr.Usagef("%s has no command %q", parent.CommandPath(), name)
-	if !parent.HasParent() {
-		parent = a.WholeTree()
-	}
-	parent.SuggestionsMinimumDistance = 2
-	if near := parent.SuggestionsFor(name); len(near) > 0 {
-		return apperr.Hintf(err, "did you mean %s %s?", parent.CommandPath(), strings.Join(near, " or "))
-	}
-	return apperr.Hintf(err, "%s --help lists the commands", parent.CommandPath())
 }

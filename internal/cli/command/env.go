@@ -2,6 +2,7 @@ package command
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/handler"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 // actions are the global options that have to be typed: they have no variable
@@ -56,12 +58,25 @@ func (a *Invocation) readEnv(cmd *cobra.Command) error {
 			return
 		}
 		text, ok := a.IO.Getenv(EnvName(f.Name))
-		if !ok || text == "" {
+		if text = strings.TrimSuffix(text, "\r"); !ok || text == "" { // from a file with CRLF
 			return
 		}
-		if err := cmd.Flags().Set(f.Name, text); err != nil {
+		if err := cmd.Flags().Set(f.Name, envValue(f, text)); err != nil {
 			failed = apperr.Usagef("%s: %s", EnvName(f.Name), valueText(err))
 		}
 	})
 	return failed
+}
+
+// envValue normalises the value of a flag's variable for the flag's type.
+func envValue(f *pflag.Flag, text string) string {
+	switch f.Value.Type() {
+	case "bool":
+		if on, err := userinput.Bool("", text); err == nil {
+			return strconv.FormatBool(on)
+		}
+	case "int", "int64", "float64", "count":
+		return userinput.Trim(text)
+	}
+	return text
 }

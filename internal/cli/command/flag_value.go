@@ -9,10 +9,15 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ace-toolkit/ace/internal/span"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 // OptionText says what is wrong with the options of a command.
 func OptionText(err error) string {
+	if required, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
+		placeholder, _ := pflag.UnquoteUsage(required.GetFlag())
+		return fmt.Sprintf("--%s needs a value (%s)", required.GetFlag().Name, placeholder)
+	}
 	var invalid *pflag.InvalidValueError
 	if !errors.As(err, &invalid) {
 		return err.Error()
@@ -32,8 +37,10 @@ func valueText(err error) string {
 		return fmt.Sprintf("%s is out of range", value)
 	}
 	switch invalid.GetFlag().Value.Type() {
-	case "int", "int64", "float64":
-		return fmt.Sprintf("%q is no number", value)
+	case "int", "int64", "count":
+		return fmt.Sprintf("%q is not a whole number", value)
+	case "float64":
+		return fmt.Sprintf("%q is not a number", value)
 	case "bool":
 		return fmt.Sprintf("%q is neither true nor false", value)
 	}
@@ -54,7 +61,7 @@ func DurationVar(f *pflag.FlagSet, at *time.Duration, name string, byDefault tim
 }
 
 func (f durationFlag) Set(text string) (err error) {
-	d, err := span.Parse(text)
+	d, err := userinput.Duration("", text)
 	if err == nil {
 		*f.at = d
 	}
@@ -64,7 +71,7 @@ func (f durationFlag) Set(text string) (err error) {
 func (f durationFlag) Type() string { return "duration" }
 
 func (f durationFlag) String() string {
-	if f.at == nil { // of the zero value, which pflag makes to tell defaults
+	if f.at == nil { // pflag calls String on a zero value
 		return ""
 	}
 	return span.String(*f.at)
@@ -94,7 +101,7 @@ func (f *onceFlag) Set(text string) error {
 func (f *onceFlag) Type() string { return "string" }
 
 func (f *onceFlag) String() string {
-	if f.at == nil { // of the zero value, which pflag makes to tell defaults
+	if f.at == nil { // pflag calls String on a zero value
 		return ""
 	}
 	return *f.at

@@ -2,44 +2,73 @@ package command
 
 import (
 	"errors"
-	"io"
+	"fmt"
 	"os"
 	"path/filepath"
-	"syscall"
+	"slices"
 	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
-	"github.com/ace-toolkit/ace/internal/span"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
-// ReadArg reads the file an argument names, or standard input for "-". Text of
-// more than limit bytes cannot be the object that is wanted and fails with the
-// code of a malformed one.
-func (a *Invocation) ReadArg(name string, limit int64, malformed fault.Code) ([]byte, error) {
-	in := a.IO.In
-	if name != "-" {
-		f, err := os.Open(name)
-		if err != nil {
-			return nil, apperr.Usagef("%v", err)
+// Path expands a leading "~" in a path argument.
+func (a *Invocation) Path(typed string) (string, error) {
+	path, err := userinput.Path(typed, a.IO.Env("HOME"))
+	return path, asUsage(err)
+}
+
+// asUsage gives an invalid_argument error the exit status of wrong usage.
+func asUsage(err error) error {
+	if fault.CodeOf(err) != fault.InvalidArgument {
+		return err
+	}
+	return &apperr.StatusError{Status: apperr.ExitUsage, Err: err}
+}
+
+// expandPaths expands "~" in the flags whose placeholder is FILE, DIR or PATH.
+func (a *Invocation) expandPaths(cmd *cobra.Command) (failed error) {
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		placeholder, _ := pflag.UnquoteUsage(f)
+		if failed != nil || f.Value.Type() != "string" || !slices.Contains([]string{"FILE", "DIR", "PATH"}, placeholder) {
+			return
 		}
-		defer f.Close()
-		in = f
-	}
-	text, err := io.ReadAll(io.LimitReader(in, limit+1))
-	if errors.Is(err, syscall.EISDIR) {
-		return nil, apperr.Usagef("%s is a folder", name)
-	}
+		path, err := a.Path(f.Value.String())
+		switch {
+		case err != nil:
+			failed = fmt.Errorf("--%s: %w", f.Name, err)
+		case path != f.Value.String():
+			failed = f.Value.Set(path)
+		}
+	})
+	return failed
+}
+
+// ReadArg reads the text file that an argument names, or standard input for "-".
+// It returns UTF-8 without a byte order mark. Input of more than limit bytes
+// fails with the code malformed. Cancelling the command ends the read.
+func (a *Invocation) ReadArg(name string, limit int64, malformed fault.Code) ([]byte, error) {
+	path, err := a.Path(name)
 	if err != nil {
-		return nil, fault.Wrap(fault.StorageFailed, err)
+		return nil, err
 	}
-	if int64(len(text)) > limit {
-		return nil, fault.New(malformed, "%s is larger than %d bytes", name, limit)
+	var data []byte
+	if path == "-" {
+		data, err = userinput.Read(a.ctx, "standard input", a.IO.In, limit)
+	} else {
+		data, err = userinput.ReadFile(a.ctx, path, limit)
 	}
-	return text, nil
+	if tooLarge, ok := errors.AsType[*userinput.TooLargeError](err); ok {
+		return nil, fault.Wrap(malformed, tooLarge)
+	}
+	return userinput.UTF8(data), asUsage(err)
 }
 
 // Scratch makes a folder for the time of a command, where nobody else looks. One
@@ -67,19 +96,27 @@ func (a *Invocation) Scratch() (dir string, remove func(), err error) {
 	}, nil
 }
 
-// ParseSince reads a time, or how long ago it was.
+// Since parses the value of a flag as a time, or a duration before now, and returns
+// Unix seconds, or 0 for "". Dates are local unless --utc is set.
+func (a *Invocation) Since(flag, text string) (int64, error) {
+	if text == "" {
+		return 0, nil
+	}
+	now := time.Unix(a.Now(), 0)
+	if a.Flags.utc {
+		now = now.UTC()
+	}
+	t, err := userinput.Since(flag, text, now)
+	return t.Unix(), asUsage(err)
+}
+
+// ParseSince is [Invocation.Since] for --since in the local time zone.
 func ParseSince(text string, now int64) (int64, error) {
 	if text == "" {
 		return 0, nil
 	}
-	if d, err := span.Parse(text); err == nil && d >= 0 {
-		return now - int64(d/time.Second), nil
-	}
-	t, err := time.Parse(time.RFC3339, text)
-	if err != nil {
-		return 0, apperr.Usagef("--since is a duration like 2h or 7d, or an RFC 3339 time, not %q", text)
-	}
-	return t.Unix(), nil
+	t, err := userinput.Since("--since", text, time.Unix(now, 0))
+	return t.Unix(), asUsage(err)
 }
 
 // ReadLog reads and verifies a key event log: a file of its own, or the kel
@@ -91,7 +128,7 @@ func (a *Invocation) ReadLog(file string) (*kel.State, error) {
 	}
 	v, err := wire.Parse(text, wire.MaxJSONDepth)
 	if err != nil {
-		return nil, fault.Wrap(fault.InvalidKEL, err)
+		return nil, userinput.JSONError(file, text, fault.Wrap(fault.InvalidKEL, err))
 	}
 	if log, ok := v.Get("kel"); ok {
 		v = log

@@ -4,12 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/view"
 )
 
 // Invocation is one run of the program: the application layer, the streams and the
@@ -18,6 +20,8 @@ type Invocation struct {
 	*app.App
 	IO    IO
 	Flags flags
+	// Args is the command line without the program name.
+	Args []string
 	// ConfFaults are the configuration errors that the command tolerates.
 	ConfFaults []error
 	// Answers has, for each command, a value of each type that it prints.
@@ -25,12 +29,14 @@ type Invocation struct {
 	// WholeTree builds all commands, for suggestions. It leaves the flags of this run alone.
 	WholeTree func() *cobra.Command
 
-	tracer *tracer // nil without --trace
+	ctx     context.Context             // of the running command; cancels ReadArg
+	session atomic.Pointer[app.Session] // provides peer names for output
+	tracer  *tracer                     // nil without --trace
 }
 
 // NewInvocation prepares a run of the program on the given streams.
 func NewInvocation(o IO) *Invocation {
-	a := &Invocation{IO: o}
+	a := &Invocation{IO: o, ctx: context.Background()}
 	a.App = app.Unconfigured(app.Options{
 		Process:      config.Process{In: o.In, Err: o.Err, Getenv: o.Getenv, Unsetenv: o.Unsetenv},
 		Now:          o.Now,
@@ -66,7 +72,7 @@ func (a *Invocation) printNotice(n app.Notice) {
 		line, _ := json.Marshal(map[string]string{"warning": n.Text})
 		fmt.Fprintf(a.IO.Err, "%s\n", line)
 	case n.Level == app.LevelWarning:
-		fmt.Fprintf(a.IO.Err, "%s %s\n", a.paint(inkWarning, "warning:", a.IO.ErrTTY), n.Text)
+		a.printLabelled(inkWarning, "warning:", n.Text)
 	case !a.Flags.JSON && (n.Level == app.LevelInfo || a.Flags.Verbose > 0):
 		fmt.Fprintln(a.IO.Err, n.Text)
 	}
@@ -81,13 +87,20 @@ func (a *Invocation) printError(err error) {
 		fmt.Fprintf(a.IO.Err, "%s\n", line)
 		return
 	}
-	fmt.Fprintf(a.IO.Err, "%s %s (%s)\n", a.paint(inkError, "ace:", a.IO.ErrTTY), r.Message, r.Code)
+	a.printLabelled(inkError, "ace:", r.Message+" ("+r.Code+")")
 	if r.ReportID != "" {
 		fmt.Fprintf(a.IO.Err, "report id: %s\n", r.ReportID)
 	}
 	if r.Hint != "" {
-		fmt.Fprintf(a.IO.Err, "%s %s\n", a.paint(inkHint, "hint:", a.IO.ErrTTY), r.Hint)
+		a.printLabelled(inkHint, "hint:", r.Hint)
 	}
+}
+
+// printLabelled writes a coloured label and text to standard error. The text is
+// wrapped only on a terminal, so that a log has one line for each message.
+func (a *Invocation) printLabelled(i ink, label, text string) {
+	wrapped := view.Hang(label+" ", text, a.IO.ErrColumns)
+	fmt.Fprintln(a.IO.Err, a.paint(i, label, a.IO.ErrTTY)+wrapped[len(label):])
 }
 
 // WithPeer runs f with the endpoint that open opens and the peer that find makes

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/term"
 
 	"github.com/ace-toolkit/ace/internal/app"
-	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 // IO is what a command sees of the world: streams, terminals, environment,
@@ -22,8 +22,8 @@ type IO struct {
 	Out, Err io.Writer
 	// InTTY, OutTTY and ErrTTY say which streams are terminals.
 	InTTY, OutTTY, ErrTTY bool
-	// Columns is the width of the terminal, or 0.
-	Columns int
+	// Columns and ErrColumns are the terminal widths of Out and Err, or 0.
+	Columns, ErrColumns int
 	// Getenv returns a variable of the environment and whether it is set.
 	Getenv func(string) (string, bool)
 	// Environ returns all variables as NAME=VALUE. It may be nil.
@@ -57,8 +57,11 @@ func System() IO {
 	if o.OutTTY {
 		o.Columns, _, _ = term.GetSize(int(os.Stdout.Fd()))
 	}
+	if o.ErrTTY {
+		o.ErrColumns, _, _ = term.GetSize(int(os.Stderr.Fd()))
+	}
 	if text, ok := os.LookupEnv("ACE_FORCE_TTY"); ok {
-		if n, err := strconv.Atoi(text); err == nil && n > 0 {
+		if n, err := strconv.Atoi(userinput.Trim(text)); err == nil && n > 0 {
 			o.OutTTY, o.Columns = true, n
 		}
 	}
@@ -73,7 +76,7 @@ func readPassword(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	pass, err := config.Interruptible(ctx, func() ([]byte, error) { return term.ReadPassword(fd) })
+	pass, err := userinput.Interruptible(ctx, func() ([]byte, error) { return term.ReadPassword(fd) })
 	if ctx.Err() != nil {
 		err = errors.Join(context.Cause(ctx), term.Restore(fd, before))
 	}

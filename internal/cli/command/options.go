@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -56,46 +58,49 @@ func (a *Invocation) AddGlobalFlags(root *cobra.Command) {
 	g.BoolVar(&a.Options.AllowLoopback, "allow-loopback", false, "allow relays at http://localhost (development only)")
 }
 
-// prepare completes the global options from the environment and the
-// configuration, and checks them.
+// prepare completes the flags from the environment and the configuration, and
+// validates them.
 func (a *Invocation) prepare(cmd *cobra.Command) error {
-	if err := checkNotEmpty(cmd); err != nil {
-		return err
-	}
-	if err := a.readEnv(cmd); err != nil {
-		return err
-	}
-	if err := checkSources(cmd); err != nil {
-		return err
+	a.ctx = cmd.Context()
+	for _, step := range []func(*cobra.Command) error{a.readEnv, a.expandPaths, checkNotEmpty, checkSources} {
+		if err := step(cmd); err != nil {
+			return err
+		}
 	}
 	f := &a.Flags
-	if f.jq != "" || len(f.fields) > 0 {
-		f.JSON = true
+	f.JSON = f.JSON || f.jq != "" || len(f.fields) > 0
+	for i, name := range f.fields {
+		f.fields[i] = userinput.Word(name)
 	}
+	// A blank name stays invalid; it must not select the default identity.
+	a.Options.Identity = cmp.Or(userinput.Word(a.Options.Identity), a.Options.Identity)
 	if err := a.readConfig(cmd); err != nil {
 		return err
 	}
-	switch colorChoice(f.color) {
-	case "", colorAuto, colorAlways, colorNever:
-	default:
-		return apperr.Usagef("--color is auto, always or never, not %q", f.color)
+	if a.Options.Timeout < 0 {
+		return apperr.Usagef("--timeout must not be negative")
 	}
-	f.time = view.TimeStyle(f.timeText)
-	switch f.time {
-	case "", view.TimeRFC3339, view.TimeUnix, view.TimeRelative:
-	default:
-		return apperr.Usagef("--time is rfc3339, unix or relative, not %q", f.timeText)
-	}
-	if a.Options.Timeout < 0 || f.width < 0 {
-		return apperr.Usagef("--timeout and --width are not negative")
-	}
-	if f.width > 0 {
-		a.IO.Columns = f.width
+	if err := a.applyDisplayFlags(); err != nil {
+		return asUsage(err)
 	}
 	if err := a.compileQuery(); err != nil {
 		return err
 	}
 	return a.openTrace()
+}
+
+// applyDisplayFlags validates and applies --width, --color and --time.
+func (a *Invocation) applyDisplayFlags() (err error) {
+	f := &a.Flags
+	if f.width < 0 {
+		return apperr.Usagef("--width must not be negative")
+	}
+	a.IO.Columns = cmp.Or(f.width, a.IO.Columns)
+	f.color, err = userinput.Enum("--color", cmp.Or(f.color, colorAuto), colorAuto, colorAlways, colorNever)
+	if err == nil && f.timeText != "" {
+		f.time, err = userinput.Enum("--time", f.timeText, view.TimeRFC3339, view.TimeUnix, view.TimeRelative)
+	}
+	return err
 }
 
 // checkNotEmpty refuses an option that is given with an empty value, as a script

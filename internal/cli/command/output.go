@@ -1,12 +1,10 @@
 package command
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"text/tabwriter"
 
 	"github.com/itchyny/gojq"
 
@@ -15,34 +13,22 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// Print writes the one answer of a command to standard output.
+// Print writes a result to standard output, as JSON or as text.
 func (a *Invocation) Print(r view.Result) error {
 	if a.Flags.JSON {
 		return a.PrintJSON(r)
 	}
-	p := a.NewPage(a.IO.Out)
-	if !a.IO.OutTTY {
+	return a.Render(a.IO.Out, r)
+}
+
+// Render writes a result to w as text, in the style of standard output.
+func (a *Invocation) Render(w io.Writer, r view.Result) error {
+	p := a.NewPage(w)
+	if !p.TTY {
 		r.Render(p)
 		return nil
 	}
-	var aligned bytes.Buffer
-	columns := tabwriter.NewWriter(&aligned, 0, 8, 2, ' ', 0)
-	p.W = columns
-	r.Render(p)
-	if err := columns.Flush(); err != nil {
-		return err
-	}
-	return a.writeAligned(aligned.Bytes(), p.Headed)
-}
-
-// writeAligned writes columns that are aligned already: ink has no width, which
-// the aligning would not know.
-func (a *Invocation) writeAligned(text []byte, headed bool) error {
-	if head, rest, ok := bytes.Cut(text, []byte("\n")); ok && headed {
-		_, err := fmt.Fprintf(a.IO.Out, "%s\n%s", a.paint(inkHead, string(head), a.IO.OutTTY), rest)
-		return err
-	}
-	_, err := a.IO.Out.Write(text)
+	_, err := io.WriteString(w, p.Layout(r, func(titles string) string { return a.paint(inkHead, titles, true) }))
 	return err
 }
 
@@ -145,6 +131,6 @@ func (a *Invocation) PrintList(r view.Result, length int, failEmpty bool) error 
 func (a *Invocation) NewPage(w io.Writer) *view.Page {
 	return &view.Page{
 		W: w, TTY: a.IO.OutTTY, Columns: a.IO.Columns, Style: a.Flags.time, UTC: a.Flags.utc,
-		Command: a.Options.Command, Now: a.Now, Say: a.Say,
+		Command: a.Options.Command, Now: a.Now, Say: a.Say, NameOf: a.peerName,
 	}
 }

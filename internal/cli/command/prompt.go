@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 // Ask asks a question on the terminal and returns the answer, or the default
@@ -18,15 +19,15 @@ func (a *Invocation) Ask(ctx context.Context, question, byDefault string) (strin
 		question += " [" + byDefault + "]"
 	}
 	fmt.Fprintf(a.IO.Err, "%s: ", question)
-	line, err := config.Interruptible(ctx, func() (string, error) { return config.ReadLine(a.IO.In) })
+	line, err := userinput.Interruptible(ctx, func() (string, error) { return config.ReadLine(a.IO.In) })
 	if err != nil {
-		fmt.Fprintln(a.IO.Err) // the line of the question has not ended
+		fmt.Fprintln(a.IO.Err) // end the line of the prompt
 	}
 	if err != nil && ctx.Err() != nil {
 		return "", err
 	}
 	if err != nil {
-		return "", Declined("no answer", a.Options.Command+" --help lists the options that answer it")
+		return "", Declined("no answer", "pass the answer as a flag; see "+a.Options.Command+" --help")
 	}
 	if line = strings.TrimSpace(line); line == "" {
 		return byDefault, nil
@@ -41,14 +42,14 @@ func (a *Invocation) Confirm(ctx context.Context, question string) error {
 		return nil
 	}
 	if !a.Interactive() {
-		return &apperr.StatusError{Status: apperr.ExitDeclined, Code: apperr.CodeDeclined, Err: fmt.Errorf("nobody can be asked: %s", question)}
+		return Declined("confirmation needed: "+question, "without a terminal, pass --yes")
 	}
 	answer, err := a.Ask(ctx, question+" (y/N)", "")
 	if err != nil {
 		return err
 	}
 	if answer = strings.ToLower(answer); answer != "y" && answer != "yes" {
-		return &apperr.StatusError{Status: apperr.ExitDeclined, Code: apperr.CodeDeclined, Err: errors.New("not confirmed")}
+		return Declined("not confirmed", "to go ahead, run the command again and answer y")
 	}
 	return nil
 }
@@ -60,16 +61,16 @@ func (a *Invocation) ConfirmName(ctx context.Context, question, name, given stri
 	case a.Flags.Yes && given == name:
 		return nil
 	case a.Flags.Yes || given != "":
-		return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitDeclined, Code: apperr.CodeDeclined, Err: errors.New("not confirmed: " + question)}, "give --yes and --confirm %s", name)
+		return Declined("not confirmed: "+question, "give --yes and --confirm "+name)
 	case !a.Interactive():
-		return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitDeclined, Code: apperr.CodeDeclined, Err: fmt.Errorf("nobody can be asked: %s", question)}, "give --yes and --confirm %s", name)
+		return Declined("confirmation needed: "+question, "give --yes and --confirm "+name)
 	}
 	answer, err := a.Ask(ctx, question+" Type "+name, "")
 	if err != nil {
 		return err
 	}
 	if answer != name {
-		return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitDeclined, Code: apperr.CodeDeclined, Err: errors.New("not confirmed")}, "that was not %s: nothing was changed", name)
+		return Declined("not confirmed", "you did not type "+name+", so nothing was changed")
 	}
 	return nil
 }
@@ -94,14 +95,14 @@ func (a *Invocation) AskNewPassphrase(ctx context.Context, what string) ([]byte,
 	if err != nil || len(first) == 0 {
 		return nil, err
 	}
-	second, err := a.AskPassphrase(ctx, "The same again")
+	second, err := a.AskPassphrase(ctx, "Repeat the passphrase")
 	if err != nil {
 		return nil, err
 	}
 	defer clear(second)
 	if !bytes.Equal(first, second) {
 		clear(first)
-		return nil, Declined("the two passphrases differ", "nothing was made: run it again")
+		return nil, Declined("the two passphrases differ", "nothing was changed; run the command again")
 	}
 	return first, nil
 }

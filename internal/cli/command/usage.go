@@ -1,0 +1,164 @@
+package command
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/spelling"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// UsageWords splits a usage line at the spaces outside brackets.
+func UsageWords(line string) []string {
+	var words []string
+	depth, start := 0, 0
+	for i, r := range line {
+		switch {
+		case r == '[' || r == '(':
+			depth++
+		case r == ']' || r == ')':
+			depth--
+		case r == ' ' && depth == 0:
+			words, start = append(words, line[start:i]), i+1
+		}
+	}
+	return append(words, line[start:])
+}
+
+// takesText reports whether free text is one of the command's arguments.
+func takesText(cmd *cobra.Command) bool {
+	return slices.ContainsFunc(UsageWords(cmd.Use), func(word string) bool {
+		return strings.HasPrefix(strings.TrimPrefix(word, "["), "TEXT")
+	})
+}
+
+// missingArguments names the required arguments, which lead the usage line.
+func missingArguments(cmd *cobra.Command, given, least int) error {
+	missing := "an argument"
+	if names := UsageWords(cmd.Use)[1:]; len(names) >= least {
+		missing = strings.ReplaceAll(strings.Join(names[given:least], " and "), "...", "")
+	}
+	return apperr.Hintf(apperr.Usagef("%s needs %s", cmd.CommandPath(), missing), "usage: %s", cmd.UseLine())
+}
+
+// extraArguments reports too many arguments, with the most likely cause as a hint.
+func (a *Invocation) extraArguments(cmd *cobra.Command, args []string, most int) error {
+	if most == 0 && cmd.HasSubCommands() {
+		return a.UnknownCommand(cmd, args[0])
+	}
+	err := apperr.Usagef("unexpected argument %q", args[most])
+	if flag, value := a.detachedValue(cmd); flag != "" && len(args) == most+1 {
+		return apperr.Hintf(err, "to give %s a value, write %[1]s=%s", flag, quoted(value))
+	}
+	if takesText(cmd) && most > 0 {
+		return apperr.Hintf(err, "put the text in quotes: %s %s", commandLine(cmd, args[:most-1]), quoted(strings.Join(args[most-1:], " ")))
+	}
+	return apperr.Hintf(err, "usage: %s", cmd.UseLine())
+}
+
+// detachedValue finds a flag with an optional value that is followed by a word,
+// as in "--wait relayed". The parser takes that word as an argument.
+func (a *Invocation) detachedValue(cmd *cobra.Command) (flag, value string) {
+	for i := 1; i < len(a.Args); i++ {
+		name, isFlag := strings.CutPrefix(a.Args[i-1], "--")
+		f := cmd.Flags().Lookup(name)
+		if isFlag && f != nil && f.NoOptDefVal != "" && f.Value.Type() == "string" && slices.Contains(cmd.Flags().Args(), a.Args[i]) {
+			return a.Args[i-1], a.Args[i]
+		}
+	}
+	return "", ""
+}
+
+func quoted(arg string) string { return view.ShellQuote(termtext.Line(arg)) }
+
+// commandLine returns a command and its arguments as they are typed in a shell.
+func commandLine(cmd *cobra.Command, args []string) string {
+	line := cmd.CommandPath()
+	for _, arg := range args {
+		line += " " + quoted(arg)
+	}
+	return line
+}
+
+// FlagError converts an error of the flag parser to a usage error with a hint.
+func (a *Invocation) FlagError(cmd *cobra.Command, err error) error {
+	a.Options.Command = cmd.CommandPath()
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok {
+		return apperr.Usagef("%s", OptionText(err))
+	}
+	if err := a.CheckSubcommand(cmd); err != nil {
+		return err
+	}
+	typed := a.typedFlag(unknown)
+	name, _, _ := strings.Cut(typed, "=")
+	usage := apperr.Usagef("unknown flag: %s", name)
+	if near := nearestFlag(cmd, strings.TrimLeft(name, "-")); near != "" {
+		return apperr.Hintf(usage, "did you mean --%s?", near)
+	}
+	if takesText(cmd) && !looksLikeFlag(name) {
+		return apperr.Hintf(usage, `text that starts with "-" needs "--" before it: %s -- %s`, commandLine(cmd, cmd.Flags().Args()), quoted(typed))
+	}
+	return apperr.Hintf(usage, "list the flags with: %s --help", a.Options.Command)
+}
+
+// typedFlag returns the argument that contains an unknown flag. For a group of
+// short flags the parser reports only the part that it has not consumed.
+func (a *Invocation) typedFlag(unknown *pflag.NotExistError) string {
+	rest := unknown.GetSpecifiedShortnames()
+	if rest == "" {
+		return "--" + unknown.GetSpecifiedName()
+	}
+	for _, arg := range a.Args {
+		if strings.HasPrefix(arg, "-") && !strings.HasPrefix(arg, "--") && strings.HasSuffix(arg, rest) {
+			return arg
+		}
+	}
+	return "-" + rest
+}
+
+func looksLikeFlag(name string) bool {
+	return strings.Trim(strings.ToLower(name), "-abcdefghijklmnopqrstuvwxyz") == ""
+}
+
+// nearestFlag returns the flag that name probably misspells, or "".
+func nearestFlag(cmd *cobra.Command, name string) string {
+	if !looksLikeFlag(name) {
+		return ""
+	}
+	var names []string
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden {
+			names = append(names, f.Name)
+		}
+	})
+	return spelling.Nearest(strings.ToLower(name), names, min(2, len(name)/2))
+}
+
+// CheckSubcommand fails if cmd is a group and the command line names a
+// subcommand that it does not have.
+func (a *Invocation) CheckSubcommand(cmd *cobra.Command) error {
+	if _, isLeaf := a.Answers[cmd]; isLeaf || cmd.Flags().NArg() == 0 {
+		return nil
+	}
+	return a.UnknownCommand(cmd, cmd.Flags().Arg(0))
+}
+
+// UnknownCommand returns the usage error for a subcommand that does not exist.
+func (a *Invocation) UnknownCommand(parent *cobra.Command, name string) error {
+	err := apperr.Usagef("%s has no command %q", parent.CommandPath(), name)
+	if !parent.HasParent() {
+		parent = a.WholeTree()
+	}
+	parent.SuggestionsMinimumDistance = 2
+	if near := parent.SuggestionsFor(name); len(near) > 0 {
+		return apperr.Hintf(err, "did you mean %s %s?", parent.CommandPath(), strings.Join(near, " or "))
+	}
+	return apperr.Hintf(err, "%s --help lists the commands", parent.CommandPath())
+}
