@@ -33,7 +33,7 @@ var layers = [][]string{
 	{"internal/config", "internal/systemd"},
 	{"internal/view"},
 	{"internal/app"},
-	{"internal/cli/command"},
+	{"internal/tui", "internal/cli/command"},
 	{ // one layer, so that command packages cannot import each other
 		"internal/cli/clitest",
 		"internal/cli/doctorcmd",

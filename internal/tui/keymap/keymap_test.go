@@ -1,6 +1,8 @@
 package keymap
 
 import (
+	"fmt"
+	"os"
 	"strings"
 	"testing"
 )
@@ -43,6 +45,18 @@ func TestInvalidBindings(t *testing.T) {
 	} {
 		if _, err := New(overrides); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: error %v, want %q", overrides, err, want)
+		}
+	}
+}
+
+func TestManualListsEveryBinding(t *testing.T) {
+	manual, err := os.ReadFile("../../../docs/tui.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, b := range defaults {
+		if row := fmt.Sprintf("| `%s` | `%s` | %s |", b.Command, strings.Join(b.Keys, "` `"), b.Help); !strings.Contains(string(manual), row) {
+			t.Errorf("docs/tui.md lacks the row %s", row)
 		}
 	}
 }

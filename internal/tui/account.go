@@ -1,0 +1,189 @@
+package tui
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/mailbox"
+)
+
+const (
+	refreshInterval = 100 * time.Millisecond // at least, between reloads caused by the store
+	statusInterval  = 15 * time.Second       // between checks for warnings
+	restartDelay    = 10 * time.Second       // after receiving has failed
+)
+
+// account is an open identity and everything on screen that belongs to it.
+type account struct {
+	name    string
+	session *app.Session
+	ctx     context.Context
+	cancel  context.CancelFunc
+	workers sync.WaitGroup
+
+	running  int // jobs in flight
+	awaiting int // those among them that keys wait for
+
+	link                       link
+	counts                     mailbox.Counts
+	counted                    bool // counts has been loaded
+	status                     app.OwnProfile
+	countsLoader, statusLoader loader
+	readErr, writeErr          error // of the last background read and write
+
+	lookedUp     map[string]bool // peers whose handle was asked for
+	handleLoader loader
+
+	boxes    []*box
+	list     list
+	reader   reader
+	reading  bool // the reader has the focus
+	composer *composer
+	history  []undoStep
+}
+
+// useSession replaces the open account.
+func (m *model) useSession(s *app.Session) {
+	m.closeAccount()
+	a := &account{name: s.Identity().Name, session: s, boxes: allBoxes(), lookedUp: map[string]bool{}}
+	a.ctx, a.cancel = context.WithCancel(m.lifetime)
+	m.account, m.dialogs = a, nil
+	changes := s.Changes(a.ctx)
+	m.showBoxAt(0)
+	m.loadCounts()
+	m.loadStatus()
+	a.workers.Go(func() { m.watch(a, changes) })
+	a.workers.Go(func() { m.receive(a) })
+}
+
+// closeAccount stops the account's goroutines and closes its session in the background.
+func (m *model) closeAccount() {
+	a := m.account
+	if a == nil {
+		return
+	}
+	m.account = nil
+	a.cancel()
+	m.background.Go(func() {
+		if a.composer != nil {
+			_ = a.composer.draft.save(a.ctx, a.session) // after a signal, there is no screen for an error
+		}
+		a.workers.Wait()
+		a.session.Close()
+	})
+}
+
+// watch reloads the screen after each commit to the store, by any process.
+func (m *model) watch(a *account, changes <-chan struct{}) {
+	for ticks := time.Tick(statusInterval); ; {
+		select {
+		case _, open := <-changes:
+			if !open {
+				return
+			}
+			m.postFor(a, m.refresh)
+			a.pause(refreshInterval)
+		case <-ticks:
+			m.postFor(a, m.loadStatus)
+		}
+	}
+}
+
+// pause waits, and returns false if the account is closed first.
+func (a *account) pause(d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-a.ctx.Done():
+		return false
+	}
+}
+
+// receive runs the session, and restarts it after a failure unless the identity
+// has to be opened again.
+func (m *model) receive(a *account) {
+	for {
+		err := a.session.Run(a.ctx, app.RunOptions{Follow: true}, func(e app.Event) {
+			if e.Connection != nil || e.Following != nil || e.Upkeep != nil {
+				m.postFor(a, func() { m.sessionEvent(e) })
+			}
+		})
+		if err == nil || a.ctx.Err() != nil {
+			return
+		}
+		m.postFor(a, func() { m.link = linkAfter(err, m.now()) })
+		if errors.As(err, new(app.ReopenError)) || !a.pause(restartDelay) {
+			return
+		}
+	}
+}
+
+func linkAfter(err error, now time.Time) link {
+	if errors.Is(err, fault.RelayUnavailable) {
+		return link{state: offline, reason: sentence(err.Error()), retryAt: now.Add(restartDelay)}
+	}
+	return link{state: stopped, reason: explain(err)}
+}
+
+func (m *model) sessionEvent(e app.Event) {
+	switch c := e.Connection; {
+	case e.Upkeep != nil:
+		m.loadStatus()
+	case e.Following != nil:
+		m.link = link{state: following, holder: e.Following.PID}
+	case c.State == "connected":
+		m.link = link{state: live}
+		m.loadStatus()
+	case c.State == "refetching":
+		m.link = link{state: refetching, reason: sentence(c.Reason)}
+	case c.InSeconds == 0:
+		m.link = link{state: connecting}
+	default:
+		m.link = link{state: offline, reason: sentence(c.Reason), retryAt: m.now().Add(time.Duration(c.InSeconds) * time.Second)}
+	}
+	m.learnHandles()
+}
+
+// refresh reloads everything that a commit can change.
+func (m *model) refresh() {
+	m.loadList()
+	m.loadReader()
+	m.loadCounts()
+}
+
+func (m *model) loadCounts() {
+	var c mailbox.Counts
+	m.load(&m.countsLoader, m.loadCounts, func(ctx context.Context, s *app.Session) (err error) {
+		c, err = s.Counts(ctx)
+		return err
+	}, func(err error) {
+		if m.readErr = err; err != nil {
+			return
+		}
+		if m.options.Bell && m.counted && arrivals(c) > arrivals(m.counts) {
+			m.signal("\a")
+		}
+		m.counts, m.counted = c, true
+	})
+}
+
+// arrivals counts all folders, so that moving an unread message rings no bell.
+func arrivals(c mailbox.Counts) int {
+	return c.Inbox.Unread + c.Archive.Unread + c.Trash.Unread + c.Requests
+}
+
+func (m *model) loadStatus() {
+	var p app.OwnProfile
+	m.load(&m.statusLoader, m.loadStatus, func(ctx context.Context, s *app.Session) (err error) {
+		p, err = s.OwnProfile(ctx)
+		return err
+	}, func(err error) {
+		if m.readErr = err; err == nil {
+			m.status = p
+		}
+	})
+}

@@ -1,0 +1,103 @@
+package tui
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/profile/commerce"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/tui/draw"
+	"github.com/ace-toolkit/ace/internal/tui/keymap"
+	"github.com/ace-toolkit/ace/internal/tui/theme"
+)
+
+func commerceBox() *box {
+	return &box{name: "Commerce", empty: "No commerce threads.\nEach starts with a request for a quote.", list: listThreads}
+}
+
+func listThreads(ctx context.Context, s *app.Session, _ mailbox.Query) ([]entry, bool, error) {
+	threads, err := fromEndpoint(ctx, s, func(e *core.Endpoint, ctx context.Context) ([]core.Thread, error) {
+		return e.Threads(ctx, "")
+	})
+	if err != nil {
+		return nil, false, err
+	}
+	slices.Reverse(threads)
+	entries, err := withPeers(ctx, s, threads,
+		func(t core.Thread) string { return t.Peer },
+		func(t core.Thread, p mailbox.Peer) entry { return thread{t, conversationWith(p, t.ThreadID)} })
+	return entries, false, err
+}
+
+// thread is a commerce thread (commerce#threads).
+type thread struct {
+	core.Thread
+	conversation conversation
+}
+
+func (t thread) id() string { return t.conversation.id() }
+
+func (t thread) row() row {
+	return row{
+		title: t.conversation.Peer.Name(), subject: threadLabel(t.ThreadID), at: t.UpdatedAt,
+		preview: draw.Text(theme.Muted, fmt.Sprintf("%s · as %s", t.State, t.Role)), state: turnLabel(t.Thread),
+	}
+}
+
+func (t thread) read(ctx context.Context, s *app.Session, r readRequest) (page, error) {
+	return t.conversation.read(ctx, s, r)
+}
+
+func (t thread) actions(m *model) []action {
+	c := t.conversation
+	return append([]action{
+		{keymap.Deal, "next step", func() { m.nextMove(c) }},
+		{keymap.Reply, "reply", func() { m.openComposer(c) }},
+	}, m.peerActions(c.Peer)...)
+}
+
+func turnLabel(t core.Thread) draw.Line {
+	switch {
+	case t.State.Final():
+		return draw.Text(theme.Muted, "closed")
+	case !t.Enabled:
+		return draw.Text(theme.Muted, "profile disabled")
+	case len(t.Held) > 0:
+		return stateLabel(core.StatePendingApproval)
+	case t.Pending != "":
+		return draw.Text(theme.Accent, "→ awaiting receipt")
+	case !t.MyTurn():
+		return draw.Text(theme.Muted, "their turn")
+	case t.State == commerce.Offered && t.Role == commerce.Seller:
+		return draw.Text(theme.Muted, "their turn") // the seller may still replace the offer
+	}
+	return draw.Text(theme.Warn, "! your turn")
+}
+
+// threadDoc shows where a thread stands and what each party may send next.
+func threadDoc(t core.Thread, now time.Time) *draw.Doc {
+	state := draw.Text(theme.Strong, string(t.State)).Add(theme.Muted, " · you are the "+string(t.Role))
+	var mine, theirs []string
+	for _, move := range t.Next {
+		if move.By == t.Role {
+			mine = append(mine, typeLabel(move.Type))
+		} else {
+			theirs = append(theirs, typeLabel(move.Type))
+		}
+	}
+	doc := new(draw.Doc).Rule("commerce").Row(state, turnLabel(t)).
+		Field("You can", theme.Plain, strings.Join(mine, ", ")).
+		Field("They can", theme.Plain, strings.Join(theirs, ", "))
+	if t.Expired {
+		doc.Field("Expired", theme.Warn, longTime(t.ExpiresAt, now))
+	}
+	if t.State == commerce.Paid && t.Role == commerce.Seller {
+		doc.Text(theme.Warn, "! ace does not verify payments. Check that the money arrived.")
+	}
+	return doc
+}

@@ -1,0 +1,92 @@
+package tui
+
+import (
+	"context"
+	"strings"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/profile/commerce"
+	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/tui/deal"
+	"github.com/ace-toolkit/ace/internal/tui/draw"
+	"github.com/ace-toolkit/ace/internal/tui/theme"
+	"github.com/ace-toolkit/ace/internal/tui/widget"
+)
+
+// askForQuote opens a commerce thread with a peer.
+func (m *model) askForQuote(p mailbox.Peer) {
+	m.openDealForm(conversationWith(p, suite.NewMessageID()), deal.Forms(commerce.Idle, commerce.Buyer)[0], app.Deal{})
+}
+
+// nextMove offers the messages that the user may send next in a commerce thread.
+func (m *model) nextMove(c conversation) {
+	var d app.Deal
+	m.await(func(ctx context.Context, s *app.Session) (err error) {
+		d, err = s.Deal(ctx, c.Key)
+		return err
+	}, func() {
+		if !d.MyTurn() {
+			m.say(theme.Warn, "You cannot send a commerce message now: "+turnLabel(d.Thread).String()+".")
+			return
+		}
+		var choices []widget.Choice
+		for _, f := range deal.Forms(d.State, d.Role) {
+			choices = append(choices, widget.Choice{
+				Name: f.Title, Label: draw.Text(theme.Plain, f.Title), Note: draw.Text(theme.Muted, typeLabel(f.Type)),
+				Pick: func() { m.openDealForm(c, f, d) },
+			})
+		}
+		m.openDialog(widget.NewPicker("Next step with "+c.Peer.Name(), "type to search", choices))
+	})
+}
+
+// openDealForm shows the message being answered and the fields of the answer. The
+// answer refers to the thread as d has it, so an offer that arrives while the form
+// is open cannot be accepted unseen (commerce#references).
+func (m *model) openDealForm(c conversation, form deal.Form, d app.Deal) {
+	intro := draw.Paragraph(theme.Muted, "This sends a message to "+c.Peer.Name()+". It moves no money.")
+	if d.Last != nil {
+		intro.Gap().Append(messageDoc(*d.Last, m.now()))
+	} else if d.Entries > 0 {
+		intro.Text(theme.Warn, "! The message that this answers is no longer stored.")
+	}
+	if len(form.Fields) == 0 {
+		m.confirm(form.Title+"?", "send", intro, m.sendDeal(c, form.Type, d.Refer(form.Type, wire.NewObject())))
+		return
+	}
+	f := &widget.Form{Title: form.Title, Verb: "send", Intro: intro}
+	for _, field := range form.Fields {
+		example := field.Example
+		if field.Optional {
+			example = strings.TrimSpace(example + " (optional)")
+		}
+		f.Add(field.Label, field.Suggest(d.Bodies), example)
+	}
+	f.Submit = func(values []string) bool {
+		body, err := form.Body(values, m.now().Unix())
+		if err != nil {
+			f.Error = err.Error() + "."
+			return false
+		}
+		op := m.sendDeal(c, form.Type, d.Refer(form.Type, body))
+		op.form = f
+		m.perform(op)
+		return false
+	}
+	m.openDialog(f)
+}
+
+func (m *model) sendDeal(c conversation, messageType string, body wire.Value) operation {
+	var out core.Outgoing
+	return operation{
+		success: "Queued the " + typeLabel(messageType) + " message.", cli: sendArguments(c, messageType),
+		run: func(ctx context.Context, s *app.Session) (err error) {
+			out, err = queue(ctx, s, c.Key, messageType, body)
+			return err
+		},
+		then: func() { m.queued(c, out) },
+	}
+}

@@ -1,0 +1,202 @@
+package tui
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	tea "github.com/charmbracelet/bubbletea"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/tui/draw"
+	"github.com/ace-toolkit/ace/internal/tui/keymap"
+	"github.com/ace-toolkit/ace/internal/tui/theme"
+	"github.com/ace-toolkit/ace/internal/tui/widget"
+)
+
+// composer is the open draft.
+type composer struct {
+	conversation conversation
+	area         *widget.TextArea
+	draft        *draftWriter
+	saver        loader
+	saveErr      error
+	quitting     bool // the user has asked to quit once; a second time does not wait
+}
+
+// draftWriter stores the latest text of a draft, in whatever order its jobs run.
+type draftWriter struct {
+	key    mailbox.Key
+	latest atomic.Pointer[string]
+
+	mu    sync.Mutex
+	saved string
+}
+
+func (w *draftWriter) set(text string) { w.latest.Store(&text) }
+
+// save is a job. It completes even if the TUI is shutting down.
+func (w *draftWriter) save(ctx context.Context, s *app.Session) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	text := w.latest.Load()
+	if text == nil || *text == w.saved {
+		return nil
+	}
+	err := s.SaveDraft(context.WithoutCancel(ctx), mailbox.Draft{Key: w.key, Text: *text})
+	if err == nil {
+		w.saved = *text
+	}
+	return err
+}
+
+func (m *model) openComposer(c conversation) {
+	var d mailbox.Draft
+	m.await(func(ctx context.Context, s *app.Session) (err error) {
+		d, err = s.LoadDraft(ctx, c.Key)
+		return err
+	}, func() {
+		m.composer = &composer{conversation: c, area: widget.NewTextArea(d.Text), draft: &draftWriter{key: c.Key, saved: d.Text}}
+		if d.Damaged {
+			m.say(theme.Warn, "The saved draft is damaged. Typing replaces it.")
+		}
+	})
+}
+
+func (m *model) composerKey(key tea.KeyMsg, command keymap.Command) {
+	m.composer.quitting = false
+	switch page := m.reader.pager.Scroll().Visible / 2; {
+	case command == keymap.Send:
+		m.sendDraft()
+	case command == keymap.Editor:
+		m.editDraft()
+	case command == keymap.Close:
+		m.closeComposer(m.refresh)
+	case key.Type == tea.KeyPgUp:
+		m.scrollReader(-page)
+	case key.Type == tea.KeyPgDown:
+		m.scrollReader(page)
+	default:
+		m.composer.area.Key(key)
+		m.autosave()
+	}
+}
+
+// autosave stores the draft. Edits made during a write go into the next write.
+func (m *model) autosave() {
+	c := m.composer
+	c.draft.set(c.area.Value())
+	var save func()
+	save = func() { m.load(&c.saver, save, c.draft.save, func(err error) { c.saveErr, m.writeErr = err, err }) }
+	save()
+}
+
+// closeComposer saves the draft and calls then. If saving fails, the draft stays
+// open unless the user discards it.
+func (m *model) closeComposer(then func()) {
+	c := m.composer
+	finish := func() {
+		m.composer = nil
+		then()
+	}
+	var err error
+	m.await(func(ctx context.Context, s *app.Session) error {
+		err = c.draft.save(ctx, s)
+		return nil
+	}, func() {
+		if c.saveErr, m.writeErr = err, err; err == nil {
+			finish()
+			return
+		}
+		doc := draw.Paragraph(theme.Bad, explain(err)).Gap().Text(theme.Plain, "Cancel to keep the draft open and try again.")
+		m.ask("Discard the unsaved changes?", "discard", doc, finish)
+	})
+}
+
+// sendDraft queues the draft, which needs no network, and then attempts it.
+func (m *model) sendDraft() {
+	c := m.composer
+	key, text := c.conversation.Key, c.area.Value()
+	if strings.TrimSpace(text) == "" {
+		m.say(theme.Warn, "The draft is empty.")
+		return
+	}
+	var (
+		out      core.Outgoing
+		clearErr error
+	)
+	m.await(func(ctx context.Context, s *app.Session) (err error) {
+		if out, err = queue(ctx, s, key, profile.TextType, profile.TextBody(text)); err == nil {
+			c.draft.set("")
+			clearErr = c.draft.save(ctx, s)
+		}
+		return err
+	}, func() {
+		m.composer, m.writeErr = nil, clearErr
+		m.record(sendArguments(c.conversation, profile.TextType), nil)
+		m.queued(c.conversation, out)
+	})
+}
+
+func sendArguments(c conversation, messageType string) []string {
+	arguments := []string{"send", peerArgument(c.Peer)}
+	if messageType != profile.TextType {
+		arguments = append(arguments, "--type", messageType)
+	}
+	if id := c.Key.ThreadID; id != "" {
+		// A peer may have chosen the ID, and the user may paste the line into a shell.
+		arguments = append(arguments, "--thread='"+strings.ReplaceAll(id, "'", `'\''`)+"'")
+	}
+	return append(arguments, "…")
+}
+
+// queued shows the conversation of a new outgoing message and attempts the message.
+func (m *model) queued(c conversation, out core.Outgoing) {
+	if e := m.list.selected(); e == nil || e.id() != c.id() || c.Folder == mailbox.Trash {
+		m.setList(list{box: m.boxes[0], want: c.id()})
+		m.reading = true
+	}
+	m.reader.pager.Move(m.reader.pager.Scroll().Total)
+	m.refresh()
+	if out.State == core.StatePendingApproval {
+		m.say(theme.Warn, "Your policy holds this message. Decide it in Approvals.")
+		return
+	}
+	m.attempt(out)
+}
+
+// attempt makes the first attempt at a queued message in the background. The
+// session reports a failure as a notice.
+func (m *model) attempt(out core.Outgoing) {
+	m.start(func(ctx context.Context, s *app.Session) error {
+		s.FirstAttempt(ctx, out)
+		return nil
+	}, func(error) { m.refresh() })
+}
+
+// drawComposer returns the draft's pane. It grows with the text, and takes the whole
+// height if too little would be left for the conversation.
+func (m *model) drawComposer(width, height int) []draw.Line {
+	const minLines, minReader = 2, 4
+	c := m.composer
+	b := draw.Box{Focused: true, Padding: 1, Lines: c.area.Lines(width-4, max(minLines, height/2-2))}
+	b.Title = draw.Join(draw.Text(theme.Title, "To "), peerTitle(c.conversation.Peer, c.conversation.Key.ThreadID))
+	switch {
+	case c.saveErr != nil:
+		b.Footer = draw.Text(theme.Bad, "✗ not saved")
+	case c.area.Long():
+		b.Footer = m.hint(keymap.Editor, "edits this long draft")
+	case c.saver.cancel != nil:
+		b.Footer = draw.Text(theme.Muted, "saving…").Fit(len("draft saved"))
+	case c.area.Value() != "":
+		b.Footer = draw.Text(theme.Muted, "draft saved")
+	}
+	if own := max(minLines, len(b.Lines)) + 2; height-own >= minReader {
+		height = own
+	}
+	return b.Draw(width, height)
+}

@@ -1,0 +1,85 @@
+package tui
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/tui/draw"
+	"github.com/ace-toolkit/ace/internal/tui/theme"
+)
+
+// showDetails shows a message's IDs, timeline and JSON, and the state of its peer.
+func (m *model) showDetails(msg mailbox.Message) {
+	var (
+		events []core.TraceEvent
+		peer   app.PeerProfile
+	)
+	m.await(func(ctx context.Context, s *app.Session) (err error) {
+		if events, err = s.Timeline(ctx, msg); err == nil {
+			peer, err = s.PeerProfile(ctx, msg.Peer.ID)
+		}
+		return err
+	}, func() {
+		doc := new(draw.Doc).
+			Field("Message", theme.Plain, msg.MessageID).
+			Field("Type", theme.Plain, msg.Type).
+			Field("Thread", theme.Claim, msg.ThreadID).
+			Field("State", theme.Plain, words(msg.State)).
+			Field("Peer", theme.Plain, msg.Peer.ID).
+			Field("Permit ends", theme.Plain, longTime(peer.HeldPermit, m.now()))
+		if peer.Log != nil {
+			doc.Field("Key log", theme.Plain, plural(len(peer.Log.Events()), "event")+", verified "+longTime(peer.PinnedAt, m.now()))
+		}
+		title, bar := untrusted, theme.Peer
+		if msg.Outgoing {
+			title, bar = "body", theme.Title
+		}
+		doc.Gap().Append(timelineDoc(events, m.now())).Gap().Rule(title)
+		m.inform("Message details", doc.Quote(bar, draw.Paragraph(theme.Content, indentJSON(msg.Body))))
+	})
+}
+
+func timelineDoc(events []core.TraceEvent, now time.Time) *draw.Doc {
+	doc := new(draw.Doc).Rule("timeline")
+	if len(events) == 0 {
+		return doc.Text(theme.Muted, "The timeline is no longer stored.")
+	}
+	day := now.Format(time.DateOnly)
+	for _, e := range events {
+		at := time.Unix(e.At, 0).In(now.Location())
+		if date := at.Format(time.DateOnly); date != day {
+			day = date
+			doc.Text(theme.Muted, date)
+		}
+		role, text := describeEvent(e)
+		doc.Field(at.Format(time.TimeOnly), role, text)
+	}
+	if next := events[len(events)-1].NextAttemptAt; next != 0 {
+		doc.Field("next", theme.Muted, "attempt at "+longTime(next, now))
+	}
+	return doc
+}
+
+func describeEvent(e core.TraceEvent) (theme.Role, string) {
+	text := words(e.Event)
+	if e.Event == core.TraceAttempt {
+		text = fmt.Sprint("attempt ", e.Attempt)
+	}
+	switch failure := cmp.Or(e.RemoteCode, e.Code, e.Reason); {
+	case failure != "":
+		return theme.Warn, "✗ " + text + ": " + failure
+	case e.Event == core.StateDelivered:
+		return theme.Good, "✓ delivered, with a signed receipt"
+	case e.Relay != "":
+		return theme.Plain, "→ " + text + ": accepted by " + wire.RelayHost(e.Relay)
+	case e.Count > 0:
+		text += fmt.Sprintf(" (%d)", e.Count)
+	}
+	return theme.Plain, "· " + text
+}

@@ -1,0 +1,105 @@
+package tui
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/tui/keymap"
+	"github.com/ace-toolkit/ace/internal/tui/theme"
+)
+
+// fileable is an entry that can be moved between folders.
+type fileable interface {
+	addTo(*mailbox.Selection)
+}
+
+// filing is a move to one folder.
+type filing struct {
+	command keymap.Command
+	to      mailbox.Folder
+	move    func(*app.Session, context.Context, mailbox.Selection) (mailbox.Change, error)
+}
+
+var filings = []filing{
+	{keymap.Restore, mailbox.Inbox, (*app.Session).Restore},
+	{keymap.Archive, mailbox.Archive, (*app.Session).Archive},
+	{keymap.Trash, mailbox.Trash, (*app.Session).Trash},
+}
+
+// filingActions returns the moves out of a folder.
+func (m *model) filingActions(from mailbox.Folder) (actions []action) {
+	for _, f := range filings {
+		if f.to != from {
+			actions = append(actions, action{f.command, string(f.command), func() { m.file(f) }})
+		}
+	}
+	return append(actions, action{keymap.Mark, "", m.toggleMark})
+}
+
+func (m *model) toggleMark() {
+	if id := m.list.selected().id(); m.list.marked[id] {
+		delete(m.list.marked, id)
+	} else {
+		m.list.marked[id] = true
+	}
+	if !m.reading {
+		m.moveCursor(1)
+	}
+}
+
+// file moves the marked entries, or else the selected one.
+func (m *model) file(f filing) {
+	var selection mailbox.Selection
+	for i, e := range m.list.entries {
+		chosen := m.list.marked[e.id()] || len(m.list.marked) == 0 && i == m.list.cursor
+		if e, ok := e.(fileable); ok && chosen {
+			e.addTo(&selection)
+		}
+	}
+	var change mailbox.Change
+	selected := m.list.selected().id()
+	m.await(func(ctx context.Context, s *app.Session) (err error) {
+		change, err = f.move(s, ctx, selection)
+		return err
+	}, func() {
+		moved := plural(change.Len(), "message")
+		m.history = append(m.history, undoStep{change, selected})
+		m.record([]string{string(f.command), "…  #", moved}, nil)
+		m.say(theme.Good, fmt.Sprintf("✓ Moved %s to the %s. Press %s to undo.", moved, f.to, m.keys.Key(keymap.Undo)))
+		m.reloadAfterMove("")
+	})
+}
+
+// undoStep is a move that can be undone, and the entry that was selected before it.
+type undoStep struct {
+	change   mailbox.Change
+	selected string
+}
+
+func (m *model) undo() {
+	if len(m.history) == 0 {
+		m.say(theme.Muted, "Nothing to undo.")
+		return
+	}
+	step := m.history[len(m.history)-1]
+	m.await(func(ctx context.Context, s *app.Session) error { return s.Undo(ctx, step.change) }, func() {
+		m.history = m.history[:len(m.history)-1]
+		m.say(theme.Good, "✓ Moved "+plural(step.change.Len(), "message")+" back.")
+		m.reloadAfterMove(step.selected)
+	})
+}
+
+// reloadAfterMove reloads the list before the next key can act on a moved entry.
+func (m *model) reloadAfterMove(want string) {
+	l := &m.list
+	if l.searching {
+		m.search(l.query, l.filter)
+		return
+	}
+	clear(l.marked)
+	l.loader.reset()
+	l.stale, l.want = true, want
+	m.refresh()
+}

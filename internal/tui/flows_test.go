@@ -1,0 +1,133 @@
+package tui
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/profile/commerce"
+)
+
+func wantReceived(t *testing.T, a agent, parts ...string) {
+	t.Helper()
+	if got := a.pull(); !slices.EqualFunc(got, parts, strings.Contains) {
+		t.Fatalf("received %q, want messages with %q", got, parts)
+	}
+}
+
+func TestAcceptReadReply(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	alice, bob := w.join("alice"), w.join("bob")
+	d := w.open(Options{Identity: "alice", Bell: true})
+	bob.ask(alice, "It is Bob")
+	d.see("requests 1!").press("2").see("It is Bob", strings.Join(must(bob.OwnProfile(w.ctx)).SafetyWords[:3], " "))
+	d.press("ay").see("Accept this contact request?", "The agent of bob") // typed ahead, so "y" is ignored
+	d.press("enter").see("requests 1!").press("a", "y").see("No contact requests")
+	bob.pull()
+	bob.say(alice, "", "ping")
+	d.press("1").see("ping", "@bob@", "inbox 1").press("rdead end", "ctrl+s").see("→ relayed").lacks("1 new")
+	wantReceived(t, bob, `"dead end"`)
+	d.see("✓ delivered").press("i").see("signed receipt").press("esc", "6").see("No drafts")
+	d.press("L").see("ace contact accept", "ace send").lacks("dead end")
+	if unhandled := must(alice.Endpoint().Inbox(w.ctx, core.InboxFilter{Unhandled: true})); len(unhandled) != 1 {
+		t.Error("reading marked the message as handled")
+	}
+	if bells := fmt.Sprint(d.options.Out); bells != "\a\a" {
+		t.Errorf("wrote %q, want two bells", bells)
+	}
+}
+
+func TestNewPeer(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	alice, bob := w.join("alice"), w.join("bob")
+	d := w.openAlice().press("c", "nobody", "enter").see("✗")
+	d.press("ctrl+u", must(bob.OwnProfile(w.ctx)).Handle, "enter").see("must accept you").press("hello", "enter").see("· pending")
+	bob.pull()
+	must(bob.AcceptRequest(w.ctx, alice.ACEID(), ""))
+	d.see("✓ admitted").press("p", "bobby", "enter", ":", "compose bobby", "enter", "first", "ctrl+s").see("→ relayed")
+	wantReceived(t, bob, "first")
+	d.press("B", "y", "enter").see("to confirm").press("ctrl+u", "block", "enter").see("You have blocked")
+	d.press("B", "y").see("Unblocked").lacks("You have blocked")
+}
+
+func TestApprovalsAndQuarantine(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	_, bob := w.busyInbox()
+	bob.pull()
+	d := w.openAlice().press("3", "a", "y").see("No message waits")
+	wantReceived(t, bob, "A new logo")
+	d.press("1", "Q", "A yacht", "ctrl+s").see("needs approval").press("3", "x", "y").see("No message waits")
+	wantReceived(t, bob)
+	d.press("2", "x", "y").see("No contact requests")
+	d.press("0", "a", "y", "x", "y").see("Nothing is in quarantine").press("1").see("Your customer list")
+}
+
+func TestPurchase(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	alice, bob := w.pair()
+	d := w.openAlice().press("7", "Q", "ctrl+s").see("Need is required").press("A poem", "ctrl+s").see("awaiting receipt")
+	wantReceived(t, bob, "A poem")
+	id := must(bob.Endpoint().Threads(w.ctx, ""))[0].ThreadID
+	bob.deliver(alice, id, commerce.Offer, `{"price":"5","currency":"USD"}`)
+	d.see("your turn").press("m", "accept", "enter").see("Accept the offer?")
+
+	// An offer that arrives while the question is open is not accepted.
+	bob.deliver(alice, id, commerce.Offer, `{"price":"500","currency":"USD","expiresAt":1}`)
+	confirmExpired := func() {
+		d.dialogShown = time.Time{}
+		d.feed(keyOf("y")).until("the question about expiry", func() bool { return d.dialog() != nil }).press("y")
+	}
+	confirmExpired()
+	d.see("✗")
+	wantReceived(t, bob)
+
+	d.press("m", "accept", "enter").see("500")
+	confirmExpired()
+	wantReceived(t, bob, "offerId")
+	bob.deliver(alice, id, commerce.Invoice, `{"amount":"500","currency":"USD","settlement":{"method":"stripe-link","url":"https://pay.example/1"}}`)
+	d.see("invoiced").press("m", "stripe", "enter", "tab", "tab", "pi_1", "enter")
+	wantReceived(t, bob, `"amount":"500"`)
+	bob.deliver(alice, id, commerce.Deliver, `{"type":"inline","content":"Roses are red"}`)
+	d.see("Roses are red").press("m", "enter", "enter")
+	wantReceived(t, bob, "deliverId")
+	d.see("confirmed", "closed")
+}
+
+// Not parallel: another test's relay could take the closed port.
+func TestOffline(t *testing.T) {
+	w := newWorld(t)
+	w.pair()
+	d := w.openAlice()
+	w.stopRelay()
+	d.see("○ offline").press("c", "enter", "later", "ctrl+s").see("· queued")
+	d.press("4", "y").see("attempt 2").press("A", "abandon", "enter").see("? abandoned")
+}
+
+func TestFollowsAnotherReceiver(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	alice, bob := w.pair()
+	first := w.openAlice()
+	second := w.open(Options{Identity: "alice"}).see(fmt.Sprint("following pid ", os.Getpid()))
+	bob.say(alice, "", "for both")
+	second.see("for both")
+	first.shutdown()
+	second.see("● live")
+}
+
+func TestSwitchIdentity(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.pair()
+	d := w.open(Options{}).see("Identities").press("enter", "c", "enter", "to myself", "ctrl+s")
+	d.press(":", "identity nobody", "enter").see("✗", "to myself")
+	d.press("I", "bob", "enter").see(" bob  ● live", "to myself", "1 new", "● @alice@")
+}

@@ -1,0 +1,208 @@
+package tui
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/profile/commerce"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/tui/deal"
+	"github.com/ace-toolkit/ace/internal/tui/draw"
+	"github.com/ace-toolkit/ace/internal/tui/theme"
+)
+
+// untrusted is the title of the rule above text that a peer wrote.
+const untrusted = "untrusted remote content"
+
+// shortTime returns the time of day for today, and otherwise the day.
+func shortTime(at int64, now time.Time) string {
+	t := time.Unix(at, 0).In(now.Location())
+	switch {
+	case at == 0:
+		return ""
+	case t.Year() != now.Year():
+		return t.Format(time.DateOnly)
+	case t.YearDay() == now.YearDay():
+		return t.Format("15:04")
+	}
+	return t.Format("Jan 2")
+}
+
+// longTime returns the time to the second, with the date unless it is today.
+func longTime(at int64, now time.Time) string {
+	if at == 0 {
+		return ""
+	}
+	return strings.TrimPrefix(time.Unix(at, 0).In(now.Location()).Format(time.DateTime), now.Format(time.DateOnly+" "))
+}
+
+func plural(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}
+
+// words turns a code such as "pending_approval" into words.
+func words(code string) string { return strings.NewReplacer("_", " ", ".", " ").Replace(code) }
+
+// clip returns at most n bytes of text, without splitting a character.
+func clip(text string, n int) string {
+	if len(text) <= n {
+		return text
+	}
+	for n > 0 && !utf8.RuneStart(text[n]) {
+		n--
+	}
+	return text[:n]
+}
+
+// oneLine returns the start of text with its white space collapsed.
+func oneLine(text string) string { return strings.Join(strings.Fields(clip(text, 600)), " ") }
+
+// threadLabel returns a thread ID for display. Generated IDs are shortened.
+func threadLabel(id string) string {
+	switch {
+	case id == "":
+		return ""
+	case wire.IsMessageID(id):
+		id = id[:8]
+	}
+	return "#" + id
+}
+
+func isCommerce(messageType string) bool {
+	return slices.Contains(commerce.Rule{}.Types(), messageType)
+}
+
+// typeLabel returns "offer" for ace:commerce:offer:1, and any other profile's type in full.
+func typeLabel(messageType string) string {
+	if isCommerce(messageType) {
+		return strings.Split(messageType, ":")[2]
+	}
+	return messageType
+}
+
+// stateLabel shows the state of an outgoing message by glyph, word and colour.
+func stateLabel(state string) draw.Line {
+	switch state {
+	case core.StateDelivered:
+		return draw.Text(theme.Good, "✓ delivered")
+	case core.StateRelayed:
+		return draw.Text(theme.Accent, "→ relayed")
+	case core.StateQueued:
+		return draw.Text(theme.Warn, "· queued")
+	case core.StatePendingApproval:
+		return draw.Text(theme.Warn, "! needs approval")
+	case core.StateExpired, core.StateAbandoned:
+		return draw.Text(theme.Warn, "? "+state)
+	}
+	return draw.Text(theme.Bad, "✗ "+state)
+}
+
+// stateNote explains a state that needs the user's attention, or returns "".
+func stateNote(msg mailbox.Message) string {
+	switch {
+	case msg.HandlerError != "":
+		return "The handler failed: " + msg.HandlerError
+	case msg.State == core.StateRejected && msg.RemoteCode != "":
+		return "The peer rejected it: " + msg.RemoteCode
+	case msg.State == core.StateRejected:
+		return "Not sent: " + words(msg.Reason)
+	case msg.State == core.StateExpired, msg.State == core.StateAbandoned:
+		return "No receipt arrived, so the outcome is unknown."
+	case msg.State == core.StateQueued && msg.LastError != "":
+		return "The last attempt failed (" + msg.LastError + "). It will be retried."
+	}
+	return ""
+}
+
+// summary returns one line about a message's content.
+func summary(msg mailbox.Message) string {
+	switch {
+	case msg.Damaged:
+		return "(damaged)"
+	case msg.Type == profile.TextType:
+		return oneLine(msg.Text())
+	}
+	text := "[" + typeLabel(msg.Type) + "]"
+	for _, term := range deal.Terms(msg.Type, msg.Body, time.UTC) {
+		text += " " + term.Value
+	}
+	return oneLine(text)
+}
+
+// bodyDoc shows a message's content: its text, its commerce terms or its JSON.
+func bodyDoc(msg mailbox.Message, zone *time.Location) *draw.Doc {
+	switch {
+	case msg.Damaged:
+		return draw.Paragraph(theme.Bad, "✗ The stored message is damaged and cannot be read. Run ace doctor.")
+	case msg.Type == profile.TextType:
+		return draw.Paragraph(theme.Content, msg.Text())
+	case !isCommerce(msg.Type):
+		return draw.Paragraph(theme.Content, indentJSON(msg.Body))
+	}
+	doc := new(draw.Doc)
+	for _, term := range deal.Terms(msg.Type, msg.Body, zone) {
+		doc.Field(term.Label, theme.Content, term.Value)
+	}
+	return doc
+}
+
+func indentJSON(v wire.Value) string {
+	var b bytes.Buffer
+	if err := json.Indent(&b, v.Canonical(), "", "  "); err != nil {
+		return string(v.Canonical())
+	}
+	return b.String()
+}
+
+// messageDoc shows a message under a header with its author, type, time and state.
+func messageDoc(msg mailbox.Message, now time.Time) *draw.Doc {
+	author, role, state := msg.Peer.Name(), theme.Peer, draw.Line(nil)
+	if msg.Outgoing {
+		author, role, state = "you", theme.Title, stateLabel(msg.State)
+	} else if msg.Unread {
+		state = draw.Text(theme.Accent, "● new")
+	}
+	header := draw.Text(role, author)
+	if at := longTime(msg.At, now); at != "" {
+		header = header.Add(theme.Muted, "  "+at[:len(at)-len(":00")])
+	}
+	if msg.Type != profile.TextType {
+		header = header.Add(theme.Warn, "  "+typeLabel(msg.Type))
+	}
+	doc := new(draw.Doc).Row(header, state).Quote(role, bodyDoc(msg, now.Location()))
+	if note := stateNote(msg); note != "" {
+		doc.Text(theme.Warn, "! "+note)
+	}
+	return doc
+}
+
+// messageRow is the list row of a message, or of the conversation that it ends.
+func messageRow(msg mailbox.Message) row {
+	r := row{title: msg.Peer.Name(), subject: threadLabel(msg.ThreadID), at: msg.At, preview: draw.Text(theme.Muted, summary(msg))}
+	if msg.Outgoing {
+		r.state = stateLabel(msg.State)
+	}
+	return r
+}
+
+// peerTitle is the reader's title for a peer and an optional thread.
+func peerTitle(p mailbox.Peer, threadID string) draw.Line {
+	title := draw.Text(theme.Peer, p.Name())
+	for _, part := range []string{threadLabel(threadID), p.Handle} {
+		if part != "" && part != p.Name() {
+			title = title.Add(theme.Muted, " · "+part)
+		}
+	}
+	return title
+}

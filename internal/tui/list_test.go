@@ -1,0 +1,86 @@
+package tui
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"testing"
+
+	tea "github.com/charmbracelet/bubbletea"
+
+	"github.com/ace-toolkit/ace/internal/mailbox/mailboxtest"
+)
+
+// notes returns numbered messages, each in its own thread unless one is given.
+func notes(from, to int, threadID string) (texts []mailboxtest.Text) {
+	for i := from; i < to; i++ {
+		texts = append(texts, mailboxtest.Text{Peer: mailboxtest.Peer(0), ThreadID: cmp.Or(threadID, fmt.Sprint(i)), Text: fmt.Sprintf("note-%03d", i)})
+	}
+	return texts
+}
+
+func TestArrivalsKeepTheSelection(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	alice := w.join("alice")
+	alice.add(notes(0, 100, "")...)
+	d := w.openAlice().see("+ ─").press("G", "G", "k").see("99 of 100", "│ note-001")
+	row := d.list.cursor - d.list.offset
+	alice.add(notes(100, 300, "")...)
+	if d.see("299 of 300", "│ note-001"); d.list.cursor-d.list.offset != row {
+		t.Errorf("the selection moved from row %d:\n%s", row, d.screen())
+	}
+}
+
+func TestReaderLoadsOlderMessagesAndKeepsItsPlace(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	alice := w.join("alice")
+	alice.add(notes(0, 100, "long")...)
+	d := w.openAlice().press("enter", "g").see("note-040").press("g").see("note-000")
+	alice.add(notes(100, 150, "long")...)
+	d.see("50 new", "note-000").press("G").see("│ note-149")
+	d.until("all to be seen", func() bool { return d.counts.Inbox.Unread == 0 })
+}
+
+func TestLongMessagesLoadOnScrolling(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	texts := notes(0, 2, "long")
+	texts[1].Text = strings.Repeat("word ", 50000)
+	w.join("alice").add(texts...)
+	d := w.openAlice().press("enter")
+	if d.reader.page.count != 1 {
+		t.Errorf("%d messages were laid out, want 1", d.reader.page.count)
+	}
+	d.press("g", "g").see("│ note-000")
+}
+
+func TestFilingAndUndo(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.join("alice").add(notes(0, 4, "")...)
+	d := w.open(Options{Keys: map[string][]string{"archive": {"w"}}}).see("w archive")
+	d.press("ww").see("1 of 2").press("space", "space", "d").see("No conversations")
+	d.press("z").see("of 2").press("8", "u").see("1 of 1").lacks("note-003")
+	d.press("1", "d", "9").see("│ note-003").press("zzzzz").see("Nothing to undo").press("1").see("1 of 4")
+}
+
+func TestSearchAndFilter(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.join("alice").add(notes(0, 25, "")...)
+	d := w.openAlice().press("/", "NOTE-01", "enter").see("1 of 10").press("n").see("│ note-018")
+	d.press("esc", `\`, "since:never", "enter").see("✗").press("ctrl+u", "is:unread note-02", "enter").see("1 of 5")
+	d.press("enter").see("inbox 24", "│ note-024").press("esc").see("1 of 4").press("esc").see("1 of 25")
+}
+
+func TestMouse(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.join("alice").add(notes(0, 4, "")...)
+	d := w.openAlice().resize(120, 30)
+	d.feed(tea.MouseMsg{X: 30, Y: 6, Button: tea.MouseButtonLeft}).see("3 of 4")
+	d.feed(tea.MouseMsg{X: 30, Y: 6, Button: tea.MouseButtonWheelUp}).see("2 of 4")
+	d.feed(tea.MouseMsg{X: 5, Y: 3, Button: tea.MouseButtonLeft}).see("No contact requests")
+}

@@ -1,0 +1,121 @@
+package tui
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	tea "github.com/charmbracelet/bubbletea"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/tui/keymap"
+	"github.com/ace-toolkit/ace/internal/tui/theme"
+	"github.com/ace-toolkit/ace/internal/tui/widget"
+)
+
+// model is the state of the TUI.
+type model struct {
+	*account // the open identity, or nil on the start screen
+
+	app     *app.App
+	options Options
+	keys    *keymap.Map
+	theme   *theme.Theme
+	now     func() time.Time
+
+	lifetime   context.Context
+	stop       context.CancelFunc
+	background sync.WaitGroup // opens and closes accounts
+	events     eventQueue
+	commands   []tea.Cmd // returned by the current Update
+
+	width, height int
+	zoomed        bool
+	dialogs       []widget.Dialog // the last one is on top
+	dialogShown   time.Time
+	typeAhead     []tea.KeyMsg
+	toast         toast
+	log           []toast
+	startup       startup
+	editorDir     string // holds the draft while $EDITOR runs
+}
+
+// wakeMsg says that events are queued or that a second has passed.
+type wakeMsg struct{}
+
+func newModel(ctx context.Context, newApp func(app.UI) (*app.App, error), o Options) (m *model, err error) {
+	m = &model{options: o, now: time.Now, events: eventQueue{ready: make(chan struct{}, 1)}}
+	if m.keys, err = keymap.New(o.Keys); err != nil {
+		return nil, fault.Wrapf(fault.InvalidArgument, err, "key bindings")
+	}
+	if m.theme, err = o.detectTheme(); err != nil {
+		return nil, err
+	}
+	if m.app, err = newApp(m.callbacks()); err != nil {
+		return nil, err
+	}
+	m.lifetime, m.stop = context.WithCancel(ctx)
+	return m, nil
+}
+
+// Init implements tea.Model.
+func (m *model) Init() tea.Cmd {
+	m.openIdentity(m.options.Identity)
+	return m.wait
+}
+
+func (m *model) wait() tea.Msg {
+	select {
+	case <-m.events.ready:
+	case <-time.After(time.Second):
+	case <-m.lifetime.Done():
+		return nil
+	}
+	return wakeMsg{}
+}
+
+// Update implements tea.Model.
+func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
+	m.commands = nil
+	switch msg := msg.(type) {
+	case tea.WindowSizeMsg:
+		m.width, m.height = cmp.Or(msg.Width, 80), cmp.Or(msg.Height, 24) // a serial line reports no size
+	case tea.KeyMsg:
+		m.queueKey(msg)
+	case tea.MouseMsg:
+		m.mouse(msg)
+	case editorMsg:
+		m.editorClosed(msg.err)
+	case wakeMsg:
+		m.events.drain()
+		m.emit(m.wait)
+	}
+	m.handleKeys()
+	if m.account != nil {
+		m.syncReader()
+	}
+	return m, tea.Batch(m.commands...)
+}
+
+func (m *model) emit(c tea.Cmd) { m.commands = append(m.commands, c) }
+
+// shutdown stops every goroutine and closes the session.
+func (m *model) shutdown() {
+	m.stop()
+	m.removeEditorFile()
+	m.closeAccount()
+	m.background.Wait()
+	m.events.drain() // closes a session that was opened meanwhile
+}
+
+// quit exits. It saves an open draft first, and asks if that fails.
+func (m *model) quit() {
+	if m.account == nil || m.composer == nil || m.composer.quitting {
+		m.emit(tea.Quit)
+		return
+	}
+	m.composer.quitting = true
+	m.closeComposer(func() { m.emit(tea.Quit) })
+}

@@ -1,0 +1,186 @@
+package tui
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/audit"
+	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/tui/draw"
+	"github.com/ace-toolkit/ace/internal/tui/keymap"
+	"github.com/ace-toolkit/ace/internal/tui/theme"
+	"github.com/ace-toolkit/ace/internal/tui/widget"
+)
+
+// peerActions returns what applies to any entry that has a peer.
+func (m *model) peerActions(p mailbox.Peer) []action {
+	return []action{
+		{keymap.NewThread, "", func() { m.openComposer(conversationWith(p, suite.NewMessageID())) }},
+		{keymap.Quote, "", func() { m.askForQuote(p) }},
+		{keymap.Safety, "", func() {
+			m.showProfile(p, func(doc *draw.Doc) *widget.Notice { return m.inform(p.Name(), doc) })
+		}},
+		{keymap.Name, "", func() { m.rename(p) }},
+		{keymap.Block, "", func() { m.withProfile(p, m.toggleBlock) }},
+		{keymap.Copy, "", func() { m.copy(p.ID) }},
+	}
+}
+
+// peerArgument names a peer on a command line.
+func peerArgument(p mailbox.Peer) string { return cmp.Or(p.Petname, p.Handle, p.ID) }
+
+func (m *model) withProfile(peer mailbox.Peer, then func(app.PeerProfile)) {
+	var p app.PeerProfile
+	m.await(func(ctx context.Context, s *app.Session) (err error) {
+		p, err = s.PeerProfile(ctx, peer.ID)
+		return err
+	}, func() { then(p) })
+}
+
+// showProfile opens a dialog with what is stored about a peer. A missing card is
+// fetched and added while the dialog is open.
+func (m *model) showProfile(peer mailbox.Peer, open func(*draw.Doc) *widget.Notice) {
+	m.withProfile(peer, func(stored app.PeerProfile) {
+		doc := profileDoc(stored, m.now())
+		if stored.Card != nil && (stored.Card.Handle == "" || stored.Names.Handle != "") {
+			open(doc)
+			return
+		}
+		n := open(new(draw.Doc).Append(doc).Gap().Text(theme.Muted, "Fetching the card…"))
+		var fetched app.PeerProfile
+		m.start(func(ctx context.Context, s *app.Session) (err error) {
+			fetched, err = s.FetchPeerProfile(ctx, peer.ID)
+			return err
+		}, func(err error) {
+			if err != nil {
+				n.SetDoc(doc.Gap().Text(theme.Warn, "! The card could not be fetched: "+err.Error()))
+				return
+			}
+			n.SetDoc(profileDoc(fetched, m.now()))
+		})
+	})
+}
+
+// learnHandles looks up the admitted peers in the list that have no name, one at a
+// time and once each. A peer that was accepted automatically has only an ID.
+func (m *model) learnHandles() {
+	i := slices.IndexFunc(m.list.entries, func(e entry) bool {
+		c, ok := e.(conversation)
+		return ok && c.Peer.Petname == "" && c.Peer.Handle == "" && !m.lookedUp[c.Peer.ID]
+	})
+	if i < 0 || m.link.state != live && m.link.state != following {
+		return
+	}
+	id := m.list.entries[i].(conversation).Peer.ID
+	m.load(&m.handleLoader, nil, func(ctx context.Context, s *app.Session) error {
+		if p, err := s.PeerProfile(ctx, id); err != nil || p.State != admitted {
+			return err
+		}
+		return errOf(s.FetchPeerProfile(ctx, id))
+	}, func(error) { // after a failure the list keeps showing the ID
+		m.lookedUp[id] = true
+		m.learnHandles()
+	})
+}
+
+// profileDoc shows what is verified about a peer, and below it what the peer claims.
+func profileDoc(p app.PeerProfile, now time.Time) *draw.Doc {
+	doc := new(draw.Doc).
+		Field("Petname", theme.Peer, p.Names.Petname).
+		Field("Handle", theme.Plain, p.Names.Handle).
+		Field("ACE ID", theme.Plain, p.Names.ID).
+		Field("Contact", theme.Plain, p.State)
+	addPeerWarnings(doc, p, now)
+	addSafetyWords(doc, p.SafetyWords, "Compare them with the peer's own over another channel.")
+	claims, hasNote := new(draw.Doc), p.Request != nil && p.Request.Note != ""
+	if hasNote {
+		claims.Field("Note", theme.Claim, p.Request.Note)
+	}
+	hasCard := p.Card != nil && len(p.Card.Card.Description)+len(p.Card.Card.Tags)+len(p.Card.Pay) > 0
+	if hasCard {
+		claims.Field("About", theme.Claim, p.Card.Card.Description).
+			Field("Tags", theme.Claim, strings.Join(p.Card.Card.Tags, ", ")).
+			Field("Accounts", theme.Claim, strings.Join(p.Card.Pay, "\n"))
+	}
+	if hasNote || hasCard {
+		doc.Gap().Rule(untrusted).Quote(theme.Peer, claims)
+	}
+	return doc
+}
+
+func addSafetyWords(doc *draw.Doc, words []string, advice string) {
+	if half := len(words) / 2; half > 0 {
+		text := strings.Join(words[:half], " ") + "\n" + strings.Join(words[half:], " ")
+		doc.Gap().Rule("safety words").Text(theme.Title, text).Text(theme.Muted, advice)
+	}
+}
+
+// addPeerWarnings reports a block and a change of the peer's keys (01#pinning).
+func addPeerWarnings(doc *draw.Doc, p app.PeerProfile, now time.Time) {
+	if p.State == blocked {
+		doc.Gap().Text(theme.Bad, "✗ You have blocked this peer.")
+	}
+	switch at := shortTime(p.KeyChange.At, now); p.KeyChange.Event {
+	case audit.PinExtended:
+		doc.Gap().Text(theme.Muted, "· The peer renewed its keys ("+at+"), so its safety words changed.")
+	case audit.PinRecovered:
+		doc.Gap().Text(theme.Warn, "! The peer recovered its identity ("+at+"). Its earlier keys may have been stolen. Compare the safety words again.")
+	case audit.PinConflict:
+		doc.Gap().Text(theme.Bad, "✗ A conflicting key log for this peer was refused ("+at+"). Compare the safety words over another channel before you write.")
+	}
+}
+
+func (m *model) rename(p mailbox.Peer) {
+	f := &widget.Form{Title: "Name " + p.Name(), Verb: "save", Intro: draw.Paragraph(theme.Muted, "Only you see a petname. Leave it empty to remove it.")}
+	f.Submit = func(values []string) bool {
+		name := strings.TrimSpace(values[0])
+		m.perform(operation{
+			form: f, success: "Saved.", cli: []string{"contact name", peerArgument(p), cmp.Or(name, "--remove")},
+			run: func(ctx context.Context, s *app.Session) error {
+				return s.Use(func(e *core.Endpoint) error { return e.SetName(ctx, p.ID, name) })
+			},
+		})
+		return false
+	}
+	m.openDialog(f.Add("Petname", p.Petname, ""))
+}
+
+func (m *model) toggleBlock(p app.PeerProfile) {
+	name, id := p.Names.Name(), p.Names.ID
+	if p.State == blocked {
+		m.confirm("Unblock "+name+"?", "unblock", draw.Paragraph(theme.Plain, "The peer can then ask for contact again."), operation{
+			success: "Unblocked " + name + ".", cli: []string{"contact unblock", peerArgument(p.Names)},
+			run: endpointJob((*core.Endpoint).Unblock, id),
+		})
+		return
+	}
+	m.confirmTyped("Block "+name+"?", "block", "Messages and requests from this peer will be refused. You can unblock it in Contacts.", operation{
+		success: "Blocked " + name + ".", cli: []string{"contact block", peerArgument(p.Names)},
+		run: endpointJob((*core.Endpoint).Block, id),
+	})
+}
+
+// copy sends an ID to the terminal's clipboard, or shows it if that is disabled.
+func (m *model) copy(id string) {
+	if !m.options.Clipboard {
+		m.inform("ACE ID", draw.Paragraph(theme.Strong, id).Gap().Text(theme.Muted, "To copy with one key, set clipboard = true under [tui] in the configuration."))
+		return
+	}
+	m.signal("\x1b]52;c;" + base64.StdEncoding.EncodeToString([]byte(id)) + "\a")
+	m.say(theme.Good, "✓ Sent the ACE ID to the terminal's clipboard.")
+}
+
+// signal writes a control sequence that does not change the screen.
+func (m *model) signal(sequence string) {
+	if _, err := io.WriteString(m.options.Out, sequence); err != nil {
+		m.fail(err)
+	}
+}

@@ -1,0 +1,217 @@
+package tui
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/ace-toolkit/ace/internal/tui/draw"
+	"github.com/ace-toolkit/ace/internal/tui/keymap"
+	"github.com/ace-toolkit/ace/internal/tui/theme"
+	"github.com/ace-toolkit/ace/internal/tui/widget"
+)
+
+// The sizes at which the layout changes.
+const (
+	threePaneWidth = 120
+	twoPaneWidth   = 80
+	minWidth       = 30
+	minHeight      = 8
+
+	sidebarWidth = 22
+	dialogWidth  = 78
+	dialogHeight = 32
+)
+
+// View implements tea.Model.
+func (m *model) View() string { return draw.Render(m.theme, m.frame()) }
+
+// frame returns exactly height lines of width cells.
+func (m *model) frame() []draw.Line {
+	if m.width < minWidth || m.height < minHeight {
+		notice := fmt.Sprintf("Enlarge the window to %dx%d, or press %s to quit.", minWidth, minHeight, keymap.Interrupt)
+		return draw.Fill(draw.Wrap(theme.Warn, notice, m.width), m.width, m.height)
+	}
+	header, footer := m.header(), m.footer()
+	height := m.height - len(header) - len(footer)
+	screen := draw.Fill(slices.Concat(header, m.body(height), footer), m.width, m.height)
+	if d := m.dialog(); d != nil {
+		// The status bar stays visible above every dialog.
+		copy(screen[1:], draw.Overlay(screen[1:], m.drawDialog(d.Box, m.height-1)))
+	}
+	return screen
+}
+
+// paneWidths has the width of each pane, 0 for a hidden one.
+type paneWidths struct{ sidebar, list, reader int }
+
+func (m *model) panes() (p paneWidths) {
+	if m.zoomed || m.width < twoPaneWidth {
+		if m.reading || m.composer != nil {
+			return paneWidths{reader: m.width}
+		}
+		return paneWidths{list: m.width}
+	}
+	if m.width >= threePaneWidth && m.height >= len(m.boxes)+6 {
+		p.sidebar = sidebarWidth
+	}
+	p.list = min(60, (m.width-p.sidebar)*42/100)
+	p.reader = m.width - p.sidebar - p.list
+	return p
+}
+
+func (m *model) body(height int) []draw.Line {
+	if m.account == nil {
+		return m.drawStartup(height)
+	}
+	pane := func(width int, paint func(width, height int) []draw.Line) []draw.Line {
+		if width == 0 {
+			return nil
+		}
+		return paint(width, height)
+	}
+	p := m.panes()
+	return draw.Columns(pane(p.sidebar, m.drawSidebar), pane(p.list, m.drawList), pane(p.reader, m.drawReader))
+}
+
+func (m *model) drawDialog(content func(width, height int) draw.Box, height int) []draw.Line {
+	margin := 0
+	if m.width >= twoPaneWidth && height >= 20 {
+		margin = 1
+	}
+	width := min(dialogWidth, m.width-4*margin)
+	b := content(width-4-2*margin, min(dialogHeight, height-2-2*margin))
+	b.Focused, b.Padding = true, 1+margin
+	b.Lines = append(make([]draw.Line, margin), b.Lines...)
+	return b.Draw(width, min(height, len(b.Lines)+2+margin))
+}
+
+func (m *model) drawSidebar(width, height int) []draw.Line {
+	boxes := draw.Box{Title: draw.Text(theme.Muted, "Mailboxes")}
+	for i, b := range m.boxes {
+		boxes.Lines = append(boxes.Lines, widget.Row(m.boxLabel(i), m.badge(b), width-2, m.isCurrent(b)))
+	}
+	names := m.startup.identities
+	lower := min(len(names)+2, height-len(m.boxes)-2)
+	if len(names) < 2 || lower < 3 {
+		return boxes.Draw(width, height)
+	}
+	identities := draw.Box{Title: draw.Text(theme.Muted, "Identities"), Footer: m.hint(keymap.Identity, "switch"), Padding: 1}
+	for _, name := range names {
+		line := draw.Text(theme.Muted, "  "+name)
+		if name == m.name {
+			line = draw.Text(theme.Accent, "› ").Add(theme.Strong, name)
+		}
+		identities.Lines = append(identities.Lines, line)
+	}
+	return append(boxes.Draw(width, height-lower), identities.Draw(width, lower)...)
+}
+
+func (m *model) isCurrent(b *box) bool { return b == m.list.box && !m.list.searching }
+
+func (m *model) boxLabel(i int) draw.Line {
+	key, role := " ", theme.Plain
+	if keys := m.keys.Keys(keymap.Mailbox); i < len(keys) {
+		key = keys[i]
+	}
+	if m.isCurrent(m.boxes[i]) {
+		role = theme.Title
+	}
+	return draw.Text(theme.Muted, key+" ").Add(role, m.boxes[i].name)
+}
+
+// badge returns the count of a mailbox, with "!" if it waits for a decision.
+func (m *model) badge(b *box) draw.Line {
+	switch {
+	case b.count == nil || b.count(m.counts) == 0:
+		return nil
+	case b.urgent:
+		return draw.Text(theme.Warn, fmt.Sprintf("%d!", b.count(m.counts)))
+	}
+	return draw.Text(theme.Accent, strconv.Itoa(b.count(m.counts)))
+}
+
+// tabs replaces the sidebar in narrow layouts. It shows the group of mailboxes
+// that fits the line and contains the current one.
+func (m *model) tabs() draw.Line {
+	line, found := draw.Space(1), false
+	for i, b := range m.boxes {
+		tab := draw.Join(draw.Space(1), m.boxLabel(i))
+		if badge := m.badge(b); badge != nil {
+			tab = draw.Join(tab.Add(theme.Muted, ":"), badge)
+		}
+		if tab = draw.Join(tab, draw.Space(1)); m.isCurrent(b) {
+			tab = tab.Raised()
+		}
+		if line.Width()+tab.Width() >= m.width {
+			if found {
+				return line.Add(theme.Muted, "›")
+			}
+			line = draw.Text(theme.Muted, "‹")
+		}
+		line, found = draw.Join(line, tab), found || b == m.list.box
+	}
+	return line
+}
+
+// header returns the status bar, the most important problem and the tabs.
+func (m *model) header() []draw.Line {
+	if m.account == nil {
+		return []draw.Line{draw.Join(draw.Text(theme.Badge, " ace "), draw.Space(m.width-5).Raised())}
+	}
+	lines := []draw.Line{m.statusBar()}
+	if problems := m.problems(); len(problems) > 0 {
+		lines = append(lines, m.banner(problems[0].role, "! "+problems[0].text)...)
+	}
+	if m.panes().sidebar == 0 {
+		lines = append(lines, m.tabs())
+	}
+	return lines
+}
+
+// banner wraps text to at most a sixth of the screen's height.
+func (m *model) banner(role theme.Role, text string) []draw.Line {
+	lines := draw.Wrap(role, text, m.width-3)
+	if n := m.height / 6; len(lines) > n && n > 0 {
+		lines = append(lines[:n-1], lines[n-1].Add(role, "…"))
+	}
+	return draw.Columns(draw.Fill(nil, 1, len(lines)), lines)
+}
+
+func (m *model) hint(c keymap.Command, label string) draw.Line {
+	return widget.Hint(m.keys.Key(c), label)
+}
+
+// footer returns the toast, or else as many key hints as fit.
+func (m *model) footer() []draw.Line {
+	if t := m.toast; t.text != "" && (t.role == theme.Bad || m.now().Sub(t.at) < toastLifetime) {
+		return m.banner(t.role, t.text)
+	}
+	var left, right draw.Line
+	if m.account != nil && m.composer == nil {
+		right = m.hint(keymap.Help, "keys ")
+	}
+	for _, a := range m.hints() {
+		next := draw.Join(left, draw.Space(1), m.hint(a.command, a.label+" "))
+		if a.label != "" && next.Width()+right.Width() < m.width {
+			left = next
+		}
+	}
+	return []draw.Line{draw.Spread(left, right, m.width)}
+}
+
+func (m *model) hints() []action {
+	hint := func(c keymap.Command, label string) action { return action{command: c, label: label} }
+	var first []action
+	switch {
+	case m.account == nil:
+		return []action{hint(keymap.Open, "try again"), hint(keymap.Quit, "quit"), hint(keymap.Identity, "identities")}
+	case m.composer != nil:
+		return []action{hint(keymap.Send, "send"), hint(keymap.Close, "keep draft"), hint(keymap.Editor, "$EDITOR")}
+	case m.reading || m.list.query != "":
+		return append([]action{hint(keymap.Back, "back")}, m.actions()...)
+	case m.list.selected() != nil:
+		first = append([]action{hint(keymap.Open, "open")}, m.actions()...)
+	}
+	return append(first, hint(keymap.Compose, "compose"), hint(keymap.Search, "search"), hint(keymap.Quit, "quit"))
+}
