@@ -73,7 +73,7 @@ func (a *Invocation) prepare(cmd *cobra.Command) error {
 		f.fields[i] = userinput.Word(name)
 	}
 	// A blank name stays invalid; it must not select the default identity.
-	a.Options.Identity = cmp.Or(userinput.Word(a.Options.Identity), a.Options.Identity)
+	a.Options.Identity = cmp.Or(userinput.Trim(a.Options.Identity), a.Options.Identity)
 	if err := a.readConfig(cmd); err != nil {
 		return err
 	}
