@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"syscall"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
@@ -34,7 +35,7 @@ func Hintf(err error, format string, args ...any) error {
 	return &Hinted{err, fmt.Sprintf(format, args...)}
 }
 
-// WithHint is hintf for an error that may have a better hint already.
+// WithHint is like [Hintf] but keeps an existing hint.
 func WithHint(err error, format string, args ...any) error {
 	var h *Hinted
 	if errors.As(err, &h) {
@@ -54,7 +55,7 @@ type Report struct {
 	Relay      *relayReport  `json:"relay,omitempty"`
 	RetryAfter *int64        `json:"retry_after_s"`
 	RemoteCode *string       `json:"remote_code"`
-	Reason     string        `json:"reason,omitempty"` // of this host
+	Reason     string        `json:"reason,omitempty"` // local detail, not a protocol code
 	Holder     *fault.Holder `json:"holder,omitempty"`
 	Command    string        `json:"command,omitempty"`
 	ReportID   string        `json:"report_id,omitempty"`
@@ -90,7 +91,7 @@ func NewReport(err error, command string) Report {
 			r.RetryAfter = &e.RetryAfter
 		}
 	}
-	// Of a local failure the code says that it may pass (06#error-codes).
+	// Local codes are retryable (06#error-codes), but a retry cannot fix this cause.
 	if errors.Is(err, store.ErrNewer) {
 		r.Retryable = false
 	}
@@ -99,53 +100,60 @@ func NewReport(err error, command string) Report {
 	return r
 }
 
-// SetClock is the next step where a clock is wrong.
-const SetClock = "set the clock of this machine: ace doctor says how far it is from that of the relay"
+// SetClock is the hint for a wrong clock.
+const SetClock = "set the clock of this machine; ace doctor shows how far it is from the relay's clock"
 
-// HintFor returns the next step: the one the error comes with, or what helps
-// with the code that the other side stated, or with our own.
+// causeHints are the hints for causes that are more specific than their code.
+var causeHints = []struct {
+	cause error
+	hint  string
+}{
+	{keystore.ErrReplaced, "run the command again to sign with the new key"},
+	{kel.ErrDelegationEnded, "if the clock is correct, create a new signing key: ace identity delegate"},
+	{delivery.ErrClockBehind, SetClock},
+	{keystore.ErrUnsettled, "run ace publish to check the identity against its relay; if the relay is gone, run ace identity recover with the next root"},
+	{keystore.ErrLogChanged, "this command changed nothing; check what the other process did with ace identity log, then try again"},
+	{store.ErrNewer, "update ace, or use the version that wrote this store; this version cannot open it"},
+	{store.ErrGone, "restart the command to use the current store or create a new one; no message was acknowledged in the meantime"},
+	{keystore.ErrNoBackup, "use a file from ace identity backup create; check other documents with ace descriptor verify or ace kel verify"},
+	{core.ErrWithdrawn, "register the identity again: ace publish"},
+	{syscall.ENOSPC, "free some disk space, then try again"},
+	{syscall.EROFS, "the file system is read-only; use a writable folder"},
+	{syscall.EACCES, "check the owner and permissions of the path"},
+	{syscall.ENOENT, "check that the path is correct and that its folder exists"},
+}
+
+// relayHints replace a code's general advice when a relay returns the code, because
+// it then refers to our request and not to a peer's document.
+var relayHints = map[fault.Code]string{
+	fault.InvalidSignature: "requests are signed for the relay's exact address; check that your relay URL matches its public URL",
+	fault.KELConflict:      "your keys were replaced on another machine. If that was you, use that machine. If not, run ace identity recover",
+}
+
+// HintFor returns the most specific next step for an error: its own hint, the hint
+// for its cause, or the advice for the remote or local code.
 func HintFor(err error, r Report) string {
-	var h *Hinted
-	if errors.As(err, &h) {
+	if h, ok := errors.AsType[*Hinted](err); ok {
 		return h.Hint
 	}
-	if errors.Is(err, keystore.ErrReplaced) {
-		return "run the command again: it then signs with the new key"
-	}
-	if errors.Is(err, kel.ErrDelegationEnded) {
-		return "see whether the clock is right; then ace identity delegate makes a new signing key"
-	}
-	if errors.Is(err, delivery.ErrClockBehind) {
-		return SetClock
-	}
-	if errors.Is(err, keystore.ErrUnsettled) {
-		return "ace publish compares it; without its relay, ace identity recover takes the identity back with the next root"
-	}
-	if errors.Is(err, keystore.ErrLogChanged) {
-		return "nothing was done here: see what another process did with ace identity log, then run it again"
-	}
-	if errors.Is(err, store.ErrNewer) {
-		return "update ace here, or use the one that has written it: no other way opens it, and running the command again changes nothing"
-	}
-	if errors.Is(err, store.ErrGone) {
-		return "nothing was receipted since: start again, which goes on with the store that is there now, or with a new one"
-	}
-	if errors.Is(err, keystore.ErrNoBackup) {
-		return "name the file that ace identity backup create has written; a descriptor or a log is checked with ace descriptor verify and ace kel verify"
-	}
-	if errors.Is(err, core.ErrWithdrawn) {
-		return "ace publish registers it again"
+	for _, c := range causeHints {
+		if errors.Is(err, c.cause) {
+			return c.hint
+		}
 	}
 	if r.Holder != nil && r.Holder.PID > 0 {
-		return fmt.Sprintf("wait for that process, or end it in good order: kill %d", r.Holder.PID)
+		return fmt.Sprintf("wait for that process, or stop it: kill %d", r.Holder.PID)
 	}
 	if r.Exit == ExitUsage {
-		return "" // the message says it all
+		return "" // the message already names the mistake
 	}
 	code := r.Code
 	switch {
 	case r.Relay != nil:
 		code = r.Relay.Error
+		if hint, ok := relayHints[fault.Code(code)]; ok {
+			return hint
+		}
 	case r.RemoteCode != nil:
 		code = *r.RemoteCode
 	}
@@ -156,7 +164,7 @@ func HintFor(err error, r Report) string {
 	return e.Do
 }
 
-// reasonOf returns the reason of this host for an error, "" for none.
+// reasonOf returns the local reason for an error, or "".
 func reasonOf(err error) string {
 	var denied *policy.Denied
 	if errors.As(err, &denied) {
@@ -165,7 +173,7 @@ func reasonOf(err error) string {
 	return ""
 }
 
-// ReasonDeniedByPolicy is the reason for what the policy neither sends nor shows.
+// ReasonDeniedByPolicy is the reason for a message that the local policy denies.
 const ReasonDeniedByPolicy = "denied_by_policy"
 
 // RemoteIs reports whether a relay stated that code.

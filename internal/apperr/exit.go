@@ -8,8 +8,8 @@ import (
 )
 
 // The exit statuses. The tens digit is the category of the failure, so that a
-// script can act on the status divided by ten. Units inside a decade may be
-// added, never changed.
+// script can act on the status divided by ten. Statuses may be added but never
+// changed.
 const (
 	ExitOK           = 0
 	ExitBug          = 1
@@ -43,32 +43,32 @@ type ExitStatus struct {
 	Codes   []fault.Code
 }
 
-// ExitTable lists every status with the codes that end in it.
+// ExitTable lists every status and the error codes that produce it.
 func ExitTable() []ExitStatus {
 	return []ExitStatus{
-		{ExitOK, "did what was asked (send: durably queued; send --wait: delivered)", nil},
-		{ExitBug, "a bug in ace; the report id says which run", nil},
-		{ExitUsage, "wrong usage or configuration; nothing was attempted", nil},
-		{ExitEmpty, "the answer is empty and --fail-empty was given", nil},
-		{ExitDeclined, "a confirmation was declined, or was needed and nobody could be asked", nil},
-		{ExitPermanent, "refused for good", []fault.Code{fault.InvalidPacket, fault.UnsupportedVersion, fault.WrongRecipient, fault.StaleTimestamp, fault.UnsupportedSchema, fault.InvalidBody, fault.DecryptionFailed, fault.UnknownPrekey, fault.ReplayHorizon, fault.RelayRejected, fault.InvalidArgument}},
+		{ExitOK, "success (send: saved in the outbox; send --wait: delivered)", nil},
+		{ExitBug, "a bug in ace; the report id identifies the run", nil},
+		{ExitUsage, "invalid usage or configuration; nothing was attempted", nil},
+		{ExitEmpty, "the result is empty and --fail-empty was given", nil},
+		{ExitDeclined, "a confirmation was declined, or ace could not prompt for it", nil},
+		{ExitPermanent, "permanent failure; retrying will not help", []fault.Code{fault.InvalidPacket, fault.UnsupportedVersion, fault.WrongRecipient, fault.StaleTimestamp, fault.UnsupportedSchema, fault.InvalidBody, fault.DecryptionFailed, fault.UnknownPrekey, fault.ReplayHorizon, fault.RelayRejected, fault.InvalidArgument}},
 		{ExitNoPeer, "no such peer", []fault.Code{fault.UnknownPeer}},
 		{ExitNotAllowed, "not allowed", []fault.Code{fault.NotPermitted, fault.NotRegistered}},
-		{ExitNotAuthentic, "not authentic: do not go on", []fault.Code{fault.InvalidSignature, fault.InvalidAuthorization, fault.InvalidKEL, fault.KELConflict, fault.StalePeerBinding, fault.StaleDescriptor}},
+		{ExitNotAuthentic, "verification failed; do not trust the data", []fault.Code{fault.InvalidSignature, fault.InvalidAuthorization, fault.InvalidKEL, fault.KELConflict, fault.StalePeerBinding, fault.StaleDescriptor}},
 		{ExitRejected, "the peer rejected the message", []fault.Code{fault.DeliveryRejected}},
-		{ExitUnknownEnd, "retrying ended; the outcome is unknown", []fault.Code{fault.Expired}},
-		{ExitAddress, "the address policy refuses the relay", []fault.Code{fault.BlockedAddress}},
-		{ExitTransient, "a passing failure; run it again later", []fault.Code{fault.RelayUnavailable, fault.RelayProtocolError, fault.FetchFailed}},
-		{ExitTransientAt, "a passing failure with a time to wait (retry_after_s)", []fault.Code{relayapi.RateLimited, relayapi.RecipientInboxFull}},
-		{ExitDeadline, "the deadline passed; the work is queued and goes on", nil},
-		{ExitLocal, "a local failure", nil},
-		{ExitHeld, "another process holds what this one needs", []fault.Code{fault.LockBusy}},
-		{ExitNoIdentity, "no identity, or it does not open", []fault.Code{fault.IdentityUnavailable}},
-		{ExitStorage, "the disk or a file on it failed", []fault.Code{fault.StorageFailed}},
-		{ExitFull, "no room for more", []fault.Code{fault.ReceiverCapacity}},
-		{ExitThreadBusy, "a message on the thread is still under way", []fault.Code{fault.ThreadBusy}},
-		{ExitInterrupted, "interrupted (SIGINT) before the end", nil},
-		{ExitTerminated, "terminated (SIGTERM) before the end", nil},
+		{ExitUnknownEnd, "the message expired; whether it arrived is unknown", []fault.Code{fault.Expired}},
+		{ExitAddress, "the relay's address is not allowed", []fault.Code{fault.BlockedAddress}},
+		{ExitTransient, "transient failure; try again later", []fault.Code{fault.RelayUnavailable, fault.RelayProtocolError, fault.FetchFailed}},
+		{ExitTransientAt, "transient failure; try again after retry_after_s seconds", []fault.Code{relayapi.RateLimited, relayapi.RecipientInboxFull}},
+		{ExitDeadline, "the --timeout deadline passed; queued work is kept", nil},
+		{ExitLocal, "a failure on this machine", nil},
+		{ExitHeld, "another process holds a required lock", []fault.Code{fault.LockBusy}},
+		{ExitNoIdentity, "the identity is missing or cannot be unlocked", []fault.Code{fault.IdentityUnavailable}},
+		{ExitStorage, "a file could not be read or written", []fault.Code{fault.StorageFailed}},
+		{ExitFull, "no capacity for more messages", []fault.Code{fault.ReceiverCapacity}},
+		{ExitThreadBusy, "an earlier message in the thread is waiting for its receipt", []fault.Code{fault.ThreadBusy}},
+		{ExitInterrupted, "interrupted by SIGINT", nil},
+		{ExitTerminated, "terminated by SIGTERM", nil},
 	}
 }
 
@@ -82,8 +82,8 @@ const (
 	CodeUnwell      = "unwell"
 )
 
-// StatusError is an error that decides the exit status by itself, and the code
-// where the cause has none.
+// StatusError is an error with an explicit exit status. Code applies if Err has
+// none.
 type StatusError struct {
 	Status int
 	Code   string
@@ -94,8 +94,8 @@ func (e *StatusError) Error() string { return e.Err.Error() }
 
 func (e *StatusError) Unwrap() error { return e.Err }
 
-// category is that of the tens digit of the status; where the status has none, it
-// is something on this machine.
+// category derives the category from the tens digit of the status. The default is
+// local.
 func (e *StatusError) category() fault.Category {
 	switch e.Status / 10 {
 	case ExitPermanent / 10:
@@ -138,15 +138,15 @@ func ExitOf(err error) int {
 	return ExitPermanent // the codes of profile rules
 }
 
-// ErrDeadline is the end of --timeout while the work goes on.
+// ErrDeadline reports that --timeout expired. Queued work is kept.
 var ErrDeadline = &StatusError{ExitDeadline, CodeDeadline, errors.New("the deadline passed")}
 
-// HandlerFailed is the event of a run that failed, and the code with which --once
-// ends for one.
+// HandlerFailed is the event for a failed handler run, and the error code of listen
+// --once in that case.
 const HandlerFailed = "handler_failed"
 
-// Worse orders exit statuses: what is not authentic before what is refused,
-// that before a failure of this machine, that before what may pass.
+// Worse reports whether status a is more severe than b. From most to least severe,
+// failures are: verification, permanent, local, transient.
 func Worse(a, b int) bool { return weight(a) > weight(b) }
 
 func weight(status int) int {

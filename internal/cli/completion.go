@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 // shells writes the completion script for each shell.
@@ -24,13 +25,13 @@ func newCompletionCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:       "completion bash|zsh|fish|powershell",
 		Short:     "Print the completion script for a shell",
-		Example:   "  ace completion bash > ~/.local/share/bash-completion/completions/ace",
+		Example:   "  ace completion bash > ~/.local/share/bash-completion/completions/ace\n  ace completion fish > ~/.config/fish/completions/ace.fish",
 		ValidArgs: []string{"bash", "zsh", "fish", "powershell"},
 	}
 	return a.Leaf(c, 1, 1, nil, func(_ context.Context, args []string) error {
-		write, ok := shells(c.Root())[args[0]]
+		write, ok := shells(c.Root())[userinput.Word(args[0])]
 		if !ok {
-			return apperr.Usagef("no completion for %q: bash, zsh, fish or powershell", args[0])
+			return apperr.Usagef("the shell must be bash, zsh, fish or powershell, not %q", args[0])
 		}
 		return write(a.IO.Out)
 	})

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,26 +17,28 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/view"
 )
 
 func newDemoCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "demo",
 		Short: "Watch two new identities exchange a message",
-		Long: `Start a relay on this machine, make two identities in temporary folders, let
-them find each other and exchange a message, and show the command of each step.
-It uses no other network and leaves nothing behind.`,
+		Long: `Start a relay on this machine, create two temporary identities and exchange a
+message between them. Each step shows the command that it runs. The demo needs
+no internet connection and removes its files when it exits.`,
+		Example: "  ace demo",
 	}
 	return a.Leaf(c, 0, 0, nil, func(ctx context.Context, _ []string) error { return runDemo(ctx, a) })
 }
 
-// demo is a run of ace demo. It runs the very commands that it shows.
+// demo is a run of ace demo. It runs the same commands that it shows.
 type demo struct {
 	app *command.Invocation
 	dir string
 }
 
-// runDemo prints to standard output: the demonstration is the answer.
+// runDemo prints to standard output: the transcript is the result.
 func runDemo(ctx context.Context, a *command.Invocation) error {
 	a.IO.CatchSignals()
 	dir, err := os.MkdirTemp("", "ace-demo-")
@@ -54,7 +57,7 @@ func runDemo(ctx context.Context, a *command.Invocation) error {
 
 // startRelay runs ace relay serve until stop is called.
 func (d *demo) startRelay(ctx context.Context) (url string, stop func() error, err error) {
-	d.showStep("A relay on this machine, with its store in a temporary folder.")
+	d.showStep("Start a relay on this machine, with its store in a temporary folder.")
 	d.showCommand("relay", "ace", "relay", "serve", "--dev")
 	ctx, cancel := context.WithCancel(ctx)
 	out := &firstLine{line: make(chan string, 1)}
@@ -74,7 +77,7 @@ func (d *demo) startRelay(ctx context.Context) (url string, stop func() error, e
 	stop = func() error {
 		cancel()
 		if status := <-ended; status != apperr.ExitOK {
-			return fmt.Errorf("the relay ended with status %d: %s", status, stderr.String())
+			return fmt.Errorf("the relay exited with status %d: %s", status, stderr.String())
 		}
 		return nil
 	}
@@ -86,7 +89,7 @@ func (d *demo) startRelay(ctx context.Context) (url string, stop func() error, e
 	return url, stop, nil
 }
 
-// story is the main job, step by step.
+// story runs the exchange step by step.
 func (d *demo) story(ctx context.Context, url string) error {
 	_, host, _ := strings.Cut(url, "://")
 	bob := "@bob@" + host
@@ -94,7 +97,7 @@ func (d *demo) story(ctx context.Context, url string) error {
 		title string
 		lines [][]string
 	}{
-		{"Two identities, published at the relay.", [][]string{
+		{"Create two identities and publish them at the relay.", [][]string{
 			{"alice", "init", "--yes", "--relay", "dev", "--handle", "alice"},
 			{"bob", "init", "--yes", "--relay", "dev", "--handle", "bob", "--contact", "open"},
 		}},
@@ -107,11 +110,11 @@ func (d *demo) story(ctx context.Context, url string) error {
 			{"bob", "contact", "requests"},
 			{"bob", "contact", "accept", aliceID, "--name", "alice"},
 		}},
-		{"Alice fetches his answer and sends a message, encrypted to him alone.", [][]string{
+		{"Alice fetches his answer and sends a message that only he can decrypt.", [][]string{
 			{"alice", "pull"},
 			{"alice", "send", bob, "hello Bob", "--request-id", demoRequest},
 		}},
-		{"Bob fetches the message and reads it. Fetching has answered it with his signed receipt.", [][]string{
+		{"Bob fetches the message, which returns a signed receipt, and reads it.", [][]string{
 			{"bob", "pull"},
 			{"bob", "read", messageID},
 		}},
@@ -131,9 +134,10 @@ func (d *demo) story(ctx context.Context, url string) error {
 	return nil
 }
 
-const demoColumns = 100
+// demoIndent precedes each line of a command's output.
+const demoIndent = "  "
 
-// What stands in the script for IDs that are known only once it runs.
+// Placeholders for IDs that are known only when the script runs.
 const (
 	aliceID     = "ALICE"
 	messageID   = "MESSAGE"
@@ -171,21 +175,25 @@ func (d *demo) run(ctx context.Context, who string, args []string) (string, erro
 	var out, stderr bytes.Buffer
 	o := d.ioOf(who, &out, &stderr)
 	if status := Run(ctx, args, o); status != apperr.ExitOK {
-		return out.String(), fmt.Errorf("ace %s ended with status %d: %s", strings.Join(args, " "), status, strings.TrimSpace(stderr.String()))
+		return out.String(), fmt.Errorf("ace %s exited with status %d: %s", strings.Join(args, " "), status, strings.TrimSpace(stderr.String()))
 	}
 	return out.String(), nil
 }
 
-// ioOf is the world of one person: a home and a configuration of their own.
+// ioOf returns one participant's IO, with separate data and configuration folders
+// and terminal layout.
 func (d *demo) ioOf(who string, out, stderr io.Writer) command.IO {
 	dir := filepath.Join(d.dir, who)
 	env := map[string]string{
 		"HOME": dir, "ACE_HOME": filepath.Join(dir, "ace"), "XDG_CONFIG_HOME": filepath.Join(dir, "config"),
 		"XDG_RUNTIME_DIR": filepath.Join(d.dir, "runtime"),
 	}
+	if !d.app.Colored(d.app.IO.OutTTY) {
+		env["ACE_COLOR"] = "never"
+	}
 	return command.IO{
 		In: strings.NewReader(""), Out: out, Err: stderr, Now: d.app.Now,
-		OutTTY: true, Columns: demoColumns, // what is shown is for people
+		OutTTY: true, Columns: max(1, cmp.Or(d.app.IO.Columns, helpWidth)-len(demoIndent)),
 		Getenv:   func(name string) (string, bool) { v, ok := env[name]; return v, ok },
 		Unsetenv: func(name string) { delete(env, name) },
 	}
@@ -196,16 +204,14 @@ func (d *demo) showStep(title string) { fmt.Fprintf(d.app.IO.Out, "\n# %s\n", ti
 // showCommand prints a command as it is typed in a shell.
 func (d *demo) showCommand(who string, args ...string) {
 	for i, arg := range args {
-		if strings.ContainsAny(arg, " '\"$") {
-			args[i] = "'" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
-		}
+		args[i] = view.ShellQuote(arg)
 	}
 	fmt.Fprintf(d.app.IO.Out, "%s$ %s\n", who, strings.Join(args, " "))
 }
 
 func (d *demo) show(text string) {
 	for line := range strings.Lines(text) {
-		fmt.Fprintf(d.app.IO.Out, "  %s\n", strings.TrimRight(line, "\n"))
+		fmt.Fprintln(d.app.IO.Out, demoIndent+strings.TrimRight(line, "\n"))
 	}
 }
 

@@ -73,7 +73,7 @@ func compareFiles(dir string, texts map[string][]byte) error {
 	}
 	for _, e := range entries {
 		if _, ok := texts[e.Name()]; !ok {
-			return fmt.Errorf("%s is made by no command any more", filepath.Join(dir, e.Name()))
+			return fmt.Errorf("%s is no longer generated", filepath.Join(dir, e.Name()))
 		}
 	}
 	return nil

@@ -1,9 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -11,185 +14,191 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
-	"github.com/ace-toolkit/ace/internal/cli/inspectcmd"
+	"github.com/ace-toolkit/ace/internal/spelling"
+	"github.com/ace-toolkit/ace/internal/userinput"
+	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// topic is a page of help that is about no command.
-type topic struct {
-	name, short string
-	write       func(w io.Writer, root *cobra.Command)
-}
-
-func topics() []topic {
-	return []topic{
-		{"exit-codes", "The exit statuses", writeExitCodes},
-		{"environment", "The variables of the environment", writeEnvironment},
-		{"json", "What --json promises", writeJSONContract},
-		{"config", "The configuration file", writeConfigHelp},
-		{"audit-events", "The events of the audit log", inspectcmd.WriteAuditEvents},
-		{"operations", "Running a relay for others", writeOperations},
-	}
-}
+// helpWidth is the width of all help text, in columns.
+const helpWidth = 80
 
 func newHelpCmd(a *command.Invocation) *cobra.Command {
-	c := &cobra.Command{Use: "help [COMMAND | TOPIC]", Short: "Show help about a command or a topic"}
-	for _, t := range topics() {
-		c.ValidArgs = append(c.ValidArgs, t.name)
+	c := &cobra.Command{
+		Use:               "help [COMMAND | TOPIC]",
+		Short:             "Show help for a command or topic",
+		Example:           "  ace help contact accept\n  ace help flags",
+		ValidArgsFunction: completeHelp,
+		Annotations:       map[string]string{command.ToleratesConfig: "true"},
 	}
 	return a.Leaf(c, 0, -1, nil, func(_ context.Context, args []string) error { return runHelp(a, c.Root(), args) })
 }
 
 func runHelp(a *command.Invocation, root *cobra.Command, args []string) error {
+	var names []string
 	for _, t := range topics() {
-		if len(args) == 1 && args[0] == t.name {
+		if len(args) == 1 && userinput.Word(args[0]) == t.name {
 			t.write(a.IO.Out, root)
 			return nil
 		}
+		names = append(names, t.name)
 	}
 	c, rest, err := root.Find(args)
-	if err != nil || len(rest) > 0 {
-		return a.UnknownCommand(c, rest[0])
+	if err != nil {
+		return apperr.Usagef("%v", err)
 	}
-	c.InitDefaultHelpFlag()
-	return c.Help()
+	if len(rest) == 0 {
+		writeHelp(a, c)
+		return nil
+	}
+	if near := spelling.Nearest(rest[0], names, 2); near != "" && c == root {
+		return apperr.Hintf(apperr.Usagef("there is no help topic %q", rest[0]), "did you mean ace help %s?", near)
+	}
+	return a.UnknownCommand(c, rest[0])
 }
 
-func writeExitCodes(w io.Writer, _ *cobra.Command) {
-	fmt.Fprintln(w, "The tens digit of the exit status is the category: 1x it will not work like\nthis, 2x try again later, 3x something on this machine.")
-	fmt.Fprintln(w)
-	for _, row := range apperr.ExitTable() {
-		fmt.Fprintf(w, "%4d  %s\n", row.Status, row.Meaning)
-		if len(row.Codes) > 0 {
-			fmt.Fprintf(w, "      %s\n", joinCodes(row))
+// completeHelp offers the subcommands of the words typed so far, and the topics.
+func completeHelp(help *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+	offers := map[string]string{}
+	if c, rest, err := help.Root().Find(args); err == nil && len(rest) == 0 {
+		for _, sub := range visibleCommands(c) {
+			offers[sub.Name()] = sub.Short
 		}
 	}
-	fmt.Fprintln(w, "\nA stream (ace listen, ace relay serve) that a signal ends in good order exits\nwith 0. ace explain CODE says more about a code.")
-}
-
-func joinCodes(row apperr.ExitStatus) string {
-	var names []string
-	for _, c := range row.Codes {
-		names = append(names, string(c))
+	if len(args) == 0 {
+		for _, t := range topics() {
+			offers[t.name] = t.short
+		}
 	}
-	return strings.Join(names, " ")
-}
-
-// variable is a variable of the environment that is not that of an option.
-type variable struct{ name, meaning string }
-
-func variables() []variable {
-	return []variable{
-		{"ACE_PASSPHRASE", "the passphrase itself; the last resort. ace removes it from its environment when it reads it"},
-		{"ACE_RELAY_CONFIG", "the configuration file of a relay that this machine runs"},
-		{"ACE_RELAY_...", "a setting of that relay: its key, with _ for the point, as in ACE_RELAY_LIMITS_STREAMS"},
-		{"ACE_MESSAGE_ID, ACE_FROM, ...", "of a message, for the command of ace listen --exec; no options have these"},
-		{"ACE_FORCE_TTY", "treat standard output as a terminal of that many columns"},
-		{"NO_COLOR", "no colour, unless --color asks for it"},
-		{"CLICOLOR_FORCE", "colour also where no terminal is, unless NO_COLOR or --color say otherwise"},
-		{"XDG_DATA_HOME", "where ace keeps its state: the folder ace in it"},
-		{"XDG_CONFIG_HOME", "where ace looks for ace/config.toml"},
-		{"XDG_RUNTIME_DIR", "where a development relay leaves its address"},
+	var list []string
+	for _, name := range slices.Sorted(maps.Keys(offers)) {
+		if strings.HasPrefix(name, typed) {
+			list = append(list, cobra.CompletionWithDesc(name, offers[name]))
+		}
 	}
+	return list, cobra.ShellCompDirectiveNoFileComp
 }
 
-func writeEnvironment(w io.Writer, root *cobra.Command) {
-	fmt.Fprintln(w, "Each option that takes a value has a variable: ACE_ and its name, with _ for -.\nAn option that is given wins over its variable, which wins over the\nconfiguration. Switches of a single command, --yes and --json have none.")
-	fmt.Fprintln(w)
-	root.PersistentFlags().VisitAll(func(f *pflag.Flag) {
-		if command.HasEnv(f, true) {
-			fmt.Fprintf(w, "  %-24s  %s\n", command.EnvName(f.Name), strings.ReplaceAll(f.Usage, "`", ""))
+func visibleCommands(c *cobra.Command) []*cobra.Command {
+	return slices.DeleteFunc(slices.Clone(c.Commands()), func(sub *cobra.Command) bool { return sub.Hidden })
+}
+
+// writeHelp prints the help page of a command.
+func writeHelp(a *command.Invocation, c *cobra.Command) {
+	w := a.IO.Out
+	fmt.Fprintf(w, "%s\n\nUsage:\n", description(c))
+	if _, isLeaf := a.Answers[c]; isLeaf {
+		line := view.HangWords("  "+c.CommandPath()+" ", command.UsageWords(c.Use)[1:], helpWidth)
+		fmt.Fprintln(w, strings.TrimRight(line, " "))
+	}
+	if c.HasSubCommands() {
+		fmt.Fprintf(w, "  %s COMMAND [flags]\n", c.CommandPath())
+	}
+	if len(c.Aliases) > 0 {
+		fmt.Fprintf(w, "\nAliases:\n  %s\n", c.NameAndAliases())
+	}
+	if !c.HasParent() {
+		writeOverview(w, a.WholeTree())
+		return
+	}
+	if c.Example != "" {
+		fmt.Fprintf(w, "\nExamples:\n%s\n", c.Example)
+	}
+	writeSection(w, "Commands:", commandItems(c, ""))
+	writeSection(w, "Flags:", flagItems(ownFlags(c)))
+	fmt.Fprintln(w, "\nFor global flags such as --as, --json and --timeout, see: ace help flags")
+}
+
+// writeOverview prints the sections that only the root's help page has.
+func writeOverview(w io.Writer, root *cobra.Command) {
+	fmt.Fprintf(w, "\nGetting started:\n%s\n", root.Example)
+	for _, g := range root.Groups() {
+		writeSection(w, g.Title, commandItems(root, g.ID))
+	}
+	var items []helpItem
+	for _, t := range topics() {
+		items = append(items, helpItem{t.name, t.short})
+	}
+	writeSection(w, "Help topics:", items)
+	writeSection(w, "Flags:", flagItems(ownFlags(root)))
+	fmt.Fprintln(w, "\nFor details, run ace COMMAND --help or ace help TOPIC.")
+}
+
+func description(c *cobra.Command) string {
+	return cmp.Or(strings.TrimSpace(c.Long), view.Hang("", c.Short+".", helpWidth))
+}
+
+// helpItem is one entry of a two-column list in help or in the manual.
+type helpItem struct{ name, text string }
+
+func commandItems(c *cobra.Command, group string) (items []helpItem) {
+	for _, sub := range visibleCommands(c) {
+		if sub.GroupID == group {
+			items = append(items, helpItem{sub.Name(), sub.Short})
+		}
+	}
+	return items
+}
+
+// ownFlags returns the flags that a command accepts, except the global ones.
+func ownFlags(c *cobra.Command) *pflag.FlagSet {
+	own := pflag.NewFlagSet(c.Name(), pflag.ContinueOnError)
+	for _, set := range []*pflag.FlagSet{c.LocalFlags(), c.InheritedFlags()} {
+		set.VisitAll(func(f *pflag.Flag) {
+			if c.Root().PersistentFlags().Lookup(f.Name) != f {
+				own.AddFlag(f)
+			}
+		})
+	}
+	return own
+}
+
+func flagItems(flags *pflag.FlagSet) (items []helpItem) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden {
+			items = append(items, flagItem(f))
 		}
 	})
-	for _, v := range variables() {
-		fmt.Fprintf(w, "  %-24s  %s\n", v.name, v.meaning)
+	return items
+}
+
+func flagItem(f *pflag.Flag) helpItem {
+	name := "--" + f.Name
+	if f.Shorthand != "" {
+		name = "-" + f.Shorthand + ", " + name
 	}
+	placeholder, text := pflag.UnquoteUsage(f)
+	switch {
+	case placeholder == "" || f.Value.Type() == "count":
+	case f.NoOptDefVal != "":
+		name += "[=" + placeholder + "]"
+	default:
+		name += " " + placeholder
+	}
+	if value := strings.Trim(f.DefValue, "[]"); !slices.Contains([]string{"", "0", "0s", "false"}, value) {
+		text += " (default " + value + ")"
+	}
+	return helpItem{name, text}
 }
 
-func writeJSONContract(w io.Writer, _ *cobra.Command) {
-	fmt.Fprint(w, `With --json the answer is one JSON document on one line, without a wrapper; ace
-listen, ace audit --follow and commands with several targets print one line for
-each event or target. Members may be added; a member never changes its name or
-type. A member whose name ends in _at is a time in Unix seconds. What a peer or a
-relay chose freely is inside a member named untrusted.
-
-  --fields a,b      keeps these members; --fields help lists them
-  --jq EXPR         filters the answer, strings unquoted
-  --json-schema     prints the JSON Schema of the command's answer instead
-
-An error is one line on standard error, {"error":{...}}, with code, category
-(permanent, transient or local), retryable, exit, message and hint, and where
-they apply relay, retry_after_s, remote_code, holder and report_id. A stream
-also ends with it on standard output, as the event "error". A warning is
-{"warning":"..."}.
-
-The events of ace listen: ready, message, handled, handler_failed, receipt,
-contact_request, contact, connection, upkeep, end, error. What the command of
---exec prints is on standard error, {"output":{...}} for each line.
-`)
-}
-
-func writeConfigHelp(w io.Writer, _ *cobra.Command) {
-	fmt.Fprint(w, `The configuration is TOML. Files are read from /etc/ace/config.toml, then
-ace/config.toml in $XDG_CONFIG_HOME (~/.config), then the file of --config; a
-later one wins key by key. An unknown key is an error.
-
-  default_identity = "ops"           # in place of --as
-  relay = "https://relay.example"    # home relay of new identities
-  timeout = "30s"                    # in place of --timeout
-  time = "rfc3339"                   # in place of --time
-  utc = true                         # in place of --utc
-  color = "auto"                     # in place of --color
-
-  [passphrase]                       # where the passphrase comes from
-  source = "command"                 # prompt, file, command or none
-  command = ["pass", "show", "ace"]  # or: file = "/path"
-  timeout = "5s"                     # of the command
-
-  [accept]                           # contact requests accepted by themselves
-  "ace:text:1" = { digest = "..." }  # ace profile list shows the digest
-
-  [audit]                            # how much of the audit log is kept
-  age = "90d"
-  rows = 100000
-
-  [inbox]                            # how long messages marked as read are kept:
-  keep = "365d"                      # at least 14d; for good without it
-
-  [policy]                           # what may leave, and what is shown
-  approval_ttl = "24h"               # how long a held message waits for you
-  rules = [                          # the first that matches decides
-    { type = "ace:text:1", peer = "bob", do = "allow" },
-    { type = "ace:commerce:*", do = "ask" },
-    { peer = "@mallory@relay.example", do = "deny" },
-    { direction = "in", peer = "@mallory@relay.example", do = "deny" },
-  ]
-
-  [identities.ops]                   # for one identity
-  relay = "https://relay.example"    # home relay
-  passphrase = { source = "file", file = "/path" }
-  policy = { rules = [] }            # in place of the one above
-
-A rule is about messages to a peer, or with direction = "in" about those of one;
-without type about every type, without peer about everybody. What no rule matches
-is allowed. Rules judge a message when it is queued or comes, not later.
-
-  allow  lets the message through
-  ask    holds a message to a peer: it is pending_approval, and nothing of it is
-         encrypted, signed or handed to a relay before ace outbox approve. Without
-         an answer for approval_ttl it is rejected.
-  deny   refuses to queue a message to a peer. A message of a peer is kept in
-         quarantine: its sender has a receipt, and your inbox has it when ace
-         quarantine release says so.
-
-A rule with an unknown key, action or type, or about a peer whom nobody knows here
-by that name, is an error, and nothing goes out or comes in until it is corrected.
-So is one with an empty peer, type or direction. Keys are in lower case.
-
-A rule of [accept] without the digest of a profile is an error. One for a profile
-that is not enabled, or has another digest, matches no request: ace doctor says so.
-
-A running ace listen takes over [accept], [audit], [inbox] and the rules within some
-seconds of a change, and the rest when it is started again. While a change is not in
-order, it warns and goes by what the file said before.
-`)
+// writeSection prints a titled list, unless it is empty. A long name gets a line
+// of its own so that it does not narrow the other entries.
+func writeSection(w io.Writer, title string, items []helpItem) {
+	if len(items) == 0 {
+		return
+	}
+	const minNameWidth, maxNameWidth = 12, 24
+	width := minNameWidth
+	for _, item := range items {
+		if len(item.name) <= maxNameWidth {
+			width = max(width, len(item.name))
+		}
+	}
+	fmt.Fprintf(w, "\n%s\n", title)
+	for _, item := range items {
+		if len(item.name) > width {
+			fmt.Fprintf(w, "  %s\n", item.name)
+			item.name = ""
+		}
+		fmt.Fprintln(w, view.HangWords(fmt.Sprintf("  %-*s  ", width, item.name), strings.Fields(item.text), helpWidth))
+	}
 }

@@ -1,64 +1,53 @@
 package cli
 
-import (
-	"io"
-
-	"github.com/spf13/cobra"
-)
-
-// operations is the operator's page: what no option of one command tells.
-const operations = `A relay keeps sealed packets for the agents registered with it until they fetch
-and acknowledge them, and serves their signed documents. It never sees what is
-in a packet, and nobody has to trust it with more than being there.
+const operationsHelp = `A relay stores encrypted packets until their recipients fetch and acknowledge
+them. It also serves the signed documents of registered identities. It cannot
+read or forge messages.
 
 FILES
-  DATA/relay.db         the store, with -wal and -shm beside it, and
-  DATA/packets-*.log    its packets: one unit, never to be copied file by file
-                        while the relay runs
-  DATA/relay.db.lock    held by the one process that has the store open
-  DATA/admin.sock       for the commands below, given by the relay's own user or
-                        by root; mode 0600. --admin-socket and
-                        ACE_RELAY_ADMIN_SOCKET put it elsewhere
-  DATA/audit.log        what the operator did: one JSON object a line, only ever
-                        appended to
+  DATA/relay.db         the database, with its -wal and -shm files
+  DATA/packets-*.log    the packets; they form one store with the database, so
+                        never copy these files while the relay runs
+  DATA/relay.db.lock    held by the process that has the store open
+  DATA/admin.sock       socket for the commands below, for the relay's user and
+                        root only; move it with --admin-socket or
+                        ACE_RELAY_ADMIN_SOCKET
+  DATA/audit.log        append-only log of operator actions, as JSON lines
 
-The folder has mode 0700 and the files 0600. The relay refuses to start on
-anything that others can read.
+The folder has mode 0700, and the files and socket have mode 0600. The relay
+refuses to start if other users can read them.
 
 SIGNALS
-  TERM, INT             drain and end; a second one ends at once
-  HUP                   read the certificate and the limits again
-  USR1                  log more, and at the next one as before
+  TERM, INT             drain and exit; a second signal exits immediately
+  HUP                   reload the certificate and the limits
+  USR1                  turn verbose logging on or off
 
-Nothing that was answered depends on how the relay ends. A packet is on disk
-before its sender hears {"ok":true}, and stays until its recipient acknowledges
-it or its time is over, through kill -9 and loss of power.
+A packet is on disk before its sender gets {"ok":true}. It survives kill -9 and
+power loss, and stays until its recipient acknowledges it or it expires.
 
 EXIT STATUS
-  0    drained; 130 or 143 after a second signal
-  2    a mistake in the configuration: ace relay check-config lists all of them
-  31   another process has the store open; the message names it
-  33   the disk failed. The relay does not try again, because a disk that has
-       reported a failed write may report success for what it lost. Look at the
-       disk, run ace relay verify, then start again
+  0    The relay drained. After a second signal the status is 130 or 143.
+  2    The configuration is invalid. ace relay check-config lists all errors.
+  31   Another process has the store open. The error message names it.
+  33   The disk failed. The relay does not retry, because after a failed write a
+       disk may report success for data that it lost. Check the disk, run
+       ace relay verify, then restart the relay.
 
-DAY BY DAY
-  ace relay status      is it serving
-  ace relay backup -o F a checked copy, while it serves; the relay writes it
-  ace relay verify      every packet against its digest, while it serves
-  ace relay id list     who is registered, and how full their queues are
-  ace relay drain       end it without a signal
+ROUTINE TASKS
+  ace relay status           check that the relay is serving
+  ace relay backup -o FILE   have the running relay write a verified backup
+  ace relay verify           check every packet's digest while the relay runs
+  ace relay id list          list registered identities and their queue sizes
+  ace relay drain            stop the relay without a signal
 
-GET /health/ready answers 503 before the relay stops to accept connections, so
-that a balancer can turn away in time: one that asked in the last minute gets
-the whole of timeouts.spread. GET /metrics has the figures; the oldest
-waiting entry, the free space and rows that had to be quarantined are the ones
-to be woken for.
+MONITORING
+GET /health/ready returns 503 before the relay stops accepting connections, so
+that a load balancer can redirect traffic. If it was polled in the last minute,
+the relay waits for all of timeouts.spread. GET /metrics returns the metrics.
+Alert on the oldest queued entry, free disk space and quarantined rows.
 
-A backup is older than the store it is restored over. Packets that were
-acknowledged since come again and are recognised by their receivers; packets
-that came since are lost, unless their senders try again, which they do for
-seven days.
+RESTORING A BACKUP
+Packets acknowledged after the backup are delivered again, and their recipients
+detect the duplicates. Packets that arrived after the backup are lost unless
+their senders retry. Senders retry for seven days.
 `
-
-func writeOperations(w io.Writer, _ *cobra.Command) { _, _ = io.WriteString(w, operations) }

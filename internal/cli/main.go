@@ -21,13 +21,12 @@ type IO = command.IO
 // System returns the IO of this process.
 func System() IO { return command.System() }
 
-// Main runs one command line, without the program's name, and returns the exit
-// status. The first SIGINT or SIGTERM ends a command that may take long in good
-// order, a second one, which does not come at the same moment, ends the process.
+// Main runs one command line, without the program name, and returns the exit status.
+// The first SIGINT or SIGTERM cancels the command; a second one exits the process.
 func Main(args []string, o command.IO) int {
 	ctx, stop := context.WithCancelCause(context.Background())
 	defer stop(nil)
-	signal.Ignore(syscall.SIGPIPE) // a closed pipe is an error of the write, not a death
+	signal.Ignore(syscall.SIGPIPE) // report a closed pipe as a write error
 	var last atomic.Pointer[func()]
 	o.CatchSignals = sync.OnceFunc(func() { command.CatchSignals(stop, &last) })
 	o.BeforeExit = func(f func()) { last.Store(&f) }
@@ -42,7 +41,7 @@ func Run(ctx context.Context, args []string, o command.IO) (status int) {
 	out := &command.WatchedWriter{W: o.Out, Failed: stop}
 	o.Out = out
 	if o.CatchSignals == nil {
-		o.CatchSignals = func() {} // who runs several commands catches them itself
+		o.CatchSignals = func() {} // the caller handles signals
 	}
 	if o.BeforeExit == nil {
 		o.BeforeExit = func(func()) {}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 func newManCmd(a *command.Invocation) *cobra.Command {
@@ -22,7 +22,7 @@ func newManCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "man [-o DIR] [PAGE]",
 		Short:   "Print a manual page, or write them all",
-		Example: "  ace man | man -l -\n  ace man -o man",
+		Example: "  ace man send | man -l -\n  ace man -o man",
 	}
 	c.Flags().StringVarP(&dir, "output", "o", "", "write all pages to this `DIR`")
 	return a.Leaf(c, 0, 1, nil, func(_ context.Context, args []string) error { return runMan(a, c.Root(), args, dir) })
@@ -33,22 +33,26 @@ func runMan(a *command.Invocation, root *cobra.Command, args []string, dir strin
 	if dir != "" {
 		return writeFiles(dir, pages)
 	}
-	name := "ace.1"
+	name := "ace"
 	if len(args) == 1 {
-		name = args[0]
+		name = userinput.Word(args[0])
 	}
-	page, ok := pages[name]
-	if !ok {
-		page, ok = pages[name+".1"]
+	candidates := []string{name, name + ".1", "ace-" + name + ".1"}
+	for _, t := range topics() {
+		if t.name == strings.TrimPrefix(name, "ace-") {
+			candidates = append(candidates, t.manPage)
+		}
 	}
-	if !ok {
-		return apperr.Usagef("no manual page %q", name)
+	for _, file := range candidates {
+		if page, ok := pages[file]; ok {
+			_, err := a.IO.Out.Write(page)
+			return err
+		}
 	}
-	_, err := a.IO.Out.Write(page)
-	return err
+	return apperr.Hintf(apperr.Usagef("no manual page %q", name), "name one of the commands or topics in ace --help")
 }
 
-// writeFiles writes generated files, which are for everybody to read.
+// writeFiles writes world-readable generated files.
 func writeFiles(dir string, files map[string][]byte) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fault.Wrap(fault.StorageFailed, err)
@@ -61,178 +65,133 @@ func writeFiles(dir string, files map[string][]byte) error {
 	return nil
 }
 
-// manPages returns the manual, by file name: ace(1), one page for each command
-// directly below it, and the topics of help.
+// manPages returns the manual by file name: ace(1), one page for each top-level
+// command, and the help topics.
 func manPages(a *command.Invocation, root *cobra.Command) map[string][]byte {
-	pages := map[string][]byte{"ace.1": manPage(a, root, 1)}
-	for _, c := range root.Commands() {
-		if c.Hidden || c.Name() == "help" {
-			continue
+	pages := map[string][]byte{"ace.1": rootPage(root)}
+	for _, c := range visibleCommands(root) {
+		if c.Name() != "help" {
+			pages["ace-"+c.Name()+".1"] = commandPage(a, c)
 		}
-		pages["ace-"+c.Name()+".1"] = manPage(a, c, 1)
 	}
 	for _, t := range topics() {
-		at := topicPages[t.name]
-		pages[fmt.Sprintf("%s.%d", at.name, at.section)] = topicPage(t, root, at)
+		pages[t.manPage] = topicPage(t, root)
 	}
 	return pages
 }
 
-// manPlace is where a page stands in the manual.
-type manPlace struct {
-	name    string
-	section int
-}
-
-// topicPages gives each topic of help its page.
-var topicPages = map[string]manPlace{
-	"exit-codes":  {"ace-exit-codes", 7},
-	"environment": {"ace-environment", 7},
-	"json":        {"ace-json", 5},
-	"config":      {"ace-config", 5},
-	"operations":  {"ace-relay", 8},
-
-	"audit-events": {"ace-audit-events", 7},
-}
-
-func manHead(w io.Writer, name, short string, section int) {
-	fmt.Fprintf(w, ".TH %s %d \"\" ace \"ace manual\"\n.SH NAME\n%s \\- %s\n", strings.ToUpper(name), section, name, roff(lowerFirst(short)))
-}
-
-func topicPage(t topic, root *cobra.Command, at manPlace) []byte {
-	var b, text bytes.Buffer
-	manHead(&b, at.name, t.short, at.section)
-	t.write(&text, root)
-	b.WriteString(".SH DESCRIPTION\n.nf\n" + roff(strings.TrimSpace(text.String())) + "\n.fi\n")
-	return b.Bytes()
-}
-
-// manPage renders a command and the commands below it.
-func manPage(a *command.Invocation, c *cobra.Command, section int) []byte {
+// newManPage starts the page with the given file name.
+func newManPage(file, short string) *bytes.Buffer {
+	name, section, _ := strings.Cut(file, ".")
 	var b bytes.Buffer
-	manHead(&b, strings.ReplaceAll(c.CommandPath(), " ", "-"), c.Short, section)
-	b.WriteString(".SH SYNOPSIS\n")
-	for i, l := range leavesOf(a, c) {
-		if i > 0 {
-			b.WriteString(".br\n")
-		}
-		fmt.Fprintf(&b, ".B %s\n", roff(usage(l)))
-	}
-	b.WriteString(".SH DESCRIPTION\n" + paragraphs(longText(c)))
-	if !c.HasParent() {
-		manCommands(&b, c)
-	}
-	for _, l := range leavesOf(a, c) {
-		if c.HasParent() {
-			manOptions(&b, l, l != c)
-		}
-	}
-	if !c.HasParent() {
-		b.WriteString(".SH OPTIONS\nAll commands take these.\n")
-		manFlags(&b, c.PersistentFlags())
-	}
-	b.WriteString(".SH SEE ALSO\n.BR ace (1),\n.BR ace-exit-codes (7),\n.BR ace-environment (7),\n.BR ace-json (5),\n.BR ace-config (5),\n.BR ace-relay (8)\n")
+	fmt.Fprintf(&b, ".TH %s %s \"\" ace \"ace manual\"\n.SH NAME\n%s \\- %s\n", strings.ToUpper(name), section, name, roff(lowerFirst(short)))
+	return &b
+}
+
+func topicPage(t topic, root *cobra.Command) []byte {
+	var text strings.Builder
+	t.write(&text, root)
+	b := newManPage(t.manPage, t.short)
+	b.WriteString(".SH DESCRIPTION\n" + verbatim(strings.TrimSpace(text.String())))
 	return b.Bytes()
 }
 
-// leavesOf returns the commands that a page describes: the command itself, unless
-// it only holds others, and those below it.
-func leavesOf(a *command.Invocation, c *cobra.Command) []*cobra.Command {
-	if !c.HasParent() {
-		return []*cobra.Command{c}
-	}
-	if !c.HasSubCommands() {
-		return []*cobra.Command{c}
-	}
-	var leaves []*cobra.Command
-	if _, isLeaf := a.Answers[c]; isLeaf {
-		leaves = append(leaves, c)
-	}
-	for _, sub := range c.Commands() {
-		leaves = append(leaves, leavesOf(a, sub)...)
-	}
-	return leaves
-}
-
-func usage(c *cobra.Command) string {
-	if !c.HasParent() {
-		return "ace [options] command [arguments]"
-	}
-	return c.Parent().CommandPath() + " " + c.Use
-}
-
-func longText(c *cobra.Command) string {
-	if c.Long != "" {
-		return c.Long
-	}
-	return c.Short + "."
-}
-
-func manCommands(b *bytes.Buffer, root *cobra.Command) {
+func rootPage(root *cobra.Command) []byte {
+	b := newManPage("ace.1", root.Short)
+	b.WriteString(".SH SYNOPSIS\n.B ace COMMAND [flags]\n.SH DESCRIPTION\n" + paragraphs(description(root)))
+	b.WriteString(".SH GETTING STARTED\n" + verbatim(root.Example))
 	for _, g := range root.Groups() {
 		fmt.Fprintf(b, ".SH %s\n", roff(strings.ToUpper(strings.TrimSuffix(g.Title, ":"))))
-		for _, c := range root.Commands() {
-			if c.GroupID == g.ID && !c.Hidden {
-				fmt.Fprintf(b, ".TP\n.BR ace-%s (1)\n%s\n", roff(c.Name()), roff(c.Short))
+		for _, item := range commandItems(root, g.ID) {
+			if item.name != "help" {
+				fmt.Fprintf(b, ".TP\n.BR ace-%s (1)\n%s\n", roff(item.name), roff(item.text))
 			}
 		}
 	}
+	manFlags(b, ".SH OPTIONS", ownFlags(root))
+	manFlags(b, ".SH GLOBAL OPTIONS", root.PersistentFlags())
+	b.WriteString(".SH SEE ALSO\n" + topicReferences())
+	return b.Bytes()
 }
 
-// manOptions renders the options and examples of a command, below a heading of
-// its own when the page has several commands.
-func manOptions(b *bytes.Buffer, c *cobra.Command, titled bool) {
-	if titled {
-		fmt.Fprintf(b, ".SH %s\n%s", roff(strings.ToUpper(c.CommandPath())), paragraphs(longText(c)))
-	}
-	if c.HasLocalFlags() && c.LocalNonPersistentFlags().HasFlags() {
-		if !titled {
-			b.WriteString(".SH OPTIONS\n")
+// commandPage renders a top-level command and its subcommands.
+func commandPage(a *command.Invocation, c *cobra.Command) []byte {
+	b := newManPage("ace-"+c.Name()+".1", c.Short)
+	subcommands := descendants(c)
+	var synopsis []string
+	for _, each := range append([]*cobra.Command{c}, subcommands...) {
+		if _, isLeaf := a.Answers[each]; isLeaf {
+			synopsis = append(synopsis, ".B "+roff(each.UseLine())+"\n")
 		}
-		manFlags(b, c.LocalNonPersistentFlags())
 	}
+	b.WriteString(".SH SYNOPSIS\n" + strings.Join(synopsis, ".br\n") + ".SH DESCRIPTION\n")
+	manCommand(b, c, ".SH OPTIONS", ".SH EXAMPLES")
+	for _, sub := range subcommands {
+		fmt.Fprintf(b, ".SH %s\n", roff(strings.ToUpper(sub.CommandPath())))
+		manCommand(b, sub, ".SS Options", ".SS Examples")
+	}
+	b.WriteString(".SH SEE ALSO\n.BR ace (1),\n" + topicReferences())
+	return b.Bytes()
+}
+
+// descendants returns the visible commands below c, parents first.
+func descendants(c *cobra.Command) (all []*cobra.Command) {
+	for _, sub := range visibleCommands(c) {
+		all = append(append(all, sub), descendants(sub)...)
+	}
+	return all
+}
+
+func topicReferences() string {
+	var refs []string
+	for _, t := range topics() {
+		name, section, _ := strings.Cut(t.manPage, ".")
+		refs = append(refs, fmt.Sprintf(".BR %s (%s)", name, section))
+	}
+	return strings.Join(refs, ",\n") + "\n"
+}
+
+// manCommand renders the description, flags and examples of one command.
+func manCommand(b *bytes.Buffer, c *cobra.Command, flagsHeading, examplesHeading string) {
+	b.WriteString(paragraphs(description(c)))
+	manFlags(b, flagsHeading, ownFlags(c))
 	if c.Example != "" {
-		b.WriteString(".SH EXAMPLES\n.nf\n" + roff(c.Example) + "\n.fi\n")
+		b.WriteString(examplesHeading + "\n" + verbatim(c.Example))
 	}
 }
 
-func manFlags(b *bytes.Buffer, flags *pflag.FlagSet) {
-	flags.VisitAll(func(f *pflag.Flag) {
-		if f.Hidden || f.Name == "help" {
-			return
-		}
-		name := "\\-\\-" + roff(f.Name)
-		if f.Shorthand != "" {
-			name = "\\-" + roff(f.Shorthand) + ", " + name
-		}
-		value, text := pflag.UnquoteUsage(f)
-		switch {
-		case f.Value.Type() == "count":
-		case value != "" && f.NoOptDefVal != "":
-			name += "[=" + roff(value) + "]"
-		case value != "":
-			name += " " + roff(value)
-		}
-		fmt.Fprintf(b, ".TP\n.B %s\n%s\n", name, roff(text))
-	})
+func manFlags(b *bytes.Buffer, heading string, flags *pflag.FlagSet) {
+	if flags.HasAvailableFlags() {
+		b.WriteString(heading + "\n")
+	}
+	for _, item := range flagItems(flags) {
+		fmt.Fprintf(b, ".TP\n.B %s\n%s\n", roff(item.name), roff(item.text))
+	}
 }
 
-// paragraphs turns help text into roff: an empty line starts a paragraph.
+// paragraphs converts help text to roff. A paragraph with indented lines is a
+// list or an example and keeps its layout.
 func paragraphs(text string) string {
-	return strings.ReplaceAll(roff(text), "\n\n", "\n.PP\n") + "\n"
-}
-
-// roff escapes text: a backslash, a hyphen that is to stay one, and a control
-// character at the start of a line.
-func roff(text string) string {
-	text = strings.NewReplacer("\\", "\\e", "-", "\\-").Replace(text)
-	lines := strings.Split(text, "\n")
-	for i, l := range lines {
-		if strings.HasPrefix(l, ".") || strings.HasPrefix(l, "'") {
-			lines[i] = "\\&" + l
+	list := strings.Split(text, "\n\n")
+	for i, paragraph := range list {
+		if strings.Contains("\n"+paragraph, "\n  ") {
+			list[i] = verbatim(paragraph)
+		} else {
+			list[i] = roff(paragraph) + "\n"
 		}
 	}
-	return strings.Join(lines, "\n")
+	return strings.Join(list, ".PP\n")
+}
+
+func verbatim(text string) string { return ".nf\n" + roff(text) + "\n.fi\n" }
+
+// roffEscapes keeps roff from replacing characters of commands with typographic
+// ones, which would not work in a shell.
+var roffEscapes = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "~", `\(ti`, "…", "...")
+
+// roff escapes text, including a dot that would start a request.
+func roff(text string) string {
+	return strings.ReplaceAll("\n"+roffEscapes.Replace(text), "\n.", "\n\\&.")[1:]
 }
 
 func lowerFirst(s string) string {

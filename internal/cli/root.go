@@ -78,7 +78,7 @@ func entries() []entry {
 	}
 }
 
-// wholeTree lists the commands that look at all others.
+// wholeTree lists the commands that need the complete command tree.
 func wholeTree() []entry {
 	return []entry{
 		{groupOther, []string{"completion"}, newCompletionCmd},
@@ -87,10 +87,8 @@ func wholeTree() []entry {
 	}
 }
 
-// root makes the tree of commands, which opens no file. Of the commands below
-// ace it makes only those that the arguments name: the others would cost each
-// start more than most commands take. It makes all of them when no argument is
-// a command, or when there are no arguments.
+// root builds the command tree without opening any file. To start quickly, it builds
+// only the top-level commands that args name, or all if args name none.
 func root(a *command.Invocation, args []string) *cobra.Command {
 	a.WholeTree = func() *cobra.Command { return root(command.NewInvocation(a.IO), nil) }
 	a.Answers = map[*cobra.Command][]any{}
@@ -105,11 +103,11 @@ func root(a *command.Invocation, args []string) *cobra.Command {
 	}
 	root = bareRoot(a)
 	root.AddGroup(
-		&cobra.Group{ID: groupIdentity, Title: "You:"},
+		&cobra.Group{ID: groupIdentity, Title: "Identity:"},
 		&cobra.Group{ID: groupPeople, Title: "Peers:"},
 		&cobra.Group{ID: groupMessages, Title: "Messages:"},
-		&cobra.Group{ID: groupInspect, Title: "Looking into things:"},
-		&cobra.Group{ID: groupOther, Title: "Relay and program:"},
+		&cobra.Group{ID: groupInspect, Title: "Diagnostics and protocol tools:"},
+		&cobra.Group{ID: groupOther, Title: "Relay and setup:"},
 	)
 	for _, e := range append(entries(), wholeTree()...) {
 		c := e.make(a)
@@ -132,16 +130,18 @@ func needsWholeTree(arg string) bool {
 	return slices.ContainsFunc(wholeTree(), func(e entry) bool { return slices.Contains(e.names, arg) })
 }
 
-// bareRoot makes the command ace without the commands below it.
+// bareRoot builds the root command without subcommands.
 func bareRoot(a *command.Invocation) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "ace",
 		Short: "Post-quantum agent identities and private messages",
-		Long: `ace gives an agent, or a person, an identity that belongs to nobody else, and
-messages that only the recipient can read. See it work: ace demo.
-
-Pages of help about no command: exit-codes, environment, json, config,
-audit-events, operations.`,
+		Long: `ace gives agents and people a cryptographic identity and end-to-end encrypted
+messaging with signed delivery receipts. It uses post-quantum cryptography.`,
+		Example: `  ace demo                                 # watch a complete exchange
+  ace relay serve --dev --echo &           # start a local relay and echo agent
+  ace init --yes --relay dev               # create your identity
+  ace send --connect echo "hello" --wait   # send and wait for the receipt
+  ace wait message                         # read the reply`,
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
@@ -153,6 +153,7 @@ audit-events, operations.`,
 	root.SetHelpCommand(&cobra.Command{Use: "help", Hidden: true})
 	a.AddGlobalFlags(root)
 	a.AsGroup(root)
+	addVersionFlag(a, root)
 	return root
 }
 
@@ -160,7 +161,7 @@ audit-events, operations.`,
 func execute(ctx context.Context, a *command.Invocation, args []string) error {
 	a.Options.Command, a.Args = "ace", args
 	root := root(a, args)
-	for _, arg := range args { // errors before the flags are parsed know the format as well
+	for _, arg := range args { // so that flag parsing errors are JSON too
 		if arg == "--json" || strings.HasPrefix(arg, "--jq") || strings.HasPrefix(arg, "--fields") {
 			a.Flags.JSON = true
 		}
@@ -169,5 +170,14 @@ func execute(ctx context.Context, a *command.Invocation, args []string) error {
 		}
 	}
 	root.SetArgs(args)
-	return root.ExecuteContext(ctx)
+	var helpErr error // cobra's help function cannot return an error
+	root.SetHelpFunc(func(c *cobra.Command, _ []string) {
+		if helpErr = a.CheckSubcommand(c); helpErr == nil {
+			writeHelp(a, c)
+		}
+	})
+	if err := root.ExecuteContext(ctx); err != nil {
+		return err
+	}
+	return helpErr
 }

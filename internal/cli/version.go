@@ -13,8 +13,24 @@ import (
 )
 
 func newVersionCmd(a *command.Invocation) *cobra.Command {
-	c := &cobra.Command{Use: "version", Short: "Show the version of the program and of the protocol"}
+	c := &cobra.Command{
+		Use:     "version",
+		Short:   "Show the program and protocol versions",
+		Example: "  ace version\n  ace version --jq .version",
+	}
 	return a.Leaf(c, 0, 0, []any{versionResult{}}, func(context.Context, []string) error { return a.Print(version()) })
+}
+
+// addVersionFlag makes "ace --version" equivalent to "ace version".
+func addVersionFlag(a *command.Invocation, root *cobra.Command) {
+	wanted := root.Flags().Bool("version", false, "show the program and protocol versions")
+	otherwise := root.RunE
+	root.RunE = func(c *cobra.Command, args []string) error {
+		if *wanted {
+			return newVersionCmd(a).RunE(c, args)
+		}
+		return otherwise(c, args)
+	}
 }
 
 type versionResult struct {

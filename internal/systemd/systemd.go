@@ -2,7 +2,7 @@ package systemd
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"net"
 	"os"
 	"strconv"
@@ -13,15 +13,14 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 )
 
-// Manager is what the service manager asks of this process: nothing, when it
-// did not start it.
+// Manager is the connection to systemd. The zero value does nothing.
 type Manager struct {
-	Socket   string        // to be told of states, "" for none
-	Watchdog time.Duration // between two signs of life at most, 0 for none
+	Socket   string        // notification socket, or ""
+	Watchdog time.Duration // maximum time between keep-alive pings, or 0
 }
 
-// Connect reads what the service manager asks for. Child processes are not
-// asked the same.
+// Connect reads systemd's variables. takeEnv removes them so that child processes do
+// not inherit them.
 func Connect(takeEnv func(string) string) Manager {
 	s := Manager{Socket: takeEnv("NOTIFY_SOCKET")}
 	every, pid := takeEnv("WATCHDOG_USEC"), takeEnv("WATCHDOG_PID")
@@ -31,11 +30,10 @@ func Connect(takeEnv func(string) string) Manager {
 	return s
 }
 
-// tellPatience is how long the service manager may take to read what it was told
-// before: one that hangs keeps no relay from ending.
-const tellPatience = time.Second
+// notifyTimeout keeps an unresponsive service manager from blocking shutdown.
+const notifyTimeout = time.Second
 
-// Notify passes a state on, such as READY=1. Nobody can be told of a failure to.
+// Notify sends a state such as READY=1. Errors are ignored.
 func (s Manager) Notify(state string) {
 	if s.Socket == "" {
 		return
@@ -45,12 +43,11 @@ func (s Manager) Notify(state string) {
 		return
 	}
 	defer conn.Close()
-	_ = conn.SetWriteDeadline(time.Now().Add(tellPatience))
+	_ = conn.SetWriteDeadline(time.Now().Add(notifyTimeout))
 	_, _ = conn.Write([]byte(state))
 }
 
-// AnnounceEnd says once that the relay ends: when it drains, or has ended
-// without.
+// AnnounceEnd sends STOPPING=1 when the relay starts draining or exits.
 func (s Manager) AnnounceEnd(draining, ended <-chan struct{}) {
 	select {
 	case <-draining:
@@ -59,8 +56,9 @@ func (s Manager) AnnounceEnd(draining, ended <-chan struct{}) {
 	s.Notify("STOPPING=1")
 }
 
-// RunWatchdog gives signs of life until ctx ends, as long as probe comes back: what it
-// says is for GET /health, and no reason to be restarted.
+// RunWatchdog sends keep-alive pings until ctx is cancelled, as long as probe
+// returns in time. An error from probe is reported by GET /health and does not cause
+// a restart.
 func (s Manager) RunWatchdog(ctx context.Context, probe func(context.Context) error) {
 	if s.Watchdog == 0 {
 		return
@@ -107,7 +105,7 @@ func InheritedListeners(takeEnv func(string) string) (ln, ops net.Listener, err 
 		}
 		if err == nil && *into != nil {
 			got.Close()
-			err = fmt.Errorf("it is one too many")
+			err = errors.New("too many sockets; pass one main socket and at most one named ops")
 		}
 		if err != nil {
 			CloseAll(ln, ops)
@@ -125,6 +123,7 @@ func inherited(fd int) (net.Listener, error) {
 	return net.FileListener(f)
 }
 
+// CloseAll closes the listeners that are not nil.
 func CloseAll(listeners ...net.Listener) {
 	for _, ln := range listeners {
 		if ln != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
-// Result is the answer of a command. Its JSON form is the contract; text is a
-// rendering of the same value.
+// Result is the output of a command. Its JSON form is stable; its text form is for
+// people.
 type Result interface {
 	// Render writes the result for people.
 	Render(p *Page)
@@ -69,7 +69,7 @@ func (p *Page) Time(t int64) string {
 	return formatTime(t, p.Now(), p.timeStyle(), p.UTC)
 }
 
-// At is time in a sentence: "at" a point in time, or a span "ago".
+// At shows a time inside a sentence, with "at" before an absolute time.
 func (p *Page) At(t int64) string {
 	if p.timeStyle() == TimeRelative {
 		return p.Time(t)
@@ -137,6 +137,7 @@ func (p *Page) MessageID(id string) string {
 	return id
 }
 
+// MessageIDShown is the length of an abbreviated message ID.
 const MessageIDShown = 8
 
 // Quote sanitises untrusted text for the last column of a row. On a terminal the

@@ -21,6 +21,7 @@ func SchemaOf(answers []any) map[string]any {
 	return map[string]any{"anyOf": each}
 }
 
+// RawType is the type of a member that can hold any JSON value.
 var RawType = reflect.TypeFor[json.RawMessage]()
 
 func schemaOfType(t reflect.Type) map[string]any {
@@ -66,6 +67,7 @@ type member struct {
 	optional bool
 }
 
+// MembersOf returns the JSON members of a struct type, including embedded ones.
 func MembersOf(t reflect.Type) []member {
 	var all []member
 	for i := range t.NumField() {

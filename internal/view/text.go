@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// ShortID shortens an ACE ID for people: it keeps enough to be given back as
-// the prefix of a known peer.
+// ShortID abbreviates an ACE ID to a prefix that commands accept for a known peer.
 func ShortID(id string) string {
 	digest, ok := strings.CutPrefix(id, "ace:sha256:")
 	if !ok || len(digest) < 16 {
@@ -19,6 +18,7 @@ func ShortID(id string) string {
 // TimeStyle is how text shows a time.
 type TimeStyle string
 
+// The values of --time.
 const (
 	TimeRFC3339  TimeStyle = "rfc3339"
 	TimeUnix     TimeStyle = "unix"
@@ -45,6 +45,7 @@ func formatTime(t, now int64, style TimeStyle, utc bool) string {
 // UTC is the form of a time in the sentences of warnings and errors.
 func UTC(t int64) string { return time.Unix(t, 0).UTC().Format(time.RFC3339) }
 
+// Relative formats an offset from now, such as "in 2 h" or "90 s ago".
 func Relative(seconds int64) string {
 	d, format := seconds, "in %s"
 	if d < 0 {
@@ -66,7 +67,7 @@ func Relative(seconds int64) string {
 	return fmt.Sprintf(format, text)
 }
 
-// OrNull is nil for "": the JSON null of a text that is not there.
+// OrNull returns nil, which encodes as JSON null, for "".
 func OrNull(s string) *string {
 	if s == "" {
 		return nil
@@ -74,7 +75,7 @@ func OrNull(s string) *string {
 	return &s
 }
 
-// TimeOrNull is nil for 0: the JSON null of a time that is not set.
+// TimeOrNull returns nil, which encodes as JSON null, for 0.
 func TimeOrNull(t int64) *int64 {
 	if t == 0 {
 		return nil
@@ -82,6 +83,7 @@ func TimeOrNull(t int64) *int64 {
 	return &t
 }
 
+// OrDash returns *s, or "-" for nil.
 func OrDash(s *string) string {
 	if s == nil {
 		return "-"
@@ -89,6 +91,7 @@ func OrDash(s *string) string {
 	return *s
 }
 
+// YesNo returns "yes" or "no".
 func YesNo(yes bool) string {
 	if yes {
 		return "yes"
@@ -104,7 +107,7 @@ func Count[N int | int64](n N, what string) string {
 	return fmt.Sprintf("%d %s", n, what)
 }
 
-// ShellQuote writes a word so that a shell takes it as it is.
+// ShellQuote quotes a word for a POSIX shell if necessary.
 func ShellQuote(word string) string {
 	plain := word != "" && !strings.ContainsFunc(word, func(r rune) bool {
 		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_./:@,+=", r))

@@ -20,7 +20,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/command"
 )
 
-// Says runs a command that has to end with a status and to print a text somewhere.
+// Says runs a command and checks its status and that its output contains text.
 func (s *Stage) Says(status int, text string, args ...string) {
 	s.T.Helper()
 	if r := s.Try(args...); r.Status != status || !strings.Contains(r.Out+r.Err, text) {
@@ -55,6 +55,7 @@ func (p *Pair) FailHandler(attempts string) string {
 	return id
 }
 
+// Day is one day in seconds.
 const Day = 86400
 
 // Sql runs statements on the store of the identity default, and leaves the
@@ -83,6 +84,7 @@ func (s *Stage) Befriend() string {
 	return bob
 }
 
+// Write creates a file in the stage and returns its path.
 func (s *Stage) Write(name, text string) string {
 	s.T.Helper()
 	path := filepath.Join(s.Dir, name)
@@ -92,7 +94,7 @@ func (s *Stage) Write(name, text string) string {
 	return path
 }
 
-// ValidateLines holds each line of an answer against the schema of a command.
+// ValidateLines validates each output line against the command's JSON Schema.
 func ValidateLines(t *testing.T, s *Stage, command, out string) {
 	t.Helper()
 	var schema map[string]any
@@ -114,9 +116,8 @@ func ValidateLines(t *testing.T, s *Stage, command, out string) {
 	}
 }
 
-// mismatch tells where a document breaks a schema, "" for nowhere. It knows
-// what schemas of this program use, and refuses members that a schema does not
-// name: the contract lets a later version add some, not this one.
+// mismatch returns where a document violates a schema, or "". It supports only the
+// keywords that ace uses and rejects undeclared members.
 func mismatch(schema map[string]any, doc any, at string) string {
 	if some, ok := schema["anyOf"].([]any); ok {
 		why := ""
@@ -240,6 +241,7 @@ func (s *Stage) InStore(name string, change func(*store.Tx) error) {
 	}
 }
 
+// Must fails the test if err is not nil.
 func Must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -247,7 +249,8 @@ func Must(t *testing.T, err error) {
 	}
 }
 
-// SkipUnderRace leaves a test out of a short run in which one thing happens at a time.
+// SkipUnderRace skips a test without concurrency in -short runs, which use the race
+// detector.
 func SkipUnderRace(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
@@ -255,8 +258,8 @@ func SkipUnderRace(t *testing.T) {
 	}
 }
 
-// TimeoutBehind has --timeout pass no sooner than the command has reached the place
-// at which a test wants that, however slow the machine is.
+// TimeoutBehind delays the expiry of --timeout until reached returns true, so that a
+// test does not depend on machine speed.
 func TimeoutBehind(reached func() bool) app.TimeoutFunc {
 	return func(parent context.Context, d time.Duration, cause error) (context.Context, context.CancelFunc) {
 		ctx, cancel := context.WithCancelCause(parent)

@@ -15,6 +15,7 @@ type Pair struct {
 	Bob string // ACE ID
 }
 
+// NewPair starts a relay with the given flags and makes alice and bob contacts.
 func NewPair(t *testing.T, relay ...string) *Pair {
 	t.Helper()
 	p := &Pair{Stage: NewStage(t)}
@@ -37,6 +38,7 @@ func (p *Pair) Send(texts ...string) (id string) {
 	return id
 }
 
+// Unhandled reports on bob's unhandled messages.
 func (p *Pair) Unhandled() string {
 	p.T.Helper()
 	return p.Must("--as", "bob", "inbox", "list", "--unhandled", "--jq", ".[] | .untrusted.body.message")
@@ -45,11 +47,13 @@ func (p *Pair) Unhandled() string {
 // Path is a file in the folder of the stage.
 func (p *Pair) Path(name string) string { return filepath.Join(p.Dir, name) }
 
+// File returns the content of a file in the stage, or "".
 func (p *Pair) File(name string) string {
 	text, _ := os.ReadFile(p.Path(name))
 	return string(text)
 }
 
+// Eventually polls until ok returns true, and fails the test on timeout.
 func (p *Pair) Eventually(what string, ok func() bool) {
 	p.T.Helper()
 	for until := time.Now().Add(Timeout); !ok(); time.Sleep(10 * time.Millisecond) {

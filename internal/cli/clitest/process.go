@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Timeout bounds how long these tests wait for what has to come.
+// Timeout limits how long tests wait for an expected event.
 const Timeout = 30 * time.Second
 
 // LockedBuffer is standard error of a process that still writes.
@@ -30,9 +30,9 @@ func (l *LockedBuffer) String() string {
 	return l.b.String()
 }
 
-// FreeAddress returns a loopback address with a port that was free just now. It leaves
-// a connection in TIME_WAIT there: for that minute Linux gives the port to nobody who
-// asks for any, and to a listener that names it.
+// FreeAddress returns a loopback address with a free port. It leaves a connection in
+// TIME_WAIT, so for a minute Linux assigns the port only to a listener that asks for
+// it by number.
 func FreeAddress(t *testing.T) string {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -49,6 +49,7 @@ func FreeAddress(t *testing.T) string {
 	return ln.Addr().String()
 }
 
+// MustWrite writes a file or fails the test.
 func MustWrite(t *testing.T, path, text string) {
 	t.Helper()
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

@@ -15,8 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/command"
 )
 
-// Stage is a home with a configuration of its own, in which commands run in
-// this process.
+// Stage is an isolated home folder in which commands run in the test process.
 type Stage struct {
 	T   *testing.T
 	Dir string
@@ -28,6 +27,7 @@ type Stage struct {
 	Timeout app.TimeoutFunc
 }
 
+// NewStage returns an empty stage in a temporary folder.
 func NewStage(t *testing.T) *Stage {
 	t.Helper()
 	dir := t.TempDir()
@@ -49,7 +49,7 @@ func (s *Stage) IO(in string) command.IO {
 	}
 }
 
-// outcome of a command.
+// Result is the exit status and output of a command.
 type Result struct {
 	Status   int
 	Out, Err string

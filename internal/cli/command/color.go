@@ -7,7 +7,7 @@ const (
 	colorNever  = "never"
 )
 
-// ink is a way to write text: a select graphic rendition of a terminal.
+// ink is the SGR parameter string of a terminal text style.
 type ink string
 
 const (
@@ -17,8 +17,8 @@ const (
 	inkHead    ink = "1"    // bold
 )
 
-// paint writes text in ink on a stream that has colour. It is for words of this
-// program alone: what others wrote has no ink.
+// paint styles text if the stream uses colour. It is never applied to untrusted
+// text.
 func (a *Invocation) paint(i ink, text string, tty bool) string {
 	if !a.Colored(tty) {
 		return text
@@ -26,9 +26,8 @@ func (a *Invocation) paint(i ink, text string, tty bool) string {
 	return "\x1b[" + string(i) + "m" + text + "\x1b[0m"
 }
 
-// Colored reports whether a stream has colour. What was asked of this program wins
-// over what was asked of all (no-color.org, bixense.com/clicolors), and that over
-// what the stream is.
+// Colored reports whether a stream uses colour. --color takes precedence over
+// NO_COLOR and CLICOLOR_FORCE, which take precedence over terminal detection.
 func (a *Invocation) Colored(tty bool) bool {
 	force := a.IO.Env("CLICOLOR_FORCE")
 	switch choice := a.Flags.color; {

@@ -18,28 +18,27 @@ import (
 	"github.com/ace-toolkit/ace/keystore"
 )
 
-// mostOffered is how many values of a kind a shell is offered.
-const mostOffered = 50
+// maxCompletions limits the completions of each kind.
+const maxCompletions = 50
 
-// Offered is a value and what it is, for a shell to show beside it.
+// Offered is a completion value and its description.
 type Offered struct{ Value, About string }
 
-// Complete offers values for the first so many arguments of a command, or for all
-// (most < 0), and for the value of an option. It looks into files of this machine
-// alone and asks for no passphrase: a shell waits for it.
+// Complete returns a completion function for the first most arguments, or for all if
+// most is negative. It reads only local files and never prompts.
 func (a *Invocation) Complete(most int, values func(*Invocation) []Offered) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		if most >= 0 && len(args) >= most {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		// The environment and the configuration say where to look. What is wrong with
-		// them is told when the command runs.
+		// The environment and the configuration say where to look. Their errors are
+		// reported when the command runs.
 		if a.readEnv(cmd) != nil || a.expandPaths(cmd) != nil || a.readConfig(cmd) != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		var list []string
 		for _, v := range values(a) {
-			if isHarmless(v.Value) && strings.HasPrefix(v.Value, typed) && !slices.Contains(args, v.Value) {
+			if isShellSafe(v.Value) && strings.HasPrefix(v.Value, typed) && !slices.Contains(args, v.Value) {
 				list = append(list, v.Value+"\t"+termtext.Line(v.About))
 			}
 		}
@@ -47,22 +46,22 @@ func (a *Invocation) Complete(most int, values func(*Invocation) []Offered) cobr
 	}
 }
 
-// isHarmless reports whether a shell takes a value as it is. A peer that names a
-// thread "$(…)" would otherwise have it typed.
-func isHarmless(value string) bool {
+// isShellSafe reports whether a value needs no quoting. It keeps a thread ID such as
+// "$(…)", chosen by a peer, off the command line.
+func isShellSafe(value string) bool {
 	return value != "" && value[0] != '-' && !strings.ContainsFunc(value, func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("._:-@", r)
 	})
 }
 
-// Known returns what the store of the identity to act as knows by name.
+// Known returns the peers, threads and messages in the current identity's store.
 func (a *Invocation) Known() store.Known {
 	name, err := a.IdentityName()
 	if err != nil || app.CheckName(name) != nil {
 		return store.Known{}
 	}
-	k, _ := store.ReadKnown(context.Background(), filepath.Join(a.IdentityDir(name), app.StoreFile), mostOffered)
-	return k // as far as it was read
+	k, _ := store.ReadKnown(context.Background(), filepath.Join(a.IdentityDir(name), app.StoreFile), maxCompletions)
+	return k // possibly partial
 }
 
 // label names a peer beside a value.
@@ -75,6 +74,7 @@ func label(k store.Known, aceID string) string {
 	return view.ShortID(aceID)
 }
 
+// PeerValues offers known peers by petname or ACE ID.
 func PeerValues(a *Invocation) (list []Offered) {
 	for _, p := range a.Known().Peers {
 		if p[1] != "" {
@@ -86,21 +86,25 @@ func PeerValues(a *Invocation) (list []Offered) {
 	return list
 }
 
+// ThreadValues offers recent thread IDs.
 func ThreadValues(a *Invocation) []Offered {
 	k := a.Known()
 	return Labelled(k, k.Threads, "with ")
 }
 
+// ReceivedValues offers the IDs of recently received messages.
 func ReceivedValues(a *Invocation) []Offered {
 	k := a.Known()
 	return Labelled(k, k.Received, "from ")
 }
 
+// SentValues offers the IDs of recent outgoing messages.
 func SentValues(a *Invocation) []Offered {
 	k := a.Known()
 	return Labelled(k, k.Sent, "to ")
 }
 
+// Labelled converts (value, ACE ID) pairs to completions that name the peer.
 func Labelled(k store.Known, pairs [][2]string, preposition string) (list []Offered) {
 	for _, p := range pairs {
 		list = append(list, Offered{p[0], preposition + label(k, p[1])})
@@ -108,6 +112,7 @@ func Labelled(k store.Known, pairs [][2]string, preposition string) (list []Offe
 	return list
 }
 
+// IdentityValues offers the names of local identities.
 func IdentityValues(a *Invocation) (list []Offered) {
 	names, _ := keystore.List(a.IdentitiesDir())
 	for _, name := range names {
@@ -132,6 +137,7 @@ func ProfileValues(a *Invocation) (list []Offered) {
 	return list
 }
 
+// CodeValues offers error codes.
 func CodeValues(*Invocation) (list []Offered) {
 	for _, e := range apperr.Explanations() {
 		list = append(list, Offered{e.Code, e.Meaning})

@@ -9,9 +9,9 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 )
 
-// Leaf completes a command that does something: how many arguments it takes
-// (most < 0: any number), what it answers with (one value of each type; none
-// for a command whose answer is no JSON) and what it does.
+// Leaf makes c run do with between least and most arguments; a negative most means
+// no limit. answers has one value of each result type, and is empty for a command
+// without JSON output.
 func (a *Invocation) Leaf(c *cobra.Command, least, most int, answers []any, do func(ctx context.Context, args []string) error) *cobra.Command {
 	c.Args = cobra.ArbitraryArgs // counted below: --json-schema needs none
 	c.DisableFlagsInUseLine = true
@@ -53,8 +53,8 @@ func (a *Invocation) Group(c *cobra.Command, commands ...*cobra.Command) *cobra.
 	return c
 }
 
-// AsGroup makes a command of others fail when none of them is named: a script
-// must not take help for success.
+// AsGroup makes c fail if no subcommand is given, so that a script does not mistake
+// help for success.
 func (a *Invocation) AsGroup(c *cobra.Command) {
 	c.Args = cobra.ArbitraryArgs
 	c.RunE = func(cmd *cobra.Command, args []string) error {

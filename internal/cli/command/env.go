@@ -13,18 +13,17 @@ import (
 	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
-// actions are the global options that have to be typed: they have no variable
-// in the environment.
-var actions = [...]string{"help", "json", "json-schema", "yes"}
+// flagsWithoutEnv are the global flags that have no environment variable.
+var flagsWithoutEnv = [...]string{"help", "json", "json-schema", "yes"}
 
-// HasEnv reports whether an option has a variable. The switches of a single
-// command are actions as well.
+// HasEnv reports whether a flag has an environment variable. The on/off flags of
+// individual commands have none.
 func HasEnv(f *pflag.Flag, global bool) bool {
-	if slices.Contains(actions[:], f.Name) || f.Annotations[ownEnvMark] != nil {
+	if slices.Contains(flagsWithoutEnv[:], f.Name) || f.Annotations[ownEnvMark] != nil {
 		return false
 	}
 	if slices.Contains(handler.Variables(), EnvName(f.Name)) {
-		return false // ace in a handler must not take the message for its options
+		return false // in a handler, these variables describe the message
 	}
 	return global || f.NoOptDefVal == ""
 }
@@ -44,8 +43,8 @@ func EnvName(option string) string {
 	return "ACE_" + strings.ToUpper(strings.ReplaceAll(option, "-", "_"))
 }
 
-// readEnv sets the options that were not given from their variables. Where one
-// source of a passphrase was given, the variables of the others do not count.
+// readEnv sets unset flags from their variables. A passphrase source on the command
+// line overrides the variables of all sources for that passphrase.
 func (a *Invocation) readEnv(cmd *cobra.Command) error {
 	global := cmd.Root().PersistentFlags()
 	sources := sourcesGiven(cmd)
@@ -54,7 +53,7 @@ func (a *Invocation) readEnv(cmd *cobra.Command) error {
 		if f.Changed || failed != nil || !HasEnv(f, global.Lookup(f.Name) != nil) {
 			return
 		}
-		if whose, ok := sourceOption(f.Name); ok && len(sources[whose]) > 0 {
+		if prefix, ok := sourceOption(f.Name); ok && len(sources[prefix]) > 0 {
 			return
 		}
 		text, ok := a.IO.Getenv(EnvName(f.Name))

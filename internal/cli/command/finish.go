@@ -12,8 +12,8 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 )
 
-// ErrUnwritten is reported in place of a failure of standard output, since its hint
-// says what stands.
+// ErrUnwritten takes precedence over a standard output error, because its hint
+// explains what has already been changed.
 var ErrUnwritten = errors.New("the invitation cannot be written")
 
 // StreamError makes an error the last line of a stream and returns it.
@@ -24,7 +24,8 @@ func (a *Invocation) StreamError(err error) error {
 	return err
 }
 
-// ErrDrained ends a stream that a signal ended in good order: that is success.
+// ErrDrained reports that a stream shut down cleanly after a signal. It counts as
+// success.
 var ErrDrained = errors.New("drained")
 
 // ErrorEvent is the last line of a JSON stream that failed.
@@ -36,23 +37,22 @@ type ErrorEvent struct {
 // Finish reports the error of a command and returns the exit status.
 func (a *Invocation) Finish(ctx context.Context, err error) (status int) {
 	defer func() { a.endTrace(err, status) }()
-	var said *Reported
+	var reported *Reported
 	switch {
 	case err == nil, errors.Is(err, ErrDrained):
 		return apperr.ExitOK
 	case errors.Is(err, syscall.EPIPE):
-		return apperr.ExitOK // the reader has what it wanted
-	case errors.As(err, &said):
-		return said.Status
+		return apperr.ExitOK // the reader closed the pipe
+	case errors.As(err, &reported):
+		return reported.Status
 	}
 	err = CauseOf(ctx, err)
 	a.printError(err)
 	return apperr.ExitOf(err)
 }
 
-// CauseOf returns why a command really failed: whatever failed after a signal
-// failed because of it, and a step that --timeout cut off tells so. The next
-// step to take stays.
+// CauseOf replaces err with the signal or timeout that caused it, and keeps its
+// hint.
 func CauseOf(ctx context.Context, err error) error {
 	cause := err
 	var signalled *apperr.StatusError
@@ -60,7 +60,7 @@ func CauseOf(ctx context.Context, err error) error {
 	case errors.As(context.Cause(ctx), &signalled) && signalled.Code == apperr.CodeInterrupted:
 		cause = signalled
 	case fault.CodeOf(err) == "" && errors.Is(err, context.DeadlineExceeded):
-		cause = fault.New(fault.RelayUnavailable, "the time of --timeout passed")
+		cause = fault.New(fault.RelayUnavailable, "timed out (see --timeout)")
 	default:
 		return err
 	}
@@ -71,14 +71,15 @@ func CauseOf(ctx context.Context, err error) error {
 	return cause
 }
 
-// WatchedWriter keeps the first error of a write and tells of it, so that the
-// places that print need not look.
+// WatchedWriter records the first write error and passes it to Failed, so that
+// callers need not check each write.
 type WatchedWriter struct {
 	W      io.Writer
 	Failed func(error)
 	Err    error
 }
 
+// Write writes to W unless an earlier write failed.
 func (w *WatchedWriter) Write(p []byte) (int, error) {
 	if w.Err != nil {
 		return 0, w.Err

@@ -12,7 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
-// OptionText says what is wrong with the options of a command.
+// OptionText describes a flag parsing error.
 func OptionText(err error) string {
 	if required, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
 		placeholder, _ := pflag.UnquoteUsage(required.GetFlag())
@@ -25,8 +25,7 @@ func OptionText(err error) string {
 	return "--" + invalid.GetFlag().Name + ": " + valueText(err)
 }
 
-// valueText says what is wrong with the value of an option, in the words of this
-// program where it is none of its kind.
+// valueText describes an invalid flag value without the parser's internal names.
 func valueText(err error) string {
 	var invalid *pflag.InvalidValueError
 	if !errors.As(err, &invalid) {
@@ -51,7 +50,7 @@ func valueText(err error) string {
 // included.
 type durationFlag struct{ at *time.Duration }
 
-// DurationVar adds such an option.
+// DurationVar defines a duration flag that also accepts days and weeks.
 func DurationVar(f *pflag.FlagSet, at *time.Duration, name string, byDefault time.Duration, usage string) {
 	*at = byDefault
 	f.Var(durationFlag{at}, name, usage)
@@ -77,14 +76,13 @@ func (f durationFlag) String() string {
 	return span.String(*f.at)
 }
 
-// onceFlag is an option with one text, of which a second one is refused and not
-// taken for a change of mind.
+// onceFlag is a string flag that rejects a second value.
 type onceFlag struct {
 	at    *string
 	given bool
 }
 
-// OnceVar adds such an option.
+// OnceVar defines a string flag that may be given only once.
 func OnceVar(f *pflag.FlagSet, at *string, name, byDefault, usage string) {
 	*at = byDefault
 	f.Var(&onceFlag{at: at}, name, usage)

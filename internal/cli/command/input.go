@@ -71,9 +71,8 @@ func (a *Invocation) ReadArg(name string, limit int64, malformed fault.Code) ([]
 	return userinput.UTF8(data), asUsage(err)
 }
 
-// Scratch makes a folder for the time of a command, where nobody else looks. One
-// command at a time has it, so that what a kill left of another, messages in
-// clear among it, is removed and not taken for work under way.
+// Scratch creates a private temporary folder. A lock restricts it to one command at
+// a time, so that plaintext left by a killed command can be removed safely.
 func (a *Invocation) Scratch() (dir string, remove func(), err error) {
 	if err := ownerfile.MakeDir(a.DataDir()); err != nil {
 		return "", nil, err

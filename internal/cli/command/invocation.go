@@ -103,8 +103,7 @@ func (a *Invocation) printLabelled(i ink, label, text string) {
 	fmt.Fprintln(a.IO.Err, a.paint(i, label, a.IO.ErrTTY)+wrapped[len(label):])
 }
 
-// WithPeer runs f with the endpoint that open opens and the peer that find makes
-// of what was typed, within the time of --timeout.
+// WithPeer opens a session, resolves typed with find, and calls f within --timeout.
 func (a *Invocation) WithPeer(ctx context.Context, open func(context.Context) (*app.Session, error),
 	find func(*app.Session, context.Context, string) (string, error), typed string,
 	f func(ctx context.Context, s *app.Session, peer string) error) error {

@@ -15,8 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
-// IO is what a command sees of the world: streams, terminals, environment,
-// clock.
+// IO holds the streams, environment and clock of a command.
 type IO struct {
 	In       io.Reader
 	Out, Err io.Writer
@@ -68,8 +67,8 @@ func System() IO {
 	return o
 }
 
-// readPassword reads a line from the terminal, which is as before when a signal
-// ends the waiting.
+// readPassword reads a line without echo. It restores the terminal if ctx is
+// cancelled.
 func readPassword(ctx context.Context) ([]byte, error) {
 	fd := int(os.Stdin.Fd())
 	before, err := term.GetState(fd)

@@ -18,43 +18,43 @@ import (
 type flags struct {
 	JSON, schema, Quiet bool
 	jq                  string
-	query               *gojq.Code // of jq
+	query               *gojq.Code // compiled from jq
 	fields              []string
 	Verbose, width      int
 	timeText            string
 	color, trace        string
-	time                view.TimeStyle // of timeText
+	time                view.TimeStyle // parsed from timeText
 	utc                 bool
-	TimeoutGiven        bool // by the caller, in any way
+	TimeoutGiven        bool // by flag or variable
 	NoInput, Yes        bool
 }
 
 const defaultTimeout = 30 * time.Second
 
+// AddGlobalFlags defines the flags that every command accepts.
 func (a *Invocation) AddGlobalFlags(root *cobra.Command) {
 	f, g := &a.Flags, root.PersistentFlags()
-	g.StringVar(&a.Options.Home, "home", "", "`DIR` of all state (default $XDG_DATA_HOME/ace)")
-	g.StringVar(&a.Options.Identity, "as", "", "local `NAME` of the identity to act as")
-	g.StringVar(&a.Options.ConfigFile, "config", "", "configuration `FILE` (default $XDG_CONFIG_HOME/ace/config.toml)")
-	g.StringVar(&a.Options.Relay, "relay", "", "home relay for this call, a `URL` or dev")
-	g.BoolVar(&f.JSON, "json", false, "answer with JSON")
-	g.BoolVar(&f.schema, "json-schema", false, "print the JSON Schema of the command's answer and do nothing else")
-	g.StringVar(&f.jq, "jq", "", "filter the JSON answer with a jq `EXPR`")
-	g.StringSliceVar(&f.fields, "fields", nil, "keep only these JSON `MEMBERS`; help lists them")
-	g.BoolVarP(&f.Quiet, "quiet", "q", false, "print nothing but the answer and errors")
-	g.CountVarP(&f.Verbose, "verbose", "v", "tell more about what happens")
-	g.StringVar(&f.trace, "trace", "", "write a line for each request to this `FILE`, without one to standard error")
+	g.StringVar(&a.Options.Home, "home", "", "keep identities and messages in `DIR` (default $XDG_DATA_HOME/ace)")
+	g.StringVar(&a.Options.Identity, "as", "", "act as the local identity `NAME`")
+	g.StringVar(&a.Options.ConfigFile, "config", "", "read configuration from `FILE`, after $XDG_CONFIG_HOME/ace/config.toml")
+	g.StringVar(&a.Options.Relay, "relay", "", "use `URL` as the home relay for this command; dev is the local development relay")
+	g.BoolVar(&f.JSON, "json", false, "print the result as JSON")
+	g.BoolVar(&f.schema, "json-schema", false, "print the JSON Schema of the result and exit")
+	g.StringVar(&f.jq, "jq", "", "filter the JSON result with the jq expression `EXPR`")
+	g.StringSliceVar(&f.fields, "fields", nil, "print only these comma-separated JSON `MEMBERS`; --fields help lists them")
+	g.BoolVarP(&f.Quiet, "quiet", "q", false, "print only results and errors")
+	g.CountVarP(&f.Verbose, "verbose", "v", "print progress details")
+	g.StringVar(&f.trace, "trace", "", "log each relay request to standard error, or to `FILE`")
 	g.Lookup("trace").NoOptDefVal = traceToError
 	g.StringVar(&f.color, "color", "", "`WHEN` to use colour: auto, always or never (default auto)")
-	g.IntVar(&f.width, "width", 0, "width of text in `COLUMNS` (default that of the terminal)")
+	g.IntVar(&f.width, "width", 0, "fit tables to this many `COLUMNS` (default: the terminal width)")
 	g.BoolVar(&f.utc, "utc", false, "show times in UTC")
-	g.StringVar(&f.timeText, "time", "", "`STYLE` of times in text: rfc3339, unix or relative")
-	DurationVar(g, &a.Options.Timeout, "timeout", defaultTimeout, "`DURATION` to wait on the network at most, 0 for no limit")
-	g.BoolVar(&f.NoInput, "no-input", false, "never ask")
-	g.BoolVarP(&f.Yes, "yes", "y", false, "answer yes to the command's question")
-	g.StringVar(&a.Options.Passphrase.File, "passphrase-file", "", "`FILE` to read the passphrase from")
-	g.Var(fdValue{&a.Options.Passphrase.FD}, "passphrase-fd", "file descriptor `N` to read the passphrase from")
-	g.StringVar(&a.Options.Passphrase.Shell, "passphrase-command", "", "`COMMAND` that prints the passphrase")
+	g.StringVar(&f.timeText, "time", "", "show times in this `STYLE`: rfc3339, unix or relative")
+	DurationVar(g, &a.Options.Timeout, "timeout", defaultTimeout, "wait at most `DURATION` for the network; 0 means no limit")
+	g.BoolVar(&f.NoInput, "no-input", false, "never prompt for input")
+	g.BoolVarP(&f.Yes, "yes", "y", false, "answer yes to confirmation prompts")
+	g.BoolP("help", "h", false, "show help for the command")
+	AddOptions(&a.Options.Passphrase, g, "passphrase", "the passphrase")
 	g.BoolVar(&a.Options.AllowLoopback, "allow-loopback", false, "allow relays at http://localhost (development only)")
 }
 
@@ -103,9 +103,9 @@ func (a *Invocation) applyDisplayFlags() (err error) {
 	return err
 }
 
-// checkNotEmpty refuses an option that is given with an empty value, as a script
-// does whose variable is not set: without it the command would do something
-// else, such as leaving keys unencrypted. A note may be empty.
+// checkNotEmpty rejects a flag with an empty value, which usually comes from an
+// unset shell variable. Ignoring the flag could, for example, leave keys
+// unencrypted. --note and --profiles may be empty.
 func checkNotEmpty(cmd *cobra.Command) error {
 	var err error
 	cmd.Flags().Visit(func(f *pflag.Flag) {
@@ -131,8 +131,8 @@ func (a *Invocation) compileQuery() error {
 	return nil
 }
 
-// GivenDeadline is deadline for a command that takes as long as it takes, unless
-// its caller says how long that may be.
+// GivenDeadline applies --timeout only if the user set it. It is for commands that
+// wait indefinitely by default.
 func (a *Invocation) GivenDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
 	if !a.Flags.TimeoutGiven {
 		return context.WithCancel(ctx)
@@ -140,7 +140,7 @@ func (a *Invocation) GivenDeadline(ctx context.Context) (context.Context, contex
 	return a.Deadline(ctx)
 }
 
-// Interactive reports whether somebody can be asked.
+// Interactive reports whether the command may prompt the user.
 func (a *Invocation) Interactive() bool {
 	return a.IO.InTTY && a.IO.ErrTTY && !a.Flags.NoInput && !a.Flags.JSON
 }
@@ -155,8 +155,8 @@ func (a *Invocation) readConfig(cmd *cobra.Command) error {
 	return a.applyConfig(cmd)
 }
 
-// ToleratesConfig marks a command that runs whatever the configuration says, to
-// say what is wrong with it.
+// ToleratesConfig annotates a command that runs even if the configuration is
+// invalid.
 const ToleratesConfig = "tolerates_config"
 
 func (a *Invocation) applyConfig(cmd *cobra.Command) error {
@@ -177,5 +177,5 @@ func (a *Invocation) applyConfig(cmd *cobra.Command) error {
 	return nil
 }
 
-// DryRunUsage is what --dry-run does, in the words of its help.
-const DryRunUsage = "print as JSON what would be done, and do nothing"
+// DryRunUsage is the help text of --dry-run.
+const DryRunUsage = "print the planned action as JSON without performing it"

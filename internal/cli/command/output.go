@@ -62,8 +62,8 @@ func (a *Invocation) writeJSON(data []byte) error {
 	return err
 }
 
-// printQuery writes what --jq makes of a document: the strings themselves, made
-// safe where a terminal would act on them, and the rest as JSON.
+// printQuery writes the results of --jq. Strings are unquoted, and sanitised on a
+// terminal. Other values are JSON.
 func (a *Invocation) printQuery(doc any) error {
 	iter := a.Flags.query.Run(doc)
 	for {
@@ -116,7 +116,7 @@ func selectFields(doc any, names []string) any {
 	return doc
 }
 
-// PrintList is print for a list, which may be asked to fail when it is empty.
+// PrintList prints a list and implements --fail-empty.
 func (a *Invocation) PrintList(r view.Result, length int, failEmpty bool) error {
 	if err := a.Print(r); err != nil {
 		return err

@@ -14,46 +14,45 @@ import (
 // AddOptions adds the options that name the source: prefix-file, prefix-fd and
 // prefix-command.
 func AddOptions(s *config.PassphraseSource, f *pflag.FlagSet, prefix, what string) {
-	f.StringVar(&s.File, prefix+"-file", "", "`FILE` to read "+what+" from")
-	f.Var(fdValue{&s.FD}, prefix+"-fd", "file descriptor `N` to read "+what+" from")
-	f.StringVar(&s.Shell, prefix+"-command", "", "`COMMAND` that prints "+what)
+	f.StringVar(&s.File, prefix+"-file", "", "read "+what+" from `FILE`")
+	f.Var(fdValue{&s.FD}, prefix+"-fd", "read "+what+" from file descriptor `N`")
+	f.StringVar(&s.Shell, prefix+"-command", "", "read "+what+" from the output of `COMMAND`")
 }
 
-// sourceOption says whose passphrase an option is a source of: "" stands for
-// the identity.
-func sourceOption(name string) (whose string, ok bool) {
+// sourceOption reports whether a flag is a passphrase source and returns its prefix,
+// such as "backup-". The identity's passphrase has no prefix.
+func sourceOption(name string) (prefix string, ok bool) {
 	for _, source := range []string{"file", "fd", "command"} {
-		if whose, ok = strings.CutSuffix(name, "passphrase-"+source); ok {
-			return whose, true
+		if prefix, ok = strings.CutSuffix(name, "passphrase-"+source); ok {
+			return prefix, true
 		}
 	}
 	return "", false
 }
 
-// sourcesGiven returns the options that name a source, by whose passphrase it
-// is.
+// sourcesGiven returns the passphrase source flags that are set, by prefix.
 func sourcesGiven(cmd *cobra.Command) map[string][]string {
 	given := map[string][]string{}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if whose, ok := sourceOption(f.Name); ok {
-			given[whose] = append(given[whose], "--"+f.Name)
+		if prefix, ok := sourceOption(f.Name); ok {
+			given[prefix] = append(given[prefix], "--"+f.Name)
 		}
 	})
 	return given
 }
 
-// checkSources refuses two sources of one passphrase, and a descriptor that
-// cannot be one: it must not be taken for no source.
+// checkSources rejects two sources for one passphrase, and a negative file
+// descriptor.
 func checkSources(cmd *cobra.Command) error {
 	for _, names := range sourcesGiven(cmd) {
 		if len(names) > 1 {
-			return apperr.Usagef("%s exclude each other", strings.Join(names, " and "))
+			return apperr.Usagef("%s cannot be used together", strings.Join(names, " and "))
 		}
 	}
 	var err error
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if _, ok := sourceOption(f.Name); ok && strings.HasPrefix(f.Value.String(), "-") && f.Value.Type() == "int" {
-			err = apperr.Usagef("--%s is the number of a file descriptor, not %s", f.Name, f.Value)
+			err = apperr.Usagef("--%s must be the number of a file descriptor, not %s", f.Name, f.Value)
 		}
 	})
 	return err

@@ -35,8 +35,7 @@ func (a *Invocation) Ask(ctx context.Context, question, byDefault string) (strin
 	return line, nil
 }
 
-// Confirm asks for a yes and fails without one. Every yes or no question of
-// the program is asked here.
+// Confirm asks a yes/no question and fails unless the answer is yes or --yes is set.
 func (a *Invocation) Confirm(ctx context.Context, question string) error {
 	if a.Flags.Yes {
 		return nil
@@ -54,8 +53,8 @@ func (a *Invocation) Confirm(ctx context.Context, question string) error {
 	return nil
 }
 
-// ConfirmName asks for the name of what is about to be lost and fails unless it
-// is typed, or given by a script beside --yes.
+// ConfirmName guards a destructive action. The user must type name, or pass --yes
+// with given equal to name.
 func (a *Invocation) ConfirmName(ctx context.Context, question, name, given string) error {
 	switch {
 	case a.Flags.Yes && given == name:
@@ -89,7 +88,7 @@ func (a *Invocation) AskPassphrase(ctx context.Context, question string) ([]byte
 	return pass, nil
 }
 
-// AskNewPassphrase asks twice. An empty answer is none: the result is nil.
+// AskNewPassphrase asks for a passphrase twice. It returns nil for an empty one.
 func (a *Invocation) AskNewPassphrase(ctx context.Context, what string) ([]byte, error) {
 	first, err := a.AskPassphrase(ctx, "Passphrase for "+what+" (empty for none)")
 	if err != nil || len(first) == 0 {
@@ -107,7 +106,7 @@ func (a *Invocation) AskNewPassphrase(ctx context.Context, what string) ([]byte,
 	return first, nil
 }
 
-// Declined is the error of a question without the answer it needs.
+// Declined returns the error for a prompt that was refused or not answered.
 func Declined(what, hint string) error {
 	return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitDeclined, Code: apperr.CodeDeclined, Err: errors.New(what)}, "%s", hint)
 }

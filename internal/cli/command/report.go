@@ -10,21 +10,23 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// WarnOfKey tells of a signing key that ends soon, 0 for never, and reports whether
-// it did: what runs unattended has no root to replace it.
+// WarnOfKey warns if the signing key expires soon, and reports whether it did. An
+// unattended process cannot replace the key itself. ends is 0 for a key that never
+// expires.
 func (a *Invocation) WarnOfKey(ends int64) bool {
 	now := a.Now()
 	if ends == 0 || ends-now >= app.KeyEndsSoon {
 		return false
 	}
-	when := "ends " + a.NewPage(nil).Time(ends)
+	when := "expires " + a.NewPage(nil).At(ends)
 	if ends <= now {
-		when = "ended " + a.NewPage(nil).Time(ends) + ", and nothing leaves or is taken in"
+		when = "expired " + a.NewPage(nil).At(ends) + ", so you cannot send or receive"
 	}
-	a.Warn("the signing key %s: ace identity delegate makes a new one", when)
+	a.Warn("the signing key %s; create a new one: ace identity delegate", when)
 	return true
 }
 
+// NewMaintainResult converts an upkeep report to a result.
 func (a *Invocation) NewMaintainResult(u core.UpkeepReport) view.MaintainResult {
 	r := view.MaintainResult{
 		Published: u.Published.Descriptor || u.Published.Card, Registered: view.OrNull(u.Published.Registered),
@@ -37,6 +39,7 @@ func (a *Invocation) NewMaintainResult(u core.UpkeepReport) view.MaintainResult 
 	return r
 }
 
+// PublishWith publishes the session's identity and returns the result.
 func (a *Invocation) PublishWith(ctx context.Context, s *app.Session, o core.PublishOptions) (view.PublishedResult, error) {
 	p, err := s.Publish(ctx, o)
 	return view.PublishedResult{
@@ -45,7 +48,7 @@ func (a *Invocation) PublishWith(ctx context.Context, s *app.Session, o core.Pub
 	}, err
 }
 
-// LogEvent tells on standard error, with --verbose, what was received.
+// LogEvent describes a received event on standard error if --verbose is set.
 func (a *Invocation) LogEvent(e core.Event) {
 	if a.Flags.Verbose == 0 {
 		return
@@ -60,7 +63,7 @@ func (a *Invocation) LogEvent(e core.Event) {
 	case e.Contact != nil:
 		a.Say("contact %s: %s", e.Contact.ACEID, view.NewContactResult(*e.Contact).State)
 	case e.Withheld != nil:
-		a.Say("message %s from %s set aside by the policy", e.Withheld.MessageID, e.Withheld.From)
+		a.Say("message %s from %s quarantined by your policy", e.Withheld.MessageID, e.Withheld.From)
 	case e.Dropped != nil:
 		a.Say("dropped %s from %s: %s", termtext.Line(e.Dropped.MessageID), termtext.Line(e.Dropped.From), e.Dropped.Code)
 	}

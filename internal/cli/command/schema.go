@@ -10,7 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// printSchema prints the JSON Schema of a command's answers.
+// printSchema prints the JSON Schema of a command's results.
 func (a *Invocation) printSchema(answers []any) error {
 	schema := view.SchemaOf(answers)
 	schema["$schema"] = "https://json-schema.org/draft/2020-12/schema"
@@ -23,15 +23,15 @@ func (a *Invocation) printSchema(answers []any) error {
 	return err
 }
 
-// checkFields refuses a member that no answer has: leaving it out in silence
-// would look like a missing value.
+// checkFields rejects an unknown member in --fields, which would otherwise look like
+// a missing value.
 func (a *Invocation) checkFields(answers []any) error {
 	names := view.FieldNames(answers)
 	for _, f := range a.Flags.fields {
 		if slices.Contains(names, f) {
 			continue
 		}
-		err := apperr.Usagef("--fields: %s answers with no member %q", a.Options.Command, f)
+		err := apperr.Usagef("--fields: %s has no JSON member %q", a.Options.Command, f)
 		if near := config.Nearest(f, names); near != "" {
 			return apperr.Hintf(err, "did you mean %s?", near)
 		}

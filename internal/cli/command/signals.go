@@ -11,9 +11,8 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 )
 
-// CatchSignals passes signals on to stop until the process ends, by the second
-// one if it gets as far, which does last before. It starts a thread, so it is
-// left to the commands that wait for something.
+// CatchSignals calls stop on the first SIGINT or SIGTERM. On the second it runs last
+// and exits. It starts a thread, so only commands that wait call it.
 func CatchSignals(stop func(error), last *atomic.Pointer[func()]) {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
@@ -22,7 +21,7 @@ func CatchSignals(stop func(error), last *atomic.Pointer[func()]) {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	go func() {
 		s := <-signals
-		first := time.Now() // before anybody can see its effect
+		first := time.Now() // taken before stop has any effect
 		stop(SignalError(s))
 		second := secondSignal(signals, func() time.Duration { return time.Since(first) })
 		if f := last.Load(); f != nil {
@@ -32,13 +31,11 @@ func CatchSignals(stop func(error), last *atomic.Pointer[func()]) {
 	}()
 }
 
-// SignalDebounce is the time within which signals are one: who ends a group of
-// processes, as timeout(1) and a terminal with a program between do, sends the
-// signal to the program and to its group.
+// SignalDebounce is the period in which repeated signals count as one. Programs such
+// as timeout(1) signal both the process and its group.
 const SignalDebounce = 200 * time.Millisecond
 
-// secondSignal waits for a signal that somebody sent who has waited after the
-// first one.
+// secondSignal waits for a signal that arrives after SignalDebounce.
 func secondSignal(signals <-chan os.Signal, since func() time.Duration) os.Signal {
 	for {
 		if s := <-signals; since() >= SignalDebounce {
@@ -47,12 +44,11 @@ func secondSignal(signals <-chan os.Signal, since func() time.Duration) os.Signa
 	}
 }
 
-// cleanupTimeout bounds what a second signal still does: whoever sends it does not
-// want to wait, and a disk may hang.
+// cleanupTimeout limits the cleanup after a second signal, because a disk may hang.
 const cleanupTimeout = time.Second
 
-// doBriefly waits for the end of f, but not for longer than cleanupTimeout, and no
-// longer than until another signal.
+// doBriefly runs f and waits until it returns, cleanupTimeout expires or a signal
+// arrives.
 func doBriefly(f func(), signals <-chan os.Signal) {
 	done := make(chan struct{})
 	go func() {
@@ -74,8 +70,7 @@ func SignalError(s os.Signal) error {
 	return &apperr.StatusError{Status: apperr.ExitInterrupted, Code: apperr.CodeInterrupted, Err: errors.New("interrupted")}
 }
 
-// NotifyReload returns the signals of those kinds, which change a relay while it
-// runs, until stop is called.
+// NotifyReload delivers the given signals until stop is called.
 func NotifyReload(kinds ...os.Signal) (signals <-chan os.Signal, stop func()) {
 	c := make(chan os.Signal, 4)
 	signal.Notify(c, kinds...)

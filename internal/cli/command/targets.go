@@ -12,13 +12,13 @@ type TargetError struct {
 	Error  apperr.Report `json:"error"`
 }
 
-// Reported is the end of a command whose errors have been printed.
+// Reported carries the exit status of a command that has already printed its errors.
 type Reported struct{ Status int }
 
 func (e *Reported) Error() string { return "the errors have been printed" }
 
-// ForEach does the same for several targets. One failure does not keep the
-// others from being tried, and the worst decides the exit status.
+// ForEach calls do for every target, even after a failure. The most severe failure
+// sets the exit status.
 func (a *Invocation) ForEach(ctx context.Context, targets []string, do func(target string) error) error {
 	if len(targets) == 1 {
 		return do(targets[0])
@@ -36,13 +36,13 @@ func (a *Invocation) ForEach(ctx context.Context, targets []string, do func(targ
 	return t.End()
 }
 
-// Batch tells what failed of several targets.
+// Batch reports the failures of a command with several targets.
 type Batch struct {
 	*Invocation
 	Worst int // exit status
 }
 
-// Record tells of one, if it failed. The error is that of telling.
+// Record prints the failure of one target, if any. It returns only output errors.
 func (s *Batch) Record(target string, err error) error {
 	if err == nil {
 		return nil
@@ -53,10 +53,11 @@ func (s *Batch) Record(target string, err error) error {
 	if s.Flags.JSON {
 		return s.PrintJSON(TargetError{target, apperr.NewReport(err, s.Options.Command)})
 	}
-	s.printError(apperr.WithHint(err, "this was about %s", target))
+	s.printError(apperr.WithHint(err, "the command failed for %s", target))
 	return nil
 }
 
+// End returns a [Reported] error if any target failed.
 func (s *Batch) End() error {
 	if s.Worst == apperr.ExitOK {
 		return nil

@@ -20,8 +20,8 @@ import (
 // traceToError is --trace without a file.
 const traceToError = "-"
 
-// tracer writes what a command does, one JSON object a line. Nothing of a header,
-// a body, an argument or a key gets there.
+// tracer writes one JSON line for each step of a command. It never logs headers,
+// bodies, arguments or keys.
 type tracer struct {
 	began time.Time
 
@@ -66,8 +66,7 @@ type (
 	}
 )
 
-// openTrace begins the trace that --trace asks for. A file is made for its owner
-// alone, and added to.
+// openTrace starts the trace for --trace. A trace file is private and appended to.
 func (a *Invocation) openTrace() error {
 	path := a.Flags.trace
 	if path == "" || a.tracer != nil {
@@ -77,7 +76,7 @@ func (a *Invocation) openTrace() error {
 	if path != traceToError {
 		f, err := ownerfile.Append(path)
 		if err != nil {
-			return apperr.Hintf(err, "--trace=FILE needs a file that you alone can read")
+			return apperr.Hintf(err, "--trace=FILE needs a file that only you can read")
 		}
 		t.w, t.file = f, f
 	}
@@ -94,8 +93,7 @@ func (a *Invocation) traceOpened(id *app.Identity, relay string) {
 	}
 }
 
-// traceRequests returns what is told of each request, nil when nobody wants to
-// know.
+// traceRequests returns the callback that logs requests, or nil without --trace.
 func (a *Invocation) traceRequests() func(relayclient.Exchange) {
 	if a.tracer == nil {
 		return nil
@@ -129,7 +127,7 @@ func (a *Invocation) endTrace(err error, status int) {
 	a.tracer = nil
 }
 
-// write writes a line. A trace that cannot be written is no reason to fail.
+// write writes one line. Write errors do not fail the command.
 func (t *tracer) write(line any) {
 	data, err := json.Marshal(line)
 	if err != nil {
