@@ -46,6 +46,9 @@ func (c conversation) id() string { return c.Key.Peer + "/" + c.Key.ThreadID }
 
 func (c conversation) row() row {
 	r := messageRow(c.Last)
+	if c.Last.Outgoing {
+		r.preview = draw.Join(draw.Text(theme.Accent, "you: "), r.preview)
+	}
 	switch r.attention = c.Unread > 0; {
 	case r.attention:
 		r.state = draw.Text(theme.Title, fmt.Sprintf("%d new", c.Unread))

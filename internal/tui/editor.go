@@ -59,7 +59,7 @@ func (m *model) editorCommand() *exec.Cmd {
 }
 
 func (m *model) editorClosed(err error) {
-	if m.editorDir == "" {
+	if m.composer == nil { // the user quit before the editor started
 		return
 	}
 	defer m.removeEditorFile()

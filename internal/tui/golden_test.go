@@ -71,11 +71,11 @@ func TestGoldenMailboxes(t *testing.T) {
 	d.press("r", "Thanks!").golden("compose").resize(40, 12).golden("compose-40x12").resize(120, 30)
 	d.press("esc", "?").golden("help").resize(100, 22)
 	d.press("esc", "/", "release", "enter").golden("search")
-	d.press("2").golden("requests").press("a").golden("request-accept").press("esc")
+	d.press("2").golden("requests").press("a").resize(78, 22).golden("request-accept").press("esc").resize(100, 22)
 	for i, name := range []string{"approvals", "outbox", "commerce", "drafts", "contacts"} {
 		d.press(fmt.Sprint(i + 3)).golden(name)
 	}
-	d.press("Q").golden("commerce-form").press("esc")
+	d.press("5", "Q").golden("commerce-form").press("esc")
 	d.press("0").golden("quarantine-message").press("j").golden("quarantine-packet")
 	d.theme = theme.New("dark", termenv.Ascii, true)
 	if screen := d.press("4").golden("ascii").screen(); len(screen) != utf8.RuneCountInString(screen) {

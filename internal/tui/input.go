@@ -20,7 +20,9 @@ func (m *model) queueKey(key tea.KeyMsg) {
 		m.quit()
 		return
 	}
-	m.typeAhead = append(m.typeAhead, key)
+	if !m.readBackground(key) {
+		m.typeAhead = append(m.typeAhead, key)
+	}
 }
 
 // waiting reports whether the screen is about to change because of an earlier key.
@@ -103,8 +105,8 @@ func (m *model) mouse(e tea.MouseMsg) {
 		m.focusReader(true)
 	case e.X < panes.sidebar:
 		m.showBoxAt(row)
-	case row/rowHeight < m.list.visible:
-		distance := m.list.offset + row/rowHeight - m.list.cursor
+	case row/m.rowHeight() < m.list.visible:
+		distance := m.list.offset + row/m.rowHeight() - m.list.cursor
 		m.moveCursor(distance)
 		m.focusReader(distance == 0)
 	}

@@ -15,12 +15,9 @@ import (
 	"github.com/ace-toolkit/ace/internal/tui/widget"
 )
 
-const (
-	// pageSize is how many entries are loaded beyond the cursor, and how many
-	// messages the reader loads at a time.
-	pageSize  = 60
-	rowHeight = 2
-)
+// pageSize is how many entries are loaded beyond the cursor, and how many messages
+// the reader loads at a time.
+const pageSize = 60
 
 // list is the middle pane: the loaded part of a mailbox, or search results.
 type list struct {
@@ -133,13 +130,21 @@ func (r row) contains(text string) bool {
 	return strings.Contains(strings.ToLower(all), strings.ToLower(text))
 }
 
+// rowHeight is the two lines of an entry, and a blank one in a tall window.
+func (m *model) rowHeight() int {
+	if m.height >= tallHeight {
+		return 3
+	}
+	return 2
+}
+
 func (m *model) drawList(width, height int) []draw.Line {
 	l := &m.list
-	l.visible = max(1, (height-2)/rowHeight)
+	l.visible = max(1, (height-2)/m.rowHeight())
 	l.offset = max(0, min(l.offset, l.cursor, len(l.entries)-l.visible), l.cursor+1-l.visible)
 	b := draw.Box{Title: l.title(), Footer: l.footer(), Focused: !m.reading && m.composer == nil, Scroll: l.scroll()}
 	for i := l.offset; i < min(len(l.entries), l.offset+l.visible); i++ {
-		b.Lines = append(b.Lines, m.drawRow(l.entries[i], width-2, i == l.cursor)...)
+		b.Lines = append(b.Lines, draw.Fill(m.drawRow(l.entries[i], width-2, i == l.cursor), width-2, m.rowHeight())...)
 	}
 	if len(l.entries) == 0 {
 		b.Lines = draw.Placeholder(l.emptyText(), width-2, height-2)

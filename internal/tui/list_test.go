@@ -80,7 +80,7 @@ func TestMouse(t *testing.T) {
 	w := newWorld(t)
 	w.join("alice").add(notes(0, 4, "")...)
 	d := w.openAlice().resize(120, 30)
-	d.feed(tea.MouseMsg{X: 30, Y: 6, Button: tea.MouseButtonLeft}).see("3 of 4")
+	d.feed(tea.MouseMsg{X: 30, Y: 8, Button: tea.MouseButtonLeft}).see("3 of 4")
 	d.feed(tea.MouseMsg{X: 30, Y: 6, Button: tea.MouseButtonWheelUp}).see("2 of 4")
 	d.feed(tea.MouseMsg{X: 5, Y: 3, Button: tea.MouseButtonLeft}).see("No contact requests")
 }

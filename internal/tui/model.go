@@ -3,6 +3,8 @@ package tui
 import (
 	"cmp"
 	"context"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -23,6 +25,7 @@ type model struct {
 	options Options
 	keys    *keymap.Map
 	theme   *theme.Theme
+	query   backgroundQuery
 	now     func() time.Time
 
 	lifetime   context.Context
@@ -46,13 +49,15 @@ type model struct {
 type wakeMsg struct{}
 
 func newModel(ctx context.Context, newApp func(app.UI) (*app.App, error), o Options) (m *model, err error) {
+	o.Theme = cmp.Or(o.Theme, "auto")
 	m = &model{options: o, now: time.Now, events: eventQueue{ready: make(chan struct{}, 1)}}
 	if m.keys, err = keymap.New(o.Keys); err != nil {
 		return nil, fault.Wrapf(fault.InvalidArgument, err, "key bindings")
 	}
-	if m.theme, err = o.detectTheme(); err != nil {
-		return nil, err
+	if !slices.Contains(theme.Names, o.Theme) {
+		return nil, fault.New(fault.InvalidArgument, "%.40q is not a theme; use one of %s", o.Theme, strings.Join(theme.Names, ", "))
 	}
+	m.setTheme(o.Theme)
 	if m.app, err = newApp(m.callbacks()); err != nil {
 		return nil, err
 	}
@@ -62,6 +67,7 @@ func newModel(ctx context.Context, newApp func(app.UI) (*app.App, error), o Opti
 
 // Init implements tea.Model.
 func (m *model) Init() tea.Cmd {
+	m.askForBackground()
 	m.openIdentity(m.options.Identity)
 	return m.wait
 }

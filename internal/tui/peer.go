@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -176,11 +175,4 @@ func (m *model) copy(id string) {
 	}
 	m.signal("\x1b]52;c;" + base64.StdEncoding.EncodeToString([]byte(id)) + "\a")
 	m.say(theme.Good, "✓ Sent the ACE ID to the terminal's clipboard.")
-}
-
-// signal writes a control sequence that does not change the screen.
-func (m *model) signal(sequence string) {
-	if _, err := io.WriteString(m.options.Out, sequence); err != nil {
-		m.fail(err)
-	}
 }

@@ -15,11 +15,12 @@ import (
 const (
 	threePaneWidth = 120
 	twoPaneWidth   = 80
+	tallHeight     = 28
 	minWidth       = 30
 	minHeight      = 8
 
 	sidebarWidth = 22
-	dialogWidth  = 78
+	dialogWidth  = 94 // fits a labelled ACE ID on one line
 	dialogHeight = 32
 )
 

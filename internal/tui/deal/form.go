@@ -31,10 +31,10 @@ type Form struct {
 }
 
 var (
-	amount   = Field{Path: "amount", Label: "Amount", Example: "12.50", parse: parseAmount}
-	currency = Field{Path: "currency", Label: "Currency", Example: "USD"}
-	expires  = Field{Path: "expiresAt", Label: "Expires", Example: "2h or 7d from now", Optional: true, parse: parseExpiry}
-	media    = Field{Path: "contentType", Label: "Media type", Example: "text/plain", Optional: true}
+	amount   = Field{Path: "amount", Label: "Amount", Example: "e.g. 12.50", parse: parseAmount}
+	currency = Field{Path: "currency", Label: "Currency", Example: "e.g. USD"}
+	expires  = Field{Path: "expiresAt", Label: "Expires", Example: "e.g. 2h or 7d from now", Optional: true, parse: parseExpiry}
+	media    = Field{Path: "contentType", Label: "Media type", Example: "e.g. text/plain", Optional: true}
 )
 
 const method = "settlement.method"
@@ -42,12 +42,12 @@ const method = "settlement.method"
 var forms = []Form{
 	{Type: commerce.RFQ, Title: "Ask for a quote", Fields: []Field{
 		{Path: "need", Label: "Need", Example: "what you want to buy"},
-		{Path: "maxPrice", Label: "Max price", Example: "100", Optional: true, parse: parseAmount},
-		{Path: "currency", Label: "Currency", Example: "USD", Optional: true},
+		{Path: "maxPrice", Label: "Max price", Example: "e.g. 100", Optional: true, parse: parseAmount},
+		{Path: "currency", Label: "Currency", Example: "e.g. USD", Optional: true},
 		expires,
 	}},
 	{Type: commerce.Offer, Title: "Make an offer", Fields: []Field{
-		{Path: "price", Label: "Price", Example: "12.50", parse: parseAmount},
+		{Path: "price", Label: "Price", Example: "e.g. 12.50", parse: parseAmount},
 		currency,
 		{Path: "terms", Label: "Terms", Optional: true},
 		expires,

@@ -76,8 +76,13 @@ func (f *Form) Box(width, height int) draw.Box {
 	first := max(0, f.focus+1-room)
 	fields = fields[first:min(len(fields), first+room)]
 	intro, _ := f.Intro.Layout(width)
-	if len(intro) > 0 {
-		intro = append(intro, nil)[:min(len(intro)+1, room-len(fields))]
+	switch free := room - len(fields); {
+	case len(intro) == 0, free == 0:
+		intro = nil
+	case len(intro) < free:
+		intro = append(intro, nil)
+	case len(intro) > free:
+		intro = append(intro[:free-1], draw.Text(theme.Muted, "… enlarge the window for more"))
 	}
 	b := draw.Box{Title: draw.Text(theme.Title, f.Title), Lines: slices.Concat(intro, fields, problem)}
 	switch {
