@@ -70,11 +70,11 @@ cross_build() {
 # full_round ARGUMENT... is go test with the full sizes; see internal/testsize.
 full_round() { ACE_TEST_FULL=1 record_failures go test -vet=off -timeout 15m "$@"; }
 
-# other_full_rounds runs the tests of each file that imports internal/testsize.
+# other_full_rounds runs the tests of each file that chooses a size with testsize.
 # The crash tests and the simulation have their own steps.
 other_full_rounds() {
   local files names
-  mapfile -t files < <(grep -rl --include='*_test.go' --exclude-dir=crash --exclude-dir=sim '/internal/testsize"' .)
+  mapfile -t files < <(grep -rlE --include='*_test.go' --exclude-dir=crash --exclude-dir=sim 'testsize\.(Full|Pick)' .)
   names=$(sed -nE 's/^func (Test[A-Za-z0-9_]+)\(t .*/\1/p' "${files[@]}" | paste -s -d '|' -)
   [ -n "$names" ] || fail 'no test uses internal/testsize'
   full_round -run "^($names)\$" "${files[@]%/*}"

@@ -20,10 +20,14 @@ import (
 	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testsize.MinParallel(4)
+	goleak.VerifyTestMain(m)
+}
 
 // relay is a real relay on loopback. Its clock and that of its clients is moved
 // by ahead, and by nothing else once it stands.

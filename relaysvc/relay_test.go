@@ -21,10 +21,14 @@ import (
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testsize.MinParallel(4)
+	goleak.VerifyTestMain(m)
+}
 
 // born is when identities are made: long ago, so that permits may be old.
 const born = epoch - 2*wire.MaxPermitLifetime

@@ -426,6 +426,7 @@ func (r *relay) noted() {
 
 // TestWakeComesByItself lets a deferred wake come without anything else to do.
 func TestWakeComesByItself(t *testing.T) {
+	t.Parallel()
 	s := newSink(t)
 	r := wakers(t, func(c *relaysvc.Config) {
 		c.Clock = nil
@@ -444,6 +445,7 @@ func TestWakeComesByItself(t *testing.T) {
 // TestWakeAnswers: a gateway that does not know the token ends the
 // registration; every other answer ends the wake.
 func TestWakeAnswers(t *testing.T) {
+	t.Parallel()
 	s := newSink(t)
 	r := wakers(t, func(c *relaysvc.Config) { c.Timeouts.WakeInterval = time.Second })
 	for _, c := range []struct {
@@ -484,6 +486,7 @@ func TestWakeAnswers(t *testing.T) {
 // TestForgottenTokenOnly: 410 ends the registration only if it still holds the
 // token that the gateway was sent.
 func TestForgottenTokenOnly(t *testing.T) {
+	t.Parallel()
 	s := newSink(t)
 	r := wakers(t, func(c *relaysvc.Config) { c.Timeouts.WakeInterval = time.Second })
 	a, old := r.waking(s)

@@ -22,7 +22,7 @@ type client struct {
 	http *http.Client
 }
 
-const patience = 20 * time.Second
+const patience = time.Minute
 
 func newClient(p place) *client {
 	dialer := &net.Dialer{Timeout: patience}

@@ -37,13 +37,12 @@ import (
 	"flag"
 	"math/rand/v2"
 	"os"
-	"runtime"
-	"strconv"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
 
+	"github.com/ace-toolkit/ace/internal/failpoint"
 	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
@@ -56,7 +55,8 @@ var (
 func killCount() int { return cmp.Or(*kills, testsize.Pick(4, 60)) }
 
 func TestMain(m *testing.M) {
-	sideBySide()
+	testsize.MinParallel(4)
+	failpoint.CheapKeys() // for the commands that run in this process
 	flag.Parse()
 	var err error
 	if scratch, err = os.MkdirTemp("", "ace-crash-"); err != nil {
@@ -66,14 +66,6 @@ func TestMain(m *testing.M) {
 		os.RemoveAll(scratch)
 		os.Exit(code)
 	}))
-}
-
-// sideBySide has more tests run at a time than there are cores, unless -parallel
-// says how many: they wait for processes and disks.
-func sideBySide() {
-	if err := flag.Set("test.parallel", strconv.Itoa(max(4, runtime.GOMAXPROCS(0)))); err != nil {
-		panic(err)
-	}
 }
 
 // TestCrash is a round of kills.

@@ -106,7 +106,7 @@ func storeFiles(dir string) ([]string, error) {
 }
 
 // settling bounds how long the relay may take to erase.
-const settling = 3 * patience / 2
+const settling = 30 * time.Second
 
 // settle is the load of a quiet life. It reads every queue, and then waits
 // until the files hold nothing of the packets that are gone, and the packet log

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
 // pass writes a file with a passphrase beside the identity.
@@ -135,6 +136,9 @@ func TestPassphraseRaces(t *testing.T) {
 
 // TestFullCost wants the cost of key files and backups that nothing has lowered.
 func TestFullCost(t *testing.T) {
+	if !testsize.Full() {
+		t.Skip("repeats keystore.TestFullCost with the built program; set ACE_TEST_FULL=1 to run it")
+	}
 	t.Parallel()
 	o := newKeeper(t)
 	o.env = nil

@@ -165,7 +165,7 @@ var build = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	binary := filepath.Join(scratch, "ace")
-	c := exec.Command("go", "build", "-tags", "failpoint", "-o", binary, "github.com/ace-toolkit/ace/cmd/ace")
+	c := exec.Command("go", "build", "-tags", "failpoint", "-ldflags=-w", "-o", binary, "github.com/ace-toolkit/ace/cmd/ace")
 	if out, err := c.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w: %s", err, bytes.TrimSpace(out))
 	}

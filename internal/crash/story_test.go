@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
 // die runs a command and reports whether it was killed.
@@ -21,7 +22,8 @@ func tell(t *testing.T, story func(n int, d die)) (kills int) {
 	t.Helper()
 	n := 0
 	for at := 0; ; at++ {
-		for _, name := range untold {
+		// A quick round alternates between the failpoints from command to command.
+		for _, name := range testsize.Pick([]string{untold[at%len(untold)]}, untold) {
 			for pass := 1; pass <= lastPass(); pass++ {
 				n++
 				calls, killed, what := 0, false, ""

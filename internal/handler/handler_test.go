@@ -22,9 +22,13 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testsize.MinParallel(4)
+	goleak.VerifyTestMain(m)
+}
 
 // patience bounds how long these tests wait for what has to come.
 const patience = 30 * time.Second
@@ -195,6 +199,7 @@ func (p *place) unhandled() (n int) {
 // TestOrder: the messages of a sender are handled in their order. One that fails
 // holds back those behind it, and nobody else's.
 func TestOrder(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	p.receive("a", "", "a1", "a2", "a3")
 	p.receive("b", "", "bad", "b2")
@@ -232,6 +237,7 @@ func TestOrder(t *testing.T) {
 
 // TestAtOnce: as many runs at a time as there may be, and no more.
 func TestAtOnce(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	for _, sender := range strings.Split("abcdef", "") {
 		p.receive(sender, "", sender)
@@ -306,6 +312,7 @@ func TestOutcomes(t *testing.T) {
 // TestMarkedMeanwhile: a run that fails after somebody has marked its message as
 // handled, as it may itself, is told as a failure that brings no other run.
 func TestMarkedMeanwhile(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	p.receive("a", "", "x")
 	stop := p.run(p.queue("touch runs; until test -e marked; do sleep 0.01; done; exit 7", nil))
@@ -333,6 +340,7 @@ func TestMarkedMeanwhile(t *testing.T) {
 // TestPrunedMeanwhile: a run ends well after somebody has marked its message as
 // handled and removed it from the inbox, and those behind it go on.
 func TestPrunedMeanwhile(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	p.receive("a", "", "x")
 	stop := p.run(p.queue("exit 0", func(c *Config) {
@@ -365,6 +373,7 @@ func must(t *testing.T, err error) {
 
 // TestStrays: what a run leaves behind in its group ends with it.
 func TestStrays(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	p.receive("a", "", "x")
 	p.once(`sleep 60 & echo $! >pid; exit 0`, 1, nil)
@@ -384,6 +393,7 @@ func TestStrays(t *testing.T) {
 // TestFlood: what a run writes is passed on as far as 64 KB, in lines of 4 KB at
 // most, and the rest is counted.
 func TestFlood(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	p.receive("a", "", "x")
 	r := p.once(`echo first; head -c 10000 /dev/zero | tr '\0' x; echo; yes $(printf %099d 7) | head -c 5000000; yes no | head -c 5000000 >&2; echo last`, 1, nil)[0]
@@ -405,6 +415,7 @@ func TestFlood(t *testing.T) {
 // TestFloodOfLines: what is said of each line may be many times as long as the line,
 // so that their number is bounded too.
 func TestFloodOfLines(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	p.receive("a", "", "x")
 	r := p.once(`yes '' | head -c 50000; printf rest`, 1, nil)[0]
@@ -415,6 +426,7 @@ func TestFloodOfLines(t *testing.T) {
 
 // TestNobodyWantsOutput: a run whose output nobody gets writes it all the same.
 func TestNobodyWantsOutput(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	p.receive("a", "", "x")
 	r := p.once("yes | head -c 1000000", 1, func(c *Config) { c.Line = nil })[0]
@@ -426,6 +438,7 @@ func TestNobodyWantsOutput(t *testing.T) {
 // TestEnvironment: a run is told of its message, and not what a peer may choose
 // freely or where a passphrase is.
 func TestEnvironment(t *testing.T) {
+	t.Parallel()
 	environ := append(os.Environ(), "ACE_PASSPHRASE=s", "ACE_PASSPHRASE_FILE=s", "ACE_NEXT_PASSPHRASE_COMMAND=s", "CREDENTIALS_DIRECTORY=s",
 		"ACE_THREAD_ID=stale", "ACE_HOME=kept")
 	for thread, want := range map[string]string{"": "", "order-7": "order-7", "$(id)": "", "-rf": "", "a b": "", "\u202e": "", strings.Repeat("x", 129): ""} {
@@ -470,6 +483,7 @@ func TestEnded(t *testing.T) {
 
 // TestGrace: a run that ends within its grace has done its work.
 func TestGrace(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	p.receive("a", "", "x", "y")
 	ctx, stop := context.WithCancel(t.Context())
@@ -488,6 +502,7 @@ func TestGrace(t *testing.T) {
 
 // TestHold lets a run under way go on, and no other begin until it is over.
 func TestHold(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	p.receive("a", "", "x", "y")
 	q := p.queue(`cat >>log; while ! test -e go; do sleep 0.01; done`, nil)
@@ -520,6 +535,7 @@ func TestHold(t *testing.T) {
 
 // TestKill ends runs at once, and no other begins.
 func TestKill(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	p.receive("a", "", "x")
 	q := p.queue(`trap '' TERM; echo >log; while :; do sleep 0.1; done`, nil)
@@ -533,6 +549,7 @@ func TestKill(t *testing.T) {
 // TestGivenUp: after so many failures a message is left alone, those behind it go
 // on, and it comes back when its owner says so.
 func TestGivenUp(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	p.receive("a", "", "bad", "next")
 	stop := p.run(p.queue(`text=$(cat); echo $text >>log; test $text != bad || test -e mended`, func(c *Config) { c.Attempts = 2 }))
@@ -554,6 +571,7 @@ func TestGivenUp(t *testing.T) {
 
 // TestTypes: other types are left for somebody else.
 func TestTypes(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	p.receive("a", "", "x")
 	stop := p.run(p.queue("exit 0", func(c *Config) { c.Types = []string{"example:other:1"} }))
@@ -566,6 +584,7 @@ func TestTypes(t *testing.T) {
 }
 
 func TestFind(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(dir, "plain"), []byte("x"), 0o600))
 	for _, name := range []string{filepath.Join(dir, "none"), filepath.Join(dir, "plain"), dir, "no-such-program-anywhere"} {

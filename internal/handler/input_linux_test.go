@@ -10,6 +10,7 @@ import (
 // TestInputIsWhole: a run reads its message to the end although the program that
 // started it can write no more. The run stops that program while it reads.
 func TestInputIsWhole(t *testing.T) {
+	t.Parallel()
 	p := newPlace(t)
 	p.receive("a", "", "a1")
 	message := bytes.Repeat([]byte("x"), 1<<20) // more than a pipe takes

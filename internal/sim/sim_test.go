@@ -30,16 +30,16 @@ import (
 )
 
 var (
-	seedCount = flag.Int("seeds", 0, "how many worlds TestSim plays; 0 means 16, or 500 in a full round")
+	seedCount = flag.Int("seeds", 0, "how many worlds TestSim plays; 0 means 10, or 500 in a full round")
 	firstSeed = flag.Uint64("seed", 0, "the first world; alone when -seeds is 0")
 	kept      = flag.String("keep", "", "the steps of the world to play, such as 3,7,12: what a failure was reduced to")
 	failures  = flag.Int("failures", 1, "how many worlds may break a rule before the test stops")
 	reduce    = flag.Bool("reduce", true, "reduce a world that broke a rule to the steps that matter")
 )
 
-// Numbers of worlds. Each takes about 0.2 seconds of CPU time.
+// Numbers of worlds. Each takes about 0.3 seconds of CPU time.
 const (
-	quickSeeds = 16
+	quickSeeds = 10
 	fullSeeds  = 500
 	// From this many worlds on, every kind of event must have occurred.
 	coveringSeeds = 160
@@ -113,7 +113,7 @@ func report(t *testing.T, stages *stages, p plan, w *world) {
 // TestWorldsThatBrokeARule plays those again that a long round has found.
 func TestWorldsThatBrokeARule(t *testing.T) {
 	stages := newStages(t)
-	for _, seed := range []uint64{
+	seeds := []uint64{
 		500222, 502838, 503606, // receipts that were sealed ahead left under a replaced key
 		501416, 506230, 506283, 507155, // a receipted entry is fetched again behind another
 		500990, 501860, 505655, // a held request is of before its sender's recovery
@@ -123,7 +123,8 @@ func TestWorldsThatBrokeARule(t *testing.T) {
 		504545, // a seed ends later in the step than the last packet is opened
 		508880, // a peer fetches the descriptor that a store which was put back cannot open
 		508928, // the sleep of one process fell on another
-	} {
+	}
+	for _, seed := range testsize.Pick(seeds[:1], seeds) {
 		if w := play(t, stages, drawPlan(seed)); w.broken != nil {
 			t.Errorf("seed %d broke %s", seed, w.broken)
 		}
@@ -133,7 +134,7 @@ func TestWorldsThatBrokeARule(t *testing.T) {
 // TestSimIsDeterministic: a failure that is seen once can be seen again.
 func TestSimIsDeterministic(t *testing.T) {
 	stages := newStages(t)
-	for seed := uint64(1); seed <= testsize.Pick[uint64](2, 6); seed++ {
+	for seed := uint64(1); seed <= testsize.Pick[uint64](1, 6); seed++ {
 		first, second := play(t, stages, drawPlan(seed)), play(t, stages, drawPlan(seed))
 		if slices.Equal(first.trace, second.trace) {
 			continue

@@ -17,10 +17,14 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/testsize"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testsize.MinParallel(6)
+	goleak.VerifyTestMain(m)
+}
 
 const now = int64(1760140800)
 

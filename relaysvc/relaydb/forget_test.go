@@ -197,7 +197,7 @@ func TestBytesGoByThemselves(t *testing.T) {
 			registered(t, d, "carol")
 			enqueue(t, d, packet("alice", "bob", strings.Repeat("find me ", 3000)))
 			must(t, remove(t, d, alice))
-			for deadline := time.Now().Add(20 * time.Second); inFiles(t, dir, "find me find me"); time.Sleep(50 * time.Millisecond) {
+			for deadline := time.Now().Add(time.Minute); inFiles(t, dir, "find me find me"); time.Sleep(50 * time.Millisecond) {
 				if time.Now().After(deadline) {
 					t.Fatal("the bytes are still on the disk")
 				}

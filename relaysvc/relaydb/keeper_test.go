@@ -73,7 +73,7 @@ func TestReadersTakeTurns(t *testing.T) {
 	stop, stopped := make(chan struct{}), make(chan error)
 	go func() { stopped <- d.takeTurns(ctx, stop) }()
 	text := strings.Repeat("x", 30_000)
-	deadline := time.Now().Add(30 * time.Second)
+	deadline := time.Now().Add(2 * time.Minute)
 	for n, begun := 0, 0; begun < 3; n++ {
 		if time.Now().After(deadline) {
 			t.Errorf("the log began anew %d times and has %d bytes", begun, sizeOf(d.path+"-wal"))

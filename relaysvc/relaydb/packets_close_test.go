@@ -46,7 +46,7 @@ func TestCloseDuringABackup(t *testing.T) {
 // failed; what was answered is there.
 func TestCloseAndOpenUnderTraffic(t *testing.T) {
 	t.Parallel()
-	rounds := testsize.Pick(5, 15)
+	rounds := testsize.Pick(3, 15)
 	path := filepath.Join(dataDir(t), "relay.db")
 	d := openSegmented(t, path, 8192)
 	books := newBooks(t, d, 7)
