@@ -199,7 +199,7 @@ func (r *round) live(n int, p plan) {
 	if p.answers == 0 && p.place == "" {
 		l.endAfter(p.after)
 	}
-	longest := patience
+	longest := 20 * time.Second // the relay may never reach its failpoint
 	if p.answers == compared {
 		longest *= 6
 	}

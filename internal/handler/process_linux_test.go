@@ -9,7 +9,6 @@ import (
 // A handler could read ACE_PASSPHRASE in /proc/$PPID/environ. Root still can, and may
 // be who runs the tests, so the kernel is asked.
 func TestProcessIsClosedToRuns(t *testing.T) {
-	t.Parallel()
 	if err := unix.Prctl(unix.PR_SET_DUMPABLE, 1, 0, 0, 0); err != nil {
 		t.Fatal(err)
 	}
