@@ -1,4 +1,4 @@
-// The reference for the rows "noble ÷ ours" of README.md: how long noble, the
+// The reference for the speedups in docs/performance.md: how long noble, the
 // JavaScript library, takes for an ML-DSA-65 verification and an X-Wing
 // decapsulation. Prints one JSON document with microseconds per operation.
 //
