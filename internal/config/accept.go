@@ -1,37 +1,35 @@
 package config
 
 import (
+	"errors"
+	"fmt"
 	"maps"
 	"reflect"
-	"slices"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
-// acceptRule accepts contact requests for a profile by themselves, where they are
-// for the profile with this digest (08#digests).
+// acceptRule automatically accepts contact requests for a profile that has this
+// digest (08#digests).
 type acceptRule struct {
 	Digest string `toml:"digest"`
 }
 
-// checkAccept refuses rules that no contact request can match, whatever profiles an
-// identity has.
-func (c *Config) checkAccept(path string) error {
-	for _, id := range slices.Sorted(maps.Keys(c.Accept)) {
-		digest := c.Accept[id].Digest
-		switch {
-		case !wire.IsNamespacedID(id):
-			return apperr.Hintf(apperr.Usagef("%s: accept: %q is no profile ID", path, id), "%s", profileMeant(id))
-		case digest == "":
-			return apperr.Hintf(apperr.Usagef("%s: accept.%q has no digest", path, id), "%s", listsDigests)
-		case !wire.IsHexDigest(digest):
-			return apperr.Hintf(apperr.Usagef("%s: accept.%q: digest %.80q is not 64 lower-case hex digits", path, id, digest), "%s", listsDigests)
-		}
+// check refuses a rule that no contact request can match.
+func (r *acceptRule) check(c checker) {
+	r.Digest = userinput.Word(r.Digest)
+	switch id := c.key[len(c.key)-1]; {
+	case !wire.IsNamespacedID(id):
+		c.report(c.key, apperr.Hintf(errors.New("is not a profile ID"), "%s", profileMeant(id)))
+	case r.Digest == "":
+		c.fail("digest", apperr.Hintf(errors.New("is required"), listsDigests))
+	case !wire.IsHexDigest(r.Digest):
+		c.fail("digest", apperr.Hintf(fmt.Errorf("must be 64 hex digits, not %.80q", r.Digest), listsDigests))
 	}
-	return nil
 }
 
 const listsDigests = "ace profile list shows the IDs of profiles and their digests"
@@ -44,19 +42,18 @@ func profileMeant(word string) string {
 	return listsDigests
 }
 
+// AcceptRules returns the digest to accept automatically for each profile ID. The
+// configuration overrides the identity's own settings.
 func (c *Config) AcceptRules(own Settings) map[string]string {
 	rules := map[string]string{}
-	for profile, digest := range own.Accept {
-		rules[profile] = digest
-	}
+	maps.Copy(rules, own.Accept)
 	for profile, rule := range c.Accept {
 		rules[profile] = rule.Digest
 	}
 	return rules
 }
 
-// OwnerRules returns what the configuration says of an identity's messages, but for
-// the policy.
+// OwnerRules returns an identity's accept rules and retention limits.
 func (c *Config) OwnerRules(own Settings) core.OwnerRules {
 	return core.OwnerRules{
 		Accept:       c.AcceptRules(own),
@@ -66,8 +63,8 @@ func (c *Config) OwnerRules(own Settings) core.OwnerRules {
 	}
 }
 
-// Rules returns c with the rules of another configuration about the messages of an
-// identity.
+// Rules returns c with the keys that a running listener reloads for an identity
+// copied from another configuration.
 func (c Config) Rules(of Config, identity string) Config {
 	c.Policy, c.Accept, c.Audit, c.Inbox = of.Policy, of.Accept, of.Audit, of.Inbox
 	own := c.Identities[identity]

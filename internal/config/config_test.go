@@ -4,34 +4,10 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 )
-
-// TestConfigKeys keeps the list for suggestions complete.
-func TestConfigKeys(t *testing.T) {
-	var walk func(of reflect.Type)
-	walk = func(of reflect.Type) {
-		for of.Kind() == reflect.Map {
-			of = of.Elem()
-		}
-		if of.Kind() != reflect.Struct || of == reflect.TypeFor[duration]() {
-			return
-		}
-		for i := range of.NumField() {
-			key := of.Field(i).Tag.Get("toml")
-			if key != "" && key != "-" && !slices.Contains(configKeys(), key) {
-				t.Errorf("configKeys lacks %s", key)
-			}
-			if key != "" {
-				walk(of.Field(i).Type)
-			}
-		}
-	}
-	walk(reflect.TypeFor[Config]())
-}
 
 // TestConfigLayers shows that a more specific file wins key by key, and that of
 // two sources of a passphrase one wins whole.
@@ -104,13 +80,5 @@ do = "ask"
 	}
 	if !reflect.DeepEqual(c, want) {
 		t.Errorf("got  %+v\nwant %+v", c, want)
-	}
-}
-
-func TestNearest(t *testing.T) {
-	for word, want := range map[string]string{"timout": "timeout", "relay": "relay", "zzz": "", "defualt_identity": "default_identity"} {
-		if got := Nearest(word, configKeys()); got != want {
-			t.Errorf("%s: %q, want %q", word, got, want)
-		}
 	}
 }

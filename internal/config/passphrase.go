@@ -1,7 +1,6 @@
 package config
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,19 +12,20 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 // PassphraseSource says where a passphrase comes from. There is no source on
 // the command line itself, which other users of the machine can read.
 type PassphraseSource struct {
-	// Source is prompt, file, command or none; "" is not said.
+	// Source is prompt, file, command or none; "" if unset.
 	Source string `toml:"source"`
 	// File holds the passphrase in its first line.
 	File string `toml:"file"`
 	// Command prints the passphrase; the first element is the program.
 	Command []string `toml:"command"`
 	// Timeout bounds the command, as in "5s".
-	Timeout duration `toml:"timeout"`
+	Timeout duration `toml:"timeout" default:"1m"`
 
 	FD    *int   `toml:"-"` // file descriptor of the first line, nil for none
 	Shell string `toml:"-"` // a command for the shell
@@ -39,31 +39,41 @@ const (
 	passphraseTimeout = time.Minute
 )
 
-// check refuses a source whose parts do not fit together.
-func (s PassphraseSource) check() error {
-	switch s.Source {
-	case "", "prompt", SourceNone:
-		if s.File != "" || len(s.Command) > 0 {
-			return fmt.Errorf("passphrase: source %q with a file or a command", s.Source)
-		}
-	case "file":
-		if s.File == "" {
-			return errors.New("passphrase: source \"file\" without file")
-		}
-	case "command":
-		if len(s.Command) == 0 {
-			return errors.New("passphrase: source \"command\" without command")
-		}
-	default:
-		return fmt.Errorf("passphrase: source is prompt, file, command or none, not %q", s.Source)
+// check infers a missing source from the other keys and refuses keys that
+// contradict the source.
+func (s *PassphraseSource) check(c checker) {
+	hasFile, hasCommand := s.File != "", len(s.Command) > 0
+	switch {
+	case s.Source != "":
+	case hasFile && hasCommand:
+		c.fail("source", apperr.Hintf(errors.New("is required when both file and command are set"), changeSourceHint, c.key))
+	case hasFile:
+		s.Source = "file"
+	case hasCommand:
+		s.Source = "command"
 	}
-	return nil
+	if c.enum("source", &s.Source, "prompt", "file", "command", SourceNone); s.Source == "" {
+		delete(c.table, "source")
+		return
+	}
+	c.table["source"] = s.Source
+	switch {
+	case s.Source == "file" && !hasFile, s.Source == "command" && !hasCommand:
+		c.fail("source", fmt.Errorf("is %q, but %s is not set", s.Source, c.key.Child(s.Source)))
+	case (s.Source == "prompt" || s.Source == SourceNone) && (hasFile || hasCommand):
+		c.fail("source", apperr.Hintf(fmt.Errorf("%q cannot be combined with a file or a command", s.Source), changeSourceHint, c.key))
+	case hasFile && hasCommand: // loads, but Read uses the file whatever the source says
+		c.report(c.key, apperr.Hintf(errors.New("has both file and command"), changeSourceHint, c.key)).deferred = true
+	}
 }
+
+const changeSourceHint = "to change the source, first run ace config unset %s"
 
 // Given reports whether an option names a source.
 func (s PassphraseSource) Given() bool { return s.File != "" || s.Shell != "" || s.FD != nil }
 
-// Read gets the passphrase from the source, nil when it names none.
+// Read returns the first line of the source, or nil if there is no source. A byte
+// order mark stays in place, because existing keys may be encrypted with it.
 func (s PassphraseSource) Read(ctx context.Context, o Process) ([]byte, error) {
 	var text []byte
 	var err error
@@ -72,10 +82,8 @@ func (s PassphraseSource) Read(ctx context.Context, o Process) ([]byte, error) {
 		text, err = ReadDescriptor(ctx, *s.FD, o)
 	case s.Shell != "":
 		text, err = runForPassphrase(ctx, o, []string{"sh", "-c", s.Shell}, passphraseTimeout)
-	case s.File != "" && o.IsCredential(s.File):
-		text, err = readCredential(s.File)
 	case s.File != "":
-		text, err = ownerfile.Read(s.File, passphraseLimit)
+		text, err = readPassphraseFile(ctx, s.File, o)
 	case len(s.Command) > 0:
 		timeout := passphraseTimeout
 		if s.Timeout.Duration > 0 {
@@ -89,23 +97,23 @@ func (s PassphraseSource) Read(ctx context.Context, o Process) ([]byte, error) {
 		return nil, s.fails(apperr.Hintf(fault.Wrapf(fault.IdentityUnavailable, err, "passphrase"), sourceHint))
 	}
 	if len(text) > passphraseLimit {
-		return nil, fault.New(fault.IdentityUnavailable, "the passphrase source gave more than %d bytes", passphraseLimit)
+		return nil, fault.New(fault.IdentityUnavailable, "the passphrase source returned more than %d bytes", passphraseLimit)
 	}
-	line, _, _ := bytes.Cut(text, []byte("\n"))
-	line = bytes.TrimSuffix(line, []byte("\r"))
+	line := userinput.FirstLine(text)
 	if len(line) == 0 {
-		return nil, s.fails(apperr.Hintf(fault.New(fault.IdentityUnavailable, "the passphrase source gave an empty line"), sourceHint))
+		return nil, s.fails(apperr.Hintf(fault.New(fault.IdentityUnavailable, "the first line of the passphrase source is empty"), sourceHint))
 	}
 	return line, nil
 }
 
-// SourceError is the failure of a source that can be asked again, and may give a
-// passphrase then: a command that needs a service which starts later.
+// SourceError is a failure that a retry may fix, such as a passphrase command
+// that needs a service which has not started yet.
 type SourceError struct{ error }
 
+// Unwrap returns the cause.
 func (e SourceError) Unwrap() error { return e.error }
 
-// fails returns err as a SourceError, unless the source gives what it has once.
+// fails returns err as a SourceError, unless the source can be read only once.
 func (s PassphraseSource) fails(err error) error {
 	if s.FD != nil {
 		return err
@@ -114,17 +122,22 @@ func (s PassphraseSource) fails(err error) error {
 }
 
 // sourceHint helps with a source that gives no passphrase.
-const sourceHint = "the first line of the file, descriptor or output of the command is the passphrase"
+const sourceHint = "the passphrase must be the first line of the file, descriptor or command output"
 
-func readCredential(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
+// readPassphraseFile reads a file or FIFO that other users must not have access to.
+func readPassphraseFile(ctx context.Context, typed string, o Process) ([]byte, error) {
+	path, err := userinput.Path(typed, o.Env("HOME"))
+	switch {
+	case err != nil:
 		return nil, err
+	case o.IsCredential(path):
+		return userinput.ReadFile(ctx, path, passphraseLimit)
 	}
-	defer f.Close()
-	return io.ReadAll(io.LimitReader(f, passphraseLimit+1))
+	return userinput.Interruptible(ctx, func() ([]byte, error) { return ownerfile.Read(path, passphraseLimit) })
 }
 
+// ReadDescriptor reads one line from a file descriptor and closes it, unless it
+// is standard input.
 func ReadDescriptor(ctx context.Context, fd int, o Process) ([]byte, error) {
 	in := o.In
 	if fd != 0 {
@@ -135,14 +148,18 @@ func ReadDescriptor(ctx context.Context, fd int, o Process) ([]byte, error) {
 		defer f.Close()
 		in = f
 	}
-	line, err := Interruptible(ctx, func() (string, error) { return ReadLine(in) })
+	line, err := userinput.Interruptible(ctx, func() (string, error) { return ReadLine(in) })
 	return []byte(line), err
 }
 
 func runForPassphrase(ctx context.Context, o Process, argv []string, timeout time.Duration) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	program, err := userinput.Path(argv[0], o.Env("HOME"))
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.CommandContext(ctx, program, argv[1:]...)
 	cmd.Stderr = o.Err
 	cmd.WaitDelay = time.Second
 	out, err := cmd.StdoutPipe()
@@ -153,7 +170,7 @@ func runForPassphrase(ctx context.Context, o Process, argv []string, timeout tim
 		return nil, err
 	}
 	text, readErr := io.ReadAll(io.LimitReader(out, passphraseLimit+1))
-	out.Close() // a command that goes on writing would never end
+	out.Close() // otherwise a command that keeps writing would never exit
 	err = cmd.Wait()
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		err = fmt.Errorf("has not ended within %s", timeout)

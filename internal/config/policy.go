@@ -3,24 +3,20 @@ package config
 import (
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
-	"github.com/BurntSushi/toml"
-
 	"github.com/ace-toolkit/ace/core/policy"
-	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
-// policyConfig is the policy in a configuration file: rules of which the first
-// that matches decides.
+// policyConfig is the policy in a configuration file. The first matching rule
+// decides.
 type policyConfig struct {
-	// ApprovalTTL is how long a message that is held waits for its owner.
-	ApprovalTTL duration `toml:"approval_ttl"`
-	// Rules replace those of less specific files, all of them: an order put
-	// together from two files would be nobody's.
+	// ApprovalTTL is how long a message waits for approval.
+	ApprovalTTL duration `toml:"approval_ttl" default:"24h"`
+	// Rules replace all rules of earlier files. Order matters, so two lists
+	// cannot be merged safely.
 	Rules []policyRule `toml:"rules"`
 
 	Origin string `toml:"-"` // file and key of the rules
@@ -38,7 +34,7 @@ type policyRule struct {
 	Do string `toml:"do"`
 }
 
-// override returns p with what a more specific place says.
+// override returns p with the keys that an identity's own policy sets.
 func (p policyConfig) override(by policyConfig) policyConfig {
 	if by.ApprovalTTL.Duration != 0 {
 		p.ApprovalTTL = by.ApprovalTTL
@@ -49,118 +45,85 @@ func (p policyConfig) override(by policyConfig) policyConfig {
 	return p
 }
 
-// compile returns the policy that the rules make. known is the vocabulary by which
-// types are written short, as for ace send --type.
+// compile converts the rules to a policy. Short type names resolve in known.
 func (p policyConfig) compile(known Vocabulary) policy.Policy {
-	made := policy.Policy{ApprovalTTL: int64(p.ApprovalTTL.Duration / time.Second)}
+	compiled := policy.Policy{ApprovalTTL: int64(p.ApprovalTTL.Duration / time.Second)}
 	for _, r := range p.Rules {
-		rule := policy.Rule{Direction: policy.Direction(ruleValue(r.Direction)), Type: ruleValue(r.Type), Peer: ruleValue(r.Peer), Do: policy.Action(r.Do)}
-		if msg, ok := known.MessageType(rule.Type); ok {
-			rule.Type = msg.Type
-		}
-		made.Rules = append(made.Rules, rule)
+		compiled.Rules = append(compiled.Rules, r.compile(known))
 	}
-	return made
+	return compiled
+}
+
+func (r policyRule) compile(known Vocabulary) policy.Rule {
+	rule := policy.Rule{
+		Direction: policy.Direction(userinput.Word(ruleValue(r.Direction))),
+		Type:      ruleValue(r.Type),
+		Peer:      userinput.Peer(ruleValue(r.Peer)),
+		Do:        policy.Action(userinput.Word(r.Do)),
+	}
+	if msg, ok := known.MessageType(rule.Type); ok {
+		rule.Type = msg.Type
+	}
+	return rule
 }
 
 func ruleValue(written *string) string {
 	if written == nil {
 		return ""
 	}
-	return *written
+	return userinput.Trim(*written)
 }
 
 // emptyKey returns a key that is written without a value, "" for none. A template
 // that lacks the name of a peer must not make a rule about everybody.
 func (r policyRule) emptyKey() string {
 	switch {
-	case r.Direction != nil && *r.Direction == "":
+	case r.Direction != nil && ruleValue(r.Direction) == "":
 		return "direction"
-	case r.Type != nil && *r.Type == "":
+	case r.Type != nil && ruleValue(r.Type) == "":
 		return "type"
-	case r.Peer != nil && *r.Peer == "":
+	case r.Peer != nil && ruleValue(r.Peer) == "":
 		return "peer"
 	}
 	return ""
 }
 
-// check refuses rules that can never be followed. types are the types that a
-// message can have, nil where they are not known.
-func (p policyConfig) check(known Vocabulary, types []string) error {
+// check refuses a policy that is invalid for every identity.
+func (p *policyConfig) check(c checker) {
+	if c.table["approval_ttl"] != nil && p.ApprovalTTL.Duration < time.Second {
+		c.fail("approval_ttl", errors.New("must be at least 1s"))
+	}
+	if len(p.Rules) == 0 {
+		return
+	}
+	known, rules := Official(), c.key.Child("rules")
 	for i, r := range p.Rules {
-		if key := r.emptyKey(); key != "" {
-			return apperr.Hintf(apperr.Usagef("%s, rule %d: %s is empty", p.Origin, i+1, key), "give it a value, or leave the key out: see ace help config")
+		if err := r.validate(known, nil); err != nil {
+			c.report(rules.Index(i), err).Message = fmt.Sprintf("%s, rule %d: %v", rules, i+1, err)
+			delete(c.table, "rules")
 		}
 	}
-	err := p.compile(known).Check(types)
-	var bad *policy.BadRule
-	if !errors.As(err, &bad) {
+}
+
+// validate refuses a rule that can never apply. It checks the rule's type only if
+// types, the possible message types, is not nil.
+func (r policyRule) validate(known Vocabulary, types []string) error {
+	if key := r.emptyKey(); key != "" {
+		return apperr.Hintf(apperr.Usagef("%s is empty", key), "give it a value or remove the key; see ace help config")
+	}
+	err := policy.Policy{Rules: []policy.Rule{r.compile(known)}}.Check(types)
+	bad, ok := errors.AsType[*policy.BadRule](err)
+	if !ok {
 		return err
 	}
-	usage := apperr.Usagef("%s, rule %d: %s %q: %s", p.Origin, bad.Number, bad.Key, bad.Value, bad.Why)
+	err = apperr.Usagef("%s %.80q: %s", bad.Key, bad.Value, bad.Why)
 	if near := Nearest(bad.Value, bad.Known); near != "" && bad.Value != "" {
-		return apperr.Hintf(usage, "did you mean %q?", near)
+		return apperr.Hintf(err, "did you mean %q?", near)
 	}
-	return usage
+	return err
 }
 
-// checkPolicies notes where the policies of a file stand, and refuses what no
-// identity could follow.
-func (c *Config) checkPolicies(path string, says func(key ...string) bool) error {
-	check := func(p *policyConfig, key ...string) error {
-		at := strings.Join(key, ".")
-		if says(append(slices.Clone(key), "approval_ttl")...) && p.ApprovalTTL.Duration < time.Second {
-			return apperr.Usagef("%s: %s.approval_ttl is less than a second", path, at)
-		}
-		p.Origin = fmt.Sprintf("%s: %s.rules", path, at)
-		if p.Rules == nil {
-			p.Origin = ""
-		}
-		return p.check(Official(), nil)
-	}
-	if err := check(&c.Policy, "policy"); err != nil {
-		return err
-	}
-	for name, identity := range c.Identities {
-		if err := check(&identity.Policy, "identities", name, "policy"); err != nil {
-			return err
-		}
-		c.Identities[name] = identity
-	}
-	return nil
-}
-
-// keysBeside returns the keys that can stand where an unknown one does.
-func keysBeside(unknown toml.Key) []string {
-	parents := slices.Clone(unknown[:len(unknown)-1])
-	if len(parents) > 2 && parents[0] == "identities" {
-		parents = parents[2:]
-	}
-	switch strings.Join(parents, ".") {
-	case "policy":
-		return []string{"approval_ttl", "rules"}
-	case "policy.rules":
-		return []string{"direction", "type", "peer", "do"}
-	}
-	return configKeys()
-}
-
-// messageTypes returns the types that a message can have: those of core are no
-// messages.
-func (v Vocabulary) messageTypes() []string {
-	types := []string{}
-	for _, m := range v {
-		for _, msg := range m.Messages {
-			if m.ID != profile.CoreID {
-				types = append(types, msg.Type)
-			}
-		}
-	}
-	return types
-}
-
-// PolicyOf returns the policy of an identity, with the name of the place it is
-// from.
+// PolicyOf returns the policy of an identity, with the file and key of its rules.
 func (c *Config) PolicyOf(name string, own Settings) (policy.Policy, string, error) {
 	conf := c.Policy.override(c.Identities[name].Policy)
 	if len(conf.Rules) == 0 {
@@ -170,5 +133,11 @@ func (c *Config) PolicyOf(name string, own Settings) (policy.Policy, string, err
 	if err != nil {
 		return policy.Policy{}, "", err
 	}
-	return conf.compile(known), conf.Origin, conf.check(known, known.messageTypes())
+	types := known.messageTypes()
+	for i, r := range conf.Rules {
+		if err := r.validate(known, types); err != nil {
+			return conf.compile(known), conf.Origin, fmt.Errorf("%s, rule %d: %w", conf.Origin, i+1, err)
+		}
+	}
+	return conf.compile(known), conf.Origin, nil
 }

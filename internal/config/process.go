@@ -6,6 +6,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 // Process is the part of a process that configuration depends on.
@@ -45,25 +47,9 @@ func (p Process) IsCredential(path string) bool {
 // answerLimit bounds an answer typed at a prompt, in bytes.
 const answerLimit = 4096
 
-// Interruptible reads from somebody who may never answer: the end of ctx ends
-// the waiting. The read itself is left to end with the process.
+// Interruptible is [userinput.Interruptible].
 func Interruptible[T any](ctx context.Context, read func() (T, error)) (T, error) {
-	type result struct {
-		value T
-		err   error
-	}
-	done := make(chan result, 1)
-	go func() {
-		value, err := read()
-		done <- result{value, err}
-	}()
-	select {
-	case r := <-done:
-		return r.value, r.err
-	case <-ctx.Done():
-		var none T
-		return none, context.Cause(ctx)
-	}
+	return userinput.Interruptible(ctx, read)
 }
 
 // ReadLine reads up to a line break and no further, so that what follows is
@@ -84,5 +70,5 @@ func ReadLine(r io.Reader) (string, error) {
 			return "", err
 		}
 	}
-	return "", fmt.Errorf("answer of more than %d bytes", answerLimit)
+	return "", fmt.Errorf("the line is longer than %d bytes", answerLimit)
 }

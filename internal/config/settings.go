@@ -10,19 +10,22 @@ import (
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/ownerfile"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/tomlfile"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
+// SettingsFile is the name of the settings file in an identity's folder.
 const SettingsFile = "settings.toml"
 
-// Settings is what ace init decided about an identity, in the identity's
-// folder.
+// Settings holds an identity's own settings, stored in its folder.
 type Settings struct {
 	// Relay is the home relay, a canonical URL, "" for none yet.
 	Relay string `toml:"relay"`
 	// Dev marks an identity made for development: it may use relays on
 	// loopback and no others.
 	Dev bool `toml:"dev,omitempty"`
-	// FollowDev takes the relay that ace relay serve --dev runs now.
+	// FollowDev selects whichever development relay is running.
 	FollowDev bool `toml:"follow_dev,omitempty"`
 	// Contact is open or closed: whether strangers may ask for contact.
 	Contact string `toml:"contact"`
@@ -49,27 +52,36 @@ type Settings struct {
 	// Manifests are the profiles of third parties that are installed: ID to
 	// manifest, as canonical JSON.
 	Manifests map[string]string `toml:"manifests,omitempty"`
-	// Accept are the profiles whose contact requests are accepted by
-	// themselves: profile ID to profile digest.
+	// Accept are the profiles whose contact requests are accepted
+	// automatically: profile ID to profile digest.
 	Accept map[string]string `toml:"accept,omitempty"`
-	// NextRoot is where the next root was put for want of a better place.
+	// NextRoot is the path of the next root, if ace chose it.
 	NextRoot string `toml:"next_root,omitempty"`
 	// Echo is the ACE ID of the echo agent that has the petname echo.
 	Echo string `toml:"echo,omitempty"`
 }
 
+// ReadSettings reads the settings in an identity's folder. Code: storage_failed.
 func ReadSettings(dir string) (Settings, error) {
 	path := filepath.Join(dir, SettingsFile)
-	var s Settings
-	text, err := ownerfile.Read(path, ConfigLimit)
+	data, err := ownerfile.Read(path, ConfigLimit)
+	if err != nil {
+		return Settings{}, err
+	}
+	s, err := ParseSettings(path, data)
+	return s, apperr.Hintf(fault.Wrap(fault.StorageFailed, err), "correct the file in an editor")
+}
+
+// ParseSettings decodes the content of a settings file. The error has no code.
+func ParseSettings(name string, data []byte) (s Settings, err error) {
+	file, err := tomlfile.Parse(name, data)
 	if err != nil {
 		return s, err
 	}
-	meta, err := toml.Decode(string(text), &s)
-	if err == nil && len(meta.Undecoded()) > 0 {
-		return s, fault.New(fault.StorageFailed, "%s: unknown key %q", path, meta.Undecoded()[0])
-	}
-	return s, fault.Wrapf(fault.StorageFailed, err, "%s", path)
+	err = file.Decode(&s)
+	s.Relay, s.Contact, s.Handle = userinput.Trim(s.Relay), userinput.Word(s.Contact), userinput.Word(s.Handle)
+	s.Tags = userinput.Tags(s.Tags...)
+	return s, err
 }
 
 // HandleAddress returns a handle as others look it up at its relay: the bare
@@ -82,7 +94,8 @@ func HandleAddress(handle, relay string) string {
 	return descriptor.HandleAddress{Name: handle, Host: host}.String()
 }
 
-// Write is for settings that nobody else can see yet; see ChangeSettings.
+// Write replaces the settings file without locking. Use ChangeSettings in package
+// app if another process may be using the identity.
 func (s Settings) Write(dir string) error {
 	text, err := s.Encode()
 	if err != nil {

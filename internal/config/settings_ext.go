@@ -16,7 +16,7 @@ type RegistryEntry struct {
 	ID       string `toml:"id"`
 }
 
-// CardRecord returns what the settings make of the card record.
+// CardRecord returns the card record that the settings describe.
 func (s Settings) CardRecord() descriptor.CardRecord {
 	r := descriptor.CardRecord{
 		Handle: s.Handle, Contact: s.Contact, Listed: s.Listed, Pay: s.Pay,
@@ -28,8 +28,8 @@ func (s Settings) CardRecord() descriptor.CardRecord {
 	return r
 }
 
-// Ext returns what the settings make of the descriptor's ext, null for nothing. A
-// value whose profile is not enabled is left out: no verifier takes it
+// Ext returns the descriptor's ext member, or null if it would be empty. A
+// value whose profile is not enabled is left out: verifiers would reject it
 // (04#extensions).
 func (s Settings) Ext() (wire.Value, error) {
 	var members []wire.Member

@@ -3,17 +3,17 @@ package config
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 // Vocabulary is the profiles that commands know by name.
 type Vocabulary []*profile.Manifest
 
-// Official returns those of the specification, core first.
+// Official returns the profiles of the specification, core first.
 func Official() Vocabulary { return profile.Official() }
 
 // Vocabulary adds the profiles of third parties that the owner has installed for
@@ -39,15 +39,22 @@ func (s Settings) Enabled() ([]*profile.Manifest, error) {
 	return known.Named(s.Profiles)
 }
 
-// Profile finds a profile by its ID, or an official one by the short name in it:
-// text for ace:text:1.
+// Profile finds a profile by its ID or short name, such as text for ace:text:1.
 func (v Vocabulary) Profile(name string) (*profile.Manifest, bool) {
-	for _, m := range v {
-		if m.ID == name || m.ID == "ace:"+name+":1" {
-			return m, true
-		}
+	return findNamed(v, name, func(m *profile.Manifest) string { return m.ID })
+}
+
+// findNamed returns the first item whose ID the user's text names.
+func findNamed[T any](items []*T, typed string, idOf func(*T) string) (*T, bool) {
+	ids := make([]string, len(items))
+	for i, item := range items {
+		ids[i] = idOf(item)
 	}
-	return nil, false
+	id, err := userinput.TypeName("", typed, ids)
+	if err != nil {
+		return nil, false
+	}
+	return items[slices.Index(ids, id)], true
 }
 
 // IDs returns the IDs of the profiles that can be enabled.
@@ -67,7 +74,7 @@ func (v Vocabulary) Named(names []string) ([]*profile.Manifest, error) {
 	for _, name := range names {
 		m, ok := v.Profile(name)
 		if !ok || m.ID == profile.CoreID {
-			return nil, apperr.Hintf(apperr.Usagef("the profile %q cannot be enabled", name), "text, delegation and commerce can, and those that ace profile install has installed")
+			return nil, apperr.Hintf(apperr.Usagef("the profile %q cannot be enabled", name), "choose text, delegation, commerce or a profile added with ace profile install")
 		}
 		if !slices.Contains(found, m) {
 			found = append(found, m)
@@ -76,49 +83,42 @@ func (v Vocabulary) Named(names []string) ([]*profile.Manifest, error) {
 	return found, nil
 }
 
-// MessageType finds a message type by its name, or one of an official profile by
-// the short name in it: rfq for ace:commerce:rfq:1. The types of core are sent by
-// the protocol alone.
+// MessageType finds a message type by its full or short name, such as rfq for
+// ace:commerce:rfq:1.
 func (v Vocabulary) MessageType(name string) (*profile.Message, bool) {
-	for _, m := range v {
-		if m.ID == profile.CoreID {
-			continue
-		}
-		for _, msg := range m.Messages {
-			if msg.Type == name || ShortType(msg.Type) == name {
-				return msg, true
-			}
-		}
-	}
-	return nil, false
+	return findNamed(v.messages(), name, func(msg *profile.Message) string { return msg.Type })
 }
 
-// TypeNames returns the names by which MessageType finds something, the short ones
-// first.
+// messages returns the types that users can send, which excludes those of core.
+func (v Vocabulary) messages() (all []*profile.Message) {
+	for _, m := range v {
+		if m.ID != profile.CoreID {
+			all = append(all, m.Messages...)
+		}
+	}
+	return all
+}
+
+func (v Vocabulary) messageTypes() (types []string) {
+	for _, msg := range v.messages() {
+		types = append(types, msg.Type)
+	}
+	return types
+}
+
+// TypeNames returns the names that MessageType accepts, the short ones first.
 func (v Vocabulary) TypeNames() (names []string) {
-	var full []string
-	for _, m := range v {
-		if m.ID == profile.CoreID {
-			continue
-		}
-		for _, msg := range m.Messages {
-			if short := ShortType(msg.Type); short != msg.Type {
-				names = append(names, short)
-			}
-			full = append(full, msg.Type)
+	types := v.messageTypes()
+	for _, full := range types {
+		if short := userinput.ShortName(full); short != full {
+			names = append(names, short)
 		}
 	}
-	return append(names, full...)
+	return append(names, types...)
 }
 
-// ShortType is the short name of a type of an official profile, and the type
-// itself of any other.
-func ShortType(messageType string) string {
-	if parts := strings.Split(messageType, ":"); len(parts) > 2 && parts[0] == "ace" {
-		return parts[len(parts)-2]
-	}
-	return messageType
-}
+// ShortType is [userinput.ShortName].
+func ShortType(messageType string) string { return userinput.ShortName(messageType) }
 
 // IsCommerce reports whether a type is one of those that belong to a thread.
 func IsCommerce(messageType string) bool {

@@ -104,13 +104,21 @@ func (c *checker) list(key Key, list any, t reflect.Type) bool {
 	return valid
 }
 
+// UnknownKeyError reports a key that the schema does not have.
+type UnknownKeyError struct {
+	Hint string // a similar key, or the keys of the table
+}
+
+// Error returns the hint with its reason.
+func (e *UnknownKeyError) Error() string { return "unknown key; " + e.Hint }
+
 // TypeAt returns the type of the field that key names inside type t. The error
-// for an unknown key suggests a similar one or lists those of its table.
+// is an *UnknownKeyError.
 func TypeAt(t reflect.Type, key Key) (reflect.Type, error) {
 	for i, name := range key {
 		switch t = deref(t); {
 		case !IsTable(t):
-			return nil, fmt.Errorf("unknown key; %s is %s, not a table", key[:i], kindOf(t))
+			return nil, &UnknownKeyError{fmt.Sprintf("%s is %s, not a table", key[:i], kindOf(t))}
 		case t.Kind() == reflect.Map:
 			t = t.Elem()
 		default:
@@ -132,9 +140,9 @@ func fieldType(t reflect.Type, name string) (reflect.Type, error) {
 		names = append(names, field.Name)
 	}
 	if near := spelling.Nearest(strings.ToLower(name), names, 2); near != "" {
-		return nil, fmt.Errorf("unknown key; did you mean %q?", near)
+		return nil, &UnknownKeyError{fmt.Sprintf("did you mean %q?", near)}
 	}
-	return nil, fmt.Errorf("unknown key; expected %s", spelling.List(names, "or"))
+	return nil, &UnknownKeyError{"expected " + spelling.List(names, "or")}
 }
 
 // Fields returns the fields of a struct type that have a toml tag, with Name set

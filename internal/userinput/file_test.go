@@ -1,6 +1,7 @@
 package userinput
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"os"
@@ -73,4 +74,13 @@ func TestCancelInterruptsFIFOWithoutWriter(t *testing.T) {
 	if err := os.WriteFile(path, nil, 0o600); err != nil && !errors.Is(err, syscall.EPIPE) { // ends the abandoned open
 		t.Fatal(err)
 	}
+}
+
+func TestPassphrases(t *testing.T) {
+	check(t, func(_, s string) (string, error) {
+		return string(bytes.Join(Passphrases(FirstLine([]byte(s))), []byte("|"))), nil
+	}, cases{
+		" a \r\nb": " a ", "a\r\r\n": "a\r", "\ufeff\n": "\ufeff", "\ufeffa\r\n": "a|\ufeffa",
+		"\xff\xfea\x00\r\x00\n\x00": "a|\xff\xfea\x00\r\x00", "\xfe\xff\x00a\x00\n": "a|\xfe\xff\x00a\x00",
+	})
 }

@@ -48,3 +48,20 @@ func FirstLine(data []byte) []byte {
 	line, _, _ := bytes.Cut(data, []byte("\n"))
 	return bytes.TrimSuffix(line, []byte("\r"))
 }
+
+// Passphrases returns the passphrases that the FirstLine of a file can stand for.
+// The first is the text that the user sees, which is the one to encrypt with. If
+// the line has a byte order mark, the unchanged line follows, because existing
+// keys may be encrypted with it.
+func Passphrases(line []byte) [][]byte {
+	text := line
+	if bytes.HasPrefix(line, []byte("\xfe\xff")) && len(line)%2 == 1 {
+		text = bytes.TrimSuffix(line, []byte{0}) // the first half of a big-endian LF
+	}
+	decoded := UTF8(text)
+	visible := bytes.TrimSuffix(decoded, []byte("\r"))
+	if bytes.Equal(decoded, text) || len(visible) == 0 {
+		return [][]byte{line}
+	}
+	return [][]byte{visible, line}
+}

@@ -27,7 +27,7 @@ func Trim(typed string) string {
 }
 
 // Word trims a value and lowers its ASCII letters. It suits values that are
-// always lower case, such as hex digests and identity names.
+// always lower case, such as hex digests.
 func Word(typed string) string { return wire.LowerASCII(Trim(typed)) }
 
 // Code normalises an error or outcome code: "Unknown-Peer" is unknown_peer.
@@ -96,8 +96,8 @@ func ShortName(id string) string {
 }
 
 // TypeName returns the known message type or profile ID that typed names, in
-// full or by its ShortName. Case matters only between IDs that differ in nothing
-// else. For an unknown name it returns the trimmed text with an error that lists
+// full or by its ShortName. Official names match in any case, third-party IDs only
+// exactly. For an unknown name it returns the trimmed text with an error that lists
 // the known ones, so that a filter can warn and continue.
 func TypeName(what, typed string, known []string) (string, error) {
 	name := Trim(typed)
@@ -107,7 +107,7 @@ func TypeName(what, typed string, known []string) (string, error) {
 	var matches, names []string
 	for _, id := range known {
 		names = append(names, ShortName(id))
-		if Word(id) == Word(name) || ShortName(id) == Word(name) {
+		if short := ShortName(id); short != id && (id == Word(name) || short == Word(name)) {
 			matches = append(matches, id)
 		}
 	}
