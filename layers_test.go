@@ -36,6 +36,7 @@ var layers = [][]string{
 	{"internal/tui", "internal/cli/command"},
 	{ // one layer, so that command packages cannot import each other
 		"internal/cli/clitest",
+		"internal/cli/configcmd",
 		"internal/cli/doctorcmd",
 		"internal/cli/identitycmd",
 		"internal/cli/inspectcmd",

@@ -44,6 +44,7 @@ func TestJSONContract(t *testing.T) {
 	alice := s.Must("--as", "alice", "identity", "show", "--jq", ".ace_id")
 	do("identity", "show", "bob")
 	do("identity", "list")
+	configCommands(s, do)
 	do("--as", "alice", "status")
 	do("--as", "alice", "status", "--offline")
 	do("--as", "alice", "doctor")

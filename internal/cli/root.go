@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/cli/configcmd"
 	"github.com/ace-toolkit/ace/internal/cli/doctorcmd"
 	"github.com/ace-toolkit/ace/internal/cli/identitycmd"
 	"github.com/ace-toolkit/ace/internal/cli/inspectcmd"
@@ -72,6 +73,7 @@ func entries() []entry {
 		{groupInspect, []string{"permit"}, inspectcmd.NewPermitCmd},
 		{groupInspect, []string{"delegation"}, inspectcmd.NewDelegationCmd},
 		{groupOther, []string{"demo"}, newDemoCmd},
+		{groupOther, []string{"config"}, configcmd.NewConfigCmd},
 		{groupOther, []string{"relay"}, relaycmd.NewRelayCmd},
 		{groupOther, []string{"version"}, newVersionCmd},
 		{"", []string{"interop"}, newInteropCmd},

@@ -1,0 +1,96 @@
+package configcmd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/tomlfile"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+func newSetCmd(a *command.Invocation) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "set KEY VALUE...",
+		Short: "Change one key in the configuration file",
+		Long: `Check a value and write it to the configuration file. The rest of the file,
+including its comments, stays as it is. Give a list as several values, and a
+table or a list of tables in TOML syntax.`,
+		Example: `  ace config set timeout 1m
+  ace config set passphrase.command -- pass show ace
+  ace config set policy.rules '[{type = "rfq", do = "ask"}]'`,
+		ValidArgsFunction: a.Complete(1, keyValues),
+	}
+	return a.Leaf(c, 2, -1, []any{changeResult{}}, func(_ context.Context, args []string) error {
+		return runSet(a, args[0], args[1:])
+	})
+}
+
+func runSet(a *command.Invocation, typed string, args []string) error {
+	key, err := parseKey(typed)
+	if err != nil {
+		return err
+	}
+	value, err := config.ParseValue(key, args...)
+	if err != nil {
+		return err
+	}
+	literal, err := tomlfile.Format(value)
+	if err != nil {
+		return err
+	}
+	changed, err := config.Set(targetFile(a), key, value)
+	if err != nil {
+		return err
+	}
+	return printChange(a, changed, fmt.Sprintf("Set %s = %s in", key, literal))
+}
+
+func newUnsetCmd(a *command.Invocation) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "unset KEY",
+		Short: "Remove a key or table from the configuration file",
+		Long: `Remove a key or a whole table from the configuration file and keep the comments.
+This also removes a misspelt key, if you type it as the file has it.`,
+		Example:           "  ace config unset inbox.keep",
+		ValidArgsFunction: a.Complete(1, keyValues),
+	}
+	return a.Leaf(c, 1, 1, []any{changeResult{}}, func(_ context.Context, args []string) error {
+		key, err := exactKey(args[0])
+		if err != nil {
+			return err
+		}
+		changed, err := config.Unset(targetFile(a), key)
+		if err != nil {
+			return err
+		}
+		return printChange(a, changed, fmt.Sprintf("Removed %s from", key))
+	})
+}
+
+// changeResult is the result of set, unset and edit.
+type changeResult struct {
+	Path    string `json:"path"`
+	Changed bool   `json:"changed"`
+
+	action string // the words before the path
+}
+
+func (r changeResult) Render(p *view.Page) {
+	if !r.Changed {
+		r.action = "No change to"
+	}
+	p.Line("%s", termtext.Line(r.action+" "+r.Path))
+}
+
+// printChange prints the result and warns of the problems that remain.
+func printChange(a *command.Invocation, changed bool, action string) error {
+	for _, p := range check(a).Problems {
+		a.Warn("%s", p.text)
+	}
+	return a.Print(changeResult{targetFile(a), changed, action})
+}
