@@ -65,7 +65,7 @@ func (e *Endpoint) Audit(ctx context.Context, f AuditFilter) (list []AuditEntry,
 // one.
 func checkMessagePrefix(id string) error {
 	if len(id) < minMessagePrefix || strings.Trim(id, "0123456789abcdef-") != "" {
-		return fault.New(fault.InvalidArgument, "%.80q is not a message ID nor %d characters of one", id, minMessagePrefix)
+		return fault.New(fault.InvalidArgument, "%.80q is not a message ID: give the ID or at least its first %d characters", id, minMessagePrefix)
 	}
 	return nil
 }

@@ -76,7 +76,7 @@ func (e *Endpoint) settled(b store.Block) bool {
 func (e *Endpoint) registerBlock(ctx context.Context, b store.Block, now int64) (store.Block, error) {
 	relay := e.config.Relay
 	if relay == "" {
-		return b, fault.New(fault.InvalidArgument, "there is no relay to register the block at")
+		return b, fault.New(fault.InvalidArgument, "the decision is saved only locally because no relay is configured")
 	}
 	again := b.Posted == relay
 	b.Posted = relay

@@ -111,9 +111,9 @@ func (e *Endpoint) openHome(ctx context.Context, agent *descriptor.PublishedAgen
 	case err != nil:
 		return "", err
 	case card == nil:
-		return "", fault.New(fault.NotPermitted, "%s has no card record and so takes no contact requests", agent.ACEID)
+		return "", fault.New(fault.NotPermitted, "%s does not accept contact requests: it has no card record", agent.ACEID)
 	case card.Contact != admission.Open:
-		return "", fault.New(fault.NotPermitted, "%s takes no contact requests: its card record is closed", agent.ACEID)
+		return "", fault.New(fault.NotPermitted, "%s does not accept contact requests: its card record is closed", agent.ACEID)
 	}
 	return card.Home, nil
 }

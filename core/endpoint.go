@@ -139,7 +139,7 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 		return nil, err
 	}
 	if c.KeepHandled != 0 && c.KeepHandled < MinInboxAge {
-		return nil, fault.New(fault.InvalidArgument, "handled messages are kept for at least %d days", MinInboxAge/86400)
+		return nil, fault.New(fault.InvalidArgument, "handled messages must be kept for at least %d days", MinInboxAge/86400)
 	}
 	var err error
 	if e.profiles, err = install(c.Profiles, c.Rules); err != nil {

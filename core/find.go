@@ -41,7 +41,7 @@ type FoundCard struct {
 // by ACE ID, and the relay codes (07#client-rules).
 func (e *Endpoint) Find(ctx context.Context, o FindOptions, on func(FoundPage) error) error {
 	if e.config.Relay == "" {
-		return fault.New(fault.InvalidArgument, "there is no relay whose directory could be read")
+		return fault.New(fault.InvalidArgument, "cannot search the directory: no relay is configured")
 	}
 	f := &finding{Endpoint: e, options: o}
 	for left := o.Limit; ; {
@@ -111,7 +111,7 @@ func (f *finding) take(ctx context.Context, entry wire.Value, found *FoundPage, 
 	}
 	// Requiring ascending order stops a relay from repeating entries forever.
 	if bundle.ACEID <= f.last {
-		return fault.New(fault.RelayProtocolError, "the directory has %s behind %s", bundle.ACEID, f.last)
+		return fault.New(fault.RelayProtocolError, "the directory is out of order: %s is listed after %s", bundle.ACEID, f.last)
 	}
 	f.last = bundle.ACEID
 	card := FoundCard{CardBundle: bundle}

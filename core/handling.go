@@ -108,7 +108,7 @@ func (e *Endpoint) BeginHandling(ctx context.Context, from, messageID string) (m
 			return err
 		}
 		if stored.Damaged != nil {
-			row.GivenUp, row.LastError = true, "its body does not open"
+			row.GivenUp, row.LastError = true, "its stored body cannot be decrypted"
 			return giveUp(tx, row, fault.StorageFailed, now)
 		}
 		if wait = untilDue(row, now); wait > 0 {

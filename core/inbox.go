@@ -108,9 +108,9 @@ func (e *Endpoint) find(ctx context.Context, id, from string) (m Message, damage
 		case len(found) == 0:
 			return fault.New(fault.InvalidArgument, "no message %q in the inbox", id)
 		case len(found) > 1 && found[0].MessageID == found[1].MessageID:
-			return fault.New(fault.InvalidArgument, "%q is the ID of a message of %s and of one of %s: say whose", id, found[0].Peer, found[1].Peer)
+			return fault.New(fault.InvalidArgument, "%q matches messages from both %s and %s: specify the sender", id, found[0].Peer, found[1].Peer)
 		case len(found) > 1:
-			return fault.New(fault.InvalidArgument, "%q stands for several messages: write more characters", id)
+			return fault.New(fault.InvalidArgument, "%q matches several messages: give more characters of the ID", id)
 		}
 		name, err := tx.Name(found[0].Peer)
 		if err != nil {

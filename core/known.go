@@ -37,7 +37,7 @@ func (e *Endpoint) KnownPeer(ctx context.Context, aceID string) (KnownPeer, erro
 	}
 	err = e.store.View(ctx, func(tx *store.Tx) error { return k.read(tx, aceID, now) })
 	if err == nil && k.nothing() {
-		err = fault.New(fault.UnknownPeer, "nothing is known of %.80q", aceID)
+		err = fault.New(fault.UnknownPeer, "no information is stored about %.80q", aceID)
 	}
 	return k, err
 }

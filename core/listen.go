@@ -85,7 +85,7 @@ type refetch struct {
 
 func refetchOf(p delivery.Page) *refetch { return &refetch{Page: p} }
 
-func (r *refetch) Error() string { return "an entry is to be fetched again: " + string(r.Code) }
+func (r *refetch) Error() string { return "an inbox entry will be fetched again: " + string(r.Code) }
 
 // run catches up by reading pages, which is faster, and then follows the stream.
 // It starts over whenever an entry must be fetched again.
@@ -143,7 +143,7 @@ func backOff(r *relayclient.Reconnect, err error) (seconds int64, ended error) {
 	}
 	delay, over := r.Next(ending)
 	if over != nil {
-		return 0, fault.Wrapf(fault.CodeOf(over), err, "%v, the last with", over)
+		return 0, fault.Wrapf(fault.CodeOf(over), err, "%v; last error", over)
 	}
 	const longest = 1 << 32 // seconds; more would overflow a Duration
 	return min(delay, longest), nil

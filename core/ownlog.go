@@ -91,9 +91,9 @@ func (e *Endpoint) KeyAtRelay(ctx context.Context) error {
 	_, err = e.client.Inbox(ctx, e.config.Relay, delivery.InboxStart, 1, now)
 	switch remote := remoteError(err); {
 	case remote == string(relayapi.StaleSeq) || remote == string(fault.InvalidSignature):
-		return fault.New(fault.KELConflict, "the relay %s knows another signing key of %s", e.config.Relay, e.ACEID())
+		return fault.New(fault.KELConflict, "the relay %s has a different signing key for %s", e.config.Relay, e.ACEID())
 	case remote == string(fault.StaleTimestamp):
-		refused := fault.New(fault.IdentityUnavailable, "the relay %s refuses what is signed by the clock of this machine", e.config.Relay)
+		refused := fault.New(fault.IdentityUnavailable, "the relay %s refuses requests because the clock of this machine differs from its own", e.config.Relay)
 		refused.Remote = remote
 		return refused
 	case err == nil || answered(err):
@@ -131,7 +131,7 @@ func CompareLog(ctx context.Context, relay string, log *kel.State, urls wire.URL
 	case own.Log.LastHash() == log.LastHash():
 		return LogSame, nil
 	case outcome == kel.Unchanged:
-		return "", fault.New(fault.KELConflict, "the relay knows events of %s up to seq %d, this log only up to seq %d", log.ACEID(), own.Log.Seq(), log.Seq())
+		return "", fault.New(fault.KELConflict, "the relay has key events for %s up to seq %d, but the local log ends at seq %d", log.ACEID(), own.Log.Seq(), log.Seq())
 	}
 	return LogBehind, nil
 }

@@ -56,7 +56,7 @@ func (e *Endpoint) Resolve(ctx context.Context, peer string) (string, error) {
 	case named != "":
 		return named, nil
 	case len(known) > 1:
-		return "", fault.New(fault.InvalidArgument, "%q stands for %d known peers: write more digits", peer, len(known))
+		return "", fault.New(fault.InvalidArgument, "%q matches %d known peers: give more digits of the ID", peer, len(known))
 	case len(known) == 0:
 		return "", fault.New(fault.UnknownPeer, "no peer is known as %.80q", peer)
 	}
@@ -162,7 +162,7 @@ func (e *Endpoint) ImportAgent(ctx context.Context, text []byte) (*Peer, error) 
 		return nil, err
 	}
 	if len(text) > wire.MaxPublishedAgentBytes {
-		return nil, fault.New(fault.InvalidAuthorization, "a published agent has at most %d bytes", wire.MaxPublishedAgentBytes)
+		return nil, fault.New(fault.InvalidAuthorization, "the published agent is larger than the limit of %d bytes", wire.MaxPublishedAgentBytes)
 	}
 	published, err := wire.Parse(text, wire.MaxJSONDepth)
 	if err != nil {
@@ -207,7 +207,7 @@ func (e *Endpoint) SetName(ctx context.Context, aceID, name string) error {
 		return fault.New(fault.InvalidArgument, "%.80q is not an ACE ID", aceID)
 	}
 	if name != "" && !isPetname(name) {
-		return fault.New(fault.InvalidArgument, "petname %.80q: up to %d characters, no blank, control character, @ or : and not %d hex digits",
+		return fault.New(fault.InvalidArgument, "petname %.80q is invalid: use at most %d bytes without spaces, control characters, @ or :, and not just %d or more hex digits",
 			name, maxNameLength, minPrefix)
 	}
 	return e.store.Update(ctx, func(tx *store.Tx) error {
@@ -216,7 +216,7 @@ func (e *Endpoint) SetName(ctx context.Context, aceID, name string) error {
 			return err
 		}
 		if name != "" && holder != "" && holder != aceID {
-			return fault.New(fault.InvalidArgument, "petname %q is that of %s", name, holder)
+			return fault.New(fault.InvalidArgument, "petname %q is already used for %s", name, holder)
 		}
 		return tx.SetName(aceID, name)
 	})

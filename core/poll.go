@@ -21,7 +21,7 @@ import (
 // second or above seven days.
 func (e *Endpoint) Poll(ctx context.Context, seconds int64, on func(Event)) (err error) {
 	if seconds < 1 || seconds > wire.OfflineWindowSeconds {
-		return fault.New(fault.InvalidArgument, "polling waits 1 to %d seconds, not %d", wire.OfflineWindowSeconds, seconds)
+		return fault.New(fault.InvalidArgument, "the polling interval must be 1 to %d seconds, not %d", wire.OfflineWindowSeconds, seconds)
 	}
 	release, err := e.lockListening()
 	if err != nil {

@@ -421,7 +421,7 @@ func (p *publication) prepareCard(tx *store.Tx, served int64) (card *descriptor.
 	record.Home = p.config.Relay
 	if own.Relay == record.Home && card.Handle != "" && card.Handle != record.Handle {
 		// 04#card-record: a handle is set once, for as long as home is the same.
-		return nil, false, fault.New(fault.InvalidArgument, "the handle is %q for good: no card record can have %q", card.Handle, record.Handle)
+		return nil, false, fault.New(fault.InvalidArgument, "the handle %q is permanent at this relay and cannot be changed to %q", card.Handle, record.Handle)
 	}
 	if card != nil && !p.force && card.IssuedAt >= served && sameCard(card.CardRecord, record) &&
 		card.KELEnd() == p.config.Identity.State().LastHash() && !tooEarly(card.IssuedAt, p.now) {

@@ -123,7 +123,7 @@ func TestTraceOfAPrunedMessage(t *testing.T) {
 	}
 	other := "ace:sha256:" + strings.Repeat("0", 64)
 	_, err := alice.Trace(t.Context(), m.MessageID, other)
-	if !errors.Is(err, fault.InvalidArgument) || !strings.Contains(err.Error(), "or it was removed since") {
+	if !errors.Is(err, fault.InvalidArgument) || !strings.Contains(err.Error(), "or it has been pruned") {
 		t.Errorf("from another: %v", err)
 	}
 	alice.inStore(func(tx *store.Tx) error { return tx.DeleteSeen(got.Events[0].At) })

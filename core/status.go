@@ -159,9 +159,9 @@ func (s *Status) add(format string, args ...any) {
 func (s *Status) warnOfIdentity(now int64, usable bool) {
 	switch {
 	case !usable && s.UsableUntil == 0:
-		s.add("the identity is not usable: no signing key is delegated; ace identity delegate makes one")
+		s.add("the identity is not usable: no signing key is delegated; run ace identity delegate")
 	case !usable:
-		s.add("the signing key has ended, and nothing leaves or is taken in: ace identity delegate makes a new one")
+		s.add("the signing key has expired, so messages cannot be sent or received: run ace identity delegate")
 	case s.UsableUntil != 0 && s.UsableUntil-now < usableWarningSeconds:
 		s.add("the signing key ends in %d days", (s.UsableUntil-now)/86400)
 	}
@@ -175,9 +175,9 @@ func (s *Status) warnOfIdentity(now int64, usable bool) {
 	case s.DescriptorStale:
 		// A relay drops the descriptor when the log changes (07#registration), so it
 		// has none until a new one is published.
-		s.add("the published descriptor is of an earlier key: peers cannot look this identity up until it is published again")
+		s.add("the published descriptor was signed with an earlier key: peers cannot look this identity up until it is published again")
 	case s.Relay != "" && s.DescriptorAt != s.Relay:
-		s.add("the published descriptor stands at %s: peers cannot find this identity at its relay until it is published again", s.DescriptorAt)
+		s.add("the descriptor was published at %s: peers cannot find this identity at its relay until it is published again", s.DescriptorAt)
 	}
 }
 
@@ -185,16 +185,16 @@ func (s *Status) warnOfIdentity(now int64, usable bool) {
 // contacted.
 func (s *Status) warnOfRelay(asked bool) {
 	if s.UnconfirmedBlocks > 0 && s.Relay != "" {
-		s.add("the relay has not confirmed %d of your decisions to block or unblock: until the next upkeep it goes by the ones before", s.UnconfirmedBlocks)
+		s.add("the relay has not confirmed %d of your decisions to block or unblock: it applies the previous ones until the next upkeep", s.UnconfirmedBlocks)
 	}
 	if asked && !s.Answered {
 		s.add("the relay does not answer")
 	}
 	switch {
 	case s.ClockRefused:
-		s.add("the relay refuses what is signed by the clock of this machine: set the clock, as with timedatectl set-ntp true")
+		s.add("the relay refuses requests because the clock of this machine differs from its own: set the clock, for example with timedatectl set-ntp true")
 	case s.Unclear:
-		s.add("the relay is busy and does not say whether the identity is registered")
+		s.add("the relay is busy, so the registration could not be checked")
 	case s.Answered && !s.Registered && !s.Withdrawn:
 		s.add("the identity is not registered at its relay")
 	}

@@ -319,7 +319,7 @@ func (t *tracer) of(r store.Audit) *Trace {
 func (t *tracer) finish(id string) (traces []Trace, err error) {
 	for _, trace := range t.traces {
 		if trace.MessageID != t.traces[0].MessageID {
-			return nil, fault.New(fault.InvalidArgument, "%q stands for several messages: write more characters", id)
+			return nil, fault.New(fault.InvalidArgument, "%q matches several messages: give more characters of the ID", id)
 		}
 		if trace.PeerName, err = t.tx.Name(trace.Peer); err != nil {
 			return nil, err
@@ -332,7 +332,7 @@ func (t *tracer) finish(id string) (traces []Trace, err error) {
 		traces = append(traces, *trace)
 	}
 	if len(traces) == 0 {
-		return nil, fault.New(fault.InvalidArgument, "nothing is kept here of a message %.80q: none was queued or received, or it was removed since", id)
+		return nil, fault.New(fault.InvalidArgument, "no record of message %.80q: it was never queued or received, or it has been pruned", id)
 	}
 	return traces, nil
 }

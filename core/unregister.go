@@ -13,7 +13,7 @@ import (
 // ErrWithdrawn is wrapped, with code not_registered, by operations that need a
 // registration after [Endpoint.Unregister]. Call [Endpoint.Publish] to register
 // again.
-var ErrWithdrawn = errors.New("the identity was taken from its relay, and only its owner publishes it again")
+var ErrWithdrawn = errors.New("the identity was unregistered from its relay and must be published again")
 
 // Unregister removes the identity from its home relay, including its queued
 // packets, descriptor, card record and blocks (07#registration). It reports

@@ -214,7 +214,7 @@ func (c *BackupContents) OpenKeys(passphrase []byte) error {
 		held := publicKey(seeds[0])
 		destroyAll(seeds)
 		if string(held) != string(f.key(c.log)) {
-			return fault.New(fault.IdentityUnavailable, "%s in the backup does not hold the key of its log", f.name)
+			return fault.New(fault.IdentityUnavailable, "%s in the backup does not match the key event log", f.name)
 		}
 	}
 	return nil
@@ -319,7 +319,7 @@ func (c *BackupContents) read(archive *tar.Reader, store io.Writer) error {
 		}
 	}
 	if _, err := archive.Next(); !errors.Is(err, io.EOF) {
-		return errors.Join(errors.New("there is more in it than this program knows"), err)
+		return errors.Join(errors.New("the archive contains unexpected extra data"), err)
 	}
 	return nil
 }
@@ -355,7 +355,7 @@ func (c *BackupContents) verify(head containerHead, now int64) (err error) {
 		return err
 	}
 	if c.ACEID != c.log.ACEID() || c.Seq != c.log.Seq() || c.LastHash != c.log.LastHash() || head.aceID != c.ACEID || head.createdAt != c.CreatedAt {
-		return errors.New("its parts are not of one identity")
+		return errors.New("its files do not belong to the same identity")
 	}
 	for _, f := range keyFiles {
 		k, err := decodeKeyFile(c.files[f.name], f.name, f.kind)
@@ -364,7 +364,7 @@ func (c *BackupContents) verify(head containerHead, now int64) (err error) {
 		}
 		clear(k.plain)
 		if k.aceID != c.ACEID {
-			return errors.New("its parts are not of one identity")
+			return errors.New("its files do not belong to the same identity")
 		}
 		c.Encrypted = k.encrypted()
 	}

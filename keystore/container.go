@@ -27,7 +27,7 @@ const (
 
 // ErrNoBackup is wrapped, with code storage_failed, when a file does not start
 // with a valid backup header.
-var ErrNoBackup = errors.New("this is no backup of an identity")
+var ErrNoBackup = errors.New("the file is not an identity backup")
 
 // containerHead is a container's unencrypted header.
 type containerHead struct {
@@ -59,7 +59,7 @@ func decodeHead(line []byte, kind string) (h containerHead, err error) {
 		r.FailMember("ace_container", "is %.40q, not %q", h.kind, kind)
 	}
 	if r.Int("version") != 1 {
-		r.FailMember("version", "made by a newer program")
+		r.FailMember("version", "unsupported version; the file may need a newer release of ace")
 	}
 	h.aceID, h.createdAt = r.ACEID("aceId"), r.Int("createdAt")
 	kdf := r.Object("kdf")
@@ -69,7 +69,7 @@ func decodeHead(line []byte, kind string) (h containerHead, err error) {
 		return h, err
 	}
 	if !bytes.Equal(line, h.encode()) {
-		return h, errors.New("the head is not canonical")
+		return h, errors.New("the header was modified: it is not canonical JSON")
 	}
 	return h, nil
 }

@@ -101,7 +101,7 @@ func (o CreateOptions) check() error {
 		return fault.New(fault.InvalidArgument, "the passphrase is empty")
 	}
 	if o.Lifetime < 1 || o.Lifetime > wire.MaxSigningKeyLifetime {
-		return fault.New(fault.InvalidArgument, "signing key lifetime of %d s is outside [1, %d]", o.Lifetime, wire.MaxSigningKeyLifetime)
+		return fault.New(fault.InvalidArgument, "the signing key lifetime is %d seconds, but must be 1 to %d", o.Lifetime, wire.MaxSigningKeyLifetime)
 	}
 	return checkApart(o.Dir, o.NextRootPath)
 }
@@ -110,7 +110,7 @@ func (o CreateOptions) check() error {
 func checkApart(dir, nextRootPath string) error {
 	rel, err := filepath.Rel(dir, nextRootPath)
 	if err == nil && filepath.IsLocal(rel) {
-		return fault.New(fault.InvalidArgument, "the next root must be kept apart from the root, not inside %s", dir)
+		return fault.New(fault.InvalidArgument, "the recovery key (next root) must be saved outside the identity folder %s", dir)
 	}
 	return nil
 }
@@ -170,7 +170,7 @@ func createNextRoot(path string, text []byte) error {
 	}
 	err := ownerfile.Create(path, text)
 	if errors.Is(err, fs.ErrExist) {
-		return fault.New(fault.InvalidArgument, "%s exists already; a next root is never replaced", path)
+		return fault.New(fault.InvalidArgument, "%s already exists: choose another path for the recovery key (next root)", path)
 	}
 	return err
 }

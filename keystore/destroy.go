@@ -89,7 +89,7 @@ func ReadTombstone(dir string) (t Tombstone, ok bool, err error) {
 	}
 	r := wire.NewReader(v, "tombstone")
 	if r.Int("ace_tombstone") != 1 {
-		r.FailMember("ace_tombstone", "made by a newer program")
+		r.FailMember("ace_tombstone", "unsupported version; the file may need a newer release of ace")
 	}
 	t = Tombstone{ACEID: r.ACEID("aceId"), Seq: r.Int("seq"), LastHash: r.HexDigest("lastHash"), DestroyedAt: r.Int("destroyedAt")}
 	return t, true, fault.Wrapf(fault.StorageFailed, r.Close(), "%s", path)

@@ -141,7 +141,7 @@ func parseKeyFile(v wire.Value, kind string) (*keyFile, error) {
 		r.FailMember("ace_key", "is %.40q, not %q", got, kind)
 	}
 	if r.Int("version") != 1 {
-		r.FailMember("version", "made by a newer program")
+		r.FailMember("version", "unsupported version; the file may need a newer release of ace")
 	}
 	k := &keyFile{aceID: r.ACEID("aceId")}
 	if r.Has("plain") {

@@ -34,7 +34,7 @@ func NextRoot(path string, log *kel.State, passphrase []byte) (*suite.Seed, erro
 	}
 	if k.aceID != log.ACEID() {
 		clear(k.plain)
-		return nil, fault.New(fault.IdentityUnavailable, "%s is the next root of another identity, %s", path, k.aceID)
+		return nil, fault.New(fault.IdentityUnavailable, "%s is the recovery key (next root) of another identity, %s", path, k.aceID)
 	}
 	seeds, err := k.open(passphrase, 1)
 	if err != nil {
@@ -64,8 +64,8 @@ func checkNextRoot(path string, log *kel.State, seed *suite.Seed) error {
 	key := publicKey(seed)
 	for _, e := range log.Events() {
 		if e.Type != kel.Delegation && bytes.Equal(e.Key, key) {
-			return fault.New(fault.IdentityUnavailable, "%s was used: it became the root at seq %d, and the log commits to a newer next root", path, e.Seq)
+			return fault.New(fault.IdentityUnavailable, "%s was already used (at seq %d): use the newest recovery key (next root)", path, e.Seq)
 		}
 	}
-	return fault.New(fault.IdentityUnavailable, "%s is not the next root that the log commits to", path)
+	return fault.New(fault.IdentityUnavailable, "%s is not the current recovery key (next root) of this identity", path)
 }

@@ -66,7 +66,7 @@ func reseal(name, kind, aceID string, passphrase []byte, seeds []*suite.Seed) ([
 	defer destroyAll(again)
 	for i, seed := range seeds {
 		if !seed.Equal(again[i]) {
-			return nil, fault.New(fault.StorageFailed, "%s would not hold what it holds now", name)
+			return nil, fault.New(fault.StorageFailed, "%s failed verification after re-encryption and was not changed", name)
 		}
 	}
 	return text, nil

@@ -51,7 +51,7 @@ func lockNames(parent, command string, now int64) (*ownerfile.Lock, error) {
 // checkFree fails if dir exists. The caller holds the lock from lockNames.
 func checkFree(dir string) error {
 	if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
-		return fault.New(fault.InvalidArgument, "%s exists already; an identity is never replaced", dir)
+		return fault.New(fault.InvalidArgument, "%s already exists: choose another name for the identity", dir)
 	}
 	return nil
 }

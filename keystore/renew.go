@@ -92,7 +92,7 @@ func (s *Store) Recover(r Rotation, seen *kel.State, now int64) (*kel.State, err
 	log, err := s.rotate(r, now, func(log *kel.State, root *suite.SigningKey, next string) (*kel.State, error) {
 		start := log.EpochStart()
 		if start > seen.Seq() || log.Events()[start].Hash != seen.Events()[start].Hash {
-			return nil, fault.New(fault.KELConflict, "the log in %s is of another root than the log to recover", s.dir)
+			return nil, fault.New(fault.KELConflict, "the log in %s has a different root key from the log to recover", s.dir)
 		}
 		return recoverFrom(seen, root, next, now)
 	})
@@ -166,7 +166,7 @@ func (r Renewal) files(keys *newKeys) (map[string][]byte, error) {
 
 // ErrLogChanged is wrapped, with code lock_busy, when the log no longer ends at
 // Renewal.After because another process has changed it.
-var ErrLogChanged = errors.New("the log of the identity has changed meanwhile")
+var ErrLogChanged = errors.New("another process has changed the identity's keys")
 
 // renew replaces the signing key under the lock and keeps the vault key. sign
 // must set the new log in the keys it is given, and may set a new root.
@@ -181,7 +181,7 @@ func (s *Store) renew(r Renewal, now int64, sign func(*kel.State, *newKeys, *cha
 		return nil, err
 	}
 	if log.LastHash() != r.After {
-		return nil, fault.Wrap(fault.LockBusy, fmt.Errorf("%w: it ends at seq %d now", ErrLogChanged, log.Seq()))
+		return nil, fault.Wrap(fault.LockBusy, fmt.Errorf("%w: the log now ends at seq %d", ErrLogChanged, log.Seq()))
 	}
 	old, err := s.seeds(agentFile, kindAgent, log, r.Passphrase, 2)
 	if err != nil {

@@ -138,7 +138,7 @@ func refuseTwins(parent string, c *BackupContents, now int64) error {
 			return err
 		}
 		if !destroyed {
-			return fault.New(fault.InvalidArgument, "the identity %s is the one in the backup: two of it would sign different events", e.Name())
+			return fault.New(fault.InvalidArgument, "the identity in the backup already exists as %s: two copies could sign conflicting key events", e.Name())
 		}
 		if !c.extends(log.Seq(), log.LastHash()) {
 			return fault.New(fault.KELConflict, "the identity %s, which was destroyed, had signed events that the backup lacks (up to seq %d)", e.Name(), log.Seq())

@@ -181,7 +181,7 @@ func (s *Store) unlock(log *kel.State, passphrase []byte) (*Unlocked, error) {
 	d := log.Delegated()
 	if d == nil || !slices.Equal(d.Key, u.signer.PublicKey()) {
 		u.Destroy()
-		return nil, fault.New(fault.IdentityUnavailable, "agent.key does not hold the signing key that the log delegates")
+		return nil, fault.New(fault.IdentityUnavailable, "agent.key does not match the current signing key in the key event log")
 	}
 	u.Identity = kel.NewIdentity(log, u.signer)
 	return u, nil
@@ -212,7 +212,7 @@ func (s *Store) root(log *kel.State, passphrase []byte) (*suite.SigningKey, erro
 	key := suite.NewSigningKey(seeds[0])
 	if !slices.Equal(key.PublicKey(), log.Root()) {
 		key.Destroy()
-		return nil, fault.New(fault.IdentityUnavailable, "root.key does not hold the current root of the log")
+		return nil, fault.New(fault.IdentityUnavailable, "root.key does not match the current root key in the key event log")
 	}
 	return key, nil
 }

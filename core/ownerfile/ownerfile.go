@@ -207,7 +207,7 @@ func Append(path string) (*os.File, error) {
 	case err != nil:
 		err = fault.Wrap(fault.StorageFailed, err)
 	case !info.Mode().IsRegular():
-		err = fault.New(fault.StorageFailed, "%s is no regular file", path)
+		err = fault.New(fault.StorageFailed, "%s is not a regular file", path)
 	default:
 		err = checkInfo(info, path, "0600")
 	}

@@ -175,7 +175,7 @@ func (p Policy) Check(types []string) error {
 		}
 	}
 	if p.ApprovalTTL < 0 {
-		return fault.New(fault.InvalidArgument, "the time for an approval is negative")
+		return fault.New(fault.InvalidArgument, "the approval timeout must not be negative")
 	}
 	return nil
 }
@@ -184,13 +184,13 @@ func (r Rule) check(types []string) *BadRule {
 	directions, actions := []string{string(Out), string(In)}, []string{string(Allow), string(Ask), string(Deny)}
 	switch {
 	case r.Direction != "" && !slices.Contains(directions, string(r.Direction)):
-		return &BadRule{Key: "direction", Value: string(r.Direction), Why: "a direction is out or in", Known: directions}
+		return &BadRule{Key: "direction", Value: string(r.Direction), Why: "must be out or in", Known: directions}
 	case !slices.Contains(actions, string(r.Do)):
-		return &BadRule{Key: "do", Value: string(r.Do), Why: "a rule does allow, ask or deny", Known: actions}
+		return &BadRule{Key: "do", Value: string(r.Do), Why: "must be allow, ask or deny", Known: actions}
 	case r.direction() == In && r.Do == Ask:
-		return &BadRule{Key: "do", Value: string(r.Do), Why: "what has come is allowed or denied: nobody can be asked before it is here"}
+		return &BadRule{Key: "do", Value: string(r.Do), Why: "a rule for incoming messages must be allow or deny"}
 	case r.Type != "" && types != nil && !slices.ContainsFunc(types, r.matchesType):
-		return &BadRule{Key: "type", Value: r.Type, Why: "no message type is known that this matches", Known: append(prefixes(types), types...)}
+		return &BadRule{Key: "type", Value: r.Type, Why: "does not match any known message type", Known: append(prefixes(types), types...)}
 	}
 	return nil
 }

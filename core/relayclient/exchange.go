@@ -73,7 +73,7 @@ func (c *Client) send(ctx context.Context, relay string, r request, now int64) (
 
 // errDeadConnection marks a failure on a reused connection before any response
 // byte arrived. The relay may simply have closed the idle connection.
-var errDeadConnection = errors.New("the kept connection was dead")
+var errDeadConnection = errors.New("the reused connection was closed")
 
 // Exchange describes one HTTP attempt for Config.Trace. It omits headers and
 // bodies, which contain credentials.

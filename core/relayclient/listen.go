@@ -89,7 +89,7 @@ func ended(err, failure error) error {
 	if failure == nil {
 		return err
 	}
-	return fault.Wrapf(fault.CodeOf(err), failure, "%v, the last with", err)
+	return fault.Wrapf(fault.CodeOf(err), failure, "%v; last error", err)
 }
 
 func retryAfter(err error) int64 {
@@ -151,7 +151,7 @@ func (s *stream) run(ctx context.Context) error {
 	return s.read(ctx, NewEventReader(&watched{src: res.Body, timer: timer, idle: s.client.idle, heard: s.client.heard}))
 }
 
-var errSilent = errors.New("the relay was silent for too long")
+var errSilent = errors.New("timed out waiting for data from the relay")
 
 // watched applies the idle timeout to a stream. Time spent in the handler does
 // not count.
