@@ -58,7 +58,7 @@ func (e *Endpoint) Approve(ctx context.Context, messageID string) (Outgoing, err
 	if err != nil {
 		return Outgoing{}, err
 	}
-	if err := e.endIfOver(ctx, messageID, now); err != nil {
+	if err := e.expireIfOverdue(ctx, messageID, now); err != nil {
 		return Outgoing{}, err
 	}
 	return e.decide(ctx, messageID, e.node.Approve)

@@ -44,7 +44,7 @@ func (e *Endpoint) Audit(ctx context.Context, f AuditFilter) (list []AuditEntry,
 			return nil, err
 		}
 	}
-	if err := e.foldJournal(ctx); err != nil {
+	if err := e.importJournal(ctx); err != nil {
 		return nil, err
 	}
 	err = e.store.View(ctx, func(tx *store.Tx) error {

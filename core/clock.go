@@ -11,12 +11,12 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// clockPatience limits the request that checks the clock against the home relay.
-const clockPatience = 5 * time.Second
+// clockCheckTimeout limits the request that checks the clock against the home relay.
+const clockCheckTimeout = 5 * time.Second
 
-// endDue expires overdue messages, but only if the home relay accepts the local
+// expireDue expires overdue messages, but only if the home relay accepts the local
 // clock. Code: storage_failed.
-func (e *Endpoint) endDue(ctx context.Context, now int64) error {
+func (e *Endpoint) expireDue(ctx context.Context, now int64) error {
 	ends, err := e.node.EndsByNow(ctx, now)
 	if err != nil || ends && e.checkClock(ctx, now) != nil {
 		return err
@@ -24,9 +24,9 @@ func (e *Endpoint) endDue(ctx context.Context, now int64) error {
 	return e.node.ExpireDue(ctx, now)
 }
 
-// endIfOver is like endDue, but acts only if the given message is overdue.
+// expireIfOverdue is like expireDue, but acts only if the given message is overdue.
 // Codes: those of checkClock, storage_failed.
-func (e *Endpoint) endIfOver(ctx context.Context, messageID string, now int64) error {
+func (e *Endpoint) expireIfOverdue(ctx context.Context, messageID string, now int64) error {
 	var over bool
 	err := e.store.View(ctx, func(tx *store.Tx) error {
 		entry, _, err := tx.Outbox(messageID)
@@ -53,7 +53,7 @@ func (e *Endpoint) checkClock(ctx context.Context, now int64) error {
 	if err := e.config.Identity.CheckSigning(e.config.Identity.SigningTime(now)); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, clockPatience)
+	ctx, cancel := context.WithTimeout(ctx, clockCheckTimeout)
 	defer cancel()
 	if err := e.KeyAtRelay(ctx); !errors.Is(err, fault.KELConflict) {
 		return err
@@ -76,7 +76,7 @@ func (e *Endpoint) clockIsRefused(ctx context.Context, now int64) error {
 func (p *publication) clockCause(ctx context.Context, err error) error {
 	last := p.config.Identity.State().LastTS()
 	switch {
-	case errors.Is(err, fault.InvalidArgument) && tooEarly(last, p.now):
+	case errors.Is(err, fault.InvalidArgument) && tooFarAhead(last, p.now):
 		return fault.Wrap(fault.IdentityUnavailable, fmt.Errorf("%w: the last event of this identity is dated %d s ahead of it", delivery.ErrClockBehind, last-p.now))
 	case remoteError(err) == string(fault.InvalidAuthorization):
 		if clock := p.clockIsRefused(ctx, p.now); clock != nil {

@@ -163,7 +163,7 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 		Patience: c.testOnlyPatience,
 	}, now)
 	if err == nil {
-		err = e.foldJournal(ctx)
+		err = e.importJournal(ctx)
 	}
 	if err != nil {
 		return nil, errors.Join(err, e.Close())

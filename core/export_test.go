@@ -40,13 +40,13 @@ func (e *Endpoint) TestOnlyServes(peer string) bool {
 }
 
 // TestOnlySoon reports whether another pass of upkeep comes soon.
-func (r UpkeepReport) TestOnlySoon() bool { return r.mayPass() }
+func (r UpkeepReport) TestOnlySoon() bool { return r.needsRetry() }
 
 // TestOnlyLooks returns one look of a Keep, which waits for the pass that it begins.
 func (e *Endpoint) TestOnlyLooks(ctx context.Context, o KeepOptions) (look func()) {
-	k := &keeper{e: e, o: o, free: make(chan struct{}, passesAtOnce)}
+	k := &maintenanceLoop{e: e, o: o, free: make(chan struct{}, maxConcurrentPasses)}
 	return func() {
-		k.look(ctx)
+		k.startDue(ctx)
 		k.passes.Wait()
 	}
 }

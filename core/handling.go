@@ -133,7 +133,7 @@ func (e *Endpoint) BeginHandling(ctx context.Context, from, messageID string) (m
 // delay means that the clock was set back, so the attempt is due now.
 func untilDue(row store.Handling, now int64) int64 {
 	wait := row.NextAttemptAt - now
-	if wait < 0 || wait > handlerDelayMost {
+	if wait < 0 || wait > maxHandlerDelay {
 		return 0
 	}
 	return wait
@@ -210,12 +210,12 @@ func giveUp(tx *store.Tx, row store.Handling, code fault.Code, now int64) error 
 	})
 }
 
-// handlerDelayMost is the longest time between two attempts, in seconds.
-const handlerDelayMost = 300
+// maxHandlerDelay is the longest time between two attempts, in seconds.
+const maxHandlerDelay = 300
 
 // handlerDelay returns the retry delay in seconds for a failure count.
 func handlerDelay(failures int) int64 {
-	return min(int64(1)<<min(max(failures-1, 0), 16), handlerDelayMost)
+	return min(int64(1)<<min(max(failures-1, 0), 16), maxHandlerDelay)
 }
 
 // UnmarkHandled marks a received message as unhandled and clears its handler

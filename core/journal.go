@@ -24,8 +24,8 @@ const (
 	// maxJournal limits the journal's size in bytes. Later notes are discarded, so
 	// that guessing passphrases cannot push out earlier ones.
 	maxJournal = 64 << 10
-	// journalPatience is how long NoteAudit waits for the journal lock.
-	journalPatience = 10 * time.Second
+	// journalLockTimeout is how long NoteAudit waits for the journal lock.
+	journalLockTimeout = 10 * time.Second
 )
 
 // Note is an audit event for [NoteAudit]. Fields that do not apply are zero.
@@ -69,7 +69,7 @@ func NoteAudit(storePath string, notes ...Note) error {
 
 // awaitJournal waits for the journal lock, which is only held briefly.
 func awaitJournal(storePath string, now int64) (release func() error, err error) {
-	for end := time.Now().Add(journalPatience); ; time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(journalLockTimeout); ; time.Sleep(10 * time.Millisecond) {
 		lock, err := ownerfile.Acquire(storePath+journalLock, "audit", now)
 		if err == nil {
 			return lock.Release, nil
@@ -80,9 +80,9 @@ func awaitJournal(storePath string, now int64) (release func() error, err error)
 	}
 }
 
-// foldJournal moves the journal into the audit log. A crash before the file is
+// importJournal moves the journal into the audit log. A crash before the file is
 // removed duplicates its entries.
-func (e *Endpoint) foldJournal(ctx context.Context) error {
+func (e *Endpoint) importJournal(ctx context.Context) error {
 	path := e.config.StorePath
 	if path == "" {
 		return nil

@@ -25,9 +25,9 @@ const (
 	// keepInterval is how often Keep checks for due work. Keep polls the clock
 	// because timers stop while a machine sleeps.
 	keepInterval = 15 * time.Second
-	// passesAtOnce limits concurrent outbox passes. A pass can wait minutes for
+	// maxConcurrentPasses limits concurrent outbox passes. A pass can wait minutes for
 	// unresponsive relays, and must not delay messages that become due meanwhile.
-	passesAtOnce = 8
+	maxConcurrentPasses = 8
 )
 
 // KeepOptions configures [Endpoint.Keep].
@@ -52,10 +52,10 @@ func (e *Endpoint) Keep(ctx context.Context, o KeepOptions) {
 
 // keep implements Keep. It checks for due work immediately and on each tick.
 func (e *Endpoint) keep(ctx context.Context, o KeepOptions, tick <-chan time.Time) {
-	k := &keeper{e: e, o: o, free: make(chan struct{}, passesAtOnce)}
+	k := &maintenanceLoop{e: e, o: o, free: make(chan struct{}, maxConcurrentPasses)}
 	defer k.passes.Wait()
 	for ctx.Err() == nil {
-		k.look(ctx)
+		k.startDue(ctx)
 		select {
 		case <-ctx.Done():
 		case <-tick:
@@ -63,9 +63,9 @@ func (e *Endpoint) keep(ctx context.Context, o KeepOptions, tick <-chan time.Tim
 	}
 }
 
-// keeper is the state of one Keep call. It runs at most one upkeep at a time,
+// maintenanceLoop is the state of one Keep call. It runs at most one upkeep at a time,
 // concurrently with several outbox passes.
-type keeper struct {
+type maintenanceLoop struct {
 	e      *Endpoint
 	o      KeepOptions
 	passes sync.WaitGroup
@@ -75,11 +75,11 @@ type keeper struct {
 	upkeeping bool  // mu guards this field and those below
 	next      int64 // when upkeep is due
 	failed    int   // consecutive upkeep runs that needed a retry
-	stood     bool  // a descriptor was published at or since the last check
+	published bool  // a descriptor was published at or since the last check
 }
 
-// look starts upkeep if it is due, or else an outbox pass if a slot is free.
-func (k *keeper) look(ctx context.Context) {
+// startDue starts upkeep if it is due, or else an outbox pass if a slot is free.
+func (k *maintenanceLoop) startDue(ctx context.Context) {
 	if k.upkeepIsDue(ctx) {
 		k.passes.Go(func() { k.upkeep(ctx) })
 		return
@@ -96,7 +96,7 @@ func (k *keeper) look(ctx context.Context) {
 }
 
 // upkeepIsDue reports whether upkeep is due and, if so, marks it as running.
-func (k *keeper) upkeepIsDue(ctx context.Context) bool {
+func (k *maintenanceLoop) upkeepIsDue(ctx context.Context) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.upkeeping || k.o.NoUpkeep || k.o.PutOff != nil && k.o.PutOff() {
@@ -112,7 +112,7 @@ func (k *keeper) upkeepIsDue(ctx context.Context) bool {
 // descriptorIsLost reports whether the store shows that the relay has lost the
 // descriptor. It reports each loss once; a failed publication follows the normal
 // retry schedule. The caller holds mu.
-func (k *keeper) descriptorIsLost(ctx context.Context) bool {
+func (k *maintenanceLoop) descriptorIsLost(ctx context.Context) bool {
 	var own store.Document
 	err := k.e.store.View(ctx, func(tx *store.Tx) (err error) {
 		own, _, err = tx.Own(store.OwnDescriptor)
@@ -121,12 +121,12 @@ func (k *keeper) descriptorIsLost(ctx context.Context) bool {
 	if err != nil {
 		return false // try again at the next check
 	}
-	stood := k.stood
-	k.stood = own.Relay != ""
-	return stood && !k.stood
+	wasPublished := k.published
+	k.published = own.Relay != ""
+	return wasPublished && !k.published
 }
 
-func (k *keeper) upkeep(ctx context.Context) {
+func (k *maintenanceLoop) upkeep(ctx context.Context) {
 	began := k.e.config.Clock()
 	report, err := k.e.Upkeep(ctx)
 	if err == nil && k.o.OnUpkeep != nil {
@@ -135,16 +135,16 @@ func (k *keeper) upkeep(ctx context.Context) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.upkeeping = false
-	k.stood = k.stood || report.Published.Descriptor
+	k.published = k.published || report.Published.Descriptor
 	k.failed++
-	if err == nil && !report.mayPass() {
+	if err == nil && !report.needsRetry() {
 		k.failed = 0
 	}
 	k.next = began + upkeepDelay(k.failed, jitter())
 }
 
-// mayPass reports whether the run left work undone or had a retryable failure.
-func (r UpkeepReport) mayPass() bool {
+// needsRetry reports whether the run left work undone or had a retryable failure.
+func (r UpkeepReport) needsRetry() bool {
 	if r.left > 0 {
 		return true
 	}

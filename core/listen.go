@@ -42,17 +42,17 @@ func (e *Endpoint) Listen(ctx context.Context, on func(Event)) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, release()) }() // also when on panics
-	l := &listening{Endpoint: e, on: orNobody(on), reading: e.node.StartReading(ctx, e.config.Clock)}
+	l := &listening{Endpoint: e, on: orNoop(on), reading: e.node.StartReading(ctx, e.config.Clock)}
 	defer l.reading.Stop()
 	err = l.run(ctx)
 	if ctx.Err() != nil {
 		err = nil
 	}
-	return errors.Join(err, e.keepCursor(ctx, l.through))
+	return errors.Join(err, e.saveCursor(ctx, l.through))
 }
 
-// orNobody returns on, or a no-op if on is nil.
-func orNobody(on func(Event)) func(Event) {
+// orNoop returns on, or a no-op if on is nil.
+func orNoop(on func(Event)) func(Event) {
 	if on == nil {
 		return func(Event) {}
 	}
@@ -71,9 +71,9 @@ type listening struct {
 	refetched     bool // since the last entry was acknowledged
 	connected     bool // the state last reported to the callback
 
-	again  *refetch    // the scheduled refetch, or nil
-	due    *time.Timer // fires when the refetch is due
-	hangUp context.CancelFunc
+	again       *refetch    // the scheduled refetch, or nil
+	due         *time.Timer // fires when the refetch is due
+	closeStream context.CancelFunc
 }
 
 // refetch says why an entry has to be fetched again.
@@ -101,9 +101,9 @@ func (l *listening) run(ctx context.Context) error {
 			if err := sleep(ctx, delay); err != nil {
 				return err
 			}
-		case l.registrations < mostRegistrations && l.needsRegistration(ctx, err):
+		case l.registrations < maxRegistrations && l.needsRegistration(ctx, err):
 			l.registrations++
-			if err := l.comeBack(ctx); err != nil {
+			if err := l.registerWithBackoff(ctx); err != nil {
 				return err
 			}
 		default:
@@ -112,10 +112,10 @@ func (l *listening) run(ctx context.Context) error {
 	}
 }
 
-// comeBack registers again, retrying transient failures with the stream's
+// registerWithBackoff registers again, retrying transient failures with the stream's
 // backoff. A relay that has just lost its store is likely to restart or be
 // overloaded.
-func (l *listening) comeBack(ctx context.Context) error {
+func (l *listening) registerWithBackoff(ctx context.Context) error {
 	reconnect := relayclient.NewReconnect(delivery.InboxStart)
 	for {
 		err := l.registerAgain(ctx)
@@ -169,7 +169,7 @@ func (l *listening) refetchDelay(r *refetch) int64 {
 func (l *listening) follow(ctx context.Context) error {
 	l.reading.Restart()
 	pulled, err := l.node.Pull(ctx, delivery.Pulling{
-		Reading: l.reading, Clock: l.config.Clock, On: func(r delivery.Result) { l.tell(ctx, r, l.on) },
+		Reading: l.reading, Clock: l.config.Clock, On: func(r delivery.Result) { l.emit(ctx, r, l.on) },
 		Page: func(entries int) { l.begin(ctx, entries) },
 	})
 	if pulled.Through != "" {
@@ -187,12 +187,12 @@ func (l *listening) follow(ctx context.Context) error {
 }
 
 // stream follows the inbox from the last processed entry.
-func (l *listening) stream(ctx context.Context, so delivery.Page) error {
-	stream, hangUp := context.WithCancel(ctx)
-	defer hangUp()
-	l.again, l.hangUp = nil, hangUp
+func (l *listening) stream(ctx context.Context, page delivery.Page) error {
+	stream, closeStream := context.WithCancel(ctx)
+	defer closeStream()
+	l.again, l.closeStream = nil, closeStream
 	defer l.stopWaiting()
-	l.waitFor(so)
+	l.waitFor(page)
 	err := l.client.Listen(stream, l.config.Relay, relayclient.Listener{
 		Since: l.reading.At(), Clock: l.config.Clock, Retrying: l.retrying,
 		// Use the outer context: closing the stream must not cancel an entry's work.
@@ -207,20 +207,20 @@ func (l *listening) stream(ctx context.Context, so delivery.Page) error {
 
 // waitFor schedules a refetch of the page's unfinished entries. They share the
 // first entry's timer, which is shortened when an awaited pin arrives.
-func (l *listening) waitFor(so delivery.Page) {
-	if so.Last.Final() || l.again != nil && l.again.Ready == so.Ready {
+func (l *listening) waitFor(page delivery.Page) {
+	if page.Last.Final() || l.again != nil && l.again.Ready == page.Ready {
 		return
 	}
 	if l.stopWaiting(); l.again != nil && l.again.first {
 		l.refetched = false // the first delay has not elapsed yet
 	}
-	l.again = refetchOf(so)
+	l.again = refetchOf(page)
 	delay := l.refetchDelay(l.again)
 	after := time.AfterFunc
 	if l.config.testOnlyAfter != nil {
 		after = l.config.testOnlyAfter
 	}
-	l.due = after(time.Duration(delay)*failpoint.Second(), l.hangUp)
+	l.due = after(time.Duration(delay)*failpoint.Second(), l.closeStream)
 	l.on(refetching(l.again, delay))
 }
 
@@ -267,7 +267,7 @@ func (l *listening) handle(ctx context.Context, e relayclient.Event) (processed 
 // take processes one entry of the stream, and acknowledges it unless one before it is
 // to be fetched again.
 func (l *listening) take(ctx context.Context, entry delivery.Entry) (processed bool, err error) {
-	page, err := l.reading.Receive(ctx, []delivery.Entry{entry}, l.config.Clock, func(r delivery.Result) { l.tell(ctx, r, l.on) })
+	page, err := l.reading.Receive(ctx, []delivery.Entry{entry}, l.config.Clock, func(r delivery.Result) { l.emit(ctx, r, l.on) })
 	if err != nil {
 		return false, err
 	}

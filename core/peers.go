@@ -114,13 +114,13 @@ func (e *Endpoint) resolveHandle(ctx context.Context, typed string) (string, err
 // pinnedHandle returns the identity that a handle's relay last bound it to, or
 // the lookup error if there is no pin. Bindings are permanent (04#card-record).
 // A card that claims the handle is not enough, because anyone can sign one.
-func (e *Endpoint) pinnedHandle(ctx context.Context, a descriptor.HandleAddress, away error) (id string, err error) {
+func (e *Endpoint) pinnedHandle(ctx context.Context, a descriptor.HandleAddress, lookupErr error) (id string, err error) {
 	err = e.store.View(ctx, func(tx *store.Tx) error {
 		id, err = tx.HandlePin(a.Home, a.Name)
 		return err
 	})
 	if err == nil && id == "" {
-		err = away
+		err = lookupErr
 	}
 	return id, err
 }

@@ -28,7 +28,7 @@ func (e *Endpoint) Poll(ctx context.Context, seconds int64, on func(Event)) (err
 		return err
 	}
 	defer func() { err = errors.Join(err, release()) }()
-	p := &polling{Endpoint: e, seconds: seconds, on: orNobody(on), reconnect: relayclient.NewReconnect(delivery.InboxStart), reading: e.node.StartReading(ctx, e.config.Clock)}
+	p := &polling{Endpoint: e, seconds: seconds, on: orNoop(on), reconnect: relayclient.NewReconnect(delivery.InboxStart), reading: e.node.StartReading(ctx, e.config.Clock)}
 	defer p.reading.Stop()
 	err = p.run(ctx)
 	if ctx.Err() != nil {
@@ -72,12 +72,12 @@ func (p *polling) round(ctx context.Context) (wait int64, err error) {
 	}
 	pulled, err := p.pullRegistered(ctx, delivery.Pulling{
 		Reading: p.reading, Clock: p.config.Clock, Page: func(entries int) { p.begin(ctx, entries) },
-		On: func(r delivery.Result) { p.tell(ctx, r, p.on) },
+		On: func(r delivery.Result) { p.emit(ctx, r, p.on) },
 	})
 	if pulled.Through != "" {
 		p.on(Event{Kind: EventCursor, Cursor: pulled.Through})
 	}
-	if keepErr := p.keepCursor(ctx, pulled.Through); err == nil {
+	if keepErr := p.saveCursor(ctx, pulled.Through); err == nil {
 		err = keepErr
 	}
 	p.heard()
@@ -96,19 +96,19 @@ func (p *polling) round(ctx context.Context) (wait int64, err error) {
 
 // next returns the seconds until the next round. Rounds skip an entry that
 // awaits a refetch until it is due, unless it blocks later entries.
-func (p *polling) next(so delivery.Page) (wait int64) {
+func (p *polling) next(page delivery.Page) (wait int64) {
 	switch {
-	case so.Ended:
+	case page.Ended:
 		p.again = 0
 		wait = max(p.seconds, refetchSeconds)
-		p.reconnecting(wait, refetchOf(so))
+		p.reconnecting(wait, refetchOf(page))
 		return wait
-	case so.Ready:
+	case page.Ready:
 		p.again = resendSeconds
-		p.on(refetching(refetchOf(so), p.again))
-	case p.again == 0 && !so.Last.Final():
+		p.on(refetching(refetchOf(page), p.again))
+	case p.again == 0 && !page.Last.Final():
 		p.again = refetchSeconds
-		p.on(refetching(refetchOf(so), p.again))
+		p.on(refetching(refetchOf(page), p.again))
 	}
 	wait = p.seconds
 	if p.again > 0 {

@@ -120,16 +120,16 @@ type publication struct {
 // relay. A registration that the relay has lost shows up later as
 // not_registered.
 func (p *publication) registerOnDemand(ctx context.Context) error {
-	shown, err := p.hasShownLog(ctx)
+	shown, err := p.relayHasLog(ctx)
 	if err != nil || shown {
 		return err
 	}
 	return p.register(ctx)
 }
 
-// hasShownLog reports whether, according to the store, the relay has accepted
+// relayHasLog reports whether, according to the store, the relay has accepted
 // the current log.
-func (e *Endpoint) hasShownLog(ctx context.Context) (bool, error) {
+func (e *Endpoint) relayHasLog(ctx context.Context) (bool, error) {
 	var known store.Registration
 	err := e.store.View(ctx, func(tx *store.Tx) (err error) {
 		known, _, err = tx.Registration(e.config.Relay)
@@ -175,7 +175,7 @@ func (e *Endpoint) needsRegistration(ctx context.Context, err error) bool {
 	case string(relayapi.FutureSeq), string(fault.KELConflict):
 		return true
 	case string(relayapi.StaleSeq), string(fault.InvalidSignature):
-		shown, err := e.hasShownLog(ctx)
+		shown, err := e.relayHasLog(ctx)
 		return err == nil && !shown
 	}
 	return false
@@ -201,12 +201,12 @@ func (e *Endpoint) register(ctx context.Context, now int64) (relayapi.Status, er
 	return e.registerWith(ctx, now, false)
 }
 
-// registerWith implements register. toEnd allows a registration made only in
+// registerWith implements register. unregistering allows a registration made only in
 // order to unregister.
-func (e *Endpoint) registerWith(ctx context.Context, now int64, toEnd bool) (status relayapi.Status, err error) {
+func (e *Endpoint) registerWith(ctx context.Context, now int64, unregistering bool) (status relayapi.Status, err error) {
 	for _, ahead := range conflictSteps {
 		var at int64
-		if at, err = e.reserveTimestamp(ctx, now+ahead, toEnd); err != nil {
+		if at, err = e.reserveTimestamp(ctx, now+ahead, unregistering); err != nil {
 			return "", err
 		}
 		status, err = e.client.Register(ctx, e.config.Relay, at)
@@ -221,10 +221,10 @@ func (e *Endpoint) registerWith(ctx context.Context, now int64, toEnd bool) (sta
 }
 
 // reserveTimestamp reserves a timestamp for registering or unregistering.
-func (e *Endpoint) reserveTimestamp(ctx context.Context, now int64, toEnd bool) (at int64, err error) {
+func (e *Endpoint) reserveTimestamp(ctx context.Context, now int64, unregistering bool) (at int64, err error) {
 	err = e.store.Update(ctx, func(tx *store.Tx) error {
 		withdrawn, err := tx.Withdrawn()
-		if err == nil && withdrawn && !toEnd {
+		if err == nil && withdrawn && !unregistering {
 			err = errWithdrawn()
 		}
 		if err != nil {
@@ -235,7 +235,7 @@ func (e *Endpoint) reserveTimestamp(ctx context.Context, now int64, toEnd bool) 
 			return err
 		}
 		at = now
-		if ok && !tooEarly(last.Timestamp, now) {
+		if ok && !tooFarAhead(last.Timestamp, now) {
 			at = max(now, last.Timestamp+1)
 		}
 		return tx.SetRegistration(e.config.Relay, store.Registration{Timestamp: at, KELEnd: last.KELEnd})
@@ -252,7 +252,7 @@ func (e *Endpoint) recordRegistration(ctx context.Context, status relayapi.Statu
 			return err
 		}
 		if status == relayapi.Registered {
-			if err := e.forgetStanding(tx); err != nil {
+			if err := e.markRelayStateLost(tx); err != nil {
 				return err
 			}
 		}
@@ -268,10 +268,10 @@ func (e *Endpoint) recordRegistration(ctx context.Context, status relayapi.Statu
 	return err
 }
 
-// forgetStanding records that the relay has none of this identity's blocks and
+// markRelayStateLost records that the relay has none of this identity's blocks and
 // no descriptor. The card record stays marked as published, because its handle
 // is fixed while the home relay is unchanged (04#card-record).
-func (e *Endpoint) forgetStanding(tx *store.Tx) error {
+func (e *Endpoint) markRelayStateLost(tx *store.Tx) error {
 	if err := tx.ForgetSettledBlocks(e.config.Relay); err != nil {
 		return err
 	}
@@ -326,7 +326,7 @@ func (p *publication) prepareDescriptor(tx *store.Tx, served int64) (agent *desc
 	if err != nil {
 		return nil, false, err
 	}
-	if agent != nil && !p.force && !rotated && agent.IssuedAt >= served && p.stands(agent) {
+	if agent != nil && !p.force && !rotated && agent.IssuedAt >= served && p.upToDate(agent) {
 		return agent, false, nil
 	}
 	previous := p.previous(own, served)
@@ -345,9 +345,9 @@ func (p *publication) expiry(previous int64) int64 {
 	return max(p.config.Identity.SigningTime(p.now), previous+1) + descriptorLifetime
 }
 
-// stands reports whether a descriptor is up to date and needs no renewal.
-func (p *publication) stands(a *descriptor.PublishedAgent) bool {
-	return a.Usable(p.now, p.config.Identity.State()) && !tooEarly(a.IssuedAt, p.now) &&
+// upToDate reports whether a descriptor is up to date and needs no renewal.
+func (p *publication) upToDate(a *descriptor.PublishedAgent) bool {
+	return a.Usable(p.now, p.config.Identity.State()) && !tooFarAhead(a.IssuedAt, p.now) &&
 		2*(a.ExpiresAt-p.now) >= a.ExpiresAt-a.IssuedAt &&
 		slices.Equal(a.Relays, []string{p.config.Relay}) && slices.Equal(a.Profiles, p.listed()) && a.Ext.Equal(p.ext(p.now))
 }
@@ -360,7 +360,7 @@ func (p *publication) prekey(tx *store.Tx) (publicKey []byte, rotated bool, err 
 	}
 	for _, k := range kept {
 		k.Seed.Destroy()
-		if k.Slot == store.SlotCurrent && !p.newPrekey && p.now-k.At < prekeyLife && !tooEarly(k.At, p.now) {
+		if k.Slot == store.SlotCurrent && !p.newPrekey && p.now-k.At < prekeyLife && !tooFarAhead(k.At, p.now) {
 			return k.PublicKey, false, nil
 		}
 	}
@@ -424,7 +424,7 @@ func (p *publication) prepareCard(tx *store.Tx, served int64) (card *descriptor.
 		return nil, false, fault.New(fault.InvalidArgument, "the handle %q is permanent at this relay and cannot be changed to %q", card.Handle, record.Handle)
 	}
 	if card != nil && !p.force && card.IssuedAt >= served && sameCard(card.CardRecord, record) &&
-		card.KELEnd() == p.config.Identity.State().LastHash() && !tooEarly(card.IssuedAt, p.now) {
+		card.KELEnd() == p.config.Identity.State().LastHash() && !tooFarAhead(card.IssuedAt, p.now) {
 		return card, false, nil
 	}
 	if card, err = descriptor.BuildCard(p.config.Identity, record, p.now, p.previous(own, served), p.options()); err != nil {
@@ -449,18 +449,18 @@ func (p *publication) served(ctx context.Context, lookup func(ctx context.Contex
 	return v, err
 }
 
-// tooEarly reports whether at is too far in the future for verifiers to accept.
+// tooFarAhead reports whether at is too far in the future for verifiers to accept.
 // Such a time comes from a fast clock or a dishonest relay, and any document
 // dated after it would be refused too.
-func tooEarly(at, now int64) bool { return at > now+wire.TimestampWindowSeconds }
+func tooFarAhead(at, now int64) bool { return at > now+wire.TimestampWindowSeconds }
 
 // previous returns the issuedAt that the next document must exceed: the latest
 // of the stored document, the served document and p.after, or -1.
 func (p *publication) previous(own store.Document, served int64) int64 {
-	if p.after > 0 && !tooEarly(p.after, p.now) {
+	if p.after > 0 && !tooFarAhead(p.after, p.now) {
 		served = max(served, p.after)
 	}
-	if own.Raw == nil || tooEarly(own.IssuedAt, p.now) {
+	if own.Raw == nil || tooFarAhead(own.IssuedAt, p.now) {
 		return served
 	}
 	return max(served, own.IssuedAt)
@@ -472,7 +472,7 @@ func (p *publication) previous(own store.Document, served int64) int64 {
 func (p *publication) issuedAt(served wire.Value, member string) int64 {
 	document, _ := served.Get(member)
 	at, _ := document.Get("issuedAt")
-	if n, ok := at.AsInt(); ok && !tooEarly(n, p.now) {
+	if n, ok := at.AsInt(); ok && !tooFarAhead(n, p.now) {
 		return n
 	}
 	return -1
@@ -493,7 +493,7 @@ func (p *publication) confirm(ctx context.Context, kind store.DocumentKind, issu
 			return err
 		}
 		// A card record that the relay lost is still marked as published; see
-		// forgetStanding.
+		// markRelayStateLost.
 		if taken := kind == store.OwnCard && p.done.Card; own.Relay == p.config.Relay && !taken {
 			return nil
 		}
@@ -508,17 +508,17 @@ func (p *publication) confirm(ctx context.Context, kind store.DocumentKind, issu
 // ensurePublished publishes unless the relay has a usable descriptor. Contact
 // packets must carry one.
 func (e *Endpoint) ensurePublished(ctx context.Context, now int64) error {
-	var stands bool
+	var upToDate bool
 	err := e.store.View(ctx, func(tx *store.Tx) error {
 		own, ok, err := tx.Own(store.OwnDescriptor)
 		if err != nil || !ok || own.Relay != e.config.Relay {
 			return err
 		}
 		agent, err := descriptor.DecodeStored(own.Raw)
-		stands = err == nil && agent.Usable(now, e.config.Identity.State())
+		upToDate = err == nil && agent.Usable(now, e.config.Identity.State())
 		return err
 	})
-	if err != nil || stands {
+	if err != nil || upToDate {
 		return err
 	}
 	_, err = e.Publish(ctx, PublishOptions{Unasked: true})

@@ -102,7 +102,7 @@ func (e *Endpoint) Attempt(ctx context.Context, messageID string) (Outgoing, err
 	if err != nil {
 		return Outgoing{}, err
 	}
-	if err := e.endIfOver(ctx, messageID, now); err != nil {
+	if err := e.expireIfOverdue(ctx, messageID, now); err != nil {
 		return Outgoing{}, err
 	}
 	if err := e.refreshBeforeMessage(ctx, messageID, now); err != nil {
@@ -170,7 +170,7 @@ func (e *Endpoint) RetryDue(ctx context.Context) (accepted int, err error) {
 // retryDue is like RetryDue, and also returns the number of peers deferred to a
 // later pass.
 func (e *Endpoint) retryDue(ctx context.Context, now int64) (accepted, left int, err error) {
-	if err := e.endDue(ctx, now); err != nil {
+	if err := e.expireDue(ctx, now); err != nil {
 		return 0, 0, err
 	}
 	var due []store.Due

@@ -114,7 +114,7 @@ func (e *Endpoint) drain(ctx context.Context, most int, on func(Event)) (PullRep
 	var report PullReport
 	observe := func(r delivery.Result) {
 		report.add(r)
-		e.tell(ctx, r, on)
+		e.emit(ctx, r, on)
 	}
 	reading := e.node.StartReading(ctx, e.config.Clock)
 	defer reading.Stop()
@@ -133,7 +133,7 @@ func (e *Endpoint) drain(ctx context.Context, most int, on func(Event)) (PullRep
 	if err == nil && errors.Is(ctx.Err(), context.Canceled) {
 		err = ctx.Err()
 	}
-	if keepErr := e.keepCursor(ctx, pulled.Through); err == nil {
+	if keepErr := e.saveCursor(ctx, pulled.Through); err == nil {
 		err = keepErr
 	}
 	report.Fetched = pulled.Fetched
@@ -177,15 +177,15 @@ func finishes(ctx context.Context, r *delivery.Reading, pulled delivery.Report) 
 // afterPull is the time that a pull reserves for the caller's remaining work.
 const afterPull = 2 * time.Second
 
-// mostRegistrations limits consecutive registrations at a relay that keeps
+// maxRegistrations limits consecutive registrations at a relay that keeps
 // forgetting the identity. One try cannot distinguish a relay that never keeps
 // it from one that lost its store again.
-const mostRegistrations = 3
+const maxRegistrations = 3
 
 // pullRegistered pulls, and again after a registration when the relay needs one.
 func (e *Endpoint) pullRegistered(ctx context.Context, p delivery.Pulling) (delivery.Report, error) {
 	pulled, err := e.node.Pull(ctx, p)
-	for n := 0; n < mostRegistrations && e.needsRegistration(ctx, err); n++ {
+	for n := 0; n < maxRegistrations && e.needsRegistration(ctx, err); n++ {
 		if err := e.registerAgain(ctx); err != nil {
 			return pulled, err
 		}
@@ -204,9 +204,9 @@ func (e *Endpoint) cursor(ctx context.Context) (at string, err error) {
 	return at, err
 }
 
-// keepCursor stores the last processed stream ID; "" leaves it unchanged. The
+// saveCursor stores the last processed stream ID; "" leaves it unchanged. The
 // value is informational, because the relay tracks acknowledgements itself.
-func (e *Endpoint) keepCursor(ctx context.Context, through string) error {
+func (e *Endpoint) saveCursor(ctx context.Context, through string) error {
 	if through == "" {
 		return nil
 	}
@@ -233,9 +233,9 @@ func sleep(ctx context.Context, seconds int64) error {
 	}
 }
 
-// tell reports the events of one result. It ignores store read errors, because
+// emit reports the events of one result. It ignores store read errors, because
 // the result is already durable.
-func (e *Endpoint) tell(ctx context.Context, r delivery.Result, on func(Event)) {
+func (e *Endpoint) emit(ctx context.Context, r delivery.Result, on func(Event)) {
 	if on == nil {
 		return
 	}

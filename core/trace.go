@@ -108,8 +108,8 @@ type tracer struct {
 	traces []*Trace
 }
 
-// tracedMost limits the messages examined for one ID prefix.
-const tracedMost = 16
+// maxTraced limits the messages examined for one ID prefix.
+const maxTraced = 16
 
 func (t *tracer) gather(id, from string) error {
 	if from == "" {
@@ -123,7 +123,7 @@ func (t *tracer) gather(id, from string) error {
 			}
 		}
 	}
-	received, err := t.tx.MessagesWithPrefix(id, from, tracedMost)
+	received, err := t.tx.MessagesWithPrefix(id, from, maxTraced)
 	if err != nil {
 		return err
 	}
@@ -149,7 +149,7 @@ func (t *tracer) gather(id, from string) error {
 // addSeen adds packets known only from their deduplication record: the message
 // was pruned, or the packet carried none (06#deduplication).
 func (t *tracer) addSeen(id, from string) error {
-	entries, err := t.tx.SeenWithPrefix(id, from, tracedMost)
+	entries, err := t.tx.SeenWithPrefix(id, from, maxTraced)
 	if err != nil {
 		return err
 	}
@@ -198,7 +198,7 @@ func (t *tracer) addHandling(trace *Trace) error {
 func (t *tracer) addOutgoing(e store.OutboxEntry) error {
 	e = delivery.AsOf(e, t.now)
 	trace := &Trace{MessageID: e.MessageID, Outgoing: true, Peer: e.Peer, Type: e.Type, State: stateOf(e)}
-	unqueued := e.State == store.PendingApproval || endedHere(e)
+	unqueued := e.State == store.PendingApproval || rejectedLocally(e)
 	if e.HeldAt != 0 {
 		trace.Events = append(trace.Events, TraceEvent{At: e.HeldAt, Event: TraceHeld})
 	}
@@ -227,16 +227,16 @@ func (t *tracer) addOutgoing(e store.OutboxEntry) error {
 	if e.SettledAt != 0 && !unqueued {
 		trace.Events = append(trace.Events, TraceEvent{At: e.SettledAt, Event: stateOf(e), Code: e.RemoteCode})
 	}
-	if endedHere(e) {
+	if rejectedLocally(e) {
 		trace.Events = append(trace.Events, TraceEvent{At: e.SettledAt, Event: e.Reason})
 	}
 	t.traces = append(t.traces, trace)
 	return nil
 }
 
-// endedHere reports whether an entry was rejected locally while awaiting
+// rejectedLocally reports whether an entry was rejected locally while awaiting
 // approval, and so was never sent.
-func endedHere(e store.OutboxEntry) bool {
+func rejectedLocally(e store.OutboxEntry) bool {
 	return e.Reason == delivery.ReasonDenied || e.Reason == delivery.ReasonApprovalExpired
 }
 

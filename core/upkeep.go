@@ -177,7 +177,7 @@ func (u *upkeep) refreshPermits(ctx context.Context) error {
 		if slow || !u.attempting.Load() {
 			return slow, nil
 		}
-		n, slow, err := u.attemptBehindRefresh(ctx, peer, step)
+		n, slow, err := u.attemptAfterRefresh(ctx, peer, step)
 		relayed.Add(n)
 		if ctx.Err() == nil {
 			u.failed(UpkeepOutbox, peer, err)
@@ -195,9 +195,9 @@ func (u *upkeep) refreshPermits(ctx context.Context) error {
 	return nil
 }
 
-// attemptBehindRefresh sends the due messages of a peer that the outbox pass
+// attemptAfterRefresh sends the due messages of a peer that the outbox pass
 // skipped during its permit refresh, without waiting for other peers' refreshes.
-func (u *upkeep) attemptBehindRefresh(ctx context.Context, peer string, step func()) (accepted int64, slow bool, err error) {
+func (u *upkeep) attemptAfterRefresh(ctx context.Context, peer string, step func()) (accepted int64, slow bool, err error) {
 	var due []store.Due
 	err = u.store.View(ctx, func(tx *store.Tx) (err error) {
 		due, err = tx.OutboxDue(u.now)

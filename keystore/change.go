@@ -14,14 +14,14 @@ import (
 	"github.com/ace-toolkit/ace/internal/failpoint"
 )
 
-// The log and keys change atomically. New files are written to fillingDir, and
+// The log and keys change atomically. New files are written to stagingDir, and
 // renaming it to changeDir commits the change. Readers look in changeDir first,
 // and the next lock holder moves any remaining files into place. A crash before
 // the rename discards the change; a crash after it keeps the change.
 const (
-	fillingDir = "change.new" // not yet committed
+	stagingDir = "change.new" // not yet committed
 	changeDir  = "change"     // committed
-	nextNote   = "next-root"  // in fillingDir: digest and path of this change's next root
+	nextNote   = "next-root"  // in stagingDir: digest and path of this change's next root
 	replaced   = ".old"       // suffix of a key file that awaits erasure
 )
 
@@ -33,7 +33,7 @@ type change struct {
 }
 
 func (s *Store) beginChange() (*change, error) {
-	c := &change{store: s, dir: filepath.Join(s.dir, fillingDir)}
+	c := &change{store: s, dir: filepath.Join(s.dir, stagingDir)}
 	if err := os.Mkdir(c.dir, 0o700); err != nil {
 		return nil, fault.Wrap(fault.StorageFailed, err)
 	}
@@ -81,7 +81,7 @@ func (c *change) commit(files map[string][]byte) error {
 //
 // Codes: storage_failed.
 func (s *Store) Settle(command string, now int64) error {
-	if !s.has(fillingDir) && !s.has(changeDir) {
+	if !s.has(stagingDir) && !s.has(changeDir) {
 		return nil
 	}
 	lock, err := s.Lock(command, now)
@@ -107,7 +107,7 @@ func (s *Store) settle() error {
 			return err
 		}
 	}
-	if s.has(fillingDir) {
+	if s.has(stagingDir) {
 		return s.abandon()
 	}
 	return nil
@@ -115,15 +115,15 @@ func (s *Store) settle() error {
 
 // abandon removes an uncommitted change and its next root.
 func (s *Store) abandon() error {
-	filling := filepath.Join(s.dir, fillingDir)
-	note, err := ownerfile.Read(filepath.Join(filling, nextNote), keyFileLimit)
+	staging := filepath.Join(s.dir, stagingDir)
+	note, err := ownerfile.Read(filepath.Join(staging, nextNote), keyFileLimit)
 	if err == nil {
 		err = removeNoted(string(note))
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return fault.Wrap(fault.StorageFailed, os.RemoveAll(filling))
+	return fault.Wrap(fault.StorageFailed, os.RemoveAll(staging))
 }
 
 // removeNoted deletes the recorded next-root file if its digest still matches.

@@ -103,11 +103,11 @@ func (o CreateOptions) check() error {
 	if o.Lifetime < 1 || o.Lifetime > wire.MaxSigningKeyLifetime {
 		return fault.New(fault.InvalidArgument, "the signing key lifetime is %d seconds, but must be 1 to %d", o.Lifetime, wire.MaxSigningKeyLifetime)
 	}
-	return checkApart(o.Dir, o.NextRootPath)
+	return checkOutside(o.Dir, o.NextRootPath)
 }
 
-// checkApart refuses a next-root path inside the identity's folder.
-func checkApart(dir, nextRootPath string) error {
+// checkOutside refuses a next-root path inside the identity's folder.
+func checkOutside(dir, nextRootPath string) error {
 	rel, err := filepath.Rel(dir, nextRootPath)
 	if err == nil && filepath.IsLocal(rel) {
 		return fault.New(fault.InvalidArgument, "the recovery key (next root) must be saved outside the identity folder %s", dir)

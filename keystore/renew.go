@@ -137,7 +137,7 @@ func (r Rotation) check(dir string) error {
 	if r.NextPassphrase != nil && len(r.NextPassphrase) == 0 {
 		return fault.New(fault.InvalidArgument, "the passphrase is empty")
 	}
-	return checkApart(dir, r.NextRootPath)
+	return checkOutside(dir, r.NextRootPath)
 }
 
 // succeed appends a rot event using rotate, then a dlg event with the same

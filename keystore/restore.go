@@ -59,7 +59,7 @@ func Restore(backup io.Reader, o RestoreOptions, now int64) (*Store, *BackupCont
 		return nil, nil, err
 	}
 	defer c.Destroy()
-	if err := refuseTwins(parent, c, now); err != nil {
+	if err := refuseDuplicate(parent, c, now); err != nil {
 		return nil, nil, err
 	}
 	unsettled, err := o.Check(c, store)
@@ -111,9 +111,9 @@ func (o RestoreOptions) unpack(backup io.Reader, dir string, now int64) (c *Back
 	return c, store, nil
 }
 
-// refuseTwins fails if parent contains the same identity, or a destroyed copy
+// refuseDuplicate fails if parent contains the same identity, or a destroyed copy
 // with events that the backup lacks.
-func refuseTwins(parent string, c *BackupContents, now int64) error {
+func refuseDuplicate(parent string, c *BackupContents, now int64) error {
 	entries, err := os.ReadDir(parent)
 	if err != nil {
 		return fault.Wrap(fault.StorageFailed, err)

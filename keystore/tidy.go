@@ -13,7 +13,7 @@ import (
 // either in progress or left by a crash. See [Store.Settle].
 func Interrupted(dir string) bool {
 	s := &Store{dir: dir}
-	return s.has(fillingDir) || s.has(changeDir)
+	return s.has(stagingDir) || s.has(changeDir)
 }
 
 // Unfinished returns the temporary folders in parent of identities that are
