@@ -74,6 +74,15 @@ func decodeHead(line []byte, kind string) (h containerHead, err error) {
 	return h, nil
 }
 
+// savedAsText reports whether an invalid header would be valid without a byte
+// order mark and CRLF. The chunks are binary, so such a conversion cannot be
+// reliably undone.
+func savedAsText(line []byte, kind string) bool {
+	line = bytes.TrimPrefix(line, []byte("\ufeff"))
+	_, err := decodeHead(bytes.Replace(line, []byte("\r\n"), []byte("\n"), 1), kind)
+	return err == nil
+}
+
 // chunk returns the additional authenticated data of chunk n.
 func chunk(head string, n int64, last bool) []byte {
 	end := ""
@@ -160,6 +169,9 @@ func openContainer(r io.Reader, kind string, passphrase []byte) (*containerReade
 	}
 	line = bytes.Clone(line) // the reader reuses its buffer
 	if c.head, err = decodeHead(line, kind); err != nil {
+		if savedAsText(line, kind) {
+			err = errors.New("it was converted to text, which added a byte order mark or CRLF; use the original binary file")
+		}
 		return nil, fault.Wrap(fault.StorageFailed, fmt.Errorf("%w: %w", ErrNoBackup, err))
 	}
 	c.bound = suite.Hex256(line)

@@ -25,6 +25,7 @@
 //
 // Key files are JSON text. With a passphrase, the keys are encrypted with
 // AES-256-GCM under a key derived by scrypt, whose parameters are in the file.
+// A UTF-8 byte order mark, CRLF line endings and blank lines are ignored.
 //
 // # Replacing keys
 //

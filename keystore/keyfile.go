@@ -1,6 +1,7 @@
 package keystore
 
 import (
+	"bytes"
 	"errors"
 
 	"golang.org/x/crypto/scrypt"
@@ -125,14 +126,28 @@ func readKeyFile(path, kind string) (*keyFile, error) {
 	return decodeKeyFile(text, path, kind)
 }
 
-// decodeKeyFile is readKeyFile for the text of a file of the given name.
+// decodeKeyFile parses the text of a key file; name is used in errors. People
+// copy these files through editors and password managers, so it accepts a UTF-8
+// byte order mark as well as any JSON whitespace. Decryption authenticates the
+// canonical form, which neither affects.
 func decodeKeyFile(text []byte, name, kind string) (*keyFile, error) {
+	label := "key file"
+	if kind == kindNextRoot {
+		label = "recovery key file"
+	}
+	text = bytes.TrimPrefix(text, []byte("\ufeff"))
+	switch {
+	case len(bytes.TrimSpace(text)) == 0:
+		return nil, fault.New(fault.StorageFailed, "the %s %s is empty: try another copy", label, name)
+	case bytes.HasPrefix(text, []byte("\xff\xfe")), bytes.HasPrefix(text, []byte("\xfe\xff")):
+		return nil, fault.New(fault.StorageFailed, "the %s %s has a UTF-16 byte order mark: save it as UTF-8", label, name)
+	}
 	v, err := wire.Parse(text, wire.MaxJSONDepth)
 	if err != nil {
-		return nil, fault.Wrapf(fault.StorageFailed, err, "key file %s", name)
+		return nil, fault.Wrapf(fault.StorageFailed, err, "%s is damaged or is not a %s", name, label)
 	}
 	k, err := parseKeyFile(v, kind)
-	return k, fault.Wrapf(fault.StorageFailed, err, "key file %s", name)
+	return k, fault.Wrapf(fault.StorageFailed, err, "%s is not a valid %s", name, label)
 }
 
 func parseKeyFile(v wire.Value, kind string) (*keyFile, error) {
