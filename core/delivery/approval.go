@@ -25,10 +25,10 @@ func (n *Node) Approve(ctx context.Context, messageID string, now int64) (entry 
 			return nil
 		}
 		if e.State != store.PendingApproval {
-			return fault.New(fault.InvalidArgument, "message %s waits for no approval", e.MessageID)
+			return fault.New(fault.InvalidArgument, "message %s is not waiting for approval", e.MessageID)
 		}
 		if now >= e.HeldUntil { // to end it is for ExpireDue
-			return fault.New(fault.InvalidArgument, "the time to approve message %s is over", e.MessageID)
+			return fault.New(fault.InvalidArgument, "the approval period of message %s has expired", e.MessageID)
 		}
 		content, err := StoredContent(*e)
 		if err != nil {
@@ -58,7 +58,7 @@ func (n *Node) Deny(ctx context.Context, messageID string, now int64) (entry sto
 			return err
 		}
 		if !denied && e.Reason != ReasonDenied {
-			return fault.New(fault.InvalidArgument, "message %s waits for no approval", e.MessageID)
+			return fault.New(fault.InvalidArgument, "message %s is not waiting for approval", e.MessageID)
 		}
 		entry = *e
 		return nil

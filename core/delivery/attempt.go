@@ -104,7 +104,7 @@ func (n *Node) claim(ctx context.Context, messageID string, now int64, is due) (
 		case entry.State != store.Pending || !is(entry):
 			return nil
 		case entry.ClaimedUntil > now && entry.ClaimedUntil <= now+claimSeconds: // a clock set back claims nothing
-			return fault.New(fault.LockBusy, "another process is attempting to deliver %s; should it have died, others may in %d s", messageID, entry.ClaimedUntil-now)
+			return fault.New(fault.LockBusy, "another process is attempting to deliver %s; its claim expires in %d s", messageID, entry.ClaimedUntil-now)
 		default:
 			entry.ClaimedUntil, claimed = now+claimSeconds, true
 		}
@@ -258,7 +258,7 @@ func (n *Node) findDescriptor(ctx context.Context, a *attempt) error {
 		// The pin may have moved although no relay served a usable descriptor.
 		a.peer, err = n.viewPeer(ctx, p.id, a.now)
 		if err == nil && !a.peer.usable(a.now) {
-			err = fault.New(fault.StalePeerBinding, "descriptor of %s ends before its pin", p.id)
+			err = fault.New(fault.StalePeerBinding, "the descriptor of %s has an older key event log than the pinned one", p.id)
 		}
 		return err
 	}

@@ -150,7 +150,7 @@ func (n *Node) recordPending(ctx context.Context, p peer, q ContactRequest, now 
 		case row.State == string(admission.Blocked):
 			return fault.New(fault.NotPermitted, "%s is blocked", p.id)
 		case permit == nil && q.Home == "":
-			return fault.New(fault.NotPermitted, "no permit of %s is held, and its card record is not open", p.id)
+			return fault.New(fault.NotPermitted, "you have no permit from %s, and it does not accept contact requests", p.id)
 		case row.State == string(admission.Admitted):
 			return nil
 		}
@@ -195,7 +195,7 @@ func (n *Node) findRequest(tx *store.Tx, from string, now int64) (*admission.Con
 		return nil, err
 	}
 	if !ok {
-		return nil, fault.New(fault.InvalidArgument, "no contact request of %.80q is held", from)
+		return nil, fault.New(fault.InvalidArgument, "there is no contact request from %.80q", from)
 	}
 	return DecodeRequest(q)
 }
@@ -218,7 +218,7 @@ func DecodeRequest(q store.Request) (*admission.Contact, error) {
 
 // ErrNoReply is in the chain of the error of a decision about a contact request that
 // stands, and of which the requester was not told. The code is that of the reply.
-var ErrNoReply = errors.New("the requester was not told")
+var ErrNoReply = errors.New("the requester was not notified")
 
 func noReply(err error) error {
 	if err == nil {
@@ -240,7 +240,7 @@ func (n *Node) AcceptRequest(ctx context.Context, from string, now int64) (store
 		return store.Contact{}, err
 	}
 	if _, enabled := n.profiles.Profile(c.Profile); !enabled {
-		return store.Contact{}, fault.New(fault.UnsupportedSchema, "the request is about the profile %.80q, which is not enabled here any more", c.Profile)
+		return store.Contact{}, fault.New(fault.UnsupportedSchema, "the request is for the profile %.80q, which is no longer enabled", c.Profile)
 	}
 	row, err := n.admitRequester(ctx, from, c, permit, now)
 	if err != nil {

@@ -103,7 +103,7 @@ func (in *incoming) takeRoom(tx *store.Tx) error {
 			return err
 		}
 		if waiting >= in.n.capacity {
-			return hold(fault.New(fault.ReceiverCapacity, "%d messages wait to be handled", waiting))
+			return hold(fault.New(fault.ReceiverCapacity, "%d messages are waiting to be handled", waiting))
 		}
 		in.known.room = in.n.capacity - waiting
 	}

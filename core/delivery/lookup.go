@@ -138,7 +138,7 @@ func (n *Node) adoptFound(ctx context.Context, p peer, published wire.Value, now
 		if a.refused != nil {
 			return Found{}, a.refused
 		}
-		return Found{}, fault.New(fault.StalePeerBinding, "descriptor of %s ends before its pin", p.id)
+		return Found{}, fault.New(fault.StalePeerBinding, "the descriptor of %s has an older key event log than the pinned one", p.id)
 	}
 	return found, nil
 }

@@ -168,7 +168,7 @@ func (n *Node) noPermit(tx *store.Tx, id string, now int64) error {
 	case permit != nil && permit.IssuedAt > now+wire.TimestampWindowSeconds:
 		return fault.Wrap(fault.NotPermitted, fmt.Errorf("%w: the delivery permit from %s is dated %d s ahead of it", ErrClockBehind, id, permit.IssuedAt-now))
 	}
-	return fault.New(fault.NotPermitted, "no valid delivery permit from %s is held", id)
+	return fault.New(fault.NotPermitted, "you have no valid delivery permit from %s", id)
 }
 
 // hold keeps a permit that verified under pin, unless a newer one that does is

@@ -23,7 +23,7 @@ const minRetention = wire.OfflineWindowSeconds
 // OFFLINE_WINDOW_SECONDS.
 func (n *Node) PruneSettled(ctx context.Context, age, now int64) (removed int64, err error) {
 	if age < minRetention {
-		return 0, fault.New(fault.InvalidArgument, "a message stays for %d days after its outcome", minRetention/86400)
+		return 0, fault.New(fault.InvalidArgument, "messages must be kept for %d days after their outcome", minRetention/86400)
 	}
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
 		if removed, err = tx.DeleteSettled(now - age); err != nil {
@@ -80,7 +80,7 @@ func (n *Node) CountPrunable(ctx context.Context, age, now int64) (count int64, 
 
 func checkInboxAge(age int64) error {
 	if age < MinInboxAge {
-		return fault.New(fault.InvalidArgument, "a message stays for %d days after it came", MinInboxAge/86400)
+		return fault.New(fault.InvalidArgument, "messages must be kept for %d days after they arrive", MinInboxAge/86400)
 	}
 	return nil
 }

@@ -28,13 +28,13 @@ const (
 func (n *Node) checkSender(ctx context.Context, a *attempt) error {
 	if !n.id.State().Usable(a.now) {
 		a.reason = ReasonNoIdentity
-		return fault.New(fault.IdentityUnavailable, "no signing key of this identity is in force")
+		return fault.New(fault.IdentityUnavailable, "this identity has no valid signing key")
 	}
 	return n.store.View(ctx, func(tx *store.Tx) error {
 		row, _, err := tx.Contact(a.entry.Peer, a.now)
 		if err == nil && row.State == string(admission.Blocked) {
 			a.reason = ReasonBlocked
-			err = fault.New(fault.NotPermitted, "%s is blocked here", a.entry.Peer)
+			err = fault.New(fault.NotPermitted, "you have blocked %s", a.entry.Peer)
 		}
 		return err
 	})

@@ -83,7 +83,7 @@ func (in *incoming) restore(tx *store.Tx) error {
 		return err
 	}
 	if a.pin.LastHash() != in.state.LastHash() {
-		return fault.New(fault.LockBusy, "the pin of %s moved: the packet is to be authenticated again", from)
+		return fault.New(fault.LockBusy, "the pinned log of %s changed, so the packet must be authenticated again", from)
 	}
 	in.sender.pin = a.pin
 	// The sender presents the newest permit it holds. One that was issued to it

@@ -93,7 +93,7 @@ func (n *Node) CheckOwnDescriptor(ctx context.Context, now int64) error {
 func (n *Node) contactProfile(p peer, asked string) (string, error) {
 	if asked != "" {
 		if !n.shares(asked, p.agent.Profiles) {
-			return "", fault.New(fault.InvalidArgument, "profile %.80q is not one that both list with the same digest", asked)
+			return "", fault.New(fault.InvalidArgument, "you and the peer do not both support profile %.80q with the same digest", asked)
 		}
 		return asked, nil
 	}
@@ -105,5 +105,5 @@ func (n *Node) contactProfile(p peer, asked string) (string, error) {
 			return m.ID, nil
 		}
 	}
-	return "", fault.New(fault.InvalidArgument, "no profile is one that both list with the same digest")
+	return "", fault.New(fault.InvalidArgument, "you and the peer share no profile with the same digest")
 }

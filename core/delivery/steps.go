@@ -251,7 +251,7 @@ func (in *incoming) authenticateContact(ctx context.Context) error {
 	}
 	sender := in.sender.state()
 	if !admission.IsContactCandidate(sender, setting, in.content.Type, in.content.Body) {
-		return drop(fault.New(fault.NotPermitted, "packet of a sender that no pin authenticates"))
+		return drop(fault.New(fault.NotPermitted, "the sender has no pinned log that authenticates the packet"))
 	}
 	if in.contact, err = admission.DecodeContact(in.content.Body); err != nil {
 		return drop(err)

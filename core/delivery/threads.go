@@ -20,7 +20,7 @@ func (n *Node) PendingOn(tx *store.Tx, peer, threadID string, now int64) (string
 func (n *Node) checkBusy(tx *store.Tx, peer, threadID string, now int64) error {
 	pending, err := n.PendingOn(tx, peer, threadID, now)
 	if err == nil && pending != "" {
-		err = fault.New(fault.ThreadBusy, "message %s on thread %.80q waits for its receipt", pending, threadID)
+		err = fault.New(fault.ThreadBusy, "message %s on thread %.80q is still waiting for its receipt", pending, threadID)
 	}
 	return err
 }

@@ -11,7 +11,7 @@ import (
 // ErrNotItsTurn says that a message was not attempted, because another process
 // makes the first attempt of one that was queued for the same peer before. Its
 // code is lock_busy.
-var ErrNotItsTurn = errors.New("a message queued before has its first attempt now")
+var ErrNotItsTurn = errors.New("another process is sending an earlier message to this peer")
 
 // takeTurn claims a message for an attempt, behind the first attempts of those
 // that were queued for the same peer before. The relay then gets the messages of

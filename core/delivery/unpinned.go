@@ -21,5 +21,5 @@ func (in *incoming) checkOrder() error {
 		return nil
 	}
 	in.result.early = true
-	return retry(fault.New(fault.FetchFailed, "an earlier packet of %s has waited for its pin, and goes first", in.packet.From))
+	return retry(fault.New(fault.FetchFailed, "an earlier packet from %s was waiting for its key event log and must be processed first", in.packet.From))
 }

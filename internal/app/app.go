@@ -100,7 +100,7 @@ func (a *App) parseConfig() (c config.Config, faults []error) {
 // Identities returns the names of the identities in the data folder.
 func (a *App) Identities() ([]string, error) { return keystore.List(a.IdentitiesDir()) }
 
-// configFiles are those that count, the most specific last.
+// configFiles returns the configuration files, the most specific last.
 func (a *App) configFiles() []string {
 	files := []string{"/etc/ace/config.toml", filepath.Join(a.ConfigDir(), "ace", "config.toml")}
 	if a.Options.ConfigFile != "" {

@@ -23,29 +23,29 @@ func (s *Session) FirstAttempt(ctx context.Context, out core.Outgoing) core.Outg
 	}
 	out, err := s.attempt(ctx, out, s.Endpoint().AttemptDue)
 	if err != nil {
-		s.app.Warn("not relayed yet: %s", s.unrelayed(ctx, out.To, err))
+		s.app.Warn("not relayed yet: %s", s.describeFailure(ctx, out.To, err))
 	}
 	return out
 }
 
-// unrelayed says why an attempt to send to a peer failed.
-func (s *Session) unrelayed(ctx context.Context, peer string, failed error) string {
+// describeFailure explains why an attempt to send to a peer failed.
+func (s *Session) describeFailure(ctx context.Context, peer string, failed error) string {
 	if !errors.Is(failed, context.DeadlineExceeded) || !errors.Is(context.Cause(ctx), apperr.ErrDeadline) {
 		return termtext.Line(failed.Error())
 	}
-	text := fmt.Sprintf("the time of --timeout, %s, passed before a relay had answered", s.app.Options.Timeout)
+	text := fmt.Sprintf("no relay responded within --timeout %s", s.app.Options.Timeout)
 	known, err := s.Endpoint().KnownPeer(context.WithoutCancel(ctx), peer)
-	if err != nil || known.Descriptor == nil { // that is not what the warning is about
+	if err != nil || known.Descriptor == nil { // the list of relays is optional
 		return text
 	}
-	return termtext.Line(text + "; those of the peer: " + strings.Join(known.Descriptor.Relays, " "))
+	return termtext.Line(text + "; the peer's relays: " + strings.Join(known.Descriptor.Relays, " "))
 }
 
-// attempt makes one attempt, when it is the message's turn. It returns the entry as
-// it is afterwards even if the attempt failed.
+// attempt makes one attempt after earlier messages to the peer have had theirs. It
+// returns the updated entry even if the attempt failed.
 func (s *Session) attempt(ctx context.Context, out core.Outgoing, try func(context.Context, string) (core.Outgoing, error)) (core.Outgoing, error) {
 	_, failed := try(ctx, out.MessageID)
-	for until := time.Now().Add(turnPatience); errors.Is(failed, delivery.ErrNotItsTurn) && ctx.Err() == nil && time.Now().Before(until); {
+	for until := time.Now().Add(turnTimeout); errors.Is(failed, delivery.ErrNotItsTurn) && ctx.Err() == nil && time.Now().Before(until); {
 		time.Sleep(turnInterval)
 		_, failed = try(ctx, out.MessageID)
 	}
@@ -56,16 +56,14 @@ func (s *Session) attempt(ctx context.Context, out core.Outgoing, try func(conte
 	return now, failed
 }
 
-// turnPatience is how long a message waits for the attempt that another process
-// makes of one before it, and turnInterval how often it looks. Most take no longer
-// than one exchange with a relay; the attempts of a listener come later anyway.
+// turnTimeout limits the wait for another process that is sending an earlier
+// message, which usually takes one request. turnInterval is the polling interval.
 const (
-	turnPatience = 10 * time.Second
+	turnTimeout  = 10 * time.Second
 	turnInterval = 20 * time.Millisecond
 )
 
-// Wait receives until the message has come as far as wanted, making
-// the attempts that fall due meanwhile.
+// Wait receives until the message reaches the wanted state, and retries it when due.
 func (s *Session) Wait(ctx context.Context, out core.Outgoing, wanted string) (core.Outgoing, error) {
 	defer s.hold()()
 	if wanted == core.StateRelayed && out.State != core.StateQueued && out.State != core.StatePendingApproval {
@@ -78,7 +76,7 @@ func (s *Session) Wait(ctx context.Context, out core.Outgoing, wanted string) (c
 	err := s.Await(ctx, func(ctx context.Context) (bool, error) {
 		now, err := s.Endpoint().ViewOutgoing(ctx, out.MessageID)
 		if err == nil && now.State == core.StatePendingApproval {
-			// The store has it as held until some upkeep runs, however late it is.
+			// The stored state stays pending_approval past its expiry, until upkeep runs.
 			now, err = s.Endpoint().OutboxEntry(ctx, out.MessageID)
 		}
 		if err != nil {
@@ -89,15 +87,15 @@ func (s *Session) Wait(ctx context.Context, out core.Outgoing, wanted string) (c
 	})
 	switch {
 	case err != nil && out.State == core.StatePendingApproval:
-		return out, apperr.Hintf(err, "the message waits for your approval: ace outbox approve %s", out.MessageID)
+		return out, apperr.Hintf(err, "the message needs your approval: ace outbox approve %s", out.MessageID)
 	case err != nil:
-		return out, apperr.Hintf(err, "the message is queued and its attempts go on: ace outbox show %s", out.MessageID)
+		return out, apperr.Hintf(err, "the message stays queued, and ace pull or ace listen retries it: ace outbox show %s", out.MessageID)
 	}
 	return out, Outcome(out)
 }
 
-// retryWhenDue attempts the message whenever an attempt falls due, until ctx
-// ends. The channel closes when it has stopped.
+// retryWhenDue retries the message on schedule until ctx is cancelled. The channel
+// is closed when it has stopped.
 func (s *Session) retryWhenDue(ctx context.Context, messageID string) <-chan struct{} {
 	stopped := make(chan struct{})
 	go func() {
@@ -111,7 +109,7 @@ func (s *Session) retryWhenDue(ctx context.Context, messageID string) <-chan str
 			case <-ctx.Done():
 				return
 			case <-time.After(time.Duration(max(1, entry.NextAttemptAt-s.Now())) * time.Second):
-				s.Endpoint().AttemptDue(ctx, messageID) // its failure is in the entry
+				s.Endpoint().AttemptDue(ctx, messageID) // a failure is recorded in the entry
 			}
 		}
 	}()
@@ -125,11 +123,11 @@ func Outcome(out core.Outgoing) error {
 		return nil
 	case core.StateRejected:
 		if out.Reason != "" {
-			return apperr.Hintf(fault.New(fault.NotPermitted, "the message never left: %s", out.Reason), "write it again to have it decided anew")
+			return apperr.Hintf(fault.New(fault.NotPermitted, "the message never left this machine: %s", out.Reason), "send it again to request a new approval")
 		}
 		e := fault.New(fault.DeliveryRejected, "the peer rejected the message: %q", out.RemoteCode)
 		e.Remote = out.RemoteCode
 		return e
 	}
-	return fault.New(fault.Expired, "the message ended as %s", out.State)
+	return fault.New(fault.Expired, "the message has no receipt and is now %s", out.State)
 }

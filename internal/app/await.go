@@ -12,21 +12,18 @@ import (
 )
 
 const (
-	// lookInterval is how often the store is looked at, which other processes
-	// change as well.
-	lookInterval = 250 * time.Millisecond
-	// receiveAgain is how soon it is tried again to receive, after another process
-	// had the receive lock or the relay did not answer.
-	receiveAgain = time.Second
+	// pollInterval is how often the store is checked for changes by other processes.
+	pollInterval = 250 * time.Millisecond
+	// receiveRetryDelay is the pause after a busy receive lock or a relay failure.
+	receiveRetryDelay = time.Second
 )
 
-// Await receives until check is satisfied and returns nil, or the error of
-// check, or that of the deadline in ctx. While another process receives for the
-// identity it watches the store, which that process fills, and it receives itself
-// once that one has ended. A relay that does not answer is waited for.
+// Await receives until check returns true or an error, or ctx is cancelled. While
+// another process receives for the identity, Await polls the store, and takes over
+// when that process exits. It retries an unreachable relay.
 func (s *Session) Await(ctx context.Context, check func(context.Context) (bool, error)) error {
 	defer s.hold()()
-	// What has come about already needs no time at all.
+	// A condition that is already true succeeds even after the deadline.
 	if done, err := check(context.WithoutCancel(ctx)); done || err != nil {
 		return err
 	}
@@ -39,12 +36,12 @@ func (s *Session) Await(ctx context.Context, check func(context.Context) (bool, 
 		failed <- s.receiveWhile(receiving, news)
 	}()
 	defer func() { stop(); <-ended }()
-	look := time.NewTicker(lookInterval)
-	defer look.Stop()
+	poll := time.NewTicker(pollInterval)
+	defer poll.Stop()
 	for {
 		select {
 		case <-news:
-		case <-look.C:
+		case <-poll.C:
 		case err := <-failed:
 			if err == nil {
 				err = context.Cause(ctx)
@@ -56,54 +53,53 @@ func (s *Session) Await(ctx context.Context, check func(context.Context) (bool, 
 		done, err := check(ctx)
 		switch {
 		case err != nil && ctx.Err() != nil:
-			return context.Cause(ctx) // what fails then fails because of it
+			return context.Cause(ctx) // the cancellation caused err
 		case done || err != nil:
 			return err
 		}
 	}
 }
 
-// receiveWhile receives until ctx ends, whenever no other process does, and tells
-// news of each event. It returns what receiving fails with for good.
+// receiveWhile receives whenever no other process does, and signals each event on
+// news. It returns nil when ctx is cancelled, or the first permanent error.
 func (s *Session) receiveWhile(ctx context.Context, news chan<- struct{}) error {
-	for told := false; ; {
+	for reported := false; ; {
 		err := s.Listen(ctx, func(core.Event) {
 			select {
 			case news <- struct{}{}:
 			default:
 			}
 		})
-		passes := errors.Is(err, fault.LockBusy) || fault.CodeOf(err).Category() == fault.Transient
+		transient := errors.Is(err, fault.LockBusy) || fault.CodeOf(err).Category() == fault.Transient
 		if ctx.Err() != nil {
 			return nil
 		}
-		if !passes {
+		if !transient {
 			return err
 		}
-		if !told {
-			told = true
-			s.app.notify(LevelDetail, "not receiving for now: %s", termtext.Line(err.Error()))
+		if !reported {
+			reported = true
+			s.app.notify(LevelDetail, "cannot receive yet, retrying: %s", termtext.Line(err.Error()))
 		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(receiveAgain):
+		case <-time.After(receiveRetryDelay):
 		}
 	}
 }
 
-// The pauses between two questions to a relay, each twice the last one.
+// The delay between calls in KeepAsking doubles within these limits.
 const (
-	askAgain     = 100 * time.Millisecond
-	askAgainMost = 5 * time.Second
+	minAskDelay = 100 * time.Millisecond
+	maxAskDelay = 5 * time.Second
 )
 
-// KeepAsking repeats ask until it is satisfied and returns nil, or its error when
-// that is for good, or that of the deadline in ctx, with what stood in the way
-// last as a hint. For what a relay answers to a question, and tells nobody.
+// KeepAsking polls ask until it returns true or a permanent error, or ctx is
+// cancelled. After a timeout, the hint contains the last transient error.
 func KeepAsking(ctx context.Context, ask func(context.Context) (bool, error)) error {
 	var last error
-	for pause := askAgain; ; pause = min(2*pause, askAgainMost) {
+	for pause := minAskDelay; ; pause = min(2*pause, maxAskDelay) {
 		done, err := ask(ctx)
 		switch {
 		case ctx.Err() != nil:
@@ -119,7 +115,7 @@ func KeepAsking(ctx context.Context, ask func(context.Context) (bool, error)) er
 			if cause := context.Cause(ctx); last == nil || !errors.Is(cause, apperr.ErrDeadline) {
 				return cause
 			}
-			return apperr.Hintf(apperr.ErrDeadline, "the last try: %s", termtext.Line(last.Error()))
+			return apperr.Hintf(apperr.ErrDeadline, "last error: %s", termtext.Line(last.Error()))
 		case <-time.After(pause):
 		}
 	}

@@ -9,8 +9,10 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
+// TextBody returns the body of a text message. It rejects empty or invalid text.
 func TextBody(text string) (wire.Value, error) {
 	if text == "" {
 		return wire.Value{}, apperr.Usagef("the text is empty")
@@ -21,17 +23,18 @@ func TextBody(text string) (wire.Value, error) {
 	return profile.TextBody(text), nil
 }
 
-func ParseBody(option string, data []byte) (wire.Value, error) {
-	v, err := wire.Parse(data, wire.MaxJSONDepth)
+// ParseBody parses JSON that the user wrote. Errors name source and the line.
+func ParseBody(source string, data []byte) (wire.Value, error) {
+	v, err := userinput.JSON(source, data, wire.MaxJSONDepth)
 	if err != nil {
-		return v, apperr.Usagef("%s: %v", option, err)
+		return v, apperr.Usagef("%v", err)
 	}
 	return v, nil
 }
 
-// SetMember sets one member of an object, or of an object inside it. name is
-// what is left of full. Inside an object that takes any member, where schema is
-// nil, values are text.
+// SetMember sets a member of an object, which may be nested. full is the member's
+// dotted path, and name is the part of it relative to object. Without a schema,
+// values are strings.
 func SetMember(object wire.Value, schema *profile.Schema, full, name, text string) (wire.Value, error) {
 	first, rest, nested := strings.Cut(name, ".")
 	var member *profile.Schema
@@ -51,7 +54,7 @@ func SetMember(object wire.Value, schema *profile.Schema, full, name, text strin
 	}
 	switch {
 	case member != nil && member.Kind() != wire.Object, set && held.Kind() != wire.Object:
-		return object, apperr.Usagef("%s: %s is no object", full, first)
+		return object, apperr.Usagef("%s: %s is not an object", full, first)
 	case !set:
 		held = wire.NewObject()
 	}
@@ -60,15 +63,15 @@ func SetMember(object wire.Value, schema *profile.Schema, full, name, text strin
 }
 
 func unknownMember(schema *profile.Schema, full, name string) error {
-	err := apperr.Usagef("%s: the message has no member %q there", full, name)
+	err := apperr.Usagef("%s: unknown member %q", full, name)
 	if near := config.Nearest(name, schema.Properties()); near != "" {
 		return apperr.Hintf(err, "did you mean %s?", near)
 	}
-	return apperr.Hintf(err, "there are %s", strings.Join(schema.Properties(), ", "))
+	return apperr.Hintf(err, "valid members: %s", strings.Join(schema.Properties(), ", "))
 }
 
-// valueOf reads text as the schema of a member says: an object or an array is
-// JSON.
+// valueOf converts text to the type that schema requires. Objects and arrays are
+// written as JSON.
 func valueOf(schema *profile.Schema, name, text string) (wire.Value, error) {
 	if !utf8.ValidString(text) {
 		return wire.Value{}, apperr.Usagef("%s is not valid UTF-8", name)
@@ -78,16 +81,14 @@ func valueOf(schema *profile.Schema, name, text string) (wire.Value, error) {
 	}
 	switch schema.Kind() {
 	case wire.Number:
-		n, err := strconv.ParseInt(text, 10, 64)
+		n, err := strconv.ParseInt(userinput.Trim(text), 10, 64)
 		if err != nil || n > wire.MaxInt || n < -wire.MaxInt {
-			return wire.Value{}, apperr.Usagef("%s is an integer, not %q", name, text)
+			return wire.Value{}, apperr.Usagef("%s must be an integer, not %q", name, text)
 		}
 		return wire.NewInt(n), nil
 	case wire.Bool:
-		if text != "true" && text != "false" {
-			return wire.Value{}, apperr.Usagef("%s is true or false, not %q", name, text)
-		}
-		return wire.NewBool(text == "true"), nil
+		b, err := userinput.Bool(name, text)
+		return wire.NewBool(b), AsUsage(err)
 	}
 	return ParseBody(name, []byte(text))
 }

@@ -21,41 +21,40 @@ type ConnectRequest struct {
 	Note    string // shown to the peer
 }
 
-// Connect sends a contact request and says, when it fails, what helps: a contact
-// packet is never sent again by itself (05#contact-requests), and asking again is
-// of no use where the peer does not hear it.
+// Connect sends a contact request. The request is never retried automatically
+// (05#contact-requests), so errors carry a hint for the next step.
 func (s *Session) Connect(ctx context.Context, r ConnectRequest) (core.Contact, error) {
 	defer s.hold()()
 	peer, profile := r.Peer, cmp.Or(r.Profile, config.ProfileText)
 	c, err := s.Endpoint().Connect(ctx, peer, profile, r.Note)
 	if err != nil {
-		return c, s.notAsked(ctx, peer, profile, err)
+		return c, s.connectError(ctx, peer, profile, err)
 	}
 	events := len(s.Keys().Identity.State().Events())
 	if c.State == string(admission.Pending) && c.HeldPermit <= s.Now() && events > wire.MaxStrangerKELEvents {
-		s.app.Warn("your log has %d events, and of a stranger a peer takes at most %d: unless the peer holds you as admitted it drops the request, and only its invitation helps", events, wire.MaxStrangerKELEvents)
+		s.app.Warn("your key event log has %d events, but peers accept at most %d from a stranger; unless this peer has already admitted you, it will drop the request and you need an invitation", events, wire.MaxStrangerKELEvents)
 	}
 	return c, nil
 }
 
-func (s *Session) notAsked(ctx context.Context, peer, profile string, failed error) error {
+func (s *Session) connectError(ctx context.Context, peer, profile string, failed error) error {
 	code := fault.CodeOf(failed)
 	if code.Category() == fault.Transient && ctx.Err() == nil {
-		return apperr.Hintf(failed, "a contact request is never sent again by itself: run the command again later")
+		return apperr.Hintf(failed, "contact requests are not retried automatically; run the command again later")
 	}
 	if code == fault.InvalidArgument && !slices.Contains(s.Identity().Settings.Profiles, profile) {
-		return apperr.Hintf(failed, "enable it here: ace profile install %s && ace publish", profile)
+		return apperr.Hintf(failed, "enable the profile first: ace profile install %s && ace publish", profile)
 	}
 	if code == fault.InvalidArgument {
-		return apperr.Hintf(failed, "the peer does not list it so: ace lookup shows the profiles of a peer")
+		return apperr.Hintf(failed, "see which profiles the peer supports: ace lookup %s", peer)
 	}
 	if code != fault.NotPermitted {
 		return failed
 	}
 	if s.Blocks(ctx, peer) {
-		return apperr.Hintf(failed, "you have blocked the peer yourself: ace contact unblock lifts that")
+		return apperr.Hintf(failed, "you have blocked this peer; to undo that: ace contact unblock %s", peer)
 	}
-	return apperr.Hintf(failed, "ask the peer for an invitation, which ace contact import takes in, or to open contact")
+	return apperr.Hintf(failed, "ask the peer to accept contact requests, or for an invitation to use with ace contact import")
 }
 
 // Blocks reports whether the identity itself has blocked a peer.
@@ -65,9 +64,9 @@ func (s *Session) Blocks(ctx context.Context, peer string) bool {
 	return err == nil && k.State == view.StateBlocked
 }
 
-// AwaitPermit receives until the peer, who has been asked, has given a permit
-// to send to it and is in one of the states: that of an invitation is held before any
-// answer. A refusal takes the peer out of the admission table.
+// AwaitPermit receives until the peer has issued a permit and is in one of states.
+// The state matters because an invitation provides a permit before any reply. A peer
+// that declines disappears from the admission table.
 func (s *Session) AwaitPermit(ctx context.Context, peer string, states ...string) (core.Contact, error) {
 	var found core.Contact
 	err := s.Await(ctx, func(ctx context.Context) (done bool, err error) {

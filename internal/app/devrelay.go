@@ -19,16 +19,15 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 )
 
-// DevRelay is what the file of a development relay of this user says. Each
-// relay has a file of its own, and dev-relay.json is a link to that of the one
-// that was started last.
+// DevRelay describes a running development relay of this user. Each relay writes its
+// own file, and dev-relay.json links to the newest one.
 type DevRelay struct {
 	URL  string `json:"url"`
 	PID  int    `json:"pid"`
 	Echo string `json:"echo,omitempty"` // ACE ID of its echo agent
 	Data string `json:"data,omitempty"` // folder of its store
 
-	Path string // of its file
+	Path string `json:"-"` // of its file
 }
 
 // RelayDev is the value of --relay that stands for the development relay.
@@ -40,8 +39,8 @@ const (
 	DevRelayLimit  = 4096         // bytes
 )
 
-// DevRelayDir returns the folder of these files: the user's runtime folder,
-// else a folder of the user's own among the temporary files.
+// DevRelayDir returns the folder of the [DevRelay] files. It is in the user's
+// runtime folder, or else in the temporary folder.
 func (a *App) DevRelayDir() string {
 	if dir := a.Options.Process.Env("XDG_RUNTIME_DIR"); filepath.IsAbs(dir) {
 		return filepath.Join(dir, "ace")
@@ -49,42 +48,27 @@ func (a *App) DevRelayDir() string {
 	return filepath.Join(os.TempDir(), fmt.Sprintf("ace-%d", os.Getuid()))
 }
 
+// DevRelayPath returns the path of the link to the newest development relay.
 func (a *App) DevRelayPath() string { return filepath.Join(a.DevRelayDir(), devRelayLink) }
 
-// FindDevRelay returns the URL of a development relay that answers, the one
-// that was started last if there are several. The files of relays that were
-// killed count for nothing.
+// FindDevRelay returns the URL of the newest development relay that responds. It
+// ignores files left by killed relays.
 func (a *App) FindDevRelay() (string, error) {
 	relays, err := a.DevRelays()
 	if err != nil {
 		return "", err
 	}
 	for _, d := range relays {
-		if d.answers() {
+		if d.responds() {
 			return d.URL, nil
 		}
 	}
-	return "", apperr.Hintf(fault.New(fault.RelayUnavailable, "no development relay runs: none in %s answers", a.DevRelayDir()),
+	return "", apperr.Hintf(fault.New(fault.RelayUnavailable, "no development relay is running (checked %s)", a.DevRelayDir()),
 		"start one with ace relay serve --dev")
 }
 
-// devRelayWait is how long a command waits for a development relay to appear.
-const devRelayWait = 2 * time.Second
-
-// AwaitDevRelay is FindDevRelay for a relay that may have been started a moment
-// ago, by the line before this one.
-func (a *App) AwaitDevRelay(most time.Duration) (url string, err error) {
-	for until := time.Now().Add(most); ; time.Sleep(20 * time.Millisecond) {
-		url, err = a.FindDevRelay()
-		if !errors.Is(err, fault.RelayUnavailable) || time.Now().After(until) {
-			return url, err
-		}
-	}
-}
-
-// DevRelays returns what the files say, newest first. The folder is checked
-// before a file is believed: anybody can make a folder among the temporary
-// files.
+// DevRelays returns the announced relays, newest first. It checks the folder's owner
+// first, because any user can create folders in the temporary folder.
 func (a *App) DevRelays() ([]DevRelay, error) {
 	dir := a.DevRelayDir()
 	entries, err := os.ReadDir(dir)
@@ -106,7 +90,7 @@ func (a *App) DevRelays() ([]DevRelay, error) {
 		}
 		d, err := readDevRelay(filepath.Join(dir, e.Name()))
 		if errors.Is(err, fs.ErrNotExist) {
-			continue // it has just ended
+			continue // the relay has just exited
 		}
 		if err != nil {
 			return nil, err
@@ -130,19 +114,17 @@ func readDevRelay(path string) (DevRelay, error) {
 	return d, nil
 }
 
-// devRelayPatience is how long a relay may take to answer that has taken the
-// connection: on a busy machine it is slow, not gone.
-const devRelayPatience = 10 * time.Second
+// devRelayTimeout limits a health check. A relay on a busy machine can be slow.
+const devRelayTimeout = 10 * time.Second
 
-// answers reports whether the relay runs: its process exists, and its URL
-// answers that it is not about to end. The number of the process alone could be
-// that of another one by now.
-func (d DevRelay) answers() bool {
+// responds reports whether the relay's process exists and the relay is not shutting
+// down. The PID alone is not enough, because it may have been reused.
+func (d DevRelay) responds() bool {
 	if !ProcessExists(d.PID) {
 		return false
 	}
 	client := http.Client{
-		Timeout:       devRelayPatience,
+		Timeout:       devRelayTimeout,
 		Transport:     &http.Transport{DisableKeepAlives: true}, // and no proxy
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
@@ -154,12 +136,11 @@ func (d DevRelay) answers() bool {
 	return resp.StatusCode != http.StatusServiceUnavailable
 }
 
-// ProcessExists reports whether a process runs. One of another user does.
+// ProcessExists reports whether a process of any user has this PID.
 func ProcessExists(pid int) bool { return pid > 0 && syscall.Kill(pid, 0) != syscall.ESRCH }
 
-// checkDevRelayDir refuses a folder that is not the user's own and theirs
-// alone, and a link in its place: whoever made that could choose which of the
-// user's folders is written to.
+// checkDevRelayDir requires a private folder owned by the user. It rejects a
+// symbolic link, whose creator could redirect writes to another folder.
 func checkDevRelayDir(dir string) error {
 	if err := ownerfile.CheckDir(dir); err != nil {
 		return err
@@ -171,9 +152,10 @@ func checkDevRelayDir(dir string) error {
 	return fault.Wrap(fault.StorageFailed, err)
 }
 
-// AnnounceDevRelay writes the file of a relay, points the link at it, and
-// returns what takes both back.
+// AnnounceDevRelay writes a relay's file and points the link at it. The returned
+// function undoes both.
 func (a *App) AnnounceDevRelay(d DevRelay) (withdraw func(), err error) {
+	defer os.Remove(a.startMarker())
 	dir := a.DevRelayDir()
 	if err := ownerfile.EnsureDir(dir); err != nil {
 		return nil, err
@@ -192,7 +174,7 @@ func (a *App) AnnounceDevRelay(d DevRelay) (withdraw func(), err error) {
 	}
 	withdraw = func() {
 		os.Remove(d.Path)
-		a.SettleDevRelays() // what cannot be tidied now is next time
+		a.SettleDevRelays() // the next call retries a failed cleanup
 	}
 	if err := a.SettleDevRelays(); err != nil {
 		withdraw()
@@ -213,7 +195,7 @@ func (a *App) SettleDevRelays() error {
 		switch {
 		case !ProcessExists(d.PID):
 			os.Remove(d.Path)
-		case d.answers():
+		case d.responds():
 			return relink(filepath.Base(d.Path), link)
 		}
 	}
@@ -223,13 +205,13 @@ func (a *App) SettleDevRelays() error {
 	return nil
 }
 
-// relink makes link a link to target, in place of what it is now.
+// relink atomically points link at target.
 func relink(target, link string) error {
 	if now, err := os.Readlink(link); err == nil && now == target {
 		return nil
 	}
 	temp := fmt.Sprintf("%s.%d", link, os.Getpid())
-	os.Remove(temp) // of a process with the same number that was killed
+	os.Remove(temp) // left by a killed process with the same PID
 	err := os.Symlink(target, temp)
 	if err == nil {
 		err = os.Rename(temp, link)

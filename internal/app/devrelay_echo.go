@@ -11,9 +11,8 @@ import (
 // echoName is the petname of the echo agent of a development relay.
 const echoName = "echo"
 
-// nameEcho gives the echo agent of the development relay that s is at its
-// petname. The next relay has another echo agent, and the name goes over to it,
-// but never away from a peer whom its owner gave that name.
+// nameEcho gives the petname echo to the development relay's echo agent. It moves
+// the name from an earlier echo agent, but never from a peer that the user named.
 func (a *App) nameEcho(ctx context.Context, s *Session) error {
 	if !s.Identity().Settings.Dev {
 		return nil
@@ -43,12 +42,11 @@ func (a *App) nameEcho(ctx context.Context, s *Session) error {
 	})
 }
 
-// echoAt returns the ACE ID of the echo agent at a development relay of this
-// user, "" when there is none to know of.
+// echoAt returns the ACE ID of a development relay's echo agent, or "".
 func (a *App) echoAt(relay string) string {
 	relays, err := a.DevRelays()
 	if err != nil {
-		return "" // who needs the relay is told
+		return "" // commands that need the relay report the error
 	}
 	for _, d := range relays {
 		if d.URL == relay {

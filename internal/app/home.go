@@ -28,9 +28,8 @@ func (a *App) baseDir(variable string, below ...string) string {
 	return filepath.Join(append([]string{a.homeDir()}, below...)...)
 }
 
-// homeDir returns the user's home. Where the environment names none, as under a
-// service manager, it is that of the user's account; state never goes to
-// whatever folder happens to be the current one.
+// homeDir returns $HOME, or the account's home if it is unset, as under a service
+// manager. It never falls back to the current folder.
 func (a *App) homeDir() string {
 	if dir := a.Options.Process.Env("HOME"); filepath.IsAbs(dir) {
 		return dir
@@ -38,8 +37,7 @@ func (a *App) homeDir() string {
 	return AccountHome()
 }
 
-// AccountHome returns the home of the user's account, whatever the environment
-// says.
+// AccountHome returns the home of the user's account, ignoring the environment.
 func AccountHome() string {
 	account, err := user.LookupId(strconv.Itoa(os.Getuid()))
 	if err == nil && filepath.IsAbs(account.HomeDir) {
@@ -48,16 +46,18 @@ func AccountHome() string {
 	return "/"
 }
 
+// IdentitiesDir returns the folder that contains all identities.
 func (a *App) IdentitiesDir() string { return filepath.Join(a.DataDir(), "identities") }
 
+// IdentityDir returns the folder of the named identity.
 func (a *App) IdentityDir(name string) string { return filepath.Join(a.IdentitiesDir(), name) }
 
-// RecoveryPath returns a free path for the next root of a new identity, apart
-// from the folder of the identity.
+// RecoveryPath returns an unused path for a new identity's next root, outside the
+// identity's folder.
 func (a *App) RecoveryPath(name string) string {
 	dir := filepath.Join(a.ConfigDir(), "ace-recovery")
 	var taken []string
-	entries, _ := os.ReadDir(dir) // a folder that is not there has no file
+	entries, _ := os.ReadDir(dir) // a missing folder counts as empty
 	for _, e := range entries {
 		taken = append(taken, e.Name())
 	}

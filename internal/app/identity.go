@@ -14,13 +14,13 @@ import (
 	"github.com/ace-toolkit/ace/keystore"
 )
 
-// CheckName refuses a local name that could not be a folder of its own.
+// CheckName rejects an identity name that is not safe as a folder name.
 func CheckName(name string) error {
 	ok := name != "" && len(name) <= 64 && name[0] != '.' && name[0] != '-' && !strings.ContainsFunc(name, func(r rune) bool {
 		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' || r == '_' || r == '.')
 	})
 	if !ok {
-		return apperr.Usagef("%q is no name for an identity: letters, digits, '-', '_' and '.', at most 64", name)
+		return apperr.Usagef("%q is not a valid identity name: use up to 64 letters, digits, '-', '_' or '.', not starting with '-' or '.'", name)
 	}
 	return nil
 }
@@ -39,14 +39,14 @@ func (a *App) FindIdentity(name string) (*Identity, error) {
 	}
 	store, err := keystore.Open(a.IdentityDir(name))
 	if errors.Is(err, keystore.ErrDestroyed) {
-		return nil, apperr.Hintf(err, "its public log stays in %s; choose another name for another identity", a.IdentityDir(name))
+		return nil, apperr.Hintf(err, "its public log is kept in %s; give a new identity a different name", a.IdentityDir(name))
 	}
 	if err != nil {
 		return nil, err
 	}
 	// A command may have been killed while it changed the keys.
 	if err := store.Settle(a.Options.Command, a.Now()); err != nil {
-		a.Warn("the keys of %s are changing, and the files could not be put in their places: %v", name, err)
+		a.Warn("could not finish the key change of %s: %v", name, err)
 	}
 	s, err := config.ReadSettings(store.Dir())
 	if err != nil {
@@ -55,8 +55,7 @@ func (a *App) FindIdentity(name string) (*Identity, error) {
 	return &Identity{Name: name, Store: store, Settings: s}, nil
 }
 
-// CurrentIdentity finds the identity to act as: the one of --as, that of the
-// configuration, or the only one.
+// CurrentIdentity finds the identity that [App.IdentityName] selects.
 func (a *App) CurrentIdentity() (*Identity, error) {
 	name, err := a.IdentityName()
 	if err != nil {
@@ -65,6 +64,8 @@ func (a *App) CurrentIdentity() (*Identity, error) {
 	return a.FindIdentity(name)
 }
 
+// IdentityName returns the name from --as, the configured default, or the name of
+// the only identity.
 func (a *App) IdentityName() (string, error) {
 	if a.Options.Identity != "" {
 		return a.Options.Identity, nil
@@ -79,7 +80,7 @@ func (a *App) IdentityName() (string, error) {
 	case len(names) == 0:
 		return "", apperr.Hintf(fault.New(fault.IdentityUnavailable, "there is no identity in %s", a.DataDir()), "run ace init")
 	case len(names) > 1:
-		return "", apperr.Usagef("which identity? Name one with --as: %s", strings.Join(names, ", "))
+		return "", apperr.Usagef("there are several identities; choose one with --as: %s", strings.Join(names, ", "))
 	}
 	return names[0], nil
 }
@@ -87,15 +88,16 @@ func (a *App) IdentityName() (string, error) {
 // StorePath is the endpoint's store in the folder of an identity.
 func (id *Identity) StorePath() string { return filepath.Join(id.Store.Dir(), StoreFile) }
 
+// StoreFile is the file name of the endpoint's store.
 const StoreFile = "store.db"
 
-// settingsPatience is how long a change waits for another process that is
-// changing the same identity.
-const settingsPatience = 5 * time.Second
+// identityLockTimeout limits the wait for another process that is changing the same
+// identity.
+const identityLockTimeout = 5 * time.Second
 
-// ChangeSettings changes the settings of an identity as they are on disk now,
-// under the lock of the identity: two commands at once lose nothing of each other.
-// An error of change leaves them as they are. Codes: lock_busy, storage_failed.
+// ChangeSettings reads, changes and writes an identity's settings under its lock, so
+// concurrent commands lose no update. If change fails, nothing is written. Codes:
+// lock_busy, storage_failed.
 func (a *App) ChangeSettings(id *Identity, change func(*config.Settings) error) (err error) {
 	lock, err := a.lockIdentity(id)
 	if err != nil {
@@ -116,10 +118,9 @@ func (a *App) ChangeSettings(id *Identity, change func(*config.Settings) error) 
 	return nil
 }
 
-// lockIdentity takes the lock of an identity, waiting for a while for whoever has
-// it: changes are short.
+// lockIdentity acquires an identity's lock, waiting up to identityLockTimeout.
 func (a *App) lockIdentity(id *Identity) (*ownerfile.Lock, error) {
-	for until := time.Now().Add(settingsPatience); ; time.Sleep(20 * time.Millisecond) {
+	for until := time.Now().Add(identityLockTimeout); ; time.Sleep(20 * time.Millisecond) {
 		lock, err := id.Store.Lock(a.Options.Command, a.Now())
 		if !errors.Is(err, fault.LockBusy) || time.Now().After(until) {
 			return lock, err
@@ -127,8 +128,8 @@ func (a *App) lockIdentity(id *Identity) (*ownerfile.Lock, error) {
 	}
 }
 
-// Vocabulary returns the profiles that the identity knows, with it, or the
-// official ones and nil where it is not clear which identity is meant.
+// Vocabulary returns the current identity and the profiles it knows. If no identity
+// is selected, it returns nil and the official profiles.
 func (a *App) Vocabulary() (*Identity, config.Vocabulary, error) {
 	name, err := a.IdentityName()
 	if err != nil {
@@ -142,22 +143,22 @@ func (a *App) Vocabulary() (*Identity, config.Vocabulary, error) {
 	return id, known, err
 }
 
-// Note notes what happens to an identity beside its store. Not being able to is
-// no reason for a command to fail.
+// Note records events in an identity's audit log. A failure is only a warning.
 func (a *App) Note(id *Identity, notes ...core.Note) {
 	for i := range notes {
 		notes[i].At = a.Now()
 	}
 	if err := core.NoteAudit(id.StorePath(), notes...); err != nil {
-		a.Warn("the audit log could not be told: %v", err)
+		a.Warn("could not write to the audit log: %v", err)
 	}
 }
 
-// KeyEndsSoon is how long before its end a signing key is warned of, in seconds.
+// KeyEndsSoon is how many seconds before a signing key expires the warnings start.
 const KeyEndsSoon = 30 * 86400
 
-// ReceiveLock is the ending of the file beside a store that who receives has locked.
+// ReceiveLock is the suffix of the lock file held by the receiving process.
 const ReceiveLock = "-receive.lock"
 
-// HandlersLock is the same for who hands messages to a handler.
+// HandlersLock is the suffix of the lock file held by the process that runs
+// handlers.
 const HandlersLock = "-handlers.lock"

@@ -66,13 +66,13 @@ func (a *App) OpenOnline(ctx context.Context) (*Session, error) {
 	return a.OpenAs(ctx, id)
 }
 
-// OpenAs is open for the given identity.
+// OpenAs is [App.OpenOnline] for the given identity.
 func (a *App) OpenAs(ctx context.Context, id *Identity) (*Session, error) {
 	return a.OpenSettled(ctx, id, true)
 }
 
-// OpenSettled opens an identity that has settled with its relay: see
-// settleRestored.
+// OpenSettled opens an identity that has a relay, and first checks a restored one
+// against that relay. See [core.PublishOptions] for unasked.
 func (a *App) OpenSettled(ctx context.Context, id *Identity, unasked bool) (*Session, error) {
 	relay, err := a.HomeRelay(id)
 	if err != nil {
@@ -88,6 +88,7 @@ func (a *App) OpenSettled(ctx context.Context, id *Identity, unasked bool) (*Ses
 	return a.settled(ctx, s, unasked)
 }
 
+// ErrNoRelay returns the error for an identity without a home relay.
 func ErrNoRelay(id *Identity) error {
 	return apperr.Hintf(apperr.Usagef("the identity %q has no relay", id.Name), "set one with ace --as %s publish --relay URL", id.Name)
 }
@@ -101,9 +102,9 @@ func (a *App) OpenLocal(ctx context.Context) (*Session, error) {
 	return a.Unlock(ctx, id)
 }
 
-// OpenSigning is OpenLocal for a command that signs what others believe. One that was
-// restored settles first: what is signed under a log that lacks events is worth
-// nothing, and says that there are two installations.
+// OpenSigning is OpenLocal for a command that signs objects for others. It settles a
+// restored identity first, because signatures under an outdated log are invalid and
+// reveal a second installation.
 func (a *App) OpenSigning(ctx context.Context) (*Session, error) {
 	s, err := a.OpenLocal(ctx)
 	if err != nil {
@@ -158,7 +159,7 @@ func (s *Session) load(ctx context.Context, id *Identity, keys *keystore.Unlocke
 		}
 	}
 	if a.Options.AllowLoopback && !id.Settings.Dev {
-		a.Warn("--allow-loopback: the identity %s takes relays on this machine, which is for development only", id.Name)
+		a.Warn("--allow-loopback lets the identity %s use relays on this machine; use it only for development", id.Name)
 	}
 	c.Identity, c.VaultKey, c.Heard = keys.Identity, keys.Vault, s.reportAlive
 	if previous := s.Endpoint(); previous != nil {

@@ -10,41 +10,55 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
+	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// Outgoing finds an entry by its message ID or, as lists on a terminal show it,
-// by the start of it.
+// Outgoing finds an outbox entry by its message ID or a unique prefix.
 func (s *Session) Outgoing(ctx context.Context, typed string) (core.Outgoing, error) {
 	defer s.hold()()
-	entries, err := s.Endpoint().Outbox(ctx)
+	id, err := s.completeOutgoingID(ctx, userinput.MessageID(typed))
 	if err != nil {
 		return core.Outgoing{}, err
 	}
-	entries = slices.DeleteFunc(entries, func(e core.Outgoing) bool { return !strings.HasPrefix(e.MessageID, typed) })
-	if len(typed) >= view.MessageIDShown && len(entries) == 1 {
-		return entries[0], nil
-	}
-	entry, err := s.Endpoint().OutboxEntry(ctx, typed)
+	entry, err := s.Endpoint().OutboxEntry(ctx, id)
 	if fault.CodeOf(err) == fault.InvalidArgument {
-		return entry, apperr.Hintf(err, "ace outbox list shows the messages")
+		return entry, apperr.Hintf(err, "give at least %d characters of an ID from ace outbox list", view.MessageIDShown)
 	}
 	return entry, err
 }
 
-// Retry is a message behind an attempt, if it had no outcome.
+// completeOutgoingID expands a prefix. It returns any other text unchanged, and
+// does not read the outbox for a full ID.
+func (s *Session) completeOutgoingID(ctx context.Context, prefix string) (string, error) {
+	if wire.IsMessageID(prefix) || len(prefix) < view.MessageIDShown {
+		return prefix, nil
+	}
+	entries, err := s.Endpoint().Outbox(ctx)
+	entries = slices.DeleteFunc(entries, func(e core.Outgoing) bool { return !strings.HasPrefix(e.MessageID, prefix) })
+	switch {
+	case err != nil || len(entries) == 0:
+		return prefix, err
+	case len(entries) > 1:
+		return "", apperr.Hintf(fault.New(fault.InvalidArgument, "%d message IDs start with %q", len(entries), prefix), "use a full ID from ace outbox list --json")
+	}
+	return entries[0].MessageID, nil
+}
+
+// Retry attempts a message now, unless it has an outcome, and returns its new state.
 func (s *Session) Retry(ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
 	defer s.hold()()
 	if out.State == core.StatePendingApproval {
-		return out, apperr.Hintf(fault.New(fault.NotPermitted, "message %s waits for your approval", out.MessageID), "ace outbox approve %s lets it go", out.MessageID)
+		return out, apperr.Hintf(fault.New(fault.NotPermitted, "message %s needs your approval", out.MessageID), "run ace outbox approve %s", out.MessageID)
 	}
-	if out.SettledAt != 0 && out.State != core.StateExpired { // by the clock, which may be wrong
+	if out.SettledAt != 0 && out.State != core.StateExpired { // a wrong clock may have caused the expiry
 		return out, nil
 	}
 	out, err := s.attempt(ctx, out, s.Endpoint().Attempt)
 	switch {
-	case err == nil, apperr.RemoteIs(err, fault.StaleTimestamp), errors.Is(err, delivery.ErrClockBehind): // the hint for that helps
+	case err == nil, apperr.RemoteIs(err, fault.StaleTimestamp), errors.Is(err, delivery.ErrClockBehind): // keep the hint about the clock
 		return out, err
 	}
 	return out, apperr.Hintf(err, "the message stays queued: ace outbox show %s", out.MessageID)
@@ -68,7 +82,7 @@ func (s *Session) Approve(ctx context.Context, out core.Outgoing) (core.Outgoing
 	}
 	approved, err := s.Endpoint().Approve(ctx, out.MessageID)
 	if err != nil {
-		return out, undecided(err, out)
+		return out, decisionError(err, out)
 	}
 	return approved, nil
 }
@@ -77,16 +91,15 @@ func (s *Session) Approve(ctx context.Context, out core.Outgoing) (core.Outgoing
 func (s *Session) Deny(ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
 	defer s.hold()()
 	denied, err := s.Endpoint().Deny(ctx, out.MessageID)
-	return denied, undecided(err, out)
+	return denied, decisionError(err, out)
 }
 
-// undecided says of a message about which there is nothing to decide what has
-// become of it, and of one that its thread has overtaken how to begin again: its
-// reference was written with it.
-func undecided(err error, out core.Outgoing) error {
+// decisionError adds a hint to a failed approval or denial. A message whose thread
+// has moved on must be written again, because its body contains the old reference.
+func decisionError(err error, out core.Outgoing) error {
 	switch {
 	case errors.Is(err, commerce.BadReference):
-		return apperr.Hintf(err, "the thread has gone on since it was written: ace outbox deny %s, then send it anew", out.MessageID)
+		return apperr.Hintf(err, "the thread has changed since you wrote this; run ace outbox deny %s, then send it again", out.MessageID)
 	case out.State == core.StatePendingApproval:
 		return err
 	}

@@ -56,14 +56,14 @@ func NeedsPassphrase(identity string) error {
 		"use --passphrase-file, --passphrase-fd, --passphrase-command or ACE_PASSPHRASE_FILE")
 }
 
-// WrongPassphrase says what helps with keys that do not open under the
-// passphrase that was given, which the audit log is told.
+// WrongPassphrase records a rejected passphrase in the audit log and adds a hint to
+// err. It returns other errors unchanged.
 func (a *App) WrongPassphrase(id *Identity, err error, pass []byte) error {
 	if !errors.Is(err, fault.IdentityUnavailable) || pass == nil {
 		return err
 	}
 	a.Note(id, core.Note{Event: audit.PassphraseRefused, Code: string(fault.IdentityUnavailable)})
-	return apperr.WithHint(err, "give the passphrase that the keys of %s have now", id.Name)
+	return apperr.WithHint(err, "use the current passphrase of %s", id.Name)
 }
 
 // OpenUnattended opens the default identity in mode [Online]. It waits while the
@@ -85,10 +85,10 @@ func (a *App) retrySource(ctx context.Context, open func() error) error {
 		}
 		if err.Error() != reported && ctx.Err() == nil {
 			reported = err.Error()
-			a.Warn("%v; it is tried again every %d s", err, retrySeconds)
+			a.Warn("%v; retrying every %d s", err, retrySeconds)
 		}
 		if !sleep(ctx, retrySeconds) {
-			return apperr.Hintf(context.Cause(ctx), "the source of the passphrase has given none: ace doctor says why")
+			return apperr.Hintf(context.Cause(ctx), "the passphrase source kept failing; check it with ace doctor")
 		}
 	}
 }

@@ -15,39 +15,39 @@ import (
 	"github.com/ace-toolkit/ace/keystore"
 )
 
-// CheckPolicy refuses to go on under rules about somebody whom nobody knows: they
-// would let through what they are there to stop.
+// CheckPolicy fails if a rule names an unknown peer. Such a rule would not match the
+// messages it is meant to stop.
 func (s *Session) CheckPolicy(ctx context.Context) error {
 	defer s.hold()()
 	p := s.Policy.Load()
 	return s.policyError(ctx, s.Endpoint().CheckPolicy(ctx, p.rules), p.Origin)
 }
 
-// sessionPolicy is the policy by which a session goes, and where its rules stand, ""
-// without any.
+// sessionPolicy is a session's policy. Origin locates its rules in the
+// configuration, and is "" if there are none.
 type sessionPolicy struct {
 	rules  policy.Policy
 	Origin string
 }
 
-// WarnOfPolicy says that a change of names leaves a policy that cannot be followed:
-// a listener that runs sets aside or holds what its rules are about, and none starts.
+// WarnOfPolicy warns if a rule names an unknown peer, as after a rename. A running
+// listener then holds the affected messages, and a new one does not start.
 func (s *Session) WarnOfPolicy(ctx context.Context) {
 	if err := s.CheckPolicy(ctx); err != nil {
-		s.app.Warn("%v; nothing goes out or comes in until the rule is corrected", err)
+		s.app.Warn("%v; sending and receiving are paused until you correct the rule", err)
 	}
 }
 
-// WarnOfStrayRules warns of the rules for identities that there are not, but for
-// those told of before, and returns the names of all. It is no error: an identity
-// may be yet to come, or be in another home.
-func (a *App) WarnOfStrayRules(c *config.Config, told []string) (stray []string) {
+// WarnOfStrayRules warns about rules for identities that do not exist, except those
+// already reported, and returns all their names. Such rules are valid: the identity
+// may be created later or be in another data folder.
+func (a *App) WarnOfStrayRules(c *config.Config, reported []string) (stray []string) {
 	if len(c.Identities) == 0 {
 		return nil
 	}
 	names, err := keystore.List(a.IdentitiesDir())
 	if err != nil {
-		return told // whoever opens an identity tells of that
+		return reported // opening an identity reports the error
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Identities)) {
 		p := c.Identities[name].Policy
@@ -55,29 +55,29 @@ func (a *App) WarnOfStrayRules(c *config.Config, told []string) (stray []string)
 			continue
 		}
 		stray = append(stray, name)
-		if !slices.Contains(told, name) {
-			a.Warn("%s apply to nobody: there is no identity %q; ace identity list shows the names", p.Origin, name)
+		if !slices.Contains(reported, name) {
+			a.Warn("%s have no effect: there is no identity %q; see ace identity list", p.Origin, name)
 		}
 	}
 	return stray
 }
 
-// policyError says where the rule stands that an error is about.
+// policyError adds the location of the rule that caused err.
 func (s *Session) policyError(ctx context.Context, err error, origin string) error {
 	var denied *policy.Denied
 	var unknown *policy.UnknownPeer
 	switch {
 	case errors.As(err, &denied):
-		return apperr.Hintf(err, "rule %d in %s is yours to change", denied.Rule, origin)
+		return apperr.Hintf(err, "to allow it, change rule %d in %s", denied.Rule, origin)
 	case errors.As(err, &unknown):
-		usage := apperr.Usagef("%s, rule %d: peer %q: nobody is known here by that name", origin, unknown.Rule, unknown.Name)
+		usage := apperr.Usagef("%s, rule %d: unknown peer %q", origin, unknown.Rule, unknown.Name)
 		if strings.Contains(unknown.Name, "@") {
-			return apperr.Hintf(usage, "ace lookup %s finds out whose it is", unknown.Name)
+			return apperr.Hintf(usage, "look the handle up first: ace lookup %s", unknown.Name)
 		}
 		if near := config.Nearest(unknown.Name, s.petnames(ctx)); near != "" {
 			return apperr.Hintf(usage, "did you mean %q?", near)
 		}
-		return apperr.Hintf(usage, "ace contact name PEER NAME gives a name")
+		return apperr.Hintf(usage, "correct the rule, or give a peer that name: ace contact name PEER NAME")
 	}
 	return err
 }
@@ -86,7 +86,7 @@ func (s *Session) policyError(ctx context.Context, err error, origin string) err
 func (s *Session) petnames(ctx context.Context) (names []string) {
 	known, err := store.ReadKnown(ctx, s.Identity().StorePath(), knownNames)
 	if err != nil {
-		return nil // a suggestion is worth no second error
+		return nil // suggestions are optional
 	}
 	for _, p := range known.Peers {
 		if p[1] != "" {
@@ -98,7 +98,7 @@ func (s *Session) petnames(ctx context.Context) (names []string) {
 
 const knownNames = 1000
 
-// Listen is that of the endpoint, unless the policy cannot be followed.
+// Listen checks the policy and calls [core.Endpoint.Listen].
 func (s *Session) Listen(ctx context.Context, on func(core.Event)) error {
 	if err := s.CheckPolicy(ctx); err != nil {
 		return err
@@ -106,7 +106,7 @@ func (s *Session) Listen(ctx context.Context, on func(core.Event)) error {
 	return s.Endpoint().Listen(ctx, on)
 }
 
-// Poll is that of the endpoint, unless the policy cannot be followed.
+// Poll checks the policy and calls [core.Endpoint.Poll].
 func (s *Session) Poll(ctx context.Context, seconds int64, on func(core.Event)) error {
 	if err := s.CheckPolicy(ctx); err != nil {
 		return err
@@ -114,7 +114,7 @@ func (s *Session) Poll(ctx context.Context, seconds int64, on func(core.Event)) 
 	return s.Endpoint().Poll(ctx, seconds, on)
 }
 
-// fetch is Pull of the endpoint, unless the policy cannot be followed.
+// fetch checks the policy and calls [core.Endpoint.Pull].
 func (s *Session) fetch(ctx context.Context, most int, on func(core.Event)) (core.PullReport, error) {
 	if err := s.CheckPolicy(ctx); err != nil {
 		return core.PullReport{}, err
@@ -122,8 +122,7 @@ func (s *Session) fetch(ctx context.Context, most int, on func(core.Event)) (cor
 	return s.Endpoint().Pull(ctx, most, on)
 }
 
-// follow has the endpoint go by the rules of a configuration, if they can be
-// followed.
+// follow validates the rules of a configuration and applies them to the endpoint.
 func (s *Session) follow(ctx context.Context, c *config.Config) error {
 	rules, origin, err := c.PolicyOf(s.Identity().Name, s.Identity().Settings)
 	if err == nil {

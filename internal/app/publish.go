@@ -15,19 +15,19 @@ func (s *Session) Publish(ctx context.Context, o core.PublishOptions) (core.Publ
 	defer cancel()
 	p, err := s.Endpoint().Publish(ctx, o)
 	if HandleTaken(err) {
-		err = apperr.Hintf(err, "choose another one: ace --as %s publish --handle NAME", s.Identity().Name)
+		err = apperr.Hintf(err, "choose another handle: ace --as %s publish --handle NAME", s.Identity().Name)
 	}
-	return p, err
+	return p, s.app.explainRelayAddress(s.Relay(), err)
 }
 
-// HandleTaken reports whether a relay refused a handle because somebody else has
-// it, which is for good.
+// HandleTaken reports whether a relay refused a handle because another identity owns
+// it. The failure is permanent.
 func HandleTaken(err error) bool {
 	return apperr.RemoteIs(err, relayapi.HandleTaken)
 }
 
-// publishIfLost publishes for a store that never has, although peers have a descriptor:
-// the store with its prekey is lost, and no retry opens until they find another
+// publishIfLost publishes a descriptor if this store has never done so. After a
+// store is lost, peers still encrypt to its prekey until they find a new one
 // (05#admission-recovery).
 func (a *App) publishIfLost(ctx context.Context, s *Session) error {
 	status, err := s.Endpoint().Status(ctx, core.StatusOptions{Offline: true})
@@ -37,6 +37,6 @@ func (a *App) publishIfLost(ctx context.Context, s *Session) error {
 	if _, err := s.Publish(ctx, core.PublishOptions{Unasked: true}); err != nil {
 		return err
 	}
-	a.Warn("packets came for a prekey that this store never had: a new one is published, and their senders will try again")
+	a.Warn("some packets were encrypted to a prekey that this store does not have; a new prekey is published, and the senders will retry")
 	return nil
 }

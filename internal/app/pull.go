@@ -42,41 +42,40 @@ func (s *Session) Pull(ctx context.Context, most int, on func(core.Event)) (r Pu
 	if err != nil && fault.CodeOf(err).Category() != fault.Transient {
 		return r, pullEnded(ctx, err)
 	}
-	relayed, failed := s.Endpoint().RetryDue(ctx) // peers' relays answer when ours does not
+	relayed, failed := s.Endpoint().RetryDue(ctx) // peers' relays may be up while ours is down
 	if err = cmp.Or(err, failed); err != nil {
 		return r, pullEnded(ctx, err)
 	}
 	if r.Stopped != "" {
-		return r, apperr.Hintf(fault.New(r.Stopped, "a packet could not be processed here, and waits at the relay"), "ace doctor looks at the store and the keys")
+		return r, apperr.Hintf(fault.New(r.Stopped, "a packet could not be processed and remains at the relay"), "check the store and the keys with ace doctor")
 	}
 	r.Relayed += relayed
 	return r, nil
 }
 
-// pullEnded says what became of a pull that --timeout ended.
+// pullEnded replaces err with a timeout error if --timeout expired.
 func pullEnded(ctx context.Context, err error) error {
 	if errors.Is(context.Cause(ctx), apperr.ErrDeadline) {
-		return apperr.Hintf(apperr.ErrDeadline, "what was fetched is stored, and the rest waits at the relay: run ace pull again")
+		return apperr.Hintf(apperr.ErrDeadline, "fetched messages are saved, and the rest remain at the relay; run ace pull again")
 	}
 	return err
 }
 
-// homePatience is how long the attempts that are due wait for the home relay.
-const homePatience = 5 * time.Second
+// homeGrace is how long due retries wait for an operation on the home relay.
+const homeGrace = 5 * time.Second
 
-// WithRetries does something at the home relay that is followed by the attempts
-// that are due. When that takes long, or half of the time that is left, it makes them
-// beside it: the relays of peers answer when ours does not. It returns how many of
-// those a relay took.
+// WithRetries calls do, which uses the home relay. If do takes longer than homeGrace
+// or half the remaining time, due messages are retried concurrently, because peers'
+// relays may still be reachable. It returns how many were relayed that way.
 func (s *Session) WithRetries(ctx context.Context, do func()) (relayed int) {
 	defer s.hold()()
-	patience := homePatience
+	grace := homeGrace
 	if deadline, ok := ctx.Deadline(); ok {
-		patience = min(patience, time.Until(deadline)/2)
+		grace = min(grace, time.Until(deadline)/2)
 	}
 	taken := make(chan int, 1)
-	timer := time.AfterFunc(patience, func() {
-		n, _ := s.Endpoint().RetryDue(ctx) // the attempts that follow meet the same failure
+	timer := time.AfterFunc(grace, func() {
+		n, _ := s.Endpoint().RetryDue(ctx) // the caller's own retries report the error
 		taken <- n
 	})
 	if do(); timer.Stop() {

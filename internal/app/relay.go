@@ -1,10 +1,16 @@
 package app
 
 import (
+	"fmt"
+	"strings"
+
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
+// Loopback reports whether an identity may use relays on this machine.
 func (a *App) Loopback(id *Identity) bool { return id.Settings.Dev || a.Options.AllowLoopback }
 
 // HomeRelay returns the URL of an identity's home relay for this call, "" when
@@ -28,14 +34,15 @@ func (a *App) HomeRelay(id *Identity) (string, error) {
 	}
 	url, err := a.RelayURL(given, a.Loopback(id))
 	if err == nil && s.Dev && !OnLoopback(url) {
-		return "", apperr.Hintf(apperr.Usagef("the identity %q was made for development and %s is not on this machine", id.Name, url),
-			"make another identity with ace init --name NAME --relay URL")
+		return "", apperr.Hintf(apperr.Usagef("the identity %q is for development and cannot use %s, which is not on this machine", id.Name, url),
+			"create another identity with ace init --name NAME --relay URL")
 	}
 	return url, err
 }
 
 // RelayURL returns the canonical URL of what was given as --relay.
 func (a *App) RelayURL(given string, loopback bool) (string, error) {
+	given = userinput.Trim(given)
 	if given == RelayDev {
 		return a.AwaitDevRelay(devRelayWait)
 	}
@@ -48,16 +55,34 @@ func (a *App) RelayURL(given string, loopback bool) (string, error) {
 		err = wire.CheckRelayURL(url, policy)
 	}
 	if err != nil {
-		return "", apperr.Hintf(apperr.Usagef("relay %q: %v", given, err), "a relay is https://HOST; --allow-loopback takes http://localhost:PORT for development")
+		return "", apperr.Hintf(apperr.Usagef("relay %q: %v", given, err), "use https://HOST, or for development --relay dev or --allow-loopback with http://127.0.0.1:PORT")
 	}
 	return url, nil
 }
 
+// OnLoopback reports whether a relay URL names this machine.
 func OnLoopback(url string) bool { return wire.IsLoopbackName(wire.RelayHost(url)) }
 
+// URLPolicy returns which relay URLs an identity accepts.
 func (a *App) URLPolicy(id *Identity) wire.URLPolicy {
 	if a.Loopback(id) {
 		return wire.Development
 	}
 	return wire.Production
+}
+
+// explainRelayAddress adds a hint if a development relay rejected a signature
+// because the request used another name for this machine.
+func (a *App) explainRelayAddress(used string, err error) error {
+	if !apperr.RemoteIs(err, fault.InvalidSignature) || !OnLoopback(used) {
+		return err
+	}
+	port := used[strings.LastIndex(used, ":"):]
+	relays, _ := a.DevRelays() // without them, the general hint applies
+	for _, d := range relays {
+		if d.URL != used && strings.HasSuffix(d.URL, port) {
+			return apperr.Hintf(fmt.Errorf("this relay's address is %s, but you used %s: %w", d.URL, used, err), "use --relay %s", d.URL)
+		}
+	}
+	return err
 }

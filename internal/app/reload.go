@@ -14,24 +14,21 @@ import (
 	"github.com/ace-toolkit/ace/internal/config"
 )
 
-// configFollower has a listener go by the rules that its configuration has by now,
-// beside whatever it does: what the owner denies since would be let in until
-// somebody thought of starting it anew. A configuration that cannot be followed
-// changes nothing: of that the owner is told once.
-//
-// The relay, the passphrase and how it prints are those of its start.
+// configFollower applies changed rules to a running listener, so that a new deny
+// rule needs no restart. An invalid configuration is reported once and ignored. The
+// relay, passphrase source and output settings are not reloaded.
 type configFollower struct {
 	app     *App
-	seen    []os.FileInfo // of the files when they were last looked at, nil for one that is not there
-	loaded  []os.FileInfo // and when they were last read
-	refused string        // what the owner was told
-	stray   []string      // names with rules and no identity, of which the owner was told
+	seen    []os.FileInfo // the files at the last poll; nil for a missing file
+	loaded  []os.FileInfo // the files when they were last read
+	refused string        // the last reported error
+	stray   []string      // reported names that have rules but no identity
 }
 
-// look takes over what the configuration says, and reports whether that is news. It
-// takes files that have stood as they are since the last look: half of what an
-// editor is writing is other rules.
-func (f *configFollower) look(ctx context.Context, s *Session) (followed bool) {
+// poll applies the configuration and reports whether the rules changed. It reads
+// only files that are unchanged since the last poll, because a half-written file may
+// contain different rules.
+func (f *configFollower) poll(ctx context.Context, s *Session) (followed bool) {
 	before, files := f.seen, f.files()
 	f.seen = files
 	if before == nil || !slices.EqualFunc(files, before, sameFile) || f.refused == "" && slices.EqualFunc(files, f.loaded, sameFile) {
@@ -52,7 +49,7 @@ func (f *configFollower) look(ctx context.Context, s *Session) (followed bool) {
 		err = s.follow(ctx, &next)
 	}
 	if err != nil {
-		f.tell(err)
+		f.report(err)
 		return false
 	}
 	f.app.loaded.Store(&next)
@@ -62,21 +59,21 @@ func (f *configFollower) look(ctx context.Context, s *Session) (followed bool) {
 
 func (f *configFollower) files() (files []os.FileInfo) {
 	for _, path := range f.app.configFiles() {
-		info, _ := os.Stat(path) // one that cannot be looked at is not read either
+		info, _ := os.Stat(path) // reading the file reports the error
 		files = append(files, info)
 	}
 	return files
 }
 
-func (f *configFollower) tell(err error) {
+func (f *configFollower) report(err error) {
 	if err.Error() != f.refused {
 		f.refused = err.Error()
-		f.app.Warn("the configuration has changed and cannot be followed, what it said before stays in force: %v", err)
+		f.app.Warn("the changed configuration is invalid, so the previous one stays in force: %v", err)
 	}
 }
 
-// settingsChanged reports whether another process has changed the settings. Where
-// they cannot be read, those that are known stay.
+// settingsChanged reports whether another process has changed the settings.
+// Unreadable settings count as unchanged.
 func (s *Session) settingsChanged() bool {
 	now, err := config.ReadSettings(s.Identity().Store.Dir())
 	return err == nil && !reflect.DeepEqual(now, s.Identity().Settings)
@@ -86,25 +83,21 @@ func (s *Session) settingsPath() string {
 	return filepath.Join(s.Identity().Store.Dir(), config.SettingsFile)
 }
 
-// settingsInterval is how often a listener looks whether the settings of its
-// identity are still those that it goes by, and whether a command still runs.
+// settingsInterval is how often a listener checks its settings for changes.
 const settingsInterval = time.Second
 
-// errSettingsChanged ends the listening with the settings of its start. It goes on
-// with those that another command has made: what the old ones say would be
-// published in their place at the next upkeep, a card that was closed since as
-// open again (05#delivery-permits).
+// errSettingsChanged makes Run reopen the endpoint. Otherwise the next upkeep would
+// publish the old settings, and could reopen a closed card (05#delivery-permits).
 var errSettingsChanged = errors.New("another command has changed the settings")
 
-// followSettings takes over the rules of the configuration, and waits until the
-// settings have changed, and then until no command of --exec runs: one may have
-// changed them itself, and is not cut off for that.
+// followSettings applies configuration changes until the settings change. It then
+// waits for CanReopen, so that a handler that changed them is not interrupted.
 func (r *runner) followSettings(ctx context.Context) error {
 	s := r.session
 	tick := time.NewTicker(settingsInterval)
 	defer tick.Stop()
 	var seen os.FileInfo
-	looks := 0 // since the settings have changed
+	polls := 0 // since the settings have changed
 	for changed := false; ; {
 		select {
 		case <-ctx.Done():
@@ -114,21 +107,20 @@ func (r *runner) followSettings(ctx context.Context) error {
 		if info, err := os.Stat(s.settingsPath()); err == nil && !changed && !sameFile(info, seen) {
 			seen, changed = info, s.settingsChanged()
 		}
-		if r.config.look(ctx, s) {
+		if r.config.poll(ctx, s) {
 			r.on(Event{ConfigReloaded: true})
 		}
 		if !changed {
 			continue
 		}
-		if r.CanReopen == nil || r.CanReopen(looks) {
+		if r.CanReopen == nil || r.CanReopen(polls) {
 			return errSettingsChanged
 		}
-		looks++
+		polls++
 	}
 }
 
-// sameFile reports whether a file is the one that was seen. Each change makes
-// another.
+// sameFile reports whether a file is unchanged since it was seen.
 func sameFile(info, seen os.FileInfo) bool {
 	if info == nil || seen == nil {
 		return info == nil && seen == nil

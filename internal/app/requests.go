@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -16,7 +17,7 @@ import (
 // petname, unless name is "". Accepting an admitted peer again succeeds.
 func (s *Session) AcceptRequest(ctx context.Context, from, name string) (core.Contact, error) {
 	defer s.hold()()
-	if name != "" { // first: a name that cannot be is no acceptance
+	if name = userinput.Trim(name); name != "" { // an invalid name must fail before accepting
 		if err := s.nameRequester(ctx, from, name); err != nil {
 			return core.Contact{}, err
 		}
@@ -35,7 +36,7 @@ func (s *Session) AcceptRequest(ctx context.Context, from, name string) (core.Co
 func (s *Session) RejectRequest(ctx context.Context, from string) error {
 	defer s.hold()()
 	switch err := s.Endpoint().Reject(ctx, from); {
-	case errors.Is(err, delivery.ErrNoReply): // none is owed (05#flow step 3)
+	case errors.Is(err, delivery.ErrNoReply): // the reply is optional (05#flow step 3)
 		s.app.Warn("%v", err)
 	case err != nil:
 		return noRequest(err)
@@ -43,23 +44,23 @@ func (s *Session) RejectRequest(ctx context.Context, from string) error {
 	return nil
 }
 
-// acceptFailed says what stands of an acceptance that failed, and the way on.
+// acceptFailed adds a hint with the peer's state and the next step.
 func acceptFailed(err error) error {
 	switch unanswered := errors.Is(err, delivery.ErrNoReply); {
 	case unanswered && fault.CodeOf(err) != "" && !fault.CodeOf(err).Retryable():
-		return apperr.Hintf(err, "the peer is admitted and does not know it; it may have a new key since it asked. Its next ace connect is accepted without a decision")
+		return apperr.Hintf(err, "the peer is admitted but was not notified, perhaps because its key changed; its next ace connect is accepted automatically")
 	case unanswered:
-		return apperr.Hintf(err, "the peer is admitted and does not know it: accepting again sends the reply again")
+		return apperr.Hintf(err, "the peer is admitted but was not notified; accept again to resend the reply")
 	case errors.Is(err, fault.StalePeerBinding):
-		return apperr.Hintf(err, "the request is signed with a key that is in force no longer: the peer has to ask again; ace contact reject removes this one")
+		return apperr.Hintf(err, "the request's signing key is no longer valid, so the peer must ask again; remove this request with ace contact reject")
 	case errors.Is(err, fault.UnsupportedSchema):
-		return apperr.Hintf(err, "enable the profile with ace profile install and accept then, or decline with ace contact reject")
+		return apperr.Hintf(err, "enable the profile with ace profile install and accept again, or decline with ace contact reject")
 	}
 	return err
 }
 
-// accepted returns the contact of a peer that was admitted before, so that
-// accepting twice is accepting once, and else that no request waits.
+// accepted returns the contact of an already admitted peer, which makes accepting
+// idempotent. For any other peer it returns the error none.
 func (s *Session) accepted(ctx context.Context, from string, none error) (core.Contact, error) {
 	contacts, err := s.Endpoint().Contacts(ctx)
 	if err != nil {
@@ -73,16 +74,15 @@ func (s *Session) accepted(ctx context.Context, from string, none error) (core.C
 	return core.Contact{}, noRequest(none)
 }
 
-// noRequest says where requests are to be found to who decides about one that is
-// not held.
+// noRequest adds a hint to the error for a missing contact request.
 func noRequest(err error) error {
 	if !errors.Is(err, fault.InvalidArgument) {
 		return err
 	}
-	return apperr.Hintf(err, "ace pull fetches requests, and ace contact requests lists those that wait")
+	return apperr.Hintf(err, "fetch new requests with ace pull, then list them with ace contact requests")
 }
 
-// nameRequester names somebody whose request waits, and nobody else.
+// nameRequester sets a petname only if the peer has a pending request.
 func (s *Session) nameRequester(ctx context.Context, from, name string) error {
 	requests, err := s.Endpoint().Requests(ctx)
 	if err != nil || !slices.ContainsFunc(requests, func(r core.ContactRequest) bool { return r.From == from }) {

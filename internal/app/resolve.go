@@ -7,39 +7,47 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
-// Resolve turns what a person typed into an ACE ID. What is no address of anybody
-// is wrong usage, and so is the start of an ID that no known peer has: it could
-// be anybody's.
+// Resolve turns a typed ACE ID, ID prefix, handle or petname into an ACE ID. A
+// malformed address or an unknown prefix is a usage error.
 func (s *Session) Resolve(ctx context.Context, typed string) (string, error) {
 	defer s.hold()()
-	id, err := s.Endpoint().Resolve(ctx, typed)
+	id, err := s.resolveTyped(ctx, typed)
 	switch {
 	case errors.Is(err, fault.InvalidArgument):
-		return "", &apperr.StatusError{Status: apperr.ExitUsage, Code: "", Err: err}
-	case errors.Is(err, fault.UnknownPeer) && IsIDPrefix(typed):
-		return "", apperr.Hintf(apperr.Usagef("%q is not the start of a known peer's ID", typed), "give the whole ACE ID, or @name@host")
+		return "", AsUsage(err)
+	case errors.Is(err, fault.UnknownPeer) && userinput.IsIDPrefix(typed):
+		return "", apperr.Hintf(apperr.Usagef("%q is not the start of a known peer's ID", typed), "give the full ACE ID, or @name@host")
 	case errors.Is(err, fault.UnknownPeer) && !strings.Contains(typed, "@"):
 		return "", apperr.Hintf(err, "a peer is an ACE ID, @name@host, or a name given with ace contact name")
 	case strings.Contains(typed, "@") && fault.CodeOf(err).Category() == fault.Transient:
-		return "", apperr.Hintf(err, "nothing was done or queued: only that relay says whose the handle is, so run the command again later, or give the ACE ID")
+		return "", apperr.Hintf(err, "nothing was queued or changed, because only that relay can resolve the handle; try again later, or give the ACE ID")
 	}
 	return id, err
 }
 
-// ResolveOther is peer for somebody to exchange messages with.
+// resolveTyped tries text as a petname, whose case matters, and then as an ID prefix.
+func (s *Session) resolveTyped(ctx context.Context, typed string) (string, error) {
+	id, err := s.Endpoint().Resolve(ctx, userinput.Peer(typed))
+	if errors.Is(err, fault.UnknownPeer) && userinput.IsIDPrefix(typed) {
+		return s.Endpoint().Resolve(ctx, userinput.Peer(userinput.Word(typed)))
+	}
+	return id, err
+}
+
+// ResolveOther is [Session.Resolve], but rejects the session's own identity.
 func (s *Session) ResolveOther(ctx context.Context, typed string) (string, error) {
 	id, err := s.Resolve(ctx, typed)
 	if err == nil && id == s.ACEID() {
-		return "", apperr.Usagef("%q is the identity %s itself: a message needs somebody else", typed, s.Identity().Name)
+		return "", apperr.Usagef("%q is your own identity (%s); name another peer", typed, s.Identity().Name)
 	}
 	return id, err
 }
 
-// ResolveRequester turns what a person typed into the ACE ID of somebody whose
-// request waits: nobody has pinned that one yet, so the start of the ID is
-// compared with the requests first.
+// ResolveRequester is [Session.Resolve], but first matches an ID prefix against
+// pending contact requests, whose senders are not pinned yet.
 func (s *Session) ResolveRequester(ctx context.Context, typed string) (string, error) {
 	defer s.hold()()
 	requests, err := s.Endpoint().Requests(ctx)
@@ -50,44 +58,24 @@ func (s *Session) ResolveRequester(ctx context.Context, typed string) (string, e
 	for _, r := range requests {
 		ids = append(ids, r.From)
 	}
-	id, err := CompleteID(typed, ids)
-	if errors.Is(err, ErrNoPrefix) {
+	id, err := userinput.CompleteID(typed, ids)
+	if errors.Is(err, userinput.ErrNoMatch) {
 		return s.Resolve(ctx, typed)
 	}
-	return id, err
+	return id, AsUsage(err)
 }
 
-// IdPrefix is how many hex digits of an ACE ID name a known peer.
-const IdPrefix = 12
+// IdPrefix is [userinput.MinIDPrefix].
+const IdPrefix = userinput.MinIDPrefix
 
-// IsIDPrefix reports whether a text can only be the start of an ACE ID.
-func IsIDPrefix(typed string) bool {
-	start, marked := strings.CutPrefix(typed, "ace:sha256:")
-	return (marked || len(start) >= IdPrefix) && strings.Trim(start, "0123456789abcdef") == ""
-}
+// IsIDPrefix is [userinput.IsIDPrefix].
+func IsIDPrefix(typed string) bool { return userinput.IsIDPrefix(typed) }
 
-// ErrNoPrefix says that a text is not the start of one of the IDs.
-var ErrNoPrefix = errors.New("not the start of an ID")
+// ErrNoPrefix is [userinput.ErrNoMatch].
+var ErrNoPrefix = userinput.ErrNoMatch
 
-// CompleteID returns the one of the IDs that the text is the start of, with or
-// without "ace:sha256:". Code: invalid_argument for a start of several.
+// CompleteID is [userinput.CompleteID] with a usage error for an ambiguous prefix.
 func CompleteID(typed string, ids []string) (string, error) {
-	start := strings.TrimSuffix(strings.TrimPrefix(typed, "ace:sha256:"), "…")
-	if len(start) < IdPrefix {
-		return "", ErrNoPrefix
-	}
-	found := ""
-	for _, id := range ids {
-		if !strings.HasPrefix(id, "ace:sha256:"+start) {
-			continue
-		}
-		if found != "" {
-			return "", apperr.Usagef("%q is the start of several IDs", typed)
-		}
-		found = id
-	}
-	if found == "" {
-		return "", ErrNoPrefix
-	}
-	return found, nil
+	id, err := userinput.CompleteID(typed, ids)
+	return id, AsUsage(err)
 }

@@ -13,18 +13,15 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// BehindHint helps with an installation that is not the newest one.
-const BehindHint = "another installation went on after the backup: use that one, or take the identity back with the next root (ace identity recover); ace identity backup restore --offline before that keeps the contacts and messages of the backup"
+// BehindHint is the hint for a restored identity whose log is outdated.
+const BehindHint = "another installation changed the keys after this backup; use that one, or run ace identity recover with the next root (run ace identity backup restore --offline first to keep the backup's contacts and messages)"
 
-// settleRestored is done before the first thing a restored identity does at its
-// relay: it makes sure that nobody knows of events that the log lacks, and
-// publishes a new prekey, before anything is received. A sender whose packet
-// cannot be opened any more then finds another prekey than the one it used,
-// which ends its message otherwise (06#outbox-sender). Who sends nothing is told
-// of it by a request (see [core.Endpoint.Upkeep]).
-//
-// Unasked says that the command is no ace publish: what was unregistered before the
-// backup does nothing at its relay until then.
+// settleRestored runs before a restored identity first uses its relay. It checks
+// that the relay has no newer log, and publishes a new prekey before anything is
+// received. A sender whose packet no longer decrypts needs that prekey to retry
+// (06#outbox-sender). Other peers get it with a request; see [core.Endpoint.Upkeep].
+// unasked is false only for ace publish, which alone registers an identity that was
+// unpublished before the backup.
 func (a *App) settleRestored(ctx context.Context, s *Session, unasked bool) error {
 	backupAt, pending, err := s.Identity().Store.Restored()
 	if err != nil || !pending {
@@ -34,8 +31,8 @@ func (a *App) settleRestored(ctx context.Context, s *Session, unasked bool) erro
 	defer cancel()
 	found, err := s.Endpoint().CompareLog(ctx)
 	if err == nil {
-		// A log that no descriptor carries any more still bounds a registration
-		// (07#registration).
+		// The relay checks a registration against its log even after the descriptor has
+		// expired (07#registration).
 		_, err = s.Endpoint().Publish(ctx, core.PublishOptions{Force: true, Unasked: unasked})
 	}
 	if errors.Is(err, fault.KELConflict) || apperr.RemoteIs(err, relayapi.StaleSeq) || apperr.RemoteIs(err, fault.KELConflict) {
@@ -52,18 +49,18 @@ func (a *App) settleRestored(ctx context.Context, s *Session, unasked bool) erro
 	return nil
 }
 
-// Warnings tells what is missing or wrong with the settings, the policy and the
-// files of an identity. A next root that lies on the same machine is stolen together with
-// the root it is to recover from (01#rotation-and-recovery).
+// Warnings lists problems with an identity's settings, policy and files. A next root
+// on the same machine can be stolen with the root that it should replace
+// (01#rotation-and-recovery).
 func (s *Session) Warnings(ctx context.Context) (all []string) {
 	if err := s.CheckPolicy(ctx); err != nil {
-		all = append(all, fmt.Sprintf("%v; nothing goes out or comes in until the rule is corrected", err))
+		all = append(all, fmt.Sprintf("%v; sending and receiving are paused until you correct the rule", err))
 	}
 	if s.Relay() == "" {
 		all = append(all, fmt.Sprintf("there is no relay yet: set one with ace --as %s publish --relay URL", s.Identity().Name))
 	}
 	if at, pending, err := s.Identity().Store.Restored(); err != nil || pending {
-		all = append(all, fmt.Sprintf("restored from a backup of %s and not yet settled with its relay: ace --as %s publish", view.UTC(at), s.Identity().Name))
+		all = append(all, fmt.Sprintf("restored from a backup of %s and not yet checked against its relay: ace --as %s publish", view.UTC(at), s.Identity().Name))
 	}
 	path := s.Identity().Settings.NextRoot
 	if path == "" || s.Identity().Settings.Dev {

@@ -213,9 +213,8 @@ func sleep(ctx context.Context, seconds int64) bool {
 	}
 }
 
-// recoverable reports whether an error ends by itself, or once its owner has done what
-// the daily warning says: a clock that the relay does not agree with is set at some
-// time, as after the start of a machine, and a signing key replaced.
+// recoverable reports whether an error can clear without a restart: a transient
+// failure, a clock that is not set yet, or an expired signing key.
 func recoverable(err error) bool {
 	var f *fault.Error
 	wrongClock := errors.As(err, &f) && f.Remote == string(fault.StaleTimestamp)

@@ -8,7 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 )
 
-func TestPasses(t *testing.T) {
+func TestRecoverable(t *testing.T) {
 	clock := fault.New(fault.RelayRejected, "x")
 	clock.Remote = string(fault.StaleTimestamp)
 	for _, c := range []struct {

@@ -36,11 +36,9 @@ type SendRequest struct {
 // is nil if it is not known yet.
 func (r *SendRequest) Complete(id *Identity, known config.Vocabulary) error {
 	r.Type = cmp.Or(r.Type, config.ProfileText)
+	r.Type, _ = MessageType("", r.Type, known) // checkType reports an unknown type
 	if err := r.checkType(id, known); err != nil {
 		return err
-	}
-	if msg, ok := known.MessageType(r.Type); ok {
-		r.Type = msg.Type
 	}
 	return r.checkThread()
 }
@@ -58,10 +56,10 @@ func (s *Session) Send(ctx context.Context, r SendRequest) (core.Outgoing, error
 	}
 	out, err := s.enqueue(ctx, r)
 	if err != nil {
-		return out, s.policyError(ctx, err, s.Policy.Load().Origin)
+		return out, s.policyError(ctx, threadError(err, r), s.Policy.Load().Origin)
 	}
 	if s.Blocks(ctx, r.To) {
-		s.app.Warn("you have blocked the peer, so that nothing goes out to it: ace contact unblock lifts that")
+		s.app.Warn("you have blocked this peer, so the message stays queued; to undo that: ace contact unblock %s", r.To)
 	}
 	if r.QueueOnly {
 		return out, nil
@@ -69,9 +67,8 @@ func (s *Session) Send(ctx context.Context, r SendRequest) (core.Outgoing, error
 	return s.FirstAttempt(ctx, out), nil
 }
 
-// enqueue queues the message. One that the policy denies does not even ask for
-// contact, and one that was queued with the same --request-id is completed as it
-// was then.
+// enqueue queues the message. A message that the policy denies causes no contact
+// request. A repeated request ID returns the earlier message.
 func (s *Session) enqueue(ctx context.Context, r SendRequest) (core.Outgoing, error) {
 	if out, again, err := s.enqueueAgain(ctx, r); err != nil || again {
 		return out, err
@@ -89,8 +86,8 @@ func (s *Session) enqueue(ctx context.Context, r SendRequest) (core.Outgoing, er
 	return out, err
 }
 
-// enqueueAgain reports whether a message has the --request-id, and returns it if this
-// one says the same.
+// enqueueAgain reports whether the request ID was used before. It returns the
+// earlier message, or an error if the content differs.
 func (s *Session) enqueueAgain(ctx context.Context, r SendRequest) (out core.Outgoing, again bool, err error) {
 	if out, again, err = s.Endpoint().Requested(ctx, r.To, r.RequestID); err != nil || !again {
 		return out, false, err
@@ -104,7 +101,8 @@ func (r *SendRequest) message(body wire.Value) core.OutMessage {
 	return core.OutMessage{To: r.To, Type: r.Type, ThreadID: r.ThreadID, Body: body, RequestID: r.RequestID}
 }
 
-// readyToSend asks the policy, and for contact, and returns the body of the message.
+// readyToSend checks the policy, requests contact if asked to, and returns the final
+// body.
 func (s *Session) readyToSend(ctx context.Context, r SendRequest) (wire.Value, error) {
 	if err := s.Endpoint().CheckPolicy(ctx, s.Policy.Load().rules); err != nil {
 		return r.Body, err
@@ -142,10 +140,10 @@ func (s *Session) connectFirst(ctx context.Context, r SendRequest) error {
 	if _, err := s.Connect(ctx, ConnectRequest{Peer: r.To, Profile: wanted}); err != nil {
 		return err
 	}
-	s.app.Say("asked for contact; waiting for the answer")
+	s.app.Say("contact requested; waiting for the peer to accept")
 	_, err = s.AwaitPermit(ctx, r.To, view.StatePending, view.StateAdmitted)
 	if errors.Is(err, apperr.ErrDeadline) {
-		return apperr.Hintf(err, "nothing was queued; the request waits at the peer, so run the same command again later")
+		return apperr.Hintf(err, "nothing was queued, because the peer has not accepted your contact request yet; run the same command again later")
 	}
 	return err
 }

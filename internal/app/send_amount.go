@@ -7,8 +7,8 @@ import (
 	"github.com/ace-toolkit/ace/internal/config"
 )
 
-// warnOfAmounts warns of an amount or a price that is no decimal string
-// (commerce#messages). No receiver refuses one for that, so the message goes on.
+// warnOfAmounts warns about an amount or price that is not a decimal string
+// (commerce#messages). Receivers accept such values, so it is not an error.
 func (a *App) warnOfAmounts(messageType string, body wire.Value) {
 	if !config.IsCommerce(messageType) {
 		return

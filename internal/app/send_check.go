@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"errors"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
@@ -13,12 +14,11 @@ import (
 	"github.com/ace-toolkit/ace/internal/config"
 )
 
-// checkType fails for a message type that the identity cannot send, because no
-// profile has it that is enabled, before anything else is said of the message. What
-// is of core goes on: the outbox says why it does not send it. Code:
+// checkType fails if no enabled profile defines the message type. Core types pass,
+// because the outbox rejects them with a more specific error. Code:
 // unsupported_schema.
 func (r *SendRequest) checkType(id *Identity, known config.Vocabulary) error {
-	if id == nil { // it is not clear yet which identity sends
+	if id == nil { // no identity is selected yet
 		return nil
 	}
 	enabled, err := id.Settings.Enabled()
@@ -28,9 +28,9 @@ func (r *SendRequest) checkType(id *Identity, known config.Vocabulary) error {
 	if _, ok := config.Vocabulary(enabled).MessageType(r.Type); ok || isCoreType(r.Type) {
 		return nil
 	}
-	unknown := fault.New(fault.UnsupportedSchema, "message type %.80q is of no profile that %s has enabled", r.Type, id.Name)
+	unknown := fault.New(fault.UnsupportedSchema, "message type %.80q is not in any profile that %s has enabled", r.Type, id.Name)
 	if msg, ok := known.MessageType(r.Type); ok {
-		return apperr.Hintf(unknown, "ace profile install %s enables the profile", config.ShortType(msg.Profile))
+		return apperr.Hintf(unknown, "enable its profile: ace profile install %s", config.ShortType(msg.Profile))
 	}
 	if near := config.Nearest(r.Type, config.Vocabulary(enabled).TypeNames()); near != "" {
 		return apperr.Hintf(unknown, "did you mean %s? ace profile install enables further profiles", near)
@@ -39,7 +39,7 @@ func (r *SendRequest) checkType(id *Identity, known config.Vocabulary) error {
 		msg, _ := known.MessageType(near)
 		return apperr.Hintf(unknown, "did you mean %s? ace profile install %s enables its profile", near, config.ShortType(msg.Profile))
 	}
-	return apperr.Hintf(unknown, "ace profile list shows the types there are; ace profile install FILE enables a profile by its manifest")
+	return apperr.Hintf(unknown, "see the available types with ace profile list, or add a profile with ace profile install FILE")
 }
 
 func isCoreType(messageType string) bool {
@@ -51,23 +51,35 @@ func isCoreType(messageType string) bool {
 	return false
 }
 
-// checkThread completes the thread of a message: an rfq opens one of its own
-// where none is given, and every other commerce message belongs to one.
+// threadError adds a hint if the message does not fit its commerce thread.
+func threadError(err error, r SendRequest) error {
+	refused, ok := errors.AsType[*commerce.TransitionError](err)
+	switch {
+	case !ok:
+		return err
+	case refused.State == commerce.Idle:
+		return apperr.Hintf(err, "you have no thread %q with this peer; see ace thread list", r.ThreadID)
+	}
+	return apperr.Hintf(err, "see whose turn it is: ace thread list %s", r.To)
+}
+
+// checkThread generates a thread ID for an rfq that has none. Every other commerce
+// message needs an existing thread.
 func (r *SendRequest) checkThread() error {
 	switch {
 	case r.ThreadID != "" && !wire.IsThreadID(r.ThreadID):
-		return apperr.Usagef("--thread is text of at most %d characters without control characters", wire.MaxThreadIDLength)
+		return apperr.Usagef("--thread must be at most %d characters, without control characters", wire.MaxThreadIDLength)
 	case r.ThreadID != "" || !config.IsCommerce(r.Type):
 		return nil
 	case r.Type != commerce.RFQ:
-		return apperr.Hintf(apperr.Usagef("%s belongs to a thread: give --thread", config.ShortType(r.Type)), "ace thread list shows them")
+		return apperr.Hintf(apperr.Usagef("a message of type %s needs --thread", config.ShortType(r.Type)), "find the thread with ace thread list")
 	}
 	r.ThreadID, r.opened = suite.NewMessageID(), true
 	return nil
 }
 
-// repeats completes a message as the one was that was queued with the same
-// --request-id: the thread that an rfq opened, and the reference that was added.
+// repeats copies the generated thread ID and reference from an earlier message with
+// the same request ID.
 func (r *SendRequest) repeats(earlier core.Outgoing, body wire.Value) wire.Value {
 	if r.opened && earlier.Type == r.Type {
 		r.ThreadID = earlier.ThreadID
@@ -83,9 +95,8 @@ func (r *SendRequest) repeats(earlier core.Outgoing, body wire.Value) wire.Value
 	return body.With(member, held)
 }
 
-// refer adds the reference to an earlier message of the thread that a commerce
-// message has to carry, unless it is set. What the thread has no message for is
-// left to the rule, which says what is wrong.
+// refer adds the reference that a commerce message needs, unless it is set. If the
+// thread has no message to refer to, the commerce rule reports the error later.
 func (s *Session) refer(ctx context.Context, r SendRequest) (wire.Value, error) {
 	body := r.Body
 	if !config.IsCommerce(r.Type) || r.ExactBody {

@@ -12,21 +12,20 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// ConfirmExpired asks about a commerce message that comes too late. The protocol
-// takes it, so that where nobody can be asked a warning has to do: a script goes on
-// as it does with any other message.
+// ConfirmExpired asks before sending a commerce message that has expired or answers
+// an expired one. The protocol allows both, so a script only gets a warning.
 func (s *Session) ConfirmExpired(ctx context.Context, m core.OutMessage) error {
 	defer s.hold()()
 	late, err := s.expired(ctx, m)
 	if err != nil || late == "" {
 		return err
 	}
-	return s.app.confirmUnusual(ctx, Question{late, "Send it all the same?"})
+	return s.app.confirmUnusual(ctx, Question{late, "Send it anyway?"})
 }
 
-// expired says what has expired of a message, or of the one that it answers: at its
-// expiresAt an rfq is closed and an offer should be treated as withdrawn
-// (commerce#messages). It is "" where nothing has.
+// expired describes the expiry of a message or of the one it answers, or returns "".
+// An expired rfq is closed, and an expired offer counts as withdrawn
+// (commerce#messages).
 func (s *Session) expired(ctx context.Context, m core.OutMessage) (string, error) {
 	if at, stated := commerce.ExpiresAt(m.Type, m.Body); stated && at <= s.Now() {
 		return fmt.Sprintf("the %s states that it expired at %s", config.ShortType(m.Type), view.UTC(at)), nil
@@ -36,7 +35,7 @@ func (s *Session) expired(ctx context.Context, m core.OutMessage) (string, error
 	}
 	t, _, err := s.Endpoint().Thread(ctx, m.To, m.ThreadID)
 	if errors.Is(err, fault.InvalidArgument) {
-		return "", nil // the rule says what is wrong
+		return "", nil // the commerce rule reports the missing thread
 	}
 	// A counter-offer takes the place of the offer that has expired.
 	if err != nil || !t.Expired || m.Type == commerce.Offer && t.State == commerce.Offered {

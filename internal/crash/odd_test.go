@@ -329,7 +329,7 @@ func TestListenForeverWithoutAPassphrase(t *testing.T) {
 	l := bob.listen(nil, "--forever", "--passphrase-command", "cat "+pass+" 2>/dev/null")
 	waits := func(times int) {
 		t.Helper()
-		for until := time.Now().Add(patience); strings.Count(l.stderr.String(), "it is tried again every 30 s") < times; time.Sleep(time.Millisecond) {
+		for until := time.Now().Add(patience); strings.Count(l.stderr.String(), "retrying every 30 s") < times; time.Sleep(time.Millisecond) {
 			if time.Now().After(until) {
 				t.Fatalf("it does not wait\n%s", l.stderr)
 			}

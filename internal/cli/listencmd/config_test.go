@@ -27,7 +27,7 @@ func TestListenFollowsConfig(t *testing.T) {
 	}
 
 	clitest.MustWrite(t, file, "[[policy.rules]]\ndirection = \"in\"\npeer = \"alice\"\ndo = \"deny\"\n")
-	l.EventuallyLogs("it tells of a name that nobody has", func() bool { return logged("nobody is known here by that name") == 1 })
+	l.EventuallyLogs("it tells of a name that nobody has", func() bool { return logged("unknown peer") == 1 })
 	p.Send("first")
 	l.Prints(`"message":"first"`)
 
@@ -48,7 +48,7 @@ func TestListenFollowsConfig(t *testing.T) {
 	follows(2)
 	p.Send("fourth")
 	l.Prints(`"message":"fourth"`)
-	if n := logged("cannot be followed"); n != 2 {
+	if n := logged("the previous one stays in force"); n != 2 {
 		t.Errorf("told %d times", n)
 	}
 	l.Signal(syscall.SIGTERM)

@@ -44,7 +44,7 @@ func TestSendToARelayThatIsSilent(t *testing.T) {
 	silent.Store(true)
 	s.Timeout = clitest.TimeoutBehind(posted.Load)
 	r := s.Try("send", bob, "hello", "--timeout", "1s")
-	want := "warning: not relayed yet: the time of --timeout, 1s, passed before a relay had answered; those of the peer: " + relay + "\n"
+	want := "warning: not relayed yet: no relay responded within --timeout 1s; the peer's relays: " + relay + "\n"
 	if r.Status != apperr.ExitOK || !strings.HasPrefix(r.Out, "queued ") || !strings.Contains(r.Err, want) || strings.Contains(r.Err, "context") {
 		t.Errorf("status %d: %s%s", r.Status, r.Out, r.Err)
 	}

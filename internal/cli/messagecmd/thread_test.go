@@ -66,8 +66,8 @@ func TestExpiredIsConfirmed(t *testing.T) {
 		want         int
 		shown        string
 	}{
-		{typed: "y\n", want: apperr.ExitOK, shown: says + ". Send it all the same? (y/N): "},
-		{typed: "n\n", want: apperr.ExitDeclined, shown: says + ". Send it all the same? (y/N): "},
+		{typed: "y\n", want: apperr.ExitOK, shown: says + ". Send it anyway? (y/N): "},
+		{typed: "n\n", want: apperr.ExitDeclined, shown: says + ". Send it anyway? (y/N): "},
 		{yes: true, want: apperr.ExitOK, shown: " " + says + "\n"},
 		{noInput: true, want: apperr.ExitOK, shown: " " + says + "\n"},
 	} {

@@ -24,7 +24,7 @@ func TestRequestOfAReplacedKey(t *testing.T) {
 	}
 	t.Run("accepted", func(t *testing.T) {
 		s, alice, bob := asked(t)
-		s.Says(apperr.ExitNotAllowed, "is admitted and does not know it", "--as", "bob", "contact", "accept", alice)
+		s.Says(apperr.ExitNotAllowed, "is admitted but was not notified", "--as", "bob", "contact", "accept", alice)
 		s.Must("--as", "alice", "connect", bob)
 		s.Must("--as", "bob", "pull")
 		s.Says(apperr.ExitOK, "is in contact with you", "--as", "alice", "pull")
@@ -32,8 +32,8 @@ func TestRequestOfAReplacedKey(t *testing.T) {
 	t.Run("rejected", func(t *testing.T) {
 		s, alice, _ := asked(t)
 		s.Must("--as", "bob", "lookup", alice)
-		s.Says(apperr.ExitNotAuthentic, "has to ask again", "--as", "bob", "contact", "accept", alice)
-		s.Says(apperr.ExitOK, "the requester was not told", "--as", "bob", "contact", "reject", alice)
+		s.Says(apperr.ExitNotAuthentic, "must ask again", "--as", "bob", "contact", "accept", alice)
+		s.Says(apperr.ExitOK, "the requester was not notified", "--as", "bob", "contact", "reject", alice)
 		s.Says(apperr.ExitOK, "[]", "--as", "bob", "contact", "requests", "--json")
 	})
 }
