@@ -67,7 +67,7 @@ func TestMonthIsFlat(t *testing.T) {
 
 const (
 	perRound       = 4   // messages, in each direction
-	mostPerMessage = 450 // bytes of a row with its keys in two indexes
+	mostPerMessage = 750 // bytes: the message row and the mailbox row, with two indexes each
 	slack          = 64 << 10
 )
 
