@@ -18,7 +18,7 @@ const clockCheckTimeout = 5 * time.Second
 // clock. Code: storage_failed.
 func (e *Endpoint) expireDue(ctx context.Context, now int64) error {
 	ends, err := e.node.EndsByNow(ctx, now)
-	if err != nil || ends && e.checkClock(ctx, now) != nil {
+	if err != nil || ends && e.checkClockForExpiry(ctx, now) != nil {
 		return err
 	}
 	return e.node.ExpireDue(ctx, now)
@@ -36,7 +36,7 @@ func (e *Endpoint) expireIfOverdue(ctx context.Context, messageID string, now in
 	if err != nil || !over {
 		return err
 	}
-	if err := e.checkClock(ctx, now); err != nil {
+	if err := e.checkClockForExpiry(ctx, now); err != nil {
 		return err
 	}
 	return e.node.ExpireDue(ctx, now)

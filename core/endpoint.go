@@ -80,6 +80,9 @@ type Config struct {
 	// AuditSeconds and AuditRows limit the age and size of the audit log. 0 means
 	// 90 days and 100,000 rows.
 	AuditSeconds, AuditRows int64
+	// Mesh is a second path for packets when no relay can be reached. The zero
+	// value means none.
+	Mesh Mesh
 
 	testOnlyPatience time.Duration                           // see [delivery.Config]
 	testOnlyAfter    func(time.Duration, func()) *time.Timer // nil: [time.AfterFunc]
@@ -160,7 +163,7 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 	e.node, err = delivery.New(ctx, delivery.Config{
 		Identity: c.Identity, Store: e.store, Net: e.net, Profiles: e.profiles,
 		Accept: c.Accept, Home: c.Relay, URLs: e.urls, Policy: c.Policy, Capacity: c.Capacity,
-		Patience: c.testOnlyPatience,
+		Patience: c.testOnlyPatience, Unposted: c.Mesh.Offer,
 	}, now)
 	if err == nil {
 		err = e.importJournal(ctx)

@@ -227,6 +227,7 @@ func (n *Node) try(ctx context.Context, a *attempt) error {
 		return err
 	}
 	a.asked, err = n.post(ctx, a.peer.agent.Relays, sealed, a.permit) // step 3
+	n.offerAttempt(ctx, a, content, sealed, err)
 	switch {
 	case err == nil:
 		a.relay = a.asked

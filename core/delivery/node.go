@@ -48,6 +48,9 @@ type Config struct {
 	// Patience is how long a reading that was started waits for somebody else's relay
 	// before it goes on with what is behind. 0: a second.
 	Patience time.Duration
+	// Unposted, if not nil, is called with each message packet and receipt for which
+	// every relay of the recipient failed with a transient error.
+	Unposted func(context.Context, Unposted)
 }
 
 // Node sends and receives for one identity. It is safe for concurrent use,
@@ -63,6 +66,7 @@ type Node struct {
 	owner    atomic.Pointer[ownerRules]
 	capacity int64
 	patience time.Duration
+	unposted func(context.Context, Unposted)
 
 	// What rows say that were read before.
 	logs    parsed[wire.Value]
@@ -96,6 +100,7 @@ func New(ctx context.Context, c Config, now int64) (*Node, error) {
 		seen:     SeenStore{Capacity: minSeenCapacity},
 		capacity: c.Capacity,
 		patience: cmp.Or(c.Patience, defaultPatience),
+		unposted: c.Unposted,
 		checked:  admission.NewPermitCache(2 * cachedLogs),
 	}
 	n.Follow(c.Policy, c.Accept)

@@ -112,6 +112,7 @@ func (n *Node) postReceipt(ctx context.Context, r *outgoingReceipt) error {
 		return err
 	}
 	if _, err := n.postCore(ctx, r.to.id, r.to.agent.Relays, r.sealed, r.permit); err != nil {
+		n.offerReceipt(ctx, r.sealed, err)
 		return n.unsent(ctx, r.to.id, r.answers, err, r.now)
 	}
 	return n.recordIssued(ctx, r.to.id, r.renewal, r.now)

@@ -50,6 +50,7 @@ func (n *Node) post(ctx context.Context, relays []string, p *packet.Packet, perm
 	if permit != nil {
 		raw = permit.Raw()
 	}
+	reached := false
 	for _, relay := range relays {
 		failed := n.net.Post(ctx, relay, p.Raw(), raw)
 		if failed == nil {
@@ -61,6 +62,10 @@ func (n *Node) post(ctx context.Context, relays []string, p *packet.Packet, perm
 		if postWeight(failed) > postWeight(err) {
 			asked, err = relay, failed
 		}
+		reached = reached || !isTransient(failed) || clockRefused(failed)
+	}
+	if !reached {
+		err = n.markUnreachable(err)
 	}
 	return asked, err
 }

@@ -1,0 +1,81 @@
+package delivery
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/ace-toolkit/ace/core/packet"
+	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/wire"
+)
+
+// Unposted is a sealed packet that no relay accepted because every relay of its
+// recipient failed with a transient error. The other fields describe what the
+// ciphertext hides, so that the sender can decide whether a copy may be stored on
+// the way.
+type Unposted struct {
+	Packet *packet.Packet
+	// Receipt is true for a receipt. The fields below are then zero.
+	Receipt bool
+	// Governed is true if a profile rule applies to the message type, or the type
+	// belongs to an official profile that has rules.
+	Governed           bool
+	PeerPrekey         bool  // encrypted to a peer prekey, not the published one
+	BodyBytes          int   // length of the canonical body
+	DescriptorIssuedAt int64 // of the recipient's descriptor that was used
+}
+
+// unreachableError marks a post in which every relay failed with a transient error.
+type unreachableError struct{ error }
+
+func (e unreachableError) Unwrap() error { return e.error }
+
+// markUnreachable marks the failure of a post to relays that were all unreachable.
+func (n *Node) markUnreachable(failure error) error {
+	if n.unposted == nil || failure == nil {
+		return failure
+	}
+	return unreachableError{failure}
+}
+
+// offerAttempt passes the packet of a failed attempt to Config.Unposted. The
+// attempt is recorded as if the hook did not exist (06#outbox-sender).
+func (n *Node) offerAttempt(ctx context.Context, a *attempt, c packet.Content, sealed *packet.Packet, failure error) {
+	if !errors.As(failure, new(unreachableError)) {
+		return
+	}
+	_, governed := n.profiles.Rule(c.Type)
+	n.unposted(ctx, Unposted{
+		Packet:             sealed,
+		Governed:           governed || strings.HasPrefix(c.Type, "ace:commerce:") || c.Type == profile.DelegationID,
+		PeerPrekey:         a.isPeer,
+		BodyBytes:          len(c.Body.Canonical()),
+		DescriptorIssuedAt: a.peer.agent.IssuedAt,
+	})
+}
+
+// offerReceipt passes a receipt that could not be posted to Config.Unposted.
+func (n *Node) offerReceipt(ctx context.Context, sealed *packet.Packet, failure error) {
+	if errors.As(failure, new(unreachableError)) {
+		n.unposted(ctx, Unposted{Packet: sealed, Receipt: true})
+	}
+}
+
+// ReceiveDirect runs steps 1 to 10 of 06#receive-pipeline for a packet that did not
+// come from the relay inbox. It may run concurrently with a [Reading]: steps 9 and
+// 10 are one transaction, so only one copy of a message is delivered.
+//
+// A packet that ends in retry or hold is forgotten. No fetch is counted, and the
+// sender's next attempt replaces the packet.
+//
+// The caller runs step 11 by calling answer, which may wait for relays. answer makes
+// one attempt and does nothing if no receipt is due. It is nil only with an error.
+func (n *Node) ReceiveDirect(ctx context.Context, p wire.Value, now int64) (r Result, answer func(context.Context), err error) {
+	in := &incoming{n: n, now: now, entry: Entry{Packet: p}, outside: newOutside()}
+	if err := in.conclude(ctx, in.run(ctx, p)); err != nil {
+		return in.result, nil, err
+	}
+	// After a failure, the sender's next copy is a duplicate and gets a new receipt.
+	return in.result, func(ctx context.Context) { _ = in.answer(ctx) }, nil
+}
