@@ -23,7 +23,7 @@ const module = "github.com/ace-toolkit/ace"
 var layers = [][]string{
 	{"core/fault", "core/audit", "internal/faultdisk", "internal/sentences", "internal/span", "internal/spelling", "internal/testsize", "internal/termtext"},
 	{"core/wire", "core/suite", "core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint", "internal/tui/keymap", "internal/tui/theme"},
-	{"core/kel", "core/policy", "core/profile", "core/prekey", "core/safety", "core/store", "relaysvc/packetlog", "internal/userinput"},
+	{"core/kel", "core/policy", "core/profile", "core/prekey", "core/safety", "internal/overrides", "core/store", "relaysvc/packetlog", "internal/userinput"},
 	{"core/packet", "core/descriptor", "core/profile/delegation", "core/profile/commerce", "keystore", "relaysvc/relaydb", "internal/tomlfile"},
 	{"core/admission", "core/relayapi", "internal/tui/deal", "internal/tui/draw"},
 	{"core/relayclient", "core/delivery", "relaysvc", "internal/tui/widget"},

@@ -69,6 +69,19 @@ stop_relay() {
   wait "$relay_pid" || fail "the relay exited with status $?" "$1/relay.err"
 }
 
+# interop_official runs the excerpt of the official vectors. It needs Python 3.10
+# or newer and the folder official in $SHARED, but not Node.js.
+interop_official() {
+  local log=$WORK/official.log
+  [ -f "$SHARED/official/check.py" ] || skip 'no official folder in the shared folder: set ACE_SHARED'
+  have python3 || apt_install python3 || true
+  python3 -c 'import sys; sys.exit(sys.version_info < (3, 10))' || skip 'needs Python 3.10 or newer'
+  [ -x "$ACE" ] || go build -o "$ACE" ./cmd/ace
+  python3 "$SHARED/official/check.py" "$ACE" >"$log" 2>&1 || fail 'the official vectors' "$log"
+  tail -n 1 "$log"
+  grep -q '^[1-9][0-9]* passed, 0 failed$' "$log" || fail 'the check printed no count' "$log"
+}
+
 interop_matrix() {
   need_peers
   local log=$WORK/matrix.log

@@ -90,6 +90,9 @@ func (e *Endpoint) Served(ctx context.Context) (d Draft, expiresAt int64, err er
 // credential that its issuer does not renew counts as revoked
 // (delegation#credentials).
 func (e *Endpoint) ext(now int64) wire.Value {
+	if e.config.Ext.Equal(wire.NewObject()) {
+		return wire.Value{} // verifiers refuse an empty ext
+	}
 	value, ok := e.config.Ext.Get(profile.DelegationID)
 	if !ok {
 		return e.config.Ext

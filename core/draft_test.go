@@ -96,3 +96,17 @@ func TestEndedCredentialIsNotPublished(t *testing.T) {
 		}
 	}
 }
+
+// An empty Config.Ext is left out of the descriptor, because verifiers refuse it.
+func TestEmptyExtIsOmitted(t *testing.T) {
+	t.Parallel()
+	a := newAgent(t, newRelay(t), open())
+	a.reopen(func(c *core.Config) { c.Ext = wire.NewObject() })
+	a.publish(false)
+	if served, expires, err := a.Served(t.Context()); err != nil || expires == 0 || served.Ext.Kind() != wire.Null {
+		t.Errorf("served ext %s, expiring at %d: %v", served.Ext.Canonical(), expires, err)
+	}
+	if a.publish(false).Descriptor {
+		t.Error("the unchanged descriptor was published again")
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/overrides"
 )
 
 const logicDir = "../../testdata/vectors/logic/"
@@ -25,7 +26,7 @@ func runLogic(t *testing.T, file string, answer func(t *testing.T, r *wire.Reade
 	if err != nil {
 		t.Fatal(err)
 	}
-	top := wire.NewReader(doc, file)
+	top := wire.NewReader(overrides.Apply(t, logicDir+file, doc), file)
 	top.String("description")
 	var cases []wire.Value
 	if answer != nil {

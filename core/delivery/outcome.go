@@ -49,13 +49,24 @@ func applyReceipt(e *store.OutboxEntry, b *ReceiptBody, current string, now int6
 		case !counts(*e, b):
 			return receiptEffect{}
 		case e.PrekeyIsPeer:
+			retryNow(e, now)
 			return receiptEffect{applied: true, dropHeld: true}
+		case current == "":
+			// The refresh failed. An early retry would use the same prekey.
+			return receiptEffect{applied: true}
 		case current != b.Prekey:
-			// The peer published another, or a failed refresh does not show that
-			// it did not: retries go on.
+			retryNow(e, now)
 			return receiptEffect{applied: true}
 		}
 	}
 	e.State, e.SettledAt, e.RemoteCode = b.Outcome, now, b.Code
 	return receiptEffect{applied: true, commit: b.Outcome == OutcomeDelivered}
+}
+
+// retryNow makes a message due because its next attempt will use another prekey.
+// If the latest attempt failed, its delay stays: it may be a relay's Retry-After.
+func retryNow(e *store.OutboxEntry, now int64) {
+	if e.LastError == "" {
+		e.NextAttemptAt = min(e.NextAttemptAt, now)
+	}
 }

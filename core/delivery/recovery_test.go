@@ -31,10 +31,9 @@ func TestLostPeerPrekey(t *testing.T) {
 	sent := bob.send(alice, "two")
 	alice.pullOne(delivery.Rejected, fault.UnknownPrekey)
 	bob.pullOne(delivery.Delivered, "")
-	if e := bob.entry(sent.MessageID); e.State != store.Pending || e.NextAttemptAt != w.now+60 {
+	if e := bob.entry(sent.MessageID); e.State != store.Pending || e.NextAttemptAt != w.now {
 		t.Fatalf("entry %+v", e)
 	}
-	w.now += 60
 	bob.attempt(sent.MessageID)
 	if w.last().Prekey != alice.published() {
 		t.Error("the retry uses another key than the published one")

@@ -13,7 +13,7 @@ type Fields struct {
 	Relays    []string
 	Prekey    []byte // X-Wing public key, 1216 bytes
 	Profiles  []Profile
-	Ext       wire.Value // null: none
+	Ext       wire.Value // null or empty: none
 }
 
 // Build signs a descriptor, issued at the greatest of now, the time of the last
@@ -56,7 +56,7 @@ func (f Fields) claims(aceID string, issuedAt int64) wire.Value {
 		)),
 		wire.M("profiles", wire.NewArray(profiles...)),
 	)
-	if f.Ext.Kind() != wire.Null {
+	if f.Ext.Kind() != wire.Null && !f.Ext.Equal(wire.NewObject()) { // verifiers refuse an empty ext
 		claims = claims.With("ext", f.Ext)
 	}
 	return claims

@@ -14,8 +14,8 @@ const (
 )
 
 // Decode reads a packet from JSON text of at most MAX_PACKET_BYTES
-// (03#decoding). Codes: unsupported_version when ace is not "1", whatever else
-// is wrong with an object that parses; invalid_packet.
+// (03#decoding). Codes: unsupported_version when ace is a string other than "1",
+// whatever else is wrong with an object that parses; invalid_packet.
 //
 // The packet may keep data, which the caller must not change afterwards.
 func Decode(data []byte) (*Packet, error) {
@@ -41,7 +41,11 @@ func DecodeValue(v wire.Value) (*Packet, error) {
 		return nil, fault.New(fault.InvalidPacket, "packet: is %s, not an object", v.Kind())
 	}
 	// Not by the reader, which gives up on an object of too many members.
-	if ace, _ := v.Get("ace"); !ace.Equal(wire.NewString(wire.Version)) {
+	ace, _ := v.Get("ace")
+	switch version, isString := ace.AsString(); {
+	case !isString:
+		return nil, fault.New(fault.InvalidPacket, "packet.ace: missing or not a string")
+	case version != wire.Version:
 		return nil, fault.New(fault.UnsupportedVersion, "packet.ace: not the version %q", wire.Version)
 	}
 	r := wire.NewReader(v, "packet")

@@ -1,8 +1,10 @@
 package profile
 
 import (
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -14,11 +16,16 @@ const (
 
 // CheckExt checks a descriptor's ext, size bound included, and the shapes that
 // official profiles give to their values (04#extensions). The values of
-// third-party profiles are opaque objects. enabled lists the profile IDs of
-// the descriptor and aceID is its subject. The error is plain.
+// third-party profiles are opaque objects. As in the official implementation,
+// an empty ext is invalid, and so is the key of an unknown ace: profile. enabled
+// lists the profile IDs of the descriptor and aceID is its subject. The error is
+// plain.
 func CheckExt(ext wire.Value, enabled []string, aceID string, now int64) error {
 	if ext.Kind() != wire.Object {
 		return fmt.Errorf("ext: is %s, not an object", ext.Kind())
+	}
+	if len(ext.Members()) == 0 {
+		return errors.New("ext: is empty and must be omitted")
 	}
 	for _, m := range ext.Members() {
 		if !slices.Contains(enabled, m.Key) {
@@ -45,6 +52,9 @@ func checkExtValue(m wire.Member, aceID string, now int64) error {
 		return checkCommerceExt(m.Value)
 	case CoreID, TextID:
 		return fmt.Errorf("ext: %s defines no ext", m.Key)
+	}
+	if strings.HasPrefix(m.Key, reservedPrefix) {
+		return fmt.Errorf("ext: %.40q has the reserved prefix %q but is not an official profile", m.Key, reservedPrefix)
 	}
 	return nil
 }

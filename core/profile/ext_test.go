@@ -34,15 +34,15 @@ func TestCheckExt(t *testing.T) {
 	coin := `{"method":"stablecoin","asset":"eip155:8453/erc20:0xA0b8"}`
 
 	tests := []struct{ name, ext, want string }{
-		{"empty", `{}`, ""},
 		{"third party", `{"example:p:1":{"anything":[null,1.5]}}`, ""},
 		{"greatest", third(wire.MaxExtBytes - len(third(0))), ""},
 		{"delegation", delegation(good), ""},
 		{"delegation expired", delegation(credential(issuer, subject, now-600, now-60)), ""},
 		{"delegation longest", delegation(credential(issuer, subject, now+300, now+300+604800)), ""},
 		{"commerce", commerce(coin + `,{"method":"stripe-link"}`), ""},
-		{"undefined ace: profile", `{"ace:other:1":{}}`, ""},
 
+		{"empty", `{}`, "ext: is empty"},
+		{"unknown ace: profile", `{"ace:other:1":{}}`, "not an official profile"},
 		{"no object", `[]`, "ext: is an array"},
 		{"not listed", `{"example:q:1":{}}`, "not listed"},
 		{"value no object", `{"example:p:1":[]}`, `ext["example:p:1"]`},

@@ -42,11 +42,13 @@ func prefixes(texts ...string) []netip.Prefix {
 
 // Blocked reports whether a client must not connect to addr for a relay URL
 // taken from a descriptor, nor a relay for a wake gateway (07#client-rules).
-// IPv4-mapped and NAT64 addresses are judged by the IPv4 address they embed; an
-// address with a zone is blocked. Development allows loopback: 127.0.0.0/8, also
-// IPv4-mapped, and ::1.
+// IPv4-mapped and NAT64 addresses are judged by the IPv4 address they embed, and
+// are blocked if they have a zone. The zone of any other IPv6 address is ignored.
+// Development allows loopback without a zone: 127.0.0.0/8, also IPv4-mapped, and ::1.
 func Blocked(addr netip.Addr, policy wire.URLPolicy) bool {
-	if !addr.IsValid() || addr.Zone() != "" {
+	hasZone := addr.Zone() != ""
+	addr = addr.WithZone("") // no Prefix contains an address with a zone
+	if !addr.IsValid() || hasZone && (addr.Is4In6() || nat64.Contains(addr) || addr.IsLoopback()) {
 		return true
 	}
 	addr = addr.Unmap()

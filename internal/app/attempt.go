@@ -108,7 +108,9 @@ func (s *Session) retryWhenDue(ctx context.Context, messageID string) <-chan str
 			select {
 			case <-ctx.Done():
 				return
-			case <-time.After(time.Duration(max(1, entry.NextAttemptAt-s.Now())) * time.Second):
+			case <-time.After(time.Second): // an unknown_prekey receipt can make it due early
+			}
+			if entry.NextAttemptAt <= s.Now() {
 				s.Endpoint().AttemptDue(ctx, messageID) // a failure is recorded in the entry
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/overrides"
 )
 
 const vectorDir = "../../testdata/vectors"
@@ -102,7 +103,7 @@ func loadVectors(t *testing.T, file string) vector {
 			t.Fatalf("unknown member %q of %s", m.Key, file)
 		}
 	}
-	return vector{v}
+	return vector{overrides.Apply(t, file, v)}
 }
 
 // expand replaces the macros $ref, $repeat and $concat anywhere in v.
