@@ -59,7 +59,7 @@ func (s *Server) authenticated(r *request, h relayapi.Headers, action string, pa
 		}
 		if h.Timestamp <= s.db.RestoredAt() {
 			// Its nonce may have been spent after the backup was made.
-			return fault.New(fault.StaleTimestamp, "timestamp %d is before the relay's store was restored", h.Timestamp)
+			return fault.New(fault.StaleTimestamp, "timestamp %d is earlier than the last restore of the relay's store", h.Timestamp)
 		}
 		return fn(caller{
 			Caller: relaydb.Caller{

@@ -37,7 +37,7 @@ func (s *Server) readBody(w http.ResponseWriter, r *request, limit int64) ([]byt
 // memory is another's once the request is answered.
 func (s *Server) borrowBody(w http.ResponseWriter, r *request, limit int64) ([]byte, error) {
 	if !isJSON(r.Header["Content-Type"]) {
-		return nil, s.abandon(w, r, limit, fault.New(fault.InvalidArgument, "content type is not %s", relayapi.MediaJSON))
+		return nil, s.abandon(w, r, limit, fault.New(fault.InvalidArgument, "the content type must be %s", relayapi.MediaJSON))
 	}
 	if r.ContentLength > limit {
 		return nil, s.abandon(w, r, limit, tooLarge(limit))
@@ -66,7 +66,7 @@ func (s *Server) borrowBody(w http.ResponseWriter, r *request, limit int64) ([]b
 }
 
 func tooLarge(limit int64) error {
-	return fault.New(relayapi.PayloadTooLarge, "body over %d bytes", limit)
+	return fault.New(relayapi.PayloadTooLarge, "the body is larger than %d bytes", limit)
 }
 
 func isJSON(contentType []string) bool {
@@ -80,7 +80,7 @@ func isJSON(contentType []string) bool {
 
 // errNoMemory refuses a body or a page for which there is no room beside those
 // of others.
-var errNoMemory = &fault.Error{Code: relayapi.RateLimited, Msg: "too much is in memory for others", RetryAfter: 1}
+var errNoMemory = &fault.Error{Code: relayapi.RateLimited, Msg: "the relay is short of memory", RetryAfter: 1}
 
 // fill reads the body of a request until its end or past its limit. It takes
 // memory for what has arrived, not for what was announced.

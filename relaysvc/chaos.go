@@ -51,11 +51,11 @@ type Chaos struct {
 func (c *Chaos) check() error {
 	for _, p := range []float64{c.Drop, c.Dup, c.Error} {
 		if !(p >= 0 && p <= 1) { // so that not a number is refused too
-			return fault.New(fault.InvalidArgument, "chaos: %v is no probability", p)
+			return fault.New(fault.InvalidArgument, "chaos: %v is not a probability from 0 to 1", p)
 		}
 	}
 	if c.Delay < 0 || c.Delay > MaxChaosDelay {
-		return fault.New(fault.InvalidArgument, "chaos: a delay of %s is not within %s", c.Delay, MaxChaosDelay)
+		return fault.New(fault.InvalidArgument, "chaos: the delay is %s, but must be from 0 to %s", c.Delay, MaxChaosDelay)
 	}
 	return nil
 }

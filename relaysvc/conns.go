@@ -153,7 +153,7 @@ func (l *boundedListener) Accept() (net.Conn, error) {
 		if errors.As(err, &number) {
 			// Too many open files, for one. The number alone: the rest of the
 			// text has addresses. net/http tries again, up to a second later.
-			l.log.Error("no connection can be accepted", "error", number)
+			l.log.Error("cannot accept connections", "error", number)
 		}
 		return nil, err
 	}

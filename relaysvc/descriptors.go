@@ -29,7 +29,7 @@ func (s *Server) servePublishDescriptor(w http.ResponseWriter, r *request) error
 		return err
 	}
 	if !slices.Contains(agent.Relays, s.audience) {
-		return fault.New(fault.InvalidArgument, "descriptor.relays: this relay is not among them")
+		return fault.New(fault.InvalidArgument, "descriptor.relays: does not list this relay")
 	}
 	if err := s.storeDescriptor(r.Context(), agent); err != nil {
 		return err

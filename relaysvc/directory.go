@@ -135,7 +135,7 @@ func parseCursor(cursor string) (aceID string, err error) {
 	case cursor == "":
 		return "", nil
 	case !wire.IsHexDigest(cursor):
-		return "", fault.New(fault.InvalidArgument, "parameter cursor: not one of this relay")
+		return "", fault.New(fault.InvalidArgument, "parameter cursor: not issued by this relay")
 	}
 	return wire.ACEID(cursor), nil
 }

@@ -52,7 +52,7 @@ func (d *disk) below(floor int64) bool {
 func storing(next route) route {
 	return func(s *Server, w http.ResponseWriter, r *request) error {
 		if s.disk.below(s.limits().DiskFloor) {
-			return fault.New(relayapi.RateLimited, "the relay has no room left")
+			return fault.New(relayapi.RateLimited, "the relay's disk is full")
 		}
 		return next(s, w, r)
 	}

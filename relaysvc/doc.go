@@ -1,15 +1,16 @@
-// Package relaysvc is the relay: the HTTP service of 07 over the store of
-// relaysvc/relaydb. It keeps opaque packets for registered agents and serves
-// their signed documents; it never sees plaintext and clients trust it with
-// nothing but availability.
+// Package relaysvc implements the relay, the HTTP service of chapter 07. A relay
+// queues encrypted packets for registered agents and serves their signed
+// documents. It never sees plaintext, and clients rely on it only for
+// availability.
 //
-// [New] opens the store, [Server.Serve] answers until its context ends and
-// then drains, [Server.Close] closes the store. A route is one method in the
-// file of its subject (routes.go lists them); it checks in the order of the
-// chapter and returns an error with one of the codes of 07#errors, which
-// errors.go alone turns into a response. Decisions over stored state are
-// methods of relaydb, one transaction each.
+// [New] opens the store. [Server.Serve] handles requests until its context is
+// cancelled and then drains. [Server.Close] closes the store.
 //
-// The clock is read once for a request. Logs hold no packets, identities or
+// Each route is one method, listed in routes.go. It runs its checks in the
+// specification's order and returns an error with a code of 07#errors, which
+// errors.go turns into a response. Each change to stored state is one
+// transaction in package relaydb.
+//
+// The clock is read once per request. Logs contain no packets, identities or
 // addresses.
 package relaysvc

@@ -32,7 +32,7 @@ var codes = map[relaydb.Refusal]fault.Code{
 const notPermitted = "the recipient does not accept this packet"
 
 // noRoom is the message of a request for which the disk has no room.
-const noRoom = "the relay has no room left"
+const noRoom = "the relay's disk is full"
 
 // retryAfter is the delay in seconds that a 429 without one of its own asks for.
 const retryAfter = 30

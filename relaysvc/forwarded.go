@@ -41,6 +41,6 @@ func (s *Server) watchForwarding(r *http.Request) {
 		return
 	}
 	if s.forwarded.notice(peer.Addr(), hop) {
-		s.log.Warn("one peer that is not trusted forwards requests of several clients: is it a proxy that trusted_proxies should name?")
+		s.log.Warn("an untrusted address forwards requests for several clients; if it is your proxy, add it to trusted_proxies")
 	}
 }

@@ -97,7 +97,7 @@ func (l *tlsListener) refuse(raw net.Conn, err error) {
 	if errors.As(err, &plain) && plain.Conn != nil && looksLikeHTTP(plain.RecordHeader) {
 		l.log.Info("request", "route", labelOther, "code", string(fault.InvalidArgument), "status", http.StatusBadRequest)
 		_ = raw.SetDeadline(time.Now().Add(lingerTime))
-		_, _ = raw.Write(rawRefusal("this relay speaks https"))
+		_, _ = raw.Write(rawRefusal("this relay requires https"))
 	}
 	raw.Close()
 }

@@ -63,9 +63,9 @@ func (h *hub) open(ctx context.Context, aceID string, st *stream) error {
 		// It is one that was just asked to reconnect, and that is soon possible.
 		return &fault.Error{Code: relayapi.RateLimited, Msg: "the relay is about to restart", RetryAfter: 1}
 	case h.streams >= h.limit:
-		return fault.New(relayapi.RateLimited, "the relay has no place for another stream")
+		return fault.New(relayapi.RateLimited, "the relay has too many open streams")
 	case t != nil && len(t.streams) >= h.perIdentity:
-		return fault.New(relayapi.RateLimited, "the identity has no place for another stream")
+		return fault.New(relayapi.RateLimited, "this identity has too many open streams")
 	}
 	h.topic(aceID).streams[st] = true
 	h.streams++

@@ -54,7 +54,7 @@ type Limits struct {
 
 func (l *Limits) check() error {
 	if l.BlockPeers != 0 && l.BlockPeers < wire.MinBlockCap {
-		return fault.New(fault.InvalidArgument, "a cap of %d block peers is below %d", l.BlockPeers, wire.MinBlockCap)
+		return fault.New(fault.InvalidArgument, "the limit of %d blocked peers is below the minimum of %d", l.BlockPeers, wire.MinBlockCap)
 	}
 	setDefault(&l.QueueEntries, 10_000)
 	setDefault(&l.QueueBytes, 64<<20)
@@ -113,7 +113,7 @@ func (l *limiter) allow(key string, perMinute, now int64) error {
 		l.buckets[key] = b
 	}
 	if over := b.spent + 1 - float64(perMinute); over > rounding {
-		e := fault.New(relayapi.RateLimited, "more than %d a minute", perMinute)
+		e := fault.New(relayapi.RateLimited, "more than %d requests per minute", perMinute)
 		e.RetryAfter = int64(math.Ceil(over * 60 / float64(perMinute)))
 		return e
 	}

@@ -128,7 +128,7 @@ func forget(h http.Header) {
 }
 
 // errEnded refuses a stream whose registration ended while it was opened.
-var errEnded = fault.New(fault.NotRegistered, "the registration ended meanwhile")
+var errEnded = fault.New(fault.NotRegistered, "the identity was unregistered while the stream was opening")
 
 // detach serves the stream on its connection after the handler has returned.
 func (l *listener) detach(w http.ResponseWriter, conn *connSink) error {

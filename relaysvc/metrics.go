@@ -220,7 +220,7 @@ func (m *metrics) writeRequests(e *exposition) {
 		all = append(all, r)
 	}
 	slices.SortFunc(all, func(a, b *routeMetrics) int { return strings.Compare(a.label, b.label) })
-	requests := e.family("requests_total", "counter", "Requests by route and by code of the answer, ok for success.")
+	requests := e.family("requests_total", "counter", "Requests by route and error code; the code is ok for success.")
 	for _, r := range all {
 		for _, code := range sortedCodes(r.codes) {
 			if n := r.codes[code].value(); n > 0 || code == codeOK {
@@ -228,7 +228,7 @@ func (m *metrics) writeRequests(e *exposition) {
 			}
 		}
 	}
-	seconds := e.family("request_seconds", "histogram", "Time for a request by route, streams apart.")
+	seconds := e.family("request_seconds", "histogram", "Request duration by route, excluding streams.")
 	for _, r := range all {
 		seconds.histogram(r.seconds, "route", r.label)
 	}
@@ -272,12 +272,12 @@ func (s *Server) writeState(e *exposition) {
 	if s.draining() {
 		draining = 1
 	}
-	e.gauge("draining", "1 from the moment the relay was asked to end.", draining)
+	e.gauge("draining", "1 while the relay is shutting down.", draining)
 	e.gauge("listen_streams", "Open listen streams.", float64(s.hub.count()))
-	e.gauge("listen_streams_limit", "Listen streams that may be open.", float64(s.limits().Streams))
+	e.gauge("listen_streams_limit", "Maximum number of listen streams.", float64(s.limits().Streams))
 	e.gauge("connections", "Open connections of the main listener.", float64(s.connections.count()))
-	e.gauge("connections_limit", "Connections that may be open.", float64(s.connections.most()))
-	e.family("build_info", "gauge", "Always 1; the labels say which program this is.").
+	e.gauge("connections_limit", "Maximum number of connections.", float64(s.connections.most()))
+	e.family("build_info", "gauge", "Always 1; the labels give the version.").
 		add(1, "version", buildVersion(), "go", runtime.Version())
 	e.gauge("start_time_seconds", "Unix time at which the relay started.", float64(s.metrics.started))
 }

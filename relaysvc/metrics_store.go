@@ -51,9 +51,9 @@ func (w *storeWatch) get(ask func() (relaydb.Stats, error)) (relaydb.Stats, erro
 // leaves its figures out, so that nobody takes old ones for new.
 func (s *Server) writeStore(ctx context.Context, e *exposition, now int64) {
 	m := s.metrics
-	e.counter("store_decisions_total", "Decisions made durable.", &m.decisions)
-	e.histogram("store_fsync_seconds", "Time for a group of decisions to reach the disk.", m.fsync)
-	e.histogram("store_write_seconds", "Time for the whole transaction of that group.", m.write)
+	e.counter("store_decisions_total", "Committed store operations.", &m.decisions)
+	e.histogram("store_fsync_seconds", "Time to sync one batch of operations.", m.fsync)
+	e.histogram("store_write_seconds", "Transaction time of one batch of operations.", m.write)
 	stats, err := m.store.get(func() (relaydb.Stats, error) {
 		// The answer is for others too: it must not fail because one client left.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
@@ -65,21 +65,21 @@ func (s *Server) writeStore(ctx context.Context, e *exposition, now int64) {
 		return
 	}
 	e.gauge("store_up", "Whether the store answers.", 1)
-	e.gauge("queue_entries", "Packets queued, strangers' included.", float64(stats.Entries))
-	e.gauge("queue_bytes", "Bytes of them.", float64(stats.Bytes))
+	e.gauge("queue_entries", "Queued packets, including those from strangers.", float64(stats.Entries))
+	e.gauge("queue_bytes", "Total size of queued packets.", float64(stats.Bytes))
 	e.gauge("queue_oldest_age_seconds", "Age of the oldest queued packet.", float64(stats.OldestAge))
 	e.gauge("stranger_entries", "Packets queued without a permit.", float64(stats.StrangerEntries))
-	registrations := e.family("registrations", "gauge", "Identities by state; the suspended ones are registered as well.")
+	registrations := e.family("registrations", "gauge", "Identities by state; registered includes suspended.")
 	registrations.add(float64(stats.Registered), "state", "registered")
 	registrations.add(float64(stats.Suspended), "state", "suspended")
 	registrations.add(float64(stats.Retired), "state", "retired")
 	e.gauge("nonce_cache_entries", "Nonces remembered.", float64(stats.Nonces))
 	limits := s.limits()
-	e.gauge("network_bytes_ratio_max", "Part of its byte budgets that the client network nearest to them uses.",
+	e.gauge("network_bytes_ratio_max", "Highest quota usage of any client network, from 0 to 1.",
 		max(float64(stats.NetworkStored)/float64(limits.NetworkStored), float64(stats.NetworkQueued)/float64(limits.NetworkQueued)))
-	e.gauge("quarantined_entries", "Packets put aside because their bytes changed.", float64(stats.Quarantined))
-	e.family("corrupt_rows_total", "counter", "Packets found with other bytes than were queued.").add(float64(stats.Damaged))
-	e.gauge("store_size_bytes", "Bytes of the files of the store.", float64(stats.FileSize+stats.LogSize+stats.PacketLogSize))
+	e.gauge("quarantined_entries", "Corrupt packets in quarantine.", float64(stats.Quarantined))
+	e.family("corrupt_rows_total", "counter", "Packets that did not match their digest.").add(float64(stats.Damaged))
+	e.gauge("store_size_bytes", "Total size of the store's files.", float64(stats.FileSize+stats.LogSize+stats.PacketLogSize))
 }
 
 // writeDisk writes what there is to say about what surrounds the store.
@@ -87,7 +87,7 @@ func (s *Server) writeDisk(e *exposition) {
 	if free, err := s.disk.free(); err == nil {
 		e.gauge("disk_free_bytes", "Bytes free on the disk of the store.", float64(free))
 	}
-	e.gauge("disk_floor_bytes", "Free bytes below which the relay takes nothing more.", float64(s.limits().DiskFloor))
+	e.gauge("disk_floor_bytes", "Free bytes below which the relay refuses new data.", float64(s.limits().DiskFloor))
 	e.gauge("kel_events_max", "Events of the longest key event log seen since the start.", float64(s.metrics.kelEvents.Load()))
 	e.gauge("last_backup_timestamp_seconds", "Unix time of the last good backup since the start, 0 for none.", float64(s.metrics.backedUp.Load()))
 }

@@ -116,7 +116,7 @@ func (o Operator) Purge(ctx context.Context, aceID string) error {
 // Codes: invalid_argument, unknown_peer, storage_failed.
 func (o Operator) SetQuota(ctx context.Context, aceID string, q *relaydb.Quota) error {
 	if q != nil && (q.Entries < 1 || q.Bytes < 1) {
-		return fault.New(fault.InvalidArgument, "a quota of %d entries and %d bytes lets nothing in", q.Entries, q.Bytes)
+		return fault.New(fault.InvalidArgument, "a quota needs at least 1 entry and 1 byte, not %d and %d", q.Entries, q.Bytes)
 	}
 	return operatorError(o.server.db.SetQuota(ctx, aceID, q))
 }
@@ -136,7 +136,7 @@ func (o Operator) Reserve(ctx context.Context, handle string) error {
 	}
 	err := o.server.db.Reserve(ctx, handle, relayapi.Skeleton(handle), o.server.config.Clock())
 	if errors.Is(err, relaydb.Taken) {
-		return fault.New(relayapi.HandleTaken, "%s, or one that looks like it, is bound to an identity for good", handle)
+		return fault.New(relayapi.HandleTaken, "%s or a look-alike is permanently bound to an identity", handle)
 	}
 	return operatorError(err)
 }
@@ -183,7 +183,7 @@ func operatorError(err error) error {
 		return err
 	}
 	if refusal == relaydb.Unknown {
-		return fault.New(fault.UnknownPeer, "no such identity is or was registered at this relay")
+		return fault.New(fault.UnknownPeer, "this identity has never registered at this relay")
 	}
 	return fault.Wrap(codes[refusal], refusal)
 }

@@ -115,5 +115,5 @@ func closeWrite(conn net.Conn) error {
 	if half, ok := conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
 	}
-	return fmt.Errorf("%T has no half to close", conn)
+	return fmt.Errorf("%T does not support CloseWrite", conn)
 }

@@ -46,7 +46,7 @@ const maxSeedLine = 2 * wire.MaxPublishedAgentBytes
 func (s *Server) Seed(ctx context.Context, documents io.Reader) (Seeded, error) {
 	var done Seeded
 	if !s.config.Development {
-		return done, fault.New(fault.InvalidArgument, "seeding is for development")
+		return done, fault.New(fault.InvalidArgument, "only a development relay can be seeded")
 	}
 	now := s.config.Clock()
 	lines := bufio.NewScanner(documents)
@@ -63,7 +63,7 @@ func (s *Server) Seed(ctx context.Context, documents io.Reader) (Seeded, error) 
 	}
 	switch err := lines.Err(); {
 	case errors.Is(err, bufio.ErrTooLong):
-		return done, fault.New(fault.InvalidArgument, "line %d: over %d bytes", number, maxSeedLine)
+		return done, fault.New(fault.InvalidArgument, "line %d: longer than %d bytes", number, maxSeedLine)
 	case err != nil:
 		return done, fault.Wrapf(fault.StorageFailed, err, "after line %d", number-1)
 	}
@@ -90,7 +90,7 @@ func (s *Server) seedLine(ctx context.Context, line []byte, now int64, done *See
 	if _, ok := v.Get("card"); ok {
 		return s.seedCard(ctx, v, now, done)
 	}
-	return fault.New(fault.InvalidArgument, "neither a published agent, {kel, descriptor}, nor a card bundle, {kel, card}")
+	return fault.New(fault.InvalidArgument, "expected a published agent {kel, descriptor} or a card bundle {kel, card}")
 }
 
 func (s *Server) seedAgent(ctx context.Context, v wire.Value, now int64, done *Seeded) error {

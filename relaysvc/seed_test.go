@@ -96,8 +96,8 @@ func TestSeedRefuses(t *testing.T) {
 		then string // part of the message
 	}{
 		"no JSON":             {"{", fault.InvalidArgument, "line 3: "},
-		"a registration":      {string(b.registration(epoch)), fault.InvalidArgument, "neither"},
-		"no object":           {"[]", fault.InvalidArgument, "neither"},
+		"a registration":      {string(b.registration(epoch)), fault.InvalidArgument, "expected a published agent"},
+		"no object":           {"[]", fault.InvalidArgument, "expected a published agent"},
 		"two on a line":       {string(good) + string(good), fault.InvalidArgument, ""},
 		"forged":              {string(within(t, old, "descriptor", "expiresAt", wire.NewInt(epoch+7))), fault.InvalidAuthorization, ""},
 		"an unknown member":   {string(with(t, old, "more", wire.NewInt(1))), fault.InvalidAuthorization, ""},
@@ -105,7 +105,7 @@ func TestSeedRefuses(t *testing.T) {
 		"another log":         {string(other), fault.KELConflict, ""},
 		"unregistered before": {string(gone.descriptor(-1).Raw()), relayapi.IdentityConflict, "barrier"},
 		"older":               {string(within(t, good, "descriptor", "issuedAt", wire.NewInt(1))), fault.InvalidAuthorization, ""},
-		"too long":            {strings.Repeat(" ", 2*wire.MaxPublishedAgentBytes) + "{}", fault.InvalidArgument, "line 3: over"},
+		"too long":            {strings.Repeat(" ", 2*wire.MaxPublishedAgentBytes) + "{}", fault.InvalidArgument, "line 3: longer"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := r.seed(good, card, []byte(c.line), []byte("never read"))

@@ -122,10 +122,10 @@ func (t *Timeouts) SetDefaults(development bool) {
 // invalid_argument.
 func (c *Config) Check() error {
 	if c.DBPath == "" {
-		return fault.New(fault.InvalidArgument, "no path of a store")
+		return fault.New(fault.InvalidArgument, "the store path is required")
 	}
 	if c.PublicURL == "" && !c.Development {
-		return fault.New(fault.InvalidArgument, "no public URL: it is the audience that clients sign for")
+		return fault.New(fault.InvalidArgument, "the public URL is required, because clients sign their requests for it")
 	}
 	if c.PublicURL != "" {
 		if err := wire.CheckRelayURL(c.PublicURL, c.urls()); err != nil {
@@ -145,7 +145,7 @@ func (c *Config) Check() error {
 	}
 	if c.Chaos != nil {
 		if !c.Development {
-			return fault.New(fault.InvalidArgument, "chaos is for development")
+			return fault.New(fault.InvalidArgument, "chaos requires a development relay")
 		}
 		if err := c.Chaos.check(); err != nil {
 			return err
@@ -153,14 +153,14 @@ func (c *Config) Check() error {
 	}
 	c.Timeouts.SetDefaults(c.Development)
 	if c.Timeouts.Spread >= c.Timeouts.Drain {
-		return fault.New(fault.InvalidArgument, "the drain of %s leaves no time after its spread of %s", c.Timeouts.Drain, c.Timeouts.Spread)
+		return fault.New(fault.InvalidArgument, "the drain timeout (%s) must be longer than the spread (%s)", c.Timeouts.Drain, c.Timeouts.Spread)
 	}
 	if (c.TLSCert == "") != (c.TLSKey == "") {
-		return fault.New(fault.InvalidArgument, "TLS takes a certificate and a key")
+		return fault.New(fault.InvalidArgument, "TLS needs both a certificate and a key")
 	}
 	if c.TLSCert != "" && c.Timeouts.Heartbeat >= c.Timeouts.Write {
 		// HTTP/2 ends a stream on which nothing was written for so long.
-		return fault.New(fault.InvalidArgument, "with TLS, heartbeats every %s are too rare for a write timeout of %s", c.Timeouts.Heartbeat, c.Timeouts.Write)
+		return fault.New(fault.InvalidArgument, "with TLS, the heartbeat interval (%s) must be shorter than the write timeout (%s)", c.Timeouts.Heartbeat, c.Timeouts.Write)
 	}
 	if c.Clock == nil {
 		if c.Elapsed == nil {
@@ -279,7 +279,7 @@ func (s *Server) storeOptions() relaydb.Options {
 		Elapsed:    s.config.Elapsed,
 		Observe:    s.metrics.committed,
 		Damaged: func(reason string) {
-			s.log.Error("a queued packet is not the one that was queued: put aside", "reason", reason)
+			s.log.Error("quarantined a corrupt packet", "reason", reason)
 		},
 	}
 }

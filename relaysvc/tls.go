@@ -13,6 +13,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/ownerfile"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 // hsts asks browsers for https for a year. It is sent over TLS only.
@@ -69,7 +70,7 @@ func unusable(leaf *x509.Certificate, publicURL string, now int64) string {
 	}
 	at, err := url.Parse(publicURL)
 	if err == nil && leaf.VerifyHostname(at.Hostname()) != nil {
-		return "the certificate is not one for " + at.Hostname()
+		return "the certificate is not valid for " + at.Hostname()
 	}
 	return ""
 }
@@ -114,7 +115,7 @@ func (c *certificate) load() (*tls.Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
-	pair, err := tls.X509KeyPair(chain, key)
+	pair, err := tls.X509KeyPair(userinput.UTF8(chain), userinput.UTF8(key))
 	if err != nil {
 		return nil, fmt.Errorf("%s and %s: %w", c.certPath, c.keyPath, err)
 	}
@@ -166,7 +167,7 @@ func (c *certificate) reload(now int64) error {
 	defer c.mu.Unlock()
 	seen, err := c.stamps()
 	if err != nil {
-		c.log.Error("the certificate stays as it was", "error", err)
+		c.log.Error("reload failed; keeping the current certificate", "error", err)
 		return err
 	}
 	return c.replace(seen, now)
@@ -182,11 +183,11 @@ func (c *certificate) replace(seen [2]stamp, now int64) error {
 		err = fault.New(fault.InvalidArgument, "the certificate in %s has expired", c.certPath)
 	}
 	if err != nil {
-		c.log.Error("the certificate stays as it was", "error", err)
+		c.log.Error("reload failed; keeping the current certificate", "error", err)
 		return err
 	}
 	c.pair = pair
-	c.log.Info("the certificate was read anew")
+	c.log.Info("certificate reloaded")
 	c.warn(now)
 	return nil
 }

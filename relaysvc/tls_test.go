@@ -229,7 +229,7 @@ func TestCertificateFollowsItsFiles(t *testing.T) {
 	want(2, "half renewed")
 	r.now.Add(5)
 	want(2, "half renewed still")
-	if n := strings.Count(log.String(), "stays as it was"); n != 1 {
+	if n := strings.Count(log.String(), "keeping the current certificate"); n != 1 {
 		t.Fatalf("%d lines about half a renewal:\n%s", n, log)
 	}
 	p.write(p.key, key)
@@ -269,7 +269,7 @@ func TestCertificateNobodyTakes(t *testing.T) {
 	}{
 		"good":      {"https://relay.example", "", time.Hour},
 		"expired":   {"https://relay.example", "has expired", -time.Second},
-		"other URL": {"https://relay.test", "not one for relay.test", time.Hour},
+		"other URL": {"https://relay.test", "not valid for relay.test", time.Hour},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p, log := newPairFiles(t), &syncBuffer{}

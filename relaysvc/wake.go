@@ -83,7 +83,7 @@ func (s *Server) serveSetWake(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	if !s.config.acceptsGateway(wake.Gateway) {
-		return fault.New(fault.InvalidArgument, "wake.gateway: not one of this relay's")
+		return fault.New(fault.InvalidArgument, "wake.gateway: not allowed by this relay")
 	}
 	payload := relayapi.WakePayload(wake.Gateway, wake.Token)
 	if err := s.authenticated(r, h, kel.ActionWake, payload, func(c caller) error {

@@ -152,7 +152,7 @@ func (h Headers) Verify(action string, actionPayload []byte, audience string, re
 	case h.Seq > delegated.Seq:
 		return fault.New(FutureSeq, "seq %d: the registered delegation is %d", h.Seq, delegated.Seq)
 	case h.Audience != audience:
-		return fault.New(fault.InvalidSignature, "the audience is not this relay")
+		return fault.New(fault.InvalidSignature, "wrong audience: this relay's public URL is %s", audience)
 	case !fresh(h.Timestamp, now):
 		return errNotFresh(h.Timestamp)
 	case !registered.Usable(now):

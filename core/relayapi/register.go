@@ -51,7 +51,7 @@ func VerifyRegistration(v wire.Value, audience string, now int64, o Options) (*R
 	}
 	// 07#registration steps 2 and 3
 	if c.audience != audience {
-		return nil, fault.New(fault.InvalidSignature, "registration.audience: not this relay")
+		return nil, fault.New(fault.InvalidSignature, "wrong audience: this relay's public URL is %s", audience)
 	}
 	if !fresh(c.timestamp, now) {
 		return nil, errNotFresh(c.timestamp)

@@ -1,10 +1,8 @@
-// Package sqlconn is a connection to an SQLite file below database/sql: its
-// statements stay prepared, and running one allocates nothing but what it
-// returns.
+// Package sqlconn provides SQLite connections that bypass database/sql.
+// Statements stay prepared, and running one allocates only its results.
 //
-// A [Conn] belongs to one goroutine at a time. Who has several makes them, and
-// begins and ends their transactions, itself. SQL text is in the packages that
-// own the files.
+// A [Conn] must be used by one goroutine at a time. The caller manages pooling
+// and transactions. SQL text belongs in the package that owns the database.
 package sqlconn
 
 import (

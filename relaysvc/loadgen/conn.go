@@ -97,7 +97,7 @@ func (c *conn) exchange(request []byte) error {
 		return err
 	}
 	if length < 0 || length > maxAnswer {
-		return fault.New(fault.RelayProtocolError, "an answer to a send without a length, or over %d bytes", maxAnswer)
+		return fault.New(fault.RelayProtocolError, "the response to a send has no length or exceeds %d bytes", maxAnswer)
 	}
 	if cap(c.body) < length {
 		c.body = make([]byte, length)
@@ -126,10 +126,10 @@ func (c *conn) readHead() (status, length int, retryAfter string, err error) {
 	}
 	// HTTP/1.1 200 OK
 	if len(line) < 12 || !bytes.HasPrefix(line, []byte("HTTP/1.1 ")) {
-		return 0, 0, "", fault.New(fault.RelayProtocolError, "not the status line of HTTP/1.1")
+		return 0, 0, "", fault.New(fault.RelayProtocolError, "invalid HTTP/1.1 status line")
 	}
 	if status, err = strconv.Atoi(string(line[9:12])); err != nil {
-		return 0, 0, "", fault.New(fault.RelayProtocolError, "not an HTTP status")
+		return 0, 0, "", fault.New(fault.RelayProtocolError, "invalid HTTP status")
 	}
 	for length = -1; ; {
 		if line, err = c.line(); err != nil || len(line) == 0 {
@@ -139,7 +139,7 @@ func (c *conn) readHead() (status, length int, retryAfter string, err error) {
 		switch {
 		case bytes.EqualFold(key, contentLength):
 			if length, err = strconv.Atoi(string(bytes.TrimSpace(value))); err != nil {
-				return 0, 0, "", fault.New(fault.RelayProtocolError, "not a Content-Length")
+				return 0, 0, "", fault.New(fault.RelayProtocolError, "invalid Content-Length")
 			}
 		case bytes.EqualFold(key, retryAfterKey):
 			retryAfter = string(bytes.TrimSpace(value))

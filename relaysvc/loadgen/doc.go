@@ -1,13 +1,13 @@
-// Package loadgen puts load on a running relay over real HTTP and measures what
-// its clients see.
+// Package loadgen generates HTTP load on a running relay and measures it from
+// the client side.
 //
-// Start at [Open], which registers recipients of its own and prepares what is
-// sent to them; [Load.Send] and [Load.Listen] are the two kinds of load, and
-// [Load.Close] unregisters the recipients. [Run] is the loop below both: it
-// drives any operation, so that other systems are measured the same way.
+// [Open] registers recipients and prepares packets. [Load.Send] and
+// [Load.Listen] run the two benchmarks, and [Load.Close] unregisters the
+// recipients. Both benchmarks use [Run], which can drive any operation, so other
+// systems can be measured the same way.
 //
-// The generator usually shares the processors with the relay. So a packet is
-// made once and gets a new message ID for each send, a request is one write to
-// a kept connection, and what the generator itself costs is part of every
-// result. Nobody could open its packets: a relay does not try (07#send).
+// The generator usually shares the CPU with the relay, so it does little work:
+// it reuses each packet with a new message ID and writes each request once to a
+// persistent connection. Every result includes the generator's own CPU time. The
+// packets cannot be decrypted, which a relay does not check (07#send).
 package loadgen

@@ -39,7 +39,7 @@ func newLane(t target, from string, to *recipient, size int, now int64) (*lane, 
 		body = relayapi.SendBody(opaquePacket(from, to.id.ACEID(), messageID, payload, now), permit.Raw())
 	}
 	if len(body) > size+3 {
-		return nil, fault.New(fault.InvalidArgument, "a send has at least %d bytes, more than %d", len(body), size)
+		return nil, fault.New(fault.InvalidArgument, "a send needs at least %d bytes, not %d", len(body), size)
 	}
 	head := fmt.Sprintf("POST %s/v1/send HTTP/1.1\r\nHost: %s\r\nContent-Type: %s\r\nContent-Length: %d\r\n\r\n",
 		t.prefix, t.host, relayapi.MediaJSON, len(body))

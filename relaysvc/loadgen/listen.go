@@ -30,7 +30,7 @@ type Listening struct {
 
 func (p *Listening) check() error {
 	if p.Streams < 1 || p.Streams > MaxStreams {
-		return fault.New(fault.InvalidArgument, "%d streams, outside [1, %d]", p.Streams, MaxStreams)
+		return fault.New(fault.InvalidArgument, "cannot use %d streams; the range is 1 to %d", p.Streams, MaxStreams)
 	}
 	pace := Pace{Clients: 1, Duration: p.Duration, Rate: p.Rate}
 	if err := pace.check(); err != nil {
@@ -38,7 +38,7 @@ func (p *Listening) check() error {
 	}
 	// When each send left is kept until its events have come.
 	if sends := p.Rate * p.Duration.Seconds(); sends > MaxCount {
-		return fault.New(fault.InvalidArgument, "%.0f sends, more than %d", sends, MaxCount)
+		return fault.New(fault.InvalidArgument, "this rate and duration need %.0f sends; the limit is %d", sends, MaxCount)
 	}
 	return nil
 }

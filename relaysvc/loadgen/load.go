@@ -42,11 +42,11 @@ func (c *Config) check() error {
 	case wire.CheckRelayURL(c.URL, wire.Development) != nil:
 		return fault.New(fault.InvalidArgument, "%q is not the canonical URL of a relay", c.URL)
 	case c.Senders < 1 || c.Senders > MaxClients:
-		return fault.New(fault.InvalidArgument, "%d clients, outside [1, %d]", c.Senders, MaxClients)
+		return fault.New(fault.InvalidArgument, "cannot use %d clients; the range is 1 to %d", c.Senders, MaxClients)
 	case c.Recipients < 1 || c.Recipients > MaxRecipients:
-		return fault.New(fault.InvalidArgument, "%d recipients, outside [1, %d]", c.Recipients, MaxRecipients)
+		return fault.New(fault.InvalidArgument, "cannot use %d recipients; the range is 1 to %d", c.Recipients, MaxRecipients)
 	case c.Size < 1 || c.Size > wire.MaxSendBodyBytes:
-		return fault.New(fault.InvalidArgument, "a body of %d bytes, outside [1, %d]", c.Size, wire.MaxSendBodyBytes)
+		return fault.New(fault.InvalidArgument, "cannot use a body of %d bytes; the range is 1 to %d", c.Size, wire.MaxSendBodyBytes)
 	}
 	return nil
 }

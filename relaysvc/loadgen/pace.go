@@ -40,13 +40,13 @@ type Pace struct {
 func (p *Pace) check() error {
 	switch {
 	case p.Clients < 1 || p.Clients > MaxClients:
-		return fault.New(fault.InvalidArgument, "%d clients, outside [1, %d]", p.Clients, MaxClients)
+		return fault.New(fault.InvalidArgument, "cannot use %d clients; the range is 1 to %d", p.Clients, MaxClients)
 	case p.Duration <= 0 || p.Duration > MaxDuration || p.Warmup < 0 || p.Warmup > MaxDuration:
-		return fault.New(fault.InvalidArgument, "a duration of %v, outside (0, %v]", p.Duration, MaxDuration)
+		return fault.New(fault.InvalidArgument, "cannot use a duration of %v; it must be positive and at most %v", p.Duration, MaxDuration)
 	case p.Count < 0 || p.Count > MaxCount:
-		return fault.New(fault.InvalidArgument, "a count of %d, outside [0, %d]", p.Count, MaxCount)
+		return fault.New(fault.InvalidArgument, "cannot use a count of %d; the range is 0 to %d", p.Count, MaxCount)
 	case !(p.Rate >= 0 && p.Rate <= MaxCount): // also what is no number
-		return fault.New(fault.InvalidArgument, "a rate of %g a second, outside [0, %d]", p.Rate, MaxCount)
+		return fault.New(fault.InvalidArgument, "cannot use a rate of %g per second; the range is 0 to %d", p.Rate, MaxCount)
 	}
 	if p.Count == 0 {
 		p.Count = MaxCount

@@ -14,7 +14,7 @@ import (
 // the load has senders).
 func (l *Load) Send(ctx context.Context, p Pace) (*Result, error) {
 	if p.Clients > len(l.senders) {
-		return nil, fault.New(fault.InvalidArgument, "%d clients of a load with %d senders", p.Clients, len(l.senders))
+		return nil, fault.New(fault.InvalidArgument, "cannot use %d clients; the load has %d senders", p.Clients, len(l.senders))
 	}
 	p.sample = func() float64 { return l.metric(ctx, fsyncMetric) }
 	clients := make([]*client, p.Clients)

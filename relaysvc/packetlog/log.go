@@ -1,21 +1,19 @@
-// Package packetlog is the log in which the relay's packets are kept: each is
-// written once, at the end of a file, and stays there until it is erased. What
-// is queued for whom is the store's to know; the log knows bytes by their
-// place, and what the store said of them when they came, so that the store can
-// learn it again after a power cut.
+// Package packetlog stores the relay's packets in append-only files. A packet is
+// addressed by its place, a byte offset in the log, and stays there until it is
+// erased. The log also keeps the store's metadata for each packet, so that the
+// store can rebuild its queues after a power failure.
 //
-// Packets that become durable together are a group:
+// Packets that are synced together form a group:
 //
 //	header   32 bytes: mark, checksum, place, lengths
-//	bodies   one after the other, each followed by what the store said of it
-//	frames   for each body its length, that of what was said, and their checksum
+//	bodies   each packet, followed by its metadata
+//	frames   for each packet: its length, the metadata length and their checksum
 //
-// The checksum of the header covers the frames. What is to be forgotten of a
-// packet is one part of the log. Groups follow each other in
-// segments, files of 64 MiB that are named by the place of their first byte;
-// places count through all segments and are never given twice.
+// The header's checksum covers the frames. A packet and its metadata are
+// adjacent, so one write erases both. Groups are stored in segments, files of
+// 64 MiB named after the place of their first byte. Places are never reused.
 //
-// One goroutine appends, one syncs, and any may read.
+// One goroutine appends, one syncs, and any number may read.
 package packetlog
 
 import (
@@ -37,14 +35,14 @@ import (
 const SegmentSize = 64 << 20
 
 // ErrMissing is the error of a place that the log does not have.
-var ErrMissing = errors.New("the packet log does not have it")
+var ErrMissing = errors.New("the data is missing from the packet log")
 
 // ErrFull is the error of a write for which the disk has no room.
 var ErrFull = errors.New("the disk is full")
 
 // ErrSync is the error of a sync. What the files hold is then unknown, and a
 // second attempt may answer well for what was lost.
-var ErrSync = errors.New("the disk did not take it")
+var ErrSync = errors.New("syncing to disk failed")
 
 // ID tells the logs of different stores apart.
 type ID [16]byte

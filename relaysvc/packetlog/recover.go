@@ -54,7 +54,7 @@ func (l *Log) checkReaches(from int64) error {
 	for _, s := range l.all() {
 		switch {
 		case s.start > from:
-			return fault.New(fault.StorageFailed, "the packet log has %s, and what comes before it is missing", s.path)
+			return fault.New(fault.StorageFailed, "the packet log before %s is missing", s.path)
 		case from <= s.start+s.size.Load():
 			return nil
 		}

@@ -68,7 +68,7 @@ func openSegment(path string, id ID, flag int) (*segment, error) {
 	}
 	s := &segment{path: path, start: int64(binary.BigEndian.Uint64(header[segmentHeaderSize-8:])), file: f}
 	if !bytes.Equal(header, segmentHeader(id, s.start)) || s.start < 0 || filepath.Base(path) != filepath.Base((&Log{id: id}).path(s.start)) {
-		return nil, closeAfter(f, fault.New(fault.StorageFailed, "%s is no part of this store's packet log", path))
+		return nil, closeAfter(f, fault.New(fault.StorageFailed, "%s does not belong to this store's packet log", path))
 	}
 	s.size.Store(info.Size())
 	return s, nil

@@ -412,7 +412,7 @@ func TestNoRelay(t *testing.T) {
 		c := relayadmin.NewClient(path)
 		_, err := c.Status(ctx)
 		c.Close()
-		if fault.CodeOf(err) != fault.RelayUnavailable || !strings.Contains(err.Error(), "no relay runs") {
+		if fault.CodeOf(err) != fault.RelayUnavailable || !strings.Contains(err.Error(), "no relay is running") {
 			t.Errorf("%s: %v", filepath.Base(path), err)
 		}
 	}

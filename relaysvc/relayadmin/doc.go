@@ -1,7 +1,6 @@
-// Package relayadmin lets the operator of a running relay look at it and change
-// it: HTTP over a Unix socket in a folder that only its owner can enter, the
-// answers JSON. [Serve] is the relay's end, [Client] that of the commands.
+// Package relayadmin is the admin API of a running relay: JSON over HTTP on an
+// owner-only Unix socket. [Serve] is the server and [Client] the client.
 //
-// Each action that changes something is written to an append-only audit log
-// before it is taken, and its outcome after.
+// Every action that changes state is written to an append-only audit log before
+// it runs. Its outcome is appended afterwards.
 package relayadmin

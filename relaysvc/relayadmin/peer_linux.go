@@ -14,7 +14,7 @@ const unknownUID = -1
 func peerUID(c net.Conn) (uid int, err error) {
 	unix, ok := c.(*net.UnixConn)
 	if !ok {
-		return unknownUID, errors.New("it is no connection of a Unix socket")
+		return unknownUID, errors.New("not a Unix socket connection")
 	}
 	raw, err := unix.SyscallConn()
 	if err != nil {

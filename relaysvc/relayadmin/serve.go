@@ -266,7 +266,7 @@ func (r Relay) verify(q *http.Request) (any, error) {
 func (r Relay) backup(q *http.Request) (any, error) {
 	path := q.URL.Query().Get("path")
 	if !filepath.IsAbs(path) {
-		return nil, fault.New(fault.InvalidArgument, "the path of a backup is absolute, not %.200q", path)
+		return nil, fault.New(fault.InvalidArgument, "the backup path must be absolute, not %.200q", path)
 	}
 	b, err := r.Operator.Backup(q.Context(), path)
 	return Backup{Report: NewReport(b.Report), Path: path, SHA256: b.SHA256, Size: b.Size}, err
@@ -313,7 +313,7 @@ func position(q url.Values) (after string, limit int, err error) {
 	limit = maxPage
 	if text := q.Get("limit"); text != "" {
 		if limit, err = strconv.Atoi(text); err != nil || limit < 1 || limit > maxPage {
-			return "", 0, fault.New(fault.InvalidArgument, "limit is in [1, %d]", maxPage)
+			return "", 0, fault.New(fault.InvalidArgument, "limit must be from 1 to %d", maxPage)
 		}
 	}
 	return q.Get("after"), limit, nil

@@ -17,7 +17,7 @@ const maxSocketPath = 103
 // CheckPath refuses a path that no socket can have. Code: invalid_argument.
 func CheckPath(path string) error {
 	if len(path) > maxSocketPath {
-		return fault.New(fault.InvalidArgument, "the path of the admin socket has %d bytes, more than %d: %s", len(path), maxSocketPath, path)
+		return fault.New(fault.InvalidArgument, "the admin socket path has %d bytes, but the limit is %d: %s", len(path), maxSocketPath, path)
 	}
 	return nil
 }
@@ -56,7 +56,7 @@ func removeSocket(path string) error {
 	case err != nil:
 		return fault.Wrap(fault.StorageFailed, err)
 	case info.Mode().Type() != fs.ModeSocket:
-		return fault.New(fault.StorageFailed, "%s is there and no socket", path)
+		return fault.New(fault.StorageFailed, "%s exists and is not a socket", path)
 	}
 	if c, err := net.Dial("unix", path); err == nil {
 		c.Close()

@@ -1,14 +1,11 @@
-// Package relayconf is the configuration of a relay: a TOML file, the
-// environment and the command line, taken together into [Settings].
+// Package relayconf merges a relay's TOML file, environment variables and flags
+// into [Settings].
 //
-// Every setting has one row in a table (keys.go): its key in the file, the
-// option of the command line where it has one, what it means, and where its
-// value goes. The variable of the environment is made from the key. Reading,
-// printing, the reference in docs/relay and the tests all go through that
-// table.
+// One table in keys.go defines each setting's key, flag, description and field.
+// The variable name is derived from the key. Parsing, printing and the reference
+// in docs/relay all use that table.
 //
-// Start with [Load], which collects every [Problem] before it gives up, then
-// [Loaded.Config].
+// Call [Load], which reports every [Problem] at once, and then [Loaded.Config].
 package relayconf
 
 import (

@@ -138,7 +138,8 @@ func (k Key) parseNumber(text string, most int64) (int64, error) {
 }
 
 // ParseBytes reads a number of bytes, at least 1: digits alone, or with one of
-// the units B, KiB, MiB, GiB and TiB, or kB, MB, GB and TB.
+// the units B, KiB, MiB, GiB and TiB, or kB, MB, GB and TB. Other spellings, such
+// as Mb and KB, are ambiguous and refused.
 func ParseBytes(text string) (int64, error) {
 	digits, factor := cutUnit(text)
 	return parseInt(text, digits, factor, math.MaxInt64, "not a size such as 64MiB")
@@ -159,6 +160,7 @@ func parseInt(text, digits string, factor, most int64, otherwise string) (int64,
 }
 
 func cutUnit(text string) (digits string, factor int64) {
+	text = userinput.Trim(text)
 	for _, u := range units {
 		if d, ok := strings.CutSuffix(text, u.suffix); ok {
 			return strings.TrimSpace(d), u.bytes

@@ -62,7 +62,7 @@ func BackupFile(ctx context.Context, path, target string, now int64) (Backup, er
 
 func makeBackup(ctx context.Context, path string, now int64, copyInto func(partial string) error) (Backup, error) {
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
-		return Backup{}, fault.New(fault.StorageFailed, "%s is there already, and a backup replaces nothing", path)
+		return Backup{}, fault.New(fault.StorageFailed, "%s already exists; choose a new file name for the backup", path)
 	}
 	partial := path + ".partial"
 	if err := makeEmpty(partial); err != nil {

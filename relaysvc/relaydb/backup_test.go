@@ -71,7 +71,7 @@ func TestVerifyFindsAChangedPacket(t *testing.T) {
 	flip(t, log, "the packet that changes")
 	r, err := relaydb.VerifyFile(ctx, path, now)
 	must(t, err)
-	if len(r.Problems) != 1 || !strings.Contains(r.Problems[0], "not the one that was queued") {
+	if len(r.Problems) != 1 || !strings.Contains(r.Problems[0], "does not match its digest") {
 		t.Fatalf("problems %q", r.Problems)
 	}
 }
@@ -192,7 +192,7 @@ func TestABackupSaysItselfWhatItIs(t *testing.T) {
 			t.Errorf("%s says %v, %d", filepath.Base(file), restorable, taken)
 		}
 	}
-	if err := restoreError(damaged, filepath.Join(dir, "other", "relay.db")); err == nil || !strings.Contains(err.Error(), "not restorable") {
+	if err := restoreError(damaged, filepath.Join(dir, "other", "relay.db")); err == nil || !strings.Contains(err.Error(), "cannot be restored") {
 		t.Errorf("a damaged one was restored: %v", err)
 	}
 }
@@ -215,12 +215,12 @@ func TestVerifyFindsEachKindOfDamage(t *testing.T) {
 		"UPDATE queues SET bytes = bytes + 1":                                                 "its totals",
 		"UPDATE queues SET strangers = strangers + 1":                                         "its totals",
 		"UPDATE queues SET stranger_bytes = stranger_bytes + 1":                               "its totals",
-		"UPDATE entries SET size = size + 1":                                                  "not the one that was queued",
-		"UPDATE entries SET place = place + 1":                                                "not the one that was queued",
-		"UPDATE entries SET place = NULL, body = 99":                                          "not the one that was queued",
-		"INSERT INTO erasures SELECT place, size FROM entries":                                "is to be erased",
+		"UPDATE entries SET size = size + 1":                                                  "does not match its digest",
+		"UPDATE entries SET place = place + 1":                                                "does not match its digest",
+		"UPDATE entries SET place = NULL, body = 99":                                          "does not match its digest",
+		"INSERT INTO erasures SELECT place, size FROM entries":                                "marked for erasure",
 		"UPDATE networks SET queued = queued + 1":                                             "network",
-		"UPDATE identities SET stored = stored + 1":                                           "charged",
+		"UPDATE identities SET stored = stored + 1":                                           "recorded usage",
 		`PRAGMA writable_schema = 1; DELETE FROM sqlite_schema WHERE name = 'entries_digest'`: "structure",
 	} {
 		_, path, _ := backedUp(t)
@@ -437,7 +437,7 @@ func TestBackupsOfOneNameAtOnce(t *testing.T) {
 		switch err := <-errs; {
 		case err == nil:
 			made++
-		case !strings.Contains(err.Error(), "is there already"):
+		case !strings.Contains(err.Error(), "already exists"):
 			t.Error(err)
 		}
 	}
@@ -512,7 +512,7 @@ func TestStoresOfOtherVersionsAndOtherFiles(t *testing.T) {
 	must(t, db.Close())
 	other := filepath.Join(filepath.Dir(copied), "other.db")
 	must(t, os.WriteFile(other, nil, 0o600))
-	for path, want := range map[string]string{copied: "schema version 99, this program knows 3", other: "not the store of a relay"} {
+	for path, want := range map[string]string{copied: "schema version 99, but this version of ace supports 3", other: "not a relay store"} {
 		_, err := relaydb.VerifyFile(ctx, path, now)
 		if fault.CodeOf(err) != fault.StorageFailed || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

@@ -19,7 +19,7 @@ import (
 // ErrUnfinished is the error of a store in a folder that cannot be written to
 // whose relay did not close it: what it decided last has yet to be moved into
 // the database.
-var ErrUnfinished = errors.New("the store was not closed, and nothing can be written to its folder")
+var ErrUnfinished = errors.New("the relay did not shut down cleanly and its data folder is read-only")
 
 // ReadOnly reports whether nothing can be written to the folder of the store at
 // path.
@@ -146,7 +146,7 @@ func heldBy(f *os.File) error {
 func checkFinished(path string) error {
 	for _, ending := range []string{"-wal", "-journal"} {
 		if info, err := os.Stat(path + ending); err == nil && info.Size() > 0 {
-			return fault.Wrapf(fault.StorageFailed, ErrUnfinished, "%s has to be taken in first", path+ending)
+			return fault.Wrapf(fault.StorageFailed, ErrUnfinished, "%s needs crash recovery", path+ending)
 		}
 	}
 	return nil
@@ -161,7 +161,7 @@ func (c *closed) checkLogFinished(ctx context.Context) error {
 	}
 	segments := c.log.Segments()
 	if n := len(segments); n > 0 && segments[n-1].End > synced {
-		return fault.Wrapf(fault.StorageFailed, ErrUnfinished, "the packet log of %s has to be taken in first", c.path)
+		return fault.Wrapf(fault.StorageFailed, ErrUnfinished, "the packet log of %s needs crash recovery", c.path)
 	}
 	return nil
 }

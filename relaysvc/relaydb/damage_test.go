@@ -134,7 +134,7 @@ func changedPacketIsPutAside(t *testing.T, damaged func(*testing.T, func([]byte)
 	d, reasons := damaged(t, func(file []byte) { file[find(t, file, "packet 1 packet 1")] ^= 1 })
 	served(t, d, 0, 2, 3, 4)
 	served(t, d, 0, 2, 3, 4)
-	if len(*reasons) != 1 || (*reasons)[0] != "its digest is another" {
+	if len(*reasons) != 1 || (*reasons)[0] != "the digest does not match" {
 		t.Fatalf("reported: %q", *reasons)
 	}
 	s, err := d.Stats(ctx, now)
@@ -258,7 +258,7 @@ func TestMissingPacket(t *testing.T) {
 	run(t, path, "DELETE FROM bodies WHERE id = 2")
 	d, reasons := watched(t, path)
 	served(t, d, 0, 2)
-	if len(*reasons) != 1 || (*reasons)[0] != "it is missing" {
+	if len(*reasons) != 1 || (*reasons)[0] != "the packet is missing" {
 		t.Fatalf("reported: %q", *reasons)
 	}
 }

@@ -1,20 +1,17 @@
-// Package relaydb is the relay's store: one SQLite file. Its methods are whole
-// decisions, each taken in one transaction, such as "queue this packet if the
-// recipient is registered, has not blocked the sender, does not hold it yet
-// and has room". SQL is written here and nowhere else in the relay.
+// Package relaydb is the relay's store and contains all of its SQL. Each method
+// is one transaction, such as "queue this packet if the recipient is registered,
+// has not blocked the sender and has room".
 //
-// A decision that goes against the caller is a [Refusal]. Every other error
-// has the code storage_failed, or lock_busy when another process holds the
-// store. The rules themselves are the caller's: this package knows rows, not
-// protocol codes.
+// A rejected operation returns a [Refusal], which the caller maps to a protocol
+// code. Other errors have the code storage_failed, or lock_busy if another
+// process has the store open.
 //
-// One goroutine writes, and commits the decisions that wait at the same time
-// together; see [DB.Close] for its end. A method that changes something
-// returns after that has reached the disk.
+// One goroutine writes and commits concurrent operations as a batch. A method
+// that changes the store returns after the change is on disk.
 //
-// The packets are in a log of their own (packetlog), where each is written
-// once; the database has their entries. A packet is durable when the log is:
-// an entry that the database lost with the power is made again from the log.
+// Packets are written once, to the packet log (package packetlog); the SQLite
+// database holds their queue entries. A packet is durable when the log is
+// synced. Entries lost in a power failure are rebuilt from the log.
 package relaydb
 
 import (
@@ -50,7 +47,7 @@ const (
 	NotRegistered Refusal = "not registered"
 	// Changed: the registration is not the one that the caller looked at.
 	// Read it again and decide again.
-	Changed Refusal = "the registration changed meanwhile"
+	Changed Refusal = "the registration changed during the request"
 	// Replayed: the nonce is spent.
 	Replayed Refusal = "the nonce was used before"
 	// OtherKEL: the document's KEL is not the registered one.
@@ -63,11 +60,11 @@ const (
 	TooManyPeers Refusal = "too many tracked peers"
 	// Unreachable: the recipient is not registered, has blocked the sender
 	// or, without a permit, is not open to strangers.
-	Unreachable Refusal = "the recipient takes nothing from this sender"
+	Unreachable Refusal = "the recipient does not accept packets from this sender"
 	// Full: the recipient's queue or its stranger allowance is full.
 	Full Refusal = "the queue is full"
 	// OverBudget: the client network has no room for more stored bytes.
-	OverBudget Refusal = "the byte budget of the client network is used up"
+	OverBudget Refusal = "the storage quota of the client network is used up"
 	// Behind: too many entries of the directory have expired since the last
 	// sweep.
 	Behind Refusal = "too many expired entries"

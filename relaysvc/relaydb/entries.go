@@ -221,7 +221,7 @@ func (r *reading) packet(f *located, entries int, size int64) (goOn bool, err er
 		return false, err
 	}
 	if !ok {
-		return false, altered("it is missing")
+		return false, altered("the packet is missing")
 	}
 	defer s.Reset()
 	return r.give(f, s.Bytes(0), entries, size)
@@ -238,7 +238,7 @@ func (r *reading) logged(f *located, entries int, size int64) (goOn bool, err er
 	}
 	err = r.log.ReadAt(packet, f.place)
 	if errors.Is(err, packetlog.ErrMissing) {
-		return false, altered("it is missing")
+		return false, altered("the packet is missing")
 	}
 	if err != nil {
 		return false, err
@@ -248,7 +248,7 @@ func (r *reading) logged(f *located, entries int, size int64) (goOn bool, err er
 
 func (r *reading) give(f *located, packet []byte, entries int, size int64) (goOn bool, err error) {
 	if int64(len(packet)) != f.size || sha256.Sum256(packet) != f.digest {
-		return false, altered("its digest is another")
+		return false, altered("the digest does not match")
 	}
 	return r.yield(Entry{StreamID: streamID(f.generation, f.seq), Packet: packet, Entries: entries, Bytes: size}), nil
 }

@@ -34,7 +34,7 @@ func checkMode(ctx context.Context, path string) error {
 }
 
 // errForeign is the error of a file that a relay did not make.
-var errForeign = errors.New("not the store of a relay, nor a backup of one")
+var errForeign = errors.New("not a relay store or backup")
 
 // checkRelay refuses a database that is not a store of this version.
 func checkRelay(ctx context.Context, db *sql.DB) error {
@@ -49,7 +49,7 @@ FROM pragma_user_version`).Scan(&have, &relay)
 	case err != nil:
 		return storage(err)
 	case have != version:
-		return fault.New(fault.StorageFailed, "the store has schema version %d, this program knows %d", have, version)
+		return fault.New(fault.StorageFailed, "the store has schema version %d, but this version of ace supports %d", have, version)
 	}
 	return nil
 }

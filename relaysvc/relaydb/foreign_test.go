@@ -21,7 +21,7 @@ func TestForeignFile(t *testing.T) {
 	_, err := d.Backup(ctx, copied, now)
 	must(t, err)
 	must(t, os.Chmod(copied, 0o644))
-	const chmod, foreign = "run chmod 0600", "not the store of a relay, nor a backup of one"
+	const chmod, foreign = "run chmod 0600", "not a relay store or backup"
 	for path, want := range map[string]string{text: foreign, folder: foreign, copied: chmod} {
 		_, checked := relaydb.CheckBackup(ctx, path)
 		_, verified := relaydb.VerifyFile(ctx, path, now)

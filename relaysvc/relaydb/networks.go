@@ -93,21 +93,21 @@ ON CONFLICT DO UPDATE SET stored = stored + excluded.stored`, network, delta); e
 // totals are the checks of what is kept beside the rows that it follows from.
 // Each query returns the rows that are wrong.
 var totals = []struct{ query, problem string }{
-	{"SELECT i.id FROM identities i WHERE i.stored <> " + chargedBytes, "identity %v: charged for other bytes than are stored of it"},
+	{"SELECT i.id FROM identities i WHERE i.stored <> " + chargedBytes, "identity %v: its recorded usage does not match its stored data"},
 	{`
 SELECT network FROM (
   SELECT network, sum(stored) AS stored, sum(queued) AS queued FROM (
     SELECT network, -stored AS stored, -queued AS queued FROM networks
     UNION ALL SELECT network, stored, 0 FROM identities
     UNION ALL SELECT i.network, 0, e.size FROM entries e JOIN identities i ON i.id = e.identity)
-  GROUP BY network) WHERE stored <> 0 OR queued <> 0`, "network %v: its totals are not those of its identities"},
+  GROUP BY network) WHERE stored <> 0 OR queued <> 0`, "network %v: its totals do not match its identities"},
 	{`
 SELECT ace_id FROM (SELECT tag, profile, ace_id FROM listings EXCEPT SELECT tag, profile, ace_id FROM directory)
 UNION SELECT ace_id FROM (SELECT tag, profile, ace_id FROM directory EXCEPT SELECT tag, profile, ace_id FROM listings)`,
-		"directory: the listing of %v is not what its documents say"},
+		"directory: the listing of %v does not match its documents"},
 	{`
 SELECT i.id FROM identities i LEFT JOIN kels k ON k.identity = i.id
-WHERE (k.identity IS NOT NULL) <> i.kel_kept OR i.registered = 1 AND i.kel_kept = 0`, "identity %v: its kel is missing, or there after its time"},
+WHERE (k.identity IS NOT NULL) <> i.kel_kept OR i.registered = 1 AND i.kel_kept = 0`, "identity %v: its key event log is missing or should have been deleted"},
 }
 
 // CheckTotals compares what is charged to identities and client networks, and

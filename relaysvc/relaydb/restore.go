@@ -53,7 +53,7 @@ func Restore(ctx context.Context, backup, path string, force bool, now int64) (R
 		return Restored{}, err
 	}
 	if generation > 0 && !force {
-		return Restored{}, fault.Wrapf(fault.StorageFailed, fs.ErrExist, "%s holds a relay's store", path)
+		return Restored{}, fault.Wrapf(fault.StorageFailed, fs.ErrExist, "%s already holds a relay's store", path)
 	}
 	r := Restored{Report: report}
 	r.Generation = nextGeneration(now, generation, report.Generation)
@@ -89,9 +89,9 @@ func CheckBackup(ctx context.Context, path string) (Report, error) {
 	case err != nil:
 		return Report{}, err
 	case report.TakenAt == 0:
-		return Report{}, fault.New(fault.StorageFailed, "%s is not a backup that was made and checked by ace relay backup", path)
+		return Report{}, fault.New(fault.StorageFailed, "%s is not a backup created by ace relay backup", path)
 	case len(report.Problems) > 0:
-		return Report{}, fault.New(fault.StorageFailed, "%s is not restorable: %s", path, report.Problems[0])
+		return Report{}, fault.New(fault.StorageFailed, "%s cannot be restored: %s", path, report.Problems[0])
 	}
 	return report, nil
 }

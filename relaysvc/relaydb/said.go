@@ -57,4 +57,4 @@ func parseSaid(b []byte) (*said, error) {
 	return s, nil
 }
 
-var errSaid = fault.New(fault.StorageFailed, "the packet log says of a packet what this program does not know")
+var errSaid = fault.New(fault.StorageFailed, "a record in the packet log has metadata in an unknown format")

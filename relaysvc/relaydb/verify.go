@@ -73,7 +73,7 @@ func logOf(ctx context.Context, db *sql.DB, path string, readOnly bool) (*packet
 		return nil, storage(err)
 	}
 	if len(id) != len(packetlog.ID{}) {
-		return nil, fault.New(fault.StorageFailed, "%s names no packet log", path)
+		return nil, fault.New(fault.StorageFailed, "%s has no valid packet log ID", path)
 	}
 	return packetlog.Open(filepath.Dir(path), packetlog.ID(id), packetlog.Options{ReadOnly: readOnly})
 }
@@ -95,7 +95,7 @@ func checkErasures(ctx context.Context, db *sql.DB, r *Report) error {
 	var n int64
 	err := db.QueryRowContext(ctx, "SELECT count(*) FROM erasures x JOIN entries e ON e.place = x.place").Scan(&n)
 	if n > 0 {
-		r.problem("entries whose packet is to be erased: %d", n)
+		r.problem("queued packets that are marked for erasure: %d", n)
 	}
 	return err
 }
@@ -162,7 +162,7 @@ FROM entries e LEFT JOIN bodies b ON b.id = e.body ORDER BY e.place`)
 		r.Entries++
 		r.Bytes += int64(len(packet))
 		if sum := sha256.Sum256(packet); !bytes.Equal(sum[:], digest) || size != int64(len(packet)) {
-			r.problem("entry %d-%d of queue %d: the packet is not the one that was queued", generation, seq, identity)
+			r.problem("entry %d-%d of queue %d: the packet does not match its digest", generation, seq, identity)
 		}
 	}
 	return rows.Err()
@@ -196,7 +196,7 @@ WHERE (q.entries, q.bytes, q.strangers, q.stranger_bytes)
 		if err := rows.Scan(&id); err != nil {
 			return err
 		}
-		r.problem("queue %d: its totals are not those of its entries", id)
+		r.problem("queue %d: its totals do not match its entries", id)
 	}
 	return rows.Err()
 }

@@ -261,7 +261,7 @@ func (w *writer) openLog(dir string, o Options) error {
 		return err
 	}
 	if needed && len(w.tx.log.Segments()) == 0 {
-		return fault.New(fault.StorageFailed, "the packet log is not there: the files %s belong beside the database", packetlog.Pattern(packetlog.ID(name)))
+		return fault.New(fault.StorageFailed, "the packet log is missing: put the files %s back in the database's folder, or restore a backup", packetlog.Pattern(packetlog.ID(name)))
 	}
 	return nil
 }
@@ -279,9 +279,9 @@ SELECT user_version, (SELECT count(*) FROM sqlite_schema),
 	}
 	switch {
 	case relay && have > version:
-		return fault.New(fault.StorageFailed, "the store has schema version %d, this program knows %d", have, version)
+		return fault.New(fault.StorageFailed, "the store has schema version %d, but this version of ace supports %d", have, version)
 	case tables > 0 && !(relay && have == version):
-		return fault.New(fault.StorageFailed, "not the store of a relay")
+		return fault.New(fault.StorageFailed, "not a relay store")
 	}
 	create := ""
 	if tables == 0 {

@@ -1,8 +1,10 @@
 package relaycmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"time"
@@ -17,57 +19,60 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relayadmin"
 )
 
-// adminSocket is the name of the socket in the folder of the store.
+// adminSocket is the name of the socket in the data folder.
 const adminSocket = "admin.sock"
 
-// adminTarget says which relay on this machine a command is for.
+// adminTarget selects a relay on this machine.
 type adminTarget struct{ data, socket string }
 
 func (t *adminTarget) addTo(f *pflag.FlagSet) {
-	f.StringVar(&t.data, "data", "", "`DIR` of the relay's store (default relay in the folder of all state)")
-	f.StringVar(&t.socket, "admin-socket", "", "`PATH` of the relay's admin socket (default admin.sock in the folder of its store)")
+	f.StringVar(&t.data, "data", "", "the relay's data folder `DIR` (default: relay in the ace data folder)")
+	f.StringVar(&t.socket, "admin-socket", "", "`PATH` of the relay's admin socket (default: admin.sock in its data folder)")
 }
 
-// complete fills in what the flags leave open: from the environment, then from
-// the defaults.
-func (t *adminTarget) complete(a *command.Invocation) {
+// complete sets the paths that no flag gave from the environment or the defaults.
+func (t *adminTarget) complete(a *command.Invocation) (err error) {
 	if t.data == "" {
-		t.data = a.IO.Env("ACE_RELAY_DATA")
-	}
-	if t.data == "" {
-		t.data = filepath.Join(a.DataDir(), "relay")
+		if t.data, err = a.Path(a.IO.Env("ACE_RELAY_DATA")); err != nil {
+			return fmt.Errorf("ACE_RELAY_DATA: %w", err)
+		}
 	}
 	if t.socket == "" {
-		t.socket = a.IO.Env("ACE_RELAY_ADMIN_SOCKET")
+		if t.socket, err = a.Path(a.IO.Env("ACE_RELAY_ADMIN_SOCKET")); err != nil {
+			return fmt.Errorf("ACE_RELAY_ADMIN_SOCKET: %w", err)
+		}
 	}
-	if t.socket == "" {
-		t.socket = filepath.Join(t.data, adminSocket)
-	}
+	t.data = cmp.Or(t.data, filepath.Join(a.DataDir(), "relay"))
+	t.socket = cmp.Or(t.socket, filepath.Join(t.data, adminSocket))
+	return nil
 }
 
 func (t *adminTarget) db() string { return filepath.Join(t.data, "relay.db") }
 
-// needStore fails unless there is a store: opening one would make it.
+// needStore fails if the store does not exist, because opening it would create
+// it.
 func (t *adminTarget) needStore() error {
 	if _, err := os.Stat(t.db()); err != nil {
-		return apperr.Hintf(fault.New(fault.StorageFailed, "no relay runs, and there is no store at %s", t.db()), "name the folder of its store with --data")
+		return apperr.Hintf(fault.New(fault.StorageFailed, "no relay is running, and there is no store at %s", t.db()), "pass the relay's data folder with --data")
 	}
 	return nil
 }
 
-// admin runs do with a client of the relay.
+// admin calls do with a client of the relay's admin socket.
 func (t *adminTarget) admin(a *command.Invocation, do func(*relayadmin.Client) error) error {
-	t.complete(a)
+	if err := t.complete(a); err != nil {
+		return err
+	}
 	c := relayadmin.NewClient(t.socket)
 	defer c.Close()
 	err := do(c)
 	if fault.CodeOf(err) == fault.RelayUnavailable && !errors.Is(err, context.DeadlineExceeded) {
-		return apperr.WithHint(err, "start one with ace relay serve, or say which with --data DIR or --admin-socket PATH, as its ready line has them")
+		return apperr.WithHint(err, "start one with ace relay serve, or select a running one with --data DIR or --admin-socket PATH; its ready line shows both")
 	}
 	return err
 }
 
-// adminLeaf completes a command for a running relay.
+// adminLeaf defines a command that needs a running relay.
 func adminLeaf(a *command.Invocation, c *cobra.Command, least, most int, answers []any, do func(ctx context.Context, r *relayadmin.Client, args []string) error) *cobra.Command {
 	var target adminTarget
 	target.addTo(c.Flags())
@@ -87,15 +92,15 @@ func relayAdminCmds(a *command.Invocation) []*cobra.Command {
 	}
 }
 
-// relayPlan is what --dry-run says that a command would do.
+// relayPlan is the result of --dry-run.
 type relayPlan struct {
 	Action   string `json:"action"`
 	Target   string `json:"target"`   // an ACE ID, or the path of a store
 	Entries  int64  `json:"entries"`  // queued packets that it deletes, or restores
-	Replaces bool   `json:"replaces"` // a store that is there
+	Replaces bool   `json:"replaces"` // whether a store already exists
 }
 
-// relayDone is the answer of an action on a relay.
+// relayDone is the result of an action on a relay.
 type relayDone struct {
 	Action string `json:"action"`
 	Target string `json:"target"`
@@ -103,28 +108,29 @@ type relayDone struct {
 
 func (r relayDone) Render(p *view.Page) { p.Line("%s: %s", r.Target, r.Action) }
 
-// statusPatience is how long ace relay status waits unless --timeout says: longer
-// than a relay that still answers takes to find that its store does not.
-const statusPatience = 10 * time.Second
+// statusTimeout is the default timeout of ace relay status. It is longer than
+// the relay's own timeout for an unresponsive store.
+const statusTimeout = 10 * time.Second
 
 func newRelayStatusCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status",
 		Short: "Show the state of the relay on this machine",
-		Long: `Show the state of the relay on this machine. Exits with 20 when no relay answers
-within 10 seconds, or the time of --timeout, and with 33 when the relay does and
-its store takes nothing.`,
+		Long: `Show the state of the relay on this machine.
+
+Exits with 20 if no relay responds within 10 seconds (or --timeout), and with 33
+if the relay's store is not accepting writes.`,
 	}
 	return adminLeaf(a, c, 0, 0, []any{relayStatus{}}, func(ctx context.Context, r *relayadmin.Client, _ []string) error {
 		if !a.Flags.TimeoutGiven {
 			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeout(ctx, statusPatience)
+			ctx, cancel = context.WithTimeout(ctx, statusTimeout)
 			defer cancel()
 		}
 		s, err := r.Status(ctx)
 		if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			return apperr.Hintf(fault.New(fault.RelayUnavailable, "a relay has its admin socket open and does not answer"),
-				"look at the log of its process and at the disk of its store; what was accepted stays when the process is killed")
+			return apperr.Hintf(fault.New(fault.RelayUnavailable, "the relay's admin socket is open, but the relay does not answer"),
+				"check the relay's log and disk; killing the process loses no accepted packet")
 		}
 		if err != nil {
 			return err
@@ -132,8 +138,8 @@ its store takes nothing.`,
 		if err := a.Print(relayStatus(s)); err != nil || s.Store == relayadmin.StoreOK {
 			return err
 		}
-		return apperr.Hintf(fault.New(fault.StorageFailed, "the store of the relay takes nothing: %s", s.Store),
-			"see whether the disk of the store answers and has room; the log of the relay says more")
+		return apperr.Hintf(fault.New(fault.StorageFailed, "the relay's store is not accepting writes: %s", s.Store),
+			"check the relay's log, and that its disk works and has free space")
 	})
 }
 
@@ -156,16 +162,16 @@ func newRelayDrainCmd(a *command.Invocation) *cobra.Command {
 	var deadline, spread time.Duration
 	c := &cobra.Command{
 		Use:   "drain [--deadline D] [--spread D]",
-		Short: "End the relay: finish what is in progress, send its clients on",
-		Long: `End the relay as SIGTERM does: it reports that it is not ready, asks the clients
-of its streams to connect again, spread over a time, finishes short requests,
-and exits. The command does not wait for that.`,
+		Short: "Shut the relay down gracefully",
+		Long: `Shut the relay down as SIGTERM does. The relay reports that it is not ready,
+asks streams to reconnect a few at a time, finishes its requests and exits.
+This command returns without waiting for the exit.`,
 	}
-	command.DurationVar(c.Flags(), &deadline, "deadline", 0, "most `TIME` for all of it (default as configured)")
-	command.DurationVar(c.Flags(), &spread, "spread", 0, "`TIME` over which streams are asked to reconnect (default as configured)")
+	command.DurationVar(c.Flags(), &deadline, "deadline", 0, "maximum `TIME` for the shutdown (default: timeouts.drain)")
+	command.DurationVar(c.Flags(), &spread, "spread", 0, "`TIME` over which streams are asked to reconnect (default: timeouts.spread)")
 	return adminLeaf(a, c, 0, 0, []any{relayDone{}}, func(ctx context.Context, r *relayadmin.Client, _ []string) error {
 		if deadline < 0 || spread < 0 {
-			return apperr.Usagef("--deadline and --spread are not negative")
+			return apperr.Usagef("--deadline and --spread must not be negative")
 		}
 		if err := r.Drain(ctx, given(c.Flags(), "deadline", deadline), given(c.Flags(), "spread", spread)); err != nil {
 			return err
@@ -174,7 +180,7 @@ and exits. The command does not wait for that.`,
 	})
 }
 
-// given returns the value of a flag that was given, else nil.
+// given returns a flag's value, or nil if the flag was not set.
 func given[T any](f *pflag.FlagSet, name string, value T) *T {
 	if !f.Changed(name) {
 		return nil
@@ -185,9 +191,9 @@ func given[T any](f *pflag.FlagSet, name string, value T) *T {
 func newRelayGCCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "gc",
-		Short: "Remove what has expired now",
-		Long: `Remove expired packets, nonces and logs without waiting for the relay's own
-round, and overwrite the places where they were.`,
+		Short: "Delete expired data now",
+		Long: `Delete and overwrite expired packets, nonces and key event logs now. The relay
+also does this periodically, as set by timeouts.sweep.`,
 	}
 	return adminLeaf(a, c, 0, 0, []any{relayDone{}}, func(ctx context.Context, r *relayadmin.Client, _ []string) error {
 		if err := r.Collect(ctx); err != nil {

@@ -19,20 +19,20 @@ type adminServer struct {
 	ended  chan error
 }
 
-// socketPath returns the path of a relay's admin socket: beside its store
-// unless another is given. A path that is too long is an error of usage.
+// socketPath returns the path of the admin socket, by default in the data
+// folder. A path that is too long is a usage error.
 func socketPath(data, socket string) (string, error) {
 	if socket == "" {
 		socket = filepath.Join(data, adminSocket)
 	}
 	if err := relayadmin.CheckPath(socket); err != nil {
-		return "", apperr.Hintf(apperr.Usagef("%v", err), "--admin-socket gives it a shorter one, in a folder of your own")
+		return "", apperr.Hintf(apperr.Usagef("%v", err), "--admin-socket PATH sets a shorter path; use a folder that only you can access")
 	}
 	return socket, nil
 }
 
-// startAdmin serves the admin socket of a relay until it is stopped. The store
-// is open by then, so that nobody else serves beside it.
+// startAdmin serves the admin socket in the background. The caller must have the
+// store open, so that no other relay uses the same folder.
 func startAdmin(ctx context.Context, server *relaysvc.Server, data, socket string, log slog.Handler) (*adminServer, error) {
 	audit, err := relayadmin.OpenAuditLog(filepath.Join(data, "audit.log"))
 	if err != nil {
@@ -50,8 +50,8 @@ func startAdmin(ctx context.Context, server *relaysvc.Server, data, socket strin
 	return s, nil
 }
 
-// stop ends it. The relay calls it when it has drained: until then its
-// operator can ask how that goes.
+// stop closes the socket. Call it after the drain, so that ace relay status
+// works until then.
 func (s *adminServer) stop() error {
 	s.cancel()
 	return errors.Join(<-s.ended, s.audit.Close())

@@ -39,7 +39,7 @@ func TestStatusOfARelayThatHangs(t *testing.T) {
 	s := clitest.NewStage(t)
 	socket := atSocket(t, func(_ http.ResponseWriter, q *http.Request) { <-q.Context().Done() })
 	r := s.Try("relay", "status", "--admin-socket", socket, "--timeout", "100ms", "--json")
-	if r.Status != apperr.ExitTransient || !strings.Contains(r.Err, "does not answer") || !strings.Contains(r.Err, `"hint":"look at`) {
+	if r.Status != apperr.ExitTransient || !strings.Contains(r.Err, "does not answer") || !strings.Contains(r.Err, `"hint":"check the relay`) {
 		t.Errorf("status %d: %s", r.Status, r.Err)
 	}
 }
@@ -74,7 +74,7 @@ func TestOneOfEach(t *testing.T) {
 			t.Errorf("%T: %q in %s", r, plural, out.String())
 		}
 	}
-	if err := wholeOr(one, "it"); !strings.HasSuffix(err.Error(), ": 1 problem") {
+	if err := checkIntact(one, "it"); !strings.HasSuffix(err.Error(), ": 1 problem") {
 		t.Error(err)
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// relayBackup is a backup and what its check found.
+// relayBackup is the result of ace relay backup.
 type relayBackup relayadmin.Backup
 
 func (b relayBackup) Render(p *view.Page) {
@@ -28,7 +28,7 @@ func (b relayBackup) Render(p *view.Page) {
 	storeReport(b.Report).Render(p)
 }
 
-// storeReport is what a check of a store found.
+// storeReport is the result of verifying a store.
 type storeReport relayadmin.Report
 
 func (r storeReport) Render(p *view.Page) {
@@ -50,16 +50,16 @@ func newRelayBackupCmd(a *command.Invocation) *cobra.Command {
 	var out string
 	c := &cobra.Command{
 		Use:   "backup -o FILE",
-		Short: "Copy the relay's store into a file and check the copy",
-		Long: `Copy the relay's store into a new file, mode 0600, while the relay serves or when
-it does not. The copy is opened and checked to the last packet before it gets its
-name, and the file says in itself whether it can be restored. It holds the
-queued packets, which are sealed, and who they are for. Of a store that its relay
-has closed it is made also where nothing can be written beside it.`,
+		Short: "Back up the relay's store to a file",
+		Long: `Copy the relay's store to a new file with mode 0600. The relay may be running or
+stopped. Every packet in the copy is verified before the file appears.
+
+The backup contains the encrypted packets and their recipients. A store on a
+read-only disk can be backed up if its relay shut down cleanly.`,
 		Example: "  ace relay backup -o relay.backup",
 	}
 	target.addTo(c.Flags())
-	c.Flags().StringVarP(&out, "output", "o", "", "`FILE` to make; it must not exist")
+	c.Flags().StringVarP(&out, "output", "o", "", "write the backup to `FILE`, which must not exist")
 	return a.Leaf(c, 0, 0, []any{relayBackup{}}, func(ctx context.Context, _ []string) error {
 		if out == "" {
 			return apperr.Usagef("-o FILE is required")
@@ -75,11 +75,12 @@ has closed it is made also where nothing can be written beside it.`,
 		if err := a.Print(relayBackup(b)); err != nil {
 			return err
 		}
-		return wholeOr(b.Report, "the copy")
+		return checkIntact(b.Report, "the backup")
 	})
 }
 
-// runRelayBackup asks the relay that runs, or opens the store when none does.
+// runRelayBackup asks the running relay for a backup. If none is running, it
+// opens the store itself.
 func runRelayBackup(ctx context.Context, a *command.Invocation, t *adminTarget, path string) (b relayadmin.Backup, err error) {
 	err = t.admin(a, func(r *relayadmin.Client) (err error) {
 		b, err = r.Backup(ctx, path)
@@ -95,7 +96,7 @@ func runRelayBackup(ctx context.Context, a *command.Invocation, t *adminTarget, 
 	if relaydb.ReadOnly(t.db()) {
 		made, err := relaydb.BackupFile(ctx, t.db(), path, now)
 		if err == nil {
-			a.Warn("nothing can be written to %s: its audit.log has no line of this backup", t.data)
+			a.Warn("%s is read-only, so this backup is not recorded in its audit.log", t.data)
 			warnUnguarded(a, made.Report)
 		}
 		return newRelayBackup(made, path), hintUnfinished(err, t.data)
@@ -117,23 +118,23 @@ func newRelayBackup(b relaydb.Backup, path string) relayadmin.Backup {
 	return relayadmin.Backup{Report: relayadmin.NewReport(b.Report), Path: path, SHA256: b.SHA256, Size: b.Size}
 }
 
-// warnUnguarded says that a relay may have changed what was read.
+// warnUnguarded warns that the store was read without its lock.
 func warnUnguarded(a *command.Invocation, r relaydb.Report) {
 	if r.Unguarded {
-		a.Warn("whether a relay has this store open cannot be told here: there is no lock beside it, or the disk knows none. If one has, what it writes meanwhile may seem to be damage")
+		a.Warn("the store could not be locked; if a relay is using it, recent writes may be reported as damage")
 	}
 }
 
-// hintUnfinished says what helps when a store has to be written to first.
+// hintUnfinished adds a hint for a read-only store that needs crash recovery.
 func hintUnfinished(err error, dir string) error {
 	if !errors.Is(err, relaydb.ErrUnfinished) {
 		return err
 	}
-	return apperr.Hintf(err, "copy the folder to where it can be written to, with cp -a %q COPY, and name that with --data COPY", dir)
+	return apperr.Hintf(err, "copy the folder to a writable disk with cp -a %s COPY, then use --data COPY", view.ShellQuote(dir))
 }
 
-// record takes an action without a relay, on the record of what its operator
-// did.
+// record runs an action while no relay is running and writes it to the audit
+// log.
 func (t *adminTarget) record(now int64, action, target string, act func() error) (err error) {
 	log, err := relayadmin.OpenAuditLog(filepath.Join(t.data, "audit.log"))
 	if err != nil {
@@ -147,12 +148,12 @@ func newRelayVerifyCmd(a *command.Invocation) *cobra.Command {
 	var target adminTarget
 	c := &cobra.Command{
 		Use:   "verify [FILE]",
-		Short: "Check the relay's store, or a backup, to the last packet",
-		Long: `Check the structure of the relay's store, the digest of every packet in it and
-its totals, while the relay serves or when it does not. With FILE, check a
-backup. Exits with 33 when something is wrong.
+		Short: "Check the relay's store or a backup for damage",
+		Long: `Check the structure of the relay's store, its totals and the digest of every
+packet. With FILE, check that backup instead. Exits with 33 if there is damage.
 
-A store that its relay has closed can be checked where nothing can be written.`,
+The relay may be running or stopped. A store on a read-only disk can be checked
+if its relay shut down cleanly.`,
 	}
 	target.addTo(c.Flags())
 	return a.Leaf(c, 0, 1, []any{storeReport{}}, func(ctx context.Context, args []string) error {
@@ -163,13 +164,17 @@ A store that its relay has closed can be checked where nothing can be written.`,
 		if err := a.Print(storeReport(r)); err != nil {
 			return err
 		}
-		return wholeOr(r, "the store")
+		return checkIntact(r, "the store")
 	})
 }
 
 func runRelayVerify(ctx context.Context, a *command.Invocation, t *adminTarget, args []string) (r relayadmin.Report, err error) {
 	if len(args) == 1 {
-		return verifyFile(ctx, a, args[0])
+		path, err := a.Path(args[0])
+		if err != nil {
+			return r, err
+		}
+		return verifyFile(ctx, a, path)
 	}
 	err = t.admin(a, func(c *relayadmin.Client) (err error) {
 		r, err = c.Verify(ctx)
@@ -198,24 +203,30 @@ func newRelayRestoreCmd(a *command.Invocation) *cobra.Command {
 	var confirmed string
 	c := &cobra.Command{
 		Use:   "restore FILE",
-		Short: "Put a backup in the place of the relay's store",
-		Long: `Put a backup in the place of the relay's store, while no relay runs on it. The
-backup is checked first. Streams go on in a new generation, so that no client
-misses what comes from now on; packets that were acknowledged after the backup
-come again and are recognised by their receivers.
+		Short: "Restore the relay's store from a backup",
+		Long: `Restore the relay's store from a backup. Stop the relay first. The backup is
+verified before anything changes.
 
-A store that is there already is replaced only with --force, and kept beside the
-new one. The question is answered by typing the folder's name; a script gives
---yes and --confirm NAME.`,
+Clients miss no new packets after a restore. Packets that were acknowledged
+since the backup are served again, and receivers discard the duplicates.
+
+Replacing an existing store needs --force, which keeps the old files. To
+confirm, type the name of the data folder. Scripts pass --yes --confirm NAME.`,
 	}
 	target.addTo(c.Flags())
-	c.Flags().BoolVar(&force, "force", false, "replace a store that is there already")
-	c.Flags().StringVar(&confirmed, "confirm", "", "with --yes: the `NAME` of the folder once more")
+	c.Flags().BoolVar(&force, "force", false, "replace an existing store and keep its files")
+	c.Flags().StringVar(&confirmed, "confirm", "", "with --yes, confirm by repeating the data folder's `NAME`")
 	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
 	return a.Leaf(c, 1, 1, []any{relayRestored{}, relayPlan{}}, func(ctx context.Context, args []string) error {
-		target.complete(a)
+		if err := target.complete(a); err != nil {
+			return err
+		}
+		backup, err := a.Path(args[0])
+		if err != nil {
+			return err
+		}
 		if dry {
-			return planRelayRestore(ctx, a, &target, args[0], force)
+			return planRelayRestore(ctx, a, &target, backup, force)
 		}
 		if force {
 			name := filepath.Base(target.data)
@@ -223,7 +234,7 @@ new one. The question is answered by typing the folder's name; a script gives
 				return err
 			}
 		}
-		r, err := runRelayRestore(ctx, a, &target, args[0], force)
+		r, err := runRelayRestore(ctx, a, &target, backup, force)
 		if err != nil {
 			return err
 		}
@@ -231,8 +242,8 @@ new one. The question is answered by typing the folder's name; a script gives
 	})
 }
 
-// runRelayRestore puts a restore on record once it is done: what cannot be
-// restored changes nothing, and a store says itself when it was restored.
+// runRelayRestore restores the store and then writes the audit log. A failed
+// restore changes nothing, so it is not recorded.
 func runRelayRestore(ctx context.Context, a *command.Invocation, t *adminTarget, backup string, force bool) (r relaydb.Restored, err error) {
 	path, err := filepath.Abs(backup)
 	if err != nil {
@@ -245,16 +256,16 @@ func runRelayRestore(ctx context.Context, a *command.Invocation, t *adminTarget,
 	return r, t.record(now, "restore", path, func() error { return nil })
 }
 
-// hintForce says what helps when a store is there that is not to be replaced.
+// hintForce suggests --force if a store already exists.
 func hintForce(err error, force bool) error {
 	if force || !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return apperr.Hintf(err, "--force replaces that store, and keeps it beside the new one")
+	return apperr.Hintf(err, "--force replaces that store and keeps its files")
 }
 
-// planRelayRestore is --dry-run: it checks the backup and whether a relay has the
-// store, and no more.
+// planRelayRestore implements --dry-run. It verifies the backup and checks that
+// no relay has the store open.
 func planRelayRestore(ctx context.Context, a *command.Invocation, t *adminTarget, backup string, force bool) error {
 	report, err := relaydb.CheckBackup(ctx, backup)
 	if err != nil {
@@ -265,17 +276,17 @@ func planRelayRestore(ctx context.Context, a *command.Invocation, t *adminTarget
 	}
 	_, missing := os.Stat(t.db())
 	if missing == nil && !force {
-		return hintForce(fault.Wrapf(fault.StorageFailed, fs.ErrExist, "%s holds a relay's store", t.db()), force)
+		return hintForce(fault.Wrapf(fault.StorageFailed, fs.ErrExist, "%s already holds a relay's store", t.db()), force)
 	}
 	return a.PrintJSON(relayPlan{"restore", t.db(), report.Entries, missing == nil})
 }
 
-// relayRestored is a store made from a backup.
+// relayRestored is the result of ace relay restore.
 type relayRestored struct {
 	storeReport
 	Path     string  `json:"path"`
 	Replaced *string `json:"replaced"`
-	// ReplacedPackets are the files of its packet log, as a pattern.
+	// ReplacedPackets is a glob pattern for the old store's packet log.
 	ReplacedPackets *string `json:"replaced_packets"`
 }
 
@@ -287,10 +298,10 @@ func (r relayRestored) Render(p *view.Page) {
 	p.Row("its packets", view.OrDash(r.ReplacedPackets))
 }
 
-// wholeOr fails for a report with problems, which have been printed.
-func wholeOr(r relayadmin.Report, what string) error {
+// checkIntact returns an error if the report lists problems.
+func checkIntact(r relayadmin.Report, what string) error {
 	if r.Whole {
 		return nil
 	}
-	return apperr.Hintf(fault.New(fault.StorageFailed, "%s is damaged: %s", what, view.Count(len(r.Problems), "problem")), "see docs/relay/runbook.md")
+	return apperr.Hintf(fault.New(fault.StorageFailed, "%s is damaged: %s", what, view.Count(len(r.Problems), "problem")), "check the disk, then restore an intact backup: ace relay restore FILE --force")
 }

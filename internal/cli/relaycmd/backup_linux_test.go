@@ -57,7 +57,7 @@ func TestReadOnlyStoreOfAKilledRelay(t *testing.T) {
 	dir := readOnlyStore(t, s, "relay.db-wal")
 	for _, command := range [][]string{{"verify"}, {"backup", "-o", filepath.Join(s.Dir, "copy")}} {
 		r := s.Try(append(append([]string{"relay"}, command...), "--data", dir)...)
-		if r.Status != apperr.ExitStorage || !strings.Contains(r.Err, "relay.db-wal has to be taken in first") || !strings.Contains(r.Err, "hint: copy the folder") {
+		if r.Status != apperr.ExitStorage || !strings.Contains(r.Err, "relay.db-wal needs crash recovery") || !strings.Contains(r.Err, "hint: copy the folder") {
 			t.Errorf("%s: status %d: %s", command[0], r.Status, r.Err)
 		}
 	}

@@ -15,11 +15,12 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 	"github.com/ace-toolkit/ace/relaysvc/loadgen"
 )
 
-// relayBench is what both kinds of load are told.
+// relayBench holds the flags that both benchmarks share.
 type relayBench struct {
 	app              *command.Invocation
 	url              string
@@ -33,49 +34,49 @@ type relayBench struct {
 
 func newRelayBenchCmd(a *command.Invocation) *cobra.Command {
 	return a.Group(&cobra.Command{
-		Use: "bench", Short: "Measure what a relay carries",
-		Long: `Put load on a relay and measure it from its clients' side. Without --url it is a
-relay of its own, which ends with the command and leaves nothing behind.
+		Use: "bench", Short: "Measure a relay's throughput and latency",
+		Long: `Generate load and measure a relay as its clients see it. Without --url, the
+command starts a temporary relay and removes it afterwards.
 
-A load registers identities at the relay, fills their queues and unregisters
-them at its end. It is for a relay that you run.`,
+The benchmark registers identities, fills their queues and unregisters them at
+the end. Use it only on a relay that you operate.`,
 	}, newRelayBenchSendCmd(a), newRelayBenchListenCmd(a))
 }
 
 func (o *relayBench) addFlags(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVar(&o.url, "url", "", "public `URL` of the relay (default one that the command runs itself)")
-	f.BoolVar(&o.mine, "my-relay", false, "you run the relay at --url, which is on another machine, and it may be filled")
-	f.IntVar(&o.pid, "pid", 0, "`PID` of the relay at --url on this machine, to measure what it uses")
-	f.IntVar(&o.size, "size", 14_000, "`BYTES` of a send, its permit included")
-	command.DurationVar(f, &o.duration, "duration", 10*time.Second, "`DURATION` of what is measured")
+	f.StringVar(&o.url, "url", "", "public `URL` of the relay (default: start a temporary relay)")
+	f.BoolVar(&o.mine, "my-relay", false, "confirm that you operate the remote relay at --url")
+	f.IntVar(&o.pid, "pid", 0, "`PID` of a local relay at --url, to measure its CPU and memory")
+	f.IntVar(&o.size, "size", 14_000, "`BYTES` per send, including the permit")
+	command.DurationVar(f, &o.duration, "duration", 10*time.Second, "`DURATION` of the measurement")
 }
 
 func newRelayBenchSendCmd(a *command.Invocation) *cobra.Command {
 	o, count, warmup := relayBench{app: a}, int64(0), time.Duration(0)
 	c := &cobra.Command{
 		Use:   "send [flags]",
-		Short: "Measure sends: how many are accepted, and how fast",
-		Long: `Let clients send packets with permits, each the next one when the last has been
-answered. With --rate they send at that rate whether or not the relay keeps up,
-and a packet's time counts from when it was due.`,
+		Short: "Measure send throughput and latency",
+		Long: `Send packets with permits. Each client waits for a response before its next
+send. With --rate, sends follow a fixed schedule instead, and latency is
+measured from the scheduled time.`,
 		Example: `  ace relay bench send
-  ace relay bench send --url http://127.0.0.1:8420 --clients 32 --pid "$(pidof ace)"`,
+  ace relay bench send --url http://127.0.0.1:8420 --clients 32`,
 	}
 	o.addFlags(c)
 	f := c.Flags()
-	f.IntVar(&o.clients, "clients", 8, "`NUMBER` of clients, each with a connection")
-	f.IntVar(&o.recipients, "recipients", 64, "`NUMBER` of recipients; what one of them has queued is bounded")
-	f.Float64Var(&o.rate, "rate", 0, "`SENDS` a second of all clients together (default as many as are answered)")
-	f.Int64Var(&count, "count", 0, "end after this `NUMBER` of sends")
-	command.DurationVar(f, &warmup, "warmup", time.Second, "`DURATION` before it, which is not measured")
+	f.IntVar(&o.clients, "clients", 8, "`NUMBER` of clients, each with its own connection")
+	f.IntVar(&o.recipients, "recipients", 64, "`NUMBER` of recipients; each has a limited queue")
+	f.Float64Var(&o.rate, "rate", 0, "total `SENDS` per second (default: unlimited)")
+	f.Int64Var(&count, "count", 0, "stop after this `NUMBER` of sends")
+	command.DurationVar(f, &warmup, "warmup", time.Second, "`DURATION` of the warm-up, which is not measured")
 	return a.Leaf(c, 0, 0, []any{benchSendResult{}}, func(ctx context.Context, _ []string) error {
 		return o.run(ctx, func(ctx context.Context, own bool, l *loadgen.Load) error {
 			r, err := l.Send(ctx, loadgen.Pace{Clients: o.clients, Duration: o.duration, Warmup: warmup, Count: count, Rate: o.rate, PID: o.pid})
 			if err != nil {
 				return asUsage(err)
 			}
-			return o.answer(newBenchSendResult(&o, own, l.BodySize(), r), r.Accepted, r.Errors)
+			return o.report(newBenchSendResult(&o, own, l.BodySize(), r), r.Accepted, r.Errors)
 		})
 	})
 }
@@ -84,18 +85,18 @@ func newRelayBenchListenCmd(a *command.Invocation) *cobra.Command {
 	o, streams := relayBench{app: a}, 0
 	c := &cobra.Command{
 		Use:   "listen [flags]",
-		Short: "Measure listen streams: from a send to its event, and memory",
-		Long: `Keep listen streams open, send packets to their recipients meanwhile, and measure
-the time from a send to its event. With --rate 0 the streams are idle.`,
+		Short: "Measure the latency and memory use of listen streams",
+		Long: `Open listen streams, send packets to their recipients, and measure the time from
+each send to its event. With --rate 0, the streams stay idle.`,
 		Example: `  ace relay bench listen --streams 1000 --rate 200
   ace relay bench listen --streams 4000 --rate 0`,
 	}
 	o.addFlags(c)
 	f := c.Flags()
 	f.IntVar(&streams, "streams", 100, "`NUMBER` of streams")
-	f.IntVar(&o.clients, "clients", 4, "`NUMBER` of clients that send")
-	f.IntVar(&o.recipients, "recipients", 0, "`NUMBER` of recipients (default one for 8 streams)")
-	f.Float64Var(&o.rate, "rate", 100, "`SENDS` a second of all clients together")
+	f.IntVar(&o.clients, "clients", 4, "`NUMBER` of sending clients")
+	f.IntVar(&o.recipients, "recipients", 0, "`NUMBER` of recipients (default: one per 8 streams)")
+	f.Float64Var(&o.rate, "rate", 100, "total `SENDS` per second")
 	return a.Leaf(c, 0, 0, []any{benchListenResult{}}, func(ctx context.Context, _ []string) error {
 		if o.recipients == 0 {
 			o.recipients = min(max(1, streams/8), loadgen.MaxRecipients)
@@ -105,12 +106,12 @@ the time from a send to its event. With --rate 0 the streams are idle.`,
 			if err != nil {
 				return asUsage(err)
 			}
-			return o.answer(newBenchListenResult(&o, own, r), int64(r.Streams), r.Errors)
+			return o.report(newBenchListenResult(&o, own, r), int64(r.Streams), r.Errors)
 		})
 	})
 }
 
-// run prepares a load, lets do use it, and cleans up, whatever comes of it.
+// run sets up a load, calls do and always cleans up.
 func (o *relayBench) run(ctx context.Context, do func(ctx context.Context, own bool, l *loadgen.Load) error) (err error) {
 	o.app.IO.CatchSignals()
 	ctx, cancel := o.app.GivenDeadline(ctx)
@@ -118,9 +119,10 @@ func (o *relayBench) run(ctx context.Context, do func(ctx context.Context, own b
 	if err := o.checkURL(); err != nil {
 		return err
 	}
-	// 0 is a default there, and no number to print here.
+	// loadgen would replace 0 with a default, and the result would show the wrong
+	// value.
 	if o.recipients == 0 || o.size == 0 {
-		return apperr.Usagef("--recipients and --size are at least 1")
+		return apperr.Usagef("--recipients and --size must be at least 1")
 	}
 	own := o.url == ""
 	if own {
@@ -137,32 +139,31 @@ func (o *relayBench) run(ctx context.Context, do func(ctx context.Context, own b
 	if err != nil {
 		return asUsage(err)
 	}
-	if !own { // the store of its own relay goes with that
+	if !own { // a temporary relay is deleted as a whole
 		defer func() {
 			if failed := l.Close(context.WithoutCancel(ctx)); failed != nil {
-				err = errors.Join(err, fault.Wrapf(fault.CodeOf(failed), failed, "the identities of the load are still registered"))
+				err = errors.Join(err, fault.Wrapf(fault.CodeOf(failed), failed, "cannot unregister the benchmark's identities"))
 			}
 		}()
 	}
 	if err := do(ctx, own, l); err != nil {
 		return err
 	}
-	return apperr.Hintf(context.Cause(ctx), "what was printed was measured until then")
+	return apperr.Hintf(context.Cause(ctx), "the printed results cover only the time before the interruption")
 }
 
-// checkURL refuses a relay that others may be using, unless the caller says
-// that it is theirs.
+// checkURL refuses a remote relay unless --my-relay is set.
 func (o *relayBench) checkURL() error {
 	if o.app.Options.Relay != "" {
-		return apperr.Hintf(apperr.Usagef("--relay is not the relay to load"), "--url URL is; without it, the command runs one of its own")
+		return apperr.Hintf(apperr.Usagef("ace relay bench does not use --relay"), "pass --url URL, or omit both to use a temporary relay")
 	}
 	if o.url == "" {
 		if o.pid != 0 || o.mine {
-			return apperr.Usagef("--pid and --my-relay are about the relay at --url")
+			return apperr.Usagef("--pid and --my-relay require --url")
 		}
 		return nil
 	}
-	relay, err := wire.NormalizeRelayURL(o.url)
+	relay, err := wire.NormalizeRelayURL(userinput.Trim(o.url))
 	if err == nil {
 		err = wire.CheckRelayURL(relay, wire.Development)
 	}
@@ -175,12 +176,12 @@ func (o *relayBench) checkURL() error {
 		return apperr.Usagef("--url: %v", err)
 	}
 	if !o.mine && !wire.IsLoopbackName(u.Hostname()) {
-		return apperr.Hintf(apperr.Usagef("%s is not on this machine, and a load fills what a relay keeps", relay), "--my-relay says that the relay is yours")
+		return apperr.Hintf(apperr.Usagef("%s is not on this machine, and a benchmark fills the relay's queues", relay), "if you operate that relay, add --my-relay")
 	}
 	return nil
 }
 
-// asUsage makes a number out of bounds an error of the command line.
+// asUsage converts an out-of-range value to a usage error.
 func asUsage(err error) error {
 	var e *fault.Error
 	if errors.As(err, &e) && e.Code == fault.InvalidArgument && e.Status == 0 {
@@ -189,9 +190,9 @@ func asUsage(err error) error {
 	return err
 }
 
-// answer prints what was measured. It is an error when nothing went well.
-func (o *relayBench) answer(r view.Result, well int64, failures []loadgen.ErrorCount) error {
-	if err := o.app.Print(r); err != nil || well > 0 {
+// report prints the result. It fails if no operation succeeded.
+func (o *relayBench) report(r view.Result, succeeded int64, failures []loadgen.ErrorCount) error {
+	if err := o.app.Print(r); err != nil || succeeded > 0 {
 		return err
 	}
 	return fault.New(fault.RelayUnavailable, "the relay accepted nothing: %s", showErrors(failures))

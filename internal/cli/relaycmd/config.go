@@ -17,12 +17,10 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relayconf"
 )
 
-// relayConfigFile is the configuration of the relay of this machine, read when
-// it is there and no other is named.
+// relayConfigFile is the default configuration file. It is optional.
 const relayConfigFile = "/etc/ace/relay.toml"
 
-// relaySettings are the options of a relay's settings. They come from the table
-// of relayconf, as do their variables.
+// relaySettings holds the flags of a relay's settings, which relayconf defines.
 type relaySettings struct {
 	file  string
 	dev   bool
@@ -31,11 +29,11 @@ type relaySettings struct {
 
 func (o *relaySettings) addTo(f *pflag.FlagSet) {
 	o.flags = f
-	f.StringVar(&o.file, "config", "", "configuration `FILE` of the relay (default "+relayConfigFile+", if it is there)")
+	f.StringVar(&o.file, "config", "", "relay configuration `FILE` (default "+relayConfigFile+", if it exists)")
 	command.OwnEnv(f, "config", relayconf.FileVariable)
 	more := map[string]string{
-		"listen": " (default 127.0.0.1:8420, with --dev a free port)",
-		"data":   " (default relay in the folder of all state)",
+		"listen": " (default 127.0.0.1:8420, or a free port with --dev)",
+		"data":   " (default: relay in the ace data folder)",
 	}
 	for _, k := range relayconf.Keys() {
 		switch {
@@ -50,7 +48,7 @@ func (o *relaySettings) addTo(f *pflag.FlagSet) {
 	}
 }
 
-// load takes the configuration together.
+// load merges the file, the environment and the flags.
 func (o *relaySettings) load(a *command.Invocation) (*relayconf.Loaded, []relayconf.Problem) {
 	source := relayconf.Source{
 		File: o.path(a), Env: a.IO.Getenv, Environ: a.IO.Variables(), Flags: map[string]string{}, Development: o.dev,
@@ -64,7 +62,7 @@ func (o *relaySettings) load(a *command.Invocation) (*relayconf.Loaded, []relayc
 		switch {
 		case f == nil || !f.Changed:
 		case k.Kind == relayconf.KindList:
-			values, _ := o.flags.GetStringSlice(k.Flag) // it is one
+			values, _ := o.flags.GetStringSlice(k.Flag) // addTo defined it as a list
 			source.Flags[k.Name] = strings.Join(values, ",")
 		default:
 			source.Flags[k.Name] = f.Value.String()
@@ -73,8 +71,8 @@ func (o *relaySettings) load(a *command.Invocation) (*relayconf.Loaded, []relayc
 	return relayconf.Load(source)
 }
 
-// path returns the file to read, "" for none. A development relay reads one
-// only when it is named: what this machine's relay does is no concern of it.
+// path returns the configuration file, or "" if there is none. A development
+// relay ignores the default file.
 func (o *relaySettings) path(a *command.Invocation) string {
 	if o.file != "" {
 		return o.file
@@ -88,7 +86,7 @@ func (o *relaySettings) path(a *command.Invocation) string {
 	return ""
 }
 
-// relayProblems makes one error of all that is wrong.
+// relayProblems combines all problems into one usage error.
 func relayProblems(problems []relayconf.Problem) error {
 	switch len(problems) {
 	case 0:
@@ -100,13 +98,13 @@ func relayProblems(problems []relayconf.Problem) error {
 	for _, p := range problems {
 		all = append(all, p.String())
 	}
-	return apperr.Hintf(apperr.Usagef("%s", strings.Join(all, "; ")), "ace relay check-config lists them one by one")
+	return apperr.Hintf(apperr.Usagef("%s", strings.Join(all, "; ")), "ace relay check-config lists each problem on its own line")
 }
 
-// relayConfig returns the configuration of the relay itself.
+// relayConfig converts the settings to the configuration of the server.
 func relayConfig(a *command.Invocation, l *relayconf.Loaded) relaysvc.Config {
 	c := l.Config()
-	c.Clock, c.Elapsed = a.Now, relaysvc.Stopwatch() // the first is set by people, and by mistake
+	c.Clock, c.Elapsed = a.Now, relaysvc.Stopwatch() // the wall clock can jump; the stopwatch cannot
 	c.TLSKeyGuarded = a.Options.Process.IsCredential(c.TLSKey)
 	return c
 }
@@ -118,21 +116,21 @@ func newRelayCheckConfigCmd(a *command.Invocation) *cobra.Command {
 		Use:   "check-config [--strict] [--print]",
 		Short: "Check the configuration of a relay without starting it",
 		Long: `Check the configuration that ace relay serve would use: the file, the
-environment and these options. Every problem is listed, each with its place.
+environment and these flags. Each problem is listed with its source.
 
-With --strict also what is allowed and most likely not meant counts as a
-problem, such as a relay that others reach over plain HTTP. With --print the
-values in effect are printed as a TOML file, each with its origin.`,
+--strict also fails on warnings about likely mistakes, such as serving other
+machines over plain HTTP. --print shows the effective values as a TOML file,
+with the origin of each.`,
 		Example: `  ace relay check-config --config /etc/ace/relay.toml --strict
   ace relay check-config --print > relay.toml`,
 	}
 	o.addTo(c.Flags())
-	c.Flags().BoolVar(&strict, "strict", false, "count warnings as problems")
-	c.Flags().BoolVar(&show, "print", false, "print the values in effect")
+	c.Flags().BoolVar(&strict, "strict", false, "treat warnings as errors")
+	c.Flags().BoolVar(&show, "print", false, "print the effective values as TOML")
 	return a.Leaf(c, 0, 0, []any{relayCheck{}}, func(context.Context, []string) error { return runRelayCheckConfig(a, &o, strict, show) })
 }
 
-// relayCheck is the answer of check-config.
+// relayCheck is the result of check-config.
 type relayCheck struct {
 	File     *string        `json:"file"`
 	Valid    bool           `json:"valid"`
@@ -140,7 +138,7 @@ type relayCheck struct {
 	Warnings []relayProblem `json:"warnings"`
 	Settings []relayValue   `json:"settings,omitempty"`
 
-	toml string // in place of the text, with --print
+	toml string // replaces the text output with --print
 }
 
 type relayProblem struct {
@@ -149,7 +147,7 @@ type relayProblem struct {
 	Message string  `json:"message"`
 }
 
-// relayValue is the value of a setting, as in the file.
+// relayValue is the value of a setting in TOML syntax.
 type relayValue struct {
 	Key    string `json:"key"`
 	Value  string `json:"value"`
@@ -158,7 +156,7 @@ type relayValue struct {
 
 func runRelayCheckConfig(a *command.Invocation, o *relaySettings, strict, show bool) error {
 	l, problems := o.load(a)
-	warnings := l.Strays() // what is missing may have been set under another name
+	warnings := l.Strays() // a misspelt variable may explain a missing setting
 	if len(problems) == 0 {
 		problems, warnings = checkRelayFiles(a, l)
 	}
@@ -176,8 +174,8 @@ func runRelayCheckConfig(a *command.Invocation, o *relaySettings, strict, show b
 	return &command.Reported{Status: apperr.ExitUsage}
 }
 
-// checkRelayFiles looks at what a configuration without a problem names. The
-// warnings are of no use when there is a problem.
+// checkRelayFiles checks the socket path and the TLS files of a valid
+// configuration.
 func checkRelayFiles(a *command.Invocation, l *relayconf.Loaded) (problems, warnings []relayconf.Problem) {
 	problem := func(key string, err error) {
 		problems = append(problems, relayconf.Problem{Where: l.Place(key), Key: key, Text: err.Error()})

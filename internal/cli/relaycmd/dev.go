@@ -25,10 +25,10 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relayconf"
 )
 
-// devOptions are those of a throwaway relay, besides the ones of any relay.
+// devOptions holds the flags that only a development relay accepts.
 type devOptions struct {
 	exec           bool
-	command        []string // of --exec, what stands after --
+	command        []string // for --exec: the arguments after "--"
 	exitWithParent bool
 	readyFile      string
 	echo           bool
@@ -38,56 +38,55 @@ type devOptions struct {
 }
 
 func addDevFlags(f *pflag.FlagSet, o *devOptions) {
-	f.BoolVar(&o.exec, "exec", false, "with --dev: run the command after -- and end with it")
-	f.BoolVar(&o.exitWithParent, "exit-with-parent", false, "with --dev: end when the process that started the relay does")
-	f.StringVar(&o.readyFile, "ready-file", "", "with --dev: `FILE` that holds the ready line while the relay runs")
-	f.BoolVar(&o.echo, "echo", false, "with --dev: run an agent that answers every text")
-	f.StringVar(&o.seed, "seed", "", "with --dev: `FILE` of published agents and cards to begin with, - for standard input")
-	f.StringVar(&o.chaos, "chaos", "", "with --dev: `FAULTS` of sends and streams, as in drop=0.1,dup=0.1,delay=2s,error=0.05,seed=42")
-	f.BoolVar(&o.open, "open", false, "with --dev: allow an address that other machines reach")
+	f.BoolVar(&o.exec, "exec", false, "with --dev: run the command after -- and exit when it does")
+	f.BoolVar(&o.exitWithParent, "exit-with-parent", false, "with --dev: exit when the parent process exits")
+	f.StringVar(&o.readyFile, "ready-file", "", "with --dev: keep the ready line in `FILE` while the relay runs")
+	f.BoolVar(&o.echo, "echo", false, "with --dev: run an agent that echoes text messages")
+	f.StringVar(&o.seed, "seed", "", "with --dev: preload agents and cards from `FILE` (- for standard input)")
+	f.StringVar(&o.chaos, "chaos", "", "with --dev: inject network `FAULTS`, such as drop=0.1,delay=2s,seed=42")
+	f.BoolVar(&o.open, "open", false, "with --dev: allow listening on a non-loopback address")
 }
 
-// devHelp is the part of the help text about a throwaway relay.
-const devHelp = `With --dev it listens on loopback, at a free port unless --listen gives one,
-keeps its store in a temporary folder that goes with it unless --data names
-one, and leaves its address where --relay dev finds it. For developers:
+// devHelp is the part of the help text about development relays.
+const devHelp = `With --dev, the relay listens on a free loopback port and uses a temporary
+store, unless you pass --listen or --data. Other commands find it with
+--relay dev. These flags need --dev:
 
---exec -- COMMAND runs a command once the relay is ready, with ACE_RELAY and
-ACE_ALLOW_LOOPBACK set, passes signals on to it, and ends with it and with its
-exit status. Standard output is the command's alone; the ready line is in
---ready-file. No shell is involved: --exec -- sh -c 'a && b' asks for one.
+--exec -- COMMAND runs COMMAND once the relay is ready, with ACE_RELAY and
+ACE_ALLOW_LOOPBACK set. The relay forwards signals to it and exits with its
+status. The ready line is not printed; use --ready-file. To use shell syntax,
+write --exec -- sh -c 'a && b'.
 
---exit-with-parent ends the relay when the process that started it ends, or
-closes the pipe that is the relay's standard input.
+--exit-with-parent stops the relay when its parent process exits or closes the
+pipe on the relay's standard input.
 
---echo adds an agent that accepts contact for ace:text:1 and answers every text
-with "echo: " and the same text. ace init --relay dev names it echo.
+--echo adds an agent that accepts contact for ace:text:1 and replies to each
+text with "echo: " and the same text. ace init --relay dev names it echo.
 
---seed takes published agents and card bundles, one JSON object a line, as
-GET /v1/descriptor/ID and GET /v1/card/ID of a relay return them. Each is
-verified as on publication, and its identity counts as registered. One that
-names another relay is served all the same, and its peers then go there. A line
-that fails ends the start; with --data, the lines before it stay.
+--seed reads up to 256 MiB of published agents and card bundles, one JSON object
+per line, as returned by GET /v1/descriptor/ID and GET /v1/card/ID. Each is
+verified, and its identity is registered. If a document names another relay,
+peers will use that one. An invalid line stops the relay from starting; with
+--data, the earlier lines stay in the store.
 
---chaos plays the faults of a network, each with a probability: drop breaks the
-connection of a send, before or after the packet is queued, or a stream; dup
-sends an entry of a stream twice; error refuses with 429, 500 or 503; delay
-waits up to so long. The same seed plays the same faults. What the relay
-accepts, it keeps.
+--chaos injects faults, each with a probability from 0 to 1. drop breaks the
+connection of a send or a stream, dup repeats a stream entry, and error responds
+with 429, 500 or 503. delay=DURATION adds a random wait up to that long. The
+same seed=NUMBER repeats the same faults. Accepted packets are never lost.
 
---open allows to listen beyond loopback, as in a container. The URL is that of
-loopback unless --public-url gives one.`
+--open allows a non-loopback address, for example in a container. The relay's
+URL is still the loopback one, unless you pass --public-url.`
 
-// check refuses options that do not belong together, and takes the command of
-// --exec from the arguments; dash is where "--" stands among them, or -1.
+// check rejects invalid flag combinations and extracts the --exec command from
+// args. dash is the index of "--", or -1.
 func (o *devOptions) check(args []string, dash int, dev bool) error {
 	if name := o.given(); name != "" && !dev {
-		return apperr.Usagef("--%s goes with --dev", name)
+		return apperr.Usagef("--%s requires --dev", name)
 	}
 	return o.takeCommand(args, dash)
 }
 
-// given returns the name of an option that was given, or "".
+// given returns the name of the first development flag that is set, or "".
 func (o *devOptions) given() string {
 	for _, option := range []struct {
 		name string
@@ -103,7 +102,7 @@ func (o *devOptions) given() string {
 	return ""
 }
 
-// devRun is one run of a throwaway relay.
+// devRun is one run of a development relay.
 type devRun struct {
 	*command.Invocation
 	o       devOptions
@@ -115,8 +114,8 @@ type devRun struct {
 	signals chan os.Signal // for the command of --exec
 }
 
-// runDevRelay is ace relay serve --dev. The settings name an address to listen
-// on, and may leave the folder of the store and the public URL open.
+// runDevRelay implements ace relay serve --dev. The data folder and the public
+// URL may be unset.
 func runDevRelay(ctx context.Context, a *command.Invocation, o devOptions, c relaysvc.Config, r *relayReload) error {
 	l := r.started
 	d := &devRun{Invocation: a, o: o, config: c, loaded: l, reload: r, ready: view.RelayReady{Event: "ready", PID: os.Getpid(), Data: l.Data, Dev: true}}
@@ -137,10 +136,10 @@ func runDevRelay(ctx context.Context, a *command.Invocation, o devOptions, c rel
 	return d.withServer(ctx)
 }
 
-// prepare refuses, before anything is made, what could not work.
+// prepare validates the flags before any file is created.
 func (d *devRun) prepare() (err error) {
 	if d.o.echo && d.config.PublicURL != "" && !app.OnLoopback(d.config.PublicURL) {
-		return apperr.Usagef("--echo is for a relay on loopback, not at %s", d.config.PublicURL)
+		return apperr.Usagef("--echo needs a relay on loopback, but the public URL is %s", d.config.PublicURL)
 	}
 	if err := checkReadyFile(d.o.readyFile); err != nil {
 		return err
@@ -154,8 +153,9 @@ func (d *devRun) prepare() (err error) {
 	return err
 }
 
-// until bounds ctx by the signals and by the life of the parent. Signals end
-// the relay, or are for the command of --exec, with which the relay ends.
+// until returns a context that is cancelled by a signal or, with
+// --exit-with-parent, by the exit of the parent. With --exec, signals go to the
+// command instead.
 func (d *devRun) until(ctx context.Context) (context.Context, context.CancelFunc) {
 	watchEnds := func() {}
 	if d.o.exec {
@@ -180,7 +180,7 @@ func (d *devRun) until(ctx context.Context) (context.Context, context.CancelFunc
 	}
 }
 
-// watchReload acts on the signals that change a relay until end is called.
+// watchReload handles the reload signals until end is called.
 func (d *devRun) watchReload(ctx context.Context) (end func()) {
 	signals, unsubscribe := d.reload.subscribe()
 	ctx, stop := context.WithCancel(ctx)
@@ -193,8 +193,8 @@ func (d *devRun) watchReload(ctx context.Context) (end func()) {
 	}
 }
 
-// untilHangup also bounds ctx by the life of the terminal, so that the temporary
-// folder goes with the window. Who started the relay may want it to stay (nohup).
+// untilHangup cancels ctx on SIGHUP, so that closing the terminal removes the
+// temporary folder. It respects nohup.
 func (d *devRun) untilHangup(ctx context.Context) (context.Context, context.CancelFunc) {
 	if d.o.exec || signal.Ignored(syscall.SIGHUP) {
 		return ctx, func() {}
@@ -202,15 +202,15 @@ func (d *devRun) untilHangup(ctx context.Context) (context.Context, context.Canc
 	return signal.NotifyContext(ctx, syscall.SIGHUP)
 }
 
-// listen opens the socket and settles the URL.
+// listen opens the socket and determines the public URL.
 func (d *devRun) listen() (err error) {
 	if d.ln, err = net.Listen("tcp", d.loaded.Listen); err != nil {
-		// A relay that has the store as well is the whole reason.
-		return cmp.Or(storeHeld(d.ready.Data, d.Now()), apperr.Usagef("--listen: %v", err))
+		// If another relay has the store open, that is the more useful error.
+		return cmp.Or(storeHeld(d.ready.Data, d.Now()), listenError("--listen", d.loaded.Listen, err))
 	}
 	d.ready.URL, err = d.url()
 	if err == nil && d.config.TLSCert != "" && !strings.HasPrefix(d.ready.URL, "https://") {
-		err = apperr.Hintf(apperr.Usagef("--tls-cert: clients of %s speak plain HTTP", d.ready.URL), "give the name in the certificate as --public-url https://NAME")
+		err = apperr.Hintf(apperr.Usagef("--tls-cert needs an https URL, but the relay's URL is %s", d.ready.URL), "pass the certificate's host name as --public-url https://NAME")
 	}
 	if err != nil {
 		d.ln.Close()
@@ -220,13 +220,13 @@ func (d *devRun) listen() (err error) {
 	return nil
 }
 
-// url returns the public URL: the one that was given, or that of the socket.
+// url returns the configured public URL, or else the URL of the socket.
 func (d *devRun) url() (string, error) {
 	url, err := relaysvc.LoopbackURL(d.ln.Addr())
 	switch {
 	case err == nil:
 	case !d.o.open:
-		return "", apperr.Hintf(apperr.Usagef("--listen: %v", err), "--open lets a development relay be reached from other machines")
+		return "", apperr.Hintf(apperr.Usagef("--listen: %v", err), "--open allows connections from other machines")
 	case d.config.PublicURL != "":
 	default:
 		if url, err = unspecifiedURL(d.ln.Addr()); err != nil {
@@ -239,16 +239,17 @@ func (d *devRun) url() (string, error) {
 	return url, nil
 }
 
-// unspecifiedURL returns the loopback URL of a socket on every address.
+// unspecifiedURL returns the loopback URL of a socket that listens on all
+// addresses.
 func unspecifiedURL(addr net.Addr) (string, error) {
 	at, err := netip.ParseAddrPort(addr.String())
 	if err != nil || !at.Addr().IsUnspecified() {
-		return "", apperr.Hintf(apperr.Usagef("--listen: a client on %s needs a URL with TLS", addr), "give it as --public-url https://HOST")
+		return "", apperr.Hintf(apperr.Usagef("--listen: %s is not a loopback address, so the relay needs an https URL", addr), "add --public-url https://HOST")
 	}
 	return relaysvc.LoopbackURL(&net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: int(at.Port())})
 }
 
-// prepareData makes the temporary folder when no other is named.
+// prepareData creates a temporary data folder unless --data is set.
 func (d *devRun) prepareData() (remove func(), err error) {
 	remove = func() {}
 	if d.ready.Data == "" {
@@ -256,21 +257,21 @@ func (d *devRun) prepareData() (remove func(), err error) {
 			return remove, fault.Wrap(fault.StorageFailed, err)
 		}
 		remove = func() { removeData(d.ready.Data) }
-		// Nobody needs what the process has open there and is about to leave.
+		// A second signal exits without running deferred calls.
 		d.IO.BeforeExit(remove)
 	}
 	d.config.DBPath = filepath.Join(d.ready.Data, devDatabase)
-	// A throwaway relay has to start wherever temporary files are, and can do
-	// without a socket that nobody asked for.
+	// A long temporary path must not prevent the start, so the default admin socket
+	// is optional.
 	d.ready.Admin, err = socketPath(d.ready.Data, d.loaded.AdminSocket)
 	if err != nil && d.loaded.AdminSocket == "" {
-		d.Warn("commands for operators do not reach this relay: %v", err)
+		d.Warn("admin commands such as ace relay status are unavailable: %v", err)
 		err = nil
 	}
 	return remove, err
 }
 
-// withServer opens the store, fills it, and serves until the end.
+// withServer opens and seeds the store, then serves until the relay stops.
 func (d *devRun) withServer(ctx context.Context) (err error) {
 	server, err := relaysvc.New(d.config)
 	if fault.CodeOf(err) == fault.InvalidArgument {
@@ -291,7 +292,7 @@ func (d *devRun) withServer(ctx context.Context) (err error) {
 		return err
 	}
 	if d.o.seed != "" {
-		if err := d.plant(ctx, server); err != nil {
+		if err := d.seed(ctx, server); err != nil {
 			return err
 		}
 	}
@@ -302,7 +303,7 @@ func (d *devRun) withServer(ctx context.Context) (err error) {
 	ended := make(chan error, 1)
 	go func() {
 		failed := server.Serve(serving, d.ln)
-		release(failed) // also when it ends by itself
+		release(failed) // Serve can also return without being cancelled
 		ended <- failed
 	}()
 	status := d.use(using, server)
@@ -323,22 +324,22 @@ func (d *devRun) moveOperations(server *relaysvc.Server) error {
 	}
 	ln, err := net.Listen("tcp", d.loaded.OpsListen)
 	if err != nil {
-		return apperr.Usagef("--ops-listen: %v", err)
+		return listenError("--ops-listen", d.loaded.OpsListen, err)
 	}
 	if _, err := relaysvc.LoopbackURL(ln.Addr()); err != nil && !d.o.open {
 		ln.Close()
-		return apperr.Hintf(apperr.Usagef("--ops-listen: %v", err), "--open lets a development relay be reached from other machines")
+		return apperr.Hintf(apperr.Usagef("--ops-listen: %v", err), "--open allows connections from other machines")
 	}
 	server.MoveOperations(ln)
 	return nil
 }
 
-// use announces a relay that serves and waits for the end: of ctx, or of the
-// command.
+// use announces the relay and waits until ctx is cancelled or the --exec command
+// exits.
 func (d *devRun) use(ctx context.Context, server *relaysvc.Server) error {
 	if d.o.echo {
 		dir := filepath.Join(d.ready.Data, "echo")
-		os.RemoveAll(dir) // what a relay left here that was killed
+		os.RemoveAll(dir) // left by a relay that was killed
 		defer os.RemoveAll(dir)
 		agent, err := echo.Start(ctx, echo.Config{Relay: d.ready.URL, Dir: dir, Clock: d.Now})
 		if err != nil {
@@ -361,12 +362,13 @@ func (d *devRun) use(ctx context.Context, server *relaysvc.Server) error {
 	if err := d.PrintJSON(d.ready); err != nil {
 		return err
 	}
-	d.Say("relay %s is ready; Ctrl-C ends it", d.ready.URL)
+	d.Say("relay %s is ready; press Ctrl-C to stop it", d.ready.URL)
 	<-ctx.Done()
 	return command.ErrDrained
 }
 
-// announce warns of what is out of the ordinary and says where the relay is.
+// announce warns about --open and --chaos, and writes the files that tell other
+// processes the relay's URL.
 func (d *devRun) announce() (withdraw func(), err error) {
 	d.ready = d.ready.Located()
 	if d.o.open {
@@ -399,17 +401,17 @@ func (d *devRun) announce() (withdraw func(), err error) {
 	return withdraw, nil
 }
 
-// banner is shown whatever --quiet says.
+// banner warns about --open, even with --quiet.
 func (d *devRun) banner() {
 	quiet := d.Flags.Quiet
 	d.Flags.Quiet = false
-	d.Warn("--open: this development relay listens on %s, which other machines may reach. It speaks plain HTTP, "+
-		"takes relays on loopback, and anybody who reaches it can register. It is for a container or a network of your own.", d.ln.Addr())
+	d.Warn("--open: this development relay listens on %s, which other machines may reach. It uses plain HTTP, "+
+		"accepts loopback relay URLs and lets anyone register. Use it only in a container or a private network.", d.ln.Addr())
 	d.Flags.Quiet = quiet
 }
 
-// background runs what only looks on: the line of activity, and the removal of
-// what killed relays left. The channel closes when it has stopped.
+// background removes stale temporary folders and shows the activity line. The
+// channel is closed when it has stopped.
 func (d *devRun) background(ctx context.Context, server *relaysvc.Server) (stopped <-chan struct{}, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
@@ -421,7 +423,7 @@ func (d *devRun) background(ctx context.Context, server *relaysvc.Server) (stopp
 	return done, cancel
 }
 
-// commandSignals are those that ace passes on to the command of --exec.
+// commandSignals lists the signals that are forwarded to the --exec command.
 func commandSignals() []os.Signal {
 	return []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2}
 }

@@ -10,14 +10,13 @@ import (
 )
 
 const (
-	activityInterval = time.Second      // between looks
-	activityLines    = 10 * time.Second // between lines where none can be redrawn
+	activityInterval = time.Second      // between polls
+	activityLines    = 10 * time.Second // between lines if standard error is not a terminal
 )
 
-// showActivity tells on standard error what the relay does, when that has
-// changed, until ctx ends: on a terminal in one line that is drawn again, else
-// as a line now and then. A command of --exec has standard error to itself, and
-// a relay in the background of a terminal leaves it to the foreground.
+// showActivity prints the relay's counters to standard error when they change,
+// until ctx is cancelled. On a terminal it redraws one line. It prints nothing
+// with --exec or in a background job.
 func (d *devRun) showActivity(ctx context.Context, server *relaysvc.Server) {
 	if d.Flags.Quiet || d.Flags.JSON || d.o.exec {
 		return
@@ -44,7 +43,7 @@ func (d *devRun) showActivity(ctx context.Context, server *relaysvc.Server) {
 func (d *devRun) drawActivity(now relaysvc.Activity) {
 	text := fmt.Sprintf("%s, %s, %s, %d queued", view.Count(now.Sends, "send"), view.Count(now.Streams, "stream"), view.Count(now.Agents, "agent"), now.Queued)
 	if d.IO.ErrTTY {
-		// The cursor goes back, so that whatever comes next replaces the line.
+		// Return the cursor, so that the next output replaces the line.
 		fmt.Fprintf(d.IO.Err, "\r%s\x1b[K\r", text)
 		return
 	}

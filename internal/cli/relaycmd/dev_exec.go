@@ -16,23 +16,22 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/command"
 )
 
-// commandGrace is how long a command may take to end that was told to, before
-// it is killed.
+// commandGrace is the time between SIGTERM and SIGKILL for the --exec command.
 const commandGrace = 10 * time.Second
 
-// takeCommand takes the words after "--" for the command of --exec, which has
-// to be one that can be started.
+// takeCommand stores the arguments after "--" as the --exec command and checks
+// that the program exists.
 func (o *devOptions) takeCommand(args []string, dash int) error {
-	const example = "as in ace relay serve --dev --exec -- npm test"
+	const example = "for example: ace relay serve --dev --exec -- npm test"
 	switch {
 	case len(args) > 0 && dash != 0:
-		err := apperr.Usagef("wrong number of arguments: %d", len(args))
+		err := apperr.Usagef("unexpected argument %q", args[0])
 		if o.exec {
-			return apperr.Hintf(err, "put -- before the command, %s", example)
+			return apperr.Hintf(err, "put -- before the command; %s", example)
 		}
 		return err
 	case len(args) > 0 && !o.exec:
-		return apperr.Hintf(apperr.Usagef("a command without --exec"), "%s", example)
+		return apperr.Hintf(apperr.Usagef("cannot run a command without --exec"), "%s", example)
 	case len(args) == 0 && o.exec:
 		return apperr.Hintf(apperr.Usagef("--exec needs a command"), "%s", example)
 	case len(args) == 0:
@@ -45,8 +44,8 @@ func (o *devOptions) takeCommand(args []string, dash int) error {
 	return nil
 }
 
-// runCommand runs the command of --exec and returns its exit status as the
-// error. The end of ctx, as when the relay fails, terminates it.
+// runCommand runs the --exec command and returns its exit status as an error.
+// Cancelling ctx terminates the command.
 func (d *devRun) runCommand(ctx context.Context) error {
 	words := d.o.command
 	c := exec.CommandContext(ctx, words[0], words[1:]...)
@@ -54,7 +53,7 @@ func (d *devRun) runCommand(ctx context.Context) error {
 	c.Env = append(os.Environ(), "ACE_RELAY="+d.ready.URL, command.EnvName("allow-loopback")+"=1")
 	c.Cancel = func() error { return c.Process.Signal(syscall.SIGTERM) }
 	c.WaitDelay = commandGrace
-	// A receiver undoes, for the command, that ace ignores this signal.
+	// With a receiver, the command does not inherit an ignored SIGPIPE.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	if err := c.Start(); err != nil {
 		return apperr.Usagef("--exec: %v", err)
@@ -65,7 +64,7 @@ func (d *devRun) runCommand(ctx context.Context) error {
 		select {
 		case s := <-d.signals:
 			if !fromTerminal(s) {
-				_ = c.Process.Signal(s) // it may have ended meanwhile
+				_ = c.Process.Signal(s) // it may have exited already
 			}
 		case err := <-ended:
 			return commandStatus(c.ProcessState, err)
@@ -73,16 +72,15 @@ func (d *devRun) runCommand(ctx context.Context) error {
 	}
 }
 
-// commandStatus is the end of ace with the exit status of its command: 128 and
-// the number of the signal for one that a signal ended.
+// commandStatus converts the command's exit status to that of ace. Death by a
+// signal becomes 128 plus the signal number.
 func commandStatus(state *os.ProcessState, err error) error {
 	status, ok := state.Sys().(syscall.WaitStatus)
 	switch {
 	case ok && status.Signaled():
 		return &command.Reported{Status: 128 + int(status.Signal())}
 	case state.Success():
-		// Also when it was told to end, with the relay, or left a process behind:
-		// the error is about that.
+		// Ignore err: it reports a cancelled context or a leftover child process.
 		return command.ErrDrained
 	case state.ExitCode() > 0:
 		return &command.Reported{Status: state.ExitCode()}
@@ -90,8 +88,8 @@ func commandStatus(state *os.ProcessState, err error) error {
 	return fmt.Errorf("the command: %w", err)
 }
 
-// unwatched returns the file behind the writer of a command line, so that the
-// command of --exec gets it itself and not a pipe.
+// unwatched returns the underlying file, so that the --exec command inherits it
+// instead of a pipe.
 func unwatched(w io.Writer) io.Writer {
 	if watched, ok := w.(*command.WatchedWriter); ok {
 		return watched.W
@@ -99,8 +97,8 @@ func unwatched(w io.Writer) io.Writer {
 	return w
 }
 
-// fromTerminal reports whether the command has got a signal too: what a
-// terminal sends on Ctrl-C goes to every process in its foreground.
+// fromTerminal reports whether the command has received the signal too. A
+// terminal signals its whole foreground process group.
 func fromTerminal(s os.Signal) bool {
 	return (s == syscall.SIGINT || s == syscall.SIGQUIT) && inForeground()
 }

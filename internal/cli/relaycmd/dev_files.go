@@ -18,26 +18,25 @@ import (
 const (
 	devTempPrefix = "ace-relay-" // of the temporary folders
 	devDatabase   = "relay.db"
-	lockEnding    = ".lock" // of the file that the process holds that has it open
+	lockEnding    = ".lock" // suffix of the lock file
 	devLock       = devDatabase + lockEnding
-	// devLockAge is how old the lock of a folder has to be before it is taken
-	// to see whether a relay holds it: one that is just starting has not
-	// locked it yet.
+	// devLockAge is the minimum age of a lock file before it is probed. A relay
+	// that is starting may not have locked it yet.
 	devLockAge = 10 * time.Second
 )
 
-// checkReadyFile refuses to replace, and to remove at the end, what is anything
-// but a ready line that a killed relay left, or an empty file.
+// checkReadyFile protects an existing file from being replaced and later
+// removed. Only an empty file or an old ready line may be replaced.
 func checkReadyFile(path string) error {
 	if path == "" {
 		return nil
 	}
 	info, err := os.Stat(path)
 	if err != nil {
-		return nil // it is not there, or writing it says why it cannot be
+		return nil // missing, or the write will report the error
 	}
 	if !info.Mode().IsRegular() {
-		return apperr.Usagef("--ready-file: %s is no ordinary file", path)
+		return apperr.Usagef("--ready-file: %s is not a regular file", path)
 	}
 	if info.Size() == 0 {
 		return nil
@@ -48,13 +47,13 @@ func checkReadyFile(path string) error {
 	}
 	var line view.RelayReady
 	if err != nil || json.Unmarshal(text, &line) != nil || line.Event != "ready" {
-		return apperr.Usagef("--ready-file: %s is there and holds something else than a ready line", path)
+		return apperr.Usagef("--ready-file: %s already exists and does not contain a ready line; choose another path", path)
 	}
 	return nil
 }
 
-// writeReadyFile writes the ready line to the file of --ready-file and returns
-// what removes it again, if it is still about this relay.
+// writeReadyFile writes the ready line to --ready-file. remove deletes the file
+// unless another relay has replaced it.
 func (d *devRun) writeReadyFile() (remove func(), err error) {
 	text, err := json.Marshal(d.ready)
 	if err != nil {
@@ -72,11 +71,11 @@ func (d *devRun) writeReadyFile() (remove func(), err error) {
 	}, nil
 }
 
-// storeHeld returns the error lock_busy, which names the holder, when another
-// process has the store in a folder open. It makes no store.
+// storeHeld returns lock_busy if another process has the store in data open. It
+// does not create a store.
 func storeHeld(data string, now int64) error {
 	if data == "" {
-		return nil // a folder of its own, yet to be made
+		return nil // the temporary folder does not exist yet
 	}
 	db, err := filepath.EvalSymlinks(filepath.Join(data, devDatabase))
 	if err != nil {
@@ -92,12 +91,12 @@ func storeHeld(data string, now int64) error {
 	return err
 }
 
-// removeStaleData removes the temporary folders below dir of relays of this
-// user that were killed.
+// removeStaleData removes the temporary folders that this user's killed relays
+// left in dir.
 func removeStaleData(dir string) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return // there will be another time
+		return // the next relay tries again
 	}
 	for _, e := range entries {
 		if strings.HasPrefix(e.Name(), devTempPrefix) && e.IsDir() {
@@ -106,8 +105,7 @@ func removeStaleData(dir string) {
 	}
 }
 
-// removeStale removes a folder that is this user's alone and whose lock nobody
-// holds.
+// removeStale removes dir if it is private to this user and not locked.
 func removeStale(dir string) {
 	info, err := os.Lstat(dir)
 	if err != nil || !info.IsDir() || info.Mode().Perm() != 0o700 || ownerfile.CheckDir(dir) != nil {
@@ -120,14 +118,14 @@ func removeStale(dir string) {
 	}
 	lock, err := ownerfile.Acquire(path, "ace relay", time.Now().Unix())
 	if err != nil {
-		return // a relay runs there
+		return // a relay is using it
 	}
 	removeData(dir)
 	_ = lock.Release()
 }
 
-// removeData removes a temporary folder, its lock last: without one it would
-// stay for good when this is killed halfway.
+// removeData removes a temporary folder. The lock file goes last, because
+// removeStale needs it to finish an interrupted removal.
 func removeData(dir string) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

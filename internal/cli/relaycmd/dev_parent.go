@@ -8,13 +8,12 @@ import (
 	"time"
 )
 
-// parentInterval is how often a relay looks whether its parent is still there.
-// There is no way to be told that works on every system.
+// parentInterval is how often the relay checks that its parent is alive. There
+// is no portable notification.
 const parentInterval = 250 * time.Millisecond
 
-// endWithParent ends ctx when the process that started this one has ended. It
-// also ends when standard input does, where that is a pipe that nothing else
-// reads: a parent that was killed closes it at once.
+// endWithParent cancels ctx when the parent process exits, or when standard
+// input is an otherwise unused pipe and is closed.
 func (d *devRun) endWithParent(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	parent := os.Getppid()
@@ -32,7 +31,7 @@ func (d *devRun) endWithParent(ctx context.Context) (context.Context, context.Ca
 	}()
 	if o := d.o; !o.exec && o.seed != "-" && isPipe(d.IO.In) {
 		go func() {
-			// The read is left to end with the process.
+			// This read cannot be cancelled; it ends with the process.
 			_, _ = io.Copy(io.Discard, d.IO.In)
 			cancel()
 		}()
@@ -40,8 +39,8 @@ func (d *devRun) endWithParent(ctx context.Context) (context.Context, context.Ca
 	return ctx, cancel
 }
 
-// isPipe reports whether the other end of r is a process. The standard input of
-// a job in the background is none: it ends at once.
+// isPipe reports whether r is a pipe or a socket. A background job reads
+// /dev/null, whose immediate EOF must not stop the relay.
 func isPipe(r io.Reader) bool {
 	f, ok := r.(*os.File)
 	if !ok {

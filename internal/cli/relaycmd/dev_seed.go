@@ -1,9 +1,9 @@
 package relaycmd
 
 import (
+	"bytes"
 	"context"
-	"io"
-	"os"
+	"fmt"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/apperr"
@@ -11,36 +11,23 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-// plant stores the documents of --seed.
-func (d *devRun) plant(ctx context.Context, server *relaysvc.Server) error {
-	documents, done, err := d.openSeed()
+// maxSeedBytes limits the size of the --seed file.
+const maxSeedBytes = 256 << 20
+
+// seed stores the documents of --seed.
+func (d *devRun) seed(ctx context.Context, server *relaysvc.Server) error {
+	documents, err := d.ReadArg(d.o.seed, maxSeedBytes, fault.InvalidArgument)
 	if err != nil {
-		return err
+		return fmt.Errorf("--seed: %w", err)
 	}
-	defer done()
-	seeded, err := server.Seed(ctx, documents)
+	seeded, err := server.Seed(ctx, bytes.NewReader(documents))
 	if err != nil {
-		return apperr.Hintf(fault.Wrapf(fault.CodeOf(err), err, "--seed"), "the relay did not start: take the line out, or fetch the document anew")
+		return apperr.Hintf(fault.Wrapf(fault.CodeOf(err), err, "--seed"), "the relay did not start; remove that line or fetch the document again")
 	}
 	if seeded.Elsewhere > 0 {
-		d.Warn("--seed: another relay than %s is named in %d of %s: whoever looks them up goes there",
-			d.ready.URL, seeded.Elsewhere, view.Count(seeded.Agents+seeded.Cards, "document"))
+		d.Warn("--seed: %d of %s name a relay other than %s; peers will use that relay instead",
+			seeded.Elsewhere, view.Count(seeded.Agents+seeded.Cards, "document"), d.ready.URL)
 	}
 	d.ready.Seeded = &view.SeededResult{Agents: seeded.Agents, Cards: seeded.Cards}
 	return nil
-}
-
-func (d *devRun) openSeed() (r io.Reader, done func(), err error) {
-	if d.o.seed == "-" {
-		return d.IO.In, func() {}, nil
-	}
-	f, err := os.Open(d.o.seed)
-	if err != nil {
-		return nil, nil, apperr.Usagef("--seed: %v", err)
-	}
-	if info, err := f.Stat(); err != nil || info.IsDir() {
-		f.Close()
-		return nil, nil, apperr.Usagef("--seed: %s is a folder", d.o.seed)
-	}
-	return f, func() { f.Close() }, nil
 }

@@ -36,6 +36,10 @@ func TestParseChaos(t *testing.T) {
 	if err != nil || *again != want {
 		t.Errorf("what is announced is %s and plays %+v: %v", describeChaos(c), again, err)
 	}
+	typed, err := parseChaos(" Drop=0.1, dup = 0.2,delay=1.5 s,ERROR=0.01,seed=42,\r")
+	if err != nil || *typed != want {
+		t.Errorf("with blanks and capitals: %+v: %v", typed, err)
+	}
 	first, _ := parseChaos("drop=1")
 	second, _ := parseChaos("drop=1")
 	if first.Seed == second.Seed {
@@ -43,9 +47,9 @@ func TestParseChaos(t *testing.T) {
 	}
 	for text, then := range map[string]string{
 		"drop":                          "KEY=VALUE",
-		"drop=0.1,":                     "KEY=VALUE",
-		"drop=0.1, dup=0.1":             "unknown",
-		"Drop=0.1":                      "drop",
+		"drop=0.1,dup":                  "KEY=VALUE",
+		"drop=0.1,lose=0.1":             "unknown",
+		"drp=0.1":                       "drop",
 		"drop=":                         "probability",
 		"drop=2":                        "probability",
 		"drop=-0.1":                     "probability",

@@ -9,12 +9,13 @@ import (
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 	"github.com/ace-toolkit/ace/relaysvc/relayadmin"
 )
 
 func newRelayHandleCmd(a *command.Invocation) *cobra.Command {
-	return a.Group(&cobra.Command{Use: "handle", Short: "Look after the handles of a relay"},
+	return a.Group(&cobra.Command{Use: "handle", Short: "List, reserve and release handles"},
 		newRelayHandleListCmd(a), newRelayHandleReserveCmd(a), newRelayHandleReleaseCmd(a))
 }
 
@@ -32,7 +33,7 @@ func (l relayHandleList) Render(p *view.Page) {
 }
 
 func newRelayHandleListCmd(a *command.Invocation) *cobra.Command {
-	c := &cobra.Command{Use: "list", Short: "List the handles that are bound or reserved"}
+	c := &cobra.Command{Use: "list", Short: "List bound and reserved handles"}
 	return adminLeaf(a, c, 0, 0, []any{relayHandleList{}}, func(ctx context.Context, r *relayadmin.Client, _ []string) error {
 		all := relayHandleList{}
 		for after := ""; ; {
@@ -51,16 +52,20 @@ func newRelayHandleListCmd(a *command.Invocation) *cobra.Command {
 func newRelayHandleReserveCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "reserve HANDLE...",
-		Short: "Keep handles from being claimed",
-		Long: `Keep handles from being claimed, and with each all that look like it: without
-hyphens, 0 as o and 1 as l. A handle that is bound stays with its identity for
-good and cannot be reserved.`,
+		Short: "Prevent handles from being claimed",
+		Long: `Prevent handles and their look-alikes from being claimed. Look-alikes differ
+only in hyphens, 0 for o, or 1 for l. A handle that is already bound belongs to
+its identity permanently and cannot be reserved.`,
 	}
 	return adminLeaf(a, c, 1, -1, []any{relayDone{}}, func(ctx context.Context, r *relayadmin.Client, args []string) error {
-		return a.ForEach(ctx, args, func(handle string) error {
-			err := r.Reserve(ctx, handle)
+		return a.ForEach(ctx, args, func(typed string) error {
+			handle, err := userinput.Handle("a handle", typed)
+			if err != nil {
+				return err
+			}
+			err = r.Reserve(ctx, handle)
 			if fault.CodeOf(err) == relayapi.HandleTaken {
-				return apperr.Hintf(err, "ace relay handle list shows whose it is; ace relay id suspend takes an identity out of sight")
+				return apperr.Hintf(err, "ace relay handle list shows its owner; ace relay id suspend hides that identity")
 			}
 			if err != nil {
 				return err
@@ -71,12 +76,16 @@ good and cannot be reserved.`,
 }
 
 func newRelayHandleReleaseCmd(a *command.Invocation) *cobra.Command {
-	c := &cobra.Command{Use: "release HANDLE...", Short: "Let reserved handles be claimed again"}
+	c := &cobra.Command{Use: "release HANDLE...", Short: "Allow reserved handles to be claimed again"}
 	return adminLeaf(a, c, 1, -1, []any{relayDone{}}, func(ctx context.Context, r *relayadmin.Client, args []string) error {
-		return a.ForEach(ctx, args, func(handle string) error {
-			err := r.Release(ctx, handle)
+		return a.ForEach(ctx, args, func(typed string) error {
+			handle, err := userinput.Handle("a handle", typed)
+			if err != nil {
+				return err
+			}
+			err = r.Release(ctx, handle)
 			if fault.CodeOf(err) == fault.UnknownPeer {
-				return apperr.Hintf(err, "ace relay handle list shows what is; a bound handle cannot be released")
+				return apperr.Hintf(err, "ace relay handle list shows the reserved handles; a bound handle cannot be released")
 			}
 			if err != nil {
 				return err

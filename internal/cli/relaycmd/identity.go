@@ -3,51 +3,51 @@ package relaycmd
 import (
 	"context"
 	"errors"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/core/wire"
-	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 	"github.com/ace-toolkit/ace/relaysvc/relayadmin"
 )
 
-// listPage is how many entries a list asks the relay for at a time.
+// listPage is the number of entries per request of a list.
 const listPage = 500
 
 func newRelayIdentityCmd(a *command.Invocation) *cobra.Command {
-	return a.Group(&cobra.Command{Use: "id", Aliases: []string{"identity"}, Short: "Look after the identities that a relay serves"},
+	return a.Group(&cobra.Command{Use: "id", Aliases: []string{"identity"}, Short: "Manage the identities registered at the relay"},
 		newRelayIdentityListCmd(a), newRelayIdentityShowCmd(a), newRelaySuspendCmd(a), newRelayResumeCmd(a), newRelayPurgeCmd(a))
 }
 
-// identityLeaf completes a command about an identity, its first argument: an
-// ACE ID, or as much of one as ace relay id list shows on a terminal.
+// identityLeaf defines a command whose argument is an ACE ID or a prefix of one.
 func identityLeaf(a *command.Invocation, c *cobra.Command, answers []any, do func(ctx context.Context, r *relayadmin.Client, aceID string) error) *cobra.Command {
 	return adminLeaf(a, c, 1, 1, answers, func(ctx context.Context, r *relayadmin.Client, args []string) error {
-		aceID, err := wholeID(ctx, r, args[0])
+		aceID, err := resolveID(ctx, r, args[0])
 		if err == nil {
 			err = do(ctx, r, aceID)
 		}
 		if fault.CodeOf(err) == fault.UnknownPeer {
-			err = apperr.WithHint(err, "ace relay id list has those that it knows")
+			err = apperr.WithHint(err, "ace relay id list shows the known identities")
 		}
 		return err
 	})
 }
 
-// wholeID returns the ACE ID that the relay knows by its start. What is no
-// start of one is left for the relay to judge.
-func wholeID(ctx context.Context, r *relayadmin.Client, typed string) (string, error) {
-	start := strings.TrimSuffix(strings.TrimPrefix(typed, "ace:sha256:"), "…")
-	if wire.IsACEID(typed) || len(start) < app.IdPrefix || !app.IsIDPrefix(start) {
+// resolveID normalises an ACE ID or completes a prefix of one. Other text is
+// returned unchanged, and the relay rejects it.
+func resolveID(ctx context.Context, r *relayadmin.Client, typed string) (string, error) {
+	if aceID, err := userinput.ACEID("", typed); err == nil {
+		return aceID, nil
+	}
+	start := strings.TrimPrefix(userinput.Peer(userinput.Word(typed)), "ace:sha256:")
+	if len(start) < userinput.MinIDPrefix || !userinput.IsIDPrefix(start) {
 		return typed, nil
 	}
-	// Those with this start are the next ones after it, which is none itself.
+	// IDs with this prefix sort directly after it. A second one makes it ambiguous.
 	next, err := r.Identities(ctx, "ace:sha256:"+start, 2)
 	if err != nil {
 		return "", err
@@ -56,9 +56,9 @@ func wholeID(ctx context.Context, r *relayadmin.Client, typed string) (string, e
 	for _, i := range next {
 		ids = append(ids, i.ACEID)
 	}
-	aceID, err := app.CompleteID(typed, ids)
-	if errors.Is(err, app.ErrNoPrefix) {
-		return "", fault.New(fault.UnknownPeer, "no identity whose ACE ID starts so is or was registered at this relay")
+	aceID, err := userinput.CompleteID(typed, ids)
+	if errors.Is(err, userinput.ErrNoMatch) {
+		return "", fault.New(fault.UnknownPeer, "this relay knows no identity whose ACE ID starts with %s", start)
 	}
 	return aceID, err
 }
@@ -80,7 +80,7 @@ func (i relayIdentity) Render(p *view.Page) {
 	}
 }
 
-// packets says how much is in a queue, or may be.
+// packets formats the size of a queue or a quota.
 func packets(entries, bytes int64) string {
 	return view.Count(entries, "packet") + ", " + view.Count(bytes, "byte")
 }
@@ -96,13 +96,15 @@ func (l relayIdentityList) Render(p *view.Page) {
 
 func newRelayIdentityListCmd(a *command.Invocation) *cobra.Command {
 	var state string
-	c := &cobra.Command{Use: "list [--state STATE]", Short: "List the identities that are or were registered"}
-	c.Flags().StringVar(&state, "state", "", "only those in this `STATE`: registered, suspended or unregistered")
+	c := &cobra.Command{Use: "list [--state STATE]", Short: "List current and former registrations"}
+	c.Flags().StringVar(&state, "state", "", "show only this `STATE`: registered, suspended or unregistered")
 	return adminLeaf(a, c, 0, 0, []any{relayIdentityList{}}, func(ctx context.Context, r *relayadmin.Client, _ []string) error {
-		switch state {
-		case "", relayadmin.StateRegistered, relayadmin.StateSuspended, relayadmin.StateUnregistered:
-		default:
-			return apperr.Usagef("--state %q is not registered, suspended or unregistered", state)
+		if state != "" {
+			var err error
+			state, err = userinput.Enum("--state", state, relayadmin.StateRegistered, relayadmin.StateSuspended, relayadmin.StateUnregistered)
+			if err != nil {
+				return apperr.Usagef("%v", err)
+			}
 		}
 		all := relayIdentityList{}
 		for after := ""; ; {
@@ -123,7 +125,7 @@ func newRelayIdentityListCmd(a *command.Invocation) *cobra.Command {
 }
 
 func newRelayIdentityShowCmd(a *command.Invocation) *cobra.Command {
-	c := &cobra.Command{Use: "show ACE_ID", Short: "Show what the relay keeps of an identity"}
+	c := &cobra.Command{Use: "show ACE_ID", Short: "Show an identity's registration and queue"}
 	return identityLeaf(a, c, []any{relayIdentity{}}, func(ctx context.Context, r *relayadmin.Client, aceID string) error {
 		i, err := r.Identity(ctx, aceID)
 		if err != nil {
@@ -136,10 +138,10 @@ func newRelayIdentityShowCmd(a *command.Invocation) *cobra.Command {
 func newRelaySuspendCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "suspend ACE_ID",
-		Short: "Let nobody reach an identity over this relay",
-		Long: `Let nobody reach an identity over this relay. A send to it is refused as one to
-an identity that the relay does not know, and no lookup finds it. What is queued
-stays its owner's to fetch. ace relay id resume ends it.`,
+		Short: "Make an identity unreachable at this relay",
+		Long: `Make an identity unreachable at this relay. Senders and lookups get the same
+response as for an unknown identity. Its owner can still fetch queued packets.
+Undo this with ace relay id resume.`,
 	}
 	return identityLeaf(a, c, []any{relayDone{}}, func(ctx context.Context, r *relayadmin.Client, aceID string) error {
 		if err := r.Suspend(ctx, aceID); err != nil {
@@ -150,7 +152,7 @@ stays its owner's to fetch. ace relay id resume ends it.`,
 }
 
 func newRelayResumeCmd(a *command.Invocation) *cobra.Command {
-	c := &cobra.Command{Use: "resume ACE_ID", Short: "End the suspension of an identity"}
+	c := &cobra.Command{Use: "resume ACE_ID", Short: "Lift the suspension of an identity"}
 	return identityLeaf(a, c, []any{relayDone{}}, func(ctx context.Context, r *relayadmin.Client, aceID string) error {
 		if err := r.Resume(ctx, aceID); err != nil {
 			return err
@@ -164,15 +166,14 @@ func newRelayPurgeCmd(a *command.Invocation) *cobra.Command {
 	var dry bool
 	c := &cobra.Command{
 		Use:   "purge ACE_ID",
-		Short: "End a registration and delete its queue and documents",
-		Long: `End a registration and delete its queue, documents and blocks, as the identity's
-own unregister would. Packets that wait there are lost. The handle stays bound.
-The identity can register again; suspend it first to keep it out of reach.
+		Short: "Delete an identity's registration, queue and documents",
+		Long: `Delete an identity's registration, queue, documents and blocks. Its queued
+packets are lost, and its handle stays bound to it. The identity can register
+again; suspend it first to keep it unreachable.
 
-The question is answered by typing the ACE ID; a script gives --yes and
---confirm ACE_ID.`,
+To confirm, type the ACE ID. Scripts pass --yes --confirm ACE_ID.`,
 	}
-	c.Flags().StringVar(&confirmed, "confirm", "", "with --yes: the `ACE_ID` once more")
+	c.Flags().StringVar(&confirmed, "confirm", "", "with --yes, confirm by repeating the full `ACE_ID`")
 	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
 	return identityLeaf(a, c, []any{relayDone{}, relayPlan{}}, func(ctx context.Context, r *relayadmin.Client, aceID string) error {
 		i, err := r.Identity(ctx, aceID)
@@ -182,7 +183,10 @@ The question is answered by typing the ACE ID; a script gives --yes and
 		if dry {
 			return a.PrintJSON(relayPlan{"purge", i.ACEID, i.Entries + i.Strangers, false})
 		}
-		question := "Delete the queue of " + strconv.FormatInt(i.Entries+i.Strangers, 10) + " packets and the documents of " + i.ACEID + "?"
+		if id, err := userinput.ACEID("", confirmed); err == nil {
+			confirmed = id
+		}
+		question := "Delete " + view.Count(i.Entries+i.Strangers, "queued packet") + " and the documents of " + i.ACEID + "?"
 		if err := a.ConfirmName(ctx, question, i.ACEID, confirmed); err != nil {
 			return err
 		}

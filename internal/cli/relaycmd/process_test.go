@@ -276,17 +276,17 @@ func TestReload(t *testing.T) {
 			return strings.Contains(p.fetch("/metrics"), "\nace_relay_listen_streams_limit "+want+"\n")
 		}
 	}
-	p.logs("read anew")
+	p.logs("configuration reloaded")
 	p.eventually("5 streams", limit("5"))
 
 	config("7", "127.0.0.1:1")
 	p.signal(syscall.SIGHUP)
 	p.eventually("7 streams", limit("7"))
-	p.logs(`read anew" changed=\[limits.streams\] need_restart=\[listen\]`)
+	p.logs(`configuration reloaded" changed=\[limits.streams\] need_restart=\[listen\]`)
 
 	config("0", address)
 	p.signal(syscall.SIGHUP)
-	p.logs(`the configuration stays as it was" problem=.*limits.streams: 0 is less than 1`)
+	p.logs(`keeping the current configuration" problem=.*limits.streams: 0 is less than 1`)
 	if !limit("7")() {
 		t.Error("a configuration with a problem changed something")
 	}
@@ -469,6 +469,7 @@ func TestUnit(t *testing.T) {
 	unit := s.Must("relay", "unit", "--program", "/bin/sh")
 	lines := strings.Split(unit, "\n")
 	for _, want := range append(slices.Clone(unitDirectives), "ExecReload=/bin/kill -HUP $MAINPID", "RestartPreventExitStatus=2 10 31",
+		"Environment=GOTRACEBACK=crash", "LimitCORE=0",
 		"RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX", "Environment=ACE_RELAY_DATA=%S/ace-relay") {
 		if !slices.Contains(lines, want) {
 			t.Errorf("the unit has no %s", want)

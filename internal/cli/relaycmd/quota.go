@@ -13,11 +13,11 @@ import (
 )
 
 func newRelayQuotaCmd(a *command.Invocation) *cobra.Command {
-	return a.Group(&cobra.Command{Use: "quota", Short: "Bound the queue of one identity"}, newRelayQuotaShowCmd(a), newRelayQuotaSetCmd(a))
+	return a.Group(&cobra.Command{Use: "quota", Short: "Show and set the queue limits of an identity"}, newRelayQuotaShowCmd(a), newRelayQuotaSetCmd(a))
 }
 
-// relayQuota is the bound of a queue and what is in it. Null: as for every
-// identity.
+// relayQuota is the usage and the limits of a queue. A null limit means the
+// relay's default.
 type relayQuota struct {
 	ACEID       string `json:"ace_id"`
 	Entries     int64  `json:"entries"`
@@ -33,7 +33,7 @@ func (q relayQuota) Render(p *view.Page) {
 }
 
 func newRelayQuotaShowCmd(a *command.Invocation) *cobra.Command {
-	c := &cobra.Command{Use: "show ACE_ID", Short: "Show the bounds of an identity's queue and what is in it"}
+	c := &cobra.Command{Use: "show ACE_ID", Short: "Show an identity's queue usage and limits"}
 	return identityLeaf(a, c, []any{relayQuota{}}, func(ctx context.Context, r *relayadmin.Client, aceID string) error {
 		return printQuota(ctx, a, r, aceID)
 	})
@@ -57,23 +57,25 @@ func newRelayQuotaSetCmd(a *command.Invocation) *cobra.Command {
 	var unset bool
 	c := &cobra.Command{
 		Use:   "set ACE_ID (--entries N --bytes SIZE | --default)",
-		Short: "Bound an identity's queue in place of the relay's own bounds",
-		Long: `Bound an identity's queue in place of the relay's own bounds. What is queued
-stays, also where it is more than that. A SIZE is a number of bytes, or one with
-a unit: KiB, MiB, GiB and TiB, or kB, MB, GB and TB.`,
+		Short: "Override the queue limits of one identity",
+		Long: `Override the relay's queue limits for one identity. Packets that are already
+queued are kept, even above the new limits.
+
+SIZE is a number of bytes, optionally with a unit: KiB, MiB, GiB, TiB, kB, MB,
+GB or TB.`,
 		Example: "  ace relay quota set ACE_ID --entries 20000 --bytes 128MiB",
 	}
 	f := c.Flags()
-	f.Int64Var(&quota.Entries, "entries", 0, "most packets `N` in the queue")
-	f.StringVar(&size, "bytes", "", "most bytes in the queue, a `SIZE` such as 64MiB")
-	f.BoolVar(&unset, "default", false, "give it the relay's own bounds again")
+	f.Int64Var(&quota.Entries, "entries", 0, "queue at most `N` packets")
+	f.StringVar(&size, "bytes", "", "queue at most `SIZE`, such as 64MiB")
+	f.BoolVar(&unset, "default", false, "return to the relay's default limits")
 	return identityLeaf(a, c, []any{relayQuota{}}, func(ctx context.Context, r *relayadmin.Client, aceID string) error {
 		both := f.Changed("entries") && f.Changed("bytes")
 		if unset == (f.Changed("entries") || f.Changed("bytes")) || !unset && !both {
-			return apperr.Usagef("give --entries and --bytes, or --default")
+			return apperr.Usagef("pass both --entries and --bytes, or only --default")
 		}
 		if both && (quota.Entries < 1 || size == "0") {
-			return apperr.Hintf(apperr.Usagef("--entries and --bytes are at least 1"), "ace relay id suspend lets nothing in")
+			return apperr.Hintf(apperr.Usagef("--entries and --bytes must be at least 1"), "to refuse all packets for an identity, use ace relay id suspend")
 		}
 		if both {
 			var err error

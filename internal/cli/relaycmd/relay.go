@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -26,8 +27,9 @@ type relayOptions struct {
 	developer   devOptions
 }
 
+// NewRelayCmd returns ace relay with its subcommands.
 func NewRelayCmd(a *command.Invocation) *cobra.Command {
-	return a.Group(&cobra.Command{Use: "relay", Short: "Run a relay"}, append(relayAdminCmds(a),
+	return a.Group(&cobra.Command{Use: "relay", Short: "Run and administer a relay"}, append(relayAdminCmds(a),
 		newRelayServeCmd(a), newRelayCheckConfigCmd(a), newRelayUnitCmd(a), newRelayBenchCmd(a))...)
 }
 
@@ -35,30 +37,30 @@ func newRelayServeCmd(a *command.Invocation) *cobra.Command {
 	var o relayOptions
 	c := &cobra.Command{
 		Use:   "serve (--dev | --public-url URL) [flags]",
-		Short: "Run a relay until a signal ends it",
-		Long: `Run a relay until a signal ends it. The first line on standard output says when
-it is ready and where, as JSON. The first start makes all it needs; the next
-ones find it.
+		Short: "Run a relay in the foreground",
+		Long: `Run a relay in the foreground. The first start creates the store. When the relay
+is ready, it prints one JSON line with its URL, process ID and data folder.
 
-SIGINT and SIGTERM drain: the relay says that it is not ready, asks the clients
-of streams to connect again and lets requests in progress finish. A second one
-ends it at once. SIGHUP reads the configuration and the certificate anew,
-SIGUSR1 turns the level debug of the log on and off. A development relay ends
-with its terminal, by SIGHUP.
+A public relay needs --public-url, the exact URL that clients use. It serves TLS
+with --tls-cert and --tls-key, or plain HTTP behind a reverse proxy. Settings
+can also come from the --config file and from ACE_RELAY_* variables. List them
+with: ace relay check-config --print
 
-A relay for others speaks TLS with --tls-cert and --tls-key, or plain HTTP to a
-reverse proxy that does. Its public URL is what clients sign for. Each setting
-can also stand in the file of --config and in a variable ACE_RELAY_ and its
-key; ace relay check-config --print lists them with their values.
+Signals:
+  SIGINT, SIGTERM  Drain: report not ready, ask streams to reconnect, finish
+                   requests and exit. A second signal exits immediately.
+  SIGHUP           Reload the configuration and the certificate. A development
+                   relay exits instead.
+  SIGUSR1          Turn debug logging on or off.
 
 ` + devHelp,
 		Example: `  ace relay serve --dev --echo
   ace relay serve --dev --exec -- npm test
-  ace relay serve --public-url https://relay.example --data /var/lib/ace-relay --trusted-proxy 127.0.0.1/32
+  ace relay serve --public-url https://relay.example --trusted-proxy 127.0.0.1
   ace relay serve --config /etc/ace/relay.toml`,
 	}
 	c.Flags().BoolVar(&o.settings.dev, "dev", false, "run a development relay on this machine")
-	c.Flags().BoolVar(&o.printConfig, "print-config", false, "print the settings in effect as TOML and do nothing else")
+	c.Flags().BoolVar(&o.printConfig, "print-config", false, "print the effective settings as TOML and exit")
 	o.settings.addTo(c.Flags())
 	addDevFlags(c.Flags(), &o.developer)
 	return a.Leaf(c, 0, -1, []any{view.RelayReady{}}, func(ctx context.Context, args []string) error {
@@ -76,13 +78,13 @@ func runRelayServe(ctx context.Context, a *command.Invocation, o *relayOptions) 
 		a.Warn("%s", p)
 	}
 	if err := relayProblems(problems); err != nil {
-		if !dev {
-			err = apperr.WithHint(err, "ace relay serve --dev runs a relay for development")
+		if !dev && loaded.PublicURL == "" && problems[0].Key == "public_url" {
+			err = apperr.WithHint(err, "add --public-url https://HOST, or use --dev for a local development relay")
 		}
 		return err
 	}
 	if o.printConfig && a.Flags.JSON {
-		return apperr.Hintf(apperr.Usagef("--print-config prints TOML"), "ace relay check-config --print --json has the same as JSON")
+		return apperr.Hintf(apperr.Usagef("--print-config has no JSON output"), "for JSON, run: ace relay check-config --print --json")
 	}
 	if o.printConfig {
 		_, err := fmt.Fprint(a.IO.Out, loaded.TOML())
@@ -129,28 +131,29 @@ func runRelayServe(ctx context.Context, a *command.Invocation, o *relayOptions) 
 	return serve(ctx, a, server, ln, ready.Located(), reload)
 }
 
-// hintHolder adds to the error lock_busy how to reach and end the relay that has
-// the store.
+// hintHolder adds a hint to lock_busy on how to stop the relay that has the
+// store open.
 func hintHolder(err error) error {
 	var held *fault.Error
 	if fault.CodeOf(err) != fault.LockBusy || !errors.As(err, &held) || held.Holder == nil {
 		return err
 	}
-	return apperr.WithHint(err, "ace relay status asks it; ace relay drain, or kill %d, ends it", held.Holder.PID)
+	return apperr.WithHint(err, "stop that relay with ace relay drain or kill %d, or choose another --data folder", held.Holder.PID)
 }
 
-// serve answers until ctx ends, and tells whoever waits for it how that goes.
+// serve prints the ready line and serves requests until ctx is cancelled. It
+// reports its state to the service manager.
 func serve(ctx context.Context, a *command.Invocation, server *relaysvc.Server, ln net.Listener, ready view.RelayReady, reload *relayReload) error {
-	// Whoever reads the ready line may send a signal at once.
+	// Subscribe first: the reader of the ready line may send a signal at once.
 	signals, unsubscribe := reload.subscribe()
 	defer unsubscribe()
 	if err := a.PrintJSON(ready); err != nil {
 		ln.Close()
 		return err
 	}
-	a.Say("relay %s is ready; Ctrl-C ends it", ready.URL)
+	a.Say("relay %s is ready; press Ctrl-C to stop it", ready.URL)
 	if reload.started.Exposed() {
-		a.Warn("others reach %s over plain HTTP: set --tls-cert and --tls-key, or --trusted-proxy when a proxy does TLS", reload.started.Listen)
+		a.Warn("%s serves other machines over plain HTTP; set --tls-cert and --tls-key, or --trusted-proxy if a proxy handles TLS", reload.started.Listen)
 	}
 	manager := systemd.Connect(a.Options.Process.TakeEnv)
 	var tasks sync.WaitGroup
@@ -168,8 +171,8 @@ func serve(ctx context.Context, a *command.Invocation, server *relaysvc.Server, 
 	return command.ErrDrained
 }
 
-// relayListener opens the listeners of a relay, or takes those that the service
-// manager opened, and gives the one for operations to the server.
+// relayListener opens the main and operations listeners, unless the service
+// manager passed them in. It returns the main one.
 func relayListener(a *command.Invocation, server *relaysvc.Server, l *relayconf.Loaded) (net.Listener, error) {
 	ln, ops, err := systemd.InheritedListeners(a.Options.Process.TakeEnv)
 	if err != nil {
@@ -178,13 +181,13 @@ func relayListener(a *command.Invocation, server *relaysvc.Server, l *relayconf.
 	if ln == nil {
 		if ln, err = net.Listen("tcp", l.Listen); err != nil {
 			systemd.CloseAll(ops)
-			return nil, apperr.Usagef("listen: %v", err)
+			return nil, listenError("--listen", l.Listen, err)
 		}
 	}
 	if ops == nil && l.OpsListen != "" {
 		if ops, err = net.Listen("tcp", l.OpsListen); err != nil {
 			ln.Close()
-			return nil, apperr.Usagef("ops_listen: %v", err)
+			return nil, listenError("--ops-listen", l.OpsListen, err)
 		}
 	}
 	if ops != nil {
@@ -193,7 +196,22 @@ func relayListener(a *command.Invocation, server *relaysvc.Server, l *relayconf.
 	return ln, nil
 }
 
-// relayLog returns what takes the log of a relay.
+// listenError explains why the address of a flag could not be opened.
+func listenError(flag, address string, err error) error {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		err = op.Err
+	}
+	usage := apperr.Usagef("cannot listen on %s: %v", address, err)
+	switch {
+	case errors.Is(err, syscall.EADDRINUSE):
+		return apperr.Hintf(usage, "stop the program that uses this port, or choose another with %s", flag)
+	case errors.Is(err, syscall.EACCES):
+		return apperr.Hintf(usage, "choose a port above 1023 with %s, or let systemd open the port: ace relay unit --socket", flag)
+	}
+	return apperr.Hintf(usage, "set %s to an address of this machine, such as 127.0.0.1:8420", flag)
+}
+
+// relayLog returns the relay's log handler.
 func relayLog(a *command.Invocation, format string, level slog.Leveler) slog.Handler {
 	options := &slog.HandlerOptions{Level: level}
 	if format == relayconf.FormatJSON {
@@ -202,8 +220,8 @@ func relayLog(a *command.Invocation, format string, level slog.Leveler) slog.Han
 	return slog.NewTextHandler(a.IO.Err, options)
 }
 
-// relayLogLevel returns the least level that is logged. Where no setting names
-// one, --quiet and --verbose do, and a development relay logs less.
+// relayLogLevel returns the minimum log level. If log.level is not set, it
+// depends on --quiet, --verbose and --dev.
 func relayLogLevel(a *command.Invocation, l *relayconf.Loaded, dev bool) *slog.LevelVar {
 	level := new(slog.LevelVar)
 	level.Set(l.LogLevel)

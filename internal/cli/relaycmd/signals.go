@@ -11,21 +11,20 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relayconf"
 )
 
-// relayReload is a relay that runs, with what its configuration was when it
-// started and is now.
+// relayReload applies signals to a running relay. It keeps the initial and the
+// current configuration.
 type relayReload struct {
 	app              *command.Invocation
 	settings         *relaySettings
 	server           *relaysvc.Server
 	started, current *relayconf.Loaded
 	level            *slog.LevelVar
-	usual            slog.Level // of the log when nobody asked for another
+	usual            slog.Level // the log level while debug logging is off
 	log              *slog.Logger
 }
 
-// subscribe returns the signals to watch, until stop is called. One that comes
-// before that ends the process. A development relay ends with its terminal,
-// which SIGHUP tells it.
+// subscribe delivers the reload signals until stop is called. A development
+// relay does not subscribe to SIGHUP, so that it exits with its terminal.
 func (r *relayReload) subscribe() (signals <-chan os.Signal, stop func()) {
 	switch {
 	case r.app.IO.NotifyReload == nil:
@@ -36,8 +35,8 @@ func (r *relayReload) subscribe() (signals <-chan os.Signal, stop func()) {
 	return r.app.IO.NotifyReload(syscall.SIGHUP, syscall.SIGUSR1)
 }
 
-// watch acts on signals until ctx ends: SIGHUP reads the configuration and the
-// certificate anew, SIGUSR1 turns the level debug of the log on and off.
+// watch handles signals until ctx is cancelled. SIGHUP reloads the configuration
+// and the certificate. SIGUSR1 toggles debug logging.
 func (r *relayReload) watch(ctx context.Context, signals <-chan os.Signal) {
 	for {
 		select {
@@ -64,19 +63,19 @@ func (r *relayReload) toggleDebug() {
 	r.log.Log(context.Background(), level, "log level changed", "level", level.String())
 }
 
-// reload takes over what a running relay can. A configuration with a problem
-// changes nothing.
+// reload applies the settings that can change without a restart. An invalid
+// configuration changes nothing.
 func (r *relayReload) reload() {
 	next, problems := r.settings.load(r.app)
 	for _, p := range problems {
-		r.log.Error("the configuration stays as it was", "problem", p.String())
+		r.log.Error("reload failed; keeping the current configuration", "problem", p.String())
 	}
 	if len(problems) > 0 {
 		return
 	}
 	if err := r.server.Reload(next.Limits); err != nil {
-		// The relay has logged that the certificate stays; the limits hold.
-		r.log.Warn("the certificate was not taken over")
+		// The server has logged the cause and has applied the new limits.
+		r.log.Warn("the certificate was not reloaded")
 	}
 	live, _ := relayconf.Changes(r.current, next)
 	_, restart := relayconf.Changes(r.started, next)
@@ -85,5 +84,5 @@ func (r *relayReload) reload() {
 		r.level.Set(r.usual)
 	}
 	r.current = next
-	r.log.Warn("the configuration was read anew", "changed", live, "need_restart", restart)
+	r.log.Warn("configuration reloaded", "changed", live, "need_restart", restart)
 }

@@ -15,8 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// throwaway is a development relay in a process of its own, with its store in a
-// temporary folder.
+// throwaway is a development relay in a child process, with a temporary store.
 type throwaway struct {
 	view.RelayReady
 	dir   string
@@ -24,10 +23,10 @@ type throwaway struct {
 	ended chan struct{}
 }
 
-// throwawayStart is how long it may take to be ready.
+// throwawayStart is the timeout for the ready line.
 const throwawayStart = 20 * time.Second
 
-// startThrowaway runs this program as a relay. Call stop in every case.
+// startThrowaway starts this program as a relay. The caller must stop it.
 func startThrowaway(ctx context.Context, a *command.Invocation) (*throwaway, error) {
 	dir, err := os.MkdirTemp("", "ace-bench-")
 	if err != nil {
@@ -48,15 +47,15 @@ func (t *throwaway) start(ctx context.Context) error {
 	}
 	t.cmd = exec.Command(program, "relay", "serve", "--dev", "--quiet", "--data", filepath.Join(t.dir, "store"))
 	t.cmd.Args[0] = os.Args[0]
-	// No settings of the user's, and no address left where --relay dev looks.
+	// Ignore the user's settings, and hide the relay from --relay dev.
 	t.cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.dir, "XDG_RUNTIME_DIR=" + t.dir, "TMPDIR=" + t.dir}
-	ownGroup(t.cmd) // Ctrl-C is for the command alone, which ends the relay
+	ownGroup(t.cmd) // only the parent handles Ctrl-C
 	out, err := t.cmd.StdoutPipe()
 	if err == nil {
 		err = t.cmd.Start()
 	}
 	if err != nil {
-		return fault.Wrapf(fault.RelayUnavailable, err, "a relay of its own")
+		return fault.Wrapf(fault.RelayUnavailable, err, "cannot start a temporary relay")
 	}
 	ready := make(chan error, 1)
 	go func() {
@@ -65,29 +64,29 @@ func (t *throwaway) start(ctx context.Context) error {
 			err = json.Unmarshal(line, &t.RelayReady)
 		}
 		ready <- err
-		_ = t.cmd.Wait() // it ends by being killed
+		_ = t.cmd.Wait() // it is always killed
 		close(t.ended)
 	}()
 	select {
 	case err = <-ready:
 	case <-time.After(throwawayStart):
-		err = errors.New("it is not ready in time")
+		err = errors.New("timed out waiting for its ready line")
 	case <-ctx.Done():
 		err = context.Cause(ctx)
 	}
 	if err != nil {
 		t.kill()
-		return fault.Wrapf(fault.RelayUnavailable, err, "a relay of its own")
+		return fault.Wrapf(fault.RelayUnavailable, err, "cannot start a temporary relay")
 	}
 	return nil
 }
 
 func (t *throwaway) kill() {
-	_ = t.cmd.Process.Kill() // nothing is worth keeping
+	_ = t.cmd.Process.Kill() // the store is discarded anyway
 	<-t.ended
 }
 
-// stop ends the relay and removes its store.
+// stop kills the relay and removes its store.
 func (t *throwaway) stop() {
 	t.kill()
 	os.RemoveAll(t.dir)

@@ -5,8 +5,8 @@ import (
 	"syscall"
 )
 
-// ownGroup keeps signals of the terminal from a child, which the kernel kills
-// when this process is gone, however that came about.
+// ownGroup shields a child from the terminal's signals and makes the kernel kill
+// it when this process exits.
 func ownGroup(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

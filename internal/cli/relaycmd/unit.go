@@ -20,16 +20,16 @@ func newRelayUnitCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "unit [--socket]",
 		Short: "Print a systemd unit for the relay",
-		Long: `Print a unit with which systemd runs a relay as a user of its own that can do
-little else. With --socket, print the unit by which systemd opens the port: the
-relay can then be replaced without a refused connection, and may have a port
-below 1024.`,
+		Long: `Print a systemd service that runs the relay as a dedicated, restricted user.
+
+--socket prints a socket unit instead. systemd then opens the port, so the relay
+can use a port below 1024 and restart without refusing connections.`,
 		Example: `  ace relay unit > /etc/systemd/system/ace-relay.service
   ace relay unit --socket > /etc/systemd/system/ace-relay.socket`,
 	}
-	c.Flags().BoolVar(&socket, "socket", false, "print the unit of the socket")
-	c.Flags().StringVar(&program, "program", "", "`PATH` of ace (default this program)")
-	c.Flags().StringVar(&config, "config", relayConfigFile, "configuration `FILE` of the relay")
+	c.Flags().BoolVar(&socket, "socket", false, "print the socket unit instead of the service")
+	c.Flags().StringVar(&program, "program", "", "`PATH` of the ace program (default: the running program)")
+	c.Flags().StringVar(&config, "config", relayConfigFile, "relay configuration `FILE`")
 	command.OwnEnv(c.Flags(), "config", relayconf.FileVariable)
 	return a.Leaf(c, 0, 0, nil, func(context.Context, []string) error {
 		if socket {
@@ -49,16 +49,16 @@ func runRelayUnit(a *command.Invocation, program, config string) error {
 	}
 	for _, path := range []string{program, config} {
 		if !filepath.IsAbs(path) || strings.ContainsAny(path, " \t\n\"'\\%$") {
-			return apperr.Usagef("%q is no path that a unit can name: absolute, without blanks, quotes, %% and $", path)
+			return apperr.Usagef("a unit needs an absolute path without spaces, quotes, backslashes, %% or $, not %q", path)
 		}
 	}
 	_, err = fmt.Fprintf(a.IO.Out, serviceUnit, program, config)
 	return err
 }
 
-// serviceUnit takes the paths of the program and of the configuration. The
-// store and the admin socket have to be in the folders that systemd makes:
-// nothing else can be written to.
+// serviceUnit is a format for the paths of the program and the configuration.
+// The store and the admin socket must be in the folders that systemd creates,
+// because all others are read-only.
 const serviceUnit = `[Unit]
 Description=ACE relay
 Documentation=man:ace-relay(8)
@@ -71,16 +71,19 @@ ExecStart=%s relay serve --config %s
 ExecReload=/bin/kill -HUP $MAINPID
 Environment=ACE_RELAY_DATA=%%S/ace-relay
 Environment=ACE_RELAY_ADMIN_SOCKET=%%t/ace-relay/admin.sock
+# Crash with SIGABRT. By default Go exits with 2, which would prevent a restart.
+Environment=GOTRACEBACK=crash
 WatchdogSec=30
-# Longer than timeouts.drain.
+# Must be longer than timeouts.drain.
 TimeoutStopSec=60
 Restart=on-failure
 RestartSec=1
-# Wrong configuration, refused for good, another relay on the same store.
+# A restart cannot fix invalid settings (2), a permanent error (10) or a store
+# that another relay has open (31).
 RestartPreventExitStatus=2 10 31
 
-# TLS in the relay itself: take the marks away here, and leave tls.cert and
-# tls.key out of the configuration. A renewed certificate needs a restart then.
+# To serve TLS directly, uncomment these lines and remove tls.cert and tls.key
+# from the configuration. Restart the relay after each certificate renewal.
 #LoadCredential=tls.cert:/etc/ace/relay.crt
 #LoadCredential=tls.key:/etc/ace/relay.key
 #Environment=ACE_RELAY_TLS_CERT=%%d/tls.cert ACE_RELAY_TLS_KEY=%%d/tls.key
@@ -92,6 +95,7 @@ RuntimeDirectory=ace-relay
 RuntimeDirectoryMode=0700
 UMask=0077
 LimitNOFILE=65536
+# A core dump would contain the TLS key and queued packets.
 LimitCORE=0
 
 NoNewPrivileges=yes
@@ -124,12 +128,12 @@ SystemCallErrorNumber=EPERM
 WantedBy=multi-user.target
 `
 
-// socketUnit opens the port of the relay for it.
+// socketUnit makes systemd open the relay's port.
 const socketUnit = `[Unit]
-Description=Port of the ACE relay
+Description=ACE relay socket
 
 [Socket]
-# The address of the setting listen does not count where this unit opens one.
+# This address overrides the relay's listen setting.
 ListenStream=127.0.0.1:8420
 FileDescriptorName=relay
 Backlog=4096

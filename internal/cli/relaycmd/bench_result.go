@@ -30,11 +30,11 @@ func (l benchLatency) rows(p *view.Page) {
 	}
 }
 
-// benchSendResult is the answer of ace relay bench send. What the relay uses is
-// null when it is not known.
+// benchSendResult is the result of ace relay bench send. The relay's resource
+// use is null if it is unknown.
 type benchSendResult struct {
 	Relay      string               `json:"relay"`
-	Own        bool                 `json:"own_relay"` // which the command ran itself
+	Own        bool                 `json:"own_relay"` // started by the command
 	Clients    int                  `json:"clients"`
 	Recipients int                  `json:"recipients"`
 	BodyBytes  int                  `json:"body_bytes"`
@@ -74,7 +74,7 @@ func (r benchSendResult) Render(p *view.Page) {
 	p.Row("bench CPU", cpuText(r.OwnCPU))
 }
 
-// benchListenResult is the answer of ace relay bench listen.
+// benchListenResult is the result of ace relay bench listen.
 type benchListenResult struct {
 	Relay          string               `json:"relay"`
 	Own            bool                 `json:"own_relay"`
@@ -111,14 +111,15 @@ func (r benchListenResult) Render(p *view.Page) {
 	}
 	p.Row("errors", showErrors(r.Errors))
 	if r.BytesPerStream != nil {
-		p.Row("relay memory", fmt.Sprintf("%.1f KiB a stream", float64(*r.BytesPerStream)/1024))
+		p.Row("relay memory", fmt.Sprintf("%.1f KiB per stream", float64(*r.BytesPerStream)/1024))
 	}
 	if r.RelayCPU != nil {
 		p.Row("relay CPU", (time.Duration(*r.RelayCPU) * time.Millisecond).String())
 	}
 }
 
-// perSend is CPU time in microseconds for one send, nil when it is not known.
+// perSend returns the CPU time per send in microseconds, or nil if it is
+// unknown.
 func perSend(seconds float64, sends int64) *int64 {
 	if seconds < 0 || sends == 0 {
 		return nil
@@ -131,10 +132,10 @@ func cpuText(us *int64) string {
 	if us == nil {
 		return "-"
 	}
-	return fmt.Sprintf("%d µs a send", *us)
+	return fmt.Sprintf("%d µs per send", *us)
 }
 
-// known returns nil for a negative number, which stands for one not known.
+// known returns nil for a negative number, which means unknown.
 func known(n int64) *int64 {
 	if n < 0 {
 		return nil
