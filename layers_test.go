@@ -45,6 +45,7 @@ var layers = [][]string{
 		"internal/cli/messagecmd",
 		"internal/cli/peercmd",
 		"internal/cli/relaycmd",
+		"internal/cli/tuicmd",
 	},
 	{"internal/cli"},
 	{"cmd/ace"},

@@ -43,7 +43,7 @@ do = "ask"
 `, ""},
 		"unknown key":                  {`relai = "x"`, `did you mean "relay"`},
 		"unknown key, deeper":          {"[identities.ops]\nrelais = \"x\"", `unknown key "identities.ops.relais"`},
-		"unknown table":                {"[tui]\nmouse = false", `unknown key "tui"`},
+		"unknown table":                {"[gui]\nmouse = false", `unknown key "gui"`},
 		"wrong type":                   {"utc = 1", "config.toml"},
 		"no TOML":                      {"relay", "config.toml"},
 		"a source of none":             {"[passphrase]\nsource = \"keyring\"", "passphrase.source: must be prompt, file, command or none"},

@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/cli/tuicmd"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -26,32 +27,47 @@ func newDemoCmd(a *command.Invocation) *cobra.Command {
 		Short: "Watch two new identities exchange a message",
 		Long: `Start a relay on this machine, create two temporary identities and exchange a
 message between them. Each step shows the command that it runs. The demo needs
-no internet connection and removes its files when it exits.`,
-		Example: "  ace demo",
+no internet connection and removes its files when it exits.
+
+With --tui, the demo opens ace tui on sample conversations, a contact request
+and an agent that answers every text.`,
+		Example: "  ace demo\n  ace demo --tui",
 	}
-	return a.Leaf(c, 0, 0, nil, func(ctx context.Context, _ []string) error { return runDemo(ctx, a) })
+	tui := c.Flags().Bool("tui", false, "open the full-screen inbox on sample conversations")
+	return a.Leaf(c, 0, 0, nil, func(ctx context.Context, _ []string) error {
+		if !*tui {
+			return runDemo(ctx, &demo{app: a, transcript: a.IO.Out}, (*demo).story)
+		}
+		if err := tuicmd.CheckTerminal(a); err != nil {
+			return apperr.Hintf(err, "ace demo, without --tui, prints an exchange as text")
+		}
+		a.Say("Starting a relay and creating sample conversations...")
+		return runDemo(ctx, &demo{app: a, transcript: io.Discard, relayFlags: []string{"--echo"}}, (*demo).showInbox)
+	})
 }
 
 // demo is a run of ace demo. It runs the same commands that it shows.
 type demo struct {
-	app *command.Invocation
-	dir string
+	app        *command.Invocation
+	dir        string
+	transcript io.Writer
+	relayFlags []string
 }
 
-// runDemo prints to standard output: the transcript is the result.
-func runDemo(ctx context.Context, a *command.Invocation) error {
-	a.IO.CatchSignals()
+// runDemo calls play with the URL of a relay, in a temporary folder.
+func runDemo(ctx context.Context, d *demo, play func(*demo, context.Context, string) error) error {
+	d.app.IO.CatchSignals()
 	dir, err := os.MkdirTemp("", "ace-demo-")
 	if err != nil {
 		return fault.Wrap(fault.StorageFailed, err)
 	}
 	defer os.RemoveAll(dir)
-	d := &demo{app: a, dir: dir}
+	d.dir = dir
 	url, stop, err := d.startRelay(ctx)
 	if err != nil {
 		return err
 	}
-	err = d.story(ctx, url)
+	err = play(d, ctx, url)
 	return errors.Join(err, stop())
 }
 
@@ -65,7 +81,7 @@ func (d *demo) startRelay(ctx context.Context) (url string, stop func() error, e
 	ended := make(chan int, 1)
 	go func() {
 		o := d.ioOf("relay", out, &stderr)
-		ended <- Run(ctx, []string{"relay", "serve", "--dev"}, o)
+		ended <- Run(ctx, append([]string{"relay", "serve", "--dev"}, d.relayFlags...), o)
 	}()
 	select {
 	case line := <-out.line:
@@ -137,7 +153,7 @@ func (d *demo) story(ctx context.Context, url string) error {
 // demoIndent precedes each line of a command's output.
 const demoIndent = "  "
 
-// Placeholders for IDs that are known only when the script runs.
+// Placeholders for abbreviated IDs that are known only when the script runs.
 const (
 	aliceID     = "ALICE"
 	messageID   = "MESSAGE"
@@ -151,9 +167,9 @@ func (d *demo) command(ctx context.Context, who string, args []string) error {
 		var err error
 		switch arg {
 		case aliceID:
-			args[i], err = d.ask(ctx, "alice", "identity", "show", "--jq", ".ace_id")
+			args[i], err = d.ask(ctx, "alice", "identity", "show", "--jq", ".ace_id[:27]")
 		case messageID:
-			args[i], err = d.ask(ctx, "alice", "outbox", "list", "--jq", ".[0].message_id")
+			args[i], err = d.ask(ctx, "alice", "outbox", "list", "--jq", ".[0].message_id[:8]")
 		}
 		if err != nil {
 			return err
@@ -199,19 +215,19 @@ func (d *demo) ioOf(who string, out, stderr io.Writer) command.IO {
 	}
 }
 
-func (d *demo) showStep(title string) { fmt.Fprintf(d.app.IO.Out, "\n# %s\n", title) }
+func (d *demo) showStep(title string) { fmt.Fprintf(d.transcript, "\n# %s\n", title) }
 
 // showCommand prints a command as it is typed in a shell.
 func (d *demo) showCommand(who string, args ...string) {
 	for i, arg := range args {
 		args[i] = view.ShellQuote(arg)
 	}
-	fmt.Fprintf(d.app.IO.Out, "%s$ %s\n", who, strings.Join(args, " "))
+	fmt.Fprintf(d.transcript, "%s$ %s\n", who, strings.Join(args, " "))
 }
 
 func (d *demo) show(text string) {
 	for line := range strings.Lines(text) {
-		fmt.Fprintln(d.app.IO.Out, demoIndent+strings.TrimRight(line, "\n"))
+		fmt.Fprintln(d.transcript, demoIndent+strings.TrimRight(line, "\n"))
 	}
 }
 

@@ -27,6 +27,15 @@ unknown key is an error. To view or change settings, see ace config --help.
   [inbox]                            # how long to keep messages marked as read
   keep = "365d"                      # at least 14d; the default is forever
 
+  [tui]                              # settings of ace tui
+  theme = "auto"                     # auto, dark, light or ansi
+  ascii = false                      # draw with ASCII characters only
+  linear = false                     # line by line, for screen readers
+  mouse = false                      # use clicks and the wheel
+  bell = false                       # ring when a message or request arrives
+  clipboard = false                  # allow copying with OSC 52
+  keys = { archive = ["e", "f8"] }   # ? in the TUI lists the commands
+
   [policy]                           # which messages may go out and come in
   approval_ttl = "24h"               # how long a message waits for approval
   rules = [                          # the first matching rule decides

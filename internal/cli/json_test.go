@@ -16,7 +16,7 @@ import (
 )
 
 // withoutJSON lists the commands whose answer is no JSON document.
-var withoutJSON = []string{"ace completion", "ace demo", "ace gen", "ace help", "ace listen unit", "ace man", "ace relay unit"}
+var withoutJSON = []string{"ace completion", "ace demo", "ace gen", "ace help", "ace listen unit", "ace man", "ace relay unit", "ace tui"}
 
 // TestJSONContract runs every command with --json against a real relay and
 // holds what it prints against the schema that ace --json-schema prints.
@@ -79,6 +79,11 @@ func TestJSONContract(t *testing.T) {
 	do("--as", "bob", "ack", message)
 	do("--as", "bob", "ack", "--all")
 	do("--as", "bob", "unack", message)
+	for _, command := range []string{"archive", "trash", "restore"} {
+		do("--as", "bob", command, message)
+	}
+	do("--as", "bob", "search", "hello")
+	do("--as", "bob", "reply", message, "hi")
 	do("--as", "bob", "trace", message)
 	do("--as", "alice", "trace", message)
 	do("--as", "alice", "audit")

@@ -17,6 +17,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/messagecmd"
 	"github.com/ace-toolkit/ace/internal/cli/peercmd"
 	"github.com/ace-toolkit/ace/internal/cli/relaycmd"
+	"github.com/ace-toolkit/ace/internal/cli/tuicmd"
 )
 
 // The groups of commands in help.
@@ -50,8 +51,14 @@ func entries() []entry {
 		{groupPeople, []string{"why"}, peercmd.NewWhyCmd},
 		{groupMessages, []string{"send"}, messagecmd.NewSendCmd},
 		{groupMessages, []string{"pull"}, messagecmd.NewPullCmd},
-		{groupMessages, []string{"inbox"}, mailboxcmd.NewInboxCmd},
+		{groupMessages, []string{"tui"}, tuicmd.NewTUICmd},
+		{groupMessages, []string{"inbox"}, mailboxcmd.InboxCmd(tuicmd.Open)},
 		{groupMessages, []string{"read"}, mailboxcmd.NewReadCmd},
+		{groupMessages, []string{"reply"}, mailboxcmd.NewReplyCmd},
+		{groupMessages, []string{"search"}, mailboxcmd.NewSearchCmd},
+		{groupMessages, []string{"archive"}, mailboxcmd.NewArchiveCmd},
+		{groupMessages, []string{"trash"}, mailboxcmd.NewTrashCmd},
+		{groupMessages, []string{"restore"}, mailboxcmd.NewRestoreCmd},
 		{groupMessages, []string{"ack"}, mailboxcmd.NewAckCmd},
 		{groupMessages, []string{"unack"}, mailboxcmd.NewUnackCmd},
 		{groupMessages, []string{"listen"}, listencmd.NewListenCmd},

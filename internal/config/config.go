@@ -38,6 +38,8 @@ type Config struct {
 	Audit auditConfig `toml:"audit"`
 	// Inbox says how long received messages are kept.
 	Inbox inboxConfig `toml:"inbox"`
+	// TUI configures ace tui.
+	TUI TUI `toml:"tui"`
 	// Policy decides which messages identities may send and receive.
 	Policy policyConfig `toml:"policy"`
 	// Identities are settings for one identity each, by local name.

@@ -25,8 +25,9 @@ type account struct {
 	cancel  context.CancelFunc
 	workers sync.WaitGroup
 
-	running  int // jobs in flight
-	awaiting int // those among them that keys wait for
+	running    int // jobs in flight
+	operations int // those among them that the user asked for
+	awaiting   int // those among them that keys wait for
 
 	link                       link
 	counts                     mailbox.Counts

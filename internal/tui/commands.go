@@ -24,10 +24,8 @@ func (m *model) run(c keymap.Command, argument string) {
 
 // handler returns what a command does now, or nil if it does not apply.
 func (m *model) handler(c keymap.Command, argument string) func() {
-	for _, a := range m.actions() {
-		if a.command == c {
-			return a.run
-		}
+	if do := m.action(c); do != nil {
+		return do
 	}
 	scroll, move := m.list.scroll(), m.moveCursor
 	if m.reading {
@@ -37,6 +35,16 @@ func (m *model) handler(c keymap.Command, argument string) func() {
 		return func() { move(distance) }
 	}
 	return m.globalCommand(c, argument)
+}
+
+// action returns what a command does with the selected entry, or nil.
+func (m *model) action(c keymap.Command) func() {
+	for _, a := range m.actions() {
+		if a.command == c {
+			return a.run
+		}
+	}
+	return nil
 }
 
 // actions returns what can be done with the selected entry.

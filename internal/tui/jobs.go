@@ -97,12 +97,14 @@ const operationTimeout = time.Minute
 func (m *model) perform(op operation) {
 	form := cmp.Or(op.form, &widget.Form{})
 	form.Busy = true
+	m.operations++
 	m.say(theme.Muted, "Working…")
 	m.start(func(ctx context.Context, s *app.Session) error {
 		ctx, cancel := context.WithTimeout(ctx, operationTimeout)
 		defer cancel()
 		return op.run(ctx, s)
 	}, func(err error) {
+		m.operations--
 		if form.Busy = false; m.toast.role != theme.Warn { // keep a warning of the session
 			m.toast = toast{}
 		}

@@ -36,6 +36,7 @@ type model struct {
 
 	width, height int
 	zoomed        bool
+	exited        bool
 	dialogs       []widget.Dialog // the last one is on top
 	dialogShown   time.Time
 	typeAhead     []tea.KeyMsg
@@ -51,6 +52,9 @@ type wakeMsg struct{}
 func newModel(ctx context.Context, newApp func(app.UI) (*app.App, error), o Options) (m *model, err error) {
 	o.Theme = cmp.Or(o.Theme, "auto")
 	m = &model{options: o, now: time.Now, events: eventQueue{ready: make(chan struct{}, 1)}}
+	if o.UTC {
+		m.now = func() time.Time { return time.Now().UTC() }
+	}
 	if m.keys, err = keymap.New(o.Keys); err != nil {
 		return nil, fault.Wrapf(fault.InvalidArgument, err, "key bindings")
 	}
@@ -119,9 +123,14 @@ func (m *model) shutdown() {
 // quit exits. It saves an open draft first, and asks if that fails.
 func (m *model) quit() {
 	if m.account == nil || m.composer == nil || m.composer.quitting {
-		m.emit(tea.Quit)
+		m.exit()
 		return
 	}
 	m.composer.quitting = true
-	m.closeComposer(func() { m.emit(tea.Quit) })
+	m.closeComposer(m.exit)
+}
+
+func (m *model) exit() {
+	m.exited = true
+	m.emit(tea.Quit)
 }

@@ -38,6 +38,9 @@ func (m *model) syncReader() {
 	if id != r.entryID {
 		r.loader.reset()
 		*r = reader{entryID: id, limit: pageSize}
+		if m.options.Linear {
+			r.limit = linearPageSize
+		}
 		m.loadReader()
 	}
 	if seen := r.page.seen; seen != nil && (m.reading || m.composer != nil) && r.pager.AtEnd() {

@@ -97,13 +97,23 @@ func (m *model) startupKey(c keymap.Command) {
 
 // drawStartup is the screen while no identity is open.
 func (m *model) drawStartup(height int) []draw.Line {
-	var title string
-	var doc *draw.Doc
-	switch s, retry := m.startup, m.keys.Key(keymap.Open); {
+	switch {
 	case m.dialog() != nil:
 		return draw.Fill(nil, m.width, height)
-	case s.opening:
+	case m.startup.opening:
 		return draw.Fill(draw.Placeholder("Opening…", m.width, height), m.width, height)
+	}
+	title, doc := m.startupNotice()
+	content := func(width, _ int) draw.Box {
+		lines, _ := doc.Layout(width)
+		return draw.Box{Title: draw.Text(theme.Title, title), Lines: lines}
+	}
+	return draw.Overlay(draw.Fill(nil, m.width, height), m.drawDialog(content, height))
+}
+
+// startupNotice says why no identity is open and what to do.
+func (m *model) startupNotice() (title string, doc *draw.Doc) {
+	switch s, retry := m.startup, m.keys.Key(keymap.Open); {
 	case s.err != nil:
 		title, doc = "Cannot open the identity", draw.Paragraph(theme.Bad, explain(s.err))
 	case len(s.identities) > 0:
@@ -114,9 +124,5 @@ func (m *model) drawStartup(height int) []draw.Line {
 			Text(theme.Plain, "Or look around first:").
 			Text(theme.Title, "  ace demo --tui")
 	}
-	content := func(width, _ int) draw.Box {
-		lines, _ := doc.Layout(width)
-		return draw.Box{Title: draw.Text(theme.Title, title), Lines: lines}
-	}
-	return draw.Overlay(draw.Fill(nil, m.width, height), m.drawDialog(content, height))
+	return title, doc
 }

@@ -62,8 +62,8 @@ func (m *model) statusBar() draw.Line {
 	room := m.width - name.Width()
 	var counts draw.Line
 	for _, b := range m.boxes {
-		if badge := m.badge(b); badge != nil && (b.urgent || b == m.boxes[0]) {
-			next := draw.Join(counts.Add(theme.Muted, " "+strings.ToLower(b.name)+" "), badge, draw.Space(1))
+		if m.announces(b) {
+			next := draw.Join(counts.Add(theme.Muted, " "+strings.ToLower(b.name)+" "), m.badge(b), draw.Space(1))
 			if state.Width()+next.Width() < room {
 				counts = next
 			}
@@ -75,6 +75,9 @@ func (m *model) statusBar() draw.Line {
 	return draw.Join(name, draw.Spread(state, counts, room).Raised())
 }
 
+// announces reports whether a mailbox has something that the user should look at.
+func (m *model) announces(b *box) bool { return m.badge(b) != nil && (b.urgent || b == m.boxes[0]) }
+
 // problems lists what needs the user's attention, most important first.
 func (m *model) problems() (list []toast) {
 	add := func(role theme.Role, text string) { list = append(list, toast{role: role, text: text}) }
@@ -85,7 +88,7 @@ func (m *model) problems() (list []toast) {
 	case stopped:
 		add(theme.Bad, m.link.reason+" Press "+m.keys.Key(keymap.Redraw)+" to try again.")
 	case offline:
-		add(theme.Warn, "Offline. You can read and write; messages are sent when the relay is back.")
+		add(theme.Warn, "Offline. You can read and write; messages stay queued until the relay is back.")
 	case refetching:
 		add(theme.Warn, "Some messages wait at the relay. "+m.link.reason)
 	case connecting:

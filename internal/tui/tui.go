@@ -22,6 +22,8 @@ type Options struct {
 	Keys     map[string][]string // command to keys; see keymap.New
 	Theme    string              // one of theme.Names; "" is "auto"
 
+	Linear    bool // print line by line, for screen readers
+	UTC       bool
 	NoColor   bool
 	ASCII     bool // also chosen when the locale is not UTF-8
 	Mouse     bool
@@ -31,6 +33,10 @@ type Options struct {
 	In     io.Reader // the terminal
 	Out    io.Writer
 	Getenv func(string) string
+
+	// Linear mode only.
+	Columns  int                                   // width of the terminal, or 0
+	Password func(context.Context) ([]byte, error) // reads a line without echo
 }
 
 // Run shows the TUI until the user quits or ctx is cancelled. It calls newApp with
@@ -41,6 +47,9 @@ func Run(ctx context.Context, newApp func(app.UI) (*app.App, error), o Options) 
 		return err
 	}
 	defer m.shutdown()
+	if o.Linear {
+		return m.runLinear()
+	}
 	options := []tea.ProgramOption{
 		tea.WithContext(ctx), tea.WithInput(o.In), tea.WithOutput(o.Out), tea.WithAltScreen(),
 	}

@@ -8,44 +8,47 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewAckCmd returns ace ack.
 func NewAckCmd(a *command.Invocation) *cobra.Command {
 	var o ackOptions
 	c := &cobra.Command{
 		Use:               "ack MESSAGE_ID... | --all [--from PEER]",
 		ValidArgsFunction: a.Complete(-1, command.ReceivedValues),
 		Short:             "Mark received messages as handled",
-		Long: `Mark received messages as handled, which is the same as read: no handler of ace
-listen --exec gets them any more, and they make room for others. The mark is
-yours alone; the sender and the relay hear nothing of it. ace unack takes it away.
-The start of a message ID is enough, at least 8 characters.
+		Long: `Mark received messages as handled. The handler of ace listen --exec does not get
+handled messages, and they do not count against the limit on unhandled ones.
+The mark is local: neither the sender nor the relay learns of it. ace unack
+removes it. The first 8 characters of a message ID are enough.
 
---all also marks what has come since you last looked: a script names the messages
-that it has handled.`,
+--all also marks messages that arrived after you last listed the inbox. In a
+script, give the IDs of the messages that it has processed.`,
 		Example: `  for id in $(ace inbox list --unhandled --jq '.[].message_id'); do
     ace read "$id" --json | ./handle && ace ack "$id"
   done`,
 	}
-	o.addFlags(a, c)
-	c.Flags().BoolVar(&o.all, "all", false, "every message that has no mark")
+	addFromFlag(a, c, &o.from)
+	c.Flags().BoolVar(&o.all, "all", false, "mark every unhandled message")
 	return a.Leaf(c, 0, -1, []any{ackResult{}, ackAllResult{}, command.TargetError{}}, func(ctx context.Context, args []string) error {
 		return runAck(ctx, a, args, o)
 	})
 }
 
+// NewUnackCmd returns ace unack.
 func NewUnackCmd(a *command.Invocation) *cobra.Command {
 	var o ackOptions
 	c := &cobra.Command{
 		Use:               "unack MESSAGE_ID... [--from PEER]",
 		ValidArgsFunction: a.Complete(-1, command.ReceivedValues),
-		Short:             "Take the mark away that messages are handled",
-		Long: `Take the mark away that messages are handled: they then count as new. A handler
-of ace listen --exec gets them again, also those that it has given up, and counts
-its attempts from the beginning.`,
+		Short:             "Mark received messages as unhandled",
+		Long: `Mark received messages as unhandled. The handler of ace listen --exec gets them
+again, even those that it gave up on, and its attempts are counted from zero.`,
+		Example: `  ace unack 3f2a9c1e`,
 	}
-	o.addFlags(a, c)
+	addFromFlag(a, c, &o.from)
 	return a.Leaf(c, 1, -1, []any{ackResult{}, command.TargetError{}}, func(ctx context.Context, args []string) error {
 		return runUnack(ctx, a, args, o)
 	})
@@ -54,11 +57,6 @@ its attempts from the beginning.`,
 type ackOptions struct {
 	all  bool
 	from string
-}
-
-func (o *ackOptions) addFlags(a *command.Invocation, c *cobra.Command) {
-	c.Flags().StringVar(&o.from, "from", "", "only messages of this `PEER`: two senders may have chosen the same ID")
-	a.CompleteOption(c, "from", command.PeerValues)
 }
 
 // ackResult is a message with its mark. Handled is what ace inbox list calls read.
@@ -73,7 +71,8 @@ func (r ackResult) Render(p *view.Page) {
 	if r.Handled {
 		state = "handled"
 	}
-	p.Row(p.MessageID(r.MessageID), p.ID(r.From), state)
+	peer := p.Peer(r.From, nil)
+	p.Row(p.MessageID(r.MessageID), peer, state)
 }
 
 // ackAllResult counts the messages that were marked.
@@ -85,9 +84,9 @@ func (r ackAllResult) Render(p *view.Page) { p.Line("marked %s", view.Count(r.Ma
 
 func runAck(ctx context.Context, a *command.Invocation, ids []string, o ackOptions) error {
 	if o.all == (len(ids) > 0) {
-		return apperr.Usagef("name messages, or all of them with --all")
+		return apperr.Usagef("give either message IDs or --all")
 	}
-	s, from, err := o.open(ctx, a)
+	s, from, err := openWithPeer(ctx, a, o.from)
 	if err != nil {
 		return err
 	}
@@ -103,7 +102,7 @@ func runAck(ctx context.Context, a *command.Invocation, ids []string, o ackOptio
 }
 
 func runUnack(ctx context.Context, a *command.Invocation, ids []string, o ackOptions) error {
-	s, from, err := o.open(ctx, a)
+	s, from, err := openWithPeer(ctx, a, o.from)
 	if err != nil {
 		return err
 	}
@@ -111,24 +110,12 @@ func runUnack(ctx context.Context, a *command.Invocation, ids []string, o ackOpt
 	return mark(ctx, a, s, ids, from, false, s.Endpoint().UnmarkHandled)
 }
 
-// open opens the identity and finds the sender that was named.
-func (o ackOptions) open(ctx context.Context, a *command.Invocation) (s *app.Session, from string, err error) {
-	if s, err = a.OpenLocal(ctx); err != nil || o.from == "" {
-		return s, "", err
-	}
-	if from, err = s.Resolve(ctx, o.from); err != nil {
-		s.Close()
-		return nil, "", err
-	}
-	return s, from, nil
-}
-
-// mark sets or takes away the mark of messages.
+// mark sets or removes the handled mark of messages.
 func mark(ctx context.Context, a *command.Invocation, s *app.Session, ids []string, from string, handled bool, set func(ctx context.Context, from, messageID string) error) error {
 	return a.ForEach(ctx, ids, func(id string) error {
-		m, err := s.Endpoint().FindMessage(ctx, id, from)
+		m, err := s.Endpoint().FindMessage(ctx, userinput.MessageID(id), from)
 		if err != nil {
-			return apperr.WithHint(err, "ace inbox list shows the messages; --from PEER names a sender")
+			return withIDHint(err)
 		}
 		if err := set(ctx, m.From, m.MessageID); err != nil {
 			return err

@@ -1,118 +1,234 @@
 package mailboxcmd
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"slices"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
 type inboxOptions struct {
-	unread, markRead, failEmpty      bool
-	unhandled                        bool // unread, shown with what came of handing them on
-	from, messageType, thread, since string
-	limit                            int
+	unread, markRead, failEmpty, follow      bool
+	unhandled                                bool // unread, with the handler's attempts
+	from, messageType, thread, since, folder string
+	limit                                    int
 }
 
-func NewInboxCmd(a *command.Invocation) *cobra.Command {
-	var o inboxOptions
-	list := &cobra.Command{Use: "list [flags]", Short: "List the messages you have received, newest last", Long: inboxLong}
-	o.addFlags(a, list)
-	run := func(ctx context.Context, _ []string) error { return runInboxList(ctx, a, o) }
-	c := &cobra.Command{Use: "inbox [flags]", Short: "List the messages you have received", Long: inboxLong}
-	o.addFlags(a, c)
-	c.AddCommand(a.Leaf(list, 0, 0, []any{inboxList{}}, run), newInboxPruneCmd(a))
-	a.Leaf(c, 0, 0, []any{inboxList{}}, run)
-	listed := c.RunE
-	c.RunE = func(cmd *cobra.Command, args []string) error {
-		a.Options.Command = cmd.CommandPath()
-		if len(args) > 0 {
-			return a.UnknownCommand(cmd, args[0])
+// InboxCmd returns the constructor of ace inbox. The flag --tui calls openTUI.
+func InboxCmd(openTUI func(context.Context, *command.Invocation) error) func(*command.Invocation) *cobra.Command {
+	return func(a *command.Invocation) *cobra.Command {
+		var o inboxOptions
+		c := &cobra.Command{Use: "inbox [flags]", Short: "List received messages", Long: inboxLong, Example: inboxExample}
+		o.addFlags(a, c)
+		tui := c.Flags().Bool("tui", false, "open the full-screen inbox, like ace tui")
+		c.AddCommand(newInboxListCmd(a), newInboxPruneCmd(a))
+		a.Leaf(c, 0, 0, []any{inboxList{}, inboxEntry{}}, func(ctx context.Context, _ []string) error {
+			if *tui && o != (inboxOptions{}) {
+				return apperr.Hintf(apperr.Usagef("--tui cannot be used with %s", listFlag(c)), `open ace tui and press \ to filter`)
+			}
+			if *tui {
+				return openTUI(ctx, a)
+			}
+			err := runInboxList(ctx, a, o)
+			if err == nil && o == (inboxOptions{}) && a.IO.OutTTY && a.Interactive() {
+				a.Say("To read and reply in a full-screen inbox, run ace tui.")
+			}
+			return err
+		})
+		run := c.RunE
+		c.RunE = func(cmd *cobra.Command, args []string) error {
+			a.Options.Command = cmd.CommandPath()
+			if len(args) > 0 {
+				return a.UnknownCommand(cmd, args[0])
+			}
+			return run(cmd, args)
 		}
-		return listed(cmd, args)
+		return c
 	}
-	return c
 }
 
-const inboxLong = `List the messages you have received, newest last. Listing fetches nothing (see
-ace pull and ace listen) and changes nothing, unless --mark-read asks for it. All
-of them are in the state received; what your policy has set aside is quarantined,
-and ace quarantine shows it.`
+// listFlag returns one of the list's flags that the user has set.
+func listFlag(c *cobra.Command) (name string) {
+	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if f.Changed && f.Name != "tui" {
+			name = "--" + f.Name
+		}
+	})
+	return name
+}
+
+func newInboxListCmd(a *command.Invocation) *cobra.Command {
+	var o inboxOptions
+	c := &cobra.Command{Use: "list [flags]", Short: "List received messages, newest last", Long: inboxLong, Example: inboxExample}
+	o.addFlags(a, c)
+	return a.Leaf(c, 0, 0, []any{inboxList{}, inboxEntry{}}, func(ctx context.Context, _ []string) error { return runInboxList(ctx, a, o) })
+}
+
+const inboxLong = `List received messages, newest last. The list shows what is stored; to fetch new
+messages, run ace pull or ace listen. Only --mark-read changes anything.
+
+Archived and trashed messages are left out unless --in selects them. --unread
+and --unhandled cover every folder, so that a script misses no message. For
+messages that your policy withheld, see ace quarantine.
+
+--follow prints the list and then each new message until you interrupt it. With
+--json it prints one object per line. It receives from the relay itself, unless
+another process such as ace listen already does.`
+
+const inboxExample = `  ace inbox --from bob --since 2h
+  ace inbox list --type rfq --json
+  ace inbox --follow --unread --jq .untrusted.body`
 
 func (o *inboxOptions) addFlags(a *command.Invocation, c *cobra.Command) {
 	f := c.Flags()
-	f.BoolVar(&o.unread, "unread", false, "only messages that are not marked as read")
-	f.BoolVar(&o.unhandled, "unhandled", false, "the same, with what came of handing them to a handler")
-	f.StringVar(&o.from, "from", "", "only messages from this `PEER`")
-	f.StringVar(&o.messageType, "type", "", "only messages of this `TYPE`")
-	f.StringVar(&o.thread, "thread", "", "only messages of this `THREAD`")
-	f.StringVar(&o.since, "since", "", "only messages received since this `TIME`: 2h, 7d, or an RFC 3339 time")
-	f.IntVar(&o.limit, "limit", 0, "only the newest `N`, 0 for all")
-	f.BoolVar(&o.markRead, "mark-read", false, "mark the listed messages as read")
+	f.BoolVar(&o.unread, "unread", false, "list only messages that are not marked as handled")
+	f.BoolVar(&o.unhandled, "unhandled", false, "like --unread, and show the handler's attempts")
+	f.StringVar(&o.from, "from", "", "list only messages from `PEER`")
+	f.StringVar(&o.messageType, "type", "", "list only messages of `TYPE`, such as text or rfq")
+	f.StringVar(&o.thread, "thread", "", "list only messages in `THREAD`, an ID or its start")
+	f.StringVar(&o.since, "since", "", "list only messages since `TIME`: 2h, 7d, a date or Unix seconds")
+	f.StringVar(&o.folder, "in", "", "list `FOLDER`: inbox, archive, trash or all")
+	f.IntVar(&o.limit, "limit", 0, "list only the newest `N` messages; 0 means all")
+	f.BoolVar(&o.follow, "follow", false, "keep running and print messages as they arrive")
+	f.BoolVar(&o.markRead, "mark-read", false, "mark the listed messages as handled, like ace ack")
+	f.BoolVar(&o.failEmpty, "fail-empty", false, "exit with status 3 if the list is empty")
 	a.CompleteOption(c, "from", command.PeerValues)
 	a.CompleteOption(c, "thread", command.ThreadValues)
-	f.BoolVar(&o.failEmpty, "fail-empty", false, "exit with 3 when there is none")
+	a.CompleteOption(c, "in", command.Fixed("inbox", "archive", "trash", "all"))
+}
+
+// filter validates the flags. Its peer, type and thread are still as typed.
+func (o inboxOptions) filter(a *command.Invocation) (f mailbox.Filter, err error) {
+	f = mailbox.Filter{Received: true, Type: o.messageType, Thread: o.thread, Unhandled: o.unread || o.unhandled, Folder: mailbox.Inbox}
+	switch {
+	case o.limit < 0:
+		return f, apperr.Usagef("--limit must not be negative")
+	case o.follow && o.failEmpty:
+		return f, apperr.Usagef("--follow and --fail-empty cannot be used together")
+	case f.Unhandled:
+		f.Folder = mailbox.All
+	}
+	if f.Folder, err = mailbox.ParseFolder("--in", cmp.Or(o.folder, string(f.Folder))); err != nil {
+		return f, app.AsUsage(err)
+	}
+	f.Since, err = a.Since("--since", o.since)
+	return f, err
 }
 
 func runInboxList(ctx context.Context, a *command.Invocation, o inboxOptions) error {
-	since, err := command.ParseSince(o.since, a.Now())
+	typed, err := o.filter(a)
 	if err != nil {
 		return err
 	}
-	if o.limit < 0 {
-		return apperr.Usagef("--limit is not negative")
-	}
-	s, err := a.OpenLocal(ctx)
+	s, from, err := openWithPeer(ctx, a, o.from)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	from := o.from
-	if from != "" {
-		if from, err = s.Resolve(ctx, from); err != nil {
-			return err
-		}
+	f, warnings, err := s.ResolveFilter(ctx, typed)
+	if err != nil {
+		return app.AsUsage(err)
 	}
-	messages, err := s.Endpoint().Inbox(ctx, core.InboxFilter{From: from, Type: o.messageType, ThreadID: o.thread, Unhandled: o.unread || o.unhandled, Since: since, Limit: o.limit})
+	warn(a, warnings)
+	if f.Peer = from; o.follow {
+		return follow(ctx, a, s, f, o)
+	}
+	messages, err := stored(ctx, s, f, o.limit)
 	if err != nil {
 		return err
 	}
-	list, err := listed(ctx, s, messages)
+	list, err := withHandling(ctx, s, messages)
 	if err != nil {
 		return err
 	}
-	var answer view.Result = list
+	var result view.Result = list
 	if o.unhandled {
-		answer = unhandledList{list}
+		result = unhandledList{list}
 	}
-	if err := a.PrintList(answer, len(list), o.failEmpty); err != nil {
+	if err := a.PrintList(result, len(list), o.failEmpty); err != nil || !o.markRead {
 		return err
 	}
-	if o.markRead {
-		return markRead(ctx, a, s, messages)
-	}
-	return nil
+	return markRead(ctx, a, s, list)
 }
 
-// markRead marks messages as read, which is the same as handled, and warns of each
-// that it so takes from a handler that has failed at it.
-func markRead(ctx context.Context, a *command.Invocation, s *app.Session, messages []core.Message) error {
-	list, err := listed(ctx, s, messages)
-	if err != nil {
-		return err
+// stored returns the newest received messages that match f, oldest first.
+func stored(ctx context.Context, s *app.Session, f mailbox.Filter, limit int) (messages []core.Message, err error) {
+	if f.Folder == mailbox.All { // the endpoint finds unhandled messages without decrypting the others
+		return s.Endpoint().Inbox(ctx, core.InboxFilter{From: f.Peer, Type: f.Type, ThreadID: f.Thread, Unhandled: f.Unhandled, Since: f.Since, Limit: limit})
 	}
-	for _, m := range list {
-		if err := s.Endpoint().MarkHandled(ctx, m.From, m.MessageID); err != nil {
+	err = s.Search(ctx, mailbox.Query{Filter: f, Limit: limit}, func(m mailbox.Message) error {
+		messages = append(messages, received(m))
+		return nil
+	})
+	slices.Reverse(messages)
+	return messages, err
+}
+
+func received(m mailbox.Message) core.Message {
+	return core.Message{
+		MessageID: m.MessageID, From: m.Peer.ID, PeerName: m.Peer.Petname, Type: m.Type, ThreadID: m.ThreadID,
+		Body: m.Body, SentAt: m.SentAt, ReceivedAt: m.At, Handled: m.Handled, Damaged: m.Damaged,
+	}
+}
+
+// follow prints the stored messages and then new ones, until a signal, --timeout or
+// a failure ends it.
+func follow(ctx context.Context, a *command.Invocation, s *app.Session, f mailbox.Filter, o inboxOptions) error {
+	ctx, stop := a.GivenDeadline(ctx)
+	defer stop()
+	receiver := make(chan error, 1)
+	go func() {
+		defer stop()
+		receiver <- s.Run(ctx, app.RunOptions{Follow: true, Forever: true}, func(e app.Event) {
+			if c := e.Connection; c != nil && c.InSeconds > 0 {
+				a.Warn("not receiving: %s; retrying in %d s", c.Reason, c.InSeconds)
+			}
+		})
+	}()
+	err := s.FollowMessages(ctx, f, o.limit, func(m mailbox.Message) error {
+		// The message is marked even if a signal arrives right after it is printed.
+		ctx := context.WithoutCancel(ctx)
+		list, err := withHandling(ctx, s, []core.Message{received(m)})
+		if err != nil {
 			return err
 		}
-		if m.Handling != nil && m.Handling.Failures > 0 {
-			a.Warn("a message that the handler failed at is now marked as read, so the handler gets it no more: ace unack %s gives it back", m.MessageID)
+		if err := a.Print(list[0]); err != nil || !o.markRead {
+			return err
 		}
+		return markRead(ctx, a, s, list)
+	})
+	if ctx.Err() != nil {
+		err = nil
 	}
-	return nil
+	stop()
+	if failed := <-receiver; !errors.Is(failed, ctx.Err()) {
+		err = cmp.Or(err, failed)
+	}
+	return err
+}
+
+// markRead marks messages as handled. It warns about each one that a handler has
+// failed on, because the handler will not get it again.
+func markRead(ctx context.Context, a *command.Invocation, s *app.Session, list inboxList) error {
+	return s.Use(func(e *core.Endpoint) error {
+		for _, m := range list {
+			if err := e.MarkHandled(ctx, m.From, m.MessageID); err != nil {
+				return err
+			}
+			if m.Handling != nil && m.Handling.Failures > 0 {
+				a.Warn("the handler failed on this message and will not get it again; to undo that: ace unack %s", m.MessageID)
+			}
+		}
+		return nil
+	})
 }

@@ -7,31 +7,33 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/ownerfile"
+	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// inboxEntry is a received message in a list. Handling is null for one that is
-// handled, and for one that nothing has tried to handle.
+// inboxEntry is a received message in a list. Handling is null if the message is
+// handled or no handler has been run for it.
 type inboxEntry struct {
 	view.MessageResult
 	Handling *handlingResult `json:"handling"`
 }
 
-// handlingResult is what came of handing a message to a handler.
+// handlingResult describes a handler's attempts at a message.
 type handlingResult struct {
 	Attempts int `json:"attempts"`
 	Failures int `json:"failures"`
-	// Running says that an attempt is under way, or was cut off with its process.
+	// Running says that an attempt has started and has no result yet.
 	Running bool `json:"running"`
-	// CutOff says that it is the latter: no process hands messages on.
+	// CutOff says that the process which ran that attempt has exited.
 	CutOff bool `json:"cut_off"`
-	// LastExit is the status of the last failure, 128 and its number for a signal,
-	// null before there is one; Reason says it in words.
+	// LastExit is the exit status of the last failure, or 128 plus the number of a
+	// signal. It is null before the first failure. Reason describes the failure.
 	LastExit      *int    `json:"last_exit"`
 	Reason        *string `json:"reason"`
 	LastAttemptAt int64   `json:"last_attempt_at"`
-	NextAttemptAt *int64  `json:"next_attempt_at"` // null while one is under way, and for none
+	NextAttemptAt *int64  `json:"next_attempt_at"` // null while running and after giving up
 	GivenUp       bool    `json:"given_up"`
 }
 
@@ -48,14 +50,18 @@ func newHandlingResult(h core.Handling) *handlingResult {
 	return r
 }
 
-// next tells people when the next attempt is.
+// next describes the next attempt.
 func (r *handlingResult) next(p *view.Page) string {
 	switch {
 	case r == nil:
 		return "-"
 	case r.GivenUp:
 		return "given up"
-	case r.CutOff:
+	case r.CutOff && p.TTY:
+		return "interrupted"
+	case r.Running && p.TTY:
+		return "running"
+	case r.CutOff: // the piped columns keep their released values
 		return "cut off"
 	case r.Running:
 		return "under way"
@@ -63,9 +69,13 @@ func (r *handlingResult) next(p *view.Page) string {
 	return p.TimeOr(r.NextAttemptAt)
 }
 
-// listed adds to messages what came of handing them on.
-func listed(ctx context.Context, s *app.Session, messages []core.Message) (inboxList, error) {
-	attempts, err := s.Endpoint().Handlings(ctx)
+// withHandling adds the handler's attempts to messages.
+func withHandling(ctx context.Context, s *app.Session, messages []core.Message) (inboxList, error) {
+	var attempts []core.Handling
+	err := s.Use(func(e *core.Endpoint) (err error) {
+		attempts, err = e.Handlings(ctx)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -88,25 +98,41 @@ func listed(ctx context.Context, s *app.Session, messages []core.Message) (inbox
 type inboxList []inboxEntry
 
 func (r inboxList) Render(p *view.Page) {
-	p.Head("MESSAGE", "FROM", "RECEIVED", "STATE", "", "TEXT")
+	p.Head("MESSAGE", "FROM", "RECEIVED", "", "TEXT")
 	for _, m := range r {
-		mark := "new"
-		if m.Read {
-			mark = ""
-		}
-		p.Row(p.MessageID(m.MessageID), p.Peer(m.From, m.PeerName), p.Time(m.ReceivedAt), m.State, mark, m.shown(p))
+		p.Row(m.columns(p)...)
 	}
 }
 
-// shown is what was written, as the last column of a line.
-func (m inboxEntry) shown(p *view.Page) string {
-	if m.Damaged {
+// Render writes the entry as a line of --follow.
+func (m inboxEntry) Render(p *view.Page) {
+	streamRow(p, []int{0, peerWidth, timeWidth, len("new")}, m.columns(p)...)
+}
+
+func (m inboxEntry) columns(p *view.Page) []string {
+	columns := []string{p.MessageID(m.MessageID), p.Peer(m.From, m.PeerName), p.Time(m.ReceivedAt)}
+	if !p.TTY { // the state is always "received", so only a pipe has that column
+		columns = append(columns, m.State)
+	}
+	mark := "new"
+	if m.Read {
+		mark = ""
+	}
+	return append(columns, mark, preview(p, m.MessageResult))
+}
+
+// preview returns a message's content as the last column of a row.
+func preview(p *view.Page, m view.MessageResult) string {
+	switch {
+	case m.Damaged:
 		return view.Damaged
+	case p.TTY && m.Type != profile.TextType:
+		return p.Quote("[" + userinput.ShortName(m.Type) + "] " + m.Preview())
 	}
 	return p.Quote(m.Preview())
 }
 
-// unhandledList is a list for who looks after a handler.
+// unhandledList is the list with a handler's attempts.
 type unhandledList struct{ inboxList }
 
 func (r unhandledList) MarshalJSON() ([]byte, error) { return json.Marshal(r.inboxList) }
@@ -118,6 +144,6 @@ func (r unhandledList) Render(p *view.Page) {
 		if h := m.Handling; h != nil {
 			attempts, failure = fmt.Sprint(h.Attempts), view.OrDash(h.Reason)
 		}
-		p.Row(p.MessageID(m.MessageID), p.Peer(m.From, m.PeerName), p.Time(m.ReceivedAt), attempts, failure, m.Handling.next(p), m.shown(p))
+		p.Row(p.MessageID(m.MessageID), p.Peer(m.From, m.PeerName), p.Time(m.ReceivedAt), attempts, failure, m.Handling.next(p), preview(p, m.MessageResult))
 	}
 }

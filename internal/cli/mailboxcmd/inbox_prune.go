@@ -17,24 +17,24 @@ func newInboxPruneCmd(a *command.Invocation) *cobra.Command {
 	var age time.Duration
 	var dry bool
 	c := &cobra.Command{
-		Use:   "prune --older-than D [--dry-run]",
-		Short: "Remove messages that were handled and came long ago",
-		Long: `Remove for good the messages that are marked as read and came at least so long ago
-as --older-than says, 14 days at least: that long a sender may send one again. A
-message that is not marked is never removed, and one that ace thread show lists not
-before its thread is. A text that only names the thread of a trade goes as any
-other. To have this done without asking, say in the configuration how long to keep
-them: ace help config.`,
+		Use:   "prune --older-than DURATION [--dry-run]",
+		Short: "Delete old messages that are marked as handled",
+		Long: `Permanently delete handled messages that arrived longer ago than --older-than.
+The minimum is 14 days, because a sender may retry a message for that long.
+
+Unhandled messages are kept. The messages that ace thread show lists are kept as
+long as their thread; plain texts in such a thread are not. To prune
+automatically, set inbox.keep; see ace help config.`,
 		Example: "  ace inbox prune --older-than 365d --dry-run",
 	}
-	command.DurationVar(c.Flags(), &age, "older-than", 0, "how `LONG` ago they came, at least 14d")
+	command.DurationVar(c.Flags(), &age, "older-than", 0, "delete messages older than `DURATION`, at least 14d")
 	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
 	return a.Leaf(c, 0, 0, []any{view.PrunedResult{}, inboxPrunePlan{}}, func(ctx context.Context, _ []string) error {
 		return runInboxPrune(ctx, a, age, dry)
 	})
 }
 
-// inboxPrunePlan is --dry-run.
+// inboxPrunePlan is the result of --dry-run.
 type inboxPrunePlan struct {
 	Action   string `json:"action"` // prune, or none
 	Messages int64  `json:"messages"`
@@ -42,7 +42,7 @@ type inboxPrunePlan struct {
 
 func runInboxPrune(ctx context.Context, a *command.Invocation, age time.Duration, dry bool) error {
 	if age < config.MinInboxAge {
-		return apperr.Usagef("--older-than is needed, and at least %dd", core.MinInboxAge/86400)
+		return apperr.Usagef("--older-than is required and must be at least %dd", core.MinInboxAge/86400)
 	}
 	s, err := a.OpenLocal(ctx)
 	if err != nil {

@@ -17,6 +17,10 @@ type Dialog interface {
 	Key(key tea.KeyMsg, keys *keymap.Map) (done bool)
 	// Box returns the content for at most width by height cells.
 	Box(width, height int) draw.Box
+	// Question returns the content for linear mode.
+	Question() Question
+	// Reply handles a line in linear mode and reports whether the dialog is finished.
+	Reply(line string) (done bool)
 }
 
 // Hint returns a key with a short description.

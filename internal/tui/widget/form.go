@@ -44,17 +44,11 @@ func (f *Form) Key(key tea.KeyMsg, keys *keymap.Map) bool {
 	f.Error = ""
 	switch name, n := KeyName(key), len(f.inputs); {
 	case closes(name, keys):
-		if f.Cancel != nil {
-			f.Cancel()
-		}
+		f.cancel()
 		return true
 	case f.Busy:
 	case name == "enter" && f.focus == n-1, keys.Lookup(keymap.Typing, name) == keymap.Send:
-		values := make([]string, n)
-		for i, in := range f.inputs {
-			values[i] = in.value()
-		}
-		return f.Submit(values)
+		return f.Submit(f.values())
 	case name == "enter", name == "tab", name == "down":
 		f.focus = (f.focus + 1) % n
 	case name == "shift+tab", name == "up":
@@ -63,6 +57,20 @@ func (f *Form) Key(key tea.KeyMsg, keys *keymap.Map) bool {
 		f.inputs[f.focus].key(key)
 	}
 	return false
+}
+
+func (f *Form) cancel() {
+	if f.Cancel != nil {
+		f.Cancel()
+	}
+}
+
+func (f *Form) values() []string {
+	values := make([]string, len(f.inputs))
+	for i, in := range f.inputs {
+		values[i] = in.value()
+	}
+	return values
 }
 
 // Box implements Dialog. When space is short, the focused field and the error

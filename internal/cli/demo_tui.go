@@ -1,0 +1,129 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"github.com/BurntSushi/toml"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+)
+
+// inboxHome is the home folder of ace demo --tui. All its identities share it, so
+// that the user can switch between them.
+const inboxHome = "inbox"
+
+// inboxContacts are the peers that alice already talks to.
+var inboxContacts = []string{"bob", "builds", "lingua"}
+
+// inboxPolicy makes alice approve her commerce messages.
+const inboxPolicy = `
+[identities.alice.policy]
+rules = [{ type = "ace:commerce:*", do = "ask" }]
+`
+
+// showInbox opens the TUI as alice, on conversations that went through the relay.
+func (d *demo) showInbox(ctx context.Context, url string) error {
+	_, host, _ := strings.Cut(url, "://")
+	if err := d.runAs(ctx, inboxScript(host)); err != nil {
+		return err
+	}
+	if err := d.configureInbox(); err != nil {
+		return err
+	}
+	held := []string{"alice", "send", "lingua", "--type", "rfq", "--thread", "website", "--set", "need=Translate the website into Korean"}
+	if err := d.runAs(ctx, [][]string{held}); err != nil {
+		return err
+	}
+	// The contacts listen, so that what the user writes is delivered.
+	listening, stop := context.WithCancel(ctx)
+	var listeners sync.WaitGroup
+	defer listeners.Wait()
+	defer stop()
+	for _, name := range append([]string{"carol"}, inboxContacts...) {
+		listeners.Go(func() { Run(listening, []string{"--as", name, "listen"}, d.ioOf(inboxHome, io.Discard, io.Discard)) })
+	}
+	if status := Run(ctx, []string{"--as", "alice", "tui"}, d.terminalIO()); status != apperr.ExitOK {
+		return &command.Reported{Status: status}
+	}
+	return nil
+}
+
+// inboxScript returns the commands that fill alice's inbox. Each starts with the
+// identity that runs it.
+func inboxScript(host string) (script [][]string) {
+	do := func(words ...string) { script = append(script, words) }
+	create := func(name, description string, flags ...string) {
+		do(append([]string{name, "init", "--yes", "--name", name, "--handle", name, "--relay", "dev", "--profiles", "text,commerce"}, flags...)...)
+		do(name, "card", "set", "--description", description)
+	}
+	send := func(from, to string, args ...string) {
+		do(append([]string{from, "send", to}, args...)...)
+		do(to, "pull")
+	}
+	alice := "@alice@" + host
+	create("alice", "Release manager", "--contact", "open")
+	for _, name := range inboxContacts {
+		create(name, "A contact in the ace demo", "--contact", "open", "--accept", "text")
+		do("alice", "connect", "@"+name+"@"+host)
+		do(name, "pull")
+		do("alice", "pull")
+		do("alice", "contact", "name", "@"+name+"@"+host, name)
+		do(name, "contact", "name", alice, "alice")
+	}
+	do("alice", "send", "--connect", "echo", "This agent repeats what you write. Press r to try it.", "--wait")
+	do("alice", "wait", "message", "--from", "echo")
+	send("builds", "alice", "--thread", "nightly", "Build 412 passed: 1,884 tests in 2m 41s.")
+	send("alice", "lingua", "--type", "rfq", "--thread", "manual", "--set", "need=Translate the manual into Japanese", "--set", "maxPrice=200", "--set", "currency=USD")
+	send("lingua", "alice", "--type", "offer", "--thread", "manual", "--set", "price=180", "--set", "currency=USD", "--set", "terms=Two days, one revision included")
+	send("alice", "bob", "Is 2.4 ready to ship?")
+	send("bob", "alice", "Almost. Staging is green, but the release notes need one more review.")
+	send("alice", "bob", "I read them this morning. The upgrade section is clear now.")
+	send("bob", "alice", "Thanks! That leaves:\n  1. tag the release\n  2. deploy to production\n\nShall I start at 15:00?")
+	create("carol", "Security reviews for agent platforms")
+	do("carol", "connect", alice, "--note", "Bob said you need a review of 2.4.")
+	do("alice", "pull")
+	return script
+}
+
+func (d *demo) runAs(ctx context.Context, script [][]string) error {
+	for _, line := range script {
+		if _, err := d.run(ctx, inboxHome, append([]string{"--as"}, line...)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// configureInbox writes alice's policy and the user's own [tui] table.
+func (d *demo) configureInbox() error {
+	own, err := toml.Marshal(map[string]any{"tui": d.app.Config().TUI})
+	if err != nil {
+		return err
+	}
+	dir := filepath.Join(d.dir, inboxHome, "config", "ace")
+	err = errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "config.toml"), fmt.Append(own, inboxPolicy), 0o600))
+	return fault.Wrap(fault.StorageFailed, err)
+}
+
+// terminalIO returns the user's terminal with the demo's folders. The user's own
+// ACE_ variables could select a real identity or relay, so they are hidden.
+func (d *demo) terminalIO() command.IO {
+	o, isolated := d.app.IO, d.ioOf(inboxHome, nil, nil)
+	o.Environ, o.Unsetenv = nil, isolated.Unsetenv
+	o.Getenv = func(name string) (string, bool) {
+		if value, ok := isolated.Getenv(name); ok || strings.HasPrefix(name, "ACE_") && name != "ACE_ACCESSIBLE" {
+			return value, ok
+		}
+		return d.app.IO.Getenv(name)
+	}
+	return o
+}

@@ -1,0 +1,116 @@
+package mailboxcmd
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// NewArchiveCmd returns ace archive.
+func NewArchiveCmd(a *command.Invocation) *cobra.Command {
+	return newFilingCmd(a, mailbox.Archive, (*app.Session).Archive, &cobra.Command{
+		Use:   "archive MESSAGE_ID... [flags]",
+		Short: "Move messages to the archive",
+		Long: `Move messages to the archive. ace inbox no longer lists them, and ace search
+still finds them. ace restore moves them back.`,
+		Example: `  ace archive 3f2a9c1e
+  ace search from:builds before:30d --jq '.[].message_id' | xargs ace archive`,
+	})
+}
+
+// NewTrashCmd returns ace trash.
+func NewTrashCmd(a *command.Invocation) *cobra.Command {
+	return newFilingCmd(a, mailbox.Trash, (*app.Session).Trash, &cobra.Command{
+		Use:   "trash MESSAGE_ID... [flags]",
+		Short: "Move messages to the trash",
+		Long: `Move messages to the trash, where they are deleted after 30 days. Until then,
+ace restore moves them back. This does not stop the delivery of an outgoing
+message; ace outbox abandon does.`,
+		Example: `  ace trash 3f2a9c1e --conversation
+  ace search in:trash`,
+	})
+}
+
+// NewRestoreCmd returns ace restore.
+func NewRestoreCmd(a *command.Invocation) *cobra.Command {
+	return newFilingCmd(a, mailbox.Inbox, (*app.Session).Restore, &cobra.Command{
+		Use:   "restore MESSAGE_ID... [flags]",
+		Short: "Move archived or trashed messages back to the inbox",
+		Long: `Move messages from the archive or the trash back to the inbox. To restore an
+identity from a backup, use ace identity restore.`,
+		Example: "  ace restore 3f2a9c1e",
+	})
+}
+
+const filingHelp = `
+
+The first 8 characters of a message ID are enough. Both received and outgoing
+messages can be moved. The peer is not told, and a handler still gets a message
+that is not marked as handled.`
+
+// filedResult says where a message is now.
+type filedResult struct {
+	MessageID string         `json:"message_id"`
+	Peer      string         `json:"peer"`
+	Folder    mailbox.Folder `json:"folder"`
+	// Moved counts the messages that changed folder. It is 0 if they were there already.
+	Moved int `json:"moved"`
+}
+
+func (r filedResult) Render(p *view.Page) {
+	switch {
+	case !p.TTY:
+		p.Row(r.MessageID, r.Peer, string(r.Folder), p.Number(int64(r.Moved)))
+	case r.Moved == 0:
+		p.Line("%s is already in the %s", p.MessageID(r.MessageID), r.Folder)
+	default:
+		p.Line("moved %s with %s to the %s", view.Count(r.Moved, "message"), p.Peer(r.Peer, nil), r.Folder)
+	}
+}
+
+type moveFunc func(*app.Session, context.Context, mailbox.Selection) (mailbox.Change, error)
+
+func newFilingCmd(a *command.Invocation, to mailbox.Folder, move moveFunc, c *cobra.Command) *cobra.Command {
+	c.Long += filingHelp
+	c.ValidArgsFunction = a.Complete(-1, command.ReceivedValues)
+	var from string
+	addFromFlag(a, c, &from)
+	whole := c.Flags().Bool("conversation", false, "also move the earlier messages with the same peer, thread and folder")
+	return a.Leaf(c, 1, -1, []any{filedResult{}, command.TargetError{}}, func(ctx context.Context, ids []string) error {
+		s, peer, err := openWithPeer(ctx, a, from)
+		if err != nil {
+			return err
+		}
+		defer s.Close()
+		return a.ForEach(ctx, ids, func(id string) error {
+			m, err := findMessage(ctx, s, id, peer)
+			if err != nil {
+				return err
+			}
+			selection := mailbox.Selection{Messages: []mailbox.Position{m.Position}}
+			if *whole {
+				selection = mailbox.Selection{Conversations: []mailbox.Conversation{{Key: m.Key(), Folder: m.Folder, Last: m}}}
+			}
+			change, err := move(s, ctx, selection)
+			if err != nil {
+				return err
+			}
+			return a.Print(filedResult{m.MessageID, m.Peer.ID, to, change.Len()})
+		})
+	})
+}
+
+// findMessage finds a message of either direction, or only one from a given sender.
+func findMessage(ctx context.Context, s *app.Session, id, sender string) (mailbox.Message, error) {
+	m, err := s.FindMessage(ctx, id, mailbox.Filter{Peer: sender, Received: sender != ""})
+	if err != nil {
+		return m, apperr.WithHint(err, "ace search in:all shows the message IDs; --from PEER selects a sender")
+	}
+	return m, nil
+}

@@ -1,0 +1,101 @@
+package mailboxcmd
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/userinput"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+type replyOptions struct{ from, wait, requestID string }
+
+// NewReplyCmd returns ace reply.
+func NewReplyCmd(a *command.Invocation) *cobra.Command {
+	var o replyOptions
+	c := &cobra.Command{
+		Use:               "reply MESSAGE_ID [TEXT] [flags]",
+		ValidArgsFunction: a.Complete(1, command.ReceivedValues),
+		Short:             "Answer a message with a text in the same thread",
+		Long: `Queue a text for the peer and thread of a message, and try once to relay it.
+Exit status 0 means that the reply is queued, or with --wait that it is
+delivered. The first 8 characters of the message ID are enough.
+
+Without TEXT, or with "-", the text is read from standard input. Replying does
+not mark the message as handled; ace ack does. To answer with another message
+type, such as an offer, use ace send --thread.`,
+		Example: `  ace reply 3f2a9c1e "Yes, go ahead."
+  uptime | ace reply "$id" --request-id "reply-$id" --wait`,
+	}
+	addFromFlag(a, c, &o.from)
+	f := c.Flags()
+	f.StringVar(&o.wait, "wait", "", "wait until the reply reaches `STATE`: delivered (default) or relayed")
+	f.Lookup("wait").NoOptDefVal = core.StateDelivered
+	f.StringVar(&o.requestID, "request-id", "", "queue at most one message for this `KEY`, so that a retry is safe")
+	return a.Leaf(c, 1, 2, []any{view.OutgoingResult{}}, func(ctx context.Context, args []string) error {
+		return runReply(ctx, a, args[0], args[1:], o)
+	})
+}
+
+func runReply(ctx context.Context, a *command.Invocation, id string, text []string, o replyOptions) (err error) {
+	if o.wait != "" {
+		if o.wait, err = userinput.Enum("--wait", o.wait, core.StateRelayed, core.StateDelivered); err != nil {
+			return app.AsUsage(err)
+		}
+	}
+	body, err := replyBody(a, text)
+	if err != nil {
+		return err
+	}
+	resolveSender := func(s *app.Session, ctx context.Context, typed string) (string, error) {
+		if typed == "" {
+			return "", nil
+		}
+		return s.Resolve(ctx, typed)
+	}
+	return a.WithPeer(ctx, a.OpenOnline, resolveSender, o.from, func(ctx context.Context, s *app.Session, sender string) error {
+		m, err := findMessage(ctx, s, id, sender)
+		if err != nil {
+			return err
+		}
+		out, err := s.Send(ctx, app.SendRequest{To: m.Peer.ID, ThreadID: m.ThreadID, Body: body, RequestID: o.requestID})
+		if err != nil {
+			return err
+		}
+		if o.wait != "" {
+			out, err = s.Wait(ctx, out, o.wait)
+		}
+		return cmp.Or(a.Print(view.NewOutgoingResult(out)), err)
+	})
+}
+
+// replyBody returns the text of the argument, or else that of standard input without
+// its final line break.
+func replyBody(a *command.Invocation, text []string) (wire.Value, error) {
+	switch {
+	case len(text) > 0 && text[0] != "-":
+		return app.TextBody(text[0])
+	case len(text) == 0 && a.IO.InTTY:
+		return wire.Value{}, apperr.Hintf(apperr.Usagef("the reply has no text"), `give the text in quotes, or "-" to read it from standard input`)
+	case a.Options.Passphrase.UsesStdin():
+		return wire.Value{}, apperr.Usagef("standard input cannot provide both the passphrase and the text")
+	}
+	data, err := a.ReadArg("-", wire.MaxPlaintextBytes, fault.InvalidArgument)
+	if err != nil {
+		return wire.Value{}, app.AsUsage(err)
+	}
+	line, ended := strings.CutSuffix(string(data), "\n")
+	if ended {
+		line = strings.TrimSuffix(line, "\r")
+	}
+	return app.TextBody(line)
+}

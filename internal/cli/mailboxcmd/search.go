@@ -1,0 +1,125 @@
+package mailboxcmd
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// NewSearchCmd returns ace search.
+func NewSearchCmd(a *command.Invocation) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "search QUERY... [flags]",
+		Short: "Search received and outgoing messages",
+		Long: `Search received and outgoing messages, newest first. Messages are stored
+encrypted and have no text index, so the search decrypts them one by one. It
+prints each hit as it finds it; --json prints one array at the end.
+
+A message must match every part of the query:
+
+  WORD, "A PHRASE"               text in the body, in any letter case
+  from:PEER, to:PEER, with:PEER  sender, recipient, or either
+  type:TYPE                      such as text or rfq
+  thread:ID                      a thread ID or its start
+  in:FOLDER                      inbox, archive, trash or all
+                                 (default: inbox and archive)
+  since:TIME, before:TIME        2h, 7d, a date or Unix seconds
+  is:received, is:outgoing       direction
+  is:unread, is:read             whether you have opened it in ace tui
+  is:unhandled                   not marked by ace ack or a handler
+  is:STATE                       state of an outgoing message, such as queued`,
+		Example: `  ace search invoice from:bob since:7d
+  ace search '"release notes"' --limit 1 --json
+  ace search is:rejected`,
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	limit := c.Flags().Int("limit", 0, "stop after `N` hits; 0 means no limit")
+	failEmpty := c.Flags().Bool("fail-empty", false, "exit with status 3 if nothing matches")
+	return a.Leaf(c, 1, -1, []any{searchHits{}}, func(ctx context.Context, args []string) error {
+		return runSearch(ctx, a, strings.Join(args, " "), *limit, *failEmpty)
+	})
+}
+
+func runSearch(ctx context.Context, a *command.Invocation, query string, limit int, failEmpty bool) error {
+	switch {
+	case limit < 0:
+		return apperr.Usagef("--limit must not be negative")
+	case strings.TrimSpace(query) == "": // an unset variable must not select every message
+		return apperr.Hintf(apperr.Usagef("the query is empty"), "to list every message, run ace search in:all")
+	}
+	s, err := a.OpenLocal(ctx)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	f, warnings, err := s.ParseFilter(ctx, query)
+	if err != nil {
+		return app.AsUsage(err)
+	}
+	warn(a, warnings)
+	unprinted, found := searchHits{}, 0
+	err = s.Search(ctx, mailbox.Query{Filter: f, Limit: limit}, func(m mailbox.Message) error {
+		if found++; !a.Flags.JSON {
+			return a.Print(searchHits{newSearchHit(m)})
+		}
+		unprinted = append(unprinted, newSearchHit(m))
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if found == 0 && !failEmpty && a.IO.OutTTY {
+		a.Say("No message matches.")
+	}
+	return a.PrintList(unprinted, found, failEmpty)
+}
+
+// searchHit is a message of either direction.
+type searchHit struct {
+	MessageID string             `json:"message_id"`
+	Direction string             `json:"direction"` // in or out
+	Peer      string             `json:"peer"`
+	PeerName  *string            `json:"peer_name"`
+	Type      string             `json:"type"`
+	State     string             `json:"state"`
+	Folder    mailbox.Folder     `json:"folder"`
+	At        int64              `json:"at"` // when it was received or queued
+	Damaged   bool               `json:"damaged"`
+	Untrusted view.BodyUntrusted `json:"untrusted"`
+}
+
+func newSearchHit(m mailbox.Message) searchHit {
+	h := searchHit{
+		MessageID: m.MessageID, Direction: "in", Peer: m.Peer.ID, PeerName: view.OrNull(m.Peer.Petname),
+		Type: m.Type, State: m.State, Folder: m.Folder, At: m.At, Damaged: m.Damaged,
+		Untrusted: view.BodyUntrusted{ThreadID: view.OrNull(m.ThreadID), Body: m.Body.Canonical()},
+	}
+	if m.Outgoing {
+		h.Direction = "out"
+	}
+	return h
+}
+
+type searchHits []searchHit
+
+func (r searchHits) Render(p *view.Page) {
+	for _, h := range r {
+		text := preview(p, view.MessageResult{Type: h.Type, Damaged: h.Damaged, Untrusted: h.Untrusted})
+		direction := map[string]string{"in": "from", "out": "to"}[h.Direction]
+		if !p.TTY {
+			p.Row(h.MessageID, direction, p.Peer(h.Peer, h.PeerName), p.Time(h.At), h.State, string(h.Folder), text)
+			continue
+		}
+		if h.Folder != mailbox.Inbox {
+			text = "[" + string(h.Folder) + "] " + text
+		}
+		streamRow(p, []int{0, peerWidth, timeWidth}, p.MessageID(h.MessageID), direction+" "+p.Peer(h.Peer, h.PeerName), p.Time(h.At), text)
+	}
+}

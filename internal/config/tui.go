@@ -1,0 +1,40 @@
+package config
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/ace-toolkit/ace/internal/tui/keymap"
+)
+
+// TUI is the table [tui].
+type TUI struct {
+	// Theme is auto, dark, light or ansi.
+	Theme string `toml:"theme" default:"auto"`
+	// ASCII draws borders and symbols with ASCII characters.
+	ASCII bool `toml:"ascii" default:"false"`
+	// Linear selects the line-by-line mode for screen readers.
+	Linear bool `toml:"linear" default:"false"`
+	// Mouse enables clicks and the wheel.
+	Mouse bool `toml:"mouse" default:"false"`
+	// Bell rings when a message or a contact request arrives.
+	Bell bool `toml:"bell" default:"false"`
+	// Clipboard allows copying with the escape sequence OSC 52.
+	Clipboard bool `toml:"clipboard" default:"false"`
+	// Keys replaces the keys of commands.
+	Keys map[string][]string `toml:"keys"`
+}
+
+func (t *TUI) check(c checker) {
+	c.enum("theme", &t.Theme, "auto", "dark", "light", "ansi")
+	// Commands are added one at a time, so that a problem is reported at its line.
+	valid := map[string][]string{}
+	for _, name := range slices.Sorted(maps.Keys(t.Keys)) {
+		valid[name] = t.Keys[name]
+		if _, err := keymap.New(valid); err != nil {
+			written, _ := c.table["keys"].(map[string]any)
+			checker{c.layer, c.key.Child("keys"), written}.fail(name, err)
+			delete(valid, name)
+		}
+	}
+}
