@@ -45,7 +45,7 @@ func TestVoidCredentialNeedsANewOne(t *testing.T) {
 	file := filepath.Join(s.Dir, "credential.json")
 	clitest.Must(t, os.WriteFile(file, []byte(s.Must("delegation", "issue", s.Befriend())), 0o600))
 	s.Must("identity", "delegate")
-	if r := s.Try("--as", "bob", "delegation", "verify", file); r.Status == apperr.ExitOK || !strings.Contains(r.Err, "ask the issuer for a new one") {
+	if r := s.Try("--as", "bob", "delegation", "verify", file); r.Status == apperr.ExitOK || !strings.Contains(r.Err, "ask the issuer for a new credential") {
 		t.Errorf("%+v", r)
 	}
 }

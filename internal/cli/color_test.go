@@ -52,7 +52,7 @@ func TestColor(t *testing.T) {
 		}
 	}
 	s := clitest.NewStage(t)
-	if r := s.Try("version", "--color", "sometimes"); r.Status != apperr.ExitUsage || !strings.Contains(r.Err, "--color is auto, always or never") {
+	if r := s.Try("version", "--color", "sometimes"); r.Status != apperr.ExitUsage || !strings.Contains(r.Err, "--color must be auto, always or never") {
 		t.Errorf("status %d: %s", r.Status, r.Err)
 	}
 }

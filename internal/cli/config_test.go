@@ -66,7 +66,7 @@ do = "ask"
 		"a key of a policy":            {"[policy]\nrule = []", `did you mean "rules"`},
 		"an action":                    {"[[policy.rules]]\ndo = \"allow\"\n[[policy.rules]]\ndo = \"dney\"", `config.toml:3: policy.rules, rule 2: do "dney"`},
 		"its nearest action":           {"[[policy.rules]]\ndo = \"dney\"", `did you mean "deny"`},
-		"no action":                    {"[[policy.rules]]\npeer = \"bob\"", `rule 1: do "": a rule does allow, ask or deny`},
+		"no action":                    {"[[policy.rules]]\npeer = \"bob\"", `rule 1: do "": must be allow, ask or deny`},
 		"asking about what has come":   {"[[identities.ops.policy.rules]]\ndirection = \"in\"\ndo = \"ask\"", `config.toml:1: identities.ops.policy.rules, rule 1: do "ask"`},
 		"a direction":                  {"[[policy.rules]]\ndirection = \"inn\"\ndo = \"deny\"", `did you mean "in"`},
 		"no time for an approval":      {"[policy]\napproval_ttl = \"0s\"", "policy.approval_ttl: must be at least 1s"},

@@ -177,7 +177,7 @@ func TestPanic(t *testing.T) {
 	var stderr strings.Builder
 	o := s.IO("")
 	o.Err = &stderr
-	o.Now = nil // identity show reads the clock
+	o.Now = func() int64 { panic("broken clock") } // identity show reads the clock
 	s.Must("init", "--yes", "--no-publish")
 	if status := Run(context.Background(), []string{"identity", "show"}, o); status != apperr.ExitBug {
 		t.Errorf("status %d", status)

@@ -43,7 +43,7 @@ func TestFlagValues(t *testing.T) {
 	}
 	s := clitest.NewStage(t)
 	s.Env["ACE_TIMEOUT"] = "soon"
-	if r := s.Try("version"); r.Status != apperr.ExitUsage || !strings.Contains(r.Err, `ace: ACE_TIMEOUT: "soon" is no duration`) {
+	if r := s.Try("version"); r.Status != apperr.ExitUsage || !strings.Contains(r.Err, `ace: ACE_TIMEOUT: must be a duration such as 90s, 12h or 7d, not "soon"`) {
 		t.Errorf("status %d: %s", r.Status, r.Err)
 	}
 }

@@ -19,8 +19,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// helpWidth is the width of all help text, in columns.
-const helpWidth = 80
+const helpWidth = command.HelpWidth
 
 func newHelpCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{

@@ -41,8 +41,8 @@ func TestConfirmName(t *testing.T) {
 		asked, hinted string
 	}{
 		{"store\n", "", false, false, apperr.ExitOK, "Go? Type store", ""},
-		{"stor\n", "", false, false, apperr.ExitDeclined, "Go? Type store", "that was not store: nothing was changed"},
-		{"\n", "", false, false, apperr.ExitDeclined, "Go? Type store", "that was not store: nothing was changed"},
+		{"stor\n", "", false, false, apperr.ExitDeclined, "Go? Type store", "you did not type store, so nothing was changed"},
+		{"\n", "", false, false, apperr.ExitDeclined, "Go? Type store", "you did not type store, so nothing was changed"},
 		{"", "store", true, false, apperr.ExitOK, "", ""},
 		{"store\n", "other", true, false, apperr.ExitDeclined, "", "give --yes and --confirm store"},
 		{"store\n", "", true, false, apperr.ExitDeclined, "", "give --yes and --confirm store"},

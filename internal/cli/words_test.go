@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -14,17 +15,16 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// notOfMessages is where the word may stand, since it is not said of a message: of
-// permits, of contact requests, which get no receipt, of bytes and of a signal.
+// notOfMessages matches uses of "sent" that do not describe the state of a
+// message.
 var notOfMessages = regexp.MustCompile(`^sent$|contact request is never sent again|` +
 	`admitted peers are sent fresh ones|contact request was taken by no relay and is not sent again|` +
-	`no permit of yours that is valid, and none can be sent|not renewing it\. Nothing is sent|Nothing is published, received or sent|receipt (can|could not) be sent|contact request to a peer was recorded as pending, to be sent`)
+	`no permit of yours that is valid, and none can be sent|not renewing it\. Nothing is sent|Nothing is published, received or sent|receipt (can|could not) be sent|messages cannot be sent or received|contact request to a peer was recorded as pending, to be sent`)
 
 var sent = regexp.MustCompile(`(?i)\bsent\b`)
 
-// Nothing calls a message sent: what is said of it in help, manual pages and
-// answers is one of the states, and of those only delivered says that it arrived
-// (agentlink: nothing ever says "sent").
+// Help and output never call a message "sent", because that hides whether it is
+// queued, relayed or delivered.
 func TestNothingSaysSent(t *testing.T) {
 	checked := 0
 	look := func(where, text string) {
@@ -46,21 +46,26 @@ func TestNothingSaysSent(t *testing.T) {
 			look(name, string(text))
 		}
 	}
-	for _, dir := range []string{".", "*", "../app", "../apperr", "../config", "../view", "../../core", "../../core/delivery", "../../core/policy"} {
-		files, err := filepath.Glob(filepath.Join(dir, "*.go"))
-		clitest.Must(t, err)
-		for _, name := range files {
-			if !strings.HasSuffix(name, "_test.go") {
-				eachText(t, name, look)
-			}
-		}
+	for _, name := range sourceFiles(t, ".", "*", "../app", "../apperr", "../config", "../view", "../../core", "../../core/delivery", "../../core/policy") {
+		eachText(t, name, look)
 	}
 	if checked < 1000 {
 		t.Fatalf("only %d texts: the test does not look at what the program says", checked)
 	}
 }
 
-// eachText looks at the texts in a source file.
+// sourceFiles returns the Go files, except tests, in the folders that match dirs.
+func sourceFiles(t *testing.T, dirs ...string) (names []string) {
+	t.Helper()
+	for _, dir := range dirs {
+		files, err := filepath.Glob(filepath.Join(dir, "*.go"))
+		clitest.Must(t, err)
+		names = append(names, files...)
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
+}
+
+// eachText calls look with each string literal in a source file.
 func eachText(t *testing.T, name string, look func(where, text string)) {
 	t.Helper()
 	set := token.NewFileSet()

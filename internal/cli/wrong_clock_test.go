@@ -10,8 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// Who has a wrong clock is told of the clock, and not to distrust a peer, to ask for a
-// permit or that there is nothing to do.
+// A wrong clock is named as the cause, instead of advice about peers or permits.
 func TestWrongClockIsNamed(t *testing.T) {
 	for _, c := range []struct {
 		name  string
@@ -20,16 +19,16 @@ func TestWrongClockIsNamed(t *testing.T) {
 		exit  int
 		says  string // beside the next step
 	}{
-		{"publish ahead", 3600, "publish", apperr.ExitNoIdentity, "refuses what is signed by the clock of this machine"},
-		{"publish far ahead", 8 * clitest.Day, "publish", apperr.ExitNoIdentity, "refuses what is signed by the clock of this machine"},
-		{"publish by force ahead", 3600, "publish --force", apperr.ExitNoIdentity, "refuses what is signed by the clock of this machine"},
+		{"publish ahead", 3600, "publish", apperr.ExitNoIdentity, "refuses requests because the clock of this machine differs"},
+		{"publish far ahead", 8 * clitest.Day, "publish", apperr.ExitNoIdentity, "refuses requests because the clock of this machine differs"},
+		{"publish by force ahead", 3600, "publish --force", apperr.ExitNoIdentity, "refuses requests because the clock of this machine differs"},
 		{"publish behind", -3600, "publish --force", apperr.ExitNoIdentity, "the clock of this machine is behind"},
 		{"upkeep ahead", 8 * clitest.Day, "maintain", apperr.ExitNoIdentity, "failed: descriptor: the relay"},
 		{"upkeep behind", -3600, "maintain", apperr.ExitNoIdentity, "failed: descriptor: the clock of this machine is behind"},
 		{"send behind", -3600, "send bob hi", apperr.ExitNotAllowed, "the clock of this machine is behind: the delivery permit"},
 		{"retry ahead", 3600, "outbox retry ID", apperr.ExitPermanent, "stale_timestamp"},
 		{"retry behind", -3600, "outbox retry ID", apperr.ExitNotAllowed, "the clock of this machine is behind: the delivery permit"},
-		{"retry far ahead", 8 * clitest.Day, "outbox retry ID", apperr.ExitNoIdentity, "refuses what is signed by the clock of this machine"},
+		{"retry far ahead", 8 * clitest.Day, "outbox retry ID", apperr.ExitNoIdentity, "refuses requests because the clock of this machine differs"},
 		{"pull ahead", 3600, "pull", apperr.ExitPermanent, "stale_timestamp"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -13,13 +13,12 @@ import (
 )
 
 const (
-	// killAfter is how long a run may take to end that was told to.
+	// killAfter is the time between SIGTERM and SIGKILL.
 	killAfter = 5 * time.Second
-	// strayGrace is how long what a run has left behind may go on writing once the
-	// run has ended.
+	// strayGrace is how long a handler's children may keep writing after it exits.
 	strayGrace = time.Second
-	// outputMost bounds what is passed on of the output of one run, in bytes.
-	outputMost = 64 << 10
+	// maxOutput is the number of bytes of output that one run may print.
+	maxOutput = 64 << 10
 )
 
 // Command is the program that handles a message.
@@ -28,8 +27,7 @@ type Command struct {
 	args []string
 }
 
-// Find returns the command of an argument list, whose first word is looked for as
-// a shell does. It fails when that is no program that can be started.
+// Find looks up argv[0] as a shell does. It fails if that is not an executable.
 func Find(argv []string) (Command, error) {
 	path, err := exec.LookPath(argv[0])
 	if err != nil {
@@ -46,7 +44,7 @@ type run struct {
 	cmd     *exec.Cmd
 	out     *output
 	timeout time.Duration
-	grace   time.Duration // that it gets when it is to end early
+	grace   time.Duration // time to finish after cancellation
 	stray   time.Duration // see strayGrace
 	timer   func(time.Duration) *time.Timer
 	groups  *groups
@@ -54,16 +52,15 @@ type run struct {
 
 // outcome of a run.
 type outcome struct {
-	exit        int    // status, 128 and the number for a signal
-	reason      string // why it failed, "" when it did not
-	interrupted bool   // it was ended from outside
-	output      int64  // bytes that it has written
-	left        int64  // of them that were not passed on
+	exit        int    // exit status, or 128 plus the number of a signal
+	reason      string // why it failed; "" on success
+	interrupted bool   // stopped because of cancellation
+	output      int64  // bytes written
+	dropped     int64  // bytes not printed
 }
 
-// prepare makes a run with a process group of its own, which is all that it is
-// ended with. Nothing reaches it but its environment, input and output: other
-// files of this process are closed in it.
+// prepare creates the command in its own process group, so that its children can
+// be killed with it. It inherits no other file descriptors.
 func (c Command) prepare(env []string, input []byte, out *output) *exec.Cmd {
 	cmd := exec.Command(c.path, c.args...)
 	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = env, wholeInput(input), out, out
@@ -71,38 +68,38 @@ func (c Command) prepare(env []string, input []byte, out *output) *exec.Cmd {
 	return cmd
 }
 
-// do runs it to its end. The end of ctx ends it when it does not within the grace
-// that it has.
+// do runs the command to completion. After ctx is cancelled, it has r.grace to
+// finish.
 func (r *run) do(ctx context.Context) outcome {
 	ended := make(chan error, 1)
 	if err := r.start(ended); err != nil {
 		r.out.close()
-		if errors.Is(err, errOver) {
+		if errors.Is(err, errShutdown) {
 			return outcome{interrupted: true}
 		}
-		return outcome{exit: startFailed(err), reason: "it does not start: " + reasonOf(err)}
+		return outcome{exit: startFailed(err), reason: "cannot start: " + reasonOf(err)}
 	}
 	pid := r.cmd.Process.Pid
 	defer r.groups.remove(pid)
 	why, err := r.await(ctx, pid, ended)
-	// What it has left behind in its group is ended with it, or it would pile up.
+	// Kill leftover children, which would otherwise accumulate.
 	_ = syscall.Kill(-pid, syscall.SIGKILL)
 	o := outcomeOf(r.cmd.ProcessState, err)
 	switch {
 	case why == stopped:
-		o.interrupted = true // whatever it says of a work that was cut off
+		o.interrupted = true // whatever its exit status
 	case why == timedOut:
-		o.reason = fmt.Sprintf("it took longer than %s", r.timeout)
+		o.reason = fmt.Sprintf("timed out after %s", r.timeout)
 		if o.exit == 0 {
 			o.exit = 128 + int(syscall.SIGTERM)
 		}
 	}
-	o.output, o.left = r.out.close()
+	o.output, o.dropped = r.out.close()
 	return o
 }
 
-// start starts the run, and waits for it on the thread that started it: a system
-// that ends children with their parent takes the thread for the parent.
+// start starts the command and waits for it on the same thread, because Linux
+// sends the parent-death signal when that thread exits.
 func (r *run) start(ended chan<- error) error {
 	r.cmd.WaitDelay = r.stray
 	started := make(chan error)
@@ -117,33 +114,34 @@ func (r *run) start(ended chan<- error) error {
 	return <-started
 }
 
-// closeInput lets go of a file that the run reads, which has it by now.
+// closeInput closes our copy of the input file after the child has inherited it.
 func closeInput(cmd *exec.Cmd) {
 	if f, ok := cmd.Stdin.(*os.File); ok {
 		f.Close()
 	}
 }
 
-// Why a run was ended.
-type why int
+// stopReason says why a run ended.
+type stopReason int
 
 const (
-	byItself why = iota
+	exited stopReason = iota
 	timedOut
 	stopped
 )
 
-// await waits for the end of a run and brings it about when its time is over.
-func (r *run) await(ctx context.Context, pid int, ended <-chan error) (why, error) {
+// await waits for the command, and terminates it after the timeout or the grace
+// period.
+func (r *run) await(ctx context.Context, pid int, ended <-chan error) (stopReason, error) {
 	limit := r.timer(r.timeout)
 	defer limit.Stop()
 	stop := ctx.Done()
 	var grace <-chan time.Time
-	reason := byItself
-	for reason == byItself {
+	reason := exited
+	for reason == exited {
 		select {
 		case err := <-ended:
-			return byItself, err
+			return exited, err
 		case <-limit.C:
 			reason = timedOut
 		case <-stop:
@@ -170,7 +168,7 @@ func outcomeOf(state *os.ProcessState, err error) outcome {
 	case state.ExitCode() != 0:
 		return outcome{exit: state.ExitCode(), reason: fmt.Sprintf("exit status %d", state.ExitCode())}
 	case err != nil && !errors.Is(err, exec.ErrWaitDelay) && !errors.Is(err, syscall.EPIPE):
-		return outcome{exit: 1, reason: "its input or output failed"}
+		return outcome{exit: 1, reason: "cannot pass input or read output"}
 	}
 	return outcome{}
 }
@@ -183,7 +181,7 @@ func startFailed(err error) int {
 	return 126
 }
 
-// reasonOf tells the cause of an error without the path that it names.
+// reasonOf returns the cause of an error without its path.
 func reasonOf(err error) string {
 	var e *os.PathError
 	if errors.As(err, &e) {
@@ -192,20 +190,20 @@ func reasonOf(err error) string {
 	return err.Error()
 }
 
-// groups are the process groups of the runs under way.
+// groups tracks the process groups of running handlers.
 type groups struct {
-	mu   sync.Mutex
-	pids map[int]bool // guarded by mu, as is over
-	over bool
+	mu     sync.Mutex
+	pids   map[int]bool
+	closed bool
 }
 
-var errOver = errors.New("the program ends")
+var errShutdown = errors.New("shutting down")
 
 func (g *groups) start(cmd *exec.Cmd) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.over {
-		return errOver
+	if g.closed {
+		return errShutdown
 	}
 	err := cmd.Start()
 	if err == nil {
@@ -220,11 +218,11 @@ func (g *groups) remove(pid int) {
 	delete(g.pids, pid)
 }
 
-// kill ends all runs at once, and no other begins.
+// kill kills all running handlers and prevents new ones.
 func (g *groups) kill() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.over = true
+	g.closed = true
 	for pid := range g.pids {
 		_ = syscall.Kill(-pid, syscall.SIGKILL)
 	}

@@ -8,16 +8,16 @@ import (
 	"github.com/ace-toolkit/ace/core"
 )
 
-// Variables are what a handler finds in its environment about its message. None
-// is text that a peer may choose freely.
+// Variables lists the environment variables that describe the message. A peer
+// cannot put arbitrary text in any of them.
 func Variables() []string {
 	return []string{
 		"ACE_MESSAGE_ID", "ACE_FROM", "ACE_TYPE", "ACE_THREAD_ID", "ACE_SENT_AT", "ACE_RECEIVED_AT", "ACE_IDENTITY", "ACE_ATTEMPT",
 	}
 }
 
-// scrubbed returns an environment without what leads to a passphrase, and without
-// what is said of another message.
+// scrubbed removes the variables that lead to a passphrase or describe another
+// message.
 func scrubbed(environ []string) []string {
 	var kept []string
 	for _, v := range environ {
@@ -31,7 +31,7 @@ func scrubbed(environ []string) []string {
 	return kept
 }
 
-// environment returns what a run is told of its message.
+// environment adds the variables that describe m.
 func environment(base []string, identity string, m core.Message, attempt int) []string {
 	env := append(slices.Clone(base),
 		"ACE_MESSAGE_ID="+m.MessageID,
@@ -48,15 +48,13 @@ func environment(base []string, identity string, m core.Message, attempt int) []
 	return env
 }
 
-// plainMost is the length of the longest thread ID that a handler finds in its
-// environment.
-const plainMost = 128
+// maxThreadID is the maximum length of ACE_THREAD_ID.
+const maxThreadID = 128
 
-// isPlain reports whether a thread ID can be nothing but one. 02#identifiers lets
-// it be any text, which a script might pass on to a shell: such a one is in the
-// JSON of the message alone.
+// isPlain reports whether a thread ID is safe in a shell command. 02#identifiers
+// allows any text, so other IDs appear only in the message's JSON.
 func isPlain(threadID string) bool {
-	return threadID != "" && len(threadID) <= plainMost && !strings.ContainsFunc(threadID, func(r rune) bool {
+	return threadID != "" && len(threadID) <= maxThreadID && !strings.ContainsFunc(threadID, func(r rune) bool {
 		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._:-", r))
 	}) && threadID[0] != '-'
 }

@@ -1,10 +1,9 @@
 // Package handler runs a program for each received message. The store is the
-// queue: a message waits there, whoever received it, until the program has ended
-// with 0 for it, and only then is it marked as handled. What is cut off, by
-// whatever end of this process, is run again.
+// queue: a message is marked as handled only after the program exits with 0 for
+// it. An interrupted run is repeated, however this process stopped.
 //
-// The messages of one sender are handled one after the other in the order in which
-// they came: one that fails holds those behind it back, and nobody else's.
+// Each sender's messages are handled in the order of arrival. A failing message
+// delays later ones from that sender only.
 //
 // Start with [Find] and [New].
 package handler
@@ -20,96 +19,94 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-// MostAtOnce is how many runs there can be at a time.
-const MostAtOnce = 64
+// MaxConcurrency is the maximum number of concurrent runs.
+const MaxConcurrency = 64
 
-// graceMost is how long a run under way may go on that is to end, when its own
-// time is longer.
-const graceMost = 10 * time.Second
+// shutdownGrace is the longest time that a run may continue after cancellation.
+const shutdownGrace = 10 * time.Second
 
-// lookInterval is how often the store is looked at for messages that another
-// process has put there.
-const lookInterval = time.Second
+// pollInterval is how often the store is checked for messages that another process
+// received.
+const pollInterval = time.Second
 
 // Config says what to run for which messages.
 type Config struct {
 	Endpoint *core.Endpoint
 	Command  Command
-	// Input returns what a run reads.
+	// Input returns the standard input of a run.
 	Input func(core.Message) []byte
-	// Environ is the environment that a run gets besides [Variables]. What leads to
-	// a passphrase is taken out of it.
+	// Environ is the environment of a run, in addition to [Variables]. Variables that
+	// lead to a passphrase are removed.
 	Environ []string
-	// Types are those that are handled; none: all.
+	// Types are the message types to handle. Empty means all.
 	Types []string
-	// AtOnce is how many runs there are at a time, 1 to MostAtOnce.
-	AtOnce int
+	// Concurrency is the number of concurrent runs, from 1 to MaxConcurrency.
+	Concurrency int
 	// Timeout is how long a run may take.
 	Timeout time.Duration
-	// Attempts is after how many failures a message is given up: it stays, and those
-	// of its sender behind it go on. 0: never.
+	// Attempts is the number of failures after which a message is skipped and left
+	// unhandled. 0 means no limit.
 	Attempts int
-	// On is told of each run that has ended, after what came of it is durable.
+	// On is called after the result of a run is saved.
 	On func(Result)
-	// Line gets the lines that runs write, from several goroutines at once; nil:
-	// nobody.
+	// Line, if not nil, is called concurrently with each line of handler output.
 	Line func(messageID, line string)
 }
 
-// Result is what came of a run.
+// Result is the outcome of a run.
 type Result struct {
 	Message core.Message
 	Handled bool
-	// Handling is what is stored of a message that is not handled, and for one that
-	// is, what was before its last attempt ended.
+	// Handling is the message's stored state. For a handled message, it is the state
+	// before the last attempt finished.
 	Handling core.Handling
-	// Interrupted says that the run was ended from outside, which is no failure.
+	// Interrupted means that cancellation stopped the run. It is not a failure.
 	Interrupted bool
-	// Marked says that somebody else has marked the message as handled meanwhile,
-	// as the run itself may: it does not run again.
-	Marked bool
-	Took   time.Duration
-	Output int64 // bytes that it has written
-	Left   int64 // bytes of them that were not passed on
+	// Marked means that the handler or another process marked the message as handled
+	// during the run, so it is not retried.
+	Marked  bool
+	Took    time.Duration
+	Output  int64 // bytes of output
+	Dropped int64 // bytes of output not passed to Line
 }
 
-// Queue hands messages to handlers.
+// Queue runs the handler for unhandled messages.
 type Queue struct {
 	Config
 	grace   time.Duration
 	stray   time.Duration
-	timer   func(time.Duration) *time.Timer // for the time that a run has
+	timer   func(time.Duration) *time.Timer // creates the timer for Timeout
 	groups  groups
-	news    chan struct{}
+	wake    chan struct{}
 	results chan ended
 
-	// What follows is the loop's.
+	// Only the goroutine of Run uses the fields below.
 	at      core.HandlerQueue
 	senders map[string]*sender
-	ready   []*sender // with a message to be handed on now
-	later   []*sender // with one that is not due yet
+	ready   []*sender // senders whose next message is due
+	later   []*sender // senders waiting for a retry
 	running int
-	busy    atomic.Int64 // is running, for others to read
+	busy    atomic.Int64 // a copy of running for other goroutines
 	failed  error
 
-	held atomic.Bool // no other run begins
+	held atomic.Bool // no new run starts
 }
 
-// sender is a sender with messages that wait.
+// sender is a sender with unhandled messages.
 type sender struct {
 	from    string
-	ids     []string // of its messages, oldest first
-	running bool     // the first one
+	ids     []string // message IDs, oldest first
+	running bool     // the first message is being handled
 	due     time.Time
 }
 
-// ended is a run that has ended, or did not begin.
+// ended reports a run that finished or did not start.
 type ended struct {
-	from   string
-	result Result
-	told   bool  // there is a result
-	wait   int64 // seconds until the message is due, 0: it is done with
-	err    error // of the store
+	from      string
+	result    Result
+	hasResult bool  // result is set
+	wait      int64 // seconds until the next attempt; 0 if there is none
+	err       error // from the store
 }
 
 // New returns a queue. Call Run.
@@ -118,38 +115,37 @@ func New(c Config) *Queue {
 	sealProcess()
 	c.Environ = scrubbed(c.Environ)
 	return &Queue{
-		Config: c, grace: graceMost, stray: strayGrace, timer: time.NewTimer, groups: groups{pids: map[int]bool{}},
-		news: make(chan struct{}, 1), results: make(chan ended), senders: map[string]*sender{},
+		Config: c, grace: shutdownGrace, stray: strayGrace, timer: time.NewTimer, groups: groups{pids: map[int]bool{}},
+		wake: make(chan struct{}, 1), results: make(chan ended), senders: map[string]*sender{},
 	}
 }
 
-// News says that messages may have come. Without it they are found as well, only
-// later.
-func (q *Queue) News() {
+// Wake makes the queue check for new messages before its next poll.
+func (q *Queue) Wake() {
 	select {
-	case q.news <- struct{}{}:
+	case q.wake <- struct{}{}:
 	default:
 	}
 }
 
-// Busy reports whether something runs.
+// Busy reports whether a handler is running.
 func (q *Queue) Busy() bool { return q.busy.Load() > 0 }
 
-// Hold lets no other run begin, or others begin again. Those under way go on.
+// Hold pauses or resumes the start of new runs. Running handlers continue.
 func (q *Queue) Hold(hold bool) { q.held.Store(hold) }
 
-// Kill ends all runs at once, as for the end of the process. No other begins.
+// Kill kills all running handlers and prevents new ones.
 func (q *Queue) Kill() { q.groups.kill() }
 
-// Run hands on messages until ctx ends. Runs under way then have ten seconds, or
-// the time that a run may take if that is shorter; what has not ended is ended,
-// and run again later. Codes: storage_failed, with which it ends by itself.
+// Run handles messages until ctx is cancelled. Running handlers then have ten
+// seconds, or Timeout if that is shorter; the rest are stopped and repeated later.
+// Run returns early with storage_failed if the store fails.
 func (q *Queue) Run(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	for {
 		if ctx.Err() == nil {
-			q.fail(q.look(ctx), stop)
+			q.fail(q.poll(ctx), stop)
 			q.start(ctx)
 		}
 		if ctx.Err() != nil && q.running == 0 {
@@ -159,7 +155,7 @@ func (q *Queue) Run(ctx context.Context) error {
 	}
 }
 
-// fail ends the loop with an error of the store that does not pass by itself.
+// fail stops the loop if err is a permanent store error.
 func (q *Queue) fail(err error, stop func()) {
 	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, fault.LockBusy) {
 		return
@@ -174,19 +170,19 @@ func (q *Queue) fail(err error, stop func()) {
 func (q *Queue) await(ctx context.Context, stop func()) {
 	over, wait := ctx.Done(), q.untilDue()
 	if ctx.Err() != nil {
-		over, wait = nil, lookInterval // what is left are the ends of runs
+		over, wait = nil, pollInterval // only running handlers remain
 	}
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	select {
 	case <-over:
 	case <-timer.C:
-	case <-q.news:
+	case <-q.wake:
 	case e := <-q.results:
 		q.running--
 		q.busy.Store(int64(q.running))
 		q.fail(e.err, stop)
-		if e.told {
+		if e.hasResult {
 			q.On(e.result)
 		}
 		q.settle(e)
@@ -194,22 +190,22 @@ func (q *Queue) await(ctx context.Context, stop func()) {
 }
 
 func (q *Queue) untilDue() time.Duration {
-	wait := lookInterval
+	wait := pollInterval
 	for _, s := range q.later {
 		wait = min(wait, time.Until(s.due))
 	}
 	return max(wait, 0)
 }
 
-// look takes in the messages that came since the last time, and all anew when one
-// came back.
-func (q *Queue) look(ctx context.Context) error {
+// poll adds the messages that arrived since the last poll. It reloads all of them
+// if one was marked as unhandled again.
+func (q *Queue) poll(ctx context.Context) error {
 	for {
-		list, anew, err := q.Endpoint.Waiting(ctx, &q.at)
+		list, reset, err := q.Endpoint.Waiting(ctx, &q.at)
 		if err != nil {
 			return err
 		}
-		if anew {
+		if reset {
 			q.forget()
 		}
 		for _, w := range list {
@@ -221,7 +217,7 @@ func (q *Queue) look(ctx context.Context) error {
 	}
 }
 
-// forget drops what is known to wait, but for what is under way.
+// forget drops all waiting messages except those being handled.
 func (q *Queue) forget() {
 	q.ready, q.later = nil, nil
 	for from, s := range q.senders {
@@ -249,8 +245,7 @@ func (q *Queue) add(w core.Waiting) {
 	s.ids = append(s.ids, w.MessageID)
 }
 
-// start begins as many runs as there is room for, the sender first that has waited
-// longest.
+// start fills the free slots, beginning with the sender that has waited longest.
 func (q *Queue) start(ctx context.Context) {
 	q.later = slices.DeleteFunc(q.later, func(s *sender) bool {
 		due := time.Until(s.due) <= 0
@@ -259,17 +254,17 @@ func (q *Queue) start(ctx context.Context) {
 		}
 		return due
 	})
-	for q.running < q.AtOnce && len(q.ready) > 0 && ctx.Err() == nil && !q.held.Load() {
+	for q.running < q.Concurrency && len(q.ready) > 0 && ctx.Err() == nil && !q.held.Load() {
 		s := q.ready[0]
 		q.ready = q.ready[1:]
 		s.running = true
 		q.running++
 		q.busy.Store(int64(q.running))
-		go func(id string) { q.results <- q.hand(ctx, s.from, id) }(s.ids[0])
+		go func(id string) { q.results <- q.handle(ctx, s.from, id) }(s.ids[0])
 	}
 }
 
-// settle puts a sender back to where it waits.
+// settle requeues a sender after a run.
 func (q *Queue) settle(e ended) {
 	s := q.senders[e.from]
 	s.running = false

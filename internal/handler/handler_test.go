@@ -98,7 +98,7 @@ func (p *place) queue(script string, change func(*Config)) *Queue {
 		p.t.Fatal(err)
 	}
 	c := Config{
-		Endpoint: p.endpoint, Command: command, Environ: os.Environ(), AtOnce: 4, Timeout: patience,
+		Endpoint: p.endpoint, Command: command, Environ: os.Environ(), Concurrency: 4, Timeout: patience,
 		Input: func(m core.Message) []byte { return []byte(profile.TextOf(m.Body)) },
 		On: func(r Result) {
 			p.mu.Lock()
@@ -248,7 +248,7 @@ func TestAtOnce(t *testing.T) {
 			n=$(ls -d run-* | wc -l); echo $n >>seen
 			test $n -ge 2 && touch two; test -e two && break; sleep 0.01
 		done
-		sleep 0.05; ls -d run-* | wc -l >>seen; rmdir run-$id`, 6, func(c *Config) { c.AtOnce = 2 })
+		sleep 0.05; ls -d run-* | wc -l >>seen; rmdir run-$id`, 6, func(c *Config) { c.Concurrency = 2 })
 	most := 0
 	for _, n := range strings.Fields(p.file("seen")) {
 		got, err := strconv.Atoi(n)
@@ -281,14 +281,14 @@ func TestOutcomes(t *testing.T) {
 		{"good", "exit 0", nil, 0, ""},
 		{"a status", "exit 7", nil, 7, "exit status 7"},
 		{"a signal", "kill -SEGV $$", nil, 139, "signal 11 (segmentation fault)"},
-		{"too long", "exec sleep 60", short, 143, "it took longer than 300ms"},
-		{"too long, and then it says that it is done", `trap 'exit 0' TERM; echo >trapped; sleep 60 & wait`, short, 143, "it took longer than 300ms"},
-		{"does not want to end", `trap '' TERM; echo >trapped; while :; do sleep 0.1; done`, short, 137, "it took longer than 300ms"},
+		{"too long", "exec sleep 60", short, 143, "timed out after 300ms"},
+		{"too long, and then it says that it is done", `trap 'exit 0' TERM; echo >trapped; sleep 60 & wait`, short, 143, "timed out after 300ms"},
+		{"does not want to end", `trap '' TERM; echo >trapped; while :; do sleep 0.1; done`, short, 137, "timed out after 300ms"},
 		{"reads nothing", "exit 0", func(c *Config) { c.Input = large }, 0, ""},
-		{"reads nothing and goes on", "exec sleep 60", func(c *Config) { c.Input = large; c.Timeout = 300 * time.Millisecond }, 143, "it took longer than 300ms"},
+		{"reads nothing and goes on", "exec sleep 60", func(c *Config) { c.Input = large; c.Timeout = 300 * time.Millisecond }, 143, "timed out after 300ms"},
 		{"a child holds the pipes", "sleep 60 & exit 0", nil, 0, ""},
 		{"a child holds the pipes, and it failed", "sleep 60 & exit 3", nil, 3, "exit status 3"},
-		{"is gone", "", func(c *Config) { c.Command = gone }, 127, "it does not start: no such file or directory"},
+		{"is gone", "", func(c *Config) { c.Command = gone }, 127, "cannot start: no such file or directory"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -399,15 +399,15 @@ func TestFlood(t *testing.T) {
 	r := p.once(`echo first; head -c 10000 /dev/zero | tr '\0' x; echo; yes $(printf %099d 7) | head -c 5000000; yes no | head -c 5000000 >&2; echo last`, 1, nil)[0]
 	written := 0
 	for _, line := range p.lines {
-		if len(line) > lineMost {
+		if len(line) > maxLineBytes {
 			t.Errorf("a line of %d bytes", len(line))
 		}
 		written += len(line) + 1
 	}
-	if !r.Handled || r.Output != 10_010_012 || r.Left != r.Output-outputMost || written > outputMost+3 {
+	if !r.Handled || r.Output != 10_010_012 || r.Dropped != r.Output-maxOutput || written > maxOutput+3 {
 		t.Errorf("%d bytes passed on, result %+v", written, r)
 	}
-	if p.lines[0] != "first" || len(p.lines[1]) != lineMost || len(p.lines[3]) != 10000-2*lineMost || len(p.lines[4]) != 99 {
+	if p.lines[0] != "first" || len(p.lines[1]) != maxLineBytes || len(p.lines[3]) != 10000-2*maxLineBytes || len(p.lines[4]) != 99 {
 		t.Errorf("lines of %d, %d, %d bytes", len(p.lines[1]), len(p.lines[2]), len(p.lines[3]))
 	}
 }
@@ -419,7 +419,7 @@ func TestFloodOfLines(t *testing.T) {
 	p := newPlace(t)
 	p.receive("a", "", "x")
 	r := p.once(`yes '' | head -c 50000; printf rest`, 1, nil)[0]
-	if !r.Handled || r.Output != 50_004 || len(p.lines) != linesMost || r.Left != r.Output-linesMost {
+	if !r.Handled || r.Output != 50_004 || len(p.lines) != maxLines || r.Dropped != r.Output-maxLines {
 		t.Errorf("%d lines passed on, result %+v", len(p.lines), r)
 	}
 }
@@ -516,8 +516,8 @@ func TestHold(t *testing.T) {
 	if got := p.await(1); !got[0].Handled {
 		t.Errorf("results %+v", got)
 	}
-	q.News()
-	for until := time.Now().Add(10 * lookInterval); q.Busy() && time.Now().Before(until); {
+	q.Wake()
+	for until := time.Now().Add(10 * pollInterval); q.Busy() && time.Now().Before(until); {
 		time.Sleep(time.Millisecond)
 	}
 	if p.file("log") != "x" || p.unhandled() != 1 {

@@ -8,9 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// wholeInput returns what a run reads. It is whole in memory before the run begins:
-// through a pipe, a run whose parent dies would read the end of a message that has
-// none, and handle a part of it. Where there is no such memory it is a pipe.
+// wholeInput returns the handler's input as a memory file, or else as a pipe. With
+// a pipe, a handler whose parent dies could mistake a truncated message for a
+// complete one.
 func wholeInput(input []byte) io.Reader {
 	fd, err := unix.MemfdCreate("message", unix.MFD_CLOEXEC)
 	if err != nil {

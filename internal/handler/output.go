@@ -6,42 +6,42 @@ import (
 )
 
 const (
-	// lineMost bounds a line, in bytes: a longer one is passed on in pieces.
-	lineMost = 4 << 10
-	// linesMost bounds the lines of one run. What says of each whose it is may be
-	// many times as long as the line.
-	linesMost = 1000
+	// maxLineBytes is the length at which a line is split.
+	maxLineBytes = 4 << 10
+	// maxLines limits the lines of one run, because each line's prefix can be much
+	// longer than the line.
+	maxLines = 1000
 )
 
-// output passes on the lines that one run writes to either of its outputs, as far
-// as outputMost and linesMost, and counts the rest: a run that floods keeps nobody waiting, and
-// fills neither memory nor a log.
+// output forwards the standard output and error of one run by line, up to
+// maxOutput and maxLines, and counts the rest. A flood of output therefore neither
+// blocks the handler nor fills memory or a log.
 type output struct {
-	mu    sync.Mutex
-	line  func(string) // gets each line; nil: nobody
-	part  []byte       // of a line that has not ended
-	total int64
-	taken int
-	lines int
-	over  bool // what comes is late
+	mu     sync.Mutex
+	line   func(string) // receives each line, if not nil
+	part   []byte       // the incomplete last line
+	total  int64
+	taken  int
+	lines  int
+	closed bool // later writes are discarded
 }
 
-// Write never fails: a run that writes much is not one that fails.
+// Write never fails, because excess output is not a handler failure.
 func (o *output) Write(p []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.total += int64(len(p))
-	if o.line == nil || o.over {
+	if o.line == nil || o.closed {
 		return len(p), nil
 	}
-	kept := p[:min(len(p), outputMost-o.taken)]
-	for len(kept) > 0 && o.lines < linesMost {
+	kept := p[:min(len(p), maxOutput-o.taken)]
+	for len(kept) > 0 && o.lines < maxLines {
 		n := bytes.IndexByte(kept, '\n')
 		end := n >= 0
 		if !end {
 			n = len(kept)
 		}
-		room := lineMost - len(o.part)
+		room := maxLineBytes - len(o.part)
 		if n > room {
 			n, end = room, false
 		}
@@ -51,7 +51,7 @@ func (o *output) Write(p []byte) (int, error) {
 		}
 		kept = kept[n:]
 		o.taken += n
-		if end || len(o.part) == lineMost {
+		if end || len(o.part) == maxLineBytes {
 			o.flush()
 		}
 	}
@@ -64,12 +64,12 @@ func (o *output) flush() {
 	o.lines++
 }
 
-// close passes on a last line without an end, and returns how many bytes there
-// were, and how many of them were not passed on.
-func (o *output) close() (total, left int64) {
+// close flushes an incomplete last line and returns the numbers of bytes written
+// and dropped.
+func (o *output) close() (total, dropped int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.over = true
+	o.closed = true
 	if len(o.part) > 0 {
 		o.flush()
 	}

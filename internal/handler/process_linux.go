@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// processGroup makes a run the leader of a group of its own, and ends it with this
-// process: what dies with it is run again, and must not run twice at a time.
+// processGroup gives a handler its own process group and kills it when this
+// process dies, so that a repeated run never overlaps the original.
 func processGroup() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
@@ -20,9 +20,9 @@ func lockedToThread(f func()) {
 	f()
 }
 
-// sealProcess keeps the memory of this process from the runs, and with it the
-// environment of its start, which /proc shows whatever was unset since. A run does
-// not inherit that.
+// sealProcess keeps handlers from reading this process's memory and its initial
+// environment, which /proc shows even after variables are unset. Handlers do not
+// inherit the setting.
 func sealProcess() {
-	_ = unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0) // messages are handled also where a filter forbids it
+	_ = unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0) // best effort: a seccomp filter may forbid it
 }

@@ -6,8 +6,8 @@ import (
 	"syscall"
 )
 
-// sealFiles keeps the files that this process was started with from the runs. What
-// it opens itself is kept from them already.
+// sealFiles keeps handlers from inheriting the descriptors that this process
+// inherited. Go already opens its own files with close-on-exec.
 func sealFiles() {
 	entries, _ := os.ReadDir("/dev/fd")
 	for _, e := range entries {

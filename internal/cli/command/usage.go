@@ -14,6 +14,9 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// HelpWidth is the width of all help text, in columns.
+const HelpWidth = 80
+
 // UsageWords splits a usage line at the spaces outside brackets.
 func UsageWords(line string) []string {
 	var words []string

@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -25,34 +26,37 @@ type auditOptions struct {
 	follow, failEmpty           bool
 }
 
+// NewAuditCmd returns ace audit.
 func NewAuditCmd(a *command.Invocation) *cobra.Command {
 	var o auditOptions
 	c := &cobra.Command{
 		Use:   "audit [--since TIME] [--event PATTERN] [--peer PEER] [--message ID] [--limit N] [--follow]",
-		Short: "Show what was decided and refused, newest last",
-		Long: `Show the audit log, newest last: what was decided about peers, permits and keys, and
-what became of packets that were not taken in. ace help audit-events lists the
-events. A message that was taken in has no entry: ace inbox has it. There is no
-content in the log, and no name or note.
+		Short: "Show the audit log",
+		Long: `Show the audit log, newest entry last. It records decisions about peers, permits
+and keys, and packets that were not accepted. It contains no message content,
+names or notes. For a list of events, see: ace help audit-events
 
-The peer of a packet that was dropped is who it states to be from, which anybody
-can write. The log is kept for 90 days and to 100,000 entries, or as the table
-[audit] of the configuration says; beyond that the oldest about packets go first.
+The peer of a dropped packet is the sender that the packet claims. It is not
+verified.
 
-With --follow, later entries are shown as they come, until a signal ends it. With
---json each is one line then.`,
+The log keeps 90 days and 100,000 entries, unless [audit] in the configuration
+sets other limits. When it is full, the oldest entries about packets are removed
+first.
+
+--follow prints new entries until you interrupt it. With --json, each entry is
+then one line.`,
 		Example: `  ace audit --since 1d --event 'pin.*'
   ace audit --peer bob --event 'permit.*' --json
   ace audit --follow`,
 	}
 	f := c.Flags()
-	f.StringVar(&o.since, "since", "", "only entries since this `TIME`: 2h, 7d, or an RFC 3339 time")
-	f.StringVar(&o.event, "event", "", "only this event, or those that a `PATTERN` fits, as in 'pin.*'")
-	f.StringVar(&o.peer, "peer", "", "only entries about this `PEER`")
-	f.StringVar(&o.message, "message", "", "only entries about the message with this `ID`, or the start of it")
-	f.IntVar(&o.limit, "limit", 0, "only the newest `N`, 0 for all")
-	f.BoolVar(&o.follow, "follow", false, "go on with the entries that come")
-	f.BoolVar(&o.failEmpty, "fail-empty", false, "exit with 3 when there is none")
+	f.StringVar(&o.since, "since", "", "show entries since `TIME`: a duration such as 2h, a date or Unix seconds")
+	f.StringVar(&o.event, "event", "", "show events that match `PATTERN`, such as 'pin.*'")
+	f.StringVar(&o.peer, "peer", "", "show entries about `PEER`")
+	f.StringVar(&o.message, "message", "", "show entries about the message with this `ID` or ID prefix")
+	f.IntVar(&o.limit, "limit", 0, "show only the newest `N` entries; 0 shows all")
+	f.BoolVar(&o.follow, "follow", false, "keep printing new entries")
+	f.BoolVar(&o.failEmpty, "fail-empty", false, "exit with 3 if there are no entries")
 	a.CompleteOption(c, "peer", command.PeerValues)
 	a.CompleteOption(c, "event", eventValues)
 	return a.Leaf(c, 0, 0, []any{auditList{}, auditEntry{}, command.ErrorEvent{}}, func(ctx context.Context, _ []string) error {
@@ -69,7 +73,7 @@ func eventValues(*command.Invocation) (list []command.Offered) {
 
 // auditEntry is one entry of the log. Members that do not apply are null.
 type auditEntry struct {
-	Number    int64   `json:"number"` // in the order of the log
+	Number    int64   `json:"number"` // position in the log
 	At        int64   `json:"at"`
 	Event     string  `json:"event"`
 	Code      *string `json:"code"`
@@ -100,7 +104,7 @@ func (r auditEntry) Render(p *view.Page) {
 	p.Row(p.Time(r.At), r.Event, termtext.Line(view.OrDash(r.Code)), peer, message, r.detail(p))
 }
 
-// detail is what else there is to say, as the last column.
+// detail returns the text of the last column.
 func (r auditEntry) detail(p *view.Page) string {
 	switch {
 	case r.Relay != nil:
@@ -108,7 +112,7 @@ func (r auditEntry) detail(p *view.Page) string {
 	case r.KELSeq != nil:
 		return fmt.Sprintf("seq %d", *r.KELSeq)
 	case r.ExpiresAt != nil:
-		return "ends " + p.Time(*r.ExpiresAt)
+		return "expires " + p.Time(*r.ExpiresAt)
 	case r.Count != nil:
 		return p.Number(*r.Count)
 	}
@@ -118,7 +122,7 @@ func (r auditEntry) detail(p *view.Page) string {
 type auditList []auditEntry
 
 func (r auditList) Render(p *view.Page) {
-	p.Head("WHEN", "EVENT", "CODE", "PEER", "MESSAGE", "")
+	p.Head("WHEN", "EVENT", "CODE", "PEER", "MESSAGE", "DETAIL")
 	for _, e := range r {
 		e.Render(p)
 	}
@@ -146,45 +150,45 @@ func runAudit(ctx context.Context, a *command.Invocation, o auditOptions) error 
 	if err != nil {
 		return err
 	}
-	answer := auditList{}
+	result := auditList{}
 	for _, e := range entries {
-		answer = append(answer, newAuditEntry(e))
+		result = append(result, newAuditEntry(e))
 	}
-	return a.PrintList(answer, len(answer), o.failEmpty)
+	return a.PrintList(result, len(result), o.failEmpty)
 }
 
-// filter is what the options select, but for the peer.
+// filter converts the flags to a filter. The caller resolves --peer.
 func (o auditOptions) filter(a *command.Invocation) (f core.AuditFilter, err error) {
-	f.MessageID, f.Limit = o.message, o.limit
+	f.MessageID, f.Limit = userinput.MessageID(o.message), o.limit
 	if o.limit < 0 {
-		return f, apperr.Usagef("--limit is not negative")
+		return f, apperr.Usagef("--limit must not be negative")
 	}
 	if o.follow && o.failEmpty {
-		return f, apperr.Usagef("--follow and --fail-empty exclude each other")
+		return f, apperr.Usagef("--follow and --fail-empty cannot be used together")
 	}
 	if o.event != "" {
-		if f.Events = audit.Match(o.event); len(f.Events) == 0 {
-			return f, noEvent(o.event)
+		if f.Events = audit.Match(userinput.Word(o.event)); len(f.Events) == 0 {
+			return f, unknownEvent(o.event)
 		}
 	}
-	f.Since, err = command.ParseSince(o.since, a.Now())
+	f.Since, err = a.Since("--since", o.since)
 	return f, err
 }
 
-func noEvent(pattern string) error {
+func unknownEvent(pattern string) error {
 	var names []string
 	for _, d := range audit.Events() {
 		names = append(names, string(d.Event))
 	}
-	err := apperr.Usagef("no event is, or fits, %q", pattern)
+	err := apperr.Usagef("--event: no event matches %q", pattern)
 	if near := config.Nearest(pattern, names); near != "" {
 		return apperr.Hintf(err, "did you mean %s?", near)
 	}
-	return apperr.Hintf(err, "ace help audit-events lists them; a pattern has * for any characters, as in 'pin.*'")
+	return apperr.Hintf(err, "* matches any characters, as in 'pin.*'; to list the events, run: ace help audit-events")
 }
 
-// followInterval is how often --follow looks for entries. Between two looks
-// nothing in the store is held.
+// followInterval is how often --follow polls the store. It holds no lock between
+// polls.
 const followInterval = 500 * time.Millisecond
 
 // followAudit prints entries as they come, until a signal or --timeout ends it.
@@ -207,14 +211,14 @@ func followAudit(ctx context.Context, a *command.Invocation, s *app.Session, f c
 		}
 		select {
 		case <-ctx.Done():
-			return followed(ctx, a)
+			return endOfFollow(ctx, a)
 		case <-ticker.C:
 		}
 	}
 }
 
-// followed ends a stream of which a signal and --timeout are the usual ends.
-func followed(ctx context.Context, a *command.Invocation) error {
+// endOfFollow treats a signal and --timeout as a normal end of the stream.
+func endOfFollow(ctx context.Context, a *command.Invocation) error {
 	var s *apperr.StatusError
 	cause := context.Cause(ctx)
 	if errors.Is(cause, apperr.ErrDeadline) || errors.As(cause, &s) && s.Code == apperr.CodeInterrupted {
@@ -223,9 +227,10 @@ func followed(ctx context.Context, a *command.Invocation) error {
 	return a.StreamError(cause)
 }
 
+// WriteAuditEvents writes the help topic that lists the audit events.
 func WriteAuditEvents(w io.Writer, _ *cobra.Command) {
-	fmt.Fprintf(w, "The audit log says what an endpoint has decided, and what became of packets that\nit did not take in. ace audit shows it.\n")
+	fmt.Fprintf(w, "The audit log records your decisions and the packets that ace did not accept.\nTo read it, run: ace audit\n")
 	for _, d := range audit.Events() {
-		fmt.Fprintf(w, "\n  %s\n      %s\n", d.Event, d.Meaning)
+		fmt.Fprintf(w, "\n  %s\n%s\n", d.Event, view.Hang("      ", d.Meaning, command.HelpWidth))
 	}
 }

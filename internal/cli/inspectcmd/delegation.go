@@ -20,8 +20,9 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewDelegationCmd returns ace delegation.
 func NewDelegationCmd(a *command.Invocation) *cobra.Command {
-	return a.Group(&cobra.Command{Use: "delegation", Short: "Declare, and check, that one identity acts for another"},
+	return a.Group(&cobra.Command{Use: "delegation", Short: "Issue and verify credentials to act for an identity"},
 		newDelegationIssueCmd(a), newDelegationVerifyCmd(a), newDelegationPublishCmd(a), newDelegationListCmd(a), newDelegationWithdrawCmd(a))
 }
 
@@ -30,14 +31,15 @@ func newDelegationIssueCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "issue PEER [--expires DURATION]",
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
-		Short:             "Sign that a peer acts on your behalf",
-		Long: `Sign that a peer acts on your behalf, and print the credential. It grants no right
-by itself: what it is worth is decided by those who are shown it. It is revoked by
-not renewing it. Nothing is sent.`,
+		Short:             "Sign a credential that lets a peer act for you",
+		Long: `Sign and print a credential that says a peer acts on your behalf. The credential
+grants no rights by itself; whoever receives it decides what it allows. You
+cannot revoke it, only let it expire. This command does not give it to the peer;
+use ace send for that.`,
 		Example: `  ace delegation issue bob --expires 24h > credential.json
   ace send bob --type delegation --set-file credential=credential.json`,
 	}
-	command.DurationVar(c.Flags(), &expires, "expires", profile.MaxCredentialLifetime*time.Second, "`DURATION` that it is valid for, at most 7d")
+	command.DurationVar(c.Flags(), &expires, "expires", profile.MaxCredentialLifetime*time.Second, "make the credential valid for `DURATION`, at most 7d")
 	return a.Leaf(c, 1, 1, []any{credentialResult{}}, func(ctx context.Context, args []string) error {
 		return runDelegationIssue(ctx, a, args[0], expires)
 	})
@@ -46,17 +48,18 @@ not renewing it. Nothing is sent.`,
 func newDelegationVerifyCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "verify FILE|-",
-		Short: "Check that one identity acts for another",
-		Long: `Check a credential: its issuer is looked up and pinned, and the signature checked
-under that pin. The answer holds for that pin: after the issuer has changed keys,
-check again. When the issuer cannot be looked up, nothing is known.`,
+		Short: "Verify a credential",
+		Long: `Verify a credential. ace looks up the issuer, pins its key event log and checks
+the signature against it. Verify the credential again after the issuer changes
+its keys. If the issuer cannot be looked up, the command fails without a
+verdict.`,
 	}
 	return a.Leaf(c, 1, 1, []any{credentialResult{}}, func(ctx context.Context, args []string) error {
 		return runDelegationVerify(ctx, a, args[0])
 	})
 }
 
-// credentialResult is a credential that was issued here or that is verified.
+// credentialResult is an issued or verified credential.
 type credentialResult struct {
 	Issuer     string          `json:"issuer"`
 	Subject    string          `json:"subject"`
@@ -69,10 +72,10 @@ func newCredentialResult(c *delegation.Credential) credentialResult {
 	return credentialResult{Issuer: c.Issuer, Subject: c.Subject, IssuedAt: c.IssuedAt, ExpiresAt: c.ExpiresAt, Credential: c.Raw()}
 }
 
-// Render prints the credential as others take it.
+// Render prints the credential in its wire form.
 func (r credentialResult) Render(p *view.Page) { p.Line("%s", termtext.JSON(r.Credential)) }
 
-// verifiedCredential is a credential whose contents people ask for.
+// verifiedCredential renders the members of a credential instead of its wire form.
 type verifiedCredential struct{ credentialResult }
 
 func (r verifiedCredential) Render(p *view.Page) {
@@ -84,7 +87,7 @@ func (r verifiedCredential) Render(p *view.Page) {
 
 func runDelegationIssue(ctx context.Context, a *command.Invocation, peer string, expires time.Duration) error {
 	if expires < time.Second || expires > profile.MaxCredentialLifetime*time.Second {
-		return apperr.Usagef("--expires is between 1s and 7d, not %s", span.String(expires))
+		return apperr.Usagef("--expires must be between 1s and 7d, not %s", span.String(expires))
 	}
 	s, err := a.OpenSigning(ctx)
 	if err != nil {
@@ -114,26 +117,26 @@ func runDelegationVerify(ctx context.Context, a *command.Invocation, file string
 	defer s.Close()
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
-	c, err := verifyCredential(ctx, s, text)
+	c, err := verifyCredential(ctx, s, file, text)
 	if err != nil {
 		return err
 	}
 	return a.Print(verifiedCredential{newCredentialResult(c)})
 }
 
-// verifyCredential verifies the text of a credential, or of the body of the message
-// that handed it over.
-func verifyCredential(ctx context.Context, s *app.Session, text []byte) (*delegation.Credential, error) {
-	v, err := wire.Parse(text, wire.MaxJSONDepth)
+// verifyCredential verifies a credential, or the body of a message that contains
+// one.
+func verifyCredential(ctx context.Context, s *app.Session, file string, text []byte) (*delegation.Credential, error) {
+	v, err := parseSigned(file, text)
 	if err != nil {
-		return nil, fault.Wrap(fault.InvalidAuthorization, err)
+		return nil, err
 	}
 	if inner, ok := v.Get("credential"); ok && len(v.Members()) == 1 {
 		v = inner
 	}
 	c, err := s.Endpoint().VerifyCredential(ctx, v)
-	if c != nil && errors.Is(err, fault.StalePeerBinding) { // a lookup that fails returns no credential
-		return nil, apperr.Hintf(err, "the credential is signed with a key that is not in force: ask the issuer for a new one, which ace delegation issue makes")
+	if c != nil && errors.Is(err, fault.StalePeerBinding) { // a failed lookup returns no credential
+		return nil, apperr.Hintf(err, "the key that signed this credential is not the issuer's current key; ask the issuer for a new credential")
 	}
 	return c, err
 }

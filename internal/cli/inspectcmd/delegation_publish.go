@@ -24,14 +24,17 @@ func newDelegationPublishCmd(a *command.Invocation) *cobra.Command {
 	var noPublish bool
 	c := &cobra.Command{
 		Use:   "publish FILE|-",
-		Short: "Show in your descriptor that you act for somebody",
-		Long: `Verify a credential whose subject you are, keep it, and show it in your descriptor,
-where it takes the place of an older one of the same issuer. FILE has the
-credential, or the body of the message with it. It is shown until it ends; at most
-four can be.`,
-		Example: `  ace inbox --type ace:delegation:1 --jq '.[-1].untrusted.body' | ace delegation publish -`,
+		Short: "Publish a credential in your descriptor",
+		Long: `Verify a credential that was issued to you, save it and publish it in your
+descriptor until it expires. It replaces an earlier credential from the same
+issuer. A descriptor holds at most four credentials.
+
+FILE contains the credential, or the body of the message that carried it.`,
+		Example: `  ace delegation publish credential.json
+  ace inbox --type delegation --jq '.[-1].untrusted.body' |
+    ace delegation publish -`,
 	}
-	c.Flags().BoolVar(&noPublish, "no-publish", false, "keep it and publish it later")
+	c.Flags().BoolVar(&noPublish, "no-publish", false, "save the credential without publishing it yet")
 	return a.Leaf(c, 1, 1, []any{shownCredentials{}}, func(ctx context.Context, args []string) error {
 		return runDelegationPublish(ctx, a, args[0], noPublish)
 	})
@@ -40,17 +43,17 @@ four can be.`,
 func newDelegationListCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list",
-		Short: "List the credentials that your descriptor shows",
-		Long: `List the credentials that are kept for your descriptor, and where each stands, as far
-as is known on this machine:
+		Short: "List the credentials for your descriptor",
+		Long: `List the credentials for your descriptor. Their states are based on local data:
 
-  shown      your published descriptor has it
-  kept       it has not: ace publish is to come, or the profile is not enabled
-  void       its issuer has another signing key now, and has to issue a new one
-  ended      its time is over
-  withdrawn  it is not kept any more, and your descriptor has it until ace publish
+  shown      in your published descriptor
+  kept       saved but not published; run ace publish, or enable the profile
+  void       the issuer replaced its signing key and must issue a new one
+  ended      expired
+  withdrawn  removed here, but in your descriptor until you run ace publish
 
-Of a void or ended one the JSON member shown says whether the descriptor has it.`,
+For a void or expired credential, the JSON member "shown" says whether it is
+still in your descriptor.`,
 	}
 	return a.Leaf(c, 0, 0, []any{shownCredentials{}}, func(ctx context.Context, _ []string) error {
 		s, err := a.OpenLocal(ctx)
@@ -66,12 +69,12 @@ func newDelegationWithdrawCmd(a *command.Invocation) *cobra.Command {
 	var noPublish bool
 	c := &cobra.Command{
 		Use:   "withdraw ISSUER",
-		Short: "No longer show that you act for somebody",
-		Long: `Take the credential of an issuer out of your descriptor. It stays valid for whoever
-has it, until it ends.`,
+		Short: "Remove a credential from your descriptor",
+		Long: `Remove an issuer's credential from your descriptor. Copies of the credential
+stay valid until it expires.`,
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
 	}
-	c.Flags().BoolVar(&noPublish, "no-publish", false, "publish that later")
+	c.Flags().BoolVar(&noPublish, "no-publish", false, "save the change without publishing it yet")
 	return a.Leaf(c, 1, 1, []any{shownCredentials{}}, func(ctx context.Context, args []string) error {
 		return runDelegationWithdraw(ctx, a, args[0], noPublish)
 	})
@@ -94,14 +97,15 @@ func runDelegationPublish(ctx context.Context, a *command.Invocation, file strin
 		return err
 	}
 	defer s.Close()
-	looking, cancel := a.Deadline(ctx)
+	lookupCtx, cancel := a.Deadline(ctx)
 	defer cancel()
-	c, err := verifyCredential(looking, s, text)
+	c, err := verifyCredential(lookupCtx, s, file, text)
 	switch {
 	case err != nil:
 		return err
 	case c.Subject != s.ACEID():
-		return fault.New(fault.InvalidAuthorization, "the subject of the credential is %s, not %s", c.Subject, id.Name)
+		return apperr.Hintf(fault.New(fault.InvalidAuthorization, "the credential was issued to %s, not to %s", c.Subject, id.Name),
+			"select that identity with --as, or ask the issuer for a credential for %s", s.ACEID())
 	}
 	now := a.Now()
 	err = a.ChangeSettings(id, func(s *config.Settings) error {
@@ -109,12 +113,12 @@ func runDelegationPublish(ctx context.Context, a *command.Invocation, file strin
 		if err != nil {
 			return err
 		}
-		list = slices.DeleteFunc(list, func(e keptCredential) bool { return e.Issuer == c.Issuer || e.ExpiresAt <= now })
+		list = slices.DeleteFunc(list, func(e savedCredential) bool { return e.Issuer == c.Issuer || e.ExpiresAt <= now })
 		if len(list) == maxCredentials {
-			return apperr.Hintf(apperr.Usagef("a descriptor shows no more than %d credentials", maxCredentials), "ace delegation withdraw ISSUER takes one away")
+			return apperr.Hintf(apperr.Usagef("a descriptor holds at most %d credentials", maxCredentials), "remove one first: ace delegation withdraw ISSUER")
 		}
 		s.Credentials = nil
-		for _, e := range append(list, keptCredential{c}) {
+		for _, e := range append(list, savedCredential{c}) {
 			s.Credentials = append(s.Credentials, string(e.Raw()))
 		}
 		return nil
@@ -139,9 +143,9 @@ func runDelegationWithdraw(ctx context.Context, a *command.Invocation, issuer st
 		if err != nil {
 			return err
 		}
-		at := slices.IndexFunc(list, func(e keptCredential) bool { return e.Issuer == issuer })
+		at := slices.IndexFunc(list, func(e savedCredential) bool { return e.Issuer == issuer })
 		if at < 0 {
-			return apperr.Hintf(fault.New(fault.InvalidArgument, "no credential of %s is kept", issuer), "ace delegation list shows them")
+			return apperr.Hintf(fault.New(fault.InvalidArgument, "you have no credential from %s", issuer), "list your credentials: ace delegation list")
 		}
 		s.Credentials = slices.Delete(s.Credentials, at, at+1)
 		return nil
@@ -152,7 +156,7 @@ func runDelegationWithdraw(ctx context.Context, a *command.Invocation, issuer st
 	return publishShown(ctx, a, s, noPublish)
 }
 
-// publishShown publishes what is kept, with the settings as they are now.
+// publishShown reopens the identity with its changed settings and publishes it.
 func publishShown(ctx context.Context, a *command.Invocation, opened *app.Session, noPublish bool) error {
 	if noPublish {
 		return printShown(ctx, a, opened, nil)
@@ -162,9 +166,9 @@ func publishShown(ctx context.Context, a *command.Invocation, opened *app.Sessio
 		return err
 	}
 	defer s.Close()
-	answer, err := a.PublishWith(ctx, s, core.PublishOptions{Unasked: true})
+	result, err := a.PublishWith(ctx, s, core.PublishOptions{Unasked: true})
 	if err != nil {
-		return apperr.WithHint(err, "the change is kept; publish it with ace --as %s publish", s.Identity().Name)
+		return apperr.WithHint(err, "the change is saved; publish it later: ace --as %s publish", s.Identity().Name)
 	}
-	return printShown(ctx, a, s, &answer)
+	return printShown(ctx, a, s, &result)
 }

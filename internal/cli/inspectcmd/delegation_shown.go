@@ -15,75 +15,73 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// shownCredentials are the credentials that are kept for the descriptor, and those
-// that it still has. Published is null when nothing was published.
+// shownCredentials lists the saved credentials and those that are still in the
+// descriptor. Published is null if nothing was published.
 type shownCredentials struct {
 	Credentials []shownCredential     `json:"credentials"`
 	Published   *view.PublishedResult `json:"published"`
 }
 
-// The states of a credential, the first that fits of ended, void, withdrawn, shown
-// and kept.
+// The states of a credential. The first one that applies is used.
 const (
-	credentialEnded     = "ended"     // it is published no more
-	credentialVoid      = "void"      // not under the log that is pinned for its issuer
-	credentialWithdrawn = "withdrawn" // not kept, and in the descriptor still
-	credentialShown     = "shown"     // by the descriptor that stands
-	credentialKept      = "kept"      // for a descriptor that was not published yet
+	credentialEnded     = "ended"     // expired
+	credentialVoid      = "void"      // not valid under the issuer's pinned log
+	credentialWithdrawn = "withdrawn" // removed locally but still in the descriptor
+	credentialShown     = "shown"     // in the published descriptor
+	credentialKept      = "kept"      // saved but not yet published
 )
 
-// shownCredential is one of them.
+// shownCredential is one credential and its state.
 type shownCredential struct {
 	Issuer    string `json:"issuer"`
 	IssuedAt  int64  `json:"issued_at"`
 	ExpiresAt int64  `json:"expires_at"`
 	State     string `json:"state"`
-	Shown     bool   `json:"shown"` // by the descriptor that stands, whatever the state
+	Shown     bool   `json:"shown"` // in the published descriptor, whatever the state
 	Ended     bool   `json:"ended"`
 }
 
 func (r shownCredentials) Render(p *view.Page) {
 	if len(r.Credentials) == 0 {
-		p.Line("the descriptor shows no credential")
+		p.Line("your descriptor has no credentials")
 	}
 	for _, c := range r.Credentials {
-		p.Row(p.ID(c.Issuer), c.State, p.Time(c.ExpiresAt))
+		p.Row(p.Peer(c.Issuer, nil), c.State, p.Time(c.ExpiresAt))
 	}
 	if r.Published != nil {
 		r.Published.Render(p)
 	}
 }
 
-// printShown prints where the credentials of the settings stand, and those that the
-// standing descriptor has beside them.
+// printShown prints the states of the saved and the published credentials.
 func printShown(ctx context.Context, a *command.Invocation, s *app.Session, published *view.PublishedResult) error {
 	kept, err := credentials(s.Identity().Settings)
 	if err != nil {
 		return err
 	}
-	standing, err := standingCredentials(ctx, s)
+	inDescriptor, err := publishedCredentials(ctx, s)
 	if err != nil {
 		return err
 	}
-	answer := shownCredentials{Credentials: []shownCredential{}, Published: published}
+	result := shownCredentials{Credentials: []shownCredential{}, Published: published}
 	list := slices.Clone(kept)
-	for _, c := range standing {
+	for _, c := range inDescriptor {
 		if !slices.ContainsFunc(kept, c.same) {
 			list = append(list, c)
 		}
 	}
 	for _, c := range list {
 		view := shownCredential{Issuer: c.Issuer, IssuedAt: c.IssuedAt, ExpiresAt: c.ExpiresAt,
-			Shown: slices.ContainsFunc(standing, c.same), Ended: c.ExpiresAt <= s.Now()}
+			Shown: slices.ContainsFunc(inDescriptor, c.same), Ended: c.ExpiresAt <= s.Now()}
 		if view.State, err = credentialState(ctx, s, c, view, slices.ContainsFunc(kept, c.same)); err != nil {
 			return err
 		}
-		answer.Credentials = append(answer.Credentials, view)
+		result.Credentials = append(result.Credentials, view)
 	}
-	return a.Print(answer)
+	return a.Print(result)
 }
 
-func credentialState(ctx context.Context, s *app.Session, c keptCredential, view shownCredential, kept bool) (string, error) {
+func credentialState(ctx context.Context, s *app.Session, c savedCredential, view shownCredential, kept bool) (string, error) {
 	if view.Ended {
 		return credentialEnded, nil
 	}
@@ -97,11 +95,11 @@ func credentialState(ctx context.Context, s *app.Session, c keptCredential, view
 	case view.Shown:
 		return credentialShown, nil
 	}
-	return credentialKept, nil // without a pin of the issuer nothing speaks against it
+	return credentialKept, nil // also if the issuer is not pinned
 }
 
-// standingCredentials returns those of the descriptor that stands at the relay.
-func standingCredentials(ctx context.Context, s *app.Session) (list []keptCredential, err error) {
+// publishedCredentials returns the credentials in the published descriptor.
+func publishedCredentials(ctx context.Context, s *app.Session) (list []savedCredential, err error) {
 	ext, err := s.Endpoint().StandingExt(ctx)
 	if err != nil {
 		return nil, err
@@ -109,7 +107,7 @@ func standingCredentials(ctx context.Context, s *app.Session) (list []keptCreden
 	value, _ := ext.Get(profile.DelegationID)
 	credentials, _ := value.Get("credentials")
 	for _, v := range credentials.Items() {
-		c, err := newKeptCredential(v)
+		c, err := newSavedCredential(v)
 		if err != nil {
 			return nil, fault.Wrapf(fault.StorageFailed, err, "own descriptor")
 		}
@@ -118,26 +116,26 @@ func standingCredentials(ctx context.Context, s *app.Session) (list []keptCreden
 	return list, nil
 }
 
-// keptCredential is a credential of the settings or of the own descriptor.
-type keptCredential struct{ *delegation.Credential }
+// savedCredential is a credential from the settings or from our own descriptor.
+type savedCredential struct{ *delegation.Credential }
 
-// newKeptCredential decodes a credential that was verified when it came, so that its
-// times are no question.
-func newKeptCredential(v wire.Value) (keptCredential, error) {
+// newSavedCredential decodes a credential without checking its times, because it
+// was verified when it was saved.
+func newSavedCredential(v wire.Value) (savedCredential, error) {
 	c, err := delegation.Decode(v, wire.MaxInt-wire.TimestampWindowSeconds)
-	return keptCredential{c}, err
+	return savedCredential{c}, err
 }
 
-func (c keptCredential) same(other keptCredential) bool { return c.Value().Equal(other.Value()) }
+func (c savedCredential) same(other savedCredential) bool { return c.Value().Equal(other.Value()) }
 
-// credentials reads those of the settings.
-func credentials(s config.Settings) (list []keptCredential, err error) {
+// credentials decodes the credentials in the settings.
+func credentials(s config.Settings) (list []savedCredential, err error) {
 	for _, text := range s.Credentials {
 		v, err := wire.Parse([]byte(text), wire.MaxJSONDepth)
 		if err != nil {
 			return nil, fault.Wrapf(fault.StorageFailed, err, "%s: credentials", config.SettingsFile)
 		}
-		c, err := newKeptCredential(v)
+		c, err := newSavedCredential(v)
 		if err != nil {
 			return nil, fault.Wrapf(fault.StorageFailed, err, "%s: credentials", config.SettingsFile)
 		}

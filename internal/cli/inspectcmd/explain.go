@@ -12,14 +12,17 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewExplainCmd returns ace explain.
 func NewExplainCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
-		Use:               "explain [CODE]",
-		Short:             "Say what an error code means and what helps",
-		Long:              "Say what an error code of ace, a peer or a relay means and what helps. Without\nCODE, list them.",
+		Use:   "explain [CODE]",
+		Short: "Explain an error code",
+		Long: `Explain an error code from ace, a peer or a relay, and suggest what to do.
+Without CODE, list all codes.`,
 		Example:           "  ace explain not_permitted",
 		ValidArgsFunction: a.Complete(1, command.CodeValues),
 	}
@@ -62,25 +65,25 @@ func (r explainList) Render(p *view.Page) {
 
 func runExplain(a *command.Invocation, args []string) error {
 	if len(args) == 0 {
-		answer := explainList{}
+		result := explainList{}
 		for _, e := range apperr.Explanations() {
-			answer = append(answer, explain(e))
+			result = append(result, explain(e))
 		}
-		return a.Print(answer)
+		return a.Print(result)
 	}
-	e, ok := apperr.ExplanationOf(args[0])
+	e, ok := apperr.ExplanationOf(userinput.Code(args[0]))
 	if !ok {
-		err := apperr.Usagef("no code %q", args[0])
-		if near := config.Nearest(args[0], codes()); near != "" {
+		err := apperr.Usagef("unknown error code %q", args[0])
+		if near := config.Nearest(userinput.Code(args[0]), codes()); near != "" {
 			return apperr.Hintf(err, "did you mean %s?", near)
 		}
-		return apperr.Hintf(err, "ace explain lists the codes")
+		return apperr.Hintf(err, "list the codes: ace explain")
 	}
 	return a.Print(explain(e))
 }
 
-// codeOfReason returns the code of the failure that has a reason of this host, and
-// any other code as it is.
+// codeOfReason maps a local reason to its error code. It returns any other code
+// unchanged.
 func codeOfReason(reason string) fault.Code {
 	switch reason {
 	case apperr.ReasonDeniedByPolicy, delivery.ReasonDenied, delivery.ReasonApprovalExpired, delivery.ReasonBlocked, delivery.ReasonNoPermit:
@@ -93,8 +96,8 @@ func codeOfReason(reason string) fault.Code {
 	return fault.Code(reason)
 }
 
-// explain adds the exit status of a command that ends with the code. A relay's
-// own codes arrive as relay_rejected or a transient code, whose status counts.
+// explain adds the category and exit status of a code. A relay's own codes get the
+// status of relay_rejected or of a transient failure.
 func explain(e apperr.Explanation) explainResult {
 	r := explainResult{Explanation: e}
 	switch e.Code {

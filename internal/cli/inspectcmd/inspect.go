@@ -20,6 +20,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -28,42 +29,43 @@ type inspectOptions struct {
 	recipient string
 }
 
+// NewInspectCmd returns ace inspect.
 func NewInspectCmd(a *command.Invocation) *cobra.Command {
 	var o inspectOptions
 	c := &cobra.Command{
 		Use:               "inspect FILE|-|MESSAGE_ID --as-relay [--recipient FILE]",
 		ValidArgsFunction: a.Complete(1, command.SentValues),
-		Short:             "Show what a relay sees of a packet, and what it cannot",
-		Long: `Show what a relay sees of a packet and what that tells it, and what it cannot
-see. A packet is a FILE, - for standard input, or what the latest attempt of a
-MESSAGE_ID of your outbox has made, as far as that is kept; the start of an ID is
-enough, at least 8 characters. Nothing is decrypted or sealed, no network is used
-and nothing is changed.
+		Short:             "Show what a relay can learn from a packet",
+		Long: `Show which parts of a packet a relay can read, what they reveal, and what stays
+hidden. This command works offline and changes nothing.
 
-A relay knows the published prekey of whom it serves. --recipient gives you the
-same knowledge of the recipient of a FILE.`,
+Give a packet as FILE, or - for standard input. For a message in your outbox,
+give at least 8 characters of its ID; ace then shows what it recorded about the
+latest attempt.
+
+A relay knows the published prekeys of its users. To include that knowledge for
+a FILE, pass the recipient's descriptor with --recipient.`,
 		Example: `  ace inspect packet.json --as-relay
   ace inspect 0f5c1c0e --as-relay --json`,
 	}
 	f := c.Flags()
-	f.BoolVar(&o.asRelay, "as-relay", false, "with the eyes of a relay, the only ones there are here")
-	f.StringVar(&o.recipient, "recipient", "", "`FILE` with the recipient's published descriptor, to tell the kind of the prekey")
+	f.BoolVar(&o.asRelay, "as-relay", false, "show the relay's view (required)")
+	f.StringVar(&o.recipient, "recipient", "", "read the recipient's descriptor from `FILE` to identify the kind of prekey")
 	return a.Leaf(c, 1, 1, []any{relayView{}}, func(ctx context.Context, args []string) error { return runInspect(ctx, a, args[0], o) })
 }
 
-// The kinds of a prekey, as a relay tells them apart.
+// The kinds of prekey that a relay can distinguish.
 const (
 	prekeyPublished = "published"
 	prekeyPeer      = "peer"
 	prekeyUnknown   = "unknown"
 )
 
-// relayView is a packet with the eyes of a relay (06#security-considerations,
-// Relay). What is not known here is null: a packet in a file does not tell where
-// it was posted, and the outbox does not keep packets. PayloadBytes is the least
-// when Attempts is above 1: a later attempt may carry more. Reads has the names of
-// the members with what each tells; client_address, posted_at and permit are not
-// part of a packet and are no members. Hidden is what a relay cannot read.
+// relayView is what a relay sees of a packet (06#security-considerations, Relay).
+// Unknown values are null: a file does not say where its packet was posted, and
+// the outbox does not store packets. If Attempts is above 1, PayloadBytes is a
+// lower bound. Reads explains each member, and also client_address, posted_at and
+// permit, which are not part of the packet. Hidden lists what a relay cannot read.
 type relayView struct {
 	MessageID      string       `json:"message_id"`
 	From           string       `json:"from"`
@@ -88,24 +90,24 @@ type relayReads struct {
 
 func (r relayView) Render(p *view.Page) {
 	if len(r.Reads) == 0 {
-		p.Line("no attempt has posted %s yet: no relay has seen anything of it", r.MessageID)
+		p.Line("no relay has seen message %s yet", r.MessageID)
 		return
 	}
 	p.Line("a relay reads:")
 	for _, read := range r.Reads {
-		p.Line("  %s: %s", strings.ReplaceAll(read.Field, "_", " "), r.value(p, read.Field))
-		p.Line("    %s", read.Reveals)
+		p.Line("%s", view.Hang("  ", strings.ReplaceAll(read.Field, "_", " ")+": "+r.value(p, read.Field), p.Columns))
+		p.Line("%s", view.Hang("    ", read.Reveals, p.Columns))
 	}
 	p.Line("a relay cannot read:")
 	for _, hidden := range r.Hidden {
-		p.Line("  %s", hidden)
+		p.Line("%s", view.Hang("  ", hidden, p.Columns))
 	}
 }
 
-// notKept stands for what the relay has seen and the outbox does not keep.
-const notKept = "not kept here"
+// notRecorded replaces a value that the relay saw but the outbox does not store.
+const notRecorded = "not recorded"
 
-// value shows a member of the answer.
+// value formats one member of the result.
 func (r relayView) value(p *view.Page, field string) string {
 	switch field {
 	case "message_id":
@@ -116,21 +118,21 @@ func (r relayView) value(p *view.Page, field string) string {
 		return r.To
 	case "signed_at":
 		if r.SignedAt == nil {
-			return notKept
+			return notRecorded
 		}
 		return p.Time(*r.SignedAt)
 	case "prekey_id":
 		if r.PrekeyID == nil {
-			return "none, the latest attempt encrypted nothing"
+			return "none; the latest attempt failed before encryption"
 		}
 		return *r.PrekeyID + " (" + r.PrekeyKind + ")"
 	case "signature_seq":
-		return p.NumberOr(r.SignatureSeq, notKept)
+		return p.NumberOr(r.SignatureSeq, notRecorded)
 	case "payload_bytes":
 		return r.size()
 	case "attempts":
 		if r.Relay != nil {
-			return fmt.Sprintf("%d, last taken by %s", *r.Attempts, termtext.Line(*r.Relay))
+			return fmt.Sprintf("%d, last accepted by %s", *r.Attempts, termtext.Line(*r.Relay))
 		}
 		return fmt.Sprint(*r.Attempts)
 	}
@@ -140,7 +142,7 @@ func (r relayView) value(p *view.Page, field string) string {
 func (r relayView) size() string {
 	switch {
 	case r.PayloadBytes == nil:
-		return notKept
+		return notRecorded
 	case r.Attempts != nil && *r.Attempts > 1:
 		return fmt.Sprintf("%d or more", *r.PayloadBytes)
 	}
@@ -149,21 +151,21 @@ func (r relayView) size() string {
 
 func runInspect(ctx context.Context, a *command.Invocation, subject string, o inspectOptions) error {
 	if !o.asRelay {
-		return apperr.Usagef("say with whose eyes: --as-relay")
+		return apperr.Usagef("ace inspect needs --as-relay")
 	}
-	if isSentID(subject) {
+	if isMessageID(subject) {
 		if o.recipient != "" {
-			return apperr.Usagef("--recipient is for a packet in a file: the outbox knows which prekey it was")
+			return apperr.Usagef("--recipient applies only to a packet in a file; the outbox records the prekey of a message")
 		}
-		return inspectSent(ctx, a, subject)
+		return inspectOutgoing(ctx, a, subject)
 	}
 	return inspectPacket(a, subject, o.recipient)
 }
 
-// isSentID reports whether an argument is the start of a message ID and not the
+// isMessageID reports whether an argument is the start of a message ID and not the
 // name of a file.
-func isSentID(subject string) bool {
-	if len(subject) < view.MessageIDShown || strings.Trim(subject, "0123456789abcdef-") != "" {
+func isMessageID(subject string) bool {
+	if id := userinput.MessageID(subject); len(id) < view.MessageIDShown || strings.Trim(id, "0123456789abcdef-") != "" {
 		return false
 	}
 	_, err := os.Lstat(subject)
@@ -177,7 +179,7 @@ func inspectPacket(a *command.Invocation, file, recipient string) error {
 	}
 	p, err := packet.Decode(text)
 	if err != nil {
-		return err
+		return userinput.JSONError(file, text, err)
 	}
 	view := relayView{
 		MessageID: p.MessageID, From: p.From, To: p.To, SignedAt: &p.Timestamp, PrekeyID: &p.Prekey, PrekeyKind: prekeyUnknown,
@@ -192,8 +194,8 @@ func inspectPacket(a *command.Invocation, file, recipient string) error {
 	return a.Print(view.explained())
 }
 
-// prekeyKind compares the prekey of a packet with the one that its recipient has
-// published, as the relay can that has the descriptor.
+// prekeyKind compares a packet's prekey with the one in the recipient's
+// descriptor, as the recipient's relay can.
 func prekeyKind(a *command.Invocation, p *packet.Packet, recipient string) (string, error) {
 	text, err := a.ReadArg(recipient, wire.MaxPublishedAgentBytes, fault.InvalidAuthorization)
 	if err != nil {
@@ -203,23 +205,23 @@ func prekeyKind(a *command.Invocation, p *packet.Packet, recipient string) (stri
 	if a.Options.AllowLoopback {
 		o.URLs = wire.Development
 	}
-	v, err := wire.Parse(text, wire.MaxJSONDepth)
+	v, err := parseSigned(recipient, text)
 	if err != nil {
-		return "", fault.Wrap(fault.InvalidAuthorization, err)
+		return "", err
 	}
 	d, err := descriptor.VerifyValue(v, a.Now(), o)
 	switch {
 	case err != nil:
 		return "", err
 	case d.ACEID != p.To:
-		return "", apperr.Usagef("%s is of %s, and the packet is for %s", recipient, d.ACEID, p.To)
+		return "", apperr.Usagef("%s is the descriptor of %s, but the packet is addressed to %s", recipient, d.ACEID, p.To)
 	case suite.Hex256(d.Prekey) == p.Prekey:
 		return prekeyPublished, nil
 	}
 	return prekeyPeer, nil
 }
 
-func inspectSent(ctx context.Context, a *command.Invocation, typed string) error {
+func inspectOutgoing(ctx context.Context, a *command.Invocation, typed string) error {
 	s, err := a.OpenLocal(ctx)
 	if err != nil {
 		return err
@@ -227,16 +229,16 @@ func inspectSent(ctx context.Context, a *command.Invocation, typed string) error
 	defer s.Close()
 	entry, err := s.Outgoing(ctx, typed)
 	if err != nil {
-		return apperr.Hintf(err, "ace outbox list shows the messages you have queued")
+		return apperr.Hintf(err, "list your outgoing messages: ace outbox list")
 	}
 	shown, err := s.Endpoint().Shown(ctx, entry.MessageID)
 	if err != nil {
 		return err
 	}
-	return a.Print(viewOfSent(shown))
+	return a.Print(viewOfOutgoing(shown))
 }
 
-func viewOfSent(s core.Shown) relayView {
+func viewOfOutgoing(s core.Shown) relayView {
 	view := relayView{
 		MessageID: s.MessageID, From: s.From, To: s.To, PrekeyID: view.OrNull(s.Prekey), PrekeyKind: prekeyUnknown,
 		Attempts: &s.Attempts, Relay: view.OrNull(s.Relay), Reads: []relayReads{}, Hidden: []string{},
@@ -257,43 +259,43 @@ func viewOfSent(s core.Shown) relayView {
 	return view.explained()
 }
 
-// setSize sets the length of the payload and the least power of two that it fits
-// into. Payloads are not padded (03#encryption).
+// setSize sets the payload length and its size class, the next power of two.
+// Payloads are not padded (03#encryption).
 func (r *relayView) setSize(payload int) {
 	class := 1 << bits.Len(uint(payload-1))
 	r.PayloadBytes, r.SizeClassBytes = &payload, &class
 }
 
-// explained adds what each field tells, and what none does.
+// explained adds what each field reveals and what stays hidden.
 func (r relayView) explained() relayView {
 	r.Reads = []relayReads{
-		{"from", "who sends, as the packet says: a relay does not verify its signature"},
-		{"to", "who receives"},
-		{"message_id", "a random number; it stays the same, so that attempts of one message show as that"},
+		{"from", "the claimed sender; a relay does not verify the packet's signature"},
+		{"to", "the recipient"},
+		{"message_id", "a random ID that links all attempts of one message"},
 		{"signed_at", "when this attempt was made"},
 		{"prekey_id", prekeyReveals[r.PrekeyKind]},
-		{"signature_seq", "which event of the sender's log delegated the signing key, and so how often keys were replaced"},
-		{"payload_bytes", "how long the content is, to the byte: nothing is padded"},
-		{"permit", "beside the packet: that the recipient admitted the sender, and until when; without one it is a stranger's contact request"},
-		{"client_address", "where whoever posts is, and which identities post from the same place"},
-		{"posted_at", "when it was posted, fetched and acknowledged, and so who answers whom how fast"},
+		{"signature_seq", "the log event that authorised the signing key, which shows how often the sender replaced its keys"},
+		{"payload_bytes", "the exact length of the content, because it is not padded"},
+		{"permit", "that the recipient accepts this sender, and until when; a packet without a permit is a stranger's contact request"},
+		{"client_address", "the sender's network address, and which identities share it"},
+		{"posted_at", "when the packet was posted, fetched and acknowledged, which shows who replies to whom and how quickly"},
 	}
 	if r.Attempts != nil {
-		r.Reads = append(r.Reads, relayReads{"attempts", "how often sending it was tried; each time that got through shows the same message ID"})
+		r.Reads = append(r.Reads, relayReads{"attempts", "the number of attempts that reached the relay, because they share the message ID"})
 	}
 	r.Hidden = []string{
-		"the type of the message and its profile",
-		"the body, and what a contact request or a receipt says",
-		"the thread that it belongs to",
-		"the peer prekey that it offers for the answer, and admission data of a retry",
-		"what either side calls the other",
+		"the message type and its profile",
+		"the body, or the content of a contact request or receipt",
+		"the thread ID",
+		"the peer prekey offered for the reply, and the admission data of a retry",
+		"the petnames that the parties use for each other",
 	}
 	return r
 }
 
-// prekeyReveals is what the kind of a prekey tells (06#security-considerations).
+// prekeyReveals is what each kind of prekey reveals (06#security-considerations).
 var prekeyReveals = map[string]string{
-	prekeyPublished: "the one that the recipient has published: a receipt, a contact packet, a retry, or the first attempt of a message where no peer prekey was held",
-	prekeyPeer:      "not the one that the recipient has published: a peer prekey, so the first attempt of a message between two who have written before, or one that was published earlier",
-	prekeyUnknown:   "compared with the recipient's descriptor, whether it is the published one: receipts, contact packets and retries use that, first attempts of messages a peer prekey where one is held",
+	prekeyPublished: "the recipient's published prekey, so this is a receipt, a contact packet, a retry, or a first attempt by a sender that holds no peer prekey",
+	prekeyPeer:      "not the recipient's published prekey; it is an earlier published one, or a peer prekey, which marks a first attempt between parties that have exchanged messages",
+	prekeyUnknown:   "whether this is the recipient's published prekey; receipts, contact packets and retries use that one, and first attempts use a peer prekey if the sender holds one",
 }

@@ -58,8 +58,7 @@ func TestInspectPacket(t *testing.T) {
 	}
 }
 
-// Of a message of the Outbox the answer is what its latest attempt has sent, as
-// far as that is kept.
+// For an outbox message, inspect shows what was recorded about its latest attempt.
 func TestInspectSent(t *testing.T) {
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish")
@@ -83,7 +82,7 @@ func TestInspectSent(t *testing.T) {
 	entry.Attempts, entry.PrekeyIsPeer = 2, false
 	s.InStore("default", func(tx *store.Tx) error { return tx.SaveOutbox(entry) })
 	compare(s, "retry.txt", sent())
-	if r := s.Try("inspect", "fedcba98", "--as-relay"); r.Status != apperr.ExitPermanent || !strings.Contains(r.Err, "hint: ace outbox list") {
+	if r := s.Try("inspect", "fedcba98", "--as-relay"); r.Status != apperr.ExitPermanent || !strings.Contains(r.Err, "outgoing messages: ace outbox list") {
 		t.Errorf("an unknown one: status %d: %s", r.Status, r.Err)
 	}
 }

@@ -18,17 +18,20 @@ func newPermitListCmd(a *command.Invocation) *cobra.Command {
 	var issued, held bool
 	c := &cobra.Command{
 		Use:   "list [--issued | --held]",
-		Short: "List the permits by which you and your peers may write to each other",
-		Long: `List the permits by which you and your peers may write to each other. One that
-you hold lets you send to the peer, one that you issued lets it send to you. A
-permit is void once its issuer has another signing key, and ahead while it is dated
-later than the clock of this machine allows.`,
+		Short: "List the permits that you hold and have issued",
+		Long: `List your delivery permits. A permit that you hold lets you send to the peer. A
+permit that you issued lets the peer send to you. The states are:
+
+  valid  the permit can be used
+  ended  it has expired
+  void   its issuer has replaced the signing key
+  ahead  it is dated in the future; check the clock of this machine`,
 	}
-	c.Flags().BoolVar(&issued, "issued", false, "only those that you issued")
-	c.Flags().BoolVar(&held, "held", false, "only those that you hold")
+	c.Flags().BoolVar(&issued, "issued", false, "list only permits that you issued")
+	c.Flags().BoolVar(&held, "held", false, "list only permits that you hold")
 	return a.Leaf(c, 0, 0, []any{permitList{}}, func(ctx context.Context, _ []string) error {
 		if issued && held {
-			return apperr.Usagef("--issued and --held leave nothing: without both, all are listed")
+			return apperr.Usagef("--issued and --held cannot be used together; omit both to list all permits")
 		}
 		return runPermitList(ctx, a, func(p core.Permit) bool { return !issued && !held || p.Held == held })
 	})
@@ -38,19 +41,20 @@ func newPermitRenewCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "renew PEER",
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
-		Short:             "Send a peer a fresh permit, and ask for one",
-		Long: `Send an admitted peer a fresh permit, and ask for one in return, which the next
-ace pull fetches. Permits renew themselves with the receipts of messages, and
-after a new signing key with ace maintain or ace listen.`,
+		Short:             "Send a peer a new permit and request one in return",
+		Long: `Send a contact a new permit and request one in return. The next ace pull fetches
+the reply.
+
+You rarely need this command. Receipts renew permits automatically, and ace
+maintain and ace listen renew them after you replace your signing key.`,
 	}
 	return a.Leaf(c, 1, 1, []any{view.ContactResult{}}, func(ctx context.Context, args []string) error {
 		return runPermitRenew(ctx, a, args[0])
 	})
 }
 
-// keptPermitResult tells of a permit that is kept. Direction is "issued" or
-// "held".
-type keptPermitResult struct {
+// permitRow is a stored permit. Direction is "issued" or "held".
+type permitRow struct {
 	ACEID     string  `json:"ace_id"`
 	PeerName  *string `json:"peer_name"`
 	Direction string  `json:"direction"`
@@ -59,7 +63,7 @@ type keptPermitResult struct {
 	Valid     bool    `json:"valid"`
 }
 
-type permitList []keptPermitResult
+type permitList []permitRow
 
 func (r permitList) Render(p *view.Page) {
 	p.Head("PEER", "DIRECTION", "STATE", "ISSUED", "EXPIRES")
@@ -88,7 +92,7 @@ func runPermitList(ctx context.Context, a *command.Invocation, listed func(core.
 	if err != nil {
 		return err
 	}
-	answer := permitList{}
+	result := permitList{}
 	for _, p := range permits {
 		if !listed(p) {
 			continue
@@ -97,16 +101,16 @@ func runPermitList(ctx context.Context, a *command.Invocation, listed func(core.
 		if p.Held {
 			direction = "held"
 		}
-		answer = append(answer, keptPermitResult{p.ACEID, view.OrNull(p.Name), direction, p.IssuedAt, p.ExpiresAt, p.Valid})
+		result = append(result, permitRow{p.ACEID, view.OrNull(p.Name), direction, p.IssuedAt, p.ExpiresAt, p.Valid})
 	}
-	return a.Print(answer)
+	return a.Print(result)
 }
 
 func runPermitRenew(ctx context.Context, a *command.Invocation, typed string) error {
 	return a.WithPeer(ctx, a.OpenOnline, (*app.Session).ResolveOther, typed, func(ctx context.Context, s *app.Session, peer string) error {
 		c, err := s.Endpoint().RenewPermit(ctx, peer)
 		if errors.Is(err, fault.NotPermitted) && s.Blocks(ctx, peer) {
-			return apperr.Hintf(err, "you have blocked the peer: ace contact unblock lifts that, and ace connect then makes contact again")
+			return apperr.Hintf(err, "you blocked this peer; run ace contact unblock %s, then ace connect %[1]s", view.ShellQuote(typed))
 		}
 		if err != nil {
 			return err

@@ -15,21 +15,23 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewProfileCmd returns ace profile.
 func NewProfileCmd(a *command.Invocation) *cobra.Command {
-	return a.Group(&cobra.Command{Use: "profile", Short: "Show and enable the message vocabularies"},
+	return a.Group(&cobra.Command{Use: "profile", Short: "Show, enable and create sets of message types"},
 		newProfileListCmd(a), newProfileShowCmd(a), newProfileInstallCmd(a), newProfileRemoveCmd(a), newProfileNewCmd(a), newProfileDigestCmd(a))
 }
 
 func newProfileListCmd(a *command.Invocation) *cobra.Command {
-	c := &cobra.Command{Use: "list", Short: "List the profiles that ace knows"}
+	c := &cobra.Command{Use: "list", Short: "List the available profiles"}
 	return a.Leaf(c, 0, 0, []any{profileList{}}, func(context.Context, []string) error { return runProfileList(a) })
 }
 
 func newProfileShowCmd(a *command.Invocation) *cobra.Command {
-	c := &cobra.Command{Use: "show ID", Short: "Show the messages of a profile with their schemas", ValidArgsFunction: a.Complete(1, command.ProfileValues)}
+	c := &cobra.Command{Use: "show ID", Short: "Show a profile's message types and their schemas", ValidArgsFunction: a.Complete(1, command.ProfileValues)}
 	return a.Leaf(c, 1, 1, []any{profileResult{}}, func(_ context.Context, args []string) error { return runProfileShow(a, args[0]) })
 }
 
@@ -66,16 +68,16 @@ func runProfileList(a *command.Invocation) error {
 	if err != nil {
 		return err
 	}
-	answer := profileList{}
+	result := profileList{}
 	for _, m := range known {
 		var enabled *bool
 		if id != nil {
 			is := m.ID == profile.CoreID || slices.Contains(id.Settings.Profiles, m.ID)
 			enabled = &is
 		}
-		answer = append(answer, newProfileLine(m, enabled))
+		result = append(result, newProfileLine(m, enabled))
 	}
-	return a.Print(answer)
+	return a.Print(result)
 }
 
 // profileResult shows one manifest.
@@ -101,8 +103,8 @@ func (r profileResult) Render(p *view.Page) {
 	}
 }
 
-// showManifest returns the answer for a manifest. The schemas are taken from
-// its text, which is the form people compare.
+// showManifest describes a manifest. The schemas come from its text, because that
+// is the form that people compare.
 func showManifest(m *profile.Manifest) (profileResult, error) {
 	var text struct {
 		Messages []struct {
@@ -126,17 +128,21 @@ func runProfileShow(a *command.Invocation, name string) error {
 	}
 	m, ok := known.Profile(name)
 	if !ok {
-		return apperr.Hintf(apperr.Usagef("no profile %q", name), "ace profile list shows those there are")
+		return unknownProfile(name)
 	}
-	answer, err := showManifest(m)
+	result, err := showManifest(m)
 	if err != nil {
 		return err
 	}
-	return a.Print(answer)
+	return a.Print(result)
 }
 
-// manifestLimit bounds the text of a manifest in bytes; its canonical form has
-// a narrower bound of its own.
+func unknownProfile(name string) error {
+	return apperr.Hintf(apperr.Usagef("there is no profile %q", name), "list the profiles: ace profile list")
+}
+
+// manifestLimit is the maximum size of a manifest file in bytes. The canonical
+// form has its own, lower limit.
 const manifestLimit = 1 << 20
 
 func runProfileDigest(a *command.Invocation, file string) error {
@@ -144,27 +150,27 @@ func runProfileDigest(a *command.Invocation, file string) error {
 	if err != nil {
 		return err
 	}
-	m, err := parseManifest(text)
+	m, err := parseManifest(file, text)
 	if err != nil {
 		return err
 	}
-	answer, err := showManifest(m)
+	result, err := showManifest(m)
 	if err != nil {
 		return err
 	}
-	return a.Print(answer)
+	return a.Print(result)
 }
 
-// parseManifest reads a manifest of a third party, or an official one, which
-// alone may use the reserved prefix (08#manifest-format).
-func parseManifest(text []byte) (*profile.Manifest, error) {
+// parseManifest parses a third-party or official manifest. Only official ones may
+// use the reserved prefix (08#manifest-format).
+func parseManifest(file string, text []byte) (*profile.Manifest, error) {
 	m, err := profile.ParseManifest(text)
 	if err == nil {
 		return m, nil
 	}
 	v, syntax := wire.Parse(text, wire.MaxJSONDepth)
 	if syntax != nil {
-		return nil, err
+		return nil, userinput.JSONError(file, text, err)
 	}
 	for _, o := range profile.Official() {
 		if bytes.Equal(o.Raw(), v.Canonical()) {

@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -20,12 +21,12 @@ func newProfileInstallCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "install ID|FILE|-",
 		Short: "Enable a profile for an identity",
-		Long: `Enable a profile for an identity: an official one by its ID or its short name, or
-one of a third party from the FILE with its manifest. Others learn of it with
-the next ace publish.
+		Long: `Enable a profile for an identity. Name an official profile by its ID or short
+name. For a third-party profile, give the FILE with its manifest. Peers see the
+change after the next ace publish.
 
-A manifest is data: it says what messages look like and runs nothing. Nothing
-that a peer or a relay sends can install one.`,
+A manifest only describes messages and contains no code. Peers and relays cannot
+install one.`,
 		Example: `  ace profile install commerce && ace publish
   ace profile install note.json && ace publish`,
 	}
@@ -37,10 +38,10 @@ func newProfileRemoveCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "remove ID [--dry-run]",
 		ValidArgsFunction: a.Complete(1, command.ProfileValues),
-		Short:             "Disable a profile of an identity",
-		Long: `Disable a profile of an identity: its messages are rejected from then on, and the
-manifest of a third party is forgotten. What was received and the state of
-threads stay. Others learn of it with the next ace publish.`,
+		Short:             "Disable a profile for an identity",
+		Long: `Disable a profile for an identity. New messages of its types are rejected, and a
+third-party manifest is removed. Received messages and threads are kept. Peers
+see the change after the next ace publish.`,
 	}
 	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
 	return a.Leaf(c, 1, 1, []any{profileLine{}, profilePlan{}}, func(ctx context.Context, args []string) error {
@@ -48,12 +49,12 @@ threads stay. Others learn of it with the next ace publish.`,
 	})
 }
 
-// profilePlan is --dry-run.
+// profilePlan is the result of --dry-run.
 type profilePlan struct {
 	Action  string `json:"action"` // disable, or none for a profile that is not enabled
 	ID      string `json:"id"`
-	Forgets bool   `json:"forgets_manifest"` // of a third party
-	Accepts bool   `json:"ends_accept_rule"` // by which requests for it are accepted
+	Forgets bool   `json:"forgets_manifest"` // a third-party manifest is removed
+	Accepts bool   `json:"ends_accept_rule"` // its rule for accepting contact requests is removed
 }
 
 func newProfilePlan(s config.Settings, id string) profilePlan {
@@ -102,19 +103,19 @@ func runProfileInstall(a *command.Invocation, name string) error {
 func readManifest(a *command.Invocation, name string) (*profile.Manifest, error) {
 	text, err := a.ReadArg(name, manifestLimit, fault.InvalidArgument)
 	if err != nil {
-		return nil, apperr.Hintf(err, "ace profile list shows the profiles that have a name; any other needs the file with its manifest")
+		return nil, apperr.Hintf(err, "give a manifest file or the name of an available profile: ace profile list")
 	}
-	return parseManifest(text)
+	return parseManifest(name, text)
 }
 
 // maxProfiles is how many profiles a descriptor can list (04#fields).
 const maxProfiles = 32
 
-// install enables a profile. Code: invalid_argument for one that does not go with
-// those that are enabled.
+// install enables a profile. It fails with invalid_argument if the profile
+// conflicts with an enabled one.
 func install(s *config.Settings, known config.Vocabulary, m *profile.Manifest) error {
 	if same, ok := known.Profile(m.ID); ok && same.Digest != m.Digest {
-		return apperr.Hintf(fault.New(fault.InvalidArgument, "another manifest with the ID %s is installed", m.ID), "ace profile remove %s first", m.ID)
+		return apperr.Hintf(fault.New(fault.InvalidArgument, "another manifest with the ID %s is installed", m.ID), "remove it first: ace profile remove %s", m.ID)
 	}
 	if slices.Contains(s.Profiles, m.ID) {
 		return nil
@@ -130,7 +131,7 @@ func install(s *config.Settings, known config.Vocabulary, m *profile.Manifest) e
 		}
 	}
 	if len(others) == maxProfiles {
-		return fault.New(fault.InvalidArgument, "%d profiles are enabled, and a descriptor lists no more", len(others))
+		return fault.New(fault.InvalidArgument, "%d profiles are already enabled, which is the maximum for a descriptor", len(others))
 	}
 	s.Profiles = append(s.Profiles, m.ID)
 	if _, ok := config.Official().Profile(m.ID); !ok {
@@ -141,13 +142,13 @@ func install(s *config.Settings, known config.Vocabulary, m *profile.Manifest) e
 	}
 	text, err := s.Encode()
 	if err == nil && len(text) > config.ConfigLimit {
-		err = fault.New(fault.InvalidArgument, "the installed manifests have %d bytes together, more than %d", len(text), config.ConfigLimit)
+		err = fault.New(fault.InvalidArgument, "the installed manifests would total %d bytes; the limit is %d", len(text), config.ConfigLimit)
 	}
 	return err
 }
 
-// runProfileRemove disables a profile. One whose requests were accepted by
-// themselves is not accepted any more.
+// runProfileRemove disables a profile and removes its rule for accepting contact
+// requests.
 func runProfileRemove(ctx context.Context, a *command.Invocation, name string, dry bool) error {
 	id, err := a.CurrentIdentity()
 	if err != nil {
@@ -159,16 +160,16 @@ func runProfileRemove(ctx context.Context, a *command.Invocation, name string, d
 	}
 	m, ok := known.Profile(name)
 	if !ok {
-		return apperr.Hintf(apperr.Usagef("there is no profile %q", name), "ace profile list shows those there are")
+		return unknownProfile(name)
 	}
 	if m.ID == profile.CoreID {
-		return apperr.Hintf(apperr.Usagef("the profile %q is always enabled and cannot be removed", name), "ace profile list shows the others")
+		return apperr.Hintf(apperr.Usagef("the profile %q is always enabled and cannot be removed", name), "list the other profiles: ace profile list")
 	}
 	if dry {
 		return a.PrintJSON(newProfilePlan(id.Settings, m.ID))
 	}
 	if slices.Contains(id.Settings.Profiles, m.ID) {
-		if err := a.Confirm(ctx, "Messages of "+m.ID+" will be rejected: disable it?"); err != nil {
+		if err := a.Confirm(ctx, "Disable "+m.ID+" and reject its messages from now on?"); err != nil {
 			return err
 		}
 	}
@@ -202,9 +203,9 @@ func (r profileLine) Render(p *view.Page) {
 func newProfileNewCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "new ID",
-		Short: "Print a manifest to begin a profile of your own with",
-		Long: `Print a manifest to begin a profile of your own with: one message type of the same
-name, with one text in its body. An ID is written NAMESPACE:NAME:VERSION.`,
+		Short: "Print a starter manifest for your own profile",
+		Long: `Print a starter manifest for your own profile. It defines one message type with
+one text member. ID has the form NAMESPACE:NAME:VERSION.`,
 		Example: "  ace profile new example:note:1 > note.json",
 	}
 	return a.Leaf(c, 1, 1, []any{manifestDraft{}}, func(_ context.Context, args []string) error { return runProfileNew(a, args[0]) })
@@ -224,11 +225,12 @@ type messageDraft struct {
 const draftSchema = `{"type":"object","properties":{"message":{"type":"string","maxLength":4096}},"required":["message"],"additionalProperties":false}`
 
 func (r manifestDraft) Render(p *view.Page) {
-	text, _ := json.MarshalIndent(r, "", "  ") // nothing in it can fail
+	text, _ := json.MarshalIndent(r, "", "  ") // cannot fail for these types
 	p.Line("%s", text)
 }
 
 func runProfileNew(a *command.Invocation, id string) error {
+	id = userinput.Word(id)
 	draft := manifestDraft{ID: id, Messages: []messageDraft{{Type: id, Schema: json.RawMessage(draftSchema)}}}
 	text, err := json.Marshal(draft)
 	if err != nil {
@@ -237,7 +239,7 @@ func runProfileNew(a *command.Invocation, id string) error {
 	if _, err := profile.ParseManifest(text); err != nil {
 		hint := "an ID is NAMESPACE:NAME:VERSION, as in example:note:1"
 		if strings.HasPrefix(id, "ace:") {
-			hint = "the namespace ace: is that of the specification"
+			hint = "the namespace ace: is reserved for the specification; choose your own, as in example:note:1"
 		}
 		return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitUsage, Code: "", Err: err}, "%s", hint)
 	}

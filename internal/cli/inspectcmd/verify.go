@@ -14,46 +14,51 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewPacketCmd returns ace packet.
 func NewPacketCmd(a *command.Invocation) *cobra.Command {
 	var sender string
 	c := &cobra.Command{
 		Use:   "verify FILE|- [--sender FILE]",
 		Short: "Check a packet",
-		Long: `Check the form of a packet, and with --sender also its signature and its time.
-Nothing is decrypted; no network is used and nothing is changed.`,
+		Long: `Check the format of a packet. With --sender, also check its signature and
+timestamp. This command works offline, decrypts nothing and changes nothing.`,
 	}
-	c.Flags().StringVar(&sender, "sender", "", "`FILE` with the sender's key event log, or with a document that carries it")
-	return a.Group(&cobra.Command{Use: "packet", Short: "Look into packets"},
+	c.Flags().StringVar(&sender, "sender", "", "read the sender's key event log, descriptor or card from `FILE`")
+	return a.Group(&cobra.Command{Use: "packet", Short: "Verify packets"},
 		a.Leaf(c, 1, 1, []any{packetResult{}}, func(_ context.Context, args []string) error {
 			return runPacketVerify(a, args[0], sender)
 		}))
 }
 
+// NewKELCmd returns ace kel.
 func NewKELCmd(a *command.Invocation) *cobra.Command {
-	c := &cobra.Command{Use: "verify FILE|-", Short: "Verify a key event log", Long: "Verify a key event log, alone or in a document that carries it. No network is\nused and nothing is changed."}
-	return a.Group(&cobra.Command{Use: "kel", Short: "Look into key event logs"},
+	c := &cobra.Command{Use: "verify FILE|-", Short: "Verify a key event log", Long: "Verify a key event log, on its own or inside a descriptor or card. This command\nworks offline and changes nothing."}
+	return a.Group(&cobra.Command{Use: "kel", Short: "Verify key event logs"},
 		a.Leaf(c, 1, 1, []any{kelResult{}}, func(_ context.Context, args []string) error { return runKELVerify(a, args[0]) }))
 }
 
+// NewDescriptorCmd returns ace descriptor.
 func NewDescriptorCmd(a *command.Invocation) *cobra.Command {
-	c := &cobra.Command{Use: "verify FILE|-", Short: "Verify a published descriptor or card", Long: "Verify a published descriptor {kel, descriptor} or card {kel, card}. No network\nis used and nothing is changed."}
-	return a.Group(&cobra.Command{Use: "descriptor", Short: "Look into descriptors and cards"},
+	c := &cobra.Command{Use: "verify FILE|-", Short: "Verify a published descriptor or card", Long: "Verify a published descriptor {kel, descriptor} or card {kel, card}. This\ncommand works offline and changes nothing."}
+	return a.Group(&cobra.Command{Use: "descriptor", Short: "Verify descriptors and cards"},
 		a.Leaf(c, 1, 1, []any{documentResult{}}, func(_ context.Context, args []string) error { return runDescriptorVerify(a, args[0]) }))
 }
 
+// NewPermitCmd returns ace permit.
 func NewPermitCmd(a *command.Invocation) *cobra.Command {
 	var issuer string
 	c := &cobra.Command{
 		Use:   "verify FILE|- [--issuer FILE]",
 		Short: "Check a delivery permit",
-		Long: `Check the form of a delivery permit, and with --issuer also its signature and
-its time. No network is used and nothing is changed.`,
+		Long: `Check the format of a delivery permit. With --issuer, also check its signature
+and validity period. This command works offline and changes nothing.`,
 	}
-	c.Flags().StringVar(&issuer, "issuer", "", "`FILE` with the issuer's key event log, or with a document that carries it")
-	return a.Group(&cobra.Command{Use: "permit", Short: "Look into delivery permits, and renew them"},
+	c.Flags().StringVar(&issuer, "issuer", "", "read the issuer's key event log, descriptor or card from `FILE`")
+	return a.Group(&cobra.Command{Use: "permit", Short: "List, renew and verify delivery permits"},
 		newPermitListCmd(a), newPermitRenewCmd(a), a.Leaf(c, 1, 1, []any{permitResult{}}, func(_ context.Context, args []string) error {
 			return runPermitVerify(a, args[0], issuer)
 		}))
@@ -93,7 +98,7 @@ func runPacketVerify(a *command.Invocation, file, sender string) error {
 	}
 	p, err := packet.Decode(text)
 	if err != nil {
-		return err
+		return userinput.JSONError(file, text, err)
 	}
 	r := packetResult{
 		MessageID: p.MessageID, From: p.From, To: p.To, SignedAt: p.Timestamp, PrekeyID: p.Prekey,
@@ -197,9 +202,9 @@ func runDescriptorVerify(a *command.Invocation, file string) error {
 	if a.Options.AllowLoopback {
 		o.URLs = wire.Development
 	}
-	v, err := wire.Parse(text, wire.MaxJSONDepth)
+	v, err := parseSigned(file, text)
 	if err != nil {
-		return fault.Wrap(fault.InvalidAuthorization, err)
+		return err
 	}
 	if _, isCard := v.Get("card"); isCard {
 		b, err := descriptor.VerifyCardValue(v, a.Now(), o)
@@ -213,8 +218,17 @@ func runDescriptorVerify(a *command.Invocation, file string) error {
 	if err != nil {
 		return err
 	}
-	answer := view.DescribeDescriptor(d)
-	return a.Print(documentResult{ACEID: d.ACEID, KELSeq: d.State().Seq(), Descriptor: &answer})
+	result := view.DescribeDescriptor(d)
+	return a.Print(documentResult{ACEID: d.ACEID, KELSeq: d.State().Seq(), Descriptor: &result})
+}
+
+// parseSigned parses a signed document. A syntax error names the file and line.
+func parseSigned(file string, text []byte) (wire.Value, error) {
+	v, err := wire.Parse(text, wire.MaxJSONDepth)
+	if err != nil {
+		return v, userinput.JSONError(file, text, fault.Wrap(fault.InvalidAuthorization, err))
+	}
+	return v, nil
 }
 
 // permitResult describes a delivery permit.
@@ -234,8 +248,8 @@ func (r permitResult) Render(p *view.Page) {
 	p.Row("signature", r.Signature)
 }
 
-// permitLimit bounds the text of a permit in bytes; its signature alone takes
-// 4412.
+// permitLimit is the maximum size of a permit file in bytes. The signature alone
+// takes 4412.
 const permitLimit = 1 << 16
 
 func runPermitVerify(a *command.Invocation, file, issuer string) error {
@@ -243,9 +257,9 @@ func runPermitVerify(a *command.Invocation, file, issuer string) error {
 	if err != nil {
 		return err
 	}
-	v, err := wire.Parse(text, wire.MaxJSONDepth)
+	v, err := parseSigned(file, text)
 	if err != nil {
-		return fault.Wrap(fault.InvalidAuthorization, err)
+		return err
 	}
 	p, err := admission.DecodePermit(v)
 	if err != nil {

@@ -14,36 +14,36 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// silenceMost is for how long a listener that is well hears nothing: a stream is
-// given up after five minutes without a heartbeat, and a connection takes some
-// time. One that polls hears nothing between two times either.
-const silenceMost = 6 * time.Minute
+// maxSilence is the longest time that a healthy listener receives nothing. A
+// stream is dropped after five minutes without a heartbeat, and reconnecting takes
+// time. Polling adds its interval.
+const maxSilence = 6 * time.Minute
 
 func (o listenOptions) silence() time.Duration {
-	return silenceMost + time.Duration(o.poll)*time.Second
+	return maxSilence + time.Duration(o.poll)*time.Second
 }
 
-// daemon is what the service manager is told of a listener.
+// daemon reports the state of a listener to the service manager.
 type daemon struct {
 	manager systemd.Manager
-	silence time.Duration // for which it may hear nothing
-	began   time.Time
-	until   atomic.Int64 // since began: when something has to have been heard
+	silence time.Duration // longest healthy time without activity
+	started time.Time
+	until   atomic.Int64 // deadline for the next activity, relative to started
 
-	runs, failures int // of the commands; whoever tells of them guards these
+	runs, failures int // handler runs; guarded by listener.mu
 }
 
 func newDaemon(a *command.Invocation, silence time.Duration) *daemon {
-	d := &daemon{manager: systemd.Connect(a.Options.Process.TakeEnv), silence: silence, began: time.Now()}
-	d.heard()
+	d := &daemon{manager: systemd.Connect(a.Options.Process.TakeEnv), silence: silence, started: time.Now()}
+	d.noteActivity()
 	return d
 }
 
-// heard notes that listening goes on.
-func (d *daemon) heard() { d.expect(d.silence) }
+// noteActivity records that the receive loop is making progress.
+func (d *daemon) noteActivity() { d.expect(d.silence) }
 
-// heardFor is heard for an event: one of the connection says how long it waits.
-func (d *daemon) heardFor(e core.Event) {
+// noteEvent records activity and allows for an announced reconnection delay.
+func (d *daemon) noteEvent(e core.Event) {
 	wait := d.silence
 	if e.Connection != nil {
 		const longest = 1 << 32 // seconds; more would overflow a Duration
@@ -52,32 +52,31 @@ func (d *daemon) heardFor(e core.Event) {
 	d.expect(wait)
 }
 
-func (d *daemon) expect(within time.Duration) { d.until.Store(int64(time.Since(d.began) + within)) }
+func (d *daemon) expect(within time.Duration) { d.until.Store(int64(time.Since(d.started) + within)) }
 
-// turns reports whether something was heard in time.
-func (d *daemon) turns() bool { return int64(time.Since(d.began)) < d.until.Load() }
+// active reports whether the last activity is recent stop.
+func (d *daemon) active() bool { return int64(time.Since(d.started)) < d.until.Load() }
 
-// ready says that the listener has begun.
+// ready reports that the listener has started.
 func (d *daemon) ready(e readyEvent) {
 	d.manager.Notify(fmt.Sprintf("READY=1\nSTATUS=listening at %s", e.Relay))
 }
 
-// handled tells how the commands fare.
+// handled reports the number of handler runs and failures.
 func (d *daemon) handled(r handler.Result) {
 	if d.runs++; !r.Handled && !r.Interrupted {
 		d.failures++
 	}
-	d.manager.Notify(fmt.Sprintf("STATUS=%s of the command, %d failed", view.Count(d.runs, "run"), d.failures))
+	d.manager.Notify(fmt.Sprintf("STATUS=%s, %d failed", view.Count(d.runs, "handler run"), d.failures))
 }
 
-// watch gives signs of life until ctx ends, twice in the time of the watchdog, as
-// long as the listener hears something in time and responds. Then, or once the
-// function it returns is called, it says that the listener ends.
+// watch feeds the watchdog twice per interval while the listener is active and
+// responsive. It reports STOPPING when ctx is cancelled or stop is called.
 func (d *daemon) watch(ctx context.Context, responds func(context.Context) bool) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var tasks sync.WaitGroup
 	tasks.Go(func() {
-		d.live(ctx, responds)
+		d.feedWatchdog(ctx, responds)
 		<-ctx.Done()
 		d.manager.Notify("STOPPING=1")
 	})
@@ -87,7 +86,7 @@ func (d *daemon) watch(ctx context.Context, responds func(context.Context) bool)
 	}
 }
 
-func (d *daemon) live(ctx context.Context, responds func(context.Context) bool) {
+func (d *daemon) feedWatchdog(ctx context.Context, responds func(context.Context) bool) {
 	if d.manager.Watchdog == 0 {
 		return
 	}
@@ -100,7 +99,7 @@ func (d *daemon) live(ctx context.Context, responds func(context.Context) bool) 
 		case <-ticker.C:
 		}
 		in, cancel := context.WithTimeout(ctx, d.manager.Watchdog/4)
-		if d.turns() && responds(in) {
+		if d.active() && responds(in) {
 			d.manager.Notify("WATCHDOG=1")
 		}
 		cancel()
@@ -108,7 +107,7 @@ func (d *daemon) live(ctx context.Context, responds func(context.Context) bool) 
 }
 
 // responds reports whether the listener can print and read its store before ctx
-// ends.
+// expires.
 func (l *listener) responds(ctx context.Context) bool {
 	for !l.mu.TryLock() {
 		select {

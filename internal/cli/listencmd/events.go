@@ -18,8 +18,8 @@ type (
 		// Cursor is the stream ID of the last entry that an earlier listen or pull
 		// processed, null for none.
 		Cursor *string `json:"cursor"`
-		// Backlog is how many entries wait at the relay, null when it has not told.
-		// With more it is how many the first page has, and there may be others.
+		// Backlog is the number of entries waiting at the relay, or null if unknown. If
+		// More is set, it counts only the first page.
 		Backlog *int `json:"backlog"`
 		More    bool `json:"more"`
 	}
@@ -54,7 +54,7 @@ type (
 		Event string `json:"event"`
 		view.MaintainResult
 	}
-	// configurationEvent says that the rules of a changed configuration are followed.
+	// configurationEvent reports that a changed configuration was applied.
 	configurationEvent struct {
 		Event string `json:"event"`
 	}
@@ -80,7 +80,7 @@ func (e readyEvent) Render(p *view.Page) {
 		if e.More {
 			more = " or more"
 		}
-		p.Say("%d%s waited at the relay", *e.Backlog, more)
+		p.Say("%d%s waiting at the relay", *e.Backlog, more)
 	}
 }
 
@@ -89,11 +89,11 @@ func (e messageEvent) Render(p *view.Page) {
 }
 
 func (e receiptEvent) Render(p *view.Page) {
-	p.Line("%s\t%s\t%s\t%s", p.Time(e.At), p.ID(e.From), p.MessageID(e.MessageID), e.Outcome)
+	p.Line("%s\t%s\t%s\t%s", p.Time(e.At), p.Peer(e.From, nil), p.MessageID(e.MessageID), e.Outcome)
 }
 
 func (e requestEvent) Render(p *view.Page) {
-	p.Line("%s\t%s\tasks for contact\t%s", p.Time(e.ReceivedAt), p.ID(e.From), p.Quote(e.Untrusted.Note))
+	p.Line("%s\t%s\tasks for contact\t%s", p.Time(e.ReceivedAt), p.Peer(e.From, nil), p.Quote(e.Untrusted.Note))
 }
 
 func (e contactEvent) Render(p *view.Page) {
@@ -105,12 +105,12 @@ func (e connectionEvent) Render(*view.Page) {}
 func (e upkeepEvent) Render(*view.Page) {}
 
 func (e configurationEvent) Render(p *view.Page) {
-	p.Say("the configuration has changed and is followed")
+	p.Say("reloaded the configuration")
 }
 
 func (e endEvent) Render(*view.Page) {}
 
-// connectionText tells people of the stream.
+// connectionText describes a change of the connection state.
 func connectionText(c core.ConnectionEvent) string {
 	if c.Reason == "" {
 		return c.State
@@ -118,7 +118,7 @@ func connectionText(c core.ConnectionEvent) string {
 	return fmt.Sprintf("%s in %d s: %s", c.State, c.InSeconds, termtext.Line(c.Reason))
 }
 
-// The events of --no-content. Their JSON has the members of the whole ones.
+// The events of --no-content. Their JSON has the same members as the full events.
 type (
 	bareMessageEvent struct{ messageEvent }
 	bareRequestEvent struct{ requestEvent }
@@ -129,5 +129,5 @@ func (e bareMessageEvent) Render(p *view.Page) {
 }
 
 func (e bareRequestEvent) Render(p *view.Page) {
-	p.Line("%s\t%s\tasks for contact\t(left out)", p.Time(e.ReceivedAt), p.ID(e.From))
+	p.Line("%s\t%s\tasks for contact\t(left out)", p.Time(e.ReceivedAt), p.Peer(e.From, nil))
 }

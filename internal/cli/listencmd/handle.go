@@ -21,7 +21,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// handlerOptions are those of the command that handles messages.
+// handlerOptions are the flags that configure the handler.
 type handlerOptions struct {
 	exec, execJSON bool
 	timeout        time.Duration
@@ -30,45 +30,47 @@ type handlerOptions struct {
 	command        *handler.Command // nil for none
 }
 
-// What holds without the options of that name.
+// The defaults of --exec-timeout and --exec-concurrency.
 const (
-	defaultRunTime = time.Minute
-	defaultAtOnce  = 4
+	defaultExecTimeout     = time.Minute
+	defaultExecConcurrency = 4
 )
 
 func (o *handlerOptions) addFlags(c *cobra.Command) {
 	f := c.Flags()
-	f.BoolVar(&o.exec, "exec", false, "run the command after -- for each message, with its text or body as input")
-	f.BoolVar(&o.execJSON, "exec-json", false, "the same, with the JSON of the message event as input")
-	command.DurationVar(f, &o.timeout, "exec-timeout", defaultRunTime, "how `LONG` a run may take")
-	f.IntVar(&o.concurrency, "exec-concurrency", defaultAtOnce, fmt.Sprintf("run the command for so many `SENDERS` at a time, %d at most", handler.MostAtOnce))
-	f.IntVar(&o.attempts, "exec-attempts", 0, "give a message up after `N` failures, 0 for never")
+	f.BoolVar(&o.exec, "exec", false, "run the command after -- for each message, with its text or body on standard input")
+	f.BoolVar(&o.execJSON, "exec-json", false, "like --exec, but pass the message event as JSON")
+	command.DurationVar(f, &o.timeout, "exec-timeout", defaultExecTimeout, "stop a handler that runs longer than `DURATION`")
+	f.IntVar(&o.concurrency, "exec-concurrency", defaultExecConcurrency, fmt.Sprintf("handle messages from up to `N` senders concurrently, at most %d", handler.MaxConcurrency))
+	f.IntVar(&o.attempts, "exec-attempts", 0, "give up on a message after `N` failures; 0 means never")
 }
 
 func (o *handlerOptions) check(args []string, dash int) error {
-	const example = "as in ace listen --exec -- ./answer"
+	const example = "for example: ace listen --exec -- ./answer"
 	given := o.exec || o.execJSON
 	switch {
 	case o.exec && o.execJSON:
-		return apperr.Usagef("--exec and --exec-json exclude each other")
+		return apperr.Usagef("--exec and --exec-json cannot be used together")
 	case len(args) > 0 && dash != 0:
-		err := apperr.Usagef("wrong number of arguments: %d", len(args))
+		err := apperr.Usagef("unexpected argument %q", args[0])
 		if given {
 			return apperr.Hintf(err, "put -- before the command, %s", example)
 		}
 		return err
 	case len(args) > 0 && !given:
-		return apperr.Hintf(apperr.Usagef("a command without --exec"), "%s", example)
+		return apperr.Hintf(apperr.Usagef("a command was given without --exec"), "%s", example)
 	case len(args) == 0 && given:
 		return apperr.Hintf(apperr.Usagef("--exec needs a command"), "%s", example)
-	case len(args) == 0 && (o.timeout != defaultRunTime || o.concurrency != defaultAtOnce || o.attempts != 0):
-		return apperr.Hintf(apperr.Usagef("--exec-timeout, --exec-concurrency and --exec-attempts are about the command of --exec, and there is none"), "%s", example)
+	case len(args) == 0 && (o.timeout != defaultExecTimeout || o.concurrency != defaultExecConcurrency || o.attempts != 0):
+		return apperr.Hintf(apperr.Usagef("--exec-timeout, --exec-concurrency and --exec-attempts need --exec or --exec-json"), "%s", example)
 	case len(args) == 0:
 		return nil
-	case o.timeout <= 0 || o.attempts < 0:
-		return apperr.Usagef("--exec-timeout is more than 0, and --exec-attempts not negative")
-	case o.concurrency < 1 || o.concurrency > handler.MostAtOnce:
-		return apperr.Usagef("--exec-concurrency is 1 to %d", handler.MostAtOnce)
+	case o.timeout <= 0:
+		return apperr.Usagef("--exec-timeout must be greater than 0")
+	case o.attempts < 0:
+		return apperr.Usagef("--exec-attempts must not be negative")
+	case o.concurrency < 1 || o.concurrency > handler.MaxConcurrency:
+		return apperr.Usagef("--exec-concurrency must be from 1 to %d", handler.MaxConcurrency)
 	}
 	command, err := handler.Find(args)
 	if err != nil {
@@ -78,7 +80,7 @@ func (o *handlerOptions) check(args []string, dash int) error {
 	return nil
 }
 
-// missingCommand is the wrong usage of naming a command that cannot be started.
+// missingCommand is the usage error for a handler that cannot be started.
 type missingCommand struct {
 	error
 	why error
@@ -86,7 +88,7 @@ type missingCommand struct {
 
 func (e missingCommand) Unwrap() error { return e.error }
 
-// The events of the command that handles messages.
+// The events of the handler.
 type (
 	handledEvent struct {
 		Event     string  `json:"event"`
@@ -99,14 +101,15 @@ type (
 	}
 	handlerFailedEvent struct {
 		handledEvent
-		// Interrupted says that the run was ended with ace, which is no failure.
+		// Interrupted means that ace stopped the handler on exit, which does not count as
+		// a failure.
 		Interrupted   bool   `json:"interrupted"`
-		Exit          *int   `json:"exit"` // 128 and its number for a signal, null for an interrupted one
+		Exit          *int   `json:"exit"` // 128 plus the number of a signal; null if interrupted
 		Reason        string `json:"reason"`
-		NextAttemptAt *int64 `json:"next_attempt_at"` // null when there is none
+		NextAttemptAt *int64 `json:"next_attempt_at"` // null if there is no retry
 		GivenUp       bool   `json:"given_up"`
 	}
-	// outputLine is a line that a command has printed, on standard error.
+	// outputLine is a line of handler output. It is written to standard error.
 	outputLine struct {
 		Output handlerOutput `json:"output"`
 	}
@@ -126,14 +129,14 @@ func (e handledEvent) Render(p *view.Page) {
 func (e handledEvent) took() time.Duration { return time.Duration(e.Took) * time.Millisecond }
 
 func (e handlerFailedEvent) Render(p *view.Page) {
-	next := "it runs again later"
+	next := "will be retried"
 	switch {
 	case e.GivenUp:
 		next = "given up"
 	case e.NextAttemptAt == nil:
-		next = "marked as handled meanwhile"
+		next = "already marked as handled"
 	case !e.Interrupted:
-		next = "again " + p.Time(*e.NextAttemptAt)
+		next = "retry " + p.At(*e.NextAttemptAt)
 	}
 	p.Line("%s\t%s\t%s\tnot handled, attempt %d: %s; %s", p.Time(p.Now()), p.Peer(e.From, e.PeerName), p.MessageID(e.MessageID), e.Attempt, e.Reason, next)
 }
@@ -151,7 +154,7 @@ func newHandlerFailedEvent(r handler.Result) handlerFailedEvent {
 		NextAttemptAt: &r.Handling.NextAttemptAt, GivenUp: r.Handling.GivenUp,
 	}
 	if r.Interrupted {
-		e.Exit, e.Reason = nil, "ended with ace"
+		e.Exit, e.Reason = nil, "interrupted because ace exited"
 	}
 	if r.Handling.GivenUp || r.Marked {
 		e.NextAttemptAt = nil
@@ -159,14 +162,14 @@ func newHandlerFailedEvent(r handler.Result) handlerFailedEvent {
 	return e
 }
 
-var errHandlerFailed = apperr.Hintf(&apperr.StatusError{Status: apperr.ExitLocal, Code: apperr.HandlerFailed, Err: errors.New("the command did not handle the message")},
-	"the message stays: ace inbox list --unhandled")
+var errHandlerFailed = apperr.Hintf(&apperr.StatusError{Status: apperr.ExitLocal, Code: apperr.HandlerFailed, Err: errors.New("the handler failed")},
+	"the message is kept for a retry: ace inbox list --unhandled")
 
-// handle hands messages to the command of --exec, from the first line until ctx
-// ends: by then this process has the receive role.
+// handle runs the handler queue until ctx is cancelled. It waits for the ready
+// event, by which time this process holds the receive lock.
 func (l *listener) handle(ctx context.Context, s *app.Session) error {
 	select {
-	case <-l.began:
+	case <-l.started:
 	case <-ctx.Done():
 		return nil
 	}
@@ -175,10 +178,10 @@ func (l *listener) handle(ctx context.Context, s *app.Session) error {
 	}
 	c := handler.Config{
 		Endpoint: s.Endpoint(), Command: *l.o.command, Input: l.o.input, Environ: handlerEnviron(l.app, s), Types: l.o.types,
-		AtOnce: l.o.concurrency, Timeout: l.o.timeout, Attempts: l.o.attempts, On: l.onHandled, Line: handlerLine(l.app),
+		Concurrency: l.o.concurrency, Timeout: l.o.timeout, Attempts: l.o.attempts, On: l.onHandled, Line: handlerLine(l.app),
 	}
 	if l.o.once {
-		c.AtOnce = 1
+		c.Concurrency = 1
 	}
 	q := handler.New(c)
 	l.queue.Store(q)
@@ -186,14 +189,14 @@ func (l *listener) handle(ctx context.Context, s *app.Session) error {
 	return q.Run(ctx)
 }
 
-// kill ends the commands that run, before the process ends at once.
+// kill kills the running handlers before the process exits immediately.
 func (l *listener) kill() {
 	if q := l.queue.Load(); q != nil {
 		q.Kill()
 	}
 }
 
-// input is what the command reads.
+// input returns the handler's standard input.
 func (o handlerOptions) input(m core.Message) []byte {
 	switch {
 	case o.execJSON:
@@ -205,7 +208,7 @@ func (o handlerOptions) input(m core.Message) []byte {
 	return append(m.Body.Canonical(), '\n')
 }
 
-// handlerEnviron is the environment of the command: ace in it acts as the same
+// handlerEnviron returns the handler's environment, in which ace acts as the same
 // identity.
 func handlerEnviron(a *command.Invocation, s *app.Session) []string {
 	environ := append(a.IO.Variables(), command.EnvName("as")+"="+s.Identity().Name)
@@ -223,7 +226,8 @@ func handlerEnviron(a *command.Invocation, s *app.Session) []string {
 	return environ
 }
 
-// handlerLine returns where the lines go that commands print, nil for nowhere.
+// handlerLine returns the function that prints handler output, or nil with
+// --quiet.
 func handlerLine(a *command.Invocation) func(messageID, line string) {
 	if a.Flags.Quiet {
 		return nil
@@ -238,46 +242,46 @@ func handlerLine(a *command.Invocation) func(messageID, line string) {
 	}
 }
 
-// onHandled prints what came of a run.
+// onHandled prints the result of a handler run.
 func (l *listener) onHandled(r handler.Result) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if r.Left > 0 {
-		l.app.Say("%s: %d more bytes are left out", r.Message.MessageID, r.Left)
+	if r.Dropped > 0 {
+		l.app.Say("%s: %d more bytes of output were omitted", r.Message.MessageID, r.Dropped)
 	}
 	l.daemon.handled(r)
 	if l.failed != nil {
 		return
 	}
-	l.busy()
+	l.resetIdle()
 	if r.Handled {
 		l.print(newHandledEvent("handled", r))
 	} else {
 		l.print(newHandlerFailedEvent(r))
 	}
 	switch {
-	case !l.o.once || l.over():
+	case !l.o.once || l.stopping():
 	case r.Handled:
-		l.endFor("once")
+		l.stopFor("once")
 	case !r.Interrupted:
-		l.endFor(apperr.HandlerFailed)
+		l.stopFor(apperr.HandlerFailed)
 	}
 }
 
-// A listener with other settings lets no command begin for drainLooks of each
-// drainEvery looks: short ones have ended by then, and a long one holds up those of
-// other senders no longer.
+// Before reopening with new settings, the listener starts no handler during the
+// first pausePolls of every pauseCycle polls. Short handlers finish in that time,
+// and a long one does not block other senders indefinitely.
 const (
-	drainLooks = 10
-	drainEvery = 60
+	pausePolls = 10
+	pauseCycle = 60
 )
 
-// drained reports whether no command of --exec runs, and none begins.
-func (l *listener) drained(looks int) bool {
+// drained pauses the queue and reports whether no handler is running.
+func (l *listener) drained(polls int) bool {
 	q := l.queue.Load()
 	if q == nil {
 		return true
 	}
-	q.Hold(looks%drainEvery < drainLooks || !q.Busy())
+	q.Hold(polls%pauseCycle < pausePolls || !q.Busy())
 	return !q.Busy()
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// TestListenBehindTheEndOfTheKey: a listener whose signing key has ended tells of
-// it, and goes on by itself once another process has delegated to a new one.
+// A listener warns that its signing key expires, and resumes after another process
+// creates a new one.
 func TestListenBehindTheEndOfTheKey(t *testing.T) {
 	p := clitest.NewPair(t)
 	p.Must("--as", "bob", "identity", "delegate", "--not-after", "10d")
@@ -32,7 +32,7 @@ func TestListenBehindTheEndOfTheKey(t *testing.T) {
 		}
 	}
 	sees(out, `"event":"ready"`)
-	sees(said, "the signing key ends")
+	sees(said, "the signing key expires")
 
 	p.Ahead.Store(11 * clitest.Day)
 	p.Must("--as", "bob", "identity", "delegate", "--no-publish") // the Date of the relay is that of the system

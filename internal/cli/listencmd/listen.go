@@ -3,7 +3,6 @@ package listencmd
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,51 +17,60 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewListenCmd returns ace listen.
 func NewListenCmd(a *command.Invocation) *cobra.Command {
 	var o listenOptions
 	c := &cobra.Command{
 		Use:   "listen [--once] [--exec -- COMMAND...]",
-		Short: "Receive messages as they come",
-		Long: `Receive messages as they come, until a signal ends it, and make the attempts
-that fall due of your own messages. What is shown is stored already; its receipt
-waits for the relay of its sender where that is away, and nobody else does. At its
-start and at least every hour it does what ace maintain does.
-With --json each event is one line; the first is "ready", the last "end" or
-"error". One process receives for an identity at a time, a second one exits with
-31; all other commands work beside it, and what they change of the identity holds
-for it after a second or two, as do changed rules of the configuration: see ace
-help config. Changed settings also wait for the commands of --exec that run.
+		Short: "Receive messages continuously",
+		Long: `Receive messages until you interrupt the command. The listener also retries your
+queued messages, and runs ace maintain at startup and at least once an hour.
 
---no-content keeps what peers wrote out of the events: the body and thread ID of a
-message are null, and the note of a contact request is empty. The inbox and a
-command of --exec still get all of it.
+Messages are saved before they are printed. If a sender's relay is unreachable,
+its receipts are delayed; other messages still arrive.
 
---exec -- COMMAND runs a command for each message that is not handled, also those
-that came before, or that another process has received. No shell is involved. It
-finds the text, or the body as JSON for other types than text, on its standard
-input, and ACE_MESSAGE_ID, ACE_FROM, ACE_TYPE, ACE_THREAD_ID, ACE_SENT_AT,
-ACE_RECEIVED_AT, ACE_IDENTITY and ACE_ATTEMPT in its environment. A thread ID that
-is more than letters, digits and "._:-" is left out. --exec-json gives it the JSON
-of the event instead. What it reads was written by a peer: never pass it to a
-shell.
+Only one process can receive for an identity; a second one exits with 31. All
+other commands work while the listener runs. It applies changes to the identity
+and to configured rules within a few seconds (see ace help config). Changed
+identity settings take effect after running handlers finish.
 
-A message counts as handled once its command has exited with 0. Otherwise the
-command runs again, after 1 s, 2 s, 4 s and so on up to 5 minutes, and at once
-when it was cut off with ace: it may see a message twice, and ACE_ATTEMPT counts.
-Being cut off is no failure; ace doctor names a message at which it happens often.
-The messages of one sender are handled in order: one that fails
-holds those behind it back, and those of nobody else. After --exec-attempts
-failures a message is given up and stays in ace inbox list --unhandled; the next
-ones go on. ace unack puts it before the command again, ace ack ends it.
-A command that is missing at the start is wrong usage. With --forever the status
-is 30 instead, so that a service manager tries again.
+With --json, each event is one line. The first event is "ready", and the last is
+"end" or "error". With --no-content, message bodies and thread IDs are null and
+contact request notes are empty. The inbox and the handler still get them.
 
-A command has a process group of its own, which ends with it. It gets SIGTERM when
-its time is over, and SIGKILL 5 s later. What it prints goes to standard error,
-64 KB and 1000 lines of a run at most, or nowhere with --quiet. No passphrase is
-passed to it, and on Linux only root can read the environment and memory of this
-process. But the command runs as you: it can read your files, a passphrase file
-too, and the environment of your other processes.`,
+HANDLERS
+--exec -- COMMAND runs COMMAND, without a shell, for each unhandled message.
+That includes messages received earlier or by another process. Standard input is
+the text of a text message, or the JSON body of any other type. With --exec-json
+it is the JSON event. A peer wrote this input, so never pass it to a shell.
+
+The handler's environment has ACE_MESSAGE_ID, ACE_FROM, ACE_TYPE, ACE_THREAD_ID,
+ACE_SENT_AT, ACE_RECEIVED_AT, ACE_IDENTITY and ACE_ATTEMPT. ACE_THREAD_ID is
+omitted if the ID has characters other than letters, digits and "._:-".
+
+If the handler is missing at startup, ace exits with 2. With --forever it exits
+with 30, so that a service manager tries again.
+
+RETRIES
+A message is handled when its handler exits with 0. Otherwise ace retries after
+1 s, 2 s, 4 s and so on, up to 5 minutes. A run that is interrupted because ace
+exits is not a failure and is repeated at the next start; ace doctor reports
+messages for which this happens often. A handler may therefore see a message
+twice. ACE_ATTEMPT counts the runs.
+
+Each sender's messages are handled in order. A failing message delays later ones
+from that sender only. After --exec-attempts failures, ace skips the message and
+keeps it in ace inbox list --unhandled. Use ace unack to retry it, or ace ack to
+mark it as handled.
+
+LIMITS
+Each run has its own process group, which is killed when the handler exits.
+After --exec-timeout the group gets SIGTERM, and SIGKILL 5 s later. Up to 64 KB
+or 1000 lines of output per run go to standard error, unless --quiet is set.
+
+The handler gets no passphrase, and on Linux only root can read the listener's
+memory and environment. However, the handler runs as you. It can read your
+files, including a passphrase file, and the environment of your other processes.`,
 		Example: `  ace listen --exec -- ./answer
   ace listen --forever --exec-json --exec-attempts 10 -- /usr/local/bin/handle
   ace listen --once --timeout 1h --json`,
@@ -82,26 +90,26 @@ too, and the environment of your other processes.`,
 type listener struct {
 	app     *command.Invocation
 	o       listenOptions
-	enough  func() // ends the listening
+	stop    func() // stops the listener
 	daemon  *daemon
-	began   chan struct{}                 // closed with the first line
-	queue   atomic.Pointer[handler.Queue] // nil: no command runs
+	started chan struct{}                 // closed after the ready event
+	queue   atomic.Pointer[handler.Queue] // nil without a handler
 	session *app.Session
 
 	mu        sync.Mutex // guards the fields below
 	ready     bool
 	connected bool
-	cursor    string              // in the inbox, "" for none yet
-	early     []core.UpkeepReport // from before the first line, which tells of the inbox
-	warned    int64               // when the owner was last told of the end of the signing key
+	cursor    string              // last inbox entry processed, or ""
+	early     []core.UpkeepReport // reports held back until the ready event
+	warned    int64               // time of the last warning that the signing key expires
 	processed int
-	reason    string // why it ends, "" for not yet
+	reason    string // why the listener stops; "" while it runs
 	idle      *time.Timer
 	failed    error
 }
 
 func runListen(ctx context.Context, a *command.Invocation, o listenOptions) error {
-	l := &listener{app: a, o: o, daemon: newDaemon(a, o.silence()), began: make(chan struct{})}
+	l := &listener{app: a, o: o, daemon: newDaemon(a, o.silence()), started: make(chan struct{})}
 	open := a.OpenOnline
 	if o.forever { // --timeout also limits the wait for a passphrase
 		var cancel context.CancelFunc
@@ -118,7 +126,7 @@ func runListen(ctx context.Context, a *command.Invocation, o listenOptions) erro
 	defer cancel()
 	listening, stop := context.WithCancel(ctx)
 	defer stop()
-	l.session, l.enough = s, stop
+	l.session, l.stop = s, stop
 	if o.command != nil {
 		release, err := s.Endpoint().LockHandlers()
 		if err != nil {
@@ -127,11 +135,11 @@ func runListen(ctx context.Context, a *command.Invocation, o listenOptions) erro
 		defer release()
 		a.IO.BeforeExit(l.kill)
 	}
-	l.daemon.heard()
+	l.daemon.noteActivity()
 	defer l.daemon.watch(listening, l.responds)()
 	err = s.Run(listening, app.RunOptions{
 		PollSeconds: int64(o.poll), NoUpkeep: o.noMaintain, Forever: o.forever,
-		OnAlive: l.daemon.heard, CanReopen: l.drained,
+		OnAlive: l.daemon.noteActivity, CanReopen: l.drained,
 		Worker: func(ctx context.Context) error { return l.handle(ctx, s) },
 	}, l.dispatch)
 	if errors.As(err, new(app.ReopenError)) {
@@ -151,7 +159,7 @@ func (l *listener) dispatch(e app.Event) {
 	}
 }
 
-// end prints the last line. A signal or the deadline is the usual end.
+// end prints the last event. A signal or --timeout is a normal end.
 func (l *listener) end(ctx context.Context, err error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -169,7 +177,7 @@ func (l *listener) end(ctx context.Context, err error) error {
 	case errors.Is(context.Cause(ctx), apperr.ErrDeadline) && l.failed == nil:
 		return l.last("timeout")
 	case err == nil:
-		err = fmt.Errorf("listening ended by itself")
+		err = errors.New("the listener stopped unexpectedly")
 	}
 	return l.app.StreamError(err)
 }

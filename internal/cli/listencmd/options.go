@@ -10,9 +10,10 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
-// listenOptions are those of ace listen.
+// listenOptions are the flags of ace listen.
 type listenOptions struct {
 	once, noMaintain, forever bool
 	noContent                 bool
@@ -22,25 +23,27 @@ type listenOptions struct {
 	handlerOptions
 }
 
+const pollUsage = "poll every `SECONDS` instead of streaming, for proxies that buffer streams"
+
 func (o *listenOptions) addFlags(c *cobra.Command) {
 	f := c.Flags()
-	f.BoolVar(&o.once, "once", false, "end after the first message, or with --exec after the first run")
-	f.BoolVar(&o.noMaintain, "no-maintain", false, "leave it to ace maintain to stay in reach")
-	f.BoolVar(&o.noContent, "no-content", false, "leave bodies, thread IDs and notes out of the events, as for a log")
-	f.BoolVar(&o.forever, "forever", false, "begin again where ten connections in a row have failed, the clocks differ, the signing key has ended, or the source of the passphrase gives none")
-	command.DurationVar(f, &o.idleExit, "idle-exit", 0, "end when nothing came for so `LONG` and no command runs")
-	f.IntVar(&o.poll, "poll", 0, "ask every `SECONDS` in place of a stream, where a proxy holds streams up")
-	f.StringSliceVar(&o.types, "types", nil, "only messages of these `TYPES`; others are received all the same")
+	f.BoolVar(&o.once, "once", false, "exit after the first message, or with --exec after the first handler run")
+	f.BoolVar(&o.noMaintain, "no-maintain", false, "skip upkeep; you must then run ace maintain regularly")
+	f.BoolVar(&o.noContent, "no-content", false, "omit bodies, thread IDs and notes from events, for use in logs")
+	f.BoolVar(&o.forever, "forever", false, "keep retrying after ten failed connections, a wrong clock, an expired signing key or a failing passphrase source")
+	command.DurationVar(f, &o.idleExit, "idle-exit", 0, "exit after `DURATION` without events, once no handler is running")
+	f.IntVar(&o.poll, "poll", 0, pollUsage)
+	f.StringSliceVar(&o.types, "types", nil, "print and handle only these message `TYPES`; others still go to the inbox")
 	o.handlerOptions.addFlags(c)
 }
 
-// check checks the options, and the command of --exec, before anything is opened.
+// check validates the flags and finds the handler before anything is opened.
 func (o *listenOptions) check(a *command.Invocation, args []string, dash int) error {
 	switch {
 	case o.idleExit < 0:
-		return apperr.Usagef("--idle-exit is not negative")
+		return apperr.Usagef("--idle-exit must not be negative")
 	case o.once && o.idleExit > 0:
-		return apperr.Usagef("--once and --idle-exit exclude each other")
+		return apperr.Usagef("--once and --idle-exit cannot be used together")
 	}
 	err := checkPoll(o.poll)
 	if err != nil {
@@ -52,20 +55,21 @@ func (o *listenOptions) check(a *command.Invocation, args []string, dash int) er
 	err = o.handlerOptions.check(args, dash)
 	var missing missingCommand
 	if o.forever && errors.As(err, &missing) {
-		// Its disk may be mounted later, and no unit starts again after wrong usage.
-		return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitLocal, Code: apperr.HandlerFailed, Err: fmt.Errorf("--exec: %w", missing.why)}, "start it again when the command is there")
+		// The handler's disk may be mounted later, and the unit does not restart after a
+		// usage error.
+		return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitLocal, Code: apperr.HandlerFailed, Err: fmt.Errorf("--exec: %w", missing.why)}, "restart the listener when the handler is available")
 	}
 	return err
 }
 
 func checkPoll(seconds int) error {
 	if seconds < 0 || seconds > wire.OfflineWindowSeconds {
-		return apperr.Usagef("--poll is 1 to %d seconds", wire.OfflineWindowSeconds)
+		return apperr.Usagef("--poll must be from 1 to %d seconds", wire.OfflineWindowSeconds)
 	}
 	return nil
 }
 
-// messageTypes returns the types that the identity knows by names, short or whole.
+// messageTypes resolves short or full names to the identity's message types.
 func messageTypes(a *command.Invocation, names []string) (types []string, err error) {
 	if len(names) == 0 {
 		return nil, nil
@@ -74,10 +78,10 @@ func messageTypes(a *command.Invocation, names []string) (types []string, err er
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range names {
+	for _, name := range userinput.List(names...) {
 		msg, ok := known.MessageType(name)
 		if !ok {
-			return nil, apperr.Hintf(apperr.Usagef("--types: %q is no type that the identity knows", name), "ace profile list shows the profiles, ace profile show their types")
+			return nil, apperr.Hintf(apperr.Usagef("--types: unknown message type %q", name), "list the profiles and their types: ace profile list")
 		}
 		types = append(types, msg.Type)
 	}

@@ -169,7 +169,7 @@ func TestBadCommands(t *testing.T) {
 	// No command has to succeed in so short a time.
 	l = p.Listen(nil, append([]string{"--exec", "--exec-attempts", "1", "--exec-timeout", "2s"}, handle...)...)
 	p.Send("late", "signal")
-	l.Prints(`"event":"handler_failed".*"exit":137,"reason":"it took longer than 2s"(?s:.*)"event":"handler_failed"`)
+	l.Prints(`"event":"handler_failed".*"exit":137,"reason":"timed out after 2s"(?s:.*)"event":"handler_failed"`)
 	if got := p.Unhandled(); got != "signal\nlate\nsignal" {
 		t.Errorf("%q are left", got)
 	}
@@ -254,7 +254,7 @@ func TestListenTellsTheServiceManager(t *testing.T) {
 	told("READY=1\nSTATUS=listening at http://127.0.0.1:")
 	told("WATCHDOG=1")
 	p.Send("x")
-	told("STATUS=1 run of the command, 1 failed")
+	told("STATUS=1 handler run, 1 failed")
 	told("WATCHDOG=1")
 	if env := p.File("env"); !strings.Contains(env, "ACE_MESSAGE_ID=") || strings.Contains(env, "NOTIFY_SOCKET") || strings.Contains(env, "WATCHDOG") {
 		t.Errorf("environment %s", env)
@@ -291,13 +291,13 @@ func TestListenThatHangs(t *testing.T) {
 	told("WATCHDOG=1") // and it is well again
 }
 
-// TestWatchdog: a listener that has heard nothing for too long gives no signs of
+// TestWatchdog: a listener that has been inactive for too long gives no signs of
 // life, whatever else works.
 func TestWatchdog(t *testing.T) {
 	manager, told := serviceManager(t)
 	d := &daemon{
 		manager: systemd.Manager{Socket: manager.LocalAddr().String(), Watchdog: 20 * time.Millisecond},
-		silence: listenOptions{}.silence(), began: time.Now(),
+		silence: listenOptions{}.silence(), started: time.Now(),
 	}
 	var asked atomic.Int64
 	stop := d.watch(t.Context(), func(context.Context) bool { asked.Add(1); return true })
@@ -306,10 +306,10 @@ func TestWatchdog(t *testing.T) {
 	if n, err := manager.Read(make([]byte, 100)); err == nil || asked.Load() > 0 {
 		t.Errorf("told %d bytes, asked %d times", n, asked.Load())
 	}
-	d.heard()
+	d.noteActivity()
 	told("WATCHDOG=1")
-	d.heardFor(core.Event{Connection: &core.ConnectionEvent{State: "reconnecting", InSeconds: 1 << 60}})
-	if !d.turns() {
+	d.noteEvent(core.Event{Connection: &core.ConnectionEvent{State: "reconnecting", InSeconds: 1 << 60}})
+	if !d.active() {
 		t.Error("a long wait that the relay asked for counts as none")
 	}
 }
@@ -318,15 +318,15 @@ func TestWatchdog(t *testing.T) {
 // and is well.
 func TestWatchdogOfAPoll(t *testing.T) {
 	const hour = 3600
-	d := &daemon{silence: listenOptions{poll: hour}.silence(), began: time.Now().Add(-hour * time.Second)}
+	d := &daemon{silence: listenOptions{poll: hour}.silence(), started: time.Now().Add(-hour * time.Second)}
 	d.until.Store(int64(listenOptions{poll: hour}.silence()))
-	if !d.turns() {
+	if !d.active() {
 		t.Error("an hour without a word is too long for one that polls every hour")
 	}
-	d.heard()
-	d.began = d.began.Add(-hour * time.Second)
-	if !d.turns() {
-		t.Error("it is given less time once it has heard something")
+	d.noteActivity()
+	d.started = d.started.Add(-hour * time.Second)
+	if !d.active() {
+		t.Error("an event shortened the deadline")
 	}
 }
 

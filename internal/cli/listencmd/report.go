@@ -12,9 +12,9 @@ import (
 func (l *listener) on(e core.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.daemon.heardFor(e)
-	if l.over() {
-		return // it is stored, and the end is under way
+	l.daemon.noteEvent(e)
+	if l.stopping() {
+		return // the event is stored, and the listener is stopping
 	}
 	if e.Cursor != "" {
 		l.cursor = e.Cursor
@@ -22,11 +22,11 @@ func (l *listener) on(e core.Event) {
 	}
 	l.begin(e.Backlog)
 	if e.Connection != nil && e.Connection.State == "connected" && !l.connected {
-		l.connected = true // "ready" has said so
+		l.connected = true // the ready event implies it
 		return
 	}
 	if q := l.queue.Load(); e.Message != nil && q != nil {
-		q.News()
+		q.Wake()
 	}
 	if e.Message != nil && len(l.o.types) > 0 && !slices.Contains(l.o.types, e.Message.Type) {
 		return
@@ -35,51 +35,49 @@ func (l *listener) on(e core.Event) {
 		l.print(r)
 	}
 	if e.Connection == nil {
-		l.busy()
+		l.resetIdle()
 	}
 	if e.Message != nil {
 		if l.processed++; l.o.once && l.o.command == nil {
-			l.endFor("once")
+			l.stopFor("once")
 		}
 	}
 }
 
-// over reports whether the end is under way. The caller holds mu.
-func (l *listener) over() bool { return l.failed != nil || l.reason != "" }
+// stopping reports whether the listener is shutting down. The caller holds mu.
+func (l *listener) stopping() bool { return l.failed != nil || l.reason != "" }
 
-// endFor ends the listening in good order. The caller holds mu.
-func (l *listener) endFor(reason string) {
+// stopFor starts a clean shutdown. The caller holds mu.
+func (l *listener) stopFor(reason string) {
 	l.reason = reason
-	l.enough()
+	l.stop()
 }
 
-// busy puts the end of --idle-exit off. The caller holds mu.
-func (l *listener) busy() {
+// resetIdle restarts the --idle-exit timer. The caller holds mu.
+func (l *listener) resetIdle() {
 	if l.idle != nil {
 		l.idle.Reset(l.o.idleExit)
 	}
 }
 
-// onIdle ends the listening when nothing came for the time of --idle-exit, unless
-// a command runs.
+// onIdle stops the listener when --idle-exit expires, unless a handler is running.
 func (l *listener) onIdle() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if q := l.queue.Load(); q != nil && q.Busy() {
-		l.busy()
+		l.resetIdle()
 		return
 	}
-	if !l.over() {
-		l.endFor("idle")
+	if !l.stopping() {
+		l.stopFor("idle")
 	}
 }
 
-// onUpkeep prints what a pass of upkeep did; people are told only of what
-// happened.
+// onUpkeep prints an upkeep report. Text output shows only changes and errors.
 func (l *listener) onUpkeep(u core.UpkeepReport) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.over() {
+	if l.stopping() {
 		return
 	}
 	if !l.ready {
@@ -89,11 +87,11 @@ func (l *listener) onUpkeep(u core.UpkeepReport) {
 	l.printUpkeep(u)
 }
 
-// onConfig prints that the rules of another configuration are followed.
+// onConfig reports a reloaded configuration.
 func (l *listener) onConfig() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.ready && !l.over() {
+	if l.ready && !l.stopping() {
 		l.print(configurationEvent{"configuration"})
 	}
 }
@@ -113,7 +111,7 @@ func (l *listener) printUpkeep(u core.UpkeepReport) {
 	}
 }
 
-// warnDaily tells once a day of a signing key that ends soon. The caller holds mu.
+// warnDaily warns once a day if the signing key expires soon. The caller holds mu.
 func (l *listener) warnDaily(ends int64) {
 	const day = 86400
 	now := l.app.Now()
@@ -125,14 +123,13 @@ func (l *listener) warnDaily(ends int64) {
 	}
 }
 
-// begin prints the first line, once. What waits is not known when the relay has
-// not answered yet.
+// begin prints the ready event once. b is nil if the relay has not answered yet.
 func (l *listener) begin(b *core.BacklogEvent) {
 	if l.ready {
 		return
 	}
 	l.ready = true
-	defer close(l.began) // no handler runs before the line is out
+	defer close(l.started) // handlers wait for the ready event
 	if l.o.idleExit > 0 {
 		l.idle = time.AfterFunc(l.o.idleExit, l.onIdle)
 	}
@@ -185,6 +182,6 @@ func (l *listener) result(e core.Event) view.Result {
 func (l *listener) print(r view.Result) {
 	if err := l.app.Print(r); err != nil {
 		l.failed = err
-		l.enough()
+		l.stop()
 	}
 }

@@ -23,28 +23,28 @@ func newListenUnitCmd(a *command.Invocation) *cobra.Command {
 	var o unitOptions
 	c := &cobra.Command{
 		Use:   "unit [--exec -- COMMAND...]",
-		Short: "Print a systemd unit that listens",
-		Long: `Print a unit with which systemd runs ace listen for this identity, for the service
-manager of the user, or with --system for that of the machine. The options of the
-listening and its command go into the unit. A passphrase comes to it from
---passphrase-file, as a credential of the service, or from --passphrase-command;
-never from the unit itself. The commands of --exec and --passphrase-command run in
-the folder in which the unit was printed, so print it in one that stays.
+		Short: "Print a systemd unit that runs ace listen",
+		Long: `Print a systemd user unit that runs ace listen for this identity, or a system
+unit with --system. The unit includes the flags and the handler that you give.
 
-The events go to the journal, without what peers wrote (--no-content). What a
-command of --exec prints goes there too.
+The unit never contains the passphrase. With --passphrase-file, systemd passes
+that file as a credential. --passphrase-command also works. Handlers and
+passphrase commands run in the current folder, so use a permanent one.
 
-The unit keeps the service from most of what it does not need. A command of --exec
-runs under the same rules: it cannot gain privileges.`,
-		Example: `  ace listen unit --exec -- ./answer > ~/.config/systemd/user/ace-listen.service
+Events go to the journal without message content (--no-content). Handler output
+goes there too.
+
+The unit sandboxes the service. The same restrictions apply to the handler,
+which cannot gain privileges.`,
+		Example: `  ace listen unit --exec -- ./answer >~/.config/systemd/user/ace-listen.service
   systemctl --user daemon-reload && systemctl --user enable --now ace-listen
   loginctl enable-linger`,
 	}
 	f := c.Flags()
-	f.BoolVar(&o.system, "system", false, "a unit of the machine, run as this user")
-	f.StringVar(&o.program, "program", "", "`PATH` of ace (default this program)")
-	f.IntVar(&o.poll, "poll", 0, "ask every `SECONDS` in place of a stream, where a proxy holds streams up")
-	f.StringSliceVar(&o.types, "types", nil, "only messages of these `TYPES`")
+	f.BoolVar(&o.system, "system", false, "print a system unit that runs as the current user")
+	f.StringVar(&o.program, "program", "", "run the ace binary at `PATH` (default: this program)")
+	f.IntVar(&o.poll, "poll", 0, pollUsage)
+	f.StringSliceVar(&o.types, "types", nil, "print and handle only these message `TYPES`")
 	o.handlerOptions.addFlags(c)
 	return a.Leaf(c, 0, -1, nil, func(_ context.Context, args []string) error {
 		if err := o.handlerOptions.check(args, c.ArgsLenAtDash()); err != nil {
@@ -68,7 +68,7 @@ func runListenUnit(a *command.Invocation, o unitOptions, command []string) error
 		return err
 	}
 	if a.Options.Passphrase.FD != nil {
-		return apperr.Usagef("a unit has no file descriptor for --passphrase-fd: give --passphrase-file or --passphrase-command")
+		return apperr.Usagef("a unit cannot use --passphrase-fd; use --passphrase-file or --passphrase-command")
 	}
 	if err := checkPoll(o.poll); err != nil {
 		return err
@@ -92,7 +92,7 @@ func runListenUnit(a *command.Invocation, o unitOptions, command []string) error
 	if err != nil {
 		return err
 	}
-	if err := warnOfNoSource(a, id); err != nil {
+	if err := warnIfNoPassphrase(a, id); err != nil {
 		return err
 	}
 	owner, target := "", "default.target"
@@ -114,7 +114,7 @@ func runListenUnit(a *command.Invocation, o unitOptions, command []string) error
 	return err
 }
 
-// words are those of the command line of the unit.
+// words returns the unit's command line and its LoadCredential setting.
 func (o unitOptions) words(a *command.Invocation, name string, command []string) (words []string, credential string, err error) {
 	program := o.program
 	if program == "" {
@@ -166,8 +166,8 @@ func (o unitOptions) words(a *command.Invocation, name string, command []string)
 	return append(words, more...), credential, err
 }
 
-// handlerWords are those of the command of --exec. It is named by its path: systemd
-// gives units another PATH.
+// handlerWords returns the flags of the handler. It uses an absolute path, because
+// systemd gives units a different PATH.
 func (o handlerOptions) handlerWords(command []string) ([]string, error) {
 	if len(command) == 0 {
 		return nil, nil
@@ -187,11 +187,11 @@ func (o handlerOptions) handlerWords(command []string) ([]string, error) {
 	return append(words, command[1:]...), nil
 }
 
-// credentialWord stands for the file that systemd makes of the credential.
+// credentialWord is the file in which systemd provides the passphrase. The NUL
+// byte tells unitLine not to escape it.
 const credentialWord = "\x00%d/passphrase"
 
-// unitLine writes words as a command line of systemd, in which nothing is
-// replaced. Code: invalid_argument for a word that cannot be written.
+// unitLine quotes a command line so that systemd expands nothing in it.
 func unitLine(words []string) (string, error) {
 	var quoted []string
 	for _, w := range words {
@@ -200,7 +200,7 @@ func unitLine(words []string) (string, error) {
 			continue
 		}
 		if w != termtext.Line(w) {
-			return "", apperr.Usagef("%q cannot be in a unit", w)
+			return "", apperr.Usagef("%q contains characters that a systemd unit cannot represent", w)
 		}
 		plain := w != "" && !strings.ContainsFunc(w, func(r rune) bool { return r > 0x7e || strings.ContainsRune(" \t\"'\\;$%", r) })
 		if !plain {
@@ -211,18 +211,18 @@ func unitLine(words []string) (string, error) {
 	return strings.Join(quoted, " "), nil
 }
 
-// unitPath writes a path as the rest of a line, where systemd knows no quotes. It
-// would drop a space at the end, and join the next line to a backslash. Code:
-// invalid_argument for a path that cannot be written.
+// unitPath escapes a path for a setting that does not support quotes. systemd
+// would drop a trailing space and treat a trailing backslash as a line
+// continuation.
 func unitPath(path string) (string, error) {
 	if path != termtext.Line(path) || path != strings.TrimRight(path, " \t\\") {
-		return "", apperr.Usagef("%q cannot be in a unit", path)
+		return "", apperr.Usagef("%q contains characters that a systemd unit cannot represent", path)
 	}
 	return strings.ReplaceAll(path, "%", "%%"), nil
 }
 
-// unitFolder has the commands of a unit run in this folder: any of their words may
-// be a path from here.
+// unitFolder makes the unit's commands run in the current folder, because their
+// arguments may be relative paths.
 func unitFolder(a *command.Invocation, command []string) (string, error) {
 	if len(command) == 0 && a.Options.Passphrase.Shell == "" {
 		return "", nil
@@ -237,16 +237,16 @@ func unitFolder(a *command.Invocation, command []string) (string, error) {
 	return "WorkingDirectory=" + dir + "\n", nil
 }
 
-// warnOfNoSource warns of a unit that cannot open the keys. It is printed all the
-// same: the configuration may get a source later.
-func warnOfNoSource(a *command.Invocation, id *app.Identity) error {
+// warnIfNoPassphrase warns if the unit cannot unlock the keys. The unit is still
+// printed, because a source may be configured later.
+func warnIfNoPassphrase(a *command.Invocation, id *app.Identity) error {
 	if s := a.ConfiguredSource(id.Name); a.Options.Passphrase.Given() || s.Given() || len(s.Command) > 0 {
 		return nil
 	}
 	sealed, err := id.Store.Encrypted()
 	if sealed {
-		a.Warn("this unit cannot start: the keys of %s need a passphrase, and a service has neither your terminal nor your ACE_PASSPHRASE; "+
-			"give --passphrase-file or --passphrase-command, or name a source in the configuration", id.Name)
+		a.Warn("this unit cannot start: the keys of %s need a passphrase, and a service cannot prompt or read your ACE_PASSPHRASE; "+
+			"pass --passphrase-file or --passphrase-command, or configure a [passphrase] source", id.Name)
 	}
 	return err
 }
@@ -259,7 +259,7 @@ func unitConfigDir(dir string) (string, error) {
 		return "", nil
 	}
 	if dir != termtext.Line(dir) {
-		return "", apperr.Usagef("%q cannot be in a unit", dir)
+		return "", apperr.Usagef("%q contains characters that a systemd unit cannot represent", dir)
 	}
 	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`)
 	return `Environment="XDG_CONFIG_HOME=` + quote.Replace(dir) + "\"\n", nil
@@ -278,13 +278,14 @@ Type=notify
 NotifyAccess=main
 ExecStart=%s
 %s%s%s%sWatchdogSec=60
-# A command of --exec that runs gets 10 seconds, and 5 more to end.
+# A running handler gets 10 seconds to finish, then SIGTERM and 5 more seconds.
 KillMode=mixed
 TimeoutStopSec=30
-# Also where ace ends in good order: its output may have broken with the journal.
+# ace exits with 0 if the journal closes its output, so restart then too.
 Restart=always
 RestartSec=10
-# Wrong usage, not registered, not authentic, no identity: look at it first.
+# A restart cannot fix invalid usage (2), a refused identity (12), a failed
+# verification (13) or missing keys (32).
 RestartPreventExitStatus=2 12 13 32
 
 %s
@@ -292,8 +293,8 @@ RestartPreventExitStatus=2 12 13 32
 WantedBy=%s
 `
 
-// userSandbox are rules that the service manager of a user can set without user
-// namespaces, which not every system allows.
+// userSandbox has the restrictions that a user's service manager can apply without
+// user namespaces, which some systems disable.
 const userSandbox = `UMask=0077
 LimitCORE=0
 NoNewPrivileges=yes
@@ -307,8 +308,8 @@ SystemCallFilter=@system-service
 SystemCallErrorNumber=EPERM
 `
 
-// systemSandbox are those of a service of the machine. The state of the identity
-// is in a home, which stays in reach.
+// systemSandbox has the restrictions of a system unit. Home folders stay
+// accessible, because the identity is stored there.
 const systemSandbox = userSandbox + `CapabilityBoundingSet=
 ProtectSystem=full
 PrivateTmp=yes

@@ -9,13 +9,12 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-// busyPatience is for how long the store may be in use by another process, in
-// seconds beside what the store waits itself, before what came of a run is not
-// saved: the message is then run again.
-const busyPatience = 60
+// maxSaveAttempts limits the attempts, one second apart, to save a result while
+// another process locks the store. After that, the message is handled again.
+const maxSaveAttempts = 60
 
-// hand makes one attempt at a message, when one is due.
-func (q *Queue) hand(ctx context.Context, from, id string) ended {
+// handle runs the handler for a message, if an attempt is due.
+func (q *Queue) handle(ctx context.Context, from, id string) ended {
 	e := ended{from: from}
 	m, h, wait, ok, err := q.Endpoint.BeginHandling(ctx, from, id)
 	if err != nil {
@@ -26,16 +25,16 @@ func (q *Queue) hand(ctx context.Context, from, id string) ended {
 		e.wait = wait
 		return e
 	}
-	e.told = true
+	e.hasResult = true
 	e.result = q.attempt(ctx, m, h)
-	// What came of it is saved, also when the program is about to end.
+	// Save the result even during shutdown.
 	h, err = q.save(context.WithoutCancel(ctx), &e.result)
 	if err != nil {
-		e.err, e.told, e.wait = err, false, 1
+		e.err, e.hasResult, e.wait = err, false, 1
 		return e
 	}
 	if !e.result.Handled && !h.GivenUp {
-		e.wait = 1 // the shortest delay: until then the store tells how long it is
+		e.wait = 1 // the shortest delay; BeginHandling then reports the remainder
 	}
 	return e
 }
@@ -54,19 +53,19 @@ func (q *Queue) attempt(ctx context.Context, m core.Message, h core.Handling) Re
 	h.LastExit, h.LastError = o.exit, o.reason
 	return Result{
 		Message: m, Handling: h, Handled: o.reason == "" && !o.interrupted, Interrupted: o.interrupted,
-		Took: time.Since(began), Output: o.output, Left: o.left,
+		Took: time.Since(began), Output: o.output, Dropped: o.dropped,
 	}
 }
 
-// save saves what came of a run and returns what is stored of the message.
+// save records the result of a run and returns the message's stored state.
 func (q *Queue) save(ctx context.Context, r *Result) (h core.Handling, err error) {
 	m := r.Message
-	for range busyPatience {
+	for range maxSaveAttempts {
 		switch {
 		case r.Handled:
 			err = q.Endpoint.MarkHandled(ctx, m.From, m.MessageID)
 			if errors.Is(err, fault.InvalidArgument) {
-				err = nil // it was marked meanwhile, and then removed
+				err = nil // already marked as handled and then removed
 			}
 		case r.Interrupted:
 			h, err = q.Endpoint.InterruptHandling(ctx, m.From, m.MessageID)
