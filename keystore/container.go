@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 // A container is a file encrypted with a passphrase. It starts with a header,
@@ -104,7 +105,7 @@ type containerWriter struct {
 // newContainer writes the head, with a fresh salt.
 func newContainer(w io.Writer, h containerHead, passphrase []byte) (*containerWriter, error) {
 	h.salt = suite.RandomBytes(saltBytes)
-	key, err := h.cost.derive(passphrase, h.salt)
+	key, err := h.cost.derive(userinput.Passphrases(passphrase)[0], h.salt)
 	if err != nil {
 		return nil, fault.Wrap(fault.IdentityUnavailable, err)
 	}
@@ -175,32 +176,42 @@ func openContainer(r io.Reader, kind string, passphrase []byte) (*containerReade
 		return nil, fault.Wrap(fault.StorageFailed, fmt.Errorf("%w: %w", ErrNoBackup, err))
 	}
 	c.bound = suite.Hex256(line)
-	if c.key, err = c.head.cost.derive(passphrase, c.head.salt); err != nil {
-		return nil, fault.Wrap(fault.IdentityUnavailable, err)
-	}
-	if err := c.next(); err != nil {
+	sealed, authenticated, err := c.readChunk()
+	if err != nil {
 		return nil, err
+	}
+	c.rest, c.key, err = c.head.cost.decrypt(passphrase, c.head.salt, sealed, authenticated)
+	if errors.Is(err, errPassphrase) {
+		err = errors.New("the passphrase is wrong or the backup is damaged")
+	}
+	if err != nil {
+		return nil, fault.Wrap(fault.IdentityUnavailable, err)
 	}
 	return c, nil
 }
 
-// next opens the next chunk.
+// next decrypts the next chunk.
 func (c *containerReader) next() error {
-	sealed, err := c.sealed()
+	sealed, authenticated, err := c.readChunk()
 	if err != nil {
-		return fault.Wrapf(fault.StorageFailed, err, "chunk %d of the backup", c.n)
+		return err
+	}
+	if c.rest, err = suite.Open(c.key, sealed, authenticated); err != nil {
+		return fault.New(fault.StorageFailed, "the backup is damaged or cut off at chunk %d", c.n-1)
+	}
+	return nil
+}
+
+// readChunk returns the next ciphertext and its additional authenticated data.
+func (c *containerReader) readChunk() (sealed, authenticated []byte, err error) {
+	if sealed, err = c.sealed(); err != nil {
+		return nil, nil, fault.Wrapf(fault.StorageFailed, err, "chunk %d of the backup", c.n)
 	}
 	_, peek := c.r.Peek(1)
 	c.ended = errors.Is(peek, io.EOF)
-	c.rest, err = suite.Open(c.key, sealed, chunk(c.bound, c.n, c.ended))
-	switch {
-	case err != nil && c.n == 0:
-		return fault.New(fault.IdentityUnavailable, "the passphrase is wrong or the backup is damaged")
-	case err != nil:
-		return fault.New(fault.StorageFailed, "the backup is damaged or cut off at chunk %d", c.n)
-	}
+	authenticated = chunk(c.bound, c.n, c.ended)
 	c.n++
-	return nil
+	return sealed, authenticated, nil
 }
 
 func (c *containerReader) sealed() ([]byte, error) {

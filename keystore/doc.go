@@ -26,6 +26,8 @@
 // Key files are JSON text. With a passphrase, the keys are encrypted with
 // AES-256-GCM under a key derived by scrypt, whose parameters are in the file.
 // A UTF-8 byte order mark, CRLF line endings and blank lines are ignored.
+// A byte order mark at the start of a passphrase is ignored too, but files that
+// an earlier release encrypted with the mark still open with it.
 //
 // # Replacing keys
 //

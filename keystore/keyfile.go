@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 // keyFileLimit bounds a key file in bytes; a real one has a few hundred.
@@ -44,6 +45,26 @@ func newCost() cost { return cost{n: failpoint.Cost(scryptN), r: scryptR, p: scr
 // derive turns a passphrase into the 32-byte key of a file.
 func (c cost) derive(passphrase, salt []byte) ([]byte, error) {
 	return scrypt.Key(passphrase, salt, c.n, c.r, c.p, 32)
+}
+
+// errPassphrase covers both a wrong passphrase and a damaged file, because
+// authenticated decryption cannot distinguish them.
+var errPassphrase = errors.New("the passphrase is wrong or the key file is damaged")
+
+// decrypt opens sealed and returns the key that worked, or errPassphrase. A
+// passphrase with a byte order mark is tried without and then with the mark, because
+// earlier releases encrypted with it.
+func (c cost) decrypt(passphrase, salt, sealed, authenticated []byte) (plain, key []byte, err error) {
+	for _, form := range userinput.Passphrases(passphrase) {
+		if key, err = c.derive(form, salt); err != nil {
+			return nil, nil, err
+		}
+		if plain, err = suite.Open(key, sealed, authenticated); err == nil {
+			return plain, key, nil
+		}
+		clear(key)
+	}
+	return nil, nil, errPassphrase
 }
 
 func (c cost) object(salt []byte) wire.Value {
@@ -84,7 +105,7 @@ func sealKeyFile(kind, aceID string, passphrase []byte, seeds ...*suite.Seed) ([
 	salt := suite.RandomBytes(saltBytes)
 	c := newCost()
 	head = head.With("kdf", c.object(salt))
-	key, err := c.derive(passphrase, salt)
+	key, err := c.derive(userinput.Passphrases(passphrase)[0], salt)
 	if err != nil {
 		return nil, fault.Wrap(fault.IdentityUnavailable, err)
 	}
@@ -173,10 +194,6 @@ func parseKeyFile(v wire.Value, kind string) (*keyFile, error) {
 
 func (k *keyFile) encrypted() bool { return k.sealed != nil }
 
-// errPassphrase covers both a wrong passphrase and a damaged file, because
-// authenticated decryption cannot distinguish them.
-var errPassphrase = errors.New("the passphrase is wrong or the key file is damaged")
-
 // open returns the count seeds of the file.
 func (k *keyFile) open(passphrase []byte, count int) ([]*suite.Seed, error) {
 	secret := k.plain
@@ -184,14 +201,12 @@ func (k *keyFile) open(passphrase []byte, count int) ([]*suite.Seed, error) {
 		if passphrase == nil {
 			return nil, fault.New(fault.IdentityUnavailable, "the key is protected by a passphrase and none was given")
 		}
-		key, err := k.cost.derive(passphrase, k.salt)
+		plain, key, err := k.cost.decrypt(passphrase, k.salt, k.sealed, k.head)
 		if err != nil {
 			return nil, fault.Wrap(fault.IdentityUnavailable, err)
 		}
-		defer clear(key)
-		if secret, err = suite.Open(key, k.sealed, k.head); err != nil {
-			return nil, fault.Wrap(fault.IdentityUnavailable, errPassphrase)
-		}
+		clear(key)
+		secret = plain
 	}
 	defer clear(secret)
 	if len(secret) != count*suite.SeedBytes {
