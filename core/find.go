@@ -16,7 +16,7 @@ type FindOptions struct {
 	Tag     string // exact card tag, "" for any
 	Profile string // exact profile ID, "" for any; unverified until the descriptor is looked up
 	Cursor  string // FoundPage.Cursor to resume from, or "" to start
-	Limit   int    // maximum entries, including refused ones; 0 means one page
+	Limit   int    // maximum entries, including refused ones; 0 means one non-empty page
 }
 
 // FoundPage is a page of the directory.
@@ -32,13 +32,18 @@ type FoundCard struct {
 	Name string // petname, "" for none
 }
 
+// maxEmptyPages is how many empty pages in a row Find follows. The official relay
+// returns one, with a cursor, for every 1000 entries that do not match a filter.
+const maxEmptyPages = 100
+
 // Find searches the home relay's public directory and calls on with each page.
 // It verifies every card record (07#descriptors-and-cards, 04#verification) and
 // omits those that are invalid or should not have been listed. If on returns an
 // error, Find stops and returns it.
 //
 // Codes: invalid_argument, relay_protocol_error if the directory is not sorted
-// by ACE ID, and the relay codes (07#client-rules).
+// by ACE ID or has more than 100 empty pages in a row, and the relay codes
+// (07#client-rules).
 func (e *Endpoint) Find(ctx context.Context, o FindOptions, on func(FoundPage) error) error {
 	if e.config.Relay == "" {
 		return fault.New(fault.InvalidArgument, "cannot search the directory: no relay is configured")
@@ -49,7 +54,7 @@ func (e *Endpoint) Find(ctx context.Context, o FindOptions, on func(FoundPage) e
 		if err != nil {
 			return err
 		}
-		if left -= seen; left <= 0 || f.options.Cursor == "" {
+		if left -= seen; seen > 0 && left <= 0 || f.options.Cursor == "" {
 			return nil
 		}
 	}
@@ -60,6 +65,7 @@ type finding struct {
 	*Endpoint
 	options FindOptions // Cursor advances with each page
 	last    string      // ACE ID of the last verified card
+	empty   int         // number of empty pages since the last entry
 }
 
 // page reads one page and returns its entry count. A limit of 0 uses the relay's
@@ -76,9 +82,12 @@ func (f *finding) page(ctx context.Context, most int, on func(FoundPage) error) 
 	if err != nil {
 		return 0, err
 	}
+	if f.empty++; len(served.Cards) > 0 || served.Cursor == "" {
+		f.empty = 0
+	}
 	switch n := len(served.Cards); {
-	case n == 0 && served.Cursor != "":
-		return 0, fault.New(fault.RelayProtocolError, "the directory has an empty page before its end")
+	case f.empty > maxEmptyPages:
+		return 0, fault.New(fault.RelayProtocolError, "the directory has more than %d empty pages in a row", maxEmptyPages)
 	case limit > 0 && int64(n) > limit:
 		return 0, fault.New(fault.RelayProtocolError, "the directory has %d entries on a page of at most %d", n, limit)
 	}

@@ -164,6 +164,7 @@ func TestFindAtALyingRelay(t *testing.T) {
 		"again and again":   {options: core.FindOptions{Limit: 1000}, bodies: []string{withCursor}, code: fault.RelayProtocolError},
 		"refused for ever":  {options: core.FindOptions{Limit: 6}, bodies: []string{`{"cards":[{},{}],"cursor":"x"}`}, refused: 6},
 		"empty for ever":    {options: core.FindOptions{Limit: 7}, bodies: []string{`{"cards":[],"cursor":"x"}`}, code: fault.RelayProtocolError},
+		"empty, then more":  {bodies: []string{`{"cards":[],"cursor":"x"}`, `{"cards":[],"cursor":"y"}`, `{"cards":[{}],"cursor":null}`}, refused: 1},
 		"more than allowed": {options: core.FindOptions{Limit: 1}, bodies: []string{`{"cards":[{},{}],"cursor":null}`}, code: fault.RelayProtocolError},
 	} {
 		b.reopen(func(c *core.Config) { c.Transport = &answering{path: "/v1/cards", bodies: test.bodies} })
