@@ -85,7 +85,7 @@ func (n *Node) judgeEntry(tx *store.Tx, entry store.OutboxEntry, now int64) (_ s
 		return store.OutboxEntry{}, false, earlier.Damaged
 	case ok && !bytes.Equal(earlier.Content, entry.Content):
 		return store.OutboxEntry{}, false, fault.New(fault.InvalidArgument,
-			"the request ID %.80q is that of message %s, which says something else", entry.RequestID, earlier.MessageID)
+			"the request ID %.80q was already used for message %s, which has different content", entry.RequestID, earlier.MessageID)
 	case ok:
 		return earlier, false, nil
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/view"
 )
 
 // checkType fails if no enabled profile defines the message type. Core types pass,
@@ -60,7 +61,7 @@ func threadError(err error, r SendRequest) error {
 	case refused.State == commerce.Idle:
 		return apperr.Hintf(err, "you have no thread %q with this peer; see ace thread list", r.ThreadID)
 	}
-	return apperr.Hintf(err, "see whose turn it is: ace thread list %s", r.To)
+	return apperr.Hintf(err, "see whose turn it is: ace thread show %s --with %s", view.ShellQuote(r.ThreadID), r.To)
 }
 
 // checkThread generates a thread ID for an rfq that has none. Every other commerce

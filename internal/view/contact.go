@@ -4,27 +4,29 @@ import (
 	"github.com/ace-toolkit/ace/core"
 )
 
-// RequestResult is one contact request that waits.
+// RequestResult is one pending contact request.
 type RequestResult struct {
 	From       string `json:"from"`
 	Profile    string `json:"profile"`
 	ReceivedAt int64  `json:"received_at"`
 	ExpiresAt  int64  `json:"expires_at"`
-	// Damaged says that the stored request does not open; the profile and the note
-	// are empty then.
+	// Damaged reports that the stored request cannot be decrypted. The profile and
+	// the note are then empty.
 	Damaged   bool          `json:"damaged"`
 	Untrusted NoteUntrusted `json:"untrusted"`
 }
 
+// NoteUntrusted is the text that the requester wrote.
 type NoteUntrusted struct {
 	Note string `json:"note"`
 }
 
+// NewRequestResult converts a contact request.
 func NewRequestResult(r core.ContactRequest) RequestResult {
 	return RequestResult{r.From, r.Profile, r.ReceivedAt, r.ExpiresAt, r.Damaged, NoteUntrusted{r.Note}}
 }
 
-// Note is what the requester wrote, fit to print.
+// Note returns the requester's note, sanitised.
 func (r RequestResult) Note(p *Page) string {
 	if r.Damaged {
 		return Damaged
@@ -32,8 +34,8 @@ func (r RequestResult) Note(p *Page) string {
 	return p.Quote(r.Untrusted.Note)
 }
 
-// ContactResult is one row of the admission table. The permits are those that
-// let each side send to the other; null is none.
+// ContactResult is one row of the admission table. The held permit lets the owner
+// send to the peer, and the issued one lets the peer send. Null means no permit.
 type ContactResult struct {
 	ACEID                 string  `json:"ace_id"`
 	PeerName              *string `json:"peer_name"`
@@ -45,6 +47,7 @@ type ContactResult struct {
 	IssuedPermitExpiresAt *int64  `json:"issued_permit_expires_at"`
 }
 
+// NewContactResult converts a contact. One without a state has declined.
 func NewContactResult(c core.Contact) ContactResult {
 	if c.State == "" {
 		c.State = StateRejected
@@ -56,28 +59,30 @@ func NewContactResult(c core.Contact) ContactResult {
 	}
 }
 
+// Render writes the peer and its state.
 func (r ContactResult) Render(p *Page) {
 	p.Line("%s: %s", p.Peer(r.ACEID, r.PeerName), r.State)
 	if r.State == StatePending {
-		p.Line("the request waits until the peer decides; ace pull fetches the answer")
+		p.Line("the peer has not answered yet; check for the answer with ace pull")
 	}
 }
 
-// News tells what has become of a contact, whichever side has asked or decided.
+// News describes a change of a contact, whichever side made the request.
 func (r ContactResult) News(p *Page) string {
 	peer := p.Peer(r.ACEID, r.PeerName)
 	switch {
 	case r.State == StateRejected:
 		return peer + " declined the contact request"
 	case r.HeldPermitExpiresAt != nil:
-		return peer + " is in contact with you: the permit to send ends " + p.Time(*r.HeldPermitExpiresAt)
+		return peer + " is in contact with you; your permit to send expires " + p.At(*r.HeldPermitExpiresAt)
 	}
 	return peer + " is " + r.State
 }
 
+// The states of a contact.
 const (
 	StatePending  = "pending"  // one side has asked
 	StateAdmitted = "admitted" // each may send to the other
-	StateBlocked  = "blocked"  // one side takes nothing from the other
-	StateRejected = "rejected" // the other has declined, and the table forgot it
+	StateBlocked  = "blocked"  // the owner refuses the peer's packets
+	StateRejected = "rejected" // the peer declined; this state is not stored
 )

@@ -5,7 +5,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
-// OutgoingResult is one entry of the Outbox.
+// OutgoingResult is one entry of the outbox.
 type OutgoingResult struct {
 	MessageID     string  `json:"message_id"`
 	To            string  `json:"to"`
@@ -21,14 +21,15 @@ type OutgoingResult struct {
 	SettledAt     *int64  `json:"settled_at"`
 	RemoteCode    *string `json:"remote_code"`
 	LastError     *string `json:"last_error"`
-	Reason        *string `json:"reason"` // of this host
+	Reason        *string `json:"reason"` // local reason for a delay or rejection
 	RequestID     *string `json:"request_id"`
-	HeldAt        *int64  `json:"held_at"`             // null for what was never held for approval
+	HeldAt        *int64  `json:"held_at"`             // null if it never needed approval
 	ApprovalEnds  *int64  `json:"approval_expires_at"` // null unless it is held now
-	// Damaged says that the stored message does not open: no attempt can succeed.
+	// Damaged reports that the stored message cannot be decrypted, so it cannot be sent.
 	Damaged bool `json:"damaged"`
 }
 
+// NewOutgoingResult converts an outbox entry.
 func NewOutgoingResult(o core.Outgoing) OutgoingResult {
 	if o.State != core.StatePendingApproval {
 		o.HeldUntil = 0
@@ -41,38 +42,41 @@ func NewOutgoingResult(o core.Outgoing) OutgoingResult {
 	}
 }
 
+// Render writes the state of the message and what happens next.
 func (r OutgoingResult) Render(p *Page) {
-	to := p.Peer(r.To, r.PeerName)
-	switch r.State {
-	case core.StateDelivered:
-		p.Line("delivered %s to %s: the signed receipt is verified", r.MessageID, to)
-	case core.StateRejected:
-		if r.Reason != nil {
-			p.Line("rejected %s to %s here: %s; nothing of it left", r.MessageID, to, *r.Reason)
-			break
-		}
-		p.Line("rejected %s by %s: %s", r.MessageID, to, termtext.Line(OrDash(r.RemoteCode)))
-	case core.StatePendingApproval:
-		p.Line("%s %s to %s: nothing of it has left", r.State, r.MessageID, to)
-		p.Line("ace outbox approve lets it go; the time for that ends %s", p.TimeOr(r.ApprovalEnds))
-	case core.StateQueued, core.StateRelayed:
-		p.Line("%s %s to %s", r.State, r.MessageID, to)
-		if r.Reason != nil {
-			p.Line("it waits: %s", *r.Reason)
-		}
-		if r.NextAttemptAt != nil {
-			p.Line("next attempt %s", p.Time(*r.NextAttemptAt))
-		}
+	id, to := p.MessageID(r.MessageID), p.Peer(r.To, r.PeerName)
+	switch {
+	case r.State == core.StateDelivered:
+		p.Line("delivered %s to %s (receipt verified)", id, to)
+	case r.State == core.StateRejected && r.Reason != nil:
+		p.Line("rejected %s to %s: %s; it never left this machine", id, to, *r.Reason)
+	case r.State == core.StateRejected:
+		p.Line("rejected %s by %s: %s", id, to, termtext.Line(OrDash(r.RemoteCode)))
 	default:
-		p.Line("%s %s to %s", r.State, r.MessageID, to)
+		p.Line("%s %s to %s", r.State, id, to)
+	}
+	switch r.State {
+	case core.StatePendingApproval:
+		p.Line("it stays on this machine until you approve it: ace outbox approve %s", id)
+		if r.ApprovalEnds != nil {
+			p.Line("the approval request expires %s", p.At(*r.ApprovalEnds))
+		}
+	case core.StateQueued, core.StateRelayed:
+		if r.Reason != nil {
+			p.Line("delayed: %s", *r.Reason)
+		}
+		// A relayed message is retried too, but usually its receipt comes first.
+		if r.State == core.StateQueued && r.NextAttemptAt != nil {
+			p.Line("next attempt %s, by ace pull or ace listen", p.At(*r.NextAttemptAt))
+		}
 	}
 	if r.ThreadID != nil {
 		p.Line("on thread %s", termtext.Line(*r.ThreadID))
 	}
 }
 
-// Why is the reason that a list shows: this host's, the code of the peer, or that
-// of the last attempt.
+// Why returns the local reason, the peer's code or the last attempt's error, in that
+// order of preference, or "-".
 func (r OutgoingResult) Why() string {
 	for _, reason := range []*string{r.Reason, r.RemoteCode, r.LastError} {
 		if reason != nil {

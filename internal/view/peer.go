@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
+// ProfileNames lists profile IDs on one sanitised line.
 func ProfileNames(profiles []ProfileDigest) string {
 	var names []string
 	for _, p := range profiles {
@@ -19,7 +20,7 @@ func ProfileNames(profiles []ProfileDigest) string {
 	return termtext.Line(strings.Join(names, " "))
 }
 
-// TextExt tells of the values of official profiles in an ext; those of others are
+// TextExt writes the extension values of official profiles. Other extensions are
 // opaque (04#extensions).
 func TextExt(p *Page, raw json.RawMessage) {
 	ext, err := wire.Parse(raw, wire.MaxJSONDepth)
@@ -38,7 +39,7 @@ func TextExt(p *Page, raw json.RawMessage) {
 		end, _ := c.Get("expiresAt")
 		id, _ := issuer.AsString()
 		until, _ := end.AsInt()
-		p.Row("claims to act for", termtext.Line(id), "ends "+p.Time(until)+", not verified")
+		p.Row("claims to act for", termtext.Line(id), "expires "+p.Time(until)+", not verified")
 	}
 }
 
@@ -55,8 +56,8 @@ func SettlementText(m wire.Value) string {
 	return member("method")
 }
 
-// PeerResult is what a lookup verified. Only its author vouches for what is
-// below untrusted.
+// PeerResult is the verified result of a lookup. Members named untrusted are the
+// peer's own claims.
 type PeerResult struct {
 	ACEID      string           `json:"ace_id"`
 	Pin        string           `json:"pin"`
@@ -64,9 +65,10 @@ type PeerResult struct {
 	Descriptor DescriptorResult `json:"descriptor"`
 	Card       *CardResult      `json:"card"`
 
-	FromFile bool `json:"-"` // no card was asked for
+	FromFile bool `json:"-"` // imported from a file, so no card was fetched
 }
 
+// DescriptorResult is the content of a verified descriptor.
 type DescriptorResult struct {
 	IssuedAt  int64           `json:"issued_at"`
 	ExpiresAt int64           `json:"expires_at"`
@@ -82,11 +84,13 @@ type extUntrusted struct {
 	Ext json.RawMessage `json:"ext"`
 }
 
+// ProfileDigest identifies a version of a profile.
 type ProfileDigest struct {
 	ID     string `json:"id"`
 	Digest string `json:"digest"`
 }
 
+// Render writes the pin, the descriptor and the card.
 func (r PeerResult) Render(p *Page) {
 	p.Row("ace id", r.ACEID)
 	p.Row("pin", r.Pin)
@@ -101,6 +105,7 @@ func (r PeerResult) Render(p *Page) {
 	r.Card.Render(p)
 }
 
+// Render writes the relays, the expiry and the profiles.
 func (d DescriptorResult) Render(p *Page) {
 	p.Row("relays", strings.Join(d.Relays, " "))
 	p.Row("descriptor until", p.Time(d.ExpiresAt))
@@ -108,6 +113,7 @@ func (d DescriptorResult) Render(p *Page) {
 	TextExt(p, d.Untrusted.Ext)
 }
 
+// NewPeerResult converts the result of a lookup.
 func NewPeerResult(p *core.Peer) PeerResult {
 	r := PeerResult{ACEID: p.ACEID, Pin: p.PinOutcome, Descriptor: DescribeDescriptor(p.Descriptor)}
 	if st := p.Descriptor.State(); st != nil {
@@ -121,6 +127,7 @@ func NewPeerResult(p *core.Peer) PeerResult {
 	return r
 }
 
+// DescribeDescriptor converts a descriptor.
 func DescribeDescriptor(d *descriptor.PublishedAgent) DescriptorResult {
 	r := DescriptorResult{IssuedAt: d.IssuedAt, ExpiresAt: d.ExpiresAt, Relays: d.Relays, PrekeyID: d.PrekeyID, Profiles: DescribeProfiles(d.Profiles)}
 	r.Untrusted.Ext = RawExt(d.Ext)

@@ -6,7 +6,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 )
 
-// MaintainResult says what one pass of upkeep did.
+// MaintainResult reports what one upkeep run did.
 type MaintainResult struct {
 	Published           bool    `json:"published"`  // a descriptor or a card record
 	Registered          *string `json:"registered"` // null when no registration was needed
@@ -16,24 +16,24 @@ type MaintainResult struct {
 	KeyExpiresAt        *int64  `json:"key_expires_at"` // null for never
 	BlocksSynced        int     `json:"blocks_synced"`
 	PermitsSent         int     `json:"permits_sent"`
-	Retried             int     `json:"retried"` // queued messages that a relay took
+	Retried             int     `json:"retried"` // queued messages that a relay accepted
 	Pruned              int64   `json:"pruned"`
-	// Withdrawn says that ace unpublish keeps all from being done at the relay.
+	// Withdrawn reports that the identity is unpublished, so upkeep skipped the relay.
 	Withdrawn bool          `json:"withdrawn"`
 	Errors    []UpkeepError `json:"errors"`
 }
 
-// UpkeepError is a step that failed. Peer is whom it was about, or null.
+// UpkeepError is a step that failed. Peer is the affected peer, or null.
 type UpkeepError struct {
 	Step  string        `json:"step"`
 	Peer  *string       `json:"peer"`
 	Error apperr.Report `json:"error"`
 }
 
-// News tells in words what was done, nothing when there was nothing to do.
+// News returns one line for each thing that upkeep did.
 func (r MaintainResult) News() (news []string) {
 	if r.Withdrawn {
-		news = append(news, "left the relay alone: the identity is unregistered until ace publish")
+		news = append(news, "skipped the relay: the identity is unregistered until you run ace publish")
 	}
 	if r.Registered != nil {
 		news = append(news, "registered at the relay ("+*r.Registered+")")
@@ -58,6 +58,7 @@ func (r MaintainResult) News() (news []string) {
 	return news
 }
 
+// Render writes what upkeep did and which steps failed.
 func (r MaintainResult) Render(p *Page) {
 	news := r.News()
 	for _, line := range news {
@@ -76,11 +77,11 @@ func (r MaintainResult) Render(p *Page) {
 	}
 }
 
-// Line tells people of a step that failed.
+// Line describes the failure in one line.
 func (e UpkeepError) Line(p *Page) string {
 	about := ""
 	if e.Peer != nil {
-		about = " for " + p.ID(*e.Peer)
+		about = " for " + p.Peer(*e.Peer, nil)
 	}
 	return fmt.Sprintf("failed: %s%s: %s (%s)", e.Step, about, e.Error.Message, e.Error.Code)
 }

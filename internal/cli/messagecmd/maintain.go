@@ -12,19 +12,25 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewMaintainCmd returns ace maintain.
 func NewMaintainCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "maintain",
-		Short: "Do what is due to stay in reach, then end",
-		Long: `Do what is due to stay in reach, then end: publish what has changed or is about to
-end, register blocks that the relay has not confirmed, send fresh permits after a
-new signing key and ten days before one ends, attempt queued messages, and remove
-what has ended. A step that fails keeps no other from being made; the next run tries
-it again. Of a signing key that ends soon it warns, and fails with status 32 once it
-has ended: ace identity delegate makes a new one.
+		Short: "Run the upkeep that keeps you reachable",
+		Long: `Run the upkeep that keeps you reachable, then exit. Upkeep does the following:
 
-ace listen does the same at its start and at least every hour. Without it, run
-this from cron once an hour, beside ace pull.`,
+  - publishes your descriptor and card if they changed or expire soon
+  - registers blocks that the relay has not confirmed
+  - renews permits after a key change and ten days before they expire
+  - retries queued messages
+  - deletes expired data
+
+If a step fails, the others still run, and the next upkeep retries it. The
+command warns when your signing key expires soon, and exits with 32 once it has
+expired. Create a new key with ace identity delegate.
+
+ace listen runs upkeep at startup and at least every hour. If you do not use it,
+run ace maintain and ace pull from cron every hour.`,
 	}
 	return a.Leaf(c, 0, 0, []any{view.MaintainResult{}}, func(ctx context.Context, _ []string) error { return runMaintain(ctx, a) })
 }
@@ -38,18 +44,18 @@ func runMaintain(ctx context.Context, a *command.Invocation) error {
 	ctx, cancel := a.GivenDeadline(ctx)
 	defer cancel()
 	var u core.UpkeepReport
-	beside := s.WithRetries(ctx, func() { u, err = s.Endpoint().Upkeep(ctx) })
-	u.Relayed += beside
+	retried := s.WithRetries(ctx, func() { u, err = s.Endpoint().Upkeep(ctx) })
+	u.Relayed += retried
 	if err != nil {
 		if errors.Is(context.Cause(ctx), apperr.ErrDeadline) {
-			return apperr.Hintf(apperr.ErrDeadline, "what was done stands: run ace maintain again for the rest")
+			return apperr.Hintf(apperr.ErrDeadline, "finished steps are saved; run ace maintain again for the rest")
 		}
 		return err
 	}
 	if err := a.Print(a.NewMaintainResult(u)); err != nil {
 		return err
 	}
-	if u.KeyEnds > a.Now() { // one that has ended is among the failures
+	if u.KeyEnds > a.Now() { // an expired key is already among the failures
 		a.WarnOfKey(u.KeyEnds)
 	}
 	worst := apperr.ExitOK

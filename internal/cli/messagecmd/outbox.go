@@ -4,54 +4,62 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewOutboxCmd returns ace outbox and its subcommands.
 func NewOutboxCmd(a *command.Invocation) *cobra.Command {
-	return a.Group(&cobra.Command{Use: "outbox", Short: "Show what became of your messages"},
+	return a.Group(&cobra.Command{Use: "outbox", Short: "Track and manage outgoing messages"},
 		newOutboxListCmd(a), newOutboxShowCmd(a), newOutboxApproveCmd(a), newOutboxDenyCmd(a), newOutboxRetryCmd(a), newOutboxAbandonCmd(a), newOutboxPruneCmd(a))
 }
 
 func newOutboxListCmd(a *command.Invocation) *cobra.Command {
 	var state string
 	var failEmpty bool
-	c := &cobra.Command{Use: "list [--state STATE] [--fail-empty]", Short: "List the messages you have queued", Long: outboxLong}
-	c.Flags().StringVar(&state, "state", "", "only messages in this `STATE`, as queued or delivered")
-	c.Flags().BoolVar(&failEmpty, "fail-empty", false, "exit with 3 when there is none")
+	c := &cobra.Command{Use: "list [--state STATE] [--fail-empty]", Short: "List outgoing messages", Long: outboxLong}
+	c.Flags().StringVar(&state, "state", "", "list only messages in `STATE`, such as queued")
+	c.Flags().BoolVar(&failEmpty, "fail-empty", false, failEmptyUsage)
 	return a.Leaf(c, 0, 0, []any{outgoingList{}}, func(ctx context.Context, _ []string) error {
 		return runOutboxList(ctx, a, state, failEmpty)
 	})
 }
 
 func newOutboxShowCmd(a *command.Invocation) *cobra.Command {
-	c := &cobra.Command{Use: "show MESSAGE_ID", Short: "Show a message you have queued", Long: "Show a message you have queued. The start of its ID is enough, at least 8\ncharacters.", ValidArgsFunction: a.Complete(1, command.SentValues)}
+	c := &cobra.Command{
+		Use:               "show MESSAGE_ID",
+		ValidArgsFunction: a.Complete(1, command.SentValues),
+		Short:             "Show an outgoing message",
+		Long: `Show an outgoing message with its state, attempts and body. The first 8
+characters of the message ID are enough.`,
+	}
 	return a.Leaf(c, 1, 1, []any{outgoingDetail{}}, func(ctx context.Context, args []string) error {
 		return runOutboxShow(ctx, a, args[0])
 	})
 }
 
-const outboxLong = `List the messages you have queued, oldest first. A message is in one of these
-states:
+const failEmptyUsage = "exit with 3 if the list is empty"
 
-  pending_approval  held for you: nothing of it has left
-  queued            no relay has taken it yet
-  relayed           a relay has taken it; whether it arrives is not known
-  delivered         the recipient's signed receipt says so
-  rejected          the recipient's signed receipt says so, or you did: see REASON
-  expired           its attempts ended without a receipt: the outcome is unknown
-  abandoned         the same, because you stopped them
+const outboxLong = `List outgoing messages, oldest first. Each is in one of these states:
 
-REASON is why a message does not go on, or how it ended here. Messages to one
-recipient have their first attempts in the order you queued them.`
+  pending_approval  waiting for your approval; it has not left this machine
+  queued            saved, but no relay has accepted it yet
+  relayed           accepted by a relay; the recipient has not confirmed it yet
+  delivered         confirmed by the recipient's signed receipt
+  rejected          refused by the recipient's signed receipt, or denied by you
+  expired           retries ended without a receipt; it may still have arrived
+  abandoned         you stopped the retries; it may still have arrived
+
+The last column says why a message is delayed or was rejected. Messages to one
+recipient get their first attempts in the order in which you queued them.`
 
 // outgoingStates lists the states that --state takes.
 func outgoingStates() []string {
@@ -61,15 +69,35 @@ func outgoingStates() []string {
 type outgoingList []view.OutgoingResult
 
 func (r outgoingList) Render(p *view.Page) {
-	p.Head("MESSAGE", "TO", "STATE", "TYPE", "ATTEMPTS", "QUEUED", "NEXT ATTEMPT", "REASON")
+	p.Head("MESSAGE", "TO", "STATE", "TYPE", "QUEUED", "NOTE")
 	for _, o := range r {
-		p.Row(p.MessageID(o.MessageID), p.Peer(o.To, o.PeerName), o.State, termtext.Line(o.Type), fmt.Sprint(o.Attempts), p.Time(o.QueuedAt), p.TimeOr(o.NextAttemptAt), termtext.Line(o.Why()))
+		id, to := p.MessageID(o.MessageID), p.Peer(o.To, o.PeerName)
+		if p.TTY {
+			p.Row(id, to, o.State, typeName(p, o.Type), p.Time(o.QueuedAt), outgoingNote(p, o))
+			continue
+		}
+		p.Row(id, to, o.State, typeName(p, o.Type), fmt.Sprint(o.Attempts), p.Time(o.QueuedAt), p.TimeOr(o.NextAttemptAt), termtext.Line(o.Why()))
 	}
 }
 
-func runOutboxList(ctx context.Context, a *command.Invocation, state string, failEmpty bool) error {
-	if state != "" && !slices.Contains(outgoingStates(), state) {
-		return apperr.Usagef("--state is one of %s, not %q", strings.Join(outgoingStates(), ", "), state)
+// outgoingNote says why a message is delayed or failed, and when a queued one is
+// retried.
+func outgoingNote(p *view.Page, o view.OutgoingResult) string {
+	var parts []string
+	if why := o.Why(); why != "-" {
+		parts = append(parts, termtext.Line(why))
+	}
+	if o.State == core.StateQueued && o.Attempts > 0 && o.NextAttemptAt != nil {
+		parts = append(parts, "retry due "+p.At(*o.NextAttemptAt))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func runOutboxList(ctx context.Context, a *command.Invocation, state string, failEmpty bool) (err error) {
+	if state != "" {
+		if state, err = userinput.Enum("--state", state, outgoingStates()...); err != nil {
+			return app.AsUsage(err)
+		}
 	}
 	s, err := a.OpenLocal(ctx)
 	if err != nil {
@@ -80,16 +108,16 @@ func runOutboxList(ctx context.Context, a *command.Invocation, state string, fai
 	if err != nil {
 		return err
 	}
-	answer := outgoingList{}
+	result := outgoingList{}
 	for _, e := range entries {
 		if state == "" || e.State == state {
-			answer = append(answer, view.NewOutgoingResult(e))
+			result = append(result, view.NewOutgoingResult(e))
 		}
 	}
-	return a.PrintList(answer, len(answer), failEmpty)
+	return a.PrintList(result, len(result), failEmpty)
 }
 
-// outgoingDetail is an entry with the body that you wrote, null for a damaged one.
+// outgoingDetail is an outbox entry with its body, which is null if damaged.
 type outgoingDetail struct {
 	view.OutgoingResult
 	Body json.RawMessage `json:"body"`
@@ -98,14 +126,14 @@ type outgoingDetail struct {
 func (r outgoingDetail) Render(p *view.Page) {
 	p.Row("message", r.MessageID)
 	p.Row("to", p.Peer(r.To, r.PeerName))
-	p.Row("type", r.Type)
+	p.Row("type", typeName(p, r.Type))
 	if r.ThreadID != nil {
 		p.Row("thread", termtext.Line(*r.ThreadID))
 	}
 	p.Row("state", r.State)
 	switch r.State {
 	case core.StateDelivered:
-		p.Row("receipt", "verified, signed by "+r.To)
+		p.Row("receipt", "verified, signed by "+p.ID(r.To))
 	case core.StateRejected:
 		if r.Reason == nil {
 			p.Row("receipt", "verified, rejected with "+termtext.Line(view.OrDash(r.RemoteCode)))

@@ -21,12 +21,12 @@ func newOutboxRetryCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "retry MESSAGE_ID... | --all",
 		ValidArgsFunction: a.Complete(-1, command.SentValues),
-		Short:             "Attempt messages now that wait for their next attempt",
-		Long: `Attempt messages now, whenever their next attempt would be due. The start of a
-message ID is enough, at least 8 characters. A message that has its outcome
-stays as it is.`,
+		Short:             "Retry messages now",
+		Long: `Retry messages now instead of at their scheduled time. The first 8 characters of
+a message ID are enough. Delivered, rejected and abandoned messages are left
+unchanged.`,
 	}
-	c.Flags().BoolVar(&all, "all", false, "every message without an outcome")
+	c.Flags().BoolVar(&all, "all", false, "retry all queued and relayed messages")
 	return a.Leaf(c, 0, -1, []any{view.OutgoingResult{}, command.TargetError{}}, func(ctx context.Context, args []string) error {
 		return runOutboxRetry(ctx, a, args, all)
 	})
@@ -37,10 +37,10 @@ func newOutboxAbandonCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "abandon MESSAGE_ID... [--dry-run]",
 		ValidArgsFunction: a.Complete(-1, command.SentValues),
-		Short:             "Stop attempting messages",
-		Long: `Stop attempting messages for good. A relay may have taken one already: whether
-it arrives is then unknown, unless its receipt comes. A thread that it kept busy
-is free again. One that waits for your approval is denied.`,
+		Short:             "Stop retrying messages",
+		Long: `Stop retrying messages permanently. A message that a relay has already accepted
+may still arrive; if its receipt comes, it is marked as delivered. The message's
+thread is no longer busy. A message that is waiting for approval is denied.`,
 	}
 	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
 	return a.Leaf(c, 1, -1, []any{view.OutgoingResult{}, abandonPlan{}, command.TargetError{}}, func(ctx context.Context, args []string) error {
@@ -48,9 +48,9 @@ is free again. One that waits for your approval is denied.`,
 	})
 }
 
-// abandonPlan is --dry-run.
+// abandonPlan is the result of --dry-run.
 type abandonPlan struct {
-	Action    string `json:"action"` // abandon, deny for a message that waits for its owner, or none
+	Action    string `json:"action"` // abandon, deny (if pending approval) or none
 	MessageID string `json:"message_id"`
 	To        string `json:"to"`
 	State     string `json:"state"` // relayed: it may still arrive
@@ -70,13 +70,13 @@ func newAbandonPlan(out core.Outgoing) abandonPlan {
 func newOutboxPruneCmd(a *command.Invocation) *cobra.Command {
 	var age time.Duration
 	c := &cobra.Command{
-		Use:   "prune [--older-than D]",
-		Short: "Remove messages that ended long ago",
-		Long: `Remove messages whose outcome is at least seven days old, or as old as
---older-than says. Upkeep removes them after 30 days by itself. A message without
-an outcome is never removed: ace outbox abandon gives it one.`,
+		Use:   "prune [--older-than DURATION]",
+		Short: "Delete old finished messages from the outbox",
+		Long: `Delete outgoing messages that were delivered, rejected, expired or abandoned at
+least seven days ago. Upkeep deletes them automatically after 30 days.
+Unfinished messages are never deleted; stop them first with ace outbox abandon.`,
 	}
-	command.DurationVar(c.Flags(), &age, "older-than", wire.OfflineWindowSeconds*time.Second, "how `LONG` ago the outcome was, at least 7d")
+	command.DurationVar(c.Flags(), &age, "older-than", wire.OfflineWindowSeconds*time.Second, "delete messages that finished more than `DURATION` ago, at least 7d")
 	return a.Leaf(c, 0, 0, []any{view.PrunedResult{}}, func(ctx context.Context, _ []string) error {
 		return runOutboxPrune(ctx, a, age)
 	})
@@ -84,7 +84,7 @@ an outcome is never removed: ace outbox abandon gives it one.`,
 
 func runOutboxPrune(ctx context.Context, a *command.Invocation, age time.Duration) error {
 	if age < wire.OfflineWindowSeconds*time.Second {
-		return apperr.Usagef("--older-than is at least %dd", wire.OfflineWindowSeconds/86400)
+		return apperr.Usagef("--older-than must be at least %dd", wire.OfflineWindowSeconds/86400)
 	}
 	s, err := a.OpenLocal(ctx)
 	if err != nil {
@@ -100,7 +100,7 @@ func runOutboxPrune(ctx context.Context, a *command.Invocation, age time.Duratio
 
 func runOutboxRetry(ctx context.Context, a *command.Invocation, ids []string, all bool) error {
 	if all == (len(ids) > 0) {
-		return apperr.Usagef("name messages, or all of them with --all")
+		return errIDsOrAll()
 	}
 	s, err := a.OpenOnline(ctx)
 	if err != nil {
@@ -110,9 +110,9 @@ func runOutboxRetry(ctx context.Context, a *command.Invocation, ids []string, al
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
 	if all {
-		return retryEnded(ctx, retryAll(ctx, a, s))
+		return explainRetryTimeout(ctx, retryAll(ctx, a, s))
 	}
-	return retryEnded(ctx, a.ForEach(ctx, ids, func(id string) error {
+	return explainRetryTimeout(ctx, a.ForEach(ctx, ids, func(id string) error {
 		out, err := s.Outgoing(ctx, id)
 		if err != nil {
 			return err
@@ -121,16 +121,17 @@ func runOutboxRetry(ctx context.Context, a *command.Invocation, ids []string, al
 	}))
 }
 
-// retryEnded says what became of attempts that --timeout ended.
-func retryEnded(ctx context.Context, err error) error {
+// explainRetryTimeout adds a hint if --timeout cancelled the attempts.
+func explainRetryTimeout(ctx context.Context, err error) error {
 	if errors.Is(err, context.DeadlineExceeded) && errors.Is(context.Cause(ctx), apperr.ErrDeadline) {
-		return apperr.Hintf(apperr.ErrDeadline, "what no relay has taken stays queued: ace outbox list")
+		return apperr.Hintf(apperr.ErrDeadline, "messages that no relay accepted stay queued: ace outbox list")
 	}
 	return err
 }
 
-// retryAll attempts the messages without an outcome, and tells of each when its attempt
-// is over.
+func errIDsOrAll() error { return apperr.Usagef("give either message IDs or --all") }
+
+// retryAll retries all unfinished messages, and prints each when its attempt ends.
 func retryAll(ctx context.Context, a *command.Invocation, s *app.Session) error {
 	list, err := s.Unsettled(ctx)
 	if err != nil {
@@ -139,12 +140,12 @@ func retryAll(ctx context.Context, a *command.Invocation, s *app.Session) error 
 	if len(list) == 1 {
 		return retry(ctx, a, s, list[0])
 	}
-	var telling sync.Mutex
-	t, left := &command.Batch{Invocation: a, Worst: apperr.ExitOK}, len(list)
+	var printing sync.Mutex
+	batch, left := &command.Batch{Invocation: a, Worst: apperr.ExitOK}, len(list)
 	err = s.Endpoint().SideBySide(ctx, list, func(ctx context.Context, out core.Outgoing) error {
 		out, failed := s.Retry(ctx, out)
-		telling.Lock()
-		defer telling.Unlock()
+		printing.Lock()
+		defer printing.Unlock()
 		switch {
 		case ctx.Err() != nil && failed != nil:
 			return ctx.Err()
@@ -152,15 +153,15 @@ func retryAll(ctx context.Context, a *command.Invocation, s *app.Session) error 
 			failed = a.Print(view.NewOutgoingResult(out))
 		}
 		left--
-		return t.Record(out.MessageID, failed)
+		return batch.Record(out.MessageID, failed)
 	})
 	if err != nil && errors.Is(context.Cause(ctx), apperr.ErrDeadline) {
-		return apperr.Hintf(apperr.ErrDeadline, "%s: no relay has answered, or it was not their turn. They stay queued", view.Count(left, "attempt"))
+		return apperr.Hintf(apperr.ErrDeadline, "%s did not finish in time; the messages stay queued: ace outbox list", view.Count(left, "attempt"))
 	}
 	if err != nil {
 		return err
 	}
-	return t.End()
+	return batch.End()
 }
 
 func retry(ctx context.Context, a *command.Invocation, s *app.Session, out core.Outgoing) error {
@@ -188,7 +189,7 @@ func runOutboxAbandon(ctx context.Context, a *command.Invocation, ids []string, 
 		if out.SettledAt != 0 {
 			return a.Print(view.NewOutgoingResult(out))
 		}
-		if err := a.Confirm(ctx, "Stop attempting "+out.MessageID+" ("+abandonRisk(out)+")?"); err != nil {
+		if err := a.Confirm(ctx, "Stop retrying "+out.MessageID+" ("+abandonRisk(out)+")?"); err != nil {
 			return err
 		}
 		if out, err = s.Endpoint().Abandon(ctx, out.MessageID); err != nil {
@@ -198,13 +199,13 @@ func runOutboxAbandon(ctx context.Context, a *command.Invocation, ids []string, 
 	})
 }
 
-// abandonRisk says what is known of a message that is about to be abandoned.
+// abandonRisk says whether an abandoned message could still arrive.
 func abandonRisk(out core.Outgoing) string {
 	if out.State == core.StatePendingApproval {
-		return "it waits for your approval"
+		return "it is waiting for your approval"
 	}
 	if out.State == core.StateRelayed {
-		return "a relay has it: it may still arrive"
+		return "a relay has it, so it may still arrive"
 	}
-	return "no relay has taken it"
+	return "no relay has accepted it"
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
-	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -17,14 +16,14 @@ func newOutboxApproveCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "approve MESSAGE_ID... | --all",
 		ValidArgsFunction: a.Complete(-1, command.SentValues),
-		Short:             "Let messages go that wait for your approval",
-		Long: `Let messages go that wait for your approval (ace help config tells of the policy
-that asks for it), and try once to relay them. Each is queued as of now, behind
-the others to its recipient, and has to fit its thread as it is now. The start of
-a message ID is enough, at least 8 characters.`,
+		Short:             "Approve messages that your policy holds",
+		Long: `Approve messages that your policy holds (see ace help config), and try once to
+relay them. Each is queued after the other messages to its recipient, and must
+fit the current state of its thread. The first 8 characters of a message ID are
+enough.`,
 	}
-	c.Flags().BoolVar(&all, "all", false, "every message that waits for your approval")
-	c.Flags().BoolVar(&noAttempt, "no-attempt", false, "queue only")
+	c.Flags().BoolVar(&all, "all", false, "approve all messages that are waiting")
+	c.Flags().BoolVar(&noAttempt, "no-attempt", false, noAttemptUsage)
 	return a.Leaf(c, 0, -1, []any{view.OutgoingResult{}, command.TargetError{}}, func(ctx context.Context, args []string) error {
 		return runOutboxApprove(ctx, a, args, all, noAttempt)
 	})
@@ -35,12 +34,12 @@ func newOutboxDenyCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "deny MESSAGE_ID... | --all",
 		ValidArgsFunction: a.Complete(-1, command.SentValues),
-		Short:             "Reject messages that wait for your approval",
-		Long: `Reject messages that wait for your approval. They end as rejected with the reason
-denied_by_owner, and nothing of them ever left. One about which you do not decide
-in time ends so too, with the reason approval_expired.`,
+		Short:             "Deny messages that your policy holds",
+		Long: `Deny messages that are waiting for your approval. They never leave this machine,
+and end as rejected with the reason denied_by_owner. A message that you do not
+decide on in time ends the same way, with the reason approval_expired.`,
 	}
-	c.Flags().BoolVar(&all, "all", false, "every message that waits for your approval")
+	c.Flags().BoolVar(&all, "all", false, "deny all messages that are waiting")
 	return a.Leaf(c, 0, -1, []any{view.OutgoingResult{}, command.TargetError{}}, func(ctx context.Context, args []string) error {
 		return runOutboxDeny(ctx, a, args, all)
 	})
@@ -58,7 +57,7 @@ func runOutboxApprove(ctx context.Context, a *command.Invocation, ids []string, 
 	defer s.Close()
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
-	if ids, err = held(ctx, a, s, ids, all, "Approve all of them?"); err != nil {
+	if ids, err = selectHeld(ctx, a, s, ids, all, "Approve all of them?"); err != nil {
 		return err
 	}
 	return a.ForEach(ctx, ids, func(id string) error {
@@ -82,7 +81,7 @@ func runOutboxDeny(ctx context.Context, a *command.Invocation, ids []string, all
 		return err
 	}
 	defer s.Close()
-	if ids, err = held(ctx, a, s, ids, all, "Reject all of them?"); err != nil {
+	if ids, err = selectHeld(ctx, a, s, ids, all, "Deny all of them?"); err != nil {
 		return err
 	}
 	return a.ForEach(ctx, ids, func(id string) error {
@@ -98,11 +97,11 @@ func runOutboxDeny(ctx context.Context, a *command.Invocation, ids []string, all
 	})
 }
 
-// held returns the IDs of the messages to decide about: those named, or with all
-// of them those that are held, once the owner has said yes.
-func held(ctx context.Context, a *command.Invocation, s *app.Session, ids []string, all bool, question string) ([]string, error) {
+// selectHeld returns ids or, for --all, the IDs of all held messages after
+// confirmation.
+func selectHeld(ctx context.Context, a *command.Invocation, s *app.Session, ids []string, all bool, question string) ([]string, error) {
 	if all == (len(ids) > 0) {
-		return nil, apperr.Usagef("name messages, or all of them with --all")
+		return nil, errIDsOrAll()
 	}
 	if !all {
 		return ids, nil

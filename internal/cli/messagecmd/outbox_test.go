@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// TestStates: the states that lists take and help names are those of the endpoint,
-// each in help.
+// The help of ace outbox list explains every state that --state accepts.
 func TestStates(t *testing.T) {
 	for _, state := range outgoingStates() {
 		if !strings.Contains(outboxLong, "\n  "+state+" ") {

@@ -11,32 +11,34 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewPullCmd returns ace pull.
 func NewPullCmd(a *command.Invocation) *cobra.Command {
 	var most int
 	c := &cobra.Command{
 		Use:   "pull [--max N]",
-		Short: "Fetch what waits at the relay, then end",
-		Long: `Fetch what waits at the relay, answer it with receipts, and make the attempts
-that are due of your own messages. Then end: for cron.`,
+		Short: "Fetch new messages from your relay",
+		Long: `Fetch new messages, receipts and contact requests from your relay, and confirm
+each message with a receipt. The command also retries outgoing messages that are
+due, and then exits, so it suits cron. To keep receiving, use ace listen.`,
 	}
-	c.Flags().IntVar(&most, "max", 0, "fetch at most `N` entries, 0 for all")
+	c.Flags().IntVar(&most, "max", 0, "fetch at most `N` packets (default all)")
 	return a.Leaf(c, 0, 0, []any{pullResult{}}, func(ctx context.Context, _ []string) error { return runPull(ctx, a, most) })
 }
 
-// pullResult counts what a drain of the inbox did.
+// pullResult counts what ace pull processed.
 type pullResult struct {
 	Fetched         int `json:"fetched"`
 	Messages        int `json:"messages"`
 	Duplicates      int `json:"duplicates"`
 	Receipts        int `json:"receipts"`
 	ContactRequests int `json:"contact_requests"`
-	// Contacts are those that came about, or were declined.
+	// Contacts are those that were established or declined.
 	Contacts    []view.ContactResult `json:"contacts"`
 	Dropped     int                  `json:"dropped"`
 	Rejected    int                  `json:"rejected"`
 	Quarantined int                  `json:"quarantined"`
-	Withheld    int                  `json:"withheld"` // messages, by the policy
-	// ReceiptsGivenUp are of packets that are done with, as messages in the inbox.
+	Withheld    int                  `json:"withheld"` // messages that the policy quarantined
+	// ReceiptsGivenUp counts processed packets whose receipt could not be sent.
 	ReceiptsGivenUp int  `json:"receipts_given_up"`
 	Relayed         int  `json:"relayed"`
 	Held            bool `json:"held"`
@@ -61,31 +63,31 @@ func (r pullResult) Render(p *view.Page) {
 		p.Line("%s", c.News(p))
 	}
 	if r.ContactRequests > 0 {
-		p.Line("ace contact requests shows who asks")
+		p.Line("see who is asking: ace contact requests")
 	}
 	if refused := r.Rejected + r.Dropped + r.Quarantined; refused > 0 {
-		p.Line("%s not taken: %d rejected, %d dropped, %d set aside", view.Count(refused, "packet"), r.Rejected, r.Dropped, r.Quarantined)
+		p.Line("%s not accepted: %d rejected, %d dropped, %d quarantined", view.Count(refused, "packet"), r.Rejected, r.Dropped, r.Quarantined)
 	}
 	if r.ReceiptsGivenUp > 0 {
-		p.Line("%s given up, of what was taken in or refused before: ace quarantine list", view.Count(r.ReceiptsGivenUp, "receipt"))
+		p.Line("%s did not reach the sender's relay: ace quarantine list", view.Count(r.ReceiptsGivenUp, "receipt"))
 	}
 	if r.Withheld > 0 {
-		p.Line("%s set aside by your policy: ace quarantine list", view.Count(r.Withheld, "message"))
+		p.Line("%s quarantined by your policy: ace quarantine list", view.Count(r.Withheld, "message"))
 	}
 	if r.Relayed > 0 {
 		p.Line("%s relayed", view.Count(r.Relayed, "queued message"))
 	}
 	if r.Held {
-		p.Line("stopped: no room for more messages")
+		p.Line("stopped early: the inbox has no room for more messages")
 	}
 	if r.Retrying {
-		p.Line("some packets wait for somebody else's relay: ace pull again, half a minute from now")
+		p.Line("some packets need a peer's unreachable relay; run ace pull again in 30 seconds")
 	}
 }
 
 func runPull(ctx context.Context, a *command.Invocation, most int) error {
 	if most < 0 {
-		return apperr.Usagef("--max is not negative")
+		return apperr.Usagef("--max must be 0 or more, not %d", most)
 	}
 	s, err := a.OpenOnline(ctx)
 	if err != nil {

@@ -10,11 +10,11 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// Receipts that were given up count as no packets that were not taken in.
-func TestPullTellsOfReceiptsApart(t *testing.T) {
+// Unsent receipts are counted separately from packets that were not accepted.
+func TestPullCountsUnsentReceiptsSeparately(t *testing.T) {
 	for want, r := range map[string]pullResult{
-		"nothing new\n30 receipts given up, of what was taken in or refused before: ace quarantine list\n":                                                        {ReceiptsGivenUp: 30},
-		"nothing new\n2 packets not taken: 0 rejected, 0 dropped, 2 set aside\n1 receipt given up, of what was taken in or refused before: ace quarantine list\n": {Quarantined: 2, ReceiptsGivenUp: 1},
+		"nothing new\n30 receipts did not reach the sender's relay: ace quarantine list\n":                                                             {ReceiptsGivenUp: 30},
+		"nothing new\n2 packets not accepted: 0 rejected, 0 dropped, 2 quarantined\n1 receipt did not reach the sender's relay: ace quarantine list\n": {Quarantined: 2, ReceiptsGivenUp: 1},
 	} {
 		var b strings.Builder
 		r.Render(&view.Page{W: &b})
@@ -24,12 +24,12 @@ func TestPullTellsOfReceiptsApart(t *testing.T) {
 	}
 }
 
-// The timeline of a message in the inbox says that its receipt alone was given up.
-func TestTraceTellsOfAReceiptGivenUp(t *testing.T) {
+// The timeline of a message in the inbox says that only its receipt failed.
+func TestTraceShowsAnUnsentReceipt(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish")
-	s.Must("status", "--offline") // which makes the store
+	s.Must("status", "--offline") // creates the store
 	const id = "4b0e4ee7-0000-4000-8000-000000000001"
 	peer := "ace:sha256:" + strings.Repeat("0", 64)
 	s.InStore("default", func(tx *store.Tx) error {
@@ -40,7 +40,7 @@ func TestTraceTellsOfAReceiptGivenUp(t *testing.T) {
 		return tx.AddAudit(store.Audit{At: 1700000100, Event: audit.MessageQuarantined, Code: "relay_unavailable", Peer: peer, MessageID: id})
 	})
 	got := s.Must("trace", id)
-	if !strings.Contains(got, "only its receipt was given up, after several fetches: relay_unavailable") || strings.Contains(got, "quarantined") {
+	if !strings.Contains(got, "its receipt could not be sent after several tries: relay_unavailable") || strings.Contains(got, "quarantined") {
 		t.Errorf("%s", got)
 	}
 	if !strings.Contains(got, "ace why "+peer) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -15,11 +16,13 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewQuarantineCmd returns ace quarantine and its subcommands.
 func NewQuarantineCmd(a *command.Invocation) *cobra.Command {
-	return a.Group(&cobra.Command{Use: "quarantine", Short: "Look into what has come and is not shown"},
+	return a.Group(&cobra.Command{Use: "quarantine", Short: "Review what was kept out of the inbox"},
 		newQuarantineListCmd(a), newQuarantineShowCmd(a), newQuarantineReleaseCmd(a), newQuarantineDropCmd(a))
 }
 
@@ -27,27 +30,32 @@ func newQuarantineListCmd(a *command.Invocation) *cobra.Command {
 	var failEmpty bool
 	c := &cobra.Command{
 		Use:   "list [--fail-empty]",
-		Short: "List what has come and is not shown",
-		Long: `List what has come and is not shown: messages that your policy denies (ace help
-config), and packets that were given up.
+		Short: "List quarantined messages and packets",
+		Long: `List what arrived but was kept out of the inbox. There are three kinds of entry:
 
-A message that your policy denies is delivered for its sender, who learns of no
-policy. It is in no inbox and no stream until ace quarantine release puts it there.
-Of more than 10,000 the oldest one goes of whom most are from, and ace audit tells.
+  message  Your policy denied it (see ace help config). The sender still sees it
+           as delivered. Move it to the inbox with ace quarantine release.
+  packet   It could not be processed in three tries, and was set aside so that
+           later packets get through.
+  receipt  The message was processed normally, but the sender's relays did not
+           accept its receipt.
 
-A packet that cannot be processed for now is fetched again; after three times
-without success it is kept here, so that those behind it get through. Of a "receipt"
-only that is missing: no relay of the sender has taken it, and the message itself is
-where it belongs, as in the inbox. The newest 100 of both are kept.`,
+The newest 100 packets and receipts are kept. Above 10,000 messages, the oldest
+one from the sender with the most is deleted, and ace audit records that.`,
 	}
-	c.Flags().BoolVar(&failEmpty, "fail-empty", false, "exit with 3 when there is none")
+	c.Flags().BoolVar(&failEmpty, "fail-empty", false, failEmptyUsage)
 	return a.Leaf(c, 0, 0, []any{quarantineList{}}, func(ctx context.Context, _ []string) error {
 		return runQuarantineList(ctx, a, failEmpty)
 	})
 }
 
 func newQuarantineShowCmd(a *command.Invocation) *cobra.Command {
-	c := &cobra.Command{Use: "show NUMBER", Short: "Show one of them", Long: "Show one of them. A packet that was given up is shown as it came: encrypted, and\nwith nothing about it checked."}
+	c := &cobra.Command{
+		Use:   "show NUMBER",
+		Short: "Show a quarantine entry",
+		Long: `Show a quarantine entry by its number in ace quarantine list. A packet is shown
+as it arrived: encrypted and unverified.`,
+	}
 	return a.Leaf(c, 1, 1, []any{quarantineDetail{}}, func(ctx context.Context, args []string) error {
 		return runQuarantineShow(ctx, a, args[0])
 	})
@@ -56,8 +64,9 @@ func newQuarantineShowCmd(a *command.Invocation) *cobra.Command {
 func newQuarantineReleaseCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "release NUMBER...",
-		Short: "Put messages that your policy denied into the inbox",
-		Long:  "Put messages that your policy denied into the inbox, as the last ones there. A\npacket that was given up cannot be released: it was never opened, or lacks its\nreceipt alone.",
+		Short: "Move quarantined messages to the inbox",
+		Long: `Move messages that your policy denied to the inbox, as its newest messages.
+Entries of the kinds packet and receipt cannot be released.`,
 	}
 	return a.Leaf(c, 1, -1, []any{view.MessageResult{}, command.TargetError{}}, func(ctx context.Context, args []string) error {
 		return runQuarantineRelease(ctx, a, args)
@@ -66,14 +75,18 @@ func newQuarantineReleaseCmd(a *command.Invocation) *cobra.Command {
 
 func newQuarantineDropCmd(a *command.Invocation) *cobra.Command {
 	var dry bool
-	c := &cobra.Command{Use: "drop NUMBER [--dry-run]", Short: "Remove one of them", Long: "Remove one of them. There is no other copy, here or at the relay."}
+	c := &cobra.Command{
+		Use:   "drop NUMBER [--dry-run]",
+		Short: "Delete a quarantine entry",
+		Long:  "Delete a quarantine entry permanently. The relay no longer has a copy.",
+	}
 	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
 	return a.Leaf(c, 1, 1, []any{quarantineLine{}, quarantinePlan{}}, func(ctx context.Context, args []string) error {
 		return runQuarantineDrop(ctx, a, args[0], dry)
 	})
 }
 
-// quarantinePlan is --dry-run.
+// quarantinePlan is the result of --dry-run.
 type quarantinePlan struct {
 	Action string `json:"action"`
 	Number int64  `json:"number"`
@@ -81,16 +94,15 @@ type quarantinePlan struct {
 	Bytes  int    `json:"bytes"`
 }
 
-// The kinds of what is in quarantine.
+// The kinds of quarantine entry.
 const (
-	kindPacket  = "packet"  // given up: nothing about it was checked
-	kindReceipt = "receipt" // done with: only its receipt could not be sent
-	kindMessage = "message" // denied by the policy: its sender is known
+	kindPacket  = "packet"  // could not be processed; unverified
+	kindReceipt = "receipt" // processed, but its receipt could not be sent
+	kindMessage = "message" // denied by the policy; the sender is verified
 )
 
-// quarantineLine is one packet that was given up, or one message that the policy
-// denies. What only one of them has is null for the other; what a packet states is
-// untrusted, and null where it does not decode.
+// quarantineLine is one quarantine entry. Members that do not apply to its kind are
+// null. A packet's header is untrusted, and null if it cannot be decoded.
 type quarantineLine struct {
 	Number    int64   `json:"number"`
 	Kind      string  `json:"kind"`
@@ -104,17 +116,17 @@ type quarantineLine struct {
 	PeerName  *string `json:"peer_name"`
 	Type      *string `json:"type"`
 	SentAt    *int64  `json:"sent_at"`
-	// Damaged says that the stored body of a message does not open.
-	Damaged   bool             `json:"damaged"`
-	Untrusted quarantineStated `json:"untrusted"`
+	// Damaged reports that the stored body of a message cannot be decrypted.
+	Damaged   bool                `json:"damaged"`
+	Untrusted quarantineUntrusted `json:"untrusted"`
 }
 
-type quarantineStated struct {
+type quarantineUntrusted struct {
 	MessageID *string `json:"message_id"`
 	From      *string `json:"from"`
 	SentAt    *int64  `json:"sent_at"`
 	ThreadID  *string `json:"thread_id"`
-	// Body is what a message says, null for a packet and in a list.
+	// Body is null for a packet and in a list.
 	Body json.RawMessage `json:"body"`
 }
 
@@ -127,7 +139,7 @@ func newQuarantineLine(q core.Quarantined) quarantineLine {
 		line.Kind, line.MessageID, line.From, line.SentAt = kindReceipt, id, from, sent
 		return line
 	}
-	line.Untrusted = quarantineStated{MessageID: id, From: from, SentAt: sent}
+	line.Untrusted = quarantineUntrusted{MessageID: id, From: from, SentAt: sent}
 	return line
 }
 
@@ -135,12 +147,12 @@ func newWithheldLine(m core.Withheld) quarantineLine {
 	return quarantineLine{
 		Number: m.Number, Kind: kindMessage, State: core.StateQuarantined, Code: apperr.ReasonDeniedByPolicy, At: m.ReceivedAt, Bytes: len(m.Body.Canonical()),
 		MessageID: &m.MessageID, From: &m.From, PeerName: view.OrNull(m.PeerName), Type: &m.Type, SentAt: &m.SentAt, Damaged: m.Damaged,
-		Untrusted: quarantineStated{ThreadID: view.OrNull(m.ThreadID)},
+		Untrusted: quarantineUntrusted{ThreadID: view.OrNull(m.ThreadID)},
 	}
 }
 
 func (r quarantineLine) Render(p *view.Page) {
-	p.Line("%s: gone from quarantine", p.Number(r.Number))
+	p.Line("deleted quarantine entry %s", p.Number(r.Number))
 }
 
 type quarantineList []quarantineLine
@@ -152,7 +164,7 @@ func (r quarantineList) Render(p *view.Page) {
 			p.Row(p.Number(q.Number), q.Kind, p.Time(q.At), q.Code, strconv.Itoa(q.Bytes), p.MessageID(view.OrDash(q.MessageID)), p.Peer(view.OrDash(q.From), q.PeerName))
 			continue
 		}
-		p.Row(p.Number(q.Number), q.Kind, p.Time(q.At), q.Code, strconv.Itoa(q.Bytes), view.OrDash(q.Untrusted.MessageID)+" (unverified)", p.ID(view.OrDash(q.Untrusted.From))+" (unverified)")
+		p.Row(p.Number(q.Number), q.Kind, p.Time(q.At), q.Code, strconv.Itoa(q.Bytes), p.MessageID(view.OrDash(q.Untrusted.MessageID))+" (unverified)", p.ID(view.OrDash(q.Untrusted.From))+" (unverified)")
 	}
 }
 
@@ -169,8 +181,8 @@ func (r quarantineDetail) Render(p *view.Page) {
 	p.Row("code", r.Code)
 	if r.Kind == kindMessage {
 		p.Row("message", *r.MessageID)
-		p.Row("from", p.PeerFull(*r.From, r.PeerName))
-		p.Row("type", termtext.Line(*r.Type))
+		p.Row("from", peerAndID(p, *r.From, r.PeerName))
+		p.Row("type", typeName(p, *r.Type))
 		if r.Untrusted.ThreadID != nil {
 			p.Row("thread", termtext.Line(*r.Untrusted.ThreadID))
 		}
@@ -185,8 +197,8 @@ func (r quarantineDetail) Render(p *view.Page) {
 	p.Row("stream", termtext.Line(view.OrDash(r.StreamID)))
 	if r.Kind == kindReceipt {
 		p.Row("message", view.OrDash(r.MessageID))
-		p.Row("from", p.ID(view.OrDash(r.From)))
-		p.Row("missing", "its receipt alone, which no relay of its sender took")
+		p.Row("from", p.Peer(view.OrDash(r.From), nil))
+		p.Row("missing", "only its receipt, which the sender's relays did not accept")
 		return
 	}
 	p.Row("message (unverified)", view.OrDash(r.Untrusted.MessageID))
@@ -197,7 +209,7 @@ func (r quarantineDetail) Render(p *view.Page) {
 	p.Row("packet", string(termtext.JSON(r.Packet)))
 }
 
-// quarantined returns all that is in quarantine, by number.
+// quarantined returns all quarantine entries, ordered by number.
 func quarantined(ctx context.Context, s *app.Session) (all []quarantineDetail, err error) {
 	packets, err := s.Endpoint().Quarantine(ctx)
 	if err != nil {
@@ -216,11 +228,11 @@ func quarantined(ctx context.Context, s *app.Session) (all []quarantineDetail, e
 	return all, err
 }
 
-// inQuarantine finds what has the number that a list shows.
+// inQuarantine returns the entry with the typed number.
 func inQuarantine(ctx context.Context, s *app.Session, typed string) (quarantineDetail, error) {
-	number, err := strconv.ParseInt(typed, 10, 64)
+	number, err := strconv.ParseInt(userinput.Trim(typed), 10, 64)
 	if err != nil {
-		return quarantineDetail{}, apperr.Usagef("%q is no number of anything in quarantine: ace quarantine list shows them", typed)
+		return quarantineDetail{}, apperr.Hintf(apperr.Usagef("%q is not a number", typed), "use a number from the first column of ace quarantine list")
 	}
 	all, err := quarantined(ctx, s)
 	if err != nil {
@@ -231,7 +243,7 @@ func inQuarantine(ctx context.Context, s *app.Session, typed string) (quarantine
 			return q, nil
 		}
 	}
-	return quarantineDetail{}, apperr.Hintf(fault.New(fault.InvalidArgument, "nothing in quarantine has the number %d", number), "ace quarantine list shows what there is")
+	return quarantineDetail{}, apperr.Hintf(fault.New(fault.InvalidArgument, "there is no quarantine entry %d", number), "list the entries: ace quarantine list")
 }
 
 func runQuarantineList(ctx context.Context, a *command.Invocation, failEmpty bool) error {
@@ -244,12 +256,12 @@ func runQuarantineList(ctx context.Context, a *command.Invocation, failEmpty boo
 	if err != nil {
 		return err
 	}
-	answer := quarantineList{}
+	result := quarantineList{}
 	for _, q := range all {
 		q.Untrusted.Body = nil
-		answer = append(answer, q.quarantineLine)
+		result = append(result, q.quarantineLine)
 	}
-	return a.PrintList(answer, len(answer), failEmpty)
+	return a.PrintList(result, len(result), failEmpty)
 }
 
 func runQuarantineShow(ctx context.Context, a *command.Invocation, typed string) error {
@@ -277,10 +289,10 @@ func runQuarantineRelease(ctx context.Context, a *command.Invocation, numbers []
 			return err
 		}
 		if q.Kind == kindReceipt {
-			return apperr.Hintf(fault.New(fault.InvalidArgument, "%d is done with: only its receipt could not be sent", q.Number), "ace trace %s tells what became of it", view.OrDash(q.MessageID))
+			return apperr.Hintf(fault.New(fault.InvalidArgument, "entry %d was already processed; only its receipt could not be sent", q.Number), "see what happened to it: ace trace %s", view.OrDash(q.MessageID))
 		}
 		if q.Kind != kindMessage {
-			return apperr.Hintf(fault.New(fault.InvalidArgument, "%d is a packet that was given up: it was never opened", q.Number), "ace packet open tries once more: ace quarantine show %d --jq .packet", q.Number)
+			return apperr.Hintf(fault.New(fault.InvalidArgument, "entry %d is a packet that was never decrypted", q.Number), "check it: ace quarantine show %d --jq .packet | ace packet verify -", q.Number)
 		}
 		m, err := s.Endpoint().Release(ctx, q.Number)
 		if err != nil {
@@ -303,7 +315,7 @@ func runQuarantineDrop(ctx context.Context, a *command.Invocation, typed string,
 	if dry {
 		return a.PrintJSON(quarantinePlan{"drop", q.Number, q.Kind, q.Bytes})
 	}
-	if err := a.Confirm(ctx, "Remove the "+q.Kind+" "+typed+"? There is no other copy."); err != nil {
+	if err := a.Confirm(ctx, fmt.Sprintf("Delete %s %d? There is no other copy.", q.Kind, q.Number)); err != nil {
 		return err
 	}
 	drop := s.Endpoint().DropQuarantined

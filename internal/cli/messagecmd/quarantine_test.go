@@ -39,8 +39,7 @@ func TestQuarantine(t *testing.T) {
 	}
 }
 
-// TestQuarantineOfReceipts: a packet that was done with but for its receipt is told
-// from one that was never opened.
+// A processed packet whose receipt failed is distinguished from an unprocessed one.
 func TestQuarantineOfReceipts(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)

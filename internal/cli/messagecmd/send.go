@@ -3,8 +3,6 @@ package messagecmd
 import (
 	"cmp"
 	"context"
-	"io"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -15,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -28,58 +27,67 @@ type sendOptions struct {
 	thread, requestID  string
 }
 
+const noAttemptUsage = "queue the message without contacting a relay"
+
+// NewSendCmd returns ace send.
 func NewSendCmd(a *command.Invocation) *cobra.Command {
 	var o sendOptions
 	c := &cobra.Command{
 		Use:               "send PEER [TEXT] [flags]",
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
-		Short:             "Queue a message and try to relay it",
-		Long: `Queue a message durably and try once to relay it. Exit status 0 means that it is
-queued; with --wait it means that the recipient's signed receipt has come.
+		Short:             "Send a message",
+		Long: `Save a message in the outbox and try once to pass it to the recipient's relay.
+If that fails, ace pull and ace listen retry it. Exit status 0 means that the
+message is saved. With --wait, it means that the recipient has confirmed it.
 
-Where the policy asks you first (ace help config), the message is held: it is
-pending_approval, and nothing of it leaves before ace outbox approve. With the
-same --request-id for the same message, a command answers with what became of it
-the first time.
+If TEXT is "-" or missing, the text is read from standard input, without its
+final line break. Put "--" before a text that starts with "-".
 
-TEXT "-", or no TEXT with something on standard input, takes the text from
-there, without the line break at its end.
+Other message types have fields instead of TEXT. Give --set NAME=VALUE for each,
+with a dot for a nested field: --set settlement.method=stripe-link. Official
+types have short names, such as rfq for ace:commerce:rfq:1.
 
-A message of another type has members instead of TEXT: --set NAME=VALUE for each,
-as in --set settlement.method=stripe-link. Types of official profiles have short
-names, as rfq for ace:commerce:rfq:1. An rfq opens a thread; the other commerce
-messages belong to one, and refer by themselves to the message they answer. Where
-that one, or the message itself, has expired, you are asked first, or warned when
-nobody can be.`,
+An rfq starts a commerce thread. Later messages need --thread, and refer to the
+message they answer automatically. If either message has expired, the command
+asks for confirmation on a terminal, and warns in a script.
+
+If your policy requires approval (see ace help config), the message stays on
+this machine until you run ace outbox approve.
+
+With --request-id, repeating the command does not queue a second message. It
+prints the current state of the first one.`,
 		Example: `  ace send @bob@relay.example "hello"
-  ace send bob --type rfq --set need="a logo" --set maxPrice=100 --set currency=USDC
+  ace send bob --type rfq --set need="a logo" --set maxPrice=100
+  ace send bob --type accept --thread 3f1c2a90
   ace send --connect @bob@relay.example "hello" --wait --timeout 60s
   uptime | ace send bob --request-id "$(date +%F)"`,
 	}
 	f := c.Flags()
-	f.BoolVar(&o.connect, "connect", false, "ask for contact first where need be, and wait for the answer")
-	f.StringVar(&o.wait, "wait", "", "wait until the message has this `STATE`: delivered, if none is given, or relayed")
+	f.BoolVar(&o.connect, "connect", false, "if necessary, request contact first and wait for the answer")
+	f.StringVar(&o.wait, "wait", "", "wait until the message is in `STATE`: delivered (default) or relayed")
 	f.Lookup("wait").NoOptDefVal = core.StateDelivered
-	f.BoolVar(&o.noAttempt, "no-attempt", false, "queue only")
+	f.BoolVar(&o.noAttempt, "no-attempt", false, noAttemptUsage)
 	f.StringVar(&o.messageType, "type", config.ProfileText, "message `TYPE`")
-	f.StringArrayVar(&o.set, "set", nil, "member of the message, as `NAME=VALUE`; once for each")
-	f.StringArrayVar(&o.setFiles, "set-file", nil, "member whose value is the text of a file, as `NAME=FILE`")
-	f.StringVar(&o.body, "body", "", "message body as `JSON`, in place of TEXT")
-	f.StringVar(&o.bodyFile, "body-file", "", "`FILE` with the message body as JSON, - for standard input")
-	f.StringVar(&o.thread, "thread", "", "`THREAD` the message belongs to")
+	f.StringArrayVar(&o.set, "set", nil, "set a field, as `NAME=VALUE` (repeatable)")
+	f.StringArrayVar(&o.setFiles, "set-file", nil, "set a field to the text of a file, as `NAME=FILE` (repeatable)")
+	f.StringVar(&o.body, "body", "", "the whole message body as `JSON`")
+	f.StringVar(&o.bodyFile, "body-file", "", "read the JSON body from `FILE`, or - for standard input")
+	f.StringVar(&o.thread, "thread", "", "ID of the `THREAD` to send in")
 	a.CompleteOption(c, "thread", command.ThreadValues)
-	f.StringVar(&o.requestID, "request-id", "", "your `KEY` for this message: the same key never queues a second one")
+	f.StringVar(&o.requestID, "request-id", "", "idempotency `KEY`: the same key never queues a second message")
 	return a.Leaf(c, 1, 2, []any{view.OutgoingResult{}}, func(ctx context.Context, args []string) error {
 		return runSend(ctx, a, args, o)
 	})
 }
 
-func runSend(ctx context.Context, a *command.Invocation, args []string, o sendOptions) error {
-	if o.wait != "" && o.wait != core.StateRelayed && o.wait != core.StateDelivered {
-		return apperr.Usagef("--wait is relayed or delivered, not %q", o.wait)
+func runSend(ctx context.Context, a *command.Invocation, args []string, o sendOptions) (err error) {
+	if o.wait != "" {
+		if o.wait, err = userinput.Enum("--wait", o.wait, core.StateRelayed, core.StateDelivered); err != nil {
+			return app.AsUsage(err)
+		}
 	}
 	if o.wait != "" && o.noAttempt {
-		return apperr.Usagef("--wait and --no-attempt exclude each other")
+		return apperr.Usagef("--wait cannot be combined with --no-attempt")
 	}
 	id, known, err := a.Vocabulary()
 	if err != nil {
@@ -87,6 +95,9 @@ func runSend(ctx context.Context, a *command.Invocation, args []string, o sendOp
 	}
 	a.WarnOfStrayRules(a.Config(), nil)
 	o.known = known
+	if id := userinput.MessageID(o.thread); wire.IsMessageID(id) && !wire.IsThreadID(o.thread) {
+		o.thread = id // pasted with its line ending
+	}
 	r := app.SendRequest{
 		Type: o.messageType, ThreadID: o.thread, RequestID: o.requestID,
 		ExactBody: o.body != "" || o.bodyFile != "", Connect: o.connect, QueueOnly: o.noAttempt,
@@ -98,11 +109,14 @@ func runSend(ctx context.Context, a *command.Invocation, args []string, o sendOp
 	if r.Body, err = sendBody(a, args[1:], o); err != nil {
 		return err
 	}
-	return a.WithPeer(ctx, a.OpenOnline, (*app.Session).ResolveOther, args[0], func(ctx context.Context, s *app.Session, peer string) error {
+	return a.WithPeer(ctx, a.OpenOnline, (*app.Session).ResolveOther, args[0], func(ctx context.Context, s *app.Session, peer string) (err error) {
 		r.To = peer
+		if r.ThreadID, err = s.ResolveThread(ctx, peer, r.ThreadID); err != nil {
+			return err
+		}
 		out, err := s.Send(ctx, r)
 		if err != nil {
-			return err
+			return explainMissingFields(err, r)
 		}
 		if o.wait != "" {
 			out, err = s.Wait(ctx, out, o.wait)
@@ -111,7 +125,7 @@ func runSend(ctx context.Context, a *command.Invocation, args []string, o sendOp
 	})
 }
 
-// sendBody returns the body of the message from whichever place gives one.
+// sendBody returns the body from the text argument, the flags or standard input.
 func sendBody(a *command.Invocation, text []string, o sendOptions) (wire.Value, error) {
 	given := 0
 	sets := len(o.set)+len(o.setFiles) > 0
@@ -121,7 +135,7 @@ func sendBody(a *command.Invocation, text []string, o sendOptions) (wire.Value, 
 		}
 	}
 	if given > 1 {
-		return wire.Value{}, apperr.Usagef("TEXT, --body, --body-file and --set exclude each other")
+		return wire.Value{}, apperr.Usagef("give only one of TEXT, --set, --body and --body-file")
 	}
 	switch {
 	case o.body != "":
@@ -131,25 +145,30 @@ func sendBody(a *command.Invocation, text []string, o sendOptions) (wire.Value, 
 		if err != nil {
 			return wire.Value{}, err
 		}
-		return app.ParseBody("--body-file", data)
+		return app.ParseBody(sourceName(o.bodyFile), data)
 	case sets || len(text) == 0 && o.messageType != config.ProfileText:
 		return memberBody(a, o)
 	case o.messageType != config.ProfileText:
-		return wire.Value{}, apperr.Usagef("a message of type %s has no TEXT: give --set, --body or --body-file", o.messageType)
+		return wire.Value{}, apperr.Hintf(apperr.Usagef("a message of type %s has fields, not TEXT", config.ShortType(o.messageType)), "give each field as --set NAME=VALUE, or the whole body with --body or --body-file")
 	case len(text) > 0 && text[0] != "-":
 		return app.TextBody(text[0])
 	case len(text) == 0 && a.IO.InTTY:
-		return wire.Value{}, apperr.Usagef("what is the message? Give TEXT, or - for standard input")
+		return wire.Value{}, apperr.Hintf(apperr.Usagef("the message text is missing"), "give the text after the peer, or - to read it from standard input")
 	}
 	if a.Options.Passphrase.UsesStdin() {
-		return wire.Value{}, apperr.Usagef("standard input cannot hold both the passphrase and the text")
+		return wire.Value{}, apperr.Usagef("the passphrase and the text cannot both come from standard input")
 	}
-	data, err := io.ReadAll(io.LimitReader(a.IO.In, wire.MaxPlaintextBytes+1))
+	data, err := a.ReadArg("-", wire.MaxPlaintextBytes, fault.InvalidArgument)
 	if err != nil {
-		return wire.Value{}, fault.Wrap(fault.StorageFailed, err)
+		return wire.Value{}, app.AsUsage(err)
 	}
-	if len(data) > wire.MaxPlaintextBytes {
-		return wire.Value{}, apperr.Usagef("the text on standard input is larger than %d bytes", wire.MaxPlaintextBytes)
+	return app.TextBody(userinput.Text(data))
+}
+
+// sourceName names a file argument in an error.
+func sourceName(file string) string {
+	if file == "-" {
+		return "standard input"
 	}
-	return app.TextBody(strings.TrimSuffix(string(data), "\n"))
+	return file
 }

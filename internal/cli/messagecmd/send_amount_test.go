@@ -8,8 +8,8 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// A price that is no decimal string was once relayed without a word.
-func TestAmountThatIsNoDecimal(t *testing.T) {
+// A price that is not a decimal string causes a warning.
+func TestSendWarnsOfNonDecimalAmounts(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	s := clitest.BesideRelay(t)
 	bob := s.Befriend()

@@ -8,8 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// Without a listener to end it in the store, send --wait went on waiting for an
-// approval that could be given no more.
+// send --wait exits when the approval expires, even if no listener records the expiry.
 func TestSendWaitEndsWithTheApproval(t *testing.T) {
 	p := clitest.NewPair(t)
 	file := p.Write("config.toml", "[policy]\napproval_ttl = '2m'\nrules = [{do = 'ask'}]")

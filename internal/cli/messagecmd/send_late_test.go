@@ -14,7 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// The relay of the peer takes the connection and says nothing until --timeout is over.
+// The peer's relay accepts the connection but does not respond within --timeout.
 func TestSendToARelayThatIsSilent(t *testing.T) {
 	s := clitest.NewStage(t)
 	address := clitest.FreeAddress(t)
@@ -27,7 +27,7 @@ func TestSendToARelayThatIsSilent(t *testing.T) {
 	var silent, posted atomic.Bool
 	proxy := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if silent.Load() && r.URL.Path == "/v1/send" {
-			_, _ = io.Copy(io.Discard, r.Body) // else the end of the connection is not noticed
+			_, _ = io.Copy(io.Discard, r.Body) // otherwise the server does not notice the disconnect
 			posted.Store(true)
 			<-r.Context().Done()
 			return

@@ -9,8 +9,8 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// Each of several commands drew a thread of its own for the same rfq, and all but one
-// were told that it says something else (agentlink: idempotency key).
+// Concurrent commands with one request ID each generate a thread ID, but must agree on
+// one message (agentlink: idempotency key).
 func TestRequestIDOfAnRFQAtOnce(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)

@@ -1,6 +1,7 @@
 package messagecmd
 
 import (
+	"errors"
 	"strings"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -9,10 +10,12 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
-// memberBody returns the body that --set and --set-file describe, which has no
-// member without them.
+// memberBody returns the body that --set and --set-file describe. Without those
+// flags it is an empty object.
 func memberBody(a *command.Invocation, o sendOptions) (wire.Value, error) {
 	msg, ok := o.known.MessageType(o.messageType)
 	if !ok {
@@ -21,31 +24,43 @@ func memberBody(a *command.Invocation, o sendOptions) (wire.Value, error) {
 	return setBody(a, msg.Schema, o.set, o.setFiles)
 }
 
-// setBody makes a message body of --set NAME=VALUE and --set-file NAME=FILE. A
-// value is read as the schema of its member says, and a dot in NAME leads into an
-// object.
+// explainMissingFields adds a hint with the --set flags that a body lacks.
+func explainMissingFields(err error, r app.SendRequest) error {
+	mismatch, ok := errors.AsType[*profile.MatchError](err)
+	if !ok || len(mismatch.Missing) == 0 || r.ExactBody {
+		return err
+	}
+	var flags []string
+	for _, name := range mismatch.Missing {
+		flags = append(flags, "--set "+termtext.Line(strings.TrimPrefix(mismatch.Path+"."+name, "."))+"=VALUE")
+	}
+	return apperr.Hintf(err, "add %s", strings.Join(flags, " "))
+}
+
+// setBody builds a body from --set NAME=VALUE and --set-file NAME=FILE. The schema
+// gives the type of each value, and a dot in NAME selects a nested member.
 func setBody(a *command.Invocation, schema *profile.Schema, set, files []string) (wire.Value, error) {
 	body := wire.NewObject()
 	for _, assignment := range set {
 		name, text, ok := strings.Cut(assignment, "=")
 		if !ok {
-			return body, apperr.Usagef("--set is NAME=VALUE, not %q", assignment)
+			return body, apperr.Usagef("--set must be NAME=VALUE, not %q", assignment)
 		}
 		var err error
-		if body, err = app.SetMember(body, schema, name, name, text); err != nil {
+		if body, err = app.SetMember(body, schema, userinput.Trim(name), userinput.Trim(name), text); err != nil {
 			return body, err
 		}
 	}
 	for _, assignment := range files {
 		name, file, ok := strings.Cut(assignment, "=")
 		if !ok {
-			return body, apperr.Usagef("--set-file is NAME=FILE, not %q", assignment)
+			return body, apperr.Usagef("--set-file must be NAME=FILE, not %q", assignment)
 		}
 		text, err := a.ReadArg(file, wire.MaxPlaintextBytes, fault.InvalidBody)
 		if err != nil {
 			return body, err
 		}
-		if body, err = app.SetMember(body, schema, name, name, string(text)); err != nil {
+		if body, err = app.SetMember(body, schema, userinput.Trim(name), userinput.Trim(name), string(text)); err != nil {
 			return body, err
 		}
 	}

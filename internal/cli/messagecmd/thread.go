@@ -3,24 +3,25 @@ package messagecmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
+	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
-	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewThreadCmd returns ace thread and its subcommands.
 func NewThreadCmd(a *command.Invocation) *cobra.Command {
-	return a.Group(&cobra.Command{Use: "thread", Short: "Show how far your trades are"},
+	return a.Group(&cobra.Command{Use: "thread", Short: "Track commerce threads, from request to delivery"},
 		newThreadListCmd(a), newThreadShowCmd(a))
 }
 
@@ -29,13 +30,15 @@ func newThreadListCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "list [PEER] [--fail-empty]",
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
-		Short:             "List the threads of the commerce profile",
-		Long: `List the threads of the commerce profile, the one that changed last at the end. One
-that your rfq opens is idle until its receipt comes. A thread that ended is kept
-for 30 days. An rfq or an offer that has expired is shown as that: it can still be
-answered, but whoever made it need not stand by it.`,
+		Short:             "List commerce threads",
+		Long: `List commerce threads, with the most recently changed one last. NEXT shows which
+messages each side can send.
+
+A thread that you start is idle until the receipt for your rfq arrives. An
+expired rfq or offer can still be answered, but its author is no longer bound by
+it. Finished threads are kept for 30 days.`,
 	}
-	c.Flags().BoolVar(&failEmpty, "fail-empty", false, "exit with 3 when there is none")
+	c.Flags().BoolVar(&failEmpty, "fail-empty", false, failEmptyUsage)
 	return a.Leaf(c, 0, 1, []any{threadList{}}, func(ctx context.Context, args []string) error {
 		return runThreadList(ctx, a, args, failEmpty)
 	})
@@ -46,19 +49,22 @@ func newThreadShowCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "show THREAD [--with PEER]",
 		ValidArgsFunction: a.Complete(1, command.ThreadValues),
-		Short:             "Show a thread: its state, what comes next, its history",
-		Example: `  ace thread show 3f1c2a90-5b6d-4c1e-8f2a-0d9e7b6a5c43
-  ace thread show order-7 --with bob --jq '.next[] | select(.by == "seller").type'`,
+		Short:             "Show a thread's state, messages and terms",
+		Long: `Show a commerce thread: its state, the messages that can come next, and each
+accepted message with its need, price and terms. The first 8 characters of a
+generated thread ID are enough.`,
+		Example: `  ace thread show 3f1c2a90
+  ace thread show order-7 --with bob --jq '.next[].type'`,
 	}
-	c.Flags().StringVar(&peer, "with", "", "`PEER` of the thread, where several have one of that name")
+	c.Flags().StringVar(&peer, "with", "", "the other `PEER`, if several peers use this thread ID")
 	a.CompleteOption(c, "with", command.PeerValues)
 	return a.Leaf(c, 1, 1, []any{threadDetail{}}, func(ctx context.Context, args []string) error {
 		return runThreadShow(ctx, a, args[0], peer)
 	})
 }
 
-// threadResult is one thread. Next lists the messages that its state takes; it is
-// my turn when one of them is mine and none of mine is under way.
+// threadResult is one thread. Next lists the messages that its state allows. MyTurn
+// is true if the owner may send one of them and no own message awaits a receipt.
 type threadResult struct {
 	Peer      string       `json:"peer"`
 	PeerName  *string      `json:"peer_name"`
@@ -69,15 +75,14 @@ type threadResult struct {
 	Pending   *string      `json:"pending_message_id"`
 	Entries   int          `json:"entries"`
 	UpdatedAt int64        `json:"updated_at"`
-	// Held are the messages on the thread that wait for your approval.
+	// Held lists the thread's messages that await the owner's approval.
 	Held []string `json:"held_message_ids"`
-	// Enabled is whether the commerce profile is: else nothing comes next.
+	// Enabled reports whether the commerce profile is enabled. If not, Next is empty.
 	Enabled bool `json:"profile_enabled"`
-	// ExpiresAt is when the rfq or the offer that waits for its answer ends, null
-	// where it states nothing; Expired, that it has.
+	// ExpiresAt is the expiry of the unanswered rfq or offer, or null if it has none.
 	ExpiresAt *int64 `json:"expires_at"`
 	Expired   bool   `json:"expired"`
-	// Untrusted has the name of the thread, as whoever opened it chose it.
+	// Untrusted has the thread ID, which either party may have chosen.
 	Untrusted threadUntrusted `json:"untrusted"`
 }
 
@@ -85,7 +90,7 @@ type threadUntrusted struct {
 	ThreadID string `json:"thread_id"`
 }
 
-// threadNext is a message that a thread takes, by whom, and where it leads.
+// threadNext is an allowed message, the role that sends it, and the resulting state.
 type threadNext struct {
 	Type string `json:"type"`
 	By   string `json:"by"`
@@ -99,7 +104,7 @@ func newThreadResult(t core.Thread) threadResult {
 		Held: append([]string{}, t.Held...), Enabled: t.Enabled, ExpiresAt: view.TimeOrNull(t.ExpiresAt), Expired: t.Expired,
 	}
 	if t.Expired {
-		r.ExpiresAt = &t.ExpiresAt // 0 is a time too
+		r.ExpiresAt = &t.ExpiresAt // here 0 is a stated time
 	}
 	for _, m := range t.Next {
 		r.Next = append(r.Next, threadNext{Type: m.Type, By: string(m.By), To: string(m.To)})
@@ -107,7 +112,7 @@ func newThreadResult(t core.Thread) threadResult {
 	return r
 }
 
-// names returns the short names of the messages that come from a role.
+// names returns the short names of the messages that a role can send next.
 func (r threadResult) names(of string) string {
 	var names []string
 	for _, n := range r.Next {
@@ -125,12 +130,11 @@ func (r threadResult) otherRole() string {
 	return string(commerce.Buyer)
 }
 
-// turn says in words whose turn it is, what waits for your approval, and that what
-// is to be answered has expired.
+// turn describes the next moves, held messages and an expired rfq or offer.
 func (r threadResult) turn(p *view.Page) string {
 	turn := r.moves(p)
 	for _, id := range r.Held {
-		turn += "; waits for your approval: ace outbox approve " + p.MessageID(id)
+		turn += "; needs your approval: ace outbox approve " + p.MessageID(id)
 	}
 	if r.Expired {
 		turn += fmt.Sprintf("; the %s expired %s", app.Expiring(commerce.State(r.State)), p.At(*r.ExpiresAt))
@@ -143,7 +147,7 @@ func (r threadResult) moves(p *view.Page) string {
 	mine, theirs := r.names(r.Role), r.names(r.otherRole())
 	switch {
 	case r.Pending != nil:
-		return "waits for the receipt of " + p.MessageID(*r.Pending)
+		return "awaiting the receipt for " + p.MessageID(*r.Pending)
 	case !r.Enabled && !commerce.State(r.State).Final():
 		return "nothing: the profile " + profile.CommerceID + " is not enabled: ace profile install commerce"
 	case mine == "" && theirs == "":
@@ -159,10 +163,28 @@ func (r threadResult) moves(p *view.Page) string {
 type threadList []threadResult
 
 func (r threadList) Render(p *view.Page) {
-	p.Head("THREAD", "WITH", "YOU", "STATE", "NEXT", "CHANGED")
+	p.Head("THREAD", "WITH", "YOU", "STATE", "CHANGED", "NEXT")
 	for _, t := range r {
-		p.Row(termtext.Line(t.Untrusted.ThreadID), p.Peer(t.Peer, t.PeerName), t.Role, t.State, t.turn(p), p.Time(t.UpdatedAt))
+		id, peer := t.Untrusted.ThreadID, p.Peer(t.Peer, t.PeerName)
+		if p.TTY { // the long column goes last, where it can wrap
+			p.Row(r.shortID(p, id), peer, t.Role, t.State, p.Time(t.UpdatedAt), t.turn(p))
+			continue
+		}
+		p.Row(termtext.Line(id), peer, t.Role, t.State, t.turn(p), p.Time(t.UpdatedAt))
 	}
+}
+
+// shortID abbreviates a generated thread ID, unless another listed ID starts the same
+// way. Peers choose thread IDs, so they can make prefixes collide.
+func (r threadList) shortID(p *view.Page, id string) string {
+	short := p.MessageID(id)
+	collides := func(t threadResult) bool {
+		return t.Untrusted.ThreadID != id && strings.HasPrefix(t.Untrusted.ThreadID, short)
+	}
+	if !wire.IsMessageID(id) || slices.ContainsFunc(r, collides) {
+		return termtext.Line(id)
+	}
+	return short
 }
 
 func runThreadList(ctx context.Context, a *command.Invocation, args []string, failEmpty bool) error {
@@ -181,77 +203,9 @@ func runThreadList(ctx context.Context, a *command.Invocation, args []string, fa
 	if err != nil {
 		return err
 	}
-	answer := threadList{}
+	result := threadList{}
 	for _, t := range threads {
-		answer = append(answer, newThreadResult(t))
+		result = append(result, newThreadResult(t))
 	}
-	return a.PrintList(answer, len(answer), failEmpty)
-}
-
-// threadDetail is a thread with its history, oldest message first.
-type threadDetail struct {
-	threadResult
-	History []threadEntry `json:"history"`
-}
-
-// threadEntry is an accepted message of a thread. Its time is the one that it is
-// signed with or, for your own, the one that it was queued at.
-type threadEntry struct {
-	Type      string `json:"type"`
-	MessageID string `json:"message_id"`
-	From      string `json:"from"`
-	By        string `json:"by"`
-	SentAt    int64  `json:"sent_at"`
-}
-
-func (r threadDetail) Render(p *view.Page) {
-	p.Row("thread", termtext.Line(r.Untrusted.ThreadID))
-	p.Row("with", p.PeerFull(r.Peer, r.PeerName))
-	p.Row("you", r.Role)
-	p.Row("state", r.State)
-	p.Row("next", r.turn(p))
-	for _, e := range r.History {
-		p.Row(e.By, config.ShortType(e.Type), p.MessageID(e.MessageID), p.Time(e.SentAt))
-	}
-}
-
-func runThreadShow(ctx context.Context, a *command.Invocation, threadID, peer string) error {
-	s, err := a.OpenLocal(ctx)
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	if peer, err = threadPeer(ctx, s, threadID, peer); err != nil {
-		return err
-	}
-	t, history, err := s.Endpoint().Thread(ctx, peer, threadID)
-	if err != nil {
-		return err
-	}
-	answer := threadDetail{threadResult: newThreadResult(t), History: []threadEntry{}}
-	for _, e := range history {
-		by := answer.Role
-		if e.From == t.Peer {
-			by = answer.otherRole()
-		}
-		answer.History = append(answer.History, threadEntry{Type: e.Type, MessageID: e.MessageID, From: e.From, By: by, SentAt: e.Timestamp})
-	}
-	return a.Print(answer)
-}
-
-// threadPeer returns the peer that was given, or the only one with such a thread.
-func threadPeer(ctx context.Context, s *app.Session, threadID, given string) (string, error) {
-	if given != "" {
-		return s.Resolve(ctx, given)
-	}
-	peers, err := s.Endpoint().ThreadPeers(ctx, threadID)
-	switch {
-	case err != nil:
-		return "", err
-	case len(peers) == 0:
-		return "", apperr.Hintf(fault.New(fault.InvalidArgument, "no thread %.80q", threadID), "ace thread list shows them")
-	case len(peers) > 1:
-		return "", apperr.Hintf(apperr.Usagef("%d peers have a thread %q", len(peers), threadID), "say which with --with PEER")
-	}
-	return peers[0], nil
+	return a.PrintList(result, len(result), failEmpty)
 }

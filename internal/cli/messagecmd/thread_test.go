@@ -15,9 +15,8 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// TestThreadsOfOthersMaking: a thread ID is text of whoever opened the thread,
-// and two peers may choose the same.
-func TestThreadsOfOthersMaking(t *testing.T) {
+// A thread ID is untrusted text, and two peers may choose the same one.
+func TestThreadIDsChosenByPeers(t *testing.T) {
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish", "--profiles", "commerce")
 	peers := []string{"ace:sha256:" + strings.Repeat("a", 64), "ace:sha256:" + strings.Repeat("b", 64)}
@@ -53,8 +52,8 @@ func TestThreadsOfOthersMaking(t *testing.T) {
 	}
 }
 
-// TestExpiredIsConfirmed: somebody at a terminal decides about a message that comes
-// too late; nobody else is stopped by it.
+// An expired message needs confirmation on a terminal, and only causes a warning in a
+// script.
 func TestExpiredIsConfirmed(t *testing.T) {
 	late := core.OutMessage{Type: commerce.Offer, Body: wire.NewObject(wire.M("expiresAt", wire.NewInt(1)))}
 	home := filepath.Join(t.TempDir(), "home")

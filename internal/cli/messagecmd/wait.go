@@ -14,19 +14,23 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-const waitLong = `Wait until something has come about, print it and end with status 0. It may have
-come about before. --timeout says how long (30s, 0 for ever); at its end the status
-is 22. What will not come about any more ends it at once: 14 for a rejection, 15
-for what has expired.
+const waitLong = `Wait until a condition is true, print the result and exit with 0. The command
+exits at once if the condition is already true.
 
-receipt, message and contact receive meanwhile as ace listen does, without its
-upkeep, while no other process does. Where one does, they take nothing from it and
-watch the store that it fills. One that receives keeps ace pull and another ace
-listen from it. relay, registered and peer only ask relays.`
+After --timeout (default 30s, 0 for no limit) it exits with 22. It exits earlier
+if the condition can no longer be met: with 14 after a rejection, and with 15
+after an expiry.
 
+The commands receipt, message and contact receive packets while they wait, but
+do not run upkeep. During that time, ace pull and ace listen cannot start for
+the same identity. If another process is already receiving, they watch its
+results instead. The commands relay, registered and peer only query relays.`
+
+// NewWaitCmd returns ace wait and its subcommands.
 func NewWaitCmd(a *command.Invocation) *cobra.Command {
 	return a.Group(&cobra.Command{Use: "wait", Short: "Wait for a message, a receipt, a contact or a relay", Long: waitLong},
 		newWaitRelayCmd(a), newWaitRegisteredCmd(a), newWaitReceiptCmd(a), newWaitMessageCmd(a), newWaitContactCmd(a), newWaitPeerCmd(a))
@@ -35,9 +39,9 @@ func NewWaitCmd(a *command.Invocation) *cobra.Command {
 func newWaitRegisteredCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "registered",
-		Short: "Wait until the relay knows the identity",
-		Long: `Wait until the home relay knows the identity with the keys that it has now. It is
-not registered by this: ace publish and ace listen do that.`,
+		Short: "Wait until your identity is registered",
+		Long: `Wait until your identity is registered at its relay with its current keys. This
+command does not register it; ace publish and ace listen do.`,
 	}
 	return a.Leaf(c, 0, 0, []any{waitRegisteredResult{}}, func(ctx context.Context, _ []string) error { return runWaitRegistered(ctx, a) })
 }
@@ -45,10 +49,12 @@ not registered by this: ace publish and ace listen do that.`,
 func newWaitReceiptCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "receipt MESSAGE_ID",
-		Short: "Wait for the receipt of a message you have queued",
-		Long: `Wait for the signed receipt of a message you have queued, making the attempts that
-fall due meanwhile. The start of its ID is enough, at least 8 characters. A message
-that the peer rejects ends it with 14, one that expires or is abandoned with 15.`,
+		Short: "Wait for the receipt of an outgoing message",
+		Long: `Wait for the signed receipt of an outgoing message, and retry the message when
+it is due. The first 8 characters of the message ID are enough.
+
+The exit status is 14 if the peer rejects the message, and 15 if the message
+expires or is abandoned.`,
 		Example:           "  ace wait receipt $(ace send bob hello --jq .message_id) --timeout 60s",
 		ValidArgsFunction: a.Complete(1, command.SentValues),
 	}
@@ -60,11 +66,12 @@ that the peer rejects ends it with 14, one that expires or is abandoned with 15.
 func newWaitContactCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "contact PEER",
-		Short: "Wait until you may write to a peer",
-		Long: `Wait until you may write to a peer: until a valid permit of it is held. One that the
-peer has voided with a new signing key is none. Nobody is asked for contact by this:
-ace connect does that. A peer that declines ends it with 14, a request that ends
-without an answer with 15.`,
+		Short: "Wait until you can send to a peer",
+		Long: `Wait until you hold a valid permit from a peer, which lets you send to it. A
+permit stops being valid when the peer changes its signing key. This command
+does not request contact; ace connect does.
+
+The exit status is 14 if the peer declines, and 15 if your request expires.`,
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
 	}
 	return a.Leaf(c, 1, 1, []any{view.ContactResult{}}, func(ctx context.Context, args []string) error {
@@ -76,8 +83,8 @@ func newWaitPeerCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "peer PEER",
 		Short: "Wait until a peer is published",
-		Long: `Wait until a peer can be looked up: until its relay serves a descriptor of it that
-is valid. It is pinned as by ace lookup.`,
+		Long: `Wait until a peer's relay serves a valid descriptor for it. The peer is then
+pinned, as with ace lookup.`,
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
 	}
 	return a.Leaf(c, 1, 1, []any{view.PeerResult{}}, func(ctx context.Context, args []string) error { return runWaitPeer(ctx, a, args[0]) })
@@ -102,12 +109,12 @@ func runWaitRegistered(ctx context.Context, a *command.Invocation) error {
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
 	if err := app.KeepAsking(ctx, s.Endpoint().Registered); err != nil {
-		return whenDeadline(err, "ace --as %s publish registers it", s.Identity().Name)
+		return whenDeadline(err, "register the identity: ace --as %s publish", s.Identity().Name)
 	}
 	return a.Print(waitRegisteredResult{s.ACEID(), s.Relay()})
 }
 
-// whenDeadline is WithHint for the deadline alone.
+// whenDeadline adds a hint only if err is the expiry of --timeout.
 func whenDeadline(err error, format string, args ...any) error {
 	if !errors.Is(err, apperr.ErrDeadline) {
 		return err
@@ -123,7 +130,7 @@ func runWaitReceipt(ctx context.Context, a *command.Invocation, typed string) er
 	defer s.Close()
 	out, err := s.Outgoing(ctx, typed)
 	if err != nil {
-		return apperr.WithHint(err, "ace outbox list shows the messages")
+		return apperr.WithHint(err, "find the ID with ace outbox list")
 	}
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
@@ -147,25 +154,25 @@ func runWaitContact(ctx context.Context, a *command.Invocation, typed string) er
 			}
 			before := last
 			last = now
-			return may, mayCome(s, before, now)
+			return may, contactFailure(s, before, now)
 		})
 		if err != nil {
-			return whenDeadline(err, "ace why %s says what is missing", typed)
+			return whenDeadline(err, "see what is missing: ace why %s", view.ShellQuote(userinput.Peer(typed)))
 		}
 		return a.Print(view.NewContactResult(last))
 	})
 }
 
-// mayCome tells why a contact will not come about any more. A refusal takes the
-// peer out of the admission table, and so does the end of a request's time.
-func mayCome(s *app.Session, before, now core.Contact) error {
+// contactFailure returns an error if the contact can no longer be established. Both
+// a refusal and an expired request remove the peer from the admission table.
+func contactFailure(s *app.Session, before, now core.Contact) error {
 	switch {
 	case now.State == view.StateBlocked:
-		return apperr.Hintf(fault.New(fault.NotPermitted, "you have blocked the peer"), "ace contact unblock lifts that")
+		return apperr.Hintf(fault.New(fault.NotPermitted, "you have blocked the peer"), "to undo that: ace contact unblock %s", now.ACEID)
 	case before.State != string(admission.Pending) || now.State != "":
 		return nil
 	case before.ExpiresAt != 0 && before.ExpiresAt <= s.Now():
-		return apperr.Hintf(fault.New(fault.Expired, "the contact request has ended without an answer"), "ace connect asks again")
+		return apperr.Hintf(fault.New(fault.Expired, "the contact request expired without an answer"), "ask again: ace connect %s", before.ACEID)
 	}
 	return fault.New(fault.DeliveryRejected, "the peer declined the contact request")
 }
@@ -184,7 +191,7 @@ func runWaitPeer(ctx context.Context, a *command.Invocation, typed string) error
 		if err == nil {
 			found, err = s.Endpoint().Lookup(ctx, id)
 		} else if !isAddress(typed) {
-			return false, err // a name of one's own that nobody has
+			return false, err // an unknown petname will not appear by waiting
 		}
 		if errors.Is(err, fault.UnknownPeer) {
 			return false, nil
@@ -192,11 +199,12 @@ func runWaitPeer(ctx context.Context, a *command.Invocation, typed string) error
 		return err == nil, err
 	})
 	if err != nil {
-		return whenDeadline(err, "the peer is not published where it was looked for")
+		return whenDeadline(err, "the peer is not published yet; check its address, or wait longer with --timeout")
 	}
 	return a.Print(view.NewPeerResult(found))
 }
 
-// isAddress reports whether what was typed names somebody also where nothing is
-// known of them.
-func isAddress(typed string) bool { return wire.IsACEID(typed) || strings.Contains(typed, "@") }
+// isAddress reports whether typed can name a peer that is not known locally.
+func isAddress(typed string) bool {
+	return wire.IsACEID(userinput.Peer(typed)) || strings.Contains(typed, "@")
+}

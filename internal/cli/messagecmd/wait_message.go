@@ -7,8 +7,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -22,25 +24,25 @@ func newWaitMessageCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "message [--from PEER] [--type TYPE] [flags]",
 		Short: "Wait for a message",
-		Long: `Wait for a message that is not marked as read, and print the oldest one. It may
-have been in the inbox before; --since leaves out what is older. It stays unread,
-and the next wait finds it again, unless --mark-read is given.`,
+		Long: `Wait for an unread message and print the oldest one. It may already be in the
+inbox; use --since to skip older messages. Without --mark-read the message stays
+unread, so the next wait finds it again.`,
 		Example: "  ace wait message --from bob --timeout 10m --mark-read --json",
 	}
 	f := c.Flags()
-	f.StringVar(&o.from, "from", "", "only a message from this `PEER`")
-	f.StringVar(&o.messageType, "type", "", "only a message of this `TYPE`")
-	f.StringVar(&o.thread, "thread", "", "only a message of this `THREAD`")
-	f.StringVar(&o.since, "since", "", "only a message received since this `TIME`: 2h, 7d, or an RFC 3339 time")
+	f.StringVar(&o.from, "from", "", "wait for a message from `PEER`")
+	f.StringVar(&o.messageType, "type", "", "wait for a message of `TYPE`, such as text or rfq")
+	f.StringVar(&o.thread, "thread", "", "wait for a message in `THREAD`")
+	f.StringVar(&o.since, "since", "", "skip messages received before `TIME`: a date, a time, or a duration such as 2h")
 	f.BoolVar(&o.markRead, "mark-read", false, "mark the message as read")
-	f.BoolVar(&o.failEmpty, "fail-empty", false, "exit with 3, not 22, when none has come in time")
+	f.BoolVar(&o.failEmpty, "fail-empty", false, "exit with 3 instead of 22 if no message arrives in time")
 	a.CompleteOption(c, "from", command.PeerValues)
 	a.CompleteOption(c, "thread", command.ThreadValues)
 	return a.Leaf(c, 0, 0, []any{view.MessageResult{}}, func(ctx context.Context, _ []string) error { return runWaitMessage(ctx, a, o) })
 }
 
 func runWaitMessage(ctx context.Context, a *command.Invocation, o waitMessageOptions) error {
-	since, err := command.ParseSince(o.since, a.Now())
+	since, err := a.Since("--since", o.since)
 	if err != nil {
 		return err
 	}
@@ -51,7 +53,14 @@ func runWaitMessage(ctx context.Context, a *command.Invocation, o waitMessageOpt
 	defer s.Close()
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
-	wanted := core.InboxFilter{Type: o.messageType, ThreadID: o.thread, Unhandled: true, Since: since}
+	filter, warnings, err := s.ResolveFilter(ctx, mailbox.Filter{Type: o.messageType, Thread: o.thread})
+	if err != nil {
+		return app.AsUsage(err)
+	}
+	for _, warning := range warnings {
+		a.Warn("%s", warning)
+	}
+	wanted := core.InboxFilter{Type: filter.Type, ThreadID: filter.Thread, Unhandled: true, Since: since}
 	if o.from != "" {
 		if wanted.From, err = s.ResolveOther(ctx, o.from); err != nil {
 			return err
@@ -63,10 +72,10 @@ func runWaitMessage(ctx context.Context, a *command.Invocation, o waitMessageOpt
 		return found, err
 	})
 	if o.failEmpty && errors.Is(err, apperr.ErrDeadline) {
-		return &apperr.StatusError{Status: apperr.ExitEmpty, Code: apperr.CodeEmpty, Err: errors.New("no message has come")}
+		return &apperr.StatusError{Status: apperr.ExitEmpty, Code: apperr.CodeEmpty, Err: errors.New("no message arrived")}
 	}
 	if err != nil {
-		return whenDeadline(err, "no message has come: wait longer with --timeout")
+		return whenDeadline(err, "no message arrived; wait longer with --timeout")
 	}
 	if err := a.Print(view.NewMessageResult(m)); err != nil || !o.markRead {
 		return err

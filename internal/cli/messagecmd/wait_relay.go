@@ -17,6 +17,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -24,31 +25,32 @@ func newWaitRelayCmd(a *command.Invocation) *cobra.Command {
 	var readyFile string
 	c := &cobra.Command{
 		Use:   "relay [--ready-file FILE]",
-		Short: "Wait until a relay serves",
-		Long: `Wait until a relay serves: the one of --relay, else the home relay of the identity
-to act as, whose keys are not opened. With --ready-file, it is the one whose ready
-line the file gets, as of ace relay serve --ready-file; the file need not be there
-yet.`,
+		Short: "Wait until a relay is up",
+		Long: `Wait until a relay answers requests. The relay is the one given with --relay, or
+else the home relay of your identity. No passphrase is needed.
+
+With --ready-file, the relay's URL comes from the file that ace relay serve
+--ready-file writes. The file does not need to exist yet.`,
 		Example: `  ace relay serve --dev --exit-with-parent --ready-file r.json &
   ace wait relay --ready-file r.json && export ACE_RELAY=$(jq -r .url r.json)`,
 	}
-	c.Flags().StringVar(&readyFile, "ready-file", "", "`FILE` with the ready line of the relay")
+	c.Flags().StringVar(&readyFile, "ready-file", "", "read the relay's URL from its ready `FILE`")
 	return a.Leaf(c, 0, 0, []any{waitRelayResult{}}, func(ctx context.Context, _ []string) error { return runWaitRelay(ctx, a, readyFile) })
 }
 
-// waitRelayResult names the relay that serves.
+// waitRelayResult names the relay that answered.
 type waitRelayResult struct {
 	Relay string `json:"relay"`
 }
 
-func (r waitRelayResult) Render(p *view.Page) { p.Line("%s serves", r.Relay) }
+func (r waitRelayResult) Render(p *view.Page) { p.Line("%s is up", r.Relay) }
 
 func runWaitRelay(ctx context.Context, a *command.Invocation, readyFile string) error {
 	a.IO.CatchSignals()
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
 	var relay string
-	var last error // also of a first try that the deadline overtakes
+	var last error // set even if the deadline interrupts the first try
 	err := app.KeepAsking(ctx, func(ctx context.Context) (_ bool, err error) {
 		defer func() { last = err }()
 		url, urls, err := awaitedRelay(a, readyFile)
@@ -57,13 +59,13 @@ func runWaitRelay(ctx context.Context, a *command.Invocation, readyFile string) 
 		}
 		relay = url
 		_, err = core.AskHealth(ctx, url, urls)
-		if errors.Is(err, fault.RelayRejected) { // something else serves there, for now
+		if errors.Is(err, fault.RelayRejected) { // a proxy may answer before the relay is up
 			err = fault.Wrapf(fault.RelayProtocolError, err, "%s", url)
 		}
 		return err == nil, err
 	})
 	if err != nil && last != nil {
-		return whenDeadline(err, "the last try: %s", termtext.Line(command.CauseOf(ctx, last).Error()))
+		return whenDeadline(err, "last error: %s", termtext.Line(command.CauseOf(ctx, last).Error()))
 	}
 	if err != nil {
 		return err
@@ -71,8 +73,8 @@ func runWaitRelay(ctx context.Context, a *command.Invocation, readyFile string) 
 	return a.Print(waitRelayResult{relay})
 }
 
-// awaitedRelay returns the relay that is waited for, with an error that may pass
-// while it is not known yet.
+// awaitedRelay returns the URL to wait for. The error is transient while the URL is
+// not known yet.
 func awaitedRelay(a *command.Invocation, readyFile string) (url string, urls wire.URLPolicy, err error) {
 	if readyFile != "" {
 		url, err = readReadyFile(readyFile)
@@ -96,25 +98,25 @@ func awaitedRelay(a *command.Invocation, readyFile string) (url string, urls wir
 	return url, a.URLPolicy(id), err
 }
 
-// readReadyFile returns the URL of the ready line in a file. What is not there yet,
-// or not whole, may still come.
+// readReadyFile returns the URL in a relay's ready file. A missing or incomplete file
+// is a transient error.
 func readReadyFile(path string) (url string, err error) {
 	info, err := os.Stat(path)
-	if err == nil && !info.Mode().IsRegular() { // a pipe would be waited for without end
-		return "", apperr.Usagef("--ready-file: %s is no ordinary file", path)
+	if err == nil && !info.Mode().IsRegular() { // opening a pipe could block forever
+		return "", apperr.Usagef("--ready-file: %s is not a regular file", path)
 	}
 	var text []byte
 	if err == nil {
 		text, err = readStart(path)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", fault.New(fault.FetchFailed, "%s is not there", path)
+		return "", fault.New(fault.FetchFailed, "%s does not exist", path)
 	}
 	if err != nil {
 		return "", fault.Wrap(fault.StorageFailed, err)
 	}
 	var line view.RelayReady
-	if json.Unmarshal(text, &line) != nil || line.Event != "ready" {
+	if json.Unmarshal(userinput.UTF8(text), &line) != nil || line.Event != "ready" {
 		return "", fault.New(fault.FetchFailed, "%s has no ready line", path)
 	}
 	if err := wire.CheckRelayURL(line.URL, wire.Development); err != nil {
@@ -123,7 +125,7 @@ func readReadyFile(path string) (url string, err error) {
 	return line.URL, nil
 }
 
-// readStart reads as much of a file as a ready line can have.
+// readStart reads a file up to the maximum size of a ready line.
 func readStart(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {

@@ -1,7 +1,6 @@
 package messagecmd
 
 import (
-	"bytes"
 	"context"
 
 	"github.com/spf13/cobra"
@@ -12,17 +11,21 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewWakeCmd returns ace wake and its subcommands.
 func NewWakeCmd(a *command.Invocation) *cobra.Command {
 	return a.Group(&cobra.Command{
 		Use:   "wake",
-		Short: "Be woken when something waits at the relay",
-		Long: `Have the home relay tell a gateway of yours when something waits for you, so that
-an endpoint that is not running can be started to fetch it. A wake carries a
-token of the gateway's and nothing else. Nothing depends on it: what waits is
-fetched by ace pull and ace listen all the same. Not every relay offers it.`,
+		Short: "Have your relay notify a gateway of new packets",
+		Long: `Have your relay notify a push gateway when a packet arrives for you. The gateway
+can then start an endpoint to fetch it. A notification contains only the
+gateway's token.
+
+Notifications are optional: ace pull and ace listen work without them, and some
+relays do not offer them.`,
 	}, newWakeSetCmd(a), newWakeClearCmd(a))
 }
 
@@ -30,35 +33,37 @@ func newWakeSetCmd(a *command.Invocation) *cobra.Command {
 	var file string
 	c := &cobra.Command{
 		Use:   "set GATEWAY --token-file FILE|-",
-		Short: "Register where wakes go",
-		Long: `Register the gateway that the home relay wakes, in place of an earlier one. The
-gateway issued the token, which is the first line of FILE, or of standard input
-for "-": whoever knows it can wake you. The registration ends with ace unpublish,
-or after seven days in which nothing is fetched.`,
+		Short: "Register a push gateway",
+		Long: `Register the URL of a push gateway at your relay, replacing any earlier one.
+
+The first line of FILE is the token that the gateway issued. Keep it secret,
+because anyone who has it can wake you. The registration ends when you run
+ace unpublish, or after seven days without a fetch.`,
 		Example: "  ace wake set https://push.example/ace --token-file token",
 	}
-	c.Flags().StringVar(&file, "token-file", "", "`FILE` that only you can read, with the gateway's token")
+	c.Flags().StringVar(&file, "token-file", "", "read the token from an owner-only `FILE`, or - for standard input")
 	return a.Leaf(c, 1, 1, []any{wakeResult{}}, func(ctx context.Context, args []string) error {
 		token, err := readWakeToken(a, file)
 		if err != nil {
 			return err
 		}
-		return changeWake(ctx, a, args[0], func(ctx context.Context, s *app.Session) error { return s.Endpoint().SetWake(ctx, args[0], token) })
+		gateway := userinput.Trim(args[0])
+		return changeWake(ctx, a, gateway, func(ctx context.Context, s *app.Session) error { return s.Endpoint().SetWake(ctx, gateway, token) })
 	})
 }
 
 func newWakeClearCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "clear",
-		Short: "End the wakes",
-		Long:  "Remove the registration of a gateway at the home relay, if there is one.",
+		Short: "Remove the push gateway",
+		Long:  "Remove the push gateway that is registered at your relay, if there is one.",
 	}
 	return a.Leaf(c, 0, 0, []any{wakeResult{}}, func(ctx context.Context, _ []string) error {
 		return changeWake(ctx, a, "", func(ctx context.Context, s *app.Session) error { return s.Endpoint().ClearWake(ctx) })
 	})
 }
 
-// wakeResult says which gateway the relay wakes, null for none.
+// wakeResult names the registered gateway, which is null if there is none.
 type wakeResult struct {
 	ACEID   string  `json:"ace_id"`
 	Relay   string  `json:"relay"`
@@ -67,10 +72,10 @@ type wakeResult struct {
 
 func (r wakeResult) Render(p *view.Page) {
 	if r.Gateway == nil {
-		p.Line("%s sends no wakes", r.Relay)
+		p.Line("%s notifies no gateway", r.Relay)
 		return
 	}
-	p.Line("%s wakes %s", r.Relay, *r.Gateway)
+	p.Line("%s notifies %s", r.Relay, *r.Gateway)
 }
 
 func changeWake(ctx context.Context, a *command.Invocation, gateway string, change func(context.Context, *app.Session) error) error {
@@ -83,18 +88,18 @@ func changeWake(ctx context.Context, a *command.Invocation, gateway string, chan
 	defer cancel()
 	if err := change(ctx, s); err != nil {
 		if apperr.RemoteIs(err, relayapi.NotFound) {
-			return apperr.WithHint(err, "this relay does not offer wakes; ace listen and ace pull need none")
+			return apperr.WithHint(err, "this relay does not offer notifications; use ace listen or ace pull instead")
 		}
 		return err
 	}
 	return a.Print(wakeResult{s.ACEID(), s.Relay(), view.OrNull(gateway)})
 }
 
-// wakeTokenLimit is larger than any token, with the end of its line.
+// wakeTokenLimit exceeds the size of any token with its line ending.
 const wakeTokenLimit = 1024
 
-// readWakeToken reads a token, which never stands on a command line: other users
-// of the machine can read those.
+// readWakeToken reads the token from a file. It is never an argument, because other
+// users of the machine can read command lines.
 func readWakeToken(a *command.Invocation, file string) (string, error) {
 	if file == "" {
 		return "", apperr.WithHint(apperr.Usagef("the token is missing"), "give --token-file FILE, or --token-file - for standard input")
@@ -105,8 +110,7 @@ func readWakeToken(a *command.Invocation, file string) (string, error) {
 	}
 	text, err := read(file, wakeTokenLimit)
 	if err != nil {
-		return "", apperr.Usagef("the token: %v", err)
+		return "", apperr.Usagef("cannot read the token: %v", err)
 	}
-	line, _, _ := bytes.Cut(text, []byte("\n"))
-	return string(bytes.TrimSuffix(line, []byte("\r"))), nil
+	return userinput.Trim(string(userinput.FirstLine(userinput.UTF8(text)))), nil
 }

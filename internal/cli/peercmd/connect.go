@@ -20,24 +20,30 @@ type connectOptions struct {
 	wait          bool
 }
 
+// NewConnectCmd returns ace connect.
 func NewConnectCmd(a *command.Invocation) *cobra.Command {
 	var o connectOptions
 	c := &cobra.Command{
 		Use:               "connect PEER [--profile ID] [--note TEXT] [--wait]",
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
-		Short:             "Ask a peer for contact",
-		Example:           "  ace connect @bob@relay.example --note \"it is Alice\" --wait",
+		Short:             "Send a contact request",
+		Long: `Send a contact request to a peer. Once the peer accepts, you can send messages
+to each other. Fetch the answer with ace pull, or use --wait.
+
+A peer that is closed to strangers must invite you first; see
+ace contact import.`,
+		Example: "  ace connect @bob@relay.example --note \"it is Alice\" --wait",
 	}
 	f := c.Flags()
-	command.OnceVar(f, &o.profile, "profile", config.ProfileText, "`ID` of the profile you want to exchange") // 05#contact-requests has one
-	f.StringVar(&o.note, "note", "", "`TEXT` the peer reads beside your request, at most 512 bytes")
+	command.OnceVar(f, &o.profile, "profile", config.ProfileText, "`ID` of the profile to use with the peer, such as text or commerce") // a request names one (05#contact-requests)
+	f.StringVar(&o.note, "note", "", "`TEXT` to show with your request, at most 512 bytes")
 	f.BoolVar(&o.wait, "wait", false, "wait for the answer")
 	return a.Leaf(c, 1, 1, []any{view.ContactResult{}}, func(ctx context.Context, args []string) error {
 		return runConnect(ctx, a, args[0], o)
 	})
 }
 
-// check refuses what no peer could be sent, and completes a short profile name.
+// check validates the note and expands a short profile name.
 func (o *connectOptions) check(known config.Vocabulary) error {
 	profiles, err := known.Named([]string{o.profile})
 	if err != nil {
@@ -45,7 +51,7 @@ func (o *connectOptions) check(known config.Vocabulary) error {
 	}
 	o.profile = profiles[0].ID
 	if len(o.note) > wire.MaxNoteBytes || !utf8.ValidString(o.note) {
-		return apperr.Usagef("--note is UTF-8 text of at most %d bytes", wire.MaxNoteBytes)
+		return apperr.Usagef("--note must be UTF-8 text of at most %d bytes", wire.MaxNoteBytes)
 	}
 	return nil
 }
@@ -65,18 +71,17 @@ func runConnect(ctx context.Context, a *command.Invocation, typed string, o conn
 		}
 		if o.wait {
 			if c, err = s.AwaitPermit(ctx, peer, view.StateAdmitted); err != nil {
-				return stillAsked(err)
+				return explainUnanswered(err)
 			}
 		}
 		return a.Print(view.NewContactResult(c))
 	})
 }
 
-// stillAsked says what becomes of a request whose answer was not waited for to
-// the end.
-func stillAsked(err error) error {
+// explainUnanswered adds a hint if --timeout expired before the peer answered.
+func explainUnanswered(err error) error {
 	if errors.Is(err, apperr.ErrDeadline) {
-		return apperr.Hintf(err, "the request waits at the peer; ace pull fetches the answer")
+		return apperr.Hintf(err, "the peer has not answered yet; check for the answer later with ace pull")
 	}
 	return err
 }

@@ -1,19 +1,21 @@
 package peercmd
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/internal/app"
-	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewContactCmd returns ace contact and its subcommands.
 func NewContactCmd(a *command.Invocation) *cobra.Command {
-	return a.Group(&cobra.Command{Use: "contact", Short: "Decide who may write to you"},
+	return a.Group(&cobra.Command{Use: "contact", Short: "Manage contacts, requests and blocks"},
 		newContactRequestsCmd(a), newContactAcceptCmd(a), newContactRejectCmd(a), newContactListCmd(a), newContactShowCmd(a), newContactNameCmd(a),
 		newContactBlockCmd(a), newContactUnblockCmd(a), newContactForgetCmd(a), newContactInviteCmd(a), newContactImportCmd(a))
 }
@@ -22,17 +24,18 @@ func newContactRequestsCmd(a *command.Invocation) *cobra.Command {
 	var failEmpty bool
 	c := &cobra.Command{
 		Use:   "requests [--fail-empty]",
-		Short: "List the contact requests that wait for your decision",
-		Long:  "List the contact requests that wait for your decision. A note is what the\nrequester wrote; nobody has checked it.",
+		Short: "List pending contact requests",
+		Long: `List the contact requests that you have not accepted or rejected yet. Fetch new
+ones with ace pull. The note is the requester's own text and is not verified.`,
 	}
-	c.Flags().BoolVar(&failEmpty, "fail-empty", false, "exit with 3 when there is none")
+	c.Flags().BoolVar(&failEmpty, "fail-empty", false, "exit with 3 if the list is empty")
 	return a.Leaf(c, 0, 0, []any{requestList{}}, func(ctx context.Context, _ []string) error { return runContactRequests(ctx, a, failEmpty) })
 }
 
 func newContactAcceptCmd(a *command.Invocation) *cobra.Command {
 	var name string
 	c := &cobra.Command{Use: "accept PEER [--name NAME]", Short: "Accept a contact request", ValidArgsFunction: a.Complete(1, command.PeerValues)}
-	c.Flags().StringVar(&name, "name", "", "a `NAME` of your own for the peer")
+	c.Flags().StringVar(&name, "name", "", nameUsage)
 	return a.Leaf(c, 1, 1, []any{view.ContactResult{}}, func(ctx context.Context, args []string) error {
 		return runContactAccept(ctx, a, args[0], name)
 	})
@@ -47,16 +50,22 @@ func newContactRejectCmd(a *command.Invocation) *cobra.Command {
 
 func newContactListCmd(a *command.Invocation) *cobra.Command {
 	var state string
-	c := &cobra.Command{Use: "list [--state STATE]", Short: "List the peers with whom there is a contact"}
-	c.Flags().StringVar(&state, "state", "", "only contacts in this `STATE`: pending, admitted or blocked")
+	c := &cobra.Command{Use: "list [--state STATE]", Short: "List contacts and blocked peers"}
+	c.Flags().StringVar(&state, "state", "", "list only contacts in `STATE`: pending, admitted or blocked")
 	return a.Leaf(c, 0, 0, []any{contactList{}}, func(ctx context.Context, _ []string) error { return runContactList(ctx, a, state) })
 }
+
+const nameUsage = "give the peer this local `NAME`"
 
 type requestList []view.RequestResult
 
 func (r requestList) Render(p *view.Page) {
 	p.Head("FROM", "PROFILE", "RECEIVED", "EXPIRES", "NOTE (unverified)")
 	for _, q := range r {
+		if p.TTY {
+			p.Row(p.Peer(q.From, nil), termtext.Line(userinput.ShortName(q.Profile)), p.Time(q.ReceivedAt), p.Time(q.ExpiresAt), q.Note(p))
+			continue
+		}
 		p.Row(p.ID(q.From), termtext.Line(q.Profile), p.Time(q.ReceivedAt), p.Time(q.ExpiresAt), q.Note(p))
 	}
 }
@@ -71,27 +80,41 @@ func runContactRequests(ctx context.Context, a *command.Invocation, failEmpty bo
 	if err != nil {
 		return err
 	}
-	answer := requestList{}
+	result := requestList{}
 	for _, r := range requests {
-		answer = append(answer, view.NewRequestResult(r))
+		result = append(result, view.NewRequestResult(r))
 	}
-	return a.PrintList(answer, len(answer), failEmpty)
+	return a.PrintList(result, len(result), failEmpty)
 }
 
 type contactList []view.ContactResult
 
 func (r contactList) Render(p *view.Page) {
-	p.Head("PEER", "NAME", "STATE", "PROFILE", "MAY SEND UNTIL", "MAY RECEIVE UNTIL")
+	p.Head("PEER", "NAME", "STATE", "YOUR PERMIT", "THEIR PERMIT")
 	for _, c := range r {
+		if p.TTY {
+			p.Row(p.ID(c.ACEID), cmp.Or(p.PeerName(c.ACEID, c.PeerName), "-"), c.State, permitEnd(p, c.HeldPermitExpiresAt), permitEnd(p, c.IssuedPermitExpiresAt))
+			continue
+		}
 		p.Row(p.ID(c.ACEID), view.OrDash(c.PeerName), c.State, termtext.Line(view.OrDash(c.Profile)), p.TimeOr(c.HeldPermitExpiresAt), p.TimeOr(c.IssuedPermitExpiresAt))
 	}
 }
 
-func runContactList(ctx context.Context, a *command.Invocation, state string) error {
-	switch state {
-	case "", view.StatePending, view.StateAdmitted, view.StateBlocked:
-	default:
-		return apperr.Usagef("--state is pending, admitted or blocked, not %q", state)
+func permitEnd(p *view.Page, expires *int64) string {
+	switch {
+	case expires == nil:
+		return "none"
+	case *expires <= p.Now():
+		return "expired"
+	}
+	return "ends " + p.Time(*expires)
+}
+
+func runContactList(ctx context.Context, a *command.Invocation, state string) (err error) {
+	if state != "" {
+		if state, err = userinput.Enum("--state", state, view.StatePending, view.StateAdmitted, view.StateBlocked); err != nil {
+			return app.AsUsage(err)
+		}
 	}
 	s, err := a.OpenLocal(ctx)
 	if err != nil {
@@ -102,13 +125,13 @@ func runContactList(ctx context.Context, a *command.Invocation, state string) er
 	if err != nil {
 		return err
 	}
-	answer := contactList{}
+	result := contactList{}
 	for _, c := range contacts {
 		if state == "" || c.State == state {
-			answer = append(answer, view.NewContactResult(c))
+			result = append(result, view.NewContactResult(c))
 		}
 	}
-	return a.Print(answer)
+	return a.Print(result)
 }
 
 func runContactAccept(ctx context.Context, a *command.Invocation, typed, name string) error {
@@ -121,19 +144,19 @@ func runContactAccept(ctx context.Context, a *command.Invocation, typed, name st
 	})
 }
 
-// rejectedResult is the answer of ace contact reject.
+// rejectedResult is the result of ace contact reject.
 type rejectedResult struct {
 	ACEID string `json:"ace_id"`
 	State string `json:"state"`
-	// Admitted says that there is a contact all the same, as behind two requests that
-	// crossed.
+	// Admitted reports that the peer is still a contact, for example because it
+	// accepted the owner's own request.
 	Admitted bool `json:"admitted"`
 }
 
 func (r rejectedResult) Render(p *view.Page) {
-	p.Line("%s: request rejected", p.ID(r.ACEID))
+	p.Line("%s: request rejected", p.Peer(r.ACEID, nil))
 	if r.Admitted {
-		p.Line("it stays admitted and may write: ace contact forget ends that, ace contact block refuses what it writes")
+		p.Line("it is still a contact; to change that, use ace contact forget or block")
 	}
 }
 

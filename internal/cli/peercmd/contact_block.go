@@ -19,11 +19,12 @@ func newContactBlockCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "block PEER [--dry-run]",
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
-		Short:             "Refuse everything a peer sends",
-		Long: `Refuse everything a peer sends: here from now on, and at your relay once that has
-registered it. Its contact request is discarded. A peer that was never looked up
-is blocked by its whole ACE ID. Only ace contact unblock, or inviting the peer,
-lifts a block.`,
+		Short:             "Block a peer",
+		Long: `Refuse everything that a peer sends, and discard its contact request. The block
+applies on this machine at once, and at your relay once the relay confirms it.
+
+To block a peer that you have never looked up, give its full ACE ID. To remove a
+block, run ace contact unblock or invite the peer.`,
 	}
 	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
 	return a.Leaf(c, 1, 1, []any{blockResult{}, contactPlan{}}, func(ctx context.Context, args []string) error {
@@ -35,18 +36,20 @@ func newContactUnblockCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "unblock PEER",
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
-		Short:             "Lift a block",
-		Long: `Lift a block. The peer is a stranger then; a permit of yours that it still holds
-admits it again. It also tells the relay when nothing is blocked here, as after
-the loss of this store.`,
+		Short:             "Unblock a peer",
+		Long: `Remove a block. The peer becomes a stranger, but if it still holds a valid
+permit from you, its next message makes it a contact again.
+
+The relay is told even if this machine has no record of the block, for example
+after the store was lost.`,
 	}
 	return a.Leaf(c, 1, 1, []any{blockResult{}}, func(ctx context.Context, args []string) error {
 		return runContactUnblock(ctx, a, args[0])
 	})
 }
 
-// blockResult is what was decided about a peer. Relay is "confirmed", "unconfirmed"
-// (ace maintain registers it then) or "superseded" by a later decision.
+// blockResult is the result of a block or unblock. Relay is "confirmed",
+// "unconfirmed" (upkeep retries it) or "superseded" by a later decision.
 type blockResult struct {
 	ACEID      string  `json:"ace_id"`
 	PeerName   *string `json:"peer_name"`
@@ -84,9 +87,9 @@ func (r blockResult) Render(p *view.Page) {
 	p.Line("%s: %s", p.Peer(r.ACEID, r.PeerName), what)
 	switch r.Relay {
 	case relayUnconfirmed:
-		p.Line("the relay has not confirmed it yet; ace maintain, or ace listen, registers it")
+		p.Line("the relay has not confirmed it yet; ace maintain and ace listen retry it")
 	case relaySuperseded:
-		p.Line("the relay holds a later decision about this peer; decide again to outrank it")
+		p.Line("the relay has a newer setting for this peer; run the command again to replace it")
 	}
 }
 
@@ -95,7 +98,7 @@ func runContactBlock(ctx context.Context, a *command.Invocation, typed string, d
 		if dry {
 			return planContact(ctx, a, s, "block", peer)
 		}
-		question := fmt.Sprintf("Block %s? Nothing it sends reaches you then, receipts for your messages neither", termtext.Line(typed))
+		question := fmt.Sprintf("Block %s? You will get no messages or receipts from it.", termtext.Line(typed))
 		if err := a.Confirm(ctx, question); err != nil {
 			return err
 		}
@@ -111,7 +114,7 @@ func runContactUnblock(ctx context.Context, a *command.Invocation, typed string)
 	})
 }
 
-// printDecision prints a decision that stands, whatever the relay says to it.
+// printDecision prints a saved decision. A relay failure is only a warning.
 func printDecision(a *command.Invocation, d core.BlockDecision, err error) error {
 	if d.ACEID == "" {
 		return err

@@ -22,11 +22,13 @@ func newContactForgetCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "forget PEER [--dry-run]",
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
-		Short:             "End the contact with a peer",
-		Long: `End the contact with a peer: the contact, its request, its permit and the name
-you gave it are removed, and messages that wait for it are abandoned. Messages
-received stay, and so does the pinned key event log. A permit that the peer still
-holds admits it again with its next message: ace contact block keeps it out.`,
+		Short:             "Remove a contact",
+		Long: `Remove a contact with its request, its permit and the name you gave it.
+Unfinished messages to the peer are abandoned. Received messages and the peer's
+pinned key event log are kept.
+
+If the peer still holds a valid permit from you, its next message makes it a
+contact again. To keep it out, use ace contact block.`,
 	}
 	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
 	return a.Leaf(c, 1, 1, []any{forgottenResult{}, contactPlan{}}, func(ctx context.Context, args []string) error {
@@ -34,16 +36,16 @@ holds admits it again with its next message: ace contact block keeps it out.`,
 	})
 }
 
-// contactPlan is what --dry-run says that a command would do to a contact.
+// contactPlan is the result of --dry-run.
 type contactPlan struct {
 	Action string  `json:"action"`
 	ACEID  string  `json:"ace_id"`
 	State  *string `json:"state"`   // of the contact, null for a stranger
 	Asks   bool    `json:"asks"`    // a contact request of the peer would be discarded
-	Queued int     `json:"waiting"` // messages that wait for it
+	Queued int     `json:"waiting"` // unfinished messages to the peer
 }
 
-// planContact is --dry-run.
+// planContact prints what an action would affect.
 func planContact(ctx context.Context, a *command.Invocation, s *app.Session, action, peer string) error {
 	plan := contactPlan{Action: action, ACEID: peer}
 	contacts, err := s.Endpoint().Contacts(ctx)
@@ -66,14 +68,14 @@ func planContact(ctx context.Context, a *command.Invocation, s *app.Session, act
 	return a.PrintJSON(plan)
 }
 
-// forgottenResult is the answer of ace contact forget.
+// forgottenResult is the result of ace contact forget.
 type forgottenResult struct {
 	ACEID     string `json:"ace_id"`
 	Abandoned int    `json:"abandoned"`
 }
 
 func (r forgottenResult) Render(p *view.Page) {
-	p.Line("%s: forgotten", p.ID(r.ACEID))
+	p.Line("%s: forgotten", p.Peer(r.ACEID, nil))
 	if r.Abandoned > 0 {
 		p.Line("%s abandoned", view.Count(r.Abandoned, "message"))
 	}
@@ -105,7 +107,7 @@ func runContactForget(ctx context.Context, a *command.Invocation, typed string, 
 	}
 	abandoned, err := s.Endpoint().Forget(ctx, peer)
 	if errors.Is(err, fault.NotPermitted) {
-		return apperr.Hintf(err, "a block goes only with ace contact unblock; forget the peer then")
+		return apperr.Hintf(err, "unblock the peer first: ace contact unblock %s", peer)
 	}
 	if err != nil {
 		return err
@@ -113,7 +115,7 @@ func runContactForget(ctx context.Context, a *command.Invocation, typed string, 
 	return a.Print(forgottenResult{peer, abandoned})
 }
 
-// waitingFor counts the messages to a peer that have no outcome.
+// waitingFor counts the unfinished messages to a peer.
 func waitingFor(ctx context.Context, s *app.Session, peer string) (n int, err error) {
 	entries, err := s.Endpoint().Outbox(ctx)
 	for _, e := range entries {

@@ -19,6 +19,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -31,21 +32,22 @@ type inviteOptions struct {
 func newContactInviteCmd(a *command.Invocation) *cobra.Command {
 	var o inviteOptions
 	c := &cobra.Command{
-		Use:               "invite PEER -o FILE [--expires D] [--agent FILE] [--name NAME]",
+		Use:               "invite PEER -o FILE [flags]",
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
 		Short:             "Admit a peer and write an invitation for it",
-		Long: `Admit a peer and write an invitation for it, which lets it ask for contact
-although you are closed to strangers. That lifts a block. Give the file to the
-peer over a private channel: it is a credential. The peer runs ace contact import
-and then ace connect. The invitation can be imported until your descriptor ends,
-at most seven days; --expires is about the permit in it.`,
+		Long: `Admit a peer and write an invitation file for it. The invitation lets that peer
+request contact even if you are closed to strangers. Inviting removes any block.
+
+The file is a credential, so give it to the peer over a private channel. The
+peer runs ace contact import and then ace connect. It must import the file
+before your current descriptor expires, which takes at most seven days.`,
 		Example: "  ace contact invite @bob@relay.example -o bob.invitation",
 	}
 	f := c.Flags()
-	f.StringVarP(&o.out, "output", "o", "", "write it to this new `FILE`, - for standard output")
-	command.DurationVar(f, &o.expires, "expires", 0, "how `LONG` the permit is valid, as 48h; 30d by default, and at most")
-	f.StringVar(&o.agent, "agent", "", "`FILE` with the peer's published agent, for one that no relay knows")
-	f.StringVar(&o.name, "name", "", "a `NAME` of your own for the peer")
+	f.StringVarP(&o.out, "output", "o", "", "write to this new `FILE`, or - for standard output")
+	command.DurationVar(f, &o.expires, "expires", 0, "the invitation's permit is valid for `DURATION` (default and maximum 30d)")
+	f.StringVar(&o.agent, "agent", "", "read the peer's descriptor from `FILE` instead of looking it up")
+	f.StringVar(&o.name, "name", "", nameUsage)
 	return a.Leaf(c, 1, 1, []any{inviteResult{}}, func(ctx context.Context, args []string) error {
 		o.expiresGiven = f.Changed("expires")
 		return runContactInvite(ctx, a, args[0], o)
@@ -56,18 +58,17 @@ func newContactImportCmd(a *command.Invocation) *cobra.Command {
 	var name string
 	c := &cobra.Command{
 		Use:   "import FILE|- [--name NAME]",
-		Short: "Take in an invitation",
-		Long: `Take in an invitation that a peer made for you: it is verified, and the permit in
-it is held. Nobody is admitted by that: ace connect asks for contact with it.`,
+		Short: "Import an invitation",
+		Long: `Verify an invitation that a peer made for you, and store its permit. Then run
+ace connect to request contact with that peer.`,
 	}
-	c.Flags().StringVar(&name, "name", "", "a `NAME` of your own for the peer")
+	c.Flags().StringVar(&name, "name", "", nameUsage)
 	return a.Leaf(c, 1, 1, []any{importResult{}}, func(ctx context.Context, args []string) error {
 		return runContactImport(ctx, a, args[0], name)
 	})
 }
 
-// inviteResult tells of an invitation that was made. Block is the decision that
-// lifted a block, or null.
+// inviteResult describes a new invitation. Block is set if it removed a block.
 type inviteResult struct {
 	view.ContactResult
 	File            *string      `json:"file"` // null: standard output
@@ -78,45 +79,44 @@ type inviteResult struct {
 func (r inviteResult) Render(p *view.Page) {
 	p.Line("%s: %s", p.Peer(r.ACEID, r.PeerName), r.State)
 	if r.File != nil {
-		p.Line("wrote %s: give it to the peer over a private channel, and to nobody else", *r.File)
+		p.Line("wrote %s; give it only to the peer, over a private channel", *r.File)
 	}
-	p.Line("the permit in it ends %s", p.Time(r.PermitExpiresAt))
+	p.Line("its permit expires %s", p.At(r.PermitExpiresAt))
 	if r.Block != nil {
 		r.Block.Render(p)
 	}
 }
 
-// lifetime is the life of the permit in seconds, 0 for the longest, which is that
-// of one for which nothing was said.
+// lifetime returns the permit's lifetime in seconds. 0 selects the maximum.
 func (o inviteOptions) lifetime() (int64, error) {
 	seconds := int64(o.expires / time.Second)
 	if o.expiresGiven && seconds < 1 || seconds > wire.MaxPermitLifetime {
-		return 0, apperr.Usagef("--expires is between 1s and %dd", wire.MaxPermitLifetime/86400)
+		return 0, apperr.Usagef("--expires must be between 1s and %dd", wire.MaxPermitLifetime/86400)
 	}
 	return seconds, nil
 }
 
 func (o inviteOptions) checkOutput() error {
 	if o.out == "" {
-		return apperr.Usagef("-o FILE says where the invitation goes")
+		return apperr.Hintf(apperr.Usagef("the output file is missing"), "add -o FILE, or -o - for standard output")
 	}
 	if o.out == "-" {
 		return nil
 	}
 	switch _, err := os.Lstat(o.out); {
 	case err == nil:
-		return apperr.Usagef("%s exists already", o.out)
+		return apperr.Hintf(apperr.Usagef("%s already exists", o.out), "give -o the name of a new file")
 	case !errors.Is(err, fs.ErrNotExist):
 		return apperr.Usagef("%v", err)
 	}
 	if info, err := os.Stat(filepath.Dir(o.out)); err != nil || !info.IsDir() {
-		return apperr.Usagef("%s is no folder", filepath.Dir(o.out))
+		return apperr.Usagef("there is no folder %s", filepath.Dir(o.out))
 	}
 	return nil
 }
 
-// tryOutput fails where it can be foreseen that no invitation can be written: a
-// device that takes nothing refuses even an empty write.
+// tryOutput checks that the output is writable before anything is changed. A full
+// device refuses even an empty write.
 func tryOutput(a *command.Invocation, out string) error {
 	if out == "-" {
 		_, err := a.IO.Out.Write(nil)
@@ -134,24 +134,24 @@ func tryOutput(a *command.Invocation, out string) error {
 	return err
 }
 
-// unwritten is the error of an invitation that was not written. It does not wrap
-// its cause, for a closed pipe would then pass as a reader that has what it wanted.
+// unwritten returns the error for an invitation that could not be written. It does
+// not wrap the cause, because a closed pipe would then count as success.
 func unwritten(cause error) error {
 	return fault.Wrap(fault.StorageFailed, fmt.Errorf("%w: %s", command.ErrUnwritten, cause.Error()))
 }
 
-// inviteFailed says what stands of an invitation that was made and not written, and
-// how the peer gets the state back that it had before. It returns nil for a nil err.
+// inviteFailed explains how to undo an invitation that was made but not written.
+// before is the peer's previous state. It returns nil for a nil err.
 func inviteFailed(err error, peer, before string) error {
 	switch {
 	case err == nil:
 		return nil
 	case before == view.StateAdmitted:
-		return apperr.Hintf(unwritten(err), "the peer stays admitted: invite it again for another invitation")
+		return apperr.Hintf(unwritten(err), "the peer stays admitted; run the command again to get an invitation")
 	case before == view.StateBlocked:
-		return apperr.Hintf(unwritten(err), "the peer is unblocked and admitted all the same: invite it again, or undo that with ace contact block %s", peer)
+		return apperr.Hintf(unwritten(err), "the peer is now unblocked and admitted; invite it again, or undo that: ace contact block %s", peer)
 	}
-	return apperr.Hintf(unwritten(err), "the peer is admitted all the same: invite it again, or end the contact with ace contact forget %s", peer)
+	return apperr.Hintf(unwritten(err), "the peer is now admitted; invite it again, or undo that: ace contact forget %s", peer)
 }
 
 func runContactInvite(ctx context.Context, a *command.Invocation, typed string, o inviteOptions) error {
@@ -159,7 +159,7 @@ func runContactInvite(ctx context.Context, a *command.Invocation, typed string, 
 		return err
 	}
 	if o.out == "-" && a.Flags.JSON {
-		return apperr.Usagef("-o - writes the invitation alone to standard output: leave --json out")
+		return apperr.Usagef("--json cannot be combined with -o -, which writes the invitation to standard output")
 	}
 	lifetime, err := o.lifetime()
 	if err != nil {
@@ -170,15 +170,15 @@ func runContactInvite(ctx context.Context, a *command.Invocation, typed string, 
 		return err
 	}
 	if err := tryOutput(a, o.out); err != nil {
-		return apperr.Hintf(unwritten(err), "nothing was changed: name a place that can be written with -o")
+		return apperr.Hintf(unwritten(err), "nothing was changed; give -o a writable location")
 	}
 	return a.WithPeer(ctx, a.OpenOnline, (*app.Session).ResolveOther, typed, func(ctx context.Context, s *app.Session, peer string) error {
 		before, _, err := s.Endpoint().Contact(ctx, peer)
 		if err != nil {
 			return err
 		}
-		if o.name != "" { // first: a name that cannot be is no invitation
-			if err := s.Endpoint().SetName(ctx, peer, o.name); err != nil {
+		if name := userinput.Trim(o.name); name != "" { // an invalid name must fail before inviting
+			if err := s.Endpoint().SetName(ctx, peer, name); err != nil {
 				return err
 			}
 		}
@@ -193,16 +193,17 @@ func runContactInvite(ctx context.Context, a *command.Invocation, typed string, 
 		if err := ownerfile.Create(o.out, append(made.Text, '\n')); err != nil {
 			return inviteFailed(err, peer, before.State)
 		}
-		answer := inviteResult{ContactResult: view.NewContactResult(made.Contact), File: &o.out, PermitExpiresAt: made.ExpiresAt}
+		result := inviteResult{ContactResult: view.NewContactResult(made.Contact), File: &o.out, PermitExpiresAt: made.ExpiresAt}
 		if made.Unblocked != nil {
 			block := newBlockResult(*made.Unblocked, nil)
-			answer.Block = &block
+			result.Block = &block
 		}
-		return a.Print(answer)
+		return a.Print(result)
 	})
 }
 
-// readAgent reads a PublishedAgent that was shared out of band, null for no file.
+// readAgent reads a PublishedAgent that was shared out of band. It returns null if
+// file is "".
 func readAgent(a *command.Invocation, file string) (wire.Value, error) {
 	if file == "" {
 		return wire.Value{}, nil
@@ -212,11 +213,11 @@ func readAgent(a *command.Invocation, file string) (wire.Value, error) {
 		return wire.Value{}, err
 	}
 	v, err := wire.Parse(text, wire.MaxJSONDepth)
-	return v, fault.Wrapf(fault.InvalidAuthorization, err, "%s", file)
+	return v, userinput.JSONError(file, text, fault.Wrap(fault.InvalidAuthorization, err))
 }
 
-// importResult tells of an invitation that was taken in. State is that of the
-// inviter here, null for a stranger.
+// importResult describes an imported invitation. State is the inviter's state in the
+// admission table, or null for a stranger.
 type importResult struct {
 	ACEID               string  `json:"ace_id"`
 	PeerName            *string `json:"peer_name"`
@@ -225,8 +226,20 @@ type importResult struct {
 }
 
 func (r importResult) Render(p *view.Page) {
-	p.Line("%s lets you ask for contact; its permit ends %s", p.Peer(r.ACEID, r.PeerName), p.TimeOr(r.HeldPermitExpiresAt))
-	p.Line("ask with ace connect %s", r.ACEID)
+	p.Line("%s invited you; the permit expires %s", p.Peer(r.ACEID, r.PeerName), p.TimeOr(r.HeldPermitExpiresAt))
+	p.Line("request contact: ace connect %s", r.ACEID)
+}
+
+// importError explains why the session's identity cannot import an invitation.
+func importError(s *app.Session, invitation []byte, err error) error {
+	switch i, malformed := admission.DecodeInvitation(invitation); {
+	case malformed == nil && i.Permit.Subject != s.ACEID():
+		wrong := fault.New(fault.InvalidAuthorization, "this invitation was made for someone else, not for %s", s.Identity().Name)
+		return apperr.Hintf(wrong, "select the invited identity with --as, or ask the peer for a new invitation")
+	case fault.CodeOf(err).Category() == fault.Local:
+		return err
+	}
+	return apperr.Hintf(err, "ask the peer for a new invitation; each one can be imported for at most seven days")
 }
 
 func runContactImport(ctx context.Context, a *command.Invocation, file, name string) error {
@@ -241,9 +254,9 @@ func runContactImport(ctx context.Context, a *command.Invocation, file, name str
 	defer s.Close()
 	from, err := s.Endpoint().ImportInvitation(ctx, text)
 	if err != nil {
-		return apperr.Hintf(err, "ask the peer for a new invitation: it is for one identity, and can be imported for at most seven days")
+		return importError(s, text, userinput.JSONError(file, text, err))
 	}
-	if name != "" {
+	if name = userinput.Trim(name); name != "" {
 		if err := s.Endpoint().SetName(ctx, from.ACEID, name); err != nil {
 			return err
 		}

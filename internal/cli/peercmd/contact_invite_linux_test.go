@@ -10,7 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// An invitation that could not be written once lifted a block without a word.
+// If the invitation cannot be written, the error says what has already changed.
 func TestInvitationThatCannotBeWritten(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)

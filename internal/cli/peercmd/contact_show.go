@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -20,10 +21,10 @@ func newContactShowCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "show PEER",
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
-		Short:             "Show what is known of a peer",
-		Long: `Show what is known here of a peer: the contact with it, the permits, the key
-event log that is pinned and what it last published. No relay is asked: ace
-lookup does that, and ace why says what keeps messages from getting through.`,
+		Short:             "Show what is stored about a peer",
+		Long: `Show a peer's contact state, permits, pinned key event log, descriptor and card.
+The command reads only local records. To refresh them, run ace lookup. If
+messages do not get through, run ace why.`,
 	}
 	return a.Leaf(c, 1, 1, []any{knownResult{}}, func(ctx context.Context, args []string) error {
 		return runContactShow(ctx, a, args[0])
@@ -35,22 +36,22 @@ func newContactNameCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "name PEER NAME | PEER --remove",
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
-		Short:             "Give a peer a name of your own",
-		Long: `Give a peer a name of your own, by which commands take it from then on. Nobody
-else sees it. One name stands for one peer.`,
+		Short:             "Give a peer a local name",
+		Long: `Give a peer a local name (a petname) that you can use in every command. Only you
+see it. Two peers cannot have the same name.`,
 		Example: "  ace contact name @bob@relay.example bob",
 	}
-	c.Flags().BoolVar(&remove, "remove", false, "take the name away")
+	c.Flags().BoolVar(&remove, "remove", false, "remove the peer's name")
 	return a.Leaf(c, 1, 2, []any{namedResult{}}, func(ctx context.Context, args []string) error {
 		if remove == (len(args) == 2) {
-			return apperr.Usagef("give the peer a NAME, or take it away with --remove")
+			return apperr.Usagef("give either a NAME or --remove")
 		}
-		return runContactName(ctx, a, args[0], strings.Join(args[1:], ""))
+		return runContactName(ctx, a, args[0], userinput.Trim(strings.Join(args[1:], "")))
 	})
 }
 
-// knownResult is what the store holds of a peer; null is nothing. State is null
-// for a stranger. Only the peer vouches for what is below untrusted.
+// knownResult is what the store has about a peer. Unknown values are null, and so is
+// the State of a stranger. Members named untrusted are the peer's own claims.
 type knownResult struct {
 	ACEID                 string                 `json:"ace_id"`
 	PeerName              *string                `json:"peer_name"`
@@ -75,7 +76,7 @@ func (r knownResult) Render(p *view.Page) {
 	if r.State == nil {
 		p.Row("admission", "none")
 	} else {
-		p.Row("admission", *r.State, "since "+p.TimeOr(r.SinceAt))
+		p.Row("admission", *r.State, "since "+p.TimeOr(r.SinceAt), "profile "+termtext.Line(view.OrDash(r.Profile)))
 	}
 	if r.Request != nil {
 		p.Row("asks for contact", termtext.Line(r.Request.Profile), "until "+p.Time(r.Request.ExpiresAt))
@@ -95,7 +96,7 @@ func (r knownResult) Render(p *view.Page) {
 	if r.Descriptor != nil {
 		r.Descriptor.Render(p)
 	} else {
-		p.Row("descriptor", "none in force: ace lookup asks for one")
+		p.Row("descriptor", "none is valid; fetch one with ace lookup")
 	}
 	if r.Card != nil {
 		r.Card.Render(p)
@@ -132,13 +133,13 @@ func runContactShow(ctx context.Context, a *command.Invocation, typed string) er
 	return a.WithPeer(ctx, a.OpenLocal, (*app.Session).ResolveRequester, typed, func(ctx context.Context, s *app.Session, peer string) error {
 		known, err := s.Endpoint().KnownPeer(ctx, peer)
 		if err != nil {
-			return apperr.Hintf(err, "ace lookup asks the relays")
+			return apperr.Hintf(err, "fetch the peer's documents: ace lookup %s", peer)
 		}
 		return a.Print(newKnownResult(known, a.Now()))
 	})
 }
 
-// namedResult says what a peer is called here, null for nothing.
+// namedResult is a peer's petname, which is null if it was removed.
 type namedResult struct {
 	ACEID    string  `json:"ace_id"`
 	PeerName *string `json:"peer_name"`
@@ -146,17 +147,17 @@ type namedResult struct {
 
 func (r namedResult) Render(p *view.Page) {
 	if r.PeerName == nil {
-		p.Line("%s has no name here", p.ID(r.ACEID))
+		p.Line("%s no longer has a name", p.ID(r.ACEID))
 		return
 	}
-	p.Line("%s is called %s here", p.ID(r.ACEID), termtext.Line(*r.PeerName))
+	p.Line("%s is now named %s", p.ID(r.ACEID), termtext.Line(*r.PeerName))
 }
 
 func runContactName(ctx context.Context, a *command.Invocation, typed, name string) error {
 	return a.WithPeer(ctx, a.OpenLocal, (*app.Session).ResolveOther, typed, func(ctx context.Context, s *app.Session, peer string) error {
 		if err := s.Endpoint().SetName(ctx, peer, name); err != nil {
 			if fault.CodeOf(err) == fault.InvalidArgument {
-				return apperr.WithHint(err, "ace contact list shows the names")
+				return apperr.WithHint(err, "choose another name; ace contact list shows the names in use")
 			}
 			return err
 		}

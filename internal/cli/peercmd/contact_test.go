@@ -9,7 +9,7 @@ import (
 )
 
 // A new signing key voids the permit in a held request, without which no reply gets
-// through (05#flow step 3). The decision stands, and the way on is named.
+// through (05#flow step 3). The decision is saved, and the hint gives the next step.
 func TestRequestOfAReplacedKey(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	asked := func(t *testing.T) (s *clitest.Stage, alice, bob string) {
@@ -38,15 +38,15 @@ func TestRequestOfAReplacedKey(t *testing.T) {
 	})
 }
 
-// Forgetting a peer takes no permit from it (06#security-considerations).
+// Forgetting a peer does not revoke its permit (06#security-considerations).
 func TestWhyOfAForgottenPeer(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)
 	p.Must("--as", "alice", "contact", "forget", p.Bob, "--yes")
-	p.Says(apperr.ExitOK, "still holds a permit of yours", "--as", "alice", "why", p.Bob)
+	p.Says(apperr.ExitOK, "still holds a permit from you", "--as", "alice", "why", p.Bob)
 }
 
-func TestWhyBehindTheEndOfTheKey(t *testing.T) {
+func TestWhyAfterKeyExpiry(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)
 	p.Ahead.Store(400 * clitest.Day)
@@ -56,9 +56,8 @@ func TestWhyBehindTheEndOfTheKey(t *testing.T) {
 	}
 }
 
-// The permit of an invitation was taken for the answer to the request (05#invitations
-// step 3).
-func TestConnectWaitsBehindAnInvitation(t *testing.T) {
+// An invitation's permit is not the answer to the request (05#invitations step 3).
+func TestConnectWaitsAfterAnInvitation(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)
 	carl := p.Must("init", "--yes", "--name", "carl", "--relay", "dev", "--jq", ".ace_id")

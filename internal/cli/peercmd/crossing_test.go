@@ -7,9 +7,9 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// Two messages cross, and the retry of one comes when the thread is free again: it is
-// rejected first and then taken in (08#sender-state-and-busy-threads). Its sender keeps
-// the first outcome, and can see that there was a second.
+// Two messages cross, and one is retried when the thread is free again. The peer first
+// rejects and then accepts it (08#sender-state-and-busy-threads). The sender keeps the
+// first outcome, and the trace shows the second.
 func TestRetryOfACrossingMessage(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)
@@ -34,5 +34,5 @@ func TestRetryOfACrossingMessage(t *testing.T) {
 	p.Must("--as", "alice", "outbox", "retry", accept)
 	each(pull, "bob", "alice")
 	p.Says(apperr.ExitOK, "rejected", "--as", "alice", "outbox", "show", accept, "--jq", ".state")
-	p.Says(apperr.ExitOK, "the two ends of its thread differ", "--as", "alice", "trace", accept)
+	p.Says(apperr.ExitOK, "you disagree about the thread's state", "--as", "alice", "trace", accept)
 }

@@ -1,6 +1,7 @@
 package peercmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -22,44 +24,44 @@ type findOptions struct {
 	all, failEmpty bool
 }
 
-// The most entries of a directory that ace find reads.
+// The default values of --limit, without and with --all.
 const (
 	findLimit    = wire.MaxInboxPage
 	findAllLimit = 10_000
 )
 
+// NewFindCmd returns ace find.
 func NewFindCmd(a *command.Invocation) *cobra.Command {
 	var o findOptions
 	c := &cobra.Command{
 		Use:   "find [--tag TAG] [--profile ID] [--all] [flags]",
-		Short: "Find identities in the relay's directory",
-		Long: `List the identities that let themselves be found in the directory of the relay,
-with what they say of themselves. Each card is verified; nobody but its author
-vouches for what is in it. That somebody enables a profile is known for sure after
-ace lookup alone.
+		Short: "Search your relay's directory",
+		Long: `List the identities in your relay's public directory. Each card's signature is
+verified, but its description and tags are only the author's claims. The relay
+applies --profile, so confirm a peer's profiles with ace lookup.
 
---all reads on to the end of the directory, or to 10000 entries without a larger
---limit; --json then answers with a line for each page.`,
+--all reads the whole directory, up to --limit entries. With --json it prints
+one line for each page.`,
 		Example: `  ace find --tag translation
   ace find --all --json | jq -r '.cards[].ace_id'`,
 	}
 	f := c.Flags()
-	f.StringVar(&o.Tag, "tag", "", "only cards with this `TAG`")
-	f.StringVar(&o.Profile, "profile", "", "only those whose relay says that they enable this `PROFILE`")
+	f.StringVar(&o.Tag, "tag", "", "list only cards with `TAG`")
+	f.StringVar(&o.Profile, "profile", "", "list only identities that support `PROFILE`")
 	a.CompleteOption(c, "profile", command.ProfileValues)
 	f.IntVar(&o.Limit, "limit", 0, "read at most `N` entries (default 100, with --all 10000)")
-	f.StringVar(&o.Cursor, "cursor", "", "go on at the `CURSOR` of an earlier answer")
+	f.StringVar(&o.Cursor, "cursor", "", "continue at the `CURSOR` of an earlier result")
 	f.BoolVar(&o.all, "all", false, "read all pages")
-	f.BoolVar(&o.failEmpty, "fail-empty", false, "exit with 3 when nothing is found")
+	f.BoolVar(&o.failEmpty, "fail-empty", false, "exit with 3 if nothing is found")
 	return a.Leaf(c, 0, 0, []any{findResult{}}, func(ctx context.Context, _ []string) error { return runFind(ctx, a, o) })
 }
 
-// findResult is a part of a directory. Cursor goes on behind it and is null at the
-// end.
+// findResult is a part of a directory. Cursor is the start of the next part, or null
+// at the end.
 type findResult struct {
 	Relay   string          `json:"relay"`
 	Cards   []foundResult   `json:"cards"`
-	Refused []apperr.Report `json:"refused"` // entries that are left out
+	Refused []apperr.Report `json:"refused"` // invalid entries, which are omitted
 	Cursor  *string         `json:"cursor"`
 }
 
@@ -70,14 +72,20 @@ type foundResult struct {
 }
 
 func (r findResult) Render(p *view.Page) {
-	p.Head("ACE ID", "NAME", "CONTACT", "TAGS", "SAYS OF ITSELF")
+	p.Head("PEER", "CONTACT", "TAGS", "DESCRIPTION (unverified)")
 	for _, c := range r.Cards {
-		u := c.Untrusted
-		name := p.Peer(c.ACEID, c.PeerName)
-		if c.PeerName == nil && c.Handle != nil {
-			name = *c.Handle
+		// A listed peer is usually not pinned, so only its full ID or handle can be
+		// passed to other commands.
+		name := c.ACEID
+		if known := cmp.Or(c.PeerName, c.Handle); known != nil {
+			name = termtext.Line(*known)
 		}
-		p.Row(p.ID(c.ACEID), name, c.Contact, termtext.Line(strings.Join(u.Tags, " ")), p.Quote(u.Description))
+		tags, description := termtext.Line(strings.Join(c.Untrusted.Tags, " ")), p.Quote(c.Untrusted.Description)
+		if p.TTY {
+			p.Row(name, c.Contact, tags, description)
+			continue
+		}
+		p.Row(c.ACEID, name, c.Contact, tags, description)
 	}
 }
 
@@ -92,7 +100,7 @@ func newFindResult(a *command.Invocation, relay string, page core.FoundPage) fin
 	return r
 }
 
-// join appends a page to an answer.
+// join appends a page to a result.
 func (r *findResult) join(page findResult) {
 	r.Cards = append(r.Cards, page.Cards...)
 	r.Refused = append(r.Refused, page.Refused...)
@@ -110,12 +118,12 @@ func runFind(ctx context.Context, a *command.Invocation, o findOptions) error {
 	defer s.Close()
 	ctx, cancel := findDeadline(ctx, a, o.all)
 	defer cancel()
-	answer, read := newFindResult(a, s.Relay(), core.FoundPage{}), 0
+	result, read := newFindResult(a, s.Relay(), core.FoundPage{}), 0
 	err = s.Endpoint().Find(ctx, o.FindOptions, func(page core.FoundPage) error {
 		part := newFindResult(a, s.Relay(), page)
-		answer.join(part)
+		result.join(part)
 		read += len(page.Cards) + len(page.Refused)
-		if !o.all {
+		if empty := len(page.Cards)+len(page.Refused) == 0; !o.all || empty && page.Cursor != "" {
 			return nil
 		}
 		if page.Cursor != "" {
@@ -124,30 +132,38 @@ func runFind(ctx context.Context, a *command.Invocation, o findOptions) error {
 		return a.Print(part)
 	})
 	if err != nil {
-		return o.failed(ctx, err, answer.Cursor)
+		return o.failed(ctx, err, result.Cursor)
 	}
-	if n := len(answer.Refused); n > 0 {
-		a.Warn("left out of the directory: %d, which do not verify or do not belong there (--json says why)", n)
+	if n := len(result.Refused); n > 0 {
+		a.Warn("omitted %s that failed verification; --json shows the reasons", view.Count(n, "card"))
 	}
 	if o.all {
-		return endFind(a, o, answer)
+		return endFind(a, o, result)
 	}
-	return a.PrintList(answer, len(answer.Cards), o.failEmpty)
+	if result.Cursor != nil {
+		defer a.Say("the directory has more entries; list them with --all")
+	}
+	return a.PrintList(result, len(result.Cards), o.failEmpty)
 }
 
-// complete checks the options, whose grammars are those of 04#card and
-// 02#identifiers.
+// complete normalises the options and applies the defaults.
 func (o *findOptions) complete() error {
-	if o.Profile != "" && !wire.IsNamespacedID(o.Profile) {
-		known, ok := config.Official().Profile(o.Profile)
-		if !ok {
-			return apperr.Usagef("--profile %q is no profile ID such as ace:text:1", o.Profile)
-		}
+	o.Profile, o.Cursor = userinput.Trim(o.Profile), userinput.Trim(o.Cursor)
+	switch tags := userinput.Tags(o.Tag); len(tags) {
+	case 0:
+	case 1:
+		o.Tag = tags[0]
+	default:
+		return apperr.Usagef("--tag takes one tag, not %q", o.Tag)
+	}
+	if known, ok := config.Official().Profile(o.Profile); ok {
 		o.Profile = known.ID
+	} else if o.Profile != "" && !wire.IsNamespacedID(o.Profile) {
+		return apperr.Usagef("--profile must be text, commerce, delegation or a full profile ID, not %q", o.Profile)
 	}
 	switch {
 	case o.Limit < 0:
-		return apperr.Usagef("--limit is not negative")
+		return apperr.Usagef("--limit must be 0 or more, not %d", o.Limit)
 	case o.Limit == 0 && o.all:
 		o.Limit = findAllLimit
 	case o.Limit == 0:
@@ -156,8 +172,7 @@ func (o *findOptions) complete() error {
 	return nil
 }
 
-// findDeadline bounds all of a search that reads one page or a few. Reading all
-// takes as long as it takes, unless the caller says how long.
+// findDeadline applies --timeout. With --all there is no default timeout.
 func findDeadline(ctx context.Context, a *command.Invocation, all bool) (context.Context, context.CancelFunc) {
 	if all {
 		return a.GivenDeadline(ctx)
@@ -165,23 +180,23 @@ func findDeadline(ctx context.Context, a *command.Invocation, all bool) (context
 	return a.Deadline(ctx)
 }
 
-// failed says where to go on.
+// failed adds a hint with the cursor at which to continue.
 func (o findOptions) failed(ctx context.Context, err error, cursor *string) error {
 	if cursor == nil || *cursor == "" {
 		return err
 	}
 	if errors.Is(context.Cause(ctx), apperr.ErrDeadline) {
-		err = fault.New(fault.RelayUnavailable, "the time of --timeout passed")
+		err = fault.New(fault.RelayUnavailable, "timed out (see --timeout)")
 	}
-	return apperr.WithHint(err, "go on behind what was read with --cursor %s", termtext.Line(*cursor))
+	return apperr.WithHint(err, "continue the search with --cursor %s", termtext.Line(*cursor))
 }
 
 // endFind ends a search whose pages have been printed.
-func endFind(a *command.Invocation, o findOptions, answer findResult) error {
-	if answer.Cursor != nil {
-		a.Warn("the directory goes on behind %d entries: give a larger --limit, or --cursor %s", o.Limit, termtext.Line(*answer.Cursor))
+func endFind(a *command.Invocation, o findOptions, result findResult) error {
+	if result.Cursor != nil {
+		a.Warn("stopped at the limit of %d; raise --limit, or continue with --cursor %s", o.Limit, termtext.Line(*result.Cursor))
 	}
-	if len(answer.Cards) == 0 && o.failEmpty {
+	if len(result.Cards) == 0 && o.failEmpty {
 		return &apperr.StatusError{Status: apperr.ExitEmpty, Code: apperr.CodeEmpty, Err: errors.New("nothing found")}
 	}
 	return nil

@@ -9,32 +9,37 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewLookupCmd returns ace lookup.
 func NewLookupCmd(a *command.Invocation) *cobra.Command {
 	var from string
 	c := &cobra.Command{
 		Use:               "lookup PEER... | --from FILE|-",
 		ValidArgsFunction: a.Complete(-1, command.PeerValues),
-		Short:             "Fetch, verify and pin what peers publish",
-		Long: `Fetch and verify what peers publish, and pin their key event logs. PEER is an
-ACE ID, @name@host, a name you gave, or the start of a known peer's ID (at least
-12 digits). With several peers, --json answers with one line for each.
+		Short:             "Fetch and verify a peer's keys and card",
+		Long: `Fetch and verify a peer's descriptor and card, and pin its key event log.
+Pinning stores the log, so that later keys are accepted only if they follow it.
 
-With --from the peer's descriptor comes from a file, as ace identity export
---public --descriptor writes it, and no relay is asked.`,
+PEER is a handle (@name@host), a name that you gave the peer, an ACE ID, or the
+first 12 or more digits of a known peer's ID. With several peers, --json prints
+one line for each.
+
+--from reads the descriptor from a file instead of a relay. The peer creates the
+file with ace identity export --public --descriptor.`,
 		Example: "  ace lookup @bob@relay.example",
 	}
-	c.Flags().StringVar(&from, "from", "", "`FILE` with the published descriptor of a peer, - for standard input")
+	c.Flags().StringVar(&from, "from", "", "read the descriptor from `FILE`, or - for standard input")
 	return a.Leaf(c, 0, -1, []any{view.PeerResult{}, command.TargetError{}}, func(ctx context.Context, args []string) error {
 		switch {
 		case from != "" && len(args) > 0:
-			return apperr.Usagef("--from names the peer: leave %q out", args[0])
+			return apperr.Usagef("give either --from or the peer %q, not both", args[0])
 		case from != "":
 			return runLookupFile(ctx, a, from)
 		case len(args) == 0:
-			return apperr.WithHint(apperr.Usagef("which peer?"), "see ace lookup --help")
+			return apperr.WithHint(apperr.Usagef("ace lookup needs PEER or --from FILE"), "for example: ace lookup @bob@relay.example")
 		}
 		return runLookup(ctx, a, args)
 	})
@@ -73,9 +78,9 @@ func runLookupFile(ctx context.Context, a *command.Invocation, file string) erro
 	defer s.Close()
 	found, err := s.Endpoint().ImportAgent(ctx, text)
 	if err != nil {
-		return err
+		return userinput.JSONError(file, text, err)
 	}
-	answer := view.NewPeerResult(found)
-	answer.FromFile = true
-	return a.Print(answer)
+	result := view.NewPeerResult(found)
+	result.FromFile = true
+	return a.Print(result)
 }

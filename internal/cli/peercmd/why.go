@@ -19,15 +19,17 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewWhyCmd returns ace why.
 func NewWhyCmd(a *command.Invocation) *cobra.Command {
 	var offline bool
 	c := &cobra.Command{
 		Use:               "why PEER [--offline]",
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
-		Short:             "Tell why you can or cannot reach a peer, and the peer you",
-		Long: `Tell why you can or cannot reach a peer, and the peer you, from what is known
-here, your policy included. The peer is looked up first, which pins it. What the
-peer has decided about you, or lost, only its own machine knows.`,
+		Short:             "Explain whether you and a peer can reach each other",
+		Long: `Explain whether messages can get from you to a peer and back, and what to do if
+not. The command looks the peer up, which pins it, and then checks your local
+records and policy. It cannot see whether the peer has blocked you or lost data.`,
+		Example: "  ace why bob",
 	}
 	c.Flags().BoolVar(&offline, "offline", false, "do not look the peer up")
 	return a.Leaf(c, 1, 1, []any{whyResult{}}, func(ctx context.Context, args []string) error {
@@ -35,7 +37,7 @@ peer has decided about you, or lost, only its own machine knows.`,
 	})
 }
 
-// whyResult tells what decides whether messages get through. State is null for a
+// whyResult explains whether messages get through. State is null for a
 // stranger.
 type whyResult struct {
 	ACEID      string      `json:"ace_id"`
@@ -47,15 +49,14 @@ type whyResult struct {
 	Receive    []whyReason `json:"receive"`
 }
 
-// whyReason is one thing that decides, or helps to. Stops says that no message
-// gets through because of it.
+// whyReason is one relevant fact. Stops reports that it prevents delivery.
 type whyReason struct {
 	Code   string  `json:"code"`
 	Stops  bool    `json:"stops"`
 	At     *int64  `json:"at"`
 	Count  *int    `json:"count"`
 	Detail *string `json:"detail"`
-	// Rule is a rule of the policy, from 1, that decides about Types of messages.
+	// Rule is the number, from 1, of the policy rule that applies to Types.
 	Rule  *int     `json:"rule"`
 	Types []string `json:"types"`
 	// Untrusted has the thread that a reason is about, null for none.
@@ -89,123 +90,141 @@ func newWhyReasons(reasons []core.Reason) []whyReason {
 }
 
 func (r whyResult) Render(p *view.Page) {
-	peer := p.Peer(r.ACEID, r.PeerName)
+	peer, width := p.Peer(r.ACEID, r.PeerName), 0
+	if p.TTY {
+		width = p.Columns
+	}
 	p.Line("you to %s: %s", peer, view.YesNo(r.CanSend))
-	for _, reason := range firstThings(r.Send) {
-		p.Line("  %s", r.sentence(p, peer, policy.Out, reason))
+	for _, reason := range actionable(r.Send) {
+		p.Line("%s", view.Hang("  ", r.sentence(p, peer, policy.Out, reason), width))
 	}
 	p.Line("%s to you: %s", peer, view.YesNo(r.CanReceive))
-	for _, reason := range firstThings(r.Receive) {
-		p.Line("  %s", r.sentence(p, peer, policy.In, reason))
+	for _, reason := range actionable(r.Receive) {
+		p.Line("%s", view.Hang("  ", r.sentence(p, peer, policy.In, reason), width))
 	}
 }
 
-// firstThings leaves out what is behind an own key that has ended: all that helps with
-// it needs a signature.
-func firstThings(reasons []whyReason) []whyReason {
+// actionable returns only the first reason if that is an expired signing key, because
+// every other fix needs a signature.
+func actionable(reasons []whyReason) []whyReason {
 	if len(reasons) > 0 && reasons[0].Code == string(core.WhyOwnKeyEnded) {
 		return reasons[:1]
 	}
 	return reasons
 }
 
-// mayAsk reports whether a contact request, which carries a permit, would get to the
-// peer: with a permit held from it, or as that of a stranger.
+// mayAsk reports whether a contact request can reach the peer, either with a held
+// permit or because the peer is open to strangers.
 func (r whyResult) mayAsk() bool {
-	return !slices.ContainsFunc(r.Send, func(w whyReason) bool {
-		return w.Code == string(core.WhyCardClosed) || w.Code == string(core.WhyCardUnknown)
-	})
+	return !r.has(core.WhyCardClosed) && !r.has(core.WhyCardUnknown)
 }
 
-func (r whyResult) holdsPermit() bool {
-	return slices.ContainsFunc(r.Send, func(w whyReason) bool { return w.Code == string(core.WhyPermitHeld) })
+// has reports whether code is one of the reasons about sending.
+func (r whyResult) has(code core.ReasonCode) bool {
+	return slices.ContainsFunc(r.Send, func(w whyReason) bool { return w.Code == string(code) })
 }
 
-// sentence is one plain sentence for each reason, about the messages that go one way.
+// argument returns the shortest form of the peer that commands accept. An ID prefix
+// works only for a peer that has been looked up.
+func (r whyResult) argument(p *view.Page) string {
+	if name := p.PeerName(r.ACEID, r.PeerName); name != "" {
+		return view.ShellQuote(name)
+	}
+	if r.has(core.WhyNeverLookedUp) {
+		return r.ACEID
+	}
+	return strings.TrimSuffix(p.ID(r.ACEID), "…")
+}
+
+// sentence describes a reason and its fix, for messages in one direction.
 func (r whyResult) sentence(p *view.Page, peer string, way policy.Direction, w whyReason) string {
-	at, detail := p.TimeOr(w.At), termtext.Line(view.OrDash(w.Detail))
+	at, detail := "-", termtext.Line(view.OrDash(w.Detail))
+	if w.At != nil {
+		at = p.At(*w.At)
+	}
+	run := func(command string) string { return "ace " + command + " " + r.argument(p) }
 	switch core.ReasonCode(w.Code) {
 	case core.WhyOwnKeyEnded:
-		return "Your identity has no signing key in force, if the clock is right: ace identity delegate makes one, and ace why then tells the rest."
+		return "Your signing key has expired. If the clock is correct, create a new one: ace identity delegate"
 	case core.WhyBlocked:
-		return fmt.Sprintf("You have blocked %s, so what it sends is dropped, receipts too: ace contact unblock lifts that.", peer)
+		return fmt.Sprintf("You have blocked %s, so its messages and receipts are dropped. To undo that: %s", peer, run("contact unblock"))
 	case core.WhyLookupFailed:
-		return fmt.Sprintf("Looking %s up failed just now (%s).", peer, detail)
+		return fmt.Sprintf("The lookup of %s failed (%s).", peer, detail)
 	case core.WhyNeverLookedUp:
-		return fmt.Sprintf("No descriptor of %s is known: ace lookup fetches it.", peer)
+		return fmt.Sprintf("You have no descriptor for %s. Fetch it: %s", peer, run("lookup"))
 	case core.WhyPeerKeyEnded:
-		return fmt.Sprintf("%s has no signing key in force, as far as is known here.", peer)
+		return fmt.Sprintf("The last known signing key of %s is no longer valid.", peer)
 	case core.WhyDescriptorStale:
-		return fmt.Sprintf("The descriptor held of %s has ended or is outdated; an attempt needs a fresh one.", peer)
+		return fmt.Sprintf("Your copy of the descriptor of %s is out of date. The next attempt must fetch a new one.", peer)
 	case core.WhyDescriptorDue:
-		return fmt.Sprintf("%s may hold a descriptor of yours whose key was lost here, and then no receipt of it opens. A request with the new one goes ahead of your next message, or at once with ace permit renew.", peer)
+		return fmt.Sprintf("%s may still use a prekey that you have lost, so you could not decrypt its receipts. It gets your new descriptor before your next message. To send it now: %s", peer, run("permit renew"))
 	case core.WhyPermitHeld:
-		return fmt.Sprintf("You hold a permit of %s that ends %s.", peer, at)
+		return fmt.Sprintf("You hold a permit from %s that expires %s.", peer, at)
 	case core.WhyReceiptsDropped:
-		return fmt.Sprintf("%s is a stranger here, so its receipts are dropped and no message to it is ever known as delivered: ace connect makes contact.", peer)
+		return fmt.Sprintf("%s is not a contact, so its receipts are dropped and your messages never show as delivered. Request contact: %s", peer, run("connect"))
 	case core.WhyPermitMissing:
-		return fmt.Sprintf("You hold no permit of %s.", peer)
+		return fmt.Sprintf("You hold no permit from %s.", peer)
 	case core.WhyPermitEnded:
-		return fmt.Sprintf("The permit you hold of %s ended %s.", peer, at)
+		return fmt.Sprintf("Your permit from %s expired %s.", peer, at)
 	case core.WhyPermitAhead:
-		return fmt.Sprintf("The permit you hold of %s is dated %s, ahead of the clock of this machine: set the clock; ace doctor says how far it is off.", peer, at)
+		return fmt.Sprintf("Your permit from %s is dated in the future (%s). Check this machine's clock: ace doctor", peer, p.TimeOr(w.At))
 	case core.WhyPermitVoid:
-		return fmt.Sprintf("The permit you hold of %s is void: it was signed with another key than the one in force. If it still holds you as admitted, its next upkeep sends another, and ace pull fetches that. Upkeep does so only once: if none comes, ask it to run ace permit renew, which sends another.", peer)
+		return fmt.Sprintf("Your permit from %s is void because the peer changed its signing key. If you are still its contact, its next upkeep sends one new permit, which ace pull fetches. If none arrives, ask it to run ace permit renew.", peer)
 	case core.WhyRequestSent:
-		return fmt.Sprintf("Your contact request waits for an answer, and ends %s: ace pull fetches the answer.", at)
+		return fmt.Sprintf("Your contact request is unanswered and expires %s. Check for the answer: ace pull", at)
 	case core.WhyRequestUnsent:
-		return "Your contact request was taken by no relay and is not sent again by itself: ace connect asks again."
+		return "No relay accepted your contact request, and it is not retried automatically. Ask again: " + run("connect")
 	case core.WhyLogTooLong:
-		return fmt.Sprintf("Your log has %s, and of a stranger a peer takes at most %d: unless %s holds you as admitted, only its invitation lets you ask.", view.Count(*w.Count, "event"), wire.MaxStrangerKELEvents, peer)
+		return fmt.Sprintf("Your key event log has %s, but peers accept at most %d from a stranger. Unless %s has already admitted you, you need an invitation from it.", view.Count(*w.Count, "event"), wire.MaxStrangerKELEvents, peer)
 	case core.WhyCardOpen:
-		return fmt.Sprintf("%s takes contact requests: ace connect sends one.", peer)
+		return fmt.Sprintf("%s accepts contact requests. Send one: %s", peer, run("connect"))
 	case core.WhyCardClosed:
-		return fmt.Sprintf("%s takes no contact requests from strangers: ask for an invitation.", peer)
+		return fmt.Sprintf("%s accepts no contact requests from strangers. Ask it for an invitation.", peer)
 	case core.WhyCardUnknown:
-		return fmt.Sprintf("No card of %s is known here, and without one it takes no contact requests: ask for an invitation.", peer)
+		return fmt.Sprintf("No card is known for %s, and a peer without a card accepts no contact requests. Ask it for an invitation.", peer)
 	case core.WhyMessagesWaiting:
-		return fmt.Sprintf("%s for %s without an outcome: ace outbox list shows them.", view.Count(*w.Count, "message"), peer)
+		return fmt.Sprintf("You have %s for %s: ace outbox list", view.Count(*w.Count, "unfinished message"), peer)
 	case core.WhyAttemptFailed:
-		if detail == string(fault.NotPermitted) && r.holdsPermit() {
-			return fmt.Sprintf("The last attempt to deliver one failed with %s although you hold a valid permit: %s has probably blocked you, unless that attempt was made before you had the permit.", detail, peer)
+		if detail == string(fault.NotPermitted) && r.has(core.WhyPermitHeld) {
+			return fmt.Sprintf("The last attempt failed with %s although you hold a valid permit. Unless that attempt is older than the permit, %s has probably blocked you.", detail, peer)
 		}
-		return fmt.Sprintf("The last attempt to deliver one failed with %s.", detail)
+		return fmt.Sprintf("The last attempt failed with %s.", detail)
 	case core.WhyThreadBusy:
-		return fmt.Sprintf("The thread %s is busy until the receipt of your message on it comes: meanwhile it takes no other from either of you.", termtext.Line(view.OrDash(w.Untrusted.ThreadID)))
+		return fmt.Sprintf("The thread %s is busy until the receipt for your message arrives. Until then, neither side can add a message.", termtext.Line(view.OrDash(w.Untrusted.ThreadID)))
 	case core.WhyNotPublished:
-		return "No descriptor of yours that is valid stands at the relay: ace publish."
+		return "Your relay has no valid descriptor for you. Publish one: ace publish"
 	case core.WhyBlockUnconfirmed:
-		return fmt.Sprintf("The relay has not confirmed your last decision to block or unblock %s: ace maintain tells it.", peer)
+		return fmt.Sprintf("The relay has not confirmed your last block or unblock of %s. Retry it: ace maintain", peer)
 	case core.WhyBlockSuperseded:
-		return fmt.Sprintf("The relay holds a later decision about %s than you made here: decide again to outrank it.", peer)
+		return fmt.Sprintf("The relay has a newer block setting for %s than this machine. Block or unblock the peer again to replace it.", peer)
 	case core.WhyPermitIssued:
-		return fmt.Sprintf("You issued %s a permit that ends %s.", peer, at)
+		return fmt.Sprintf("You gave %s a permit that expires %s.", peer, at)
 	case core.WhyPermitDue:
-		if !r.mayAsk() {
-			// Two closed peers that replaced their keys at once (06#security-considerations).
-			return fmt.Sprintf("%s has no permit of yours that is valid, and none can be sent: ace contact invite makes one that you hand over.", peer)
+		missing := peer + " has no valid permit from you"
+		switch {
+		case !r.mayAsk(): // two closed peers replaced their keys at once (06#security-considerations)
+			return fmt.Sprintf("%s, and you cannot deliver one. Hand over an invitation instead: %s -o FILE", missing, run("contact invite"))
+		case r.State != nil && *r.State == string(admission.Admitted):
+			return fmt.Sprintf("%s. Send one: %s", missing, run("permit renew"))
 		}
-		if r.State != nil && *r.State == string(admission.Admitted) {
-			return fmt.Sprintf("%s has no permit of yours that is valid: ace permit renew sends one.", peer)
-		}
-		return fmt.Sprintf("%s has no permit of yours that is valid: ace connect sends one with another request.", peer)
+		return fmt.Sprintf("%s. Send one with a new request: %s", missing, run("connect"))
 	case core.WhyPermitOutstanding:
-		return fmt.Sprintf("%s still holds a permit of yours, which ends %s and admits it with its next retry.", peer, at)
+		return fmt.Sprintf("%s still holds a permit from you, which expires %s. Its next retry makes it a contact again.", peer, at)
 	case core.WhyRequestWaiting:
-		return fmt.Sprintf("%s asks for contact, and the request ends %s: ace contact accept or reject decides.", peer, at)
+		return fmt.Sprintf("%s has requested contact, and the request expires %s. To accept it: %s", peer, at, run("contact accept"))
 	case core.WhyOpenToRequests:
-		return fmt.Sprintf("%s is a stranger and may only ask for contact.", peer)
+		return fmt.Sprintf("%s is a stranger and can only request contact.", peer)
 	case core.WhyPolicyAsks:
-		return fmt.Sprintf("Rule %d of your policy holds what you send of %s until you approve it: ace outbox list shows what waits.", *w.Rule, w.types())
+		return fmt.Sprintf("Rule %d of your policy holds outgoing %s until you approve it. See what is waiting: ace outbox list", *w.Rule, w.types())
 	case core.WhyPolicyDenies:
 		if way == policy.Out {
-			return fmt.Sprintf("Rule %d of your policy denies %s: none leaves.", *w.Rule, w.types())
+			return fmt.Sprintf("Rule %d of your policy denies %s, so you cannot send it.", *w.Rule, w.types())
 		}
-		return fmt.Sprintf("Rule %d of your policy denies %s: one that comes is set aside in quarantine.", *w.Rule, w.types())
+		return fmt.Sprintf("Rule %d of your policy denies %s, so it is quarantined on arrival.", *w.Rule, w.types())
 	case core.WhyPolicyUnclear:
-		return "Your policy has a rule about a peer whom nobody knows here, and stops until it is corrected: ace doctor shows which."
+		return "A rule of your policy names an unknown peer, so sending and receiving are paused. Find the rule: ace doctor"
 	case core.WhyClosedToStrangers:
-		return fmt.Sprintf("%s is a stranger, and you are closed to strangers: ace contact invite lets it ask.", peer)
+		return fmt.Sprintf("%s is a stranger, and you are closed to strangers. Invite it: %s -o FILE", peer, run("contact invite"))
 	}
 	return w.Code
 }

@@ -38,7 +38,7 @@ func TestWhyOfADenial(t *testing.T) {
 	s := clitest.BesideRelay(t)
 	bob := s.Befriend()
 	s.Env["ACE_CONFIG"] = filepath.Join(s.Dir, "deny.toml")
-	for direction, want := range map[string]string{"out": ": none leaves.", "in": ": one that comes is set aside in quarantine."} {
+	for direction, want := range map[string]string{"out": "so you cannot send it.", "in": "so it is quarantined on arrival."} {
 		clitest.Must(t, os.WriteFile(s.Env["ACE_CONFIG"], []byte("[[policy.rules]]\ndo = 'deny'\ndirection = '"+direction+"'\n"), 0o600))
 		s.Says(apperr.ExitOK, want, "why", bob)
 	}

@@ -14,26 +14,29 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewTraceCmd returns ace trace.
 func NewTraceCmd(a *command.Invocation) *cobra.Command {
 	var from string
 	c := &cobra.Command{
 		Use:               "trace MESSAGE_ID [--from PEER]",
 		ValidArgsFunction: a.Complete(1, tracedValues),
 		Short:             "Show what happened to a message, step by step",
-		Long: `Show what happened to a message that you have queued or received, step by step, from
-what is known here. The start of its ID is enough, at least 8 characters. Of the
-attempts to send it the first 3 and the last 13 are kept. That a handler has given it
-up stays after ace ack and ace unack, for as long as ace audit has it.
+		Long: `Show the timeline of an outgoing or received message. The command reads only
+local records. The first 8 characters of the message ID are enough.
 
-Two senders may have chosen the same ID: each is shown, with --json as a line of
-its own. Of a packet that was dropped, the peer is who it states to be from. Of a
-message that was removed, as by ace inbox prune, it is known for a while that it
-came, and then nothing.`,
+The timeline keeps the first 3 and the last 13 attempts to send. A handler's
+final failure stays in it for as long as ace audit has the entry. After a
+message is deleted, only its arrival is known, until that record expires too.
+
+If two senders chose the same ID, both messages are shown; --json prints one
+line for each. The sender of a dropped packet is not verified.`,
+		Example: "  ace trace 03022b8b",
 	}
-	c.Flags().StringVar(&from, "from", "", "only what came from this `PEER`")
+	c.Flags().StringVar(&from, "from", "", "show only a message from `PEER`")
 	a.CompleteOption(c, "from", command.PeerValues)
 	return a.Leaf(c, 1, 1, []any{traceResult{}}, func(ctx context.Context, args []string) error {
 		return runTrace(ctx, a, args[0], from)
@@ -57,11 +60,11 @@ type traceResult struct {
 	Direction string       `json:"direction"` // out or in
 	Peer      string       `json:"peer"`
 	PeerName  *string      `json:"peer_name"`
-	Type      *string      `json:"type"` // null for a packet that was not taken in, or of which nothing else is kept
+	Type      *string      `json:"type"` // null if the packet was refused or the message is deleted
 	State     string       `json:"state"`
 	Read      bool         `json:"read"`
 	Events    []traceEvent `json:"events"`
-	Next      *string      `json:"next"` // what to look at next, null for nothing
+	Next      *string      `json:"next"` // a command to run next, or null
 }
 
 // traceEvent is one step. Members that do not apply are null.
@@ -112,7 +115,7 @@ func newTraceEvent(e core.TraceEvent) traceEvent {
 	return r
 }
 
-// numberOrNull is nil for 0: the JSON null of a number that is not set.
+// numberOrNull returns nil, which encodes as JSON null, for 0.
 func numberOrNull(n int) *int {
 	if n == 0 {
 		return nil
@@ -123,12 +126,12 @@ func numberOrNull(n int) *int {
 func (r traceResult) Render(p *view.Page) {
 	p.Row("message", r.MessageID)
 	if r.Direction == directionOut {
-		p.Row("to", p.PeerFull(r.Peer, r.PeerName))
+		p.Row("to", peerAndID(p, r.Peer, r.PeerName))
 	} else {
-		p.Row("from", p.PeerFull(r.Peer, r.PeerName))
+		p.Row("from", peerAndID(p, r.Peer, r.PeerName))
 	}
 	if r.Type != nil {
-		p.Row("type", termtext.Line(*r.Type))
+		p.Row("type", typeName(p, *r.Type))
 	}
 	state := r.State
 	if r.Read {
@@ -143,7 +146,7 @@ func (r traceResult) Render(p *view.Page) {
 	}
 }
 
-// sentence tells a step.
+// sentence describes a step.
 func (e traceEvent) sentence(p *view.Page) string {
 	code := termtext.Line(view.OrDash(e.Code))
 	switch e.Event {
@@ -152,70 +155,70 @@ func (e traceEvent) sentence(p *view.Page) string {
 	case core.TraceHeld:
 		return "held for your approval"
 	case delivery.ReasonDenied:
-		return "denied by you: nothing of it has left"
+		return "denied by you; it never left this machine"
 	case delivery.ReasonApprovalExpired:
-		return "rejected, as you did not decide in time: nothing of it has left"
+		return "not approved in time; it never left this machine"
 	case core.TraceOmitted:
-		return view.Count(*e.Count, "attempt") + " of which nothing is kept"
+		return view.Count(*e.Count, "attempt") + " omitted"
 	case core.StateDelivered:
 		return "delivered: its signed receipt is verified"
 	case core.StateRejected:
 		return "rejected with " + code + ": its signed receipt is verified"
 	case core.StateExpired:
-		return "expired: attempts have ended without a receipt, and the outcome is unknown"
+		return "expired without a receipt; it may or may not have arrived"
 	case core.StateAbandoned:
 		return "abandoned by you"
 	case core.TraceSigned:
-		return "signed, by the clock of its sender"
+		return "signed (by the sender's clock)"
 	case core.TraceSeen:
-		return "signed, by the clock of its sender, and taken in or refused since; what it was is not kept here any more"
+		return "signed (by the sender's clock) and later processed; the details are no longer stored"
 	case core.TraceReceiptGivenUp:
-		return "only its receipt was given up, after several fetches: " + code
+		return "processed, but its receipt could not be sent after several tries: " + code
 	case core.TraceHandled:
 		if e.Attempt == nil {
 			return "marked as handled"
 		}
-		return fmt.Sprintf("handed on, attempt %d: handled", *e.Attempt)
+		return fmt.Sprintf("handler attempt %d: handled", *e.Attempt)
 	case core.TraceHandling:
-		return fmt.Sprintf("handed on, attempt %d: under way, or cut off", *e.Attempt)
+		return fmt.Sprintf("handler attempt %d: running or interrupted", *e.Attempt)
 	case core.TraceHandlerFailed:
-		return fmt.Sprintf("handed on, attempt %d: %s; again %s", *e.Attempt, termtext.Line(view.OrDash(e.Reason)), p.TimeOr(e.NextAttemptAt))
+		return fmt.Sprintf("handler attempt %d: %s; retry %s", *e.Attempt, termtext.Line(view.OrDash(e.Reason)), p.TimeOr(e.NextAttemptAt))
 	case core.TraceHandlerGivenUp:
 		return e.givenUp()
 	}
 	switch audit.Event(e.Event) {
 	case audit.MessageContradicted:
-		return "the peer took in a retry after all; the first receipt stands, so the two ends of its thread differ: agree on a new one"
+		return "the peer accepted a retry after rejecting the message, so you disagree about the thread's state; start a new thread"
 	case audit.ReceiptUnknownPrekey:
-		return "a receipt says that the prekey is not known any more: the next attempt uses the published one"
+		return "the peer no longer has that prekey; the next attempt uses its published one"
 	case audit.ReceiptUnsent:
 		return "no receipt can be sent: " + code
 	case audit.MessageRetried:
-		return "to be fetched again: " + code
+		return "will be fetched again: " + code
 	case audit.MessageWithheld:
-		return "set aside by your policy"
+		return "quarantined by your policy"
 	case audit.QuarantineReleased:
 		return "released into the inbox by you"
 	case audit.MessageDuplicate:
-		return "came again, and was ignored"
+		return "a duplicate arrived and was ignored"
 	case audit.MessageDropped, audit.MessageRejected, audit.MessageQuarantined:
 		return strings.TrimPrefix(e.Event, "message.") + ": " + code
 	}
 	return e.Event
 }
 
-// givenUp tells why a handler got a message no more, as far as that is kept.
+// givenUp describes why the handler stopped retrying a message.
 func (e traceEvent) givenUp() string {
 	switch {
 	case e.Code != nil || e.Count == nil:
-		return "given up: its body does not open"
+		return "given up: its body cannot be decrypted"
 	case e.Attempt == nil:
-		return fmt.Sprintf("given up at failure %d of the handler", *e.Count)
+		return fmt.Sprintf("given up after %s", view.Count(*e.Count, "handler failure"))
 	}
-	return fmt.Sprintf("handed on, attempt %d: %s; given up", *e.Attempt, termtext.Line(view.OrDash(e.Reason)))
+	return fmt.Sprintf("handler attempt %d: %s; given up", *e.Attempt, termtext.Line(view.OrDash(e.Reason)))
 }
 
-// attempt tells what an attempt came to.
+// attempt describes the result of an attempt to send.
 func (e traceEvent) attempt(p *view.Page) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "attempt %d", *e.Attempt)
@@ -238,16 +241,15 @@ func (e traceEvent) attempt(p *view.Page) string {
 		fmt.Fprintf(&b, "; %s prekey %.12s", *e.PrekeyKind, *e.Prekey)
 	}
 	if e.PermitExpiresAt != nil {
-		fmt.Fprintf(&b, "; end of the permit %s", p.At(*e.PermitExpiresAt))
+		fmt.Fprintf(&b, "; permit expiry %s", p.At(*e.PermitExpiresAt))
 	}
 	if e.NextAttemptAt != nil {
-		fmt.Fprintf(&b, "; next attempt %s", p.Time(*e.NextAttemptAt))
+		fmt.Fprintf(&b, "; retry due %s", p.At(*e.NextAttemptAt))
 	}
 	return b.String()
 }
 
-// next is the next step for a message that is not where it should be, "" for one
-// that is.
+// next returns the command that helps with a stuck or failed message, or "".
 func (r traceResult) next() string {
 	last := func(event string) *string {
 		for i := len(r.Events) - 1; i >= 0; i-- {
@@ -311,9 +313,9 @@ func runTrace(ctx context.Context, a *command.Invocation, id, from string) error
 			return err
 		}
 	}
-	traces, err := s.Endpoint().Trace(ctx, id, from)
+	traces, err := s.Endpoint().Trace(ctx, userinput.MessageID(id), from)
 	if err != nil {
-		return apperr.WithHint(err, "ace outbox list and ace inbox list show the messages, ace audit --event 'message.*' what was refused")
+		return apperr.WithHint(err, "find the ID with ace inbox list or ace outbox list; for refused packets, run: ace audit --event 'message.*'")
 	}
 	for i, t := range traces {
 		if i > 0 && !a.Flags.JSON {

@@ -10,8 +10,8 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// muteRelay returns the URL of something that is connected to and says nothing.
-func muteRelay(t *testing.T) string {
+// unresponsiveRelay returns the URL of a socket that accepts connections and never responds.
+func unresponsiveRelay(t *testing.T) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -20,9 +20,9 @@ func muteRelay(t *testing.T) string {
 	return "http://" + l.Addr().String()
 }
 
-// What cron runs with a --timeout spent all of it on a home relay that hangs, and never
-// came to the messages for other relays.
-func TestHangingHomeKeepsNoMessage(t *testing.T) {
+// An unresponsive home relay must not use up --timeout before messages for other
+// relays are retried.
+func TestUnresponsiveHomeRelayDoesNotBlockRetries(t *testing.T) {
 	for _, verb := range []string{"pull", "maintain"} {
 		t.Run(verb, func(t *testing.T) {
 			t.Parallel()
@@ -30,7 +30,7 @@ func TestHangingHomeKeepsNoMessage(t *testing.T) {
 			id := p.Must("--as", "alice", "send", p.Bob, "hello", "--jq", ".message_id")
 			p.Ahead.Store(61) // the second attempt is due
 			ctx, stop := context.WithCancel(t.Context())
-			home, ended := muteRelay(t), make(chan struct{})
+			home, ended := unresponsiveRelay(t), make(chan struct{})
 			go func() {
 				defer close(ended)
 				clitest.Run(ctx, []string{"--as", "alice", "--relay", home, verb, "--timeout", "25s"}, p.IO(""))
@@ -47,7 +47,7 @@ func TestHangingHomeKeepsNoMessage(t *testing.T) {
 	}
 }
 
-// A deadline that leaves work queued has one status, however many messages it is about.
+// A timeout has the same exit status for one message as for --all.
 func TestRetryAtItsDeadline(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)

@@ -7,12 +7,12 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// The timeline tells of a message that was given up when its attempts are forgotten.
+// A handler's final failure stays in the timeline after its attempts are deleted.
 func TestTraceOfAMessageGivenUp(t *testing.T) {
 	p := clitest.NewPair(t)
 	id := p.FailHandler("1")
 	p.Must("--as", "bob", "ack", id)
-	if got := p.Must("--as", "bob", "trace", id); strings.Count(got, "given up at failure 1 of the handler") != 1 {
+	if got := p.Must("--as", "bob", "trace", id); strings.Count(got, "given up after 1 handler failure") != 1 {
 		t.Errorf("trace:\n%s", got)
 	}
 }
