@@ -71,7 +71,7 @@ func TestAdviceAboutABackupOfAnOlderKey(t *testing.T) {
 	clitest.MustWrite(t, p.Path("pass"), "a long passphrase\n")
 	backup, pass, home := p.Path("backup"), "--backup-passphrase-file="+p.Path("pass"), "--home="+p.Path("new")
 	p.Must("--as", "alice", "identity", "backup", "create", "-o", backup, "--include", "store", pass)
-	p.Says(apperr.ExitOK, "make a new backup", "--as", "alice", "identity", "delegate", "--yes")
+	p.Says(apperr.ExitOK, "older backups lack the new key", "--as", "alice", "identity", "delegate", "--yes")
 	p.Says(apperr.ExitNotAuthentic, "restore --offline", home, "identity", "backup", "restore", backup, pass)
 	p.Must(home, "identity", "backup", "restore", backup, pass, "--offline")
 	p.Must(home, "identity", "recover", "--yes", "--next-root", p.Path(".config/ace-recovery/alice.next-root"), "--new-next-root-out", p.Path("next"))
@@ -84,5 +84,5 @@ func TestAdviceAboutAListenerWithTheOldPassphrase(t *testing.T) {
 	p := clitest.NewPair(t)
 	clitest.MustWrite(t, p.Path("pass"), "a long passphrase\n")
 	p.Listen(nil)
-	p.Says(apperr.ExitOK, "start it again with the new passphrase", "identity", "passphrase", "bob", "--new-passphrase-file", p.Path("pass"))
+	p.Says(apperr.ExitOK, "restart it with the new passphrase", "identity", "passphrase", "bob", "--new-passphrase-file", p.Path("pass"))
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// Doctor advised a new signing key, which a clock far ahead would have dated.
+// With a clock that is far ahead, doctor must not advise a new signing key.
 func TestDoctorDelegatesByNoWrongClock(t *testing.T) {
 	s := clitest.BesideRelay(t)
 	s.Must("identity", "delegate", "--not-after", "100d")

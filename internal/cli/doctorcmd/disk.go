@@ -9,32 +9,31 @@ import (
 )
 
 const (
-	leastSpace = 64 << 20  // bytes below which the store cannot go on for long
-	fewSpace   = 512 << 20 // bytes below which it is time to make room
-	slowSync   = 100 * time.Millisecond
+	criticalSpace = 64 << 20  // free bytes below which doctor reports a problem
+	lowSpace      = 512 << 20 // free bytes below which doctor warns
+	slowSync      = 100 * time.Millisecond
 )
 
-// examineDisk looks at the room beside the store, and whether the disk takes what
-// is written there.
+// examineDisk checks the free space and that the disk accepts writes.
 func (c *checkup) examineDisk(context.Context) {
 	dir := c.DataDir()
 	if _, err := os.Stat(dir); err != nil {
 		return
 	}
-	c.examineSpace("disk_space", "beside the store", dir)
+	c.examineSpace("disk_space", "for the store", dir)
 	if data := c.IO.Env("ACE_RELAY_DATA"); data != "" {
-		c.examineSpace("relay_disk_space", "beside the store of the relay", data)
+		c.examineSpace("relay_disk_space", "for the relay's store", data)
 	}
 	began := time.Now()
 	err := probeSync(dir)
 	took := time.Since(began).Round(time.Millisecond)
 	switch {
 	case err != nil:
-		c.failed(severityProblem, "disk_sync", err).advise("see whether the disk of %s is full or read-only", dir)
+		c.failed(severityProblem, "disk_sync", err).advise("check whether the disk of %s is full or read-only", dir)
 	case took > slowSync:
-		c.add(severityNotice, "disk_sync", "The disk took %s for one small file: each message waits for it.", took)
+		c.add(severityNotice, "disk_sync", "The disk took %s to sync a small file, which slows down every message.", took)
 	default:
-		c.ok("disk_sync", "The disk keeps what is written, within %s.", max(took, time.Millisecond))
+		c.ok("disk_sync", "The disk synced a small file in %s.", max(took, time.Millisecond))
 	}
 }
 
@@ -44,21 +43,21 @@ func (c *checkup) examineSpace(code, where, dir string) {
 		c.failed(severityProblem, code, err)
 		return
 	}
-	free := uint64(max(0, st.Bavail)) * uint64(st.Bsize) // below 0 on some systems when only root has room
+	free := uint64(max(0, st.Bavail)) * uint64(st.Bsize) // negative on some systems if only root has space
 	severity := severityOK
 	switch {
-	case free < leastSpace:
+	case free < criticalSpace:
 		severity = severityProblem
-	case free < fewSpace:
+	case free < lowSpace:
 		severity = severityWarning
 	}
-	f := c.add(severity, code, "%d MiB are free %s, on the disk of %s.", free>>20, where, dir)
+	f := c.add(severity, code, "%d MiB are free %s in %s.", free>>20, where, dir)
 	if severity != severityOK {
-		f.advise("make room on that disk")
+		f.advise("free some space on that disk")
 	}
 }
 
-// probeSync writes a small file in a folder, brings it to the disk and removes it.
+// probeSync writes, syncs and removes a small file in dir.
 func probeSync(dir string) error {
 	f, err := os.CreateTemp(dir, temporary+"probe-*")
 	if err != nil {

@@ -27,17 +27,16 @@ func remount(t *testing.T, path string, flags uintptr, data string) {
 	clitest.Must(t, syscall.Mount("tmpfs", path, "tmpfs", syscall.MS_REMOUNT|flags, data))
 }
 
-// A disk that is nearly full, one with little room, and one that takes no more
-// writes.
+// A nearly full disk, a disk with little space, and a read-only disk.
 func TestDoctorOfDisks(t *testing.T) {
 	s := clitest.NewStage(t)
 	disk := filepath.Join(s.Dir, ".local/share/ace")
 	smallDisk(t, disk, "1g")
 	s.Must("init", "--yes", "--no-publish")
 	large := func(s *clitest.Stage) { remount(s.T, disk, 0, "size=1g") }
-	sufferFrom(s, illness{code: "disk_space", severity: severityProblem, mend: large, make: func(s *clitest.Stage) { remount(s.T, disk, 0, "size=32m") }})
-	sufferFrom(s, illness{code: "disk_space", severity: severityWarning, mend: large, make: func(s *clitest.Stage) { remount(s.T, disk, 0, "size=256m") }})
-	sufferFrom(s, illness{code: "disk_sync", severity: severityProblem, mend: large, make: func(s *clitest.Stage) { remount(s.T, disk, syscall.MS_RDONLY, "") }})
+	checkScenario(s, scenario{code: "disk_space", severity: severityProblem, repair: large, cause: func(s *clitest.Stage) { remount(s.T, disk, 0, "size=32m") }})
+	checkScenario(s, scenario{code: "disk_space", severity: severityWarning, repair: large, cause: func(s *clitest.Stage) { remount(s.T, disk, 0, "size=256m") }})
+	checkScenario(s, scenario{code: "disk_sync", severity: severityProblem, repair: large, cause: func(s *clitest.Stage) { remount(s.T, disk, syscall.MS_RDONLY, "") }})
 	left, err := filepath.Glob(filepath.Join(disk, temporary+"*"))
 	if err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v, %v", left, err)
@@ -50,11 +49,11 @@ func TestDoctorOfTheDiskOfALocalRelay(t *testing.T) {
 	smallDisk(t, disk, "1g")
 	s.Relay()
 	s.Must("init", "--yes", "--relay", "dev")
-	sufferFrom(s, illness{
-		code: "relay_disk_space", severity: severityProblem, make: func(s *clitest.Stage) { remount(s.T, disk, 0, "size=32m") },
-		mend: func(s *clitest.Stage) { remount(s.T, disk, 0, "size=1g") },
+	checkScenario(s, scenario{
+		code: "relay_disk_space", severity: severityProblem, cause: func(s *clitest.Stage) { remount(s.T, disk, 0, "size=32m") },
+		repair: func(s *clitest.Stage) { remount(s.T, disk, 0, "size=1g") },
 	})
-	// One of which the environment says where it is.
+	// A relay folder named by the environment.
 	s = clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish")
 	s.Env["ACE_RELAY_DATA"] = disk
@@ -63,8 +62,8 @@ func TestDoctorOfTheDiskOfALocalRelay(t *testing.T) {
 	}
 }
 
-// On a disk without room the store cannot be read, as the index of its log has to be
-// written first. It is whole all the same, and nobody is told to part with it.
+// On a full disk the store cannot be read, because SQLite must first write its WAL
+// index. The store is intact, so doctor must not advise discarding it.
 func TestDoctorOfTheStoreOnAFullDisk(t *testing.T) {
 	s := clitest.NewStage(t)
 	disk := filepath.Join(s.Dir, ".local/share/ace")

@@ -20,45 +20,47 @@ import (
 
 type doctorOptions struct{ fix, offline bool }
 
+// NewDoctorCmd returns ace doctor.
 func NewDoctorCmd(a *command.Invocation) *cobra.Command {
 	var o doctorOptions
 	c := &cobra.Command{
 		Use:   "doctor [--fix] [--offline]",
-		Short: "Look for what is wrong, and say what mends it",
-		Long: `Look at the files, locks, keys, permits and store of an identity, at the disk they
-are on and at what its relay serves, and say what is wrong and which command mends
-it. The status is 0 when nothing is worse than a notice, else 30.
+		Short: "Find problems and suggest fixes",
+		Long: `Check the configuration, files, locks, disk, keys, store, permits, clock and
+relay registration of an identity, and suggest a fix for each problem. The exit
+status is 30 if there is a warning or a problem, and 0 otherwise.
 
-Nothing is published, received or sent. --fix does what is safe and can be undone:
-it takes files of yours from other users and removes what killed processes have
-left. The rest is for you to do.`,
+The command publishes nothing and exchanges no messages. --fix applies only the
+safe fixes: it corrects file permissions and removes files left by killed
+processes.`,
+		Example:     "  ace doctor\n  ace doctor --fix",
 		Annotations: map[string]string{command.ToleratesConfig: "yes"},
 	}
-	c.Flags().BoolVar(&o.fix, "fix", false, "mend what is safe to mend")
-	c.Flags().BoolVar(&o.offline, "offline", false, "do not ask the relay")
+	c.Flags().BoolVar(&o.fix, "fix", false, "apply the safe fixes")
+	c.Flags().BoolVar(&o.offline, "offline", false, "do not contact the relay")
 	return a.Leaf(c, 0, 0, []any{doctorResult{}}, func(ctx context.Context, _ []string) error { return runDoctor(ctx, a, o) })
 }
 
 // The severities of a finding, from the best to the worst.
 const (
 	severityOK      = "ok"
-	severityNotice  = "notice"  // worth to know
-	severityWarning = "warning" // it will fail some day, or part of it
-	severityProblem = "problem" // it fails
+	severityNotice  = "notice"  // worth knowing
+	severityWarning = "warning" // something will fail later, or partly fails
+	severityProblem = "problem" // something fails now
 )
 
-// doctorResult is what a checkup found. ACEID is null when there is no identity, or
-// it cannot be read.
+// doctorResult is the result of ace doctor. ACEID is null if the identity is missing
+// or unreadable.
 type doctorResult struct {
-	Name     *string   `json:"name"`
-	ACEID    *string   `json:"ace_id"`
-	Worst    string    `json:"worst"`
-	Findings []finding `json:"findings"`
-	Fixed    []mended  `json:"fixed"` // by --fix
+	Name     *string      `json:"name"`
+	ACEID    *string      `json:"ace_id"`
+	Worst    string       `json:"worst"`
+	Findings []finding    `json:"findings"`
+	Fixed    []appliedFix `json:"fixed"` // by --fix
 }
 
-// finding is one thing that was looked at. Fix is the command that mends it, Advice
-// what helps where no command does.
+// finding is the result of one check. Fix is a command that corrects it, and Advice
+// describes other steps.
 type finding struct {
 	Code     string  `json:"code"`
 	Severity string  `json:"severity"`
@@ -66,11 +68,11 @@ type finding struct {
 	Fix      *string `json:"fix"`
 	Advice   *string `json:"advice"`
 
-	mend func() error // what --fix does; nil: that is for the owner
+	apply func() error // what --fix does; nil if the fix is not safe to automate
 }
 
-// mended is a finding that --fix has mended.
-type mended struct {
+// appliedFix is a fix that --fix has applied.
+type appliedFix struct {
 	Code string `json:"code"`
 	Fix  string `json:"fix"`
 }
@@ -105,13 +107,13 @@ func runDoctor(ctx context.Context, a *command.Invocation, o doctorOptions) erro
 		return err
 	}
 	if answer.Worst == severityWarning || answer.Worst == severityProblem {
-		return c.unwell()
+		return c.failure()
 	}
 	return nil
 }
 
-// examinations are what doctor does, in this order: what lies below a thing is
-// looked at, and mended, before it.
+// examinations lists the checks in order. Each runs, and is fixed, before the checks
+// that depend on it.
 func examinations() []func(*checkup, context.Context) {
 	return []func(*checkup, context.Context){
 		(*checkup).examineConfig,
@@ -141,11 +143,11 @@ type checkup struct {
 	now       int64
 	name      string           // of the identity to act as, "" for none
 	id        *app.Identity    // nil when it cannot be read
-	log       *kel.State       // nil with id
-	condition *store.Condition // nil before the store was looked at
-	session   *app.Session     // nil when the keys do not open
+	log       *kel.State       // nil if id is nil
+	condition *store.Condition // nil until the store is examined
+	session   *app.Session     // nil if the keys cannot be unlocked
 	found     []*finding
-	fixed     []mended
+	fixed     []appliedFix
 }
 
 func (c *checkup) close() {
@@ -154,8 +156,8 @@ func (c *checkup) close() {
 	}
 }
 
-// chooseIdentity finds out which identity is meant. That there is none is found
-// later; that it is not said is wrong usage.
+// chooseIdentity selects the identity. A missing identity becomes a finding later, but
+// an ambiguous choice is a usage error.
 func (c *checkup) chooseIdentity() error {
 	name, err := c.IdentityName()
 	if err == nil {
@@ -168,14 +170,14 @@ func (c *checkup) chooseIdentity() error {
 	return nil
 }
 
-// run makes one examination, and once more after --fix has mended what it found.
+// run performs one check, and repeats it if --fix has changed something.
 func (c *checkup) run(ctx context.Context, examine func(*checkup, context.Context)) error {
 	before := len(c.found)
 	examine(c, ctx)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	if !c.o.fix || !c.mend(c.found[before:]) {
+	if !c.o.fix || !c.applyFixes(c.found[before:]) {
 		return nil
 	}
 	c.found = c.found[:before]
@@ -183,25 +185,24 @@ func (c *checkup) run(ctx context.Context, examine func(*checkup, context.Contex
 	return ctx.Err()
 }
 
-// mend does what the findings have to be mended with, telling of each, and reports
-// whether it did any.
-func (c *checkup) mend(found []*finding) (did bool) {
+// applyFixes applies the safe fixes and reports whether any succeeded.
+func (c *checkup) applyFixes(found []*finding) (did bool) {
 	for _, f := range found {
-		if f.mend == nil {
+		if f.apply == nil {
 			continue
 		}
 		c.Say("fixing %s: %s", f.Code, *f.Fix)
-		if err := f.mend(); err != nil {
+		if err := f.apply(); err != nil {
 			c.Warn("%s: %v", *f.Fix, err)
 			continue
 		}
 		did = true
-		c.fixed = append(c.fixed, mended{f.Code, *f.Fix})
+		c.fixed = append(c.fixed, appliedFix{f.Code, *f.Fix})
 	}
 	return did
 }
 
-// add records a finding. Its sentence may hold texts of others.
+// add records a finding. The arguments may contain untrusted text.
 func (c *checkup) add(severity, code, format string, args ...any) *finding {
 	f := &finding{Code: code, Severity: severity, Message: termtext.Line(fmt.Sprintf(format, args...))}
 	c.found = append(c.found, f)
@@ -210,7 +211,7 @@ func (c *checkup) add(severity, code, format string, args ...any) *finding {
 
 func (c *checkup) ok(code, format string, args ...any) { c.add(severityOK, code, format, args...) }
 
-// failed records an error, with its own next step as the advice.
+// failed records an error, with its hint as the advice.
 func (c *checkup) failed(severity, code string, err error) *finding {
 	r := apperr.NewReport(command.CauseOf(context.Background(), err), c.Invocation.Options.Command)
 	f := c.add(severity, code, "%s (%s).", r.Message, r.Code)
@@ -220,7 +221,7 @@ func (c *checkup) failed(severity, code string, err error) *finding {
 	return f
 }
 
-// command sets the command line that mends a finding.
+// command sets the command line that fixes a finding.
 func (f *finding) command(line string) *finding {
 	f.Fix, f.Advice = &line, nil
 	return f
@@ -232,10 +233,10 @@ func (f *finding) advise(format string, args ...any) *finding {
 	return f
 }
 
-// safely lets --fix mend a finding that has a command.
-func (f *finding) safely(mend func() error) { f.mend = mend }
+// safely lets --fix correct a finding that has a command.
+func (f *finding) safely(apply func() error) { f.apply = apply }
 
-// ace returns the command line of one that acts as the identity of the checkup.
+// ace returns a command line that acts as the examined identity.
 func (c *checkup) ace(format string, args ...any) string {
 	line := "ace"
 	for _, option := range [...]struct{ name, value string }{{"home", c.Options.Home}, {"config", c.Options.ConfigFile}, {"as", c.name}} {
@@ -247,7 +248,7 @@ func (c *checkup) ace(format string, args ...any) string {
 }
 
 func (c *checkup) answer() doctorResult {
-	r := doctorResult{Name: view.OrNull(c.name), Worst: severityOK, Findings: []finding{}, Fixed: append([]mended{}, c.fixed...)}
+	r := doctorResult{Name: view.OrNull(c.name), Worst: severityOK, Findings: []finding{}, Fixed: append([]appliedFix{}, c.fixed...)}
 	if c.log != nil {
 		id := c.log.ACEID()
 		r.ACEID = &id
@@ -272,8 +273,8 @@ func (c *checkup) count(severity string) (n int) {
 	return n
 }
 
-// unwell is the end of a checkup that found something.
-func (c *checkup) unwell() error {
+// failure returns the error of a run that found warnings or problems.
+func (c *checkup) failure() error {
 	return &apperr.StatusError{Status: apperr.ExitLocal, Code: apperr.CodeUnwell, Err: fmt.Errorf("found %s and %s",
 		view.Count(c.count(severityProblem), "problem"), view.Count(c.count(severityWarning), "warning"))}
 }
@@ -291,13 +292,13 @@ func (c *checkup) examineIdentity(context.Context) {
 	if err != nil {
 		f := c.failed(severityProblem, "identity", err)
 		if errors.Is(err, fault.IdentityUnavailable) && !errors.Is(err, keystore.ErrDestroyed) {
-			f.advise("name another identity with --as, or restore this one with ace identity backup restore")
+			f.advise("choose another identity with --as, or restore this one: ace identity backup restore FILE")
 		}
 		return
 	}
 	c.id = id
 	c.ok("identity", "%s is %s.", c.name, c.log.ACEID())
 	if _, pending, err := id.Store.Restored(); err != nil || pending {
-		c.add(severityWarning, "restored", "It was restored from a backup and has not been compared with its relay yet.").command(c.ace("publish"))
+		c.add(severityWarning, "restored", "The identity was restored from a backup and has not been checked against its relay yet.").command(c.ace("publish"))
 	}
 }

@@ -13,18 +13,17 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// illness is a fault that is made for real, what doctor finds of it, and what mends
-// it.
-type illness struct {
+// scenario causes a real fault, and names the expected finding and its repair.
+type scenario struct {
 	name           string
 	code, severity string
-	make           func(*clitest.Stage)
-	mend           func(*clitest.Stage) // nil: the command of the finding
-	fixes          bool                 // --fix mends it as well
+	cause          func(*clitest.Stage)
+	repair         func(*clitest.Stage) // nil runs the finding's fix command
+	fixes          bool                 // --fix also repairs it
 	args           []string             // of doctor
 }
 
-// examine runs ace doctor on the identity default of the stage.
+// examine runs ace doctor and checks that its exit status matches the findings.
 func examine(s *clitest.Stage, args ...string) doctorResult {
 	s.T.Helper()
 	r := s.Try(append([]string{"doctor", "--json"}, args...)...)
@@ -49,7 +48,7 @@ func (r doctorResult) has(code, severity string) *finding {
 	return nil
 }
 
-// follow runs the command that mends a finding.
+// follow runs the fix command of a finding.
 func follow(s *clitest.Stage, line string) {
 	s.T.Helper()
 	if args, ok := strings.CutPrefix(line, "ace "); ok {
@@ -61,25 +60,25 @@ func follow(s *clitest.Stage, line string) {
 	}
 }
 
-// sufferFrom shows that doctor does not find an illness before it is there, finds it
-// then, and does not after its command, or what else mends it, has been run.
-func sufferFrom(s *clitest.Stage, i illness) {
+// checkScenario checks that doctor reports the fault only between its cause and its
+// repair.
+func checkScenario(s *clitest.Stage, i scenario) {
 	s.T.Helper()
 	if f := examine(s, i.args...).has(i.code, i.severity); f != nil {
 		s.T.Fatalf("before: %+v", f)
 	}
-	i.make(s)
+	i.cause(s)
 	found := examine(s, i.args...)
 	f := found.has(i.code, i.severity)
 	switch {
 	case f == nil:
 		s.T.Fatalf("not found: %+v", found.Findings)
 	case f.Fix == nil && f.Advice == nil && i.severity != severityNotice:
-		s.T.Errorf("nothing is said that mends it: %+v", f)
-	case f.Fix == nil && i.mend == nil:
-		s.T.Fatalf("no command mends it: %+v", f)
-	case i.mend != nil:
-		i.mend(s)
+		s.T.Errorf("neither a fix nor advice: %+v", f)
+	case f.Fix == nil && i.repair == nil:
+		s.T.Fatalf("no fix command: %+v", f)
+	case i.repair != nil:
+		i.repair(s)
 	default:
 		follow(s, *f.Fix)
 	}
@@ -89,15 +88,15 @@ func sufferFrom(s *clitest.Stage, i illness) {
 	if !i.fixes {
 		return
 	}
-	i.make(s)
+	i.cause(s)
 	fixed := examine(s, append(i.args, "--fix")...)
-	if f := fixed.has(i.code, i.severity); f != nil || !slices.ContainsFunc(fixed.Fixed, func(m mended) bool { return m.Code == i.code }) {
+	if f := fixed.has(i.code, i.severity); f != nil || !slices.ContainsFunc(fixed.Fixed, func(m appliedFix) bool { return m.Code == i.code }) {
 		s.T.Errorf("after --fix: %+v, fixed %+v", f, fixed.Fixed)
 	}
 }
 
-// suffer suffers each illness on an identity of its own without a relay, or with one.
-func suffer(t *testing.T, atRelay bool, all []illness) {
+// runScenarios checks each scenario on a new identity, with or without a relay.
+func runScenarios(t *testing.T, atRelay bool, all []scenario) {
 	for _, i := range all {
 		t.Run(i.name, func(t *testing.T) {
 			s := clitest.NewStage(t)
@@ -107,7 +106,7 @@ func suffer(t *testing.T, atRelay bool, all []illness) {
 			} else {
 				s.Must("init", "--yes", "--no-publish")
 			}
-			sufferFrom(s, i)
+			checkScenario(s, i)
 		})
 	}
 }
@@ -153,7 +152,7 @@ func TestDoctorOfTheHealthy(t *testing.T) {
 func TestDoctorWithoutAnIdentity(t *testing.T) {
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish")
-	sufferFrom(s, illness{code: "identity", severity: severityProblem, make: func(s *clitest.Stage) {
+	checkScenario(s, scenario{code: "identity", severity: severityProblem, cause: func(s *clitest.Stage) {
 		clitest.Must(s.T, os.RemoveAll(filepath.Join(s.Dir, ".local")))
 		clitest.Must(s.T, os.RemoveAll(filepath.Join(s.Dir, ".config")))
 	}})

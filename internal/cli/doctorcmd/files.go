@@ -17,13 +17,13 @@ import (
 	"github.com/ace-toolkit/ace/keystore"
 )
 
-// mostFiles bounds how many files of the home are looked at.
-const mostFiles = 10_000
+// maxFiles limits how many files of the data folder are checked.
+const maxFiles = 10_000
 
-// examineFiles looks at owner and mode of the home and of every file in it: what
-// others can open, ace refuses.
+// examineFiles checks the owner and mode of everything in the data folder. Other
+// commands refuse files that other users can access.
 func (c *checkup) examineFiles(context.Context) {
-	home, err := filepath.EvalSymlinks(c.DataDir()) // a link to the home is the owner's own business
+	home, err := filepath.EvalSymlinks(c.DataDir()) // the data folder itself may be a link
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
@@ -36,7 +36,7 @@ func (c *checkup) examineFiles(context.Context) {
 			if err != nil {
 				return err
 			}
-			if seen++; seen > mostFiles {
+			if seen++; seen > maxFiles {
 				return fs.SkipAll
 			}
 			info, err := e.Info()
@@ -50,15 +50,15 @@ func (c *checkup) examineFiles(context.Context) {
 		})
 	}
 	if err != nil {
-		c.failed(severityProblem, "files", err).advise("give the folder %s back to yourself", home)
+		c.failed(severityProblem, "files", err).advise("run ace as the user who owns %s", home)
 	}
 	if len(c.found) == before {
-		c.ok("files", "%s and what is in it are yours alone.", c.DataDir())
+		c.ok("files", "Only you can access the files in %s.", c.DataDir())
 	}
 }
 
-// examineFile looks at one file or folder, and reports whether it cannot be looked
-// into.
+// examineFile checks one file or folder, and reports whether it is a folder that cannot
+// be listed.
 func (c *checkup) examineFile(path string, info fs.FileInfo) (closed bool) {
 	mode, want := info.Mode(), fs.FileMode(0o600)
 	if mode.IsDir() {
@@ -69,19 +69,19 @@ func (c *checkup) examineFile(path string, info fs.FileInfo) (closed bool) {
 	case mode&fs.ModeSymlink != 0:
 		c.examineLink(path)
 	case !mode.IsRegular() && !mode.IsDir():
-		c.add(severityWarning, "file_kind", "%s is no file and no folder.", path).command("rm " + view.ShellQuote(path))
+		c.add(severityWarning, "file_kind", "%s is neither a regular file nor a folder.", path).command("rm " + view.ShellQuote(path))
 	case known && int(st.Uid) != os.Geteuid():
 		c.add(severityProblem, "file_owner", "%s belongs to user %d, not to you.", path, st.Uid).
 			command("chown " + strconv.Itoa(os.Geteuid()) + " " + view.ShellQuote(path)).Advice = view.OrNull("run it as root")
 	case mode.Perm()&0o077 != 0:
 		c.add(severityProblem, "file_mode", "%s is open to other users (mode %04o).", path, mode.Perm()).mode(path, want)
 	case mode.Perm()&want != want:
-		c.add(severityProblem, "file_mode", "%s is closed to yourself (mode %04o).", path, mode.Perm()).mode(path, want)
+		c.add(severityProblem, "file_mode", "You cannot read or write %s (mode %04o).", path, mode.Perm()).mode(path, want)
 	}
 	return mode.IsDir() && mode.Perm()&0o500 != 0o500
 }
 
-// mode sets the mode that a file is to have as what mends a finding.
+// mode makes chmod the fix of a finding.
 func (f *finding) mode(path string, want fs.FileMode) {
 	f.command(fmt.Sprintf("chmod %04o %s", want, view.ShellQuote(path))).safely(func() error {
 		if info, err := os.Lstat(path); err != nil || info.Mode()&fs.ModeSymlink != 0 {
@@ -91,26 +91,26 @@ func (f *finding) mode(path string, want fs.FileMode) {
 	})
 }
 
-// examineLink looks at a link among the files: a change replaces it by a file, and
-// what it leads to keeps the old keys.
+// examineLink reports a symbolic link. The next change would replace it with a file and
+// leave the old keys at its target.
 func (c *checkup) examineLink(path string) {
 	target, err := filepath.EvalSymlinks(path)
 	if err != nil {
-		c.add(severityProblem, "file_link", "%s is a link that leads nowhere.", path).command("rm " + view.ShellQuote(path))
+		c.add(severityProblem, "file_link", "%s is a broken symbolic link.", path).command("rm " + view.ShellQuote(path))
 		return
 	}
-	c.add(severityWarning, "file_link", "%s is a link to %s: the next change puts a file in its place and leaves the old one there.", path, target).
+	c.add(severityWarning, "file_link", "%s is a link to %s. The next change replaces the link and leaves the old content there.", path, target).
 		command("mv " + view.ShellQuote(target) + " " + view.ShellQuote(path))
 }
 
-// leftoverAge is how old a temporary file is that nobody writes any more.
+// leftoverAge is the age at which a temporary file counts as abandoned.
 const leftoverAge = time.Hour
 
-// temporary begins the names of the files that are not whole yet.
+// temporary is the name prefix of files that are still being written.
 const temporary = ".new-"
 
-// examineLeftovers looks for what killed processes have left. It runs before the
-// identity is opened, which brings a change of its keys to its end.
+// examineLeftovers looks for files left by killed processes. It runs before the identity
+// is opened, because opening completes an interrupted key change.
 func (c *checkup) examineLeftovers(context.Context) {
 	before := len(c.found)
 	folders := []string{c.DataDir(), c.IdentitiesDir(), filepath.Join(c.ConfigDir(), "ace")}
@@ -118,7 +118,7 @@ func (c *checkup) examineLeftovers(context.Context) {
 		folders = append(folders, c.IdentityDir(c.name))
 	}
 	for _, dir := range folders {
-		entries, _ := os.ReadDir(dir) // what cannot be read was found before
+		entries, _ := os.ReadDir(dir) // examineFiles reports unreadable folders
 		for _, e := range entries {
 			if strings.HasPrefix(e.Name(), temporary) && e.Type().IsRegular() {
 				c.examineTemporary(filepath.Join(dir, e.Name()), e)
@@ -131,28 +131,28 @@ func (c *checkup) examineLeftovers(context.Context) {
 	}
 	c.examineScratch()
 	if c.name != "" && keystore.Interrupted(c.IdentityDir(c.name)) {
-		c.add(severityNotice, "change_interrupted", "A change of the keys of %s was not brought to its end. The next command does that.", c.name).
+		c.add(severityNotice, "change_interrupted", "A key change of %s was interrupted. The next command completes or undoes it.", c.name).
 			command(c.ace("identity show"))
 	}
 	if len(c.found) == before {
-		c.ok("leftovers", "No interrupted command has left anything.")
+		c.ok("leftovers", "There are no files from interrupted commands.")
 	}
 }
 
-// examineScratch looks for the folder of a backup that was killed, which may hold
-// messages in the clear.
+// examineScratch looks for the work folder of a killed backup, which may hold a copy of
+// the store.
 func (c *checkup) examineScratch() {
 	dir := filepath.Join(c.DataDir(), ".scratch")
 	if _, err := os.Lstat(dir); err != nil {
 		return
 	}
 	if _, held, err := ownerfile.Held(dir + ".lock"); held || err != nil {
-		return // a backup is under way
+		return // a backup is running
 	}
 	c.add(severityWarning, "scratch", "%s was left by a backup that was killed, and may hold a copy of the store.", dir).
 		command("rm -r " + view.ShellQuote(dir)).
 		safely(func() error {
-			_, remove, err := c.Scratch() // takes the lock, and what was left away
+			_, remove, err := c.Scratch() // takes the lock and empties the folder
 			if err == nil {
 				remove()
 			}
@@ -163,20 +163,19 @@ func (c *checkup) examineScratch() {
 func (c *checkup) examineTemporary(path string, e fs.DirEntry) {
 	info, err := e.Info()
 	if err != nil || time.Since(info.ModTime()) < leftoverAge {
-		return // somebody may be writing it
+		return // a process may still be writing it
 	}
 	c.add(severityNotice, "temporary_file", "%s was left by a process that was killed.", path).
 		command("rm " + view.ShellQuote(path)).safely(func() error { return os.Remove(path) })
 }
 
-// examineUnfinished looks at the folder of an identity that was not made to its
-// end. Whoever makes one holds a lock, and the next one removes it.
+// examineUnfinished reports the folder of an identity whose creation was interrupted.
 func (c *checkup) examineUnfinished(path string) {
 	info, err := os.Lstat(path)
 	if err != nil || time.Since(info.ModTime()) < leftoverAge {
 		return
 	}
-	c.add(severityNotice, "unfinished_identity", "%s is of an identity that was never made: its command was killed.", path).
+	c.add(severityNotice, "unfinished_identity", "%s was left by a command that was killed while it created an identity.", path).
 		command("rm -r " + view.ShellQuote(path)).
 		safely(func() error { return keystore.RemoveUnfinished(c.IdentitiesDir(), c.Invocation.Options.Command, c.now) })
 }

@@ -14,8 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// Commands refuse what others can open: doctor finds it also where nothing else
-// runs any more.
+// Other commands refuse unsafe files, but doctor must still run and report them.
 func TestDoctorOfFiles(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	old := time.Now().Add(-2 * leftoverAge)
@@ -24,49 +23,49 @@ func TestDoctorOfFiles(t *testing.T) {
 		clitest.Must(s.T, os.Chtimes(path, old, old))
 	}
 	home := func(s *clitest.Stage) string { return filepath.Join(s.Dir, ".local/share/ace") }
-	suffer(t, false, []illness{
-		{name: "home", code: "file_mode", severity: severityProblem, fixes: true, make: func(s *clitest.Stage) { chmod(s, home(s), 0o755) }},
-		{name: "folder", code: "file_mode", severity: severityProblem, fixes: true, make: func(s *clitest.Stage) { chmod(s, s.At(""), 0o750) }},
-		{name: "key", code: "file_mode", severity: severityProblem, fixes: true, make: func(s *clitest.Stage) { chmod(s, s.At("agent.key"), 0o640) }},
-		{name: "log", code: "file_mode", severity: severityProblem, fixes: true, make: func(s *clitest.Stage) { chmod(s, s.At("kel.json"), 0o602) }},
-		{name: "closed", code: "file_mode", severity: severityProblem, fixes: true, make: func(s *clitest.Stage) { chmod(s, s.At("settings.toml"), 0o400) }},
-		{name: "store", code: "file_mode", severity: severityProblem, fixes: true, make: func(s *clitest.Stage) {
+	runScenarios(t, false, []scenario{
+		{name: "home", code: "file_mode", severity: severityProblem, fixes: true, cause: func(s *clitest.Stage) { chmod(s, home(s), 0o755) }},
+		{name: "folder", code: "file_mode", severity: severityProblem, fixes: true, cause: func(s *clitest.Stage) { chmod(s, s.At(""), 0o750) }},
+		{name: "key", code: "file_mode", severity: severityProblem, fixes: true, cause: func(s *clitest.Stage) { chmod(s, s.At("agent.key"), 0o640) }},
+		{name: "log", code: "file_mode", severity: severityProblem, fixes: true, cause: func(s *clitest.Stage) { chmod(s, s.At("kel.json"), 0o602) }},
+		{name: "closed", code: "file_mode", severity: severityProblem, fixes: true, cause: func(s *clitest.Stage) { chmod(s, s.At("settings.toml"), 0o400) }},
+		{name: "store", code: "file_mode", severity: severityProblem, fixes: true, cause: func(s *clitest.Stage) {
 			s.Must("status")
 			chmod(s, s.At("store.db"), 0o644)
 		}},
-		{name: "next root", code: "file_mode", severity: severityProblem, fixes: true, make: func(s *clitest.Stage) {
+		{name: "next root", code: "file_mode", severity: severityProblem, fixes: true, cause: func(s *clitest.Stage) {
 			chmod(s, filepath.Join(s.Dir, ".config/ace-recovery/default.next-root"), 0o644)
 		}},
-		{name: "link", code: "file_link", severity: severityWarning, make: func(s *clitest.Stage) {
+		{name: "link", code: "file_link", severity: severityWarning, cause: func(s *clitest.Stage) {
 			clitest.Must(s.T, os.Rename(s.At("agent.key"), filepath.Join(s.Dir, "key")))
 			clitest.Must(s.T, os.Symlink(filepath.Join(s.Dir, "key"), s.At("agent.key")))
 		}},
-		{name: "broken link", code: "file_link", severity: severityProblem, make: func(s *clitest.Stage) {
+		{name: "broken link", code: "file_link", severity: severityProblem, cause: func(s *clitest.Stage) {
 			clitest.Must(s.T, os.Symlink(filepath.Join(s.Dir, "nowhere"), s.At("draft")))
 		}},
-		{name: "pipe", code: "file_kind", severity: severityWarning, make: func(s *clitest.Stage) { clitest.Must(s.T, syscall.Mkfifo(s.At("pipe"), 0o600)) }},
-		{name: "temporary", code: "temporary_file", severity: severityNotice, fixes: true, make: func(s *clitest.Stage) { left(s, s.At(".new-123")) }},
-		{name: "unfinished", code: "unfinished_identity", severity: severityNotice, fixes: true, make: func(s *clitest.Stage) {
+		{name: "pipe", code: "file_kind", severity: severityWarning, cause: func(s *clitest.Stage) { clitest.Must(s.T, syscall.Mkfifo(s.At("pipe"), 0o600)) }},
+		{name: "temporary", code: "temporary_file", severity: severityNotice, fixes: true, cause: func(s *clitest.Stage) { left(s, s.At(".new-123")) }},
+		{name: "unfinished", code: "unfinished_identity", severity: severityNotice, fixes: true, cause: func(s *clitest.Stage) {
 			dir := filepath.Join(home(s), "identities", ".new-9")
 			clitest.Must(s.T, os.Mkdir(dir, 0o700))
 			left(s, filepath.Join(dir, "root.key"))
 			clitest.Must(s.T, os.Chtimes(dir, old, old))
 		}},
-		{name: "scratch", code: "scratch", severity: severityWarning, fixes: true, make: func(s *clitest.Stage) {
+		{name: "scratch", code: "scratch", severity: severityWarning, fixes: true, cause: func(s *clitest.Stage) {
 			clitest.Must(s.T, os.Mkdir(filepath.Join(home(s), ".scratch"), 0o700))
 			left(s, filepath.Join(home(s), ".scratch", "store.db"))
 		}},
-		{name: "change", code: "change_interrupted", severity: severityNotice, make: func(s *clitest.Stage) { clitest.Must(s.T, os.Mkdir(s.At("change.new"), 0o700)) }},
+		{name: "change", code: "change_interrupted", severity: severityNotice, cause: func(s *clitest.Stage) { clitest.Must(s.T, os.Mkdir(s.At("change.new"), 0o700)) }},
 	})
 }
 
-// What others own cannot be given back by --fix, nor by anybody but root.
+// Only root can change a file's owner, so --fix does not try.
 func TestDoctorOfOwners(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root gives files away")
 	}
-	suffer(t, false, []illness{
-		{name: "key", code: "file_owner", severity: severityProblem, make: func(s *clitest.Stage) { clitest.Must(s.T, os.Chown(s.At("root.key"), 12345, -1)) }},
+	runScenarios(t, false, []scenario{
+		{name: "key", code: "file_owner", severity: severityProblem, cause: func(s *clitest.Stage) { clitest.Must(s.T, os.Chown(s.At("root.key"), 12345, -1)) }},
 	})
 }
 
@@ -112,7 +111,7 @@ func TestDoctorOfLocks(t *testing.T) {
 		t.Error("nothing is said of the lock for handlers")
 	}
 	clitest.Must(t, handlers.Release())
-	// One that was killed has left its name, and the next one removes that.
+	// A killed process leaves its record, and the next holder replaces it.
 	clitest.Must(t, os.WriteFile(path, foreign, 0o600))
 	if examine(s).has("lock_left", severityNotice) == nil {
 		t.Error("nothing is said of a holder that was killed")
@@ -121,19 +120,19 @@ func TestDoctorOfLocks(t *testing.T) {
 	clitest.Must(t, err)
 	clitest.Must(t, lock.Release())
 	if examine(s).has("lock_left", severityNotice) != nil {
-		t.Error("a lock that was taken anew still has its old holder")
+		t.Error("a lock that was acquired again still has its old holder")
 	}
 }
 
 func TestDoctorOfTheConfiguration(t *testing.T) {
-	mend := func(s *clitest.Stage) { writeConfig(s, "default_identity = \"default\"\n") }
-	suffer(t, false, []illness{
-		{name: "unknown key", code: "config", severity: severityProblem, mend: mend, make: func(s *clitest.Stage) { writeConfig(s, "default_idenity = \"x\"\n") }},
-		{name: "no TOML", code: "config", severity: severityProblem, mend: mend, make: func(s *clitest.Stage) { writeConfig(s, "x = = 1") }},
-		{name: "half a source", code: "config", severity: severityProblem, mend: mend, make: func(s *clitest.Stage) { writeConfig(s, "[passphrase]\nsource = \"file\"\n") }},
-		{name: "nobody", code: "config_identity", severity: severityProblem, make: func(s *clitest.Stage) { writeConfig(s, "default_identity = \"nobody\"\n") }},
-		{name: "section", code: "config_identity", severity: severityNotice, mend: mend, make: func(s *clitest.Stage) { writeConfig(s, "[identities.nobody]\nrelay = \"https://relay.example\"\n") }},
-		{name: "writable", code: "config_mode", severity: severityProblem, fixes: true, make: func(s *clitest.Stage) {
+	repair := func(s *clitest.Stage) { writeConfig(s, "default_identity = \"default\"\n") }
+	runScenarios(t, false, []scenario{
+		{name: "unknown key", code: "config", severity: severityProblem, repair: repair, cause: func(s *clitest.Stage) { writeConfig(s, "default_idenity = \"x\"\n") }},
+		{name: "no TOML", code: "config", severity: severityProblem, repair: repair, cause: func(s *clitest.Stage) { writeConfig(s, "x = = 1") }},
+		{name: "half a source", code: "config", severity: severityProblem, repair: repair, cause: func(s *clitest.Stage) { writeConfig(s, "[passphrase]\nsource = \"file\"\n") }},
+		{name: "nobody", code: "config_identity", severity: severityProblem, cause: func(s *clitest.Stage) { writeConfig(s, "default_identity = \"nobody\"\n") }},
+		{name: "section", code: "config_identity", severity: severityNotice, repair: repair, cause: func(s *clitest.Stage) { writeConfig(s, "[identities.nobody]\nrelay = \"https://relay.example\"\n") }},
+		{name: "writable", code: "config_mode", severity: severityProblem, fixes: true, cause: func(s *clitest.Stage) {
 			writeConfig(s, "utc = true\n")
 			chmod(s, filepath.Join(s.Dir, ".config/ace/config.toml"), 0o666)
 		}},
@@ -142,13 +141,13 @@ func TestDoctorOfTheConfiguration(t *testing.T) {
 	rule := func(id, digest string) func(*clitest.Stage) {
 		return func(s *clitest.Stage) { writeConfig(s, fmt.Sprintf("[accept]\n%q = { digest = %q }\n", id, digest)) }
 	}
-	suffer(t, false, []illness{
-		{name: "a rule of no profile", code: "config_accept", severity: severityWarning, make: rule("ace:txet:1", text.Digest), mend: rule(text.ID, text.Digest)},
-		{name: "a rule of another digest", code: "config_accept", severity: severityWarning, make: rule(text.ID, commerce.Digest), mend: rule(text.ID, text.Digest)},
-		{name: "a rule not enabled", code: "config_accept", severity: severityWarning, make: rule(commerce.ID, commerce.Digest)},
-		{name: "a rule of core", code: "config_accept", severity: severityWarning, make: rule(profile.CoreID, text.Digest), mend: rule(text.ID, text.Digest)},
+	runScenarios(t, false, []scenario{
+		{name: "a rule of no profile", code: "config_accept", severity: severityWarning, cause: rule("ace:txet:1", text.Digest), repair: rule(text.ID, text.Digest)},
+		{name: "a rule of another digest", code: "config_accept", severity: severityWarning, cause: rule(text.ID, commerce.Digest), repair: rule(text.ID, text.Digest)},
+		{name: "a rule not enabled", code: "config_accept", severity: severityWarning, cause: rule(commerce.ID, commerce.Digest)},
+		{name: "a rule of core", code: "config_accept", severity: severityWarning, cause: rule(profile.CoreID, text.Digest), repair: rule(text.ID, text.Digest)},
 	})
-	// What the rest of the file says counts all the same.
+	// The valid keys of the file still apply.
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish", "--name", "other")
 	s.Must("init", "--yes", "--no-publish")

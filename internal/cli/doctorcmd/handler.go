@@ -9,22 +9,22 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// examineHandler looks at the messages that the command of ace listen --exec fails at.
+// examineHandler reports messages that the handler of ace listen --exec cannot process.
 func (c *checkup) examineHandler(ctx context.Context) {
 	if c.condition == nil {
 		return
 	}
 	if n := c.condition.GivenUp; n > 0 {
-		f := c.add(severityProblem, "handler_given_up", "The handler has given up %s.", areMessages(n))
+		f := c.add(severityProblem, "handler_given_up", "The handler failed too often and no longer gets %s.", messageCount(n))
 		c.adviseUnack(ctx, f, func(h core.Handling) bool { return h.GivenUp })
 	}
 	if n := c.condition.Failing; n > 0 {
-		f := c.add(severityWarning, "handler_failing", "The handler has failed %d times or more at %s: later ones of the same sender wait.", store.ManyFailures, areMessages(n))
+		f := c.add(severityWarning, "handler_failing", "The handler has failed at least %d times on %s. Later messages from the same sender are waiting.", store.ManyFailures, messageCount(n))
 		c.adviseUnack(ctx, f, func(h core.Handling) bool { return !h.GivenUp && h.Failures >= store.ManyFailures })
 	}
 	if n := c.condition.CutOff; n > 0 {
-		f := c.add(severityWarning, "handler_cut_off", "The handler was cut off %d times or more at %s: it may be what ends the listener, and later ones of the same sender wait.", store.ManyCutOffs, areMessages(n))
-		f.advise("see what ends the listener, as a lack of memory: ace inbox list --unhandled shows the attempts; ace ack MESSAGE_ID takes a message from the handler, and ace unack MESSAGE_ID gives it back once that is mended")
+		f := c.add(severityWarning, "handler_cut_off", "The listener stopped at least %d times while the handler ran on %s, so the handler may be crashing it. Later messages from the same sender are waiting.", store.ManyCutOffs, messageCount(n))
+		f.advise("find out why the listener stops, for example lack of memory; ace inbox list --unhandled shows the attempts, ace ack MESSAGE_ID skips a message, and ace unack MESSAGE_ID retries it later")
 		c.fixMessages(ctx, f, "ack", oftenCutOff)
 	}
 }
@@ -33,21 +33,21 @@ func (c *checkup) examineHandler(ctx context.Context) {
 func oftenCutOff(h core.Handling) bool {
 	n := h.Attempts - h.Failures
 	if h.Running {
-		n-- // it may be under way
+		n-- // the last attempt may still be running
 	}
 	return !h.GivenUp && n >= store.ManyCutOffs
 }
 
-// fixMessagesMost is how many messages the command of a finding names.
-const fixMessagesMost = 20
+// maxFixMessages limits the number of message IDs in a fix command.
+const maxFixMessages = 20
 
-// adviseUnack says how messages come before the handler again.
+// adviseUnack explains how to pass messages to the handler again.
 func (c *checkup) adviseUnack(ctx context.Context, f *finding, meant func(core.Handling) bool) {
-	f.advise("mend the handler first: ace inbox list --unhandled shows each failure; ace unack MESSAGE_ID then begins anew, and ace ack MESSAGE_ID ends the attempts")
+	f.advise("fix the handler first; ace inbox list --unhandled shows each failure, ace unack MESSAGE_ID retries a message, and ace ack MESSAGE_ID skips it")
 	c.fixMessages(ctx, f, "unack", meant)
 }
 
-// fixMessages gives a finding the command that names its messages, where the keys are open.
+// fixMessages adds a fix command that names the affected messages. It needs the keys.
 func (c *checkup) fixMessages(ctx context.Context, f *finding, verb string, meant func(core.Handling) bool) {
 	if c.session == nil {
 		return
@@ -55,7 +55,7 @@ func (c *checkup) fixMessages(ctx context.Context, f *finding, verb string, mean
 	all, _ := c.session.Endpoint().Handlings(ctx) // the advice holds without them
 	var ids []string
 	for _, h := range all {
-		if meant(h) && len(ids) < fixMessagesMost {
+		if meant(h) && len(ids) < maxFixMessages {
 			ids = append(ids, view.ShellQuote(h.MessageID))
 		}
 	}

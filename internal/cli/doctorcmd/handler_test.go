@@ -10,10 +10,10 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// Doctor found nothing wrong with a node whose handler had given messages up.
+// A message that the handler no longer gets is a problem.
 func TestDoctorOfAMessageGivenUp(t *testing.T) {
 	p := clitest.NewPair(t)
-	sufferFrom(p.Stage, illness{code: "handler_given_up", severity: severityProblem, args: []string{"--as", "bob"}, make: func(*clitest.Stage) { p.FailHandler("1") }})
+	checkScenario(p.Stage, scenario{code: "handler_given_up", severity: severityProblem, args: []string{"--as", "bob"}, cause: func(*clitest.Stage) { p.FailHandler("1") }})
 	if got := p.Unhandled(); got != "hello" {
 		t.Errorf("left for the handler: %q", got)
 	}
@@ -28,10 +28,10 @@ func TestDoctorOfAFailingHandler(t *testing.T) {
 	s.Must("--as", "bob", "send", s.Must("identity", "show", "--jq", ".ace_id"), "hello")
 	s.Try("listen", "--once", "--exec", "--", "false")
 	s.Sql("UPDATE handling SET failures = 9")
-	sufferFrom(s, illness{code: "handler_failing", severity: severityWarning, make: func(s *clitest.Stage) { s.Sql("UPDATE handling SET failures = 10") }})
+	checkScenario(s, scenario{code: "handler_failing", severity: severityWarning, cause: func(s *clitest.Stage) { s.Sql("UPDATE handling SET failures = 10") }})
 }
 
-// The command for a full inbox took all that waited from the handler.
+// The advice for a full inbox must not discard messages that wait for a handler.
 func TestDoctorDiscardsNoBacklog(t *testing.T) {
 	for _, n := range []int64{capacity - 1, capacity} {
 		c := &checkup{Invocation: command.NewInvocation(command.IO{})}
@@ -42,7 +42,7 @@ func TestDoctorDiscardsNoBacklog(t *testing.T) {
 	}
 }
 
-// A handler that took the listener down did so at each start, and nobody was told.
+// A handler that crashes the listener at every start is reported.
 func TestDoctorOfAHandlerCutOff(t *testing.T) {
 	p := clitest.NewPair(t)
 	p.Send("fatal")
@@ -53,7 +53,7 @@ func TestDoctorOfAHandlerCutOff(t *testing.T) {
 	for range 3 {
 		start(nil)
 	}
-	sufferFrom(p.Stage, illness{code: "handler_cut_off", severity: severityWarning, args: []string{"--as", "bob"}, make: func(s *clitest.Stage) {
+	checkScenario(p.Stage, scenario{code: "handler_cut_off", severity: severityWarning, args: []string{"--as", "bob"}, cause: func(s *clitest.Stage) {
 		start(s)
 		examine(s, "--as", "bob", "--fix") // takes no message from the handler
 	}})

@@ -16,19 +16,19 @@ func nextRoot(s *clitest.Stage) string {
 
 func TestDoctorOfKeys(t *testing.T) {
 	var text []byte
-	suffer(t, false, []illness{
-		{name: "ends", code: "signing_key", severity: severityWarning, make: func(s *clitest.Stage) { s.Must("identity", "delegate", "--not-after", "5d") }},
-		{name: "ended", code: "signing_key", severity: severityProblem, make: func(s *clitest.Stage) { s.Ahead.Store(200 * 86400) }},
+	runScenarios(t, false, []scenario{
+		{name: "ends", code: "signing_key", severity: severityWarning, cause: func(s *clitest.Stage) { s.Must("identity", "delegate", "--not-after", "5d") }},
+		{name: "ended", code: "signing_key", severity: severityProblem, cause: func(s *clitest.Stage) { s.Ahead.Store(200 * 86400) }},
 		{name: "log", code: "identity", severity: severityProblem,
-			make: func(s *clitest.Stage) {
+			cause: func(s *clitest.Stage) {
 				var err error
 				text, err = os.ReadFile(s.At("kel.json"))
 				clitest.Must(s.T, err)
 				clitest.Must(s.T, os.WriteFile(s.At("kel.json"), []byte("[]"), 0o600))
 			},
-			mend: func(s *clitest.Stage) { clitest.Must(s.T, os.WriteFile(s.At("kel.json"), text, 0o600)) }},
+			repair: func(s *clitest.Stage) { clitest.Must(s.T, os.WriteFile(s.At("kel.json"), text, 0o600)) }},
 		{name: "key of another", code: "keys", severity: severityProblem,
-			make: func(s *clitest.Stage) {
+			cause: func(s *clitest.Stage) {
 				var err error
 				text, err = os.ReadFile(s.At("agent.key"))
 				clitest.Must(s.T, err)
@@ -38,7 +38,7 @@ func TestDoctorOfKeys(t *testing.T) {
 				clitest.Must(s.T, err)
 				clitest.Must(s.T, os.WriteFile(s.At("agent.key"), other, 0o600))
 			},
-			mend: func(s *clitest.Stage) { clitest.Must(s.T, os.WriteFile(s.At("agent.key"), text, 0o600)) }},
+			repair: func(s *clitest.Stage) { clitest.Must(s.T, os.WriteFile(s.At("agent.key"), text, 0o600)) }},
 	})
 }
 
@@ -47,9 +47,9 @@ func TestDoctorOfTheNextRoot(t *testing.T) {
 	s.Must("init", "--yes", "--no-publish")
 	moved := filepath.Join(s.Dir, "moved")
 	clitest.Must(t, os.Rename(nextRoot(s), moved))
-	sufferFrom(s, illness{
-		code: "next_root", severity: severityWarning, make: func(s *clitest.Stage) { clitest.Must(s.T, os.Rename(moved, nextRoot(s))) },
-		mend: func(s *clitest.Stage) { clitest.Must(s.T, os.Rename(nextRoot(s), moved)) },
+	checkScenario(s, scenario{
+		code: "next_root", severity: severityWarning, cause: func(s *clitest.Stage) { clitest.Must(s.T, os.Rename(moved, nextRoot(s))) },
+		repair: func(s *clitest.Stage) { clitest.Must(s.T, os.Rename(nextRoot(s), moved)) },
 	})
 }
 
@@ -81,8 +81,8 @@ func grow(s *clitest.Stage, events int) {
 	}
 }
 
-// The room of a log: of strangers, of a routine rotation, and of an emergency. The
-// next root gives the room of the root back.
+// The three limits of a log: for strangers, for a routine rotation and for an emergency.
+// Recovery frees the room again.
 func TestDoctorOfTheBudget(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)

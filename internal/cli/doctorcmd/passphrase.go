@@ -13,8 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// examinePassphrase looks where the passphrase comes from, gets it from there, and
-// opens the keys, as every command does that needs them.
+// examinePassphrase checks the passphrase source and unlocks the keys with it.
 func (c *checkup) examinePassphrase(ctx context.Context) {
 	if c.id == nil {
 		return
@@ -31,33 +30,33 @@ func (c *checkup) examinePassphrase(ctx context.Context) {
 	var pass []byte
 	if encrypted {
 		var ok bool
-		if pass, ok = c.sealedBy(ctx, source); !ok {
+		if pass, ok = c.readPassphrase(ctx, source); !ok {
 			return
 		}
 		defer clear(pass)
 	} else {
-		c.unsealed(source)
+		c.reportUnencrypted(source)
 	}
 	c.openKeys(ctx, pass)
 }
 
-// unsealed tells of keys that have no passphrase. Agents start without anybody
-// there, so that may be wanted.
-func (c *checkup) unsealed(source config.PassphraseSource) {
+// reportUnencrypted reports keys without a passphrase, which may be intended for an
+// unattended agent.
+func (c *checkup) reportUnencrypted(source config.PassphraseSource) {
 	switch {
 	case source.Given() || len(source.Command) > 0:
-		c.add(severityWarning, "passphrase", "A passphrase is at hand, and the keys are not sealed: whoever reads the files has them.").
+		c.add(severityWarning, "passphrase", "A passphrase source is set, but the keys are not encrypted.").
 			command(c.ace("identity passphrase %s", view.ShellQuote(c.name)))
 	case c.id.Settings.Dev:
-		c.ok("passphrase", "The keys have no passphrase, and are for development alone.")
+		c.ok("passphrase", "The keys have no passphrase, which is acceptable for development.")
 	default:
-		c.add(severityNotice, "passphrase", "The keys have no passphrase: the mode of their files is all that protects them.").
+		c.add(severityNotice, "passphrase", "The keys have no passphrase, so only file permissions protect them.").
 			command(c.ace("identity passphrase %s", view.ShellQuote(c.name)))
 	}
 }
 
-// sealedBy gets the passphrase of sealed keys from its source.
-func (c *checkup) sealedBy(ctx context.Context, source config.PassphraseSource) (pass []byte, ok bool) {
+// readPassphrase gets the passphrase of encrypted keys and reports on its source.
+func (c *checkup) readPassphrase(ctx context.Context, source config.PassphraseSource) (pass []byte, ok bool) {
 	env, fromEnv := c.IO.Getenv("ACE_PASSPHRASE")
 	fromEnv = fromEnv && env != "" && !c.Options.Passphrase.Given()
 	if !fromEnv && !c.readable(source) {
@@ -71,27 +70,30 @@ func (c *checkup) sealedBy(ctx context.Context, source config.PassphraseSource) 
 	case err != nil:
 		c.failed(severityProblem, "passphrase", err)
 	case pass == nil && source.Source == config.SourceNone:
-		c.add(severityProblem, "passphrase", "The configuration says that there is no passphrase, and the keys are sealed under one.").
-			advise("name its source in the configuration (ace help config), or take the passphrase away with ace identity passphrase --remove")
+		c.add(severityProblem, "passphrase", "The configured passphrase source is \"none\", but the keys are encrypted.").
+			advise("configure a source (see ace help config), or remove the passphrase: ace identity passphrase --remove")
 	case pass == nil:
-		c.add(severityNotice, "passphrase", "Only somebody at a terminal can give the passphrase: ace cannot start by itself, and the keys were not opened.").
-			advise("name its source in the configuration, or run ace doctor with --passphrase-file, --passphrase-fd or --passphrase-command")
+		c.add(severityNotice, "passphrase", "No passphrase source is configured, so ace cannot start unattended and the keys were not checked.").
+			advise("configure a source (see ace help config), or run ace doctor with --passphrase-file, --passphrase-fd or --passphrase-command")
 	case fromEnv:
 		c.add(severityNotice, "passphrase", "The passphrase comes from the environment, which other processes of yours can read.").
-			advise("name a file or a command in the configuration: ace help config")
+			advise("configure a file or a command instead; see ace help config")
 	default:
 		c.ok("passphrase", "The passphrase comes from %s.", describeSource(source))
 	}
 	return pass, pass != nil
 }
 
-// readable looks at the file or the program of a source before it is used.
+// readable checks that the file or program of a source is usable.
 func (c *checkup) readable(source config.PassphraseSource) bool {
-	if path := source.File; path != "" {
-		_, err := os.Stat(path)
+	if source.File != "" {
+		path, err := c.Path(source.File)
+		if err == nil {
+			_, err = os.Stat(path)
+		}
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			c.add(severityProblem, "passphrase", "The passphrase file %s is not there.", path).advise("put it back, or name another source: ace help config")
+			c.add(severityProblem, "passphrase", "The passphrase file %s does not exist.", path).advise("restore the file, or configure another source; see ace help config")
 			return false
 		case err == nil && !c.Options.Process.IsCredential(path) && ownerfile.CheckFile(path) != nil:
 			f := c.failed(severityProblem, "passphrase", ownerfile.CheckFile(path))
@@ -100,9 +102,13 @@ func (c *checkup) readable(source config.PassphraseSource) bool {
 		}
 	}
 	if len(source.Command) > 0 {
-		if _, err := exec.LookPath(source.Command[0]); err != nil {
+		program, err := c.Path(source.Command[0])
+		if err == nil {
+			_, err = exec.LookPath(program)
+		}
+		if err != nil {
 			c.add(severityProblem, "passphrase", "The passphrase command %s cannot be run: %v.", source.Command[0], err).
-				advise("install it, or name another source: ace help config")
+				advise("install it, or configure another source; see ace help config")
 			return false
 		}
 	}
@@ -128,13 +134,13 @@ func (c *checkup) openKeys(ctx context.Context, pass []byte) {
 	s, err := c.OpenSession(ctx, c.id, pass)
 	switch {
 	case errors.Is(err, fault.IdentityUnavailable) && pass != nil:
-		c.failed(severityProblem, "keys", err).advise("give the passphrase that the keys have now; where it is lost, ace identity recover takes the identity back with the next root")
+		c.failed(severityProblem, "keys", err).advise("use the current passphrase; if it is lost, recover with the next root: ace identity recover --next-root FILE")
 	case err != nil && c.condition != nil && (c.condition.Damage != "" || c.condition.Unread != nil) && errors.Is(err, fault.StorageFailed):
-		// The store was found before.
+		// examineStore has reported this.
 	case err != nil:
 		c.failed(severityProblem, "keys", err)
 	default:
 		c.session = s
-		c.ok("keys", "The keys open, and are those of the log.")
+		c.ok("keys", "The keys can be unlocked and match the key event log.")
 	}
 }

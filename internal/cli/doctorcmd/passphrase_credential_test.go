@@ -9,7 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// A node of the machine never started: systemd 254 hands credentials over with mode 0440.
+// systemd 254 passes credentials with mode 0440.
 func TestPassphraseAsACredential(t *testing.T) {
 	s := clitest.NewStage(t)
 	pass := s.Write("passphrase", "tuba yacht\n")

@@ -8,8 +8,8 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// Each source of a passphrase that does not give it, on one identity: opening its
-// keys is what takes long here.
+// Each way in which a passphrase source can fail. The cases share one identity, because
+// unlocking is slow.
 func TestDoctorOfThePassphrase(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	file := func(s *clitest.Stage, text string) string {
@@ -27,7 +27,7 @@ func TestDoctorOfThePassphrase(t *testing.T) {
 	s.Must("init", "--yes", "--no-publish")
 	for _, c := range []struct {
 		name, code, severity string
-		make                 func(*clitest.Stage)
+		cause                func(*clitest.Stage)
 	}{
 		{"no file", "passphrase", severityProblem, func(s *clitest.Stage) { clitest.Must(s.T, os.Remove(path)) }},
 		{"empty file", "passphrase", severityProblem, func(s *clitest.Stage) { file(s, "\n") }},
@@ -38,20 +38,20 @@ func TestDoctorOfThePassphrase(t *testing.T) {
 		{"prompt", "passphrase", severityNotice, func(s *clitest.Stage) { writeConfig(s, "") }},
 		{"wrong", "keys", severityProblem, func(s *clitest.Stage) { file(s, "something else\n") }},
 	} {
-		c.make(s)
+		c.cause(s)
 		if r := examine(s); r.has(c.code, c.severity) == nil || r.has("keys", severityOK) != nil {
 			t.Errorf("%s: %+v", c.name, r)
 		}
 	}
 	file(s, "tuba yacht\n")
-	sufferFrom(s, illness{code: "passphrase", severity: severityProblem, make: func(s *clitest.Stage) { chmod(s, path, 0o644) }})
+	checkScenario(s, scenario{code: "passphrase", severity: severityProblem, cause: func(s *clitest.Stage) { chmod(s, path, 0o644) }})
 	chmod(s, path, 0o644)
 	if r := examine(s, "--fix"); r.has("passphrase", severityOK) == nil || r.has("keys", severityOK) == nil || len(r.Fixed) != 1 {
 		t.Errorf("after --fix: %+v", r)
 	}
 }
 
-// A passphrase is at hand, and the keys are not sealed under it.
+// A passphrase source is configured, but the keys are not encrypted.
 func TestDoctorOfUnsealedKeys(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
@@ -60,13 +60,13 @@ func TestDoctorOfUnsealedKeys(t *testing.T) {
 		t.Error("nothing is said of keys without a passphrase")
 	}
 	path := s.Write("pass", "tuba yacht\n")
-	sufferFrom(s, illness{
-		code: "passphrase", severity: severityWarning, make: func(s *clitest.Stage) { writeConfig(s, "[passphrase]\nsource = \"file\"\nfile = \""+path+"\"\n") },
-		mend: func(s *clitest.Stage) { s.Must("identity", "passphrase", "--new-passphrase-file", path) },
+	checkScenario(s, scenario{
+		code: "passphrase", severity: severityWarning, cause: func(s *clitest.Stage) { writeConfig(s, "[passphrase]\nsource = \"file\"\nfile = \""+path+"\"\n") },
+		repair: func(s *clitest.Stage) { s.Must("identity", "passphrase", "--new-passphrase-file", path) },
 	})
 }
 
-// What keeps a passphrase from coming is told in words.
+// The finding names the reason why a passphrase command failed.
 func TestDoctorTellsOfASlowCommand(t *testing.T) {
 	s := clitest.NewStage(t)
 	writeConfig(s, "[passphrase]\nsource = \"file\"\nfile = \""+s.Write("pass", "tuba yacht\n")+"\"\n")

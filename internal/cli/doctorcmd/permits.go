@@ -8,12 +8,11 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// permitEndsSoon is how long before its end a permit is told of, in seconds:
-// receipts have renewed one in use long before (05#delivery-permits).
+// permitEndsSoon is how many seconds before its expiry a permit is reported. Receipts
+// renew a permit in use much earlier (05#delivery-permits).
 const permitEndsSoon = 7 * 86400
 
-// examinePermits looks at the permits between the identity and the peers that it
-// has admitted.
+// examinePermits checks the permits between the identity and its contacts.
 func (c *checkup) examinePermits(ctx context.Context) {
 	if c.session == nil {
 		return
@@ -35,7 +34,7 @@ func (c *checkup) examinePermits(ctx context.Context) {
 		return
 	}
 	before := len(c.found)
-	permitted := map[string]bool{} // by whom
+	permitted := map[string]bool{} // peers from which we hold a valid permit
 	for _, p := range permits {
 		if p.Held && p.Valid {
 			permitted[p.ACEID] = true
@@ -47,16 +46,16 @@ func (c *checkup) examinePermits(ctx context.Context) {
 		}
 	}
 	if len(c.found) == before {
-		c.ok("permits", "The permits between you and %s are valid for more than a week.", view.Count(len(admitted), "peer"))
+		c.ok("permits", "No permit expires within a week (%s).", view.Count(len(admitted), "contact"))
 	}
 }
 
-// examinePermit tells of a permit that is not valid, or not for long. A peer that has
-// given none may take no request, and gets one by hand.
+// examinePermit reports a permit that is invalid or expires soon. permitted is false if
+// we hold no permit from the peer, which may then need an invitation.
 func (c *checkup) examinePermit(p core.Permit, permitted bool) {
-	code, whose, may := "permit_issued", "The permit that %s holds of you", "it cannot write to you"
+	code, whose, may := "permit_issued", "Your permit for %s", "that peer cannot write to you"
 	if p.Held {
-		code, whose, may = "permit_held", "The permit that you hold of %s", "you cannot write to it"
+		code, whose, may = "permit_held", "The permit from %s", "you cannot write to that peer"
 	}
 	peer := p.Name
 	if peer == "" {
@@ -66,23 +65,23 @@ func (c *checkup) examinePermit(p core.Permit, permitted bool) {
 	var f *finding
 	switch {
 	case left <= 0:
-		f = c.add(severityWarning, code, whose+" ended %s: %s.", peer, ago(-left), may)
+		f = c.add(severityWarning, code, whose+" expired %s, so %s.", peer, ago(-left), may)
 	case !p.Valid && view.DatedAhead(p.IssuedAt, c.now):
-		f = c.add(severityWarning, code, whose+" is dated ahead of the clock of this machine, and does not count here yet.", peer)
+		f = c.add(severityWarning, code, whose+" is not valid yet, because it is dated ahead of the clock of this machine.", peer)
 		f.Advice = view.OrNull("set the clock")
 		return
 	case !p.Valid:
-		f = c.add(severityWarning, code, whose+" is void, since its issuer has another signing key: %s.", peer, may)
+		f = c.add(severityWarning, code, whose+" was signed with a replaced key, so %s.", peer, may)
 	case left < permitEndsSoon:
-		f = c.add(severityNotice, code, whose+" ends %s.", peer, inSeconds(left))
+		f = c.add(severityNotice, code, whose+" expires %s.", peer, inSeconds(left))
 	default:
 		return
 	}
 	f.command(c.ace("permit renew %s", p.ACEID))
 	switch {
 	case p.Held:
-		f.Advice = view.OrNull("the answer to that brings it: ace pull")
+		f.Advice = view.OrNull("then fetch the peer's new permit: " + c.ace("pull"))
 	case !permitted:
-		f.Advice = view.OrNull("if it refuses requests, of which it has permitted you none, invite it anew: " + c.ace("contact invite %s -o FILE", p.ACEID))
+		f.Advice = view.OrNull("if the peer is closed to strangers, invite it again: " + c.ace("contact invite %s -o FILE", p.ACEID))
 	}
 }

@@ -10,17 +10,17 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// staleDescriptor is how long before its end a descriptor was to be published anew,
-// in seconds: upkeep does that with half of its life left.
+// staleDescriptor is the remaining lifetime, in seconds, below which a descriptor's
+// renewal is overdue. Upkeep renews it halfway to its expiry.
 const staleDescriptor = wire.MaxDescriptorLifetime/2 - overdueSeconds
 
-// examinePublished looks at what this machine knows to be published.
+// examinePublished checks what the store records as published.
 func (c *checkup) examinePublished(ctx context.Context) {
 	if c.session == nil {
 		return
 	}
 	if c.session.Relay() == "" {
-		c.add(severityWarning, "no_relay", "There is no relay yet: nobody can reach this identity.").
+		c.add(severityWarning, "no_relay", "The identity has no relay, so nobody can reach it.").
 			advise("choose one: %s", c.ace("publish --relay URL"))
 		return
 	}
@@ -40,18 +40,18 @@ func (c *checkup) examineDescriptor(st core.Status) {
 	publish, left := c.ace("publish"), st.DescriptorExpires-c.now
 	switch {
 	case st.Withdrawn:
-		c.add(severityNotice, "withdrawn", "You have unregistered the identity: nobody can reach it.").command(publish)
+		c.add(severityNotice, "withdrawn", "You have unregistered the identity, so nobody can reach it.").command(publish)
 	case st.DescriptorExpires == 0:
-		c.add(severityWarning, "descriptor", "Nothing is published yet: peers cannot find this identity.").command(publish)
+		c.add(severityWarning, "descriptor", "Nothing is published yet, so peers cannot find this identity.").command(publish)
 	case left <= 0:
-		c.add(severityProblem, "descriptor", "The published descriptor ended %s: peers cannot reach this identity.", ago(-left)).command(publish)
+		c.add(severityProblem, "descriptor", "The published descriptor expired %s, so peers cannot reach this identity.", ago(-left)).command(publish)
 	case st.DescriptorStale:
-		c.add(severityProblem, "descriptor", "The published descriptor is of an earlier key: peers cannot look this identity up.").command(publish)
+		c.add(severityProblem, "descriptor", "The published descriptor was signed with an earlier key, so peers cannot look up this identity.").command(publish)
 	case left < staleDescriptor:
-		c.add(severityWarning, "descriptor", "The published descriptor ends %s and was to be renewed before: neither ace listen nor ace maintain runs.", inSeconds(left)).
+		c.add(severityWarning, "descriptor", "The published descriptor expires %s and its renewal is overdue. Keep ace listen running, or run ace maintain regularly.", inSeconds(left)).
 			command(c.ace("maintain"))
 	default:
-		c.ok("descriptor", "The published descriptor ends %s.", inSeconds(left))
+		c.ok("descriptor", "The published descriptor expires %s.", inSeconds(left))
 	}
 }
 
@@ -72,7 +72,7 @@ func (c *checkup) examineServed(ctx context.Context) {
 		return
 	}
 	if expires == 0 {
-		c.add(severityProblem, "served", "The relay serves no descriptor of this identity: peers cannot look it up.").command(c.ace("publish --force"))
+		c.add(severityProblem, "served", "The relay serves no descriptor for this identity, so peers cannot look it up.").command(c.ace("publish --force"))
 		return
 	}
 	changes, err := view.CompareDrafts(served, wanted)
@@ -81,17 +81,17 @@ func (c *checkup) examineServed(ctx context.Context) {
 		return
 	}
 	if len(changes) == 0 {
-		c.ok("served", "The relay serves the descriptor and the card that would be published now; it ends %s.", inSeconds(expires-c.now))
+		c.ok("served", "The descriptor and card at the relay are up to date. The descriptor expires %s.", inSeconds(expires-c.now))
 		return
 	}
 	names := ""
 	for _, change := range changes {
 		names += " " + change.Member
 	}
-	c.add(severityWarning, "card", "The relay serves other values than your settings have:%s.", names).command(c.ace("publish"))
+	c.add(severityWarning, "card", "These published values differ from your settings:%s.", names).command(c.ace("publish"))
 }
 
-// examineHandle looks whether the handle leads here (04#card-record).
+// examineHandle checks that the handle resolves to this identity (04#card-record).
 func (c *checkup) examineHandle(ctx context.Context) {
 	address := config.HandleAddress(c.id.Settings.Handle, c.session.Relay())
 	if address == "" {
@@ -102,9 +102,9 @@ func (c *checkup) examineHandle(ctx context.Context) {
 	case err != nil:
 		c.failed(severityProblem, "handle", fmt.Errorf("%s: %w", address, err)).command(c.ace("publish --force"))
 	case id != c.log.ACEID():
-		c.add(severityProblem, "handle", "%s is the handle of %s at the relay.", address, id).
+		c.add(severityProblem, "handle", "%s belongs to another identity, %s.", address, id).
 			advise("choose another: %s", c.ace("card set --handle NAME"))
 	default:
-		c.ok("handle", "%s leads to this identity.", address)
+		c.ok("handle", "%s resolves to this identity.", address)
 	}
 }

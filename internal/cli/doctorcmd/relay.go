@@ -10,15 +10,14 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// By how many seconds the clock may differ from that of the relay. The last bound
-// is the window of signed times (07#authentication).
+// The differences from the relay's clock, in seconds, up to which doctor reports ok and
+// a notice. Beyond the timestamp window it reports a problem (07#authentication).
 const (
 	clockFine   = 5
 	clockNotice = 60
 )
 
-// examineRelay asks the relay: whether it serves, what time it has, and what it
-// holds of the identity.
+// examineRelay checks the relay's health, its clock and its copy of the identity.
 func (c *checkup) examineRelay(ctx context.Context) {
 	if c.id == nil || c.o.offline {
 		return
@@ -29,7 +28,7 @@ func (c *checkup) examineRelay(ctx context.Context) {
 		return
 	}
 	if relay == "" {
-		return // that was found before
+		return // examinePublished has reported this
 	}
 	c.examineLocalRelay(relay)
 	asking, cancel := c.Deadline(ctx)
@@ -41,14 +40,14 @@ func (c *checkup) examineRelay(ctx context.Context) {
 		c.failed(severityProblem, "relay", fmt.Errorf("%s: %w", relay, err))
 		return
 	}
-	c.ok("relay", "%s serves.", relay)
+	c.ok("relay", "%s is reachable.", relay)
 	if c.session != nil {
 		c.examineAtRelay(asking)
 	}
 }
 
-// examineClock compares the clock with the Date of an answer that was asked for
-// and came between two readings. The header has whole seconds.
+// examineClock compares a response's Date header, which has whole seconds, with the
+// clock readings before and after the request.
 func (c *checkup) examineClock(date, before, after int64) {
 	if date == 0 {
 		return
@@ -63,7 +62,7 @@ func (c *checkup) examineClock(date, before, after int64) {
 	severity := severityOK
 	switch {
 	case off <= clockFine:
-		c.ok("clock", "The clock agrees with that of the relay.")
+		c.ok("clock", "The clock agrees with the relay's.")
 		return
 	case off <= clockNotice:
 		severity = severityNotice
@@ -72,15 +71,15 @@ func (c *checkup) examineClock(date, before, after int64) {
 	default:
 		severity = severityProblem
 	}
-	c.add(severity, "clock", "The clock of this machine is %d s %s that of the relay; beyond %d s nothing that is signed here is taken.", off, way, wire.TimestampWindowSeconds).
-		command("timedatectl set-ntp true").Advice = view.OrNull("or have the relay's clock set, where that is the wrong one")
+	c.add(severity, "clock", "The clock of this machine is %d s %s the relay's. The relay refuses requests if they differ by more than %d s.", off, way, wire.TimestampWindowSeconds).
+		command("timedatectl set-ntp true").Advice = view.OrNull("if the relay's clock is the wrong one, tell its operator")
 }
 
-// examineAtRelay looks at the registration, and behind it at what is served.
+// examineAtRelay checks the registration and then the published documents.
 func (c *checkup) examineAtRelay(ctx context.Context) {
 	withdrawn, err := c.session.Endpoint().Withdrawn(ctx)
 	if err != nil || withdrawn {
-		return // that was found before
+		return // examinePublished has reported this
 	}
 	registered, err := c.session.Endpoint().Registered(ctx)
 	switch {
@@ -88,7 +87,7 @@ func (c *checkup) examineAtRelay(ctx context.Context) {
 		c.failed(severityProblem, "registration", err)
 		return
 	case !registered:
-		c.add(severityProblem, "registration", "The relay does not know this identity with the keys that it has now: nobody can reach it.").command(c.ace("publish"))
+		c.add(severityProblem, "registration", "The identity is not registered at the relay with its current keys, so nobody can reach it.").command(c.ace("publish"))
 		return
 	}
 	c.ok("registration", "The identity is registered at the relay.")
@@ -96,7 +95,7 @@ func (c *checkup) examineAtRelay(ctx context.Context) {
 	c.examineHandle(ctx)
 }
 
-// examineLocalRelay looks at the disk of a development relay of this machine.
+// examineLocalRelay checks the files and disk of development relays on this machine.
 func (c *checkup) examineLocalRelay(relay string) {
 	relays, err := c.DevRelays()
 	if err != nil {
@@ -109,7 +108,7 @@ func (c *checkup) examineLocalRelay(relay string) {
 			c.add(severityNotice, "dev_relay", "%s was left by a development relay that was killed.", d.Path).
 				command("rm " + view.ShellQuote(d.Path))
 		case d.URL == relay && d.Data != "":
-			c.examineSpace("relay_disk_space", "beside the store of the relay", d.Data)
+			c.examineSpace("relay_disk_space", "for the relay's store", d.Data)
 		}
 	}
 }

@@ -8,28 +8,27 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// What is published, and what the relay holds of it. The clock of the relay goes
-// with that of the commands, but its Date header is the system's.
+// The relay shares the stage's clock, but its Date header uses the system's.
 func TestDoctorOfWhatIsPublished(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	dead := []string{"--relay", "http://127.0.0.1:1"}
-	suffer(t, true, []illness{
-		{name: "ended", code: "descriptor", severity: severityProblem, make: func(s *clitest.Stage) { s.Ahead.Store(8 * clitest.Day) }},
-		{name: "ending", code: "descriptor", severity: severityWarning, make: func(s *clitest.Stage) { s.Ahead.Store(4 * clitest.Day) }},
-		{name: "of an earlier key", code: "descriptor", severity: severityProblem, make: func(s *clitest.Stage) { s.Must("identity", "delegate", "--no-publish") }},
-		{name: "never", code: "descriptor", severity: severityWarning, make: func(s *clitest.Stage) { clitest.Must(s.T, os.Remove(s.At("store.db"))) }},
-		{name: "withdrawn", code: "withdrawn", severity: severityNotice, make: func(s *clitest.Stage) { s.Must("unpublish", "--yes") }},
-		{name: "not registered", code: "registration", severity: severityProblem, make: func(s *clitest.Stage) { s.Must("identity", "delegate", "--no-publish") }},
-		{name: "not served", code: "served", severity: severityProblem, make: func(s *clitest.Stage) { s.Ahead.Store(8 * clitest.Day) }},
-		{name: "card", code: "card", severity: severityWarning, make: func(s *clitest.Stage) { s.Must("card", "set", "--description", "x", "--no-publish") }},
-		{name: "handle", code: "handle", severity: severityProblem, make: func(s *clitest.Stage) {
+	runScenarios(t, true, []scenario{
+		{name: "ended", code: "descriptor", severity: severityProblem, cause: func(s *clitest.Stage) { s.Ahead.Store(8 * clitest.Day) }},
+		{name: "ending", code: "descriptor", severity: severityWarning, cause: func(s *clitest.Stage) { s.Ahead.Store(4 * clitest.Day) }},
+		{name: "of an earlier key", code: "descriptor", severity: severityProblem, cause: func(s *clitest.Stage) { s.Must("identity", "delegate", "--no-publish") }},
+		{name: "never", code: "descriptor", severity: severityWarning, cause: func(s *clitest.Stage) { clitest.Must(s.T, os.Remove(s.At("store.db"))) }},
+		{name: "withdrawn", code: "withdrawn", severity: severityNotice, cause: func(s *clitest.Stage) { s.Must("unpublish", "--yes") }},
+		{name: "not registered", code: "registration", severity: severityProblem, cause: func(s *clitest.Stage) { s.Must("identity", "delegate", "--no-publish") }},
+		{name: "not served", code: "served", severity: severityProblem, cause: func(s *clitest.Stage) { s.Ahead.Store(8 * clitest.Day) }},
+		{name: "card", code: "card", severity: severityWarning, cause: func(s *clitest.Stage) { s.Must("card", "set", "--description", "x", "--no-publish") }},
+		{name: "handle", code: "handle", severity: severityProblem, cause: func(s *clitest.Stage) {
 			s.Must("card", "set", "--handle", "alice", "--no-publish", "--yes", "--confirm", "alice")
 		}},
-		{name: "down", code: "relay", severity: severityProblem, make: func(s *clitest.Stage) { s.Env["ACE_RELAY"] = dead[1] }, mend: func(s *clitest.Stage) { delete(s.Env, "ACE_RELAY") }},
-		{name: "clock of a few seconds", code: "clock", severity: severityNotice, make: func(s *clitest.Stage) { s.Ahead.Store(20) }, mend: func(s *clitest.Stage) { s.Ahead.Store(2) }},
-		{name: "clock behind", code: "clock", severity: severityWarning, make: func(s *clitest.Stage) { s.Ahead.Store(-100) }, mend: func(s *clitest.Stage) { s.Ahead.Store(0) }},
-		{name: "clock ahead", code: "clock", severity: severityProblem, make: func(s *clitest.Stage) { s.Ahead.Store(400) }, mend: func(s *clitest.Stage) { s.Ahead.Store(0) }},
-		{name: "file of a relay", code: "dev_relay", severity: severityNotice, make: func(s *clitest.Stage) {
+		{name: "down", code: "relay", severity: severityProblem, cause: func(s *clitest.Stage) { s.Env["ACE_RELAY"] = dead[1] }, repair: func(s *clitest.Stage) { delete(s.Env, "ACE_RELAY") }},
+		{name: "clock of a few seconds", code: "clock", severity: severityNotice, cause: func(s *clitest.Stage) { s.Ahead.Store(20) }, repair: func(s *clitest.Stage) { s.Ahead.Store(2) }},
+		{name: "clock behind", code: "clock", severity: severityWarning, cause: func(s *clitest.Stage) { s.Ahead.Store(-100) }, repair: func(s *clitest.Stage) { s.Ahead.Store(0) }},
+		{name: "clock ahead", code: "clock", severity: severityProblem, cause: func(s *clitest.Stage) { s.Ahead.Store(400) }, repair: func(s *clitest.Stage) { s.Ahead.Store(0) }},
+		{name: "file of a relay", code: "dev_relay", severity: severityNotice, cause: func(s *clitest.Stage) {
 			clitest.Must(s.T, os.WriteFile(filepath.Join(s.Dir, "runtime/ace/dev-relay-127.0.0.1-9.json"), []byte(`{"url":"http://127.0.0.1:9","pid":2147483000}`), 0o600))
 		}},
 	})
@@ -40,20 +39,20 @@ func TestDoctorOfBlocks(t *testing.T) {
 	s.Relay()
 	s.Must("init", "--yes", "--relay", "dev")
 	bob := s.Befriend()
-	sufferFrom(s, illness{code: "blocks", severity: severityWarning, make: func(s *clitest.Stage) {
+	checkScenario(s, scenario{code: "blocks", severity: severityWarning, cause: func(s *clitest.Stage) {
 		s.Must("contact", "block", bob, "--yes", "--relay", "http://127.0.0.1:1")
 	}})
 }
 
-// Permits that end, have ended, or are void since their issuer has another key.
+// Permits that expire soon, have expired, or were signed with a replaced key.
 func TestDoctorOfPermits(t *testing.T) {
 	clitest.SkipUnderRace(t)
-	for _, i := range []illness{
-		{name: "ends", code: "permit_issued", severity: severityNotice, make: func(s *clitest.Stage) { s.Ahead.Store(25 * clitest.Day) }},
-		{name: "ended", code: "permit_issued", severity: severityWarning, make: func(s *clitest.Stage) { s.Ahead.Store(31 * clitest.Day) }},
-		{name: "void", code: "permit_issued", severity: severityWarning, make: func(s *clitest.Stage) { s.Must("identity", "delegate") }},
-		{name: "held", code: "permit_held", severity: severityNotice, make: func(s *clitest.Stage) { s.Ahead.Store(25 * clitest.Day) }},
-		{name: "held and void", code: "permit_held", severity: severityWarning, make: func(s *clitest.Stage) {
+	for _, i := range []scenario{
+		{name: "ends", code: "permit_issued", severity: severityNotice, cause: func(s *clitest.Stage) { s.Ahead.Store(25 * clitest.Day) }},
+		{name: "ended", code: "permit_issued", severity: severityWarning, cause: func(s *clitest.Stage) { s.Ahead.Store(31 * clitest.Day) }},
+		{name: "void", code: "permit_issued", severity: severityWarning, cause: func(s *clitest.Stage) { s.Must("identity", "delegate") }},
+		{name: "held", code: "permit_held", severity: severityNotice, cause: func(s *clitest.Stage) { s.Ahead.Store(25 * clitest.Day) }},
+		{name: "held and void", code: "permit_held", severity: severityWarning, cause: func(s *clitest.Stage) {
 			s.Must("--as", "bob", "identity", "delegate")
 			s.Must("lookup", s.Must("--as", "bob", "identity", "show", "--jq", ".ace_id"))
 		}},
@@ -63,7 +62,7 @@ func TestDoctorOfPermits(t *testing.T) {
 			s.Relay()
 			s.Must("init", "--yes", "--relay", "dev", "--contact", "open", "--accept", "text")
 			bob := s.Befriend()
-			i.mend = func(s *clitest.Stage) {
+			i.repair = func(s *clitest.Stage) {
 				s.Must("--as", "bob", "publish")
 				f := examine(s, "--offline").has(i.code, i.severity)
 				if want := "permit renew " + bob; f.Fix == nil || (*f.Fix)[len("ace --as default "):] != want {
@@ -73,7 +72,7 @@ func TestDoctorOfPermits(t *testing.T) {
 				s.Must("--as", "bob", "pull")
 				s.Must("pull")
 			}
-			sufferFrom(s, i)
+			checkScenario(s, i)
 		})
 	}
 }
@@ -86,7 +85,7 @@ func TestDoctorOfTheRestored(t *testing.T) {
 	s.Must("init", "--yes", "--relay", "dev")
 	pass, file := s.Write("pass", "tuba yacht\n"), filepath.Join(s.Dir, "backup")
 	s.Must("identity", "backup", "create", "-o", file, "--backup-passphrase-file", pass)
-	sufferFrom(s, illness{code: "restored", severity: severityWarning, make: func(s *clitest.Stage) {
+	checkScenario(s, scenario{code: "restored", severity: severityWarning, cause: func(s *clitest.Stage) {
 		clitest.Must(s.T, os.RemoveAll(s.At("")))
 		s.Must("identity", "backup", "restore", file, "--backup-passphrase-file", pass, "--offline")
 	}})

@@ -11,22 +11,22 @@ import (
 )
 
 const (
-	// overdueSeconds is how long after its time an attempt is overdue: upkeep makes
-	// it within the hour (05#delivery-permits).
+	// overdueSeconds is the delay at which a delivery attempt is overdue. Upkeep runs at
+	// least hourly (05#delivery-permits).
 	overdueSeconds = 2 * 3600
-	// endingSeconds is how long before its end a message is told of.
+	// endingSeconds is how long before its expiry an outgoing message is reported.
 	endingSeconds = 86400
-	// longLog is a write-ahead log that nobody has emptied for long, in bytes.
+	// longLog is the size in bytes above which the write-ahead log is reported.
 	longLog = 16 << 20
-	// fullShare is the part of the capacity, in percent, from which it is told.
+	// fullShare is the percentage of the inbox capacity at which doctor warns.
 	fullShare = 80
-	// capacity is how many unhandled messages an endpoint takes by default.
+	// capacity is the default limit of unhandled messages.
 	capacity = 100_000
-	// clockSlack is by how many seconds what is stored may be ahead of the clock.
+	// clockSlack is how many seconds a stored time may be ahead of the clock.
 	clockSlack = 60
 )
 
-// examineStore looks at the store from outside, before it is opened.
+// examineStore checks the store read-only, without the keys.
 func (c *checkup) examineStore(ctx context.Context) {
 	if c.id == nil {
 		return
@@ -41,80 +41,79 @@ func (c *checkup) examineStore(ctx context.Context) {
 	case !s.Exists:
 		c.ok("store", "There is no store yet.")
 	case s.Unread != nil:
-		c.tellUnread(s.Unread)
+		c.reportUnreadable(s.Unread)
 	case s.Damage != "":
 		c.add(severityProblem, "store", "The store %s is damaged: %.200q.", c.id.StorePath(), s.Damage).
-			advise("end what uses it, and restore a backup that has the store; without one, move %s* away: what it knew is lost, the identity is not", c.id.StorePath())
+			advise("stop ace, then restore a backup made with --include store; without one, move %s* away, which keeps the identity but loses messages and contacts", c.id.StorePath())
 	case s.Version > s.OurVersion:
-		c.add(severityProblem, "store", "The store is of a newer program: its schema has version %d, ours %d.", s.Version, s.OurVersion).
+		c.add(severityProblem, "store", "The store was written by a newer ace: it has schema version %d, and this release supports %d.", s.Version, s.OurVersion).
 			advise("update ace")
 	case s.Version < s.OurVersion:
-		c.add(severityNotice, "store", "The store is of an older program: its schema has version %d, and the next command brings it to %d.", s.Version, s.OurVersion).
+		c.add(severityNotice, "store", "The store has schema version %d. The next command upgrades it to %d.", s.Version, s.OurVersion).
 			command(c.ace("status --offline"))
 	case s.Identity != "" && s.Identity != c.log.ACEID():
-		c.add(severityProblem, "store", "The store belongs to %s, another identity.", s.Identity).
-			advise("put the store of this identity back in place, or move %s* away", c.id.StorePath())
+		c.add(severityProblem, "store", "The store belongs to another identity, %s.", s.Identity).
+			advise("put this identity's store back, or move %s* away", c.id.StorePath())
 	default:
-		c.ok("store", "The store is whole: %d KiB, schema %d.", (s.Bytes+s.LogBytes)>>10, s.Version)
+		c.ok("store", "The store is intact: %d KiB, schema version %d.", (s.Bytes+s.LogBytes)>>10, s.Version)
 		c.examineRows(s)
 	}
 	if s.LogBytes > longLog {
-		c.add(severityWarning, "store_log", "The write-ahead log of the store has %d MiB: a process keeps it from being emptied, or was killed.", s.LogBytes>>20).
+		c.add(severityWarning, "store_log", "The store's write-ahead log has grown to %d MiB, because a process is blocking checkpoints or was killed.", s.LogBytes>>20).
 			command(c.ace("status --offline"))
 	}
 	c.examineClockSetBack(s.NewestAt)
 }
 
-// tellUnread tells that the store cannot be read now. Nothing is known against what is
-// in it, so that nothing is advised that would part with it.
-func (c *checkup) tellUnread(err error) {
+// reportUnreadable reports a store that cannot be read now. It may be intact, so the
+// advice must not discard it.
+func (c *checkup) reportUnreadable(err error) {
 	if errors.Is(err, fault.LockBusy) {
 		c.failed(severityProblem, "store", err)
 		return
 	}
-	c.add(severityProblem, "store", "The store %s cannot be read now: %.200v. The likely cause is a disk that has no room or fails; nothing says that the store is damaged.", c.id.StorePath(), err).
-		advise("see disk_space and disk_sync; make room (df -h %s shows how much there is), or mend the disk, and run ace doctor again; leave store.db* where they are", c.DataDir())
+	c.add(severityProblem, "store", "The store %s cannot be read now: %.200v. The disk is probably full or failing; the store may be intact.", c.id.StorePath(), err).
+		advise("check the free space with df -h %s, fix the disk, and run ace doctor again; leave the store.db files where they are", c.DataDir())
 }
 
-// makeRoom is no command to run blindly: the store does not know whether the
-// messages wait for a handler.
-const makeRoom = "if they wait for a handler, start or mend it: ace inbox list --unhandled shows its failures; " +
-	"if not, read them with ace inbox list --mark-read, after which no handler gets them"
+// fullInboxAdvice is not a fix command, because the messages may be waiting for a handler.
+const fullInboxAdvice = "if you use a handler, start or fix it; ace inbox list --unhandled shows its failures. " +
+	"Otherwise run ace inbox list --mark-read, after which no handler gets these messages"
 
-// examineRows looks at what waits in the store.
+// examineRows checks the inbox, the outbox and the quarantine.
 func (c *checkup) examineRows(s store.Condition) {
 	switch {
 	case s.Unhandled >= capacity:
-		c.add(severityProblem, "inbox_full", "%d messages are not marked as read: nothing more is received.", s.Unhandled).advise(makeRoom)
+		c.add(severityProblem, "inbox_full", "The inbox is full with %d unread messages, so no more are received.", s.Unhandled).advise(fullInboxAdvice)
 	case s.Unhandled >= capacity*fullShare/100:
-		c.add(severityWarning, "inbox_full", "%d messages are not marked as read: with %d nothing more is received.", s.Unhandled, capacity).advise(makeRoom)
+		c.add(severityWarning, "inbox_full", "The inbox has %d unread messages. Receiving stops at %d.", s.Unhandled, capacity).advise(fullInboxAdvice)
 	default:
-		c.ok("inbox", "%s not marked as read.", areMessages(s.Unhandled))
+		c.ok("inbox", "The inbox has %s.", view.Count(s.Unhandled, "unread message"))
 	}
 	if s.Overdue > 0 {
-		c.add(severityWarning, "outbox_overdue", "%s without an outcome waited for more than two hours for the next attempt: neither ace listen nor ace maintain runs, or relays of peers do not answer.", areMessages(s.Overdue)).
+		c.add(severityWarning, "outbox_overdue", "The next attempt for %s is more than two hours overdue. Either ace listen and ace maintain are not running, or the peers' relays are unreachable.", messageCount(s.Overdue)).
 			command(c.ace("maintain"))
 	}
 	if s.Postponed > 0 {
-		c.add(severityWarning, "outbox_postponed", "%s without an outcome: a clock that was ahead has put off the next attempt until its own time; the next upkeep makes it.", areMessages(s.Postponed)).
+		c.add(severityWarning, "outbox_postponed", "The next attempt for %s was scheduled while the clock was ahead. The next upkeep corrects that.", messageCount(s.Postponed)).
 			command(c.ace("maintain"))
 	}
 	if s.Ending > 0 {
-		c.add(severityWarning, "outbox_ending", "%s without a receipt ends within a day: then nothing is known of its outcome.", areMessages(s.Ending)).
-			advise("ask the peers to receive; ace outbox list shows the messages")
+		c.add(severityWarning, "outbox_ending", "%s without a receipt will expire within a day.", messageCount(s.Ending)).
+			advise("ask the recipients to fetch their messages; ace outbox list shows who they are")
 	}
 	if s.Overdue+s.Postponed+s.Ending == 0 {
-		c.ok("outbox", "%s without an outcome, none overdue.", areMessages(s.Pending))
+		c.ok("outbox", "The outbox has %s, and none is overdue.", view.Count(s.Pending, "pending message"))
 	}
 	if s.Quarantined > 0 {
-		c.add(severityNotice, "quarantine", "%s given up after several fetches.", view.Count(s.Quarantined, "packet")).
-			advise("see ace quarantine list, and drop what is of no use: ace quarantine drop NUMBER")
+		c.add(severityNotice, "quarantine", "The quarantine has %s that could not be processed.", view.Count(s.Quarantined, "packet")).
+			advise("review them with ace quarantine list, and remove one with ace quarantine drop NUMBER")
 	}
 }
 
-func areMessages(n int64) string { return view.Count(n, "message") }
+func messageCount(n int64) string { return view.Count(n, "message") }
 
-// examineDamage tries what is sealed in the store, for which the keys have to be open.
+// examineDamage checks that the store's encrypted rows can be decrypted.
 func (c *checkup) examineDamage(ctx context.Context) {
 	if c.session == nil {
 		return
@@ -124,14 +123,14 @@ func (c *checkup) examineDamage(ctx context.Context) {
 	case err != nil:
 		c.failed(severityProblem, "damaged_rows", err)
 	case damaged > 0:
-		c.add(severityWarning, "damaged_rows", "%s in the store that do not open: ace inbox list, outbox list and contact requests show which.", view.Count(damaged, "row")).
-			advise("see whether the disk or the memory fails, and restore a backup where what is lost matters")
+		c.add(severityWarning, "damaged_rows", "%s in the store cannot be decrypted; ace inbox list, ace outbox list and ace contact requests show which.", view.Count(damaged, "row")).
+			advise("check the disk and memory for faults; a backup may still have the lost content")
 	default:
-		c.ok("damaged_rows", "All that is sealed in the store opens.")
+		c.ok("damaged_rows", "All encrypted rows in the store can be decrypted.")
 	}
 }
 
-// examineClockSetBack compares the clock with what was stored by it.
+// examineClockSetBack compares the clock with the newest stored time.
 func (c *checkup) examineClockSetBack(newest int64) {
 	if c.log != nil {
 		events := c.log.Events()
@@ -145,6 +144,6 @@ func (c *checkup) examineClockSetBack(newest int64) {
 	if ahead > wire.TimestampWindowSeconds {
 		severity = severityProblem
 	}
-	c.add(severity, "clock_set_back", "The clock has been set back: what is stored here is up to %d s ahead of it.", ahead).
-		advise("set the clock; where it was wrong before, wait that long: what is signed meanwhile may be refused")
+	c.add(severity, "clock_set_back", "The clock has been set back: stored times are up to %d s ahead of it.", ahead).
+		advise("set the clock; if it is correct now, relays and peers may refuse your signatures until that time has passed")
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// queued adds a message of the Outbox that nobody waits for.
+// queued inserts a pending outbox entry.
 func queued(s *clitest.Stage, attempts int, first, next int64) {
 	s.T.Helper()
 	s.Sql(fmt.Sprintf(`INSERT INTO outbox (message_id, peer, sealed, type, thread_id, request_id, created_at, state, attempts, first_attempt_at, next_attempt_at)
@@ -35,8 +35,8 @@ func TestDoctorOfTheStore(t *testing.T) {
 		}
 	}
 	empty := func(s *clitest.Stage) { s.Sql("UPDATE message SET handled = 1") }
-	all := []illness{
-		{name: "damaged", code: "store", severity: severityProblem, mend: away, make: func(s *clitest.Stage) {
+	all := []scenario{
+		{name: "damaged", code: "store", severity: severityProblem, repair: away, cause: func(s *clitest.Stage) {
 			s.Must("status")
 			f, err := os.OpenFile(s.At("store.db"), os.O_WRONLY, 0)
 			clitest.Must(s.T, err)
@@ -46,67 +46,66 @@ func TestDoctorOfTheStore(t *testing.T) {
 			}
 			clitest.Must(s.T, f.Close())
 		}},
-		{name: "no store", code: "store", severity: severityProblem, mend: away, make: func(s *clitest.Stage) {
+		{name: "no store", code: "store", severity: severityProblem, repair: away, cause: func(s *clitest.Stage) {
 			away(s)
 			clitest.Must(s.T, os.WriteFile(s.At("store.db"), make([]byte, 8192), 0o600))
 			clitest.Must(s.T, os.WriteFile(s.At("store.db"), []byte("this is not a database, and has never been one. It only lies there."), 0o600))
 		}},
-		{name: "newer", code: "store", severity: severityProblem, make: func(s *clitest.Stage) { s.Sql("PRAGMA user_version = 99") }, mend: away},
-		{name: "older", code: "store", severity: severityNotice, make: func(s *clitest.Stage) {
+		{name: "newer", code: "store", severity: severityProblem, cause: func(s *clitest.Stage) { s.Sql("PRAGMA user_version = 99") }, repair: away},
+		{name: "older", code: "store", severity: severityNotice, cause: func(s *clitest.Stage) {
 			away(s)
 			clitest.Must(s.T, os.WriteFile(s.At("store.db"), nil, 0o600))
 		}},
-		{name: "of another", code: "store", severity: severityProblem, mend: away, make: func(s *clitest.Stage) {
+		{name: "of another", code: "store", severity: severityProblem, repair: away, cause: func(s *clitest.Stage) {
 			s.Sql("UPDATE note SET value = 'ace:sha256:00' WHERE name = 'identity'")
 		}},
-		{name: "long log", code: "store_log", severity: severityWarning, make: func(s *clitest.Stage) {
+		{name: "long log", code: "store_log", severity: severityWarning, cause: func(s *clitest.Stage) {
 			s.Sql("PRAGMA wal_autocheckpoint = 0", "INSERT OR REPLACE INTO note VALUES ('x', hex(zeroblob(9000000)))")
 		}},
-		{name: "nearly full", code: "inbox_full", severity: severityWarning, mend: empty, make: fill(80_000)},
-		{name: "full", code: "inbox_full", severity: severityProblem, mend: empty, make: fill(100_000)},
+		{name: "nearly full", code: "inbox_full", severity: severityWarning, repair: empty, cause: fill(80_000)},
+		{name: "full", code: "inbox_full", severity: severityProblem, repair: empty, cause: fill(100_000)},
 		{name: "ending", code: "outbox_ending", severity: severityWarning,
-			make: func(s *clitest.Stage) { queued(s, 1, now-wire.OfflineWindowSeconds+3600, now+3600) },
-			mend: func(s *clitest.Stage) { s.Sql("UPDATE outbox SET state = 'expired', settled_at = 2") }},
+			cause:  func(s *clitest.Stage) { queued(s, 1, now-wire.OfflineWindowSeconds+3600, now+3600) },
+			repair: func(s *clitest.Stage) { s.Sql("UPDATE outbox SET state = 'expired', settled_at = 2") }},
 		{name: "damaged rows", code: "damaged_rows", severity: severityWarning,
-			make: func(s *clitest.Stage) {
+			cause: func(s *clitest.Stage) {
 				s.Damage("default", func(tx *store.Tx) error {
 					return tx.AddMessage(store.Message{MessageID: "1", Peer: "p", Body: []byte("{}"), ReceivedAt: now})
 				})
 			},
-			mend: func(s *clitest.Stage) { s.Sql("DELETE FROM message") }},
-		{name: "quarantine", code: "quarantine", severity: severityNotice, make: func(s *clitest.Stage) { s.Quarantine("default", `{}`) },
-			mend: func(s *clitest.Stage) { s.Must("quarantine", "drop", "1", "--yes") }},
+			repair: func(s *clitest.Stage) { s.Sql("DELETE FROM message") }},
+		{name: "quarantine", code: "quarantine", severity: severityNotice, cause: func(s *clitest.Stage) { s.Quarantine("default", `{}`) },
+			repair: func(s *clitest.Stage) { s.Must("quarantine", "drop", "1", "--yes") }},
 		{name: "clock a little back", code: "clock_set_back", severity: severityWarning,
-			make: func(s *clitest.Stage) { s.Ahead.Store(-200) }, mend: func(s *clitest.Stage) { s.Ahead.Store(0) }},
+			cause: func(s *clitest.Stage) { s.Ahead.Store(-200) }, repair: func(s *clitest.Stage) { s.Ahead.Store(0) }},
 		{name: "clock back", code: "clock_set_back", severity: severityProblem,
-			make: func(s *clitest.Stage) {
+			cause: func(s *clitest.Stage) {
 				s.Sql(fmt.Sprintf("INSERT INTO message (message_id, peer, type, thread_id, sealed, sent_at, received_at, handled) VALUES ('1', 'p', 't', '', x'7b7d', 1, %d, 1)", now+1000))
 			},
-			mend: func(s *clitest.Stage) { s.Ahead.Store(1000) }},
+			repair: func(s *clitest.Stage) { s.Ahead.Store(1000) }},
 	}
 	for i := range all {
-		make := all[i].make
-		all[i].make = func(s *clitest.Stage) { s.Must("status", "--offline"); make(s) }
+		cause := all[i].cause
+		all[i].cause = func(s *clitest.Stage) { s.Must("status", "--offline"); cause(s) }
 	}
-	suffer(t, false, all)
+	runScenarios(t, false, all)
 }
 
-// Attempts that nobody has made, or that a wrong clock has put off, are made by what
-// doctor says.
+// The suggested fix performs overdue and postponed attempts.
 func TestDoctorOfAnOverdueOutbox(t *testing.T) {
 	s := clitest.NewStage(t)
 	s.Relay()
 	s.Must("init", "--yes", "--relay", "dev")
 	bob := s.Befriend()
 	for code, next := range map[string]int64{"outbox_overdue": -3 * 3600, "outbox_postponed": 3 * 86400} {
-		sufferFrom(s, illness{code: code, severity: severityWarning, make: func(s *clitest.Stage) {
+		checkScenario(s, scenario{code: code, severity: severityWarning, cause: func(s *clitest.Stage) {
 			s.Must("send", bob, "hello", "--no-attempt")
 			s.Sql(fmt.Sprintf("UPDATE outbox SET next_attempt_at = %d", time.Now().Unix()+next))
 		}})
 	}
 }
 
-// A damaged message is not what anybody waits for, and keeps none from coming.
+// ace wait skips a damaged message and still returns later ones.
 func TestWaitPassesOverDamage(t *testing.T) {
 	s := clitest.NewStage(t)
 	s.Relay()
@@ -124,8 +123,7 @@ func TestWaitPassesOverDamage(t *testing.T) {
 	}
 }
 
-// TestStoreOfANewerAce: no repetition opens it and no disk is full, which is what a
-// failed store is else told to be about.
+// The error for a newer store is not retryable and does not blame the disk.
 func TestStoreOfANewerAce(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
@@ -136,7 +134,7 @@ func TestStoreOfANewerAce(t *testing.T) {
 	if r.Status != apperr.ExitStorage || strings.Contains(r.Err, "disk") {
 		t.Errorf("status %d: %s", r.Status, r.Err)
 	}
-	for _, want := range []string{`"code":"storage_failed"`, `"retryable":false`, `has schema version 99, and this program knows up to `, `a newer ace has written it`, `"hint":"update ace here`} {
+	for _, want := range []string{`"code":"storage_failed"`, `"retryable":false`, `has schema version 99, and this program knows up to `, `a newer ace has written it`, `"hint":"update ace, or`} {
 		if !strings.Contains(r.Err, want) {
 			t.Errorf("lacks %s: %s", want, r.Err)
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 	"github.com/ace-toolkit/ace/keystore"
 )
@@ -24,14 +26,14 @@ import (
 func newIdentityBackupCmd(a *command.Invocation) *cobra.Command {
 	return a.Group(&cobra.Command{
 		Use:   "backup",
-		Short: "Keep an identity in one sealed file",
-		Long: `Keep an identity in one sealed file: its keys, its log and its settings, and with
---include store its messages and contacts. The next root is never in it: it is kept
-apart, or the identity could be stolen with one file.
+		Short: "Create, verify and restore encrypted backups",
+		Long: `A backup is one encrypted file with an identity's keys, key event log and
+settings. With --include store it also has the messages and contacts. It never
+has the recovery key (next root), which you must keep separately.
 
-A backup has a passphrase of its own, from --backup-passphrase-file, -fd or
--command, or from the terminal. The keys in it are besides under the passphrase
-that the identity had.`,
+A backup has its own passphrase. Type it at the prompt, or pass
+--backup-passphrase-file, -fd or -command. The keys inside also keep the
+passphrase that they had when the backup was created.`,
 	}, newBackupCreateCmd(a), newBackupVerifyCmd(a), newBackupRestoreCmd(a))
 }
 
@@ -45,22 +47,24 @@ func newBackupCreateCmd(a *command.Invocation) *cobra.Command {
 	var o backupOptions
 	c := &cobra.Command{
 		Use:   "create -o FILE [--include store] [NAME]",
-		Short: "Write a backup and check it",
-		Long: `Write a backup of an identity into a new file and check it: it is read back, and the
-keys in it are opened, before the file gets its name. It is kept apart from what it is
-a backup of: no place in the folder of all identities and their state is taken.
+		Short: "Create an encrypted backup",
+		Long: `Write a backup of an identity to a new file and verify it. The backup must be
+saved outside the ace data folder.
 
-With --include store the messages and contacts are in it as well, while others may
-be at work. Left out of the copy are the seeds of prekeys, which are deleted on
-time so that past packets stay closed. What waits in the outbox at that moment is
-expired in the copy and not attempted again: its receipt may come after the backup.`,
+By default a backup has only the keys, the key event log and the settings. Add
+--include store to keep messages and contacts. This works while ace listen runs.
+
+Prekeys are never included, so a stolen backup cannot decrypt recorded traffic.
+Messages that are still in the outbox are marked expired in the backup, so that
+a restore does not deliver them twice.`,
 		Example:           "  ace identity backup create -o alice.backup --include store",
 		ValidArgsFunction: a.Complete(1, command.IdentityValues),
 	}
 	f := c.Flags()
-	f.StringVarP(&o.out, "output", "o", "", "`FILE` to make; it must not exist")
-	f.StringSliceVar(&o.include, "include", nil, "what else to keep: `store`")
-	command.AddOptions(&o.pass, f, "backup-passphrase", "the passphrase of the backup")
+	f.StringVarP(&o.out, "output", "o", "", "write the backup to `FILE`, which must not exist")
+	f.StringSliceVar(&o.include, "include", nil, "also back up the `store`: messages and contacts")
+	a.CompleteOption(c, "include", command.Fixed("store"))
+	command.AddOptions(&o.pass, f, "backup-passphrase", "the backup's passphrase")
 	return a.Leaf(c, 0, 1, []any{backupResult{}}, func(ctx context.Context, args []string) error {
 		return runBackupCreate(ctx, a, args, o)
 	})
@@ -71,24 +75,26 @@ func newBackupVerifyCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "verify FILE",
 		Short: "Check a backup without restoring it",
-		Long: `Read a backup to its end and check all that is in it. Keys that are under a
-passphrase are opened when one of the usual sources (--passphrase-file and so on)
-gives it. Nothing is changed and no relay is asked. The copy of a store is written
-to a folder of yours for the time of the check.`,
+		Long: `Decrypt a backup and check all of its content. If the keys inside have a
+passphrase, pass --passphrase-file, -fd or -command to check them too.
+
+The command changes nothing and does not use the network. It temporarily unpacks
+the store into the ace data folder.`,
+		Example: "  ace identity backup verify alice.backup",
 	}
-	command.AddOptions(&pass, c.Flags(), "backup-passphrase", "the passphrase of the backup")
+	command.AddOptions(&pass, c.Flags(), "backup-passphrase", "the backup's passphrase")
 	return a.Leaf(c, 1, 1, []any{backupResult{}}, func(ctx context.Context, args []string) error {
 		return runBackupVerify(ctx, a, args[0], pass)
 	})
 }
 
-// The values of a backup's keys.
+// The values of backupResult.Keys.
 const (
-	keysOpened = "opened" // and they are those of the log
-	keysSealed = "sealed" // under a passphrase that was not given
+	keysOpened = "opened" // decrypted, and they match the log
+	keysSealed = "sealed" // not checked, because their passphrase was not given
 )
 
-// backupResult describes a backup that was read to its end.
+// backupResult describes a verified backup.
 type backupResult struct {
 	Path      string   `json:"path"`
 	Name      string   `json:"name"`
@@ -107,8 +113,8 @@ type backupResult struct {
 
 func (r backupResult) Render(p *view.Page) {
 	p.Row("backup", r.Path)
-	p.Row("of", termtext.Line(r.Name)+" "+r.ACEID)
-	p.Row("made", p.Time(r.CreatedAt))
+	p.Row(label(p, "of", "identity"), termtext.Line(r.Name)+" "+r.ACEID)
+	p.Row(label(p, "made", "created"), p.Time(r.CreatedAt))
 	p.Row("log events", p.Number(r.KELSeq+1))
 	p.Row("keys", r.Keys)
 	if r.Messages != nil {
@@ -116,6 +122,12 @@ func (r backupResult) Render(p *view.Page) {
 	}
 	p.Row("size", p.Number(r.Size)+" bytes")
 	p.Row("sha256", r.SHA256)
+	if r.Keys == keysSealed {
+		sentence(p, "the keys were not checked; to check them, pass their passphrase with --passphrase-file")
+	}
+	if !slices.Contains(r.Includes, "store") {
+		sentence(p, "this backup has no contacts or messages; to keep them, create one with --include store")
+	}
 }
 
 func newBackupResult(path string, c *keystore.BackupContents, keys string, held *store.Contents) backupResult {
@@ -132,6 +144,11 @@ func newBackupResult(path string, c *keystore.BackupContents, keys string, held 
 
 func runBackupCreate(ctx context.Context, a *command.Invocation, args []string, o backupOptions) error {
 	a.IO.CatchSignals()
+	for _, what := range userinput.List(o.include...) {
+		if _, err := userinput.Enum("--include", what, "store"); err != nil {
+			return app.AsUsage(err)
+		}
+	}
 	path, err := backupPath(a, o.out)
 	if err != nil {
 		return err
@@ -171,23 +188,17 @@ func runBackupCreate(ctx context.Context, a *command.Invocation, args []string, 
 	return a.Print(newBackupResult(path, c, keysOpened, held))
 }
 
-// backupPath is the file of a new backup.
+// backupPath validates the path of a new backup.
 func backupPath(a *command.Invocation, out string) (string, error) {
 	if out == "" {
 		return "", apperr.Usagef("-o FILE is required")
 	}
-	return newFileApart(a, "-o", "backup", out)
+	return newFileOutsideData(a, "-o", "backup", out)
 }
 
-// snapshot copies the store of an identity, where it was asked for, and checks
-// the copy.
+// snapshot copies and checks the identity's store if --include asks for it.
 func snapshot(ctx context.Context, a *command.Invocation, id *app.Identity, pass []byte, o backupOptions, work string) (path string, held *store.Contents, err error) {
-	for _, what := range o.include {
-		if what != "store" {
-			return "", nil, apperr.Usagef("--include takes store, not %q", what)
-		}
-	}
-	if len(o.include) == 0 {
+	if len(userinput.List(o.include...)) == 0 {
 		return "", nil, nil
 	}
 	s, err := a.OpenSession(ctx, id, pass)
@@ -203,27 +214,27 @@ func snapshot(ctx context.Context, a *command.Invocation, id *app.Identity, pass
 	return path, &c, err
 }
 
-// backupPassphrase returns the passphrase of a backup, which always has one.
+// backupPassphrase returns the passphrase of a backup, which is never empty.
 func backupPassphrase(ctx context.Context, a *command.Invocation, s config.PassphraseSource, fresh bool) (pass []byte, err error) {
 	switch {
 	case s.Given():
 		return s.Read(ctx, a.Options.Process)
 	case !a.Interactive():
-		return nil, apperr.Hintf(command.Declined("no passphrase of the backup", ""), "use --backup-passphrase-file, --backup-passphrase-fd or --backup-passphrase-command")
+		return nil, command.Declined("the backup's passphrase is required", "use --backup-passphrase-file, --backup-passphrase-fd or --backup-passphrase-command")
 	case fresh:
 		pass, err = a.AskNewPassphrase(ctx, "the backup")
 	default:
 		pass, err = a.AskPassphrase(ctx, "Passphrase of the backup")
 	}
 	if err == nil && len(pass) == 0 {
-		err = command.Declined("no passphrase of the backup", "a backup always has one")
+		err = command.Declined("a backup must have a passphrase", "run the command again and type one")
 	}
 	return pass, err
 }
 
 func runBackupVerify(ctx context.Context, a *command.Invocation, file string, source config.PassphraseSource) error {
 	a.IO.CatchSignals()
-	f, err := openBackup(file)
+	f, err := openBackup(a, file)
 	if err != nil {
 		return err
 	}
@@ -244,7 +255,7 @@ func runBackupVerify(ctx context.Context, a *command.Invocation, file string, so
 		return fault.Wrap(fault.StorageFailed, err)
 	}
 	c, err := keystore.ReadBackup(f, opening, copied, a.Now())
-	if err := errors.Join(unreadable(err), copied.Close()); err != nil {
+	if err := errors.Join(withBackupHint(err), copied.Close()); err != nil {
 		return err
 	}
 	defer c.Destroy()
@@ -259,29 +270,31 @@ func runBackupVerify(ctx context.Context, a *command.Invocation, file string, so
 	return a.Print(newBackupResult(f.Name(), c, keys, held))
 }
 
-// unreadable says what helps with a backup that does not open.
-func unreadable(err error) error {
+// withBackupHint adds a hint to the error for a wrong backup passphrase.
+func withBackupHint(err error) error {
 	if errors.Is(err, fault.IdentityUnavailable) {
-		return apperr.WithHint(err, "give the passphrase that the backup was made with: --backup-passphrase-file, -fd or -command")
+		return apperr.WithHint(err, "pass the backup's own passphrase with --backup-passphrase-file, -fd or -command")
 	}
 	return err
 }
 
-// openBackup opens the file of a backup, which may lie on any medium: what is in
-// it is sealed.
-func openBackup(file string) (*os.File, error) {
-	path, err := filepath.Abs(file)
+// openBackup opens a backup. Its mode is not checked, because it is encrypted.
+func openBackup(a *command.Invocation, typed string) (*os.File, error) {
+	path, err := a.Path(typed)
 	if err != nil {
+		return nil, err
+	}
+	if path, err = filepath.Abs(path); err != nil {
 		return nil, apperr.Usagef("%v", err)
 	}
 	f, err := os.Open(path)
 	if err != nil {
-		return nil, apperr.Usagef("%v", err)
+		return nil, apperr.Usagef("cannot read the backup: %v", err)
 	}
 	return f, nil
 }
 
-// checkCopy checks the copy of a store that a backup has, nil for none.
+// checkCopy checks the store in a backup. It returns nil if there is none.
 func checkCopy(ctx context.Context, c *keystore.BackupContents, path string) (*store.Contents, error) {
 	if !c.Store {
 		return nil, nil
@@ -290,8 +303,8 @@ func checkCopy(ctx context.Context, c *keystore.BackupContents, path string) (*s
 	return &held, err
 }
 
-// openBackupKeys opens the keys in a backup as far as that is possible, and says
-// how far it was.
+// openBackupKeys checks the keys in a backup if their passphrase is available. It
+// returns keysOpened or keysSealed.
 func openBackupKeys(ctx context.Context, a *command.Invocation, c *keystore.BackupContents) (string, error) {
 	if !c.Encrypted {
 		return keysOpened, c.OpenKeys(nil)
@@ -305,5 +318,5 @@ func openBackupKeys(ctx context.Context, a *command.Invocation, c *keystore.Back
 	}
 	defer clear(pass)
 	err = c.OpenKeys(pass)
-	return keysOpened, apperr.WithHint(err, "give the passphrase that the keys had when the backup was made")
+	return keysOpened, apperr.WithHint(err, "use the passphrase that the keys had when the backup was created")
 }

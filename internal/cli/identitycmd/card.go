@@ -14,20 +14,22 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewCardCmd returns ace card.
 func NewCardCmd(a *command.Invocation) *cobra.Command {
-	return a.Group(&cobra.Command{Use: "card", Short: "Show and change what an identity says of itself"},
+	return a.Group(&cobra.Command{Use: "card", Short: "Show and change your public card"},
 		newCardShowCmd(a), newCardSetCmd(a), newCardDiffCmd(a), newCardRegistrationCmd(a))
 }
 
 func newCardShowCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "show [PEER]",
-		Short: "Show your card as it would be published now, or that of a peer",
-		Long: `Show your card, and what your descriptor says beside it, as they would be published
-now; ace card diff compares that with what the relay serves. Of a PEER it is what a
-lookup verifies, which also pins the peer. Nobody but its author vouches for a
-card: an account to pay to is claimed, not proven.`,
-		Example:           "  ace card show @bob@relay.example",
+		Short: "Show your card or a peer's",
+		Long: `Show your card and profiles as they would be published now. To compare them with
+what your relay serves, use ace card diff.
+
+With PEER, fetch, verify and pin that peer's card. A card holds only its owner's
+claims: nobody has checked, for example, who owns a payment account.`,
+		Example:           "  ace card show\n  ace card show @bob@relay.example",
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
 	}
 	return a.Leaf(c, 0, 1, []any{ownCardResult{}, view.PeerResult{}}, func(ctx context.Context, args []string) error {
@@ -38,13 +40,13 @@ card: an account to pay to is claimed, not proven.`,
 	})
 }
 
-// ownCardResult is the own card as the settings have it. Profiles and ext are those
-// of the descriptor.
+// ownCardResult is the identity's card according to its settings. Profiles and Ext
+// are published in the descriptor.
 type ownCardResult struct {
 	Name     string               `json:"name"`
 	ACEID    string               `json:"ace_id"`
 	IssuedAt *int64               `json:"issued_at"` // of the card last signed, null for none
-	Relay    *string              `json:"relay"`     // that has taken it, null for none
+	Relay    *string              `json:"relay"`     // that accepted the card, null for none
 	Home     string               `json:"home"`
 	Handle   *string              `json:"handle"`
 	Contact  string               `json:"contact"`
@@ -52,7 +54,7 @@ type ownCardResult struct {
 	Card     view.CardUntrusted   `json:"card"`
 	Profiles []view.ProfileDigest `json:"profiles"`
 	Ext      json.RawMessage      `json:"ext"`
-	Accept   []string             `json:"accept"` // profiles whose requests are accepted by themselves
+	Accept   []string             `json:"accept"` // profiles whose requests are accepted automatically
 }
 
 func (r ownCardResult) Render(p *view.Page) {
@@ -66,7 +68,7 @@ func (r ownCardResult) Render(p *view.Page) {
 	p.Row("profiles", view.ProfileNames(r.Profiles))
 	view.TextExt(p, r.Ext)
 	if len(r.Accept) > 0 {
-		p.Row("accepts by itself", strings.Join(r.Accept, " "))
+		p.Row(label(p, "accepts by itself", "auto-accepts"), strings.Join(r.Accept, " "))
 	}
 	if r.Relay == nil {
 		p.Row("published", "no")

@@ -15,16 +15,16 @@ import (
 func newCardDiffCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "diff",
-		Short: "Compare what the relay serves with what would be published now",
-		Long: `Compare the card and the descriptor that the relay serves with what would be
-published now. The relay's are verified as others do. Nothing is published; times,
-prekey and signatures differ each time and are not compared.`,
+		Short: "Compare your settings with the published card",
+		Long: `Compare the card and descriptor at your relay with what ace publish would publish
+now. Timestamps, prekeys and signatures always differ and are not compared.
+The command changes nothing.`,
 	}
 	return a.Leaf(c, 0, 0, []any{cardDiffResult{}}, func(ctx context.Context, _ []string) error { return runCardDiff(ctx, a) })
 }
 
-// cardDiffResult lists the members that differ. DescriptorExpiresAt is that of the
-// one served, null without one.
+// cardDiffResult lists the members that differ. DescriptorExpiresAt is null if the
+// relay serves no descriptor.
 type cardDiffResult struct {
 	Relay               string            `json:"relay"`
 	DescriptorExpiresAt *int64            `json:"descriptor_expires_at"`
@@ -33,17 +33,16 @@ type cardDiffResult struct {
 
 func (r cardDiffResult) Render(p *view.Page) {
 	if len(r.Changes) == 0 {
-		p.Line("%s serves what would be published now", r.Relay)
+		sentence(p, "no differences: the card at %s is up to date", r.Relay)
 		return
 	}
-	p.Head("MEMBER", "AT THE RELAY", "NOW")
+	p.Head("MEMBER", "PUBLISHED", "LOCAL")
 	for _, c := range r.Changes {
 		p.Row(termtext.Line(c.Member), memberText(c.Published), memberText(c.Now))
 	}
 }
 
-// memberText writes a member for people: texts and lists of them as they are, all
-// else as JSON.
+// memberText formats strings and lists of strings as text, and other values as JSON.
 func memberText(raw json.RawMessage) string {
 	var text string
 	var list []string

@@ -16,11 +16,14 @@ import (
 func newCardRegistrationCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "registration PEER FILE|-",
-		Short: "Check a registration file against a peer's claim to it",
-		Long: `Check the other half of a peer's claim to an entry in an ERC-8004 agent registry:
-that the entry's registration file names the peer among its services. The card of
-the peer is looked up for the claims. FILE is what the tokenURI of the entry leads
-to; which that is only the chain says, and ace does not read chains.`,
+		Short: "Check that an ERC-8004 registration file names a peer",
+		Long: `A peer's card can claim an entry in an ERC-8004 agent registry. This command
+checks that the entry's registration file lists the peer as a service, and shows
+the entries that the card claims.
+
+Download FILE from the entry's tokenURI yourself. ace does not read blockchains,
+so it cannot check that the file belongs to the entry.`,
+		Example:           "  ace card registration @bob@relay.example registration.json",
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
 	}
 	return a.Leaf(c, 2, 2, []any{registrationCheck{}}, func(ctx context.Context, args []string) error {
@@ -31,8 +34,8 @@ to; which that is only the chain says, and ace does not read chains.`,
 // registrationLimit bounds a registration file, in bytes.
 const registrationLimit = 1 << 20
 
-// registrationCheck says whether a registration file names a peer, and what the
-// peer claims. Both together, and the chain, make a claim hold.
+// registrationCheck says whether a registration file names a peer, and which
+// registry entries the peer claims.
 type registrationCheck struct {
 	ACEID     string                `json:"ace_id"`
 	Named     bool                  `json:"named"`
@@ -52,7 +55,7 @@ func (r registrationCheck) Render(p *view.Page) {
 	if len(r.Untrusted.ERC8004) == 0 {
 		p.Row("the card claims", "nothing")
 	}
-	p.Line("whether the file is that of a claimed entry, only its chain says")
+	sentence(p, "not checked: whether this file belongs to a claimed entry on the blockchain")
 }
 
 func runCardRegistration(ctx context.Context, a *command.Invocation, typed, file string) error {

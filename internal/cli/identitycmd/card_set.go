@@ -3,6 +3,7 @@ package identitycmd
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -10,7 +11,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -18,10 +18,11 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// cardChange is what ace card set changes.
+// cardChange holds the flags of ace card set.
 type cardChange struct {
 	flags *pflag.FlagSet
 
@@ -35,47 +36,45 @@ func newCardSetCmd(a *command.Invocation) *cobra.Command {
 	var o cardChange
 	c := &cobra.Command{
 		Use:   "set [flags]",
-		Short: "Change your card, and publish it",
-		Long: `Change what you say of yourself, keep it, and publish it. A list that is given
-takes the place of the one there was; --clear takes something away. What is refused
-changes nothing. When the relay does not answer, the change is kept and published
-with the next ace publish, ace maintain or ace listen.
+		Short: "Change your card and publish it",
+		Long: `Change your card and publish it. A list such as --tag replaces the previous
+list, and --clear removes a value. If a value is invalid, nothing changes. If
+the relay is unreachable, the change is saved; ace publish, ace maintain or
+ace listen publishes it later.
 
-A handle is for good: it is never renamed and never given to somebody else. It is
-claimed once its own address has been typed, or with --yes and --confirm HANDLE.
+A handle is permanent: it cannot be renamed or passed on. To claim one, type it
+at the prompt, or pass --yes and --confirm HANDLE.
 
---accept is about you alone and not published: contact requests for these profiles
-are accepted by themselves.`,
+--accept is a local setting and is not published.`,
 		Example: `  ace card set --description 'Translates' --tag translation --listed
   ace card set --pay eip155:8453:0x8a5b... --settlement stripe-link
   ace card set --clear tag,image`,
 	}
 	f := c.Flags()
 	o.flags = f
-	f.StringVar(&o.description, "description", "", "`TEXT` of at most 256 characters")
+	f.StringVar(&o.description, "description", "", "one line of `TEXT`, at most 256 characters")
 	f.StringVar(&o.image, "image", "", "HTTPS `URL` of a picture")
-	f.StringSliceVar(&o.tags, "tag", nil, "`TAG` to be found by, at most 10")
-	f.StringSliceVar(&o.pay, "pay", nil, "CAIP-10 `ACCOUNT` to be paid at, at most 8")
-	f.StringSliceVar(&o.erc8004, "erc8004", nil, "`REGISTRY=ID` of an entry in an agent registry, at most 4")
-	f.StringSliceVar(&o.settlement, "settlement", nil, "`METHOD` you take: stripe-link, or stablecoin:ASSET with a CAIP-19 asset")
-	f.StringVar(&o.contact, "contact", "", "whether strangers may ask for contact: `open` or closed")
-	f.BoolVar(&o.listed, "listed", false, "show the card in the relay's directory; =false hides it")
-	f.StringVar(&o.handle, "handle", "", "`NAME` at the relay, for good")
-	f.StringSliceVar(&o.accept, "accept", nil, "accept contact requests for this `PROFILE` by themselves")
-	f.StringSliceVar(&o.clear, "clear", nil, "take away `MEMBERS`: "+strings.Join(clearable[:], ", "))
+	f.StringSliceVar(&o.tags, "tag", nil, "`TAG` that others can search for (at most 10)")
+	f.StringSliceVar(&o.pay, "pay", nil, "CAIP-10 `ACCOUNT` for payments to you (at most 8)")
+	f.StringSliceVar(&o.erc8004, "erc8004", nil, "your entry in an agent registry, as `REGISTRY=ID` (at most 4)")
+	f.StringSliceVar(&o.settlement, "settlement", nil, "payment `METHOD` that you accept: stripe-link, or stablecoin:ASSET with a CAIP-19 asset ID")
+	f.StringVar(&o.contact, "contact", "", contactUsage)
+	f.BoolVar(&o.listed, "listed", false, "list the card in the relay's directory; --listed=false removes it")
+	f.StringVar(&o.handle, "handle", "", handleUsage)
+	f.StringSliceVar(&o.accept, "accept", nil, acceptUsage)
+	f.StringSliceVar(&o.clear, "clear", nil, "remove these `MEMBERS`: "+strings.Join(clearable[:], ", "))
 	a.CompleteOption(c, "contact", command.Fixed("open", "closed"))
 	a.CompleteOption(c, "clear", command.Fixed(clearable[:]...))
 	a.CompleteOption(c, "accept", command.ProfileValues)
-	f.StringVar(&o.confirm, "confirm", "", "`HANDLE` to claim, with --yes")
-	f.BoolVar(&o.noPublish, "no-publish", false, "keep the change and publish it later")
+	f.StringVar(&o.confirm, "confirm", "", "with --yes, repeat the `HANDLE` to claim")
+	f.BoolVar(&o.noPublish, "no-publish", false, "save the change without publishing it")
 	return a.Leaf(c, 0, 0, []any{cardSetResult{}}, func(ctx context.Context, _ []string) error { return runCardSet(ctx, a, o) })
 }
 
-// clearable are the members that --clear takes.
+// clearable lists the values of --clear.
 var clearable = [...]string{"description", "image", "tag", "pay", "erc8004", "settlement", "accept"}
 
-// cardSetResult is the card as it is kept now. Published is null when it was not
-// published.
+// cardSetResult is the saved card. Published is null if it was not published.
 type cardSetResult struct {
 	ownCardResult
 	Published *view.PublishedResult `json:"published"`
@@ -89,6 +88,9 @@ func (r cardSetResult) Render(p *view.Page) {
 }
 
 func runCardSet(ctx context.Context, a *command.Invocation, o cardChange) error {
+	if err := o.normalize(); err != nil {
+		return err
+	}
 	id, err := a.CurrentIdentity()
 	if err != nil {
 		return err
@@ -103,10 +105,7 @@ func runCardSet(ctx context.Context, a *command.Invocation, o cardChange) error 
 	}
 	defer s.Close()
 	if _, err := s.Endpoint().Draft(); err != nil {
-		if errors.Is(err, fault.InvalidArgument) {
-			err = &apperr.StatusError{Status: apperr.ExitUsage, Code: "", Err: err}
-		}
-		return err
+		return app.AsUsage(nameCardFlag(err))
 	}
 	if err := o.claim(ctx, a, s, before); err != nil {
 		return err
@@ -123,12 +122,54 @@ func runCardSet(ctx context.Context, a *command.Invocation, o cardChange) error 
 		return err
 	}
 	if publishErr != nil && id.Settings.Handle == before.Handle && before.Handle != o.handle && o.handle != "" {
-		return publishErr // the handle was given up again
+		return publishErr // the relay refused the handle, so it was not saved
 	}
 	return errors.Join(a.Print(answer), publishErr)
 }
 
-// apply changes the settings as the options say.
+// normalize converts the flag values to their canonical forms.
+func (o *cardChange) normalize() (err error) {
+	o.description, o.image = userinput.Trim(o.description), userinput.Trim(o.image)
+	o.confirm = strings.TrimPrefix(userinput.Word(o.confirm), "@")
+	o.tags = userinput.Tags(o.tags...)
+	for _, list := range []*[]string{&o.pay, &o.erc8004, &o.settlement, &o.accept, &o.clear} {
+		*list = userinput.List(*list...)
+	}
+	for i, name := range o.clear {
+		if o.clear[i], err = userinput.Enum("--clear", name, clearable[:]...); err != nil {
+			return app.AsUsage(err)
+		}
+	}
+	if o.flags.Changed("contact") {
+		if o.contact, err = parseContact(o.contact); err != nil {
+			return err
+		}
+	}
+	o.handle, err = parseHandle(o.handle)
+	return err
+}
+
+// nameCardFlag restates an error about a card member in terms of the flag that
+// sets it.
+func nameCardFlag(err error) error {
+	invalid, ok := errors.AsType[*wire.MemberError](err)
+	if !ok {
+		return err
+	}
+	flag, ok := map[string]string{
+		"description": "description", "image": "image", "tags": "tag", "pay": "pay",
+		"erc8004": "erc8004", "agentRegistry": "erc8004", "agentId": "erc8004",
+	}[invalid.Member]
+	switch {
+	case !ok:
+		return err
+	case strings.HasPrefix(invalid.Rule, "must "):
+		return apperr.Usagef("--%s %s", flag, invalid.Rule)
+	}
+	return apperr.Usagef("--%s: %s", flag, invalid.Rule)
+}
+
+// apply changes the settings according to the flags.
 func (o cardChange) apply(s *config.Settings) error {
 	if err := o.clearMembers(s); err != nil {
 		return err
@@ -153,11 +194,8 @@ func (o cardChange) apply(s *config.Settings) error {
 	if given("listed") {
 		s.Listed = o.listed
 	}
-	if s.Contact != descriptor.ContactOpen && s.Contact != descriptor.ContactClosed {
-		return apperr.Usagef("--contact is open or closed, not %q", s.Contact)
-	}
 	if given("settlement") && !slices.Contains(s.Profiles, profile.CommerceID) {
-		return apperr.Hintf(apperr.Usagef("--settlement: the profile %s is not enabled", profile.CommerceID), "enable it first: ace profile install commerce")
+		return apperr.Hintf(apperr.Usagef("--settlement needs the profile %s, which is not enabled", profile.CommerceID), "enable it first: ace profile install commerce")
 	}
 	if err := o.applyRegistry(s); err != nil {
 		return err
@@ -167,11 +205,8 @@ func (o cardChange) apply(s *config.Settings) error {
 
 func (o cardChange) clearMembers(s *config.Settings) error {
 	for _, name := range o.clear {
-		if !slices.Contains(clearable[:], name) {
-			return apperr.Hintf(apperr.Usagef("--clear: there is no %q", name), "one of %s", strings.Join(clearable[:], ", "))
-		}
 		if o.flags.Changed(name) {
-			return apperr.Usagef("--clear %s and --%s contradict each other", name, name)
+			return apperr.Usagef("--clear %s and --%s cannot be used together", name, name)
 		}
 		switch name {
 		case "description":
@@ -201,7 +236,7 @@ func (o cardChange) applyRegistry(s *config.Settings) error {
 	for _, text := range o.erc8004 {
 		registry, id, ok := strings.Cut(text, "=")
 		if !ok {
-			return apperr.Usagef("--erc8004 is REGISTRY=ID, not %q", text)
+			return apperr.Usagef("--erc8004 must be REGISTRY=ID, such as eip155:1:0x8004…=7, not %q", text)
 		}
 		s.ERC8004 = append(s.ERC8004, config.RegistryEntry{Registry: registry, ID: id})
 	}
@@ -227,40 +262,37 @@ func (o cardChange) applyAccept(s *config.Settings) error {
 	return nil
 }
 
-// claim asks before a handle is claimed. One that the relay has bound is the only
-// one that the identity can have there (04#card-record).
+// claim asks for confirmation before a handle is claimed. An identity can have only
+// one handle at a relay (04#card-record).
 func (o cardChange) claim(ctx context.Context, a *command.Invocation, s *app.Session, before config.Settings) error {
 	if !o.flags.Changed("handle") {
 		if o.confirm != "" {
-			return apperr.Usagef("--confirm is for --handle")
+			return apperr.Usagef("--confirm needs --handle")
 		}
 		return nil
-	}
-	if !wire.IsHandle(o.handle) {
-		return apperr.Usagef("%q is no handle: that is 3 to 32 of a-z, 0-9 and single hyphens, a letter first", o.handle)
 	}
 	signed, at, err := s.Endpoint().OwnCard(ctx)
 	if err != nil {
 		return err
 	}
 	if signed != nil && at == s.Relay() && signed.Home == s.Relay() && signed.Handle != "" && signed.Handle != o.handle {
-		return apperr.Usagef("a handle is for good: this identity is %s", config.HandleAddress(signed.Handle, s.Relay()))
+		return apperr.Usagef("a handle is permanent, and this identity already has %s", config.HandleAddress(signed.Handle, s.Relay()))
 	}
 	if o.handle == before.Handle {
 		return nil
 	}
-	return a.ConfirmName(ctx, "The handle "+config.HandleAddress(o.handle, s.Relay())+" is for good.", o.handle, o.confirm)
+	return a.ConfirmName(ctx, fmt.Sprintf("Claim the permanent handle %s?", config.HandleAddress(o.handle, s.Relay())), o.handle, o.confirm)
 }
 
-// publish publishes what is kept. A handle that the relay refuses is given up: it
-// is not to be had.
+// publish publishes the saved card. If the relay refuses a new handle, the previous
+// one is restored in the settings.
 func (o cardChange) publish(ctx context.Context, a *command.Invocation, s *app.Session, before config.Settings) (*view.PublishedResult, error) {
 	answer, err := a.PublishWith(ctx, s, core.PublishOptions{Unasked: true})
 	switch {
 	case err == nil:
 		return &answer, nil
 	case errors.Is(err, core.ErrWithdrawn):
-		a.Warn("%s is unregistered: the change is kept, and ace --as %s publish publishes it", s.Identity().Name, s.Identity().Name)
+		a.Warn("%s is unregistered, so the change is only saved; to publish it: %s", s.Identity().Name, commandFor(a, s.Identity().Name, "publish"))
 		return nil, nil
 	case o.flags.Changed("handle") && o.handle != before.Handle && errors.Is(err, fault.RelayRejected):
 		return nil, errors.Join(err, a.ChangeSettings(s.Identity(), func(s *config.Settings) error {
@@ -268,5 +300,5 @@ func (o cardChange) publish(ctx context.Context, a *command.Invocation, s *app.S
 			return nil
 		}))
 	}
-	return nil, apperr.WithHint(err, "the change is kept; publish it with ace --as %s publish", s.Identity().Name)
+	return nil, apperr.WithHint(err, "the change is saved; to publish it: %s", commandFor(a, s.Identity().Name, "publish"))
 }

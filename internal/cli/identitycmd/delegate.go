@@ -20,14 +20,16 @@ func newIdentityDelegateCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "delegate [--not-after TIME] [flags]",
 		Short: "Replace the signing key",
-		Long: `Replace the signing key: the root delegates to a new one, which is kept and then
-published. Whoever has seen that takes no signature of the old key any more, and
-every permit issued under it is void: admitted peers are sent fresh ones at the
-next upkeep. So are the credentials that ace delegation issue has signed: issue those
-anew. Two closed peers must not do this at the same time.
+		Long: `Create a new signing key, authorise it with the root key and publish it. Peers
+that see the new key reject signatures made with the old one.
 
-A running ace listen goes on with the new key. What else runs ends with
-identity_unavailable and signs nothing more.`,
+The permits that you issued become invalid; your contacts get new ones at the
+next upkeep. Credentials from ace delegation issue also become invalid, and you
+must issue them again. Two closed contacts must not change keys at the same
+time, or they will need a new invitation.
+
+A running ace listen switches to the new key. Other running commands stop with
+identity_unavailable.`,
 		Example: `  ace identity delegate --dry-run
   ace identity delegate --not-after 90d`,
 	}
@@ -41,18 +43,18 @@ func runIdentityDelegate(ctx context.Context, a *command.Invocation, o renewOpti
 		return err
 	}
 	defer clear(r.pass)
-	r.append(r.log.Seq(), r.log.Budget(), kel.Delegation)
+	r.planEvents(r.log.Seq(), r.log.Budget(), kel.Delegation)
 	if o.dryRun {
 		return a.Print(renewedResult{DryRun: true, renewalPlan: r.plan, ToCome: []string{}})
 	}
 	_, err = r.id.Store.Delegate(r.renewal(), r.now)
 	if errors.Is(err, fault.InvalidArgument) && r.log.Budget().Emergency() {
-		return apperr.Hintf(err, "the last room is kept for an emergency; ace identity recover gives back that of the current root")
+		return apperr.Hintf(err, "the remaining room is reserved for emergencies; ace identity recover frees the room used under the current root")
 	}
 	if err != nil {
 		return err
 	}
-	return r.renewed(ctx, o, audit.KeyDelegated, core.PublishOptions{})
+	return r.finish(ctx, o, audit.KeyDelegated, core.PublishOptions{})
 }
 
 func (r *renewal) renewal() keystore.Renewal {

@@ -20,59 +20,59 @@ func newIdentityDestroyCmd(a *command.Invocation) *cobra.Command {
 	var unregister, dry bool
 	c := &cobra.Command{
 		Use:   "destroy NAME [--unregister]",
-		Short: "End an identity for good",
-		Long: `Overwrite and remove the keys of an identity, and remove its messages, contacts and
-settings. The public log stays, with a note of when it ended: the name stays taken
-and tells what was there, and no key of this home signs for that identity again.
-What lies elsewhere stays: the next root, backups, and what a disk keeps of old
-blocks.
+		Short: "Permanently delete an identity",
+		Long: `Erase an identity's keys and delete its messages, contacts and settings. Its
+public key event log stays, and the local name cannot be used again.
 
---unregister first removes the identity from its relay, with the messages that
-wait there. Without it the relay keeps them until they expire.
+The recovery key (next root) and backups are not deleted. The disk may also keep
+old copies of erased files.
 
-The question is answered by typing the name; a script gives --yes and --confirm
-NAME.`,
+--unregister first removes the identity and its waiting messages from the relay.
+Otherwise the relay keeps them until they expire.
+
+To confirm, type the name at the prompt, or pass --yes and --confirm NAME.`,
+		Example:           "  ace identity destroy old --unregister",
 		ValidArgsFunction: a.Complete(1, command.IdentityValues),
 	}
 	f := c.Flags()
-	f.BoolVar(&unregister, "unregister", false, "unregister at the relay first")
-	f.StringVar(&confirmed, "confirm", "", "with --yes: the `NAME` once more")
+	f.BoolVar(&unregister, "unregister", false, "unregister from the relay first")
+	f.StringVar(&confirmed, "confirm", "", "with --yes, repeat the `NAME` to destroy")
 	f.BoolVar(&dry, "dry-run", false, command.DryRunUsage)
 	return a.Leaf(c, 1, 1, []any{destroyedResult{}, destroyPlan{}}, func(ctx context.Context, args []string) error {
-		id, err := a.FindIdentity(args[0])
+		id, err := a.FindIdentity(localName(args[0]))
 		if err != nil {
 			return err
 		}
 		if dry {
 			return planDestroy(a, id, unregister)
 		}
-		if err := a.ConfirmName(ctx, "Destroy the identity "+id.Name+" for good?", id.Name, confirmed); err != nil {
+		if err := a.ConfirmName(ctx, "Permanently destroy the identity "+id.Name+"?", id.Name, localName(confirmed)); err != nil {
 			return err
 		}
 		return runIdentityDestroy(ctx, a, id, unregister)
 	})
 }
 
-// destroyedResult says what is left of an identity.
+// destroyedResult describes what remains of a destroyed identity.
 type destroyedResult struct {
 	Name         string  `json:"name"`
 	ACEID        string  `json:"ace_id"`
-	KELSeq       int64   `json:"kel_seq"` // no event up to it is ever signed again
+	KELSeq       int64   `json:"kel_seq"` // of the last event that it signed
 	DestroyedAt  int64   `json:"destroyed_at"`
 	Unregistered bool    `json:"unregistered"`
 	Folder       string  `json:"folder"`
-	NextRoot     *string `json:"next_root"` // still there
+	NextRoot     *string `json:"next_root"` // null unless the file is known to exist
 }
 
 func (r destroyedResult) Render(p *view.Page) {
-	p.Line("destroyed %s, which was %s", r.Name, r.ACEID)
-	p.Line("its public log stays in %s", r.Folder)
+	sentence(p, "destroyed %s, which was %s", r.Name, r.ACEID)
+	sentence(p, "its public log stays in %s", r.Folder)
 	if r.NextRoot != nil {
-		p.Line("its next root is still in %s", *r.NextRoot)
+		sentence(p, "its next root is still in %s", *r.NextRoot)
 	}
 }
 
-// destroyPlan is --dry-run.
+// destroyPlan is the output of --dry-run.
 type destroyPlan struct {
 	Action     string   `json:"action"`
 	Name       string   `json:"name"`
@@ -103,11 +103,11 @@ func runIdentityDestroy(ctx context.Context, a *command.Invocation, id *app.Iden
 	a.IO.CatchSignals()
 	if unregister {
 		if _, err := unregisterIdentity(ctx, a, id); err != nil {
-			return apperr.WithHint(err, "nothing is destroyed yet; without --unregister the relay is not asked")
+			return apperr.WithHint(err, "nothing was destroyed; to skip the relay, omit --unregister")
 		}
 	}
 	now := a.Now()
-	// Who listens has the keys in memory and would go on.
+	// A running listener has the keys in memory and would keep using them.
 	release, err := core.LockReceive(id.StorePath(), a.Options.Command, now)
 	if err != nil {
 		return err
@@ -126,7 +126,7 @@ func runIdentityDestroy(ctx context.Context, a *command.Invocation, id *app.Iden
 		}
 	}
 	if a.Config().DefaultIdentity == id.Name {
-		a.Warn("the configuration still has %s as its default identity: choose another one with ace identity use NAME", id.Name)
+		a.Warn("%s is still the configured default identity; choose another: ace identity use NAME", id.Name)
 	}
 	return a.Print(answer)
 }

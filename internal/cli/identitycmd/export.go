@@ -31,33 +31,33 @@ func newIdentityExportCmd(a *command.Invocation) *cobra.Command {
 	var o exportOptions
 	c := &cobra.Command{
 		Use:   "export [NAME] --public [--descriptor|--card] [-o FILE]",
-		Short: "Write what others can verify of an identity without a relay",
-		Long: `Write the key event log of an identity, which is public: whoever has it can check
-with ace kel verify who the identity is and what it has signed of itself. With
---descriptor it is the descriptor as last published, which carries the log and is
-checked with ace descriptor verify, and with --card the card record; both need the
-passphrase.
+		Short: "Export an identity's public log, descriptor or card",
+		Long: `Export an identity's public key event log, which others can check offline with
+ace kel verify.
 
-No secret is ever exported: for those there is ace identity backup.`,
+--descriptor exports the last published descriptor, and --card the last
+published card. Both contain the log, and both need the identity's passphrase.
+
+Secrets are never exported. To copy them, use ace identity backup create.`,
 		Example:           "  ace identity export --public -o alice.kel.json",
 		ValidArgsFunction: a.Complete(1, command.IdentityValues),
 	}
 	f := c.Flags()
-	f.BoolVar(&o.public, "public", false, "say that what is written is public (required)")
-	f.BoolVar(&o.descriptor, "descriptor", false, "the published descriptor, with the log in it")
-	f.BoolVar(&o.card, "card", false, "the published card record, with the log in it")
-	f.StringVarP(&o.out, "output", "o", "", "`FILE` to make; it must not exist (default standard output)")
+	f.BoolVar(&o.public, "public", false, "confirm that you want only public data (required)")
+	f.BoolVar(&o.descriptor, "descriptor", false, "export the published descriptor")
+	f.BoolVar(&o.card, "card", false, "export the published card")
+	f.StringVarP(&o.out, "output", "o", "", "write to `FILE`, which must not exist (default standard output)")
 	return a.Leaf(c, 0, 1, []any{exportResult{}}, func(ctx context.Context, args []string) error { return runIdentityExport(ctx, a, args, o) })
 }
 
-// exportResult describes a document that was written to a file, or carries it.
+// exportResult describes an exported document, and contains it if no file was named.
 type exportResult struct {
 	Name   string `json:"name"`
 	ACEID  string `json:"ace_id"`
 	Kind   string `json:"kind"` // kel, descriptor or card
 	KELSeq int64  `json:"kel_seq"`
 	SHA256 string `json:"sha256"` // of the file
-	// ExpiresAt is when a descriptor ends. A log does not.
+	// ExpiresAt is when a descriptor expires, and null for other documents.
 	ExpiresAt *int64          `json:"expires_at"`
 	Path      *string         `json:"path"`
 	Document  json.RawMessage `json:"document,omitempty"` // when no file was named
@@ -65,18 +65,18 @@ type exportResult struct {
 
 func (r exportResult) Render(p *view.Page) {
 	if r.Path == nil {
-		fmt.Fprintf(p.W, "%s", r.Document) // canonical JSON with the end of the line
+		fmt.Fprintf(p.W, "%s", r.Document) // canonical JSON and a line break
 		return
 	}
-	p.Line("wrote the %s of %s to %s", r.Kind, r.Name, *r.Path)
+	sentence(p, "wrote the %s of %s to %s", r.Kind, r.Name, *r.Path)
 }
 
 func runIdentityExport(ctx context.Context, a *command.Invocation, args []string, o exportOptions) error {
 	if !o.public {
-		return apperr.Hintf(apperr.Usagef("only what is public is exported: say so with --public"), "secrets go into a backup: ace identity backup create -o FILE")
+		return apperr.Hintf(apperr.Usagef("--public is required, because only public data can be exported"), "to copy the secret keys, create a backup: ace identity backup create -o FILE")
 	}
 	if o.card && o.descriptor {
-		return apperr.Usagef("--descriptor and --card are two documents: export one at a time")
+		return apperr.Usagef("--descriptor and --card cannot be used together")
 	}
 	id, err := named(a, args)
 	if err != nil {
@@ -108,7 +108,7 @@ func runIdentityExport(ctx context.Context, a *command.Invocation, args []string
 	}
 	err = ownerfile.Create(o.out, raw)
 	if errors.Is(err, fs.ErrExist) {
-		return apperr.Usagef("%s is there already", o.out)
+		return apperr.Usagef("%s already exists; choose another file", o.out)
 	}
 	if err != nil {
 		return err
@@ -117,8 +117,7 @@ func runIdentityExport(ctx context.Context, a *command.Invocation, args []string
 	return a.Print(answer)
 }
 
-// ownDescriptor returns the descriptor of an identity as last published, when
-// others would still accept it.
+// ownDescriptor returns the last published descriptor if it is still valid.
 func ownDescriptor(ctx context.Context, a *command.Invocation, id *app.Identity) (raw []byte, expires *int64, err error) {
 	s, err := a.Unlock(ctx, id)
 	if err != nil {
@@ -138,12 +137,11 @@ func ownDescriptor(ctx context.Context, a *command.Invocation, id *app.Identity)
 			return raw, &d.ExpiresAt, nil
 		}
 	}
-	return nil, nil, apperr.Hintf(fault.New(fault.IdentityUnavailable, "%s has no descriptor that is valid now", id.Name), "publish one with ace --as %s publish", id.Name)
+	return nil, nil, apperr.Hintf(fault.New(fault.IdentityUnavailable, "%s has no valid published descriptor", id.Name), "publish one: %s", commandFor(a, id.Name, "publish"))
 }
 
-// ownCard returns the card record of an identity as last published, when others
-// would still accept it: it is signed anew after each new signing key
-// (04#card-record).
+// ownCard returns the last published card if it is still valid. A new signing key
+// invalidates it (04#card-record).
 func ownCard(ctx context.Context, a *command.Invocation, id *app.Identity) ([]byte, error) {
 	s, err := a.Unlock(ctx, id)
 	if err != nil {
@@ -155,7 +153,7 @@ func ownCard(ctx context.Context, a *command.Invocation, id *app.Identity) ([]by
 		return nil, err
 	}
 	if card == nil || relay == "" || card.KELEnd() != s.Keys().Identity.State().LastHash() {
-		return nil, apperr.Hintf(fault.New(fault.IdentityUnavailable, "%s has no published card record that is valid now", id.Name), "publish one with ace --as %s publish", id.Name)
+		return nil, apperr.Hintf(fault.New(fault.IdentityUnavailable, "%s has no valid published card", id.Name), "publish one: %s", commandFor(a, id.Name, "publish"))
 	}
 	return card.Raw(), nil
 }

@@ -12,26 +12,27 @@ import (
 	"github.com/ace-toolkit/ace/keystore"
 )
 
+// NewIdentityCmd returns ace identity.
 func NewIdentityCmd(a *command.Invocation) *cobra.Command {
-	return a.Group(&cobra.Command{Use: "identity", Aliases: []string{"id"}, Short: "Make, show, keep, renew and end your identities"},
+	return a.Group(&cobra.Command{Use: "identity", Aliases: []string{"id"}, Short: "Manage identities, keys and backups"},
 		newIdentityNewCmd(a), newIdentityShowCmd(a), newIdentityListCmd(a), newIdentityLogCmd(a), newIdentitySafetyCmd(a),
 		newIdentityUseCmd(a), newIdentityRenameCmd(a), newIdentityExportCmd(a), newIdentityBackupCmd(a), newIdentityPassphraseCmd(a),
 		newIdentityDelegateCmd(a), newIdentityRotateCmd(a), newIdentityRecoverCmd(a), newIdentityDestroyCmd(a))
 }
 
 func newIdentityShowCmd(a *command.Invocation) *cobra.Command {
-	c := &cobra.Command{Use: "show [NAME]", Short: "Show an identity, without opening its keys", ValidArgsFunction: a.Complete(1, command.IdentityValues)}
+	c := &cobra.Command{Use: "show [NAME]", Short: "Show an identity (needs no passphrase)", ValidArgsFunction: a.Complete(1, command.IdentityValues)}
 	return a.Leaf(c, 0, 1, []any{identityResult{}}, func(_ context.Context, args []string) error {
 		return runIdentityShow(a, args)
 	})
 }
 
 func newIdentityListCmd(a *command.Invocation) *cobra.Command {
-	c := &cobra.Command{Use: "list", Short: "List the identities of this home"}
+	c := &cobra.Command{Use: "list", Short: "List your identities"}
 	return a.Leaf(c, 0, 0, []any{identityList{}}, func(context.Context, []string) error { return runIdentityList(a) })
 }
 
-// identityResult is what can be told of an identity from its files.
+// identityResult describes an identity without unlocking it.
 type identityResult struct {
 	Name      string  `json:"name"`
 	ACEID     string  `json:"ace_id"`
@@ -43,7 +44,7 @@ type identityResult struct {
 	Encrypted bool    `json:"encrypted"`
 	KELSeq    int64   `json:"kel_seq"`
 	CreatedAt int64   `json:"created_at"`
-	// KeyExpiresAt is when the signing key ends, null until it is replaced.
+	// KeyExpiresAt is when the signing key expires, or null if it never does.
 	KeyExpiresAt *int64 `json:"key_expires_at"`
 	Folder       string `json:"folder"`
 }
@@ -56,7 +57,7 @@ func (r identityResult) Render(p *view.Page) {
 	p.Row("contact", r.Contact)
 	p.Row("created", p.Time(r.CreatedAt))
 	if r.KeyExpiresAt != nil {
-		p.Row("signing key until", p.Time(*r.KeyExpiresAt))
+		p.Row(label(p, "signing key until", "key expires"), p.Time(*r.KeyExpiresAt))
 	}
 	p.Row("passphrase", view.YesNo(r.Encrypted))
 	if r.Dev {
@@ -65,7 +66,7 @@ func (r identityResult) Render(p *view.Page) {
 	p.Row("folder", r.Folder)
 }
 
-// describe reads what the files of an identity say.
+// describe reads an identity's public files.
 func describe(a *command.Invocation, id *app.Identity) (identityResult, error) {
 	log, err := id.Store.Log(a.Now())
 	if err != nil {
@@ -87,11 +88,10 @@ func describe(a *command.Invocation, id *app.Identity) (identityResult, error) {
 	return r, nil
 }
 
-// named is the identity that an optional argument names, else the one to act
-// as.
+// named returns the identity that an optional argument names, or the current one.
 func named(a *command.Invocation, args []string) (*app.Identity, error) {
 	if len(args) == 1 {
-		a.Options.Identity = args[0]
+		a.Options.Identity = localName(args[0])
 	}
 	return a.CurrentIdentity()
 }
@@ -108,7 +108,7 @@ func runIdentityShow(a *command.Invocation, args []string) error {
 	return a.Print(answer)
 }
 
-// identityList is the answer of ace identity list.
+// identityList is the result of ace identity list.
 type identityList []identityResult
 
 func (r identityList) Render(p *view.Page) {

@@ -3,19 +3,17 @@ package identitycmd
 import (
 	"context"
 	"errors"
-	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 	"github.com/ace-toolkit/ace/keystore"
 )
@@ -29,22 +27,22 @@ type initOptions struct {
 	nextPass              config.PassphraseSource
 }
 
-// signingKeyLifetime is that of a new identity's signing key in seconds: half a
-// year, after which it has to be delegated anew.
+// signingKeyLifetime is the lifetime of a new identity's signing key, in seconds.
 const signingKeyLifetime = 180 * 86400
 
+// NewInitCmd returns ace init.
 func NewInitCmd(a *command.Invocation) *cobra.Command {
 	var o initOptions
 	c := &cobra.Command{
 		Use:   "init [--name NAME] [--relay URL] [flags]",
 		Short: "Create an identity and publish it",
-		Long: `Create an identity and publish it at its home relay. An identity is never
-replaced.
+		Long: `Create an identity and publish it at its home relay, where peers leave messages
+for it. An existing identity is never replaced.
 
-The next root, with which the identity is taken back after everything else was
-stolen, is kept apart from the rest: --next-root-out says where. Without it and
-without a terminal it is written to ace-recovery in the configuration folder,
-and ace status keeps saying so until it has been moved.`,
+This also creates a recovery key, called the next root. You need it to get the
+identity back after theft or loss, so keep it offline. --next-root-out chooses
+its file. The default is in ~/.config/ace-recovery, and ace status reminds you
+until you move it.`,
 		Example: `  ace init --relay https://relay.example --handle alice
   ace init --yes --relay dev`,
 	}
@@ -52,22 +50,22 @@ and ace status keeps saying so until it has been moved.`,
 	f.StringVar(&o.name, "name", "default", "local `NAME` of the identity")
 	o.addTo(f)
 	f.BoolVar(&o.noPublish, "no-publish", false, "do not contact the relay")
-	f.BoolVar(&o.ifMissing, "if-missing", false, "do nothing when the identity exists")
+	f.BoolVar(&o.ifMissing, "if-missing", false, "succeed without changes if the identity exists")
 	return a.Leaf(c, 0, 0, []any{initResult{}}, func(ctx context.Context, _ []string) error { return runInit(ctx, a, o) })
 }
 
-// addTo adds the options that say what a new identity is to be.
+// addTo adds the flags that ace init and ace identity new share.
 func (o *initOptions) addTo(f *pflag.FlagSet) {
-	f.StringVar(&o.contact, "contact", descriptor.ContactClosed, "whether strangers may ask for contact: `open` or closed")
-	f.BoolVar(&o.listed, "listed", false, "show the card in the relay's directory")
-	f.StringVar(&o.handle, "handle", "", "`NAME` at the relay, for good")
+	f.StringVar(&o.contact, "contact", descriptor.ContactClosed, contactUsage)
+	f.BoolVar(&o.listed, "listed", false, "list the card in the relay's directory")
+	f.StringVar(&o.handle, "handle", "", handleUsage)
 	f.StringSliceVar(&o.profiles, "profiles", []string{"text"}, "message `PROFILES` to enable")
-	f.StringSliceVar(&o.accept, "accept", nil, "accept contact requests for this `PROFILE` by themselves")
-	f.StringVar(&o.nextRootOut, "next-root-out", "", "`FILE` for the next root, best on another medium")
-	command.AddOptions(&o.nextPass, f, "next-root-passphrase", "the passphrase of the next root")
+	f.StringSliceVar(&o.accept, "accept", nil, acceptUsage)
+	f.StringVar(&o.nextRootOut, "next-root-out", "", "write the recovery key (next root) to `FILE`, ideally on removable storage")
+	command.AddOptions(&o.nextPass, f, "next-root-passphrase", "the next root's passphrase")
 }
 
-// initResult is the answer of ace init.
+// initResult is the result of ace init.
 type initResult struct {
 	Created bool `json:"created"`
 	identityResult
@@ -77,23 +75,24 @@ type initResult struct {
 
 func (r initResult) Render(p *view.Page) {
 	if !r.Created {
-		p.Line("identity %s exists: %s", r.Name, r.ACEID)
+		sentence(p, "identity %s exists: %s", r.Name, r.ACEID)
 		return
 	}
-	p.Line("identity %s: %s", r.Name, r.ACEID)
+	sentence(p, "identity %s: %s", r.Name, r.ACEID)
 	if r.NextRoot != nil {
-		p.Line("next root: %s", *r.NextRoot)
+		sentence(p, "next root: %s", *r.NextRoot)
 	}
 	if r.Published != nil {
 		r.Published.Render(p)
 	}
 	if r.Relay == nil {
-		p.Line("no relay yet, so nobody can reach it: set one later with ace --as %s publish --relay URL", r.Name)
+		sentence(p, "no relay yet, so nobody can reach it; to set one: ace --as %s publish --relay URL", r.Name)
 	}
 }
 
 func runInit(ctx context.Context, a *command.Invocation, o initOptions) error {
 	a.IO.CatchSignals()
+	o.name = localName(o.name)
 	if err := app.CheckName(o.name); err != nil {
 		return err
 	}
@@ -120,10 +119,10 @@ func runInit(ctx context.Context, a *command.Invocation, o initOptions) error {
 	if err := a.Print(answer); err != nil {
 		return err
 	}
-	return apperr.WithHint(publishErr, "the identity is kept; publish it with ace --as %s publish", id.Name)
+	return apperr.WithHint(publishErr, "the identity was created; to publish it: %s", commandFor(a, id.Name, "publish"))
 }
 
-// initExists answers for an identity that is there already.
+// initExists handles an identity that already exists.
 func initExists(a *command.Invocation, o initOptions) (done bool, err error) {
 	id, err := a.FindIdentity(o.name)
 	if errors.Is(err, fault.IdentityUnavailable) && !errors.Is(err, keystore.ErrDestroyed) {
@@ -133,7 +132,7 @@ func initExists(a *command.Invocation, o initOptions) (done bool, err error) {
 		return false, err
 	}
 	if !o.ifMissing {
-		return false, apperr.Hintf(apperr.Usagef("the identity %q exists and is never replaced", o.name), "choose another --name, or give --if-missing")
+		return false, apperr.Hintf(apperr.Usagef("the identity %q exists and is never replaced", o.name), "choose another name; in a script, use ace init --if-missing")
 	}
 	answer := initResult{}
 	if answer.identityResult, err = describe(a, id); err != nil {
@@ -142,14 +141,16 @@ func initExists(a *command.Invocation, o initOptions) (done bool, err error) {
 	return true, a.Print(answer)
 }
 
-// newSettings decides what the new identity is to be, asking where there is
-// somebody to ask, before anything is made.
-func newSettings(ctx context.Context, a *command.Invocation, o *initOptions) (config.Settings, error) {
-	s := config.Settings{Contact: o.contact, Listed: o.listed, Handle: o.handle}
-	if s.Contact != descriptor.ContactOpen && s.Contact != descriptor.ContactClosed {
-		return s, apperr.Usagef("--contact is open or closed, not %q", o.contact)
+// newSettings validates the flags and prompts for missing values. It creates nothing.
+func newSettings(ctx context.Context, a *command.Invocation, o *initOptions) (s config.Settings, err error) {
+	s.Listed = o.listed
+	if s.Contact, err = parseContact(o.contact); err != nil {
+		return s, err
 	}
-	profiles, err := config.Official().Named(o.profiles)
+	if s.Handle, err = parseHandle(o.handle); err != nil {
+		return s, err
+	}
+	profiles, err := config.Official().Named(userinput.List(o.profiles...))
 	if err != nil {
 		return s, err
 	}
@@ -157,7 +158,7 @@ func newSettings(ctx context.Context, a *command.Invocation, o *initOptions) (co
 	for _, m := range profiles {
 		s.Profiles = append(s.Profiles, m.ID)
 	}
-	accepted, err := config.Official().Named(o.accept)
+	accepted, err := config.Official().Named(userinput.List(o.accept...))
 	if err != nil {
 		return s, err
 	}
@@ -170,16 +171,12 @@ func newSettings(ctx context.Context, a *command.Invocation, o *initOptions) (co
 	return s, checkHandle(ctx, a, s)
 }
 
-// checkHandle asks before a handle is claimed: it is never renamed and never
-// given to somebody else (04#card-record).
+// checkHandle asks for confirmation, because a handle is permanent (04#card-record).
 func checkHandle(ctx context.Context, a *command.Invocation, s config.Settings) error {
 	if s.Handle == "" {
 		return nil
 	}
-	if !wire.IsHandle(s.Handle) {
-		return apperr.Usagef("%q is no handle: that is 3 to 32 of a-z, 0-9 and single hyphens, a letter first", s.Handle)
-	}
-	return a.Confirm(ctx, "The handle "+config.HandleAddress(s.Handle, s.Relay)+" is for good: claim it?")
+	return a.Confirm(ctx, "Claim the permanent handle "+config.HandleAddress(s.Handle, s.Relay)+"?")
 }
 
 func chooseRelay(ctx context.Context, a *command.Invocation, s *config.Settings, name string) error {
@@ -192,20 +189,20 @@ func chooseRelay(ctx context.Context, a *command.Invocation, s *config.Settings,
 	}
 	if given == "" && a.Interactive() && !a.Flags.Yes {
 		var err error
-		if given, err = a.Ask(ctx, "Home relay, as https://HOST (empty for none yet)", ""); err != nil {
+		if given, err = a.Ask(ctx, "Home relay URL, such as https://relay.example (empty for none)", ""); err != nil {
 			return err
 		}
 	}
 	if given == "" {
 		return nil
 	}
-	s.FollowDev = given == app.RelayDev
+	s.FollowDev = userinput.Trim(given) == app.RelayDev
 	url, err := a.RelayURL(given, a.Options.AllowLoopback)
 	s.Relay, s.Dev = url, err == nil && app.OnLoopback(url)
 	return err
 }
 
-// create makes the identity and returns where its next root is.
+// create creates the identity and returns the path of its next root.
 func create(ctx context.Context, a *command.Invocation, o initOptions, s config.Settings) (id *app.Identity, pass []byte, nextRoot string, err error) {
 	nextRoot, err = nextRootPath(ctx, a, o, &s)
 	if err != nil {
@@ -238,61 +235,16 @@ func create(ctx context.Context, a *command.Invocation, o initOptions, s config.
 	return &app.Identity{Name: o.name, Store: store, Settings: s}, pass, nextRoot, nil
 }
 
-// nextRootPath says where the next root goes. A place that nobody chose is
-// noted in the settings, for the warning of ace status.
-func nextRootPath(ctx context.Context, a *command.Invocation, o initOptions, s *config.Settings) (string, error) {
-	path := o.nextRootOut
+// nextRootPath chooses the file for the next root. The default path is recorded in
+// the settings, so that ace status can warn until the file is moved.
+func nextRootPath(ctx context.Context, a *command.Invocation, o initOptions, s *config.Settings) (path string, err error) {
+	path, byDefault := o.nextRootOut, a.RecoveryPath(o.name)
 	if path == "" && a.Interactive() && !a.Flags.Yes && !s.Dev {
-		var err error
-		if path, err = a.Ask(ctx, "File for the next root, best on another medium", a.RecoveryPath(o.name)); err != nil {
+		if path, err = askPath(ctx, a, "File for the recovery key (next root)", byDefault); err != nil {
 			return "", err
 		}
 	}
-	if path == "" || path == a.RecoveryPath(o.name) {
-		s.NextRoot = a.RecoveryPath(o.name)
-		return s.NextRoot, checkApart(a, "--next-root-out", "next root", filepath.Dir(s.NextRoot))
-	}
-	return nextRootFile(a, "--next-root-out", path)
-}
-
-// nextRootFile returns the whole path of a file for a next root that an option
-// names.
-func nextRootFile(a *command.Invocation, option, path string) (string, error) {
-	return newFileApart(a, option, "next root", path)
-}
-
-// newFileApart returns the whole path of a file that an option names and that is to
-// be made outside the folder of all state.
-func newFileApart(a *command.Invocation, option, what, path string) (string, error) {
-	path, err := filepath.Abs(path)
-	if err != nil {
-		return "", fault.Wrap(fault.StorageFailed, err)
-	}
-	folder, err := filepath.EvalSymlinks(filepath.Dir(path))
-	if err != nil {
-		return "", apperr.Usagef("%s: %v", option, err)
-	}
-	if _, err := os.Lstat(path); err == nil {
-		return "", apperr.Usagef("%s: %s is there already, and no %s is ever replaced", option, path, what)
-	}
-	return path, checkApart(a, option, what, folder)
-}
-
-// checkApart refuses a place inside the folder of all state. A next root would be
-// lost or stolen together with the rest there (01#rotation-and-recovery), and a
-// backup removed with what it is a backup of.
-func checkApart(a *command.Invocation, option, what, folder string) error {
-	home, err := filepath.Abs(a.DataDir())
-	if err != nil {
-		return fault.Wrap(fault.StorageFailed, err)
-	}
-	if real, err := filepath.EvalSymlinks(home); err == nil {
-		home = real
-	}
-	if below, err := filepath.Rel(home, folder); err == nil && filepath.IsLocal(below) {
-		return apperr.Usagef("%s: the %s is kept apart from the rest, not in %s", option, what, home)
-	}
-	return nil
+	return nextRootFile(a, "--next-root-out", path, byDefault, s)
 }
 
 func newPassphrase(ctx context.Context, a *command.Invocation, name string) ([]byte, error) {
@@ -305,12 +257,11 @@ func newPassphrase(ctx context.Context, a *command.Invocation, name string) ([]b
 			return pass, err
 		}
 	}
-	a.Warn("no passphrase: the keys of %s are protected by the mode of their files alone", name)
+	a.Warn("no passphrase: only file permissions protect the keys of %s", name)
 	return nil, nil
 }
 
-// nextPassphrase returns the passphrase of the next root: its own where one is
-// given, else that of the identity.
+// nextPassphrase returns the next root's passphrase, which defaults to the identity's.
 func nextPassphrase(ctx context.Context, a *command.Invocation, o initOptions, pass []byte) ([]byte, error) {
 	if o.nextPass.Given() {
 		return o.nextPass.Read(ctx, a.Options.Process)
@@ -328,7 +279,7 @@ func publishNew(ctx context.Context, a *command.Invocation, id *app.Identity, pa
 	}
 	defer s.Close()
 	answer, err := publish(ctx, a, s, false)
-	if app.HandleTaken(err) { // it is never to be had, so it is not asked for again
+	if app.HandleTaken(err) { // the refusal is permanent, so do not request it again
 		return nil, errors.Join(err, a.ChangeSettings(id, func(s *config.Settings) error {
 			s.Handle = ""
 			return nil

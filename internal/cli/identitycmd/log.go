@@ -20,19 +20,22 @@ func newIdentityLogCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "log [NAME] [--verify] [--since SEQ]",
 		Short: "Show the key event log of an identity",
-		Long: `Show the key event log of an identity, without opening its keys, and how much
-room is left in it. The log is verified before it is shown. --verify also asks
-the home relay for its copy, and fails when that has other or more events.`,
+		Long: `Verify and show an identity's key event log, the public history of its keys, and
+how much room the log has left. This needs no passphrase.
+
+--verify also fetches the home relay's copy, and fails if that has newer or
+different events.`,
+		ValidArgsFunction: a.Complete(1, command.IdentityValues),
 	}
-	c.Flags().BoolVar(&verify, "verify", false, "compare with the log that the home relay serves")
-	c.Flags().Int64Var(&since, "since", 0, "show the events from this `SEQ` on")
+	c.Flags().BoolVar(&verify, "verify", false, "compare with the home relay's copy")
+	c.Flags().Int64Var(&since, "since", 0, "start at the event with this `SEQ` number")
 	return a.Leaf(c, 0, 1, []any{logResult{}}, func(ctx context.Context, args []string) error {
 		return runIdentityLog(ctx, a, args, verify, since)
 	})
 }
 
-// logResult is the answer of ace identity log. RelayCopy is same, older or none,
-// null when the relay was not asked.
+// logResult is the result of ace identity log. RelayCopy is same, older or none, or
+// null without --verify.
 type logResult struct {
 	Name      string      `json:"name"`
 	ACEID     string      `json:"ace_id"`
@@ -42,8 +45,8 @@ type logResult struct {
 	RelayCopy *string     `json:"relay_copy"`
 }
 
-// loggedKey is an event with its key by digest: a root's is the one that an
-// earlier event committed to as next.
+// loggedKey is a log event. The KeyDigest of a rotation equals the NextDigest of the
+// previous root's event.
 type loggedKey struct {
 	Seq          int64   `json:"seq"`
 	Type         string  `json:"type"`
@@ -54,8 +57,8 @@ type loggedKey struct {
 	Hash         string  `json:"hash"`
 }
 
-// budgetUsed is how much of a log's room is used. StrangerEvents is how long a
-// log may be whose identity asks strangers for contact.
+// budgetUsed is a log's size and its limits. StrangerEvents is the longest log from
+// which strangers accept a contact request.
 type budgetUsed struct {
 	Events         int `json:"events_used"`
 	MostEvents     int `json:"events_limit"`
@@ -66,14 +69,14 @@ type budgetUsed struct {
 }
 
 func (r logResult) Render(p *view.Page) {
-	p.Head("SEQ", "TYPE", "TIME", "KEY", "NEXT", "UNTIL")
+	p.Head("SEQ", "TYPE", "TIME", "KEY", "NEXT", "EXPIRES")
 	for _, e := range r.Events {
 		p.Row(p.Number(e.Seq), e.Type, p.Time(e.CreatedAt), digest(p, &e.KeyDigest), digest(p, e.NextDigest), p.TimeOr(e.KeyExpiresAt))
 	}
 	b := r.Budget
-	p.Line("%d of %d events and %d of %d bytes used: room for %s", b.Events, b.MostEvents, b.Bytes, b.MostBytes, view.Count(b.Appends, "more event"))
+	sentence(p, "%d of %d events and %d of %d bytes used: room for %s", b.Events, b.MostEvents, b.Bytes, b.MostBytes, view.Count(b.Appends, "more event"))
 	if b.Events > b.StrangerEvents {
-		p.Line("strangers take no contact request with a log of more than %d events", b.StrangerEvents)
+		sentence(p, "strangers refuse your contact requests, because the log has more than %d events", b.StrangerEvents)
 	}
 	if r.RelayCopy != nil {
 		p.Line("%s", map[string]string{copySame: "the relay serves the same log", copyOlder: "the relay serves an older log", copyNone: "the relay serves no log"}[*r.RelayCopy])
@@ -98,10 +101,7 @@ const (
 )
 
 func runIdentityLog(ctx context.Context, a *command.Invocation, args []string, verify bool, since int64) error {
-	if len(args) == 1 {
-		a.Options.Identity = args[0]
-	}
-	id, err := a.CurrentIdentity()
+	id, err := named(a, args)
 	if err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func runIdentityLog(ctx context.Context, a *command.Invocation, args []string, v
 		return err
 	}
 	if since < 0 || since > log.Seq() {
-		return apperr.Usagef("--since %d: the log has the events 0 to %d", since, log.Seq())
+		return apperr.Usagef("--since must be an event number from 0 to %d, not %d", log.Seq(), since)
 	}
 	answer := describeOwnLog(id.Name, log, since, a.Now())
 	if verify {
@@ -138,15 +138,15 @@ func describeOwnLog(name string, log *kel.State, since, now int64) logResult {
 	return r
 }
 
-// compareWithRelay says how the home relay's copy of the log stands to this one.
-// Code: kel_conflict when it has other or more events.
+// compareWithRelay compares the home relay's copy of the log with the local one.
+// Code: kel_conflict if the relay has newer or different events.
 func compareWithRelay(ctx context.Context, a *command.Invocation, id *app.Identity, log *kel.State) (string, error) {
 	relay, err := a.HomeRelay(id)
 	if err != nil {
 		return "", err
 	}
 	if relay == "" {
-		return "", apperr.Usagef("--verify: the identity %q has no relay to ask", id.Name)
+		return "", app.ErrNoRelay(id)
 	}
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
@@ -160,7 +160,7 @@ func compareWithRelay(ctx context.Context, a *command.Invocation, id *app.Identi
 	outcome, _, err := kel.Reconcile(log, own.Log)
 	switch {
 	case err != nil || outcome != kel.Unchanged:
-		return "", notNewest(relay, log, own.Log, outcome, err)
+		return "", outdatedLog(relay, log, own.Log, outcome, err)
 	case own.Log.Seq() < log.Seq():
 		return copyOlder, nil
 	}

@@ -13,8 +13,9 @@ func newIdentityNewCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "new NAME [--relay URL] [flags]",
 		Short: "Create an identity without publishing it",
-		Long: `Create an identity as ace init does, and contact no relay. An identity is never
-replaced, and a destroyed one keeps its name. Publish it with ace publish.`,
+		Long: `Create an identity as ace init does, but do not contact the relay. Publish it
+later with ace publish. The name of an existing or destroyed identity cannot be
+used again.`,
 		Example: "  ace identity new work --relay https://relay.example",
 	}
 	o.addTo(c.Flags())

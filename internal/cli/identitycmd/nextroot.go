@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
@@ -18,7 +17,7 @@ import (
 	"github.com/ace-toolkit/ace/keystore"
 )
 
-// nextRoots says where next roots come from and go to.
+// nextRoots holds the flags for the current and the new next root.
 type nextRoots struct {
 	file, out     string
 	pass, outPass config.PassphraseSource
@@ -26,18 +25,24 @@ type nextRoots struct {
 
 func (n *nextRoots) add(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVar(&n.file, "next-root", "", "`FILE` with the next root that the log commits to")
-	f.StringVar(&n.out, "new-next-root-out", "", "`FILE` for the new next root, best on another medium")
-	command.AddOptions(&n.pass, f, "next-root-passphrase", "the passphrase of the next root")
-	command.AddOptions(&n.outPass, f, "new-next-root-passphrase", "the passphrase of the new next root")
+	f.StringVar(&n.file, "next-root", "", "read the current recovery key (next root) from `FILE`")
+	f.StringVar(&n.out, "new-next-root-out", "", "write the new next root to `FILE`, ideally on removable storage")
+	command.AddOptions(&n.pass, f, "next-root-passphrase", "the current next root's passphrase")
+	command.AddOptions(&n.outPass, f, "new-next-root-passphrase", "the new next root's passphrase")
 }
 
-// open opens the next root, and returns the passphrase that did.
-func (n *nextRoots) open(ctx context.Context, a *command.Invocation, log *kel.State, pass []byte) (*openedNextRoot, error) {
-	_, encrypted, err := keystore.NextRootInfo(n.file)
+// nextRootInfo is [keystore.NextRootInfo] with a hint.
+func nextRootInfo(path string) (aceID string, encrypted bool, err error) {
+	aceID, encrypted, err = keystore.NextRootInfo(path)
 	if errors.Is(err, fault.IdentityUnavailable) {
-		return nil, apperr.Hintf(err, "name the file of the next root with --next-root")
+		return "", false, apperr.Hintf(err, "pass the path of your recovery key with --next-root")
 	}
+	return aceID, encrypted, apperr.Hintf(err, "--next-root needs a complete copy of the newest recovery key file, readable only by you")
+}
+
+// open decrypts the next root. pass is the identity's passphrase, the fallback.
+func (n *nextRoots) open(ctx context.Context, a *command.Invocation, log *kel.State, pass []byte) (*openedNextRoot, error) {
+	_, encrypted, err := nextRootInfo(n.file)
 	if err != nil {
 		return nil, err
 	}
@@ -55,41 +60,24 @@ func (n *nextRoots) open(ctx context.Context, a *command.Invocation, log *kel.St
 		return nil, err
 	}
 	if o.seed, err = keystore.NextRoot(n.file, log, o.pass); err != nil && encrypted {
-		return nil, apperr.WithHint(err, "its passphrase is that of --next-root-passphrase-file, -fd or -command, else that of the identity")
+		return nil, apperr.WithHint(err, "use the newest next root, and pass its passphrase with --next-root-passphrase-file, -fd or -command")
 	}
-	return o, apperr.WithHint(err, "name the next root that was written last with --next-root")
+	return o, apperr.WithHint(err, "pass the newest next root of this identity with --next-root")
 }
 
-// path returns where the new next root goes, and notes in the settings a place
-// that nobody chose.
-func (n *nextRoots) path(ctx context.Context, a *command.Invocation, id *app.Identity, s *config.Settings, ask bool) (string, error) {
-	byDefault, path := a.RecoveryPath(id.Name), n.out
+// path chooses the file for the new next root, as nextRootPath does for the first.
+func (n *nextRoots) path(ctx context.Context, a *command.Invocation, id *app.Identity, s *config.Settings, ask bool) (path string, err error) {
+	path, byDefault := n.out, a.RecoveryPath(id.Name)
 	if path == "" && ask && a.Interactive() && !a.Flags.Yes && !s.Dev {
-		var err error
-		if path, err = a.Ask(ctx, "File for the new next root, best on another medium", byDefault); err != nil {
+		if path, err = askPath(ctx, a, "File for the new recovery key (next root)", byDefault); err != nil {
 			return "", err
 		}
 	}
-	if s.NextRoot = ""; path == "" || path == byDefault {
-		s.NextRoot = byDefault
-	}
-	if path == "" {
-		path = byDefault
-	}
-	return nextRootOut(a, path, byDefault)
+	return nextRootFile(a, "--new-next-root-out", path, byDefault, s)
 }
 
-// nextRootOut checks a path for a next root. The folder of the one by default
-// need not be there.
-func nextRootOut(a *command.Invocation, path, byDefault string) (string, error) {
-	if path == byDefault {
-		return path, checkApart(a, "--new-next-root-out", "next root", filepath.Dir(path))
-	}
-	return nextRootFile(a, "--new-next-root-out", path)
-}
-
-// newPass returns the passphrase of the new next root: its own where one is
-// given, else that of the last one, else that of the identity.
+// newPass returns the new next root's passphrase. It defaults to that of the previous
+// next root, and then to the identity's.
 func (n *nextRoots) newPass(ctx context.Context, a *command.Invocation, last, pass []byte, name string) ([]byte, error) {
 	switch {
 	case n.outPass.Given():
@@ -102,13 +90,13 @@ func (n *nextRoots) newPass(ctx context.Context, a *command.Invocation, last, pa
 	return pass, nil
 }
 
-// warnOfRoots says what became of the files of next roots.
-func (n *nextRoots) warnOfRoots(a *command.Invocation, s config.Settings) {
+// warnOfFiles tells the user what to do with the old and the new next root.
+func (n *nextRoots) warnOfFiles(a *command.Invocation, s config.Settings) {
 	if s.NextRoot != "" && !s.Dev {
 		a.Warn("the new next root is on this machine: move %s to a safe place", s.NextRoot)
 	}
 	if _, err := os.Lstat(n.file); err == nil {
-		a.Warn("%s holds the root now and is no next root any more: erase it", n.file)
+		a.Warn("%s is no longer a recovery key and now holds the root key; delete every copy of it", n.file)
 	}
 }
 
@@ -118,7 +106,7 @@ type openedNextRoot struct {
 	pass []byte
 }
 
-// preparedRotation holds what has to be cleared.
+// preparedRotation holds the secrets of a rotation until they are cleared.
 type preparedRotation struct{ keystore.Rotation }
 
 func (p preparedRotation) destroy() {
@@ -126,8 +114,8 @@ func (p preparedRotation) destroy() {
 	clear(p.NextPassphrase)
 }
 
-// settingsWith returns the file of the settings as they are now, but for the place
-// of the next root. The lock of the identity is held.
+// settingsWith returns the current settings file with a new next root path. The caller
+// holds the identity's lock.
 func (r *renewal) settingsWith(nextRoot string) (map[string][]byte, error) {
 	s, err := config.ReadSettings(r.id.Store.Dir())
 	if err != nil {
@@ -138,15 +126,15 @@ func (r *renewal) settingsWith(nextRoot string) (map[string][]byte, error) {
 	return map[string][]byte{config.SettingsFile: text}, err
 }
 
-// prepare opens the next root of the given log and decides about the new one.
-// The settings returned differ in where it is.
+// prepare opens the next root of log and chooses the file and passphrase of the new
+// one. It returns the settings that apply after the rotation.
 func (r *renewal) prepare(ctx context.Context, next *nextRoots, log *kel.State, dryRun bool) (p preparedRotation, s config.Settings, err error) {
 	s = r.id.Settings
 	if next.file == "" {
 		next.file = s.NextRoot
 	}
 	if next.file == "" {
-		return p, s, apperr.Usagef("the next root of %s is not on this machine: name its file with --next-root", r.id.Name)
+		return p, s, apperr.Usagef("--next-root FILE is required: ace does not know where you keep the recovery key of %s", r.id.Name)
 	}
 	opened, err := next.open(ctx, r.a, log, r.pass)
 	if err != nil {

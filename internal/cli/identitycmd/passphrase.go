@@ -29,25 +29,23 @@ func newIdentityPassphraseCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "passphrase [NAME] [--remove] [--next-root FILE]",
 		Short: "Change the passphrase of an identity's keys",
-		Long: `Seal the keys of an identity under another passphrase, or leave them unsealed with
---remove. The one in use comes from the usual sources (--passphrase-file and so
-on), the new one from --new-passphrase-file, -fd or -command, or from the terminal.
-Whatever happens on the way, all keys are under the old passphrase or all under
-the new one.
+		Long: `Encrypt an identity's keys with a new passphrase, or remove it with --remove.
+Type the passphrases at the prompt, or pass the current one with
+--passphrase-file and the new one with --new-passphrase-file (or -fd, -command).
+The change is atomic.
 
-The next root keeps its own passphrase, unless its file is named with --next-root:
-then it gets the new one too, after the keys. A listener that runs has its keys open,
-but needs the passphrase again for the next signing key: start it again with the
-new one. Backups keep the passphrase they were made with.`,
+The recovery key (next root) keeps its passphrase unless you pass --next-root.
+Existing backups keep theirs. Restart a running ace listen afterwards, because
+it needs the new passphrase when the signing key changes.`,
 		Example: `  ace identity passphrase
   ace identity passphrase work --passphrase-file old --new-passphrase-file new`,
 		ValidArgsFunction: a.Complete(1, command.IdentityValues),
 	}
 	f := c.Flags()
-	f.BoolVar(&o.remove, "remove", false, "leave the keys unsealed")
+	f.BoolVar(&o.remove, "remove", false, "store the keys without a passphrase")
 	command.AddOptions(&o.fresh, f, "new-passphrase", "the new passphrase")
-	f.StringVar(&o.nextRoot, "next-root", "", "`FILE` of the next root, to be sealed anew as well")
-	command.AddOptions(&o.nextPass, f, "next-root-passphrase", "the passphrase that the next root has now")
+	f.StringVar(&o.nextRoot, "next-root", "", "also change the passphrase of the next root in `FILE`")
+	command.AddOptions(&o.nextPass, f, "next-root-passphrase", "the next root's current passphrase")
 	return a.Leaf(c, 0, 1, []any{passphraseResult{}}, func(ctx context.Context, args []string) error {
 		return runIdentityPassphrase(ctx, a, args, o)
 	})
@@ -58,7 +56,7 @@ type passphraseResult struct {
 	Name      string  `json:"name"`
 	ACEID     string  `json:"ace_id"`
 	Encrypted bool    `json:"encrypted"`
-	NextRoot  *string `json:"next_root"` // sealed anew as well
+	NextRoot  *string `json:"next_root"` // null unless it was changed too
 }
 
 func (r passphraseResult) Render(p *view.Page) {
@@ -67,16 +65,16 @@ func (r passphraseResult) Render(p *view.Page) {
 		what += " and the next root in " + *r.NextRoot
 	}
 	if r.Encrypted {
-		p.Line("%s are under the new passphrase", what)
+		sentence(p, "changed the passphrase of %s", what)
 		return
 	}
-	p.Line("%s have no passphrase any more", what)
+	sentence(p, "removed the passphrase of %s", what)
 }
 
 func runIdentityPassphrase(ctx context.Context, a *command.Invocation, args []string, o passphraseOptions) error {
 	a.IO.CatchSignals()
 	if o.remove && o.fresh.Given() {
-		return apperr.Usagef("--remove excludes a new passphrase")
+		return apperr.Usagef("--remove cannot be used with a new passphrase")
 	}
 	id, err := named(a, args)
 	if err != nil {
@@ -97,10 +95,10 @@ func runIdentityPassphrase(ctx context.Context, a *command.Invocation, args []st
 		return err
 	}
 	defer clear(next)
-	if o.nextRoot != "" { // a file that does not open is said before anything changes
+	if o.nextRoot != "" { // check the file before anything changes
 		seed, err := keystore.NextRoot(o.nextRoot, log, next)
 		if err != nil {
-			return apperr.WithHint(err, "its passphrase comes from --next-root-passphrase-file, -fd or -command")
+			return apperr.WithHint(err, "use the newest next root, and pass its passphrase with --next-root-passphrase-file, -fd or -command")
 		}
 		seed.Destroy()
 	}
@@ -120,21 +118,20 @@ func runIdentityPassphrase(ctx context.Context, a *command.Invocation, args []st
 			err = keystore.ChangeNextRootPassphrase(path, log, next, fresh)
 		}
 		if err != nil {
-			return apperr.WithHint(err, "the keys are under the new passphrase already; the next root still has its old one")
+			return apperr.WithHint(err, "the keys already have the new passphrase, but the next root still has its old one")
 		}
 		answer.NextRoot = &path
 	}
 	if fresh == nil {
-		a.Warn("no passphrase: the keys of %s are protected by the mode of their files alone", id.Name)
+		a.Warn("no passphrase: only file permissions protect the keys of %s", id.Name)
 	}
 	if _, runs, _ := ownerfile.Held(id.StorePath() + app.ReceiveLock); runs && fresh != nil {
-		a.Warn("a listener runs for %s: start it again with the new passphrase, or it ends at the next signing key", id.Name)
+		a.Warn("a listener is running for %s; restart it with the new passphrase before the signing key changes", id.Name)
 	}
 	return a.Print(answer)
 }
 
-// currentPassphrase returns the passphrase that the keys of an identity have
-// now, nil for none.
+// currentPassphrase returns the identity's passphrase, or nil if it has none.
 func currentPassphrase(ctx context.Context, a *command.Invocation, id *app.Identity) ([]byte, error) {
 	encrypted, err := id.Store.Encrypted()
 	if err != nil || !encrypted {
@@ -143,16 +140,16 @@ func currentPassphrase(ctx context.Context, a *command.Invocation, id *app.Ident
 	return a.UnlockPassphrase(ctx, id.Name)
 }
 
-// passphraseOfNextRoot returns the passphrase that the next root has now: its
-// own where one is given, else that of the identity.
+// passphraseOfNextRoot returns the next root's current passphrase, which defaults to
+// the identity's.
 func passphraseOfNextRoot(ctx context.Context, a *command.Invocation, o passphraseOptions, old []byte) ([]byte, error) {
 	switch {
 	case o.nextPass.Given() && o.nextRoot == "":
-		return nil, apperr.Usagef("a passphrase of the next root is given and no --next-root")
+		return nil, apperr.Usagef("--next-root-passphrase-file, -fd and -command need --next-root FILE")
 	case o.nextPass.Given():
 		return o.nextPass.Read(ctx, a.Options.Process)
 	case o.nextRoot != "" && a.Interactive():
-		pass, err := a.AskPassphrase(ctx, "Passphrase that the next root has now (empty for none)")
+		pass, err := a.AskPassphrase(ctx, "Current passphrase of the next root (empty for none)")
 		if len(pass) == 0 {
 			pass = nil
 		}
@@ -161,7 +158,7 @@ func passphraseOfNextRoot(ctx context.Context, a *command.Invocation, o passphra
 	return append([]byte(nil), old...), nil
 }
 
-// freshPassphrase returns the passphrase to be used from now on, nil for none.
+// freshPassphrase returns the new passphrase, or nil for --remove.
 func freshPassphrase(ctx context.Context, a *command.Invocation, name string, o passphraseOptions) ([]byte, error) {
 	switch {
 	case o.remove:
@@ -169,11 +166,11 @@ func freshPassphrase(ctx context.Context, a *command.Invocation, name string, o 
 	case o.fresh.Given():
 		return o.fresh.Read(ctx, a.Options.Process)
 	case !a.Interactive():
-		return nil, apperr.Hintf(command.Declined("no new passphrase", ""), "use --new-passphrase-file, --new-passphrase-fd or --new-passphrase-command, or --remove")
+		return nil, command.Declined("no new passphrase was given", "use --new-passphrase-file, --new-passphrase-fd or --new-passphrase-command, or --remove")
 	}
 	pass, err := a.AskNewPassphrase(ctx, "the identity "+name)
 	if err == nil && pass == nil {
-		err = command.Declined("no new passphrase", "--remove leaves the keys without one")
+		err = command.Declined("no new passphrase was given", "to store the keys without one, pass --remove")
 	}
 	return pass, err
 }

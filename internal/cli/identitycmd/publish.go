@@ -14,18 +14,23 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewPublishCmd returns ace publish.
 func NewPublishCmd(a *command.Invocation) *cobra.Command {
 	var force bool
 	var handle string
 	c := &cobra.Command{
 		Use:   "publish [--force] [--handle NAME]",
-		Short: "Register at the home relay and publish descriptor and card",
-		Long: `Register at the home relay when need be, and publish the descriptor and the
-card when the relay lacks them, they have changed, or the descriptor has lived
-half of its life.`,
+		Short: "Publish your identity at its home relay",
+		Long: `Register at the home relay and publish your descriptor and card, so that peers
+can find and reach you. The descriptor lists your keys, relays and profiles.
+
+A document is published only if the relay lacks it, it has changed, or the
+descriptor is halfway to its expiry. ace listen and ace maintain do this
+automatically.`,
+		Example: "  ace publish\n  ace publish --relay https://relay.example --handle alice",
 	}
-	c.Flags().BoolVar(&force, "force", false, "publish new ones in any case")
-	c.Flags().StringVar(&handle, "handle", "", "claim this `NAME` at the relay, for good, where none is yet")
+	c.Flags().BoolVar(&force, "force", false, "publish even if nothing has changed")
+	c.Flags().StringVar(&handle, "handle", "", handleUsage)
 	return a.Leaf(c, 0, 0, []any{view.PublishedResult{}}, func(ctx context.Context, _ []string) error {
 		return runPublish(ctx, a, force, handle)
 	})
@@ -51,7 +56,7 @@ func runPublish(ctx context.Context, a *command.Invocation, force bool, handle s
 		err = refusedClock(ctx, a, s)
 	}
 	if err != nil && before.Handle != "" && before.Handle != id.Settings.Handle {
-		return apperr.WithHint(err, "a handle is for good: %s cannot be given up once it is claimed", config.HandleAddress(before.Handle, s.Relay()))
+		return apperr.WithHint(err, "a handle is permanent, and this identity already has %s", config.HandleAddress(before.Handle, s.Relay()))
 	}
 	if err != nil {
 		return err
@@ -69,8 +74,8 @@ func runPublish(ctx context.Context, a *command.Invocation, force bool, handle s
 	return a.Print(answer)
 }
 
-// refusedClock tells of a relay that takes nothing signed by the clock: where there was
-// nothing to publish it has not been asked for anything that is.
+// refusedClock fails if the relay refuses this machine's clock. With nothing to
+// publish, no other signed request would reveal that.
 func refusedClock(ctx context.Context, a *command.Invocation, s *app.Session) error {
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
@@ -80,9 +85,12 @@ func refusedClock(ctx context.Context, a *command.Invocation, s *app.Session) er
 	return nil
 }
 
-// adopt takes the relay of the command line for an identity that has none, and the
-// handle. They are kept once they have been published.
+// adopt applies --handle, and --relay if the identity has no relay, to the settings in
+// memory. The caller saves them after publishing.
 func adopt(ctx context.Context, a *command.Invocation, id *app.Identity, handle string) (changed bool, err error) {
+	if handle, err = parseHandle(handle); err != nil {
+		return false, err
+	}
 	s := &id.Settings
 	if s.Relay == "" && a.Options.Relay != "" {
 		if err := chooseRelay(ctx, a, s, id.Name); err != nil {

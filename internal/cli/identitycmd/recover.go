@@ -17,6 +17,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 	"github.com/ace-toolkit/ace/keystore"
 )
@@ -32,40 +33,37 @@ func newIdentityRecoverCmd(a *command.Invocation) *cobra.Command {
 	var o recoverOptions
 	c := &cobra.Command{
 		Use:   "recover --next-root FILE [--from-relay URL | --kel FILE] [--rehearse] [flags]",
-		Short: "Take an identity back with its next root",
-		Long: `Take an identity back with its next root, after its root was stolen or the
-machine was lost. The log is forked where the current root begins: whatever was
-delegated since is revoked, by whomever it was, and peers adopt the new log in
-place of the old. A new next root is written to a new file first.
+		Short: "Recover an identity after theft or loss",
+		Long: `Use the recovery key (next root) to regain control of an identity whose keys were
+stolen or lost. Recovery revokes the current root and every signing key that it
+authorised, and writes a new next root to a new file.
 
-With the identity still in this home, its folder is changed. On a machine that
-has nothing but the next root, the log comes from a relay or a file, and a new
-folder is made under the name of --as. What its store held is not in a relay:
-contacts, messages and permits. Of the card and the descriptor that the relay
-serves, nothing is taken over that says where or in which asset you are paid: a
-thief may have written it. The plan names what is left out, and how to set it.
+If the identity is on this machine, its messages and contacts stay. Otherwise
+ace gets the public log from --from-relay or --kel, and creates the identity
+under the name given with --as. Messages, contacts and permits are then lost.
+Payment details are not copied from the relay, because a thief may have changed
+them. The plan lists what you need to set again.
 
---rehearse proves that the next root opens and that the log commits to it, and
-changes nothing. It asks the relay too, since the next root may have been spent on
-another machine. Where the home relay shows no log, or --no-publish leaves it out,
-the log at hand decides, and the answer says so.`,
-		Example: `  ace identity recover --rehearse --next-root /media/a/alice.next-root
-  ace --as alice identity recover --next-root alice.next-root --from-relay https://relay.example`,
+--rehearse checks that the next root is valid and changes nothing. It also asks
+the relay whether that next root was already used on another machine.`,
+		Example: `  ace identity recover --rehearse --next-root /media/usb/alice.next-root
+  ace --as alice identity recover --next-root alice.next-root \
+    --from-relay https://relay.example`,
 	}
 	o.renewOptions.add(c)
 	o.next.add(c)
 	f := c.Flags()
-	f.StringVar(&o.fromRelay, "from-relay", "", "get the log from the relay at `URL` (default the home relay, if there is one)")
-	f.StringVar(&o.kel, "kel", "", "read the log from `FILE`, alone or in a document that carries it")
-	f.BoolVar(&o.rehearsal, "rehearse", false, "prove that the next root fits, and change nothing")
+	f.StringVar(&o.fromRelay, "from-relay", "", "get the log from the relay at `URL` (default: the home relay)")
+	f.StringVar(&o.kel, "kel", "", "read the log from `FILE`: an exported log, descriptor or card")
+	f.BoolVar(&o.rehearsal, "rehearse", false, "only check that the next root is valid")
 	return a.Leaf(c, 0, 0, []any{renewedResult{}, rehearsalResult{}}, func(ctx context.Context, _ []string) error {
 		return runIdentityRecover(ctx, a, o)
 	})
 }
 
-// rehearsalResult is the answer of ace identity recover --rehearse.
+// rehearsalResult is the result of ace identity recover --rehearse.
 type rehearsalResult struct {
-	Fits     bool           `json:"fits"` // always; what does not fit is an error
+	Fits     bool           `json:"fits"` // always true; a mismatch is an error
 	ACEID    string         `json:"ace_id"`
 	Name     *string        `json:"name"` // null for an identity that is not in this home
 	NextRoot string         `json:"next_root"`
@@ -73,30 +71,30 @@ type rehearsalResult struct {
 	KELSeq   int64          `json:"kel_seq"`
 	Drops    []plannedEvent `json:"drops"`
 	Budget   budgetLeft     `json:"budget_after"`
-	// RelayChecked says that a relay has shown its log. Without that, the next root
-	// may have been spent on another machine.
+	// RelayChecked is true if a relay served the log. Otherwise the next root may
+	// have been used on another machine.
 	RelayChecked bool `json:"relay_checked"`
 }
 
 func (r rehearsalResult) Render(p *view.Page) {
-	p.Line("%s opens, and the log of %s commits to it", r.NextRoot, r.ACEID)
+	sentence(p, "%s is the valid next root of %s", r.NextRoot, r.ACEID)
 	p.Row("log", "up to seq "+p.Number(r.KELSeq), "from "+termtext.Line(strings.Join(r.Sources, ", ")))
 	for _, e := range r.Drops {
 		p.Row("a recovery would drop", "seq "+p.Number(e.Seq), e.Type)
 	}
 	p.Row("room left afterwards", r.Budget.String())
 	if !r.RelayChecked {
-		p.Line("no relay has shown its log: whether the next root was spent on another machine is not known")
+		sentence(p, "no relay served the log, so ace cannot tell whether this next root was used on another machine")
 	}
 	p.Line("nothing was changed")
 }
 
-// recovery is one recovery under way.
+// recovery is the state of one run of ace identity recover.
 type recovery struct {
 	*command.Invocation
 	recoverOptions
 	aceID   string
-	id      *app.Identity // nil on a machine that has nothing but the next root
+	id      *app.Identity // nil if the identity is not on this machine
 	relay   string        // where the log came from or is to be published, "" for none
 	log     *kel.State
 	sources []string
@@ -105,6 +103,7 @@ type recovery struct {
 
 func runIdentityRecover(ctx context.Context, a *command.Invocation, o recoverOptions) error {
 	a.IO.CatchSignals()
+	o.fromRelay = userinput.Trim(o.fromRelay)
 	r := &recovery{Invocation: a, recoverOptions: o}
 	if err := r.find(); err != nil {
 		return err
@@ -116,24 +115,20 @@ func runIdentityRecover(ctx context.Context, a *command.Invocation, o recoverOpt
 	case o.rehearsal:
 		return r.rehearse(ctx)
 	case r.id == nil:
-		return r.recoverBare(ctx)
+		return r.recoverNew(ctx)
 	}
 	return r.recoverFolder(ctx)
 }
 
-// find tells whose next root it is, and whether that identity is in this home.
+// find reads the next root's ACE ID and looks for that identity on this machine.
 func (r *recovery) find() (err error) {
 	if r.next.file == "" {
-		return apperr.Usagef("name the file of the next root with --next-root")
+		return apperr.Usagef("--next-root FILE is required: pass the path of your recovery key")
 	}
 	if r.fromRelay != "" && r.kel != "" {
-		return apperr.Usagef("--from-relay and --kel exclude each other")
+		return apperr.Usagef("--from-relay and --kel cannot be used together")
 	}
-	r.aceID, _, err = keystore.NextRootInfo(r.next.file)
-	if errors.Is(err, fault.IdentityUnavailable) {
-		return apperr.Hintf(err, "name the file of the next root with --next-root")
-	}
-	if err != nil {
+	if r.aceID, _, err = nextRootInfo(r.next.file); err != nil {
 		return err
 	}
 	names, err := keystore.List(r.IdentitiesDir())
@@ -156,14 +151,13 @@ func (r *recovery) find() (err error) {
 		}
 	}
 	if r.id != nil && r.Options.Identity != "" && r.Options.Identity != r.id.Name {
-		return apperr.Usagef("the identity of %s is in this home as %s: leave --as out", r.next.file, r.id.Name)
+		return apperr.Usagef("%s belongs to the local identity %s; use --as %[2]s", r.next.file, r.id.Name)
 	}
 	return nil
 }
 
-// gather collects the log from every source that there is, and keeps the one to
-// continue: any of the current root will do, because the recovery begins where
-// that root began.
+// gather merges the logs from all available sources. Any log with the current root
+// suffices, because recovery continues from the event that established that root.
 func (r *recovery) gather(ctx context.Context) error {
 	if err := r.chooseRelay(); err != nil {
 		return err
@@ -171,7 +165,7 @@ func (r *recovery) gather(ctx context.Context) error {
 	if r.id != nil {
 		log, err := r.id.Store.Log(r.Now())
 		if err == nil {
-			err = r.take(log, "this machine")
+			err = r.merge(log, "this machine")
 		}
 		if err != nil {
 			return err
@@ -179,7 +173,7 @@ func (r *recovery) gather(ctx context.Context) error {
 	}
 	left, err := keystore.DestroyedLog(r.IdentitiesDir(), r.aceID, r.Now())
 	if err == nil && left != nil {
-		err = r.take(left, "what was left when it was destroyed here")
+		err = r.merge(left, "the destroyed copy on this machine")
 	}
 	if err != nil {
 		return err
@@ -187,20 +181,20 @@ func (r *recovery) gather(ctx context.Context) error {
 	if r.kel != "" {
 		log, err := r.ReadLog(r.kel)
 		if err == nil {
-			err = r.take(log, r.kel)
+			err = r.merge(log, r.kel)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	if err := r.ask(ctx); err != nil {
+	if err := r.fetchLog(ctx); err != nil {
 		return err
 	}
 	if r.log == nil && r.relay != "" {
-		return apperr.Hintf(fault.New(fault.UnknownPeer, "the relay %s serves no log of %s", r.relay, r.aceID), "give a copy of the log with --kel, or another relay with --from-relay")
+		return apperr.Hintf(fault.New(fault.UnknownPeer, "the relay %s serves no log of %s", r.relay, r.aceID), "pass a copy of the log with --kel FILE, or another relay with --from-relay URL")
 	}
 	if r.log == nil {
-		return apperr.Usagef("there is no log of %s on this machine: name a relay with --from-relay or a file with --kel", r.aceID)
+		return apperr.Usagef("there is no log of %s on this machine; pass --from-relay URL or --kel FILE", r.aceID)
 	}
 	return nil
 }
@@ -219,15 +213,14 @@ func (r *recovery) chooseRelay() (err error) {
 	return err
 }
 
-// mayLoopback reports whether a relay on this machine is taken: with the
-// development relay it always is.
+// mayLoopback reports whether the relay may be on this machine.
 func (r *recovery) mayLoopback(given string) bool {
 	return given == app.RelayDev || r.id != nil && r.Loopback(r.id) || r.Options.AllowLoopback
 }
 
-// ask gets the log from the relay. A rehearsal that has one already goes on without
-// a home relay that fails, but not without a relay that is named.
-func (r *recovery) ask(ctx context.Context) error {
+// fetchLog gets the log from the relay. A rehearsal that already has a log tolerates
+// a failure, unless --from-relay named the relay.
+func (r *recovery) fetchLog(ctx context.Context) error {
 	named := r.fromRelay != ""
 	if r.relay == "" || !named && r.noPublish {
 		return nil
@@ -242,10 +235,10 @@ func (r *recovery) ask(ctx context.Context) error {
 	r.own, err = core.LookupOwn(asking, r.relay, r.aceID, urls, r.Now())
 	if err != nil && r.log != nil && !named {
 		if r.rehearsal && ctx.Err() == nil {
-			r.Warn("the home relay could not be asked: %v", err)
+			r.Warn("could not get the log from the home relay: %v", err)
 			return nil
 		}
-		return apperr.Hintf(err, "the relay is asked for what has happened to the log; --no-publish goes on without it")
+		return apperr.Hintf(err, relayFirstHint)
 	}
 	if err != nil || r.own.Log == nil {
 		return err
@@ -255,14 +248,13 @@ func (r *recovery) ask(ctx context.Context) error {
 			return err
 		}
 	}
-	return r.take(r.own.Log, r.relay)
+	return r.merge(r.own.Log, r.relay)
 }
 
-// take adds a log. Two that contradict each other are of use as long as they do
-// so within the epoch of one root.
-func (r *recovery) take(log *kel.State, source string) error {
+// merge adds a log. Conflicting logs are acceptable if they have the same root.
+func (r *recovery) merge(log *kel.State, source string) error {
 	if log.ACEID() != r.aceID {
-		return fault.New(fault.KELConflict, "%s has the log of %s, and the next root is that of %s", source, log.ACEID(), r.aceID)
+		return apperr.Hintf(fault.New(fault.KELConflict, "%s has the log of %s, but the next root belongs to %s", source, log.ACEID(), r.aceID), "use the log and the next root of the same identity")
 	}
 	r.sources = append(r.sources, source)
 	_, after, err := kel.Reconcile(r.log, log)
@@ -273,7 +265,7 @@ func (r *recovery) take(log *kel.State, source string) error {
 	if start := r.log.EpochStart(); start == log.EpochStart() && r.log.Events()[start].Hash == log.Events()[start].Hash {
 		return nil
 	}
-	return apperr.Hintf(err, "%s and %s have different roots, and one next root fits one of them at most: give the log that it belongs to with --kel, under another --home", r.sources[0], source)
+	return apperr.Hintf(err, "the logs from %s and %s have different roots; use an empty --home folder and pass the log that matches your next root with --kel", r.sources[0], source)
 }
 
 func (r *recovery) drops() []plannedEvent {
@@ -311,12 +303,12 @@ func (r *recovery) rehearse(ctx context.Context) error {
 	return r.Print(answer)
 }
 
-// recoverFolder recovers an identity whose folder is here. Its store stays.
+// recoverFolder recovers an identity that is on this machine and keeps its store.
 func (r *recovery) recoverFolder(ctx context.Context) error {
 	agreed := func(context.Context, *app.Session) error { return nil } // gather has asked the relay
 	n, err := beginRenewalOf(ctx, r.Invocation, r.id, r.renewOptions, agreed)
 	if errors.Is(err, fault.IdentityUnavailable) {
-		return apperr.WithHint(err, "move the folder %s away to recover as on a machine that has nothing but the next root", r.id.Store.Dir())
+		return apperr.WithHint(err, "to recover with only the next root, first move the folder %s out of the ace data folder", r.id.Store.Dir())
 	}
 	if err != nil {
 		return err
@@ -331,18 +323,18 @@ func (r *recovery) recoverFolder(ctx context.Context) error {
 	if r.dryRun {
 		return r.Print(renewedResult{DryRun: true, renewalPlan: n.plan, ToCome: []string{}})
 	}
-	if err := n.confirm(ctx, "Take "+r.id.Name+" back with its next root?"); err != nil {
+	if err := n.confirm(ctx, "Recover the identity "+r.id.Name+"?"); err != nil {
 		return err
 	}
 	if _, err := r.id.Store.Recover(rotation.Rotation, r.log, n.now); err != nil {
 		return err
 	}
-	r.next.warnOfRoots(r.Invocation, s)
+	r.next.warnOfFiles(r.Invocation, s)
 	r.id.Settings = s
-	return n.renewed(ctx, r.renewOptions, audit.KeyRecovered, core.PublishOptions{Force: true, Prekey: true})
+	return n.finish(ctx, r.renewOptions, audit.KeyRecovered, core.PublishOptions{Force: true, Prekey: true})
 }
 
-// complete adds to a plan what a recovery does to the log.
+// complete adds the recovery's log changes to a plan.
 func (r *recovery) complete(plan *renewalPlan) {
 	start := r.log.EpochStart()
 	plan.Events = []plannedEvent{{start + 1, kel.Rotation}, {start + 2, kel.Delegation}}
@@ -350,8 +342,8 @@ func (r *recovery) complete(plan *renewalPlan) {
 	plan.RelayChecked = r.own.Log != nil
 }
 
-// recoverBare recovers on a machine that has nothing but the next root.
-func (r *recovery) recoverBare(ctx context.Context) error {
+// recoverNew recovers an identity that is not on this machine, into a new folder.
+func (r *recovery) recoverNew(ctx context.Context) error {
 	name := r.Options.Identity
 	if name == "" {
 		name = "default"
@@ -360,19 +352,18 @@ func (r *recovery) recoverBare(ctx context.Context) error {
 		return err
 	}
 	if _, err := keystore.Open(r.IdentityDir(name)); !errors.Is(err, fault.IdentityUnavailable) {
-		return apperr.Usagef("the identity %q exists and is never replaced: name the one to be made with --as", name)
+		return apperr.Usagef("the name %q is taken; choose a name for the recovered identity with --as", name)
 	}
 	now := r.Now()
 	end, err := parseEnd(r.notAfter, now)
 	if err != nil {
 		return err
 	}
-	n := &renewal{a: r.Invocation, id: &app.Identity{Name: name}, bare: true, now: now, plan: renewalPlan{Name: name, ACEID: r.aceID, KeyExpiresAt: end, ClosedPeers: []closedPeer{}}}
+	n := &renewal{a: r.Invocation, id: &app.Identity{Name: name}, newFolder: true, now: now, plan: renewalPlan{Name: name, ACEID: r.aceID, KeyExpiresAt: end, ClosedPeers: []closedPeer{}}}
 	r.complete(&n.plan)
-	n.takeOver(r)
+	n.importSettings(r)
 	if !n.plan.RelayChecked {
-		// A copy of the log says nothing of what was signed after it was made.
-		r.Warn("no relay has shown its log: if another copy of the identity has signed more, peers will believe one of the two at most; --from-relay asks one")
+		r.Warn("the log was not checked against a relay, so it may be outdated and peers may reject the recovery; to check it, use --from-relay")
 	}
 	given, err := r.Passphrase(ctx, name)
 	if err != nil {
@@ -389,7 +380,7 @@ func (r *recovery) recoverBare(ctx context.Context) error {
 	if r.dryRun {
 		return r.Print(renewedResult{DryRun: true, renewalPlan: n.plan, ToCome: []string{}})
 	}
-	if err := n.confirm(ctx, "Take "+r.aceID+" back with its next root, as "+name+"?"); err != nil {
+	if err := n.confirm(ctx, "Recover this identity as "+name+"?"); err != nil {
 		return err
 	}
 	if n.pass == nil {
@@ -409,14 +400,13 @@ func (r *recovery) recoverBare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.next.warnOfRoots(r.Invocation, s)
+	r.next.warnOfFiles(r.Invocation, s)
 	n.id.Settings = s
-	return n.renewed(ctx, r.renewOptions, audit.KeyRecovered, core.PublishOptions{Force: true, After: r.lastCard()})
+	return n.finish(ctx, r.renewOptions, audit.KeyRecovered, core.PublishOptions{Force: true, After: r.lastCard()})
 }
 
-// lastCard returns the issuedAt of the card that the relay served, 0 without one.
-// The relay forgets it with the old log, and who has seen it takes none that is
-// older (04#card-record).
+// lastCard returns the issuedAt of the card that the relay served, or 0. Peers that
+// have seen that card refuse an older one (04#card-record).
 func (r *recovery) lastCard() int64 {
 	if r.own.Card == nil {
 		return 0

@@ -9,35 +9,35 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// recovering returns the command that recovers the identity default of this stage.
+// recovering returns the command that recovers the stage's default identity.
 func recovering(s *clitest.Stage, options ...string) []string {
 	next := filepath.Join(s.Dir, ".config", "ace-recovery", "default.next-root")
 	return append([]string{"identity", "recover", "--yes", "--next-root", next}, options...)
 }
 
-// bare returns another machine, which has nothing but the same relay.
-func bare(s *clitest.Stage) *clitest.Stage {
+// otherMachine returns an empty stage that uses the same relay.
+func otherMachine(s *clitest.Stage) *clitest.Stage {
 	other := clitest.NewStage(s.T)
 	other.Env["XDG_RUNTIME_DIR"] = s.Env["XDG_RUNTIME_DIR"]
 	return other
 }
 
-// A rehearsal once passed a next root that a recovery on another machine had spent.
+// A rehearsal must detect a next root that was used on another machine.
 func TestRehearsalAsksTheHomeRelay(t *testing.T) {
 	clitest.SkipUnderRace(t)
-	const unknown = "whether the next root was spent on another machine is not known"
+	const unknown = "cannot tell whether this next root was used on another machine"
 	t.Run("spent elsewhere", func(t *testing.T) {
 		s := clitest.BesideRelay(t)
 		s.Says(apperr.ExitOK, `"relay_checked":true`, recovering(s, "--rehearse", "--json")...)
-		bare(s).Must(recovering(s, "--from-relay", "dev")...)
-		s.Says(apperr.ExitNoIdentity, "became the root at seq 1", recovering(s, "--rehearse")...)
+		otherMachine(s).Must(recovering(s, "--from-relay", "dev")...)
+		s.Says(apperr.ExitNoIdentity, "was already used (at seq 1)", recovering(s, "--rehearse")...)
 		s.Says(apperr.ExitOK, unknown, recovering(s, "--rehearse", "--no-publish")...)
 	})
 	t.Run("relay away", func(t *testing.T) {
 		const relay = "http://127.0.0.1:1"
 		s := clitest.NewStage(t)
 		s.Must("init", "--yes", "--no-publish", "--relay", relay, "--allow-loopback")
-		s.Says(apperr.ExitOK, "the home relay could not be asked", recovering(s, "--rehearse")...)
+		s.Says(apperr.ExitOK, "could not get the log from the home relay", recovering(s, "--rehearse")...)
 		s.Says(apperr.ExitOK, unknown, recovering(s, "--rehearse", "--quiet")...)
 		s.Says(apperr.ExitOK, `"relay_checked":false`, recovering(s, "--rehearse", "--json")...)
 		if r := s.Try(recovering(s, "--rehearse", "--from-relay", relay)...); r.Status == apperr.ExitOK || strings.Contains(r.Err, "--no-publish") {

@@ -18,27 +18,29 @@ import (
 func newIdentityRenameCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "rename NAME NEW_NAME",
-		Short: "Give an identity another local name",
-		Long: `Give an identity another name on this machine. Nobody else sees it: the ACE ID
-and the handle stay. The default of the configuration follows. No other process
-may be at work with the identity.`,
+		Short: "Change an identity's local name",
+		Long: `Change the name of an identity on this machine. Its ACE ID and handle stay the
+same, so peers notice nothing. If it is the default identity, the configuration
+is updated. Stop ace listen first.`,
 		ValidArgsFunction: a.Complete(1, command.IdentityValues),
 	}
 	return a.Leaf(c, 2, 2, []any{renamedResult{}}, func(_ context.Context, args []string) error {
-		return runIdentityRename(a, args[0], args[1])
+		return runIdentityRename(a, localName(args[0]), localName(args[1]))
 	})
 }
 
-// renamedResult says what became of a name.
+// renamedResult is the result of ace identity rename.
 type renamedResult struct {
 	Name    string `json:"name"`
 	Before  string `json:"before"`
 	ACEID   string `json:"ace_id"`
 	Folder  string `json:"folder"`
-	Default bool   `json:"default"` // the configuration follows
+	Default bool   `json:"default"` // default_identity was updated
 }
 
-func (r renamedResult) Render(p *view.Page) { p.Line("%s is now %s: %s", r.Before, r.Name, r.ACEID) }
+func (r renamedResult) Render(p *view.Page) {
+	sentence(p, "%s is now %s: %s", r.Before, r.Name, r.ACEID)
+}
 
 func runIdentityRename(a *command.Invocation, from, to string) error {
 	if err := app.CheckName(to); err != nil {
@@ -53,7 +55,7 @@ func runIdentityRename(a *command.Invocation, from, to string) error {
 	if err != nil {
 		return err
 	}
-	// Who listens has the store open under its old name.
+	// A running listener has the store open under the old name.
 	release, err := core.LockReceive(id.StorePath(), a.Options.Command, now)
 	if err != nil {
 		return err
@@ -61,7 +63,7 @@ func runIdentityRename(a *command.Invocation, from, to string) error {
 	defer release()
 	store, err := keystore.Rename(id.Store.Dir(), a.IdentityDir(to), a.Options.Command, now)
 	if errors.Is(err, fault.InvalidArgument) {
-		return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitUsage, Code: "", Err: err}, "choose another name")
+		return app.AsUsage(err)
 	}
 	if err != nil {
 		return err
@@ -69,7 +71,7 @@ func runIdentityRename(a *command.Invocation, from, to string) error {
 	answer := renamedResult{Name: to, Before: from, ACEID: log.ACEID(), Folder: store.Dir(), Default: a.Config().DefaultIdentity == from}
 	if answer.Default {
 		if err := setDefaultIdentity(configFile(a), to); err != nil {
-			return apperr.WithHint(err, "the identity is %s already", to)
+			return apperr.WithHint(err, "the identity was renamed to %s, but default_identity was not updated", to)
 		}
 	}
 	if _, ok := a.Config().Identities[from]; ok {

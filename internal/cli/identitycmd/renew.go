@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,12 +20,12 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/failpoint"
-	"github.com/ace-toolkit/ace/internal/span"
 	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// renewOptions are those of every command that replaces keys.
+// renewOptions holds the flags that delegate, rotate and recover share.
 type renewOptions struct {
 	notAfter          string
 	dryRun, noPublish bool
@@ -33,33 +33,28 @@ type renewOptions struct {
 
 func (o *renewOptions) add(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVar(&o.notAfter, "not-after", "180d", "when the new signing key ends: a `TIME` from now, as in 90d, or a date; at most 366d")
-	f.BoolVar(&o.dryRun, "dry-run", false, "print what would change, and change nothing")
-	f.BoolVar(&o.noPublish, "no-publish", false, "do not contact the relay, neither before nor after")
+	f.StringVar(&o.notAfter, "not-after", "180d", "`TIME` when the new signing key expires: a duration such as 90d, or a UTC date; at most 366d")
+	f.BoolVar(&o.dryRun, "dry-run", false, "show the plan and change nothing")
+	f.BoolVar(&o.noPublish, "no-publish", false, "do not contact the relay")
 }
 
-// renewal is one change of an identity's keys under way.
+// renewal is a key change in progress.
 type renewal struct {
-	a    *command.Invocation
-	id   *app.Identity
-	now  int64  // when it began: the new key ends so long after, and its event has that time
-	pass []byte // opens the keys of the folder, nil for none
-	log  *kel.State
-	plan renewalPlan
-	bare bool // the folder is made anew, and knows no peer
+	a         *command.Invocation
+	id        *app.Identity
+	now       int64  // the time of the new events, from which the key's lifetime counts
+	pass      []byte // the identity's passphrase, or nil
+	log       *kel.State
+	plan      renewalPlan
+	planShown bool // the confirmation prompt has shown the plan
+	newFolder bool // a recovery creates the folder, so no peers are known
 }
 
-// ace writes a command for the identity, in its home.
-func (r *renewal) ace(command string) string {
-	line := "ace"
-	if r.a.Options.Home != "" {
-		line += " --home " + view.ShellQuote(r.a.Options.Home)
-	}
-	return line + " --as " + r.id.Name + " " + command
-}
+// ace returns a command line that acts as the identity.
+func (r *renewal) ace(args string) string { return commandFor(r.a, r.id.Name, args) }
 
-// renewalPlan is what a change of keys does, or has done. Events are those that
-// are appended; Dropped are those of the log before that they supersede.
+// renewalPlan describes a key change. Events are appended to the log and supersede
+// the Dropped ones.
 type renewalPlan struct {
 	Name         string         `json:"name"`
 	ACEID        string         `json:"ace_id"`
@@ -69,12 +64,12 @@ type renewalPlan struct {
 	// NextRoot is the file of the new next root, null when the root stays.
 	NextRoot *string    `json:"next_root"`
 	Budget   budgetLeft `json:"budget_after"`
-	// RelayChecked says that the home relay was asked for a newer log.
-	RelayChecked  bool         `json:"relay_checked"`
-	PermitsVoided *int         `json:"permits_voided"` // null on a bare machine, which cannot know
-	Refreshes     int          `json:"refreshes"`
-	ClosedPeers   []closedPeer `json:"closed_peers"`
-	NotTakenOver  []leftOut    `json:"not_taken_over"`
+	// RelayChecked is true if the home relay was checked for a newer log.
+	RelayChecked  bool             `json:"relay_checked"`
+	PermitsVoided *int             `json:"permits_voided"` // null if there is no store to count them in
+	Refreshes     int              `json:"refreshes"`
+	ClosedPeers   []closedPeer     `json:"closed_peers"`
+	NotTakenOver  []omittedSetting `json:"not_taken_over"`
 }
 
 type plannedEvent struct {
@@ -82,8 +77,8 @@ type plannedEvent struct {
 	Type string `json:"type"`
 }
 
-// budgetLeft is the room of a log. Appends are certain to fit; Emergency says
-// that no more are left than a rot and its dlg take, or fewer.
+// budgetLeft is the room left in a log. Appends is the number of events that are
+// certain to fit. Emergency is true if at most one rotation fits.
 type budgetLeft struct {
 	Events    int  `json:"events_left"`
 	Bytes     int  `json:"bytes_left"`
@@ -91,86 +86,109 @@ type budgetLeft struct {
 	Emergency bool `json:"emergency"`
 }
 
-// closedPeer is an admitted peer that cannot be reached again if it replaces
-// its signing key at the same time, or in any case.
+// closedPeer is a contact that may be unable to reach the identity after a key change.
 type closedPeer struct {
 	ACEID string  `json:"ace_id"`
 	Name  *string `json:"name"`
-	Known bool    `json:"known"` // its card says closed; else no card is held
-	Lost  bool    `json:"lost"`  // no valid permit of it is held, to send it a fresh one
+	Known bool    `json:"known"` // its card says closed; false if no card is stored
+	Lost  bool    `json:"lost"`  // we hold no valid permit with which to send it a new one
 }
 
-// risk is the row of a plan about it.
-func (c closedPeer) risk(p *view.Page) {
+// render writes the peer's row of a plan.
+func (c closedPeer) render(p *view.Page) {
 	why := "is closed"
 	if !c.Known {
-		why = "has no known card, so may be closed"
+		why = "has no known card and may be closed"
 	}
 	if c.Lost {
-		p.Row("loses you", p.Peer(c.ACEID, c.Name), why+" and has given no permit: invite it anew, ace contact invite "+c.ACEID)
+		planRow(p, label(p, "loses you", "loses contact"), p.Peer(c.ACEID, c.Name), why+", and you have no permit from it; invite it again: ace contact invite "+c.ACEID+" -o FILE")
 		return
 	}
-	p.Row("at risk", p.Peer(c.ACEID, c.Name), why+": it must not replace its signing key at the same time")
+	planRow(p, "at risk", p.Peer(c.ACEID, c.Name), why+", so it must not change its signing key at the same time")
 }
 
-// renewedResult is the answer of rotate, delegate and recover.
+// renewedResult is the result of rotate, delegate and recover.
 type renewedResult struct {
 	DryRun bool `json:"dry_run"`
 	renewalPlan
 	Published *view.PublishedResult `json:"published"`
-	// ToCome says what is not done yet.
+	// ToCome lists the remaining steps.
 	ToCome []string `json:"to_come"`
+
+	planShown bool // the plan is already on the terminal
 }
 
 func (r renewedResult) Render(p *view.Page) {
-	r.renewalPlan.Render(p)
+	if r.planShown && p.TTY {
+		sentence(p, "replaced the keys of %s", r.Name)
+	} else {
+		r.renewalPlan.Render(p)
+	}
 	if r.DryRun {
-		p.Line("nothing was changed")
+		p.Line("nothing was changed; to apply this plan, omit --dry-run")
 		return
 	}
 	if r.Published != nil {
 		r.Published.Render(p)
 	}
-	for _, line := range r.ToCome {
-		p.Line("to come: %s", line)
+	for _, step := range r.ToCome {
+		sentence(p, "next: %s", step)
 	}
 }
 
 func (r renewalPlan) Render(p *view.Page) {
-	p.Row("identity", r.Name, r.ACEID)
+	planRow(p, "identity", r.Name, r.ACEID)
 	for _, e := range r.Dropped {
-		p.Row("drops", fmt.Sprintf("seq %d", e.Seq), e.Type)
+		planRow(p, "drops", fmt.Sprintf("seq %d", e.Seq), eventType(p, e.Type))
 	}
 	for _, e := range r.Events {
-		p.Row("appends", fmt.Sprintf("seq %d", e.Seq), e.Type)
+		planRow(p, "appends", fmt.Sprintf("seq %d", e.Seq), eventType(p, e.Type))
 	}
-	p.Row("signing key until", p.Time(r.KeyExpiresAt))
+	p.Row(label(p, "signing key until", "new key expires"), p.Time(r.KeyExpiresAt))
 	if r.NextRoot != nil {
-		p.Row("next root", *r.NextRoot)
+		p.Row(label(p, "next root", "new next root"), *r.NextRoot)
 	}
-	p.Row("room left", r.Budget.String())
+	p.Row(label(p, "room left", "room left in log"), r.Budget.String())
 	if n := wire.MaxKELEvents - r.Budget.Events; n > wire.MaxStrangerKELEvents {
-		p.Row("strangers", fmt.Sprintf("take no contact request with a log of %d events, more than %d", n, wire.MaxStrangerKELEvents))
+		p.Row("strangers", fmt.Sprintf("will refuse your contact requests: the log has %d events, and their limit is %d", n, wire.MaxStrangerKELEvents))
 	}
 	p.Row("relay", map[bool]string{true: "asked for a newer log", false: "not asked for a newer log"}[r.RelayChecked])
-	voided := "all that were issued; how many is not known here"
+	voided := "all that you issued (number unknown)"
 	if r.PermitsVoided != nil {
 		voided = strconv.Itoa(*r.PermitsVoided)
 	}
 	p.Row("permits voided", voided)
-	p.Row("credentials voided", "all that ace delegation issue has signed")
+	p.Row("credentials voided", "all from ace delegation issue")
 	for _, peer := range r.ClosedPeers {
-		peer.risk(p)
+		peer.render(p)
 	}
-	for _, left := range r.NotTakenOver {
-		p.Row("not taken over", termtext.Line(left.What), left.Command)
+	for _, omitted := range r.NotTakenOver {
+		planRow(p, label(p, "not taken over", "not restored"), termtext.Line(omitted.What)+label(p, "", ":"), omitted.Command)
 	}
+}
+
+// planRow writes a row with two values. A terminal gets them in one cell, which can
+// wrap.
+func planRow(p *view.Page, name, first, second string) {
+	if p.TTY {
+		p.Row(name, first+" "+second)
+		return
+	}
+	p.Row(name, first, second)
+}
+
+// eventType explains the type of a log event on a terminal.
+func eventType(p *view.Page, name string) string {
+	if name == kel.Rotation {
+		return label(p, name, name+" (root key)")
+	}
+	return label(p, name, name+" (signing key)")
 }
 
 func (b budgetLeft) String() string {
 	text := fmt.Sprintf("%s, %s", view.Count(b.Appends, "event"), view.Count(b.Bytes, "byte"))
 	if b.Emergency {
-		text += " (what is kept for an emergency)"
+		text += " (reserved for emergencies)"
 	}
 	return text
 }
@@ -179,8 +197,8 @@ func newBudgetLeft(b kel.Budget) budgetLeft {
 	return budgetLeft{Events: b.Events, Bytes: b.Bytes, Appends: b.Appends(), Emergency: b.Emergency()}
 }
 
-// beginRenewal opens the identity to act as, looks whether its log is the
-// newest, and what a new signing key changes.
+// beginRenewal opens the current identity, checks that its log is the newest, and
+// starts the plan.
 func beginRenewal(ctx context.Context, a *command.Invocation, o renewOptions) (*renewal, error) {
 	a.IO.CatchSignals()
 	id, err := a.CurrentIdentity()
@@ -196,7 +214,7 @@ func beginRenewalOf(ctx context.Context, a *command.Invocation, id *app.Identity
 	if err != nil {
 		return nil, err
 	}
-	r := &renewal{a: a, id: id, now: now, plan: renewalPlan{Name: id.Name, KeyExpiresAt: end, NotTakenOver: []leftOut{}}}
+	r := &renewal{a: a, id: id, now: now, plan: renewalPlan{Name: id.Name, KeyExpiresAt: end, NotTakenOver: []omittedSetting{}}}
 	encrypted, err := id.Store.Encrypted()
 	if err != nil {
 		return nil, err
@@ -214,7 +232,7 @@ func beginRenewalOf(ctx context.Context, a *command.Invocation, id *app.Identity
 	r.log = s.Keys().Identity.State()
 	r.plan.ACEID = r.log.ACEID()
 	if ahead := r.log.LastTS() - now; ahead > 0 {
-		a.Warn("the clock is %d s behind the last event of the identity: the new event is dated like it", ahead)
+		a.Warn("the clock is %d s behind the last key event, so the new event gets that event's time", ahead)
 	}
 	if !o.noPublish && s.Relay() != "" {
 		if err := check(ctx, s); err != nil {
@@ -238,9 +256,9 @@ func (r *renewal) addEffects(ctx context.Context, s *app.Session) error {
 	return nil
 }
 
-// append notes the events to be appended after the given seq, and the room that
-// they leave.
-func (r *renewal) append(after int64, budget kel.Budget, types ...string) {
+// planEvents records the events to append after the given seq, and the room that they
+// leave.
+func (r *renewal) planEvents(after int64, budget kel.Budget, types ...string) {
 	for i, t := range types {
 		r.plan.Events = append(r.plan.Events, plannedEvent{after + int64(i) + 1, t})
 	}
@@ -267,17 +285,17 @@ func checkNewest(ctx context.Context, a *command.Invocation, s *app.Session) err
 	if err == nil && outcome == kel.Unchanged {
 		return checkKey(ctx, a, s)
 	}
-	return notNewest(s.Relay(), log, served, outcome, err)
+	return outdatedLog(s.Relay(), log, served, outcome, err)
 }
 
-// checkKey is checkNewest for a relay that may hold a newer log than it serves. It
-// refuses a clock that the relay contradicts: an event dated ahead holds for nobody
-// until its time has come (01#verifier-rules rule 1), and none goes before it.
+// checkKey detects a newer log that the relay holds but does not serve. It also refuses
+// a wrong clock: an event dated in the future makes the log invalid until that time
+// (01#verifier-rules rule 1).
 func checkKey(ctx context.Context, a *command.Invocation, s *app.Session) error {
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
 	if !s.Keys().Identity.State().Usable(a.Now()) {
-		return checkClock(ctx, a, s.Relay(), a.URLPolicy(s.Identity())) // it signs no request either
+		return checkClock(ctx, a, s.Relay(), a.URLPolicy(s.Identity())) // an expired key cannot sign a request
 	}
 	err := s.Endpoint().KeyAtRelay(ctx)
 	switch {
@@ -291,35 +309,34 @@ func checkKey(ctx context.Context, a *command.Invocation, s *app.Session) error 
 	return nil
 }
 
-// checkClock is what checkKey says of the clock, for an identity that can sign no
-// request: its key may have ended only by a clock that is wrong.
+// checkClock checks the clock without a signed request. A key may only seem expired
+// because the clock is ahead.
 func checkClock(ctx context.Context, a *command.Invocation, relay string, urls wire.URLPolicy) error {
-	health, _ := core.AskHealth(ctx, relay, urls) // the date is valid also beside an error
+	health, _ := core.AskHealth(ctx, relay, urls) // the date is valid even with an error
 	ahead := a.Now() - health.Date
 	if health.Date == 0 || ahead <= wire.TimestampWindowSeconds {
 		return nil
 	}
-	return apperr.Hintf(fault.New(fault.IdentityUnavailable, "the clock of this machine is %d s ahead of that of the relay %s", ahead, relay), clockHint)
+	return apperr.Hintf(fault.New(fault.IdentityUnavailable, "the clock of this machine is %d s ahead of the relay %s", ahead, relay), clockHint)
 }
 
-// The hints for what a relay says, or does not, before an event is signed.
+// The hints for the checks that precede a key change.
 const (
-	clockHint      = "set the clock: an event dated ahead of the time holds for nobody until then; where it is the relay's that is wrong, --no-publish does not ask it"
-	relayFirstHint = "the relay is asked for a newer log first; --no-publish goes on without it"
+	clockHint      = "set the clock first, because peers reject a key dated in the future; if the relay's clock is the wrong one, pass --no-publish"
+	relayFirstHint = "ace checks the relay for a newer log first; try again, or skip the check with --no-publish"
+	newestHint     = "the keys were changed on another machine. If that was you, use that machine. If not, run: ace identity recover --next-root FILE"
 )
 
-const newestHint = "use the copy of the identity that made it; if nobody of yours did, take it back with ace identity recover --next-root FILE"
-
-// notNewest tells that a relay serves a log that goes beyond the one here, or
-// contradicts it: outcome and err are what reconciling it with ours has given.
+// outdatedLog returns the error for a relay whose log is newer than the local one or
+// conflicts with it. outcome and err are the results of [kel.Reconcile].
 // Code: kel_conflict.
-func notNewest(relay string, log, served *kel.State, outcome kel.Outcome, err error) error {
+func outdatedLog(relay string, log, served *kel.State, outcome kel.Outcome, err error) error {
 	what := fmt.Sprintf("has events up to seq %d, this copy only up to seq %d", served.Seq(), log.Seq())
 	switch {
 	case err != nil:
-		what = fmt.Sprintf("has another log: %v", err)
+		what = fmt.Sprintf("has a conflicting log: %v", err)
 	case outcome == kel.Recovered:
-		what = "has a log that was recovered with the next root, and this copy of it is from before"
+		what = "has a newer log: the identity was recovered with its next root"
 	}
 	return apperr.Hintf(fault.New(fault.KELConflict, "the relay %s %s", relay, what), newestHint)
 }
@@ -335,20 +352,20 @@ func servedLog(ctx context.Context, a *command.Invocation, s *app.Session) (*kel
 	return own.Log, nil
 }
 
-// confirm asks with the plan in sight.
+// confirm shows the plan and asks for confirmation.
 func (r *renewal) confirm(ctx context.Context, question string) error {
 	if !r.a.Flags.Yes && r.a.Interactive() {
-		columns := tabwriter.NewWriter(r.a.IO.Err, 0, 8, 2, ' ', 0)
-		r.plan.Render(r.a.NewPage(columns))
-		if err := columns.Flush(); err != nil {
+		p := r.a.NewPage(r.a.IO.Err)
+		p.TTY, p.Columns = true, r.a.IO.ErrColumns
+		if _, err := io.WriteString(r.a.IO.Err, p.Layout(r.plan, nil)); err != nil {
 			return err
 		}
+		r.planShown = true
 	}
 	return r.a.Confirm(ctx, question)
 }
 
-// noteKey notes the change in the audit log, and that it has made the permits void
-// that were issued under the last key.
+// noteKey records the key change and the voided permits in the audit log.
 func (r *renewal) noteKey(event audit.Event) {
 	notes := []core.Note{{Event: event, KELSeq: r.plan.Events[len(r.plan.Events)-1].Seq}}
 	if n := r.plan.PermitsVoided; n != nil && *n > 0 {
@@ -357,21 +374,22 @@ func (r *renewal) noteKey(event audit.Event) {
 	r.a.Note(r.id, notes...)
 }
 
-// renewed answers for a change that is durable: it publishes the new log, and
-// says what is still to come. A change whose publication fails stands.
-func (r *renewal) renewed(ctx context.Context, o renewOptions, event audit.Event, publish core.PublishOptions) error {
+// finish publishes a saved key change and prints the result. The change stays in
+// force if publishing fails.
+func (r *renewal) finish(ctx context.Context, o renewOptions, event audit.Event, publish core.PublishOptions) error {
 	r.noteKey(event)
 	failpoint.Here(failpoint.ChangeMade)
-	answer := renewedResult{renewalPlan: r.plan, ToCome: r.toCome(o)}
+	answer := renewedResult{renewalPlan: r.plan, ToCome: r.nextSteps(), planShown: r.planShown}
 	var err error
 	if !o.noPublish {
 		answer.Published, err = r.publish(ctx, publish)
 	}
-	if err != nil {
-		answer.ToCome = append([]string{"the publication, which failed: ace --as " + r.id.Name + " publish"}, answer.ToCome...)
+	if o.noPublish || err != nil {
+		answer.ToCome = slices.Insert(answer.ToCome, 0, "publish the new key, or the relay will refuse this identity: "+r.ace("publish"))
 	}
-	defer r.a.Say("make a new backup if you keep one: those of before lack this key, and need the next root to be of use")
-	return errors.Join(r.a.Print(answer), apperr.WithHint(err, "the new keys are in force here and kept; publish them with ace --as %s publish", r.id.Name))
+	printErr := r.a.Print(answer)
+	r.a.Say("%s", view.Hang("", "older backups lack the new key; make a new one: "+r.ace("identity backup create -o FILE --include store"), r.a.IO.ErrColumns))
+	return errors.Join(printErr, apperr.WithHint(err, "the new keys are saved; to publish them: %s", r.ace("publish")))
 }
 
 func (r *renewal) publish(ctx context.Context, o core.PublishOptions) (*view.PublishedResult, error) {
@@ -386,7 +404,7 @@ func (r *renewal) publish(ctx context.Context, o core.PublishOptions) (*view.Pub
 	o.Unasked = true
 	answer, err := r.a.PublishWith(ctx, s, o)
 	if errors.Is(err, core.ErrWithdrawn) {
-		r.a.Warn("%s is unregistered: nothing is published before ace --as %s publish", r.id.Name, r.id.Name)
+		r.a.Warn("%s is unregistered, so the new key is not published; to publish it: %s", r.id.Name, r.ace("publish"))
 		return nil, nil
 	}
 	if err != nil {
@@ -395,22 +413,20 @@ func (r *renewal) publish(ctx context.Context, o core.PublishOptions) (*view.Pub
 	return &answer, nil
 }
 
-func (r *renewal) toCome(o renewOptions) []string {
+// nextSteps lists what peers need after the key change.
+func (r *renewal) nextSteps() []string {
 	all := []string{}
-	if o.noPublish {
-		all = append(all, "the publication: until ace --as "+r.id.Name+" publish, the relay refuses this identity")
-	}
 	if last := r.plan.Events[len(r.plan.Events)-1].Seq; r.plan.droppedKey() >= last {
 		again := "permit renew PEER"
-		if r.bare {
-			again = "connect PEER" // nobody is admitted here
+		if r.newFolder {
+			again = "connect PEER" // there are no contacts yet
 		}
-		// Their receivers refresh a pin for a greater seq alone
+		// A receiver refreshes its pin only for a greater seq
 		// (06#receive-pipeline step 3).
-		all = append(all, fmt.Sprintf("the peers' own refresh: one that has pinned a dropped key of seq %d or later drops what you send, permits too, until it runs ace lookup or its copy of the descriptor ends; after that, %s gives it a permit", last, r.ace(again)))
+		all = append(all, fmt.Sprintf("a peer that pinned a dropped key of seq %d or later ignores you until it runs ace lookup or its copy of your descriptor expires; after that, give it a permit: %s", last, r.ace(again)))
 	}
 	if r.plan.Refreshes > 0 {
-		all = append(all, fmt.Sprintf("fresh permits for %s, at the next upkeep", view.Count(r.plan.Refreshes, "admitted peer")))
+		all = append(all, fmt.Sprintf("issue new permits to %s (a running ace listen does this for you): %s", view.Count(r.plan.Refreshes, "contact"), r.ace("maintain")))
 	}
 	return all
 }
@@ -425,22 +441,15 @@ func (p renewalPlan) droppedKey() int64 {
 	return -1
 }
 
-// parseEnd reads when a key ends: so long from now, or a date.
+// parseEnd parses --not-after and returns Unix seconds. Dates are in UTC.
 func parseEnd(text string, now int64) (int64, error) {
-	end, err := time.Parse(time.RFC3339, text)
+	end, err := userinput.Until("--not-after", text, time.Unix(now, 0).UTC())
 	if err != nil {
-		end, err = time.Parse(time.DateOnly, text)
+		return 0, app.AsUsage(err)
 	}
 	at := end.Unix()
-	if err != nil {
-		d, err := span.Parse(text)
-		if err != nil {
-			return 0, apperr.Usagef("--not-after %q is neither a time from now, as in 90d or 12h, nor a date, as in 2027-01-31", text)
-		}
-		at = now + int64(d/time.Second)
-	}
 	if at <= now || at > now+wire.MaxSigningKeyLifetime {
-		return 0, apperr.Usagef("--not-after %s: a signing key ends in the future, and within %d days", text, wire.MaxSigningKeyLifetime/86400)
+		return 0, apperr.Usagef("--not-after must be in the future and within %d days, not %q", wire.MaxSigningKeyLifetime/86400, text)
 	}
 	return at, nil
 }

@@ -16,8 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/keystore"
 )
 
-// fillLog appends delegations to the log of alice until only so many events of
-// any kind are certain to fit.
+// fillLog appends delegations to alice's log until only left more events fit.
 func fillLog(s *clitest.Stage, left int) {
 	s.T.Helper()
 	now := time.Now().Unix()
@@ -35,7 +34,7 @@ func fillLog(s *clitest.Stage, left int) {
 		clitest.Must(s.T, err)
 	}
 	clitest.Must(s.T, os.WriteFile(filepath.Join(dir, "kel.json"), log.Raw(), 0o600))
-	// The last one has a key that is held.
+	// The last event needs a key that is stored.
 	_, err = store.Delegate(keystore.Renewal{After: log.LastHash(), NotAfter: now + 86400, Command: "test"}, now)
 	clitest.Must(s.T, err)
 }
@@ -66,7 +65,7 @@ func TestEmergencyRoom(t *testing.T) {
 	if left := s.Must("identity", "rotate", "--yes", "--no-publish", "--emergency", "--jq", "[.budget_after.appends_left, .budget_after.emergency]"); left != "[0,true]" {
 		t.Errorf("after the last rotation: %s", left)
 	}
-	if log := s.Must("identity", "log"); !strings.Contains(log, "room for 0 more events") || !strings.Contains(log, "strangers take no contact request") {
+	if log := s.Must("identity", "log"); !strings.Contains(log, "room for 0 more events") || !strings.Contains(log, "strangers refuse your contact requests") {
 		t.Errorf("log: %s", log[strings.LastIndex(log, kel.Delegation):])
 	}
 }
@@ -76,6 +75,7 @@ func TestParseEnd(t *testing.T) {
 	for text, want := range map[string]int64{
 		"90d": now + 90*86400, "12h": now + 12*3600, "366d": now + 366*86400,
 		"2025-10-12": now + 86400, "2025-10-11T01:00:00+00:00": now + 3600,
+		" 90D\r": now + 90*86400, "2 weeks": now + 14*86400, "1760227200": now + 86400,
 	} {
 		if got, err := parseEnd(text, now); err != nil || got != want {
 			t.Errorf("%s: %d, %v", text, got, err)
@@ -88,9 +88,8 @@ func TestParseEnd(t *testing.T) {
 	}
 }
 
-// TestNoEventAheadOfTheTime: a clock that the relay contradicts dates no event. One
-// dated ahead holds for nobody until its time has come, and none can go before it
-// (01#verifier-rules rule 1).
+// A clock that the relay contradicts must not date an event: the log would be invalid
+// until that time (01#verifier-rules rule 1).
 func TestNoEventAheadOfTheTime(t *testing.T) {
 	s := clitest.NewStage(t)
 	s.Relay()
@@ -105,7 +104,7 @@ func TestNoEventAheadOfTheTime(t *testing.T) {
 		o.Now = func() int64 { return time.Now().Unix() + ahead }
 		return clitest.Result{Status: clitest.Run(t.Context(), append(args, "--yes"), o), Out: out.String(), Err: stderr.String()}
 	}
-	// Behind the end of the signing key nothing can be asked that is signed.
+	// At 400 days the key seems expired, so no signed request is possible.
 	for _, ahead := range []int64{clitest.Day, 400 * clitest.Day} {
 		for _, args := range [][]string{
 			{"identity", "delegate"},
@@ -128,9 +127,8 @@ func TestNoEventAheadOfTheTime(t *testing.T) {
 	}
 }
 
-// TestKeyEndsAfterItsEvent: the end of a new key and the time of its event are of one
-// reading of the clock. A machine that takes a second in between would otherwise
-// refuse a short one (01#verifier-rules rule 4).
+// The key's expiry and its event's time must come from one clock reading. Otherwise a
+// slow machine would refuse a short lifetime (01#verifier-rules rule 4).
 func TestKeyEndsAfterItsEvent(t *testing.T) {
 	s := clitest.NewStage(t)
 	next, log := filepath.Join(s.Dir, "next"), filepath.Join(s.Dir, "kel.json")

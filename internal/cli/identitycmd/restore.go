@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/BurntSushi/toml"
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
@@ -31,42 +30,37 @@ func newBackupRestoreCmd(a *command.Invocation) *cobra.Command {
 	var o restoreOptions
 	c := &cobra.Command{
 		Use:   "restore FILE [--name NAME]",
-		Short: "Make an identity of a backup",
-		Long: `Make an identity of a backup, under a name that is free. It is refused where the
-same identity is there already, or was destroyed here after it had signed more, and
-when the home relay knows of events that the backup lacks: two installations would
-sign different events, and peers would believe neither. End the other installation
-before.
+		Short: "Restore an identity from a backup",
+		Long: `Restore an identity from a backup. Stop using the old installation first: two
+copies of an identity can sign conflicting logs, which peers reject.
 
-A relay that does not answer is asked again by the first command that needs it;
-until then no event can be signed. That command also publishes a new descriptor
-with a new prekey before anything is received. Each admitted peer gets a request
-with that descriptor, by the next upkeep and ahead of the first message to it: the
-key of the one it holds is in no backup, so that its receipts would not open.
+The restore is refused if the identity already exists here, or if its keys have
+changed since the backup. If the relay is unreachable, the first command that
+needs it makes that check. That command also publishes a new prekey, which your
+contacts get at the next upkeep.
 
-What happened after the backup is not in it. Messages that were handled since may
-come again, so what they cause has to bear that. Messages that waited are expired:
-their outcome is unknown until a receipt comes, and sending them again is yours to
-decide. Who was blocked since is not, at this end.`,
+Everything since the backup is missing, including blocks. Messages that you have
+handled since then may arrive again. Messages that were in the outbox are marked
+expired, and you decide whether to send them again.`,
 		Example: "  ace identity backup restore alice.backup",
 	}
 	f := c.Flags()
-	f.StringVar(&o.name, "name", "", "local `NAME` of the identity (default the one it had)")
-	f.BoolVar(&o.offline, "offline", false, "do not ask the relay now")
-	command.AddOptions(&o.pass, f, "backup-passphrase", "the passphrase of the backup")
+	f.StringVar(&o.name, "name", "", "local `NAME` of the identity (default: its name in the backup)")
+	f.BoolVar(&o.offline, "offline", false, "do not contact the relay now")
+	command.AddOptions(&o.pass, f, "backup-passphrase", "the backup's passphrase")
 	return a.Leaf(c, 1, 1, []any{restoredResult{}}, func(ctx context.Context, args []string) error {
 		return runBackupRestore(ctx, a, args[0], o)
 	})
 }
 
-// The values of a restored identity's relay_check besides those of core.
+// The values of restoredResult.RelayCheck, in addition to those of core.LogAtRelay.
 const (
 	checkNone    = "no_relay"  // the identity has no relay
-	checkOffline = "offline"   // not asked
-	checkFailed  = "no_answer" // asked in vain
+	checkOffline = "offline"   // --offline was given
+	checkFailed  = "no_answer" // the relay was unreachable
 )
 
-// restoredResult is an identity made of a backup.
+// restoredResult is the result of ace identity backup restore.
 type restoredResult struct {
 	identityResult
 	BackupAt int64    `json:"backup_at"`
@@ -74,33 +68,35 @@ type restoredResult struct {
 	// RelayCheck is how the log compares with the relay's: same, behind, unknown,
 	// no_relay, offline or no_answer.
 	RelayCheck string `json:"relay_check"`
-	// Pending is true until a command has settled with the relay that nobody
-	// knows of later events.
+	// Pending is true until a command has confirmed that the relay has no newer
+	// events.
 	Pending bool `json:"pending"`
+
+	publish string // the command that makes that check
 }
 
 func (r restoredResult) Render(p *view.Page) {
-	p.Line("restored %s, as it was %s: %s", r.Name, p.Time(r.BackupAt), r.ACEID)
+	sentence(p, "restored %s from a backup created %s: %s", r.Name, p.At(r.BackupAt), r.ACEID)
 	switch r.RelayCheck {
 	case string(core.LogSame):
 		p.Line("its relay has the same log")
 	case string(core.LogBehind):
 		p.Line("its relay has an older log")
 	case string(core.LogUnknown):
-		p.Line("its relay serves nothing of it")
+		p.Line("its relay has no log for it")
 	case checkNone:
 		p.Line("it has no relay")
 	default:
-		p.Line("its relay was not asked for the log")
+		p.Line("its log was not compared with the relay's")
 	}
 	if r.Pending {
-		p.Line("it signs no event before it has registered there: ace --as %s publish", r.Name)
+		sentence(p, "next: publish it, which is required before any key change: %s", r.publish)
 	}
 }
 
 func runBackupRestore(ctx context.Context, a *command.Invocation, file string, o restoreOptions) error {
 	a.IO.CatchSignals()
-	f, err := openBackup(file)
+	f, err := openBackup(a, file)
 	if err != nil {
 		return err
 	}
@@ -111,9 +107,9 @@ func runBackupRestore(ctx context.Context, a *command.Invocation, file string, o
 	}
 	defer clear(pass)
 	now := a.Now()
-	if o.name == "" {
+	if o.name = localName(o.name); o.name == "" {
 		if o.name, err = nameInBackup(a, file, pass); err != nil {
-			return unreadable(err)
+			return withBackupHint(err)
 		}
 	}
 	if err := app.CheckName(o.name); err != nil {
@@ -126,9 +122,9 @@ func runBackupRestore(ctx context.Context, a *command.Invocation, file string, o
 	}, now)
 	switch {
 	case errors.Is(err, fault.InvalidArgument):
-		return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitUsage, Code: "", Err: err}, "choose another name with --name, or another --home")
+		return apperr.Hintf(app.AsUsage(err), "choose another name with --name, or another --home")
 	case err != nil:
-		return unreadable(err)
+		return withBackupHint(err)
 	}
 	_, pending, err := s.Restored()
 	if err != nil {
@@ -136,17 +132,19 @@ func runBackupRestore(ctx context.Context, a *command.Invocation, file string, o
 	}
 	restored := &app.Identity{Name: o.name, Store: s, Settings: r.settings}
 	a.Note(restored, core.Note{Event: audit.BackupRestored, KELSeq: c.Seq})
-	answer := restoredResult{BackupAt: c.CreatedAt, Includes: newBackupResult("", c, "", r.held).Includes, RelayCheck: r.verdict, Pending: pending}
+	answer := restoredResult{
+		BackupAt: c.CreatedAt, Includes: newBackupResult("", c, "", r.held).Includes, RelayCheck: r.verdict, Pending: pending,
+		publish: commandFor(a, o.name, "publish"),
+	}
 	if answer.identityResult, err = describe(a, restored); err != nil {
 		return err
 	}
 	return a.Print(answer)
 }
 
-// nameInBackup reads the name that an identity had, which only the sealed part
-// of a backup says.
+// nameInBackup returns the identity's name, which is in the encrypted part of a backup.
 func nameInBackup(a *command.Invocation, file string, pass []byte) (string, error) {
-	f, err := openBackup(file)
+	f, err := openBackup(a, file)
 	if err != nil {
 		return "", err
 	}
@@ -155,7 +153,7 @@ func nameInBackup(a *command.Invocation, file string, pass []byte) (string, erro
 	return info.Name, err
 }
 
-// restoring is one restore.
+// restoring is the state of one restore.
 type restoring struct {
 	*command.Invocation
 	offline  bool
@@ -165,12 +163,11 @@ type restoring struct {
 	verdict  string // relay_check
 }
 
-// check looks at a backup before it becomes an identity. Only one without a relay
-// has nobody to settle with.
+// check inspects a backup before it is installed. An identity with a relay stays
+// unsettled until it has registered there.
 func (r *restoring) check(ctx context.Context, c *keystore.BackupContents, path string) (unsettled bool, err error) {
-	meta, err := toml.Decode(string(c.Settings()), &r.settings)
-	if err != nil || len(meta.Undecoded()) > 0 {
-		return false, fault.New(fault.StorageFailed, "the settings in the backup are those of another program: %v", err)
+	if r.settings, err = config.ParseSettings(config.SettingsFile, c.Settings()); err != nil {
+		return false, apperr.Hintf(fault.Wrapf(fault.StorageFailed, err, "cannot read the settings in the backup"), "the backup may come from a newer release; update ace")
 	}
 	if r.held, err = checkCopy(ctx, c, path); err != nil {
 		return false, err
@@ -179,8 +176,8 @@ func (r *restoring) check(ctx context.Context, c *keystore.BackupContents, path 
 	return r.verdict != checkNone, err
 }
 
-// compare asks the home relay for its log. A relay that does not answer is no
-// reason not to restore: nothing is signed before it has.
+// compare checks the log against the home relay's. An unreachable relay is not an
+// error, because the identity signs no event before the check is repeated.
 func (r *restoring) compare(ctx context.Context, c *keystore.BackupContents) (string, error) {
 	switch {
 	case r.settings.Relay == "":
@@ -199,7 +196,7 @@ func (r *restoring) compare(ctx context.Context, c *keystore.BackupContents) (st
 	case errors.Is(err, fault.KELConflict):
 		return "", apperr.Hintf(err, "%s", app.BehindHint)
 	case err != nil && (fault.CodeOf(err).Category() == fault.Transient || ctx.Err() != nil):
-		r.Warn("the relay %s did not answer: %s", r.settings.Relay, termtext.Line(err.Error()))
+		r.Warn("the relay %s is unreachable: %s", r.settings.Relay, termtext.Line(err.Error()))
 		return checkFailed, nil
 	}
 	return string(found), err

@@ -16,9 +16,8 @@ func appendEvent(s *clitest.Stage, name string) {
 	s.Must("--as", name, "identity", "delegate")
 }
 
-// A backup that lacks an event its relay knows of is not restored; offline it is,
-// and then signs nothing and does nothing at its relay
-// (01#rotation-and-recovery).
+// A backup that lacks an event known to the relay is refused. With --offline it is
+// restored, but cannot sign or use the relay (01#rotation-and-recovery).
 func TestRestoreBehindTheRelay(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
@@ -44,7 +43,7 @@ func TestRestoreBehindTheRelay(t *testing.T) {
 			t.Errorf("publish: status %d: %s", r.Status, r.Err)
 		}
 	}
-	// What it would sign for others is dead on arrival.
+	// Peers would reject anything that it signs.
 	peer := "ace:sha256:" + strings.Repeat("0", 64)
 	for _, args := range [][]string{{"delegation", "issue", peer}, {"contact", "invite", peer, "-o", filepath.Join(s.Dir, "invitation")}, {"send", peer, "hello"}} {
 		r := s.Try(append(second, args...)...)
@@ -57,7 +56,7 @@ func TestRestoreBehindTheRelay(t *testing.T) {
 			t.Errorf("%v: status %d: %s", args, r.Status, r.Err)
 		}
 	}
-	// The holder of the next root takes the identity back all the same.
+	// Recovery with the next root still works.
 	s.Must(append(second, "identity", "recover", "--yes", "--next-root", next)...)
 	if got := s.Must(append(second, "status", "--jq", ".registered")...); got != "true" {
 		t.Errorf("registered: %s", got)
@@ -86,8 +85,7 @@ func TestRestoreBehindTheHorizon(t *testing.T) {
 	}
 }
 
-// After a destruction without later events a backup brings the identity back,
-// under another name: the tombstone keeps its own.
+// A destroyed identity without later events can be restored under another name.
 func TestRestoreAfterDestroy(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)

@@ -25,18 +25,20 @@ func newIdentityRotateCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "rotate [--next-root FILE] [--new-next-root-out FILE] [flags]",
 		Short: "Replace the root, the next root and the signing key",
-		Long: `Make the next root the root, commit to a new next root, and delegate to a new
-signing key. The new next root is written to a new file first; the old root is
-erased once the new log is kept. Relay, handle, contacts and messages stay.
+		Long: `Make the recovery key (next root) the new root, and create a new next root and a
+new signing key. The new next root is saved to a new file, and the old root is
+erased. Your ACE ID, handle, contacts and messages stay.
 
-Every issued permit is void afterwards, as with ace identity delegate. If
-somebody else may have the root, use ace identity recover instead.`,
+Permits and credentials that you issued become invalid, as they do with
+ace identity delegate. If someone else may have the root, use
+ace identity recover instead.`,
 		Example: `  ace identity rotate --dry-run
-  ace identity rotate --next-root /media/a/alice.next-root --new-next-root-out /media/b/alice.next-root`,
+  ace identity rotate --next-root /media/usb/alice.next-root \
+    --new-next-root-out /media/usb/alice-2.next-root`,
 	}
 	o.renewOptions.add(c)
 	o.next.add(c)
-	c.Flags().BoolVar(&o.emergency, "emergency", false, "use the room of the log that is kept for an emergency")
+	c.Flags().BoolVar(&o.emergency, "emergency", false, "use the room in the log that is reserved for emergencies")
 	return a.Leaf(c, 0, 0, []any{renewedResult{}}, func(ctx context.Context, _ []string) error { return runIdentityRotate(ctx, a, o) })
 }
 
@@ -47,15 +49,15 @@ func runIdentityRotate(ctx context.Context, a *command.Invocation, o rotateOptio
 	}
 	defer clear(r.pass)
 	if !o.emergency && !r.log.Budget().Routine() {
-		return apperr.Hintf(fault.New(fault.InvalidArgument, "the log has room for %s, which is kept for an emergency", view.Count(r.log.Budget().Appends(), "more event")),
-			"if the root may be stolen, use ace identity recover, which gives back the room of the current root; --emergency uses the last room")
+		return apperr.Hintf(fault.New(fault.InvalidArgument, "the log has room for only %s, reserved for emergencies", view.Count(r.log.Budget().Appends(), "more event")),
+			"ace identity recover frees the room used under the current root; to use the reserve instead, pass --emergency")
 	}
 	rotation, s, err := r.prepare(ctx, &o.next, r.log, o.dryRun)
 	if err != nil {
 		return err
 	}
 	defer rotation.destroy()
-	r.append(r.log.Seq(), r.log.Budget(), kel.Rotation, kel.Delegation)
+	r.planEvents(r.log.Seq(), r.log.Budget(), kel.Rotation, kel.Delegation)
 	if o.dryRun {
 		return a.Print(renewedResult{DryRun: true, renewalPlan: r.plan, ToCome: []string{}})
 	}
@@ -65,7 +67,7 @@ func runIdentityRotate(ctx context.Context, a *command.Invocation, o rotateOptio
 	if _, err := r.id.Store.Rotate(rotation.Rotation, r.now); err != nil {
 		return err
 	}
-	o.next.warnOfRoots(a, s)
+	o.next.warnOfFiles(a, s)
 	r.id.Settings = s
-	return r.renewed(ctx, o.renewOptions, audit.KeyRotated, core.PublishOptions{})
+	return r.finish(ctx, o.renewOptions, audit.KeyRotated, core.PublishOptions{})
 }

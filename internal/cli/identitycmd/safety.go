@@ -18,13 +18,13 @@ func newIdentitySafetyCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "safety [PEER]",
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
-		Short:             "Show the words by which two people compare an identity",
-		Long: `Show ten words that stand for an identity and its newest event, for you to read
-to each other: your own words, or with PEER those of the log that you have pinned
-for somebody. When both read the same words, you hold the same log. The words
-change whenever a key does. They are no secret.
+		Short:             "Show safety words to verify an identity",
+		Long: `Show ten words that identify your current keys, or with PEER the keys that you
+have pinned for that peer. Compare them over another channel, such as a phone
+call. If the words match, you both have the same key event log.
 
-Your own words need no passphrase; no relay is asked.`,
+The words are public and change with every key change. The command works
+offline, and your own words need no passphrase.`,
 		Example: "  ace identity safety\n  ace identity safety bob",
 	}
 	return a.Leaf(c, 0, 1, []any{safetyResult{}}, func(ctx context.Context, args []string) error { return runIdentitySafety(ctx, a, args) })
@@ -74,7 +74,7 @@ func runIdentitySafety(ctx context.Context, a *command.Invocation, args []string
 	return a.WithPeer(ctx, a.OpenLocal, (*app.Session).Resolve, args[0], func(ctx context.Context, s *app.Session, peer string) error {
 		log, err := s.Endpoint().PinnedLog(ctx, peer)
 		if err != nil {
-			return apperr.WithHint(err, "ace lookup %s fetches and pins what they publish", peer)
+			return apperr.WithHint(err, "fetch and pin the peer's keys first: ace lookup %s", peer)
 		}
 		return a.Print(newSafetyResult(log, args[0], false))
 	})

@@ -10,7 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// A recovery on a bare machine once dropped the settlement methods without a word.
+// A recovery on a new machine must list every setting that it does not restore.
 func TestBareRecoveryNamesWhatItLeaves(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	s := clitest.BesideRelay(t)
@@ -26,9 +26,9 @@ func TestBareRecoveryNamesWhatItLeaves(t *testing.T) {
 	s.Must("delegation", "publish", file(s.Must("--as", "bob", "delegation", "issue", s.Must("identity", "show", "--jq", ".ace_id"))))
 	s.Must("card", "set", "--settlement", "stripe-link,stablecoin:eip155:1/erc20:0xbad", "--pay", "eip155:1:0xbad", "--erc8004", "eip155:1:0xbad=7")
 
-	bare := bare(s)
+	bare := otherMachine(s)
 	log := filepath.Join(s.Dir, ".local", "share", "ace", "identities", "default", "kel.json")
-	for _, want := range []string{`"permits_voided":null`, "no relay has shown a card", "no relay has shown a descriptor"} {
+	for _, want := range []string{`"permits_voided":null`, "no relay served a card", "no relay served a descriptor"} {
 		bare.Says(apperr.ExitOK, want, recovering(s, "--kel", log, "--dry-run", "--json")...)
 	}
 	plan := bare.Must(recovering(s, "--from-relay", "dev")...)
@@ -45,7 +45,8 @@ func TestBareRecoveryNamesWhatItLeaves(t *testing.T) {
 	}
 }
 
-// A peer that has pinned a dropped key drops the fresh permit, which goes out once.
+// A peer that pinned a dropped key discards the automatic permit, so the plan must name
+// the command that issues another.
 func TestPermitAfterAFork(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	for name, command := range map[string]string{"folder": "permit renew", "bare": "connect"} {
@@ -55,9 +56,9 @@ func TestPermitAfterAFork(t *testing.T) {
 			bob, own := s.Befriend(), s.Must("identity", "show", "--jq", ".ace_id")
 			owner := s
 			if name == "bare" {
-				owner = bare(s)
+				owner = otherMachine(s)
 			}
-			owner.Says(apperr.ExitOK, "after that, ace --as default "+command+" PEER gives it a permit", recovering(s, "--from-relay", "dev")...)
+			owner.Says(apperr.ExitOK, "after that, give it a permit: ace --as default "+command+" PEER", recovering(s, "--from-relay", "dev")...)
 			owner.Must("maintain")
 			s.Must("--as", "bob", "pull")
 			s.Must("--as", "bob", "lookup", own)

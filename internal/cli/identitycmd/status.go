@@ -13,22 +13,25 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewStatusCmd returns ace status.
 func NewStatusCmd(a *command.Invocation) *cobra.Command {
 	var offline bool
 	c := &cobra.Command{
 		Use:   "status [--offline]",
-		Short: "Show whether you can be reached, and what waits",
-		Long: `Show whether you can be reached, and what waits. You can be when the signing key is
-in force, the relay answers that you are registered, and a descriptor of yours
-stands there as far as is known here. A relay that does not answer within --timeout
-is no failure of the command.`,
+		Short: "Show whether peers can reach you, and what is waiting",
+		Long: `Show whether peers can reach you, and count unread messages, pending outgoing
+messages and contact requests.
+
+You are reachable if your signing key is valid, the relay confirms your
+registration, and your published descriptor has not expired. An unreachable
+relay is reported as a warning; the command still succeeds.`,
 	}
-	c.Flags().BoolVar(&offline, "offline", false, "do not ask the relay")
+	c.Flags().BoolVar(&offline, "offline", false, "do not contact the relay")
 	return a.Leaf(c, 0, 0, []any{statusResult{}}, func(ctx context.Context, _ []string) error { return runStatus(ctx, a, offline) })
 }
 
-// statusResult is the answer of ace status. Reachable is null with --offline and
-// without a relay, registered besides when the relay has not answered.
+// statusResult is the result of ace status. Reachable and Registered are null if the
+// relay was not contacted. Registered is also null if the relay gave no clear answer.
 type statusResult struct {
 	Name                string   `json:"name"`
 	ACEID               string   `json:"ace_id"`
@@ -62,12 +65,12 @@ func (r statusResult) Render(p *view.Page) {
 	}
 	p.Row("contact", r.Contact)
 	if r.DescriptorExpiresAt != nil {
-		p.Row("descriptor until", p.Time(*r.DescriptorExpiresAt))
+		p.Row(label(p, "descriptor until", "descriptor expires"), p.Time(*r.DescriptorExpiresAt))
 	} else {
 		p.Row("descriptor", "not published")
 	}
 	if r.KeyExpiresAt != nil {
-		p.Row("signing key until", p.Time(*r.KeyExpiresAt))
+		p.Row(label(p, "signing key until", "key expires"), p.Time(*r.KeyExpiresAt))
 	}
 	p.Row("unread", fmt.Sprint(r.Unread))
 	p.Row("outbox pending", fmt.Sprint(r.OutboxPending))
@@ -89,7 +92,7 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 		return err
 	}
 	defer s.Close()
-	asking, cancel := a.Deadline(ctx) // what is told from this machine waits for nobody
+	asking, cancel := a.Deadline(ctx) // the local checks below have no deadline
 	defer cancel()
 	offline = offline || s.Relay() == ""
 	st, err := s.Endpoint().Status(asking, core.StatusOptions{Offline: offline})

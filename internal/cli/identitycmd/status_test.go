@@ -9,13 +9,12 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// TestStatusOfARelayThatIsSilent: what is known on this machine is told whether the
-// relay refuses the connection or takes it and says nothing.
-func TestStatusOfARelayThatIsSilent(t *testing.T) {
+// Local state is shown whether the relay refuses the connection or never responds.
+func TestStatusWithUnresponsiveRelay(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--name", "alice")
-	hanging, err := net.Listen("tcp", "127.0.0.1:0") // which nobody accepts from
+	hanging, err := net.Listen("tcp", "127.0.0.1:0") // never accepts
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,15 +32,15 @@ func TestStatusOfARelayThatIsSilent(t *testing.T) {
 	}
 }
 
-// TestStatusBehindTheEndOfTheKey: a relay that could not be asked is not blamed.
-func TestStatusBehindTheEndOfTheKey(t *testing.T) {
+// With an expired key the relay cannot be asked, so it must not be blamed.
+func TestStatusWithExpiredKey(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
 	s.Relay()
 	s.Must("init", "--yes", "--name", "alice", "--relay", "dev")
 	s.Ahead.Store(365 * clitest.Day)
 	out := s.Must("--as", "alice", "status")
-	if !strings.Contains(out, "reachable\tno") || !strings.Contains(out, "the signing key has ended") || !strings.Contains(out, "ace identity delegate") || strings.Contains(out, "does not answer") {
+	if !strings.Contains(out, "reachable\tno") || !strings.Contains(out, "the signing key has expired") || !strings.Contains(out, "ace identity delegate") || strings.Contains(out, "does not answer") {
 		t.Error(out)
 	}
 	if got := s.Must("--as", "alice", "status", "--jq", "[.reachable, .registered]"); strings.Join(strings.Fields(got), "") != "[false,null]" {
@@ -49,9 +48,8 @@ func TestStatusBehindTheEndOfTheKey(t *testing.T) {
 	}
 }
 
-// TestStatusOfWhatIsNotPublished: an identity that its relay does not know, and one
-// of which the relay has no descriptor, cannot be reached.
-func TestStatusOfWhatIsNotPublished(t *testing.T) {
+// An identity is reachable only when it is both registered and published.
+func TestStatusBeforePublishing(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
 	s.Relay()

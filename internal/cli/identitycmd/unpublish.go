@@ -6,21 +6,22 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/internal/app"
-	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+// NewUnpublishCmd returns ace unpublish.
 func NewUnpublishCmd(a *command.Invocation) *cobra.Command {
 	var dry bool
 	c := &cobra.Command{
 		Use:   "unpublish",
-		Short: "Unregister at the home relay",
-		Long: `Unregister the identity at its home relay. The relay deletes what waits there for
-the identity, its descriptor, its card and its blocks: nobody can reach it until
-ace publish registers it again. Nothing else does: pull, listen, connect and block
-fail until then, and maintain leaves the relay alone. The handle stays bound to the
-identity for good. Nothing on this machine is removed.`,
+		Short: "Remove your identity from its home relay",
+		Long: `Unregister the identity from its home relay. The relay deletes its waiting
+messages, descriptor, card and blocks. Your handle stays reserved for you, and
+nothing on this machine is deleted.
+
+Nobody can reach you until you run ace publish. Until then ace pull, listen and
+connect fail, and ace maintain does not contact the relay.`,
 	}
 	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
 	return a.Leaf(c, 0, 0, []any{unpublishedResult{}, unpublishPlan{}}, func(ctx context.Context, _ []string) error {
@@ -35,8 +36,8 @@ identity for good. Nothing on this machine is removed.`,
 		if dry {
 			return a.PrintJSON(unpublishPlan{"unpublish", id.Name, view.OrNull(relay)})
 		}
-		if err := a.Confirm(ctx, "Unregister "+id.Name+" at "+relay+"? The relay deletes all that waits there for it."); err != nil {
-			return apperr.WithHint(err, "give --yes")
+		if err := a.Confirm(ctx, "Unregister "+id.Name+" from "+relay+" and delete its waiting messages?"); err != nil {
+			return err
 		}
 		answer, err := unregisterIdentity(ctx, a, id)
 		if err != nil {
@@ -46,14 +47,14 @@ identity for good. Nothing on this machine is removed.`,
 	})
 }
 
-// unpublishPlan is --dry-run.
+// unpublishPlan is the output of --dry-run.
 type unpublishPlan struct {
 	Action string  `json:"action"`
 	Name   string  `json:"name"`
 	Relay  *string `json:"relay"`
 }
 
-// unpublishedResult says what a relay was asked to forget.
+// unpublishedResult is the result of ace unpublish.
 type unpublishedResult struct {
 	ACEID string `json:"ace_id"`
 	Relay string `json:"relay"`
@@ -63,10 +64,10 @@ type unpublishedResult struct {
 
 func (r unpublishedResult) Render(p *view.Page) {
 	if !r.WasRegistered {
-		p.Line("it was not registered at %s", r.Relay)
+		sentence(p, "the identity was not registered at %s", r.Relay)
 		return
 	}
-	p.Line("unregistered at %s", r.Relay)
+	sentence(p, "unregistered at %s", r.Relay)
 }
 
 func unregisterIdentity(ctx context.Context, a *command.Invocation, id *app.Identity) (unpublishedResult, error) {

@@ -1,0 +1,100 @@
+package identitycmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/ace-toolkit/ace/core/descriptor"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/userinput"
+)
+
+// The help of flags that several commands have.
+const (
+	contactUsage = "`MODE` for contact requests from strangers: open or closed"
+	handleUsage  = "claim the permanent handle `NAME` at the relay"
+	acceptUsage  = "automatically accept contact requests for `PROFILE`"
+)
+
+// localName trims the name of a local identity. A blank name stays invalid, so that it
+// does not select the default identity.
+func localName(typed string) string { return cmp.Or(userinput.Trim(typed), typed) }
+
+func parseContact(typed string) (string, error) {
+	mode, err := userinput.Enum("--contact", typed, descriptor.ContactOpen, descriptor.ContactClosed)
+	return mode, app.AsUsage(err)
+}
+
+// parseHandle normalises --handle, which is "" if it was not given.
+func parseHandle(typed string) (string, error) {
+	if typed == "" {
+		return "", nil
+	}
+	handle, err := userinput.Handle("--handle", typed)
+	return handle, app.AsUsage(err)
+}
+
+// askPath prompts for a path and expands "~" in the answer.
+func askPath(ctx context.Context, a *command.Invocation, question, byDefault string) (string, error) {
+	typed, err := a.Ask(ctx, question, byDefault)
+	if err != nil {
+		return "", err
+	}
+	return a.Path(typed)
+}
+
+// nextRootFile validates the path for a new next root; "" selects byDefault. It records
+// the default path in s, and clears the record for a path that the user chose.
+func nextRootFile(a *command.Invocation, flag, path, byDefault string, s *config.Settings) (string, error) {
+	const what = "recovery key (next root)"
+	if path != "" && path != byDefault {
+		s.NextRoot = ""
+		return newFileOutsideData(a, flag, what, path)
+	}
+	s.NextRoot = byDefault
+	return byDefault, checkOutsideData(a, flag, what, filepath.Dir(byDefault))
+}
+
+// newFileOutsideData validates the path of a file to create outside the data folder,
+// and makes it absolute.
+func newFileOutsideData(a *command.Invocation, flag, what, path string) (string, error) {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return "", fault.Wrap(fault.StorageFailed, err)
+	}
+	folder, err := filepath.EvalSymlinks(filepath.Dir(path))
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", apperr.Usagef("%s: the folder %s does not exist", flag, filepath.Dir(path))
+	}
+	if err != nil {
+		return "", apperr.Usagef("%s: %v", flag, err)
+	}
+	if _, err := os.Lstat(path); err == nil {
+		return "", apperr.Usagef("%s: %s already exists; choose a new file for the %s", flag, path, what)
+	}
+	return path, checkOutsideData(a, flag, what, folder)
+}
+
+// checkOutsideData refuses a folder inside the data folder. A next root or a backup
+// there would be lost or stolen together with the keys (01#rotation-and-recovery).
+func checkOutsideData(a *command.Invocation, flag, what, folder string) error {
+	data, err := filepath.Abs(a.DataDir())
+	if err != nil {
+		return fault.Wrap(fault.StorageFailed, err)
+	}
+	if real, err := filepath.EvalSymlinks(data); err == nil {
+		data = real
+	}
+	if below, err := filepath.Rel(data, folder); err == nil && filepath.IsLocal(below) {
+		return apperr.Usagef("%s: the %s must be saved outside the ace data folder %s", flag, what, data)
+	}
+	return nil
+}

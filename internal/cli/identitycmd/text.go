@@ -1,0 +1,39 @@
+package identitycmd
+
+import (
+	"fmt"
+
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// sentence writes a line of prose, wrapped on a terminal.
+func sentence(p *view.Page, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	if p.TTY {
+		text = view.Hang("", text, p.Columns)
+	}
+	p.Line("%s", text)
+}
+
+// label returns the text of a cell. Scripts depend on the piped form, so it never
+// changes; a terminal can get a clearer one.
+func label(p *view.Page, piped, terminal string) string {
+	if p.TTY {
+		return terminal
+	}
+	return piped
+}
+
+// commandFor returns a command line for a hint. It acts as the named identity, with the
+// data folder and configuration of this run.
+func commandFor(a *command.Invocation, name, args string) string {
+	line := "ace"
+	if a.Options.Home != "" {
+		line += " --home " + view.ShellQuote(a.Options.Home)
+	}
+	if a.Options.ConfigFile != "" {
+		line += " --config " + view.ShellQuote(a.Options.ConfigFile)
+	}
+	return line + " --as " + name + " " + args
+}
