@@ -156,7 +156,7 @@ func (l *listening) refetchDelay(r *refetch) int64 {
 	r.first = !l.refetched
 	l.refetched = true
 	switch {
-	case r.Unreceipted && r.first && !r.Owed:
+	case r.Unreceipted && r.first && !r.Owed && !r.RateLimited:
 		return resendSeconds
 	case r.Unreceipted || r.first || r.Ended:
 		return refetchSeconds

@@ -254,7 +254,7 @@ func (e *Endpoint) attemptTo(ctx context.Context, peer string, messages []store.
 			return accepted, slow, err
 		case taken:
 			accepted++
-		case remoteError(err) == string(fault.StaleTimestamp):
+		case remoteError(err) == string(fault.StaleTimestamp) || delivery.IsRateLimit(err):
 			return accepted, slow, nil // the remaining messages would fail too
 		}
 		if slow {

@@ -16,6 +16,7 @@ type Page struct {
 
 	Unreceipted bool // it has for want of receipts alone
 	Owed        bool // some of which are under way since an earlier fetch
+	RateLimited bool // a relay refused a receipt for its rate: an early refetch would not help
 	Ready       bool // a pin has come that entries wait for: to fetch again now takes them in
 	Ended       bool // by what holds up all behind it: a hold, or a failure of this endpoint
 }
@@ -36,6 +37,9 @@ func (n *Node) countFetch(ctx context.Context, e Entry, r *Result, now int64) er
 		return n.forgetFetches(ctx, e.StreamID)
 	}
 	return n.store.Update(ctx, func(tx *store.Tx) error {
+		if exempt, err := awaitsRateLimit(tx, e, *r, now); err != nil || exempt {
+			return err
+		}
 		count, err := tx.AddRetry(e.StreamID, now)
 		if err != nil {
 			return err

@@ -149,6 +149,9 @@ func (n *Node) record(ctx context.Context, a *attempt, failure error) (entry sto
 				return err
 			}
 		}
+		if err := postponeIfRateLimited(tx, entry.Peer, failure, a.now); err != nil {
+			return err
+		}
 		if err := tx.AddAttempt(a.row(entry, failure)); err != nil {
 			return err
 		}

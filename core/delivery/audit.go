@@ -105,12 +105,18 @@ func noteUnsent(tx *store.Tx, to, messageID string, failure error, now int64) er
 	return tx.AddAudit(store.Audit{At: now, Event: audit.ReceiptUnsent, Code: string(fault.CodeOf(failure)), Peer: to, MessageID: messageID})
 }
 
-// unsent notes a failure after which no receipt can be sent, and returns it.
+// unsent records a rate limit, or a failure after which no receipt can be sent, and
+// returns the failure.
 func (n *Node) unsent(ctx context.Context, to, messageID string, failure error, now int64) error {
-	if failure == nil || ctx.Err() != nil || isTransient(failure) {
+	if failure == nil || ctx.Err() != nil || isTransient(failure) && !IsRateLimit(failure) {
 		return failure
 	}
-	err := n.store.Update(ctx, func(tx *store.Tx) error { return noteUnsent(tx, to, messageID, failure, now) })
+	err := n.store.Update(ctx, func(tx *store.Tx) error {
+		if IsRateLimit(failure) {
+			return tx.SetRateLimited(to, now) // the next fetch may be made by another process
+		}
+		return noteUnsent(tx, to, messageID, failure, now)
+	})
 	if err != nil {
 		return errors.Join(failure, err)
 	}

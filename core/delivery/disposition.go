@@ -34,6 +34,7 @@ type Result struct {
 	// only its receipt could not be sent.
 	Elsewhere, Unreceipted bool
 	early                  bool // a retry that only waits for its turn
+	rateLimited            bool // the receipt was refused for its rate
 
 	Message  *store.Message // delivered
 	Withheld *store.Message // delivered for its sender, and set aside by the policy

@@ -204,7 +204,11 @@ func (o *outside) end(ctx context.Context, e *errand, slow bool) (left bool) {
 		if len(o.failed) >= maxSlow {
 			clear(o.failed)
 		}
-		o.failed[e.key] = failure{e.err, time.Now().Add(failPause)}
+		pause := failPause
+		if IsRateLimit(e.err) {
+			pause = rateLimitPause
+		}
+		o.failed[e.key] = failure{e.err, time.Now().Add(pause)}
 	}
 	e.over = true
 	if o.underWay[e.key] > 1 {

@@ -147,6 +147,7 @@ func (s *settling) tell(e Entry, r Result, err error) error {
 // told of, and otherwise the first; one that is not done with counts for all.
 func (s *settling) stopAt(r Result) {
 	s.page.Ready = s.page.Ready || r.early
+	s.page.RateLimited = s.page.RateLimited || r.rateLimited
 	ended := !r.Elsewhere
 	if s.page.Last.Final() || ended {
 		unreceipted := r.Unreceipted && (s.page.Last.Final() || s.page.Unreceipted)

@@ -220,6 +220,7 @@ func (in *incoming) answered(ctx context.Context, err error) error {
 	if err != nil {
 		in.result.Outcome, in.result.Code = Retry, fault.CodeOf(err)
 		in.result.Elsewhere, in.result.Unreceipted = true, true
+		in.result.rateLimited = IsRateLimit(err)
 	}
 	return nil
 }

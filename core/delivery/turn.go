@@ -46,6 +46,9 @@ func (n *Node) attemptAhead(ctx context.Context, messageID string, now int64) er
 	if ctx.Err() != nil || entry.Attempts == 0 {
 		return err // it could not be counted, so that it is ahead still
 	}
+	if IsRateLimit(err) {
+		return err // the messages behind it were postponed
+	}
 	return nil
 }
 

@@ -137,6 +137,11 @@ func (tx *Tx) RecallOutbox(now int64) error {
 	return tx.run("UPDATE outbox SET next_attempt_at = ?1 WHERE "+postponed, now, LongestDelay)
 }
 
+// PostponeOutbox delays the pending entries to a peer that are due before until.
+func (tx *Tx) PostponeOutbox(peer string, until int64) error {
+	return tx.run("UPDATE outbox SET next_attempt_at = ?2 WHERE state = 'pending' AND next_attempt_at < ?2 AND peer = ?1", peer, until)
+}
+
 // OutboxPostponed returns the message IDs of the entries that RecallOutbox makes due.
 func (tx *Tx) OutboxPostponed(now int64) ([]string, error) {
 	return rows(tx, func(r scanner) (id string, err error) { return id, r.Scan(&id) }, "SELECT message_id FROM outbox WHERE "+postponed, now, LongestDelay)

@@ -1,0 +1,56 @@
+package delivery
+
+import (
+	"cmp"
+	"errors"
+	"time"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/store"
+)
+
+const (
+	// receiptGraceSeconds is how long an entry may wait for a rate-limited receipt
+	// before its fetches count toward quarantine. At the official relay's 120 sends a
+	// minute per pair, an hour is enough for 7,200 receipts.
+	receiptGraceSeconds = 3600
+	// rateLimitPause replaces failPause after a rate limit. It is longer than the wait
+	// for the next refetch, which ends it. The oldest entries therefore use the relay's
+	// next allowance, and the acknowledgement advances.
+	rateLimitPause = 2 * time.Minute
+)
+
+// IsRateLimit reports whether a relay, or a proxy in front of it, refused a request
+// for its rate (07#errors). Further packets to the same peer would be refused too.
+func IsRateLimit(err error) bool {
+	var f *fault.Error
+	return errors.As(err, &f) && f.Status == 429 && f.Remote != "recipient_inbox_full"
+}
+
+// postponeIfRateLimited makes a peer's other messages wait for Retry-After, up to an
+// hour. Attempting them would lengthen their retry delays and use up the relay's
+// request limit, which receiving needs too.
+func postponeIfRateLimited(tx *store.Tx, peer string, failure error, now int64) error {
+	var f *fault.Error
+	if !IsRateLimit(failure) || !errors.As(failure, &f) {
+		return nil
+	}
+	return tx.PostponeOutbox(peer, now+min(cmp.Or(f.RetryAfter, firstDelay), maxDelay))
+}
+
+// awaitsRateLimit reports whether a fetch that ended in retry is exempt from
+// MAX_FETCH_ATTEMPTS (06#receive-pipeline): only the entry's receipt is missing, the
+// sender's relay is rate-limiting receipts, and the entry's grace period has not ended.
+func awaitsRateLimit(tx *store.Tx, e Entry, r Result, now int64) (bool, error) {
+	if !r.Unreceipted {
+		return false, nil
+	}
+	// Another process may have read the clock later, so a time may be ahead of now.
+	recent := func(at int64) bool { return max(now-at, at-now) < receiptGraceSeconds }
+	limitedAt, limited, err := tx.RateLimited(r.From)
+	if err != nil || !limited || !recent(limitedAt) {
+		return false, err
+	}
+	since, err := tx.FirstRetry(e.StreamID, now)
+	return recent(since), err
+}
