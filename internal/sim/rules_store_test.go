@@ -161,6 +161,9 @@ func delaysGrow(h *host, before, after *view) string {
 		if h.unsure && e.Attempts == 1 && e.NextAttemptAt == e.FirstAttemptAt+delay {
 			continue // it may be of an earlier step
 		}
+		if e.LastError == "" && e.NextAttemptAt <= h.clock() && h.missed(e) {
+			continue // an unknown_prekey receipt in the same step made it due
+		}
 		// It was made at some time of this step.
 		if waits := e.NextAttemptAt - h.clock(); waits < delay-(h.w.now-h.w.began) || waits > max(delay, maxRetryAfter) {
 			return fmt.Sprintf("%s waits %d s after attempt %d", e.MessageID, waits, e.Attempts)
