@@ -1,23 +1,25 @@
-// Package dial connects to hosts that a stranger has named: it resolves a name
-// once, judges every address, and connects only to one that it has judged, so
-// that no second resolution can give another answer (07#client-rules). The
-// list of blocked addresses is relayapi's.
+// Package dial connects to hosts that a stranger has named. It resolves a name
+// once, checks every address and connects only to a checked one, so that a second
+// lookup cannot redirect the connection (07#client-rules). Package relayapi
+// defines which addresses are blocked.
 package dial
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"net"
 	"net/netip"
+	"net/url"
 	"strconv"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-// timeout bounds the connection to one address, so that a dead one leaves time
-// for the next.
-const timeout = 5 * time.Second
+// connectTimeout limits the connection to one address, so that a dead address
+// leaves time for the next.
+const connectTimeout = 5 * time.Second
 
 // Resolver returns the addresses of a host name.
 type Resolver func(ctx context.Context, host string) ([]netip.Addr, error)
@@ -27,11 +29,19 @@ func SystemResolver(ctx context.Context, host string) ([]netip.Addr, error) {
 	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 }
 
-// Dialer connects under one address policy. It resolves and judges anew at
-// every dial.
+// Dialer connects under one address policy. It resolves and checks the host again
+// on every dial.
 type Dialer struct {
 	Resolve Resolver
 	Allowed func(netip.Addr) bool
+	// Proxy, if not nil, is an http or https proxy that is asked for a tunnel to
+	// the checked address. Allowed does not apply to the proxy itself. Allowed
+	// loopback addresses are reached directly.
+	Proxy *url.URL
+	// ProxyCAs verify an https proxy; nil means the system's authorities.
+	ProxyCAs *x509.CertPool
+	// Connect, if not nil, replaces [net.Dialer.DialContext].
+	Connect func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // Any is the policy for hosts that the owner configured.
@@ -52,11 +62,11 @@ func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.
 	if err != nil {
 		return nil, err
 	}
-	return first(ctx, network, addrs, uint16(port))
+	return d.first(ctx, network, addrs, uint16(port))
 }
 
-// validated returns the addresses of host. One blocked address among them
-// refuses the host: it is what an attacker's name server mixes in.
+// validated returns the addresses of host. It fails if any of them is blocked,
+// because a hostile name server can mix blocked and public addresses.
 func (d *Dialer) validated(ctx context.Context, host string) ([]netip.Addr, error) {
 	addrs, err := d.addresses(ctx, host)
 	if err != nil {
@@ -85,18 +95,24 @@ func (d *Dialer) addresses(ctx context.Context, host string) ([]netip.Addr, erro
 }
 
 // first connects to the first address that answers.
-func first(ctx context.Context, network string, addrs []netip.Addr, port uint16) (net.Conn, error) {
-	d := net.Dialer{Timeout: timeout}
-	var failure error
+func (d *Dialer) first(ctx context.Context, network string, addrs []netip.Addr, port uint16) (conn net.Conn, err error) {
 	for _, a := range addrs {
-		conn, err := d.DialContext(ctx, network, netip.AddrPortFrom(a.Unmap(), port).String())
-		if err == nil {
-			return conn, nil
+		target := netip.AddrPortFrom(a.Unmap(), port)
+		if d.Proxy != nil && !target.Addr().IsLoopback() {
+			conn, err = d.tunnel(ctx, network, target)
+		} else {
+			conn, err = d.connect(ctx, network, target.String())
 		}
-		failure = err
-		if ctx.Err() != nil {
+		if err == nil || ctx.Err() != nil {
 			break
 		}
 	}
-	return nil, failure
+	return conn, err
+}
+
+func (d *Dialer) connect(ctx context.Context, network, address string) (net.Conn, error) {
+	if d.Connect != nil {
+		return d.Connect(ctx, network, address)
+	}
+	return (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, network, address)
 }

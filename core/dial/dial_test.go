@@ -52,6 +52,12 @@ func TestDial(t *testing.T) {
 				}
 				return addrs, err
 			}}
+			d.Connect = func(ctx context.Context, network, address string) (net.Conn, error) {
+				if address != ln.Addr().String() {
+					return nil, errors.New("connection refused")
+				}
+				return new(net.Dialer).DialContext(ctx, network, address)
+			}
 			conn, err := d.DialContext(t.Context(), "tcp", c.host+port)
 			if err == nil {
 				conn.Close()

@@ -11,7 +11,7 @@
 // must verify every descriptor, card record and packet. Unless a relay is listed
 // in Config.Configured, each connection is subject to the blocked-address
 // policy, which refuses private and other non-public addresses. The client does
-// not follow redirects or use proxies.
+// not follow redirects, and uses only the proxies in its [Config].
 //
 // # Errors
 //
@@ -23,9 +23,10 @@ package relayclient
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
+	"net"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/dial"
@@ -50,6 +51,14 @@ type Config struct {
 	Configured []string
 	// RootCAs are the trusted certificate authorities; nil means the system's.
 	RootCAs *x509.CertPool
+	// Proxy, if not nil, selects the proxy for the relays in Configured, as
+	// [http.Transport.Proxy] does. It is never used for other relays, because
+	// such a proxy resolves the host beyond the blocked-address policy.
+	Proxy func(*http.Request) (*url.URL, error)
+	// PeerProxy, if not nil, is an http or https proxy for all other relays. The
+	// client resolves and checks their hosts itself and requests a tunnel to a
+	// checked IP address.
+	PeerProxy *url.URL
 	// Timeout limits one request, including connecting; 0 means 30 seconds.
 	Timeout time.Duration
 	// Idle limits how long a stream may deliver nothing, not even a heartbeat. 0
@@ -69,14 +78,12 @@ type Config struct {
 
 	testOnlyResolve dial.Resolver                                  // nil: the system's
 	testOnlyWait    func(ctx context.Context, seconds int64) error // nil: a timer
+	testOnlyConnect func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 const (
 	defaultTimeout = 30 * time.Second
 	defaultIdle    = 5 * time.Minute
-
-	maxHeaderBytes = 64 << 10
-	keptFor        = 90 * time.Second
 )
 
 // Client sends requests to relays and reuses its connections. It is immutable
@@ -118,8 +125,10 @@ func New(c Config) *Client {
 	if resolve == nil {
 		resolve = dial.SystemResolver
 	}
-	client.own = client.newHTTP(&dial.Dialer{Resolve: resolve, Allowed: dial.Any}, c)
-	client.other = client.newHTTP(&dial.Dialer{Resolve: resolve, Allowed: relayapi.Unblocked(c.URLs)}, c)
+	client.own = client.newHTTP(&dial.Dialer{Resolve: resolve, Allowed: dial.Any, Connect: c.testOnlyConnect}, c.Proxy, c)
+	client.other = client.newHTTP(&dial.Dialer{
+		Resolve: resolve, Allowed: relayapi.Unblocked(c.URLs), Proxy: c.PeerProxy, ProxyCAs: c.RootCAs, Connect: c.testOnlyConnect,
+	}, nil, c)
 	return client
 }
 
@@ -128,31 +137,6 @@ func orDefault(d, otherwise time.Duration) time.Duration {
 		return otherwise
 	}
 	return d
-}
-
-func (c *Client) newHTTP(d *dial.Dialer, config Config) *http.Client {
-	transport := config.Transport
-	if transport == nil {
-		transport = &http.Transport{
-			// No proxy, also not from the environment: it would resolve the host
-			// itself, out of reach of the address policy.
-			Proxy:                  nil,
-			DialContext:            d.DialContext,
-			TLSClientConfig:        &tls.Config{RootCAs: config.RootCAs, MinVersion: tls.VersionTLS12},
-			ForceAttemptHTTP2:      true,
-			TLSHandshakeTimeout:    c.timeout,
-			ResponseHeaderTimeout:  c.timeout,
-			IdleConnTimeout:        keptFor,
-			MaxResponseHeaderBytes: maxHeaderBytes,
-			DisableCompression:     true,
-		}
-	}
-	return &http.Client{
-		Transport: transport,
-		// 07#client-rules: never follow redirects. The 3xx response becomes an
-		// error.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
 }
 
 // As returns a client that shares c's connections but signs as id. Use it after

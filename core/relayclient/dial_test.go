@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"log"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -55,9 +56,25 @@ func answering(answers ...[]string) dial.Resolver {
 	}
 }
 
+// only connects to the given servers and refuses all other addresses, so that a
+// broken address policy cannot make a test reach the network.
+func only(servers ...*httptest.Server) func(context.Context, string, string) (net.Conn, error) {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		for _, s := range servers {
+			if address == s.Listener.Addr().String() {
+				return new(net.Dialer).DialContext(ctx, network, address)
+			}
+		}
+		return nil, errors.New("no test server at " + address)
+	}
+}
+
 func (r *namedRelay) client(t *testing.T, c Config, resolve dial.Resolver) *Client {
 	t.Helper()
 	c.RootCAs, c.testOnlyResolve, c.Timeout = r.roots, resolve, 20*time.Second
+	if c.testOnlyConnect == nil {
+		c.testOnlyConnect = only(r.Server)
+	}
 	client := New(c)
 	t.Cleanup(client.Close)
 	return client
@@ -93,7 +110,7 @@ func TestBlockedAddresses(t *testing.T) {
 
 func TestLiteralAddresses(t *testing.T) {
 	never := func(context.Context, string) ([]netip.Addr, error) { return nil, errors.New("a literal was resolved") }
-	client := New(Config{testOnlyResolve: never})
+	client := New(Config{testOnlyResolve: never, testOnlyConnect: only()})
 	defer client.Close()
 	for _, relay := range []string{"https://127.0.0.1", "https://10.0.0.1:8443", "https://169.254.169.254", "https://localhost.127.0.0.1"} {
 		err := client.PutCard(t.Context(), relay, []byte("{}"))

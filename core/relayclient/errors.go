@@ -2,9 +2,13 @@ package relayclient
 
 import (
 	"errors"
+	"fmt"
+	"net"
 	"net/url"
 	"strconv"
+	"strings"
 
+	"github.com/ace-toolkit/ace/core/dial"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -21,11 +25,30 @@ func ResponseError(status int, body []byte, retryAfter string) *fault.Error {
 	if remote != "" {
 		err.Msg += " " + strconv.Quote(remote[:min(len(remote), 64)])
 	}
+	if public := publicURL(body); public != "" {
+		err.Msg += fmt.Sprintf("; it says that its public URL is %.200q", public)
+	}
 	err.Status, err.Remote = status, remote
 	if code.Category() == fault.Transient {
 		err.RetryAfter = delaySeconds(retryAfter)
 	}
 	return err
+}
+
+// wrongAudience starts the message with which our relay refuses a request that was
+// signed for another URL.
+const wrongAudience = "wrong audience: this relay's public URL is "
+
+// publicURL returns the valid URL in a wrong-audience refusal, or "".
+func publicURL(body []byte) string {
+	v, _ := wire.Parse(body, wire.MaxResponseDepth) // an invalid body has no members
+	member, _ := v.Get("message")
+	message, _ := member.AsString()
+	public, ok := strings.CutPrefix(message, wrongAudience)
+	if !ok || wire.CheckRelayURL(public, wire.Development) != nil {
+		return ""
+	}
+	return public
 }
 
 // responseCode is the table of 07#client-rules; the first match wins.
@@ -70,6 +93,9 @@ func unavailable(err error) error {
 	var outer *url.Error
 	if errors.As(err, &outer) {
 		err = outer.Err
+	}
+	if op, ok := err.(*net.OpError); ok && op.Op == "proxyconnect" {
+		err = &dial.ProxyError{Err: op.Err}
 	}
 	if fault.CodeOf(err) != "" {
 		return err

@@ -113,12 +113,18 @@ func (c *Client) attemptOnce(ctx context.Context, relay string, r request, now i
 	if err != nil {
 		return nil, false, err
 	}
-	var answered atomic.Bool
+	var connected, answered atomic.Bool
+	if isSignedGet(r) {
+		ctx = context.WithValue(ctx, connectedKey{}, &connected)
+	}
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GotConn:              func(got httptrace.GotConnInfo) { kept = got.Reused },
+		GotConn: func(got httptrace.GotConnInfo) {
+			kept = got.Reused
+			connected.Store(true)
+		},
 		GotFirstResponseByte: func() { answered.Store(true) },
 	})
-	req, err := http.NewRequestWithContext(ctx, r.method, relay+r.path, bodyReader(r))
+	req, err := http.NewRequestWithContext(ctx, r.method, relay+r.path, bytes.NewReader(r.body))
 	if err != nil {
 		return nil, false, fault.Wrap(fault.InvalidArgument, err)
 	}
@@ -136,7 +142,7 @@ func (c *Client) attemptOnce(ctx context.Context, relay string, r request, now i
 	failpoint.Here(failpoint.Requested)
 	if err != nil {
 		err = unavailable(err)
-		if kept && !answered.Load() && isSignedGet(r) {
+		if kept && !answered.Load() && isSignedGet(r) && !errors.Is(err, errDeadConnection) {
 			err = fmt.Errorf("%w: %w", errDeadConnection, err)
 		}
 		return nil, kept, err
@@ -146,21 +152,6 @@ func (c *Client) attemptOnce(ctx context.Context, relay string, r request, now i
 		return nil, kept, refusal(res)
 	}
 	return res, kept, nil
-}
-
-// bodyReader returns the request body. On a dead connection, net/http
-// automatically resends a GET that has no body, but every attempt needs a new
-// nonce (07#authentication). A signed GET therefore gets an empty body that
-// cannot be rewound and is not sent on the wire. net/http resends a POST only if
-// none of it was written.
-func bodyReader(r request) io.Reader {
-	switch {
-	case isSignedGet(r):
-		return io.MultiReader()
-	case r.body == nil:
-		return nil // not an interface of a nil reader
-	}
-	return bytes.NewReader(r.body)
 }
 
 func isSignedGet(r request) bool { return r.action != "" && r.method == http.MethodGet }

@@ -24,7 +24,7 @@ type Listener struct {
 	// reports an entry as processed, a reconnect resumes after that entry. An
 	// error stops Listen.
 	Handle func(ctx context.Context, e Event) (processed bool, err error)
-	// Retrying,, if not nil, is called with each connection failure and the
+	// Retrying, if not nil, is called with each connection failure and the
 	// seconds until the next try.
 	Retrying func(err error, delay int64)
 }
