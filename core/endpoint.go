@@ -54,6 +54,8 @@ type Config struct {
 	// except that 1 makes sending strictly sequential. Messages to one peer are
 	// always sent in order.
 	PeersAtOnce int
+	// Network sets proxies and certificate authorities.
+	Network Network
 	// Transport, if not nil, replaces the HTTP transport, for tests without a
 	// network. See [relayclient.Config].
 	Transport http.RoundTripper
@@ -156,7 +158,7 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 		return nil, err
 	}
 	e.store.BoundAudit(store.AuditBounds{Seconds: c.AuditSeconds, Rows: c.AuditRows})
-	e.client = relayclient.New(relayclient.Config{
+	e.client = c.Network.newClient(relayclient.Config{
 		Identity: c.Identity, URLs: e.urls, Configured: []string{c.Relay}, Transport: c.Transport, Trace: c.Trace, Heard: c.Heard,
 	})
 	e.net = &relayNet{client: e.client, home: c.Relay}

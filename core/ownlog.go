@@ -31,7 +31,12 @@ type OwnRecord struct {
 // Codes: invalid_argument, invalid_kel, invalid_signature, kel_conflict if the
 // log belongs to another identity, and the relay codes (07#client-rules).
 func LookupOwn(ctx context.Context, relay, aceID string, urls wire.URLPolicy, now int64) (OwnRecord, error) {
-	client := relayclient.New(relayclient.Config{URLs: urls, Configured: []string{relay}})
+	return Network{}.LookupOwn(ctx, relay, aceID, urls, now)
+}
+
+// LookupOwn is the function [LookupOwn] over this network.
+func (n Network) LookupOwn(ctx context.Context, relay, aceID string, urls wire.URLPolicy, now int64) (OwnRecord, error) {
+	client := n.newClient(relayclient.Config{URLs: urls, Configured: []string{relay}})
 	defer client.Close()
 	o := descriptor.Options{URLs: urls}
 	var own OwnRecord
@@ -119,7 +124,12 @@ const (
 // Codes: kel_conflict if the relay has events that log lacks, and those of
 // LookupOwn.
 func CompareLog(ctx context.Context, relay string, log *kel.State, urls wire.URLPolicy, now int64) (LogAtRelay, error) {
-	own, err := LookupOwn(ctx, relay, log.ACEID(), urls, now)
+	return Network{}.CompareLog(ctx, relay, log, urls, now)
+}
+
+// CompareLog is the function [CompareLog] over this network.
+func (n Network) CompareLog(ctx context.Context, relay string, log *kel.State, urls wire.URLPolicy, now int64) (LogAtRelay, error) {
+	own, err := n.LookupOwn(ctx, relay, log.ACEID(), urls, now)
 	if err != nil || own.Log == nil {
 		return LogUnknown, err
 	}
@@ -142,5 +152,5 @@ func (e *Endpoint) CompareLog(ctx context.Context) (LogAtRelay, error) {
 	if err != nil {
 		return "", err
 	}
-	return CompareLog(ctx, e.config.Relay, e.config.Identity.State(), e.urls, now)
+	return e.config.Network.CompareLog(ctx, e.config.Relay, e.config.Identity.State(), e.urls, now)
 }

@@ -123,7 +123,12 @@ type RelayHealth = relayclient.Health
 //
 // Codes: as [relayclient.Client.Health].
 func AskHealth(ctx context.Context, relay string, urls wire.URLPolicy) (RelayHealth, error) {
-	client := relayclient.New(relayclient.Config{URLs: urls, Configured: []string{relay}})
+	return Network{}.AskHealth(ctx, relay, urls)
+}
+
+// AskHealth is the function [AskHealth] over this network.
+func (n Network) AskHealth(ctx context.Context, relay string, urls wire.URLPolicy) (RelayHealth, error) {
+	client := n.newClient(relayclient.Config{URLs: urls, Configured: []string{relay}})
 	defer client.Close()
 	return client.Health(ctx, relay)
 }

@@ -152,6 +152,9 @@ func (s *Session) load(ctx context.Context, id *Identity, keys *keystore.Unlocke
 	if err != nil {
 		return err
 	}
+	if c.Network, err = a.Network(ctx); err != nil {
+		return err
+	}
 	fresh := keys == nil
 	if fresh {
 		if keys, err = id.Store.Unlock(pass, a.Now()); err != nil {

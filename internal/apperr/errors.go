@@ -133,8 +133,14 @@ var relayHints = map[fault.Code]string{
 // HintFor returns the most specific next step for an error: its own hint, the hint
 // for its cause, or the advice for the remote or local code.
 func HintFor(err error, r Report) string {
-	if h, ok := errors.AsType[*Hinted](err); ok {
+	h, hinted := errors.AsType[*Hinted](err)
+	switch network := NetworkHint(err); {
+	case hinted && network != "":
+		return network + "; " + h.Hint
+	case hinted:
 		return h.Hint
+	case network != "":
+		return network
 	}
 	for _, c := range causeHints {
 		if errors.Is(err, c.cause) {

@@ -48,7 +48,7 @@ func Explanations() []Explanation {
 		{"delivery_rejected", "the recipient rejected the message", "look up the recipient's error code (remote_code in JSON): ace explain CODE"},
 		{"expired", "no receipt arrived in seven days of retries; the peer may or may not have the message", "ask the peer whether it arrived, and send it again if not"},
 		{"stale_descriptor", "a newer descriptor or card record is already known", "check the clock, and that no other machine publishes this identity"},
-		{"relay_unavailable", "the relay is unreachable or busy", "check the relay's address and try again later; queued messages are retried"},
+		{"relay_unavailable", "the relay is unreachable or busy", "check the relay's address and try again later; queued messages are retried. Behind a proxy, see ace help network"},
 		{"relay_protocol_error", "the relay's response does not follow the ACE protocol", "check that the URL points to an ACE relay"},
 		{"fetch_failed", "a remote document could not be fetched", "try again later"},
 		{"storage_failed", "a file cannot be read or written, is damaged, or is accessible to other users", "check the file and the free disk space; ace doctor checks the data folder"},

@@ -17,6 +17,11 @@ unknown key is an error. To view or change settings, see ace config --help.
   command = ["pass", "show", "ace"]  # or: file = "/path"
   timeout = "5s"                     # time limit for the command
 
+  [network]                          # see ace help network
+  proxy = "http://proxy:3128"        # for the home relay; overrides HTTPS_PROXY
+  peer_proxy = "http://proxy:3128"   # for the relays of peers
+  ca_file = "/etc/ace/ca.pem"        # additional certificate authorities
+
   [accept]                           # accept contact requests automatically
   "ace:text:1" = { digest = "..." }  # ace profile show prints the digest
 

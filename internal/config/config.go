@@ -32,6 +32,8 @@ type Config struct {
 	UTC bool `toml:"utc" flag:"utc" default:"false"`
 	// Passphrase says where the passphrase comes from.
 	Passphrase PassphraseSource `toml:"passphrase"`
+	// Network sets proxies and certificate authorities.
+	Network networkConfig `toml:"network"`
 	// Accept lists, by profile ID, the contact requests to accept automatically.
 	Accept map[string]acceptRule `toml:"accept"`
 	// Audit bounds the audit log.

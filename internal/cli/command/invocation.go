@@ -47,6 +47,9 @@ func NewInvocation(o IO) *Invocation {
 	return a
 }
 
+// Context returns the context of the running command.
+func (a *Invocation) Context() context.Context { return a.ctx }
+
 func (a *Invocation) promptPassphrase(ctx context.Context, identity string) ([]byte, error) {
 	if !a.Interactive() {
 		return nil, app.NeedsPassphrase(identity)

@@ -98,6 +98,9 @@ func check(a *command.Invocation) checkResult {
 	}
 	if len(a.LoadConfig()) == 0 {
 		r.checkIdentities(a)
+		if _, err := a.Network(a.Context()); err != nil {
+			r.add(err)
+		}
 	}
 	return r
 }

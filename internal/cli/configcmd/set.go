@@ -39,11 +39,11 @@ func runSet(a *command.Invocation, typed string, args []string) error {
 	if err != nil {
 		return err
 	}
-	literal, err := tomlfile.Format(value)
+	changed, err := config.Set(targetFile(a), key, value)
 	if err != nil {
 		return err
 	}
-	changed, err := config.Set(targetFile(a), key, value)
+	literal, err := tomlfile.Format(config.Printable(key, value))
 	if err != nil {
 		return err
 	}

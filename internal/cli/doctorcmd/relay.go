@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -34,7 +33,7 @@ func (c *checkup) examineRelay(ctx context.Context) {
 	asking, cancel := c.Deadline(ctx)
 	defer cancel()
 	before := c.Now()
-	health, err := core.AskHealth(asking, relay, c.URLPolicy(c.id))
+	health, err := c.AskHealth(asking, relay, c.URLPolicy(c.id))
 	c.examineClock(health.Date, before, c.Now())
 	if err != nil {
 		c.failed(severityProblem, "relay", fmt.Errorf("%s: %w", relay, err))

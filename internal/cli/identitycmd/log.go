@@ -5,7 +5,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
@@ -150,7 +149,7 @@ func compareWithRelay(ctx context.Context, a *command.Invocation, id *app.Identi
 	}
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
-	own, err := core.LookupOwn(ctx, relay, log.ACEID(), a.URLPolicy(id), a.Now())
+	own, err := a.LookupOwn(ctx, relay, log.ACEID(), a.URLPolicy(id), a.Now())
 	if err != nil {
 		return "", err
 	}

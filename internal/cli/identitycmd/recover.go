@@ -232,7 +232,7 @@ func (r *recovery) fetchLog(ctx context.Context) error {
 		urls = wire.Development
 	}
 	var err error
-	r.own, err = core.LookupOwn(asking, r.relay, r.aceID, urls, r.Now())
+	r.own, err = r.LookupOwn(asking, r.relay, r.aceID, urls, r.Now())
 	if err != nil && r.log != nil && !named {
 		if r.rehearsal && ctx.Err() == nil {
 			r.Warn("could not get the log from the home relay: %v", err)

@@ -312,7 +312,7 @@ func checkKey(ctx context.Context, a *command.Invocation, s *app.Session) error 
 // checkClock checks the clock without a signed request. A key may only seem expired
 // because the clock is ahead.
 func checkClock(ctx context.Context, a *command.Invocation, relay string, urls wire.URLPolicy) error {
-	health, _ := core.AskHealth(ctx, relay, urls) // the date is valid even with an error
+	health, _ := a.AskHealth(ctx, relay, urls) // the date is valid even with an error
 	ahead := a.Now() - health.Date
 	if health.Date == 0 || ahead <= wire.TimestampWindowSeconds {
 		return nil
@@ -345,7 +345,7 @@ func outdatedLog(relay string, log, served *kel.State, outcome kel.Outcome, err 
 func servedLog(ctx context.Context, a *command.Invocation, s *app.Session) (*kel.State, error) {
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
-	own, err := core.LookupOwn(ctx, s.Relay(), s.ACEID(), a.URLPolicy(s.Identity()), a.Now())
+	own, err := a.LookupOwn(ctx, s.Relay(), s.ACEID(), a.URLPolicy(s.Identity()), a.Now())
 	if err != nil {
 		return nil, apperr.Hintf(err, relayFirstHint)
 	}

@@ -191,7 +191,7 @@ func (r *restoring) compare(ctx context.Context, c *keystore.BackupContents) (st
 	if r.settings.Dev || r.Options.AllowLoopback {
 		policy = wire.Development
 	}
-	found, err := core.CompareLog(ctx, r.settings.Relay, c.Log(), policy, r.now)
+	found, err := r.CompareLog(ctx, r.settings.Relay, c.Log(), policy, r.now)
 	switch {
 	case errors.Is(err, fault.KELConflict):
 		return "", apperr.Hintf(err, "%s", app.BehindHint)

@@ -31,6 +31,8 @@ The unit never contains the passphrase. With --passphrase-file, systemd passes
 that file as a credential. --passphrase-command also works. Handlers and
 passphrase commands run in the current folder, so use a permanent one.
 
+The unit keeps your proxy and certificate variables; see ace help network.
+
 Events go to the journal without message content (--no-content). Handler output
 goes there too.
 
@@ -84,7 +86,7 @@ func runListenUnit(a *command.Invocation, o unitOptions, command []string) error
 	if err != nil {
 		return err
 	}
-	config, err := unitConfigDir(a.ConfigDir())
+	environment, err := unitEnvironment(a)
 	if err != nil {
 		return err
 	}
@@ -110,7 +112,7 @@ func runListenUnit(a *command.Invocation, o unitOptions, command []string) error
 	if len(command) == 0 {
 		sandbox += "MemoryDenyWriteExecute=yes\n"
 	}
-	_, err = fmt.Fprintf(a.IO.Out, listenUnit, id.Name, line, folder, config, credential, owner, sandbox, target)
+	_, err = fmt.Fprintf(a.IO.Out, listenUnit, id.Name, line, folder, environment, credential, owner, sandbox, target)
 	return err
 }
 
@@ -251,22 +253,8 @@ func warnIfNoPassphrase(a *command.Invocation, id *app.Identity) error {
 	return err
 }
 
-// unitConfigDir sets the folder of the configuration where a service would read
-// another one: it would go by another policy. Code: invalid_argument for a folder
-// that cannot be written.
-func unitConfigDir(dir string) (string, error) {
-	if dir == filepath.Join(app.AccountHome(), ".config") {
-		return "", nil
-	}
-	if dir != termtext.Line(dir) {
-		return "", apperr.Usagef("%q contains characters that a systemd unit cannot represent", dir)
-	}
-	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`)
-	return `Environment="XDG_CONFIG_HOME=` + quote.Replace(dir) + "\"\n", nil
-}
-
-// listenUnit takes the name of the identity, the command line, the working folder,
-// that of the configuration, the credential, the user, the rules and the target.
+// listenUnit is formatted with the identity's name, the command line, the working
+// folder, the environment, the credential, the user, the sandbox and the target.
 const listenUnit = `[Unit]
 Description=ACE messages of %s
 Documentation=man:ace-listen(1)
@@ -287,6 +275,10 @@ RestartSec=10
 # A restart cannot fix invalid usage (2), a refused identity (12), a failed
 # verification (13) or missing keys (32).
 RestartPreventExitStatus=2 12 13 32
+# Go also exits with 2 on a panic or the watchdog's SIGABRT. This makes it die
+# by signal instead, so that it is restarted. A core dump would contain keys.
+Environment=GOTRACEBACK=crash
+LimitCORE=0
 
 %s
 [Install]
@@ -296,7 +288,6 @@ WantedBy=%s
 // userSandbox has the restrictions that a user's service manager can apply without
 // user namespaces, which some systems disable.
 const userSandbox = `UMask=0077
-LimitCORE=0
 NoNewPrivileges=yes
 RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX AF_NETLINK
 RestrictNamespaces=yes
@@ -308,8 +299,9 @@ SystemCallFilter=@system-service
 SystemCallErrorNumber=EPERM
 `
 
-// systemSandbox has the restrictions of a system unit. Home folders stay
-// accessible, because the identity is stored there.
+// systemSandbox has the restrictions of a system unit. The unit runs under a
+// person's account, so it leaves home folders accessible and omits RemoveIPC,
+// which would delete the shared memory of that person's other programs.
 const systemSandbox = userSandbox + `CapabilityBoundingSet=
 ProtectSystem=full
 PrivateTmp=yes
@@ -321,5 +313,4 @@ ProtectKernelLogs=yes
 ProtectKernelModules=yes
 ProtectKernelTunables=yes
 ProtectProc=invisible
-RemoveIPC=yes
 `

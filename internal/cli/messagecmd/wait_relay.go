@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
@@ -58,7 +57,7 @@ func runWaitRelay(ctx context.Context, a *command.Invocation, readyFile string) 
 			return false, err
 		}
 		relay = url
-		_, err = core.AskHealth(ctx, url, urls)
+		_, err = a.AskHealth(ctx, url, urls)
 		if errors.Is(err, fault.RelayRejected) { // a proxy may answer before the relay is up
 			err = fault.Wrapf(fault.RelayProtocolError, err, "%s", url)
 		}

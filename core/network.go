@@ -1,0 +1,27 @@
+package core
+
+import (
+	"crypto/x509"
+	"net/http"
+	"net/url"
+
+	"github.com/ace-toolkit/ace/core/relayclient"
+)
+
+// Network says how to reach relays. The zero value connects directly and trusts
+// the system's certificate authorities.
+type Network struct {
+	// RootCAs are the trusted certificate authorities; nil means the system's.
+	RootCAs *x509.CertPool
+	// Proxy, if not nil, selects the proxy for the home relay. Use
+	// [http.ProxyFromEnvironment] to follow HTTPS_PROXY and NO_PROXY.
+	Proxy func(*http.Request) (*url.URL, error)
+	// PeerProxy, if not nil, is an http or https proxy for all other relays. The
+	// blocked-address policy still applies; see [relayclient.Config].
+	PeerProxy *url.URL
+}
+
+func (n Network) newClient(c relayclient.Config) *relayclient.Client {
+	c.RootCAs, c.Proxy, c.PeerProxy = n.RootCAs, n.Proxy, n.PeerProxy
+	return relayclient.New(c)
+}

@@ -1,0 +1,30 @@
+package apperr
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"net/http"
+
+	"github.com/ace-toolkit/ace/core/dial"
+)
+
+// NetworkHint returns the next step for a refused certificate or a failed proxy,
+// and "" for other errors. Retrying does not fix these causes.
+func NetworkHint(err error) string {
+	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
+	proxy, isProxy := errors.AsType[*dial.ProxyError](err)
+	switch {
+	case errors.As(err, new(x509.HostnameError)):
+		return "the certificate is for another host; check the URL"
+	case isInvalid && invalid.Reason == x509.Expired:
+		return "check the clock of this machine; if it is correct, the server's operator must renew the certificate"
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return "if your organisation has its own certificate authority, trust it: ace config set network.ca_file FILE"
+	case isProxy && proxy.Status == http.StatusProxyAuthRequired:
+		return "the proxy needs valid credentials in its URL; see ace help network"
+	case isProxy:
+		return "check HTTPS_PROXY, NO_PROXY and [network] in the configuration, and that the proxy can reach the relay; see ace help network"
+	}
+	return ""
+}
