@@ -25,8 +25,8 @@ var layers = [][]string{
 	{"core/wire", "core/suite", "core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint", "internal/tui/keymap", "internal/tui/theme"},
 	{"core/kel", "core/policy", "core/profile", "core/prekey", "core/safety", "internal/overrides", "core/store", "relaysvc/packetlog", "internal/userinput"},
 	{"core/packet", "core/descriptor", "core/profile/delegation", "core/profile/commerce", "keystore", "relaysvc/relaydb", "internal/tomlfile"},
-	{"core/admission", "core/relayapi", "internal/tui/deal", "internal/tui/draw"},
-	{"core/relayclient", "core/delivery", "relaysvc", "internal/tui/widget"},
+	{"core/admission", "core/relayapi", "internal/custody", "internal/tui/deal", "internal/tui/draw"},
+	{"core/relayclient", "core/delivery", "relaysvc", "internal/mesh", "internal/tui/widget"},
 	{"core", "relaysvc/loadgen", "relaysvc/relayadmin", "relaysvc/relayconf"},
 	{"internal/interop", "internal/echo", "internal/handler", "internal/mailbox", "internal/mailbox/mailboxtest"},
 	{"internal/apperr"},
@@ -93,7 +93,7 @@ var owners = map[string][]string{
 const pureBelow = 5
 
 var (
-	impure  = []string{"core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint", "internal/testsize", "core/store", "relaysvc/packetlog", "relaysvc/relaydb", "keystore", "internal/userinput", "internal/tomlfile"}
+	impure  = []string{"core/ownerfile", "internal/custody", "core/dial", "core/sqlconn", "internal/failpoint", "internal/testsize", "core/store", "relaysvc/packetlog", "relaysvc/relaydb", "keystore", "internal/userinput", "internal/tomlfile"}
 	effects = []string{"os", "os/exec", "os/signal", "net", "net/http", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "database/sql"}
 )
 

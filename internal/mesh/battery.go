@@ -1,0 +1,129 @@
+package mesh
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ace-toolkit/ace/internal/userinput"
+)
+
+// The values of [Config.Battery].
+const (
+	batteryAuto = "auto"
+	batteryNone = "none"
+	batteryFile = "file:"
+)
+
+const (
+	powerSupplyDir  = "/sys/class/power_supply"
+	batteryCacheAge = time.Second
+)
+
+// Battery is a battery reading. Level and Charging are nil if there is no
+// battery or it cannot be read; the node then acts as if on mains power.
+type Battery struct {
+	Level    *int   `json:"level"` // percent
+	Charging *bool  `json:"charging"`
+	Error    string `json:"error,omitempty"` // why the configured file gave no level
+}
+
+// low reports whether the level is too low to accept deposits.
+func (b Battery) low(c Config) bool { return b.Level != nil && *b.Level <= c.SoftFloor }
+
+// allowsForwarding is the battery gate for other devices' frames.
+func (b Battery) allowsForwarding(c Config) bool {
+	return !b.low(c) || *b.Charging && *b.Level > c.HardFloor
+}
+
+// batteryMonitor reads the battery at most once a second.
+type batteryMonitor struct {
+	source string
+
+	mu     sync.Mutex
+	last   Battery
+	readAt time.Time
+}
+
+func (m *batteryMonitor) read() Battery {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.source == batteryNone || time.Since(m.readAt) < batteryCacheAge {
+		return m.last
+	}
+	if path, ok := strings.CutPrefix(m.source, batteryFile); ok {
+		m.last = fileBattery(path)
+	} else {
+		m.last = systemBattery(powerSupplyDir)
+	}
+	m.readAt = time.Now()
+	return m.last
+}
+
+func fileBattery(path string) Battery {
+	text, err := readShortFile(path)
+	if err != nil {
+		return Battery{Error: err.Error()}
+	}
+	b, ok := parseBattery(text)
+	if !ok {
+		b.Error = fmt.Sprintf(`%s must hold a level from 0 to 100, such as "80" or "80 charging"`, path)
+	}
+	return b
+}
+
+// parseBattery reads "LEVEL" or "LEVEL charging".
+func parseBattery(text string) (Battery, bool) {
+	words := strings.Fields(text)
+	charging := len(words) == 2 && strings.EqualFold(words[1], "charging")
+	if len(words) != 1 && !charging {
+		return Battery{}, false
+	}
+	level, err := strconv.Atoi(strings.TrimSuffix(words[0], "%"))
+	if err != nil || level < 0 || level > 100 {
+		return Battery{}, false
+	}
+	return Battery{Level: &level, Charging: &charging}, true
+}
+
+// systemBattery returns the fullest battery in Linux's power supply folder.
+// Other systems have no such folder and report no battery.
+func systemBattery(dir string) Battery {
+	var fullest Battery
+	supplies, _ := os.ReadDir(dir)
+	for _, supply := range supplies {
+		attribute := func(name string) string {
+			text, _ := readShortFile(filepath.Join(dir, supply.Name(), name))
+			return text
+		}
+		// The scope "Device" marks the battery of a mouse or another peripheral.
+		if attribute("type") != "Battery" || attribute("scope") == "Device" {
+			continue
+		}
+		if b, ok := parseBattery(attribute("capacity")); ok && (fullest.Level == nil || *b.Level > *fullest.Level) {
+			*b.Charging = attribute("status") == "Charging"
+			fullest = b
+		}
+	}
+	return fullest
+}
+
+// readShortFile returns the trimmed start of a regular file. Opening a named
+// pipe would block the node.
+func readShortFile(path string) (string, error) {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		return "", fmt.Errorf("%s is not a regular file", path)
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, 256))
+	return strings.TrimSpace(userinput.Text(data)), err
+}

@@ -1,0 +1,176 @@
+package mesh
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/ace-toolkit/ace/core/packet"
+	"github.com/ace-toolkit/ace/internal/custody"
+)
+
+const (
+	maxOffers       = 256
+	maxOfferBytes   = 32 << 20
+	maxOfferTargets = 8 // neighbours other than the recipient that get one attempt
+)
+
+// offer is the latest attempt of one of this device's messages. It is cached so
+// that a neighbour that comes up later gets it without another attempt.
+type offer struct {
+	frame   *frame
+	size    int
+	carried bool // class A
+
+	targets map[string]offerState // by ACE ID; guarded by Node.mu
+}
+
+type offerState int
+
+const (
+	offerWaiting offerState = iota // for a token or room on the link
+	offerQueued                    // on the link, or written
+)
+
+// Offer hands an outbox attempt to the mesh after every relay has failed. It
+// replaces the previous attempt of the message and does not block. The node
+// reports nothing back, so an offer cannot change the message's state.
+func (n *Node) Offer(p *packet.Packet, m custody.Message) {
+	if p.From != n.id {
+		return
+	}
+	f := packetFrame(p, n.cfg.MaxTTL, n.nowMS())
+	size, key := len(f.encodeDeposit()), f.key()
+	o := &offer{frame: f, size: size, carried: m.Carried(size), targets: map[string]offerState{}}
+
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.withdraw(f.id)
+	total := size
+	for _, cached := range n.offers {
+		total += cached.size
+	}
+	for len(n.offers) >= maxOffers || total > maxOfferBytes {
+		total -= n.offers[0].size
+		n.offers = slices.Delete(n.offers, 0, 1)
+	}
+	n.offers = append(n.offers, o)
+	n.status.Own.Offered++
+	for _, l := range n.targets(key, f.recipient) {
+		o.targets[l.peer] = offerWaiting
+	}
+	n.flush()
+}
+
+// Withdraw stops offering a message, for example because a later attempt reached
+// a relay. The node itself drops messages that are no longer pending.
+func (n *Node) Withdraw(messageID string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.withdraw(messageID)
+}
+
+// SendReceipt sends an ACE receipt that no relay took. The receipt has five
+// seconds to reach a link; it is neither cached nor deposited. SendReceipt does
+// not block.
+func (n *Node) SendReceipt(p *packet.Packet) {
+	if p.From != n.id {
+		return
+	}
+	fw := n.newForward(packetFrame(p, n.cfg.MaxTTL, n.nowMS()), custody.Request{}, p.Timestamp, nil)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.enqueue(fw)
+}
+
+// withdraw requires Node.mu.
+func (n *Node) withdraw(messageID string) {
+	n.offers = slices.DeleteFunc(n.offers, func(o *offer) bool { return o.frame.id == messageID })
+}
+
+// offerTo adds a new neighbour to the targets of the cached offers. It requires
+// Node.mu.
+func (n *Node) offerTo(neighbour string) {
+	for _, o := range n.offers {
+		_, known := o.targets[neighbour]
+		useful := n.links[o.frame.recipient] == nil && len(o.targets) < maxOfferTargets
+		if !known && (useful || neighbour == o.frame.recipient) {
+			o.targets[neighbour] = offerWaiting
+		}
+	}
+}
+
+// flushOffers reports whether no offer is left waiting. It requires Node.mu.
+func (n *Node) flushOffers(now time.Time) bool {
+	done := true
+	for _, o := range n.offers {
+		for neighbour, state := range o.targets {
+			switch l := n.links[neighbour]; {
+			case state != offerWaiting:
+			case l == nil:
+				delete(o.targets, neighbour)
+			case n.takeSendToken(l, 0, now):
+				o.targets[neighbour] = offerQueued
+				l.push(&offerCopy{offer: o}, now.Add(maxOverdue))
+			default:
+				done = false
+			}
+		}
+	}
+	return done
+}
+
+// offerCopy is an offer on its way to one neighbour.
+type offerCopy struct {
+	offer     *offer
+	requested bool
+}
+
+func (c *offerCopy) prepare(ctx context.Context, n *Node, l *link) []byte {
+	f := c.offer.frame
+	if !n.host.Pending(ctx, f.id) {
+		n.Withdraw(f.id)
+		return nil
+	}
+	deposit := c.offer.carried && n.store.Config().Deposit
+	n.mu.Lock()
+	c.requested = deposit && l.peer != f.recipient && n.links[f.recipient] == nil &&
+		!n.receipts.InForce(f.id, l.peer, n.nowMS())
+	n.mu.Unlock()
+	if c.requested {
+		return f.encodeDeposit()
+	}
+	return f.encode()
+}
+
+func (c *offerCopy) finish(n *Node, l *link, written bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	switch {
+	case !written:
+		c.offer.targets[l.peer] = offerWaiting
+		n.wakeFlusher.notify()
+	case c.requested:
+		n.status.Own.WithRequest++
+	}
+}
+
+// forgetSettled drops the offers and custody receipts of messages that are no
+// longer pending.
+func (n *Node) forgetSettled(ctx context.Context) {
+	n.mu.Lock()
+	ids := n.receipts.MessageIDs()
+	for _, o := range n.offers {
+		ids = append(ids, o.frame.id)
+	}
+	n.mu.Unlock()
+	slices.Sort(ids)
+	for _, id := range slices.Compact(ids) {
+		if !n.host.Pending(ctx, id) {
+			n.mu.Lock()
+			n.withdraw(id)
+			n.receipts.Forget(id)
+			n.mu.Unlock()
+		}
+	}
+}
