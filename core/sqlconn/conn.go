@@ -37,9 +37,11 @@ func FileURI(path string) string {
 	return u.String()
 }
 
-// Open opens a connection to the file that uri names and runs the pragmas. wrap
-// gives the errors of the connection, each an [*Error] or errNoMemory, what the
-// caller adds to them.
+// Open opens a connection to the file that uri names and runs the pragmas. Every
+// error of the connection is passed through wrap.
+//
+// Open enables fullfsync first. Without it, a sync on macOS leaves the data in
+// the drive's cache. Other systems ignore it.
 func Open(uri string, wrap func(error) error, pragmas ...string) (*Conn, error) {
 	c := &Conn{tls: libc.NewTLS(), wrap: wrap, stmts: map[string]*Stmt{}}
 	c.scratch = libc.Xmalloc(c.tls, 16)
@@ -59,7 +61,7 @@ func Open(uri string, wrap func(error) error, pragmas ...string) (*Conn, error) 
 		return nil, err
 	}
 	sqlite3.Xsqlite3_extended_result_codes(c.tls, c.db, 1)
-	for _, p := range pragmas {
+	for _, p := range append([]string{"fullfsync(1)"}, pragmas...) {
 		if err := c.Script("PRAGMA " + p); err != nil {
 			c.Close()
 			return nil, err

@@ -7,8 +7,10 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 )
 
-// maxGathered bounds the bytes of a commit that are held back at a time.
-const maxGathered = 128 << 10
+// maxGathered is the size of the largest combined write. SQLite's Unix VFS masks
+// the length of a write with 0x1ffff, so it would write nothing of 128 KiB and
+// report a full disk.
+const maxGathered = 128<<10 - 1
 
 // logFile stands between SQLite and the write-ahead log of a connection while it
 // commits. SQLite hands a commit to the system in two writes a page, each behind
