@@ -20,9 +20,9 @@ type body struct {
 	recalled bool // others needed the memory before all of it had come
 }
 
-// bodyPatience is how long a body waits for others to leave memory, before the
+// bodyMemoryWait is how long a body waits for others to leave memory, before the
 // request is refused.
-const bodyPatience = 2 * time.Second
+const bodyMemoryWait = 2 * time.Second
 
 // readBody returns the body of a request, which has to be JSON of at most limit
 // bytes, and makes the time of the request that of its end. Codes:
@@ -89,7 +89,7 @@ func (s *Server) fill(w http.ResponseWriter, r *request, limit int64) error {
 	back := func() {}
 	defer func() { back() }()
 	for size := 0; ; size++ {
-		if !s.bodies.take(r.Context(), int64(sizes[size]), bodyPatience) {
+		if !s.bodies.take(r.Context(), int64(sizes[size]), bodyMemoryWait) {
 			return errNoMemory
 		}
 		s.bodies.grow(b, size)

@@ -75,7 +75,7 @@ type faults struct {
 }
 
 func (f *faults) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	switch r.Method + " " + r.URL.Path {
+	switch r.Method + " " + f.server.routePath(r) {
 	case "POST /v1/send":
 		f.send(w, r)
 	case "GET /v1/listen":

@@ -79,7 +79,7 @@ func (p *directoryPage) fill(ctx context.Context, db *relaydb.DB, l relaydb.List
 		// others wait for.
 		p.memory.free(&p.buffer)
 		size := sizeFor(p.short)
-		if !p.memory.take(ctx, int64(sizes[size]), bodyPatience) {
+		if !p.memory.take(ctx, int64(sizes[size]), bodyMemoryWait) {
 			return errNoMemory
 		}
 		p.memory.grow(&p.buffer, size)

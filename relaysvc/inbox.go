@@ -71,7 +71,7 @@ func (p *inboxPage) fill(ctx context.Context, span relaydb.Span) error {
 		}
 		// Not there, where a transaction was open.
 		size, ok := p.server.pages.tryFirst(p.short, p.first)
-		if !ok && !p.server.pages.take(ctx, int64(sizes[size]), bodyPatience) {
+		if !ok && !p.server.pages.take(ctx, int64(sizes[size]), bodyMemoryWait) {
 			return errNoMemory
 		}
 		p.server.pages.grow(&p.memory, size)

@@ -100,7 +100,7 @@ func (l *listener) begin(w http.ResponseWriter, r *request) error {
 	if r.ProtoMajor == 1 && l.server.config.Chaos == nil {
 		conn, err := takeOver(w, r.Request)
 		if err == nil {
-			return l.detach(w, conn)
+			return l.detach(w, conn, r.ContentLength < 0)
 		}
 		if !errors.Is(err, http.ErrNotSupported) {
 			l.server.hub.close(l.aceID, l.stream)
@@ -130,16 +130,25 @@ func forget(h http.Header) {
 // errEnded refuses a stream whose registration ended while it was opened.
 var errEnded = fault.New(fault.NotRegistered, "the identity was unregistered while the stream was opening")
 
+// maxChunkedTail is the number of bytes that may follow the header of a chunked
+// listen request. A proxy can forward an empty HTTP/2 body as a final chunk that
+// arrives after the stream has begun.
+const maxChunkedTail = 64
+
 // detach serves the stream on its connection after the handler has returned.
-func (l *listener) detach(w http.ResponseWriter, conn *connSink) error {
+func (l *listener) detach(w http.ResponseWriter, conn *connSink, chunked bool) error {
+	allowed := 0
+	if chunked {
+		allowed = maxChunkedTail
+	}
 	if o, ok := w.(*observed); ok {
 		o.status = http.StatusOK
 	}
 	gone := make(chan struct{})
 	go func() { // ends with the connection
 		defer close(gone)
-		// A client has nothing to say any more; what it says ends the stream.
-		_, _ = io.ReadFull(conn, make([]byte, 1))
+		// A disconnect or any further data ends the stream.
+		_, _ = io.ReadFull(conn, make([]byte, allowed+1))
 	}()
 	go func() { // the hub counts it
 		defer l.server.hub.close(l.aceID, l.stream)

@@ -45,7 +45,7 @@ func (s *Server) serveHandle(w http.ResponseWriter, r *request) error {
 // until the client has taken it. Code: rate_limited (too many answers at the
 // same time).
 func (s *Server) serveDocument(w http.ResponseWriter, r *request, find func(context.Context) ([]byte, error)) error {
-	if !s.answers.take(r.Context(), wire.MaxPublishedAgentBytes, bodyPatience) {
+	if !s.answers.take(r.Context(), wire.MaxPublishedAgentBytes, bodyMemoryWait) {
 		return errNoMemory
 	}
 	defer s.answers.give(wire.MaxPublishedAgentBytes)

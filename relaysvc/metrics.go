@@ -78,7 +78,6 @@ type metrics struct {
 	fsync     *histogram   // seconds for a group of them to reach the disk
 	write     *histogram   // seconds for the whole transaction of that group
 	kelEvents atomic.Int64 // of the longest KEL seen
-	backedUp  atomic.Int64 // Unix seconds of the last good backup, 0 for none
 	store     storeWatch
 }
 
@@ -188,7 +187,7 @@ func (m *metrics) sendRefused(code fault.Code) {
 // Code: rate_limited (too many answers at the same time), where anybody can ask.
 func (s *Server) serveMetrics(w http.ResponseWriter, r *request) error {
 	if s.ops == nil {
-		if !s.answers.take(r.Context(), metricsBytes, bodyPatience) {
+		if !s.answers.take(r.Context(), metricsBytes, bodyMemoryWait) {
 			return errNoMemory
 		}
 		defer s.answers.give(metricsBytes)

@@ -47,24 +47,19 @@ func (w *storeWatch) get(ask func() (relaydb.Stats, error)) (relaydb.Stats, erro
 	return w.stats, w.err
 }
 
-// writeStore writes what the store does and holds. A store that does not answer
-// leaves its figures out, so that nobody takes old ones for new.
+// writeStore writes the store's metrics. If the store is down, it omits the
+// gauges, so that stale values are not mistaken for current ones.
 func (s *Server) writeStore(ctx context.Context, e *exposition, now int64) {
 	m := s.metrics
 	e.counter("store_decisions_total", "Committed store operations.", &m.decisions)
 	e.histogram("store_fsync_seconds", "Time to sync one batch of operations.", m.fsync)
 	e.histogram("store_write_seconds", "Transaction time of one batch of operations.", m.write)
-	stats, err := m.store.get(func() (relaydb.Stats, error) {
-		// The answer is for others too: it must not fail because one client left.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
-		defer cancel()
-		return s.db.Stats(ctx, now)
-	})
+	stats, err := s.storeStats(ctx, now)
 	if err != nil {
-		e.gauge("store_up", "Whether the store answers.", 0)
+		e.gauge("store_up", "Whether the store accepts writes and reads.", 0)
 		return
 	}
-	e.gauge("store_up", "Whether the store answers.", 1)
+	e.gauge("store_up", "Whether the store accepts writes and reads.", 1)
 	e.gauge("queue_entries", "Queued packets, including those from strangers.", float64(stats.Entries))
 	e.gauge("queue_bytes", "Total size of queued packets.", float64(stats.Bytes))
 	e.gauge("queue_oldest_age_seconds", "Age of the oldest queued packet.", float64(stats.OldestAge))
@@ -82,12 +77,28 @@ func (s *Server) writeStore(ctx context.Context, e *exposition, now int64) {
 	e.gauge("store_size_bytes", "Total size of the store's files.", float64(stats.FileSize+stats.LogSize+stats.PacketLogSize))
 }
 
-// writeDisk writes what there is to say about what surrounds the store.
+// storeStats returns the store's figures if it is up. Reads can be served from
+// memory while the disk hangs, so it probes with a write first.
+func (s *Server) storeStats(ctx context.Context, now int64) (relaydb.Stats, error) {
+	probing, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	if err := s.Probe(probing); err != nil {
+		return relaydb.Stats{}, err
+	}
+	return s.metrics.store.get(func() (relaydb.Stats, error) {
+		// The result is cached for other clients, so this one must not cancel it.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
+		defer cancel()
+		return s.db.Stats(ctx, now)
+	})
+}
+
+// writeDisk writes the metrics that need no response from the store.
 func (s *Server) writeDisk(e *exposition) {
 	if free, err := s.disk.free(); err == nil {
 		e.gauge("disk_free_bytes", "Bytes free on the disk of the store.", float64(free))
 	}
 	e.gauge("disk_floor_bytes", "Free bytes below which the relay refuses new data.", float64(s.limits().DiskFloor))
 	e.gauge("kel_events_max", "Events of the longest key event log seen since the start.", float64(s.metrics.kelEvents.Load()))
-	e.gauge("last_backup_timestamp_seconds", "Unix time of the last good backup since the start, 0 for none.", float64(s.metrics.backedUp.Load()))
+	e.gauge("last_backup_timestamp_seconds", "Unix time of the last intact backup, 0 for none.", float64(s.db.LastBackup()))
 }

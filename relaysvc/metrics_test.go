@@ -1,6 +1,7 @@
 package relaysvc_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -10,12 +11,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/faultdisk"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
@@ -213,6 +216,42 @@ func TestMetricsOfABrokenStore(t *testing.T) {
 	if _, ok := s.values["ace_relay_queue_entries{}"]; ok {
 		t.Error("a store that does not answer has figures")
 	}
+}
+
+func TestStoreIsDownWhileTheDiskHangs(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "data")
+	var hanging atomic.Bool
+	scraping, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
+	resume := make(chan struct{})
+	defer faultdisk.Watch(dir, func(op faultdisk.Op) int32 {
+		if op.Kind == faultdisk.Sync && hanging.Load() {
+			giveUp() // instead of waiting for the probe's timeout
+			<-resume
+		}
+		return faultdisk.OK
+	})()
+	server, err := relaysvc.New(relaysvc.Config{PublicURL: "https://relay.example", DBPath: filepath.Join(dir, "relay.db")})
+	must(t, err)
+	defer server.Close()
+	defer close(resume)
+	hanging.Store(true)
+	rec := httptest.NewRecorder()
+	server.Handler().ServeHTTP(rec, httptest.NewRequestWithContext(scraping, "GET", "/metrics", nil))
+	parseMetrics(t, rec.Body.String()).want("store_up", 0)
+}
+
+func TestLastBackupSurvivesARestart(t *testing.T) {
+	t.Parallel()
+	r := start(t, nil)
+	r.scrape().want("last_backup_timestamp_seconds", 0)
+	_, err := r.server.Operator().Backup(t.Context(), filepath.Join(t.TempDir(), "relay.backup"))
+	must(t, err)
+	r.stop()
+	r.now.Add(100)
+	r.run(nil)
+	r.scrape().want("last_backup_timestamp_seconds", float64(epoch))
 }
 
 // metricName finds the metrics that a text is about.

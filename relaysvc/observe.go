@@ -60,9 +60,9 @@ const (
 func (s *Server) answered(r *http.Request, o *observed, start time.Time) {
 	took := time.Since(start)
 	s.watchForwarding(r)
-	route := s.metrics.route(r.Method, r.URL.EscapedPath())
+	route := s.metrics.route(r.Method, s.routePath(r))
 	if r.Context().Err() != nil && o.code == relayapi.InternalError {
-		o.code = codeGone // nothing failed here but the client's patience
+		o.code = codeGone // the client disconnected; the relay did not fail
 	}
 	code := o.code
 	if code == "" {

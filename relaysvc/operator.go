@@ -157,12 +157,7 @@ func (o Operator) Release(ctx context.Context, handle string) error {
 // Backup copies the store into a new file and checks the copy.
 // Code: storage_failed.
 func (o Operator) Backup(ctx context.Context, path string) (relaydb.Backup, error) {
-	s, now := o.server, o.server.config.Clock()
-	b, err := s.db.Backup(ctx, path, now)
-	if err == nil && b.Restorable() {
-		s.metrics.backedUp.Store(now)
-	}
-	return b, err
+	return o.server.db.Backup(ctx, path, o.Now())
 }
 
 // Verify checks the whole store. Code: storage_failed.

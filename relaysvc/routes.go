@@ -85,6 +85,29 @@ func (s *Server) find(method, path string) (route, string) {
 	return lookups[method+" "+path[:i]], path[i:]
 }
 
+// basePath returns the escaped path of a public URL.
+func basePath(publicURL string) string {
+	u, err := url.Parse(publicURL)
+	if err != nil {
+		return ""
+	}
+	return u.EscapedPath()
+}
+
+// routePath returns the path of a request relative to the public URL. A proxy may
+// have removed the URL's path already, so a path is also accepted without it. The
+// result stays escaped: /v1%2Finbox is not /v1/inbox.
+func (s *Server) routePath(r *http.Request) string {
+	path := r.URL.EscapedPath()
+	if rest, ok := strings.CutPrefix(path, s.basePath); ok && s.basePath != "" {
+		// A base such as /v1 also matches the start of a path that was stripped.
+		if serve, _ := s.find(r.Method, rest); serve != nil {
+			return rest
+		}
+	}
+	return path
+}
+
 // findOperation is the finder of the operator's listener.
 func findOperation(method, path string) (route, string) { return operations[method+" "+path], "" }
 
@@ -125,8 +148,7 @@ func (s *Server) answer(to http.ResponseWriter, r *http.Request, find finder) {
 }
 
 func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, find finder) error {
-	// As it was written: /v1%2Finbox is another path than /v1/inbox.
-	serve, target := find(r.Method, r.URL.EscapedPath())
+	serve, target := find(r.Method, s.routePath(r))
 	if serve == nil {
 		return fault.New(relayapi.NotFound, "no such route")
 	}

@@ -201,6 +201,7 @@ const kelCacheEntries = 512
 type Server struct {
 	config   Config
 	audience string // canonical public URL; set before the first request
+	basePath string // path of the public URL, "" if it has none
 	db       *relaydb.DB
 	kels     *kel.Cache // of the logs in documents
 	states   *states    // of the logs in the store
@@ -237,6 +238,7 @@ func New(c Config) (*Server, error) {
 	s := &Server{
 		config:      c,
 		audience:    c.PublicURL,
+		basePath:    basePath(c.PublicURL),
 		kels:        kel.NewCache(kelCacheEntries),
 		states:      newStates(),
 		bodies:      newMemory(c.Limits.BodyMemory, c.Timeouts.Body/hurry),
@@ -266,13 +268,27 @@ func New(c Config) (*Server, error) {
 	if err := s.db.SetHome(context.Background(), s.audience); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
+	s.warnClockGap()
 	if c.offersWakes() {
 		s.waker = newWaker(c, s.db, s.hub.listening, s.log, &s.metrics.wakes)
 	}
 	return s, nil
 }
 
-// storeOptions has the store tell the metrics and the log.
+// warnClockGap logs if the store is keeping queued packets that the clock says have
+// aged while the relay was down.
+func (s *Server) warnClockGap() {
+	gap := s.db.ClockGap()
+	if gap == 0 {
+		return
+	}
+	if stats, err := s.db.Stats(context.Background(), s.config.Clock()); err == nil && stats.Entries > 0 {
+		s.log.Warn("the clock is far ahead of the store's last recorded time; unless the relay was down that long, correct the clock",
+			"ahead", (time.Duration(gap) * time.Second).String(), "packets_kept", stats.Entries)
+	}
+}
+
+// storeOptions connects the store to the metrics and the log.
 func (s *Server) storeOptions() relaydb.Options {
 	return relaydb.Options{
 		Generation: cmp.Or(s.config.generation, s.config.Clock()),

@@ -33,9 +33,9 @@ const (
 	wakesAtOnce = 32
 	// wakeRetry is the pause before the second and last attempt of a wake.
 	wakeRetry = time.Second
-	// wakePatience bounds the sleep until a wake that is due later: the clock
-	// may be set meanwhile. It is also the pause after the store has failed.
-	wakePatience = 30 * time.Second
+	// wakeMaxSleep limits the sleep until the next wake, because the clock may
+	// change. It is also the pause after a store failure.
+	wakeMaxSleep = 30 * time.Second
 )
 
 // waker sends the wakes of 07#wake-hints in the background. A send only notes
@@ -80,19 +80,25 @@ func newWaker(c Config, db *relaydb.DB, listening func(string) bool, log *slog.L
 	}
 }
 
-// newWakeClient connects to addresses that are not blocked, and follows no
-// redirect.
+// newWakeDialer returns a dialer that refuses blocked addresses.
+func newWakeDialer(c Config) *dial.Dialer {
+	return &dial.Dialer{Resolve: dial.SystemResolver, Allowed: relayapi.Unblocked(c.urls())}
+}
+
+// newWakeClient returns the client for gateways. It follows no redirects.
 func newWakeClient(c Config) *http.Client {
-	dialer := &dial.Dialer{Resolve: dial.SystemResolver, Allowed: relayapi.Unblocked(c.urls())}
 	return &http.Client{
 		Transport: &http.Transport{
 			Proxy:                  nil, // it would resolve the host itself, out of reach of the policy
-			DialContext:            dialer.DialContext,
+			DialContext:            newWakeDialer(c).DialContext,
 			ForceAttemptHTTP2:      true,
 			MaxIdleConnsPerHost:    wakesAtOnce,
-			IdleConnTimeout:        wakePatience,
+			IdleConnTimeout:        wakeMaxSleep,
 			MaxResponseHeaderBytes: maxHeaderBytes,
 			DisableCompression:     true,
+			// A request that times out leaves its HTTP/2 connection in the pool. Without
+			// pings, every later wake would use that dead connection.
+			HTTP2: &http.HTTP2Config{SendPingTimeout: c.Timeouts.Wake, PingTimeout: c.Timeouts.Wake},
 		},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
@@ -142,7 +148,7 @@ func (w *waker) run(ctx context.Context) {
 	sending.Go(func() { w.watch(ctx) })
 	inFlight, sent := map[int64]bool{}, make(chan int64, wakesAtOnce)
 	for {
-		pause := wakePatience
+		pause := wakeMaxSleep
 		if due, err := w.due(ctx, inFlight); err != nil {
 			w.failed(ctx, err)
 		} else {
@@ -172,7 +178,7 @@ func (w *waker) watch(ctx context.Context) {
 		if !sleep(ctx, noteRest) {
 			return
 		}
-		timer := time.NewTimer(wakePatience)
+		timer := time.NewTimer(wakeMaxSleep)
 		select {
 		case <-w.changed:
 		case <-timer.C: // what a failure has left to look at
@@ -233,7 +239,7 @@ func (w *waker) start(ctx context.Context, due []relaydb.Wake, inFlight map[int6
 			break
 		}
 		if wait := wake.DueAt - now; wait > 0 {
-			return min(time.Duration(wait)*time.Second, wakePatience)
+			return min(time.Duration(wait)*time.Second, wakeMaxSleep)
 		}
 		inFlight[wake.Key()] = true
 		sending.Go(func() {
@@ -241,7 +247,7 @@ func (w *waker) start(ctx context.Context, due []relaydb.Wake, inFlight map[int6
 			sent <- wake.Key()
 		})
 	}
-	return wakePatience
+	return wakeMaxSleep
 }
 
 // send sends one wake, twice at most, and notes what came of it.
@@ -256,7 +262,7 @@ func (w *waker) send(ctx context.Context, wake relaydb.Wake) {
 	}
 	if err := w.settle(context.WithoutCancel(ctx), wake, status, at); err != nil {
 		w.failed(ctx, err)
-		sleep(ctx, wakePatience) // or it would be sent again at once
+		sleep(ctx, wakeMaxSleep) // or it would be sent again at once
 	}
 	result := outcomeFailed
 	if err == nil && status/100 == 2 {

@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -41,8 +44,8 @@ func TestWakeAddresses(t *testing.T) {
 		host        string
 		reached     bool
 	}{
-		{true, "127.0.0.1", true}, {true, "localhost", true}, {true, "169.254.169.254", false}, {true, "10.0.0.1", false}, {true, "[fd00::1]", false},
-		{false, "127.0.0.1", false}, {false, "localhost", false}, {false, "[::ffff:127.0.0.1]", false}, {false, "[::1]", false},
+		{true, "127.0.0.1", true}, {true, "localhost", true},
+		{false, "127.0.0.1", false}, {false, "localhost", false}, {false, "[::ffff:127.0.0.1]", false},
 	} {
 		w := newWaker(Config{Development: c.development, Timeouts: Timeouts{Wake: 20 * time.Second}}, nil, nil, slog.New(slog.DiscardHandler), nil)
 		before := reached
@@ -55,6 +58,82 @@ func TestWakeAddresses(t *testing.T) {
 			t.Errorf("%s is tried again", c.host)
 		}
 	}
+}
+
+// The policy is asked directly, so that a bug cannot cause a real connection.
+func TestWakePolicyBlocksPrivateAddresses(t *testing.T) {
+	t.Parallel()
+	for address, development := range map[string]bool{"169.254.169.254": true, "10.0.0.1": true, "fd00::1": true, "::1": false} {
+		if newWakeDialer(Config{Development: development}).Allowed(netip.MustParseAddr(address)) {
+			t.Errorf("%s is allowed (development: %v)", address, development)
+		}
+	}
+}
+
+// mutedConn drops its writes while muted is set, like a broken network path.
+type mutedConn struct {
+	net.Conn
+	muted *atomic.Bool
+}
+
+func (c mutedConn) Write(p []byte) (int, error) {
+	if c.muted.Load() {
+		return len(p), nil
+	}
+	return c.Conn.Write(p)
+}
+
+// pipeListener accepts the connections that are put into conns.
+type pipeListener struct{ conns chan net.Conn }
+
+func (l pipeListener) Accept() (net.Conn, error) {
+	if conn, ok := <-l.conns; ok {
+		return conn, nil
+	}
+	return nil, net.ErrClosed
+}
+func (l pipeListener) Close() error   { close(l.conns); return nil }
+func (l pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
+
+func TestWakerReplacesADeadHTTP2Connection(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var http2 http.Protocols
+		http2.SetUnencryptedHTTP2(true)
+		ln := pipeListener{make(chan net.Conn)}
+		gateway := &http.Server{Protocols: &http2, Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
+		go gateway.Serve(ln)
+		defer gateway.Close()
+
+		var c Config
+		c.Timeouts.SetDefaults(false)
+		w := newWaker(c, nil, nil, slog.New(slog.DiscardHandler), nil)
+		defer w.client.CloseIdleConnections()
+		var muted *atomic.Bool // of the newest connection
+		transport := w.client.Transport.(*http.Transport)
+		transport.Protocols = &http2
+		transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
+			client, server := net.Pipe()
+			ln.conns <- server
+			muted = new(atomic.Bool)
+			return mutedConn{client, muted}, nil
+		}
+		post := func() error {
+			_, err := w.post(t.Context(), relaydb.Wake{WakeTarget: relaydb.WakeTarget{Gateway: "http://gateway.test", Token: "token"}})
+			return err
+		}
+		if err := post(); err != nil {
+			t.Fatal(err)
+		}
+		muted.Store(true)
+		if post() == nil {
+			t.Fatal("a wake went through a dead connection")
+		}
+		time.Sleep(c.Timeouts.Wake + time.Second) // less than the idle timeout
+		if err := post(); err != nil {
+			t.Errorf("the dead connection is still in use: %v", err)
+		}
+	})
 }
 
 // TestWakeTimeout: a gateway has a bounded time to answer.
@@ -135,7 +214,7 @@ func TestNotesRest(t *testing.T) {
 		}
 		time.Sleep(noteRest)
 		want("", "a b")
-		time.Sleep(noteRest + wakePatience) // after the failure
+		time.Sleep(noteRest + wakeMaxSleep) // after the failure
 		want("", "a b", "")
 		time.Sleep(noteRest)
 		w.note("c")

@@ -16,7 +16,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: The relay's store is not accepting writes.
-          runbook: "runbook.md: The relay exited with 33"
+          runbook: "runbook.md: The relay does not respond"
 
       - alert: AceRelayOldestPacket
         expr: ace_relay_queue_oldest_age_seconds > 5 * 86400
@@ -74,9 +74,9 @@ groups:
           runbook: "Raise limits.streams and limits.connections, then send SIGHUP. Also check the open file limit."
 
       - alert: AceRelayNoBackup
-        expr: time() - ace_relay_last_backup_timestamp_seconds > 2 * 86400 and time() - ace_relay_start_time_seconds > 2 * 86400
+        expr: time() - ace_relay_last_backup_timestamp_seconds > 2 * 86400
         for: 1h
         labels: { severity: ticket }
         annotations:
-          summary: No backup has succeeded for two days.
+          summary: No backup has succeeded in the last two days.
           runbook: "ace relay backup -o FILE"

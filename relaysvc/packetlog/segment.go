@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -34,6 +35,19 @@ type segment struct {
 
 // Pattern matches the names of a log's files.
 func Pattern(id ID) string { return (&Log{id: id}).prefix() + "*" + suffix }
+
+// Patterns returns the [Pattern] of each log that has files in dir. A folder that
+// cannot be read has none.
+func Patterns(dir string) []string {
+	files, _ := os.ReadDir(dir) // sorted, so the files of a log are adjacent
+	var patterns []string
+	for _, f := range files {
+		if ok, _ := filepath.Match("packets-????????-*"+suffix, f.Name()); ok {
+			patterns = append(patterns, f.Name()[:len("packets-????????-")]+"*"+suffix)
+		}
+	}
+	return slices.Compact(patterns)
+}
 
 func (l *Log) prefix() string { return "packets-" + hex.EncodeToString(l.id[:4]) + "-" }
 

@@ -28,21 +28,29 @@ type Backup struct {
 // Restorable reports whether the copy is whole.
 func (b Backup) Restorable() bool { return len(b.Problems) == 0 }
 
-// Backup copies the store into a new file, mode 0600, while the relay serves:
-// one moment of it, without what was deleted before. The copy is then opened
-// and checked like any store, and says in itself what came of that. The file
-// appears under its name when all of that is done, and never replaces another;
-// until then it is path.partial. One backup is made at a time.
-// Code: storage_failed, also when the file exists.
+// Backup writes a snapshot of the open store to a new file with mode 0600. The
+// copy has no deleted data. It is verified, and records the result in itself. It
+// is named path.partial until it is complete, and never replaces a file. One
+// backup runs at a time. Code: storage_failed, also if path exists.
 func (d *DB) Backup(ctx context.Context, path string, now int64) (Backup, error) {
 	d.copying.Lock()
 	defer d.copying.Unlock()
-	return makeBackup(ctx, path, now, func(partial string) error {
+	b, err := makeBackup(ctx, path, now, func(partial string) error {
 		defer d.grace.leave(d.grace.enter())
 		// The connection is one of its own: the pool's may write nowhere.
 		return copyStore(ctx, dsn(d.path), d.log, partial)
 	})
+	if err == nil && b.Restorable() {
+		d.lastBackup.Store(now)
+		// The backup is valid even if the store cannot record it, as on a full disk.
+		_ = d.setMarks(ctx, map[string]int64{markBackup: now})
+	}
+	return b, err
 }
+
+// LastBackup returns the Unix time of the last intact backup by [DB.Backup], or 0
+// if there was none. It survives a restart.
+func (d *DB) LastBackup() int64 { return d.lastBackup.Load() }
 
 // BackupFile is [DB.Backup] of the store at path that no relay has open, where
 // nothing can be written beside it. A store that a relay did not close is
@@ -80,9 +88,8 @@ func makeBackup(ctx context.Context, path string, now int64, copyInto func(parti
 	if b.SHA256, b.Size, err = sumFile(partial); err != nil {
 		return b, err
 	}
-	// A link, unlike a rename, never replaces a file.
-	if err := os.Link(partial, path); err != nil {
-		return b, fault.Wrap(fault.StorageFailed, err)
+	if err := linkNew(os.Link, partial, path); err != nil {
+		return b, err
 	}
 	return b, ownerfile.SyncDir(filepath.Dir(path))
 }

@@ -45,6 +45,9 @@ type closed struct {
 // that cannot be written to it writes nothing. Codes: storage_failed, also
 // ErrUnfinished; lock_busy.
 func openClosed(ctx context.Context, path, command string, now int64) (*closed, error) {
+	if err := checkNotLost(path, earlierUse(path)); err != nil {
+		return nil, err
+	}
 	path, err := filepath.EvalSymlinks(path)
 	if err != nil {
 		return nil, fault.Wrap(fault.StorageFailed, err)

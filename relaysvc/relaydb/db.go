@@ -94,8 +94,8 @@ type DB struct {
 	grace      *grace
 	state      *breakage
 	options    Options
-	opened     int64 // the time when it was opened
-	elapsed    int64 // the same by Options.Elapsed
+	clock      expiryClock
+	lastBackup atomic.Int64
 	corrupt    atomic.Int64
 	counts     counter
 	closing    chan struct{}
@@ -108,13 +108,12 @@ type DB struct {
 	restoredAt int64
 }
 
-// Options are what a store may be opened with. The zero value is for a store
-// that nobody watches.
+// Options configure a store. The zero value is valid.
 type Options struct {
-	// Elapsed returns the seconds since some moment by a clock that nobody sets.
-	// What expires is forgotten by it where the time that Sweep is
-	// given runs ahead: a clock that jumps forward and back must neither delete
-	// a packet nor accept a nonce again. Default: that time is believed.
+	// Elapsed returns seconds on a monotonic clock. If it is set, data expires no
+	// faster than this clock advances, so a wall clock that jumps forward neither
+	// deletes a packet nor allows a nonce again. By default, the time passed to
+	// Sweep is trusted.
 	Elapsed func() int64
 	// Observe is called for decisions that have reached the disk together, on
 	// two goroutines: that of packets and that of all else.
@@ -134,16 +133,20 @@ type Options struct {
 	groupsAhead int   // of the disk, for tests that hold it up
 }
 
-// Open opens the store at path, making it when there is none. Its folder is
-// made with mode 0700 and the files with 0600; existing ones that others can
-// reach are refused. A store is open once at a time: the second Open fails
-// with lock_busy and names the process that has it open.
+// Open opens the store at path, or creates it with mode 0600 in a folder with
+// mode 0700. It refuses files that other users can access, and fails with
+// [ErrLost] if a store that was in use is missing or empty. If another process
+// has the store open, Open fails with lock_busy and names it.
 func Open(ctx context.Context, path string, now int64) (*DB, error) {
 	return OpenWith(ctx, path, now, Options{})
 }
 
 // OpenWith is [Open] with options.
 func OpenWith(ctx context.Context, path string, now int64, o Options) (*DB, error) {
+	used := earlierUse(path)
+	if err := checkNotLost(path, used); err != nil {
+		return nil, err
+	}
 	if err := prepareFiles(path); err != nil {
 		return nil, err
 	}
@@ -157,22 +160,19 @@ func OpenWith(ctx context.Context, path string, now int64, o Options) (*DB, erro
 	}
 	failpoint.Here(failpoint.Open)
 	failpoint.Store(filepath.Dir(path))
-	d, err := open(ctx, path, o)
+	d, err := open(ctx, path, used, now, o)
 	if err != nil {
 		_ = lock.Release()
 		return nil, fault.Wrapf(fault.CodeOf(err), err, "%s", path)
 	}
-	d.lock, d.opened = lock, now
-	if o.Elapsed != nil {
-		d.elapsed = o.Elapsed()
-	}
+	d.lock = lock
 	d.start()
 	return d, nil
 }
 
-func open(ctx context.Context, path string, o Options) (*DB, error) {
+func open(ctx context.Context, path, used string, now int64, o Options) (*DB, error) {
 	sqlconn.SyncDataOnly()
-	w, err := openWriter(path, o)
+	w, err := openWriter(path, used, o)
 	if err != nil {
 		return nil, err
 	}
@@ -198,7 +198,7 @@ func open(ctx context.Context, path string, o Options) (*DB, error) {
 	d.reader.SetMaxOpenConns(readConnections)
 	d.reader.SetMaxIdleConns(readConnections)
 	d.cache.prepare = d.reader.PrepareContext
-	if _, err := d.read(ctx, "SELECT restored_at FROM relay", nil, &d.restoredAt); err != nil {
+	if err := d.loadTimes(ctx, now); err != nil {
 		d.reader.Close()
 		d.keeper.conn.Close()
 		w.close()
@@ -207,7 +207,20 @@ func open(ctx context.Context, path string, o Options) (*DB, error) {
 	return d, nil
 }
 
-// start begins the work of the goroutines that Close ends.
+// loadTimes reads the times that the store has recorded.
+func (d *DB) loadTimes(ctx context.Context, now int64) error {
+	if _, err := d.read(ctx, "SELECT restored_at FROM relay", nil, &d.restoredAt); err != nil {
+		return err
+	}
+	marks, err := d.marks(ctx)
+	if err != nil {
+		return err
+	}
+	d.lastBackup.Store(marks[markBackup])
+	return d.startClock(ctx, marks, now)
+}
+
+// start starts the goroutines that Close stops.
 func (d *DB) start() {
 	d.working.Go(func() { d.writer.loop(d.line, d.closing) })
 	d.working.Go(d.syncer.loop)
@@ -263,7 +276,8 @@ var connPragmas = []string{"busy_timeout(10000)", "synchronous(FULL)", "foreign_
 // here changes the file, which may turn out to be another program's.
 func dsn(path string, pragmas ...string) string {
 	q := url.Values{}
-	for _, p := range slices.Concat(connPragmas, pragmas) {
+	// sqlconn.Open sets fullfsync itself; the database/sql driver does not.
+	for _, p := range slices.Concat(connPragmas, []string{"fullfsync(1)"}, pragmas) {
 		q.Add("_pragma", p)
 	}
 	return sqlconn.FileURI(path) + "?" + q.Encode()

@@ -54,3 +54,24 @@ func follow(path string) (string, error) {
 	}
 	return real, ownerfile.CheckDir(filepath.Dir(real))
 }
+
+// linkNew gives the file from the name to, which must not exist. A hard link never
+// replaces a file. Where link fails for another reason, as on FAT and many network
+// and FUSE file systems, linkNew reserves the name and renames the file instead.
+func linkNew(link func(from, to string) error, from, to string) error {
+	err := link(from, to)
+	if err == nil || errors.Is(err, fs.ErrExist) {
+		return fault.Wrap(fault.StorageFailed, err)
+	}
+	f, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return fault.Wrap(fault.StorageFailed, err)
+	}
+	if err = f.Close(); err == nil {
+		err = os.Rename(from, to)
+	}
+	if err != nil {
+		os.Remove(to)
+	}
+	return fault.Wrap(fault.StorageFailed, err)
+}

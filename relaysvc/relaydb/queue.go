@@ -80,7 +80,7 @@ func (d *DB) Recipient(ctx context.Context, p Packet) (Recipient, error) {
 func (d *DB) Enqueue(ctx context.Context, p Packet, room Room) (queued bool, err error) {
 	j := d.line.job()
 	j.packet, j.room = p, room
-	j.packet.passed = d.passed(p.Now)
+	j.packet.passed = d.clock.at(p.Now)
 	err = d.line.join(ctx, j)
 	queued = j.queued && err == nil
 	d.line.keep(j)

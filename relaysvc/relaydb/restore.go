@@ -16,33 +16,71 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/packetlog"
 )
 
-// Restored is what Restore did.
+// Restored is the result of [Restore] and [Reset].
 type Restored struct {
 	Report
-	Replaced string // where the store that was there before is now, "" for none
-	Packets  string // the files of its packet log, as a pattern; they stay where they are
+	Replaced string // the new name of the previous database, or "" if there was none
+	Packets  string // a glob pattern for its packet log, which is not moved; "" if unknown
 }
 
-// Restore puts a backup in the place of the store at path, which no relay has
-// open. Stream IDs go on in a new generation, above every one that was ever
-// given, so that no cursor of a client skips what comes from now on. A store
-// that is there already is replaced only with force, and kept beside it. A
-// backup that is refused changes nothing.
+// Restore replaces the store at path with a backup. No relay may have it open.
+// Stream IDs continue in a new generation, so no client skips new packets. An
+// existing store is replaced only with force, and its files are kept. An invalid
+// backup changes nothing.
 //
-// Codes: storage_failed (the backup is not whole; the store exists, which is
-// also fs.ErrExist), lock_busy.
+// Codes: storage_failed (with fs.ErrExist if the store exists), lock_busy.
 func Restore(ctx context.Context, backup, path string, force bool, now int64) (Restored, error) {
 	report, err := CheckBackup(ctx, backup)
 	if err != nil {
 		return Restored{}, err
 	}
+	return replace(ctx, path, replacement{
+		command: "ace relay restore", report: report, force: force, now: now,
+		prepare: func(fresh string, generation int64) error {
+			return prepareRestored(ctx, backup, fresh, generation, now)
+		},
+	})
+}
+
+// Reset replaces the store at path, which may be lost or damaged, with an empty
+// one. All handles can then be claimed again. Like [Restore], it keeps the old
+// files and starts a new generation. Codes: storage_failed, lock_busy.
+func Reset(ctx context.Context, path string, now int64) (Restored, error) {
+	return replace(ctx, path, replacement{
+		command: "ace relay reset", force: true, now: now,
+		prepare: func(fresh string, generation int64) error {
+			if err := makeEmpty(fresh); err != nil {
+				return err
+			}
+			c, err := openConn(fresh, connPragmas...)
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			return c.Script(createScript(generation, now))
+		},
+	})
+}
+
+// replacement describes the store that replace installs.
+type replacement struct {
+	command string // recorded in the lock
+	report  Report
+	force   bool
+	now     int64
+	prepare func(fresh string, generation int64) error // writes the new database
+}
+
+// replace prepares a new database and renames it to path.
+func replace(ctx context.Context, path string, with replacement) (Restored, error) {
 	if err := ownerfile.EnsureDir(filepath.Dir(path)); err != nil {
 		return Restored{}, err
 	}
-	if path, err = follow(path); err != nil {
+	path, err := follow(path)
+	if err != nil {
 		return Restored{}, err
 	}
-	lock, err := ownerfile.Acquire(path+".lock", "ace relay restore", now)
+	lock, err := ownerfile.Acquire(path+".lock", with.command, with.now)
 	if err != nil {
 		return Restored{}, err
 	}
@@ -52,22 +90,26 @@ func Restore(ctx context.Context, backup, path string, force bool, now int64) (R
 	if err != nil {
 		return Restored{}, err
 	}
-	if generation > 0 && !force {
+	if generation > 0 && !with.force {
 		return Restored{}, fault.Wrapf(fault.StorageFailed, fs.ErrExist, "%s already holds a relay's store", path)
 	}
-	r := Restored{Report: report}
-	r.Generation = nextGeneration(now, generation, report.Generation)
+	r := Restored{Report: with.report, Packets: packets}
+	r.Generation = nextGeneration(with.now, generation, r.Generation)
 	fresh := path + ".restoring"
 	defer func() { _ = removeStore(fresh) }()
-	if err := prepareRestored(ctx, backup, fresh, r.Generation, now); err != nil {
+	if err := with.prepare(fresh, r.Generation); err != nil {
 		return Restored{}, err
 	}
+	aside := path + ".replaced-" + strconv.FormatInt(with.now, 10)
 	if generation > 0 {
-		r.Packets = packets
-		r.Replaced = path + ".replaced-" + strconv.FormatInt(now, 10)
-		if err := putAside(path, r.Replaced); err != nil {
+		r.Replaced = aside
+		if err := linkNew(os.Link, path, aside); err != nil {
 			return Restored{}, err
 		}
+	}
+	// Even without a database: SQLite would apply a leftover log to the new one.
+	if err := moveSidecars(path, aside); err != nil {
+		return Restored{}, err
 	}
 	if err := os.Rename(fresh, path); err != nil {
 		return r, fault.Wrap(fault.StorageFailed, err)
@@ -101,24 +143,38 @@ func CheckBackup(ctx context.Context, path string) (Report, error) {
 // may have given stream IDs in a later generation than the backup's.
 func nextGeneration(now int64, known ...int64) int64 { return max(slices.Max(known)+1, now) }
 
-// generationOf returns the generation of the store at path, 0 when there is
-// none, and the files of its packet log as a pattern. A file that cannot be read as one counts as the first: it is there. It
-// is looked at without being written to, because SQLite throws away the log of
-// a file that it cannot read; the log of a store is moved into it, so that
-// setting it aside is one step.
+// generationOf returns the generation of the store at path and the pattern of
+// its packet log. The generation is 0 for a missing file and 1 for an unreadable
+// one.
+//
+// The file is first opened read-only, because SQLite discards the write-ahead
+// log of a file that it cannot read. A readable store is then checkpointed, so
+// that it is a single file.
 func generationOf(ctx context.Context, path string) (generation int64, packets string, err error) {
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		return 0, "", nil
+		return 0, onlyLog(path), nil
 	}
 	if err := ownerfile.CheckFile(path); err != nil {
 		return 0, "", err
 	}
+	if sizeOf(path) == 0 { // even a reader would delete its write-ahead log
+		return 1, onlyLog(path), nil
+	}
 	generation, id, err := readGeneration(ctx, dsn(path)+"&mode=ro")
 	if err != nil {
-		return 1, "", nil
+		return 1, onlyLog(path), nil
 	}
 	_, _, err = readGeneration(ctx, dsn(path)) // closing the last connection moves the log
 	return generation, filepath.Join(filepath.Dir(path), packetlog.Pattern(id)), err
+}
+
+// onlyLog returns the pattern of the packet log in the folder of path, or ""
+// unless there is exactly one.
+func onlyLog(path string) string {
+	if logs := packetlog.Patterns(filepath.Dir(path)); len(logs) == 1 {
+		return filepath.Join(filepath.Dir(path), logs[0])
+	}
+	return ""
 }
 
 func readGeneration(ctx context.Context, dsn string) (generation int64, id packetlog.ID, err error) {
@@ -172,13 +228,8 @@ func copyFile(from, to string) (err error) {
 	return fault.Wrap(fault.StorageFailed, errors.Join(err, dst.Sync(), dst.Close()))
 }
 
-// putAside gives a store a second name, and takes away what SQLite keeps beside
-// it. There is a store at path all the time: where there is none, a relay that
-// is started makes an empty one.
-func putAside(path, aside string) error {
-	if err := os.Link(path, aside); err != nil {
-		return fault.Wrap(fault.StorageFailed, err)
-	}
+// moveSidecars moves SQLite's journal files from the database at path to aside.
+func moveSidecars(path, aside string) error {
 	for _, ending := range besides {
 		err := os.Rename(path+ending, aside+ending)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -6,7 +6,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/failpoint"
 )
 
-// sweepBatch bounds the nonces that one transaction forgets.
+// sweepBatch is the number of nonces that one transaction deletes.
 const sweepBatch = 1000
 
 const (
@@ -16,17 +16,17 @@ SELECT identity, generation, seq, size, body, stranger, coalesce(place, -1) FROM
 DELETE FROM nonces WHERE (identity, nonce) IN (SELECT identity, nonce FROM nonces WHERE expires_at < ? LIMIT 1000)`
 )
 
-// Sweep deletes what has expired, of queues that nobody sends to as well, and
-// has what was deleted erased: it is then in none of the files, unless a reader
-// was in the way for long or it had not reached the disk yet, when that is left
-// to the background.
-// It looks at nothing else, and takes a transaction for each batch, so that
-// nobody waits for the whole.
+// Sweep deletes expired data and overwrites it on disk. If a slow reader or an
+// unsynced write is in the way, the overwriting finishes in the background. Each
+// batch is its own transaction, so other writes are not blocked for long.
 //
-// A clock that jumped ahead makes it forget nothing early: see [Options].
+// A clock that is ahead deletes nothing early; see [Options] and [DB.ClockGap].
 func (d *DB) Sweep(ctx context.Context, now int64) error {
-	now = d.passed(now)
-	if err := d.sweepNonces(ctx, now); err != nil {
+	if err := d.sweepNonces(ctx, d.clock.noncesAt(now)); err != nil {
+		return err
+	}
+	now = d.clock.at(now)
+	if err := d.saveClock(ctx, now); err != nil {
 		return err
 	}
 	for _, stranger := range []bool{false, true} {
@@ -71,13 +71,4 @@ func (d *DB) sweepEntries(ctx context.Context, stranger bool, now int64) error {
 			return err
 		}
 	}
-}
-
-// passed returns the time by which the store forgets: now, unless that is
-// ahead of what has passed since it was opened.
-func (d *DB) passed(now int64) int64 {
-	if d.options.Elapsed == nil {
-		return now
-	}
-	return min(now, d.opened+d.options.Elapsed()-d.elapsed)
 }

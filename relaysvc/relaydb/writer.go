@@ -222,7 +222,7 @@ func (d *DB) Broken() <-chan struct{} { return d.state.broken }
 // storage_failed.
 func (d *DB) Err() error { return d.state.get() }
 
-func openWriter(path string, o Options) (*writer, error) {
+func openWriter(path, used string, o Options) (*writer, error) {
 	c, err := openConn(path, append(connPragmas, "wal_autocheckpoint(0)", writerCache)...)
 	if err != nil {
 		return nil, err
@@ -231,7 +231,7 @@ func openWriter(path string, o Options) (*writer, error) {
 	if w.observe == nil {
 		w.observe = func(Commit) {}
 	}
-	if err := w.migrate(o.Generation); err != nil {
+	if err := w.migrate(used, o.Generation); err != nil {
 		c.Close()
 		return nil, err
 	}
@@ -266,9 +266,10 @@ func (w *writer) openLog(dir string, o Options) error {
 	return nil
 }
 
-// migrate makes the tables of a new store. It refuses a store of a later
-// version and a database that is no relay's, and leaves both as they are.
-func (w *writer) migrate(generation int64) error {
+// migrate creates the tables of a new store. It refuses a newer store, a foreign
+// database and a lost one, and leaves them unchanged. used is the result of
+// earlierUse.
+func (w *writer) migrate(used string, generation int64) error {
 	var have, tables int
 	var relay bool
 	if _, err := w.tx.row(`
@@ -280,14 +281,22 @@ SELECT user_version, (SELECT count(*) FROM sqlite_schema),
 	switch {
 	case relay && have > version:
 		return fault.New(fault.StorageFailed, "the store has schema version %d, but this version of ace supports %d", have, version)
+	case tables == 0 && used != "":
+		return lost("it has no tables", used)
 	case tables > 0 && !(relay && have == version):
 		return fault.New(fault.StorageFailed, "not a relay store")
 	}
 	create := ""
 	if tables == 0 {
-		create = "BEGIN IMMEDIATE;\n" + schema + fmt.Sprintf("\nUPDATE relay SET generation = %d;", max(generation, 1)) + "\nPRAGMA user_version = 3;\nCOMMIT"
+		create = createScript(generation, 0)
 	}
 	return w.tx.conn.Script("PRAGMA journal_mode = WAL;\n" + create)
+}
+
+// createScript returns the transaction that creates an empty store.
+func createScript(generation, restoredAt int64) string {
+	return fmt.Sprintf("BEGIN IMMEDIATE;\n%s\nUPDATE relay SET generation = %d, restored_at = %d;\nPRAGMA user_version = %d;\nCOMMIT",
+		schema, max(generation, 1), restoredAt, version)
 }
 
 // close ends the connection. After a failure the log is left as it is.

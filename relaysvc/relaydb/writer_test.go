@@ -147,7 +147,7 @@ func TestUndoneGroupLeavesNoTotals(t *testing.T) {
 func newWriter(t *testing.T, o Options) *writer {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "relay.db")
-	w, err := openWriter(path, o)
+	w, err := openWriter(path, "", o)
 	if err != nil {
 		t.Fatal(err)
 	}

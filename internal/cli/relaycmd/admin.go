@@ -87,7 +87,7 @@ func adminLeaf(a *command.Invocation, c *cobra.Command, least, most int, answers
 func relayAdminCmds(a *command.Invocation) []*cobra.Command {
 	return []*cobra.Command{
 		newRelayStatusCmd(a), newRelayDrainCmd(a), newRelayGCCmd(a),
-		newRelayBackupCmd(a), newRelayRestoreCmd(a), newRelayVerifyCmd(a),
+		newRelayBackupCmd(a), newRelayRestoreCmd(a), newRelayResetCmd(a), newRelayVerifyCmd(a),
 		newRelayIdentityCmd(a), newRelayHandleCmd(a), newRelayQuotaCmd(a),
 	}
 }

@@ -70,7 +70,7 @@ read-only disk can be backed up if its relay shut down cleanly.`,
 		}
 		b, err := runRelayBackup(ctx, a, &target, path)
 		if err != nil {
-			return err
+			return hintLost(err, target.data)
 		}
 		if err := a.Print(relayBackup(b)); err != nil {
 			return err
@@ -194,7 +194,7 @@ func verifyFile(ctx context.Context, a *command.Invocation, path string) (relaya
 	if err == nil {
 		warnUnguarded(a, r)
 	}
-	return relayadmin.NewReport(r), hintUnfinished(err, filepath.Dir(path))
+	return relayadmin.NewReport(r), hintLost(hintUnfinished(err, filepath.Dir(path)), filepath.Dir(path))
 }
 
 func newRelayRestoreCmd(a *command.Invocation) *cobra.Command {

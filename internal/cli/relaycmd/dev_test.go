@@ -185,9 +185,11 @@ func TestFindDevRelay(t *testing.T) {
 		t.Cleanup(server.Close)
 		return server.URL
 	}
+	hangsUp := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	t.Cleanup(hangsUp.Close)
 	for what, d := range map[string]app.DevRelay{
 		"a relay whose process is gone": {URL: answering(http.StatusOK), PID: ended.Process.Pid},
-		"a relay that nobody answers":   {URL: "http://127.0.0.1:1", PID: os.Getpid()},
+		"a relay that nobody answers":   {URL: hangsUp.URL, PID: os.Getpid()},
 		"a relay about to end":          {URL: answering(http.StatusServiceUnavailable), PID: os.Getpid()},
 	} {
 		path := filepath.Join(a.DevRelayDir(), "dev-relay-newer.json")

@@ -449,7 +449,7 @@ func TestServiceManagerThatHangs(t *testing.T) {
 // TestOtherProcessesSockets leaves alone what was meant for another process.
 func TestOtherProcessesSockets(t *testing.T) {
 	address := clitest.FreeAddress(t)
-	env := []string{"LISTEN_FDS=1", "LISTEN_PID=1", "NOTIFY_SOCKET=/nowhere/notify"}
+	env := []string{"LISTEN_FDS=1", "LISTEN_PID=1", "NOTIFY_SOCKET=" + filepath.Join(t.TempDir(), "missing")}
 	p := startRelay(t, env, nil, "ace", "relay", "serve", "--public-url", "https://relay.example", "--listen", address)
 	p.address = address
 	p.fetch("/health")

@@ -56,7 +56,8 @@ Signals:
 ` + devHelp,
 		Example: `  ace relay serve --dev --echo
   ace relay serve --dev --exec -- npm test
-  ace relay serve --public-url https://relay.example --trusted-proxy 127.0.0.1
+  ace relay serve --public-url https://relay.example --trusted-proxy 127.0.0.1 \
+    --ops-listen 127.0.0.1:9420
   ace relay serve --config /etc/ace/relay.toml`,
 	}
 	c.Flags().BoolVar(&o.settings.dev, "dev", false, "run a development relay on this machine")
@@ -100,7 +101,7 @@ func runRelayServe(ctx context.Context, a *command.Invocation, o *relayOptions) 
 	reload := &relayReload{
 		app: a, settings: &o.settings, started: loaded, current: loaded, level: level, usual: level.Level(), log: slog.New(config.Log),
 	}
-	defer func() { err = hintHolder(err) }()
+	defer func() { err = hintLost(hintHolder(err), loaded.Data) }()
 	if dev {
 		return runDevRelay(ctx, a, o.developer, config, reload)
 	}

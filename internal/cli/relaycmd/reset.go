@@ -1,0 +1,91 @@
+package relaycmd
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/view"
+	"github.com/ace-toolkit/ace/relaysvc/relaydb"
+)
+
+func newRelayResetCmd(a *command.Invocation) *cobra.Command {
+	var target adminTarget
+	var dry bool
+	var confirmed string
+	c := &cobra.Command{
+		Use:   "reset",
+		Short: "Start over with an empty store",
+		Long: `Replace the relay's store with an empty one. Use this only if the store is lost
+or damaged and there is no backup for ace relay restore. Stop the relay first.
+
+All registrations, blocks and queued packets are dropped, and anyone can claim
+the handles that were bound. The old files are kept in the data folder.
+
+To confirm, type the name of the data folder. Scripts pass --yes --confirm NAME.`,
+		Example: "  ace relay reset --data /var/lib/ace-relay",
+	}
+	target.addTo(c.Flags())
+	c.Flags().StringVar(&confirmed, "confirm", "", "with --yes, confirm by repeating the data folder's `NAME`")
+	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
+	return a.Leaf(c, 0, 0, []any{relayReset{}, relayPlan{}}, func(ctx context.Context, _ []string) error {
+		if err := target.complete(a); err != nil {
+			return err
+		}
+		if _, err := os.Stat(target.data); err != nil {
+			return apperr.Hintf(fault.Wrap(fault.StorageFailed, err), "pass the relay's data folder with --data")
+		}
+		if err := storeHeld(target.data, a.Now()); err != nil {
+			return hintHolder(err)
+		}
+		if dry {
+			_, err := os.Stat(target.db())
+			return a.PrintJSON(relayPlan{Action: "reset", Target: target.db(), Replaces: err == nil})
+		}
+		question := "Empty the store in " + target.data + " and release all its handles?"
+		if err := a.ConfirmName(ctx, question, filepath.Base(target.data), confirmed); err != nil {
+			return err
+		}
+		return runRelayReset(ctx, a, &target)
+	})
+}
+
+func runRelayReset(ctx context.Context, a *command.Invocation, t *adminTarget) error {
+	now := a.Now()
+	r, err := relaydb.Reset(ctx, t.db(), now)
+	if err != nil {
+		return err
+	}
+	if err := t.record(now, "reset", t.db(), func() error { return nil }); err != nil {
+		return err
+	}
+	return a.Print(relayReset{t.db(), view.OrNull(r.Replaced), view.OrNull(r.Packets)})
+}
+
+// relayReset is the result of ace relay reset.
+type relayReset struct {
+	Path            string  `json:"path"`
+	Replaced        *string `json:"replaced"`
+	ReplacedPackets *string `json:"replaced_packets"` // a glob pattern
+}
+
+func (r relayReset) Render(p *view.Page) {
+	p.Row("empty store", r.Path)
+	p.Row("replaced", view.OrDash(r.Replaced))
+	p.Row("its packets", view.OrDash(r.ReplacedPackets))
+}
+
+// hintLost adds the two ways to continue after the database in data was lost.
+func hintLost(err error, data string) error {
+	if !errors.Is(err, relaydb.ErrLost) {
+		return err
+	}
+	return apperr.Hintf(err, "restore a backup: ace relay restore FILE --force --data %s; "+
+		"or start over and release all handles: ace relay reset --data %[1]s", view.ShellQuote(data))
+}
