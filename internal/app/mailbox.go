@@ -3,7 +3,6 @@ package app
 import (
 	"context"
 
-	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 )
 
@@ -98,24 +97,4 @@ func (s *Session) LoadDraft(ctx context.Context, k mailbox.Key) (mailbox.Draft, 
 func (s *Session) Drafts(ctx context.Context) ([]mailbox.Draft, error) {
 	defer s.hold()()
 	return s.mailbox().Drafts(ctx)
-}
-
-// Reply sends a text in a conversation, as [Session.Send] does. Once the message is
-// queued, it deletes the conversation's draft if that has the same text.
-func (s *Session) Reply(ctx context.Context, to mailbox.Key, text string) (core.Outgoing, error) {
-	defer s.hold()()
-	body, err := TextBody(text)
-	if err != nil {
-		return core.Outgoing{}, err
-	}
-	// The draft is deleted before the network is used, so that a crash during the
-	// attempt does not leave a draft of a message that is already queued.
-	out, err := s.Send(ctx, SendRequest{To: to.Peer, ThreadID: to.ThreadID, Body: body, QueueOnly: true})
-	if err != nil {
-		return out, err
-	}
-	if err := s.mailbox().DeleteDraft(context.WithoutCancel(ctx), to, text); err != nil {
-		s.app.Warn("the message is queued, but its draft could not be deleted: %v", err)
-	}
-	return s.FirstAttempt(ctx, out), nil
 }

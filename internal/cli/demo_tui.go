@@ -33,14 +33,7 @@ rules = [{ type = "ace:commerce:*", do = "ask" }]
 // showInbox opens the TUI as alice, on conversations that went through the relay.
 func (d *demo) showInbox(ctx context.Context, url string) error {
 	_, host, _ := strings.Cut(url, "://")
-	if err := d.runAs(ctx, inboxScript(host)); err != nil {
-		return err
-	}
-	if err := d.configureInbox(); err != nil {
-		return err
-	}
-	held := []string{"alice", "send", "lingua", "--type", "rfq", "--thread", "website", "--set", "need=Translate the website into Korean"}
-	if err := d.runAs(ctx, [][]string{held}); err != nil {
+	if err := d.fillInbox(ctx, host); err != nil {
 		return err
 	}
 	// The contacts listen, so that what the user writes is delivered.
@@ -57,10 +50,13 @@ func (d *demo) showInbox(ctx context.Context, url string) error {
 	return nil
 }
 
-// inboxScript returns the commands that fill alice's inbox. Each starts with the
-// identity that runs it.
-func inboxScript(host string) (script [][]string) {
-	do := func(words ...string) { script = append(script, words) }
+// fillInbox creates the identities and their conversations with ordinary commands.
+func (d *demo) fillInbox(ctx context.Context, host string) (err error) {
+	do := func(identityAndCommand ...string) {
+		if err == nil {
+			_, err = d.run(ctx, inboxHome, append([]string{"--as"}, identityAndCommand...))
+		}
+	}
 	create := func(name, description string, flags ...string) {
 		do(append([]string{name, "init", "--yes", "--name", name, "--handle", name, "--relay", "dev", "--profiles", "text,commerce"}, flags...)...)
 		do(name, "card", "set", "--description", description)
@@ -84,6 +80,10 @@ func inboxScript(host string) (script [][]string) {
 	send("builds", "alice", "--thread", "nightly", "Build 412 passed: 1,884 tests in 2m 41s.")
 	send("alice", "lingua", "--type", "rfq", "--thread", "manual", "--set", "need=Translate the manual into Japanese", "--set", "maxPrice=200", "--set", "currency=USD")
 	send("lingua", "alice", "--type", "offer", "--thread", "manual", "--set", "price=180", "--set", "currency=USD", "--set", "terms=Two days, one revision included")
+	if err == nil {
+		err = d.configureInbox() // from here on, alice's commerce messages wait for approval
+	}
+	do("alice", "send", "lingua", "--type", "rfq", "--thread", "website", "--set", "need=Translate the website into Korean")
 	send("alice", "bob", "Is 2.4 ready to ship?")
 	send("bob", "alice", "Almost. Staging is green, but the release notes need one more review.")
 	send("alice", "bob", "I read them this morning. The upgrade section is clear now.")
@@ -91,16 +91,7 @@ func inboxScript(host string) (script [][]string) {
 	create("carol", "Security reviews for agent platforms")
 	do("carol", "connect", alice, "--note", "Bob said you need a review of 2.4.")
 	do("alice", "pull")
-	return script
-}
-
-func (d *demo) runAs(ctx context.Context, script [][]string) error {
-	for _, line := range script {
-		if _, err := d.run(ctx, inboxHome, append([]string{"--as"}, line...)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return err
 }
 
 // configureInbox writes alice's policy and the user's own [tui] table.

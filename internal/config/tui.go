@@ -1,6 +1,8 @@
 package config
 
 import (
+	"cmp"
+	"errors"
 	"maps"
 	"slices"
 
@@ -33,7 +35,7 @@ func (t *TUI) check(c checker) {
 		valid[name] = t.Keys[name]
 		if _, err := keymap.New(valid); err != nil {
 			written, _ := c.table["keys"].(map[string]any)
-			checker{c.layer, c.key.Child("keys"), written}.fail(name, err)
+			checker{c.layer, c.key.Child("keys"), written}.fail(name, cmp.Or(errors.Unwrap(err), err))
 			delete(valid, name)
 		}
 	}

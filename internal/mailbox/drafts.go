@@ -21,17 +21,6 @@ func (b *Mailbox) SaveDraft(ctx context.Context, d Draft) error {
 	})
 }
 
-// DeleteDraft deletes the draft of a conversation if it still has the given text.
-func (b *Mailbox) DeleteDraft(ctx context.Context, k Key, text string) error {
-	return b.store.Update(ctx, func(tx *store.Tx) error {
-		stored, err := tx.Draft(k.Peer, k.ThreadID)
-		if err != nil || string(stored.Text) != text {
-			return err
-		}
-		return tx.SaveDraft(store.Draft{Peer: k.Peer, ThreadID: k.ThreadID})
-	})
-}
-
 // LoadDraft returns the draft of a conversation. Its text is "" if there is none.
 func (b *Mailbox) LoadDraft(ctx context.Context, k Key) (d Draft, err error) {
 	err = b.store.View(ctx, func(tx *store.Tx) error {

@@ -46,6 +46,7 @@ func (t thread) row() row {
 	return row{
 		title: t.conversation.Peer.Name(), subject: threadLabel(t.ThreadID), at: t.UpdatedAt,
 		preview: draw.Text(theme.Muted, fmt.Sprintf("%s · as %s", t.State, t.Role)), state: turnLabel(t.Thread),
+		attention: turnLabel(t.Thread).String() == yourTurn,
 	}
 }
 
@@ -60,6 +61,8 @@ func (t thread) actions(m *model) []action {
 		{keymap.Reply, "reply", func() { m.openComposer(c) }},
 	}, m.peerActions(c.Peer)...)
 }
+
+const yourTurn = "! your turn"
 
 func turnLabel(t core.Thread) draw.Line {
 	switch {
@@ -76,7 +79,7 @@ func turnLabel(t core.Thread) draw.Line {
 	case t.State == commerce.Offered && t.Role == commerce.Seller:
 		return draw.Text(theme.Muted, "their turn") // the seller may still replace the offer
 	}
-	return draw.Text(theme.Warn, "! your turn")
+	return draw.Text(theme.Warn, yourTurn)
 }
 
 // threadDoc shows where a thread stands and what each party may send next.

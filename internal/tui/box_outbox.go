@@ -1,8 +1,8 @@
 package tui
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/ace-toolkit/ace/core"
@@ -14,43 +14,52 @@ import (
 )
 
 func approvalsBox() *box {
-	return &box{
-		name: "Approvals", empty: "No message waits for your approval.", filters: true,
-		list:  listOutgoing(core.StatePendingApproval),
-		count: func(t mailbox.Counts) int { return t.Approvals }, urgent: true,
-	}
+	l := outgoingList{states: []string{core.StatePendingApproval}, count: func(t mailbox.Counts) int { return t.Approvals }}
+	return &box{name: "Approvals", empty: "No message waits for your approval.", filters: true, list: l.list, count: l.count, urgent: true}
 }
 
 func outboxBox() *box {
-	return &box{
-		name: "Outbox", empty: "You have not sent anything yet.", filters: true,
-		list:  listOutgoing(core.StateQueued, core.StateRelayed, ""),
-		count: func(t mailbox.Counts) int { return t.Outbox },
-	}
+	l := outgoingList{states: []string{core.StateQueued, core.StateRelayed}, count: func(t mailbox.Counts) int { return t.Outbox }, rest: true}
+	return &box{name: "Outbox", empty: "No outgoing messages yet.", filters: true, list: l.list, count: l.count}
 }
 
-// listOutgoing lists outgoing messages state by state. The state "" adds the rest.
-func listOutgoing(states ...string) func(context.Context, *app.Session, mailbox.Query) ([]entry, bool, error) {
-	return func(ctx context.Context, s *app.Session, q mailbox.Query) (entries []entry, more bool, err error) {
-		listed, wanted := map[mailbox.Position]bool{}, q.Filter.State
-		q.Filter.Sent, q.Filter.Folder = true, mailbox.All
-		for _, state := range states {
-			if q.Filter.State = cmp.Or(state, wanted); more || wanted != "" && q.Filter.State != wanted {
-				continue
-			}
-			p, err := s.Messages(ctx, q)
-			if err != nil {
-				return nil, false, err
-			}
-			for _, msg := range p.Messages {
-				if !listed[msg.Position] {
-					entries, listed[msg.Position] = append(entries, outgoing{msg}), true
-				}
-			}
-			more = p.Next != 0
-		}
-		return entries, more, nil
+// outgoingList lists the outgoing messages that are in some states.
+type outgoingList struct {
+	states []string
+	count  func(mailbox.Counts) int // of the messages in those states
+	rest   bool                     // the other outgoing messages follow
+}
+
+// errEnough ends a scan early.
+var errEnough = errors.New("enough messages")
+
+// list uses the count to stop the scan, which would otherwise decrypt every
+// outgoing message.
+func (l outgoingList) list(ctx context.Context, s *app.Session, q mailbox.Query) ([]entry, bool, error) {
+	counts, err := s.Counts(ctx)
+	if err != nil {
+		return nil, false, err
 	}
+	var first, others []entry
+	q.Filter.Sent, q.Filter.Folder = true, mailbox.All
+	err = s.Search(ctx, mailbox.Query{Filter: q.Filter}, func(msg mailbox.Message) error {
+		if slices.Contains(l.states, msg.State) {
+			first = append(first, outgoing{msg})
+		} else if l.rest && len(others) <= q.Limit {
+			others = append(others, outgoing{msg})
+		}
+		if len(first) > q.Limit || len(first) >= l.count(counts) && (!l.rest || len(others) > q.Limit) {
+			return errEnough
+		}
+		return nil
+	})
+	if errors.Is(err, errEnough) {
+		err = nil
+	}
+	if len(first) > q.Limit {
+		return first, true, err
+	}
+	return append(first, others...), len(others) > q.Limit, err
 }
 
 // outgoing is a message of the outbox.
@@ -92,7 +101,7 @@ func (m *model) approve(msg mailbox.Message) {
 
 func (m *model) deny(msg mailbox.Message) {
 	m.confirm("Deny this message to "+msg.Peer.Name()+"?", "deny", messageDoc(msg, m.now()), operation{
-		success: "Denied. Nothing was sent.", cli: []string{"outbox deny", msg.MessageID},
+		success: "Denied. The message did not leave this machine.", cli: []string{"outbox deny", msg.MessageID},
 		run: outboxJob((*app.Session).Deny, msg.MessageID, new(core.Outgoing)),
 	})
 }

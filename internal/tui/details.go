@@ -71,6 +71,9 @@ func describeEvent(e core.TraceEvent) (theme.Role, string) {
 	if e.Event == core.TraceAttempt {
 		text = fmt.Sprint("attempt ", e.Attempt)
 	}
+	if e.Event == core.TraceHeld {
+		text = "held for approval"
+	}
 	switch failure := cmp.Or(e.RemoteCode, e.Code, e.Reason); {
 	case failure != "":
 		return theme.Warn, "✗ " + text + ": " + failure

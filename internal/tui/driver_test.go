@@ -32,6 +32,7 @@ func (w *world) open(o Options) driver {
 	d := driver{must(newModel(context.Background(), w.newApp, o)), w.TB}
 	d.now = func() time.Time { return epoch }
 	w.Cleanup(d.shutdown)
+	d.openIdentity(o.Identity)
 	d.Init()
 	return d.resize(100, 30).settle()
 }

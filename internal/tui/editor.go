@@ -47,6 +47,7 @@ func (m *model) startEditor(parent string) (err error) {
 		m.removeEditorFile()
 		return err
 	}
+	m.editing.Store(true)
 	m.emit(tea.ExecProcess(m.editorCommand(), func(err error) tea.Msg { return editorMsg{err} }))
 	return nil
 }
@@ -83,4 +84,5 @@ func (m *model) removeEditorFile() {
 		m.fail(fmt.Errorf("the editor's copy of the draft could not be removed: %w", err))
 	}
 	m.editorDir = ""
+	m.editing.Store(false)
 }

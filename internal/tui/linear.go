@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"os/signal"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,7 +25,8 @@ type linear struct {
 	in *bufio.Reader
 
 	said     map[string]string // the last text printed for each topic
-	place    string            // identifies the list, page, draft or dialog last printed
+	place    string            // identifies the list or page last printed
+	draft    *composer         // the draft last printed
 	numbered []string          // IDs of the printed rows; a number keeps its meaning after arrivals
 	first    int               // index of the first row to print
 	prompted bool              // the cursor is behind a prompt
@@ -42,9 +41,6 @@ type typedLine struct {
 func (m *model) runLinear() error {
 	l := &linear{model: m, in: bufio.NewReader(m.options.In), said: map[string]string{}}
 	m.width = max(minWidth, cmp.Or(m.options.Columns, 80))
-	ctx, stop := signal.NotifyContext(m.lifetime, os.Interrupt)
-	defer stop()
-	m.lifetime = ctx
 	l.print("ace, linear mode. Type help for the commands, or quit.")
 	m.openIdentity(m.options.Identity)
 	for l.settle(); !m.exited && m.lifetime.Err() == nil; l.settle() {
@@ -59,49 +55,34 @@ func (m *model) runLinear() error {
 	return nil
 }
 
-// settle handles events until the result of the last line can be printed.
-func (l *linear) settle() {
-	for l.busy() && l.lifetime.Err() == nil {
-		select {
-		case <-l.events.ready:
-			l.handleEvents()
-		case <-l.lifetime.Done():
-		}
-	}
-}
-
-func (l *linear) handleEvents() {
-	l.events.drain()
-	l.syncModel()
-}
-
-func (l *linear) syncModel() {
-	l.commands = nil // they are for bubbletea
-	if l.account != nil {
-		l.syncReader()
-	}
-}
+// settle waits until the result of the last line can be printed.
+func (l *linear) settle() { l.handleEventsWhile(l.busy) }
 
 func (l *linear) busy() bool {
-	if d := l.dialog(); d != nil {
-		f, ok := d.(*widget.Form)
-		return ok && f.Busy
+	switch {
+	case l.dialog() != nil:
+		return l.dialog().Question().Pending
+	case l.startup.opening || l.account == nil:
+		return l.startup.opening
 	}
-	return l.startup.opening || l.account != nil &&
-		(l.awaiting > 0 || l.operations > 0 || l.list.stale || l.reader.loader.cancel != nil || !l.counted && l.readErr == nil)
+	firstHits := l.list.searching && len(l.list.entries) > linearPageSize
+	loading := l.list.stale && !firstHits || l.reader.loader.cancel != nil || !l.counted && l.readErr == nil
+	return loading || l.awaiting > 0 || l.operations > 0
 }
 
 // step prints what has changed, reads a line and acts on it.
 func (l *linear) step() error {
-	defer l.syncModel()
+	defer l.Update(wakeMsg{})
 	l.announce()
 	l.describe()
 	asked := l.dialog()
 	if asked != nil && asked.Question().Prompt == "" {
 		l.closeDialog(asked)
+		delete(l.said, "dialog")
 		return nil
 	}
 	line, err := l.readLine(asked)
+	delete(l.said, "question")
 	switch {
 	case err != nil:
 		return err
@@ -109,6 +90,7 @@ func (l *linear) step() error {
 	case asked != nil:
 		if asked.Reply(line) {
 			l.closeDialog(asked)
+			delete(l.said, "dialog")
 		}
 	case l.account == nil:
 		l.startupLine(line)
@@ -121,7 +103,7 @@ func (l *linear) step() error {
 		editor := l.editorCommand()
 		editor.Stdin, editor.Stdout, editor.Stderr = l.options.In, l.options.Out, l.options.Out
 		l.editorClosed(editor.Run())
-		l.place = ""
+		l.draft = nil
 	}
 	return nil
 }
@@ -140,7 +122,7 @@ func (l *linear) readLine(asked widget.Dialog) (string, error) {
 			}
 			return line.text, line.err
 		case <-l.events.ready:
-			l.handleEvents()
+			l.Update(wakeMsg{})
 			if asked != nil || l.account != nil && l.composer != nil {
 				continue // do not interrupt the user's writing
 			}
@@ -174,7 +156,7 @@ func (l *linear) parse(line string) (c keymap.Command, argument string) {
 
 func (l *linear) startupLine(line string) {
 	c, _ := l.parse(line)
-	if l.place = ""; c == "" {
+	if c == "" {
 		c = keymap.Open
 	}
 	l.startupKey(c)
@@ -199,6 +181,9 @@ func (l *linear) commandLine(line string) {
 		l.printHelp()
 	case c == keymap.Quit:
 		l.quit()
+	case c == keymap.Search, c == keymap.Filter, c == keymap.Mailbox, c == keymap.Undo:
+		l.place = ""
+		l.run(c, argument)
 	case c == keymap.Back, c == keymap.Redraw, slices.Contains(linearCommands, c):
 		l.run(c, argument)
 	case l.reading && l.action(c) != nil: // as archive and trash are also mailboxes
@@ -258,7 +243,7 @@ func (l *linear) draftLine(line string) {
 	case ":editor":
 		l.editDraft()
 	case ":clear":
-		c.area, l.place = widget.NewTextArea(""), ""
+		c.area = widget.NewTextArea("")
 		l.autosave()
 		l.say(theme.Good, "Cleared the draft.")
 	default:

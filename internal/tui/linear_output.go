@@ -99,7 +99,7 @@ func (l *linear) moveTo(place string) bool {
 		return false
 	}
 	l.place = place
-	maps.DeleteFunc(l.said, func(topic, _ string) bool { return strings.HasPrefix(topic, "page/") || topic == "question" })
+	maps.DeleteFunc(l.said, func(topic, _ string) bool { return strings.HasPrefix(topic, "page/") })
 	return true
 }
 
@@ -107,12 +107,7 @@ func (l *linear) moveTo(place string) bool {
 func (l *linear) describe() {
 	switch d := l.dialog(); {
 	case d != nil:
-		if d.Question().Prompt == "" { // closes at once, and leaves the user where they were
-			l.print(l.layout(d.Question().Text))
-			return
-		}
-		l.moveTo(fmt.Sprintf("dialog %p", d))
-		l.update("page/", l.layout(d.Question().Text))
+		l.update("dialog", l.layout(d.Question().Text))
 	case l.account == nil:
 		title, doc := l.startupNotice()
 		l.print(title + "\n" + l.layout(doc))
@@ -127,9 +122,10 @@ func (l *linear) describe() {
 
 func (l *linear) describeDraft() {
 	c := l.composer
-	if !l.moveTo("draft " + c.conversation.id()) {
+	if c == l.draft {
 		return
 	}
+	l.draft = c
 	l.print("Draft to " + peerTitle(c.conversation.Peer, c.conversation.Key.ThreadID).Spoken() + ".")
 	if text := c.area.Value(); text != "" {
 		l.print(l.layout(new(draw.Doc).Quote(theme.Plain, draw.Paragraph(theme.Content, text))))
@@ -137,8 +133,8 @@ func (l *linear) describeDraft() {
 	l.print("Type the text. Then type :send, :close, :editor or :clear on a line by itself.")
 }
 
-// describePage prints the open row. After that, it prints only the messages that are
-// new or have changed.
+// describePage prints the open row. After that, it prints only new messages and
+// changed states.
 func (l *linear) describePage() {
 	p := l.reader.page
 	if p.doc == nil {
@@ -155,10 +151,10 @@ func (l *linear) describePage() {
 	anchors = slices.Concat([]draw.Anchor{{}}, anchors, []draw.Anchor{{Row: len(lines)}})
 	for i, a := range anchors[:len(anchors)-1] {
 		text, topic := spoken(lines[a.Row:anchors[i+1].Row]), "page/"+a.Name
-		if before, ok := l.said[topic]; ok && strings.Replace(before, " new\n", "\n", 1) == text {
-			continue // the message has only been marked as seen
+		if changed := changedLines(l.said[topic], text); changed != "" {
+			l.print(changed)
 		}
-		l.update(topic, text)
+		l.said[topic] = text
 	}
 	if entered {
 		var names []string
@@ -172,6 +168,15 @@ func (l *linear) describePage() {
 		}
 		l.print("Commands: " + strings.Join(append(names, "back", "help"), ", ") + ".")
 	}
+}
+
+// changedLines returns the lines of text that are not in before. A header that has
+// only lost its mark "new" does not count.
+func changedLines(before, text string) string {
+	old := strings.Split(before, "\n")
+	return strings.Join(slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool {
+		return slices.Contains(old, line) || slices.Contains(old, line+" new")
+	}), "\n")
 }
 
 func (l *linear) describeList() {

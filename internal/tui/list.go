@@ -152,6 +152,9 @@ func (m *model) drawList(width, height int) []draw.Line {
 	return b.Draw(width, height)
 }
 
+// narrowList is the width below which a state would crowd out the preview.
+const narrowList = 38
+
 func (m *model) drawRow(e entry, width int, selected bool) []draw.Line {
 	r := e.row()
 	mark, role := draw.Space(2), theme.Plain
@@ -160,6 +163,9 @@ func (m *model) drawRow(e entry, width int, selected bool) []draw.Line {
 	}
 	if m.list.marked[e.id()] {
 		mark = draw.Text(theme.Warn, "✓ ")
+	}
+	if m.panes().reader > 0 && width < narrowList { // the reader spells the state out
+		r.state = r.state.Glyph()
 	}
 	title := mark.Add(role, r.title)
 	if r.subject != "" {

@@ -84,3 +84,20 @@ func TestMouse(t *testing.T) {
 	d.feed(tea.MouseMsg{X: 30, Y: 6, Button: tea.MouseButtonWheelUp}).see("2 of 4")
 	d.feed(tea.MouseMsg{X: 5, Y: 3, Button: tea.MouseButtonLeft}).see("No contact requests")
 }
+
+func TestOutboxListsAnOldUndeliveredMessageFirst(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	alice, bob := w.pair()
+	alice.say(bob, "", "no receipt yet")
+	delivered := notes(0, 3*pageSize, "")
+	for i := range delivered {
+		delivered[i].Outgoing = true
+	}
+	alice.add(delivered...)
+	d := w.openAlice().press("4").see("no receipt yet", "1 of ", "+ ─")
+	if first := d.list.entries[0].row().preview.String(); first != "no receipt yet" {
+		t.Errorf("the first row is %q", first)
+	}
+	d.press("G", "G", "G", "G").see("note-000", "181 of 181 ")
+}

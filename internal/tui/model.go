@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	tea "github.com/charmbracelet/bubbletea"
@@ -43,7 +44,8 @@ type model struct {
 	toast         toast
 	log           []toast
 	startup       startup
-	editorDir     string // holds the draft while $EDITOR runs
+	editorDir     string      // holds the draft while $EDITOR runs
+	editing       atomic.Bool // editorDir is set; read by the signal handler
 }
 
 // wakeMsg says that events are queued or that a second has passed.
@@ -72,7 +74,6 @@ func newModel(ctx context.Context, newApp func(app.UI) (*app.App, error), o Opti
 // Init implements tea.Model.
 func (m *model) Init() tea.Cmd {
 	m.askForBackground()
-	m.openIdentity(m.options.Identity)
 	return m.wait
 }
 
@@ -107,6 +108,17 @@ func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		m.syncReader()
 	}
 	return m, tea.Batch(m.commands...)
+}
+
+// handleEventsWhile runs the event loop without a screen.
+func (m *model) handleEventsWhile(busy func() bool) {
+	for busy() && m.lifetime.Err() == nil {
+		select {
+		case <-m.events.ready:
+			m.Update(wakeMsg{})
+		case <-m.lifetime.Done():
+		}
+	}
 }
 
 func (m *model) emit(c tea.Cmd) { m.commands = append(m.commands, c) }

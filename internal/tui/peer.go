@@ -54,12 +54,13 @@ func (m *model) showProfile(peer mailbox.Peer, open func(*draw.Doc) *widget.Noti
 			return
 		}
 		n := open(new(draw.Doc).Append(doc).Gap().Text(theme.Muted, "Fetching the card…"))
+		n.Loading = true
 		var fetched app.PeerProfile
 		m.start(func(ctx context.Context, s *app.Session) (err error) {
 			fetched, err = s.FetchPeerProfile(ctx, peer.ID)
 			return err
 		}, func(err error) {
-			if err != nil {
+			if n.Loading = false; err != nil {
 				n.SetDoc(doc.Gap().Text(theme.Warn, "! The card could not be fetched: "+err.Error()))
 				return
 			}

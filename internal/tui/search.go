@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/app"
@@ -103,7 +104,11 @@ func excerpt(msg mailbox.Message, pattern *regexp.Regexp) string {
 	const lead = 12 // bytes shown before the match
 	if text := msg.Text(); pattern != nil && msg.Type == profile.TextType {
 		if at := pattern.FindStringIndex(text); at != nil && at[0] > lead {
-			return "..." + oneLine(text[len(clip(text, at[0]-lead)):])
+			start := len(clip(text, at[0]-lead))
+			if space := strings.IndexFunc(text[start:at[0]], unicode.IsSpace); space >= 0 {
+				start += space // begin with a whole word
+			}
+			return "..." + oneLine(text[start:])
 		}
 	}
 	return summary(msg)

@@ -108,7 +108,7 @@ func (m *model) drawStartup(height int) []draw.Line {
 		lines, _ := doc.Layout(width)
 		return draw.Box{Title: draw.Text(theme.Title, title), Lines: lines}
 	}
-	return draw.Overlay(draw.Fill(nil, m.width, height), m.drawDialog(content, height))
+	return draw.Overlay(draw.Fill(nil, m.width, height), m.drawDialog(content, pickerWidth, height))
 }
 
 // startupNotice says why no identity is open and what to do.

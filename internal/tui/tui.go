@@ -8,7 +8,6 @@ package tui
 
 import (
 	"context"
-	"errors"
 	"io"
 
 	tea "github.com/charmbracelet/bubbletea"
@@ -39,25 +38,30 @@ type Options struct {
 	Password func(context.Context) ([]byte, error) // reads a line without echo
 }
 
-// Run shows the TUI until the user quits or ctx is cancelled. It calls newApp with
-// the callbacks through which the application asks the user.
+// Run shows the TUI until the user quits, a signal arrives or ctx is cancelled. It
+// calls newApp with the callbacks through which the application asks the user.
 func Run(ctx context.Context, newApp func(app.UI) (*app.App, error), o Options) error {
 	m, err := newModel(ctx, newApp, o)
 	if err != nil {
 		return err
 	}
 	defer m.shutdown()
+	m.stopOnSignals()
 	if o.Linear {
 		return m.runLinear()
 	}
+	// The identity is opened before the TUI takes the terminal, because a passphrase
+	// command may prompt there.
+	m.openIdentity(o.Identity)
+	m.handleEventsWhile(func() bool { return m.startup.opening && m.dialog() == nil })
 	options := []tea.ProgramOption{
-		tea.WithContext(ctx), tea.WithInput(o.In), tea.WithOutput(o.Out), tea.WithAltScreen(),
+		tea.WithContext(m.lifetime), tea.WithoutSignalHandler(), tea.WithInput(o.In), tea.WithOutput(o.Out), tea.WithAltScreen(),
 	}
 	if o.Mouse {
 		options = append(options, tea.WithMouseCellMotion())
 	}
 	_, err = tea.NewProgram(m, options...).Run()
-	if ctx.Err() != nil || errors.Is(err, tea.ErrInterrupted) {
+	if m.lifetime.Err() != nil {
 		return nil
 	}
 	return err

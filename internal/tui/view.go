@@ -21,6 +21,7 @@ const (
 
 	sidebarWidth = 22
 	dialogWidth  = 94 // fits a labelled ACE ID on one line
+	pickerWidth  = 68
 	dialogHeight = 32
 )
 
@@ -37,8 +38,12 @@ func (m *model) frame() []draw.Line {
 	height := m.height - len(header) - len(footer)
 	screen := draw.Fill(slices.Concat(header, m.body(height), footer), m.width, m.height)
 	if d := m.dialog(); d != nil {
+		width := dialogWidth
+		if _, ok := d.(*widget.Picker); ok {
+			width = pickerWidth
+		}
 		// The status bar stays visible above every dialog.
-		copy(screen[1:], draw.Overlay(screen[1:], m.drawDialog(d.Box, m.height-1)))
+		copy(screen[1:], draw.Overlay(screen[1:], m.drawDialog(d.Box, width, m.height-1)))
 	}
 	return screen
 }
@@ -75,12 +80,12 @@ func (m *model) body(height int) []draw.Line {
 	return draw.Columns(pane(p.sidebar, m.drawSidebar), pane(p.list, m.drawList), pane(p.reader, m.drawReader))
 }
 
-func (m *model) drawDialog(content func(width, height int) draw.Box, height int) []draw.Line {
+func (m *model) drawDialog(content func(width, height int) draw.Box, maxWidth, height int) []draw.Line {
 	margin := 0
 	if m.width >= twoPaneWidth && height >= 20 {
 		margin = 1
 	}
-	width := min(dialogWidth, m.width-4*margin)
+	width := min(maxWidth, m.width-4*margin)
 	b := content(width-4-2*margin, min(dialogHeight, height-2-2*margin))
 	b.Focused, b.Padding = true, 1+margin
 	b.Lines = append(make([]draw.Line, margin), b.Lines...)

@@ -3,8 +3,8 @@ package mailboxcmd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -186,15 +186,19 @@ func received(m mailbox.Message) core.Message {
 func follow(ctx context.Context, a *command.Invocation, s *app.Session, f mailbox.Filter, o inboxOptions) error {
 	ctx, stop := a.GivenDeadline(ctx)
 	defer stop()
-	receiver := make(chan error, 1)
-	go func() {
+	var receiver sync.WaitGroup
+	var receiveErr error
+	receiver.Go(func() {
 		defer stop()
-		receiver <- s.Run(ctx, app.RunOptions{Follow: true, Forever: true}, func(e app.Event) {
+		err := s.Run(ctx, app.RunOptions{Follow: true, Forever: true}, func(e app.Event) {
 			if c := e.Connection; c != nil && c.InSeconds > 0 {
 				a.Warn("not receiving: %s; retrying in %d s", c.Reason, c.InSeconds)
 			}
 		})
-	}()
+		if ctx.Err() == nil {
+			receiveErr = err
+		}
+	})
 	err := s.FollowMessages(ctx, f, o.limit, func(m mailbox.Message) error {
 		// The message is marked even if a signal arrives right after it is printed.
 		ctx := context.WithoutCancel(ctx)
@@ -211,10 +215,8 @@ func follow(ctx context.Context, a *command.Invocation, s *app.Session, f mailbo
 		err = nil
 	}
 	stop()
-	if failed := <-receiver; !errors.Is(failed, ctx.Err()) {
-		err = cmp.Or(err, failed)
-	}
-	return err
+	receiver.Wait()
+	return cmp.Or(err, receiveErr)
 }
 
 // markRead marks messages as handled. It warns about each one that a handler has

@@ -6,8 +6,6 @@ import (
 	"cmp"
 	"context"
 	"io"
-	"os/signal"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -84,11 +82,8 @@ func (o options) open(ctx context.Context, a *command.Invocation) error {
 	if err = cmp.Or(err, CheckTerminal(a)); err != nil {
 		return err
 	}
-	// SIGINT is left to the TUI, which ignores it while an editor has the terminal.
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGHUP, syscall.SIGTERM)
-	defer stop()
 	appOptions := a.Options
-	appOptions.BeforeUnlock = nil
+	appOptions.BeforeUnlock = nil // the TUI handles signals itself
 	return app.AsUsage(tui.Run(ctx, func(ui app.UI) (*app.App, error) { return app.New(appOptions, ui) }, settings))
 }
 

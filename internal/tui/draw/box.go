@@ -78,6 +78,10 @@ func Columns(blocks ...[]Line) (out []Line) {
 	return out
 }
 
+// minSliver is the narrowest strip of the screen that stays visible next to a dialog.
+// A narrower one would show only fragments of words.
+const minSliver = 6
+
 // Overlay dims a screen and puts a smaller block in its centre.
 func Overlay(screen, block []Line) []Line {
 	out := make([]Line, len(screen))
@@ -87,6 +91,9 @@ func Overlay(screen, block []Line) []Line {
 		if y >= top && y-top < len(block) {
 			row := block[y-top]
 			left := (l.Width() - row.Width()) / 2
+			if left < minSliver {
+				out[y] = Space(l.Width())
+			}
 			out[y] = Join(out[y].slice(0, left), row, out[y].slice(left+row.Width(), l.Width()))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/rivo/uniseg"
 
@@ -78,6 +79,15 @@ func (l Line) Truncate(width int) Line {
 		return l
 	}
 	return l.slice(0, width-1).Add(theme.Muted, "…")
+}
+
+// Glyph shortens a label such as "✓ delivered" to its symbol. Other lines, such as
+// "2 new", are returned unchanged.
+func (l Line) Glyph() Line {
+	if text := []rune(l.String()); len(text) > 2 && text[1] == ' ' && !unicode.IsDigit(text[0]) {
+		return l.slice(0, 1)
+	}
+	return l
 }
 
 // Fit truncates or pads l to exactly width cells.

@@ -41,6 +41,8 @@ type Notice struct {
 	Title  string
 	Verb   string // what "y" does
 	Answer func(yes bool)
+	// Loading says that the document is about to be completed.
+	Loading bool
 	Pager
 }
 

@@ -19,14 +19,15 @@ const CancelLine = ":cancel"
 
 // Question is a dialog in linear mode.
 type Question struct {
-	Text   *draw.Doc
-	Prompt string // "" if no answer is needed
-	Secret bool   // the answer must not be echoed
+	Text    *draw.Doc
+	Prompt  string // "" if no answer is needed
+	Pending bool   // the dialog is waiting for a job, and is not ready to be asked
+	Secret  bool   // the answer must not be echoed
 }
 
 // Question implements Dialog.
 func (n *Notice) Question() Question {
-	q := Question{Text: draw.Paragraph(theme.Title, n.Title).Append(n.doc)}
+	q := Question{Text: draw.Paragraph(theme.Title, n.Title).Append(n.doc), Pending: n.Loading}
 	if n.Answer != nil {
 		q.Prompt = "Type yes to " + n.Verb + ", or no"
 	}
@@ -44,7 +45,7 @@ func (n *Notice) Reply(line string) bool {
 // Question implements Dialog. It asks for one field at a time.
 func (f *Form) Question() Question {
 	in := f.inputs[f.focus]
-	q := Question{Text: draw.Paragraph(theme.Title, f.Title), Prompt: f.labels[f.focus], Secret: in.secret}
+	q := Question{Text: draw.Paragraph(theme.Title, f.Title), Prompt: f.labels[f.focus], Secret: in.secret, Pending: f.Busy}
 	if f.Intro != nil {
 		q.Text.Append(f.Intro)
 	}
@@ -57,7 +58,7 @@ func (f *Form) Question() Question {
 	case in.value() != "":
 		q.Prompt += " (enter keeps " + in.value() + ", - clears)"
 	case in.placeholder != "":
-		q.Prompt += " (" + in.placeholder + ")"
+		q.Prompt += ", " + in.placeholder
 	}
 	if len(f.inputs) > 1 && f.focus == len(f.inputs)-1 {
 		q.Prompt += ", then enter to " + f.Verb
