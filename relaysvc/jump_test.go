@@ -3,6 +3,7 @@ package relaysvc_test
 import (
 	"bufio"
 	"io"
+	"log/slog"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -52,6 +53,29 @@ func TestClockJumps(t *testing.T) {
 			r.expect("ok", r.send(after, a.permit(from)))
 			l.want("message", string(after))
 		})
+	}
+}
+
+func TestRestartWithTheClockAheadKeepsQueues(t *testing.T) {
+	t.Parallel()
+	const year = 365 * 86400
+	var log syncBuffer
+	config := func(c *relaysvc.Config) {
+		c.Elapsed, c.Log = func() int64 { return 0 }, slog.NewTextHandler(&log, nil)
+	}
+	r := start(t, config)
+	a, from := r.registered(), strangerID()
+	p := a.packet(from)
+	r.expect("ok", r.send(p, a.permit(from)))
+	for _, jump := range []int64{year, -year} {
+		r.stop()
+		r.now.Add(jump)
+		r.run(config)
+		must(t, r.server.Operator().Collect(t.Context()))
+	}
+	same(t, texts(a.messages()), []string{string(p)})
+	if n := strings.Count(log.String(), "ahead=8760h0m0s packets_kept=1"); n != 1 {
+		t.Errorf("%d warnings about the clock:\n%s", n, log.String())
 	}
 }
 

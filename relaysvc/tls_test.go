@@ -347,3 +347,14 @@ func TestLogHasNoHandshakes(t *testing.T) {
 		t.Fatalf("the log says %q", text)
 	}
 }
+
+func TestCertificateSavedOnWindows(t *testing.T) {
+	t.Parallel()
+	p := newPairFiles(t)
+	cert, key := p.pair(2)
+	for path, text := range map[string][]byte{p.cert: cert, p.key: key} {
+		p.write(path, []byte("\ufeff"+strings.ReplaceAll(string(text), "\n", "\r\n")))
+	}
+	r := startTLS(t, p, nil)
+	r.expect("ok", r.do(call{method: "GET", path: "/health"}))
+}

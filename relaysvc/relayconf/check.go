@@ -182,7 +182,9 @@ func (l *Loaded) Warnings() []Problem {
 		}
 	}
 	all = append(all, fileWarnings("", l.file, 0o022)...)
-	all = append(all, fileWarnings("tls.key", l.TLSKey, 0o077)...)
+	// The relay checks who can read the key when it loads it. A mounted secret may
+	// have a wider mode than a file of its own.
+	all = append(all, fileWarnings("tls.key", l.TLSKey, 0o002)...)
 	all = append(all, fileWarnings("tls.cert", l.TLSCert, 0o022)...)
 	if !filepath.IsAbs(l.Data) {
 		warn("data", l.Data+" depends on the folder in which the relay is started")

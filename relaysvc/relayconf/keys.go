@@ -42,7 +42,7 @@ func Keys() []Key {
 		{"reserved_handles", "", KindList, "handles that cannot be claimed, including their look-alikes", false, func(s *Settings) any { return &s.ReservedHandles }},
 
 		{"tls.cert", "tls-cert", KindText, "PEM `FILE` with the certificate chain; enables TLS and is reloaded when it changes", false, func(s *Settings) any { return &s.TLSCert }},
-		{"tls.key", "tls-key", KindText, "PEM `FILE` with the certificate's private key, readable only by its owner", false, func(s *Settings) any { return &s.TLSKey }},
+		{"tls.key", "tls-key", KindText, "PEM `FILE` with the certificate's private key, owner-only or a mounted secret", false, func(s *Settings) any { return &s.TLSKey }},
 
 		{"log.level", "log-level", KindLevel, "minimum `LEVEL` to log: debug, info, warn or error. Refused requests are info, successful ones debug", true, func(s *Settings) any { return &s.LogLevel }},
 		{"log.format", "log-format", KindText, "`FORMAT` of the log: text or json", false, func(s *Settings) any { return &s.LogFormat }},

@@ -421,6 +421,10 @@ func TestWarnings(t *testing.T) {
 	if err := os.Chmod(cert, 0o666); err != nil {
 		t.Fatal(err)
 	}
+	mounted := filepath.Join(dir, "tls.key")
+	if err := os.WriteFile(mounted, nil, 0o440); err != nil {
+		t.Fatal(err)
+	}
 	for name, c := range map[string]struct {
 		file string
 		want []string // the keys, in order
@@ -433,6 +437,7 @@ func TestWarnings(t *testing.T) {
 		"everybody trusted":  {"trusted_proxies = ['0.0.0.0/0']", []string{"trusted_proxies"}},
 		"metadata":           {"trusted_proxies = ['10.0.0.1']\nlog.metadata = true", []string{"log.metadata"}},
 		"relative":           {"trusted_proxies = ['10.0.0.1']\ndata = 'x'", []string{"data"}},
+		"mounted secrets":    {"tls.cert = '" + mounted + "'\ntls.key = '" + mounted + "'", nil},
 		"a certificate that others write": {
 			"listen = ':443'\nops_listen = '[::1]:1'\ntls.cert = '" + cert + "'\ntls.key = '/nowhere'", []string{"tls.key", "tls.cert"}},
 	} {
