@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -146,6 +147,9 @@ func HintFor(err error, r Report) string {
 		if errors.Is(err, c.cause) {
 			return c.hint
 		}
+	}
+	if errors.As(err, new(userinput.JSONSyntaxError)) {
+		return "correct the JSON; if you did not write it, get a complete copy"
 	}
 	if r.Holder != nil && r.Holder.PID > 0 {
 		return fmt.Sprintf("wait for that process, or stop it: kill %d", r.Holder.PID)

@@ -32,11 +32,16 @@ func JSONError(name string, data []byte, err error) error {
 		code = fault.InvalidArgument
 	}
 	if len(bytes.TrimSpace(data)) == 0 {
-		return fault.New(code, "%s is empty", name)
+		return fault.Wrap(code, JSONSyntaxError(name+" is empty"))
 	}
 	offset, cause := jsonCause(data, syntax)
-	return fault.New(code, "%s, line %d: %s", name, 1+bytes.Count(data[:offset], []byte("\n")), cause)
+	return fault.Wrap(code, JSONSyntaxError(fmt.Sprintf("%s, line %d: %s", name, 1+bytes.Count(data[:offset], []byte("\n")), cause)))
 }
+
+// JSONSyntaxError is the cause of an error that [JSONError] has reworded.
+type JSONSyntaxError string
+
+func (e JSONSyntaxError) Error() string { return string(e) }
 
 // jsonCause recognises common mistakes and returns the offset to correct.
 func jsonCause(data []byte, syntax *wire.SyntaxError) (int, string) {

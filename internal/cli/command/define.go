@@ -16,6 +16,8 @@ func (a *Invocation) Leaf(c *cobra.Command, least, most int, answers []any, do f
 	c.Args = cobra.ArbitraryArgs // counted below: --json-schema needs none
 	c.DisableFlagsInUseLine = true
 	a.Answers[c] = answers
+	acceptTypedForms(c.Flags())
+	acceptTypedForms(c.PersistentFlags())
 	if most == 0 {
 		c.ValidArgsFunction = cobra.NoFileCompletions
 	}
@@ -57,6 +59,7 @@ func (a *Invocation) Group(c *cobra.Command, commands ...*cobra.Command) *cobra.
 // help for success.
 func (a *Invocation) AsGroup(c *cobra.Command) {
 	c.Args = cobra.ArbitraryArgs
+	acceptTypedForms(c.PersistentFlags())
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		a.Options.Command = cmd.CommandPath()
 		if len(args) > 0 {

@@ -2,7 +2,6 @@ package command
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -10,7 +9,6 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/handler"
-	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 // flagsWithoutEnv are the global flags that have no environment variable.
@@ -60,22 +58,9 @@ func (a *Invocation) readEnv(cmd *cobra.Command) error {
 		if text = strings.TrimSuffix(text, "\r"); !ok || text == "" { // from a file with CRLF
 			return
 		}
-		if err := cmd.Flags().Set(f.Name, envValue(f, text)); err != nil {
+		if err := cmd.Flags().Set(f.Name, text); err != nil {
 			failed = apperr.Usagef("%s: %s", EnvName(f.Name), valueText(err))
 		}
 	})
 	return failed
-}
-
-// envValue normalises the value of a flag's variable for the flag's type.
-func envValue(f *pflag.Flag, text string) string {
-	switch f.Value.Type() {
-	case "bool":
-		if on, err := userinput.Bool("", text); err == nil {
-			return strconv.FormatBool(on)
-		}
-	case "int", "int64", "float64", "count":
-		return userinput.Trim(text)
-	}
-	return text
 }

@@ -46,6 +46,50 @@ func valueText(err error) string {
 	return invalid.Unwrap().Error()
 }
 
+// acceptTypedForms lets the numeric and on/off flags of a set, and their variables,
+// take values as people type them.
+func acceptTypedForms(flags *pflag.FlagSet) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		switch f.Value.Type() {
+		case "bool", "int", "int64", "float64", "count":
+			f.Value = typedValue{f.Value}
+		}
+	})
+}
+
+// typedValue normalises text before it sets a flag.
+type typedValue struct{ pflag.Value }
+
+func (v typedValue) Set(text string) error {
+	if on, err := userinput.Bool("", text); err == nil && v.Type() == "bool" {
+		text = strconv.FormatBool(on)
+	}
+	return v.Value.Set(userinput.Trim(text))
+}
+
+// secondsFlag is a number of seconds that may also be typed as a duration.
+type secondsFlag struct{ at *int }
+
+// SecondsVar defines a flag that takes whole seconds, as in 90 or 1m30s.
+func SecondsVar(f *pflag.FlagSet, at *int, name, usage string) { f.Var(secondsFlag{at}, name, usage) }
+
+func (f secondsFlag) Set(text string) error {
+	n, err := strconv.ParseInt(userinput.Trim(text), 0, 0)
+	if err != nil {
+		d, err := userinput.Duration("", text)
+		if err != nil || d%time.Second != 0 {
+			return fmt.Errorf("must be whole seconds, such as 30 or 5m, not %q", text)
+		}
+		n = int64(d / time.Second)
+	}
+	*f.at = int(n)
+	return nil
+}
+
+func (f secondsFlag) Type() string { return "seconds" }
+
+func (f secondsFlag) String() string { return strconv.Itoa(*f.at) }
+
 // durationFlag is an option whose value is a length of time, days and weeks
 // included.
 type durationFlag struct{ at *time.Duration }

@@ -109,15 +109,6 @@ func (a *Invocation) Since(flag, text string) (int64, error) {
 	return t.Unix(), asUsage(err)
 }
 
-// ParseSince is [Invocation.Since] for --since in the local time zone.
-func ParseSince(text string, now int64) (int64, error) {
-	if text == "" {
-		return 0, nil
-	}
-	t, err := userinput.Since("--since", text, time.Unix(now, 0))
-	return t.Unix(), asUsage(err)
-}
-
 // ReadLog reads and verifies a key event log: a file of its own, or the kel
 // member of a document.
 func (a *Invocation) ReadLog(file string) (*kel.State, error) {

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -74,6 +75,9 @@ func (a *Invocation) prepare(cmd *cobra.Command) error {
 	}
 	// A blank name stays invalid; it must not select the default identity.
 	a.Options.Identity = cmp.Or(userinput.Trim(a.Options.Identity), a.Options.Identity)
+	if userinput.Word(a.Options.Relay) == app.RelayDev {
+		a.Options.Relay = app.RelayDev
+	}
 	if err := a.readConfig(cmd); err != nil {
 		return err
 	}

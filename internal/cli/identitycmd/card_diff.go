@@ -16,9 +16,9 @@ func newCardDiffCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "diff",
 		Short: "Compare your settings with the published card",
-		Long: `Compare the card and descriptor at your relay with what ace publish would publish
-now. Timestamps, prekeys and signatures always differ and are not compared.
-The command changes nothing.`,
+		Long: `Compare the card and descriptor at your relay with what ace publish would
+publish now. Timestamps, prekeys and signatures always differ and are not
+compared. The command changes nothing.`,
 	}
 	return a.Leaf(c, 0, 0, []any{cardDiffResult{}}, func(ctx context.Context, _ []string) error { return runCardDiff(ctx, a) })
 }

@@ -34,9 +34,9 @@ func newIdentityRecoverCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "recover --next-root FILE [--from-relay URL | --kel FILE] [--rehearse] [flags]",
 		Short: "Recover an identity after theft or loss",
-		Long: `Use the recovery key (next root) to regain control of an identity whose keys were
-stolen or lost. Recovery revokes the current root and every signing key that it
-authorised, and writes a new next root to a new file.
+		Long: `Use the recovery key (next root) to regain control of an identity whose keys
+were stolen or lost. Recovery revokes the current root and every signing key
+that it authorised, and writes a new next root to a new file.
 
 If the identity is on this machine, its messages and contacts stay. Otherwise
 ace gets the public log from --from-relay or --kel, and creates the identity

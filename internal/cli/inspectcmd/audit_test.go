@@ -18,8 +18,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/command"
 )
 
-// noted returns all that the audit log and the attempts of an identity hold, as
-// text.
+// noted returns an identity's audit log and attempts as text.
 func noted(s *clitest.Stage, name string, pass []byte) string {
 	s.T.Helper()
 	app := command.NewInvocation(s.IO(""))
@@ -84,8 +83,8 @@ func seedsOf(s *clitest.Stage, name string) (seeds [][]byte) {
 	return seeds
 }
 
-// The log, what was noted beside the store and the attempts tell of everything
-// that happens, and of nothing that somebody wrote or keeps secret.
+// The audit log, its journal and the attempts record every event, but no content
+// or secrets.
 func TestAuditHasNoContentAndNoSecrets(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)

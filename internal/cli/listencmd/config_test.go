@@ -11,9 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// TestListenFollowsConfig: what the owner writes into the configuration beside a
-// listener holds for what it receives and sends from then on, and what cannot be
-// followed changes nothing until it is mended.
+// A running listener applies a changed configuration and ignores an invalid one.
 func TestListenFollowsConfig(t *testing.T) {
 	p := clitest.NewPair(t)
 	file := p.Path("conf/ace/config.toml") // of the listener alone
@@ -55,8 +53,7 @@ func TestListenFollowsConfig(t *testing.T) {
 	l.Ends(apperr.ExitOK)
 }
 
-// TestConfigBesideHandler: rules that change while a command runs hold at once, and
-// the command goes on.
+// Changed rules apply immediately and do not interrupt a running handler.
 func TestConfigBesideHandler(t *testing.T) {
 	p := clitest.NewPair(t)
 	file := p.Path("conf/ace/config.toml")

@@ -7,7 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// The unit wrote every message to the journal, in clear.
+// --no-content keeps message text out of the journal.
 func TestListenWithoutContent(t *testing.T) {
 	for _, format := range []string{"--json", "--json=false"} {
 		t.Run(format, func(t *testing.T) {

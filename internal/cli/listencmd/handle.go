@@ -45,7 +45,8 @@ func (o *handlerOptions) addFlags(c *cobra.Command) {
 	f.IntVar(&o.attempts, "exec-attempts", 0, "give up on a message after `N` failures; 0 means never")
 }
 
-func (o *handlerOptions) check(args []string, dash int) error {
+// check validates the flags and finds the handler. It expands "~" in args[0].
+func (o *handlerOptions) check(a *command.Invocation, args []string, dash int) (err error) {
 	const example = "for example: ace listen --exec -- ./answer"
 	given := o.exec || o.execJSON
 	switch {
@@ -71,6 +72,9 @@ func (o *handlerOptions) check(args []string, dash int) error {
 		return apperr.Usagef("--exec-attempts must not be negative")
 	case o.concurrency < 1 || o.concurrency > handler.MaxConcurrency:
 		return apperr.Usagef("--exec-concurrency must be from 1 to %d", handler.MaxConcurrency)
+	}
+	if args[0], err = a.Path(args[0]); err != nil {
+		return err
 	}
 	command, err := handler.Find(args)
 	if err != nil {

@@ -35,12 +35,12 @@ func TestListenBehindTheEndOfTheKey(t *testing.T) {
 	sees(said, "the signing key expires")
 
 	p.Ahead.Store(11 * clitest.Day)
-	p.Must("--as", "bob", "identity", "delegate", "--no-publish") // the Date of the relay is that of the system
+	p.Must("--as", "bob", "identity", "delegate", "--no-publish") // the relay's Date header uses the system clock
 	p.Must("--as", "bob", "publish")
 	p.Must("--as", "alice", "publish")
-	p.Must("--as", "alice", "permit", "renew", p.Bob) // hers is void as well
+	p.Must("--as", "alice", "permit", "renew", p.Bob) // her permit is void too
 	sees(out, "another process has replaced the signing key")
-	// With the next upkeep, or with the receipt of what alice has sent.
+	// The permit comes with the next upkeep or the next receipt.
 	p.Eventually("alice has a permit by the new key", func() bool {
 		p.Must("--as", "alice", "pull")
 		return p.Must("--as", "alice", "permit", "list", "--jq", `.[] | select(.direction == "held") | .valid`) == "true"

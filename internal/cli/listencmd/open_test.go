@@ -7,7 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// --timeout began only when the source of the passphrase had given one.
+// --timeout also limits the wait for the passphrase source.
 func TestListenTimeoutWithoutAPassphrase(t *testing.T) {
 	p := &clitest.Pair{Stage: clitest.NewStage(t)}
 	p.Must("init", "--yes", "--no-publish", "--relay", "https://relay.example", "--passphrase-file", p.Write("pass", "tuba yacht\n"))

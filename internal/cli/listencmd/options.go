@@ -32,7 +32,7 @@ func (o *listenOptions) addFlags(c *cobra.Command) {
 	f.BoolVar(&o.noContent, "no-content", false, "omit bodies, thread IDs and notes from events, for use in logs")
 	f.BoolVar(&o.forever, "forever", false, "keep retrying after ten failed connections, a wrong clock, an expired signing key or a failing passphrase source")
 	command.DurationVar(f, &o.idleExit, "idle-exit", 0, "exit after `DURATION` without events, once no handler is running")
-	f.IntVar(&o.poll, "poll", 0, pollUsage)
+	command.SecondsVar(f, &o.poll, "poll", pollUsage)
 	f.StringSliceVar(&o.types, "types", nil, "print and handle only these message `TYPES`; others still go to the inbox")
 	o.handlerOptions.addFlags(c)
 }
@@ -52,7 +52,7 @@ func (o *listenOptions) check(a *command.Invocation, args []string, dash int) er
 	if o.types, err = messageTypes(a, o.types); err != nil {
 		return err
 	}
-	err = o.handlerOptions.check(args, dash)
+	err = o.handlerOptions.check(a, args, dash)
 	var missing missingCommand
 	if o.forever && errors.As(err, &missing) {
 		// The handler's disk may be mounted later, and the unit does not restart after a

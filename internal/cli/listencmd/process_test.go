@@ -27,8 +27,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/systemd"
 )
 
-// TestListenersExcludeEachOther: one process receives for an identity, the second
-// is told which. All other commands work beside it.
+// A second receiver fails and names the first. Other commands work concurrently.
 func TestListenersExcludeEachOther(t *testing.T) {
 	p := clitest.NewPair(t)
 	l := p.Listen(nil, append([]string{"--exec"}, p.Script("cat >>log; echo >>log")...)...)
@@ -55,8 +54,8 @@ func TestListenersExcludeEachOther(t *testing.T) {
 	l.Prints(`"event":"end","reason":"signal"`)
 }
 
-// TestListenersEnd: a command that runs has its time, also to end; the second
-// signal does not wait, and the message is handed on again.
+// The first signal lets a running handler finish. The second does not, and the
+// message is handled again later.
 func TestListenersEnd(t *testing.T) {
 	p := clitest.NewPair(t)
 	handle := append([]string{"--exec"}, p.Script(`echo $ACE_ATTEMPT $$ >>log; trap "" TERM; until test -e "go"; do sleep 0.02; done`)...)
@@ -88,8 +87,7 @@ func TestListenersEnd(t *testing.T) {
 	}
 }
 
-// TestListenersKilled: nothing of a command depends on how ace ends. Where the
-// system can, the command ends with it.
+// Killing the listener loses no message. On Linux its handler dies too.
 func TestListenersKilled(t *testing.T) {
 	p := clitest.NewPair(t)
 	handle := append([]string{"--exec"}, p.Script(`echo $ACE_ATTEMPT $$ >>log; test $ACE_ATTEMPT -ge 3 || exec sleep 60`)...)
@@ -122,7 +120,7 @@ func TestListenersKilled(t *testing.T) {
 	l.Ends(-1)
 }
 
-// gone reports whether no process is left of those whose numbers end the lines.
+// gone reports whether all processes whose IDs end the lines have exited.
 func gone(t *testing.T, log string) bool {
 	t.Helper()
 	for line := range strings.Lines(log) {
@@ -137,8 +135,7 @@ func gone(t *testing.T, log string) bool {
 	return true
 }
 
-// TestBadCommands: none of them keeps the listener, or another sender, from
-// anything.
+// A misbehaving handler blocks neither the listener nor other senders.
 func TestBadCommands(t *testing.T) {
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)
@@ -166,7 +163,7 @@ func TestBadCommands(t *testing.T) {
 	l.Signal(syscall.SIGTERM)
 	l.Ends(apperr.ExitOK)
 
-	// No command has to succeed in so short a time.
+	// No handler has to succeed within this short timeout.
 	l = p.Listen(nil, append([]string{"--exec", "--exec-attempts", "1", "--exec-timeout", "2s"}, handle...)...)
 	p.Send("late", "signal")
 	l.Prints(`"event":"handler_failed".*"exit":137,"reason":"timed out after 2s"(?s:.*)"event":"handler_failed"`)
@@ -177,16 +174,15 @@ func TestBadCommands(t *testing.T) {
 	l.Ends(apperr.ExitOK)
 }
 
-// TestListenOnAFullDisk: where nothing more can be written the listener ends with
-// storage_failed, or waits to fetch again what it could not finish. What it has
-// told is there, and the next one misses nothing.
+// On a full disk the listener exits with storage_failed or waits to fetch again.
+// Everything it printed is stored, and the next listener misses nothing.
 func TestListenOnAFullDisk(t *testing.T) {
 	p := clitest.NewPair(t)
 	handle := p.Script(`cat >>log; echo >>log`)
 	info, err := os.Stat(p.Path(".local/share/ace/identities/bob/store.db"))
 	clitest.Must(t, err)
-	// No file can grow beyond what the database has now and little more: its log
-	// begins with nothing, and gets there.
+	// Limit files to slightly more than the database's size, which its log soon
+	// reaches.
 	blocks := fmt.Sprint(info.Size()/512 + 64)
 	command := append([]string{"sh", "-c", "ulimit -f " + blocks + "; exec \"$@\"", "sh", "ace", "--as", "bob", "listen", "--json", "--exec"}, handle...)
 	l := p.Start(nil, command...)
@@ -223,7 +219,7 @@ func TestListenOnAFullDisk(t *testing.T) {
 	p.Eventually("all are marked", func() bool { return p.Unhandled() == "" })
 }
 
-// serviceManager is a socket that services tell of themselves.
+// serviceManager is a socket that receives systemd notifications.
 func serviceManager(t *testing.T) (*net.UnixConn, func(prefix string)) {
 	t.Helper()
 	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: filepath.Join(t.TempDir(), "notify"), Net: "unixgram"})
@@ -244,8 +240,8 @@ func serviceManager(t *testing.T) (*net.UnixConn, func(prefix string)) {
 	}
 }
 
-// TestListenTellsTheServiceManager when it listens, that it lives, how its command
-// fares and that it ends. The command hears nothing of a service manager.
+// The listener reports readiness, liveness, handler results and shutdown. The
+// handler does not inherit the service manager's variables.
 func TestListenTellsTheServiceManager(t *testing.T) {
 	p := clitest.NewPair(t)
 	manager, told := serviceManager(t)
@@ -264,7 +260,7 @@ func TestListenTellsTheServiceManager(t *testing.T) {
 	l.Ends(apperr.ExitOK)
 }
 
-// TestListenThatHangs: one that cannot print any more gives no signs of life.
+// A listener whose output is blocked stops feeding the watchdog.
 func TestListenThatHangs(t *testing.T) {
 	p := clitest.NewPair(t)
 	manager, told := serviceManager(t)
@@ -291,8 +287,7 @@ func TestListenThatHangs(t *testing.T) {
 	told("WATCHDOG=1") // and it is well again
 }
 
-// TestWatchdog: a listener that has been inactive for too long gives no signs of
-// life, whatever else works.
+// A listener that has been inactive for too long stops feeding the watchdog.
 func TestWatchdog(t *testing.T) {
 	manager, told := serviceManager(t)
 	d := &daemon{
@@ -314,8 +309,7 @@ func TestWatchdog(t *testing.T) {
 	}
 }
 
-// TestWatchdogOfAPoll: a listener that polls seldom hears nothing between two times,
-// and is well.
+// The silence between infrequent polls does not trip the watchdog.
 func TestWatchdogOfAPoll(t *testing.T) {
 	const hour = 3600
 	d := &daemon{silence: listenOptions{poll: hour}.silence(), started: time.Now().Add(-hour * time.Second)}
@@ -330,8 +324,8 @@ func TestWatchdogOfAPoll(t *testing.T) {
 	}
 }
 
-// TestPollThroughAProxy that keeps a stream to itself for ever: a listener of
-// streams hears nothing, one that polls gets its messages.
+// Behind a proxy that buffers streams indefinitely, only polling receives
+// messages.
 func TestPollThroughAProxy(t *testing.T) {
 	relay := clitest.FreeAddress(t)
 	target, err := url.Parse("http://" + relay)
@@ -381,7 +375,7 @@ func TestPollThroughAProxy(t *testing.T) {
 	}
 }
 
-// TestListenUnit: the unit runs what was asked for, and systemd takes it.
+// The unit runs the requested command, and systemd accepts it.
 func TestListenUnit(t *testing.T) {
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--name", "ops", "--no-publish", "--relay", "https://relay.example")
@@ -402,7 +396,8 @@ func TestListenUnit(t *testing.T) {
 		{[]string{"--system", "--passphrase-file", pass}, []string{"ExecStart=/bin/sh --home " + home + " --as ops --passphrase-file %d/passphrase listen --json --no-content --forever",
 			"LoadCredential=passphrase:" + pass, "ProtectSystem=full", "WantedBy=multi-user.target"}, nil},
 		{[]string{"--passphrase-command", "pass show ace"}, []string{"ExecStart=/bin/sh --home " + home + ` --as ops --passphrase-command "pass show ace" listen --json --no-content --forever`}, []string{"LoadCredential"}},
-		// The home of a service is that of the account: it reads the policy of this one.
+		// A service has the account's home folder, so the unit must name this
+		// configuration.
 		{nil, []string{`Environment="XDG_CONFIG_HOME=` + s.Dir + `/.config"`}, nil},
 	} {
 		unit := s.Must(append([]string{"listen", "unit", "--program", "/bin/sh"}, c.args...)...) + "\n"
@@ -425,7 +420,7 @@ func TestListenUnit(t *testing.T) {
 	}
 }
 
-// verifyUnit lets systemd read a unit, where it is installed.
+// verifyUnit checks a unit with systemd-analyze, if that is installed.
 func verifyUnit(t *testing.T, unit string) {
 	t.Helper()
 	analyze, err := exec.LookPath("systemd-analyze")

@@ -9,7 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// heldReady is an output that calls a function before it takes the line "ready".
+// heldReady is a writer that calls a function before it accepts the ready event.
 type heldReady func()
 
 func (hold heldReady) Write(line []byte) (int, error) {
@@ -19,7 +19,7 @@ func (hold heldReady) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// A handler could run, and take the listener down, before the first line was out.
+// No handler runs before the ready event is printed.
 func TestNoHandlerRunsBeforeReady(t *testing.T) {
 	p := clitest.NewPair(t)
 	p.Send("waiting")

@@ -21,10 +21,8 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// TestListenFollowsSettings: what another command says of the identity beside a
-// listener is what the listener's upkeep publishes, and holds for what it receives.
-// It went on with the settings of its start, and opened a card again that had been
-// closed.
+// A listener publishes and applies settings that another command changes.
+// Otherwise its upkeep would reopen a card that was closed.
 func TestListenFollowsSettings(t *testing.T) {
 	p := clitest.NewPair(t)
 	l := p.Listen(nil)
@@ -36,7 +34,7 @@ func TestListenFollowsSettings(t *testing.T) {
 		t.Errorf("the card of bob is %s", got)
 	}
 
-	// A profile that is enabled beside it is one of those that it takes.
+	// The listener accepts messages of a newly enabled profile.
 	p.Must("--as", "bob", "profile", "install", "commerce")
 	l.Prints(`"descriptor":true`)
 	p.Must("--as", "alice", "profile", "install", "commerce")
@@ -46,8 +44,8 @@ func TestListenFollowsSettings(t *testing.T) {
 	l.Ends(apperr.ExitOK)
 }
 
-// TestHandlerChangesSettings: a command that changes the settings of the listener
-// that runs it has its time, and messages are received meanwhile.
+// A handler that changes its listener's settings can finish, and messages arrive
+// meanwhile.
 func TestHandlerChangesSettings(t *testing.T) {
 	p := clitest.NewPair(t)
 	l := p.Listen(nil, append([]string{"--exec"}, p.Script(`ace card set --description "$(cat)" --no-publish >&2
@@ -66,14 +64,14 @@ func TestHandlerChangesSettings(t *testing.T) {
 	l.Ends(apperr.ExitOK)
 }
 
-// TestListenLosesItsRole: whoever receives while a listener opens its identity
-// again has the role for as long as that takes, and the listener goes on then.
+// If another process takes the receive lock while the listener reopens its
+// identity, the listener resumes when the lock is released.
 func TestListenLosesItsRole(t *testing.T) {
 	p := clitest.NewPair(t)
 	l := p.Listen(nil)
 	store := filepath.Join(p.Dir, ".local/share/ace/identities/bob", app.StoreFile)
-	// While the role is free the listener looks for the newest development relay, and
-	// waits for its answer.
+	// With the lock released, the listener probes the newest development relay and
+	// waits for its response.
 	taken := make(chan func() error, 1)
 	var once atomic.Bool
 	newest := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -98,8 +96,7 @@ func TestListenLosesItsRole(t *testing.T) {
 	l.Ends(apperr.ExitOK)
 }
 
-// TestListenKeepsItsTime: whoever asks who receives is told since when the process
-// does, not since when it has its settings.
+// Reloading the settings does not change the start time in the receive lock.
 func TestListenKeepsItsTime(t *testing.T) {
 	p := clitest.NewPair(t)
 	ctx, cancel := context.WithCancel(t.Context())

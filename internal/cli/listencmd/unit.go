@@ -45,11 +45,11 @@ which cannot gain privileges.`,
 	f := c.Flags()
 	f.BoolVar(&o.system, "system", false, "print a system unit that runs as the current user")
 	f.StringVar(&o.program, "program", "", "run the ace binary at `PATH` (default: this program)")
-	f.IntVar(&o.poll, "poll", 0, pollUsage)
+	command.SecondsVar(f, &o.poll, "poll", pollUsage)
 	f.StringSliceVar(&o.types, "types", nil, "print and handle only these message `TYPES`")
 	o.handlerOptions.addFlags(c)
 	return a.Leaf(c, 0, -1, nil, func(_ context.Context, args []string) error {
-		if err := o.handlerOptions.check(args, c.ArgsLenAtDash()); err != nil {
+		if err := o.handlerOptions.check(a, args, c.ArgsLenAtDash()); err != nil {
 			return err
 		}
 		return runListenUnit(a, o, args)
@@ -119,10 +119,14 @@ func runListenUnit(a *command.Invocation, o unitOptions, command []string) error
 // words returns the unit's command line and its LoadCredential setting.
 func (o unitOptions) words(a *command.Invocation, name string, command []string) (words []string, credential string, err error) {
 	program := o.program
-	if program == "" {
-		if program, err = os.Executable(); err != nil {
-			return nil, "", err
-		}
+	switch {
+	case program == "":
+		program, err = os.Executable()
+	case strings.Contains(program, "/"): // systemd looks up a bare name but refuses a relative path
+		program, err = filepath.Abs(program)
+	}
+	if err != nil {
+		return nil, "", err
 	}
 	home, err := filepath.Abs(a.DataDir())
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
-// systemd takes quotes in these settings for a part of the path, and starts a unit
-// in another folder than the one it was printed in.
+// systemd treats quotes in these settings as part of the path, and starts a unit
+// in a different folder.
 func TestListenUnitPaths(t *testing.T) {
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish")
@@ -37,7 +37,7 @@ func TestListenUnitPaths(t *testing.T) {
 	}
 }
 
-// A passphrase in the environment gave a unit that could not open the keys.
+// ACE_PASSPHRASE does not reach the service, so the command warns.
 func TestListenUnitWithoutAPassphrase(t *testing.T) {
 	s := clitest.NewStage(t)
 	pass := s.Write("pass", "tuba yacht\n")
@@ -52,8 +52,7 @@ func TestListenUnitWithoutAPassphrase(t *testing.T) {
 	}
 }
 
-// A handler on a disk that was mounted late ended the node with a status for which
-// its unit does not start it again.
+// With --forever, a missing handler gives a status after which the unit restarts.
 func TestListenForeverWithoutItsHandler(t *testing.T) {
 	s := clitest.NewStage(t)
 	for args, want := range map[string]int{"--forever": apperr.ExitLocal, "--once": apperr.ExitUsage, "--forever --exec-timeout 0": apperr.ExitUsage} {
