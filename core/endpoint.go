@@ -29,7 +29,8 @@ type Config struct {
 	VaultKey  *suite.Seed // encrypts prekey seeds and message content in the store; required with StorePath
 	// Relay is the canonical URL of the home relay. The owner chose it, so it is
 	// exempt from the blocked-address policy and may have a private address. If it
-	// is empty, operations that need a home relay fail.
+	// is empty, operations that need a home relay fail. To change it, see
+	// [Endpoint.PlanMove].
 	Relay string
 
 	Profiles []*profile.Manifest // profiles to enable in addition to core; listed in the descriptor
@@ -159,7 +160,7 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 	}
 	e.store.BoundAudit(store.AuditBounds{Seconds: c.AuditSeconds, Rows: c.AuditRows})
 	e.client = c.Network.newClient(relayclient.Config{
-		Identity: c.Identity, URLs: e.urls, Configured: []string{c.Relay}, Transport: c.Transport, Trace: c.Trace, Heard: c.Heard,
+		Identity: c.Identity, URLs: e.urls, Configured: e.ownRelays(ctx, now), Transport: c.Transport, Trace: c.Trace, Heard: c.Heard,
 	})
 	e.net = &relayNet{client: e.client, home: c.Relay}
 	e.node, err = delivery.New(ctx, delivery.Config{

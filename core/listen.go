@@ -167,6 +167,7 @@ func (l *listening) refetchDelay(r *refetch) int64 {
 // follow reads the inbox from the start and then streams until a refetch is due.
 // Streaming continues during the delay unless the entry blocks later ones.
 func (l *listening) follow(ctx context.Context) error {
+	l.checkFormer(ctx, 0, new(PullReport), l.on)
 	l.reading.Restart()
 	pulled, err := l.node.Pull(ctx, delivery.Pulling{
 		Reading: l.reading, Clock: l.config.Clock, On: func(r delivery.Result) { l.emit(ctx, r, l.on) },
@@ -190,6 +191,7 @@ func (l *listening) follow(ctx context.Context) error {
 func (l *listening) stream(ctx context.Context, page delivery.Page) error {
 	stream, closeStream := context.WithCancel(ctx)
 	defer closeStream()
+	defer l.scheduleFormerCheck(ctx, closeStream)()
 	l.again, l.closeStream = nil, closeStream
 	defer l.stopWaiting()
 	l.waitFor(page)
@@ -198,9 +200,8 @@ func (l *listening) stream(ctx context.Context, page delivery.Page) error {
 		// Use the outer context: closing the stream must not cancel an entry's work.
 		Handle: func(_ context.Context, e relayclient.Event) (bool, error) { return l.handle(ctx, e) },
 	})
-	if l.again != nil && ctx.Err() == nil && stream.Err() != nil {
-		l.again.due = true
-		return l.again
+	if ctx.Err() == nil && stream.Err() != nil { // a timer closed the stream
+		return &refetch{due: true}
 	}
 	return err
 }
@@ -216,12 +217,16 @@ func (l *listening) waitFor(page delivery.Page) {
 	}
 	l.again = refetchOf(page)
 	delay := l.refetchDelay(l.again)
-	after := time.AfterFunc
-	if l.config.testOnlyAfter != nil {
-		after = l.config.testOnlyAfter
-	}
-	l.due = after(time.Duration(delay)*failpoint.Second(), l.closeStream)
+	l.due = l.after(time.Duration(delay)*failpoint.Second(), l.closeStream)
 	l.on(refetching(l.again, delay))
+}
+
+// after is [time.AfterFunc], unless a test has replaced it.
+func (l *listening) after(d time.Duration, f func()) *time.Timer {
+	if l.config.testOnlyAfter != nil {
+		return l.config.testOnlyAfter(d, f)
+	}
+	return time.AfterFunc(d, f)
 }
 
 func refetching(why *refetch, delay int64) Event {

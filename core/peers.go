@@ -6,8 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -127,7 +129,8 @@ func (e *Endpoint) pinnedHandle(ctx context.Context, a descriptor.HandleAddress,
 
 // Lookup fetches, verifies and pins a peer's documents (04#caching,
 // 04#card-record). It requests the descriptor from the peer's known relays and
-// the home relay, then the card record from the relays in that descriptor.
+// the home relay, then the card record from the relays in that descriptor. If a
+// newer card record names another home, it fetches the descriptor from there.
 //
 // Codes: unknown_peer, those of 04#verification and 04#card-record, and those of
 // 07#client-rules.
@@ -146,6 +149,15 @@ func (e *Endpoint) Lookup(ctx context.Context, aceID string) (*Peer, error) {
 	card, err := e.lookupCard(ctx, found.Agent, now)
 	if err != nil {
 		return nil, err
+	}
+	if card != nil && delivery.HasMoved(found.Agent, card) {
+		moved, err := e.node.Lookup(ctx, aceID, now)
+		if err != nil {
+			return nil, err
+		}
+		if found.Agent = moved.Agent; moved.Outcome != kel.Unchanged {
+			found.Outcome = moved.Outcome
+		}
 	}
 	return &Peer{ACEID: aceID, Descriptor: found.Agent, Card: card, PinOutcome: string(found.Outcome)}, nil
 }

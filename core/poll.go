@@ -67,6 +67,7 @@ func (p *polling) run(ctx context.Context) error {
 
 // round drains the inbox once and returns the seconds until the next time.
 func (p *polling) round(ctx context.Context) (wait int64, err error) {
+	p.checkFormer(ctx, 0, new(PullReport), p.on)
 	if p.again == 0 {
 		p.reading.Restart()
 	}

@@ -329,6 +329,9 @@ func (p *publication) prepareDescriptor(tx *store.Tx, served int64) (agent *desc
 	if agent != nil && !p.force && !rotated && agent.IssuedAt >= served && p.upToDate(agent) {
 		return agent, false, nil
 	}
+	if err := p.beginMove(tx, agent); err != nil {
+		return nil, false, err
+	}
 	previous := p.previous(own, served)
 	agent, err = descriptor.Build(p.config.Identity, descriptor.Fields{
 		ExpiresAt: p.expiry(previous), Relays: []string{p.config.Relay}, Prekey: key, Profiles: p.listed(), Ext: p.ext(p.now),
@@ -499,6 +502,11 @@ func (p *publication) confirm(ctx context.Context, kind store.DocumentKind, issu
 		}
 		if err := tx.AddAudit(store.Audit{At: p.now, Event: publications[kind], Relay: p.config.Relay}); err != nil {
 			return err
+		}
+		if kind == store.OwnDescriptor {
+			if err := p.finishMove(tx); err != nil {
+				return err
+			}
 		}
 		own.Relay = p.config.Relay
 		return tx.SetOwn(kind, own)

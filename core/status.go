@@ -39,14 +39,16 @@ type Status struct {
 	DescriptorStale   bool   // the log has changed since the descriptor was signed
 	DescriptorAt      string // the relay that accepted the descriptor
 	Handle            string
-	Contact           string // the card's contact mode: "open" or "closed"
-	Unhandled         int    // received messages not marked as handled
-	OutboxPending     int    // queued or relayed messages with no outcome yet
-	Held              int    // messages awaiting approval
-	Requests          int    // contact requests awaiting a decision
-	Quarantined       int    // withheld messages plus quarantined packets
-	Withdrawn         bool   // the owner has unregistered the identity
-	UnconfirmedBlocks int    // blocks and unblocks that the relay has not confirmed
+	Contact           string   // the card's contact mode: "open" or "closed"
+	Unhandled         int      // received messages not marked as handled
+	OutboxPending     int      // queued or relayed messages with no outcome yet
+	Held              int      // messages awaiting approval
+	Requests          int      // contact requests awaiting a decision
+	Quarantined       int      // withheld messages plus quarantined packets
+	Withdrawn         bool     // the owner has unregistered the identity
+	UnconfirmedBlocks int      // blocks and unblocks that the relay has not confirmed
+	Untold            int      // contacts that have not been told of a move to another relay
+	Undrained         []string // former relays that may hold packets, but whose last fetch failed
 	Warnings          []string
 }
 
@@ -65,6 +67,9 @@ func (e *Endpoint) Status(ctx context.Context, o StatusOptions) (Status, error) 
 	}
 	err = e.store.View(ctx, func(tx *store.Tx) error { return s.count(tx, state, now) })
 	if err != nil {
+		return s, err
+	}
+	if err := e.store.View(ctx, func(tx *store.Tx) error { return e.readMove(tx, &s, now) }); err != nil {
 		return s, err
 	}
 	usable := state.Usable(e.config.Identity.SigningTime(now))

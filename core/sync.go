@@ -112,6 +112,11 @@ func LockReceive(storePath, command string, now int64) (release func() error, er
 
 func (e *Endpoint) drain(ctx context.Context, most int, on func(Event)) (PullReport, error) {
 	var report PullReport
+	if e.checkFormer(ctx, most, &report, on); most > 0 {
+		if most -= report.Fetched; most <= 0 {
+			return report, nil
+		}
+	}
 	observe := func(r delivery.Result) {
 		report.add(r)
 		e.emit(ctx, r, on)
@@ -136,9 +141,9 @@ func (e *Endpoint) drain(ctx context.Context, most int, on func(Event)) (PullRep
 	if keepErr := e.saveCursor(ctx, pulled.Through); err == nil {
 		err = keepErr
 	}
-	report.Fetched = pulled.Fetched
-	report.Held = pulled.Last == delivery.Hold
-	report.Retrying = pulled.Last == delivery.Retry
+	report.Fetched += pulled.Fetched
+	report.Held = report.Held || pulled.Last == delivery.Hold
+	report.Retrying = report.Retrying || pulled.Last == delivery.Retry
 	if report.Retrying && pulled.Code.Category() == fault.Local {
 		report.Stopped = pulled.Code
 	}

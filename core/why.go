@@ -50,6 +50,7 @@ const (
 	WhyPeerKeyEnded      ReasonCode = "peer_key_ended"      // the peer has no valid signing key
 	WhyDescriptorStale   ReasonCode = "descriptor_stale"    // the peer's descriptor must be fetched again
 	WhyDescriptorDue     ReasonCode = "descriptor_due"      // the peer may encrypt receipts to a prekey that was lost here
+	WhyMoveUntold        ReasonCode = "move_untold"         // the peer has not been told of this identity's new relay
 	WhyPermitHeld        ReasonCode = "permit_held"         // the peer's permit is valid until At
 	WhyPermitMissing     ReasonCode = "permit_missing"      // no permit from the peer is stored
 	WhyPermitEnded       ReasonCode = "permit_ended"        // the peer's permit expired at At
@@ -134,6 +135,7 @@ type facts struct {
 	name      string
 	card      *descriptor.CardBundle // the peer's card, or nil
 	lost      bool                   // the peer may encrypt to a prekey that was lost here
+	moved     bool                   // lost is set because this identity has moved to another relay
 	block     store.Block
 	request   store.Request
 	published bool // this identity's descriptor is published
@@ -149,6 +151,9 @@ func (f *facts) read(tx *store.Tx, id string) (err error) {
 		return err
 	}
 	if f.lost, err = tx.PrekeyLost(id, f.now); err != nil {
+		return err
+	}
+	if f.moved, err = isAnnouncing(tx, f.now); err != nil {
 		return err
 	}
 	if f.block, _, err = tx.Block(id); err != nil {
@@ -274,7 +279,7 @@ func (f *facts) send() (reasons []Reason) {
 	}
 	reasons = append(reasons, f.out...)
 	reasons = append(reasons, f.sendPermit()...)
-	if f.lost {
+	if f.lost && !f.moved {
 		add(Reason{Code: WhyDescriptorDue})
 	}
 	if f.waiting > 0 {
@@ -341,6 +346,9 @@ func (f *facts) receive() (reasons []Reason) {
 	}
 	if !f.published {
 		add(Reason{Code: WhyNotPublished, Stops: true})
+	}
+	if f.lost && f.moved {
+		add(Reason{Code: WhyMoveUntold, Stops: true})
 	}
 	if f.block.Revision > 0 && !f.endpoint.settled(f.block) {
 		// An unblock that the relay does not know leaves its block in force.

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -88,6 +89,7 @@ func (r *Report) add(fetched int, p Page) {
 
 // Pulling says how to Pull.
 type Pulling struct {
+	Net     Net      // the inbox to read; nil means that of the home relay
 	Reading *Reading // where to go on, nil for the start of the inbox
 	Max     int      // most entries to fetch, 0 for all
 	Clock   func() int64
@@ -99,12 +101,12 @@ type Pulling struct {
 // it, and acknowledges (07#inbox). The report is valid also beside an error.
 func (n *Node) Pull(ctx context.Context, p Pulling) (Report, error) {
 	var report Report
-	reading, max := p.Reading, p.Max
+	reading, max, net := p.Reading, p.Max, cmp.Or(p.Net, n.net)
 	if reading == nil {
 		reading = n.NewReading()
 	}
 	for max == 0 || report.Fetched < max {
-		entries, err := n.net.Inbox(ctx, reading.At(), p.Clock())
+		entries, err := net.Inbox(ctx, reading.At(), p.Clock())
 		if err == nil && p.Page != nil {
 			p.Page(len(entries))
 		}
@@ -120,7 +122,7 @@ func (n *Node) Pull(ctx context.Context, p Pulling) (Report, error) {
 		page, err := reading.Receive(ctx, entries, p.Clock, p.On)
 		report.add(len(entries), page)
 		if page.Through != "" {
-			if ackErr := n.net.Ack(ctx, page.Through, p.Clock()); err == nil {
+			if ackErr := net.Ack(ctx, page.Through, p.Clock()); err == nil {
 				err = ackErr
 			}
 		}

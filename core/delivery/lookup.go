@@ -77,7 +77,11 @@ func (n *Node) lookupRelays(ctx context.Context, id string, now int64) (p peer, 
 			return err
 		}
 		bundle, err := descriptor.DecodeStoredCard(card.Raw)
-		if err == nil {
+		switch {
+		case err != nil:
+		case p.agent != nil && HasMoved(p.agent, bundle):
+			relays = slices.Insert(relays, 0, bundle.Home)
+		default:
 			relays = append(relays, bundle.Home)
 		}
 		return err
@@ -90,6 +94,13 @@ func (n *Node) lookupRelays(ctx context.Context, id string, now int64) (p peer, 
 		}
 	}
 	return p, distinct, err
+}
+
+// HasMoved reports whether a card record shows that a descriptor is outdated: the
+// record is newer, and its home is not one of the descriptor's relays (04#card-record).
+// Those relays may still serve the old descriptor, so a lookup asks the home first.
+func HasMoved(agent *descriptor.PublishedAgent, card *descriptor.CardBundle) bool {
+	return card.IssuedAt > agent.IssuedAt && !slices.Contains(agent.Relays, card.Home)
 }
 
 func (n *Node) lookupAt(ctx context.Context, relay string, p peer, now int64) (Found, error) {

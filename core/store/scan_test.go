@@ -48,6 +48,8 @@ var reads = map[string]struct {
 	"SetAllHandled":    {"the owner marks all of them", []string{"core/handling.go"}},
 	"CountPending":     {"the status counts those without an outcome", []string{"core/status.go"}},
 	"SetPrekeyLost":    {"a store without a prekey marks all, when it makes one", []string{"core/delivery/keys.go"}},
+	"SetDescriptorDue": {"a move to another relay marks all contacts once", []string{"core/move.go"}},
+	"CountAdmitted":    {"the owner plans a move to another relay", []string{"core/move.go"}},
 	"SeenEntries":      {"tests compare them", nil},
 	"snapshotRules":    {"a backup goes through a copy of its own", nil},
 	"CountDamaged":     {"the owner has the store examined", []string{"core/watch.go"}},

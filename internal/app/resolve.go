@@ -15,6 +15,11 @@ import (
 func (s *Session) Resolve(ctx context.Context, typed string) (string, error) {
 	defer s.hold()()
 	id, err := s.resolveTyped(ctx, typed)
+	if strings.Contains(typed, "@") && (errors.Is(err, fault.UnknownPeer) || errors.Is(err, fault.StaleDescriptor)) {
+		if moved := s.movedContact(ctx, userinput.Peer(typed)); moved != "" {
+			return moved, nil
+		}
+	}
 	switch {
 	case errors.Is(err, fault.InvalidArgument):
 		return "", AsUsage(err)

@@ -30,6 +30,7 @@ func (c *checkup) examinePublished(ctx context.Context) {
 		return
 	}
 	c.examineDescriptor(st)
+	c.examineMove(st)
 	if st.UnconfirmedBlocks > 0 && !st.Withdrawn {
 		c.add(severityWarning, "blocks", "The relay has not confirmed %s to block or unblock.", view.Count(st.UnconfirmedBlocks, "decision")).
 			command(c.ace("maintain"))

@@ -22,6 +22,7 @@ func NewMaintainCmd(a *command.Invocation) *cobra.Command {
   - publishes your descriptor and card if they changed or expire soon
   - registers blocks that the relay has not confirmed
   - renews permits after a key change and ten days before they expire
+  - tells your contacts if you have moved to another relay
   - retries queued messages
   - deletes expired data
 

@@ -158,6 +158,8 @@ func (r whyResult) sentence(p *view.Page, peer string, way policy.Direction, w w
 		return fmt.Sprintf("Your copy of the descriptor of %s is out of date. The next attempt must fetch a new one.", peer)
 	case core.WhyDescriptorDue:
 		return fmt.Sprintf("%s may still use a prekey that you have lost, so you could not decrypt its receipts. It gets your new descriptor before your next message. To send it now: %s", peer, run("permit renew"))
+	case core.WhyMoveUntold:
+		return fmt.Sprintf("%s has not been told of your new relay, so it still sends to the old one. Tell it: ace maintain", peer)
 	case core.WhyPermitHeld:
 		return fmt.Sprintf("You hold a permit from %s that expires %s.", peer, at)
 	case core.WhyReceiptsDropped:

@@ -1,0 +1,64 @@
+package store
+
+import (
+	"encoding/json"
+
+	"github.com/ace-toolkit/ace/core/fault"
+)
+
+// Move records changes of the identity's home relay. The zero value means none.
+type Move struct {
+	// Leaving is the relay that peers know, from when a descriptor for another relay
+	// is signed until a relay accepts a descriptor.
+	Leaving string `json:"leaving,omitempty"`
+	// At is when the home relay last changed.
+	At int64 `json:"at,omitempty"`
+	// Former lists the relays at which packets may still wait, oldest first.
+	Former []FormerRelay `json:"former,omitempty"`
+}
+
+// FormerRelay is an earlier home relay.
+type FormerRelay struct {
+	URL      string `json:"url"`
+	Until    int64  `json:"until"`               // when to stop fetching from it
+	FailedAt int64  `json:"failed_at,omitempty"` // when the last fetch failed, or 0
+	Card     int64  `json:"card,omitempty"`      // issuedAt of the card record that it was given
+}
+
+// Move returns the record of home relay changes.
+func (tx *Tx) Move() (m Move, err error) {
+	text, err := tx.note("move")
+	if err != nil || text == "" {
+		return m, err
+	}
+	err = json.Unmarshal([]byte(text), &m)
+	return m, fault.Wrapf(fault.StorageFailed, err, "record of former relays")
+}
+
+// SetMove replaces the record of home relay changes.
+func (tx *Tx) SetMove(m Move) error {
+	text, err := json.Marshal(m)
+	if err != nil {
+		return fault.Wrap(fault.StorageFailed, err)
+	}
+	return tx.setNote("move", string(text))
+}
+
+// SetDescriptorDue marks every admitted or pending peer as due the current descriptor,
+// until the given time. It is the mark of [Tx.SetPrekeyLost], and is cleared in the same
+// way. A pending peer becomes due once it is admitted.
+func (tx *Tx) SetDescriptorDue(until int64) error {
+	return tx.run("UPDATE contact SET prekey_lost_until = ? WHERE state IN ('admitted', 'pending')", until)
+}
+
+// CountAdmitted counts the admitted peers.
+func (tx *Tx) CountAdmitted() (n int, err error) {
+	_, err = tx.get("SELECT count(*) FROM contact WHERE state = 'admitted'", nil, &n)
+	return n, err
+}
+
+// CountDescriptorsDue counts the admitted peers that are due the current descriptor.
+func (tx *Tx) CountDescriptorsDue(now int64) (n int, err error) {
+	_, err = tx.get("SELECT count(*) FROM contact WHERE state = 'admitted' AND prekey_lost_until <> 0 AND prekey_lost_until > ?", []any{now}, &n)
+	return n, err
+}

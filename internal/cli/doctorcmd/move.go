@@ -1,0 +1,22 @@
+package doctorcmd
+
+import (
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// examineMove reports what is unfinished after a change of the home relay.
+func (c *checkup) examineMove(st core.Status) {
+	if st.DescriptorAt != "" && st.DescriptorAt != st.Relay && !st.Withdrawn {
+		c.add(severityProblem, "move", "Your relay is now %s, but peers still know you at %s.", st.Relay, st.DescriptorAt).
+			command(c.ace("maintain"))
+	}
+	if st.Untold > 0 {
+		c.add(severityWarning, "move", "Your relay has changed, and %s may still send to the old one.", view.Count(st.Untold, "contact")).
+			command(c.ace("maintain"))
+	}
+	for _, relay := range st.Undrained {
+		c.add(severityNotice, "former_relay", "The last fetch from your former relay %s failed. Packets may be waiting there.", relay).
+			advise("if it is running again, fetch them: %s", c.ace("identity move %s", st.Relay))
+	}
+}

@@ -1,0 +1,113 @@
+package identitycmd
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// twoRelays returns a pair, the URL of its relay, and that of a second relay with its
+// own stage.
+func twoRelays(t *testing.T) (p *clitest.Pair, old, next string, other *clitest.Stage) {
+	t.Parallel()
+	p, other = clitest.NewPair(t), clitest.NewStage(t)
+	var ready view.RelayReady
+	clitest.Must(t, json.Unmarshal([]byte(other.Relay()), &ready))
+	return p, p.Must("identity", "show", "bob", "--jq", ".relay"), ready.URL, other
+}
+
+func handleAt(name, relay string) string {
+	return "@" + name + "@" + strings.TrimPrefix(relay, "http://")
+}
+
+func TestMove(t *testing.T) {
+	p, old, next, _ := twoRelays(t)
+	p.Must("--as", "alice", "send", handleAt("bob", old), "before")
+
+	p.Says(apperr.ExitOK, `{"action":"move","from":"`+old+`","to":"`+next+`","handle":"`+handleAt("bob", next)+`","contacts":1}`,
+		"--as", "bob", "identity", "move", next, "--dry-run", "--json")
+	p.Says(apperr.ExitDeclined, "permanent handle "+handleAt("bob", next), "--as", "bob", "identity", "move", next)
+	p.Says(apperr.ExitOK, old, "--as", "bob", "status", "--jq", ".relay")
+	if r := p.Try("--as", "alice", "lookup", handleAt("bob", next)); r.Status == apperr.ExitOK {
+		t.Errorf("published without confirmation: %+v", r)
+	}
+
+	p.Says(apperr.ExitOK, "told 1 contact\nfetched 1 message from "+old, "--as", "bob", "identity", "move", " "+next+"/", "--yes")
+	p.Says(apperr.ExitOK, `["`+next+`",true,[]]`, "--as", "bob", "status", "--jq", "[.relay, .reachable, .warnings]")
+	p.Says(apperr.ExitOK, "told 0 contacts\nfetched 0 messages", "--as", "bob", "identity", "move", next, "--yes")
+
+	// The old handle keeps working for a contact, even before it has fetched the news.
+	for _, handle := range []string{handleAt("bob", old), handleAt("bob", next)} {
+		p.Says(apperr.ExitOK, next, "--as", "alice", "send", handle, "after", "--jq", ".relay")
+	}
+	p.Says(apperr.ExitOK, "2 messages", "--as", "bob", "pull")
+	p.Says(apperr.ExitOK, "3 receipts", "--as", "alice", "pull")
+}
+
+func TestMoveThatIsRefusedChangesNothing(t *testing.T) {
+	p, old, next, other := twoRelays(t)
+	other.Must("init", "--yes", "--relay", "dev", "--handle", "bob")
+	move := []string{"--as", "bob", "identity", "move", "--yes"}
+	for _, c := range []struct {
+		args []string
+		want string
+	}{
+		{[]string{next}, "--handle NAME"},
+		{[]string{next, "--handle", "b0b"}, "--handle NAME"}, // only publishing shows that it is too similar
+		{[]string{"http://" + clitest.FreeAddress(t)}, "has not moved"},
+		{[]string{"relay"}, "https://HOST"},
+	} {
+		if r := p.Try(append(move, c.args...)...); r.Status == apperr.ExitOK || !strings.Contains(r.Err, c.want) {
+			t.Errorf("%v: %+v", c.args, r)
+		}
+		p.Says(apperr.ExitOK, `["`+handleAt("bob", old)+`",true]`, "--as", "bob", "status", "--jq", "[.handle, .reachable]")
+	}
+	p.Must("--as", "bob", "maintain")
+	p.Must("--as", "alice", "pull")
+	p.Says(apperr.ExitOK, old, "--as", "alice", "send", p.Bob, "hello", "--jq", ".relay")
+	p.Says(apperr.ExitOK, "reachable as "+handleAt("robert", next), append(move, next, "--handle", "Robert")...)
+}
+
+func TestMoveUpdatesTheConfiguration(t *testing.T) {
+	p, old, next, _ := twoRelays(t)
+	p.Env["ACE_CONFIG"] = p.Write("config.toml", "[identities.bob]\nrelay = \""+old+"\" # mine\n")
+	p.Must("--as", "bob", "identity", "move", next, "--yes")
+	if got := p.File("config.toml"); !strings.Contains(got, next+`" # mine`) {
+		t.Errorf("configuration: %s", got)
+	}
+	p.Says(apperr.ExitOK, next, "--as", "bob", "status", "--jq", ".relay")
+}
+
+func TestRelayChangedInTheConfiguration(t *testing.T) {
+	p, _, next, _ := twoRelays(t)
+	alice := p.Must("identity", "show", "alice", "--jq", ".ace_id")
+	p.Env["ACE_CONFIG"] = p.Write("config.toml", "[identities.bob]\nrelay = \""+next+"\"\n")
+	const findings = `[.findings[] | select(.code == "move").severity]`
+	doctor := func(want string) {
+		t.Helper()
+		if r := p.Try("--as", "bob", "doctor", "--offline", "--jq", findings); strings.TrimSpace(r.Out) != want {
+			t.Errorf("want %s: %+v", want, r)
+		}
+	}
+	doctor(`["problem"]`)
+	p.Must("--as", "bob", "publish")
+	doctor(`["warning"]`)
+	p.Says(apperr.ExitOK, "1 of your contacts may still send to the old one", "--as", "bob", "status")
+	p.Says(apperr.ExitOK, "has not been told of your new relay", "--as", "bob", "why", alice)
+	p.Must("--as", "bob", "maintain")
+	doctor(`[]`)
+	p.Must("--as", "alice", "pull")
+	p.Says(apperr.ExitOK, next, "--as", "alice", "send", p.Bob, "hello", "--jq", ".relay")
+}
+
+func TestMoveWhileListening(t *testing.T) {
+	p, _, next, _ := twoRelays(t)
+	p.Listen(nil)
+	p.Must("--as", "bob", "identity", "move", next, "--yes")
+	p.Must("--as", "alice", "pull")
+	p.Says(apperr.ExitOK, `["delivered","`+next+`"]`, "--as", "alice", "send", p.Bob, "hello", "--wait", "--jq", "[.state, .relay]")
+}
