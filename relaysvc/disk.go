@@ -11,24 +11,22 @@ import (
 	"github.com/ace-toolkit/ace/core/relayapi"
 )
 
-// disk tells how much room there is on the file system of the store, and keeps
-// Limits.DiskFloor free of what clients send. Below the floor a relay takes in
-// nothing that grows the store and still serves what makes it smaller:
-// acknowledgements, unregistering, and reading what is to be acknowledged.
+// disk reports the free space on the store's file system. Below
+// Limits.DiskFloor, the relay refuses requests that grow the store. It still
+// serves reads, acknowledgements and unregistering, which free space.
 type disk struct {
 	path string // of the store
 
 	mu    sync.Mutex
-	taken time.Time // of what follows; guarded by mu, as that
+	taken time.Time // of the cached result; mu guards it and the fields below
 	bytes uint64
 	err   error
 }
 
-// diskFresh is how old an answer of the file system may be.
+// diskFresh is how long a result is cached.
 const diskFresh = time.Second
 
-// free returns the bytes that are free for this process. It fails where the
-// system does not tell, and asks it at most once a second.
+// free returns the bytes available to this process.
 func (d *disk) free() (uint64, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -39,16 +37,15 @@ func (d *disk) free() (uint64, error) {
 	return d.bytes, d.err
 }
 
-// below reports whether less than floor bytes are free. A disk that does not
-// tell is left to the store to judge.
+// below reports whether fewer than floor bytes are free. It returns false if the
+// free space is unknown.
 func (d *disk) below(floor int64) bool {
 	free, err := d.free()
 	return err == nil && free < uint64(max(0, floor))
 }
 
-// storing is a route that stores what it is sent. Before the store is exhausted
-// the relay refuses it, as a last resort (07#send), whatever is in it: the body
-// is not even read. Code: rate_limited.
+// storing wraps a route that stores data. Below the disk floor, it refuses the
+// request without reading the body (07#send). Code: rate_limited.
 func storing(next route) route {
 	return func(s *Server, w http.ResponseWriter, r *request) error {
 		if s.disk.below(s.limits().DiskFloor) {
@@ -58,12 +55,12 @@ func storing(next route) route {
 	}
 }
 
-// readOnlyFlag marks a file system that nobody can write to, as the kernel
-// makes one of a disk with errors. It is the same on every system.
+// readOnlyFlag marks a read-only file system, such as one that the kernel has
+// remounted after errors. It has the same value on Linux and macOS.
 const readOnlyFlag = 1
 
-// diskFree asks for the file system that a file is on. Nothing fits on one that
-// is read-only.
+// diskFree returns the free bytes on the file system of path, or 0 if it is
+// read-only.
 func diskFree(path string) (uint64, error) {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(filepath.Dir(path), &st); err != nil {

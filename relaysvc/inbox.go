@@ -61,7 +61,7 @@ func (p *inboxPage) fill(ctx context.Context, span relaydb.Span) error {
 	for {
 		p.page, p.cursor, p.short = relayapi.NewInboxPage(p.limit), "", 0
 		var err error
-		p.server.crew.run(func() { _, err = p.server.db.Entries(ctx, span, p.add) })
+		p.server.workers.run(func() { _, err = p.server.db.Entries(ctx, span, p.add) })
 		if err != nil {
 			return err
 		}

@@ -17,8 +17,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// A stream reads its queue in parts, so that a slow client costs the relay one
-// part and keeps no transaction open.
+// A stream reads its queue in parts, so a slow client holds one part in memory
+// and no open transaction.
 const (
 	partEntries = 32
 	partBytes   = 64 << 10
@@ -57,10 +57,10 @@ type listener struct {
 	last        string // stream ID of the newest entry sent
 	replayed    string // entries up to here were queued before the stream opened
 	part        buffer // of frames, while they are written
-	short       int    // bytes that the next part needs and did not get
+	short       int    // bytes that the next part needs but could not reserve
 }
 
-// open takes a place in the hub and reserves the nonce.
+// open adds the stream to the hub and reserves the nonce.
 func (l *listener) open(ctx context.Context, c caller) error {
 	s, st := l.server, newStream(l.server.config.Timeouts.Write)
 	if err := s.hub.open(ctx, l.aceID, st); err != nil {
@@ -68,8 +68,8 @@ func (l *listener) open(ctx context.Context, c caller) error {
 	}
 	replayed, err := s.db.Newest(ctx, l.aceID, c.Incarnation)
 	if err == nil {
-		// This is after the place was taken, so that an unregister which comes
-		// too late to be seen here ends the stream.
+		// This runs after hub.open, so an unregister that it misses still ends the
+		// stream.
 		err = s.db.Spend(ctx, c.Caller)
 	}
 	if err != nil {
@@ -78,15 +78,14 @@ func (l *listener) open(ctx context.Context, c caller) error {
 	}
 	l.stream, l.incarnation, l.replayed = st, c.Incarnation, replayed
 	if wire.CompareStreamIDs(l.last, replayed) > 0 {
-		// The cursor is none of this queue's. What comes from now on is new.
+		// The cursor is not from this queue. Treat all later entries as new.
 		l.last = replayed
 	}
 	return nil
 }
 
-// begin answers the request with the stream. Over HTTP/1 it takes the
-// connection and lets the handler return, whose memory a stream would keep
-// otherwise.
+// begin starts the response. Over HTTP/1 it hijacks the connection and lets the
+// handler return, which frees the handler's memory.
 func (l *listener) begin(w http.ResponseWriter, r *request) error {
 	select {
 	case <-l.stream.ended:
@@ -117,8 +116,8 @@ func (l *listener) begin(w http.ResponseWriter, r *request) error {
 	return nil
 }
 
-// forget drops the header of a request, 7 KB that nobody needs any more, but for
-// what the log may want to know of it.
+// forget frees about 7 KB of request headers and keeps only those that are
+// logged.
 func forget(h http.Header) {
 	for name := range h {
 		if name != headerCaller && name != headerForwarded {
@@ -164,7 +163,7 @@ func (l *listener) detach(w http.ResponseWriter, conn *connSink, chunked bool) e
 	return nil
 }
 
-// catch keeps a mistake of the relay to this stream.
+// catch confines a panic to this stream.
 func (l *listener) catch() {
 	if p := recover(); p != nil {
 		l.server.log.Error("panic", "value", fmt.Sprint(p), "stack", string(debug.Stack()))
@@ -178,9 +177,9 @@ var (
 	heartbeatFrame = relayapi.Heartbeat()
 )
 
-// run sends what was queued as catchup and what comes later as message events,
-// until the client is gone, the registration ends or the relay drains. It
-// reports whether the stream ended as it should, with a drain.
+// run sends queued entries as catchup events and later ones as message events,
+// until the client disconnects, the identity unregisters or the relay drains. It
+// reports whether the stream ended with a drain event.
 func (l *listener) run(gone <-chan struct{}) (drained bool) {
 	w := newWaiting(l, gone)
 	defer w.stop()
@@ -239,16 +238,16 @@ func (w *waiting) stop() {
 	w.leave.Stop()
 }
 
-// always can be received from at any time.
+// always is a closed channel, which is always ready.
 var always = func() <-chan struct{} {
 	c := make(chan struct{})
 	close(c)
 	return c
 }()
 
-// next waits for a signal. A stream that knows of more to read need not wait
-// for that, and still gets the others: a long queue does not keep it from its
-// end. With somethingToRead comes when it was queued, where that is known.
+// next waits for a signal. If more is set it does not block, but other signals
+// can still win, so a long queue cannot delay the end of the stream.
+// somethingToRead comes with the time of queueing, if known.
 func (w *waiting) next(more bool) (signal, time.Time) {
 	var ready <-chan struct{}
 	if more {
@@ -284,7 +283,7 @@ func within(d time.Duration) time.Duration {
 	return rand.N(d)
 }
 
-// event sends an event that is no packet.
+// event sends an event that carries no packet.
 func (l *listener) event(frame []byte, kind int) bool {
 	if !l.stream.send(framed(frame)) {
 		return false
@@ -302,13 +301,13 @@ func (l *listener) forward() (more, ok bool) {
 		size := sizeFor(l.short)
 		l.short = 0
 		if !pages.take(context.Background(), int64(sizes[size]), l.stream.slow) {
-			return true, true // others are slow, and this client is not to blame
+			return true, true // memory is short; retry later
 		}
 		pages.grow(&l.part, size)
 	}
 	p := frames{listener: l}
 	var err error
-	l.server.crew.run(func() { more, err = p.read() })
+	l.server.workers.run(func() { more, err = p.read() })
 	if err != nil {
 		return false, false
 	}
@@ -361,9 +360,8 @@ func (f *frames) add(e relaydb.Entry) bool {
 	return true
 }
 
-// room makes the buffer large enough for e and what comes after it, or for e
-// alone where that is small, if there is memory. Waiting for it is not for here,
-// where a transaction is open.
+// room grows the buffer for e and the following entries, or for e alone if
+// memory is short. It does not wait for memory, because a transaction is open.
 func (f *frames) room(e relaydb.Entry) bool {
 	if f.entries > 0 {
 		return len(f.part.data)+len(e.Packet)+relayapi.EventOverhead+frameTail <= cap(f.part.data)
@@ -383,8 +381,8 @@ func (f *frames) room(e relaydb.Entry) bool {
 	return true
 }
 
-// partSize returns the bytes of a part with so many entries, whose packets have
-// so many bytes together.
+// partSize returns the size of a part, given the total size of its packets and
+// the number of entries.
 func partSize(packets, entries int) int {
 	return frameHead + packets + entries*relayapi.EventOverhead + frameTail
 }

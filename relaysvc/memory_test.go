@@ -140,7 +140,7 @@ func TestBuffersGrow(t *testing.T) {
 
 func TestCrew(t *testing.T) {
 	t.Parallel()
-	c := newCrew(2)
+	c := newWorkerPool(2)
 	defer c.close()
 	var mu sync.Mutex
 	n := 0

@@ -25,8 +25,7 @@ func (m *metrics) sawKEL(events int) {
 	}
 }
 
-// storeWatch remembers what the store said of itself, so that GET /metrics costs
-// it the same however often it is asked.
+// storeWatch caches the store's figures, so that frequent scrapes add no load.
 type storeWatch struct {
 	mu    sync.Mutex
 	taken time.Time // guarded by mu, as what follows
@@ -34,7 +33,7 @@ type storeWatch struct {
 	err   error
 }
 
-// statsFresh is how old the figures of the store may be.
+// statsFresh is how long they are cached.
 const statsFresh = 2 * time.Second
 
 func (w *storeWatch) get(ask func() (relaydb.Stats, error)) (relaydb.Stats, error) {

@@ -13,8 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/relayapi"
 )
 
-// observed is the answer to one request, with what the metrics and the log
-// want to know of it.
+// observed wraps a response and records what the metrics and the log need.
 type observed struct {
 	http.ResponseWriter
 	code   fault.Code // of a refusal, "" for none
@@ -30,8 +29,7 @@ func (o *observed) WriteHeader(status int) {
 	o.ResponseWriter.WriteHeader(status)
 }
 
-// Write counts the bytes, of an answer with the status 200 where none was
-// written.
+// Write counts the bytes. The status defaults to 200.
 func (o *observed) Write(p []byte) (int, error) {
 	if o.status == 0 {
 		o.status = http.StatusOK
@@ -44,7 +42,7 @@ func (o *observed) Write(p []byte) (int, error) {
 // Unwrap gives http.ResponseController the connection.
 func (o *observed) Unwrap() http.ResponseWriter { return o.ResponseWriter }
 
-// refusedWith tells the observer of an answer which code it states.
+// refusedWith records the error code of a response.
 func refusedWith(w http.ResponseWriter, code fault.Code) {
 	if o, ok := w.(*observed); ok {
 		o.code = code
@@ -83,15 +81,15 @@ func (s *Server) answered(r *http.Request, o *observed, start time.Time) {
 	s.logAnswer(r, o, route.label, code, took)
 }
 
-// The headers that the log looks at, in the form that net/http keeps.
+// The headers that the log reads, in canonical form.
 const (
 	headerCaller    = "X-Ace-Id"
 	headerForwarded = "X-Forwarded-For"
 )
 
-// logAnswer writes one line about a request: a refusal for the level info, the
-// rest for debug. The line holds nothing that the client chose; who it was is
-// in it only when the operator asked for that.
+// logAnswer logs a refused request at level info and any other at debug. The
+// line contains no client-chosen text, and identifies the client only with
+// LogMetadata.
 func (s *Server) logAnswer(r *http.Request, o *observed, route string, code fault.Code, took time.Duration) {
 	level := slog.LevelDebug
 	if o.code != "" && o.code != codeGone {
@@ -114,8 +112,8 @@ func (s *Server) logAnswer(r *http.Request, o *observed, route string, code faul
 	s.log.LogAttrs(ctx, level, "request", attrs...)
 }
 
-// pseudonym stands for an identity in the log. It is the same for as long as
-// the process runs and leads back to nobody afterwards: its salt is gone then.
+// pseudonym returns a salted hash of an identity for the log. The salt lasts
+// only as long as the process.
 func (s *Server) pseudonym(id string) string {
 	digest := sha256.Sum256(slices.Concat(s.salt, []byte(id)))
 	return hex.EncodeToString(digest[:6])

@@ -12,8 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// Operator is what whoever runs the relay may do to it while it serves. No
-// request over HTTP reaches it.
+// Operator administers a running relay. The public HTTP routes cannot reach it.
 type Operator struct{ server *Server }
 
 // Operator returns the operator's side of the relay.
@@ -25,15 +24,15 @@ type Status struct {
 	Data      string // folder of its store
 	Draining  bool
 	Streams   int   // open listen streams
-	Failure   error // of the store, nil while it takes decisions
+	Failure   error // of the store, nil while it accepts writes
 	Now       int64
 }
 
 // Now returns the time of the relay in Unix seconds.
 func (o Operator) Now() int64 { return o.server.config.Clock() }
 
-// Status returns the state of the relay. A store that does not answer within
-// 5 s, as on a disk that hangs, is a failure of it.
+// Status returns the state of the relay. A store that does not respond within 5
+// s counts as failed.
 func (o Operator) Status(ctx context.Context) Status {
 	s := o.server
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
@@ -48,7 +47,7 @@ func (o Operator) Status(ctx context.Context) Status {
 	}
 }
 
-// dataDir returns the folder of the store, as it is called from every other.
+// dataDir returns the absolute path of the data folder.
 func (s *Server) dataDir() string {
 	dir := filepath.Dir(s.config.DBPath)
 	if whole, err := filepath.Abs(dir); err == nil {
@@ -57,11 +56,11 @@ func (s *Server) dataDir() string {
 	return dir
 }
 
-// Drain bounds a drain. Nil is what the relay was configured with.
+// Drain overrides the timeouts of a drain. A nil field keeps the configured
+// value.
 type Drain struct{ Deadline, Spread *time.Duration }
 
-// or returns the times of a drain, which are otherwise those of t. A spread
-// that leaves no time after it is cut.
+// or returns t with the overrides applied. The spread is capped at the deadline.
 func (d Drain) or(t Timeouts) Timeouts {
 	if d.Deadline != nil {
 		t.Drain = max(0, *d.Deadline)
@@ -96,23 +95,22 @@ func (o Operator) Accounts(ctx context.Context, after string, limit int) ([]rela
 	return all, operatorError(err)
 }
 
-// Suspend takes an identity out of sight, or brings it back: while it is
-// suspended, a send to it is refused like one to an unknown recipient and no
-// lookup finds it. What is queued stays its owner's to fetch. Codes:
+// Suspend suspends or resumes an identity. To senders and lookups, a suspended
+// identity appears unknown. Its owner can still fetch its queue. Codes:
 // unknown_peer, storage_failed.
 func (o Operator) Suspend(ctx context.Context, aceID string, suspended bool) error {
 	return operatorError(o.server.db.Suspend(ctx, aceID, suspended))
 }
 
-// Purge ends a registration and deletes what its unregister would delete, its
-// queue among it. Codes: unknown_peer, not_registered, storage_failed.
+// Purge unregisters an identity and deletes its queue and documents. Codes:
+// unknown_peer, not_registered, storage_failed.
 func (o Operator) Purge(ctx context.Context, aceID string) error {
 	return operatorError(o.server.hub.supersede(aceID, func() error {
 		return o.server.db.Purge(ctx, aceID, o.server.config.Clock())
 	}))
 }
 
-// SetQuota bounds the queue of one identity; nil gives it the relay's bounds.
+// SetQuota sets the queue limits of one identity; nil restores the defaults.
 // Codes: invalid_argument, unknown_peer, storage_failed.
 func (o Operator) SetQuota(ctx context.Context, aceID string, q *relaydb.Quota) error {
 	if q != nil && (q.Entries < 1 || q.Bytes < 1) {
@@ -141,8 +139,8 @@ func (o Operator) Reserve(ctx context.Context, handle string) error {
 	return operatorError(err)
 }
 
-// Release lifts a reservation. A handle that is bound stays bound for good.
-// Codes: invalid_argument, unknown_peer, storage_failed.
+// Release lifts a reservation. A bound handle cannot be released. Codes:
+// invalid_argument, unknown_peer, storage_failed.
 func (o Operator) Release(ctx context.Context, handle string) error {
 	if !wire.IsHandle(handle) {
 		return fault.New(fault.InvalidArgument, "%.80q is not a handle", handle)

@@ -14,12 +14,12 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// maxHeaderBytes bounds the header of a request: an authenticated one has some
-// 7 KB.
+// maxHeaderBytes limits request headers. An authenticated request has about 7
+// KB.
 const maxHeaderBytes = 16 << 10
 
-// request is a request with the one clock reading of its decision, which is made
-// when all of the body has come.
+// request is an HTTP request with its clock reading, which is taken once the
+// body has arrived.
 type request struct {
 	*http.Request
 	now int64
@@ -28,11 +28,10 @@ type request struct {
 	body   body
 }
 
-// route answers a request, or returns the error to refuse it with, having
-// written nothing.
+// route writes a response, or returns an error without having written anything.
 type route func(*Server, http.ResponseWriter, *request) error
 
-// routes lists the fixed paths of 07#endpoints but for those of wakeRoutes.
+// routes lists the fixed paths of 07#endpoints, except those in wakeRoutes.
 var routes = map[string]route{
 	"POST /v1/register":   storing((*Server).serveRegister),
 	"POST /v1/unregister": (*Server).serveUnregister,
@@ -48,9 +47,8 @@ var routes = map[string]route{
 
 const routeHealth = "GET /health"
 
-// operations lists the paths that are the operator's (07#operations). With
-// MoveOperations they are on another listener than the rest, but for GET
-// /health, which any client may ask for.
+// operations lists the operator's paths (07#operations). MoveOperations moves
+// them to another listener; only GET /health stays on both.
 var operations = map[string]route{
 	routeHealth:         (*Server).serveHealth,
 	"GET /health/live":  (*Server).serveLive,
@@ -58,7 +56,7 @@ var operations = map[string]route{
 	"GET /metrics":      (*Server).serveMetrics,
 }
 
-// lookups lists the paths that end in what is looked up.
+// lookups lists the path prefixes that are followed by an ID or a handle.
 var lookups = map[string]route{
 	"GET /v1/descriptor/": (*Server).serveDescriptor,
 	"GET /v1/card/":       (*Server).serveCard,
@@ -68,8 +66,7 @@ var lookups = map[string]route{
 // finder returns the route of a request and the target of a lookup, or nil.
 type finder func(method, path string) (route, string)
 
-// find is the finder of the main listener. The path is taken as it is: none is
-// cleaned, and nobody is sent elsewhere.
+// find is the finder of the main listener. It does not clean paths or redirect.
 func (s *Server) find(method, path string) (route, string) {
 	key := method + " " + path
 	if r, ok := routes[key]; ok {
@@ -134,7 +131,8 @@ func (s *Server) answer(to http.ResponseWriter, r *http.Request, find finder) {
 		w.Header().Set("Strict-Transport-Security", hsts)
 	}
 	if r.ContentLength != 0 {
-		// Also what no route reads: net/http takes some of it in before it answers.
+		// Set it even if no route reads the body: net/http reads some before
+		// responding.
 		s.setReadDeadline(w)
 	}
 	if r.ProtoMajor > 1 {
@@ -164,14 +162,13 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, find finder) e
 	return serve(s, w, decision)
 }
 
-// readClock takes the time of a request. Code: invalid_argument.
+// readClock sets the time of a request. Code: invalid_argument.
 func (s *Server) readClock(r *request) error {
 	r.now = s.config.Clock()
 	return fault.Wrap(fault.InvalidArgument, wire.CheckTime(r.now))
 }
 
-// catch turns a panic, which only a mistake in the relay can cause, into an
-// internal_error for this one request.
+// catch turns a panic into an internal_error for this one request.
 func (s *Server) catch(w http.ResponseWriter, r *http.Request) {
 	p := recover()
 	if p == nil {

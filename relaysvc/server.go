@@ -21,13 +21,13 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// Config is what an operator decides. The zero value of a field is its
-// default, where one is named.
+// Config holds a relay's settings. A zero field has the default that its comment
+// gives.
 type Config struct {
-	// PublicURL is the canonical URL under which clients reach the relay. It
-	// is the audience of every authenticated request, and never taken from
-	// one (07#authentication). Required, except in development, where Serve
-	// takes it from the socket when it is empty.
+	// PublicURL is the canonical URL at which clients reach the relay. It is the
+	// audience of every authenticated request and is never taken from a request
+	// (07#authentication). It is required, except in development, where Serve
+	// derives it from the socket.
 	PublicURL string
 	// Development accepts http URLs with a loopback host as PublicURL and in
 	// documents (02#relay-urls). Serve then listens on loopback only, unless
@@ -35,65 +35,58 @@ type Config struct {
 	Development bool
 	// Open lets a development relay with a PublicURL listen on any address.
 	Open bool
-	// DBPath is the file of the store. Its folder has mode 0700 and is made
-	// when it is missing.
+	// DBPath is the database file. A missing folder is created with mode 0700.
 	DBPath string
-	// TrustedProxies are the addresses of reverse proxies whose
-	// X-Forwarded-For header says who the client is. Default: none.
+	// TrustedProxies are the reverse proxies whose X-Forwarded-For header is
+	// trusted. Default: none.
 	TrustedProxies []netip.Prefix
-	// TLSCert and TLSKey are PEM files with the certificate chain and its
-	// key, which only its owner may be able to read. Serve then speaks TLS,
-	// and follows the files when they change. Default: plain HTTP.
+	// TLSCert and TLSKey are PEM files with the certificate chain and its key. The
+	// key must be owner-only or a mounted secret. Serve reloads the files when they
+	// change. Default: plain HTTP.
 	TLSCert, TLSKey string
-	// TLSKeyGuarded says that somebody else keeps other users from the file of
-	// the key, as a service manager does that hands it over. Its mode is then
-	// not looked at.
+	// TLSKeyGuarded skips the permission check of the key file, for a key that a
+	// service manager protects.
 	TLSKeyGuarded bool
 	// WakeGateways are the canonical relay URLs to which wake hints may be
 	// sent, or AnyGateway or LoopbackGateways (07#wake-hints). Default: none,
 	// and wake hints are not offered.
 	WakeGateways []string
-	// ReservedHandles are handles that nobody can claim, nor one that looks
-	// like them (07#descriptors-and-cards). Default: none.
+	// ReservedHandles cannot be claimed, nor can their look-alikes
+	// (07#descriptors-and-cards). Default: none.
 	ReservedHandles []string
-	// Limits bound what the relay keeps and does for others.
+	// Limits restrict the resources that clients can use.
 	Limits Limits
-	// Timeouts bound how long it waits for them.
+	// Timeouts restrict how long the relay waits for clients.
 	Timeouts Timeouts
-	// Chaos makes a development relay unreliable on purpose. Default: nil, a
-	// relay that does its best.
+	// Chaos injects faults into a development relay. Default: nil, no faults.
 	Chaos *Chaos
-	// Log takes what the operator should know: failures of the relay itself.
-	// It never gets packets, identities or addresses. At the level info it
-	// also gets a line for each request that was refused. Default: nothing is
-	// logged.
+	// Log receives the relay's failures and, at level info, one line per refused
+	// request. It never receives packets, identities or addresses. Default: nothing
+	// is logged.
 	Log slog.Handler
-	// LogMetadata adds to the line of a request the client network and, in
-	// place of the caller's identity, a hash of it that is salted anew at each
-	// start. Default: off.
+	// LogMetadata adds the client network and a hash of the caller's identity to
+	// request lines. The hash has a new salt at each start. Default: off.
 	LogMetadata bool
 	// Clock returns the time in Unix seconds. Default: the system clock.
 	Clock func() int64
-	// Elapsed returns the seconds that have passed since some moment, by a
-	// clock that nobody sets. Where Clock runs ahead of it, nothing is
-	// forgotten early: no packet, and no nonce. Default: the system's, and no
-	// such bound for a Clock of one's own.
+	// Elapsed returns seconds on a monotonic clock. If Clock runs ahead of it,
+	// packets and nonces are not deleted early. Default: the system's monotonic
+	// clock, or none if Clock is set.
 	Elapsed func() int64
 
-	generation int64 // of a store that is made, for tests; 0: the time
+	generation int64 // of a new store, for tests; 0 means the current time
 }
 
-// Timeouts are the times after which the relay gives up on a peer, or acts by
-// itself.
+// Timeouts holds the relay's time limits and intervals, each with its default.
 type Timeouts struct {
-	// Body and Write are a twelfth of that where others wait for the memory.
+	// Body and Write shrink to a twelfth while other requests wait for memory.
 	Header    time.Duration // for the header of a request; 10 s
 	Body      time.Duration // for the body of a request; 60 s
 	Write     time.Duration // for a response or one event of a stream; 60 s
 	Idle      time.Duration // of a connection between requests; 120 s
 	Heartbeat time.Duration // between comment lines on a silent stream; 15 s
-	Drain     time.Duration // for all that goes on when Serve is to end; 30 s
-	Spread    time.Duration // of that for asking streams to reconnect, a few at a time; 10 s, none in development
+	Drain     time.Duration // for a graceful shutdown; 30 s
+	Spread    time.Duration // part of Drain in which streams are asked to reconnect; 10 s, 0 in development
 	Sweep     time.Duration // between removals of what has expired; 60 s
 	Wake      time.Duration // for one request to a wake gateway; 5 s
 	// WakeInterval is the least time between two wakes of one identity, in
@@ -101,7 +94,7 @@ type Timeouts struct {
 	WakeInterval time.Duration
 }
 
-// SetDefaults fills in what is zero.
+// SetDefaults sets the zero fields to their defaults.
 func (t *Timeouts) SetDefaults(development bool) {
 	spread := 10 * time.Second
 	if development {
@@ -188,13 +181,13 @@ func (c *Config) urls() wire.URLPolicy {
 	return wire.Production
 }
 
-// hurry divides the time of a client for whose memory others wait.
-const hurry = 12
+// pressureDivisor shortens a client's timeout while others wait for its memory.
+const pressureDivisor = 12
 
-// crewSize is the number of goroutines with a deep stack.
-const crewSize = 8
+// workerCount is the number of pooled goroutines, which keep their large stacks.
+const workerCount = 8
 
-// kelCacheEntries bounds the verified logs kept in memory, of some 100 KB each.
+// kelCacheEntries limits the cache of verified logs, each about 100 KB.
 const kelCacheEntries = 512
 
 // Server is a relay with its store open.
@@ -209,7 +202,7 @@ type Server struct {
 	waker    *waker // nil where wake hints are not offered
 	limiter  *limiter
 	log      *slog.Logger
-	drains   chan Drain // asked for by the operator
+	drains   chan Drain // requested by the operator
 
 	bounds      atomic.Pointer[Limits] // see limits
 	connections *connections           // of the main listener
@@ -221,10 +214,10 @@ type Server struct {
 	disk        *disk
 	metrics     *metrics
 	bodies      *memory // of requests
-	pages       *memory // of answers and events for those who own the queue
-	answers     *memory // of answers for anybody
+	pages       *memory // for inbox pages and stream events
+	answers     *memory // for responses to unauthenticated requests
 	permits     *admission.PermitCache
-	crew        *crew
+	workers     *workerPool
 	salt        []byte // of pseudonyms in the log
 }
 
@@ -241,9 +234,9 @@ func New(c Config) (*Server, error) {
 		basePath:    basePath(c.PublicURL),
 		kels:        kel.NewCache(kelCacheEntries),
 		states:      newStates(),
-		bodies:      newMemory(c.Limits.BodyMemory, c.Timeouts.Body/hurry),
-		pages:       newMemory(c.Limits.BodyMemory, c.Timeouts.Write/hurry),
-		answers:     newMemory(c.Limits.BodyMemory, c.Timeouts.Write/hurry),
+		bodies:      newMemory(c.Limits.BodyMemory, c.Timeouts.Body/pressureDivisor),
+		pages:       newMemory(c.Limits.BodyMemory, c.Timeouts.Write/pressureDivisor),
+		answers:     newMemory(c.Limits.BodyMemory, c.Timeouts.Write/pressureDivisor),
 		permits:     admission.NewPermitCache(permitCacheEntries),
 		hub:         newHub(c.Limits.StreamsPerIdentity, c.Limits.Streams),
 		limiter:     newLimiter(),
@@ -264,7 +257,7 @@ func New(c Config) (*Server, error) {
 	if s.db, err = relaydb.OpenWith(context.Background(), c.DBPath, c.Clock(), s.storeOptions()); err != nil {
 		return nil, err
 	}
-	s.crew = newCrew(crewSize)
+	s.workers = newWorkerPool(workerCount)
 	if err := s.db.SetHome(context.Background(), s.audience); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -305,12 +298,12 @@ func (s *Server) Close() error {
 	s.hub.drain(0)
 	s.hub.cut()
 	<-s.hub.empty
-	s.crew.close()
+	s.workers.close()
 	defer s.prober.close()
 	return s.db.Close()
 }
 
-// sweep removes what has expired, again and again until ctx ends.
+// sweep periodically deletes expired data until ctx is cancelled.
 func (s *Server) sweep(ctx context.Context) {
 	ticker := time.NewTicker(s.config.Timeouts.Sweep)
 	defer ticker.Stop()
@@ -328,7 +321,7 @@ func (s *Server) sweep(ctx context.Context) {
 	}
 }
 
-// descriptorOptions are those of every document that is published here.
+// descriptorOptions returns the options for verifying published documents.
 func (s *Server) descriptorOptions() descriptor.Options {
 	return descriptor.Options{URLs: s.config.urls(), KELs: s.kels}
 }

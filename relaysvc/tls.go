@@ -22,13 +22,12 @@ const hsts = "max-age=31536000"
 // maxPEM bounds a file of certificates or a key in bytes.
 const maxPEM = 1 << 20
 
-// certificateCheck is how many seconds pass before a handshake looks at the
-// files again.
+// certificateCheck is the minimum number of seconds between checks of the files.
 const certificateCheck = 2
 
-// certificate is the relay's certificate and key, read from two files. It
-// follows them when they change. A pair that does not load leaves the one
-// before in use: clients must not lose the relay over half a renewal.
+// certificate holds the relay's key pair and reloads it when the files change.
+// If the new pair is invalid, as in the middle of a renewal, the old one stays
+// in use.
 type certificate struct {
 	certPath, keyPath string
 	guarded           bool   // see Config.TLSKeyGuarded
@@ -41,16 +40,16 @@ type certificate struct {
 	checked int64            // Unix seconds
 }
 
-// stamp tells whether a file was written since.
+// stamp detects that a file has changed.
 type stamp struct {
 	modified time.Time
 	size     int64
 	mode     os.FileMode
 }
 
-// CheckTLS reads the certificate and the key of c, as New does. The warning
-// says why clients will refuse a certificate that the relay takes, "" when they
-// will not. It needs c.Clock. Code: invalid_argument.
+// CheckTLS loads the certificate and key of c, as New does. If clients would
+// reject the certificate, warning gives the reason. It needs c.Clock. Code:
+// invalid_argument.
 func CheckTLS(c Config) (warning string, err error) {
 	cert, err := openCertificate(c, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -59,8 +58,8 @@ func CheckTLS(c Config) (warning string, err error) {
 	return unusable(cert.pair.Leaf, c.PublicURL, c.Clock()), nil
 }
 
-// unusable says why clients of a relay with that public URL refuse its
-// certificate, or nothing. Whom they trust is not known here.
+// unusable returns why clients would reject the certificate, or "". It does not
+// check the issuer.
 func unusable(leaf *x509.Certificate, publicURL string, now int64) string {
 	if expired(leaf, now) {
 		return "the certificate has expired: " + leaf.NotAfter.UTC().Format(time.DateTime)
@@ -77,8 +76,8 @@ func unusable(leaf *x509.Certificate, publicURL string, now int64) string {
 
 func expired(leaf *x509.Certificate, now int64) bool { return now > leaf.NotAfter.Unix() }
 
-// openCertificate reads the pair of a configuration. One that clients will not
-// take is logged. Code: invalid_argument.
+// openCertificate loads the key pair and logs a warning if clients would reject
+// it. Code: invalid_argument.
 func openCertificate(config Config, log *slog.Logger) (*certificate, error) {
 	now := config.Clock()
 	c := &certificate{certPath: config.TLSCert, keyPath: config.TLSKey, guarded: config.TLSKeyGuarded, url: config.PublicURL, log: log, checked: now}
@@ -100,7 +99,7 @@ func (c *certificate) warn(now int64) {
 	}
 }
 
-// load reads both files. The key has to be readable by its owner alone.
+// load reads both files and checks the permissions of the key.
 func (c *certificate) load() (*tls.Certificate, error) {
 	read := ownerfile.Read
 	if c.guarded {
@@ -122,7 +121,7 @@ func (c *certificate) load() (*tls.Certificate, error) {
 	return &pair, nil
 }
 
-// readPEM returns a file of at most limit bytes, whoever else can read it.
+// readPEM reads a file of at most limit bytes without checking its permissions.
 func readPEM(path string, limit int64) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -147,8 +146,8 @@ func (c *certificate) stamps() (s [2]stamp, err error) {
 	return s, nil
 }
 
-// current returns the pair for a handshake at now, after a look at the files
-// when the last one was a while ago.
+// current returns the key pair for a handshake. It first checks the files for
+// changes, at most every certificateCheck seconds.
 func (c *certificate) current(now int64) *tls.Certificate {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -173,9 +172,9 @@ func (c *certificate) reload(now int64) error {
 	return c.replace(seen, now)
 }
 
-// replace takes over the files, which have these stamps. The caller holds mu.
-// A pair that fails is not tried again before it has changed. One that has
-// expired is no renewal of one that has not.
+// replace loads the files and records their stamps, so an invalid pair is not
+// retried until it changes. An expired certificate never replaces a valid one.
+// The caller holds mu.
 func (c *certificate) replace(seen [2]stamp, now int64) error {
 	c.seen = seen
 	pair, err := c.load()

@@ -19,13 +19,11 @@ import (
 )
 
 const (
-	// maxNoted bounds the recipients noted between two looks at the store. When
-	// there are more, the store is asked for all of them.
+	// maxNoted limits the recipients recorded between two queries. Beyond it, the
+	// next query covers all recipients.
 	maxNoted = 1 << 16
-	// noteRest is the pause after a look at the store for those noted. Under
-	// load, whoever is noted meanwhile is one look together, and asked for once,
-	// where each send would be one. A wake that comes so much later wakes no
-	// endpoint noticeably later.
+	// noteRest is the pause between queries. Under load, it batches many sends into
+	// one query.
 	noteRest = 100 * time.Millisecond
 	// disarmBatch bounds the registrations that one transaction disarms.
 	disarmBatch = 256
@@ -38,10 +36,10 @@ const (
 	wakeMaxSleep = 30 * time.Second
 )
 
-// waker sends the wakes of 07#wake-hints in the background. A send only notes
-// its recipient here, and that after its answer: whether there is a
-// registration is asked later and changes nothing for the sender. What is due
-// is in the store, so that deferring it and a restart lose none.
+// waker sends the wakes of 07#wake-hints in the background. A send only records
+// its recipient here, after its response, so the sender cannot tell whether
+// there is a wake registration. Due wakes are kept in the store and survive a
+// restart.
 type waker struct {
 	db        *relaydb.DB
 	clock     func() int64
@@ -53,12 +51,12 @@ type waker struct {
 	log       *slog.Logger
 	results   *[outcomes]counter
 
-	changed  chan struct{} // holds a token when somebody was noted
+	changed  chan struct{} // holds a token when a recipient was noted
 	disarmed chan struct{} // holds a token when wakes have become due
 
 	mu    sync.Mutex
 	noted map[string]bool // recipients of new entries; guarded by mu, as what follows
-	all   bool            // instead of noted: whoever may be
+	all   bool            // check all recipients instead of those in noted
 }
 
 func newWaker(c Config, db *relaydb.DB, listening func(string) bool, log *slog.Logger, results *[outcomes]counter) *waker {
@@ -104,8 +102,7 @@ func newWakeClient(c Config) *http.Client {
 	}
 }
 
-// note tells the waker that an entry was queued for an identity. It waits for
-// nothing.
+// note records that an entry was queued for an identity. It does not block.
 func (w *waker) note(aceID string) {
 	if w == nil || w.listening(aceID) {
 		return
@@ -120,7 +117,7 @@ func (w *waker) note(aceID string) {
 	leaveToken(w.changed)
 }
 
-// leaveToken has whoever takes tokens from c look once more.
+// leaveToken signals c without blocking.
 func leaveToken(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -139,8 +136,8 @@ func (w *waker) take() (noted []string, all bool) {
 	return noted, all
 }
 
-// run sends wakes until ctx ends. A request that is then in progress is given
-// up, and its wake is still due when the relay starts again.
+// run sends wakes until ctx is cancelled. A wake that is in flight then stays
+// due for the next start.
 func (w *waker) run(ctx context.Context) {
 	var sending sync.WaitGroup
 	defer w.client.CloseIdleConnections()
@@ -168,8 +165,7 @@ func (w *waker) run(ctx context.Context) {
 	}
 }
 
-// watch makes wakes due for those noted until ctx ends. It rests after each look
-// at the store.
+// watch schedules wakes for noted recipients until ctx is cancelled.
 func (w *waker) watch(ctx context.Context) {
 	for {
 		if err := w.disarm(ctx); err != nil {
@@ -181,14 +177,14 @@ func (w *waker) watch(ctx context.Context) {
 		timer := time.NewTimer(wakeMaxSleep)
 		select {
 		case <-w.changed:
-		case <-timer.C: // what a failure has left to look at
+		case <-timer.C: // retry after a failure
 		case <-ctx.Done():
 		}
 		timer.Stop()
 	}
 }
 
-// failed looks at everything again later.
+// failed logs err and makes the next query cover all recipients.
 func (w *waker) failed(ctx context.Context, err error) {
 	if ctx.Err() == nil {
 		w.log.Error("wakes failed", "error", err)
@@ -230,8 +226,8 @@ func (w *waker) due(ctx context.Context, inFlight map[int64]bool) ([]relaydb.Wak
 	return slices.DeleteFunc(due, func(wake relaydb.Wake) bool { return inFlight[wake.Key()] }), err
 }
 
-// start sends what is due, as far as there is room, and returns the time until
-// the next one is.
+// start sends due wakes, up to the concurrency limit, and returns the time until
+// the next one is due.
 func (w *waker) start(ctx context.Context, due []relaydb.Wake, inFlight map[int64]bool, sent chan<- int64, sending *sync.WaitGroup) time.Duration {
 	now := w.clock()
 	for _, wake := range due {
@@ -250,7 +246,7 @@ func (w *waker) start(ctx context.Context, due []relaydb.Wake, inFlight map[int6
 	return wakeMaxSleep
 }
 
-// send sends one wake, twice at most, and notes what came of it.
+// send makes up to two attempts at a wake and records the result.
 func (w *waker) send(ctx context.Context, wake relaydb.Wake) {
 	at := w.clock()
 	status, err := w.post(ctx, wake)
@@ -271,7 +267,7 @@ func (w *waker) send(ctx context.Context, wake relaydb.Wake) {
 	w.results[result].Inc()
 }
 
-// again reports whether an attempt that ended so may succeed the next time.
+// again reports whether a failed attempt is worth retrying.
 func again(status int, err error) bool {
 	return err != nil && fault.CodeOf(err) != fault.BlockedAddress || status >= http.StatusInternalServerError
 }
@@ -287,7 +283,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// settle notes the status with which a wake that was sent at a time ended.
+// settle records the status and time of a wake.
 func (w *waker) settle(ctx context.Context, wake relaydb.Wake, status int, at int64) error {
 	if status == http.StatusNotFound || status == http.StatusGone {
 		if err := w.db.ForgetWake(ctx, wake); err != nil {
@@ -297,7 +293,7 @@ func (w *waker) settle(ctx context.Context, wake relaydb.Wake, status int, at in
 	return w.db.WakeSent(ctx, wake, at, w.interval)
 }
 
-// maxWakeAnswer bounds what is read of a gateway's answer, which says nothing.
+// maxWakeAnswer limits how much of a gateway's response is read and discarded.
 const maxWakeAnswer = 4 << 10
 
 // post makes the request of 07#wake-hints and returns its status.

@@ -26,9 +26,8 @@ type Conn struct {
 	log     *logFile // nil: commits are not gathered
 }
 
-// SyncDataOnly makes SQLite commit, where the system has it, with a sync that
-// leaves the times of a file alone: as durable, and half the wait. It holds for
-// the whole process.
+// SyncDataOnly makes SQLite use fdatasync where it exists, which is as durable
+// as fsync and skips the file's timestamps. It applies to the whole process.
 func SyncDataOnly() { _, _ = sqlite.Fdatasync(true) }
 
 // FileURI names the file at path for [Open].
@@ -70,8 +69,8 @@ func Open(uri string, wrap func(error) error, pragmas ...string) (*Conn, error) 
 	return c, nil
 }
 
-// Close ends the connection. The last one of a file moves the write-ahead log
-// into it.
+// Close closes the connection. Closing the last one checkpoints the write-ahead
+// log.
 func (c *Conn) Close() {
 	for _, s := range c.stmts {
 		s.finalize()
@@ -85,15 +84,15 @@ func (c *Conn) Close() {
 	c.tls.Close()
 }
 
-// KeepLog has Close leave the write-ahead log as it is.
+// KeepLog makes Close skip the checkpoint.
 func (c *Conn) KeepLog() {
 	args := libc.Xmalloc(c.tls, 16)
 	defer libc.Xfree(c.tls, args)
 	sqlite3.Xsqlite3_db_config(c.tls, c.db, sqlite3.SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, libc.VaList(args, int32(1), uintptr(0)))
 }
 
-// BusyTimeout bounds the wait for a lock that another connection holds, which
-// is none at first.
+// BusyTimeout sets how long to wait for another connection's lock. The default
+// is 0.
 func (c *Conn) BusyTimeout(milliseconds int32) {
 	sqlite3.Xsqlite3_busy_timeout(c.tls, c.db, milliseconds)
 }
@@ -116,8 +115,7 @@ func (c *Conn) Script(text string) error {
 	return c.check(sqlite3.Xsqlite3_exec(c.tls, c.db, p, 0, 0, 0))
 }
 
-// Prepare returns the statement of a text, of which a connection meets few: it
-// keeps them all.
+// Prepare returns the statement for text. Statements are cached until Close.
 func (c *Conn) Prepare(text string) (*Stmt, error) {
 	if s := c.stmts[text]; s != nil {
 		return s, nil
@@ -152,8 +150,8 @@ func (c *Conn) Changes() int64 { return int64(sqlite3.Xsqlite3_changes(c.tls, c.
 // opened, those of triggers and of transactions that were undone included.
 func (c *Conn) TotalChanges() int64 { return int64(sqlite3.Xsqlite3_total_changes(c.tls, c.db)) }
 
-// InTransaction reports whether one is begun: SQLite ends it by itself after
-// some failures.
+// InTransaction reports whether a transaction is open. SQLite rolls back by
+// itself after some errors.
 func (c *Conn) InTransaction() bool { return sqlite3.Xsqlite3_get_autocommit(c.tls, c.db) == 0 }
 
 func (c *Conn) check(rc int32) error {
@@ -165,7 +163,7 @@ func (c *Conn) check(rc int32) error {
 
 func (c *Conn) failure(rc int32) error {
 	message := libc.GoString(sqlite3.Xsqlite3_errmsg(c.tls, c.db))
-	if rc == sqlite3.SQLITE_IOERR_SHMSIZE { // of which the message says no more than that the disk failed
+	if rc == sqlite3.SQLITE_IOERR_SHMSIZE { // SQLite's message only says that I/O failed
 		message = "no room on the disk: " + message
 	}
 	return c.wrap(&Error{code: int(rc), message: message})
@@ -192,10 +190,9 @@ func IsBusy(err error) bool {
 	return primary == sqlite3.SQLITE_BUSY || primary == sqlite3.SQLITE_LOCKED
 }
 
-// IsDamage reports whether err says that what is in the file is not what was
-// written there: no database, a page that is wrong, or a table or a value that is not
-// as a statement expects it. A disk that fails or has no room, a file that cannot be
-// opened, a lock and want of memory say nothing of that.
+// IsDamage reports whether err indicates a corrupt file: not a database, a bad
+// page, or an unexpected table or value. I/O errors, a full disk, locks and lack
+// of memory do not.
 func IsDamage(err error) bool {
 	var e *Error
 	if !errors.As(err, &e) {
@@ -210,5 +207,5 @@ func IsDamage(err error) bool {
 
 var errNoMemory = errors.New("out of memory")
 
-// at is a pointer to memory of SQLite's own, which Go neither moves nor frees.
+// at converts an address in SQLite's memory, which Go neither moves nor frees.
 func at(p uintptr) unsafe.Pointer { return *(*unsafe.Pointer)(unsafe.Pointer(&p)) }

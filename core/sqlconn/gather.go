@@ -12,33 +12,33 @@ import (
 // report a full disk.
 const maxGathered = 128<<10 - 1
 
-// logFile stands between SQLite and the write-ahead log of a connection while it
-// commits. SQLite hands a commit to the system in two writes a page, each behind
-// the one before; the log file holds them back and makes them one. What it holds
-// is on its way again before SQLite reads from the file or syncs it, and a sync
-// ends each commit before other connections learn of it.
+// logFile intercepts a connection's writes to its write-ahead log during a
+// commit. SQLite makes two consecutive writes per page, which logFile combines.
+// It flushes before every read and sync, and each commit is synced before other
+// connections see it.
 type logFile struct {
 	file      uintptr // of SQLite, 0 before it is known
 	system    *sqlite3.Tsqlite3_io_methods
-	methods   uintptr // ours: those of the system with the three below in their places
+	methods   uintptr // the system's methods, with the three below replaced
 	gathering bool
 	held      []byte
 	offset    int64 // of what is held
 
-	// SQLite knows the functions by addresses that Go cannot see in its memory.
+	// These fields keep the functions alive: the collector cannot see SQLite's
+	// pointers.
 	write, read transferFn
 	sync        syncFn
 }
 
-// The functions of a file as SQLite calls them, and as they are called.
+// The signatures of SQLite's file methods.
 type (
 	transferFn func(tls *libc.TLS, f, data uintptr, n int32, offset int64) int32
 	syncFn     func(tls *libc.TLS, f uintptr, flags int32) int32
 )
 
-// GatherCommits makes [Conn.Commit] hand a commit to the system in one write,
-// where the pragmas journal_mode(WAL) and synchronous(FULL) hold. Without them it
-// changes nothing: SQLite would tell of a commit before the file has it.
+// GatherCommits makes [Conn.Commit] combine its writes. It has no effect unless
+// journal_mode is WAL and synchronous is FULL, because SQLite would otherwise
+// publish a commit before it is written.
 func (c *Conn) GatherCommits() error {
 	var mode, level string
 	for pragma, into := range map[string]*string{"PRAGMA journal_mode": &mode, "PRAGMA synchronous": &level} {
@@ -73,7 +73,7 @@ func (c *Conn) Commit() error {
 	return c.Command("COMMIT")
 }
 
-// begin starts to hold back what SQLite writes.
+// begin starts buffering SQLite's writes.
 func (l *logFile) begin(c *Conn) error {
 	if err := c.check(sqlite3.Xsqlite3_file_control(c.tls, c.db, 0, sqlite3.SQLITE_FCNTL_JOURNAL_POINTER, c.scratch)); err != nil {
 		return err
@@ -88,11 +88,11 @@ func (l *logFile) begin(c *Conn) error {
 	return nil
 }
 
-// end stops it. All was written when the commit was made; what is left is of one
-// that has failed, which nobody looks at.
+// end stops buffering. Any remaining data belongs to a failed commit and is
+// dropped.
 func (l *logFile) end() { l.gathering, l.held = false, l.held[:0] }
 
-// stand puts our methods in the place of the system's.
+// stand installs the intercepting methods.
 func (l *logFile) stand(c *Conn, f uintptr) error {
 	o := (*sqlite3.Tsqlite3_file)(at(f))
 	if l.methods == 0 {
@@ -110,7 +110,7 @@ func (l *logFile) stand(c *Conn, f uintptr) error {
 	return nil
 }
 
-// address is how SQLite knows a function, and function the way back.
+// address and function convert between a Go function and SQLite's pointer to it.
 func address[F any](fn F) uintptr           { return *(*uintptr)(unsafe.Pointer(&fn)) }
 func function[F any](address uintptr) (f F) { return *(*F)(unsafe.Pointer(&address)) }
 

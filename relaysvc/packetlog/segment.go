@@ -16,8 +16,8 @@ import (
 	"github.com/ace-toolkit/ace/core/ownerfile"
 )
 
-// segmentMark begins every segment. After it come the log's ID and the place of
-// the segment's first byte, as for every number big-endian.
+// segmentMark starts every segment. The log's ID and the place of the segment's
+// first byte follow. All numbers are big-endian.
 const segmentMark = "\xffacelog1"
 
 const segmentHeaderSize = len(segmentMark) + len(ID{}) + 8
@@ -60,8 +60,8 @@ func segmentHeader(id ID, start int64) []byte {
 	return binary.BigEndian.AppendUint64(b, uint64(start))
 }
 
-// openSegment opens a file of the log. It returns nil for one that was being
-// made when the power went.
+// openSegment opens a file of the log. It returns nil if a power failure
+// interrupted the file's creation.
 func openSegment(path string, id ID, flag int) (*segment, error) {
 	if err := ownerfile.CheckFile(path); err != nil {
 		return nil, err
@@ -88,9 +88,8 @@ func openSegment(path string, id ID, flag int) (*segment, error) {
 	return s, nil
 }
 
-// apart opens a segment once more, to write and sync beside the goroutine that
-// syncs: the system tells of a failed write once for each opening of the file,
-// and what Log.Sync is to be told must not be told to another.
+// apart opens a second descriptor for a segment. The kernel reports a write
+// error once per descriptor, and Log.Sync must not miss it.
 func (s *segment) apart() (*segment, error) {
 	f, err := os.OpenFile(s.path, os.O_RDWR, 0)
 	if err != nil {
@@ -101,8 +100,7 @@ func (s *segment) apart() (*segment, error) {
 
 func isZero(b []byte) bool { return len(bytes.Trim(b, "\x00")) == 0 }
 
-// newSegment makes a file for groups from start on. It and its name have
-// reached the disk when this returns.
+// newSegment durably creates the segment that begins at start.
 func (l *Log) newSegment(start int64) (*segment, error) {
 	path := l.path(start)
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
@@ -150,7 +148,7 @@ func (s *segment) readAt(p []byte, place int64) error {
 	return failure(err)
 }
 
-// cut forgets what a segment has from a place on.
+// cut truncates a segment at a place.
 func (l *Log) cut(s *segment, place int64) error {
 	if place >= s.start+s.size.Load() {
 		return nil
@@ -162,10 +160,9 @@ func (l *Log) cut(s *segment, place int64) error {
 	return failure(s.file.Truncate(place - s.start))
 }
 
-// Empty takes from the last segment all that it has, and returns when that has
-// reached the disk. Nobody reads of it any more. The next group begins another
-// segment. It is for the goroutine that appends, between two groups. Code:
-// storage_failed.
+// Empty durably discards the content of the last segment, which must have no
+// readers. The next group starts a new segment. Only the appending goroutine may
+// call it, between groups. Code: storage_failed.
 func (l *Log) Empty() error {
 	s := l.last()
 	if s == nil {
@@ -181,7 +178,7 @@ func (l *Log) Empty() error {
 	return closeAfter(a.file, err)
 }
 
-// Remove removes the segment that begins at start. Nobody reads of it any more.
+// Remove removes the segment that begins at start, which must have no readers.
 // Code: storage_failed.
 func (l *Log) Remove(start int64) error {
 	s := l.holding(start)
@@ -210,9 +207,8 @@ type Range struct{ Place, Size int64 }
 
 var zeros [64 << 10]byte
 
-// Erase overwrites parts of the log with zeros and returns when these have
-// reached the disk. What the log does not have is erased already. Errors:
-// ErrFull, storage_failed.
+// Erase durably overwrites ranges of the log with zeros. It skips ranges that no
+// longer exist. Errors: ErrFull, storage_failed.
 func (l *Log) Erase(ranges []Range) (err error) {
 	touched := map[*segment]*segment{} // by what holding returns, opened for this
 	defer func() {

@@ -18,14 +18,14 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/packetlog"
 )
 
-// Backup is a copy of a store and what its check found.
+// Backup describes a backup file and the result of verifying it.
 type Backup struct {
 	Report
 	SHA256 string // hex, of the file
 	Size   int64  // of the file, in bytes
 }
 
-// Restorable reports whether the copy is whole.
+// Restorable reports whether the copy is intact.
 func (b Backup) Restorable() bool { return len(b.Problems) == 0 }
 
 // Backup writes a snapshot of the open store to a new file with mode 0600. The
@@ -37,7 +37,7 @@ func (d *DB) Backup(ctx context.Context, path string, now int64) (Backup, error)
 	defer d.copying.Unlock()
 	b, err := makeBackup(ctx, path, now, func(partial string) error {
 		defer d.grace.leave(d.grace.enter())
-		// The connection is one of its own: the pool's may write nowhere.
+		// This needs its own connection, because the pool's are read-only.
 		return copyStore(ctx, dsn(d.path), d.log, partial)
 	})
 	if err == nil && b.Restorable() {
@@ -52,9 +52,9 @@ func (d *DB) Backup(ctx context.Context, path string, now int64) (Backup, error)
 // if there was none. It survives a restart.
 func (d *DB) LastBackup() int64 { return d.lastBackup.Load() }
 
-// BackupFile is [DB.Backup] of the store at path that no relay has open, where
-// nothing can be written beside it. A store that a relay did not close is
-// refused. Codes: storage_failed, also [ErrUnfinished]; lock_busy.
+// BackupFile is like [DB.Backup] for a closed store in a read-only folder. It
+// refuses a store that was not closed cleanly. Codes: storage_failed, also
+// [ErrUnfinished]; lock_busy.
 func BackupFile(ctx context.Context, path, target string, now int64) (Backup, error) {
 	c, err := openClosed(ctx, path, "ace relay backup", now)
 	if err != nil {
@@ -94,8 +94,8 @@ func makeBackup(ctx context.Context, path string, now int64, copyInto func(parti
 	return b, ownerfile.SyncDir(filepath.Dir(path))
 }
 
-// makeEmpty makes a file, mode 0600, in the place of what a backup left there
-// that was cut short.
+// makeEmpty creates an empty file with mode 0600. It removes any leftovers of an
+// interrupted run.
 func makeEmpty(path string) error {
 	if err := removeStore(path); err != nil {
 		return err
@@ -188,8 +188,7 @@ func boolean(b bool) int {
 	return 0
 }
 
-// sumFile returns the hex SHA-256 and the size of a file that has reached the
-// disk.
+// sumFile syncs a file and returns its hex SHA-256 and its size.
 func sumFile(path string) (string, int64, error) {
 	f, err := os.Open(path)
 	if err != nil {

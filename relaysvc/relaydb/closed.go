@@ -16,34 +16,32 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/packetlog"
 )
 
-// ErrUnfinished is the error of a store in a folder that cannot be written to
-// whose relay did not close it: what it decided last has yet to be moved into
-// the database.
+// ErrUnfinished reports a store that needs crash recovery but is in a read-only
+// folder.
 var ErrUnfinished = errors.New("the relay did not shut down cleanly and its data folder is read-only")
 
-// ReadOnly reports whether nothing can be written to the folder of the store at
-// path.
+// ReadOnly reports whether the folder of the store at path is read-only.
 func ReadOnly(path string) bool {
 	const write = 2 // W_OK of access(2)
 	return syscall.Access(filepath.Dir(path), write) != nil
 }
 
-// untouched has SQLite read a file that nobody writes to.
+// untouched makes SQLite read a file without locks or journal files.
 const untouched = "&mode=ro&immutable=1"
 
-// closed is a store that no relay has open, or a backup, to read it.
+// closed is a backup or a stopped relay's store, opened for reading.
 type closed struct {
 	path      string
 	dsn       string
 	db        *sql.DB
 	log       *packetlog.Log
-	unguarded bool // it could not be told whether a relay has the store open
+	unguarded bool // the lock was unavailable, so a relay may have the store open
 	release   func() error
 }
 
-// openClosed opens a store, or a backup, and keeps relays from it. In a folder
-// that cannot be written to it writes nothing. Codes: storage_failed, also
-// ErrUnfinished; lock_busy.
+// openClosed opens and locks a store or a backup. It writes nothing in a
+// read-only folder. Codes: storage_failed, also ErrUnfinished and ErrLost;
+// lock_busy.
 func openClosed(ctx context.Context, path, command string, now int64) (*closed, error) {
 	if err := checkNotLost(path, earlierUse(path)); err != nil {
 		return nil, err
@@ -61,7 +59,7 @@ func openClosed(ctx context.Context, path, command string, now int64) (*closed, 
 	}
 	readOnly := ReadOnly(path)
 	if readOnly {
-		// SQLite would make the files in which it notes who reads.
+		// SQLite would otherwise create its shared-memory file.
 		c.dsn += untouched
 		err = checkFinished(path)
 	}
@@ -99,8 +97,8 @@ func (c *closed) close() (err error) {
 	return errors.Join(err, c.release())
 }
 
-// hold keeps relays from the store by its lock. A backup has no lock beside it,
-// nor has a store that was copied without its own.
+// hold locks the store against relays. A backup or a copied store may have no
+// lock file.
 func (c *closed) hold(command string, now int64) error {
 	path := c.path + ".lock"
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
@@ -118,8 +116,8 @@ func (c *closed) hold(command string, now int64) error {
 	return c.share(path)
 }
 
-// share holds a lock without writing to its file, together with others that do.
-// A relay that has the store open holds it alone.
+// share takes a shared lock without writing to the file. A running relay holds
+// the lock exclusively.
 func (c *closed) share(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
@@ -134,7 +132,7 @@ func (c *closed) share(path string) error {
 	return nil
 }
 
-// heldBy names the process that holds a lock, as it has written itself there.
+// heldBy returns lock_busy with the holder that the lock file records.
 func heldBy(f *os.File) error {
 	e := fault.New(fault.LockBusy, "another process holds %s", f.Name())
 	var h fault.Holder
@@ -144,8 +142,7 @@ func heldBy(f *os.File) error {
 	return e
 }
 
-// checkFinished refuses a store of which SQLite has something beside it that is
-// to be moved into the file first.
+// checkFinished refuses a store whose journal has not been applied.
 func checkFinished(path string) error {
 	for _, ending := range []string{"-wal", "-journal"} {
 		if info, err := os.Stat(path + ending); err == nil && info.Size() > 0 {
@@ -155,8 +152,8 @@ func checkFinished(path string) error {
 	return nil
 }
 
-// checkLogFinished is checkFinished for the packet log: what the database does
-// not know of gets its entry when a relay starts.
+// checkLogFinished refuses a store whose packet log has packets that the
+// database has not recorded yet.
 func (c *closed) checkLogFinished(ctx context.Context) error {
 	var synced int64
 	if err := c.db.QueryRowContext(ctx, "SELECT synced FROM relay").Scan(&synced); err != nil {

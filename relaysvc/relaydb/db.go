@@ -34,8 +34,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/packetlog"
 )
 
-// Refusal is a decision against the caller. What the transaction had settled
-// before it, such as a spent nonce, stays.
+// Refusal is the reason why an operation was rejected. Changes that the
+// transaction made earlier, such as spending a nonce, are kept.
 type Refusal string
 
 // Error returns the reason.
@@ -76,36 +76,36 @@ const (
 	Taken Refusal = "the handle is bound to an identity"
 )
 
-// readConnections bounds the pool that reads beside the one writer.
+// readConnections is the size of the read pool.
 const readConnections = 4
 
 // DB is an open store. Its methods may be called from any goroutine.
 type DB struct {
-	reader     *sql.DB
-	cache      statements // of reader
-	readers    *readers
-	line       *line
-	writer     *writer
-	keeper     *keeper
-	syncer     *syncer
-	eraser     *eraser
-	log        *packetlog.Log
-	usage      *usage
-	grace      *grace
-	state      *breakage
-	options    Options
-	clock      expiryClock
-	lastBackup atomic.Int64
-	corrupt    atomic.Int64
-	counts     counter
-	closing    chan struct{}
-	working    sync.WaitGroup // the writer, the syncer, the keeper and the eraser
-	once       sync.Once
-	lock       *ownerfile.Lock
-	path       string
-	copying    sync.Mutex // held while a backup is made
-	generation int64
-	restoredAt int64
+	reader       *sql.DB
+	cache        statements // of reader
+	readers      *readers
+	writes       *writeQueue
+	writer       *writer
+	checkpointer *checkpointer
+	syncer       *syncer
+	eraser       *eraser
+	log          *packetlog.Log
+	usage        *usage
+	grace        *grace
+	state        *breakage
+	options      Options
+	clock        expiryClock
+	lastBackup   atomic.Int64
+	corrupt      atomic.Int64
+	counts       counter
+	closing      chan struct{}
+	working      sync.WaitGroup // the writer, the syncer, the checkpointer and the eraser
+	once         sync.Once
+	lock         *ownerfile.Lock
+	path         string
+	copying      sync.Mutex // held while a backup is made
+	generation   int64
+	restoredAt   int64
 }
 
 // Options configure a store. The zero value is valid.
@@ -115,22 +115,20 @@ type Options struct {
 	// deletes a packet nor allows a nonce again. By default, the time passed to
 	// Sweep is trusted.
 	Elapsed func() int64
-	// Observe is called for decisions that have reached the disk together, on
-	// two goroutines: that of packets and that of all else.
+	// Observe is called for each batch that has reached the disk. Two goroutines
+	// call it: one for packets and one for all other writes.
 	Observe func(Commit)
-	// Damaged is called for every packet found that is not the one that was
-	// queued.
+	// Damaged is called for each corrupt packet that is found.
 	Damaged func(reason string)
-	// Generation is the first half of the stream IDs of a store that is made, 0
-	// for 1. The time, in Unix seconds, puts them above those of one that was at
-	// the same place before and is lost: a listener that goes on where it was
-	// there skips nothing here (07#client-rules, Listen).
+	// Generation is the first half of the stream IDs of a new store; 0 means 1.
+	// Passing the Unix time puts them above the IDs of any lost predecessor, so a
+	// listener with an old cursor skips nothing (07#client-rules, Listen).
 	Generation int64
-	// Before is asked before each change of a file of the packet log, for tests.
+	// Before is called before each change to the packet log, for tests.
 	Before func(packetlog.Change) error
 
 	segmentSize int64 // of the packet log, for tests
-	groupsAhead int   // of the disk, for tests that hold it up
+	groupsAhead int   // unsynced batches allowed, for tests
 }
 
 // Open opens the store at path, or creates it with mode 0600 in a folder with
@@ -176,22 +174,22 @@ func open(ctx context.Context, path, used string, now int64, o Options) (*DB, er
 	if err != nil {
 		return nil, err
 	}
-	d := &DB{path: path, options: o, writer: w, state: w.state, line: newLine(), closing: make(chan struct{})}
+	d := &DB{path: path, options: o, writer: w, state: w.state, writes: newWriteQueue(), closing: make(chan struct{})}
 	d.readers = newReaders(path)
 	w.report = d.damaged
 	d.generation = w.tx.generation
-	if d.keeper, err = openKeeper(path, d.state, d.closing); err != nil {
+	if d.checkpointer, err = openCheckpointer(path, d.state, d.closing); err != nil {
 		w.close()
 		return nil, err
 	}
-	w.keeper = d.keeper
+	w.checkpointer = d.checkpointer
 	d.log, d.usage, d.grace = w.tx.log, w.tx.usage, newGrace()
 	d.eraser, d.syncer = newEraser(d), newSyncer(d.log, d.state, w.observe, o.groupsAhead)
-	d.syncer.keeper = d.keeper
+	d.syncer.checkpointer = d.checkpointer
 	w.eraser, w.syncer = d.eraser, d.syncer
 	d.reader, err = sql.Open("sqlite", dsn(path, "query_only(1)"))
 	if err != nil {
-		d.keeper.conn.Close()
+		d.checkpointer.conn.Close()
 		w.close()
 		return nil, storage(err)
 	}
@@ -200,7 +198,7 @@ func open(ctx context.Context, path, used string, now int64, o Options) (*DB, er
 	d.cache.prepare = d.reader.PrepareContext
 	if err := d.loadTimes(ctx, now); err != nil {
 		d.reader.Close()
-		d.keeper.conn.Close()
+		d.checkpointer.conn.Close()
 		w.close()
 		return nil, err
 	}
@@ -222,27 +220,26 @@ func (d *DB) loadTimes(ctx context.Context, now int64) error {
 
 // start starts the goroutines that Close stops.
 func (d *DB) start() {
-	d.working.Go(func() { d.writer.loop(d.line, d.closing) })
+	d.working.Go(func() { d.writer.loop(d.writes, d.closing) })
 	d.working.Go(d.syncer.loop)
-	d.working.Go(d.keeper.loop)
+	d.working.Go(d.checkpointer.loop)
 	d.working.Go(d.eraser.loop)
 }
 
-// fail breaks the store because the disk failed below the packet log.
+// fail marks the store as broken after an I/O error in the packet log.
 func (d *DB) fail(err error) error {
 	d.state.set(err)
-	d.keeper.settle()
+	d.checkpointer.settle()
 	d.state.tell()
 	return err
 }
 
-// RestoredAt returns when the store was last restored from a backup, 0 for
-// never. What was spent or stored in between is not known: a request signed
-// before that time may have been served already.
+// RestoredAt returns when the store was last restored or reset, or 0. A request
+// signed before then may have been served already, because its nonce is lost.
 func (d *DB) RestoredAt() int64 { return d.restoredAt }
 
-// Close has erased what was deleted, ends the writer goroutine after the decision
-// it is at, and closes the files.
+// Close erases deleted data, lets the writer finish its current batch and closes
+// the files.
 func (d *DB) Close() error {
 	var err error
 	d.once.Do(func() {
@@ -252,13 +249,13 @@ func (d *DB) Close() error {
 		d.readers.close()
 		d.cache.close()
 		err = storage(d.reader.Close())
-		d.writer.close() // the last one moves the log into the file
+		d.writer.close() // closing the last connection checkpoints the log
 		err = errors.Join(err, d.lock.Release())
 	})
 	return err
 }
 
-// The memory for pages of the connection that writes and of each that reads.
+// The page cache sizes of the writer and of each reader.
 const (
 	writerCache = "cache_size(-16384)"
 	readerCache = "cache_size(-4096)"
@@ -267,13 +264,12 @@ const (
 // busyMilliseconds is how long a connection waits for a lock of another.
 const busyMilliseconds = 10_000
 
-// connPragmas hold on every connection below database/sql, as those of dsn do
-// on the others.
+// connPragmas apply to every connection.
 var connPragmas = []string{"busy_timeout(10000)", "synchronous(FULL)", "foreign_keys(1)", "secure_delete(1)"}
 
-// dsn names the file and what holds on every connection to it. A commit is
-// durable (FULL) and what is deleted is overwritten (secure_delete). Nothing
-// here changes the file, which may turn out to be another program's.
+// dsn returns the database/sql name of the file. Commits are durable (FULL) and
+// deleted data is overwritten (secure_delete). No pragma changes the file, which
+// may belong to another program.
 func dsn(path string, pragmas ...string) string {
 	q := url.Values{}
 	// sqlconn.Open sets fullfsync itself; the database/sql driver does not.
@@ -283,7 +279,7 @@ func dsn(path string, pragmas ...string) string {
 	return sqlconn.FileURI(path) + "?" + q.Encode()
 }
 
-// statements keeps prepared statements by their text, of which there are few.
+// statements caches prepared statements by their text.
 type statements struct {
 	prepare func(context.Context, string) (*sql.Stmt, error)
 	mu      sync.Mutex

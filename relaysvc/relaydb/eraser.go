@@ -257,10 +257,10 @@ func (d *DB) eraseable() (some bool, err error) {
 // eraseLater leaves a packet in the log, and what the log says of it, to the
 // eraser.
 func (t *tx) eraseLater(v victim) error {
-	if _, err := t.exec("INSERT INTO erasures (place, size) VALUES (?, ?)", v.place, v.size+saidSize); err != nil {
+	if _, err := t.exec("INSERT INTO erasures (place, size) VALUES (?, ?)", v.place, v.size+metadataSize); err != nil {
 		return err
 	}
-	t.uses = append(t.uses, used{v.place, -v.size - saidSize})
+	t.uses = append(t.uses, used{v.place, -v.size - metadataSize})
 	t.erasing = true
 	return nil
 }

@@ -10,9 +10,8 @@ import (
 	"github.com/ace-toolkit/ace/core/ownerfile"
 )
 
-// prepareFiles makes the store's folder and file when they are missing, and
-// refuses them when others than the owner can reach them. SQLite gives the
-// files that it makes beside the store the mode of the store.
+// prepareFiles creates the store's folder and file if needed, and checks their
+// permissions. SQLite gives its journal files the mode of the database.
 func prepareFiles(path string) error {
 	if err := ownerfile.EnsureDir(filepath.Dir(path)); err != nil {
 		return err
@@ -27,13 +26,13 @@ func prepareFiles(path string) error {
 	return fault.Wrap(fault.StorageFailed, f.Close())
 }
 
-// besides are the endings of the files that SQLite keeps beside a store. Each
-// is part of it: with the files of another store, it would be played into that.
-var besides = []string{"-journal", "-wal", "-shm"}
+// sidecars are the suffixes of SQLite's journal files. SQLite would apply
+// leftover ones to a different database with the same name.
+var sidecars = []string{"-journal", "-wal", "-shm"}
 
-// removeStore removes a store that was being made, with what stands beside it.
+// removeStore removes an unfinished database and its journal files.
 func removeStore(path string) error {
-	for _, ending := range append([]string{""}, besides...) {
+	for _, ending := range append([]string{""}, sidecars...) {
 		if err := os.Remove(path + ending); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fault.Wrap(fault.StorageFailed, err)
 		}
@@ -41,9 +40,8 @@ func removeStore(path string) error {
 	return nil
 }
 
-// follow returns the file that stands behind a link in the place of a store:
-// what is locked, and what SQLite keeps beside it, belongs to the file. A store
-// that does not exist yet is where its path says.
+// follow resolves symlinks in path, because the lock and the journal files must
+// be next to the real file. A missing path is returned unchanged.
 func follow(path string) (string, error) {
 	real, err := filepath.EvalSymlinks(path)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -78,12 +78,12 @@ func (d *DB) Recipient(ctx context.Context, p Packet) (Recipient, error) {
 // order of the checks: Unreachable, Changed (the recipient's KEL is another
 // than the permit was verified with), Full, OverBudget.
 func (d *DB) Enqueue(ctx context.Context, p Packet, room Room) (queued bool, err error) {
-	j := d.line.job()
+	j := d.writes.job()
 	j.packet, j.room = p, room
 	j.packet.passed = d.clock.at(p.Now)
-	err = d.line.join(ctx, j)
+	err = d.writes.join(ctx, j)
 	queued = j.queued && err == nil
-	d.line.keep(j)
+	d.writes.keep(j)
 	return queued, err
 }
 
@@ -312,16 +312,16 @@ func (t *tx) insert(q *queueTotals, p *Packet) (bool, error) {
 
 // append adds a packet to what goes into the packet log.
 func (t *tx) append(q *queueTotals, p *Packet) {
-	s := said{identity: q.id, generation: t.generation, seq: q.lastSeq + 1, expires: p.Expires, stranger: p.KELEnd == "", alone: t.alone}
+	s := metadata{identity: q.id, generation: t.generation, seq: q.lastSeq + 1, expires: p.Expires, stranger: p.KELEnd == "", alone: t.alone}
 	copy(s.digest[:], p.Digest)
 	if s.stranger {
 		s.network = []byte(p.Network)
 	}
 	var key [32]byte
 	s.sender = appendSenderKey(key[:0], p.From)
-	t.said = s.append(t.said[:0])
-	place := t.batch.Add(t.said, p.Raw)
-	t.uses = append(t.uses, used{place, int64(len(p.Raw)) + saidSize})
+	t.metadata = s.append(t.metadata[:0])
+	place := t.batch.Add(t.metadata, p.Raw)
+	t.uses = append(t.uses, used{place, int64(len(p.Raw)) + metadataSize})
 }
 
 // count adds a packet to the totals.

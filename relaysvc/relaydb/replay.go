@@ -57,7 +57,7 @@ ON CONFLICT DO UPDATE SET queued = queued + excluded.queued`
 // the disk; without the rest it must not be queued, such as a registration that
 // it came right after.
 func (t *tx) replayOne(r packetlog.Record) error {
-	s, err := parseSaid(r.Said)
+	s, err := parseMetadata(r.Said)
 	if err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func (t *tx) replayOne(r packetlog.Record) error {
 		return err
 	}
 	if !ok || !s.alone {
-		_, err := t.exec("INSERT OR IGNORE INTO erasures (place, size) VALUES (?, ?)", r.Place, r.Size+saidSize)
+		_, err := t.exec("INSERT OR IGNORE INTO erasures (place, size) VALUES (?, ?)", r.Place, r.Size+metadataSize)
 		return err
 	}
 	// Its twin had expired when it came.

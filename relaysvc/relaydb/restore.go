@@ -117,8 +117,8 @@ func replace(ctx context.Context, path string, with replacement) (Restored, erro
 	return r, ownerfile.SyncDir(filepath.Dir(path))
 }
 
-// CheckBackup refuses what is not a whole backup, and changes nothing.
-// Code: storage_failed.
+// CheckBackup verifies that path is an intact backup. It changes nothing. Code:
+// storage_failed.
 func CheckBackup(ctx context.Context, path string) (Report, error) {
 	if _, err := os.Stat(path); err != nil { // SQLite would make it
 		return Report{}, fault.Wrap(fault.StorageFailed, err)
@@ -138,9 +138,8 @@ func CheckBackup(ctx context.Context, path string) (Report, error) {
 	return report, nil
 }
 
-// nextGeneration returns one above those known. It is the time of the restore
-// where that is above them, because a store that is lost, or cannot be read,
-// may have given stream IDs in a later generation than the backup's.
+// nextGeneration returns a generation above the known ones. It is at least now,
+// because a lost store may have used a later generation than the backup.
 func nextGeneration(now int64, known ...int64) int64 { return max(slices.Max(known)+1, now) }
 
 // generationOf returns the generation of the store at path and the pattern of
@@ -188,7 +187,7 @@ func readGeneration(ctx context.Context, dsn string) (generation int64, id packe
 	return generation, id, storage(errors.Join(err, db.Close()))
 }
 
-// prepareRestored makes the new store beside the old one.
+// prepareRestored turns a copy of the backup into a store at fresh.
 func prepareRestored(ctx context.Context, backup, fresh string, generation, now int64) error {
 	if err := copyFile(backup, fresh); err != nil {
 		return err
@@ -210,7 +209,7 @@ COMMIT`); err != nil {
 	return nil
 }
 
-// copyFile copies a file into a new one, mode 0600, that has reached the disk.
+// copyFile copies a file to a new one with mode 0600 and syncs it.
 func copyFile(from, to string) (err error) {
 	src, err := os.Open(from)
 	if err != nil {
@@ -230,7 +229,7 @@ func copyFile(from, to string) (err error) {
 
 // moveSidecars moves SQLite's journal files from the database at path to aside.
 func moveSidecars(path, aside string) error {
-	for _, ending := range besides {
+	for _, ending := range sidecars {
 		err := os.Rename(path+ending, aside+ending)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fault.Wrap(fault.StorageFailed, err)

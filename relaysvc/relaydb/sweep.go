@@ -40,7 +40,7 @@ func (d *DB) Sweep(ctx context.Context, now int64) error {
 	if err := d.eraser.flush(ctx); err != nil {
 		return err
 	}
-	return d.keeper.erase(ctx)
+	return d.checkpointer.erase(ctx)
 }
 
 func (d *DB) sweepNonces(ctx context.Context, now int64) error {

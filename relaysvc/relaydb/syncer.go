@@ -13,13 +13,13 @@ import (
 // reader sees their entries, because nobody may be told the stream ID of a
 // packet that a power cut would take away.
 type syncer struct {
-	log     *packetlog.Log
-	state   *breakage
-	keeper  *keeper
-	observe func(Commit)
-	groups  chan *group
-	waiting atomic.Int64 // groups that were handed over and are not answered
-	spare   chan *group
+	log          *packetlog.Log
+	state        *breakage
+	checkpointer *checkpointer
+	observe      func(Commit)
+	groups       chan *group
+	waiting      atomic.Int64 // groups that were handed over and are not answered
+	spare        chan *group
 }
 
 // group is packets that were committed together and wait for the disk.
@@ -89,7 +89,7 @@ func (s *syncer) sync(through int64) error {
 	}
 	if err := s.log.Sync(through); err != nil {
 		s.state.set(err)
-		s.keeper.settle()
+		s.checkpointer.settle()
 		s.state.tell()
 		return err
 	}

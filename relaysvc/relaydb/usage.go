@@ -23,7 +23,7 @@ func (u *usage) init(t *tx) error {
 	u.live = map[int64]int64{}
 	for _, s := range t.log.Segments() {
 		var size int64
-		if _, err := t.row(selectUsed, []any{saidSize, s.Start, s.End}, &size); err != nil {
+		if _, err := t.row(selectUsed, []any{metadataSize, s.Start, s.End}, &size); err != nil {
 			return err
 		}
 		u.live[s.Start] = size

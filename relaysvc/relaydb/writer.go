@@ -23,24 +23,23 @@ var schema string
 // version is the schema's, kept in user_version.
 const version = 3
 
-// groupLimit and groupBytes bound the decisions that one commit makes durable
-// and the packets among them.
+// groupLimit and groupBytes limit the operations and the packet bytes per
+// commit.
 const (
 	groupLimit = 128
 	groupBytes = 4 << 20
 )
 
-// errClosed is what a decision gets that comes after Close.
+// errClosed is returned for a write after Close.
 var errClosed = fault.New(fault.StorageFailed, "the store is closed")
 
-// job is a decision that waits for the writer: run, or a packet to queue. It
-// may be taken a second time when the transaction that it was part of was
-// undone.
+// job is an operation for the writer: run, or a packet to queue. It may run
+// again if its transaction is rolled back.
 type job struct {
 	run    func(*tx) error // nil for a packet
 	packet Packet
 	room   Room
-	queued bool // the packet was
+	queued bool // whether the packet was queued
 	err    error
 	done   chan struct{} // holds one token when the job is done
 }
@@ -51,7 +50,7 @@ func (j *job) take(t *tx) error {
 		j.queued, err = t.enqueue(&j.packet, &j.room)
 		return err
 	}
-	// A decision in SQL sees what packets have changed before it.
+	// SQL must see the totals that earlier packets changed.
 	if err := t.writeTotals(); err != nil {
 		return err
 	}
@@ -63,34 +62,34 @@ func (j *job) finish(err error) {
 	j.done <- struct{}{}
 }
 
-// line is where jobs wait for the writer, in order.
-type line struct {
+// writeQueue holds the jobs that wait for the writer, in order.
+type writeQueue struct {
 	spare sync.Pool // of *job
 
 	mu     sync.Mutex
 	jobs   []*job        // guarded by mu, as what follows
-	closed bool          // nobody waits any more
+	closed bool          // no more jobs are accepted
 	filled chan struct{} // holds a token when there may be jobs
 }
 
-func newLine() *line { return &line{filled: make(chan struct{}, 1)} }
+func newWriteQueue() *writeQueue { return &writeQueue{filled: make(chan struct{}, 1)} }
 
-// job returns a job to join with.
-func (l *line) job() *job {
+// job returns an empty job from the pool.
+func (l *writeQueue) job() *job {
 	if j, ok := l.spare.Get().(*job); ok {
 		return j
 	}
 	return &job{done: make(chan struct{}, 1)}
 }
 
-// keep takes a job back that is done, without what it holds on to.
-func (l *line) keep(j *job) {
+// keep clears a finished job and returns it to the pool.
+func (l *writeQueue) keep(j *job) {
 	*j = job{done: j.done}
 	l.spare.Put(j)
 }
 
 // join waits until the job is done and returns its error.
-func (l *line) join(ctx context.Context, j *job) error {
+func (l *writeQueue) join(ctx context.Context, j *job) error {
 	if ctx.Err() != nil {
 		return fault.Wrap(fault.LockBusy, ctx.Err())
 	}
@@ -106,7 +105,7 @@ func (l *line) join(ctx context.Context, j *job) error {
 	return j.err
 }
 
-func (l *line) signal() {
+func (l *writeQueue) signal() {
 	select {
 	case l.filled <- struct{}{}:
 	default:
@@ -114,7 +113,7 @@ func (l *line) signal() {
 }
 
 // gather appends the next jobs to group, as many as one commit may have.
-func (l *line) gather(group []*job) []*job {
+func (l *writeQueue) gather(group []*job) []*job {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n, size := 0, 0
@@ -132,8 +131,8 @@ func (l *line) gather(group []*job) []*job {
 	return group
 }
 
-// close lets nobody join any more and answers those who wait.
-func (l *line) close() {
+// close rejects new jobs and fails the waiting ones.
+func (l *writeQueue) close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.closed = true
@@ -143,22 +142,19 @@ func (l *line) close() {
 	l.jobs = nil
 }
 
-// write runs fn in a transaction and returns once that is durable. A Refusal
-// keeps what fn did before it; any other error undoes it.
-//
-// A context that has ended keeps a decision from being taken; once it waits its
-// outcome is always told.
+// write runs fn in a transaction and returns when it is durable. A Refusal keeps
+// fn's earlier changes; any other error rolls them back. ctx is checked only
+// before the job is queued, so the caller always learns the outcome.
 func (d *DB) write(ctx context.Context, fn func(*tx) error) error {
-	j := d.line.job()
+	j := d.writes.job()
 	j.run = fn
-	err := d.line.join(ctx, j)
-	d.line.keep(j)
+	err := d.writes.join(ctx, j)
+	d.writes.keep(j)
 	return err
 }
 
-// Check reports whether the store still takes decisions, by one that changes
-// nothing and has to reach the disk. A store that broke takes none until it is
-// opened anew; one whose disk is full is in order.
+// Check tests that the store accepts writes by committing an empty change to
+// disk. A broken store fails until it is reopened. A full disk is not a failure.
 func (d *DB) Check(ctx context.Context) error {
 	err := d.write(ctx, (*tx).touch)
 	if errors.Is(err, DiskFull) {
@@ -169,17 +165,17 @@ func (d *DB) Check(ctx context.Context) error {
 
 // writer owns the one connection that writes.
 type writer struct {
-	tx      *tx
-	state   *breakage
-	keeper  *keeper
-	syncer  *syncer
-	eraser  *eraser
-	lazy    bool // a commit need not reach the disk
-	observe func(Commit)
-	report  func(reason string) // of a damaged packet
-	group   []*job
-	results []error
-	began   time.Time // of the transaction in progress
+	tx           *tx
+	state        *breakage
+	checkpointer *checkpointer
+	syncer       *syncer
+	eraser       *eraser
+	lazy         bool // a commit need not reach the disk
+	observe      func(Commit)
+	report       func(reason string) // of a damaged packet
+	group        []*job
+	results      []error
+	began        time.Time // of the transaction in progress
 }
 
 // Commit describes one commit for an observer.
@@ -189,9 +185,8 @@ type Commit struct {
 	Whole     time.Duration // from the beginning of the transaction to that
 }
 
-// breakage remembers the failure after which nothing is written any more. What
-// the files hold is then unknown, and asking the disk again can answer "done"
-// for pages that were lost.
+// breakage records the I/O error after which nothing is written. The files'
+// content is then unknown, and a later sync could report success for lost pages.
 type breakage struct {
 	first  atomic.Pointer[error]
 	once   sync.Once
@@ -203,7 +198,7 @@ func newBreakage() *breakage { return &breakage{broken: make(chan struct{})} }
 // set keeps the first failure. Nothing new is begun from here on.
 func (b *breakage) set(err error) { b.first.CompareAndSwap(nil, &err) }
 
-// tell makes the failure known.
+// tell closes the broken channel.
 func (b *breakage) tell() { b.once.Do(func() { close(b.broken) }) }
 
 func (b *breakage) get() error {
@@ -214,8 +209,7 @@ func (b *breakage) get() error {
 }
 
 // Broken is closed when a commit or a checkpoint has failed to reach the disk.
-// No decision is taken from then on; only opening the store anew tells what it
-// holds.
+// The store then refuses all writes until it is reopened.
 func (d *DB) Broken() <-chan struct{} { return d.state.broken }
 
 // Err returns why the store is broken, nil while it is not. Code:
@@ -246,8 +240,8 @@ func openWriter(path, used string, o Options) (*writer, error) {
 	return w, nil
 }
 
-// openLog opens the packet log that belongs to the database. One that is gone
-// takes packets with it that were acknowledged: this refuses to begin another.
+// openLog opens the database's packet log. It refuses to start a new log if
+// queued packets were in a missing one.
 func (w *writer) openLog(dir string, o Options) error {
 	var name []byte
 	var synced int64
@@ -308,15 +302,15 @@ func (w *writer) close() {
 	_ = w.tx.log.Close()
 }
 
-// noteEnd leaves the next start nothing to replay.
+// noteEnd records the end of the packet log, so the next start replays nothing.
 func (w *writer) noteEnd() error {
 	_, err := w.tx.exec("UPDATE relay SET synced = ? WHERE synced <> ?", w.tx.log.Synced(), w.tx.log.Synced())
 	return err
 }
 
-// loop takes decisions until closing is closed. Those that wait while one
-// group is being committed form the next: nothing is delayed to gather more.
-func (w *writer) loop(l *line, closing <-chan struct{}) {
+// loop commits jobs until closing is closed. Jobs that arrive during a commit
+// form the next batch; no job is delayed to fill a batch.
+func (w *writer) loop(l *writeQueue, closing <-chan struct{}) {
 	defer close(w.syncer.groups)
 	defer l.close()
 	for {
@@ -325,8 +319,8 @@ func (w *writer) loop(l *line, closing <-chan struct{}) {
 			w.group = l.gather(w.group[:0])
 			w.commit(w.group)
 			clear(w.group)
-		case k := <-w.keeper.requests:
-			w.keeper.answers <- w.resetLog(k)
+		case k := <-w.checkpointer.requests:
+			w.checkpointer.answers <- w.resetLog(k)
 		case r := <-w.eraser.last:
 			r.done <- w.emptyLast(r.segment)
 		case <-closing:
@@ -335,9 +329,8 @@ func (w *writer) loop(l *line, closing <-chan struct{}) {
 	}
 }
 
-// commit makes a group durable in one transaction. When one of its decisions
-// fails, the whole is undone and each is taken on its own, so that no failure
-// reaches another.
+// commit runs a batch in one transaction. If a job fails, the batch is rolled
+// back and each job runs alone, so one failure does not affect the others.
 func (w *writer) commit(group []*job) {
 	if len(group) == 0 {
 		return
@@ -361,9 +354,8 @@ func (w *writer) commit(group []*job) {
 	}
 }
 
-// answer answers decisions, which have reached the disk, and leaves packets to
-// the syncer: also one that was queued before, perhaps in a group that has not
-// reached it.
+// answer finishes the committed jobs and passes packets to the syncer. That
+// includes duplicates, whose original may not be synced yet.
 func (w *writer) answer(jobs []*job) {
 	g := w.syncer.group()
 	for i, j := range jobs {
@@ -380,8 +372,8 @@ func (w *writer) answer(jobs []*job) {
 	}
 }
 
-// met notes a damaged body that stopped a decision, and reports whether it is
-// to be taken again.
+// met records a damaged body that stopped a job, and reports whether to retry
+// the job.
 func (w *writer) met(err error) bool {
 	var d *damagedBody
 	if !errors.As(err, &d) || w.tx.damaged[d.id] {
@@ -427,7 +419,7 @@ func (w *writer) transact(group []*job) error {
 	return w.end(decisions)
 }
 
-// count returns how many of the jobs are more than a packet.
+// count returns the number of jobs that are not packets.
 func count(jobs []*job) (decisions int) {
 	for _, j := range jobs {
 		if j.run != nil {
@@ -437,9 +429,8 @@ func count(jobs []*job) (decisions int) {
 	return decisions
 }
 
-// syncing sets whether a commit has to reach the disk. That of packets alone
-// does not: they are made durable by the packet log, from which a database that
-// has lost them gets them again.
+// syncing sets whether commits are synced. A batch of only packets needs no
+// sync, because its entries can be rebuilt from the packet log.
 func (w *writer) syncing(wanted bool) error {
 	if w.lazy == !wanted {
 		return nil
@@ -487,13 +478,14 @@ func (w *writer) end(decisions int) error {
 		w.eraser.note()
 		w.tx.erasing = false
 	}
-	w.keeper.wrote(w.tx.conn.PagesWritten(), w.tx.erased)
+	w.checkpointer.wrote(w.tx.conn.PagesWritten(), w.tx.erased)
 	w.tx.erased = false
-	// The keeper may have failed meanwhile: what it was moving is in doubt.
+	// The checkpointer may have failed during the commit.
 	return w.state.get()
 }
 
-// withdraw takes packets out of their log again after err, and returns that.
+// withdraw removes the batch's packets from the log after err, and returns the
+// error to report.
 func (w *writer) withdraw(err error) error {
 	if errors.Is(err, packetlog.ErrSync) {
 		w.fail(err)
@@ -519,10 +511,11 @@ func (w *writer) undo(err error) error {
 	return err
 }
 
-// fail breaks the store. It returns when the keeper leaves the disk alone too.
+// fail marks the store as broken. It returns when the checkpointer has stopped
+// writing too.
 func (w *writer) fail(err error) {
 	w.state.set(err)
-	w.keeper.settle()
+	w.checkpointer.settle()
 	w.state.tell()
 }
 

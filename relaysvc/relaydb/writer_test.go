@@ -79,7 +79,7 @@ func TestGroupFailure(t *testing.T) {
 // scheduler.
 func TestGroupCommit(t *testing.T) {
 	t.Parallel()
-	l := newLine()
+	l := newWriteQueue()
 	for i := range groupLimit + 1 {
 		l.jobs = append(l.jobs, &job{done: make(chan struct{}, 1), run: func(t *tx) error {
 			return t.insertIdentity(Registration{ACEID: fmt.Sprint(i), KEL: []byte("[]")})
@@ -151,10 +151,10 @@ func newWriter(t *testing.T, o Options) *writer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.keeper = &keeper{due: make(chan struct{}, 1)}
+	w.checkpointer = &checkpointer{due: make(chan struct{}, 1)}
 	w.eraser = &eraser{due: make(chan struct{}, 1)}
 	w.syncer = newSyncer(w.tx.log, w.state, w.observe, 0)
-	w.syncer.keeper = w.keeper
+	w.syncer.checkpointer = w.checkpointer
 	ended := make(chan struct{})
 	go func() { w.syncer.loop(); close(ended) }()
 	t.Cleanup(func() { close(w.syncer.groups); <-ended; w.close() })
@@ -259,7 +259,7 @@ func TestCommitOfPacketsAlone(t *testing.T) {
 	}
 }
 
-// TestCommitBesideAFailure has the keeper fail at the disk while a decision is
+// TestCommitBesideAFailure has the checkpointer fail at the disk while a decision is
 // being committed: what the files hold is in doubt, and nobody is told that it
 // is durable.
 func TestCommitBesideAFailure(t *testing.T) {
@@ -307,7 +307,7 @@ func TestGroupIsBounded(t *testing.T) {
 	for _, c := range []struct{ jobs, bytes, want int }{
 		{3, 10, 3}, {groupLimit + 1, 10, groupLimit}, {4, groupBytes - 1, 2}, {4, groupBytes, 1}, {2, 2 * groupBytes, 1},
 	} {
-		l, raw := newLine(), make([]byte, c.bytes)
+		l, raw := newWriteQueue(), make([]byte, c.bytes)
 		for range c.jobs {
 			l.jobs = append(l.jobs, &job{packet: Packet{Raw: raw}})
 		}

@@ -28,7 +28,7 @@ func TestLogStaysShort(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
 	d := newStore(t)
-	d.keeper.limit = 256 // before it has anything to do
+	d.checkpointer.limit = 256 // before it has anything to do
 	if err := d.Register(ctx, Registration{ACEID: "alice", KELEnd: "end", KEL: []byte("[]"), Network: "n"}, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -38,8 +38,8 @@ func TestLogStaysShort(t *testing.T) {
 	for n := range 4 {
 		group.Go(func() {
 			for k := range 200 {
-				if d.keeper.pages.Load() > 4096 && longest.Load() <= 32<<20 {
-					// Half of the bound: the keeper or a reader has had no processor, and
+				if d.checkpointer.pages.Load() > 4096 && longest.Load() <= 32<<20 {
+					// Half of the bound: the checkpointer or a reader has had no processor, and
 					// the other half is to last for seconds.
 					time.Sleep(250 * time.Millisecond)
 				}
@@ -66,7 +66,7 @@ func TestReadersTakeTurns(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
 	d := newStore(t)
-	d.keeper.limit = 64
+	d.checkpointer.limit = 64
 	if err := d.Register(ctx, Registration{ACEID: "alice", KELEnd: "end", KEL: []byte("[]"), Network: "n"}, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -79,9 +79,9 @@ func TestReadersTakeTurns(t *testing.T) {
 			t.Errorf("the log began anew %d times and has %d bytes", begun, sizeOf(d.path+"-wal"))
 			break
 		}
-		pages := d.keeper.pages.Load()
+		pages := d.checkpointer.pages.Load()
 		fill(t, d, 1+n, text)
-		if d.keeper.pages.Load() < pages {
+		if d.checkpointer.pages.Load() < pages {
 			begun++
 		}
 	}
@@ -127,7 +127,7 @@ func TestReaderInTheWay(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
 	d := newStore(t)
-	d.keeper.limit = 16
+	d.checkpointer.limit = 16
 	if err := d.Register(ctx, Registration{ACEID: "alice", KELEnd: "end", KEL: []byte("[]"), Network: "n"}, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -149,7 +149,7 @@ func TestReaderInTheWay(t *testing.T) {
 	}
 	swept := make(chan error, 1)
 	go func() { swept <- d.Sweep(ctx, 2) }()
-	for d.keeper.since.Load() == 0 || len(d.keeper.erasing) > 0 {
+	for d.checkpointer.since.Load() == 0 || len(d.checkpointer.erasing) > 0 {
 		time.Sleep(time.Millisecond)
 	}
 	if err := c.Command("ROLLBACK"); err != nil {
@@ -159,8 +159,8 @@ func TestReaderInTheWay(t *testing.T) {
 	if err := <-swept; err != nil {
 		t.Fatal(err)
 	}
-	if d.keeper.since.Load() != 0 {
-		t.Error("the keeper goes on emptying the log")
+	if d.checkpointer.since.Load() != 0 {
+		t.Error("the checkpointer goes on emptying the log")
 	}
 	for _, suffix := range []string{"", "-wal"} {
 		if data, err := os.ReadFile(d.path + suffix); err != nil || strings.Contains(string(data), "find me find me") {
@@ -188,11 +188,11 @@ func TestEraseEndsWithTheStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	erased := make(chan error)
-	go func() { erased <- d.keeper.erase(ctx) }()
-	for d.keeper.since.Load() == 0 {
+	go func() { erased <- d.checkpointer.erase(ctx) }()
+	for d.checkpointer.since.Load() == 0 {
 		time.Sleep(time.Millisecond)
 	}
-	time.Sleep(20 * time.Millisecond) // the keeper has taken it on
+	time.Sleep(20 * time.Millisecond) // the checkpointer has taken it on
 	closed := make(chan error)
 	go func() { closed <- d.Close() }()
 	if err := <-erased; !errors.Is(err, errClosed) {
@@ -213,7 +213,7 @@ func TestLogIsMovedInSteps(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
 	d := newStore(t)
-	d.keeper.step = 64
+	d.checkpointer.step = 64
 	if err := d.Register(ctx, Registration{ACEID: "alice", KELEnd: "end", KEL: []byte("[]"), Network: "n"}, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -226,7 +226,7 @@ func TestLogIsMovedInSteps(t *testing.T) {
 			t.Fatal("nothing is moved")
 		}
 	}
-	if n := d.keeper.pages.Load(); n == 0 || n >= d.keeper.limit {
+	if n := d.checkpointer.pages.Load(); n == 0 || n >= d.checkpointer.limit {
 		t.Fatalf("the log has %d pages: it began anew", n)
 	}
 }

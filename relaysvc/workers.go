@@ -2,10 +2,10 @@ package relaysvc
 
 import "sync"
 
-// crew does work that takes a deep stack, looking at the store and verifying
-// signatures, on a few goroutines that keep theirs. Those of a connection or a
-// stream stay small: there are thousands, and most of them wait.
-type crew struct {
+// workerPool runs work that needs a large stack, such as store reads and
+// signature checks, on a few goroutines. The thousands of mostly idle connection
+// and stream goroutines then keep small stacks.
+type workerPool struct {
 	work  chan *task
 	tasks sync.WaitGroup
 	spare sync.Pool // of *task
@@ -25,8 +25,8 @@ func (t *task) run() {
 	t.do()
 }
 
-func newCrew(size int) *crew {
-	c := &crew{work: make(chan *task)}
+func newWorkerPool(size int) *workerPool {
+	c := &workerPool{work: make(chan *task)}
 	c.spare.New = func() any { return &task{done: make(chan struct{}, 1)} }
 	for range size {
 		c.tasks.Go(func() {
@@ -38,9 +38,9 @@ func newCrew(size int) *crew {
 	return c
 }
 
-// run calls fn on a goroutine of the crew and waits for it. A panic is the
-// caller's. fn must not call run, nor wait for a client.
-func (c *crew) run(fn func()) {
+// run calls fn on a worker and waits for it. A panic is raised again in the
+// caller. fn must not call run or wait for a client.
+func (c *workerPool) run(fn func()) {
 	t := c.spare.Get().(*task)
 	t.do = fn
 	c.work <- t
@@ -53,8 +53,8 @@ func (c *crew) run(fn func()) {
 	}
 }
 
-// close ends the goroutines. Nobody calls run any more.
-func (c *crew) close() {
+// close stops the workers. run must not be called afterwards.
+func (c *workerPool) close() {
 	close(c.work)
 	c.tasks.Wait()
 }

@@ -39,10 +39,10 @@ const (
 	writerShare  = 30
 )
 
-// keeper keeps the write-ahead log short. It moves pages into the file beside
+// checkpointer keeps the write-ahead log short. It moves pages into the file beside
 // the writer, over a connection of its own, and leaves to the writer the rest:
 // only the writer can begin the log anew while others write.
-type keeper struct {
+type checkpointer struct {
 	conn        *conn
 	state       *breakage
 	requests    chan reset
@@ -80,25 +80,25 @@ type resetResult struct {
 	err  error
 }
 
-func openKeeper(path string, state *breakage, closing <-chan struct{}) (*keeper, error) {
+func openCheckpointer(path string, state *breakage, closing <-chan struct{}) (*checkpointer, error) {
 	c, err := openConn(path, append(connPragmas, "wal_autocheckpoint(0)", "cache_size(-256)")...)
 	if err != nil {
 		return nil, err
 	}
-	return &keeper{
+	return &checkpointer{
 		conn: c, state: state, closing: closing, started: time.Now(), step: stepPages, limit: logPages,
 		requests: make(chan reset), answers: make(chan resetResult),
 		due: make(chan struct{}, 1), erasing: make(chan chan error),
 	}, nil
 }
 
-// clock returns the nanoseconds since the keeper began, more than 0.
-func (k *keeper) clock() int64 { return int64(time.Since(k.started)) + 1 }
+// clock returns the nanoseconds since the checkpointer began, more than 0.
+func (k *checkpointer) clock() int64 { return int64(time.Since(k.started)) + 1 }
 
-func (k *keeper) age(since int64) time.Duration { return time.Duration(k.clock() - since) }
+func (k *checkpointer) age(since int64) time.Duration { return time.Duration(k.clock() - since) }
 
 // wrote notes what a commit has added to the log. The writer calls it.
-func (k *keeper) wrote(pages int64, erased bool) {
+func (k *checkpointer) wrote(pages int64, erased bool) {
 	total := k.pages.Add(pages)
 	first := erased && k.since.CompareAndSwap(0, k.clock())
 	if first || total >= k.limit || k.unmoved.Add(pages) >= k.step {
@@ -114,16 +114,16 @@ func (w *writer) resetLog(r reset) resetResult {
 	if err := w.state.get(); err != nil {
 		return resetResult{err: err}
 	}
-	since := w.keeper.since.Load()
+	since := w.checkpointer.since.Load()
 	left, err := checkpoint(w.tx.conn, r.mode, r.patience)
 	if err != nil {
 		w.fail(err)
 		return resetResult{err: err}
 	}
 	if left == 0 {
-		w.keeper.pages.Store(0)
+		w.checkpointer.pages.Store(0)
 		if r.mode == truncateLog {
-			w.keeper.since.CompareAndSwap(since, 0)
+			w.checkpointer.since.CompareAndSwap(since, 0)
 		}
 	}
 	return resetResult{done: left == 0}
@@ -154,7 +154,7 @@ func checkpoint(c *conn, mode resetMode, patience int32) (left int64, err error)
 }
 
 // loop works until the store closes.
-func (k *keeper) loop() {
+func (k *checkpointer) loop() {
 	defer k.conn.Close()
 	timer := time.NewTimer(0)
 	<-timer.C
@@ -180,7 +180,7 @@ func (k *keeper) loop() {
 }
 
 // work does what is due and returns who still waits.
-func (k *keeper) work(waiting []chan error) []chan error {
+func (k *checkpointer) work(waiting []chan error) []chan error {
 	if time.Now().Before(k.rest) {
 		return waiting
 	}
@@ -209,7 +209,7 @@ func (k *keeper) work(waiting []chan error) []chan error {
 }
 
 // next returns the time until there is something to do, 0 for never.
-func (k *keeper) next(waiting bool) time.Duration {
+func (k *checkpointer) next(waiting bool) time.Duration {
 	since := k.since.Load()
 	wait := time.Duration(0)
 	switch {
@@ -227,7 +227,7 @@ func (k *keeper) next(waiting bool) time.Duration {
 
 // reset moves the log into the file and begins it anew, and reports whether it
 // could.
-func (k *keeper) reset(mode resetMode) (done bool, err error) {
+func (k *checkpointer) reset(mode resetMode) (done bool, err error) {
 	if err := k.state.get(); err != nil {
 		return false, err
 	}
@@ -250,7 +250,7 @@ func (k *keeper) reset(mode resetMode) (done bool, err error) {
 }
 
 // move moves what it can, and returns how many pages are left.
-func (k *keeper) move() (left int64, err error) {
+func (k *checkpointer) move() (left int64, err error) {
 	k.busy.Lock()
 	defer k.busy.Unlock()
 	if err := k.state.get(); err != nil {
@@ -264,15 +264,15 @@ func (k *keeper) move() (left int64, err error) {
 	return left, err
 }
 
-// settle waits until the keeper is not at the disk.
-func (k *keeper) settle() {
+// settle waits until the checkpointer is not at the disk.
+func (k *checkpointer) settle() {
 	k.busy.Lock()
 	defer k.busy.Unlock()
 }
 
 // erase returns when nothing that was deleted before is left in the log. Where
-// a reader is in the way for long, it leaves that to the keeper.
-func (k *keeper) erase(ctx context.Context) error {
+// a reader is in the way for long, it leaves that to the checkpointer.
+func (k *checkpointer) erase(ctx context.Context) error {
 	k.since.CompareAndSwap(0, k.clock())
 	return askToErase(ctx, k.erasing, k.closing)
 }
