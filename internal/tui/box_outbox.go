@@ -19,8 +19,12 @@ func approvalsBox() *box {
 }
 
 func outboxBox() *box {
-	l := outgoingList{states: []string{core.StateQueued, core.StateRelayed}, count: func(t mailbox.Counts) int { return t.Outbox }, rest: true}
-	return &box{name: "Outbox", empty: "No outgoing messages yet.", filters: true, list: l.list, count: l.count}
+	l := outgoingList{
+		states: []string{core.StatePendingApproval, core.StateQueued, core.StateRelayed}, rest: true,
+		count: func(t mailbox.Counts) int { return t.Approvals + t.Outbox },
+	}
+	inFlight := func(t mailbox.Counts) int { return t.Outbox }
+	return &box{name: "Outbox", empty: "No outgoing messages yet.", filters: true, list: l.list, count: inFlight}
 }
 
 // outgoingList lists the outgoing messages that are in some states.

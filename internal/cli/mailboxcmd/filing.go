@@ -2,6 +2,7 @@ package mailboxcmd
 
 import (
 	"context"
+	"os"
 
 	"github.com/spf13/cobra"
 
@@ -90,6 +91,9 @@ func newFilingCmd(a *command.Invocation, to mailbox.Folder, move moveFunc, c *co
 		defer s.Close()
 		return a.ForEach(ctx, ids, func(id string) error {
 			m, err := findMessage(ctx, s, id, peer)
+			if err != nil && to == mailbox.Inbox && isFile(id) {
+				return apperr.Hintf(err, "to restore an identity from a backup, run ace identity restore %s", view.ShellQuote(id))
+			}
 			if err != nil {
 				return err
 			}
@@ -104,6 +108,11 @@ func newFilingCmd(a *command.Invocation, to mailbox.Folder, move moveFunc, c *co
 			return a.Print(filedResult{m.MessageID, m.Peer.ID, to, change.Len()})
 		})
 	})
+}
+
+func isFile(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }
 
 // findMessage finds a message of either direction, or only one from a given sender.

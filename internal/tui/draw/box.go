@@ -80,7 +80,7 @@ func Columns(blocks ...[]Line) (out []Line) {
 
 // minSliver is the narrowest strip of the screen that stays visible next to a dialog.
 // A narrower one would show only fragments of words.
-const minSliver = 6
+const minSliver = 8
 
 // Overlay dims a screen and puts a smaller block in its centre.
 func Overlay(screen, block []Line) []Line {
