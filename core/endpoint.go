@@ -107,11 +107,16 @@ type Endpoint struct {
 	slow      *slowRoutes
 	aside     chan struct{} // semaphore for slow peers served in the background
 
+	storeRecreated bool
+
 	keepHandled atomic.Int64 // Config.KeepHandled, updated by [Endpoint.Follow]
 }
 
 // Open returns an endpoint for c, creating its store if necessary. It makes no
 // network requests. The caller must call [Endpoint.Close].
+//
+// A store that was used before and is now empty is refused with [store.ErrEmptied].
+// One that was removed is created again; see [Endpoint.StoreRecreated].
 //
 // Codes: invalid_argument, storage_failed, lock_busy.
 func Open(ctx context.Context, c Config) (*Endpoint, error) {
@@ -168,6 +173,9 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 		Accept: c.Accept, Home: c.Relay, URLs: e.urls, Policy: c.Policy, Capacity: c.Capacity,
 		Patience: c.testOnlyPatience, Unposted: c.Mesh.Offer,
 	}, now)
+	if err == nil {
+		e.storeRecreated, err = e.store.AuditLoss(ctx, now)
+	}
 	if err == nil {
 		err = e.importJournal(ctx)
 	}

@@ -35,6 +35,7 @@ type Status struct {
 	Registered        bool   // the relay confirmed the registration
 	Unclear           bool   // registration is unknown: the relay is busy or refuses the local clock
 	ClockRefused      bool   // the relay refuses the local clock
+	KeysReplaced      bool   // see [Endpoint.KeysReplaced]
 	DescriptorExpires int64  // expiry of the last published descriptor, or 0
 	DescriptorStale   bool   // the log has changed since the descriptor was signed
 	DescriptorAt      string // the relay that accepted the descriptor
@@ -147,6 +148,7 @@ func (e *Endpoint) askRelay(ctx context.Context, s *Status, now int64) error {
 	s.Registered = err == nil
 	s.Answered = err == nil || answered(err)
 	s.ClockRefused = remoteError(err) == string(fault.StaleTimestamp)
+	s.KeysReplaced = e.meansReplaced(ctx, err)
 	s.Unclear = answered(err) && (s.ClockRefused || fault.CodeOf(err).Category() == fault.Transient)
 	return nil
 }
@@ -196,6 +198,8 @@ func (s *Status) warnOfRelay(asked bool) {
 		s.add("the relay does not answer")
 	}
 	switch {
+	case s.KeysReplaced:
+		s.add("your keys were replaced on another machine. If that was you, use that machine. If not, run ace identity recover")
 	case s.ClockRefused:
 		s.add("the relay refuses requests because the clock of this machine differs from its own: set the clock, for example with timedatectl set-ntp true")
 	case s.Unclear:

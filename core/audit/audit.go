@@ -69,6 +69,7 @@ const (
 	DescriptorPublished Event = "descriptor.published"
 	CardPublished       Event = "card.published"
 
+	StoreRecreated Event = "store.recreated"
 	StorePruned    Event = "store.pruned"
 	BackupCreated  Event = "backup.created"
 	BackupRestored Event = "backup.restored"
@@ -128,6 +129,7 @@ func Events() []Described {
 		{RelayUnregistered, "You unregistered the identity from its relay."},
 		{DescriptorPublished, "A relay accepted a new descriptor, or one that it had lost."},
 		{CardPublished, "A relay accepted a new card record, or one that it had lost."},
+		{StoreRecreated, "The store had been removed, and an empty one was created. Earlier messages and contacts are missing."},
 		{StorePruned, "Expired data or old handled messages were removed from the store, by you or by upkeep."},
 		{BackupCreated, "You created a backup, and it was verified."},
 		{BackupRestored, "The identity was restored from a backup."},

@@ -27,7 +27,7 @@ func Acquire(path, command string, now int64) (*Lock, error) {
 	if err != nil {
 		return nil, fault.Wrap(fault.StorageFailed, err)
 	}
-	if err := checkOpen(f); err != nil {
+	if err := checkOpen(f, user.checkFile); err != nil {
 		f.Close()
 		return nil, err
 	}

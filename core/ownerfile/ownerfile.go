@@ -3,6 +3,14 @@
 // when a file is opened. [Write] and [Create] are atomic, so a crash leaves
 // either the old content or the new.
 //
+// Files that a container platform provides are accepted as it mounts them:
+//
+//   - A volume is a folder that belongs to root and that one of the user's groups
+//     can write to, but not all users. If it has the setgid bit, the user's files
+//     inside it may also be open to that group.
+//   - A secret, for [Read] only, is a file on a read-only mount, or one that
+//     belongs to root and is not open to all users.
+//
 // Errors have the code storage_failed, or lock_busy if another process holds a
 // lock.
 package ownerfile
@@ -42,63 +50,6 @@ func MakeDir(dir string) error {
 	return SyncDir(parent)
 }
 
-// CheckDir fails if other users can access dir or another user owns it. For a
-// wrong mode, the error includes the chmod command that fixes it.
-func CheckDir(dir string) error {
-	info, err := os.Stat(dir)
-	if err != nil {
-		return fault.Wrap(fault.StorageFailed, err)
-	}
-	if !info.IsDir() {
-		return fault.New(fault.StorageFailed, "%s is not a folder", dir)
-	}
-	return checkInfo(info, dir, "0700")
-}
-
-// CheckFile refuses a file that others can read or that another user owns. A
-// file that does not exist passes.
-func CheckFile(path string) error {
-	info, err := os.Stat(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return fault.Wrap(fault.StorageFailed, err)
-	}
-	return checkFileInfo(info, path)
-}
-
-// checkOpen is like CheckFile for an open file, which cannot be swapped between
-// check and use.
-func checkOpen(f *os.File) error {
-	info, err := f.Stat()
-	if err != nil {
-		return fault.Wrap(fault.StorageFailed, err)
-	}
-	return checkFileInfo(info, f.Name())
-}
-
-// checkFileInfo also accepts pipes, which shells use to pass secrets.
-func checkFileInfo(info fs.FileInfo, path string) error {
-	switch {
-	case info.IsDir():
-		return fault.New(fault.StorageFailed, "%s is a folder, not a file", path)
-	case info.Mode()&fs.ModeDevice != 0:
-		return fault.New(fault.StorageFailed, "%s is a device, not a file", path)
-	}
-	return checkInfo(info, path, "0600")
-}
-
-func checkInfo(info fs.FileInfo, path, mode string) error {
-	if info.Mode().Perm()&0o077 != 0 {
-		return fault.New(fault.StorageFailed, "%s is open to other users (mode %04o): run chmod %s %q", path, info.Mode().Perm(), mode, path)
-	}
-	if st, ok := info.Sys().(*syscall.Stat_t); ok && int(st.Uid) != os.Geteuid() {
-		return fault.New(fault.StorageFailed, "%s belongs to user %d, not to you", path, st.Uid)
-	}
-	return nil
-}
-
 // Read returns a file's content after checking its owner and mode. It fails if
 // the file is larger than limit bytes.
 func Read(path string, limit int64) ([]byte, error) {
@@ -107,7 +58,7 @@ func Read(path string, limit int64) ([]byte, error) {
 		return nil, fault.Wrap(fault.StorageFailed, err)
 	}
 	defer f.Close()
-	if err := checkOpen(f); err != nil {
+	if err := checkOpen(f, user.checkSecret); err != nil {
 		return nil, err
 	}
 	data, err := io.ReadAll(io.LimitReader(f, limit+1))
@@ -209,7 +160,7 @@ func Append(path string) (*os.File, error) {
 	case !info.Mode().IsRegular():
 		err = fault.New(fault.StorageFailed, "%s is not a regular file", path)
 	default:
-		err = checkInfo(info, path, "0600")
+		err = currentUser().checkPrivate(info, path)
 	}
 	if err != nil {
 		f.Close()

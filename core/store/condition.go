@@ -26,6 +26,9 @@ type Condition struct {
 	Bytes    int64 // of the database
 	LogBytes int64 // of the write-ahead log beside it
 	Damage   string
+	// Removed and Emptied are true if a store that was in use is missing or empty.
+	Removed, Emptied bool
+	RecreatedAt      int64 // when this store replaced a removed one, or 0
 	// Unread is why it cannot be read now, which says nothing of damage: no room on
 	// the disk, a disk that fails, or another process that has it (lock_busy).
 	Unread error
@@ -52,6 +55,11 @@ type Condition struct {
 // All pages are read. Code: storage_failed.
 func Examine(ctx context.Context, path string, now, overdue, ending int64) (c Condition, err error) {
 	c.OurVersion = len(migrations)
+	found, err := checkPresence(path)
+	if err != nil {
+		return c, err
+	}
+	c.Removed, c.Emptied = found.removed, found.emptied
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return c, nil
@@ -63,7 +71,7 @@ func Examine(ctx context.Context, path string, now, overdue, ending int64) (c Co
 	if log, err := os.Stat(path + "-wal"); err == nil {
 		c.LogBytes = log.Size()
 	}
-	if err := ownerfile.CheckFile(path); err != nil {
+	if err := ownerfile.CheckFile(path); err != nil || c.Emptied {
 		return c, err
 	}
 	conn, err := sqlconn.Open(sqlconn.FileURI(path), coded, "busy_timeout(1000)", "query_only(ON)")
@@ -109,6 +117,7 @@ func (c *Condition) read(tx *Tx, now, overdue, ending int64) error {
 		into  any
 	}{
 		{"SELECT coalesce((SELECT value FROM note WHERE name = 'identity'), '')", nil, &c.Identity},
+		{"SELECT coalesce((SELECT value FROM counter WHERE name = ?), 0)", []any{recreatedAt}, &c.RecreatedAt},
 		{countUnhandled, nil, &c.Unhandled},
 		{"SELECT count(*) FROM handling WHERE given_up <> 0", nil, &c.GivenUp},
 		{"SELECT count(*) FROM handling WHERE given_up = 0 AND failures >= ?", []any{ManyFailures}, &c.Failing},

@@ -52,7 +52,7 @@ var reads = map[string]struct {
 	"CountAdmitted":    {"the owner plans a move to another relay", []string{"core/move.go"}},
 	"SeenEntries":      {"tests compare them", nil},
 	"snapshotRules":    {"a backup goes through a copy of its own", nil},
-	"CountDamaged":     {"the owner has the store examined", []string{"core/watch.go"}},
+	"CountDamaged":     {"the owner has the store examined", []string{"core/watch.go", "internal/cli/identitycmd/restore_store.go"}},
 	"read":             {"the owner has the store examined", nil},
 	"ReadKnown":        {"offered to somebody who types, on a connection of its own", nil},
 	"Snapshot":         {"a backup goes through a copy of its own", nil},

@@ -52,7 +52,7 @@ type Store struct {
 // of the Outbox and contact requests. A store of an older program is brought up
 // to date, and nothing that it had in the clear is left. Without a path ("") the
 // store is in memory: for tests, and for agents that keep nothing. Codes:
-// storage_failed, lock_busy.
+// storage_failed, including [ErrEmptied], and lock_busy.
 func Open(ctx context.Context, path string, vaultKey *suite.Seed) (*Store, error) {
 	if path == "" {
 		return openMemory(ctx, vaultKey)
@@ -60,6 +60,10 @@ func Open(ctx context.Context, path string, vaultKey *suite.Seed) (*Store, error
 	path, err := filepath.Abs(path)
 	if err != nil {
 		return nil, fault.Wrap(fault.StorageFailed, err)
+	}
+	found, err := beginOpen(path)
+	if err != nil {
+		return nil, err
 	}
 	if err := prepareFile(path); err != nil {
 		return nil, err
@@ -74,7 +78,10 @@ func Open(ctx context.Context, path string, vaultKey *suite.Seed) (*Store, error
 	s.writer = newPool(uri, "BEGIN IMMEDIATE", 1, pragmas...)
 	s.reader = newPool(uri, "BEGIN", maxReaders, append(pragmas, "query_only(1)")...)
 	s.watcher = newPool(uri, "BEGIN", 1, s.reader.pragmas...)
-	if err := s.prepare(ctx); err != nil {
+	if err = s.prepare(ctx); err == nil {
+		err = s.finishOpen(ctx, found)
+	}
+	if err != nil {
 		s.reader.close()
 		s.writer.close()
 		return nil, err
@@ -106,6 +113,8 @@ func prepareFile(path string) error {
 	return fault.Wrap(fault.StorageFailed, f.Close())
 }
 
+const receiveLockSuffix = "-receive.lock"
+
 // LockReceive takes the receive role of this store, which one process has at a
 // time, and leaves command and now, in Unix seconds, for others to read. Call
 // release at the end. Codes: lock_busy, which names the holder, and
@@ -119,7 +128,7 @@ func (s *Store) LockReceive(command string, now int64) (release func() error, er
 
 // LockReceive is [Store.LockReceive] for a store that is not open.
 func LockReceive(path, command string, now int64) (release func() error, err error) {
-	lock, err := ownerfile.Acquire(path+"-receive.lock", command, now)
+	lock, err := ownerfile.Acquire(path+receiveLockSuffix, command, now)
 	if err != nil {
 		return nil, err
 	}

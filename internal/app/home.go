@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"syscall"
 )
 
 // DataDir returns the folder of all state.
@@ -29,9 +30,10 @@ func (a *App) baseDir(variable string, below ...string) string {
 }
 
 // homeDir returns $HOME, or the account's home if it is unset, as under a service
-// manager. It never falls back to the current folder.
+// manager, or closed to this user, as in a container that runs under another user ID.
+// It never falls back to the current folder.
 func (a *App) homeDir() string {
-	if dir := a.Options.Process.Env("HOME"); filepath.IsAbs(dir) {
+	if dir := a.Options.Process.Env("HOME"); filepath.IsAbs(dir) && syscall.Access(dir, 1 /* X_OK */) != syscall.EACCES {
 		return dir
 	}
 	return AccountHome()

@@ -168,7 +168,7 @@ func (s *Session) load(ctx context.Context, id *Identity, keys *keystore.Unlocke
 	if previous := s.Endpoint(); previous != nil {
 		c.ListensSince = previous.ListensSince()
 	}
-	endpoint, err := core.Open(ctx, c)
+	endpoint, err := a.openEndpoint(ctx, id, c)
 	if err != nil {
 		if fresh {
 			keys.Destroy()

@@ -64,6 +64,7 @@ func (s *Session) Send(ctx context.Context, r SendRequest) (core.Outgoing, error
 	if r.QueueOnly {
 		return out, nil
 	}
+	defer s.checkKeys(ctx)()
 	return s.FirstAttempt(ctx, out), nil
 }
 

@@ -43,7 +43,7 @@ func (c *checkup) examineNames(names []string) {
 	if d := c.Config().DefaultIdentity; d != "" && !slices.Contains(names, d) {
 		f := c.add(severityProblem, "config_identity", "The configured default identity %q does not exist.", d)
 		if len(names) == 1 {
-			f.command(c.aceWithout("identity use " + names[0]))
+			f.command(c.CommandLine("", "identity use "+names[0]))
 		} else {
 			f.advise("choose one with ace identity use NAME")
 		}
@@ -107,11 +107,4 @@ func (c *checkup) examinePolicy(ctx context.Context) {
 		return
 	}
 	c.ok("policy", "The policy is valid.")
-}
-
-// aceWithout is like ace, but omits --as.
-func (c *checkup) aceWithout(line string) string {
-	as := *c
-	as.name = ""
-	return as.ace("%s", line)
 }

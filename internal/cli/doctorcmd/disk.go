@@ -43,7 +43,16 @@ func (c *checkup) examineSpace(code, where, dir string) {
 		c.failed(severityProblem, code, err)
 		return
 	}
-	free := uint64(max(0, st.Bavail)) * uint64(st.Bsize) // negative on some systems if only root has space
+	c.reportFileSystem(code, where, dir, &st)
+}
+
+// reportFileSystem reports the free space, and a file system that SQLite cannot use.
+func (c *checkup) reportFileSystem(code, where, dir string, st *syscall.Statfs_t) {
+	if name := networkFileSystem(st); name != "" {
+		c.add(severityWarning, "network_file_system", "%s is on %s. SQLite's write-ahead log does not work on network file systems, so the store can be corrupted.", dir, name).
+			advise("stop ace and move the folder to a local disk or a block volume")
+	}
+	free := freeBytes(st)
 	severity := severityOK
 	switch {
 	case free < criticalSpace:

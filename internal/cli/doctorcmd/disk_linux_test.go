@@ -96,3 +96,12 @@ func TestDoctorOfTheStoreOnAFullDisk(t *testing.T) {
 		t.Errorf("with room again: %+v", r.Findings)
 	}
 }
+
+func TestDoctorOfANetworkFileSystem(t *testing.T) {
+	t.Parallel()
+	c := &checkup{}
+	c.reportFileSystem("disk_space", "for the store", "/mnt/nfs", &syscall.Statfs_t{Type: 0x6969, Bsize: 1 << 20, Frsize: 4096, Bavail: 256})
+	if len(c.found) != 2 || c.found[0].Code != "network_file_system" || !strings.HasPrefix(c.found[1].Message, "1 MiB are free") {
+		t.Errorf("%+v", c.answer().Findings)
+	}
+}

@@ -96,7 +96,11 @@ func runDoctor(ctx context.Context, a *command.Invocation, o doctorOptions) erro
 	if err := c.chooseIdentity(); err != nil {
 		return err
 	}
-	for _, examine := range examinations() {
+	checks := examinations()
+	if c.reportForeignHome() {
+		checks = nil // every check would fail, and a fix could lock the owner out
+	}
+	for _, examine := range checks {
 		if err := c.run(ctx, examine); err != nil {
 			return err
 		}
@@ -238,13 +242,7 @@ func (f *finding) safely(apply func() error) { f.apply = apply }
 
 // ace returns a command line that acts as the examined identity.
 func (c *checkup) ace(format string, args ...any) string {
-	line := "ace"
-	for _, option := range [...]struct{ name, value string }{{"home", c.Options.Home}, {"config", c.Options.ConfigFile}, {"as", c.name}} {
-		if option.value != "" {
-			line += " --" + option.name + " " + view.ShellQuote(option.value)
-		}
-	}
-	return line + " " + fmt.Sprintf(format, args...)
+	return c.CommandLine(c.name, fmt.Sprintf(format, args...))
 }
 
 func (c *checkup) answer() doctorResult {

@@ -39,6 +39,9 @@ func (c *checkup) examineFiles(context.Context) {
 			if seen++; seen > maxFiles {
 				return fs.SkipAll
 			}
+			if e.IsDir() && path == filepath.Join(home, "lost+found") {
+				return fs.SkipDir // part of a volume's file system
+			}
 			info, err := e.Info()
 			if err != nil {
 				return nil
@@ -53,32 +56,61 @@ func (c *checkup) examineFiles(context.Context) {
 		c.failed(severityProblem, "files", err).advise("run ace as the user who owns %s", home)
 	}
 	if len(c.found) == before {
-		c.ok("files", "Only you can access the files in %s.", c.DataDir())
+		c.ok("files", "The files in %s have safe owners and permissions.", c.DataDir())
 	}
 }
 
 // examineFile checks one file or folder, and reports whether it is a folder that cannot
 // be listed.
 func (c *checkup) examineFile(path string, info fs.FileInfo) (closed bool) {
-	mode, want := info.Mode(), fs.FileMode(0o600)
+	mode, want, check := info.Mode(), fs.FileMode(0o600), ownerfile.CheckFile
 	if mode.IsDir() {
-		want = 0o700
+		want, check = 0o700, ownerfile.CheckDir
 	}
-	st, known := info.Sys().(*syscall.Stat_t)
+	refused, uid := check(path), ownerOf(info)
 	switch {
 	case mode&fs.ModeSymlink != 0:
 		c.examineLink(path)
 	case !mode.IsRegular() && !mode.IsDir():
 		c.add(severityWarning, "file_kind", "%s is neither a regular file nor a folder.", path).command("rm " + view.ShellQuote(path))
-	case known && int(st.Uid) != os.Geteuid():
-		c.add(severityProblem, "file_owner", "%s belongs to user %d, not to you.", path, st.Uid).
-			command("chown " + strconv.Itoa(os.Geteuid()) + " " + view.ShellQuote(path)).Advice = view.OrNull("run it as root")
-	case mode.Perm()&0o077 != 0:
+	case uid != os.Geteuid() && refused == nil: // a mounted volume
+	case uid != os.Geteuid() && mode.IsDir() && mode.Perm()&0o002 != 0:
+		c.add(severityWarning, "file_mode", "All users can write to %s (mode %04o), so they could remove your identities.", path, mode.Perm()).
+			advise("move its content into a new folder inside it, and use that as --home")
+	case uid != os.Geteuid():
+		c.add(severityProblem, "file_owner", "%s belongs to user %d, not to you.", path, uid).
+			command("chown " + strconv.Itoa(os.Geteuid()) + " " + view.ShellQuote(path)).advise("only root can run this; ask an administrator if necessary")
+	case mode.Perm()&0o077 != 0 && refused != nil:
 		c.add(severityProblem, "file_mode", "%s is open to other users (mode %04o).", path, mode.Perm()).mode(path, want)
 	case mode.Perm()&want != want:
 		c.add(severityProblem, "file_mode", "You cannot read or write %s (mode %04o).", path, mode.Perm()).mode(path, want)
 	}
 	return mode.IsDir() && mode.Perm()&0o500 != 0o500
+}
+
+func ownerOf(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Uid) }
+
+func ownedByUser(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && ownerOf(info) == os.Geteuid()
+}
+
+// reportForeignHome reports whether the identities belong to another user, as when root
+// examines the data folder of a service.
+func (c *checkup) reportForeignHome() bool {
+	dir := c.IdentitiesDir()
+	info, err := os.Stat(dir)
+	if errors.Is(err, fs.ErrPermission) {
+		dir = c.DataDir()
+		info, err = os.Stat(dir)
+	}
+	if err != nil || ownerOf(info) == os.Geteuid() || ownerfile.CheckDir(dir) == nil {
+		return false
+	}
+	c.Options.Home = c.DataDir() // the other user's default differs
+	c.add(severityProblem, "file_owner", "%s belongs to user %d, so nothing was checked.", dir, ownerOf(info)).
+		advise("run doctor as that user: sudo -u '#%d' %s", ownerOf(info), c.ace("doctor"))
+	return true
 }
 
 // mode makes chmod the fix of a finding.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -158,5 +159,21 @@ func TestDoctorOfTheConfiguration(t *testing.T) {
 	}
 	if r := s.Try("status"); r.Status != apperr.ExitUsage {
 		t.Errorf("another command tolerates it: status %d", r.Status)
+	}
+}
+
+// Root must not be advised to take over the files of a service user.
+func TestDoctorOfAnotherUsersHome(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can change owners")
+	}
+	s := clitest.NewStage(t)
+	s.Must("init", "--yes", "--no-publish")
+	clitest.Must(t, filepath.WalkDir(filepath.Join(s.Dir, ".local/share/ace"), func(path string, _ os.DirEntry, _ error) error {
+		return os.Chown(path, 12345, 12345)
+	}))
+	r := examine(s, "--fix")
+	if len(r.Findings) != 1 || r.Findings[0].Fix != nil || !strings.Contains(*r.Findings[0].Advice, "sudo -u '#12345' ace --home ") {
+		t.Errorf("%+v", r.Findings)
 	}
 }

@@ -78,7 +78,7 @@ func (c *checkup) examineNextRoot(context.Context) {
 	}
 	c.add(severityWarning, "next_root", "The recovery key (next root) is still on this machine: %s.", path).
 		advise("move it to a safe place, then test it: ace identity recover --rehearse --next-root FILE")
-	if ownerfile.CheckFile(path) != nil {
+	if ownerfile.CheckRead(path) != nil {
 		c.add(severityProblem, "file_mode", "The next root %s is open to other users.", path).mode(path, 0o600)
 	}
 }

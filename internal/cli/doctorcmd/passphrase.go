@@ -95,9 +95,11 @@ func (c *checkup) readable(source config.PassphraseSource) bool {
 		case errors.Is(err, fs.ErrNotExist):
 			c.add(severityProblem, "passphrase", "The passphrase file %s does not exist.", path).advise("restore the file, or configure another source; see ace help config")
 			return false
-		case err == nil && !c.Options.Process.IsCredential(path) && ownerfile.CheckFile(path) != nil:
-			f := c.failed(severityProblem, "passphrase", ownerfile.CheckFile(path))
-			f.mode(path, 0o600)
+		case err == nil && !c.Options.Process.IsCredential(path) && ownerfile.CheckRead(path) != nil:
+			f := c.failed(severityProblem, "passphrase", ownerfile.CheckRead(path))
+			if ownedByUser(path) {
+				f.mode(path, 0o600)
+			}
 			return false
 		}
 	}
@@ -135,7 +137,7 @@ func (c *checkup) openKeys(ctx context.Context, pass []byte) {
 	switch {
 	case errors.Is(err, fault.IdentityUnavailable) && pass != nil:
 		c.failed(severityProblem, "keys", err).advise("use the current passphrase; if it is lost, recover with the next root: ace identity recover --next-root FILE")
-	case err != nil && c.condition != nil && (c.condition.Damage != "" || c.condition.Unread != nil) && errors.Is(err, fault.StorageFailed):
+	case err != nil && c.condition != nil && (c.condition.Emptied || c.condition.Damage != "" || c.condition.Unread != nil) && errors.Is(err, fault.StorageFailed):
 		// examineStore has reported this.
 	case err != nil:
 		c.failed(severityProblem, "keys", err)

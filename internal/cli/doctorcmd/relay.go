@@ -82,6 +82,10 @@ func (c *checkup) examineAtRelay(ctx context.Context) {
 	}
 	registered, err := c.session.Endpoint().Registered(ctx)
 	switch {
+	case !registered && c.session.Endpoint().KeysReplaced(ctx):
+		c.add(severityProblem, "registration", "The keys of this identity were replaced on another machine, so the relay refuses this copy.").
+			advise("if that was you, use that machine; if not, run: %s", c.ace("identity recover --next-root FILE"))
+		return
 	case err != nil:
 		c.failed(severityProblem, "registration", err)
 		return

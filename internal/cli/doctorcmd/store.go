@@ -38,13 +38,18 @@ func (c *checkup) examineStore(ctx context.Context) {
 	}
 	c.condition = &s
 	switch {
+	case s.Removed:
+		c.reportLoss(c.now)
+	case s.Emptied:
+		c.add(severityProblem, "store", "The store %s was in use before, but is now empty. Its messages and contacts are lost.", c.id.StorePath()).
+			advise("%s", c.LostStoreHint(c.id))
 	case !s.Exists:
 		c.ok("store", "There is no store yet.")
 	case s.Unread != nil:
 		c.reportUnreadable(s.Unread)
 	case s.Damage != "":
 		c.add(severityProblem, "store", "The store %s is damaged: %.200q.", c.id.StorePath(), s.Damage).
-			advise("stop ace, then restore a backup made with --include store; without one, move %s* away, which keeps the identity but loses messages and contacts", c.id.StorePath())
+			advise("stop ace, then %s", c.LostStoreHint(c.id))
 	case s.Version > s.OurVersion:
 		c.add(severityProblem, "store", "The store was written by a newer ace: it has schema version %d, and this release supports %d.", s.Version, s.OurVersion).
 			advise("update ace")
@@ -58,11 +63,30 @@ func (c *checkup) examineStore(ctx context.Context) {
 		c.ok("store", "The store is intact: %d KiB, schema version %d.", (s.Bytes+s.LogBytes)>>10, s.Version)
 		c.examineRows(s)
 	}
+	if s.RecreatedAt != 0 {
+		c.reportLoss(s.RecreatedAt)
+	}
 	if s.LogBytes > longLog {
 		c.add(severityWarning, "store_log", "The store's write-ahead log has grown to %d MiB, because a process is blocking checkpoints or was killed.", s.LogBytes>>20).
 			command(c.ace("status --offline"))
 	}
 	c.examineClockSetBack(s.NewestAt)
+}
+
+// A removed store is a warning for one day and a notice for 30 days.
+const lossWarningSeconds, lossNoticeSeconds = 86400, 30 * 86400
+
+// reportLoss reports that the store was found to be removed at the given time.
+func (c *checkup) reportLoss(at int64) {
+	severity := severityWarning
+	switch age := c.now - at; {
+	case age > lossNoticeSeconds:
+		return
+	case age > lossWarningSeconds:
+		severity = severityNotice
+	}
+	c.add(severity, "store_lost", "The store was found missing at %s. Messages and contacts from before then are not in the new one.", view.UTC(at)).
+		advise("if you did not remove it on purpose, restore a backup: %s", c.CommandLine("", "identity backup restore FILE --replace-store"))
 }
 
 // reportUnreadable reports a store that cannot be read now. It may be intact, so the
@@ -124,7 +148,7 @@ func (c *checkup) examineDamage(ctx context.Context) {
 		c.failed(severityProblem, "damaged_rows", err)
 	case damaged > 0:
 		c.add(severityWarning, "damaged_rows", "%s in the store cannot be decrypted; ace inbox list, ace outbox list and ace contact requests show which.", view.Count(damaged, "row")).
-			advise("check the disk and memory for faults; a backup may still have the lost content")
+			advise("check the disk and memory for faults; to go back to a backup: %s", c.CommandLine("", "identity backup restore FILE --replace-store"))
 	default:
 		c.ok("damaged_rows", "All encrypted rows in the store can be decrypted.")
 	}

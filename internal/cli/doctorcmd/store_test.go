@@ -49,12 +49,22 @@ func TestDoctorOfTheStore(t *testing.T) {
 		{name: "no store", code: "store", severity: severityProblem, repair: away, cause: func(s *clitest.Stage) {
 			away(s)
 			clitest.Must(s.T, os.WriteFile(s.At("store.db"), make([]byte, 8192), 0o600))
-			clitest.Must(s.T, os.WriteFile(s.At("store.db"), []byte("this is not a database, and has never been one. It only lies there."), 0o600))
+			clitest.Must(s.T, os.WriteFile(s.At("store.db"), []byte("this is not a database, and has never been one. It only lies there."+strings.Repeat(" ", 512)), 0o600))
 		}},
 		{name: "newer", code: "store", severity: severityProblem, cause: func(s *clitest.Stage) { s.Sql("PRAGMA user_version = 99") }, repair: away},
 		{name: "older", code: "store", severity: severityNotice, cause: func(s *clitest.Stage) {
 			away(s)
 			clitest.Must(s.T, os.WriteFile(s.At("store.db"), nil, 0o600))
+			s.Sql("PRAGMA user_version = 0") // a database without a schema
+		}},
+		{name: "emptied", code: "store", severity: severityProblem, repair: away, cause: func(s *clitest.Stage) {
+			clitest.Must(s.T, os.Truncate(s.At("store.db"), 0))
+		}},
+		{name: "removed", code: "store_lost", severity: severityWarning, cause: away, repair: func(s *clitest.Stage) {
+			if examine(s).has("store_lost", severityWarning) == nil {
+				s.T.Error("the loss is forgotten once the new store exists")
+			}
+			s.Ahead.Store(2 * clitest.Day)
 		}},
 		{name: "of another", code: "store", severity: severityProblem, repair: away, cause: func(s *clitest.Stage) {
 			s.Sql("UPDATE note SET value = 'ace:sha256:00' WHERE name = 'identity'")

@@ -250,12 +250,8 @@ func runBackupVerify(ctx context.Context, a *command.Invocation, file string, so
 	}
 	defer remove()
 	path := filepath.Join(work, "store.db")
-	copied, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	c, err := unpackBackup(f, opening, path, a.Now())
 	if err != nil {
-		return fault.Wrap(fault.StorageFailed, err)
-	}
-	c, err := keystore.ReadBackup(f, opening, copied, a.Now())
-	if err := errors.Join(withBackupHint(err), copied.Close()); err != nil {
 		return err
 	}
 	defer c.Destroy()

@@ -99,6 +99,9 @@ func runInit(ctx context.Context, a *command.Invocation, o initOptions) error {
 	if done, err := initExists(a, o); done || err != nil {
 		return err
 	}
+	if err := checkCreatable(a.IdentitiesDir()); err != nil {
+		return apperr.Hintf(fault.Wrap(fault.StorageFailed, err), "choose a writable data folder with --home DIR or ACE_HOME")
+	}
 	s, err := newSettings(ctx, a, &o)
 	if err != nil {
 		return err

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
@@ -59,8 +61,26 @@ func nextRootFile(a *command.Invocation, flag, path, byDefault string, s *config
 		s.NextRoot = ""
 		return newFileOutsideData(a, flag, what, path)
 	}
+	if err := checkCreatable(filepath.Dir(byDefault)); err != nil {
+		return "", apperr.Hintf(fault.Wrapf(fault.StorageFailed, err, "the %s cannot be saved in its default place", what),
+			"choose a file outside the ace data folder with %s FILE", flag)
+	}
 	s.NextRoot = byDefault
 	return byDefault, checkOutsideData(a, flag, what, filepath.Dir(byDefault))
+}
+
+// checkCreatable fails if the user cannot write to dir or, if that does not exist,
+// create it.
+func checkCreatable(dir string) error {
+	const writeAndSearch = 0o3 // W_OK | X_OK
+	err := syscall.Access(dir, writeAndSearch)
+	if parent := filepath.Dir(dir); errors.Is(err, fs.ErrNotExist) && parent != dir {
+		return checkCreatable(parent)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot write to %s: %w", dir, err)
+	}
+	return nil
 }
 
 // newFileOutsideData validates the path of a file to create outside the data folder,

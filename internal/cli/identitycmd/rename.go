@@ -3,6 +3,7 @@ package identitycmd
 import (
 	"context"
 	"errors"
+	"os"
 
 	"github.com/spf13/cobra"
 
@@ -55,12 +56,15 @@ func runIdentityRename(a *command.Invocation, from, to string) error {
 	if err != nil {
 		return err
 	}
-	// A running listener has the store open under the old name.
-	release, err := core.LockReceive(id.StorePath(), a.Options.Command, now)
-	if err != nil {
-		return err
+	// A running listener has the store open under the old name. Without a store there
+	// is none, and a new lock file would suggest that a store was lost.
+	if _, err := os.Stat(id.StorePath()); err == nil {
+		release, err := core.LockReceive(id.StorePath(), a.Options.Command, now)
+		if err != nil {
+			return err
+		}
+		defer release()
 	}
-	defer release()
 	store, err := keystore.Rename(id.Store.Dir(), a.IdentityDir(to), a.Options.Command, now)
 	if errors.Is(err, fault.InvalidArgument) {
 		return app.AsUsage(err)

@@ -1,14 +1,17 @@
 package identitycmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"io"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
@@ -21,23 +24,28 @@ import (
 )
 
 type restoreOptions struct {
-	name    string
-	pass    config.PassphraseSource
-	offline bool
+	name         string
+	pass         config.PassphraseSource
+	offline      bool
+	replaceStore bool
 }
 
 func newBackupRestoreCmd(a *command.Invocation) *cobra.Command {
 	var o restoreOptions
 	c := &cobra.Command{
-		Use:   "restore FILE [--name NAME]",
+		Use:   "restore FILE [--name NAME] [--replace-store]",
 		Short: "Restore an identity from a backup",
 		Long: `Restore an identity from a backup. Stop using the old installation first: two
 copies of an identity can sign conflicting logs, which peers reject.
 
-The restore is refused if the identity already exists here, or if its keys have
-changed since the backup. If the relay is unreachable, the first command that
-needs it makes that check. That command also publishes a new prekey, which your
-contacts get at the next upkeep.
+The restore is refused if the keys have changed since the backup. If the relay
+is unreachable, the first command that needs it makes that check. That command
+also publishes a new prekey, which your contacts get at the next upkeep.
+
+If the identity already exists here, its keys and settings stay, and only its
+store (messages and contacts) is restored. A damaged, empty or missing store is
+replaced directly; an intact one needs --replace-store. The previous store is
+kept in a subfolder of the identity's folder.
 
 Everything since the backup is missing, including blocks. Messages that you have
 handled since then may arrive again. Messages that were in the outbox are marked
@@ -47,6 +55,7 @@ expired, and you decide whether to send them again.`,
 	f := c.Flags()
 	f.StringVar(&o.name, "name", "", "local `NAME` of the identity (default: its name in the backup)")
 	f.BoolVar(&o.offline, "offline", false, "do not contact the relay now")
+	f.BoolVar(&o.replaceStore, "replace-store", false, "replace the store of an existing identity even if it is intact")
 	command.AddOptions(&o.pass, f, "backup-passphrase", "the backup's passphrase")
 	return a.Leaf(c, 1, 1, []any{restoredResult{}}, func(ctx context.Context, args []string) error {
 		return runBackupRestore(ctx, a, args[0], o)
@@ -71,12 +80,17 @@ type restoredResult struct {
 	// Pending is true until a command has confirmed that the relay has no newer
 	// events.
 	Pending bool `json:"pending"`
+	// OldStore is the folder that keeps a replaced store, or null.
+	OldStore *string `json:"old_store"`
 
 	publish string // the command that makes that check
 }
 
 func (r restoredResult) Render(p *view.Page) {
 	sentence(p, "restored %s from a backup created %s: %s", r.Name, p.At(r.BackupAt), r.ACEID)
+	if r.OldStore != nil {
+		sentence(p, "the previous store is kept in %s", *r.OldStore)
+	}
 	switch r.RelayCheck {
 	case string(core.LogSame):
 		p.Line("its relay has the same log")
@@ -106,61 +120,83 @@ func runBackupRestore(ctx context.Context, a *command.Invocation, file string, o
 		return err
 	}
 	defer clear(pass)
-	now := a.Now()
-	if o.name = localName(o.name); o.name == "" {
-		if o.name, err = nameInBackup(a, file, pass); err != nil {
-			return withBackupHint(err)
-		}
-	}
-	if err := app.CheckName(o.name); err != nil {
-		return apperr.Hintf(err, "choose another one with --name")
-	}
-	r := &restoring{Invocation: a, offline: o.offline, now: now}
-	s, c, err := keystore.Restore(f, keystore.RestoreOptions{
-		Dir: a.IdentityDir(o.name), Passphrase: pass, Command: a.Options.Command,
-		Check: func(c *keystore.BackupContents, path string) (bool, error) { return r.check(ctx, c, path) },
-	}, now)
-	switch {
-	case errors.Is(err, fault.InvalidArgument):
-		return apperr.Hintf(app.AsUsage(err), "choose another name with --name, or another --home")
-	case err != nil:
+	info, err := peekBackup(a, file, pass)
+	if err != nil {
 		return withBackupHint(err)
 	}
-	_, pending, err := s.Restored()
+	o.name = localName(o.name)
+	r := &restoring{Invocation: a, restoreOptions: o, now: a.Now()}
+	var c *keystore.BackupContents
+	id := findByID(a, info.ACEID)
+	switch {
+	case id == nil:
+		id, c, err = r.restoreIdentity(ctx, f, pass, cmp.Or(o.name, info.Name))
+	case o.name != "" && o.name != id.Name:
+		err = apperr.Hintf(apperr.Usagef("the identity in the backup already exists as %s: two copies could sign conflicting key events", id.Name),
+			"to restore the messages and contacts of %s, omit --name", id.Name)
+	case !info.Store:
+		err = apperr.Hintf(apperr.Usagef("the identity already exists as %s, and the backup has no messages or contacts to restore", id.Name),
+			"use a backup made with --include store; to restore the keys, first move the folder %s out of the ace data folder", id.Store.Dir())
+	default:
+		c, err = r.restoreStore(ctx, f, pass, id)
+	}
 	if err != nil {
 		return err
 	}
-	restored := &app.Identity{Name: o.name, Store: s, Settings: r.settings}
-	a.Note(restored, core.Note{Event: audit.BackupRestored, KELSeq: c.Seq})
-	answer := restoredResult{
-		BackupAt: c.CreatedAt, Includes: newBackupResult("", c, "", r.held).Includes, RelayCheck: r.verdict, Pending: pending,
-		publish: commandFor(a, o.name, "publish"),
-	}
-	if answer.identityResult, err = describe(a, restored); err != nil {
-		return err
-	}
-	return a.Print(answer)
+	return r.report(id, c)
 }
 
-// nameInBackup returns the identity's name, which is in the encrypted part of a backup.
-func nameInBackup(a *command.Invocation, file string, pass []byte) (string, error) {
+// peekBackup reads the metadata of a backup.
+func peekBackup(a *command.Invocation, file string, pass []byte) (keystore.BackupInfo, error) {
 	f, err := openBackup(a, file)
 	if err != nil {
-		return "", err
+		return keystore.BackupInfo{}, err
 	}
 	defer f.Close()
-	info, err := keystore.PeekBackup(f, pass)
-	return info.Name, err
+	return keystore.PeekBackup(f, pass)
 }
 
 // restoring is the state of one restore.
 type restoring struct {
 	*command.Invocation
-	offline  bool
+	restoreOptions
 	now      int64
 	settings config.Settings
 	held     *store.Contents
 	verdict  string // relay_check
+	oldStore string // the folder that keeps a replaced store
+}
+
+// restoreIdentity creates a new local identity from a backup.
+func (r *restoring) restoreIdentity(ctx context.Context, backup io.Reader, pass []byte, name string) (*app.Identity, *keystore.BackupContents, error) {
+	if err := app.CheckName(name); err != nil {
+		return nil, nil, apperr.Hintf(err, "choose another name with --name")
+	}
+	s, c, err := keystore.Restore(backup, keystore.RestoreOptions{
+		Dir: r.IdentityDir(name), Passphrase: pass, Command: r.Options.Command,
+		Check: func(c *keystore.BackupContents, path string) (bool, error) { return r.check(ctx, c, path) },
+	}, r.now)
+	if errors.Is(err, fault.InvalidArgument) {
+		return nil, nil, apperr.Hintf(app.AsUsage(err), "choose another name with --name, or another --home")
+	}
+	return &app.Identity{Name: name, Store: s, Settings: r.settings}, c, withBackupHint(err)
+}
+
+// report records the restore in the audit log and prints its result.
+func (r *restoring) report(id *app.Identity, c *keystore.BackupContents) error {
+	_, pending, err := id.Store.Restored()
+	if err != nil {
+		return err
+	}
+	r.Note(id, core.Note{Event: audit.BackupRestored, KELSeq: c.Seq})
+	answer := restoredResult{
+		BackupAt: c.CreatedAt, Includes: newBackupResult("", c, "", r.held).Includes, RelayCheck: r.verdict, Pending: pending,
+		OldStore: view.OrNull(r.oldStore), publish: commandFor(r.Invocation, id.Name, "publish"),
+	}
+	if answer.identityResult, err = describe(r.Invocation, id); err != nil {
+		return err
+	}
+	return r.Print(answer)
 }
 
 // check inspects a backup before it is installed. An identity with a relay stays
@@ -172,13 +208,13 @@ func (r *restoring) check(ctx context.Context, c *keystore.BackupContents, path 
 	if r.held, err = checkCopy(ctx, c, path); err != nil {
 		return false, err
 	}
-	r.verdict, err = r.compare(ctx, c)
+	r.verdict, err = r.compare(ctx, c.Log())
 	return r.verdict != checkNone, err
 }
 
 // compare checks the log against the home relay's. An unreachable relay is not an
 // error, because the identity signs no event before the check is repeated.
-func (r *restoring) compare(ctx context.Context, c *keystore.BackupContents) (string, error) {
+func (r *restoring) compare(ctx context.Context, log *kel.State) (string, error) {
 	switch {
 	case r.settings.Relay == "":
 		return checkNone, nil
@@ -191,7 +227,7 @@ func (r *restoring) compare(ctx context.Context, c *keystore.BackupContents) (st
 	if r.settings.Dev || r.Options.AllowLoopback {
 		policy = wire.Development
 	}
-	found, err := r.CompareLog(ctx, r.settings.Relay, c.Log(), policy, r.now)
+	found, err := r.CompareLog(ctx, r.settings.Relay, log, policy, r.now)
 	switch {
 	case errors.Is(err, fault.KELConflict):
 		return "", apperr.Hintf(err, "%s", app.BehindHint)

@@ -40,6 +40,7 @@ type statusResult struct {
 	Relay               *string  `json:"relay"`
 	Reachable           *bool    `json:"reachable"`
 	Registered          *bool    `json:"registered"`
+	KeysReplaced        bool     `json:"keys_replaced"` // the relay knows newer keys from another machine
 	DescriptorExpiresAt *int64   `json:"descriptor_expires_at"`
 	Handle              *string  `json:"handle"`
 	Contact             string   `json:"contact"`
@@ -103,7 +104,8 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 		Name: s.Identity().Name, ACEID: st.ACEID, KELSeq: st.KELSeq, KeyExpiresAt: view.TimeOrNull(st.UsableUntil), Relay: view.OrNull(st.Relay),
 		DescriptorExpiresAt: view.TimeOrNull(st.DescriptorExpires), Handle: view.OrNull(config.HandleAddress(s.Identity().Settings.Handle, s.Relay())), Contact: st.Contact, Dev: s.Identity().Settings.Dev,
 		Unread: st.Unhandled, OutboxPending: st.OutboxPending, ContactRequests: st.Requests, ApprovalsPending: st.Held, Quarantined: st.Quarantined,
-		Warnings: append(append([]string{}, st.Warnings...), s.Warnings(ctx)...),
+		KeysReplaced: st.KeysReplaced,
+		Warnings:     append(append([]string{}, st.Warnings...), s.Warnings(ctx)...),
 	}
 	if !offline {
 		answer.Reachable = &st.Reachable

@@ -25,15 +25,5 @@ func label(p *view.Page, piped, terminal string) string {
 	return piped
 }
 
-// commandFor returns a command line for a hint. It acts as the named identity, with the
-// data folder and configuration of this run.
-func commandFor(a *command.Invocation, name, args string) string {
-	line := "ace"
-	if a.Options.Home != "" {
-		line += " --home " + view.ShellQuote(a.Options.Home)
-	}
-	if a.Options.ConfigFile != "" {
-		line += " --config " + view.ShellQuote(a.Options.ConfigFile)
-	}
-	return line + " --as " + name + " " + args
-}
+// commandFor returns a command line for a hint that acts as the named identity.
+func commandFor(a *command.Invocation, name, args string) string { return a.CommandLine(name, args) }

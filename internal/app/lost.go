@@ -1,0 +1,63 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// CommandLine returns an ace command for a hint. It uses the data folder and
+// configuration of this App, and acts as the named identity unless name is "".
+func (a *App) CommandLine(name, args string) string {
+	line := "ace"
+	for _, flag := range [...]struct{ name, value string }{{"home", a.Options.Home}, {"config", a.Options.ConfigFile}, {"as", name}} {
+		if flag.value != "" {
+			line += " --" + flag.name + " " + view.ShellQuote(flag.value)
+		}
+	}
+	return line + " " + args
+}
+
+// LostStoreHint names the commands that restore an identity's store or set it aside.
+func (a *App) LostStoreHint(id *Identity) string {
+	return "restore a backup made with --include store: " + a.CommandLine("", "identity backup restore FILE") +
+		"; or start over without messages and contacts: mv " + view.ShellQuote(id.StorePath()) + " " + view.ShellQuote(id.StorePath()+".old")
+}
+
+// openEndpoint is [core.Open] with advice for a store that was emptied or removed.
+func (a *App) openEndpoint(ctx context.Context, id *Identity, c core.Config) (*core.Endpoint, error) {
+	endpoint, err := core.Open(ctx, c)
+	if errors.Is(err, store.ErrEmptied) {
+		return nil, apperr.Hintf(err, "%s", a.LostStoreHint(id))
+	}
+	if err == nil && endpoint.StoreRecreated() {
+		a.Warn("the store of %s was removed, so it starts again without messages and contacts; to get them back from a backup: %s",
+			id.Name, a.CommandLine("", "identity backup restore FILE --replace-store"))
+	}
+	return endpoint, err
+}
+
+// keyCheckGrace is how long a finished send waits for the home relay's answer about
+// the keys. An unresponsive home relay must not block sending to other relays.
+const keyCheckGrace = 2 * time.Second
+
+// checkKeys asks the home relay in the background whether the keys were replaced
+// elsewhere. Sending is not authenticated, so it cannot reveal that. The caller must
+// call finish, which warns if they were.
+func (s *Session) checkKeys(ctx context.Context) (finish func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	endpoint, replaced := s.Endpoint(), make(chan bool, 1)
+	go func() { replaced <- endpoint.KeysReplaced(ctx) }()
+	return func() {
+		defer cancel()
+		defer time.AfterFunc(keyCheckGrace, cancel).Stop()
+		if <-replaced {
+			s.app.Warn("your keys were replaced on another machine, so peers may drop this message and no receipt will arrive here. If that was you, use that machine. If not, run ace identity recover")
+		}
+	}
+}
