@@ -283,7 +283,7 @@ func openBackup(a *command.Invocation, typed string) (*os.File, error) {
 	if path, err = filepath.Abs(path); err != nil {
 		return nil, apperr.Usagef("%v", err)
 	}
-	f, err := os.Open(path)
+	f, err := openInterruptibly(a.Context(), path)
 	if err != nil {
 		return nil, apperr.Usagef("cannot read the backup: %v", err)
 	}

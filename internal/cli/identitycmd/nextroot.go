@@ -31,9 +31,9 @@ func (n *nextRoots) add(c *cobra.Command) {
 	command.AddOptions(&n.outPass, f, "new-next-root-passphrase", "the new next root's passphrase")
 }
 
-// nextRootInfo is [keystore.NextRootInfo] with a hint.
-func nextRootInfo(path string) (aceID string, encrypted bool, err error) {
-	aceID, encrypted, err = keystore.NextRootInfo(path)
+// nextRootInfo is readNextRootInfo with a hint.
+func nextRootInfo(ctx context.Context, path string) (aceID string, encrypted bool, err error) {
+	aceID, encrypted, err = readNextRootInfo(ctx, path)
 	if errors.Is(err, fault.IdentityUnavailable) {
 		return "", false, apperr.Hintf(err, "pass the path of your recovery key with --next-root")
 	}
@@ -42,7 +42,7 @@ func nextRootInfo(path string) (aceID string, encrypted bool, err error) {
 
 // open decrypts the next root. pass is the identity's passphrase, the fallback.
 func (n *nextRoots) open(ctx context.Context, a *command.Invocation, log *kel.State, pass []byte) (*openedNextRoot, error) {
-	_, encrypted, err := nextRootInfo(n.file)
+	_, encrypted, err := nextRootInfo(ctx, n.file)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func (n *nextRoots) open(ctx context.Context, a *command.Invocation, log *kel.St
 	if err != nil {
 		return nil, err
 	}
-	if o.seed, err = keystore.NextRoot(n.file, log, o.pass); err != nil && encrypted {
+	if o.seed, err = readNextRoot(ctx, n.file, log, o.pass); err != nil && encrypted {
 		return nil, apperr.WithHint(err, "use the newest next root, and pass its passphrase with --next-root-passphrase-file, -fd or -command")
 	}
 	return o, apperr.WithHint(err, "pass the newest next root of this identity with --next-root")

@@ -96,7 +96,7 @@ func runIdentityPassphrase(ctx context.Context, a *command.Invocation, args []st
 	}
 	defer clear(next)
 	if o.nextRoot != "" { // check the file before anything changes
-		seed, err := keystore.NextRoot(o.nextRoot, log, next)
+		seed, err := readNextRoot(ctx, o.nextRoot, log, next)
 		if err != nil {
 			return apperr.WithHint(err, "use the newest next root, and pass its passphrase with --next-root-passphrase-file, -fd or -command")
 		}

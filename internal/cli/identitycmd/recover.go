@@ -128,7 +128,7 @@ func (r *recovery) find() (err error) {
 	if r.fromRelay != "" && r.kel != "" {
 		return apperr.Usagef("--from-relay and --kel cannot be used together")
 	}
-	if r.aceID, _, err = nextRootInfo(r.next.file); err != nil {
+	if r.aceID, _, err = nextRootInfo(r.Context(), r.next.file); err != nil {
 		return err
 	}
 	names, err := keystore.List(r.IdentitiesDir())
@@ -280,7 +280,7 @@ func (r *recovery) budget() budgetLeft { return newBudgetLeft(r.log.RecoveryBudg
 
 func (r *recovery) rehearse(ctx context.Context) error {
 	var pass []byte
-	if _, encrypted, err := keystore.NextRootInfo(r.next.file); err == nil && encrypted && !r.next.pass.Given() && !r.Interactive() {
+	if _, encrypted, err := readNextRootInfo(r.Context(), r.next.file); err == nil && encrypted && !r.next.pass.Given() && !r.Interactive() {
 		name := ""
 		if r.id != nil {
 			name = r.id.Name
