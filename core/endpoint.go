@@ -171,7 +171,7 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 	e.node, err = delivery.New(ctx, delivery.Config{
 		Identity: c.Identity, Store: e.store, Net: e.net, Profiles: e.profiles,
 		Accept: c.Accept, Home: c.Relay, URLs: e.urls, Policy: c.Policy, Capacity: c.Capacity,
-		Patience: c.testOnlyPatience, Unposted: c.Mesh.Offer,
+		Patience: c.testOnlyPatience, Sequential: c.PeersAtOnce == 1, Unposted: c.Mesh.Offer,
 	}, now)
 	if err == nil {
 		e.storeRecreated, err = e.store.AuditLoss(ctx, now)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -74,18 +73,8 @@ type Outgoing struct {
 // Codes: unknown_peer, not_permitted, invalid_argument, unsupported_schema,
 // invalid_body, thread_busy, those of profile rules, and transient ones.
 func (e *Endpoint) Enqueue(ctx context.Context, m OutMessage) (Outgoing, error) {
-	now, err := e.now()
-	if err != nil {
-		return Outgoing{}, err
-	}
-	if m.Type == "" {
-		m.Type = profile.TextType
-	}
-	entry, err := e.node.Enqueue(ctx, delivery.Message(m), now)
-	if err != nil {
-		return Outgoing{}, err
-	}
-	return e.viewOutgoing(ctx, entry)
+	r := e.EnqueueAll(ctx, []OutMessage{m})[0]
+	return r.Outgoing, r.Err
 }
 
 // Attempt tries once to send a message to the peer's relay, whether or not it is
@@ -240,20 +229,26 @@ func (e *Endpoint) attemptTo(ctx context.Context, peer string, messages []store.
 		return 0, false, err
 	}
 	slow = e.timed(func() { e.refreshBefore(ctx, peer, now) })
-	for _, m := range messages {
+	ids := make([]string, len(messages))
+	for i, m := range messages {
+		ids[i] = m.MessageID
+	}
+	// Groups double in size while the relay accepts them.
+	for size := 1; len(ids) > 0; {
 		if now, err = e.now(); err != nil {
 			return accepted, slow, err
 		}
-		var taken bool
-		slow = e.timed(func() { _, taken, err = e.node.AttemptDue(ctx, m.MessageID, now) }) || slow
+		var done, taken int
+		slow = e.timed(func() {
+			done, taken, err = e.node.AttemptGroup(ctx, peer, ids[:min(size, len(ids))], now, e.config.Clock)
+		}) || slow
+		ids, size, accepted = ids[done:], max(1, 2*taken), accepted+int64(taken)
 		switch {
 		case ctx.Err() != nil:
 			return accepted, slow, ctx.Err()
 		case errors.Is(err, store.ErrDamaged): // affects only this entry
 		case errors.Is(err, fault.StorageFailed):
 			return accepted, slow, err
-		case taken:
-			accepted++
 		case remoteError(err) == string(fault.StaleTimestamp) || delivery.IsRateLimit(err):
 			return accepted, slow, nil // the remaining messages would fail too
 		}

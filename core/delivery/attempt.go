@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -14,12 +15,14 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// claimSeconds is how long an attempt keeps others from making one, should its
-// process end before it is over.
+// claimSeconds is how long a claim blocks other attempts if its process dies.
 const claimSeconds = 120
 
-// attempt is what one attempt came to. One that the host stopped before its
-// post completed leaves none (06#outbox-sender).
+// isClaimed reports whether a claim is in force. One from before the clock was set back
+// is not.
+func isClaimed(until, now int64) bool { return until > now && until <= now+claimSeconds }
+
+// attempt is the state and result of one attempt (06#outbox-sender).
 type attempt struct {
 	entry  store.OutboxEntry
 	number int
@@ -33,6 +36,11 @@ type attempt struct {
 	asked  string            // relay that took the packet or whose failure counts, "" for none
 	relay  string            // that took the packet, "" for none
 	reason string            // of this host, for not having tried, "" for none
+
+	content packet.Content
+	sealed  *packet.Packet
+	failure error
+	stopped bool // the host cancelled it before the post completed, so it does not count
 }
 
 // Attempt makes one attempt to deliver a message (06#outbox-sender) and returns
@@ -64,23 +72,15 @@ func (n *Node) AttemptDue(ctx context.Context, messageID string, now int64) (ent
 }
 
 func (n *Node) attemptClaimed(ctx context.Context, entry store.OutboxEntry, now int64) (store.OutboxEntry, error) {
-	messageID := entry.MessageID
 	a := &attempt{entry: entry, number: entry.Attempts + 1, now: now}
-	failure := n.try(ctx, a)
-	// What happened is recorded also when the caller has stopped waiting.
-	saving := context.WithoutCancel(ctx)
-	if a.relay == "" && ctx.Err() != nil {
-		entry, err := n.release(saving, messageID, now)
-		if err == nil {
-			err = ctx.Err()
-		}
-		return entry, err
-	}
-	entry, err := n.record(saving, a, failure)
-	if err != nil {
-		return entry, err
-	}
-	return entry, failure
+	a.failure = n.prepare(ctx, a)
+	n.postAttempt(ctx, a)
+	// The attempt is recorded even if the caller has stopped waiting.
+	err := n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) (err error) {
+		entry, err = n.record(tx, a)
+		return err
+	})
+	return entry, cmp.Or(err, a.failure)
 }
 
 // due says which of the pending messages an attempt is wanted of.
@@ -103,61 +103,52 @@ func (n *Node) claim(ctx context.Context, messageID string, now int64, is due) (
 			return nil
 		case entry.State != store.Pending || !is(entry):
 			return nil
-		case entry.ClaimedUntil > now && entry.ClaimedUntil <= now+claimSeconds: // a clock set back claims nothing
+		case isClaimed(entry.ClaimedUntil, now):
 			return fault.New(fault.LockBusy, "another process is attempting to deliver %s; its claim expires in %d s", messageID, entry.ClaimedUntil-now)
 		default:
 			entry.ClaimedUntil, claimed = now+claimSeconds, true
 		}
-		return tx.SaveOutbox(entry)
+		return tx.SetClaim(messageID, entry.ClaimedUntil)
 	})
 	return entry, claimed && err == nil, ahead, err
 }
 
-// release ends the claim of an attempt that was stopped at now.
-func (n *Node) release(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, err error) {
-	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		if entry, err = findEntry(tx, messageID); err != nil {
-			return err
+// record ends an attempt's claim, counts the attempt and schedules the next one. If a
+// receipt has settled the message meanwhile, its outcome stays.
+//
+// A stopped attempt is not counted. Neither is one whose time both the peer's relay and
+// the home relay refuse: the message's seven days would start at a wrong time.
+func (n *Node) record(tx *store.Tx, a *attempt) (store.OutboxEntry, error) {
+	entry, err := findEntry(tx, a.entry.MessageID)
+	if err != nil {
+		return entry, err
+	}
+	if a.stopped {
+		entry.ClaimedUntil = a.now
+		return entry, tx.SetClaim(entry.MessageID, a.now)
+	}
+	entry.ClaimedUntil = 0
+	if a.reason == ReasonClock {
+		entry.NextAttemptAt = a.now + clockDelay
+	} else if err := a.count(tx, &entry, a.failure); err != nil {
+		return entry, err
+	}
+	entry.LastError, entry.Reason = string(fault.CodeOf(a.failure)), a.reason
+	if a.relay != "" {
+		entry.Relay = a.relay
+	}
+	if a.relay != "" && a.issued != nil {
+		if err := n.issued(tx, a.peer.id, a.issued, a.now); err != nil {
+			return entry, err
 		}
-		entry.ClaimedUntil = now
-		return tx.SaveOutbox(entry)
-	})
-	return entry, err
-}
-
-// record counts an attempt and plans the next one. One that was refused for the clock of
-// this machine, which the home relay refuses too, counts as none: the seven days of the
-// message would begin at a time that never was. A receipt may have settled the message
-// meanwhile; then its outcome stays.
-func (n *Node) record(ctx context.Context, a *attempt, failure error) (entry store.OutboxEntry, err error) {
-	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		if entry, err = findEntry(tx, a.entry.MessageID); err != nil {
-			return err
-		}
-		entry.ClaimedUntil = 0
-		if a.reason == ReasonClock {
-			entry.NextAttemptAt = a.now + clockDelay
-		} else if err := a.count(tx, &entry, failure); err != nil {
-			return err
-		}
-		entry.LastError, entry.Reason = string(fault.CodeOf(failure)), a.reason
-		if a.relay != "" {
-			entry.Relay = a.relay
-		}
-		if a.relay != "" && a.issued != nil {
-			if err := n.issued(tx, a.peer.id, a.issued, a.now); err != nil {
-				return err
-			}
-		}
-		if err := postponeIfRateLimited(tx, entry.Peer, failure, a.now); err != nil {
-			return err
-		}
-		if err := tx.AddAttempt(a.row(entry, failure)); err != nil {
-			return err
-		}
-		return tx.SaveOutbox(entry)
-	})
-	return entry, err
+	}
+	if err := postponeIfRateLimited(tx, entry.Peer, a.failure, a.now); err != nil {
+		return entry, err
+	}
+	if err := tx.AddAttempt(a.row(entry, a.failure)); err != nil {
+		return entry, err
+	}
+	return entry, tx.SaveOutbox(entry)
 }
 
 func (a *attempt) count(tx *store.Tx, e *store.OutboxEntry, failure error) (err error) {
@@ -210,10 +201,9 @@ func isCode(text string) bool {
 	return len(text) <= 64 && strings.Trim(text, "abcdefghijklmnopqrstuvwxyz0123456789_") == ""
 }
 
-// try runs the three steps of an attempt of 06#outbox-sender.
-func (n *Node) try(ctx context.Context, a *attempt) error {
-	content, err := StoredContent(a.entry)
-	if err != nil {
+// prepare runs an attempt of 06#outbox-sender up to the post.
+func (n *Node) prepare(ctx context.Context, a *attempt) (err error) {
+	if a.content, err = StoredContent(a.entry); err != nil {
 		return err
 	}
 	if err := n.checkSender(ctx, a); err != nil {
@@ -225,19 +215,25 @@ func (n *Node) try(ctx context.Context, a *attempt) error {
 	if err := n.findPermit(ctx, a); err != nil { // step 3: without one nothing is sealed
 		return err
 	}
-	sealed, err := n.sealAttempt(ctx, a, content) // step 2
-	if err != nil {
-		return err
-	}
-	a.asked, err = n.post(ctx, a.peer.agent.Relays, sealed, a.permit) // step 3
-	n.offerAttempt(ctx, a, content, sealed, err)
-	switch {
-	case err == nil:
-		a.relay = a.asked
-	case clockRefused(err) && n.net.ClockRefused(ctx, a.now):
-		a.reason = ReasonClock
-	}
+	a.sealed, err = n.sealAttempt(ctx, a, a.content) // step 2
 	return err
+}
+
+// postAttempt is step 3, unless the preparation has failed.
+func (n *Node) postAttempt(ctx context.Context, a *attempt) {
+	if a.failure == nil {
+		a.asked, a.failure = n.post(ctx, a.peer.agent.Relays, a.sealed, a.permit)
+		n.offerAttempt(ctx, a, a.content, a.sealed, a.failure)
+		switch {
+		case a.failure == nil:
+			a.relay = a.asked
+		case clockRefused(a.failure) && n.net.ClockRefused(ctx, a.now):
+			a.reason = ReasonClock
+		}
+	}
+	if a.relay == "" && ctx.Err() != nil {
+		a.stopped, a.failure = true, ctx.Err()
+	}
 }
 
 // findDescriptor is step 1: a valid descriptor, refreshed when it is not, and

@@ -48,6 +48,9 @@ type Config struct {
 	// Patience is how long a reading that was started waits for somebody else's relay
 	// before it goes on with what is behind. 0: a second.
 	Patience time.Duration
+	// Sequential disables overlapping work: the node waits for each request before it
+	// prepares the next, unless the request exceeds Patience.
+	Sequential bool
 	// Unposted, if not nil, is called with each message packet and receipt for which
 	// every relay of the recipient failed with a transient error.
 	Unposted func(context.Context, Unposted)
@@ -67,6 +70,8 @@ type Node struct {
 	capacity int64
 	patience time.Duration
 	unposted func(context.Context, Unposted)
+
+	sequential bool
 
 	// What rows say that were read before.
 	logs    parsed[wire.Value]
@@ -102,6 +107,8 @@ func New(ctx context.Context, c Config, now int64) (*Node, error) {
 		patience: cmp.Or(c.Patience, defaultPatience),
 		unposted: c.Unposted,
 		checked:  admission.NewPermitCache(2 * cachedLogs),
+
+		sequential: c.Sequential,
 	}
 	n.Follow(c.Policy, c.Accept)
 	if n.capacity == 0 {

@@ -9,7 +9,6 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/store"
-	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
@@ -41,37 +40,8 @@ type Message struct {
 // resolved, not_permitted without a valid permit of the peer, thread_busy, and
 // those of the profile rule for the type, in this order.
 func (n *Node) Enqueue(ctx context.Context, m Message, now int64) (store.OutboxEntry, error) {
-	content, err := n.content(m)
-	if err != nil {
-		return store.OutboxEntry{}, err
-	}
-	entry := store.OutboxEntry{
-		MessageID: suite.NewMessageID(), Peer: m.To, Content: content, Type: m.Type, ThreadID: m.ThreadID,
-		RequestID: m.RequestID, CreatedAt: now, State: store.Pending, NextAttemptAt: now,
-	}
-	var settled store.OutboxEntry // known without a descriptor
-	err = n.store.View(ctx, func(tx *store.Tx) (err error) {
-		settled, _, err = n.judgeEntry(tx, entry, now)
-		return err
-	})
-	if err != nil || settled.MessageID != entry.MessageID {
-		return AsOf(settled, now), n.noteDenial(ctx, m.To, err, now)
-	}
-	if err := n.ensureDescribed(ctx, m.To, now); err != nil {
-		return store.OutboxEntry{}, err
-	}
-	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		judged, isNew, err := n.judgeEntry(tx, entry, now)
-		if err == nil && isNew {
-			err = n.enqueue(tx, judged, m.Body, now)
-		}
-		settled = judged
-		return err
-	})
-	if err != nil {
-		return store.OutboxEntry{}, n.noteDenial(ctx, m.To, err, now)
-	}
-	return settled, nil
+	r := n.EnqueueAll(ctx, []Message{m}, now)[0]
+	return r.Entry, r.Err
 }
 
 // judgeEntry returns the entry that was made with the same RequestID before, or

@@ -122,7 +122,21 @@ type Due struct {
 
 // OutboxDue names those of OutboxPending, in their order.
 func (tx *Tx) OutboxDue(until int64) ([]Due, error) {
-	return rows(tx, func(r scanner) (d Due, err error) { return d, r.Scan(&d.MessageID, &d.Peer, &d.ClaimedUntil) }, selectDue, until)
+	return rows(tx, scanDue, selectDue, until)
+}
+
+// OutboxUnattempted returns up to limit pending messages to a peer that have had no
+// attempt, in the order they were queued.
+func (tx *Tx) OutboxUnattempted(peer string, limit int) ([]Due, error) {
+	return rows(tx, scanDue, `SELECT message_id, peer, claimed_until FROM outbox
+		WHERE peer = ? AND state = 'pending' AND attempts = 0 ORDER BY seq LIMIT ?`, peer, limit)
+}
+
+func scanDue(r scanner) (d Due, err error) { return d, r.Scan(&d.MessageID, &d.Peer, &d.ClaimedUntil) }
+
+// SetClaim sets the ClaimedUntil of an entry.
+func (tx *Tx) SetClaim(messageID string, until int64) error {
+	return tx.run("UPDATE outbox SET claimed_until = ? WHERE message_id = ?", until, messageID)
 }
 
 // OutboxStarted returns the pending entries first attempted at or before the

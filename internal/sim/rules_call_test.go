@@ -213,8 +213,18 @@ func (s *sending) load(tx *store.Tx) error {
 	if s.entry, _, err = tx.Outbox(s.packet.MessageID); err != nil {
 		return err
 	}
-	if s.ahead, err = tx.OutboxAhead(to, s.entry.MessageID); err != nil {
+	unattempted, err := tx.OutboxUnattempted(to, -1)
+	if err != nil {
 		return err
+	}
+	for _, d := range unattempted {
+		if d.MessageID == s.entry.MessageID {
+			break
+		}
+		// An earlier message of the same group is posted and claimed, but not yet recorded.
+		if len(s.h.w.packets[d.MessageID]) == 0 || s.h.posting[d.MessageID] || d.ClaimedUntil != s.entry.ClaimedUntil {
+			s.ahead = d.MessageID
+		}
 	}
 	raw, err := tx.Descriptor(to)
 	if err != nil {

@@ -1,0 +1,58 @@
+package core
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/store"
+)
+
+// Enqueued is the result for one message of [Endpoint.EnqueueAll]: its outbox entry,
+// or the error that [Endpoint.Enqueue] would have returned.
+type Enqueued struct {
+	Outgoing Outgoing
+	Err      error
+}
+
+// EnqueueAll is [Endpoint.Enqueue] for several messages, with one commit. It returns
+// one result per message, in order, after the commit. A refused message does not affect
+// the others. Other writers wait during the call, so pass a few hundred messages at most.
+func (e *Endpoint) EnqueueAll(ctx context.Context, messages []OutMessage) []Enqueued {
+	results := make([]Enqueued, len(messages))
+	now, err := e.now()
+	if err != nil {
+		for i := range results {
+			results[i].Err = err
+		}
+		return results
+	}
+	list := make([]delivery.Message, len(messages))
+	for i, m := range messages {
+		m.Type = cmp.Or(m.Type, profile.TextType)
+		list[i] = delivery.Message(m)
+	}
+	for i, q := range e.node.EnqueueAll(ctx, list, now) {
+		if results[i].Err = q.Err; q.Err == nil {
+			// The message is stored, so cancellation must not hide it.
+			results[i].Outgoing, results[i].Err = e.viewOutgoing(context.WithoutCancel(ctx), q.Entry)
+		}
+	}
+	return results
+}
+
+// AttemptAll is [Endpoint.RetryDue] for the listed messages, which must be in outbox
+// order. It attempts those that are due or newly queued, and returns how many a relay
+// accepted. Read each result with [Endpoint.OutboxEntry].
+//
+// A message is left for a later call if another call or process is sending to its peer,
+// or if the peer's relay is slow or rate-limits this sender.
+func (e *Endpoint) AttemptAll(ctx context.Context, list []Outgoing) (accepted int, err error) {
+	due := make([]store.Due, len(list))
+	for i, o := range list {
+		due[i] = store.Due{MessageID: o.MessageID, Peer: o.To}
+	}
+	accepted, _, err = e.attemptAll(ctx, due)
+	return accepted, err
+}

@@ -1,0 +1,100 @@
+package delivery
+
+import (
+	"context"
+	"errors"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/suite"
+)
+
+// Enqueued is the result for one message of [Node.EnqueueAll]. Entry is zero if Err
+// is not nil.
+type Enqueued struct {
+	Entry store.OutboxEntry
+	Err   error
+}
+
+// EnqueueAll is [Node.Enqueue] for several messages, with one commit. It returns one
+// result per message, in order. Each message is checked against the state that the
+// earlier ones leave. A refused message does not affect the others. A storage failure
+// is the result of every message that was to be stored.
+func (n *Node) EnqueueAll(ctx context.Context, messages []Message, now int64) []Enqueued {
+	b := make(enqueueBatch, len(messages))
+	for i, m := range messages {
+		content, err := n.content(m)
+		b[i] = &enqueuing{Message: m, Enqueued: Enqueued{Err: err, Entry: store.OutboxEntry{
+			MessageID: suite.NewMessageID(), Peer: m.To, Content: content, Type: m.Type, ThreadID: m.ThreadID,
+			RequestID: m.RequestID, CreatedAt: now, State: store.Pending, NextAttemptAt: now,
+		}}}
+	}
+	// A repeated request and a policy denial need no descriptor.
+	b.each(ctx, n.store.View, func(tx *store.Tx, q *enqueuing) error {
+		earlier, isNew, err := n.judgeEntry(tx, q.Entry, now)
+		if err == nil && !isNew {
+			q.Entry, q.repeated = AsOf(earlier, now), true
+		}
+		return err
+	})
+	lookups := map[string]error{}
+	for _, q := range b.undecided() {
+		if _, done := lookups[q.To]; !done {
+			lookups[q.To] = n.ensureDescribed(ctx, q.To, now)
+		}
+		q.Err = lookups[q.To]
+	}
+	b.each(ctx, n.store.Update, func(tx *store.Tx, q *enqueuing) error {
+		judged, isNew, err := n.judgeEntry(tx, q.Entry, now)
+		if q.Entry = judged; err != nil || !isNew {
+			return err
+		}
+		return n.enqueue(tx, judged, q.Body, now)
+	})
+	results := make([]Enqueued, len(b))
+	for i, q := range b {
+		if results[i] = q.Enqueued; q.Err != nil {
+			results[i] = Enqueued{Err: n.noteDenial(ctx, q.To, q.Err, now)}
+		}
+	}
+	return results
+}
+
+// enqueuing is one message of an EnqueueAll call.
+type enqueuing struct {
+	Message
+	Enqueued
+	repeated bool // an earlier entry has the same request ID
+}
+
+type enqueueBatch []*enqueuing
+
+func (b enqueueBatch) undecided() (rest enqueueBatch) {
+	for _, q := range b {
+		if q.Err == nil && !q.repeated {
+			rest = append(rest, q)
+		}
+	}
+	return rest
+}
+
+// each calls step for the undecided messages in one transaction. A step must not
+// write before it refuses its message.
+func (b enqueueBatch) each(ctx context.Context, transact func(context.Context, func(*store.Tx) error) error, step func(*store.Tx, *enqueuing) error) {
+	rest := b.undecided()
+	if len(rest) == 0 {
+		return
+	}
+	err := transact(ctx, func(tx *store.Tx) error {
+		for _, q := range rest {
+			q.Err = step(tx, q)
+			if errors.Is(q.Err, fault.StorageFailed) && !errors.Is(q.Err, store.ErrDamaged) || errors.Is(q.Err, fault.LockBusy) {
+				return q.Err
+			}
+		}
+		return nil
+	})
+	for _, q := range rest.undecided() {
+		q.Err = err
+	}
+}
