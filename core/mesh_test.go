@@ -69,7 +69,7 @@ func TestMessageAndReceiptTravelWithoutRelay(t *testing.T) {
 	if out.State != core.StateQueued || out.Attempts != 1 {
 		t.Fatalf("after the offer: %+v", out)
 	}
-	if message.Receipt || message.Governed || message.PeerPrekey || message.BodyBytes != len(`{"message":"hi"}`) || message.DescriptorIssuedAt == 0 {
+	if message.Receipt || message.Type != profile.TextType || message.Governed || message.PeerPrekey || message.BodyBytes != len(`{"message":"hi"}`) || message.DescriptorIssuedAt == 0 {
 		t.Fatalf("offered %+v", message)
 	}
 	wantKinds(t, bob.receiveDirect(message.Packet), core.EventMessage)

@@ -3,10 +3,8 @@ package delivery
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"github.com/ace-toolkit/ace/core/packet"
-	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
@@ -17,13 +15,12 @@ import (
 type Unposted struct {
 	Packet *packet.Packet
 	// Receipt is true for a receipt. The fields below are then zero.
-	Receipt bool
-	// Governed is true if a profile rule applies to the message type, or the type
-	// belongs to an official profile that has rules.
-	Governed           bool
-	PeerPrekey         bool  // encrypted to a peer prekey, not the published one
-	BodyBytes          int   // length of the canonical body
-	DescriptorIssuedAt int64 // of the recipient's descriptor that was used
+	Receipt            bool
+	Type               string // of the message
+	Governed           bool   // an installed profile rule applies to the type
+	PeerPrekey         bool   // encrypted to a peer prekey, not the published one
+	BodyBytes          int    // length of the canonical body
+	DescriptorIssuedAt int64  // of the recipient's descriptor that was used
 }
 
 // unreachableError marks a post in which every relay failed with a transient error.
@@ -48,7 +45,8 @@ func (n *Node) offerAttempt(ctx context.Context, a *attempt, c packet.Content, s
 	_, governed := n.profiles.Rule(c.Type)
 	n.unposted(ctx, Unposted{
 		Packet:             sealed,
-		Governed:           governed || strings.HasPrefix(c.Type, "ace:commerce:") || c.Type == profile.DelegationID,
+		Governed:           governed,
+		Type:               c.Type,
 		PeerPrekey:         a.isPeer,
 		BodyBytes:          len(c.Body.Canonical()),
 		DescriptorIssuedAt: a.peer.agent.IssuedAt,

@@ -165,6 +165,7 @@ func (s *Session) load(ctx context.Context, id *Identity, keys *keystore.Unlocke
 		a.Warn("--allow-loopback lets the identity %s use relays on this machine; use it only for development", id.Name)
 	}
 	c.Identity, c.VaultKey, c.Heard = keys.Identity, keys.Vault, s.reportAlive
+	c.Mesh = s.meshHooks()
 	if previous := s.Endpoint(); previous != nil {
 		c.ListensSince = previous.ListensSince()
 	}

@@ -46,6 +46,9 @@ func (f *configFollower) poll(ctx context.Context, s *Session) (followed bool) {
 		return false
 	}
 	if err == nil {
+		err = next.MeshOf(s.Identity().Name).Check()
+	}
+	if err == nil {
 		err = s.follow(ctx, &next)
 	}
 	if err != nil {
@@ -110,6 +113,7 @@ func (r *runner) followSettings(ctx context.Context) error {
 		if r.config.poll(ctx, s) {
 			r.on(Event{ConfigReloaded: true})
 		}
+		r.mesh.follow(ctx)
 		if !changed {
 			continue
 		}

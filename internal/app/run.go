@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/internal/mesh"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -34,6 +35,9 @@ type RunOptions struct {
 	// CanReopen, if not nil, can postpone changed settings. It is called every
 	// second, with the number of earlier calls, until it returns true.
 	CanReopen func(calls int) bool
+	// Mesh, if not nil, runs the mesh node even if the configuration does not.
+	// With a node, Run behaves as with Forever.
+	Mesh *MeshOptions
 }
 
 // Event is something that happened during [Session.Run]. One field is set.
@@ -46,6 +50,10 @@ type Event struct {
 	// Following is the other process that receives; see RunOptions.Follow. It is
 	// reported once a second. A connection event follows when this process takes over.
 	Following *fault.Holder
+	// MeshStarted precedes the other events of a mesh node.
+	MeshStarted *MeshStarted
+	// Mesh is a change of a link or of a packet in custody.
+	Mesh *mesh.Event
 }
 
 // ReopenError is a failure to open the identity again after its keys or settings
@@ -69,6 +77,7 @@ type runner struct {
 	session *Session
 	on      func(Event)
 	config  configFollower
+	mesh    meshRunner
 	hadLock atomic.Bool // this process has held the receive lock
 }
 
@@ -85,8 +94,13 @@ func (s *Session) Run(ctx context.Context, o RunOptions, on func(Event)) error {
 		defer s.onAlive.Store(nil)
 	}
 	r := &runner{RunOptions: o, session: s, on: on, config: configFollower{app: a, stray: a.WarnOfStrayRules(a.Config(), nil)}}
+	r.mesh = meshRunner{session: s, options: o.Mesh, on: on}
+	defer r.mesh.close()
 	for {
 		if err := a.settleRestored(ctx, s, true); err != nil {
+			return err
+		}
+		if err := r.startMesh(ctx); err != nil {
 			return err
 		}
 		err := r.runEndpoint(ctx)
@@ -163,10 +177,10 @@ func (r *runner) receive(ctx context.Context) error {
 			return err
 		case following:
 			r.on(Event{Following: lockHolder(err)})
-		case busy && r.hadLock.Load() && lockRetries < maxLockRetries:
+		case busy && r.hadLock.Load() && (lockRetries < maxLockRetries || r.mesh.isOn()):
 			lockRetries++
 			r.reconnecting(wait, err)
-		case r.Forever && recoverable(err):
+		case (r.Forever || r.mesh.isOn()) && recoverable(err):
 			wait = retrySeconds
 			r.reconnecting(wait, err)
 		default:

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/mesh"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -14,7 +15,8 @@ import (
 type Session struct {
 	app     *App
 	Policy  atomic.Pointer[sessionPolicy]
-	onAlive atomic.Pointer[func()] // RunOptions.OnAlive of the current Run
+	onAlive atomic.Pointer[func()]    // RunOptions.OnAlive of the current Run
+	mesh    atomic.Pointer[mesh.Node] // the node that Run has started, or nil
 
 	mu      sync.Mutex
 	current opened

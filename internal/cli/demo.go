@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -30,11 +31,19 @@ message between them. Each step shows the command that it runs. The demo needs
 no internet connection and removes its files when it exits.
 
 With --tui, the demo opens ace tui on sample conversations, a contact request
-and an agent that answers every text.`,
-		Example: "  ace demo\n  ace demo --tui",
+and an agent that answers every text. With --mesh, it stops the relay and passes
+a message through a neighbour that stores it until the recipient appears.`,
+		Example: "  ace demo\n  ace demo --tui\n  ace demo --mesh",
 	}
 	tui := c.Flags().Bool("tui", false, "open the full-screen inbox on sample conversations")
+	mesh := c.Flags().Bool("mesh", false, "exchange a message through a neighbour, without a relay")
 	return a.Leaf(c, 0, 0, nil, func(ctx context.Context, _ []string) error {
+		if *mesh && *tui {
+			return apperr.Usagef("--mesh and --tui cannot be used together")
+		}
+		if *mesh {
+			return runDemo(ctx, &demo{app: a, transcript: a.IO.Out}, (*demo).meshStory)
+		}
 		if !*tui {
 			return runDemo(ctx, &demo{app: a, transcript: a.IO.Out}, (*demo).story)
 		}
@@ -52,6 +61,7 @@ type demo struct {
 	dir        string
 	transcript io.Writer
 	relayFlags []string
+	stopRelay  func() error // may be called more than once
 }
 
 // runDemo calls play with the URL of a relay, in a temporary folder.
@@ -67,8 +77,9 @@ func runDemo(ctx context.Context, d *demo, play func(*demo, context.Context, str
 	if err != nil {
 		return err
 	}
+	d.stopRelay = sync.OnceValue(stop)
 	err = play(d, ctx, url)
-	return errors.Join(err, stop())
+	return errors.Join(err, d.stopRelay())
 }
 
 // startRelay runs ace relay serve until stop is called.

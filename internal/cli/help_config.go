@@ -50,10 +50,19 @@ unknown key is an error. To view or change settings, see ace config --help.
     { direction = "in", peer = "@mallory@relay.example", do = "deny" },
   ]
 
+  [mesh]                             # direct links; see MESH below
+  listen = ["0.0.0.0:7431"]          # HOST:PORT or unix:PATH
+  peers = ["192.0.2.7:7431"]         # may start with ACE_ID@
+
+  [custody]                          # store packets for neighbours
+  enabled = false                    # see CUSTODY below
+
   [identities.ops]                   # settings for one identity
   relay = "https://relay.example"    # home relay
   passphrase = { source = "file", file = "/path" }
   policy = { rules = [] }            # replaces [policy]
+  mesh = { listen = [] }             # overrides keys of [mesh]
+  custody = { enabled = false }      # overrides keys of [custody]
 
 POLICY RULES
 A rule applies to outgoing messages, or to incoming ones with direction = "in".
@@ -77,8 +86,34 @@ Each entry in [accept] needs the digest of its profile. An entry matches no
 request if the profile is disabled or has a different digest. ace doctor reports
 such entries.
 
+MESH
+Besides listen and peers, [mesh] has these keys, shown with their defaults.
+
+  accept = "any"      Who may link: any or admitted.
+  max_links = 32      From 1 to 256.
+  allow_relay = true  Forward packets for others. Custody needs it.
+  fanout = 3          Neighbours that get each packet, from 1 to 8.
+  max_ttl = 8         Hops that a packet can make, from 1 to 16.
+  battery = "auto"    auto, none, or file:PATH with "LEVEL [charging]".
+  soft_floor = 30     At or below this percentage, custody accepts nothing
+                      and forwarding pauses unless the battery is charging.
+  hard_floor = 15     At or below this, forwarding always pauses.
+
+CUSTODY
+Change [custody] with ace custody config set. Disabling it erases its packets.
+
+  hold_ms = 21600000                 Above 0 and below 604800000 (7 days).
+  max_entries_per_depositor = 64     For each admitted peer; at least 1.
+  max_bytes_per_depositor = 2097152  At least 131072.
+  max_entries = 512                  In all; at least the limit per depositor.
+  max_bytes = 16777216               Likewise.
+  stranger_max_entries = 0           For each other neighbour. Set both keys
+  stranger_max_bytes = 0             or neither; bytes at least 131072.
+  overflow_policy = "drop_oldest"    Or refuse, when a quota is full.
+  deposit = true                     Ask neighbours to store your own packets.
+
 RELOADING
-A running ace listen applies changes to [accept], [audit], [inbox] and the rules
-within a few seconds. Other changes need a restart. If the changed file is
-invalid, the listener prints a warning and keeps its previous settings.
+A running ace listen applies changes to [accept], [audit], [inbox], [mesh],
+[custody] and the rules within a few seconds. Other changes need a restart. If
+the file is invalid, the listener warns and keeps its previous settings.
 `

@@ -107,6 +107,7 @@ func TestJSONContract(t *testing.T) {
 	do("--as", "alice", "quarantine", "show", "1")
 	do("--as", "alice", "quarantine", "drop", "1", "--yes")
 	decide(s, do, bob)
+	meshCommands(s, do, alice)
 
 	do("--as", "alice", "contact", "show", bob)
 	do("--as", "alice", "contact", "name", bob, "bob")
@@ -282,7 +283,7 @@ func TestMemberNames(t *testing.T) {
 			if base.Kind() == reflect.Pointer {
 				base = base.Elem()
 			}
-			isTime := base.Kind() == reflect.Int64 && !slices.Contains(quantities, m.Name)
+			isTime := base.Kind() == reflect.Int64 && !slices.Contains(quantities, m.Name) && !slices.Contains(meshQuantities, m.Name)
 			if strings.HasSuffix(m.Name, "_at") != isTime && m.Name != "at" && m.Name != "since" {
 				t.Errorf("%s: member %s is %s", command, m.Name, base)
 			}

@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/inspectcmd"
 	"github.com/ace-toolkit/ace/internal/cli/listencmd"
 	"github.com/ace-toolkit/ace/internal/cli/mailboxcmd"
+	"github.com/ace-toolkit/ace/internal/cli/meshcmd"
 	"github.com/ace-toolkit/ace/internal/cli/messagecmd"
 	"github.com/ace-toolkit/ace/internal/cli/peercmd"
 	"github.com/ace-toolkit/ace/internal/cli/relaycmd"
@@ -69,6 +70,8 @@ func entries() []entry {
 		{groupMessages, []string{"trace"}, messagecmd.NewTraceCmd},
 		{groupMessages, []string{"thread"}, messagecmd.NewThreadCmd},
 		{groupMessages, []string{"quarantine"}, messagecmd.NewQuarantineCmd},
+		{groupMessages, []string{"mesh"}, newMeshCmd},
+		{groupMessages, []string{"custody"}, meshcmd.NewCustodyCmd},
 		{groupInspect, []string{"doctor"}, doctorcmd.NewDoctorCmd},
 		{groupInspect, []string{"explain"}, inspectcmd.NewExplainCmd},
 		{groupInspect, []string{"audit"}, inspectcmd.NewAuditCmd},
@@ -85,6 +88,10 @@ func entries() []entry {
 		{groupOther, []string{"version"}, newVersionCmd},
 		{"", []string{"interop"}, newInteropCmd},
 	}
+}
+
+func newMeshCmd(a *command.Invocation) *cobra.Command {
+	return meshcmd.NewMeshCmd(a, listencmd.NewMeshServeCmd(a))
 }
 
 // wholeTree lists the commands that need the complete command tree.

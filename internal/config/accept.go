@@ -67,6 +67,7 @@ func (c *Config) OwnerRules(own Settings) core.OwnerRules {
 // copied from another configuration.
 func (c Config) Rules(of Config, identity string) Config {
 	c.Policy, c.Accept, c.Audit, c.Inbox = of.Policy, of.Accept, of.Audit, of.Inbox
+	c = c.withMesh(of, identity)
 	own := c.Identities[identity]
 	if reflect.DeepEqual(own.Policy, of.Identities[identity].Policy) {
 		return c

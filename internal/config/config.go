@@ -44,6 +44,10 @@ type Config struct {
 	TUI TUI `toml:"tui"`
 	// Policy decides which messages identities may send and receive.
 	Policy policyConfig `toml:"policy"`
+	// Mesh configures direct links to neighbouring devices.
+	Mesh meshConfig `toml:"mesh"`
+	// Custody configures the storage of packets for neighbours.
+	Custody custodyConfig `toml:"custody"`
 	// Identities are settings for one identity each, by local name.
 	Identities map[string]identityConfig `toml:"identities"`
 }
@@ -54,6 +58,7 @@ func (conf *Config) check(c checker) {
 	c.notNegative("timeout", int64(conf.Timeout.Duration))
 	c.enum("time", &conf.Time, "rfc3339", "unix", "relative")
 	c.enum("color", &conf.Color, "auto", "always", "never")
+	conf.checkMesh(c)
 }
 
 // auditConfig limits the audit log. Zero selects the default.
@@ -88,6 +93,9 @@ type identityConfig struct {
 	Passphrase PassphraseSource `toml:"passphrase"`
 	// Policy overrides the keys of the shared policy.
 	Policy policyConfig `toml:"policy"`
+	// Mesh and Custody override the keys of the shared tables.
+	Mesh    meshConfig    `toml:"mesh"`
+	Custody custodyConfig `toml:"custody"`
 }
 
 func (i *identityConfig) check(c checker) {

@@ -19,6 +19,7 @@ const startRelay = "docs/tutorial.md#1-start-a-relay"
 var walkthroughs = [][]string{
 	{"README.md", "docs/tutorial.md"},
 	{"docs/scripting.md"},
+	{"docs/mesh.md"},
 	{startRelay, "docs/identity.md"},
 	{startRelay, "docs/profiles.md"},
 }

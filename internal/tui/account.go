@@ -59,6 +59,7 @@ func (m *model) useSession(s *app.Session) {
 	m.loadStatus()
 	a.workers.Go(func() { m.watch(a, changes) })
 	a.workers.Go(func() { m.receive(a) })
+	a.workers.Go(func() { m.watchCustody(a) })
 }
 
 // closeAccount stops the account's goroutines and closes its session in the background.

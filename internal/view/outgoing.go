@@ -78,6 +78,9 @@ func (r OutgoingResult) Render(p *Page) {
 // Why returns the local reason, the peer's code or the last attempt's error, in that
 // order of preference, or "-".
 func (r OutgoingResult) Why() string {
+	if r.State == core.StateDelivered {
+		r.LastError = nil // it arrived by another attempt or through the mesh
+	}
 	for _, reason := range []*string{r.Reason, r.RemoteCode, r.LastError} {
 		if reason != nil {
 			return *reason

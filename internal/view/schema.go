@@ -37,6 +37,8 @@ func schemaOfType(t reflect.Type) map[string]any {
 		return schemaOfStruct(t)
 	case reflect.Slice:
 		return map[string]any{"type": "array", "items": schemaOfType(t.Elem())}
+	case reflect.Map:
+		return map[string]any{"type": "object", "additionalProperties": schemaOfType(t.Elem())}
 	case reflect.String:
 		return map[string]any{"type": "string"}
 	case reflect.Bool:

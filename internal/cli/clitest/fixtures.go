@@ -178,14 +178,18 @@ func mismatchType(want, doc any, at string) string {
 }
 
 func mismatchMembers(schema map[string]any, doc map[string]any, at string) string {
-	properties := schema["properties"].(map[string]any)
-	for _, name := range schema["required"].([]any) {
+	properties, _ := schema["properties"].(map[string]any)
+	required, _ := schema["required"].([]any)
+	for _, name := range required {
 		if _, ok := doc[name.(string)]; !ok {
 			return fmt.Sprintf("%s lacks %s", at, name)
 		}
 	}
 	for name, value := range doc {
 		member, ok := properties[name].(map[string]any)
+		if !ok {
+			member, ok = schema["additionalProperties"].(map[string]any)
+		}
 		if !ok {
 			return fmt.Sprintf("%s has %s, which the schema does not name", at, name)
 		}

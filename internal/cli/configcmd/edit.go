@@ -55,7 +55,7 @@ func runEdit(ctx context.Context, a *command.Invocation) error {
 	if err != nil {
 		return err
 	}
-	return printChange(a, changed, "Saved")
+	return printChange(ctx, a, changed, "Saved")
 }
 
 // draft is the copy that the editor works on. A running listener reloads the real

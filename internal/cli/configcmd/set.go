@@ -25,12 +25,12 @@ table or a list of tables in TOML syntax.`,
   ace config set policy.rules '[{type = "rfq", do = "ask"}]'`,
 		ValidArgsFunction: a.Complete(1, keyValues),
 	}
-	return a.Leaf(c, 2, -1, []any{changeResult{}}, func(_ context.Context, args []string) error {
-		return runSet(a, args[0], args[1:])
+	return a.Leaf(c, 2, -1, []any{changeResult{}}, func(ctx context.Context, args []string) error {
+		return runSet(ctx, a, args[0], args[1:])
 	})
 }
 
-func runSet(a *command.Invocation, typed string, args []string) error {
+func runSet(ctx context.Context, a *command.Invocation, typed string, args []string) error {
 	key, err := parseKey(typed)
 	if err != nil {
 		return err
@@ -47,7 +47,7 @@ func runSet(a *command.Invocation, typed string, args []string) error {
 	if err != nil {
 		return err
 	}
-	return printChange(a, changed, fmt.Sprintf("Set %s = %s in", key, literal))
+	return printChange(ctx, a, changed, fmt.Sprintf("Set %s = %s in", key, literal))
 }
 
 func newUnsetCmd(a *command.Invocation) *cobra.Command {
@@ -59,7 +59,7 @@ This also removes a misspelt key, if you type it as the file has it.`,
 		Example:           "  ace config unset inbox.keep",
 		ValidArgsFunction: a.Complete(1, keyValues),
 	}
-	return a.Leaf(c, 1, 1, []any{changeResult{}}, func(_ context.Context, args []string) error {
+	return a.Leaf(c, 1, 1, []any{changeResult{}}, func(ctx context.Context, args []string) error {
 		key, err := exactKey(args[0])
 		if err != nil {
 			return err
@@ -68,7 +68,7 @@ This also removes a misspelt key, if you type it as the file has it.`,
 		if err != nil {
 			return err
 		}
-		return printChange(a, changed, fmt.Sprintf("Removed %s from", key))
+		return printChange(ctx, a, changed, fmt.Sprintf("Removed %s from", key))
 	})
 }
 
@@ -88,7 +88,10 @@ func (r changeResult) Render(p *view.Page) {
 }
 
 // printChange prints the result and warns of the problems that remain.
-func printChange(a *command.Invocation, changed bool, action string) error {
+func printChange(ctx context.Context, a *command.Invocation, changed bool, action string) error {
+	if err := a.AfterConfigEdit(ctx); err != nil { // before check, which loads the files again
+		return err
+	}
 	for _, p := range check(a).Problems {
 		a.Warn("%s", p.text)
 	}

@@ -134,6 +134,7 @@ func examinations() []func(*checkup, context.Context) {
 		(*checkup).examinePolicy,
 		(*checkup).examineDamage,
 		(*checkup).examineHandler,
+		(*checkup).examineMesh,
 		(*checkup).examinePublished,
 		(*checkup).examinePermits,
 		(*checkup).examineRelay,

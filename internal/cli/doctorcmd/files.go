@@ -71,6 +71,7 @@ func (c *checkup) examineFile(path string, info fs.FileInfo) (closed bool) {
 	switch {
 	case mode&fs.ModeSymlink != 0:
 		c.examineLink(path)
+	case isMeshSocket(info):
 	case !mode.IsRegular() && !mode.IsDir():
 		c.add(severityWarning, "file_kind", "%s is neither a regular file nor a folder.", path).command("rm " + view.ShellQuote(path))
 	case uid != os.Geteuid() && refused == nil: // a mounted volume

@@ -6,11 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/custody"
 	"github.com/ace-toolkit/ace/internal/view"
 	"github.com/ace-toolkit/ace/keystore"
 )
@@ -108,11 +108,14 @@ func runIdentityDestroy(ctx context.Context, a *command.Invocation, id *app.Iden
 	}
 	now := a.Now()
 	// A running listener has the keys in memory and would keep using them.
-	release, err := core.LockReceive(id.StorePath(), a.Options.Command, now)
+	release, err := a.LockListeners(id)
 	if err != nil {
 		return err
 	}
 	defer release()
+	if _, err := custody.EraseFiles(id.CustodyPath()); err != nil {
+		return apperr.WithHint(err, "the identity was not destroyed, because its custody store could not be erased")
+	}
 	tomb, err := id.Store.Destroy(a.Options.Command, now)
 	if err != nil {
 		return err

@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
@@ -59,7 +58,7 @@ func runIdentityRename(a *command.Invocation, from, to string) error {
 	// A running listener has the store open under the old name. Without a store there
 	// is none, and a new lock file would suggest that a store was lost.
 	if _, err := os.Stat(id.StorePath()); err == nil {
-		release, err := core.LockReceive(id.StorePath(), a.Options.Command, now)
+		release, err := a.LockListeners(id)
 		if err != nil {
 			return err
 		}

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app"
@@ -35,7 +34,7 @@ func findByID(a *command.Invocation, aceID string) *app.Identity {
 // restoreStore replaces the store of an existing identity with the backup's. The local
 // keys and settings stay, because they may be newer.
 func (r *restoring) restoreStore(ctx context.Context, backup io.Reader, pass []byte, id *app.Identity) (*keystore.BackupContents, error) {
-	release, err := core.LockReceive(id.StorePath(), r.Options.Command, r.now)
+	release, err := r.LockListeners(id)
 	if err != nil {
 		return nil, err
 	}

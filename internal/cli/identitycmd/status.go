@@ -51,6 +51,8 @@ type statusResult struct {
 	ApprovalsPending    int      `json:"approvals_pending"`
 	Quarantined         int      `json:"quarantined"`
 	Warnings            []string `json:"warnings"`
+
+	Mesh *view.MeshSummary `json:"mesh"` // null if the identity uses neither the mesh nor custody
 }
 
 func (r statusResult) Render(p *view.Page) {
@@ -82,6 +84,7 @@ func (r statusResult) Render(p *view.Page) {
 	if r.Quarantined > 0 {
 		p.Row("in quarantine", fmt.Sprint(r.Quarantined))
 	}
+	r.Mesh.Render(p)
 	for _, w := range r.Warnings {
 		p.Row("warning", termtext.Line(w))
 	}
@@ -107,6 +110,8 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 		KeysReplaced: st.KeysReplaced,
 		Warnings:     append(append([]string{}, st.Warnings...), s.Warnings(ctx)...),
 	}
+	mesh, warnings := s.MeshSummary(ctx)
+	answer.Mesh, answer.Warnings = mesh, append(answer.Warnings, warnings...)
 	if !offline {
 		answer.Reachable = &st.Reachable
 	}

@@ -22,6 +22,7 @@ type (
 		// More is set, it counts only the first page.
 		Backlog *int `json:"backlog"`
 		More    bool `json:"more"`
+		meshStart
 	}
 	messageEvent struct {
 		Event string `json:"event"`
@@ -69,12 +70,13 @@ type (
 func listenEvents() []any {
 	return []any{
 		readyEvent{}, messageEvent{}, handledEvent{}, handlerFailedEvent{}, receiptEvent{}, requestEvent{}, contactEvent{}, connectionEvent{},
-		upkeepEvent{}, configurationEvent{}, endEvent{}, command.ErrorEvent{},
+		upkeepEvent{}, configurationEvent{}, meshEvent{}, meshStartedEvent{}, endEvent{}, command.ErrorEvent{},
 	}
 }
 
 func (e readyEvent) Render(p *view.Page) {
 	p.Line("listening as %s at %s", e.Identity, e.Relay)
+	e.meshStart.render(p)
 	if e.Backlog != nil && *e.Backlog > 0 {
 		more := ""
 		if e.More {

@@ -34,6 +34,9 @@ other commands work while the listener runs. It applies changes to the identity
 and to configured rules within a few seconds (see ace help config). Changed
 identity settings take effect after running handlers finish.
 
+If [mesh] has addresses or custody is enabled, the listener also runs the mesh
+node (see ace mesh serve) and keeps running while the relay is unreachable.
+
 With --json, each event is one line. The first event is "ready", and the last is
 "end" or "error". With --no-content, message bodies and thread IDs are null and
 contact request notes are empty. The inbox and the handler still get them.
@@ -105,6 +108,7 @@ type listener struct {
 	processed int
 	reason    string // why the listener stops; "" while it runs
 	idle      *time.Timer
+	mesh      meshStart
 	failed    error
 }
 
@@ -138,7 +142,7 @@ func runListen(ctx context.Context, a *command.Invocation, o listenOptions) erro
 	l.daemon.noteActivity()
 	defer l.daemon.watch(listening, l.responds)()
 	err = s.Run(listening, app.RunOptions{
-		PollSeconds: int64(o.poll), NoUpkeep: o.noMaintain, Forever: o.forever,
+		PollSeconds: int64(o.poll), NoUpkeep: o.noMaintain, Forever: o.forever, Mesh: o.mesh,
 		OnAlive: l.daemon.noteActivity, CanReopen: l.drained,
 		Worker: func(ctx context.Context) error { return l.handle(ctx, s) },
 	}, l.dispatch)
@@ -152,6 +156,10 @@ func (l *listener) dispatch(e app.Event) {
 	switch {
 	case e.Upkeep != nil:
 		l.onUpkeep(*e.Upkeep)
+	case e.Mesh != nil:
+		l.onMesh(*e.Mesh)
+	case e.MeshStarted != nil:
+		l.onMeshStarted(*e.MeshStarted)
 	case e.ConfigReloaded:
 		l.onConfig()
 	default:

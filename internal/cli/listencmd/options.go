@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/userinput"
@@ -20,6 +21,7 @@ type listenOptions struct {
 	idleExit                  time.Duration
 	poll                      int
 	types                     []string
+	mesh                      *app.MeshOptions // not nil for ace mesh serve
 	handlerOptions
 }
 

@@ -133,7 +133,7 @@ func (l *listener) begin(b *core.BacklogEvent) {
 	if l.o.idleExit > 0 {
 		l.idle = time.AfterFunc(l.o.idleExit, l.onIdle)
 	}
-	ready := readyEvent{Event: "ready", Identity: l.session.ACEID(), Relay: l.session.Relay()}
+	ready := readyEvent{Event: "ready", Identity: l.session.ACEID(), Relay: l.session.Relay(), meshStart: l.mesh}
 	if b != nil {
 		ready.Cursor, ready.Backlog, ready.More = view.OrNull(b.Cursor), &b.Waiting, b.More
 		if l.cursor == "" {

@@ -1,0 +1,247 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/custody"
+	"github.com/ace-toolkit/ace/internal/mesh"
+	"github.com/ace-toolkit/ace/internal/meshctl"
+)
+
+// MeshOptions run the mesh even if it is not configured. The addresses add to the
+// configured ones.
+type MeshOptions struct{ Listen, Peers []string }
+
+// MeshStarted describes a node that has just started.
+type MeshStarted struct {
+	Listen   []string // the bound addresses
+	Custody  bool
+	Restored custody.Restored
+}
+
+const (
+	// meshEventBuffer is how many events can wait for a slow consumer. Later ones
+	// are dropped; the counters still include them.
+	meshEventBuffer = 1024
+	// meshRetryDelay is the pause before a configuration that failed is tried again.
+	meshRetryDelay = 5 * time.Second
+)
+
+// meshRunner keeps the node of one [Session.Run] call in line with the
+// configuration. One goroutine uses it at a time.
+type meshRunner struct {
+	session *Session
+	options *MeshOptions // may be nil
+	on      func(Event)
+
+	began   bool
+	applied *config.Mesh // nil before the first success
+	stop    func()       // nil while no node runs
+	failed  *config.Mesh // the last configuration that could not be applied
+	retryAt time.Time    // for failed, if no node runs
+	warned  string       // the last reported failure
+}
+
+// wanted returns the configuration that should be in force.
+func (m *meshRunner) wanted() config.Mesh {
+	c := m.session.app.Config().MeshOf(m.session.Identity().Name)
+	if m.options != nil {
+		c = c.WithAddresses(m.options.Listen, m.options.Peers)
+	}
+	return c.WithHome(m.session.app.homeDir())
+}
+
+// isOn reports whether a node should run. It is safe for concurrent use.
+func (m *meshRunner) isOn() bool { return m.options != nil || m.wanted().On() }
+
+// startMesh applies the mesh configuration before an endpoint runs. A failure ends
+// the run only at its start, and never with RunOptions.Follow.
+func (r *runner) startMesh(ctx context.Context) error {
+	m, s := &r.mesh, r.session
+	if r.Follow || m.began {
+		m.follow(ctx)
+		return nil
+	}
+	m.began = true
+	if m.isOn() { // the node reports readiness, so make the checks of Listen first
+		if err := s.CheckPolicy(ctx); err != nil {
+			return err
+		}
+		release, err := core.LockReceive(s.Identity().StorePath(), s.app.Options.Command, s.Now())
+		if err == nil {
+			err = release()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return m.apply(ctx, m.wanted())
+}
+
+// follow applies a changed configuration. A failure is reported once and retried.
+func (m *meshRunner) follow(ctx context.Context) {
+	c := m.wanted()
+	// A retry would interrupt the links of a node that runs with the previous addresses.
+	waits := m.stop != nil && !reflect.DeepEqual(c.Links, m.applied.Links) || time.Now().Before(m.retryAt)
+	if reflect.DeepEqual(&c, m.applied) || waits && reflect.DeepEqual(&c, m.failed) {
+		return
+	}
+	err := m.apply(ctx, c)
+	if err == nil {
+		m.failed, m.warned = nil, ""
+		return
+	}
+	m.failed, m.retryAt = &c, time.Now().Add(meshRetryDelay)
+	// With lock_busy, another process runs the node.
+	if err.Error() != m.warned && !errors.Is(err, fault.LockBusy) && ctx.Err() == nil {
+		m.warned = err.Error()
+		m.session.app.Warn("the mesh configuration is not in force: %v", err)
+	}
+}
+
+// apply puts a configuration in force. A change of [custody] keeps the links. A
+// change of [mesh] restarts the node; if that fails, the previous links return.
+func (m *meshRunner) apply(ctx context.Context, c config.Mesh) error {
+	if err := c.Check(); err != nil {
+		return err
+	}
+	previous, on := m.applied, c.On() || m.options != nil
+	if node := m.session.mesh.Load(); node != nil && on && reflect.DeepEqual(c.Links, previous.Links) {
+		if err := node.Configure(c.Custody); err != nil {
+			return err
+		}
+		m.applied = &c
+		return nil
+	}
+	wasRunning := m.stop != nil
+	m.close()
+	var err error
+	if on {
+		err = m.open(ctx, c)
+	} else {
+		err = m.session.app.eraseDisabledCustody(m.session.Identity())
+	}
+	if err == nil {
+		m.applied = &c
+		return nil
+	}
+	if !on || !wasRunning {
+		return err
+	}
+	fallback := config.Mesh{Links: previous.Links, Custody: c.Custody}
+	if m.open(ctx, fallback) == nil {
+		m.applied = &fallback
+	}
+	return err
+}
+
+// open starts a node with its lock, its control socket and its event loop.
+func (m *meshRunner) open(ctx context.Context, c config.Mesh) error {
+	s := m.session
+	defer s.hold()()
+	id := s.Identity()
+	lock, err := s.app.LockMesh(id)
+	if err != nil {
+		return err
+	}
+	events := make(chan mesh.Event, meshEventBuffer)
+	host := newMeshHost(s, func(e core.Event) { m.on(Event{Event: e}) })
+	node, err := mesh.Start(ctx, mesh.Options{
+		Config: c.Links, Custody: s.custodyOptions(c.Custody), Host: host, URLs: s.app.URLPolicy(id), Now: s.app.preciseNow,
+		OnEvent: func(e mesh.Event) {
+			select {
+			case events <- e:
+			default:
+			}
+		},
+	})
+	if err != nil {
+		host.drain()
+		return errors.Join(explainListen(err), lock.Release())
+	}
+	stopControl, err := meshctl.Serve(id.Store.Dir(), func(q meshctl.Request) (meshctl.Response, error) {
+		return meshctl.OnNode(node, q, s.app.preciseNow().UnixMilli())
+	})
+	if err != nil {
+		host.drain()
+		return errors.Join(err, node.Close(), lock.Release())
+	}
+	s.mesh.Store(node)
+	m.on(Event{MeshStarted: &MeshStarted{node.Status().Listen, c.Custody.Enabled, node.Restored()}})
+	close(host.started)
+
+	watching, stopWatching := context.WithCancel(context.WithoutCancel(ctx))
+	var running sync.WaitGroup
+	running.Go(func() { recheckOnChange(watching, s, node) })
+	running.Go(func() { m.report(watching, events) })
+	m.stop = func() {
+		host.drain()
+		stopControl()
+		s.mesh.Store(nil)
+		err := node.Close()
+		stopWatching()
+		running.Wait()
+		if err := errors.Join(err, lock.Release()); err != nil {
+			s.app.Warn("could not stop the mesh cleanly: %v", err)
+		}
+	}
+	return nil
+}
+
+// report passes events on until ctx is cancelled and none is waiting.
+func (m *meshRunner) report(ctx context.Context, events <-chan mesh.Event) {
+	for ctx.Err() == nil || len(events) > 0 {
+		select {
+		case e := <-events:
+			m.on(Event{Mesh: &e})
+		case <-ctx.Done():
+		}
+	}
+}
+
+// close stops the node, if one runs.
+func (m *meshRunner) close() {
+	if m.stop != nil {
+		m.stop()
+		m.stop, m.applied = nil, nil
+	}
+}
+
+// recheckOnChange has the node examine its links after a commit to the store, at most
+// once a second, so that a blocked neighbour is dropped promptly.
+func recheckOnChange(ctx context.Context, s *Session, node *mesh.Node) {
+	for range s.Changes(ctx) {
+		node.Recheck()
+		sleep(ctx, 1)
+	}
+}
+
+// explainListen makes an address that cannot be bound a usage error.
+func explainListen(err error) error {
+	if errors.Is(err, fault.InvalidArgument) {
+		err = AsUsage(err)
+	}
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return apperr.Hintf(err, "choose another address; identities on one machine each need their own, in [identities.NAME.mesh]")
+	}
+	return err
+}
+
+// preciseNow is [App.Now] with fractions of a second. An injected clock has none.
+func (a *App) preciseNow() time.Time {
+	before := time.Now()
+	seconds := a.Now()
+	if after := time.Now(); before.Unix() <= seconds && seconds <= after.Unix() {
+		return after
+	}
+	return time.Unix(seconds, 0)
+}

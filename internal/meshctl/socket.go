@@ -1,0 +1,170 @@
+package meshctl
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/wire"
+)
+
+// SocketFile is the name of the socket in an identity's folder. Only the owner can
+// enter that folder.
+const SocketFile = "mesh.sock"
+
+const (
+	// greetingTimeout is how long a node has to show that it is responsive.
+	greetingTimeout = 5 * time.Second
+	// maxRequest fits the largest packet in Base64.
+	maxRequest = 2 * wire.MaxPacketBytes
+	// exchangeTimeout limits how long a client can occupy the server.
+	exchangeTimeout = time.Minute
+	// maxPath is the longest socket path that every supported system accepts.
+	maxPath = 103
+)
+
+// Errors of [Call].
+var (
+	ErrNotRunning   = errors.New("no mesh node is running")
+	ErrUnresponsive = errors.New("the mesh node does not respond")
+)
+
+// Serve answers requests at the socket in dir until stop is called. The caller holds
+// the mesh lock, so an existing socket was left by a killed process. Code:
+// storage_failed.
+func Serve(dir string, handle func(Request) (Response, error)) (stop func(), err error) {
+	path := filepath.Join(dir, SocketFile)
+	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fault.Wrap(fault.StorageFailed, err)
+	}
+	listener, err := atSocket(dir, func(address *net.UnixAddr) (*net.UnixListener, error) { return net.ListenUnix("unix", address) })
+	if err != nil {
+		return nil, fault.Wrap(fault.StorageFailed, err)
+	}
+	listener.SetUnlinkOnClose(false) // its address may be a link that is gone
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() {
+		for ctx.Err() == nil {
+			conn, err := listener.Accept()
+			if err == nil {
+				running.Go(func() { answer(ctx, conn, handle) })
+				continue
+			}
+			select { // the process may be out of file descriptors
+			case <-ctx.Done():
+			case <-time.After(100 * time.Millisecond):
+			}
+		}
+	})
+	stop = func() {
+		cancel()
+		os.Remove(path)
+		listener.Close()
+		running.Wait()
+	}
+	if err := os.Chmod(path, 0o600); err != nil {
+		stop()
+		return nil, fault.Wrap(fault.StorageFailed, err)
+	}
+	return stop, nil
+}
+
+// answer serves one connection. It ignores write errors, which mean that the client
+// has gone.
+func answer(ctx context.Context, conn net.Conn, handle func(Request) (Response, error)) {
+	defer conn.Close()
+	_ = conn.SetDeadline(time.Now().Add(exchangeTimeout))
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	_, _ = io.WriteString(conn, "\n")
+	q, err := readRequest(conn)
+	var r Response
+	if err == nil {
+		r, err = handle(q)
+	}
+	_ = json.NewEncoder(conn).Encode(newReply(r, err))
+}
+
+func readRequest(r io.Reader) (q Request, err error) {
+	decoder := json.NewDecoder(io.LimitReader(r, maxRequest))
+	decoder.DisallowUnknownFields() // an ignored member could widen an erase
+	return q, fault.Wrapf(fault.InvalidArgument, decoder.Decode(&q), "request to the mesh node")
+}
+
+// Call sends a request to the node that runs for the identity in dir. It fails with
+// [ErrNotRunning], with [ErrUnresponsive] (code lock_busy), or with the error of the
+// operation.
+func Call(ctx context.Context, dir string, q Request) (Response, error) {
+	if _, err := os.Lstat(filepath.Join(dir, SocketFile)); errors.Is(err, fs.ErrNotExist) {
+		return Response{}, ErrNotRunning
+	}
+	conn, err := atSocket(dir, func(address *net.UnixAddr) (*net.UnixConn, error) { return net.DialUnix("unix", nil, address) })
+	if errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, fs.ErrNotExist) {
+		return Response{}, ErrNotRunning
+	}
+	var r reply
+	if err == nil {
+		defer conn.Close()
+		defer context.AfterFunc(ctx, func() { conn.Close() })()
+		r, err = exchange(conn, q)
+	}
+	switch {
+	case err == nil:
+		return r.result()
+	case ctx.Err() != nil:
+		return Response{}, context.Cause(ctx)
+	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+		return Response{}, ErrNotRunning // it has just stopped
+	}
+	return Response{}, fault.Wrap(fault.LockBusy, fmt.Errorf("%w: %v", ErrUnresponsive, err))
+}
+
+// exchange sends the request only after the greeting, so that a suspended node does
+// not run it when it resumes.
+func exchange(conn net.Conn, q Request) (r reply, err error) {
+	_ = conn.SetDeadline(time.Now().Add(greetingTimeout))
+	if _, err := conn.Read(make([]byte, 1)); err != nil {
+		return r, err
+	}
+	_ = conn.SetDeadline(time.Now().Add(exchangeTimeout))
+	request, err := json.Marshal(q)
+	if err == nil {
+		_, err = conn.Write(request)
+	}
+	if err != nil {
+		return r, err
+	}
+	return r, json.NewDecoder(conn).Decode(&r)
+}
+
+// atSocket calls open with the address of the socket in dir. If that path is too
+// long for a socket, the address goes through a temporary link to dir.
+func atSocket[T any](dir string, open func(*net.UnixAddr) (T, error)) (none T, err error) {
+	if dir, err = filepath.Abs(dir); err != nil {
+		return none, err
+	}
+	path := filepath.Join(dir, SocketFile)
+	if len(path) > maxPath {
+		temporary, err := os.MkdirTemp("/tmp", "ace-") // $TMPDIR may be long too
+		if err != nil {
+			return none, err
+		}
+		defer os.RemoveAll(temporary)
+		link := filepath.Join(temporary, "identity")
+		if err := os.Symlink(dir, link); err != nil {
+			return none, err
+		}
+		path = filepath.Join(link, SocketFile)
+	}
+	return open(&net.UnixAddr{Net: "unix", Name: path})
+}
