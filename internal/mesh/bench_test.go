@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/ace-toolkit/ace/core/suite"
 )
 
@@ -26,11 +28,20 @@ func loopbackLink(b *testing.B, dialler, acceptor *Node) (dialled, accepted *lin
 	return dialled, accepted
 }
 
-// BenchmarkForward compares forwarding a 10 KB frame, from reading one TLS
-// socket to writing another, with verifying one ML-DSA-65 signature under an
-// expanded key. The host's admission lookup is a map here. The target is at most
-// 3 verifications per frame.
+// threadTime returns the CPU time of the calling thread, in user and kernel mode.
+func threadTime() time.Duration {
+	var t unix.Timespec
+	must(0, unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &t))
+	return time.Duration(t.Nano())
+}
+
+// BenchmarkForward compares the CPU time of forwarding a 10 KB frame, from
+// reading one TLS socket to writing another, with that of verifying one ML-DSA-65
+// signature under an expanded key. The host's admission lookup is a map here. The
+// target is at most 3 verifications per frame.
 func BenchmarkForward(b *testing.B) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
 	w, ctx := newWorld(b), context.Background()
 	sender, forwarder, recipient := w.newDevice(), w.newDevice(), w.newDevice()
 	n := forwarder.assemble()
@@ -47,16 +58,16 @@ func BenchmarkForward(b *testing.B) {
 		n.budget, n.limits, n.seen = bucket{}, neighbourLimits{}, newKeyCache(suppressionTime)
 		want(b, "sending", writeBody(source.conn, data), nil)
 
-		start := time.Now()
+		start := threadTime()
 		want(b, "receiving", n.receive(ctx, in, must(readBody(in.conn, 0, maxFrameBytes))), nil)
 		item, _, _ := n.nextOutgoing(out)
 		item.finish(n, out, writeBody(out.conn, item.prepare(ctx, n, out)) == nil)
-		forwarding += time.Since(start)
+		forwarding += threadTime() - start
 
 		must(readBody(sink.conn, 1, maxFrameBytes))
-		start = time.Now()
+		start = threadTime()
 		want(b, "signature", key.Verify(message, signature, "bench"), true)
-		verifying += time.Since(start)
+		verifying += threadTime() - start
 	}
 	b.ReportMetric(float64(forwarding.Nanoseconds())/float64(b.N), "ns/op")
 	b.ReportMetric(float64(len(data)), "frame-bytes")
@@ -93,11 +104,12 @@ func BenchmarkIdleLink(b *testing.B) {
 			dialled, accepted := loopbackLink(b, leaf.node, hub.node)
 			want(b, "register", leaf.node.register(context.Background(), dialled), nil)
 			want(b, "register", hub.node.register(context.Background(), accepted), nil)
-			m := leaf.sendAs(hub, large)
-			for m.pending() {
-				time.Sleep(time.Millisecond)
+			for _, m := range []*message{leaf.sendAs(hub, large), hub.sendAs(leaf, large)} {
+				for m.pending() {
+					time.Sleep(time.Millisecond)
+				}
+				m.from.node.Withdraw(m.id)
 			}
-			leaf.node.Withdraw(m.id)
 		}
 		perEnd = (inUse() - before) / (2 * links)
 		for _, d := range w.devices {

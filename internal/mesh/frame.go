@@ -1,8 +1,10 @@
 package mesh
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -19,7 +21,9 @@ const (
 	// cannot equal a core action or the ID of an official profile.
 	signingContext = "urn:ace-toolkit:mesh:1"
 
-	packetPrefix = "__ACE_PKT__"
+	// packetMember introduces the last member of a packet frame. Metadata values
+	// are strings, so followed by a brace it occurs nowhere else.
+	packetMember = `,"packet":`
 
 	// The reserved metadata keys.
 	requestKey   = "__custody"
@@ -34,7 +38,9 @@ const (
 )
 
 // frame is the unit that links carry: a packet or a custody receipt, with the
-// fields that route it.
+// fields that route it. It is a JSON object with either a "content" string or, as
+// its last member, a "packet" in canonical form. A forwarder copies the packet's
+// bytes; as an escaped string they would double the cost of forwarding.
 //
 // A frame never contains a deposit request. decodeFrame returns the request
 // separately and only encodeDeposit writes one, so no forwarded or stored copy
@@ -43,19 +49,25 @@ type frame struct {
 	id, sender, recipient string
 	ttl, hops             int64
 	timestampMS           int64
-	content               string
+	content               string     // of a control frame
+	rawPacket             []byte     // of a packet frame; not checked until packet is called
 	metadata              wire.Value // an object of strings
 }
 
 func packetFrame(p *packet.Packet, ttl int, nowMS int64) *frame {
 	return &frame{
 		id: p.MessageID, sender: p.From, recipient: p.To, ttl: int64(ttl), timestampMS: nowMS,
-		content: packetPrefix + string(p.Raw()), metadata: wire.NewObject(),
+		rawPacket: p.Raw(), metadata: wire.NewObject(),
 	}
 }
 
+// decodeFrame parses a frame, which shares the memory of data.
 func decodeFrame(data []byte) (*frame, custody.Request, error) {
-	v, err := wire.ParseSparse(data, 1, wire.Keep{Depth: 1, Members: maxMetadataEntries + 1})
+	header, rawPacket := data, []byte(nil)
+	if i := bytes.Index(data, []byte(packetMember+"{")); i >= 0 && data[len(data)-1] == '}' {
+		header, rawPacket = append(data[:i:i], '}'), data[i+len(packetMember):len(data)-1]
+	}
+	v, err := wire.ParseSparse(header, 1, wire.Keep{Depth: 1, Members: maxMetadataEntries + 1})
 	if err != nil {
 		return nil, custody.Request{}, err
 	}
@@ -68,8 +80,11 @@ func decodeFrame(data []byte) (*frame, custody.Request, error) {
 		ttl:         r.Int("ttl"),
 		hops:        r.Int("hop_count"),
 		timestampMS: r.Int("timestamp"),
-		content:     r.String("content"),
+		rawPacket:   rawPacket,
 		metadata:    r.Value("metadata"),
+	}
+	if !f.isPacket() {
+		f.content = r.String("content")
 	}
 	switch {
 	case f.sender == f.recipient:
@@ -106,18 +121,21 @@ func (f *frame) meta(key string) string {
 	return text
 }
 
-// encode returns the frame's canonical JSON.
 func (f *frame) encode() []byte {
-	return wire.NewObject(
+	header := wire.NewObject(
 		wire.M("id", wire.NewString(f.id)),
 		wire.M("sender", wire.NewString(f.sender)),
 		wire.M("recipient", wire.NewString(f.recipient)),
 		wire.M("ttl", wire.NewInt(f.ttl)),
 		wire.M("hop_count", wire.NewInt(f.hops)),
 		wire.M("timestamp", wire.NewInt(f.timestampMS)),
-		wire.M("content", wire.NewString(f.content)),
 		wire.M("metadata", f.metadata),
-	).AppendCanonical(make([]byte, 0, len(f.content)+512))
+	)
+	if !f.isPacket() {
+		return header.With("content", wire.NewString(f.content)).Canonical()
+	}
+	text := header.Canonical()
+	return slices.Concat(text[:len(text)-1], []byte(packetMember), f.rawPacket, []byte("}"))
 }
 
 // encodeDeposit encodes one of the node's own frames with a deposit request.
@@ -131,19 +149,18 @@ func (f frame) encodeDeposit() []byte {
 // message with a junk frame.
 type frameKey [sha256.Size]byte
 
-func (f *frame) key() frameKey { return sha256.Sum256(wire.EncodePayload(f.sender, f.id, f.content)) }
+// key covers the sender and the ID too, because the packet contains them.
+func (f *frame) key() frameKey { return sha256.Sum256(f.rawPacket) }
 
-func (f *frame) isPacket() bool { return strings.HasPrefix(f.content, packetPrefix) }
+func (f *frame) isPacket() bool { return f.rawPacket != nil }
 
 // packet returns the packet in the frame. Like a relay (07#send step 1), it
 // checks the packet's form and not its signature.
 func (f *frame) packet() (*packet.Packet, error) {
-	text, ok := strings.CutPrefix(f.content, packetPrefix)
-	raw := []byte(text)
-	if _, rest, canonical := packet.CutEnvelope(raw); !ok || !canonical || len(rest) > 0 {
+	if _, rest, canonical := packet.CutEnvelope(f.rawPacket); !canonical || len(rest) > 0 {
 		return nil, errors.New("the frame does not contain a packet in canonical form")
 	}
-	p, err := packet.Decode(raw)
+	p, err := packet.Decode(f.rawPacket)
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package mesh
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"reflect"
 	"testing"
 
@@ -54,11 +55,11 @@ func FuzzFrame(f *testing.F) {
 			return
 		}
 		again, request, err := decodeFrame(frame.encode())
-		if err != nil || request.Present || again.key() != frame.key() || !again.metadata.Equal(frame.metadata) {
+		if err != nil || request.Present || again.key() != frame.key() || again.content != frame.content || !again.metadata.Equal(frame.metadata) {
 			t.Fatalf("after encoding: request %v, error %v", request, err)
 		}
 		frame.signedBy(a.identity.State(), w.now().Unix())
-		if p, err := frame.packet(); err == nil && packetPrefix+string(p.Raw()) != frame.content {
+		if p, err := frame.packet(); err == nil && (!bytes.Equal(p.Raw(), frame.rawPacket) || !json.Valid(data)) {
 			t.Error("a packet that is not canonical was accepted")
 		}
 	})

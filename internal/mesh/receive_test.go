@@ -52,10 +52,13 @@ func TestBadFramesAreCounted(t *testing.T) {
 			{"malformed", func() []byte { return metadata(1, 65, 1) }},
 			{"malformed", func() []byte { return metadata(1, 1, 8193) }},
 			{"malformed", func() []byte { return metadata(2, 1, 8192) }},
+			{"malformed", func() []byte {
+				return bytes.Replace(a.frameTo(c).encode(), []byte("{"), []byte(`{"content":"",`), 1)
+			}},
 			{"own_echo", func() []byte { return b.frameTo(c).encode() }},
 			{"blocked_sender", func() []byte { return blocked.frameTo(c).encode() }},
-			{"unknown_prefix", func() []byte { return packet(func(f *frame) { f.content = "__OTHER__{}" }) }},
-			{"bad_packet", func() []byte { return packet(func(f *frame) { f.content += " " }) }},
+			{"unknown_prefix", func() []byte { return packet(func(f *frame) { f.rawPacket, f.content = nil, "__OTHER__{}" }) }},
+			{"bad_packet", func() []byte { return packet(func(f *frame) { f.rawPacket = append(f.rawPacket, ' ') }) }},
 			{"bad_packet", func() []byte { return packet(func(f *frame) { f.id = a.frameTo(c).id }) }},
 			{"bad_packet", func() []byte { return packet(func(f *frame) { f.recipient = b.id }) }},
 			{"stale_packet", func() []byte { return dated(-7*24*time.Hour - time.Second) }},

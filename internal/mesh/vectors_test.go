@@ -244,11 +244,14 @@ func acceptCase(t *testing.T, in object) object {
 	if !in.is("store_room") {
 		records = append(records, &custody.Record{Depositor: "third", Bytes: cfg.MaxBytes})
 	}
-	// The chapter's sealed prefix stands for ours.
-	f := frame{content: strings.Replace(in.text("outer_prefix"), "__MLS_ENC__", packetPrefix, 1) + "{}"}
+	// The chapter's sealed prefix stands for a packet frame.
+	f := frame{content: in.text("outer_prefix")}
+	if f.content == "__MLS_ENC__" {
+		f = frame{rawPacket: []byte("{}")}
+	}
 	battery, _ := parseBattery(fmt.Sprint(in.number("battery")))
 	refusal, _ := custody.Judge(cfg, records, custody.Candidate{
-		MessageID: "m", Sender: in.text("sender"), Frame: []byte(f.content), Sealed: f.isPacket(),
+		MessageID: "m", Sender: in.text("sender"), Frame: f.encode(), Sealed: f.isPacket(),
 		Request:     custody.Request{Present: in["custody_key"] != nil, Token: in.text("custody_key")},
 		ArrivalPeer: in.text("arrival_peer"), Admitted: in.is("session"),
 		LowBattery: battery.low(Config{SoftFloor: int(in.number("battery_soft_floor"))}),
