@@ -43,6 +43,7 @@ type Candidate struct {
 	Sealed      bool   // the content is an encrypted packet
 	ArrivalPeer string // proved by the link; "" if none
 	Admitted    bool   // the arrival peer is admitted now
+	Blocked     bool   // the arrival peer was blocked after the frame arrived
 	LowBattery  bool   // the level is at or below the soft floor
 }
 
@@ -65,7 +66,7 @@ func Judge(cfg Config, records []*Record, c Candidate) (Refusal, []*Record) {
 		return NotDepositor, nil
 	case slices.ContainsFunc(records, func(r *Record) bool { return r.MessageID == c.MessageID }):
 		return Duplicate, nil
-	case !c.Admitted && !cfg.AcceptsStrangers():
+	case c.Blocked, !c.Admitted && !cfg.AcceptsStrangers():
 		return StrangerRefused, nil
 	case c.LowBattery:
 		return Battery, nil

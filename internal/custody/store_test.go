@@ -305,6 +305,16 @@ func TestRecordThatCannotBeDeletedIsNotSentAgain(t *testing.T) {
 	want(t, "rows", must(Measure(o.Path)).Entries, 1)
 }
 
+func TestExpiredRecordIsNotSentBeforeTheSweep(t *testing.T) {
+	t.Parallel()
+	o := newOptions(t)
+	s, _ := restore(t, o, startMS)
+	r, lastMS := deposit(s, "a", "ann"), startMS+o.Config.HoldMS
+	want(t, "eligible at the end of the hold", len(s.Eligible(r.Recipient, lastMS)), 1)
+	want(t, "eligible after it", len(s.Eligible(r.Recipient, lastMS+1)), 0)
+	want(t, "frame sent after it", must(s.BeginSend(r.ID, r.Recipient, lastMS+1)) != nil, false)
+}
+
 func TestPacketWindowEndsAFutureDatedRecord(t *testing.T) {
 	t.Parallel()
 	r := Record{AcceptedAtMS: 2 * startMS, SignedAt: startMS / 1000}

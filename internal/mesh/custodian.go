@@ -29,7 +29,7 @@ func (n *Node) custodianLoop(ctx context.Context) {
 		}
 		if fw := n.firstAbandoned(); fw != nil {
 			n.judge(ctx, fw)
-			continue
+			n.wakeCustodian.notify() // one per turn, so that deposits cannot starve redelivery
 		}
 		wait := min(time.Until(nextSweep), n.untilExpiry())
 		for _, l := range n.linkList() {
@@ -87,11 +87,9 @@ func (n *Node) firstAbandoned() *forward {
 func (n *Node) judge(ctx context.Context, fw *forward) {
 	c := fw.candidate
 	standing, err := n.host.Standing(ctx, c.ArrivalPeer)
-	// A depositor that was blocked during the last five seconds has no tier.
-	if standing == Blocked {
-		c.ArrivalPeer = ""
-	}
-	c.Admitted, c.LowBattery = err == nil && standing == Admitted, n.battery.read().low(n.cfg)
+	// If the lookup fails the depositor might be blocked, so it gets no tier.
+	c.Admitted, c.Blocked = err == nil && standing == Admitted, err != nil || standing == Blocked
+	c.LowBattery = n.battery.read().low(n.cfg)
 	verdict, err := n.store.Deposit(c, n.nowMS())
 	accepted := err == nil && verdict.Refusal == ""
 

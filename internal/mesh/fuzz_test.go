@@ -38,7 +38,9 @@ func FuzzProof(f *testing.F) {
 	id, agent, _ := d.Identity(context.Background())
 	f.Add(proof{agent.Value(), now, must(id.Sign(signingContext, now, []byte("one connection")))}.encode())
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if _, _, err := verifyProof(data, d.id, []byte("another connection"), now, descriptor.Options{}); err == nil {
+		// Each fuzzing process has its own keys, so the peer is the one in the input.
+		p, _ := decodeProof(data)
+		if _, _, err := verifyProof(data, descriptor.StatedID(p.agent), []byte("another connection"), now, descriptor.Options{}); err == nil {
 			t.Error("a proof verified on another connection")
 		}
 	})

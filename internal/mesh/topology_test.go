@@ -249,6 +249,12 @@ func TestStrangerTier(t *testing.T) {
 		pass(abandonTime)
 		want(t, "accepted", b.counters().Accepted, 1)
 		want(t, "custody receipts", d.node.Status().Own.ReceiptsReceived, 1)
+
+		d.send(e)
+		pass(time.Second)
+		b.setStanding(d, Blocked)
+		pass(abandonTime)
+		want(t, "stranger_refused after a block", b.counters().Refused[custody.StrangerRefused], 2)
 	})
 }
 
