@@ -63,7 +63,7 @@ func TestHelpFits80Columns(t *testing.T) {
 func TestExplainFits80Columns(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewStage(t)
-	commands := [][]string{{"explain"}, {"profile", "list"}}
+	commands := [][]string{{"explain"}, {"profile", "list"}, {"profile", "show", "text"}}
 	for _, e := range apperr.Explanations() {
 		commands = append(commands, []string{"explain", e.Code})
 	}

@@ -217,6 +217,7 @@ func operate(s *clitest.Stage, do func(...string) string, alice string) {
 	do("relay", "bench", "listen", "--url", url, "--duration", "100ms", "--streams", "1")
 	do("relay", "drain")
 	do("relay", "restore", backup, "--data", filepath.Join(s.Dir, "restored"))
+	do("relay", "reset", "--data", filepath.Join(s.Dir, "restored"), "--yes", "--confirm", "restored")
 }
 
 // permit writes a permit of alice's for bob to a file.

@@ -108,7 +108,7 @@ func (r auditEntry) Render(p *view.Page) {
 func (r auditEntry) detail(p *view.Page) string {
 	switch {
 	case r.Relay != nil:
-		return *r.Relay
+		return p.Quote(*r.Relay) // may be cut, so that the table fits a terminal
 	case r.KELSeq != nil:
 		return fmt.Sprintf("seq %d", *r.KELSeq)
 	case r.ExpiresAt != nil:

@@ -98,9 +98,19 @@ func (r profileResult) Render(p *view.Page) {
 	for _, m := range r.Messages {
 		p.Row("message", termtext.Line(m.Type), m.Digest)
 		if p.Command == "ace profile show" {
-			p.Line("%s", termtext.JSON(m.Schema))
+			p.Line("%s", schemaText(p, m.Schema))
 		}
 	}
+}
+
+// schemaText returns a schema on one line, or indented on a terminal.
+func schemaText(p *view.Page, schema json.RawMessage) []byte {
+	line := termtext.JSON(schema)
+	var indented bytes.Buffer
+	if !p.TTY || json.Indent(&indented, line, "", "  ") != nil {
+		return line
+	}
+	return indented.Bytes()
 }
 
 // showManifest describes a manifest. The schemas come from its text, because that

@@ -75,7 +75,7 @@ func listenEvents() []any {
 }
 
 func (e readyEvent) Render(p *view.Page) {
-	p.Line("listening as %s at %s", e.Identity, e.Relay)
+	p.Line("listening as %s at %s", p.ID(e.Identity), e.Relay)
 	e.meshStart.render(p)
 	if e.Backlog != nil && *e.Backlog > 0 {
 		more := ""

@@ -44,7 +44,7 @@ func NewRestoreCmd(a *command.Invocation) *cobra.Command {
 		Use:   "restore MESSAGE_ID... [flags]",
 		Short: "Move archived or trashed messages back to the inbox",
 		Long: `Move messages from the archive or the trash back to the inbox. To restore an
-identity from a backup, use ace identity restore.`,
+identity from a backup, use ace identity backup restore.`,
 		Example: "  ace restore 3f2a9c1e",
 	})
 }
@@ -92,7 +92,7 @@ func newFilingCmd(a *command.Invocation, to mailbox.Folder, move moveFunc, c *co
 		return a.ForEach(ctx, ids, func(id string) error {
 			m, err := findMessage(ctx, s, id, peer)
 			if err != nil && to == mailbox.Inbox && isFile(id) {
-				return apperr.Hintf(err, "to restore an identity from a backup, run ace identity restore %s", view.ShellQuote(id))
+				return apperr.Hintf(err, "to restore an identity from a backup, run ace identity backup restore %s", view.ShellQuote(id))
 			}
 			if err != nil {
 				return err

@@ -57,7 +57,7 @@ func TestFiling(t *testing.T) {
 	if r := p.Try("restore", ids[0], "00000000", ids[1]); r.Status == apperr.ExitOK || !strings.Contains(r.Err, "no message has the ID") {
 		t.Errorf("restore with an unknown ID: %+v", r)
 	}
-	if r := p.Try("restore", p.Write("backup", "")); !strings.Contains(r.Err, "ace identity restore") {
+	if r := p.Try("restore", p.Write("backup", "")); !strings.Contains(r.Err, "ace identity backup restore") {
 		t.Errorf("restore with a file: %+v", r)
 	}
 	wantTexts(p, "inbox", "one,two,three")
