@@ -9,6 +9,8 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/tui/keymap"
+	"github.com/ace-toolkit/ace/internal/tui/theme"
 )
 
 const (
@@ -138,6 +140,10 @@ func (m *model) sessionEvent(e app.Event) {
 	case e.Following != nil:
 		m.link = link{state: following, holder: e.Following.PID}
 	case c.State == "connected":
+		if m.link.state == offline && m.counts.Outbox > 0 {
+			// 06#outbox-sender step 3 fixes the delays, so reconnecting does not start an attempt.
+			m.say(theme.Warn, "Queued messages wait for their next retry. To retry now, press "+m.keys.Key(keymap.Retry)+" in Outbox.")
+		}
 		m.link = link{state: live}
 		m.loadStatus()
 	case c.State == "refetching":

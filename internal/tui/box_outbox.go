@@ -1,9 +1,11 @@
 package tui
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
@@ -74,9 +76,35 @@ func (o outgoing) id() string { return o.MessageID }
 func (o outgoing) row() row { return messageRow(o.Message) }
 
 func (o outgoing) read(ctx context.Context, s *app.Session, r readRequest) (page, error) {
+	doc, err := outgoingDoc(ctx, s, o.Message, r.now)
+	if err != nil {
+		return page{}, err
+	}
 	events, err := s.Timeline(ctx, o.Message)
-	doc := messageDoc(o.Message, r.now).Gap().Append(timelineDoc(events, r.now))
+	doc.Gap().Append(timelineDoc(events, r.now))
 	return page{title: draw.Join(draw.Text(theme.Muted, "To "), peerTitle(o.Peer, o.ThreadID)), doc: doc}, err
+}
+
+// outgoingDoc shows an outgoing message. A commerce message that needs approval is
+// followed by the one it answers, because an accept states no terms of its own.
+func outgoingDoc(ctx context.Context, s *app.Session, msg mailbox.Message, now time.Time) (*draw.Doc, error) {
+	doc := messageDoc(msg, now)
+	if msg.State != core.StatePendingApproval || msg.Damaged || !isCommerce(msg.Type) {
+		return doc, nil
+	}
+	if t, ok, err := s.CommerceThread(ctx, msg.Key()); !ok || t.Entries == 0 {
+		return doc, err
+	}
+	d, err := s.Deal(ctx, msg.Key())
+	switch {
+	case err != nil:
+		return nil, err
+	case !bytes.Equal(d.Refer(msg.Type, msg.Body).Canonical(), msg.Body.Canonical()):
+		return doc.Text(theme.Warn, "! The thread has changed, so this message can no longer be approved."), nil
+	case d.Last == nil:
+		return doc.Text(theme.Warn, "! The message that this answers is no longer stored."), nil
+	}
+	return doc.Gap().Rule("in answer to").Append(messageDoc(*d.Last, now)), nil
 }
 
 func (o outgoing) actions(m *model) []action {
@@ -95,11 +123,20 @@ func (m *model) messageActions(msg mailbox.Message) (actions []action) {
 }
 
 func (m *model) approve(msg mailbox.Message) {
-	var out core.Outgoing
-	m.confirm("Send this to "+msg.Peer.Name()+"?", "approve", messageDoc(msg, m.now()), operation{
-		success: "Approved.", cli: []string{"outbox approve", msg.MessageID},
-		run:  outboxJob((*app.Session).Approve, msg.MessageID, &out),
-		then: func() { m.attempt(out) },
+	var (
+		doc *draw.Doc
+		out core.Outgoing
+	)
+	now := m.now()
+	m.await(func(ctx context.Context, s *app.Session) (err error) {
+		doc, err = outgoingDoc(ctx, s, msg, now)
+		return err
+	}, func() {
+		m.confirm("Send this to "+msg.Peer.Name()+"?", "approve", doc, operation{
+			success: "Approved.", cli: []string{"outbox approve", msg.MessageID},
+			run:  outboxJob((*app.Session).Approve, msg.MessageID, &out),
+			then: func() { m.attempt(out) },
+		})
 	})
 }
 

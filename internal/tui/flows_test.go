@@ -10,6 +10,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
+	"github.com/ace-toolkit/ace/internal/app"
 )
 
 func wantReceived(t *testing.T, a agent, parts ...string) {
@@ -69,6 +70,25 @@ func TestApprovalsAndQuarantine(t *testing.T) {
 	d.press("0", "a", "y", "x", "y").see("Nothing is in quarantine").press("1").see("Your customer list")
 }
 
+func TestApprovalShowsTheOffer(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.configure(`policy.rules = [{ type = "ace:commerce:accept:1", do = "ask" }]`)
+	alice, bob := w.pair()
+	alice.send(bob, "manual", commerce.RFQ, `{"need":"A manual"}`)
+	bob.pull()
+	d := w.openAlice()
+	bob.deliver(alice, "manual", commerce.Offer, `{"price":"180","currency":"USD","terms":"Two days, one revision"}`)
+	d.press("5").see("your turn").press("m", "accept", "enter", "y").see("needs approval")
+	d.press("3").see("in answer to", "Two days, one revision").press("a").see("Send this to bob?")
+	if question := d.screen(); !strings.Contains(question[strings.Index(question, "Send this to bob?"):], "Price       180") {
+		t.Errorf("the question lacks the price:\n%s", question)
+	}
+	d.press("esc")
+	bob.deliver(alice, "manual", commerce.Offer, `{"price":"500","currency":"USD"}`)
+	d.see("The thread has changed").lacks("in answer to").press("a", "y").see("✗")
+}
+
 func TestPurchase(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -108,6 +128,8 @@ func TestOffline(t *testing.T) {
 	d := w.openAlice()
 	w.stopRelay()
 	d.see("○ offline").press("c", "enter", "later", "ctrl+s").see("· queued")
+	d.sessionEvent(app.Event{Event: core.Event{Connection: &core.ConnectionEvent{State: "connected"}}})
+	d.see("To retry now, press y in Outbox")
 	d.press("4", "y").see("attempt 2").press("A", "abandon", "enter").see("? abandoned")
 }
 

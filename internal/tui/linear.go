@@ -67,7 +67,8 @@ func (l *linear) busy() bool {
 	}
 	firstHits := l.list.searching && len(l.list.entries) > linearPageSize
 	loading := l.list.stale && !firstHits || l.reader.loader.cancel != nil || !l.counted && l.readErr == nil
-	return loading || l.awaiting > 0 || l.operations > 0
+	mayCloseRow := l.reading && !l.list.searching && l.list.loader.cancel != nil // as after a decision
+	return loading || mayCloseRow || l.awaiting > 0 || l.operations > 0
 }
 
 // step prints what has changed, reads a line and acts on it.

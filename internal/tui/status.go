@@ -88,7 +88,7 @@ func (m *model) problems() (list []toast) {
 	case stopped:
 		add(theme.Bad, m.link.reason+" Press "+m.keys.Key(keymap.Redraw)+" to try again.")
 	case offline:
-		add(theme.Warn, "Offline. You can read and write; messages stay queued until the relay is back.")
+		add(theme.Warn, "Offline. You can read and write; messages stay queued and are retried.")
 	case refetching:
 		add(theme.Warn, "Some messages wait at the relay. "+m.link.reason)
 	case connecting:
