@@ -93,7 +93,8 @@ func TestSearchAndReply(t *testing.T) {
 		"nothing found":    {"search", "absent", "--fail-empty"},
 		"query is empty":   {"search", " "},
 		"archive":          {"search", "in:bin"},
-		"has no text":      {"reply", id},
+		"text is missing":  {"reply", id},
+		"--wait=relayed":   {"reply", id, "--wait", "relayed"},
 		"delivered":        {"reply", id, "x", "--wait=soon"},
 		"not a message ID": {"reply", "bob", "x"},
 	} {
@@ -101,6 +102,8 @@ func TestSearchAndReply(t *testing.T) {
 			t.Errorf("%q: %+v, want an error with %q", args, r, want)
 		}
 	}
+	p.Must("reply", id, "--wait=relayed", "delivered")
+	wantTexts(p, "search is:outgoing", "delivered,answer")
 }
 
 func TestTypedFiltersAndOrdinaryText(t *testing.T) {

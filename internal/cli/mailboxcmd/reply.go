@@ -3,15 +3,11 @@ package mailboxcmd
 import (
 	"cmp"
 	"context"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
-	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -52,7 +48,10 @@ func runReply(ctx context.Context, a *command.Invocation, id string, text []stri
 			return app.AsUsage(err)
 		}
 	}
-	body, err := replyBody(a, text)
+	if err := a.RefuseValueAsText(text, "--wait", core.StateRelayed, core.StateDelivered); err != nil {
+		return err
+	}
+	body, err := a.TextBody(text)
 	if err != nil {
 		return err
 	}
@@ -76,26 +75,4 @@ func runReply(ctx context.Context, a *command.Invocation, id string, text []stri
 		}
 		return cmp.Or(a.Print(view.NewOutgoingResult(out)), err)
 	})
-}
-
-// replyBody returns the text of the argument, or else that of standard input without
-// its final line break.
-func replyBody(a *command.Invocation, text []string) (wire.Value, error) {
-	switch {
-	case len(text) > 0 && text[0] != "-":
-		return app.TextBody(text[0])
-	case len(text) == 0 && a.IO.InTTY:
-		return wire.Value{}, apperr.Hintf(apperr.Usagef("the reply has no text"), `give the text in quotes, or "-" to read it from standard input`)
-	case a.Options.Passphrase.UsesStdin():
-		return wire.Value{}, apperr.Usagef("standard input cannot provide both the passphrase and the text")
-	}
-	data, err := a.ReadArg("-", wire.MaxPlaintextBytes, fault.InvalidArgument)
-	if err != nil {
-		return wire.Value{}, app.AsUsage(err)
-	}
-	line, ended := strings.CutSuffix(string(data), "\n")
-	if ended {
-		line = strings.TrimSuffix(line, "\r")
-	}
-	return app.TextBody(line)
 }

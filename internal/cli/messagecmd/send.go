@@ -150,19 +150,8 @@ func sendBody(a *command.Invocation, text []string, o sendOptions) (wire.Value, 
 		return memberBody(a, o)
 	case o.messageType != config.ProfileText:
 		return wire.Value{}, apperr.Hintf(apperr.Usagef("a message of type %s has fields, not TEXT", config.ShortType(o.messageType)), "give each field as --set NAME=VALUE, or the whole body with --body or --body-file")
-	case len(text) > 0 && text[0] != "-":
-		return app.TextBody(text[0])
-	case len(text) == 0 && a.IO.InTTY:
-		return wire.Value{}, apperr.Hintf(apperr.Usagef("the message text is missing"), "give the text after the peer, or - to read it from standard input")
 	}
-	if a.Options.Passphrase.UsesStdin() {
-		return wire.Value{}, apperr.Usagef("the passphrase and the text cannot both come from standard input")
-	}
-	data, err := a.ReadArg("-", wire.MaxPlaintextBytes, fault.InvalidArgument)
-	if err != nil {
-		return wire.Value{}, app.AsUsage(err)
-	}
-	return app.TextBody(userinput.Text(data))
+	return a.TextBody(text)
 }
 
 // sourceName names a file argument in an error.
