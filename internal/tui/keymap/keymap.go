@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/ace-toolkit/ace/internal/spelling"
 )
 
 // Interrupt always quits and cannot be bound.
@@ -28,7 +30,7 @@ func New(overrides map[string][]string) (*Map, error) {
 	for _, name := range names {
 		b := m.find(Command(name))
 		if b == nil {
-			return nil, fmt.Errorf("%.40q is not a command; press ? in the TUI to list the commands", name)
+			return nil, unknownCommand(name)
 		}
 		b.Keys = nil
 	}
@@ -125,4 +127,17 @@ func (m *Map) Key(c Command) string {
 		return keys[0]
 	}
 	return ":" + string(c)
+}
+
+// unknownCommand cannot refer to the help screen: the TUI does not start until the
+// name is corrected.
+func unknownCommand(name string) error {
+	var names []string
+	for _, b := range defaults {
+		names = append(names, string(b.Command))
+	}
+	if near := spelling.Nearest(name, names, 2); near != "" {
+		return fmt.Errorf("%.40q is not a command; did you mean %s?", name, near)
+	}
+	return fmt.Errorf("%.40q is not a command; use %s", name, spelling.List(names, "or"))
 }

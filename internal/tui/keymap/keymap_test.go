@@ -38,6 +38,8 @@ func TestRebinding(t *testing.T) {
 func TestInvalidBindings(t *testing.T) {
 	for want, overrides := range map[string]map[string][]string{
 		"not a command":     {"archiv": {"e"}},
+		"mean archive?":     {"archve": {"e"}},
+		"use down, up,":     {"forward-message": {"f"}},
 		"not a key":         {"send": {"ctrl+enter"}},
 		"always quits":      {"copy": {"ctrl+c"}},
 		"needed for typing": {"send": {"s"}},
