@@ -48,8 +48,8 @@ func (e *Endpoint) ReceiveDirect(ctx context.Context, p *packet.Packet, on func(
 }
 
 // LocalAgent returns this identity's PublishedAgent without contacting the relay.
-// If the stored one is missing, outdated or past half of its lifetime, LocalAgent
-// signs a new one, which the next upkeep publishes.
+// If the stored one is missing, has an old log or is past half of its lifetime,
+// LocalAgent signs a new one, which the next upkeep publishes.
 //
 // Codes: identity_unavailable, invalid_argument for invalid document fields,
 // storage_failed.
@@ -58,7 +58,6 @@ func (e *Endpoint) LocalAgent(ctx context.Context) (agent *descriptor.PublishedA
 	if err != nil {
 		return nil, err
 	}
-	p := &publication{Endpoint: e, now: now}
 	err = e.store.View(ctx, func(tx *store.Tx) error {
 		own, ok, err := tx.Own(store.OwnDescriptor)
 		if err == nil && ok {
@@ -66,9 +65,16 @@ func (e *Endpoint) LocalAgent(ctx context.Context) (agent *descriptor.PublishedA
 		}
 		return err
 	})
-	if err != nil || agent != nil && p.upToDate(agent) {
-		return agent, err
+	if err != nil {
+		return nil, err
 	}
+	// Other differences from the Config do not count: another process may have
+	// published newer settings.
+	if agent != nil && agent.Usable(now, e.config.Identity.State()) && !tooFarAhead(agent.IssuedAt, now) &&
+		2*(agent.ExpiresAt-now) >= agent.ExpiresAt-agent.IssuedAt {
+		return agent, nil
+	}
+	p := &publication{Endpoint: e, now: now}
 	err = e.store.Update(ctx, func(tx *store.Tx) (err error) {
 		agent, _, err = p.prepareDescriptor(tx, -1)
 		return err

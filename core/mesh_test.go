@@ -133,6 +133,7 @@ func TestLocalAgentIsRenewedOfflineAndPublishedLater(t *testing.T) {
 	alice := newAgent(t, r, open())
 	published := alice.publish(false)
 	r.stop()
+	alice.reopen(func(c *core.Config) { c.Profiles = nil }) // settings that differ from the published ones
 	same, err := alice.LocalAgent(t.Context())
 	if err != nil || same.ExpiresAt != published.DescriptorExpires {
 		t.Fatalf("a current descriptor was replaced: %v", err)

@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/custody"
 	"github.com/ace-toolkit/ace/internal/mesh"
 	"github.com/ace-toolkit/ace/internal/meshctl"
+	"github.com/ace-toolkit/ace/keystore"
 )
 
 // MeshOptions run the mesh even if it is not configured. The addresses add to the
@@ -106,6 +107,18 @@ func (m *meshRunner) follow(ctx context.Context) {
 		m.warned = err.Error()
 		m.session.app.Warn("the mesh configuration is not in force: %v", err)
 	}
+}
+
+// checkKeys fails if a node runs and another process has replaced the signing key.
+// Without a relay, neighbours learn the new key only from the node's links.
+func (m *meshRunner) checkKeys() error {
+	if m.stop == nil {
+		return nil
+	}
+	if err := m.session.Keys().CheckCurrent(); errors.Is(err, keystore.ErrReplaced) {
+		return err
+	}
+	return nil
 }
 
 // apply puts a configuration in force. A change of [custody] keeps the links. A

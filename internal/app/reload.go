@@ -114,6 +114,9 @@ func (r *runner) followSettings(ctx context.Context) error {
 			r.on(Event{ConfigReloaded: true})
 		}
 		r.mesh.follow(ctx)
+		if err := r.mesh.checkKeys(); err != nil {
+			return err
+		}
 		if !changed {
 			continue
 		}

@@ -17,16 +17,16 @@ import (
 // meshConfig is [mesh] as written: nil is a key that is left out. The fields have
 // the names and meanings of [mesh.Config].
 type meshConfig struct {
-	Listen     *[]string `toml:"listen" default:"[]"`
-	Peers      *[]string `toml:"peers" default:"[]"`
-	Accept     *string   `toml:"accept" default:"any"`
-	MaxLinks   *int      `toml:"max_links" default:"32"`
-	AllowRelay *bool     `toml:"allow_relay" default:"true"`
-	Fanout     *int      `toml:"fanout" default:"3"`
-	MaxTTL     *int      `toml:"max_ttl" default:"8"`
-	Battery    *string   `toml:"battery" default:"auto"`
-	SoftFloor  *int      `toml:"soft_floor" default:"30"`
-	HardFloor  *int      `toml:"hard_floor" default:"15"`
+	Listen     []string `toml:"listen" default:"[]"`
+	Peers      []string `toml:"peers" default:"[]"`
+	Accept     *string  `toml:"accept" default:"any"`
+	MaxLinks   *int     `toml:"max_links" default:"32"`
+	AllowRelay *bool    `toml:"allow_relay" default:"true"`
+	Fanout     *int     `toml:"fanout" default:"3"`
+	MaxTTL     *int     `toml:"max_ttl" default:"8"`
+	Battery    *string  `toml:"battery" default:"auto"`
+	SoftFloor  *int     `toml:"soft_floor" default:"30"`
+	HardFloor  *int     `toml:"hard_floor" default:"15"`
 }
 
 // custodyConfig is [custody] as written. The fields have the names and meanings of
@@ -71,7 +71,7 @@ func overlay[Table any](dst any, tables ...Table) {
 	for _, table := range tables {
 		for field, value := range reflect.ValueOf(table).Fields() {
 			if !value.IsNil() {
-				reflect.ValueOf(dst).Elem().FieldByName(field.Name).Set(value.Elem())
+				reflect.ValueOf(dst).Elem().FieldByName(field.Name).Set(reflect.Indirect(value))
 			}
 		}
 	}
@@ -137,7 +137,11 @@ func (m Mesh) violations() []custody.Violation { return m.Links.Violations(m.Cus
 func (conf *Config) checkMesh(c checker) {
 	report := func(table tomlfile.Key, v custody.Violation) {
 		key := table.Child(strings.Split(v.Key, ".")...)
-		c.report(key, apperr.Hintf(errors.New(v.Text), meshHint)).deferred = true
+		hint := meshHint
+		if strings.HasPrefix(v.Key, "custody.") {
+			hint += "; ace custody config set changes several keys at once"
+		}
+		c.report(key, apperr.Hintf(errors.New(v.Text), "%s", hint)).deferred = true
 	}
 	shared := conf.MeshOf("").violations()
 	for _, v := range shared {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/custody"
@@ -20,7 +21,7 @@ func TestMeshTablesMatchTheirPackages(t *testing.T) {
 	} {
 		var got, want []string
 		for _, f := range tomlfile.Fields(table) {
-			got = append(got, fmt.Sprint(table.Field(f.Index[0]).Name, " ", f.Name, " ", f.Type.Elem(), " ", defaultOf(f)))
+			got = append(got, fmt.Sprint(table.Field(f.Index[0]).Name, " ", f.Name, " ", strings.TrimPrefix(f.Type.String(), "*"), " ", defaultOf(f)))
 		}
 		v := reflect.ValueOf(defaults)
 		for _, f := range tomlfile.Fields(v.Type()) {
@@ -55,5 +56,15 @@ custody = { enabled = false }
 	}
 	if quiet.On() || quiet.Links.Accept != mesh.AcceptAdmitted || quiet.Custody.HoldMS != 1000 {
 		t.Errorf("overridden: %+v", quiet)
+	}
+}
+
+func TestTypedMeshAddresses(t *testing.T) {
+	t.Parallel()
+	want := []string{"[::1]:7431", "unix:/run/link"}
+	for _, args := range [][]string{want, {"[::1]:7431, unix:/run/link"}, {`["[::1]:7431", "unix:/run/link"]`}} {
+		if got, err := ParseValue(tomlfile.Key{"mesh", "listen"}, args...); err != nil || fmt.Sprint(got) != fmt.Sprint(want) {
+			t.Errorf("%q: got %v, %v", args, got, err)
+		}
 	}
 }

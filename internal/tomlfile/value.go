@@ -51,7 +51,7 @@ func ParseValue(t reflect.Type, typed string) (any, error) {
 			return unquoted, nil
 		}
 		return text, nil
-	case kind == kindList && kindOf(deref(t.Elem())) == kindString && !strings.HasPrefix(text, "["):
+	case kind == kindList && kindOf(deref(t.Elem())) == kindString && (!strings.HasPrefix(text, "[") || startsWithIPv6(text)):
 		return userinput.List(text), nil
 	}
 	f, err := Parse("", []byte("v = "+text))
@@ -59,4 +59,10 @@ func ParseValue(t reflect.Type, typed string) (any, error) {
 		return nil, fmt.Errorf("must be %s, not %.80q", kindOf(t), typed)
 	}
 	return f.Tree["v"], nil
+}
+
+// startsWithIPv6 tells an address such as [::1]:80 from the start of a TOML list.
+func startsWithIPv6(text string) bool {
+	host, _, found := strings.Cut(text, "]:")
+	return found && !strings.ContainsAny(host, `"'`)
 }

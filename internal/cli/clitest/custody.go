@@ -2,6 +2,7 @@ package clitest
 
 import (
 	"encoding/json"
+	"slices"
 	"testing"
 
 	"github.com/ace-toolkit/ace/core/packet"
@@ -31,9 +32,10 @@ func Deposit(t testing.TB, custodian, from *app.Session, to string) string {
 	must(err)
 	frame, err := json.Marshal(map[string]any{
 		"id": p.MessageID, "sender": p.From, "recipient": to, "ttl": 7, "hop_count": 1, "timestamp": now * 1000,
-		"content": "__ACE_PKT__" + string(p.Raw()), "metadata": map[string]string{},
+		"metadata": map[string]string{},
 	})
 	must(err)
+	frame = slices.Concat(frame[:len(frame)-1], []byte(`,"packet":`), p.Raw(), []byte("}")) // it must be the last member
 	settings := custody.DefaultConfig()
 	settings.Enabled = true
 	store, err := custody.Open(custody.Options{

@@ -268,6 +268,22 @@ func TestLinkOverUnixSocketAndBlock(t *testing.T) {
 	bob.prints(`"event":"link.down"`)
 }
 
+func TestNewSigningKeyReachesNeighbourWithoutRelay(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t)
+	alice, bob := n.device(), n.device()
+	alice.befriend(bob)
+	n.relay.stop()
+	bob.serve()
+	alice.serve(bob.address)
+	alice.linked(1)
+
+	alice.Must("identity", "delegate", "--yes", "--no-publish")
+	bob.await("a second link", func() bool { return strings.Count(bob.node.out.String(), `"event":"link.up"`) == 2 })
+	alice.linked(1)
+	alice.seesDelivered(alice.send(bob, "signed with the new key"))
+}
+
 func TestDemo(t *testing.T) {
 	t.Parallel()
 	out := clitest.NewStage(t).Must("demo", "--mesh")

@@ -111,6 +111,9 @@ func (r runningResult) forwarding() string {
 	if battery.Charging != nil && *battery.Charging {
 		state += ", charging"
 	}
+	if battery.Error != "" {
+		state += "; the battery level is unknown: " + termtext.Line(battery.Error)
+	}
 	return state
 }
 
