@@ -94,7 +94,7 @@ var owners = map[string][]string{
 const pureBelow = 5
 
 var (
-	impure  = []string{"core/ownerfile", "internal/custody", "core/dial", "core/sqlconn", "internal/failpoint", "internal/testsize", "core/store", "relaysvc/packetlog", "relaysvc/relaydb", "keystore", "internal/userinput", "internal/tomlfile"}
+	impure  = []string{"core/ownerfile", "internal/custody", "core/dial", "core/sqlconn", "internal/failpoint", "internal/proxytest", "internal/testsize", "core/store", "relaysvc/packetlog", "relaysvc/relaydb", "keystore", "internal/userinput", "internal/tomlfile"}
 	effects = []string{"os", "os/exec", "os/signal", "net", "net/http", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "database/sql"}
 )
 

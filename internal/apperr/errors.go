@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/policy"
+	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/internal/termtext"
@@ -127,9 +128,12 @@ var causeHints = []struct {
 // relayHints replace a code's general advice when a relay returns the code, because
 // it then refers to our request and not to a peer's document.
 var relayHints = map[fault.Code]string{
-	fault.InvalidSignature: "requests are signed for the relay's exact address; check that your relay URL matches its public URL",
-	fault.KELConflict:      "your keys were replaced on another machine. If that was you, use that machine. If not, run ace identity recover",
+	fault.InvalidSignature: "requests are signed for the relay's exact address; check that your relay URL matches its public URL. If it does, check whether your keys were replaced: ace doctor",
+	fault.KELConflict:      keysReplaced,
+	relayapi.StaleSeq:      keysReplaced,
 }
+
+const keysReplaced = "your keys were replaced on another machine. If that was you, use that machine. If not, run ace identity recover"
 
 // HintFor returns the most specific next step for an error: its own hint, the hint
 // for its cause, or the advice for the remote or local code.

@@ -57,7 +57,7 @@ func Explanations() []Explanation {
 		{"receiver_capacity", "there is no room for more messages", "handle or remove old messages, then try again"},
 		{"thread_busy", "an earlier message in this thread is waiting for its receipt", "fetch the receipt with ace pull; ace outbox list shows the waiting message"},
 		{"invalid_registration", "the relay rejected the registration request as malformed", "update ace; if the error persists, report it as a bug"},
-		{"stale_seq", "the relay has a newer key event log for this identity", "use the newest copy of the identity"},
+		{"stale_seq", "the relay has a newer key event log for this identity", keysReplaced},
 		{"future_seq", "the relay does not have the latest key event log of this identity", "run ace publish"},
 		{"not_found", "the relay does not serve this path", "check that the URL points to an ACE relay"},
 		{"replay", "the relay has already seen this request", "run the command again"},

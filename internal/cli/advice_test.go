@@ -86,3 +86,28 @@ func TestAdviceAboutAListenerWithTheOldPassphrase(t *testing.T) {
 	p.Listen(nil)
 	p.Says(apperr.ExitOK, "restart it with the new passphrase", "identity", "passphrase", "bob", "--new-passphrase-file", p.Path("pass"))
 }
+
+func TestPullAfterARecoveryElsewhere(t *testing.T) {
+	t.Parallel()
+	clitest.SkipUnderRace(t)
+	p := clitest.NewPair(t)
+	p.Must("--home="+p.Path("new"), "identity", "recover", "--yes", "--from-relay", "dev",
+		"--next-root", p.Path(".config/ace-recovery/alice.next-root"), "--new-next-root-out", p.Path("next"))
+	if r := p.Try("--as", "alice", "pull"); r.Status == apperr.ExitOK || !strings.Contains(r.Err, "your keys were replaced on another machine") {
+		t.Errorf("%+v", r)
+	}
+}
+
+func TestWrongRelayAddressNamesTheRightOne(t *testing.T) {
+	t.Parallel()
+	clitest.SkipUnderRace(t)
+	s := clitest.NewStage(t)
+	address := clitest.FreeAddress(t)
+	public := "http://" + address
+	s.Relay("--listen", address)
+	s.Must("init", "--yes", "--relay", "dev")
+	r := s.Try("pull", "--relay", strings.Replace(public, "127.0.0.1", "localhost", 1))
+	if r.Status == apperr.ExitOK || !strings.Contains(r.Err, `its public URL is "`+public+`"`) {
+		t.Errorf("%+v", r)
+	}
+}

@@ -16,7 +16,7 @@ func TestEveryFlagTakesTypedForms(t *testing.T) {
 	t.Parallel()
 	forms := map[string]struct{ typed, want string }{
 		"bool": {" Yes\r", "true"}, "int": {" 3\r", "3"}, "int64": {" 3\r", "3"}, "float64": {" 0.5\r", "0.5"},
-		"duration": {" 2 Days\r", "2d"}, "seconds": {" 1m 30s\r", "90"},
+		"duration": {" 2 Days\r", "2d"},
 	}
 	_, all := wholeCommandTree(t)
 	checked := 0

@@ -32,6 +32,9 @@ func valueText(err error) string {
 		return err.Error()
 	}
 	value := invalid.GetValue()
+	if !errors.As(err, new(*strconv.NumError)) {
+		return invalid.Unwrap().Error()
+	}
 	if errors.Is(err, strconv.ErrRange) {
 		return fmt.Sprintf("%s is out of range", value)
 	}
@@ -86,7 +89,7 @@ func (f secondsFlag) Set(text string) error {
 	return nil
 }
 
-func (f secondsFlag) Type() string { return "seconds" }
+func (f secondsFlag) Type() string { return "int" }
 
 func (f secondsFlag) String() string { return strconv.Itoa(*f.at) }
 

@@ -111,6 +111,8 @@ func (r auditEntry) detail(p *view.Page) string {
 		return p.Quote(*r.Relay) // may be cut, so that the table fits a terminal
 	case r.KELSeq != nil:
 		return fmt.Sprintf("seq %d", *r.KELSeq)
+	case r.ExpiresAt != nil && !p.TTY: // scripts read this column
+		return "ends " + p.Time(*r.ExpiresAt)
 	case r.ExpiresAt != nil:
 		return "expires " + p.Time(*r.ExpiresAt)
 	case r.Count != nil:
