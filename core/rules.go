@@ -5,10 +5,11 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/core/profile/delegation"
+	"github.com/ace-toolkit/ace/core/profile/task"
 )
 
-// install builds the profile set from the enabled profiles, their official rules
-// and the given rules. Rules of disabled official profiles still commit messages
+// install builds the profile set from the enabled profiles, their built-in rules
+// and the given rules. Built-in rules of disabled profiles still commit messages
 // that were sent earlier. Code: invalid_argument.
 func install(profiles []*profile.Manifest, rules []profile.Rule) (*profile.Set, error) {
 	set := profile.NewSet()
@@ -28,7 +29,7 @@ func install(profiles []*profile.Manifest, rules []profile.Rule) (*profile.Set, 
 			return nil, err
 		}
 	}
-	for _, id := range []string{profile.CommerceID, profile.DelegationID} {
+	for _, id := range []string{profile.CommerceID, profile.DelegationID, task.ID} {
 		if _, enabled := set.Profile(id); !enabled {
 			set.GovernLate(ruleOf(id), id)
 		}
@@ -36,13 +37,15 @@ func install(profiles []*profile.Manifest, rules []profile.Rule) (*profile.Set, 
 	return set, nil
 }
 
-// ruleOf returns the rule of an official profile, nil for one that has none.
+// ruleOf returns the rule of an official or bundled profile, nil for one that has none.
 func ruleOf(id string) profile.Rule {
 	switch id {
 	case profile.CommerceID:
 		return commerce.Rule{}
 	case profile.DelegationID:
 		return delegation.Rule{}
+	case task.ID:
+		return task.Rule{}
 	}
 	return nil
 }

@@ -9,19 +9,27 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
+	"github.com/ace-toolkit/ace/core/profile/task"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Thread is a negotiation between a buyer and a seller in the commerce profile
-// (commerce#threads).
+// Thread is a trade between a buyer and a seller (commerce#threads), or a task.
+// For a task, the states and roles have the values that package task defines.
 type Thread struct {
+	Profile  string // [profile.CommerceID] or [task.ID]
 	ThreadID string // untrusted; chosen by the party that opened the thread
 	Peer     string // ACE ID
 	PeerName string
 	State    commerce.State
+	Final    bool          // no message follows
 	Role     commerce.Role // this identity's role
-	// Enabled reports whether the commerce profile is enabled. If not, this
+	PeerRole commerce.Role
+	// Version is the number of a task's latest proposal, or 0.
+	Version int
+	// Awaited is the party of a task that is expected to answer, or "".
+	Awaited commerce.Role
+	// Enabled reports whether the profile is enabled. If not, this
 	// identity cannot send or accept the thread's messages.
 	Enabled bool
 	// Next lists the messages that either party may send in this state. It is
@@ -42,10 +50,28 @@ type Thread struct {
 	Expired   bool // ExpiresAt has passed; advisory only, messages are still accepted
 }
 
-// MyTurn reports whether this identity may send the next message now.
+// MyTurn reports whether this identity may send the next message now. It is false
+// while a task awaits the peer's answer, although Next may allow a cancellation or
+// another proposal.
 func (t Thread) MyTurn() bool {
 	mine := func(m commerce.Move) bool { return m.By == t.Role }
-	return t.Pending == "" && slices.ContainsFunc(t.Next, mine)
+	return t.Pending == "" && (t.Awaited == "" || t.Awaited == t.Role) && slices.ContainsFunc(t.Next, mine)
+}
+
+// threadProfile is a profile whose threads the endpoint lists.
+type threadProfile struct {
+	id      string
+	opening string   // the type that starts a thread
+	types   []string // all its types
+	// describe sets the members of a Thread that the profile's rule determines.
+	describe func(*Endpoint, *store.Tx, *Thread, store.Thread, int64) error
+}
+
+func threadProfiles() []threadProfile {
+	return []threadProfile{
+		{profile.CommerceID, commerce.RFQ, commerce.Rule{}.Types(), (*Endpoint).describeTrade},
+		{task.ID, task.Invite, task.Rule{}.Types(), (*Endpoint).describeTask},
+	}
 }
 
 // ThreadEntry is an accepted message of a thread.
@@ -56,7 +82,7 @@ type ThreadEntry struct {
 	From      string // ACE ID
 }
 
-// Threads returns the commerce threads with a peer, or with all peers if peer is
+// Threads returns the trades and tasks with a peer, or with all peers if peer is
 // "", most recently updated last. A thread whose opening message still awaits
 // its receipt is listed as idle, with no history.
 func (e *Endpoint) Threads(ctx context.Context, peer string) (list []Thread, err error) {
@@ -65,9 +91,13 @@ func (e *Endpoint) Threads(ctx context.Context, peer string) (list []Thread, err
 		return nil, err
 	}
 	err = e.store.View(ctx, func(tx *store.Tx) error {
-		rows, err := tx.Threads(profile.CommerceID, peer)
-		if err != nil {
-			return err
+		var rows []store.Thread
+		for _, p := range threadProfiles() {
+			some, err := tx.Threads(p.id, peer)
+			if err != nil {
+				return err
+			}
+			rows = append(rows, some...)
 		}
 		opening, err := e.openings(tx, now)
 		if err != nil {
@@ -94,21 +124,26 @@ func (e *Endpoint) Threads(ctx context.Context, peer string) (list []Thread, err
 // openings returns the threads that have no history because their opening
 // message awaits its receipt.
 func (e *Endpoint) openings(tx *store.Tx, now int64) (list []store.Thread, err error) {
-	waiting, err := tx.PendingOf(commerce.RFQ, e.ACEID(), now-wire.OfflineWindowSeconds)
-	for _, row := range waiting {
-		_, known, err := tx.Thread(profile.CommerceID, row.Peer, row.ThreadID)
+	for _, p := range threadProfiles() {
+		waiting, err := tx.PendingOf(p.opening, e.ACEID(), now-wire.OfflineWindowSeconds)
 		if err != nil {
 			return nil, err
 		}
-		if !known {
-			row.State = string(commerce.Idle)
-			list = append(list, row)
+		for _, row := range waiting {
+			_, known, err := tx.Thread(p.id, row.Peer, row.ThreadID)
+			if err != nil {
+				return nil, err
+			}
+			if !known {
+				row.Profile, row.State = p.id, string(commerce.Idle)
+				list = append(list, row)
+			}
 		}
 	}
-	return list, err
+	return list, nil
 }
 
-// ThreadPeers returns the peers that have a commerce thread with the given ID.
+// ThreadPeers returns the peers that have a trade or task with the given ID.
 // Thread IDs are unique only per peer.
 func (e *Endpoint) ThreadPeers(ctx context.Context, threadID string) (peers []string, err error) {
 	now, err := e.now()
@@ -116,8 +151,12 @@ func (e *Endpoint) ThreadPeers(ctx context.Context, threadID string) (peers []st
 		return nil, err
 	}
 	err = e.store.View(ctx, func(tx *store.Tx) error {
-		if peers, err = tx.ThreadPeers(profile.CommerceID, threadID); err != nil {
-			return err
+		for _, p := range threadProfiles() {
+			some, err := tx.ThreadPeers(p.id, threadID)
+			if err != nil {
+				return err
+			}
+			peers = append(peers, some...)
 		}
 		opening, err := e.openings(tx, now)
 		for _, row := range opening {
@@ -126,12 +165,14 @@ func (e *Endpoint) ThreadPeers(ctx context.Context, threadID string) (peers []st
 			}
 		}
 		slices.Sort(peers)
+		peers = slices.Compact(peers)
 		return err
 	})
 	return peers, err
 }
 
-// Thread returns a commerce thread and its history, oldest entry first. Code:
+// Thread returns a trade or task and its history, oldest entry first. If both have
+// the ID, it returns the trade, unless only the task is still open. Code:
 // invalid_argument when there is none.
 func (e *Endpoint) Thread(ctx context.Context, peer, threadID string) (t Thread, history []ThreadEntry, err error) {
 	now, err := e.now()
@@ -146,7 +187,7 @@ func (e *Endpoint) Thread(ctx context.Context, peer, threadID string) (t Thread,
 		if t, err = e.threadOf(tx, row, now); err != nil {
 			return err
 		}
-		entries, err := tx.ThreadEntries(profile.CommerceID, peer, threadID, 0)
+		entries, err := tx.ThreadEntries(row.Profile, peer, threadID, 0)
 		for _, entry := range slices.Backward(entries) {
 			history = append(history, ThreadEntry{Type: entry.Type, MessageID: entry.MessageID, Timestamp: entry.Timestamp, From: entry.Sender})
 		}
@@ -155,10 +196,18 @@ func (e *Endpoint) Thread(ctx context.Context, peer, threadID string) (t Thread,
 	return t, history, err
 }
 
-func (e *Endpoint) threadRow(tx *store.Tx, peer, threadID string, now int64) (store.Thread, error) {
-	row, ok, err := tx.Thread(profile.CommerceID, peer, threadID)
-	if err != nil || ok {
-		return row, err
+func (e *Endpoint) threadRow(tx *store.Tx, peer, threadID string, now int64) (row store.Thread, err error) {
+	for _, p := range threadProfiles() {
+		other, ok, err := tx.Thread(p.id, peer, threadID)
+		if err != nil {
+			return row, err
+		}
+		if ok && (row.Profile == "" || row.Final && !other.Final) {
+			row = other
+		}
+	}
+	if row.Profile != "" {
+		return row, nil
 	}
 	opening, err := e.openings(tx, now)
 	if err != nil {
@@ -172,15 +221,14 @@ func (e *Endpoint) threadRow(tx *store.Tx, peer, threadID string, now int64) (st
 }
 
 func (e *Endpoint) threadOf(tx *store.Tx, row store.Thread, now int64) (t Thread, err error) {
-	t = Thread{
-		ThreadID: row.ThreadID, Peer: row.Peer, State: commerce.State(row.State), Role: commerce.Seller,
-		Entries: row.Entries, UpdatedAt: row.HeadAt,
+	profiles := threadProfiles()
+	p := profiles[slices.IndexFunc(profiles, func(p threadProfile) bool { return p.id == row.Profile })]
+	t = Thread{Profile: p.id, ThreadID: row.ThreadID, Peer: row.Peer, Final: row.Final, Entries: row.Entries, UpdatedAt: row.HeadAt}
+	if err := p.describe(e, tx, &t, row, now); err != nil {
+		return t, err
 	}
-	if _, t.Enabled = e.profiles.Type(commerce.RFQ); t.Enabled {
-		t.Next = commerce.Next(t.State)
-	}
-	if row.Opener == e.ACEID() {
-		t.Role = commerce.Buyer
+	if _, t.Enabled = e.profiles.Type(p.opening); !t.Enabled {
+		t.Next = nil
 	}
 	if t.PeerName, err = tx.Name(row.Peer); err != nil {
 		return t, err
@@ -188,18 +236,26 @@ func (e *Endpoint) threadOf(tx *store.Tx, row store.Thread, now int64) (t Thread
 	if t.Pending, err = e.node.PendingOn(tx, row.Peer, row.ThreadID, now); err != nil {
 		return t, err
 	}
-	if t.Held, err = heldOn(tx, row.Peer, row.ThreadID); err != nil {
-		return t, err
-	}
-	return t, e.addExpiry(tx, &t, now)
+	t.Held, err = heldOn(tx, row.Peer, row.ThreadID, p.types)
+	return t, err
 }
 
-// heldOn returns the IDs of a thread's commerce messages that await approval.
-// Other message types do not affect the thread.
-func heldOn(tx *store.Tx, peer, threadID string) (ids []string, err error) {
+// describeTrade sets the members of a thread that the commerce rule determines.
+func (e *Endpoint) describeTrade(tx *store.Tx, t *Thread, row store.Thread, now int64) error {
+	t.State, t.Role, t.PeerRole = commerce.State(row.State), commerce.Seller, commerce.Buyer
+	if row.Opener == e.ACEID() {
+		t.Role, t.PeerRole = t.PeerRole, t.Role
+	}
+	t.Next = commerce.Next(t.State)
+	return e.addExpiry(tx, t, now)
+}
+
+// heldOn returns the IDs of a thread's messages that await approval and have one of
+// the given types. Other message types do not affect the thread.
+func heldOn(tx *store.Tx, peer, threadID string, types []string) (ids []string, err error) {
 	held, err := tx.HeldOn(peer, threadID)
 	for _, h := range held {
-		if slices.Contains(commerce.Rule{}.Types(), h.Type) {
+		if slices.Contains(types, h.Type) {
 			ids = append(ids, h.MessageID)
 		}
 	}
@@ -219,11 +275,32 @@ func (e *Endpoint) Reference(ctx context.Context, peer, threadID, messageType st
 	return member, messageID, err
 }
 
+// ReferenceMember is [Endpoint.Reference] for trades and tasks. For a task message
+// it returns the version to state. The key is "" if the type needs no such member.
+func (e *Endpoint) ReferenceMember(ctx context.Context, peer, threadID, messageType string) (m wire.Member, err error) {
+	if _, ok := (task.Status{}).VersionFor(messageType); !ok {
+		member, id, err := e.Reference(ctx, peer, threadID, messageType)
+		return wire.M(member, wire.NewString(id)), err
+	}
+	err = e.store.View(ctx, func(tx *store.Tx) error {
+		status, err := e.taskStatus(tx, peer, threadID)
+		version, _ := status.VersionFor(messageType)
+		// Version 0 would fail the schema before the rule can say that there is no proposal.
+		m = wire.M("version", wire.NewInt(int64(max(version, 1))))
+		return err
+	})
+	return m, err
+}
+
 // pruneThreads deletes threads past their retention period
-// (commerce#bounds-and-retention).
+// (commerce#bounds-and-retention). Tasks have the same one.
 func (e *Endpoint) pruneThreads(ctx context.Context, now int64) error {
 	return e.store.Update(ctx, func(tx *store.Tx) error {
-		_, err := tx.DeleteThreads(profile.CommerceID, commerce.DeletableBefore(now))
-		return err
+		for _, p := range threadProfiles() {
+			if _, err := tx.DeleteThreads(p.id, commerce.DeletableBefore(now)); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 }

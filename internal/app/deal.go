@@ -7,12 +7,11 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 )
 
-// CommerceThread returns the commerce thread of a conversation, if it has one.
+// CommerceThread returns the commerce thread or task of a conversation, if it has one.
 func (s *Session) CommerceThread(ctx context.Context, k mailbox.Key) (t core.Thread, ok bool, err error) {
 	if k.ThreadID == "" {
 		return t, false, nil
@@ -25,7 +24,7 @@ func (s *Session) CommerceThread(ctx context.Context, k mailbox.Key) (t core.Thr
 	return t, err == nil, err
 }
 
-// Deal is a snapshot of a commerce thread, from which a person writes the next
+// Deal is a snapshot of a commerce thread or task, from which a person writes the next
 // message. The zero value is a thread that has not started.
 type Deal struct {
 	core.Thread
@@ -39,7 +38,7 @@ type Deal struct {
 
 // Refer adds the reference that a message needed at the time of the snapshot
 // (commerce#references). If the thread has moved on, sending the result fails with
-// bad_reference, so nobody accepts an offer that they have not seen.
+// bad_reference or stale_version, so nobody accepts an offer that they have not seen.
 func (d Deal) Refer(messageType string, body wire.Value) wire.Value {
 	if r, ok := d.references[messageType]; ok {
 		return body.With(r.Key, r.Value)
@@ -47,19 +46,19 @@ func (d Deal) Refer(messageType string, body wire.Value) wire.Value {
 	return body
 }
 
-// Deal returns a snapshot of a conversation's commerce thread. Code:
+// Deal returns a snapshot of a conversation's commerce thread or task. Code:
 // invalid_argument if there is none.
 func (s *Session) Deal(ctx context.Context, k mailbox.Key) (d Deal, err error) {
 	defer s.hold()()
 	// The references are read first, so they are never newer than the messages shown.
 	d.references = map[string]wire.Member{}
-	for _, messageType := range (commerce.Rule{}).Types() {
-		member, id, err := s.Endpoint().Reference(ctx, k.Peer, k.ThreadID, messageType)
+	for _, messageType := range threadTypes() {
+		member, err := s.Endpoint().ReferenceMember(ctx, k.Peer, k.ThreadID, messageType)
 		if err != nil {
 			return d, err
 		}
-		if member != "" {
-			d.references[messageType] = wire.M(member, wire.NewString(id))
+		if member.Key != "" {
+			d.references[messageType] = member
 		}
 	}
 	var history []core.ThreadEntry

@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
+	"github.com/ace-toolkit/ace/core/profile/task"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/userinput"
@@ -98,7 +99,7 @@ func (s *Session) Deny(ctx context.Context, out core.Outgoing) (core.Outgoing, e
 // has moved on must be written again, because its body contains the old reference.
 func decisionError(err error, out core.Outgoing) error {
 	switch {
-	case errors.Is(err, commerce.BadReference):
+	case errors.Is(err, commerce.BadReference), errors.Is(err, task.StaleVersion):
 		return apperr.Hintf(err, "the thread has changed since you wrote this; run ace outbox deny %s, then send it again", out.MessageID)
 	case out.State == core.StatePendingApproval:
 		return err

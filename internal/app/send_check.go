@@ -64,15 +64,15 @@ func threadError(err error, r SendRequest) error {
 	return apperr.Hintf(err, "see whose turn it is: ace thread show %s --with %s", view.ShellQuote(r.ThreadID), r.To)
 }
 
-// checkThread generates a thread ID for an rfq that has none. Every other commerce
-// message needs an existing thread.
+// checkThread generates a thread ID for an rfq or invite that has none. Every other
+// commerce or task message needs an existing thread.
 func (r *SendRequest) checkThread() error {
 	switch {
 	case r.ThreadID != "" && !wire.IsThreadID(r.ThreadID):
 		return apperr.Usagef("--thread must be at most %d characters, without control characters", wire.MaxThreadIDLength)
-	case r.ThreadID != "" || !config.IsCommerce(r.Type):
+	case r.ThreadID != "" || !NeedsThread(r.Type):
 		return nil
-	case r.Type != commerce.RFQ:
+	case !opensThread(r.Type):
 		return apperr.Hintf(apperr.Usagef("a message of type %s needs --thread", config.ShortType(r.Type)), "find the thread with ace thread list")
 	}
 	r.ThreadID, r.opened = suite.NewMessageID(), true
@@ -85,10 +85,10 @@ func (r *SendRequest) repeats(earlier core.Outgoing, body wire.Value) wire.Value
 	if r.opened && earlier.Type == r.Type {
 		r.ThreadID = earlier.ThreadID
 	}
-	if !config.IsCommerce(r.Type) || r.ExactBody || earlier.Type != r.Type {
+	if !NeedsThread(r.Type) || r.ExactBody || earlier.Type != r.Type {
 		return body
 	}
-	member, _ := commerce.Reference(r.Type, profile.Thread{})
+	member := referenceMember(r.Type)
 	held, has := earlier.Body.Get(member)
 	if _, set := body.Get(member); set || !has {
 		return body
@@ -96,19 +96,16 @@ func (r *SendRequest) repeats(earlier core.Outgoing, body wire.Value) wire.Value
 	return body.With(member, held)
 }
 
-// refer adds the reference that a commerce message needs, unless it is set. If the
-// thread has no message to refer to, the commerce rule reports the error later.
+// refer adds the reference that a thread message needs, unless it is set. If the
+// thread has no message to refer to, the profile rule reports the error later.
 func (s *Session) refer(ctx context.Context, r SendRequest) (wire.Value, error) {
 	body := r.Body
-	if !config.IsCommerce(r.Type) || r.ExactBody {
+	if !NeedsThread(r.Type) || r.ExactBody {
 		return body, nil
 	}
-	member, id, err := s.Endpoint().Reference(ctx, r.To, r.ThreadID, r.Type)
-	if err != nil || member == "" {
+	m, err := s.Endpoint().ReferenceMember(ctx, r.To, r.ThreadID, r.Type)
+	if _, set := body.Get(m.Key); err != nil || m.Key == "" || set {
 		return body, err
 	}
-	if _, set := body.Get(member); set {
-		return body, nil
-	}
-	return body.With(member, wire.NewString(id)), nil
+	return body.With(m.Key, m.Value), nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/profile/task"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/userinput"
 )
@@ -13,8 +14,9 @@ import (
 // Vocabulary is the profiles that commands know by name.
 type Vocabulary []*profile.Manifest
 
-// Official returns the profiles of the specification, core first.
-func Official() Vocabulary { return profile.Official() }
+// Official returns the built-in profiles: those of the specification, core first,
+// and then the bundled ones.
+func Official() Vocabulary { return append(profile.Official(), task.Manifest()) }
 
 // Vocabulary adds the profiles of third parties that the owner has installed for
 // the identity.
@@ -74,7 +76,7 @@ func (v Vocabulary) Named(names []string) ([]*profile.Manifest, error) {
 	for _, name := range names {
 		m, ok := v.Profile(name)
 		if !ok || m.ID == profile.CoreID {
-			return nil, apperr.Hintf(apperr.Usagef("the profile %q cannot be enabled", name), "choose text, delegation, commerce or a profile added with ace profile install")
+			return nil, apperr.Hintf(apperr.Usagef("the profile %q cannot be enabled", name), "choose text, delegation, commerce, task or a profile added with ace profile install")
 		}
 		if !slices.Contains(found, m) {
 			found = append(found, m)

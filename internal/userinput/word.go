@@ -87,10 +87,14 @@ func Tags(typed ...string) []string {
 }
 
 // ShortName returns the short name of an official message type or profile ID:
-// rfq for ace:commerce:rfq:1. It returns any other ID unchanged.
+// rfq for ace:commerce:rfq:1. A bundled one keeps its profile's name: task.invite
+// for ace-toolkit:task:invite:1. It returns any other ID unchanged.
 func ShortName(id string) string {
-	if parts := strings.Split(id, ":"); len(parts) > 2 && parts[0] == "ace" {
+	switch parts := strings.Split(id, ":"); {
+	case len(parts) > 2 && parts[0] == "ace":
 		return parts[len(parts)-2]
+	case len(parts) > 2 && parts[0] == "ace-toolkit":
+		return strings.Join(parts[1:len(parts)-1], ".")
 	}
 	return id
 }

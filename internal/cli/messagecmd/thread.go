@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
@@ -21,7 +20,7 @@ import (
 
 // NewThreadCmd returns ace thread and its subcommands.
 func NewThreadCmd(a *command.Invocation) *cobra.Command {
-	return a.Group(&cobra.Command{Use: "thread", Short: "Track commerce threads, from request to delivery"},
+	return a.Group(&cobra.Command{Use: "thread", Short: "Track commerce threads and tasks"},
 		newThreadListCmd(a), newThreadShowCmd(a))
 }
 
@@ -30,13 +29,13 @@ func newThreadListCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "list [PEER] [--fail-empty]",
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
-		Short:             "List commerce threads",
-		Long: `List commerce threads, with the most recently changed one last. NEXT shows which
-messages each side can send.
+		Short:             "List commerce threads and tasks",
+		Long: `List commerce threads and tasks, with the most recently changed one last. NEXT
+shows which messages each side can send.
 
-A thread that you start is idle until the receipt for your rfq arrives. An
-expired rfq or offer can still be answered, but its author is no longer bound by
-it. Finished threads are kept for 30 days.`,
+A thread that you start is idle until the receipt for your rfq or task.invite
+arrives. An expired rfq or offer can still be answered, but its author is no
+longer bound by it. Finished threads are kept for 30 days.`,
 	}
 	c.Flags().BoolVar(&failEmpty, "fail-empty", false, failEmptyUsage)
 	return a.Leaf(c, 0, 1, []any{threadList{}}, func(ctx context.Context, args []string) error {
@@ -50,9 +49,9 @@ func newThreadShowCmd(a *command.Invocation) *cobra.Command {
 		Use:               "show THREAD [--with PEER]",
 		ValidArgsFunction: a.Complete(1, command.ThreadValues),
 		Short:             "Show a thread's state, messages and terms",
-		Long: `Show a commerce thread: its state, the messages that can come next, and each
-accepted message with its need, price and terms. The first 8 characters of a
-generated thread ID are enough.`,
+		Long: `Show a commerce thread or a task: its state, the messages that can come next, and
+each accepted message with its terms. The first 8 characters of a generated
+thread ID are enough.`,
 		Example: `  ace thread show 3f1c2a90
   ace thread show order-7 --with bob --jq '.next[].type'`,
 	}
@@ -64,8 +63,10 @@ generated thread ID are enough.`,
 }
 
 // threadResult is one thread. Next lists the messages that its state allows. MyTurn
-// is true if the owner may send one of them and no own message awaits a receipt.
+// is true if the owner may send one of them, no own message awaits a receipt, and a
+// task does not await the peer's answer.
 type threadResult struct {
+	Profile   string       `json:"profile"`
 	Peer      string       `json:"peer"`
 	PeerName  *string      `json:"peer_name"`
 	State     string       `json:"state"`
@@ -75,15 +76,20 @@ type threadResult struct {
 	Pending   *string      `json:"pending_message_id"`
 	Entries   int          `json:"entries"`
 	UpdatedAt int64        `json:"updated_at"`
+	// Version is the number of a task's latest proposal, or null.
+	Version *int `json:"version"`
 	// Held lists the thread's messages that await the owner's approval.
 	Held []string `json:"held_message_ids"`
-	// Enabled reports whether the commerce profile is enabled. If not, Next is empty.
+	// Enabled reports whether the profile is enabled. If not, Next is empty.
 	Enabled bool `json:"profile_enabled"`
 	// ExpiresAt is the expiry of the unanswered rfq or offer, or null if it has none.
 	ExpiresAt *int64 `json:"expires_at"`
 	Expired   bool   `json:"expired"`
 	// Untrusted has the thread ID, which either party may have chosen.
 	Untrusted threadUntrusted `json:"untrusted"`
+
+	peerRole string
+	final    bool
 }
 
 type threadUntrusted struct {
@@ -102,6 +108,10 @@ func newThreadResult(t core.Thread) threadResult {
 		Untrusted: threadUntrusted{t.ThreadID}, Peer: t.Peer, PeerName: view.OrNull(t.PeerName), State: string(t.State), Role: string(t.Role),
 		MyTurn: t.MyTurn(), Next: []threadNext{}, Pending: view.OrNull(t.Pending), Entries: t.Entries, UpdatedAt: t.UpdatedAt,
 		Held: append([]string{}, t.Held...), Enabled: t.Enabled, ExpiresAt: view.TimeOrNull(t.ExpiresAt), Expired: t.Expired,
+		Profile: t.Profile, peerRole: string(t.PeerRole), final: t.Final,
+	}
+	if t.Version > 0 {
+		r.Version = &t.Version
 	}
 	if t.Expired {
 		r.ExpiresAt = &t.ExpiresAt // here 0 is a stated time
@@ -123,13 +133,6 @@ func (r threadResult) names(of string) string {
 	return strings.Join(names, ", ")
 }
 
-func (r threadResult) otherRole() string {
-	if r.Role == string(commerce.Buyer) {
-		return string(commerce.Seller)
-	}
-	return string(commerce.Buyer)
-}
-
 // turn describes the next moves, held messages and an expired rfq or offer.
 func (r threadResult) turn(p *view.Page) string {
 	turn := r.moves(p)
@@ -144,12 +147,12 @@ func (r threadResult) turn(p *view.Page) string {
 
 // moves says whose turn it is.
 func (r threadResult) moves(p *view.Page) string {
-	mine, theirs := r.names(r.Role), r.names(r.otherRole())
+	mine, theirs := r.names(r.Role), r.names(r.peerRole)
 	switch {
 	case r.Pending != nil:
 		return "awaiting the receipt for " + p.MessageID(*r.Pending)
-	case !r.Enabled && !commerce.State(r.State).Final():
-		return "nothing: the profile " + profile.CommerceID + " is not enabled: ace profile install commerce"
+	case !r.Enabled && !r.final:
+		return "nothing: the profile " + r.Profile + " is not enabled: ace profile install " + config.ShortType(r.Profile)
 	case mine == "" && theirs == "":
 		return "over"
 	case theirs == "":

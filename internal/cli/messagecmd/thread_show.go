@@ -3,6 +3,7 @@ package messagecmd
 import (
 	"context"
 	"encoding/json"
+	"strconv"
 	"strings"
 	"time"
 
@@ -46,6 +47,9 @@ func (r threadDetail) Render(p *view.Page) {
 	p.Row("with", peerAndID(p, r.Peer, r.PeerName))
 	p.Row("you", r.Role)
 	p.Row("state", r.State)
+	if r.Version != nil {
+		p.Row("version", strconv.Itoa(*r.Version))
+	}
 	p.Row("next", r.turn(p))
 	for _, e := range r.History {
 		e.render(p)
@@ -105,7 +109,7 @@ func runThreadShow(ctx context.Context, a *command.Invocation, typed, with strin
 	for _, e := range history {
 		by, body := result.Role, bodies[message{e.MessageID, e.From != t.Peer}]
 		if e.From == t.Peer {
-			by = result.otherRole()
+			by = result.peerRole
 		}
 		result.History = append(result.History, threadEntry{
 			Type: e.Type, MessageID: e.MessageID, From: e.From, By: by, SentAt: e.Timestamp,
@@ -131,7 +135,7 @@ func findThread(ctx context.Context, s *app.Session, typed, with string) (key ma
 	case err != nil:
 		return key, err
 	case len(peers) == 0:
-		return key, explainNoThread(fault.New(fault.InvalidArgument, "you have no commerce thread %.80q", typed))
+		return key, explainNoThread(fault.New(fault.InvalidArgument, "you have no thread %.80q", typed))
 	case len(peers) > 1:
 		return key, apperr.Hintf(apperr.Usagef("%d peers have a thread %q", len(peers), key.ThreadID), "choose one with --with PEER")
 	}

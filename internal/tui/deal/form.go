@@ -1,9 +1,10 @@
-// Package deal describes commerce messages for people: the fields of each
+// Package deal describes commerce and task messages for people: the fields of each
 // message's form, and how the filled-in fields become a body.
 package deal
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/ace-toolkit/ace/core/profile/commerce"
@@ -39,7 +40,9 @@ var (
 
 const method = "settlement.method"
 
-var forms = []Form{
+var forms = slices.Concat(commerceForms, taskForms)
+
+var commerceForms = []Form{
 	{Type: commerce.RFQ, Title: "Ask for a quote", Fields: []Field{
 		{Path: "need", Label: "Need", Example: "what you want to buy"},
 		{Path: "maxPrice", Label: "Max price", Example: "e.g. 100", Optional: true, parse: parseAmount},
@@ -81,15 +84,7 @@ var forms = []Form{
 
 // Forms returns the forms of the messages that a party may send in a state.
 func Forms(state commerce.State, role commerce.Role) []Form {
-	var list []Form
-	for _, move := range commerce.Next(state) {
-		for _, f := range forms {
-			if move.By == role && f.Type == move.Type {
-				list = append(list, f)
-			}
-		}
-	}
-	return list
+	return FormsFor(commerce.Next(state), role)
 }
 
 // Body builds the message from one value per field. The caller adds the member

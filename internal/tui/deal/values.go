@@ -39,10 +39,10 @@ func matching(valid func(string) bool, want string) func(string, int64) (wire.Va
 // Term is one labelled value of a message. Value is not sanitised.
 type Term struct{ Label, Value string }
 
-// Terms lists what a commerce message states, in the order of its form. It leaves
+// Terms lists what a commerce or task message states, in the order of its form. It leaves
 // out the reference to an earlier message.
 func Terms(messageType string, body wire.Value, zone *time.Location) []Term {
-	var terms []Term
+	terms := versionTerms(messageType, body)
 	for _, f := range forms {
 		if f.Type != messageType {
 			continue

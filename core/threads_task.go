@@ -1,0 +1,30 @@
+package core
+
+import (
+	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/profile/commerce"
+	"github.com/ace-toolkit/ace/core/profile/task"
+	"github.com/ace-toolkit/ace/core/store"
+)
+
+func (e *Endpoint) taskStatus(tx *store.Tx, peer, threadID string) (task.Status, error) {
+	t, err := delivery.Threads(tx, task.ID, e.ACEID()).Thread(peer, threadID)
+	return task.StatusOf(t), err
+}
+
+// describeTask sets the members of a thread that the task rule determines.
+func (e *Endpoint) describeTask(tx *store.Tx, t *Thread, row store.Thread, _ int64) error {
+	status, err := e.taskStatus(tx, row.Peer, row.ThreadID)
+	if err != nil {
+		return err
+	}
+	t.State, t.Version, t.Awaited = commerce.State(status.State), status.Version, commerce.Role(status.Awaited())
+	t.Role, t.PeerRole = commerce.Role(task.Invitee), commerce.Role(task.Inviter)
+	if row.Opener == e.ACEID() {
+		t.Role, t.PeerRole = t.PeerRole, t.Role
+	}
+	for _, m := range status.Next() {
+		t.Next = append(t.Next, commerce.Move{Type: m.Type, By: commerce.Role(m.By), To: commerce.State(m.To)})
+	}
+	return nil
+}
