@@ -53,6 +53,5 @@ func (e *Endpoint) AttemptAll(ctx context.Context, list []Outgoing) (accepted in
 	for i, o := range list {
 		due[i] = store.Due{MessageID: o.MessageID, Peer: o.To}
 	}
-	accepted, _, err = e.attemptAll(ctx, due)
-	return accepted, err
+	return e.newPass().run(ctx, due)
 }

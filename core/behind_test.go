@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
@@ -38,104 +39,132 @@ func TestOrderBehindANewKey(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := newRelay(t)
-			alice, bob, carol := newAgent(t, r, open()), newAgent(t, r, closed()), newAgent(t, r, closed())
-			befriend(bob, alice)
-			befriend(carol, alice)
-			var found atomic.Bool
-			alice.reopen(func(c *core.Config) {
-				c.Transport = intercepted(func(q *http.Request) error {
-					if strings.HasSuffix(q.URL.Path, bob.ACEID()) && !found.Load() {
-						return errors.New("no route")
-					}
-					return nil
+			synctest.Test(t, func(t *testing.T) {
+				r := newPipeRelay(t)
+				alice, bob, carol := newAgent(t, r, open()), newAgent(t, r, closed()), newAgent(t, r, closed())
+				befriend(bob, alice)
+				befriend(carol, alice)
+				var found atomic.Bool
+				alice.reopen(func(c *core.Config) {
+					c.Transport = intercepted(func(q *http.Request) error {
+						if strings.HasSuffix(q.URL.Path, bob.ACEID()) && !found.Load() {
+							return errors.New("no route")
+						}
+						return nil
+					})
 				})
-			})
-			bob.delegate(r)
-			bob.publish(false)
-			bob.send(alice, "first")
-			carol.send(alice, "other")
+				bob.delegate(r)
+				bob.publish(false)
+				bob.send(alice, "first")
+				carol.send(alice, "other")
 
-			ctx, stop := context.WithTimeout(t.Context(), time.Minute)
-			defer stop()
-			var texts []string
-			var waits []int64
-			err := receive(alice.Endpoint, ctx, func(e core.Event) {
-				if e.Message != nil {
-					texts = append(texts, profile.TextOf(e.Message.Body))
-				}
-				if e.Connection != nil && e.Connection.State == "refetching" {
-					waits = append(waits, e.Connection.InSeconds)
-				}
-				if waiting := len(waits) > 0 || name == "pull" && len(texts) > 0; waiting && !found.Swap(true) {
-					if _, err := alice.Lookup(ctx, bob.ACEID()); err != nil {
-						t.Error(err)
+				ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+				defer stop()
+				var texts []string
+				var waits []int64
+				err := receive(alice.Endpoint, ctx, func(e core.Event) {
+					if e.Message != nil {
+						texts = append(texts, profile.TextOf(e.Message.Body))
 					}
-					bob.send(alice, "second")
+					if e.Connection != nil && e.Connection.State == "refetching" {
+						waits = append(waits, e.Connection.InSeconds)
+					}
+					if waiting := len(waits) > 0 || name == "pull" && len(texts) > 0; waiting && !found.Swap(true) {
+						if _, err := alice.Lookup(ctx, bob.ACEID()); err != nil {
+							t.Error(err)
+						}
+						bob.send(alice, "second")
+					}
+					if len(texts) == 3 {
+						stop()
+					}
+				})
+				if err != nil || !slices.Equal(texts, []string{"other", "first", "second"}) {
+					t.Errorf("%q: %v", texts, err)
 				}
-				if len(texts) == 3 {
-					stop()
+				if name != "pull" && !slices.Equal(waits, []int64{31, 1}) {
+					t.Errorf("waits of %v s", waits)
 				}
 			})
-			if err != nil || !slices.Equal(texts, []string{"other", "first", "second"}) {
-				t.Errorf("%q: %v", texts, err)
-			}
-			if name != "pull" && !slices.Equal(waits, []int64{31, 1}) {
-				t.Errorf("waits of %v s", waits)
-			}
 		})
 	}
 }
 
-// nearlyOver has, once it is set, always two seconds left: all that a pull keeps for
-// its end.
-type nearlyOver struct {
-	context.Context
-	set atomic.Bool
-}
-
-func (c *nearlyOver) Deadline() (time.Time, bool) {
-	return time.Now().Add(2 * time.Second), c.set.Load()
+// slowRequests delays the requests whose path has a prefix.
+func slowRequests(prefix string, delay time.Duration) intercepted {
+	return func(q *http.Request) error {
+		if strings.HasPrefix(q.URL.Path, prefix) {
+			select {
+			case <-time.After(delay):
+			case <-q.Context().Done():
+			}
+		}
+		return q.Context().Err()
+	}
 }
 
 // A pull that has the time for one of two receipts does not leave both to the next.
 func TestPullAcknowledgesLateReceipts(t *testing.T) {
 	t.Parallel()
-	r := newRelay(t)
-	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
-	befriend(bob, alice)
-	first, second := make(chan struct{}), make(chan struct{})
-	var posts atomic.Int64
-	alice.reopen(func(c *core.Config) {
-		c.TestOnlyPatience(time.Millisecond)
-		c.Transport = intercepted(func(q *http.Request) error {
-			if q.URL.Path != "/v1/send" {
-				return nil
-			}
-			switch posts.Add(1) {
-			case 1:
-				<-first
-			case 2:
-				close(second)
-				<-q.Context().Done()
-			}
-			return q.Context().Err()
-		})
-	})
-	bob.send(alice, "one")
-	bob.send(alice, "two")
-	ctx := &nearlyOver{Context: t.Context()}
-	report, err := alice.Pull(ctx, 0, func(e core.Event) {
-		if e.Message != nil && profile.TextOf(e.Message.Body) == "two" {
-			close(first)
-			<-second
-			ctx.set.Store(true)
+	synctest.Test(t, func(t *testing.T) {
+		r := newPipeRelay(t)
+		alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
+		befriend(bob, alice)
+		alice.reopen(func(c *core.Config) { c.Transport = slowRequests("/v1/send", 5*time.Second) })
+		bob.send(alice, "one")
+		bob.send(alice, "two")
+		ctx, cancel := context.WithTimeout(t.Context(), 9*time.Second)
+		defer cancel()
+		report, err := alice.Pull(ctx, 0, nil)
+		if err != nil || !report.Retrying {
+			t.Fatalf("%+v: %v", report, err)
+		}
+		if report, err = alice.Pull(t.Context(), 0, nil); err != nil || report.Fetched != 1 {
+			t.Errorf("the next pull: %+v, %v", report, err)
 		}
 	})
-	if err != nil || !report.Retrying {
-		t.Fatalf("%+v: %v", report, err)
-	}
-	if report, err = alice.Pull(t.Context(), 0, nil); err != nil || report.Fetched != 1 {
-		t.Errorf("the next pull: %+v, %v", report, err)
+}
+
+// A listener acknowledges an entry within seconds of its late receipt or lookup. Only the
+// lookup needs a refetch.
+func TestLateRequestDoesNotWaitForTheRefetch(t *testing.T) {
+	t.Parallel()
+	const delay = 3500 * time.Millisecond
+	for name, listen := range map[string]func(*core.Endpoint, context.Context, func(core.Event)) error{
+		"stream": (*core.Endpoint).Listen,
+		"poll":   func(e *core.Endpoint, ctx context.Context, on func(core.Event)) error { return e.Poll(ctx, 300, on) },
+	} {
+		for request, path := range map[string]string{"receipt": "/v1/send", "lookup": "/v1/descriptor/"} {
+			t.Run(name+" "+request, func(t *testing.T) {
+				t.Parallel()
+				synctest.Test(t, func(t *testing.T) {
+					r := newPipeRelay(t)
+					alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
+					befriend(bob, alice)
+					if request == "lookup" {
+						bob.delegate(r)
+						bob.publish(false)
+					}
+					alice.reopen(func(c *core.Config) { c.Transport = slowRequests(path, delay) })
+					bob.send(alice, "x")
+					ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+					defer stop()
+					began, messages, refetched := time.Now(), 0, false
+					err := listen(alice.Endpoint, ctx, func(e core.Event) {
+						switch {
+						case e.Message != nil:
+							messages++
+						case e.Connection != nil && e.Connection.State == "refetching":
+							refetched = true
+						case e.Kind == core.EventCursor:
+							stop()
+						}
+					})
+					if took := time.Since(began); err != nil || messages != 1 || took > delay+2*time.Second || refetched != (request == "lookup") {
+						t.Errorf("%d messages after %s, refetched %t: %v", messages, took, refetched, err)
+					}
+				})
+			})
+		}
 	}
 }

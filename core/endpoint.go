@@ -52,8 +52,8 @@ type Config struct {
 	Clock    func() int64 // returns Unix seconds; nil means the system clock
 	// PeersAtOnce is the number of peers to send to concurrently; 0 means 8. Up to
 	// 128 peers whose relays take over a second do not count toward the limit,
-	// except that 1 makes sending strictly sequential. Messages to one peer are
-	// always sent in order.
+	// except that 1 makes sending strictly sequential, receipts included.
+	// Messages to one peer are always sent in order.
 	PeersAtOnce int
 	// Network sets proxies and certificate authorities.
 	Network Network
@@ -86,9 +86,6 @@ type Config struct {
 	// Mesh is a second path for packets when no relay can be reached. The zero
 	// value means none.
 	Mesh Mesh
-
-	testOnlyPatience time.Duration                           // see [delivery.Config]
-	testOnlyAfter    func(time.Duration, func()) *time.Timer // nil: [time.AfterFunc]
 }
 
 // Endpoint sends and receives messages for one identity. Create it with [Open].
@@ -104,8 +101,8 @@ type Endpoint struct {
 
 	listens   atomic.Int64 // when this process started listening, or 0
 	forgotten atomic.Bool  // the relay lost the registration, so Keep must publish again
-	slow      *slowRoutes
-	aside     chan struct{} // semaphore for slow peers served in the background
+	breaker   *breaker
+	stalled   chan struct{} // semaphore for peers that have freed their sending slot
 
 	storeRecreated bool
 
@@ -132,9 +129,9 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 	if c.Card.Contact == "" {
 		c.Card.Contact = descriptor.ContactClosed
 	}
-	e := &Endpoint{config: c, slow: newSlowRoutes(c.Clock, c.PeersAtOnce)}
+	e := &Endpoint{config: c, breaker: newBreaker(c.Clock, c.PeersAtOnce)}
 	if c.PeersAtOnce > 1 {
-		e.aside = make(chan struct{}, maxAside)
+		e.stalled = make(chan struct{}, maxStalledPeers)
 	}
 	e.keepHandled.Store(c.KeepHandled)
 	e.listens.Store(c.ListensSince)
@@ -171,7 +168,7 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 	e.node, err = delivery.New(ctx, delivery.Config{
 		Identity: c.Identity, Store: e.store, Net: e.net, Profiles: e.profiles,
 		Accept: c.Accept, Home: c.Relay, URLs: e.urls, Policy: c.Policy, Capacity: c.Capacity,
-		Patience: c.testOnlyPatience, Sequential: c.PeersAtOnce == 1, Unposted: c.Mesh.Offer,
+		Sequential: c.PeersAtOnce == 1, Unposted: c.Mesh.Offer,
 	}, now)
 	if err == nil {
 		e.storeRecreated, err = e.store.AuditLoss(ctx, now)

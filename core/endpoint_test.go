@@ -135,7 +135,6 @@ func newAgent(t *testing.T, r *relay, card descriptor.CardRecord) *agent {
 		Relay: r.url, Profiles: []*profile.Manifest{profile.OfficialByID(profile.TextID)}, Card: card, Loopback: true, Clock: r.clock, ReceiveBy: "test",
 		Transport: r.transport,
 	}}
-	a.config.TestOnlyPatience(time.Minute) // a busy machine is no slow relay
 	a.open()
 	t.Cleanup(func() { a.Close() })
 	return a

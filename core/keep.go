@@ -47,18 +47,13 @@ type KeepOptions struct {
 func (e *Endpoint) Keep(ctx context.Context, o KeepOptions) {
 	ticker := time.NewTicker(keepInterval)
 	defer ticker.Stop()
-	e.keep(ctx, o, ticker.C)
-}
-
-// keep implements Keep. It checks for due work immediately and on each tick.
-func (e *Endpoint) keep(ctx context.Context, o KeepOptions, tick <-chan time.Time) {
 	k := &maintenanceLoop{e: e, o: o, free: make(chan struct{}, maxConcurrentPasses)}
 	defer k.passes.Wait()
 	for ctx.Err() == nil {
 		k.startDue(ctx)
 		select {
 		case <-ctx.Done():
-		case <-tick:
+		case <-ticker.C:
 		}
 	}
 }

@@ -5,7 +5,9 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
@@ -38,12 +40,11 @@ func (m *manyMute) RoundTrip(q *http.Request) (*http.Response, error) {
 // mute relays, and then one for quick, who is at his own.
 func besideMuteRelays(t *testing.T, many, atOnce int) (bob, quick *agent, behind []*agent, way *manyMute, near *relay) {
 	t.Helper()
-	near = newRelay(t)
-	near.stand() // or routes count as slow on a slow machine
+	near = newPipeRelay(t)
 	bob, quick = newAgent(t, near, closed()), newAgent(t, near, open())
 	befriend(bob, quick)
 	for range many {
-		far := newRelay(t)
+		far := newPipeRelay(t)
 		peer := newAgent(t, far, open())
 		peer.publish(false)
 		if _, err := bob.ImportAgent(t.Context(), []byte(far.get(t, "/v1/descriptor/"+peer.ACEID()))); err != nil {
@@ -78,7 +79,7 @@ func (m *manyMute) waitFor(t *testing.T) {
 // mustPull pulls until a message has come.
 func (a *agent) mustPull() {
 	a.t.Helper()
-	for end := time.Now().Add(20 * time.Second); a.pullTexts() == 0; {
+	for end := time.Now().Add(20 * time.Second); a.pullTexts() == 0; time.Sleep(100 * time.Millisecond) {
 		if time.Now().After(end) {
 			a.t.Error("nothing has come")
 			return
@@ -91,129 +92,141 @@ func (a *agent) mustPull() {
 // (agentlink: different recipients never wait for each other).
 func TestMuteRelaysLeaveTheirLanes(t *testing.T) {
 	t.Parallel()
-	bob, quick, behind, way, _ := besideMuteRelays(t, 3, 2)
-	var pass sync.WaitGroup
-	pass.Go(func() {
-		if n, err := bob.RetryDue(t.Context()); err != nil || n != len(behind)+1 {
-			t.Errorf("%d relayed: %v", n, err)
+	synctest.Test(t, func(t *testing.T) {
+		bob, quick, behind, way, _ := besideMuteRelays(t, 3, 2)
+		var pass sync.WaitGroup
+		pass.Go(func() {
+			if n, err := bob.RetryDue(t.Context()); err != nil || n != len(behind)+1 {
+				t.Errorf("%d relayed: %v", n, err)
+			}
+		})
+		way.waitFor(t)
+		quick.mustPull()
+		close(way.speak)
+		pass.Wait()
+		for _, peer := range behind {
+			if n := peer.pullTexts(); n != 1 {
+				t.Errorf("%d messages have come", n)
+			}
 		}
 	})
-	way.waitFor(t)
-	quick.mustPull()
-	close(way.speak)
-	pass.Wait()
-	for _, peer := range behind {
-		if n := peer.pullTexts(); n != 1 {
-			t.Errorf("%d messages have come", n)
-		}
-	}
 }
 
 // Nor does who wants all messages attempted at once wait for such relays.
 func TestMuteRelaysKeepNobodyAside(t *testing.T) {
 	t.Parallel()
-	bob, quick, behind, way, _ := besideMuteRelays(t, 3, 2)
-	list, told := bob.outbox(), make(chan string, 100)
-	var pass sync.WaitGroup
-	pass.Go(func() {
-		err := bob.SideBySide(t.Context(), list, func(ctx context.Context, o core.Outgoing) error {
-			_, err := bob.Attempt(ctx, o.MessageID)
-			told <- o.To
-			return err
+	synctest.Test(t, func(t *testing.T) {
+		bob, quick, behind, way, _ := besideMuteRelays(t, 3, 2)
+		list, told := bob.outbox(), make(chan string, 100)
+		var pass sync.WaitGroup
+		pass.Go(func() {
+			err := bob.SideBySide(t.Context(), list, func(ctx context.Context, o core.Outgoing) error {
+				_, err := bob.Attempt(ctx, o.MessageID)
+				told <- o.To
+				return err
+			})
+			if err != nil || len(told) != len(behind) {
+				t.Errorf("told of %d others: %v", len(told), err)
+			}
 		})
-		if err != nil || len(told) != len(behind) {
-			t.Errorf("told of %d others: %v", len(told), err)
+		if first := <-told; first != quick.ACEID() {
+			t.Error("somebody else's attempt is over first")
 		}
+		close(way.speak)
+		pass.Wait()
 	})
-	if first := <-told; first != quick.ACEID() {
-		t.Error("somebody else's attempt is over first")
-	}
-	close(way.speak)
-	pass.Wait()
 }
 
 // The messages of a pass of upkeep do not wait for permit refreshes that such relays
 // do not take either, but those behind such a refresh (05#delivery-permits, Upkeep).
 func TestMuteRelaysKeepPermitsAlone(t *testing.T) {
 	t.Parallel()
-	bob, quick, behind, way, near := besideMuteRelays(t, 3, 2)
-	bob.delegate(near)
-	var pass sync.WaitGroup
-	pass.Go(func() {
-		if report := bob.upkeep(); report.Permits != len(behind)+1 || report.Relayed != len(behind)+1 || len(report.Failures) > 0 {
-			t.Errorf("%+v", report)
-		}
+	synctest.Test(t, func(t *testing.T) {
+		bob, quick, behind, way, near := besideMuteRelays(t, 3, 2)
+		bob.delegate(near)
+		var pass sync.WaitGroup
+		pass.Go(func() {
+			if report := bob.upkeep(); report.Permits != len(behind)+1 || report.Relayed != len(behind)+1 || len(report.Failures) > 0 {
+				t.Errorf("%+v", report)
+			}
+		})
+		quick.mustPull()
+		close(way.speak)
+		pass.Wait()
 	})
-	quick.mustPull()
-	close(way.speak)
-	pass.Wait()
 }
 
 // A message behind a permit refresh that took a moment too long for its lane waited for
 // the refreshes of all others.
 func TestMessageFollowsItsLatePermit(t *testing.T) {
 	t.Parallel()
-	bob, quick, _, way, near := besideMuteRelays(t, 1, 2)
-	bob.delegate(near)
-	late := sync.OnceFunc(func() { time.Sleep(1500 * time.Millisecond) })
-	bob.reopen(func(c *core.Config) {
-		c.Trace = func(e relayclient.Exchange) {
-			if e.Path == "/v1/send" {
-				late()
+	synctest.Test(t, func(t *testing.T) {
+		bob, quick, _, way, near := besideMuteRelays(t, 1, 2)
+		bob.delegate(near)
+		var delayed atomic.Bool
+		bob.reopen(func(c *core.Config) {
+			c.Trace = func(e relayclient.Exchange) {
+				if e.Path == "/v1/send" && !delayed.Swap(true) {
+					time.Sleep(1500 * time.Millisecond)
+				}
 			}
-		}
+		})
+		var pass sync.WaitGroup
+		pass.Go(func() {
+			if report := bob.healthy(); report.Permits != 2 || report.Relayed != 2 {
+				t.Errorf("%+v", report)
+			}
+		})
+		quick.mustPull()
+		close(way.speak)
+		pass.Wait()
 	})
-	var pass sync.WaitGroup
-	pass.Go(func() {
-		if report := bob.healthy(); report.Permits != 2 || report.Relayed != 2 {
-			t.Errorf("%+v", report)
-		}
-	})
-	quick.mustPull()
-	close(way.speak)
-	pass.Wait()
 }
 
 // TestStoppedPassesTakeTurns: a process that ends before it has served all leaves no
 // attempt, and the next one begins with the others.
 func TestStoppedPassesTakeTurns(t *testing.T) {
 	t.Parallel()
-	bob, _, _, way, _ := besideMuteRelays(t, 1, 1)
-	ctx, stop := context.WithCancel(t.Context())
-	var pass sync.WaitGroup
-	pass.Go(func() { bob.RetryDue(ctx) }) // what it ends with is not asked
-	if host := <-way.asked; host == way.home {
-		t.Fatal("the message that was queued last is sent first")
-	}
-	stop()
-	pass.Wait()
-	list, err := bob.Outbox(t.Context())
-	if err != nil || list[0].Attempts != 0 {
-		t.Fatalf("%d attempts: %v", list[0].Attempts, err)
-	}
-	bob.reopen(func(c *core.Config) { c.Transport, c.PeersAtOnce = way, 1 })
-	pass.Go(func() { bob.RetryDue(t.Context()) })
-	if host := <-way.asked; host != way.home {
-		t.Error("the next process begins with the relay that says nothing")
-	}
-	close(way.speak)
-	pass.Wait()
+	synctest.Test(t, func(t *testing.T) {
+		bob, _, _, way, _ := besideMuteRelays(t, 1, 1)
+		ctx, stop := context.WithCancel(t.Context())
+		var pass sync.WaitGroup
+		pass.Go(func() { bob.RetryDue(ctx) }) // what it ends with is not asked
+		if host := <-way.asked; host == way.home {
+			t.Fatal("the message that was queued last is sent first")
+		}
+		stop()
+		pass.Wait()
+		list, err := bob.Outbox(t.Context())
+		if err != nil || list[0].Attempts != 0 {
+			t.Fatalf("%d attempts: %v", list[0].Attempts, err)
+		}
+		bob.reopen(func(c *core.Config) { c.Transport, c.PeersAtOnce = way, 1 })
+		pass.Go(func() { bob.RetryDue(t.Context()) })
+		if host := <-way.asked; host != way.home {
+			t.Error("the next process begins with the relay that says nothing")
+		}
+		close(way.speak)
+		pass.Wait()
+	})
 }
 
 // TestOneOfEachRoute: of many peers behind one relay that says nothing one goes ahead
 // of somebody else.
 func TestOneOfEachRoute(t *testing.T) {
 	t.Parallel()
-	bob, quick, behind, deaf := besideDeafRelay(t)
-	for _, peer := range behind {
-		bob.mustEnqueue(peer, "x")
-	}
-	bob.mustEnqueue(quick, "x")
-	deaf.set(false)
-	if n, err := bob.RetryDue(t.Context()); err != nil || n != len(behind)+1 {
-		t.Fatalf("%d relayed: %v", n, err)
-	}
-	if deaf.asked[1] == deaf.host {
-		t.Errorf("asked were %v", deaf.asked)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		bob, quick, behind, deaf := besideDeafRelay(t)
+		for _, peer := range behind {
+			bob.mustEnqueue(peer, "x")
+		}
+		bob.mustEnqueue(quick, "x")
+		deaf.set(false)
+		if n, err := bob.RetryDue(t.Context()); err != nil || n != len(behind)+1 {
+			t.Fatalf("%d relayed: %v", n, err)
+		}
+		if deaf.asked[1] == deaf.host {
+			t.Errorf("asked were %v", deaf.asked)
+		}
+	})
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/failpoint"
@@ -46,6 +45,11 @@ func (e *Endpoint) Listen(ctx context.Context, on func(Event)) (err error) {
 	defer l.reading.Stop()
 	err = l.run(ctx)
 	if ctx.Err() != nil {
+		l.reading.Stop()
+		// After a failure here, the next reader sees the entries as duplicates.
+		if page, _ := e.advance(ctx, l.reading, l.observer(ctx)); page.Through != "" {
+			l.processed(page.Through)
+		}
 		err = nil
 	}
 	return errors.Join(err, e.saveCursor(ctx, l.through))
@@ -71,16 +75,16 @@ type listening struct {
 	refetched     bool // since the last entry was acknowledged
 	connected     bool // the state last reported to the callback
 
-	again       *refetch    // the scheduled refetch, or nil
-	due         *time.Timer // fires when the refetch is due
-	closeStream context.CancelFunc
+	unfinished bool     // the acknowledgement window is not empty
+	again      *refetch // the scheduled refetch, or nil
 }
 
 // refetch says why an entry has to be fetched again.
 type refetch struct {
 	delivery.Page
-	first bool // since the last entry was acknowledged
-	due   bool // the delay has already elapsed while streaming
+	at    time.Time // when it is due
+	first bool      // since the last entry was acknowledged
+	due   bool      // the delay has already elapsed while streaming
 }
 
 func refetchOf(p delivery.Page) *refetch { return &refetch{Page: p} }
@@ -170,7 +174,7 @@ func (l *listening) follow(ctx context.Context) error {
 	l.checkFormer(ctx, 0, new(PullReport), l.on)
 	l.reading.Restart()
 	pulled, err := l.node.Pull(ctx, delivery.Pulling{
-		Reading: l.reading, Clock: l.config.Clock, On: func(r delivery.Result) { l.emit(ctx, r, l.on) },
+		Reading: l.reading, Clock: l.config.Clock, On: l.observer(ctx),
 		Page: func(entries int) { l.begin(ctx, entries) },
 	})
 	if pulled.Through != "" {
@@ -187,56 +191,29 @@ func (l *listening) follow(ctx context.Context) error {
 	return l.stream(ctx, pulled.Page)
 }
 
-// stream follows the inbox from the last processed entry.
-func (l *listening) stream(ctx context.Context, page delivery.Page) error {
-	stream, closeStream := context.WithCancel(ctx)
-	defer closeStream()
-	defer l.scheduleFormerCheck(ctx, closeStream)()
-	l.again, l.closeStream = nil, closeStream
-	defer l.stopWaiting()
-	l.waitFor(page)
-	err := l.client.Listen(stream, l.config.Relay, relayclient.Listener{
-		Since: l.reading.At(), Clock: l.config.Clock, Retrying: l.retrying,
-		// Use the outer context: closing the stream must not cancel an entry's work.
-		Handle: func(_ context.Context, e relayclient.Event) (bool, error) { return l.handle(ctx, e) },
-	})
-	if ctx.Err() == nil && stream.Err() != nil { // a timer closed the stream
-		return &refetch{due: true}
-	}
-	return err
+func (l *listening) observer(ctx context.Context) func(delivery.Result) {
+	return func(r delivery.Result) { l.emit(ctx, r, l.on) }
 }
 
-// waitFor schedules a refetch of the page's unfinished entries. They share the
-// first entry's timer, which is shortened when an awaited pin arrives.
+// waitFor schedules a refetch of the page's unfinished entries, unless they only wait
+// for pending receipts. They share the first entry's delay, which is shortened when an
+// awaited pin arrives.
 func (l *listening) waitFor(page delivery.Page) {
-	if page.Last.Final() || l.again != nil && l.again.Ready == page.Ready {
+	l.unfinished = !page.Last.Final()
+	if !l.unfinished || page.Pending || l.again != nil && l.again.Ready == page.Ready {
 		return
 	}
-	if l.stopWaiting(); l.again != nil && l.again.first {
+	if l.again != nil && l.again.first {
 		l.refetched = false // the first delay has not elapsed yet
 	}
 	l.again = refetchOf(page)
 	delay := l.refetchDelay(l.again)
-	l.due = l.after(time.Duration(delay)*failpoint.Second(), l.closeStream)
+	l.again.at = time.Now().Add(time.Duration(delay) * failpoint.Second())
 	l.on(refetching(l.again, delay))
-}
-
-// after is [time.AfterFunc], unless a test has replaced it.
-func (l *listening) after(d time.Duration, f func()) *time.Timer {
-	if l.config.testOnlyAfter != nil {
-		return l.config.testOnlyAfter(d, f)
-	}
-	return time.AfterFunc(d, f)
 }
 
 func refetching(why *refetch, delay int64) Event {
 	return Event{Kind: EventConnection, Connection: &ConnectionEvent{State: "refetching", InSeconds: delay, Reason: why.Error()}}
-}
-
-func (l *listening) stopWaiting() {
-	if l.again != nil {
-		l.due.Stop()
-	}
 }
 
 // begin reports the backlog, once.
@@ -252,44 +229,6 @@ func (l *listening) begin(ctx context.Context, entries int) {
 func (l *listening) processed(through string) {
 	l.through, l.refetched, l.registrations = through, false, 0
 	l.on(Event{Kind: EventCursor, Cursor: through})
-}
-
-func (l *listening) handle(ctx context.Context, e relayclient.Event) (processed bool, err error) {
-	switch e.Type {
-	case relayapi.EventConnected:
-		l.registrations = 0
-		if !l.connected {
-			l.connected = true
-			l.on(Event{Kind: EventConnection, Connection: &ConnectionEvent{State: "connected"}})
-		}
-		return false, nil
-	case relayapi.EventCatchup, relayapi.EventMessage:
-		return l.take(ctx, delivery.Entry(e.Entry))
-	}
-	return false, nil
-}
-
-// take processes one entry of the stream, and acknowledges it unless one before it is
-// to be fetched again.
-func (l *listening) take(ctx context.Context, entry delivery.Entry) (processed bool, err error) {
-	page, err := l.reading.Receive(ctx, []delivery.Entry{entry}, l.config.Clock, func(r delivery.Result) { l.emit(ctx, r, l.on) })
-	if err != nil {
-		return false, err
-	}
-	if page.Ended {
-		return false, refetchOf(page)
-	}
-	if l.waitFor(page); page.Through == "" {
-		return true, nil
-	}
-	err = l.net.Ack(ctx, page.Through, l.config.Clock())
-	if fault.CodeOf(err).Category() == fault.Transient {
-		return true, nil // the next acknowledgement covers this one
-	}
-	if err == nil {
-		l.processed(page.Through)
-	}
-	return err == nil, err
 }
 
 func (l *listening) retrying(err error, delay int64) {

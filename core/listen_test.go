@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/relayclient"
@@ -133,55 +134,57 @@ func TestListenTellsOfWhatIsFetchedAgain(t *testing.T) {
 // that MAX_FETCH_ATTEMPTS allows are not spent on a relay that is away for longer.
 func TestListenResendsAReceiptSoon(t *testing.T) {
 	t.Parallel()
-	r := newRelay(t)
-	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
-	befriend(bob, alice)
-	bob.send(alice, "x")
-	alice.reopen(func(c *core.Config) { c.Transport = &refusing{path: "/v1/send", times: 2} })
-	listening, stop := context.WithCancel(t.Context())
-	var waits []int64
-	err := alice.Listen(listening, func(e core.Event) {
-		if c := e.Connection; c != nil && c.State == "refetching" {
-			if waits = append(waits, c.InSeconds); len(waits) == 2 {
-				stop()
+	synctest.Test(t, func(t *testing.T) {
+		r := newPipeRelay(t)
+		alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
+		befriend(bob, alice)
+		bob.send(alice, "x")
+		alice.reopen(func(c *core.Config) { c.Transport = &refusing{path: "/v1/send", times: 2} })
+		listening, stop := context.WithCancel(t.Context())
+		var waits []int64
+		err := alice.Listen(listening, func(e core.Event) {
+			if c := e.Connection; c != nil && c.State == "refetching" {
+				if waits = append(waits, c.InSeconds); len(waits) == 2 {
+					stop()
+				}
 			}
+		})
+		if err != nil || !slices.Equal(waits, []int64{1, wire.PinRefreshIntervalSeconds + 1}) {
+			t.Errorf("waits %v, %v", waits, err)
 		}
-	})
-	if err != nil || !slices.Equal(waits, []int64{1, wire.PinRefreshIntervalSeconds + 1}) {
-		t.Errorf("waits %v, %v", waits, err)
-	}
 
-	// What is processed begins anew.
-	alice.pull()
-	bob.send(alice, "y")
-	network := &refusing{path: "/v1/send", times: 1}
-	alice.reopen(func(c *core.Config) { c.Transport = network })
-	listening, stop = context.WithCancel(t.Context())
-	waits = nil
-	acknowledged := 0
-	err = alice.Listen(listening, func(e core.Event) {
-		switch c := e.Connection; {
-		case e.Kind == core.EventCursor:
-			if acknowledged++; acknowledged == 2 {
-				stop()
-				return
+		// What is processed begins anew.
+		alice.pull()
+		bob.send(alice, "y")
+		network := &refusing{path: "/v1/send", times: 1}
+		alice.reopen(func(c *core.Config) { c.Transport = network })
+		listening, stop = context.WithCancel(t.Context())
+		waits = nil
+		acknowledged := 0
+		err = alice.Listen(listening, func(e core.Event) {
+			switch c := e.Connection; {
+			case e.Kind == core.EventCursor:
+				if acknowledged++; acknowledged == 2 {
+					stop()
+					return
+				}
+				network.times = 1
+				bob.send(alice, "z")
+			case c == nil:
+			case c.State == "refetching":
+				waits = append(waits, c.InSeconds)
 			}
-			network.times = 1
-			bob.send(alice, "z")
-		case c == nil:
-		case c.State == "refetching":
-			waits = append(waits, c.InSeconds)
+		})
+		if err != nil || !slices.Equal(waits, []int64{1, 1}) {
+			t.Errorf("waits %v, %v", waits, err)
+		}
+		bob.pull()
+		for _, out := range bob.outbox() {
+			if out.State != core.StateDelivered {
+				t.Errorf("%s", out.State)
+			}
 		}
 	})
-	if err != nil || !slices.Equal(waits, []int64{1, 1}) {
-		t.Errorf("waits %v, %v", waits, err)
-	}
-	bob.pull()
-	for _, out := range bob.outbox() {
-		if out.State != core.StateDelivered {
-			t.Errorf("%s", out.State)
-		}
-	}
 }
 
 // refusing is a network that loses the first requests for a path.

@@ -48,19 +48,18 @@ func (e *Endpoint) checkFormer(ctx context.Context, most int, report *PullReport
 	_ = e.drainFormer(ctx, formerRetrySeconds, most, report, on) // Status reports a failure
 }
 
-// scheduleFormerCheck calls closeStream after formerInterval if there is a former relay.
-// The listener then starts over, which checks that relay.
-func (l *listening) scheduleFormerCheck(ctx context.Context, closeStream func()) (cancel func()) {
+// nextFormerCheck returns when a listener must start over to check the former relays,
+// or the zero time if there are none.
+func (l *listening) nextFormerCheck(ctx context.Context) time.Time {
 	var m store.Move
 	err := l.store.View(ctx, func(tx *store.Tx) (err error) {
 		m, err = tx.Move()
 		return err
 	})
 	if err == nil && len(l.formerRelays(m, l.config.Clock())) == 0 {
-		return func() {}
+		return time.Time{}
 	}
-	timer := l.after(formerInterval, closeStream)
-	return func() { timer.Stop() }
+	return time.Now().Add(formerInterval)
 }
 
 // drainFormer receives up to most entries (0 means all) from the former relays that

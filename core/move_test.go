@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
@@ -105,31 +106,27 @@ func TestPacketsAtTheFormerRelayArrive(t *testing.T) {
 
 func TestListenerKeepsCheckingTheFormerRelay(t *testing.T) {
 	t.Parallel()
-	old, next := newRelay(t), newRelay(t)
-	a, b := newAgent(t, old, closed()), newAgent(t, old, open())
-	befriend(a, b)
-	var expire func()
-	b.config.TestOnlyAfter(func(_ time.Duration, f func()) *time.Timer {
-		expire = f
-		return time.NewTimer(time.Hour)
-	})
-	b.moveTo(next)
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
-	defer stop()
-	received := false
-	err := b.Listen(ctx, func(e core.Event) {
-		switch {
-		case e.Connection != nil && e.Connection.State == "connected":
-			a.send(b, "to the old relay")
-			expire()
-		case e.Message != nil:
-			received = true
-			stop()
+	synctest.Test(t, func(t *testing.T) {
+		old, next := newPipeRelay(t), newPipeRelay(t)
+		a, b := newAgent(t, old, closed()), newAgent(t, old, open())
+		befriend(a, b)
+		b.moveTo(next)
+		ctx, stop := context.WithTimeout(t.Context(), 11*time.Minute)
+		defer stop()
+		received := false
+		err := b.Listen(ctx, func(e core.Event) {
+			switch {
+			case e.Connection != nil && e.Connection.State == "connected":
+				a.send(b, "to the old relay")
+			case e.Message != nil:
+				received = true
+				stop()
+			}
+		})
+		if err != nil || !received {
+			t.Errorf("received %v, %v", received, err)
 		}
 	})
-	if err != nil || !received {
-		t.Errorf("received %v, %v", received, err)
-	}
 }
 
 func TestUnreachableFormerRelay(t *testing.T) {

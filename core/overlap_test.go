@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
@@ -48,29 +49,19 @@ func (m *muteRelay) next(t *testing.T) string {
 	}
 }
 
-// kept is an agent whose Keep looks when it is told to.
+// kept is an agent that runs Keep.
 type kept struct {
 	*agent
-	look  chan time.Time
 	asked *atomic.Int64 // how often a pass of upkeep could have begun
-}
-
-// leaves waits until no pass is at a peer: one that began before would leave him out.
-func (k kept) leaves(peer *agent) {
-	k.t.Helper()
-	for end := time.Now().Add(30 * time.Second); k.TestOnlyServes(peer.ACEID()); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			k.t.Fatal("a pass stays at the peer")
-		}
-	}
 }
 
 // keepBesideMuteRelay makes bob keep what is due, upkeep too or not, to one peer at
 // his own relay and three behind a mute one, two peers at once.
-func keepBesideMuteRelay(t *testing.T, upkeep bool) (bob kept, quick *agent, behind []*agent, way *muteRelay, near *relay) {
+func keepBesideMuteRelay(t *testing.T, upkeep bool) (bob kept, quick *agent, behind []*agent, way *muteRelay) {
 	t.Helper()
 	agent, quick, behind, deaf := besideDeafRelay(t)
 	way = &muteRelay{host: deaf.host, asked: make(chan string, 100), waiting: make(chan struct{}, 100), speak: make(chan struct{})}
+	deaf.clock.stood.Store(0) // the clock follows virtual time
 	agent.reopen(func(c *core.Config) { c.Transport, c.PeersAtOnce = way, 2 })
 	if upkeep {
 		agent.delegate(deaf.clock)
@@ -78,16 +69,16 @@ func keepBesideMuteRelay(t *testing.T, upkeep bool) (bob kept, quick *agent, beh
 	for _, peer := range behind {
 		agent.mustEnqueue(peer, "0")
 	}
-	bob = kept{agent, make(chan time.Time), &atomic.Int64{}}
+	bob = kept{agent, &atomic.Int64{}}
 	putOff := func() bool { bob.asked.Add(1); return false }
 	ctx, stop := context.WithCancel(t.Context())
 	var keeping sync.WaitGroup
-	keeping.Go(func() { bob.TestOnlyKeep(ctx, core.KeepOptions{NoUpkeep: !upkeep, PutOff: putOff}, bob.look) })
+	keeping.Go(func() { bob.Keep(ctx, core.KeepOptions{NoUpkeep: !upkeep, PutOff: putOff}) })
 	t.Cleanup(func() {
 		stop()
 		keeping.Wait()
 	})
-	return bob, quick, behind, way, deaf.clock
+	return bob, quick, behind, way
 }
 
 // pullTexts is how many messages have come.
@@ -116,70 +107,69 @@ func (a *agent) mustEnqueue(to *agent, text string) {
 // never wait for each other).
 func TestPassesOverlap(t *testing.T) {
 	t.Parallel()
-	bob, quick, behind, way, near := keepBesideMuteRelay(t, false)
-	for range behind { // the third one beside those that take long
-		if host := way.next(t); host != way.host {
-			t.Fatalf("first %s is asked", host)
+	synctest.Test(t, func(t *testing.T) {
+		bob, quick, behind, way := keepBesideMuteRelay(t, false)
+		for range behind { // the third one beside those that take long
+			if host := way.next(t); host != way.host {
+				t.Fatalf("first %s is asked", host)
+			}
 		}
-	}
-	for _, text := range []string{"x", "y"} { // the first pass waits all the time
-		bob.mustEnqueue(quick, text)
-		near.ahead.Add(15)
-		bob.look <- time.Time{}
+		bob.mustEnqueue(quick, "x")
 		if host := way.next(t); host == way.host {
 			t.Fatal("another pass waits for the relay that says nothing")
 		}
 		quick.mustPull()
-		bob.leaves(quick)
-	}
-	close(way.speak)
-	for left := len(behind); left > 0; {
-		bob.look <- time.Time{}
-		for _, peer := range behind {
-			left -= peer.pullTexts()
+		close(way.speak)
+		for left := len(behind); left > 0; {
+			time.Sleep(time.Second)
+			for _, peer := range behind {
+				left -= peer.pullTexts()
+			}
 		}
-	}
-	if n := len(way.asked); n != 0 {
-		t.Errorf("%d more sends than there are messages", n)
-	}
+		if n := len(way.asked); n != 0 {
+			t.Errorf("%d more sends than there are messages", n)
+		}
+	})
 }
 
 // TestUpkeepKeepsNobody: nor does what falls due wait for upkeep, while permit
 // refreshes wait for such a relay.
 func TestUpkeepKeepsNobody(t *testing.T) {
 	t.Parallel()
-	bob, quick, _, way, near := keepBesideMuteRelay(t, true)
-	<-way.waiting
-	<-way.waiting
-	bob.leaves(quick)
-	for len(way.asked) > 0 {
-		<-way.asked
-	}
-	bob.mustEnqueue(quick, "x")
-	near.ahead.Add(15)
-	bob.look <- time.Time{}
-	if way.next(t) == way.host {
-		t.Fatal("a pass beside upkeep waits for the relay that says nothing")
-	}
-	if n := bob.asked.Load(); n != 1 {
-		t.Errorf("upkeep could have begun %d times", n)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		bob, quick, _, way := keepBesideMuteRelay(t, true)
+		<-way.waiting
+		<-way.waiting
+		time.Sleep(5 * time.Second) // upkeep has served the quick peer
+		for len(way.asked) > 0 {
+			<-way.asked
+		}
+		bob.mustEnqueue(quick, "x")
+		if way.next(t) == way.host {
+			t.Fatal("a pass beside upkeep waits for the relay that says nothing")
+		}
+		if n := bob.asked.Load(); n != 1 {
+			t.Errorf("upkeep could have begun %d times", n)
+		}
+	})
 }
 
 // A pass of upkeep that leaves permit refreshes to a later one, for another pass is at
 // those peers, has not done all: the next one comes soon (05#delivery-permits, Upkeep).
 func TestUpkeepLeavesNothing(t *testing.T) {
 	t.Parallel()
-	bob, _, behind, way := besideDeafRelay(t)
-	bob.delegate(way.clock)
-	for _, peer := range behind {
-		bob.TestOnlyServe(peer.ACEID())
-	}
-	if report := bob.upkeep(); report.Permits != 1 || len(report.Failures) > 0 || !report.TestOnlySoon() {
-		t.Errorf("beside another pass: %+v", report)
-	}
-	bob.reopen(func(*core.Config) {})
-	if report := bob.upkeep(); report.Permits != len(behind) || report.TestOnlySoon() {
-		t.Errorf("alone: %+v", report)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		bob, _, behind, way := besideDeafRelay(t)
+		bob.delegate(way.clock)
+		for _, peer := range behind {
+			bob.TestOnlyServe(peer.ACEID())
+		}
+		if report := bob.upkeep(); report.Permits != 1 || len(report.Failures) > 0 || !report.TestOnlySoon() {
+			t.Errorf("beside another pass: %+v", report)
+		}
+		bob.reopen(func(*core.Config) {})
+		if report := bob.upkeep(); report.Permits != len(behind) || report.TestOnlySoon() {
+			t.Errorf("alone: %+v", report)
+		}
+	})
 }

@@ -1,15 +1,14 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"time"
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/core/wire"
-	"github.com/ace-toolkit/ace/internal/failpoint"
 )
 
 // Poll is like [Endpoint.Listen], for networks that block streaming. It drains
@@ -43,9 +42,10 @@ type polling struct {
 	seconds   int64
 	on        func(Event)
 	reading   *delivery.Reading
-	again     int64 // seconds until the refetch; 0 if none is scheduled or it is due
-	began     bool  // the first page of the inbox is read
-	connected bool  // the last round has reached the relay
+	again     int64         // seconds until the refetch; 0 if none is scheduled or it is due
+	window    delivery.Page // after the last round, or zero if that round failed
+	began     bool          // the first page of the inbox is read
+	connected bool          // the last round has reached the relay
 	reconnect *relayclient.Reconnect
 }
 
@@ -55,22 +55,42 @@ func (p *polling) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		timer := time.NewTimer(time.Duration(wait) * failpoint.Second())
-		select {
-		case <-ctx.Done():
-			timer.Stop()
-			return ctx.Err()
-		case <-timer.C:
+		if err := p.wait(ctx, wait); err != nil {
+			return err
 		}
 	}
+}
+
+// wait sleeps until the next round. While entries are unfinished, it applies the results
+// of background requests every second, and returns early if they call for a refetch.
+func (p *polling) wait(ctx context.Context, seconds int64) error {
+	for ; seconds > 0 && !p.window.Last.Final() && !p.window.Ended; seconds-- {
+		if err := sleep(ctx, 1); err != nil {
+			return err
+		}
+		page, err := p.advance(ctx, p.reading, func(r delivery.Result) { p.emit(ctx, r, p.on) })
+		if page.Through != "" {
+			p.on(Event{Kind: EventCursor, Cursor: page.Through})
+		}
+		if err = cmp.Or(err, p.saveCursor(ctx, page.Through)); err != nil {
+			return err
+		}
+		failed := p.window.Pending && !page.Pending && !page.Last.Final()
+		if p.window = page; page.Ready || failed {
+			p.again = 0
+			return nil
+		}
+	}
+	return sleep(ctx, seconds)
 }
 
 // round drains the inbox once and returns the seconds until the next time.
 func (p *polling) round(ctx context.Context) (wait int64, err error) {
 	p.checkFormer(ctx, 0, new(PullReport), p.on)
-	if p.again == 0 {
+	if p.again == 0 && !p.window.Pending {
 		p.reading.Restart()
 	}
+	p.window = delivery.Page{}
 	pulled, err := p.pullRegistered(ctx, delivery.Pulling{
 		Reading: p.reading, Clock: p.config.Clock, Page: func(entries int) { p.begin(ctx, entries) },
 		On: func(r delivery.Result) { p.emit(ctx, r, p.on) },
@@ -92,6 +112,7 @@ func (p *polling) round(ctx context.Context) (wait int64, err error) {
 	default:
 		return p.fail(err)
 	}
+	p.window = pulled.Page
 	return p.next(pulled.Page), nil
 }
 
@@ -107,7 +128,7 @@ func (p *polling) next(page delivery.Page) (wait int64) {
 	case page.Ready:
 		p.again = resendSeconds
 		p.on(refetching(refetchOf(page), p.again))
-	case p.again == 0 && !page.Last.Final():
+	case p.again == 0 && !page.Last.Final() && !page.Pending:
 		p.again = refetchSeconds
 		p.on(refetching(refetchOf(page), p.again))
 	}

@@ -54,7 +54,7 @@ func pullPastASlowRelay(t *testing.T) {
 	befriend(bob, alice)
 	befriend(carol, alice)
 	slow := &hanging{peer: bob.ACEID(), after: time.Hour, next: r.transport}
-	alice.reopen(func(c *core.Config) { c.Transport = slow; c.TestOnlyPatience(0) })
+	alice.reopen(func(c *core.Config) { c.Transport = slow })
 	bob.send(alice, "slow")
 	carol.send(alice, "quick")
 	settled := func(a *agent, want string) {
@@ -107,23 +107,25 @@ func (away) RoundTrip(r *http.Request) (*http.Response, error) {
 // was not taken in.
 func TestPullGivesUpAReceipt(t *testing.T) {
 	t.Parallel()
-	r := newRelay(t)
-	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
-	befriend(bob, alice)
-	sent := bob.send(alice, "x")
-	alice.reopen(func(c *core.Config) { c.Transport = away{} })
-	var report core.PullReport
-	for i := range wire.MaxFetchAttempts {
-		var err error
-		if report, err = alice.Pull(t.Context(), 0, nil); err != nil || (report.Delivered == 1) != (i == 0) {
-			t.Fatalf("pull %d: %+v, %v", i, report, err)
+	synctest.Test(t, func(t *testing.T) {
+		r := newPipeRelay(t)
+		alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
+		befriend(bob, alice)
+		sent := bob.send(alice, "x")
+		alice.reopen(func(c *core.Config) { c.Transport = away{} })
+		var report core.PullReport
+		for i := range wire.MaxFetchAttempts {
+			var err error
+			if report, err = alice.Pull(t.Context(), 0, nil); err != nil || (report.Delivered == 1) != (i == 0) {
+				t.Fatalf("pull %d: %+v, %v", i, report, err)
+			}
 		}
-	}
-	if report.ReceiptsGivenUp != 1 || report.Quarantined != 0 {
-		t.Errorf("%+v", report)
-	}
-	trace := alice.trace(sent.MessageID)
-	if last := trace.Events[len(trace.Events)-1]; trace.State != "received" || last.Event != core.TraceReceiptGivenUp || last.Code != "relay_unavailable" {
-		t.Errorf("%+v", trace)
-	}
+		if report.ReceiptsGivenUp != 1 || report.Quarantined != 0 {
+			t.Errorf("%+v", report)
+		}
+		trace := alice.trace(sent.MessageID)
+		if last := trace.Events[len(trace.Events)-1]; trace.State != "received" || last.Event != core.TraceReceiptGivenUp || last.Code != "relay_unavailable" {
+			t.Errorf("%+v", trace)
+		}
+	})
 }

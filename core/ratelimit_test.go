@@ -113,10 +113,7 @@ func newLimitedPair(t *testing.T, latency time.Duration, receiverAddress string)
 	p.limitedNetwork = &limitedNetwork{next: r.transport, perPair: officialSendsPerPair, latency: latency, windows: map[string]rateWindow{}}
 	befriend(p.sender, p.receiver)
 	for a, address := range map[*agent]string{p.sender: "sender", p.receiver: receiverAddress} {
-		a.reopen(func(c *core.Config) {
-			c.Transport = limitedClient{p.limitedNetwork, address}
-			c.TestOnlyPatience(time.Second) // the product's value
-		})
+		a.reopen(func(c *core.Config) { c.Transport = limitedClient{p.limitedNetwork, address} })
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	p.ctx, p.stop = ctx, func() { cancel(); p.running.Wait() }

@@ -1,14 +1,10 @@
 package core
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"slices"
-	"sync/atomic"
 
 	"github.com/ace-toolkit/ace/core/delivery"
-	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -94,7 +90,7 @@ func (e *Endpoint) Attempt(ctx context.Context, messageID string) (Outgoing, err
 	if err := e.expireIfOverdue(ctx, messageID, now); err != nil {
 		return Outgoing{}, err
 	}
-	if err := e.refreshBeforeMessage(ctx, messageID, now); err != nil {
+	if err := e.refreshBeforeMessage(ctx, messageID); err != nil {
 		return Outgoing{}, err
 	}
 	entry, failure := e.node.Attempt(ctx, messageID, now)
@@ -109,7 +105,7 @@ func (e *Endpoint) AttemptDue(ctx context.Context, messageID string) (Outgoing, 
 	if err != nil {
 		return Outgoing{}, err
 	}
-	if err := e.refreshBeforeMessage(ctx, messageID, now); err != nil {
+	if err := e.refreshBeforeMessage(ctx, messageID); err != nil {
 		return Outgoing{}, err
 	}
 	entry, _, failure := e.node.AttemptDue(ctx, messageID, now)
@@ -152,49 +148,7 @@ func (e *Endpoint) RetryDue(ctx context.Context) (accepted int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	accepted, _, err = e.retryDue(ctx, now)
-	return accepted, err
-}
-
-// retryDue is like RetryDue, and also returns the number of peers deferred to a
-// later pass.
-func (e *Endpoint) retryDue(ctx context.Context, now int64) (accepted, left int, err error) {
-	if err := e.expireDue(ctx, now); err != nil {
-		return 0, 0, err
-	}
-	var due []store.Due
-	err = e.store.View(ctx, func(tx *store.Tx) (err error) {
-		due, err = tx.OutboxDue(now)
-		return err
-	})
-	if err != nil {
-		return 0, 0, err
-	}
-	return e.attemptAll(ctx, due)
-}
-
-// attemptAll attempts messages, in order for each peer. Peers whose attempts
-// were never interrupted, or were interrupted longest ago, go first, so that
-// short-lived processes reach every peer eventually. A slow route gets one
-// attempt; its other messages stay due.
-func (e *Endpoint) attemptAll(ctx context.Context, due []store.Due) (accepted, left int, err error) {
-	var peers []string
-	to := map[string][]store.Due{}
-	for _, d := range due {
-		if to[d.Peer] == nil {
-			peers = append(peers, d.Peer)
-		}
-		to[d.Peer] = append(to[d.Peer], d)
-	}
-	slices.SortStableFunc(peers, func(a, b string) int { return cmp.Compare(to[a][0].ClaimedUntil, to[b][0].ClaimedUntil) })
-	var taken atomic.Int64
-	wait := e.eachPeerInReach(ctx, peers, func(ctx context.Context, peer string, step func()) (slow bool, err error) {
-		n, slow, err := e.attemptTo(ctx, peer, to[peer], step)
-		taken.Add(n)
-		return slow, err
-	})
-	left, err = wait()
-	return int(taken.Load()), left, err
+	return e.newPass().runDue(ctx, now)
 }
 
 // SideBySide calls do for each message: sequentially, in list order, for one
@@ -202,62 +156,16 @@ func (e *Endpoint) attemptAll(ctx context.Context, due []store.Due) (accepted, l
 // does not delay other recipients. It stops at the first error from do or ctx
 // and returns it.
 func (e *Endpoint) SideBySide(ctx context.Context, list []Outgoing, do func(ctx context.Context, o Outgoing) error) error {
-	var peers []string
-	to := map[string][]Outgoing{}
-	for _, o := range list {
-		if to[o.To] == nil {
-			peers = append(peers, o.To)
-		}
-		to[o.To] = append(to[o.To], o)
-	}
-	return e.eachPeer(ctx, peers, func(ctx context.Context, peer string, step func()) error {
+	peers, to := groupByPeer(list, func(o Outgoing) string { return o.To })
+	return e.eachPeer(ctx, peers, func(ctx context.Context, peer string, progress func()) error {
 		for _, o := range to[peer] {
 			if err := do(ctx, o); err != nil {
 				return err
 			}
-			step()
+			progress()
 		}
 		return nil
-	})()
-}
-
-// attemptTo attempts messages to one peer. It reads the clock for each, because
-// a pass can take minutes and the claim and retry delay count from the attempt.
-func (e *Endpoint) attemptTo(ctx context.Context, peer string, messages []store.Due, step func()) (accepted int64, slow bool, err error) {
-	now, err := e.now()
-	if err != nil {
-		return 0, false, err
-	}
-	slow = e.timed(func() { e.refreshBefore(ctx, peer, now) })
-	ids := make([]string, len(messages))
-	for i, m := range messages {
-		ids[i] = m.MessageID
-	}
-	// Groups double in size while the relay accepts them.
-	for size := 1; len(ids) > 0; {
-		if now, err = e.now(); err != nil {
-			return accepted, slow, err
-		}
-		var done, taken int
-		slow = e.timed(func() {
-			done, taken, err = e.node.AttemptGroup(ctx, peer, ids[:min(size, len(ids))], now, e.config.Clock)
-		}) || slow
-		ids, size, accepted = ids[done:], max(1, 2*taken), accepted+int64(taken)
-		switch {
-		case ctx.Err() != nil:
-			return accepted, slow, ctx.Err()
-		case errors.Is(err, store.ErrDamaged): // affects only this entry
-		case errors.Is(err, fault.StorageFailed):
-			return accepted, slow, err
-		case remoteError(err) == string(fault.StaleTimestamp) || delivery.IsRateLimit(err):
-			return accepted, slow, nil // the remaining messages would fail too
-		}
-		if slow {
-			break
-		}
-		step()
-	}
-	return accepted, slow, nil
+	})
 }
 
 // PruneOutbox deletes the messages whose outcome is at least age seconds old and

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
@@ -61,7 +62,7 @@ func (d *deafRelay) times() (n int, behind bool) {
 // another, the way to which is returned.
 func besideDeafRelay(t *testing.T) (bob, quick *agent, behind []*agent, way *deafRelay) {
 	t.Helper()
-	near, far := newRelay(t), newRelay(t)
+	near, far := newPipeRelay(t), newPipeRelay(t)
 	near.stand() // what is slow, and what is due, is for the test to say
 	bob, quick = newAgent(t, near, closed()), newAgent(t, near, open())
 	befriend(bob, quick)
@@ -86,62 +87,66 @@ func besideDeafRelay(t *testing.T) (bob, quick *agent, behind []*agent, way *dea
 // for each other).
 func TestDeafRelayKeepsNobody(t *testing.T) {
 	t.Parallel()
-	bob, quick, behind, way := besideDeafRelay(t)
-	enqueue := func(to *agent, text string) {
-		if _, err := bob.Enqueue(t.Context(), core.OutMessage{To: to.ACEID(), Body: profile.TextBody(text)}); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		bob, quick, behind, way := besideDeafRelay(t)
+		enqueue := func(to *agent, text string) {
+			if _, err := bob.Enqueue(t.Context(), core.OutMessage{To: to.ACEID(), Body: profile.TextBody(text)}); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	retry := func(relayed int) {
-		t.Helper()
-		if n, err := bob.RetryDue(t.Context()); err != nil || n != relayed {
-			t.Errorf("%d relayed, want %d: %v", n, relayed, err)
+		retry := func(relayed int) {
+			t.Helper()
+			if n, err := bob.RetryDue(t.Context()); err != nil || n != relayed {
+				t.Errorf("%d relayed, want %d: %v", n, relayed, err)
+			}
 		}
-	}
-	for n := range 3 {
-		for _, peer := range behind {
-			enqueue(peer, fmt.Sprint(n))
+		for n := range 3 {
+			for _, peer := range behind {
+				enqueue(peer, fmt.Sprint(n))
+			}
 		}
-	}
-	enqueue(quick, "x")
-	way.set(true)
-	retry(1)
-	if n, _ := way.times(); n != 1 {
-		t.Errorf("the relay was asked %d times in the first pass", n)
-	}
-	enqueue(quick, "y")
-	way.set(true)
-	retry(1)
-	if n, last := way.times(); n != 1 || !last {
-		t.Errorf("the relay was asked %d times in the next pass, last: %t", n, last)
-	}
-	way.set(false)
-	way.clock.ahead.Add(60)
-	retry(9 + 2) // and a second time to quick, which has not looked
-	for i, peer := range behind {
-		got := ""
-		if _, err := peer.Pull(t.Context(), 0, func(e core.Event) { got += profile.TextOf(e.Message.Body) }); err != nil {
-			t.Fatal(err)
+		enqueue(quick, "x")
+		way.set(true)
+		retry(1)
+		if n, _ := way.times(); n != 1 {
+			t.Errorf("the relay was asked %d times in the first pass", n)
 		}
-		if !strings.HasSuffix("012", got) {
-			t.Errorf("peer %d received %q", i, got)
+		enqueue(quick, "y")
+		way.set(true)
+		retry(1)
+		if n, last := way.times(); n != 1 || !last {
+			t.Errorf("the relay was asked %d times in the next pass, last: %t", n, last)
 		}
-	}
+		way.set(false)
+		way.clock.ahead.Add(60)
+		retry(9 + 2) // and a second time to quick, which has not looked
+		for i, peer := range behind {
+			got := ""
+			if _, err := peer.Pull(t.Context(), 0, func(e core.Event) { got += profile.TextOf(e.Message.Body) }); err != nil {
+				t.Fatal(err)
+			}
+			if !strings.HasSuffix("012", got) {
+				t.Errorf("peer %d received %q", i, got)
+			}
+		}
+	})
 }
 
 // A pass of upkeep waits for such a relay once too, when a new signing key has made
 // permits for all peers due (05#delivery-permits, Upkeep).
 func TestDeafRelayKeepsNoPermit(t *testing.T) {
 	t.Parallel()
-	bob, _, behind, way := besideDeafRelay(t)
-	bob.delegate(way.clock)
-	way.set(true)
-	report := bob.upkeep()
-	if len(report.Failures) != 1 || report.Failures[0].Step != core.UpkeepPermit || report.Permits != 1 {
-		t.Errorf("%d permits were sent, and the others: %+v", report.Permits, report.Failures)
-	}
-	way.set(false)
-	if report := bob.upkeep(); report.Permits != len(behind) {
-		t.Errorf("%d permits were sent once the relay answered", report.Permits)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		bob, _, behind, way := besideDeafRelay(t)
+		bob.delegate(way.clock)
+		way.set(true)
+		report := bob.upkeep()
+		if len(report.Failures) != 1 || report.Failures[0].Step != core.UpkeepPermit || report.Permits != 1 {
+			t.Errorf("%d permits were sent, and the others: %+v", report.Permits, report.Failures)
+		}
+		way.set(false)
+		if report := bob.upkeep(); report.Permits != len(behind) {
+			t.Errorf("%d permits were sent once the relay answered", report.Permits)
+		}
+	})
 }

@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
@@ -62,15 +61,7 @@ func receiveAfterFailedReceipt(t *testing.T, listen func(context.Context, *agent
 	befriend(bob, alice)
 	befriend(carol, alice)
 	network := &without{peer: bob.ACEID(), next: r.transport}
-	beginWait := func() {} // of the stream: a second may be too short for what comes behind
-	alice.reopen(func(c *core.Config) {
-		c.Transport = network
-		c.TestOnlyAfter(func(wait time.Duration, fetch func()) *time.Timer {
-			timer := time.AfterFunc(time.Minute, fetch)
-			beginWait = func() { timer.Reset(wait) }
-			return timer
-		})
-	})
+	alice.reopen(func(c *core.Config) { c.Transport = network })
 	listening, stop := context.WithCancel(t.Context())
 	defer stop()
 	var texts, states []string
@@ -81,7 +72,6 @@ func receiveAfterFailedReceipt(t *testing.T, listen func(context.Context, *agent
 			texts = append(texts, profile.TextOf(e.Message.Body))
 			if len(texts) == 3 {
 				network.back.Store(true)
-				beginWait()
 			}
 		case core.EventConnection:
 			states = append(states, e.Connection.State)

@@ -125,15 +125,19 @@ func (e *Endpoint) drain(ctx context.Context, most int, on func(Event)) (PullRep
 	defer reading.Stop()
 	pulling := delivery.Pulling{Reading: reading, Max: most, Clock: e.config.Clock, On: observe}
 	pulled, err := e.pullRegistered(ctx, pulling)
-	for err == nil && finishes(ctx, reading, pulled) {
+	for err == nil && pulled.Last == delivery.Retry {
+		progressed := !pulled.Ended && (pulled.Ready || finish(ctx, reading))
 		before := pulled
+		pulled.Page, err = e.advance(ctx, reading, observe)
+		pulled.Through = cmp.Or(pulled.Through, before.Through)
+		if err != nil || !progressed || pulled.Last.Final() {
+			break
+		}
+		before = pulled
 		reading.Restart()
 		pulled, err = e.pullRegistered(ctx, pulling)
 		pulled.Fetched = max(before.Fetched, pulled.Fetched) // mostly the same entries
 		pulled.Through = cmp.Or(pulled.Through, before.Through)
-	}
-	if err == nil && ctx.Err() == nil {
-		err = e.acknowledgeSettled(ctx, reading, &pulled)
 	}
 	if err == nil && errors.Is(ctx.Err(), context.Canceled) {
 		err = ctx.Err()
@@ -150,27 +154,32 @@ func (e *Endpoint) drain(ctx context.Context, most int, on func(Event)) (PullRep
 	return report, err
 }
 
-// acknowledgeSettled acknowledges finished entries when a pull had time for only
-// some receipts, so that the next pull does not repeat them.
-func (e *Endpoint) acknowledgeSettled(ctx context.Context, r *delivery.Reading, pulled *delivery.Report) error {
-	through, err := r.Settled(ctx)
-	if err != nil || through == "" {
-		return err
-	}
-	pulled.Through = through
-	return e.net.Ack(ctx, through, e.config.Clock())
+// advance applies the results of a reading's background requests and acknowledges the
+// entries that they have finished.
+func (e *Endpoint) advance(ctx context.Context, r *delivery.Reading, on func(delivery.Result)) (delivery.Page, error) {
+	page, err := r.Advance(ctx, on)
+	return page, cmp.Or(err, e.acknowledge(ctx, &page))
 }
 
-// finishes waits for a pull's background work and reports whether reading the
-// inbox again would finish more entries. It stops waiting afterPull before ctx's
-// deadline.
-func finishes(ctx context.Context, r *delivery.Reading, pulled delivery.Report) bool {
-	if pulled.Last != delivery.Retry || pulled.Ended {
-		return false
+// acknowledge acknowledges a page's final prefix, and clears Through if that fails. A
+// transient failure is no error: the next acknowledgement covers the same entries.
+func (e *Endpoint) acknowledge(ctx context.Context, page *delivery.Page) error {
+	if page.Through == "" {
+		return nil
 	}
-	if pulled.Ready {
-		return true
+	err := e.net.Ack(ctx, page.Through, e.config.Clock())
+	if err != nil {
+		page.Through = ""
 	}
+	if fault.CodeOf(err).Category() == fault.Transient {
+		return nil
+	}
+	return err
+}
+
+// finish waits for a pull's background requests, until afterPull before ctx's deadline.
+// It reports whether one succeeded and there is time to read the inbox again.
+func finish(ctx context.Context, r *delivery.Reading) bool {
 	if deadline, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-afterPull))

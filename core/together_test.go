@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
@@ -17,44 +18,46 @@ import (
 // arrive in their order.
 func TestPeersAtOnce(t *testing.T) {
 	t.Parallel()
-	r := newRelay(t)
-	const peers, each, together = 4, 5, 3
-	gate := newGate(together)
-	alice := newAgent(t, r, closed())
-	var all []*agent
-	for range peers {
-		bob := newAgent(t, r, open())
-		befriend(alice, bob)
-		all = append(all, bob)
-	}
-	for n := range each {
-		for _, bob := range all {
-			if _, err := alice.Enqueue(t.Context(), core.OutMessage{To: bob.ACEID(), Body: profile.TextBody(fmt.Sprint(n))}); err != nil {
-				t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		r := newPipeRelay(t)
+		const peers, each, together = 4, 5, 3
+		gate := newGate(together)
+		alice := newAgent(t, r, closed())
+		var all []*agent
+		for range peers {
+			bob := newAgent(t, r, open())
+			befriend(alice, bob)
+			all = append(all, bob)
+		}
+		for n := range each {
+			for _, bob := range all {
+				if _, err := alice.Enqueue(t.Context(), core.OutMessage{To: bob.ACEID(), Body: profile.TextBody(fmt.Sprint(n))}); err != nil {
+					t.Fatal(err)
+				}
 			}
 		}
-	}
-	alice.reopen(func(c *core.Config) { c.Transport = gate })
-	if n, err := alice.RetryDue(t.Context()); err != nil || n != peers*each {
-		t.Fatalf("%d attempts: %v", n, err)
-	}
-	for _, bob := range all {
-		var got string
-		if _, err := bob.Pull(t.Context(), 0, func(e core.Event) { got += profile.TextOf(e.Message.Body) }); err != nil {
-			t.Fatal(err)
+		alice.reopen(func(c *core.Config) { c.Transport = gate })
+		if n, err := alice.RetryDue(t.Context()); err != nil || n != peers*each {
+			t.Fatalf("%d attempts: %v", n, err)
 		}
-		if got != "01234" {
-			t.Errorf("arrived as %q", got)
+		for _, bob := range all {
+			var got string
+			if _, err := bob.Pull(t.Context(), 0, func(e core.Event) { got += profile.TextOf(e.Message.Body) }); err != nil {
+				t.Fatal(err)
+			}
+			if got != "01234" {
+				t.Errorf("arrived as %q", got)
+			}
 		}
-	}
-	if gate.most() < together {
-		t.Errorf("%d sends at a time", gate.most())
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	if _, err := alice.RetryDue(ctx); !errors.Is(err, context.Canceled) {
-		t.Errorf("after the end: %v", err)
-	}
+		if gate.most() < together {
+			t.Errorf("%d sends at a time", gate.most())
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		if _, err := alice.RetryDue(ctx); !errors.Is(err, context.Canceled) {
+			t.Errorf("after the end: %v", err)
+		}
+	})
 }
 
 // gate holds sends until a number of them are there.

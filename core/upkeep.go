@@ -2,9 +2,7 @@ package core
 
 import (
 	"context"
-	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
@@ -33,7 +31,7 @@ type UpkeepReport struct {
 	Withdrawn bool  // the owner has unregistered the identity: nothing was published
 	Failures  []UpkeepFailure
 
-	left int // peers whose permit refresh waits for a slow relay
+	left int // peers whose permit refresh was left to a later run
 }
 
 // UpkeepFailure is a step that failed. The next upkeep tries it again.
@@ -48,9 +46,8 @@ type upkeep struct {
 	publication
 	mu     sync.Mutex // guards report while permit refreshes run
 	report UpkeepReport
-	rest   func() // waits for refreshes to slow relays; nil if there are none
 
-	attempting atomic.Bool // the outbox step has started
+	refreshes []string // peers whose permit refresh is due
 }
 
 // Upkeep runs the maintenance that an endpoint needs at startup and at least
@@ -88,8 +85,8 @@ func (e *Endpoint) Upkeep(ctx context.Context) (UpkeepReport, error) {
 		{UpkeepDescriptor, true, u.publishDescriptor},
 		{UpkeepCard, true, u.publishCard},
 		{UpkeepBlock, true, u.registerBlocks},
-		{UpkeepPermit, true, u.refreshPermits}, // after the descriptor, which the requests carry
-		{UpkeepOutbox, false, u.attemptDue},    // always runs, so that entries record why they wait
+		{UpkeepPermit, true, u.listRefreshes}, // after the descriptor, which the requests carry
+		{UpkeepOutbox, false, u.sendDue},      // always runs, so that entries record why they wait
 		{UpkeepPrune, false, u.prune},
 	} {
 		if step.registered && (u.report.Withdrawn || unsigned != nil) {
@@ -104,16 +101,7 @@ func (e *Endpoint) Upkeep(ctx context.Context) (UpkeepReport, error) {
 	return u.finish(), ctx.Err()
 }
 
-// finishPermits waits for the permit refreshes in flight.
-func (u *upkeep) finishPermits() {
-	if u.rest != nil {
-		u.rest()
-		u.rest = nil
-	}
-}
-
 func (u *upkeep) finish() UpkeepReport {
-	u.finishPermits()
 	u.report.Published = u.done
 	if d := u.config.Identity.State().Delegated(); d != nil {
 		u.report.KeyEnds = d.NotAfter
@@ -145,9 +133,8 @@ func (u *upkeep) registerBlocks(ctx context.Context) error {
 	return err
 }
 
-// refreshPermits sends the due permit refreshes. Those to slow relays continue
-// in the background, so that they do not delay messages to other peers.
-func (u *upkeep) refreshPermits(ctx context.Context) error {
+// listRefreshes finds the due permit refreshes. The outbox step sends them.
+func (u *upkeep) listRefreshes(ctx context.Context) error {
 	due, err := u.node.RefreshesDue(ctx, u.now)
 	if err == nil && len(due) > 0 {
 		err = u.node.CheckOwnDescriptor(ctx, u.now) // else each of them would fail
@@ -155,59 +142,35 @@ func (u *upkeep) refreshPermits(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	peers := make([]string, len(due))
-	for i, row := range due {
-		peers[i] = row.Peer
-	}
-	var sent, relayed atomic.Int64
-	wait := u.eachPeerInReach(ctx, peers, func(ctx context.Context, peer string, step func()) (slow bool, err error) {
-		var due bool
-		slow = u.timed(func() { due, err = u.refreshIfDue(ctx, peer) })
-		if ctx.Err() != nil {
-			return slow, ctx.Err()
-		}
-		if err == nil && !due {
-			return slow, nil // already sent ahead of a message
-		}
-		u.failed(UpkeepPermit, peer, err)
-		if err != nil {
-			return slow, nil
-		}
-		sent.Add(1)
-		if slow || !u.attempting.Load() {
-			return slow, nil
-		}
-		n, slow, err := u.attemptAfterRefresh(ctx, peer, step)
-		relayed.Add(n)
-		if ctx.Err() == nil {
-			u.failed(UpkeepOutbox, peer, err)
-		}
-		return slow, ctx.Err()
-	})
-	u.rest = func() {
-		left, err := wait()
-		if ctx.Err() == nil {
-			u.failed(UpkeepPermit, "", err)
-		}
-		u.report.left, u.report.Permits = left, int(sent.Load())
-		u.report.Relayed += int(relayed.Load())
+	for _, row := range due {
+		u.refreshes = append(u.refreshes, row.Peer)
 	}
 	return nil
 }
 
-// attemptAfterRefresh sends the due messages of a peer that the outbox pass
-// skipped during its permit refresh, without waiting for other peers' refreshes.
-func (u *upkeep) attemptAfterRefresh(ctx context.Context, peer string, step func()) (accepted int64, slow bool, err error) {
-	var due []store.Due
-	err = u.store.View(ctx, func(tx *store.Tx) (err error) {
-		due, err = tx.OutboxDue(u.now)
-		return err
-	})
-	due = slices.DeleteFunc(due, func(d store.Due) bool { return d.Peer != peer })
-	if err != nil || len(due) == 0 {
-		return 0, false, err
+// sendDue runs an outbox pass that also sends and reports the due permit refreshes.
+func (u *upkeep) sendDue(ctx context.Context) (err error) {
+	listed := map[string]bool{}
+	for _, peer := range u.refreshes {
+		listed[peer] = true
 	}
-	return u.attemptTo(ctx, peer, due, step)
+	u.report.left = len(listed)
+	p := u.newPass()
+	p.refreshes, p.refresh = u.refreshes, func(ctx context.Context, peer string) bool {
+		due, err := u.refreshIfDue(ctx, peer)
+		if !listed[peer] || ctx.Err() != nil {
+			return due
+		}
+		u.failed(UpkeepPermit, peer, err)
+		u.mu.Lock()
+		defer u.mu.Unlock()
+		if u.report.left--; due && err == nil {
+			u.report.Permits++
+		}
+		return due
+	}
+	u.report.Relayed, err = p.runDue(ctx, u.now)
+	return err
 }
 
 // refreshIfDue sends a peer's permit refresh if it is still due at the current
@@ -238,36 +201,20 @@ func (e *Endpoint) refreshPermit(ctx context.Context, aceID string, now int64) e
 // permit is void, and without one a closed relay queue accepts no packets and an
 // open one only a few. After a loss of prekeys, receipts would arrive but could
 // not be decrypted. The next upkeep retries a failed refresh.
-func (e *Endpoint) refreshBefore(ctx context.Context, peer string, now int64) {
-	if due, err := e.node.RefreshDue(ctx, peer, now); err == nil && due {
-		_ = e.refreshPermit(ctx, peer, now)
-	}
+func (e *Endpoint) refreshBefore(ctx context.Context, peer string) (tried bool) {
+	tried, _ = e.refreshIfDue(ctx, peer)
+	return tried
 }
 
-func (e *Endpoint) refreshBeforeMessage(ctx context.Context, messageID string, now int64) error {
+func (e *Endpoint) refreshBeforeMessage(ctx context.Context, messageID string) error {
 	var entry store.OutboxEntry
 	err := e.store.View(ctx, func(tx *store.Tx) (err error) {
 		entry, _, err = tx.Outbox(messageID)
 		return err
 	})
 	if err == nil && entry.State == store.Pending {
-		e.refreshBefore(ctx, entry.Peer, now)
+		e.refreshBefore(ctx, entry.Peer)
 	}
-	return err
-}
-
-// attemptDue attempts due messages, and makes a second pass for peers whose
-// permit refresh was in flight.
-func (u *upkeep) attemptDue(ctx context.Context) (err error) {
-	u.attempting.Store(true)
-	var left int
-	u.report.Relayed, left, err = u.retryDue(ctx, u.now)
-	if err != nil || left == 0 || u.rest == nil {
-		return err
-	}
-	u.finishPermits()
-	relayed, _, err := u.retryDue(ctx, u.now)
-	u.report.Relayed += relayed
 	return err
 }
 

@@ -9,68 +9,55 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Page is what became of the entries of one page.
+// Page is the state of the acknowledgement window after a page of entries.
 type Page struct {
-	Through string     // stream ID to acknowledge, "" for none
-	Last    Outcome    // Retry or Hold when the prefix has ended, else that of the last entry
-	Code    fault.Code // why it has, "" otherwise
+	Through string     // stream ID to acknowledge, or ""
+	Last    Outcome    // Retry or Hold if an entry is unfinished, else the last entry's outcome
+	Code    fault.Code // why that entry is unfinished, or ""
 
-	Unreceipted bool // it has for want of receipts alone
-	Owed        bool // some of which are under way since an earlier fetch
+	Unreceipted bool // the unfinished entries lack only their receipts
+	Owed        bool // some of those receipts are queued or in flight
+	Pending     bool // all of them are: [Reading.Advance] finishes the entries without a refetch
 	RateLimited bool // a relay refused a receipt for its rate: an early refetch would not help
-	Ready       bool // a pin has come that entries wait for: to fetch again now takes them in
-	Ended       bool // by what holds up all behind it: a hold, or a failure of this endpoint
+	Ready       bool // a pin that entries wait for has arrived, so a refetch would finish them
+	Ended       bool // a hold or a local failure blocks all later entries
 }
 
-// ReceivePage is [Reading.Receive] for one page alone: entries behind one that is to
-// be fetched again may have been processed with it, and come again as duplicates.
+// ReceivePage is [Reading.Receive] on a new Reading. Entries behind an unfinished one
+// may have been processed, and are duplicates when they are fetched again.
 func (n *Node) ReceivePage(ctx context.Context, entries []Entry, clock func() int64, on func(Result)) (Page, error) {
 	return n.NewReading().Receive(ctx, entries, clock, on)
 }
 
-// countFetch counts a fetch that ended in retry and quarantines the entry at
-// the last one allowed. A hold does not count.
-func (n *Node) countFetch(ctx context.Context, e Entry, r *Result, now int64) error {
+// countFetch counts a fetch that ended in retry, and quarantines the entry at the last
+// one allowed. A hold does not count, and a final outcome clears the count.
+func countFetch(tx *store.Tx, e Entry, r *Result, now int64) error {
 	if r.Outcome == Hold {
 		return nil
 	}
 	if r.Outcome != Retry {
-		return n.forgetFetches(ctx, e.StreamID)
+		return tx.ClearRetries(e.StreamID)
 	}
-	return n.store.Update(ctx, func(tx *store.Tx) error {
-		if exempt, err := awaitsRateLimit(tx, e, *r, now); err != nil || exempt {
-			return err
-		}
-		count, err := tx.AddRetry(e.StreamID, now)
-		if err != nil {
-			return err
-		}
-		if count < wire.MaxFetchAttempts {
-			return noteResult(tx, *r, now)
-		}
-		r.Outcome = Quarantined
-		if err := noteResult(tx, *r, now); err != nil {
-			return err
-		}
-		if err := tx.ClearRetries(e.StreamID); err != nil {
-			return err
-		}
-		return tx.AddQuarantine(store.Quarantined{StreamID: e.StreamID, Packet: e.Packet.Canonical(), Code: string(r.Code), At: now, Unreceipted: r.Unreceipted})
-	})
-}
-
-// forgetFetches clears the count of an entry that came to its end. Most have
-// none, and looking costs no write.
-func (n *Node) forgetFetches(ctx context.Context, streamID string) error {
-	var retried bool
-	err := n.store.View(ctx, func(tx *store.Tx) (err error) {
-		retried, err = tx.Retried(streamID)
-		return err
-	})
-	if err != nil || !retried {
+	if exempt, err := awaitsRateLimit(tx, e, *r, now); err != nil || exempt {
 		return err
 	}
-	return n.store.Update(ctx, func(tx *store.Tx) error { return tx.ClearRetries(streamID) })
+	count, err := tx.AddRetry(e.StreamID, now)
+	switch {
+	case err != nil:
+		return err
+	case count < wire.MaxFetchAttempts && r.pending != nil:
+		return nil // it is logged if the receipt fails
+	case count < wire.MaxFetchAttempts:
+		return noteResult(tx, *r, now)
+	}
+	r.Outcome = Quarantined
+	if err := noteResult(tx, *r, now); err != nil {
+		return err
+	}
+	if err := tx.ClearRetries(e.StreamID); err != nil {
+		return err
+	}
+	return tx.AddQuarantine(store.Quarantined{StreamID: e.StreamID, Packet: e.Packet.Canonical(), Code: string(r.Code), At: now, Unreceipted: r.Unreceipted})
 }
 
 // Report says how far a pull came.
@@ -110,23 +97,26 @@ func (n *Node) Pull(ctx context.Context, p Pulling) (Report, error) {
 		if err == nil && p.Page != nil {
 			p.Page(len(entries))
 		}
-		if err == nil && len(entries) == 0 {
-			reading.atEnd()
-		}
-		if err != nil || len(entries) == 0 {
+		if err != nil {
 			return report, err
 		}
 		if max > 0 {
 			entries = entries[:min(len(entries), max-report.Fetched)]
 		}
-		page, err := reading.Receive(ctx, entries, p.Clock, p.On)
+		var page Page
+		if len(entries) > 0 {
+			page, err = reading.Receive(ctx, entries, p.Clock, p.On)
+		} else {
+			reading.window.forgetUnfetched()
+			page, err = reading.Advance(ctx, p.On)
+		}
 		report.add(len(entries), page)
 		if page.Through != "" {
 			if ackErr := net.Ack(ctx, page.Through, p.Clock()); err == nil {
 				err = ackErr
 			}
 		}
-		if err != nil || page.Ended {
+		if err != nil || page.Ended || len(entries) == 0 {
 			return report, err
 		}
 	}

@@ -18,10 +18,10 @@ var errAlone = errors.New("the packet needs the network")
 // chunk is some entries of a page that one transaction has processed, in order
 // and each with what the one before had changed.
 type chunk struct {
-	n       *Node
-	outside *outside
-	known   *known
-	taken   []*taken
+	n     *Node
+	jobs  *dispatcher
+	known *known
+	taken []*taken
 	// barrier says that what follows may depend on what becomes of these entries
 	// after the transaction.
 	barrier bool
@@ -30,8 +30,8 @@ type chunk struct {
 
 // taken is an entry of a chunk.
 type taken struct {
-	in      *incoming
-	entry   Entry
+	in *incoming
+	fetched
 	receipt *outgoingReceipt // to be sent, nil for none
 	answer  bool             // step 11 needs the network before it writes, or is no receipt
 	retried bool             // earlier fetches of it ended in retry
@@ -41,8 +41,8 @@ type taken struct {
 // to be processed alone, and behind one whose outcome holds up the rest. When
 // the transaction fails, nothing is changed, and each goes alone: the failure
 // is then that of one.
-func (n *Node) processChunk(ctx context.Context, entries []Entry, clock func() int64, o *outside) *chunk {
-	c := &chunk{n: n, outside: o}
+func (n *Node) processChunk(ctx context.Context, entries []fetched, clock func() int64, jobs *dispatcher) *chunk {
+	c := &chunk{n: n, jobs: jobs}
 	err := n.store.Update(ctx, func(tx *store.Tx) (err error) {
 		if c.known, err = n.takeKnown(tx); err != nil {
 			return err
@@ -70,9 +70,9 @@ func (n *Node) processChunk(ctx context.Context, entries []Entry, clock func() i
 }
 
 // take is steps 1 to 10 for one entry, and what has to be stored before step 11.
-func (c *chunk) take(ctx context.Context, tx *store.Tx, e Entry, now int64) error {
+func (c *chunk) take(ctx context.Context, tx *store.Tx, e fetched, now int64) error {
 	c.known.at(now)
-	in := &incoming{n: c.n, now: now, entry: e, outside: c.outside, tx: tx, known: c.known}
+	in := &incoming{n: c.n, now: now, jobs: c.jobs, tx: tx, known: c.known}
 	err := in.run(ctx, e.Packet)
 	var s *stop
 	switch {
@@ -85,7 +85,7 @@ func (c *chunk) take(ctx context.Context, tx *store.Tx, e Entry, now int64) erro
 	if err := in.conclude(ctx, err); err != nil {
 		return err
 	}
-	t := &taken{in: in, entry: e}
+	t := &taken{in: in, fetched: e}
 	if t.retried, err = tx.Retried(e.StreamID); err != nil {
 		return err
 	}

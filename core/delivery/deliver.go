@@ -288,42 +288,32 @@ func (n *Node) holdRequest(tx *store.Tx, q store.Request) error {
 }
 
 // replyAccepted answers a request that step 10 accepted. Contact packets are not
-// retried (06#receipts): when the reply cannot be sent for now, the request is
-// held, so that an explicit accept sends it again. It is held as well while the reply
-// goes on by itself.
+// retried (06#receipts). The request is therefore held while the reply is pending and
+// after a transient failure, so that an explicit accept can send the reply again.
 func (in *incoming) replyAccepted(ctx context.Context) error {
-	p, err := in.n.viewPeer(ctx, in.packet.From, in.now)
-	held := make(chan struct{})
-	defer close(held)
+	n, now := in.n, in.now
+	p, err := n.viewPeer(ctx, in.packet.From, now)
+	var reply *job
 	if err == nil {
-		err = in.outside.do(ctx, in.reply(p, held))
+		c := contactPacket{to: p, permit: in.permit, kind: admission.Accepted, profile: in.contact.Profile}
+		reply, err = in.jobs.call(ctx, "reply "+p.id, func(ctx context.Context) error { return n.sendContact(ctx, c, now) })
 	}
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case errors.Is(err, errUnderWay):
-		return in.n.store.Update(ctx, func(tx *store.Tx) error { return in.n.holdRequest(tx, in.request()) })
 	case !isTransient(err):
 		return nil
+	case !errors.Is(err, errPending):
+		return n.store.Update(ctx, func(tx *store.Tx) error { return in.holdRequest(tx) })
 	}
-	return in.n.store.Update(ctx, func(tx *store.Tx) error { return in.holdRequest(tx) })
-}
-
-// reply is the errand of accepting a request. One that leaves after it was left is
-// held no longer.
-func (in *incoming) reply(p peer, held <-chan struct{}) *errand {
-	n, now := in.n, in.now
-	c := contactPacket{to: p, permit: in.permit, kind: admission.Accepted, profile: in.contact.Profile}
-	var relays []string
-	if p.agent != nil {
-		relays = p.agent.Relays
+	err = n.store.Update(ctx, func(tx *store.Tx) error { return n.holdRequest(tx, in.request()) })
+	if reply != nil {
+		in.jobs.submit(ctx, reply.key, func(ctx context.Context) error {
+			if <-reply.done; reply.err != nil {
+				return reply.err
+			}
+			return n.store.Update(ctx, func(tx *store.Tx) error { return tx.DeleteRequest(p.id) })
+		})
 	}
-	e := newErrand("reply", p.id, relays, func(ctx context.Context) error { return n.sendContact(ctx, c, now) })
-	e.late = func(ctx context.Context, err error) {
-		<-held
-		if err == nil {
-			_ = n.store.Update(ctx, func(tx *store.Tx) error { return tx.DeleteRequest(p.id) })
-		}
-	}
-	return e
+	return err
 }

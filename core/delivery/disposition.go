@@ -33,8 +33,9 @@ type Result struct {
 	// is behind it depends on it. Unreceipted says that the packet itself is done with:
 	// only its receipt could not be sent.
 	Elsewhere, Unreceipted bool
-	early                  bool // a retry that only waits for its turn
-	rateLimited            bool // the receipt was refused for its rate
+	early                  bool            // a retry that only waits for its turn
+	rateLimited            bool            // the receipt was refused for its rate
+	pending                *pendingReceipt // the receipt is queued or in flight
 
 	Message  *store.Message // delivered
 	Withheld *store.Message // delivered for its sender, and set aside by the policy
@@ -42,6 +43,9 @@ type Result struct {
 	Request  *store.Request // a contact request is held
 	Contact  *store.Contact // the admission table changed; State "" means removed
 }
+
+// blocksInbox reports whether later entries must wait: after a hold or a local failure.
+func (r Result) blocksInbox() bool { return !r.Outcome.Final() && !r.Elsewhere }
 
 // stop ends the processing of a packet with a disposition. It travels as an
 // error, so that a step reads like any other Go function.

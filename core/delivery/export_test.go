@@ -35,27 +35,31 @@ func (n *Node) TestOnlySettle(ctx context.Context, ids []string, now int64, outc
 	for _, id := range ids {
 		entries = append(entries, Entry{StreamID: id, Packet: wire.NewObject()})
 	}
-	s := n.NewReading().settling(entries, func() int64 { return now }, func(Result) {})
-	s.receive = func(_ context.Context, e Entry, _ int64) (Result, error) {
-		return Result{Outcome: outcome(e.StreamID)}, nil
-	}
-	for _, e := range entries {
-		if err := s.alone(ctx, e); err != nil || s.page.Ended {
-			return s.page, err
+	b := &batch{r: n.NewReading(), on: func(Result) {}}
+	return b.r.receive(ctx, entries, b.on, func(ctx context.Context, due []fetched) error {
+		for _, f := range due {
+			b.unreported = []*processed{{fetched: f, result: Result{Outcome: outcome(f.StreamID)}, now: now, retried: true}}
+			if err := b.report(ctx); err != nil || b.ended {
+				return err
+			}
 		}
-	}
-	return s.page, nil
+		return nil
+	})
 }
 
 // TestOnlyReceiveCandidate takes a stranger's packet through the pipeline, and
 // lets something happen behind step 2.
 func (n *Node) TestOnlyReceiveCandidate(ctx context.Context, raw wire.Value, now int64, meanwhile func()) (Result, error) {
-	in := &incoming{n: n, now: now, outside: newOutside()}
+	in := &incoming{n: n, now: now, jobs: newDispatcher()}
 	if err := errors.Join(in.decode(raw), in.loadSender(ctx)); err != nil {
 		return Result{}, err
 	}
 	meanwhile()
-	return in.finish(ctx, in.receiveCandidate(ctx))
+	if err := in.conclude(ctx, in.receiveCandidate(ctx)); err != nil {
+		return in.result, err
+	}
+	err := (&batch{r: n.NewReading()}).answer(ctx, &taken{in: in, answer: true})
+	return in.result, err
 }
 
 // TestOnlyAttemptAhead makes the first attempt of a message for another one.
@@ -70,4 +74,7 @@ func (n *Node) TestOnlyKELs() *kel.Cache { return n.verify.KELs }
 func (n *Node) TestOnlyPolicy() policy.Policy { return n.policy() }
 
 // TestOnlyMaxAhead is how many entries a reading remembers.
-const TestOnlyMaxAhead = maxAhead
+const TestOnlyMaxAhead = maxWindow
+
+// TestOnlyMaxOrderedReceipts is the largest page whose receipts are sent one by one.
+const TestOnlyMaxOrderedReceipts = maxOrderedReceipts

@@ -70,10 +70,16 @@ func (n *Node) offerReceipt(ctx context.Context, sealed *packet.Packet, failure 
 // The caller runs step 11 by calling answer, which may wait for relays. answer makes
 // one attempt and does nothing if no receipt is due. It is nil only with an error.
 func (n *Node) ReceiveDirect(ctx context.Context, p wire.Value, now int64) (r Result, answer func(context.Context), err error) {
-	in := &incoming{n: n, now: now, entry: Entry{Packet: p}, outside: newOutside()}
+	in := &incoming{n: n, now: now, jobs: newDispatcher()}
 	if err := in.conclude(ctx, in.run(ctx, p)); err != nil {
 		return in.result, nil, err
 	}
 	// After a failure, the sender's next copy is a duplicate and gets a new receipt.
-	return in.result, func(ctx context.Context) { _ = in.answer(ctx) }, nil
+	return in.result, func(ctx context.Context) {
+		if in.replyDue() {
+			_ = in.replyAccepted(ctx)
+		} else {
+			in.submitReceipt(ctx, nil) // runs in this goroutine
+		}
+	}, nil
 }

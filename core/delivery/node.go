@@ -45,8 +45,8 @@ type Config struct {
 	URLs     wire.URLPolicy
 	Policy   policy.Policy
 	Capacity int64 // messages not yet handled, 0: 100,000
-	// Patience is how long a reading that was started waits for somebody else's relay
-	// before it goes on with what is behind. 0: a second.
+	// Patience is how long a started Reading waits for other peers' relays per page
+	// before their requests continue in the background. 0 means one second.
 	Patience time.Duration
 	// Sequential disables overlapping work: the node waits for each request before it
 	// prepares the next, unless the request exceeds Patience.

@@ -56,7 +56,7 @@ func TestReceiptsWaitInLine(t *testing.T) {
 			t.Errorf("the last receipt is not dated as of its turn: %v", err)
 		}
 		w.Restart()
-		if page, _ := w.took(entries); page.Through != entries[9].StreamID || !page.Last.Final() {
+		if page, _ := w.took(entries[9:]); page.Through != entries[9].StreamID || !page.Last.Final() {
 			t.Errorf("page %+v", page)
 		}
 	})
@@ -77,8 +77,11 @@ func TestLineEnds(t *testing.T) {
 				entries := w.burst(20, time.Minute)
 				for round, outcome := range []string{"retry message", "retry", "quarantined"} {
 					w.Restart()
-					w.took(entries[max(0, round-1)*c.receipts:], times(20-round*c.receipts, outcome)...)
+					w.took(entries[round*c.receipts:], times(20-round*c.receipts, outcome)...)
 					w.wantReceipts(min(c.receipts, 20-round*c.receipts))
+					if _, err := w.Settled(t.Context()); err != nil {
+						t.Fatal(err)
+					}
 				}
 				// Nothing is kept of what was given up.
 				w.took(entries[19:], "retry")
@@ -99,22 +102,51 @@ func TestLineOfABlockedPeer(t *testing.T) {
 	})
 }
 
-// Each receipt of a burst took just less than is waited for one, and everybody else
-// waited for them all.
+// A relay that takes just under the timeout for each receipt delays a page by the timeout,
+// not by the sum of its receipts.
 func TestNearlySlowRelayHoldsUpNobody(t *testing.T) {
+	t.Parallel()
+	for _, burst := range []int{maxOrdered - 1, 20} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newSlowWorld(t)
+			for range 6 {
+				w.took(w.burst(1, 800*time.Millisecond), "delivered message")
+			}
+			entries := w.burst(burst, 800*time.Millisecond)
+			w.net.set(w.carol.id.ACEID(), 100*time.Millisecond)
+			w.carol.send(w.alice, "quick")
+			want := slices.Concat(times(1, "delivered message"), times(burst-1, "retry message"), times(1, "delivered message"))
+			if _, took := w.took(append(entries, w.takeQueue(w.alice)...), want...); took > 1100*time.Millisecond {
+				t.Errorf("a page with %d slow receipts took %s", burst, took)
+			}
+			if _, took := w.took(w.burst(1, 800*time.Millisecond), "retry message"); took != 0 {
+				t.Errorf("the reader waited %s behind an overdue receipt", took)
+			}
+			w.wantReceipts(6 + burst + 1)
+		})
+	}
+}
+
+const maxOrdered = delivery.TestOnlyMaxOrderedReceipts
+
+// A late receipt finishes its entry without a refetch, and the outcome that the pending
+// receipt hid is reported then.
+func TestLateReceiptAdvancesTheWindow(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
-		for range 6 { // one now and then is waited for
-			w.took(w.burst(1, 800*time.Millisecond), "delivered message")
-			time.Sleep(3 * time.Second)
+		entries := w.burst(1, 2*time.Second)
+		entries = append(entries, delivery.Entry{StreamID: "99-1", Packet: entries[0].Packet})
+		if page, _ := w.took(entries, "retry message", "retry"); !page.Pending || page.Through != "" {
+			t.Errorf("page %+v", page)
 		}
-		entries := w.burst(20, 800*time.Millisecond)
-		w.net.set(w.carol.id.ACEID(), 800*time.Millisecond)
-		w.carol.send(w.alice, "has the whole second")
-		want := slices.Concat(times(5, "delivered message"), times(15, "retry message"), times(1, "delivered message"))
-		w.took(append(entries, w.takeQueue(w.alice)...), want...)
-		w.wantReceipts(26)
+		w.wantReceipts(2)
+		var told []delivery.Result
+		page, err := w.Advance(t.Context(), func(r delivery.Result) { told = append(told, r) })
+		wantOutcomes(t, told, "duplicate")
+		if err != nil || page.Through != "99-1" || !page.Last.Final() {
+			t.Errorf("page %+v: %v", page, err)
+		}
 	})
 }
 
@@ -163,8 +195,8 @@ func TestEarlyFetchesCountForNobody(t *testing.T) {
 		w.carol.send(w.alice, "x")
 		waiting := w.takeQueue(w.alice)
 		w.took(waiting, "retry")
-		// One in three minutes does count, or she would wait for as long as he likes.
-		for _, outcome := range append(times(5, "retry"), "quarantined") {
+		// One fetch in three minutes does count, or bob could keep the entry in the inbox forever.
+		for _, outcome := range [][]string{nil, {"retry"}, nil, {"quarantined"}} {
 			w.now += wire.PinRefreshIntervalSeconds
 			delegated(w.world, w.bob)
 			w.took(w.burst(1, 2*time.Second), "retry")
@@ -172,7 +204,7 @@ func TestEarlyFetchesCountForNobody(t *testing.T) {
 			synctest.Wait()
 			w.took(w.burst(1, 0), "retry")
 			w.Restart()
-			w.took(waiting, outcome)
+			w.took(waiting, outcome...)
 		}
 	})
 }

@@ -1,200 +1,149 @@
 package delivery
 
-import "context"
+import (
+	"cmp"
+	"context"
 
-// settling is a page on its way.
-type settling struct {
-	r       *Reading
-	n       *Node
-	clock   func() int64
-	receive receiver
-	on      func(Result)
+	"github.com/ace-toolkit/ace/core/store"
+)
 
-	fresh []Entry         // not processed before
-	left  []Entry         // behind the prefix
-	final map[string]bool // stream IDs of what came to its end
-	page  Page
+// maxOrderedReceipts is the largest page whose receipts are sent one after another, so
+// that the sender sees them in order. Those of a larger page are sent concurrently.
+const maxOrderedReceipts = 8
+
+// fetched is an inbox entry with its slot in the window.
+type fetched struct {
+	Entry
+	slot *slot
 }
 
-// receiver processes one entry alone.
-type receiver func(ctx context.Context, e Entry, now int64) (Result, error)
+// batch processes the due entries of one page.
+type batch struct {
+	r     *Reading
+	clock func() int64
+	on    func(Result)
 
-func (r *Reading) settling(entries []Entry, clock func() int64, on func(Result)) *settling {
-	s := &settling{r: r, n: r.n, clock: clock, on: on, left: entries, final: map[string]bool{}, page: r.first}
-	s.receive = func(ctx context.Context, e Entry, now int64) (Result, error) {
-		return r.n.receive(ctx, e, now, r.outside)
-	}
-	for _, e := range entries {
-		switch {
-		case r.passes(e):
-			s.final[e.StreamID] = true
-		case r.outside.owes(e):
-			s.page.Owed = true
-			s.stopAt(Result{Outcome: Retry, Code: errUnderWay.Code, Elsewhere: true, Unreceipted: true})
-		default:
-			s.fresh = append(s.fresh, e)
-		}
-	}
-	return s
+	ordered    bool         // wait for each receipt before submitting the next
+	unreported []*processed // committed, in stream order
+	ended      bool         // an entry blocks all later ones
 }
 
-// run processes entries in stream order, in chunks. While one is in its
-// transaction, the receipts of the one before are posted.
-func (s *settling) run(ctx context.Context) error {
-	s.advance()
-	entries := s.fresh
-	before := s.send(ctx, nil, false)
-	defer func() { before.stop() }()
-	for len(entries) > 0 {
-		c := s.n.processChunk(ctx, entries[:min(chunkSize, len(entries))], s.clock, s.r.outside)
-		if err := s.settle(ctx, before); err != nil || s.page.Ended {
-			s.tellNews(c.taken)
-			return err
+// processed is an entry after step 10 of 06#receive-pipeline.
+type processed struct {
+	fetched
+	result  Result
+	now     int64
+	receipt *job // nil if none is awaited
+	retried bool // the store may hold a count of its fetches
+}
+
+// process commits entries in chunks. The receipts of one chunk are sealed and posted
+// while the next is processed.
+func (b *batch) process(ctx context.Context, due []fetched) error {
+	n := b.r.n
+	b.ordered = n.sequential || len(due) <= maxOrderedReceipts
+	for len(due) > 0 && !b.ended {
+		c := n.processChunk(ctx, due[:min(chunkSize, len(due))], b.clock, b.r.jobs)
+		var err error
+		for _, t := range c.taken {
+			err = cmp.Or(err, b.answer(ctx, t))
 		}
-		before.stop()
-		entries = entries[len(c.taken):]
-		before = s.send(ctx, c.taken, len(entries) > 0 && !c.barrier)
-		if !c.barrier {
+		if due = due[len(c.taken):]; !c.barrier {
 			continue
 		}
-		if err := s.settle(ctx, before); err != nil || s.page.Ended {
+		if err = cmp.Or(err, b.report(ctx)); err != nil {
 			return err
 		}
-		for _, e := range entries[:c.alone] {
-			if err := s.alone(ctx, e); err != nil || s.page.Ended {
+		for _, f := range due[:c.alone] {
+			if b.ended {
+				break
+			}
+			if err := b.alone(ctx, f); err != nil {
 				return err
 			}
 		}
-		entries = entries[c.alone:]
+		due = due[c.alone:]
 	}
-	return s.settle(ctx, before)
+	return b.report(ctx)
 }
 
-// settle waits for the receipts of a chunk and tells its results.
-func (s *settling) settle(ctx context.Context, receipts *sending) error {
-	for len(receipts.left) > 0 {
-		t, failed := receipts.next()
-		if err := s.settleTaken(ctx, t, failed); err != nil || s.page.Ended {
-			s.tellNews(receipts.left)
-			return err
+// alone processes an entry in its own transactions.
+func (b *batch) alone(ctx context.Context, f fetched) error {
+	in := &incoming{n: b.r.n, now: b.clock(), jobs: b.r.jobs}
+	if err := in.conclude(ctx, in.run(ctx, f.Packet)); err != nil {
+		b.on(in.result) // a stored message is reported even so
+		return err
+	}
+	return cmp.Or(b.answer(ctx, &taken{in: in, fetched: f, answer: true, retried: true}), b.report(ctx))
+}
+
+// answer starts step 11 for a committed entry. The entry stays unfinished on an error.
+func (b *batch) answer(ctx context.Context, t *taken) (err error) {
+	p := &processed{fetched: t.fetched, now: t.in.now, retried: t.retried}
+	switch {
+	case t.in.replyDue():
+		err = t.in.replyAccepted(ctx)
+	case t.answer || t.receipt != nil:
+		p.receipt = t.in.submitReceipt(ctx, t.receipt)
+	}
+	if p.result = t.in.result; err != nil {
+		p.slot = nil
+	}
+	if b.ordered {
+		b.awaitReceipt(ctx, p)
+	}
+	b.unreported = append(b.unreported, p)
+	return err
+}
+
+func (b *batch) awaitReceipt(ctx context.Context, p *processed) {
+	if j := p.receipt; j != nil {
+		p.result, p.receipt = p.result.withReceipt(j, b.r.jobs.await(ctx, j)), nil
+	}
+}
+
+// report waits for the receipts of the committed entries, counts their fetches in one
+// transaction, and reports their results. What is durable is reported even on an error.
+func (b *batch) report(ctx context.Context) error {
+	list := b.unreported
+	b.unreported = nil
+	var counted []*processed
+	for _, p := range list {
+		b.awaitReceipt(ctx, p)
+		if p.slot != nil && (p.retried || p.result.Outcome == Retry) && !p.result.early {
+			counted = append(counted, p)
 		}
 	}
-	return nil
-}
-
-// settleTaken is step 11 for an entry of a chunk, whose receipt was sent or has
-// failed.
-func (s *settling) settleTaken(ctx context.Context, t *taken, failed error) error {
-	var err error
-	if t.answer {
-		err = t.in.answer(ctx)
-	} else {
-		err = t.in.answered(ctx, failed)
+	err := ctx.Err()
+	if err == nil && len(counted) > 0 {
+		err = b.r.n.countFetches(ctx, counted)
 	}
-	r := &t.in.result
-	if err == nil && (t.retried || r.Outcome == Retry) {
-		err = s.countFetch(ctx, t.entry, r, t.in.now)
-	}
-	return s.tell(t.entry, *r, err)
-}
-
-// alone processes an entry in transactions of its own.
-func (s *settling) alone(ctx context.Context, e Entry) error {
-	now := s.clock()
-	r, err := s.receive(ctx, e, now)
-	if err == nil {
-		err = s.countFetch(ctx, e, &r, now)
-	}
-	return s.tell(e, r, err)
-}
-
-// countFetch leaves out what is this endpoint's own doing to keep a sender's order: that
-// a packet waits behind another, and that others are fetched early with the two.
-func (s *settling) countFetch(ctx context.Context, e Entry, r *Result, now int64) error {
-	if r.early || r.Elsewhere && s.r.spared[e.StreamID] {
-		return nil
-	}
-	err := s.n.countFetch(ctx, e, r, now)
-	if r.Outcome == Quarantined {
-		s.r.outside.writeOff(e)
+	for _, p := range list {
+		if p.slot != nil {
+			p.slot.set(p.result)
+		}
+		b.ended = b.ended || p.result.blocksInbox()
+		b.on(p.result)
 	}
 	return err
 }
 
-// tell tells a result, and moves the end of the prefix that may be acknowledged.
-// What is durable is told also when the entry is to be fetched again.
-func (s *settling) tell(e Entry, r Result, err error) error {
-	s.on(r)
-	if err != nil {
-		return err
-	}
-	if !r.Outcome.Final() {
-		s.stopAt(r)
-	} else {
-		s.final[e.StreamID] = true
-		s.advance()
-	}
-	if s.page.Last.Final() {
-		s.page.Last = r.Outcome
-	}
-	if !s.page.Ended {
-		s.r.at = e.StreamID
-	}
-	return nil
-}
-
-// stopAt ends the prefix before an entry. Of several the one that ends the page is
-// told of, and otherwise the first; one that is not done with counts for all.
-func (s *settling) stopAt(r Result) {
-	s.page.Ready = s.page.Ready || r.early
-	s.page.RateLimited = s.page.RateLimited || r.rateLimited
-	ended := !r.Elsewhere
-	if s.page.Last.Final() || ended {
-		unreceipted := r.Unreceipted && (s.page.Last.Final() || s.page.Unreceipted)
-		s.page.Last, s.page.Code, s.page.Unreceipted, s.page.Ended = r.Outcome, r.Code, unreceipted, ended
-		return
-	}
-	s.page.Unreceipted = s.page.Unreceipted && r.Unreceipted
-}
-
-// advance moves the end of the prefix over what came to its end.
-func (s *settling) advance() {
-	if s.r.stopped {
-		return
-	}
-	for len(s.left) > 0 && s.final[s.left[0].StreamID] {
-		s.page.Through = s.left[0].StreamID
-		delete(s.r.ahead, s.page.Through)
-		s.left = s.left[1:]
-	}
-}
-
-// keepAhead keeps for the pages to come what came to its end behind one that is to be
-// fetched again.
-func (s *settling) keepAhead() {
-	if s.page.Last.Final() {
-		return
-	}
-	s.r.stopped, s.r.first = true, s.page
-	s.r.first.Through, s.r.first.Ended = "", false
-	for _, e := range s.left {
-		m := markOf(e)
-		if s.final[e.StreamID] {
-			s.r.ahead[e.StreamID] = m.packet
+// countFetches calls countFetch for each entry. The results change only if it commits.
+func (n *Node) countFetches(ctx context.Context, list []*processed) error {
+	results := make([]Result, len(list))
+	err := n.store.Update(ctx, func(tx *store.Tx) error {
+		for i, p := range list {
+			results[i] = p.result
+			if err := countFetch(tx, p.Entry, &results[i], p.now); err != nil {
+				return err
+			}
 		}
-		if len(s.r.behind) < maxAhead {
-			s.r.behind = append(s.r.behind, m)
+		return nil
+	})
+	for i, p := range list {
+		if err == nil {
+			p.result = results[i]
 		}
 	}
-}
-
-// tellNews tells what durably came of entries that are fetched again because
-// one before them is. Everything else about them is told then.
-func (s *settling) tellNews(entries []*taken) {
-	for _, t := range entries {
-		r := t.in.result
-		if r.Message != nil || r.Receipt != nil || r.Request != nil || r.Contact != nil {
-			s.on(r)
-		}
-	}
+	return err
 }

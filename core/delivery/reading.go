@@ -2,169 +2,206 @@ package delivery
 
 import (
 	"context"
-	"crypto/sha256"
+	"errors"
+	"maps"
 	"time"
 
-	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/store"
 )
-
-// maxAhead bounds how many entries a reader takes in behind one that is to be
-// fetched again, which it fetches again with it and tells apart by what it keeps of
-// them, some 150 bytes each.
-const maxAhead = 10_000
 
 // InboxStart is the stream ID before the first entry of an inbox (07#inbox).
 const InboxStart = "-"
 
-// Reading is how far one reader of the inbox came. An entry that is to be fetched
-// again for want of somebody else's relay ends the prefix that may be acknowledged
-// (06#receive-pipeline, Acknowledgement), and holds up nobody: those behind it are
-// processed, and are passed over when they are fetched again with it. Who starts
-// anew knows nothing of that, and takes them for the duplicates that they are. It is
-// for one goroutine.
+// maxDeferral is how long early refetches for other senders may skip an entry. It keeps
+// a peer that changes its key repeatedly from postponing the entry's quarantine.
+const maxDeferral = 3 * time.Minute
+
+// Reading is one reader's position in the inbox. An entry that waits for another peer's
+// relay ends the prefix that may be acknowledged (06#receive-pipeline, Acknowledgement),
+// but later entries are still processed, and skipped when they are fetched again. A new
+// Reading treats them as duplicates. A Reading is not safe for concurrent use.
 type Reading struct {
-	n       *Node
-	at      string // stream ID of the last entry processed
-	stopped bool   // the prefix has ended before what comes next
-	first   Page   // what it is that ended it
-	behind  []mark // the prefix, in order
-	ahead   map[string]digest
-	outside *outside
-
-	spared  map[string]bool // stream IDs that are fetched again before their time
-	sparing time.Time       // since when no other fetch was made
+	n      *Node
+	at     string // stream ID of the last entry processed
+	window window
+	jobs   *dispatcher
+	ready  map[string]bool // the senders for whom the inbox is being refetched early
 }
 
-type digest [sha256.Size]byte
+// NewReading starts at the beginning of the inbox. It waits for each request to another
+// peer's relay, however long that takes.
+func (n *Node) NewReading() *Reading { return n.newReading(newDispatcher()) }
 
-// mark is what is kept of an entry to know it again.
-type mark struct {
-	streamID string
-	packet   digest
-}
-
-func markOf(e Entry) mark { return mark{e.StreamID, digestOf(e.Packet)} }
-
-// NewReading begins at the start of the inbox, and waits for relays as long as each
-// takes.
-func (n *Node) NewReading() *Reading { return n.newReading(newOutside()) }
-
-// StartReading begins at the start of the inbox, and has what somebody else's relay
-// takes long for go on by itself, beside what is behind, until the reading is stopped.
-// The clock dates the receipts that leave late. Who starts it stops it.
+// StartReading starts at the beginning of the inbox. Requests that exceed
+// Config.Patience continue in the background, so the caller must call [Reading.Stop].
+// The clock dates queued receipts, and may be called from any goroutine.
 func (n *Node) StartReading(ctx context.Context, clock func() int64) *Reading {
-	return n.newReading(startOutside(ctx, n.patience, clock))
+	return n.newReading(startDispatcher(ctx, n.patience, clock))
 }
 
-func (n *Node) newReading(o *outside) *Reading {
-	return &Reading{n: n, at: InboxStart, ahead: map[string]digest{}, outside: o}
+func (n *Node) newReading(d *dispatcher) *Reading {
+	return &Reading{n: n, at: InboxStart, window: window{byID: map[string]*slot{}}, jobs: d}
 }
 
-// Stop ends what goes on by itself, which has two seconds more, and returns when it has
-// ended.
-func (r *Reading) Stop() { r.outside.stop() }
+// Stop gives background requests two seconds, cancels the rest and waits for them.
+func (r *Reading) Stop() { r.jobs.stop() }
 
-// Finish waits until nothing goes on by itself, or for the end of ctx, which ends it,
-// and reports whether anything came of it: so that to read from the start would settle
-// more.
-func (r *Reading) Finish(ctx context.Context) bool { return r.outside.finish(ctx) }
+// Finish waits for background requests, and cancels them when ctx is done. It reports
+// whether any succeeded.
+func (r *Reading) Finish(ctx context.Context) bool { return r.jobs.drain(ctx) }
 
-// Settled returns the stream ID through which to acknowledge because of the receipts that
-// have left by themselves, "" for none: for who will not read from the start again.
-// Codes: lock_busy, storage_failed.
+// Settled returns the Through of [Reading.Advance].
 func (r *Reading) Settled(ctx context.Context) (through string, err error) {
-	if err := r.takeSettled(ctx); err != nil {
-		return "", err
-	}
-	for _, m := range r.behind {
-		if r.ahead[m.streamID] != m.packet {
-			break
-		}
-		through = m.streamID
-	}
-	return through, nil
+	page, err := r.Advance(ctx, func(Result) {})
+	return page.Through, err
 }
 
-// At returns the stream ID of the last entry that was processed, behind which to
-// read on, InboxStart before the first.
+// Advance applies the results of background requests, without fetching anything. An
+// entry whose receipt was sent becomes final. If it is a duplicate or was rejected, on
+// is called with that result, because Receive reported it as a retry.
+// Codes: lock_busy, storage_failed.
+func (r *Reading) Advance(ctx context.Context, on func(Result)) (Page, error) {
+	err := r.collect(ctx, on)
+	return r.window.slide(), err
+}
+
+// At returns the stream ID of the last entry processed, or InboxStart. The next fetch
+// starts after it.
 func (r *Reading) At() string { return r.at }
 
-// Restart goes back to the start of the inbox: to what is to be fetched again.
+// Restart returns to the beginning of the inbox, to fetch unfinished entries again. If
+// the last Page was Ready, only the entries of the senders concerned are due.
 func (r *Reading) Restart() {
-	r.spare()
-	r.at, r.stopped, r.first, r.behind = InboxStart, false, Page{}, nil
-	r.outside.restart()
+	r.at, r.ready = InboxStart, r.window.restart()
+	maps.DeleteFunc(r.jobs.unpinned, func(sender string, _ int64) bool { return len(r.ready) == 0 || r.ready[sender] })
+	r.jobs.resume()
 }
 
-// longestSparing is how long a peer can put off the fetches that count, with one new
-// key after the other.
-const longestSparing = 3 * time.Minute
-
-// spare notes what is fetched again only because other entries are ready.
-func (r *Reading) spare() {
-	if r.spared == nil {
-		r.sparing = time.Now()
+// isDue reports whether a fetched entry is to be processed. Other entries are skipped,
+// and the fetch does not count toward their quarantine.
+func (r *Reading) isDue(s *slot) bool {
+	if s.state != retrying {
+		return s.state == unprocessed
 	}
-	if !r.first.Ready || time.Since(r.sparing) >= longestSparing {
-		r.spared = nil
-		return
-	}
-	r.spared = map[string]bool{}
-	for _, m := range r.behind {
-		r.spared[m.streamID] = true
-	}
+	return len(r.ready) == 0 || r.ready[s.result.From] || s.ready || !s.result.Elsewhere || time.Since(s.at) >= maxDeferral
 }
 
-// Receive processes the entries that follow in stream order, and says through which
-// the longest prefix with final dispositions goes. The clock is read once for each
-// entry, and on is called with each result. Deleted seeds are gone from the files when
-// it returns, as far as [store.Store.Scrub] gets. The page is valid also beside an
-// error: what it says to acknowledge may be.
+// Receive processes the next entries in stream order, and reports the longest prefix
+// with final dispositions. It reads the clock once per entry and calls on with each
+// result. Before it returns, it removes deleted seeds from the files with
+// [store.Store.Scrub]. The page is valid even with an error.
 func (r *Reading) Receive(ctx context.Context, entries []Entry, clock func() int64, on func(Result)) (Page, error) {
-	if r.stopped && len(r.ahead) >= maxAhead {
-		full := r.first
+	b := &batch{r: r, clock: clock, on: on}
+	return r.receive(ctx, entries, on, b.process)
+}
+
+// receive is Receive with the function that processes the due entries.
+func (r *Reading) receive(ctx context.Context, entries []Entry, on func(Result), process func(context.Context, []fetched) error) (Page, error) {
+	if err := r.collect(ctx, on); err != nil {
+		return r.window.slide(), err
+	}
+	if w := r.window.order; len(w) > maxWindow && w[0].state != final {
+		full := r.window.slide()
 		full.Ended = true
 		return full, nil
 	}
-	if err := r.takeSettled(ctx); err != nil {
-		return r.first, err
+	var all, due []fetched
+	for _, e := range entries {
+		f := fetched{e, r.window.slotOf(e)}
+		if all = append(all, f); r.isDue(f.slot) {
+			f.slot.state = unprocessed
+			due = append(due, f)
+		}
 	}
-	s := r.settling(entries, clock, on)
-	err := s.run(ctx)
-	if s.keepAhead(); err == nil && !s.page.Ended && len(entries) > 0 {
-		r.at = entries[len(entries)-1].StreamID // also when it was passed over
+	r.jobs.budget = r.jobs.patience
+	err := process(ctx, due)
+	for _, f := range all {
+		if f.slot.state == unprocessed {
+			break
+		}
+		if r.window.push(f.slot, f.Entry); f.slot.result.blocksInbox() {
+			break
+		}
+		r.at = f.StreamID
 	}
 	if scrubErr := r.n.store.Scrub(context.WithoutCancel(ctx)); err == nil {
 		err = scrubErr
 	}
-	return s.page, err
+	return r.window.slide(), err
 }
 
-// atEnd forgets, when the inbox is read to its end and nothing is to be fetched again,
-// what the relay has no more.
-func (r *Reading) atEnd() {
-	if !r.stopped {
-		clear(r.ahead)
-		r.spared = nil
-	}
-}
-
-// takeSettled takes in whose receipts have left since, by themselves.
-func (r *Reading) takeSettled(ctx context.Context) error {
-	for _, m := range r.outside.takeSettled() {
-		if err := r.n.forgetFetches(ctx, m.streamID); err != nil {
-			return err
+// collect updates the window with the jobs that have finished in the background.
+func (r *Reading) collect(ctx context.Context, on func(Result)) error {
+	repinned := r.jobs.sweep()
+	var done []*slot
+	add := func(s *slot) {
+		if s.state == retrying && !s.result.Unreceipted && repinned[s.result.From] {
+			s.ready = true
 		}
-		r.ahead[m.streamID] = m.packet
+		if s.state == pending && s.result.pending.finished() {
+			s.set(s.result.afterReceipt())
+			done = append(done, s)
+		}
 	}
-	return nil
+	for _, s := range r.window.order {
+		add(s)
+	}
+	if len(r.window.byID) > len(r.window.order) {
+		for _, s := range r.window.byID {
+			add(s)
+		}
+	}
+	if len(done) == 0 {
+		return nil
+	}
+	for _, s := range done {
+		if s.state == final && s.result.Outcome != Delivered {
+			on(s.result)
+		}
+	}
+	now := r.jobs.clock()
+	return r.n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) (err error) {
+		for _, s := range done {
+			if s.state == final {
+				err = tx.ClearRetries(s.streamID)
+			} else {
+				err = noteResult(tx, s.result, now)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
-// passes reports whether an entry was processed to its end already, behind one that
-// is fetched again. Another packet of the same stream ID was not.
-func (r *Reading) passes(e Entry) bool {
-	known, ok := r.ahead[e.StreamID]
-	return ok && known == digestOf(e.Packet)
+// pendingReceipt is a receipt job that the reader has stopped waiting for.
+type pendingReceipt struct {
+	*job
+	outcome Outcome // of the entry once the receipt is sent
+	code    fault.Code
 }
 
-func digestOf(packet wire.Value) digest { return sha256.Sum256(packet.Canonical()) }
+// withReceipt returns the result of an entry, given how waiting for its receipt ended
+// (06#receive-pipeline step 11).
+func (r Result) withReceipt(j *job, err error) Result {
+	if err == nil {
+		return r
+	}
+	if errors.Is(err, errPending) {
+		r.pending = &pendingReceipt{j, r.Outcome, r.Code}
+	}
+	r.Outcome, r.Code = Retry, fault.CodeOf(err)
+	if r.Code == "" { // cancelled
+		r.Code = errPending.Code
+	}
+	r.Elsewhere, r.Unreceipted, r.rateLimited = true, true, IsRateLimit(err)
+	return r
+}
+
+// afterReceipt returns the result of an entry whose pending receipt has finished.
+func (r Result) afterReceipt() Result {
+	p := r.pending
+	return Result{Outcome: p.outcome, Code: p.code, MessageID: r.MessageID, From: r.From}.withReceipt(p.job, p.err)
+}

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"context"
+	"time"
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/packet"
@@ -16,6 +17,34 @@ func isCore(messageType string) bool {
 	return messageType == profile.ReceiptType || messageType == profile.ContactType
 }
 
+// maxPreparedAge is how long a receipt may wait in the queue before it is prepared again.
+const maxPreparedAge = time.Second
+
+// submitReceipt queues the receipt that the outcome calls for and returns its job, or nil
+// if none is due. prepared may be nil. A receipt that has waited in the queue is dated
+// when it is sent, and is dropped if the peer was blocked or removed meanwhile.
+func (in *incoming) submitReceipt(ctx context.Context, prepared *outgoingReceipt) *job {
+	body, due := in.receiptBody()
+	if !due {
+		return nil
+	}
+	// The job must not refer to in, which holds the packet.
+	n, to, now, clock, queued := in.n, in.packet.From, in.now, in.jobs.clock, time.Now()
+	return in.jobs.submit(ctx, "receipt "+to, func(ctx context.Context) error {
+		switch {
+		case clock != nil && time.Since(queued) >= maxPreparedAge:
+			now = clock()
+			p, err := n.viewPeer(ctx, to, now)
+			if state := p.state(); err != nil || state != admission.Admitted && state != admission.Pending {
+				return err
+			}
+		case prepared != nil:
+			return receiptFailure(ctx, n.postReceipt(ctx, prepared))
+		}
+		return n.sendReceipt(ctx, to, body, now)
+	})
+}
+
 // sendReceipt makes the single attempt of 06#receipts: to the published prekey
 // of the sender's descriptor, with the permit held from it, if any. Without a
 // route no receipt is sent, which is no failure. The error is a transient one:
@@ -27,7 +56,7 @@ func (n *Node) sendReceipt(ctx context.Context, to string, body ReceiptBody, now
 // receiptFailure returns what a failure to send a receipt means for the packet
 // that it answers: nothing, unless it may be sent later.
 func receiptFailure(ctx context.Context, err error) error {
-	if ctx.Err() != nil {
+	if err != nil && ctx.Err() != nil {
 		return ctx.Err()
 	}
 	if isTransient(err) {
@@ -40,9 +69,6 @@ func (n *Node) tryReceipt(ctx context.Context, to string, body ReceiptBody, now 
 	r, err := n.makeReceipt(ctx, to, body, now)
 	if err != nil {
 		return n.unsent(ctx, to, body.MessageID, err, now)
-	}
-	if err := n.sealReceipt(r); err != nil {
-		return err
 	}
 	return n.postReceipt(ctx, r)
 }
@@ -105,9 +131,11 @@ func (n *Node) sealReceipt(r *outgoingReceipt) error {
 	return err
 }
 
-// postReceipt posts a receipt that is sealed, and records the permit it carries as
-// issued.
+// postReceipt seals and posts a receipt, and records the permit it carries as issued.
 func (n *Node) postReceipt(ctx context.Context, r *outgoingReceipt) error {
+	if err := n.sealReceipt(r); err != nil {
+		return err
+	}
 	if err := n.findReceiptPermit(ctx, r); err != nil {
 		return err
 	}

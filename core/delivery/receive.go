@@ -15,12 +15,11 @@ import (
 
 // incoming is one packet on its way through the receive pipeline.
 type incoming struct {
-	n       *Node
-	now     int64
-	entry   Entry
-	outside *outside
-	tx      *store.Tx // of the chunk that it is part of, nil for a packet by itself
-	known   *known    // in the open transaction
+	n     *Node
+	now   int64
+	jobs  *dispatcher
+	tx    *store.Tx // of the chunk that it is part of, nil for a packet by itself
+	known *known    // in the open transaction
 
 	packet    *packet.Packet
 	sender    peer       // as the store held it at step 2
@@ -40,14 +39,6 @@ type incoming struct {
 
 	result Result
 	accept bool // a contact request was accepted, by step 10 or before: the reply is due
-}
-
-// receive takes one packet through the pipeline of 06#receive-pipeline, all but
-// the acknowledgement. The error is the end of ctx or a failure to record the
-// outcome; every other failure is the outcome of the packet.
-func (n *Node) receive(ctx context.Context, e Entry, now int64, o *outside) (Result, error) {
-	in := &incoming{n: n, now: now, entry: e, outside: o}
-	return in.finish(ctx, in.run(ctx, e.Packet))
 }
 
 // view runs f in the transaction of the chunk, or in one of its own.
@@ -156,15 +147,6 @@ func (in *incoming) authenticateCandidate(ctx context.Context) error {
 	return in.authenticateContact(ctx)
 }
 
-// finish turns the end of the pipeline into a result and makes step 11.
-func (in *incoming) finish(ctx context.Context, err error) (Result, error) {
-	if err := in.conclude(ctx, err); err != nil {
-		return in.result, err
-	}
-	err = in.answer(ctx)
-	return in.result, err
-}
-
 // conclude turns the end of the pipeline into a result.
 func (in *incoming) conclude(ctx context.Context, err error) error {
 	r := &in.result
@@ -191,38 +173,9 @@ func (in *incoming) conclude(ctx context.Context, err error) error {
 	return nil
 }
 
-// answer is step 11: the receipt, or the reply to a contact request that was
-// accepted. A receipt that cannot be sent for now makes the packet a retry.
-func (in *incoming) answer(ctx context.Context) error {
-	if in.replyDue() {
-		return in.replyAccepted(ctx)
-	}
-	body, due := in.receiptBody()
-	if !due {
-		return nil
-	}
-	n, to, now := in.n, in.packet.From, in.now
-	return in.answered(ctx, in.outside.do(ctx, in.receiptErrand(nil, func(ctx context.Context) error {
-		return n.sendReceipt(ctx, to, body, now)
-	})))
-}
-
 // replyDue reports whether the packet is a contact request that was accepted.
 func (in *incoming) replyDue() bool {
 	return in.accept && (in.result.Outcome == Delivered || in.result.Outcome == Duplicate)
-}
-
-// answered takes in how sending the receipt ended.
-func (in *incoming) answered(ctx context.Context, err error) error {
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	if err != nil {
-		in.result.Outcome, in.result.Code = Retry, fault.CodeOf(err)
-		in.result.Elsewhere, in.result.Unreceipted = true, true
-		in.result.rateLimited = IsRateLimit(err)
-	}
-	return nil
 }
 
 // receiptBody returns the receipt that the outcome calls for: one for every

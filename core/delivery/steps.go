@@ -66,15 +66,15 @@ func (in *incoming) refreshPin(ctx context.Context) (behind bool, err error) {
 // refreshed returns the sender with a descriptor fetched now.
 func (in *incoming) refreshed(ctx context.Context) (peer, error) {
 	n, before, now := in.n, in.sender, in.now
-	var relays []string
-	if before.agent != nil {
-		relays = before.agent.Relays
-	}
+	jobs := in.jobs
 	var after peer
-	err := in.outside.do(ctx, newErrand("lookup", before.id, relays, func(ctx context.Context) (err error) {
+	_, err := jobs.call(ctx, "lookup "+before.id, func(ctx context.Context) (err error) {
 		after, err = n.refreshed(ctx, before, now)
+		if err == nil && before.pin != nil && after.pin.LastHash() != before.pin.LastHash() {
+			jobs.noteRepinned(before.id)
+		}
 		return err
-	}))
+	})
 	if err != nil {
 		return before, err
 	}

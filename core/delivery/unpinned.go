@@ -6,8 +6,8 @@ import "github.com/ace-toolkit/ace/core/fault"
 // has written later, until the inbox is read from its start.
 func (in *incoming) awaitPin(why error) error {
 	from, seq := in.packet.From, in.packet.Signature.Seq
-	if lowest, ok := in.outside.unpinned[from]; !ok || seq < lowest {
-		in.outside.unpinned[from] = seq
+	if lowest, ok := in.jobs.unpinned[from]; !ok || seq < lowest {
+		in.jobs.unpinned[from] = seq
 	}
 	return retry(why)
 }
@@ -16,7 +16,7 @@ func (in *incoming) awaitPin(why error) error {
 // which is there now. One that the pin cannot authenticate yet holds back nothing:
 // anybody can send that.
 func (in *incoming) checkOrder() error {
-	seq, waits := in.outside.unpinned[in.packet.From]
+	seq, waits := in.jobs.unpinned[in.packet.From]
 	if !waits || seq > in.sender.pin.Delegated().Seq {
 		return nil
 	}

@@ -1,0 +1,220 @@
+package delivery
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/sched"
+)
+
+const (
+	// defaultPatience is how long a reader waits for other peers' relays per page.
+	// After that, each job gets an eighth of it.
+	defaultPatience = time.Second
+	// shutdownGrace is how long Stop waits for running jobs, so that a command that
+	// exits after one message still sends its receipt.
+	shutdownGrace = 2 * time.Second
+	// failPause is how long jobs fail without running after a transient failure of the
+	// same kind for the same peer.
+	failPause = 5 * time.Second
+	// maxQueueWait limits the wait of a job, and so how long a peer with a slow relay
+	// delays the acknowledgement.
+	maxQueueWait = 90 * time.Second
+
+	maxActiveQueues       = 64
+	maxConcurrentReceipts = 8 // per peer
+	maxQueuedReceipts     = maxWindow / 2
+)
+
+var (
+	errPending = fault.New(fault.RelayUnavailable, "the relay has not answered yet")
+	errBacklog = fault.New(fault.RelayUnavailable, "too many requests are waiting for the relay")
+)
+
+// job is a request that receiving makes to another peer's relays: a lookup
+// (06#receive-pipeline step 3), a receipt (step 11) or a contact reply (05#flow).
+type job struct {
+	key       string // kind and peer
+	submitted time.Time
+	done      chan struct{}
+	err       error // valid once done is closed
+	late      bool  // the reader has stopped waiting; guarded by dispatcher.mu
+}
+
+func (j *job) finished() bool {
+	select {
+	case <-j.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// dispatcher runs the jobs of one Reading. Only the reader's goroutine calls it.
+type dispatcher struct {
+	queue    *sched.Queue // nil: jobs run in the reader's goroutine
+	ctx      context.Context
+	cancel   context.CancelFunc
+	clock    func() int64
+	patience time.Duration
+
+	budget   time.Duration    // what is left of patience for the current page
+	overdue  map[string]*job  // by key, the last job that the reader stopped waiting for
+	unpinned map[string]int64 // by sender, the lowest seq that waits at step 3
+
+	mu        sync.Mutex
+	paused    map[string]pause // by key
+	repinned  map[string]bool  // senders for whom a lookup has found a new signing key
+	succeeded bool             // a late job has succeeded
+}
+
+// pause is the failure that a key's jobs return until a given time.
+type pause struct {
+	err   error
+	until time.Time
+}
+
+func newDispatcher() *dispatcher {
+	return &dispatcher{overdue: map[string]*job{}, unpinned: map[string]int64{}, paused: map[string]pause{}, repinned: map[string]bool{}}
+}
+
+// startDispatcher returns a dispatcher whose jobs run in the background. They outlast
+// ctx, so the caller must call stop.
+func startDispatcher(ctx context.Context, patience time.Duration, clock func() int64) *dispatcher {
+	d := newDispatcher()
+	d.queue = sched.New(sched.Config{Slots: maxActiveQueues, Width: maxConcurrentReceipts, Backlog: maxQueuedReceipts})
+	d.ctx, d.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	d.patience, d.clock = patience, clock
+	return d
+}
+
+// submit queues a job behind the others with its key.
+func (d *dispatcher) submit(ctx context.Context, key string, run func(context.Context) error) *job {
+	j := &job{key: key, submitted: time.Now(), done: make(chan struct{})}
+	if d.queue == nil {
+		_ = d.run(ctx, j, run) // the error is in j
+	} else if !d.queue.Submit(key, func() error { return d.run(d.ctx, j, run) }) {
+		j.err = errBacklog
+		close(j.done)
+	}
+	return j
+}
+
+func (d *dispatcher) run(ctx context.Context, j *job, run func(context.Context) error) error {
+	d.mu.Lock()
+	p := d.paused[j.key]
+	d.mu.Unlock()
+	var next time.Duration
+	switch {
+	case ctx.Err() != nil:
+		j.err = ctx.Err()
+	case time.Now().Before(p.until):
+		j.err = p.err
+	case time.Since(j.submitted) >= maxQueueWait:
+		j.err = errBacklog
+	default:
+		if j.err = run(ctx); IsRateLimit(j.err) {
+			next = rateLimitPause
+		} else if isTransient(j.err) && ctx.Err() == nil {
+			next = failPause
+		}
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if next > 0 {
+		d.paused[j.key] = pause{j.err, time.Now().Add(next)}
+	}
+	d.succeeded = d.succeeded || j.late && j.err == nil
+	close(j.done)
+	return j.err
+}
+
+// await returns a job's result, or errPending if the job continues in the background.
+// It does not wait behind an overdue job.
+func (d *dispatcher) await(ctx context.Context, j *job) error {
+	if !j.finished() && !d.isOverdue(j.key) {
+		began := time.Now()
+		timer := time.NewTimer(max(d.budget, d.patience/8-began.Sub(j.submitted)))
+		select {
+		case <-j.done:
+		case <-timer.C:
+		case <-ctx.Done():
+		}
+		timer.Stop()
+		d.budget -= time.Since(began)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if j.finished() {
+		return j.err
+	}
+	j.late, d.overdue[j.key] = true, j
+	return errPending
+}
+
+// call submits a job and awaits it. Behind an overdue job it submits nothing, and
+// returns nil and errPending.
+func (d *dispatcher) call(ctx context.Context, key string, run func(context.Context) error) (*job, error) {
+	if d.isOverdue(key) {
+		return nil, errPending
+	}
+	j := d.submit(ctx, key, run)
+	return j, d.await(ctx, j)
+}
+
+func (d *dispatcher) isOverdue(key string) bool {
+	j := d.overdue[key]
+	return j != nil && !j.finished()
+}
+
+// noteRepinned is called by a lookup job that has found a sender's new signing key.
+func (d *dispatcher) noteRepinned(sender string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.repinned[sender] = true
+}
+
+// sweep forgets finished jobs and ended pauses. It returns the senders that were
+// repinned since the last call.
+func (d *dispatcher) sweep() (repinned map[string]bool) {
+	maps.DeleteFunc(d.overdue, func(_ string, j *job) bool { return j.finished() })
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	maps.DeleteFunc(d.paused, func(_ string, p pause) bool { return !time.Now().Before(p.until) })
+	repinned, d.repinned = d.repinned, map[string]bool{}
+	return repinned
+}
+
+// resume ends all pauses.
+func (d *dispatcher) resume() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	clear(d.paused)
+}
+
+// drain waits for all jobs, and cancels them when ctx is done. It reports whether a
+// late job has succeeded since the last call.
+func (d *dispatcher) drain(ctx context.Context) (succeeded bool) {
+	if d.queue == nil {
+		return false
+	}
+	defer context.AfterFunc(ctx, d.cancel)()
+	d.queue.Wait()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	succeeded, d.succeeded = d.succeeded, false
+	return succeeded
+}
+
+// stop is drain with a timeout of shutdownGrace. Later jobs fail.
+func (d *dispatcher) stop() {
+	if d.queue == nil {
+		return
+	}
+	defer d.cancel()
+	defer time.AfterFunc(shutdownGrace, d.cancel).Stop()
+	d.queue.Wait()
+}

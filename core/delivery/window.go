@@ -1,0 +1,128 @@
+package delivery
+
+import (
+	"crypto/sha256"
+	"time"
+)
+
+// maxWindow limits the entries that a reader processes behind an unfinished one.
+const maxWindow = 10_000
+
+// window is the acknowledgement window: the inbox entries that were processed but
+// cannot be acknowledged yet (06#receive-pipeline, Acknowledgement).
+type window struct {
+	order []*slot          // fetched since the last restart, in stream order
+	byID  map[string]*slot // those, and the ones that a restart has yet to fetch again
+	last  Outcome          // of the last entry that left the window
+}
+
+type slotState int
+
+const (
+	unprocessed slotState = iota
+	pending               // its receipt is queued or in flight
+	retrying              // it must be fetched again
+	final
+)
+
+// slot is what the window keeps of an entry.
+type slot struct {
+	streamID string
+	digest   [sha256.Size]byte // of the packet; a relay may reuse a stream ID
+	state    slotState
+	result   Result    // without its events
+	at       time.Time // when it was processed
+	ready    bool      // retrying: the pin that it waited for has arrived
+}
+
+// slotOf returns the slot of an entry, which is new unless the window knows the packet.
+func (w *window) slotOf(e Entry) *slot {
+	if s := w.byID[e.StreamID]; s != nil && s.digest == digestOf(e) {
+		return s
+	}
+	return &slot{streamID: e.StreamID}
+}
+
+func digestOf(e Entry) [sha256.Size]byte { return sha256.Sum256(e.Packet.Canonical()) }
+
+// set records the result of processing the entry.
+func (s *slot) set(r Result) {
+	r.Message, r.Withheld, r.Receipt, r.Request, r.Contact = nil, nil, nil, nil, nil
+	s.result, s.at, s.ready = r, time.Now(), r.early
+	switch {
+	case r.Outcome.Final():
+		s.state = final
+	case r.pending != nil:
+		s.state = pending
+	default:
+		s.state = retrying
+	}
+}
+
+// push appends the next entry in stream order.
+func (w *window) push(s *slot, e Entry) {
+	// An entry that joins the final prefix leaves the window at once, and needs no digest.
+	n := len(w.order)
+	inPrefix := s.state == final && (n == 0 || w.byID[w.order[n-1].streamID] == nil)
+	if !inPrefix && w.byID[s.streamID] != s {
+		s.digest, w.byID[s.streamID] = digestOf(e), s
+	}
+	w.order = append(w.order, s)
+}
+
+// slide removes the final prefix, and describes it and the entries that remain.
+func (w *window) slide() Page {
+	var p Page
+	for len(w.order) > 0 && w.order[0].state == final {
+		p.Through, w.last = w.order[0].streamID, w.order[0].result.Outcome
+		delete(w.byID, p.Through)
+		w.order = w.order[1:]
+	}
+	if len(w.order) == 0 {
+		p.Last = w.last
+		return p
+	}
+	first := w.order[0].result
+	p.Last, p.Code, p.Unreceipted, p.Pending = first.Outcome, first.Code, true, true
+	for _, s := range w.order {
+		if s.state == final {
+			continue
+		}
+		p.Unreceipted = p.Unreceipted && s.result.Unreceipted
+		p.Pending = p.Pending && s.state == pending
+		p.Owed = p.Owed || s.state == pending
+		p.RateLimited = p.RateLimited || s.result.rateLimited
+		p.Ready = p.Ready || s.ready
+		if !s.result.Elsewhere {
+			p.Last, p.Code, p.Ended = s.result.Outcome, s.result.Code, true
+		}
+	}
+	return p
+}
+
+// restart prepares for fetching the inbox from its start. It returns the senders that
+// have ready entries.
+func (w *window) restart() (ready map[string]bool) {
+	ready = map[string]bool{}
+	for _, s := range w.order {
+		if s.ready {
+			ready[s.result.From] = true
+		}
+	}
+	if len(w.byID) > 2*maxWindow {
+		w.forgetUnfetched()
+	}
+	w.order, w.last = nil, ""
+	return ready
+}
+
+// forgetUnfetched forgets the entries that the relay has not served since the last restart.
+func (w *window) forgetUnfetched() {
+	if len(w.byID) == len(w.order) {
+		return
+	}
+	w.byID = make(map[string]*slot, len(w.order))
+	for _, s := range w.order {
+		w.byID[s.streamID] = s
+	}
+}
