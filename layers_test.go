@@ -28,12 +28,12 @@ var layers = [][]string{
 	{"core/admission", "core/relayapi", "internal/custody", "internal/tui/deal", "internal/tui/draw"},
 	{"core/relayclient", "core/delivery", "relaysvc", "internal/mesh", "internal/tui/widget"},
 	{"core", "relaysvc/loadgen", "relaysvc/relayadmin", "relaysvc/relayconf"},
-	{"internal/interop", "internal/echo", "internal/handler", "internal/mailbox", "internal/mailbox/mailboxtest", "internal/meshctl"},
+	{"internal/interop", "internal/echo", "internal/handler", "internal/mailbox", "internal/mailbox/mailboxtest", "internal/meshctl", "internal/token"},
 	{"internal/apperr"},
 	{"internal/config", "internal/systemd"},
 	{"internal/view"},
 	{"internal/app"},
-	{"internal/tui", "internal/cli/command"},
+	{"internal/tui", "internal/mcp", "internal/cli/command"},
 	{ // one layer, so that command packages cannot import each other
 		"internal/cli/clitest",
 		"internal/cli/configcmd",
@@ -42,6 +42,7 @@ var layers = [][]string{
 		"internal/cli/inspectcmd",
 		"internal/cli/listencmd",
 		"internal/cli/mailboxcmd",
+		"internal/cli/mcpcmd",
 		"internal/cli/meshcmd",
 		"internal/cli/messagecmd",
 		"internal/cli/peercmd",
@@ -81,6 +82,8 @@ var owners = map[string][]string{
 	"github.com/spf13/pflag":      {"internal/cli/..."},
 	"github.com/BurntSushi/toml":  {"internal/config", "internal/cli/...", "internal/tomlfile"},
 	"github.com/itchyny/gojq":     {"internal/cli/..."},
+
+	"github.com/modelcontextprotocol/go-sdk": {"internal/mcp"},
 
 	"github.com/charmbracelet/bubbles":   {"internal/tui/widget"},
 	"github.com/charmbracelet/bubbletea": {"internal/tui", "internal/tui/widget"},

@@ -76,6 +76,11 @@ const (
 
 	PassphraseRefused Event = "passphrase.refused"
 	PassphraseChanged Event = "passphrase.changed"
+
+	TokenCreated Event = "token.created"
+	TokenRevoked Event = "token.revoked"
+	TokenUsed    Event = "token.used"
+	TokenRefused Event = "token.refused"
 )
 
 // Described pairs an event with a short description for users.
@@ -135,6 +140,10 @@ func Events() []Described {
 		{BackupRestored, "The identity was restored from a backup."},
 		{PassphraseRefused, "A passphrase failed to decrypt the keys."},
 		{PassphraseChanged, "You changed the passphrase of the keys, or removed it."},
+		{TokenCreated, "You created a token for an agent; the code is its name."},
+		{TokenRevoked, "You revoked a token; the code is its name."},
+		{TokenUsed, "An agent called an action other than reading; the code is the token's name and the action."},
+		{TokenRefused, "An agent called an action that it may not use; the code is the token's name and the action."},
 	}
 }
 

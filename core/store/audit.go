@@ -67,7 +67,7 @@ func (b AuditBounds) every() int64 { return max(1, min(256, b.Rows/16)) }
 
 // trimAudit removes rows beyond the bound. The oldest about packets go first:
 // anybody can send those, and nobody is to push the owner's decisions out of the
-// log with them.
+// log with them. The same holds for the calls of an agent with a token.
 func (tx *Tx) trimAudit() error {
 	var rows int64
 	if _, err := tx.get("SELECT count(*) FROM audit", nil, &rows); err != nil {
@@ -77,7 +77,7 @@ func (tx *Tx) trimAudit() error {
 	if over <= 0 {
 		return nil
 	}
-	removed, err := tx.exec("DELETE FROM audit WHERE seq IN (SELECT seq FROM audit WHERE event GLOB 'message.*' ORDER BY seq LIMIT ?)", over)
+	removed, err := tx.exec("DELETE FROM audit WHERE seq IN (SELECT seq FROM audit WHERE event GLOB 'message.*' OR event IN ('token.used', 'token.refused') ORDER BY seq LIMIT ?)", over)
 	if err != nil || removed == over {
 		return err
 	}

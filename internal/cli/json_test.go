@@ -16,7 +16,7 @@ import (
 )
 
 // withoutJSON lists the commands whose answer is no JSON document.
-var withoutJSON = []string{"ace completion", "ace demo", "ace gen", "ace help", "ace listen unit", "ace man", "ace relay unit", "ace tui"}
+var withoutJSON = []string{"ace completion", "ace demo", "ace gen", "ace help", "ace listen unit", "ace man", "ace mcp", "ace mcp config", "ace relay unit", "ace skill", "ace tui"}
 
 // TestJSONContract runs every command with --json against a real relay and
 // holds what it prints against the schema that ace --json-schema prints.
@@ -45,6 +45,7 @@ func TestJSONContract(t *testing.T) {
 	do("identity", "show", "bob")
 	do("identity", "list")
 	configCommands(s, do)
+	tokenCommands(do)
 	do("--as", "alice", "status")
 	do("--as", "alice", "status", "--offline")
 	do("--as", "alice", "doctor")

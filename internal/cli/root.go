@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/inspectcmd"
 	"github.com/ace-toolkit/ace/internal/cli/listencmd"
 	"github.com/ace-toolkit/ace/internal/cli/mailboxcmd"
+	"github.com/ace-toolkit/ace/internal/cli/mcpcmd"
 	"github.com/ace-toolkit/ace/internal/cli/meshcmd"
 	"github.com/ace-toolkit/ace/internal/cli/messagecmd"
 	"github.com/ace-toolkit/ace/internal/cli/peercmd"
@@ -26,6 +27,7 @@ const (
 	groupIdentity = "identity"
 	groupPeople   = "people"
 	groupMessages = "messages"
+	groupAgents   = "agents"
 	groupInspect  = "inspect"
 	groupOther    = "other"
 )
@@ -72,6 +74,9 @@ func entries() []entry {
 		{groupMessages, []string{"quarantine"}, messagecmd.NewQuarantineCmd},
 		{groupMessages, []string{"mesh"}, newMeshCmd},
 		{groupMessages, []string{"custody"}, meshcmd.NewCustodyCmd},
+		{groupAgents, []string{"mcp"}, newMCPCmd},
+		{groupAgents, []string{"token"}, mcpcmd.NewTokenCmd},
+		{groupAgents, []string{"skill"}, mcpcmd.NewSkillCmd},
 		{groupInspect, []string{"doctor"}, doctorcmd.NewDoctorCmd},
 		{groupInspect, []string{"explain"}, inspectcmd.NewExplainCmd},
 		{groupInspect, []string{"audit"}, inspectcmd.NewAuditCmd},
@@ -89,6 +94,8 @@ func entries() []entry {
 		{"", []string{"interop"}, newInteropCmd},
 	}
 }
+
+func newMCPCmd(a *command.Invocation) *cobra.Command { return mcpcmd.NewMCPCmd(a, version().Version) }
 
 func newMeshCmd(a *command.Invocation) *cobra.Command {
 	return meshcmd.NewMeshCmd(a, listencmd.NewMeshServeCmd(a))
@@ -122,6 +129,7 @@ func root(a *command.Invocation, args []string) *cobra.Command {
 		&cobra.Group{ID: groupIdentity, Title: "Identity:"},
 		&cobra.Group{ID: groupPeople, Title: "Peers:"},
 		&cobra.Group{ID: groupMessages, Title: "Messages:"},
+		&cobra.Group{ID: groupAgents, Title: "AI agents:"},
 		&cobra.Group{ID: groupInspect, Title: "Diagnostics and protocol tools:"},
 		&cobra.Group{ID: groupOther, Title: "Relay and setup:"},
 	)

@@ -1,0 +1,125 @@
+// Package mcpcmd has the commands that connect an AI agent: ace mcp, ace token and
+// ace skill.
+package mcpcmd
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/mcp"
+)
+
+const admissionUsage = "let the agent invite, accept and unblock peers"
+
+// NewMCPCmd returns ace mcp, which reports version to its clients.
+func NewMCPCmd(a *command.Invocation, version string) *cobra.Command {
+	o := mcp.Options{Version: version}
+	var address string
+	c := &cobra.Command{
+		Use:   "mcp [--http ADDR] [--allow-admission]",
+		Short: "Give an AI agent your mailbox through MCP",
+		Long: `Serve the Model Context Protocol (MCP), so that an AI agent can find peers, send
+messages and read its inbox. Your policy applies. The agent cannot approve a
+message, release one from quarantine, or change the policy or the keys.
+
+An MCP client starts this command and talks to it on standard input and output.
+ace mcp config prints the client's settings.
+
+With --http, the server listens on loopback or a Unix socket and prints its
+address. Each request needs a token from ace token create. Use this for an agent
+that has a shell, and run that agent under another account: a program that runs
+as you can run any ace command.
+
+The server receives messages and does upkeep. If ace listen is already running,
+the server reads what the listener stores. --timeout limits each call.`,
+		Example: `  ace mcp config claude-code
+  ace mcp --http 127.0.0.1:8765
+  ace mcp --http unix:/run/ace/mcp.sock --allow-admission`,
+	}
+	c.Flags().StringVar(&address, "http", "", "serve HTTP at `ADDR`: 127.0.0.1:PORT or unix:PATH")
+	c.Flags().BoolVar(&o.AllowAdmission, "allow-admission", false, admissionUsage)
+	c.AddCommand(newConfigCmd(a))
+	return a.Leaf(c, 0, 0, nil, func(ctx context.Context, _ []string) error {
+		if c.Flags().Changed("http") {
+			return serveHTTP(ctx, a, address, o)
+		}
+		return serveStdio(ctx, a, o)
+	})
+}
+
+func serveStdio(ctx context.Context, a *command.Invocation, o mcp.Options) error {
+	return withServer(ctx, a, o, func(s *app.Session, server *mcp.Server) error {
+		if a.IO.InTTY {
+			a.Say("waiting for an MCP client on standard input; press Ctrl-C and run ace mcp config to set one up")
+		}
+		return server.Receiving(ctx, reporter(a), func(ctx context.Context) error { return server.ServeStdio(ctx, a.IO.In, a.IO.Out) })
+	})
+}
+
+func serveHTTP(ctx context.Context, a *command.Invocation, typed string, o mcp.Options) error {
+	address, err := mcp.ParseAddress(typed)
+	if err != nil {
+		return err
+	}
+	return withServer(ctx, a, o, func(s *app.Session, server *mcp.Server) error {
+		tokens, err := s.Identity().Tokens().List()
+		if err != nil {
+			return err
+		}
+		l, address, err := address.Listen()
+		if err != nil {
+			return err
+		}
+		defer l.Close()
+		if len(tokens) == 0 {
+			a.Warn("there is no token yet, so every request is refused; create one: ace --as %s token create NAME", s.Identity().Name)
+		}
+		if _, err := fmt.Fprintln(a.IO.Out, address); err != nil {
+			return err
+		}
+		return server.Receiving(ctx, reporter(a), func(ctx context.Context) error { return server.ServeListener(ctx, l) })
+	})
+}
+
+// withServer opens the identity and calls serve with a server for it.
+func withServer(ctx context.Context, a *command.Invocation, o mcp.Options, serve func(*app.Session, *mcp.Server) error) error {
+	s, err := a.OpenOnline(ctx)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	if err := s.CheckPolicy(ctx); err != nil {
+		return err
+	}
+	a.Flags.Yes = true // an agent's call must not wait for an answer at the terminal
+	return serve(s, mcp.New(a.App, s, o))
+}
+
+// reporter returns a function that reports problems with receiving and upkeep. It
+// reports the same problem only once in a row.
+func reporter(a *command.Invocation) func(app.Event) {
+	var mu sync.Mutex
+	var last string
+	return func(e app.Event) {
+		var problem string
+		switch {
+		case e.Connection != nil && e.Connection.State == "reconnecting":
+			problem = "reconnecting to the relay: " + e.Connection.Reason
+		case e.Upkeep != nil && len(e.Upkeep.Failures) > 0:
+			problem = fmt.Sprintf("upkeep failed and will be retried: %v", e.Upkeep.Failures[0].Err)
+		case e.Connection == nil:
+			return
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if problem != "" && problem != last {
+			a.Warn("%s", problem)
+		}
+		last = problem
+	}
+}

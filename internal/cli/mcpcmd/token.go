@@ -1,0 +1,196 @@
+package mcpcmd
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/token"
+	"github.com/ace-toolkit/ace/internal/userinput"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+const defaultLifetime = 30 * 24 * time.Hour
+
+// NewTokenCmd returns ace token and its subcommands.
+func NewTokenCmd(a *command.Invocation) *cobra.Command {
+	return a.Group(&cobra.Command{Use: "token", Short: "Manage the tokens of agents that use ace mcp --http"},
+		newTokenCreateCmd(a), newTokenListCmd(a), newTokenRevokeCmd(a))
+}
+
+// tokenResult is a token without its secret.
+type tokenResult struct {
+	Name      string   `json:"name"`
+	Scopes    []string `json:"scopes"`
+	CreatedAt int64    `json:"created_at"`
+	ExpiresAt int64    `json:"expires_at"`
+	Expired   bool     `json:"expired"`
+}
+
+func newTokenResult(t token.Token, now int64) tokenResult {
+	return tokenResult{t.Name, shortNames(t.Scopes), t.CreatedAt, t.ExpiresAt, t.Expired(now)}
+}
+
+func shortNames(scopes []token.Scope) []string {
+	names := []string{}
+	for _, s := range scopes {
+		names = append(names, s.Short())
+	}
+	return names
+}
+
+type createdResult struct {
+	tokenResult
+	Token string `json:"token"`
+}
+
+func (r createdResult) Render(p *view.Page) {
+	p.Say("created the token %s (%s); it expires %s and is shown only once:", r.Name, strings.Join(r.Scopes, ", "), p.At(r.ExpiresAt))
+	p.Line("%s", r.Token)
+}
+
+func newTokenCreateCmd(a *command.Invocation) *cobra.Command {
+	var scopes []string
+	var lifetime time.Duration
+	c := &cobra.Command{
+		Use:               "create NAME [--scope SCOPES] [--expires DURATION]",
+		ValidArgsFunction: cobra.NoFileCompletions,
+		Short:             "Create a token and print it once",
+		Long: `Create a bearer token for ace mcp --http and print it. Only its hash is stored,
+so it cannot be shown again. The audit log records its use under NAME.
+
+SCOPES
+  read        read messages, threads and contacts; look up peers
+  send        send messages, mark them as read, retry and abandon them
+  connect     ask for contact, reject requests, block, import and publish
+  admission   invite, accept and unblock; also needs ace mcp --allow-admission`,
+		Example: `  ace token create assistant
+  ace token create monitor --scope read --expires 7d`,
+	}
+	c.Flags().StringSliceVar(&scopes, "scope", []string{"read", "send"}, "allow these `SCOPES`")
+	a.CompleteOption(c, "scope", command.Fixed(shortNames(token.Scopes())...))
+	command.DurationVar(c.Flags(), &lifetime, "expires", defaultLifetime, "the token is valid for `DURATION`")
+	return a.Leaf(c, 1, 1, []any{createdResult{}}, func(_ context.Context, args []string) error {
+		return runTokenCreate(a, userinput.Word(args[0]), scopes, lifetime)
+	})
+}
+
+func runTokenCreate(a *command.Invocation, name string, scopes []string, lifetime time.Duration) (err error) {
+	if lifetime < time.Second {
+		return apperr.Usagef("--expires must be at least 1s")
+	}
+	now := a.Now()
+	t := token.Token{Name: name, CreatedAt: now, ExpiresAt: now + int64(lifetime/time.Second)}
+	if t.Scopes, err = parseScopes(scopes); err != nil {
+		return err
+	}
+	id, err := a.CurrentIdentity()
+	if err != nil {
+		return err
+	}
+	secret, err := a.CreateToken(id, t)
+	if apperr.ExitOf(err) == apperr.ExitUsage {
+		return apperr.Hintf(err, "choose another name, or remove a token with ace token revoke NAME")
+	}
+	if err != nil {
+		return err
+	}
+	return a.Print(createdResult{newTokenResult(t, now), secret})
+}
+
+// parseScopes accepts scopes with or without their prefix.
+func parseScopes(typed []string) ([]token.Scope, error) {
+	var names []string
+	for _, word := range userinput.List(typed...) {
+		name, err := userinput.Enum("--scope", token.Scope(userinput.Word(word)).Short(), shortNames(token.Scopes())...)
+		if err != nil {
+			return nil, app.AsUsage(err)
+		}
+		names = append(names, name)
+	}
+	if len(names) == 0 {
+		return nil, apperr.Usagef("--scope needs at least one scope, such as read")
+	}
+	return slices.DeleteFunc(token.Scopes(), func(s token.Scope) bool { return !slices.Contains(names, s.Short()) }), nil
+}
+
+type tokenList []tokenResult
+
+func (r tokenList) Render(p *view.Page) {
+	p.Head("NAME", "SCOPES", "STATE", "EXPIRES")
+	for _, t := range r {
+		state := "valid"
+		if t.Expired {
+			state = "expired"
+		}
+		p.Row(termtext.Line(t.Name), termtext.Line(strings.Join(t.Scopes, ",")), state, p.Time(t.ExpiresAt))
+	}
+}
+
+func listTokens(a *command.Invocation) (tokenList, error) {
+	id, err := a.CurrentIdentity()
+	if err != nil {
+		return nil, err
+	}
+	tokens, err := id.Tokens().List()
+	list := tokenList{}
+	for _, t := range tokens {
+		list = append(list, newTokenResult(t, a.Now()))
+	}
+	return list, err
+}
+
+func newTokenListCmd(a *command.Invocation) *cobra.Command {
+	var failEmpty bool
+	c := &cobra.Command{Use: "list [--fail-empty]", Short: "List tokens with their scopes and expiry"}
+	c.Flags().BoolVar(&failEmpty, "fail-empty", false, "exit with 3 if there are no tokens")
+	return a.Leaf(c, 0, 0, []any{tokenList{}}, func(context.Context, []string) error {
+		list, err := listTokens(a)
+		if err != nil {
+			return err
+		}
+		return a.PrintList(list, len(list), failEmpty)
+	})
+}
+
+type revokedResult struct {
+	Name string `json:"name"`
+}
+
+func (r revokedResult) Render(p *view.Page) { p.Line("revoked the token %s", r.Name) }
+
+func newTokenRevokeCmd(a *command.Invocation) *cobra.Command {
+	c := &cobra.Command{
+		Use:               "revoke NAME",
+		ValidArgsFunction: a.Complete(1, tokenValues),
+		Short:             "Revoke a token",
+		Long: `Revoke a token. A running ace mcp refuses it from its next request on. Messages
+that the agent has already queued stay in the outbox; see ace outbox list.`,
+	}
+	return a.Leaf(c, 1, 1, []any{revokedResult{}}, func(_ context.Context, args []string) error {
+		id, err := a.CurrentIdentity()
+		if err != nil {
+			return err
+		}
+		t, err := a.RevokeToken(id, userinput.Word(args[0]))
+		if err != nil {
+			return apperr.WithHint(err, "see the names with ace token list")
+		}
+		return a.Print(revokedResult{t.Name})
+	})
+}
+
+func tokenValues(a *command.Invocation) (values []command.Offered) {
+	list, _ := listTokens(a) // completion is optional
+	for _, t := range list {
+		values = append(values, command.Offered{Value: t.Name})
+	}
+	return values
+}

@@ -1,0 +1,86 @@
+package mcp
+
+import (
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/token"
+)
+
+// TestScopesOfActions pins the table of the official server. An action that is added
+// here becomes available to every agent.
+func TestScopesOfActions(t *testing.T) {
+	want := map[token.Scope][]string{
+		token.Read:      {"identity", "discover", "lookup", "requests", "peers", "read", "list", "threads"},
+		token.Send:      {"send", "ack", "retry", "abandon"},
+		token.Connect:   {"import", "import_invitation", "publish", "connect", "reject", "block"},
+		token.Admission: {"invite", "accept", "unblock"},
+	}
+	got := map[token.Scope][]string{}
+	for _, tool := range tools() {
+		for _, a := range tool.actions {
+			got[a.scope] = append(got[a.scope], a.name)
+		}
+	}
+	if !maps.EqualFunc(got, want, slices.Equal) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestParseAddress(t *testing.T) {
+	for typed, want := range map[string]string{
+		"8765":                      "http://127.0.0.1:8765/mcp",
+		":8765":                     "http://127.0.0.1:8765/mcp",
+		" localhost:1 ":             "http://127.0.0.1:1/mcp",
+		"[::1]:1":                   "http://[::1]:1/mcp",
+		"http://127.0.0.1:8765/mcp": "http://127.0.0.1:8765/mcp",
+		"unix:a.sock":               "unix:a.sock",
+		"/run/a.sock":               "unix:/run/a.sock",
+		"":                          "",
+		"unix:":                     "",
+		"0.0.0.0:8765":              "",
+		"[::]:8765":                 "",
+		"site.example:8765":         "",
+		"127.0.0.1":                 "",
+		"127.0.0.1:65536":           "",
+	} {
+		got, err := ParseAddress(typed)
+		if want == "" && apperr.ExitOf(err) != apperr.ExitUsage || want != "" && got.String() != want {
+			t.Errorf("%q: got %v, %v; want %q", typed, got, err, want)
+		}
+	}
+}
+
+func FuzzToolArguments(f *testing.F) {
+	for _, seed := range []string{
+		``, `null`, `[]`, `{"action":"connect","peer":"@bob@relay.example","note":"hi"}`, `{"limit":1e400}`,
+		`{"to":"bob","type":"ace:text:1","body":{"message":"x"},"threadId":null}`, `{"action":"","waitSeconds":55}`,
+		`{"action":"ack","messages":[{"from":"a","messageId":"b"},7]}`, `{"action":"list","status":"pending"}`,
+	} {
+		f.Add([]byte(seed))
+	}
+	all := tools()
+	f.Fuzz(func(t *testing.T, raw []byte) {
+		for _, tool := range all {
+			a, args, err := tool.parse(raw)
+			if err != nil {
+				text := errorResult(err).json()
+				if !errors.Is(err, fault.InvalidArgument) || !json.Valid(text) || len(text) > 8<<10 {
+					t.Fatalf("%s: the error is %s", tool.name, text)
+				}
+				continue
+			}
+			if named := args.text("action"); named != "" && named != a.name || a.run == nil {
+				t.Fatalf("%s: %q selects the action %q", tool.name, named, a.name)
+			}
+			if limit, wait := args.integer("limit", 1), args.integer("waitSeconds", 0); limit < 1 || limit > 200 || wait > 55 {
+				t.Fatalf("%s: accepted limit %d and waitSeconds %d", tool.name, limit, wait)
+			}
+		}
+	})
+}

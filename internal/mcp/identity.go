@@ -1,0 +1,75 @@
+package mcp
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+func (c *call) identity(ctx context.Context) (result, error) {
+	status, err := c.endpoint.Status(ctx, core.StatusOptions{Offline: true})
+	if err != nil {
+		return result{}, err
+	}
+	enabled, err := c.session.Identity().Settings.Enabled()
+	if err != nil {
+		return result{}, err
+	}
+	wanted, err := c.messageType()
+	if err != nil {
+		return result{}, err
+	}
+	members := object{
+		"aceId": status.ACEID, "handle": view.OrNull(status.Handle), "relay": status.Relay, "contact": status.Contact,
+		"pendingMessages": status.OutboxPending, "awaitingApproval": status.Held, "contactRequests": status.Requests,
+	}
+	profiles := []object{}
+	for _, p := range enabled {
+		types := []string{}
+		for _, m := range p.Messages {
+			types = append(types, m.Type)
+			if m.Type == wanted {
+				members["bodySchema"] = json.RawMessage(m.Schema.Value().Canonical())
+			}
+		}
+		profiles = append(profiles, object{"id": p.ID, "types": types})
+	}
+	if wanted != "" && members["bodySchema"] == nil {
+		return result{}, badArgument("call ace_identity without arguments to list the types", "no enabled profile has the type %.80q", wanted)
+	}
+	members["profiles"] = profiles
+	return newResult(members), nil
+}
+
+// messageType expands the argument type, which may be a short name or absent.
+func (c *call) messageType() (string, error) {
+	if !c.args.has("type") {
+		return "", nil
+	}
+	known, err := c.session.Identity().Settings.Vocabulary()
+	if err != nil {
+		return "", err
+	}
+	return app.MessageType("type", c.args.text("type"), known)
+}
+
+// profileID expands the argument profile, which may be a short name or absent.
+func (c *call) profileID() string {
+	typed := c.args.text("profile")
+	if known, ok := config.Official().Profile(typed); ok {
+		return known.ID
+	}
+	return typed
+}
+
+// filterPeer resolves an optional argument that names a peer.
+func (c *call) filterPeer(ctx context.Context, argument string) (string, error) {
+	if !c.args.has(argument) {
+		return "", nil
+	}
+	return c.session.Resolve(ctx, c.args.text(argument))
+}

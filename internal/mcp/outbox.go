@@ -1,0 +1,128 @@
+package mcp
+
+import (
+	"context"
+	"errors"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// statusPending is the official server's name for every state without an outcome.
+const statusPending = "pending"
+
+func statusOf(state string) string {
+	switch state {
+	case core.StatePendingApproval, core.StateQueued, core.StateRelayed:
+		return statusPending
+	}
+	return state
+}
+
+func describeOutgoing(o core.Outgoing) object {
+	return object{
+		"messageId": o.MessageID, "to": o.To, "name": view.OrNull(o.PeerName), "type": o.Type, "threadId": view.OrNull(o.ThreadID),
+		"status": statusOf(o.State), "state": o.State, "attempts": o.Attempts, "queuedAt": o.QueuedAt, "nextAttemptAt": view.TimeOrNull(o.NextAttemptAt),
+		"reason": view.OrNull(o.Reason), "lastError": view.OrNull(o.LastError), "remoteCode": view.OrNull(o.RemoteCode),
+	}
+}
+
+func (c *call) outgoingResult(o core.Outgoing, err error) (result, error) {
+	c.messageID = o.MessageID
+	return newResult(describeOutgoing(o), "threadId", "remoteCode"), err
+}
+
+func (c *call) send(ctx context.Context) (r result, err error) {
+	if c.peer, err = c.session.ResolveOther(ctx, c.args.text("to")); err != nil {
+		return r, err
+	}
+	out, err := c.session.Send(ctx, app.SendRequest{
+		To: c.peer, Type: c.args.text("type"), ThreadID: c.args.text("threadId"), RequestID: c.args.text("idempotencyKey"), Body: c.args.value("body"),
+	})
+	switch {
+	case errors.Is(err, fault.InvalidBody):
+		err = apperr.WithHint(err, "call ace_identity with this type to get the schema of its body")
+	case errors.Is(err, fault.NotPermitted), errors.Is(err, fault.UnknownPeer):
+		err = apperr.WithHint(err, "ask for contact with the action connect of ace_network, and wait until the action peers shows admitted")
+	}
+	return c.outgoingResult(out, err)
+}
+
+// entry returns the outbox entry that the argument messageId names.
+func (c *call) entry(ctx context.Context) (core.Outgoing, error) {
+	out, err := c.session.Outgoing(ctx, c.args.text("messageId"))
+	if errors.Is(err, fault.InvalidArgument) {
+		err = apperr.Hintf(err, "use a messageId from ace_send or from the action list")
+	}
+	c.peer = out.To
+	return out, err
+}
+
+func (c *call) outbox(ctx context.Context) (result, error) {
+	entries, next, err := c.outboxPage(ctx)
+	messages := []object{}
+	for _, out := range entries {
+		messages = append(messages, describeOutgoing(out))
+	}
+	return newResult(object{"messages": messages, "cursor": cursorAt(int64(next))}, "messages[].threadId", "messages[].remoteCode"), err
+}
+
+func (c *call) hasStatus(state string) bool {
+	return !c.args.has("status") || statusOf(state) == c.args.text("status")
+}
+
+var errPageFull = errors.New("the page is full")
+
+func (c *call) outboxPage(ctx context.Context) (entries []core.Outgoing, next mailbox.Position, err error) {
+	if c.args.has("messageId") {
+		out, err := c.entry(ctx)
+		if err != nil || !c.hasStatus(out.State) {
+			return nil, 0, err
+		}
+		return []core.Outgoing{out}, 0, nil
+	}
+	position, err := c.position()
+	if err != nil {
+		return nil, 0, err
+	}
+	q := mailbox.Query{Filter: mailbox.Filter{Folder: mailbox.All, Sent: true}, Cursor: mailbox.Position(position)}
+	err = c.session.Search(ctx, q, func(m mailbox.Message) error {
+		switch {
+		case !c.hasStatus(m.State):
+			return nil
+		case len(entries) == c.args.integer("limit", defaultPage):
+			return errPageFull
+		}
+		out, err := c.endpoint.ViewOutgoing(ctx, m.MessageID)
+		entries, next = append(entries, out), m.Position
+		return err
+	})
+	if errors.Is(err, errPageFull) {
+		return entries, next, nil
+	}
+	return entries, 0, err
+}
+
+func (c *call) retry(ctx context.Context) (result, error) {
+	if !c.args.has("messageId") {
+		relayed, err := c.endpoint.RetryDue(ctx)
+		return newResult(object{"relayed": relayed}), err
+	}
+	out, err := c.entry(ctx)
+	if err != nil {
+		return result{}, err
+	}
+	return c.outgoingResult(c.session.Retry(ctx, out))
+}
+
+func (c *call) abandon(ctx context.Context) (result, error) {
+	out, err := c.entry(ctx)
+	if err != nil {
+		return result{}, err
+	}
+	return c.outgoingResult(c.endpoint.Abandon(ctx, out.MessageID))
+}
