@@ -36,7 +36,11 @@ func (a *App) nameEcho(ctx context.Context, s *Session) error {
 	if err := s.Endpoint().SetName(ctx, echo, echoName); err != nil {
 		return err
 	}
-	return a.ChangeSettings(s.Identity(), func(s *config.Settings) error {
+	// ChangeSettings reloads the settings of its argument. Pass a copy, because the
+	// caller may be trying a relay or a handle that it saves only after publishing.
+	saved := *s.Identity()
+	s.Identity().Settings.Echo = echo
+	return a.ChangeSettings(&saved, func(s *config.Settings) error {
 		s.Echo = echo
 		return nil
 	})

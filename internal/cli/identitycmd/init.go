@@ -135,7 +135,11 @@ func initExists(a *command.Invocation, o initOptions) (done bool, err error) {
 		return false, err
 	}
 	if !o.ifMissing {
-		return false, apperr.Hintf(apperr.Usagef("the identity %q exists and is never replaced", o.name), "choose another name; in a script, use ace init --if-missing")
+		exists := apperr.Usagef("the identity %q exists and is never replaced", o.name)
+		if id.Settings.Relay == "" && a.Options.Relay != "" {
+			return false, apperr.Hintf(exists, "it has no relay yet; to set one: %s", commandFor(a, id.Name, "publish --relay URL"))
+		}
+		return false, apperr.Hintf(exists, "choose another name with --name; in a script, use ace init --if-missing")
 	}
 	answer := initResult{}
 	if answer.identityResult, err = describe(a, id); err != nil {
