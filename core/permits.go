@@ -60,7 +60,7 @@ func (e *Endpoint) RenewPermit(ctx context.Context, aceID string) (Contact, erro
 		return Contact{}, err
 	}
 	if row.State != string(admission.Admitted) {
-		return Contact{}, fault.New(fault.NotPermitted, "%s is not admitted", aceID)
+		return Contact{}, fault.New(fault.NotPermitted, "%s is not an accepted contact", aceID)
 	}
 	if err := e.ensurePublished(ctx, now); err != nil {
 		return Contact{}, err

@@ -170,7 +170,7 @@ func (s *Status) warnOfIdentity(now int64, usable bool) {
 	case !usable:
 		s.add("the signing key has expired, so messages cannot be sent or received: run ace identity delegate")
 	case s.UsableUntil != 0 && s.UsableUntil-now < usableWarningSeconds:
-		s.add("the signing key ends in %d days", (s.UsableUntil-now)/86400)
+		s.add("the signing key expires in %d days", (s.UsableUntil-now)/86400)
 	}
 	switch {
 	case s.Withdrawn:

@@ -42,7 +42,7 @@ func (s SeenStore) Start(tx *store.Tx, now int64) error {
 		return err
 	}
 	if history {
-		return fault.New(fault.StorageFailed, "the horizon of the seen store is missing beside delivered messages")
+		return fault.New(fault.StorageFailed, "the store has delivered messages but no replay horizon")
 	}
 	return tx.SetSeenHorizon(seenFloor(now) - 1)
 }

@@ -57,7 +57,7 @@ func (n *Node) pinInvitee(tx *store.Tx, id string, agent wire.Value, now int64) 
 	}
 	pin, err := n.loadPin(tx, id, now)
 	if err == nil && pin == nil {
-		err = fault.New(fault.UnknownPeer, "%s was never looked up", id)
+		err = fault.New(fault.UnknownPeer, "%s has not been looked up yet", id)
 	}
 	return err
 }

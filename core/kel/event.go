@@ -96,7 +96,7 @@ func eventType(r *wire.Reader) string {
 	case Delegation:
 		return Delegation
 	default:
-		r.FailMember("t", "is %.20q, which is no event type", t)
+		r.FailMember("t", "is %.20q, which is not an event type", t)
 		return t
 	}
 }

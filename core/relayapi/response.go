@@ -26,7 +26,7 @@ func parseOK(body []byte) (wire.Value, error) {
 		return wire.Value{}, err
 	}
 	if ok, _ := v.Get("ok"); !ok.Equal(wire.NewBool(true)) {
-		return wire.Value{}, errResponse("no member ok that is true")
+		return wire.Value{}, errResponse("the member ok is missing or not true")
 	}
 	return v, nil
 }
@@ -44,7 +44,7 @@ func ParseOKStatus(body []byte) (Status, error) {
 	case Registered, Idempotent, Refreshed, Rotated:
 		return s, nil
 	}
-	return "", errResponse("status is none of registered, idempotent, refreshed and rotated")
+	return "", errResponse("status is not registered, idempotent, refreshed or rotated")
 }
 
 // parseResponse parses a whole response (07#client-rules): an object within
@@ -127,7 +127,7 @@ func ParseInboxPage(body []byte, since string) ([]Entry, error) {
 func pageItems(page wire.Value, name string) ([]wire.Value, error) {
 	list, _ := page.Get(name)
 	if list.Kind() != wire.Array || len(list.Items()) > wire.MaxInboxPage {
-		return nil, errResponse("%s is no list of at most %d", name, wire.MaxInboxPage)
+		return nil, errResponse("%s is not a list of at most %d entries", name, wire.MaxInboxPage)
 	}
 	return list.Items(), nil
 }

@@ -59,7 +59,7 @@ func (tx *Tx) expandPrekey(id string) (*suite.DecapsulationKey, error) {
 		return nil, err
 	}
 	if len(found) == 0 {
-		return nil, fault.New(fault.StorageFailed, "prekey %s is not there", id)
+		return nil, fault.New(fault.StorageFailed, "prekey %s is missing", id)
 	}
 	defer found[0].Seed.Destroy()
 	return suite.NewDecapsulationKey(found[0].Seed), nil

@@ -26,7 +26,7 @@ func openMemory(ctx context.Context, vaultKey *suite.Seed) (*Store, error) {
 // lockMemory takes the receive role of a store that no other process has.
 func (s *Store) lockMemory() (release func() error, err error) {
 	if !s.held.CompareAndSwap(false, true) {
-		return nil, fault.New(fault.LockBusy, "this store is being received into already")
+		return nil, fault.New(fault.LockBusy, "another receiver is already using this store")
 	}
 	return func() error {
 		s.held.Store(false)

@@ -34,9 +34,9 @@ var migrations = []string{
 // cannot, by the name of its file.
 var rewrites = map[string]func(*Tx) error{"migrations/05_sealed.sql": (*Tx).sealRows}
 
-// ErrNewer is in the error of a store, or a copy of one, whose schema this program does
-// not know yet. No repetition helps, only a newer program.
-var ErrNewer = errors.New("a newer ace has written it, and this one has to be updated")
+// ErrNewer reports a store, or a copy of one, with a schema that only a newer
+// release supports. Retrying does not help.
+var ErrNewer = errors.New("it was written by a newer release of ace")
 
 // migrate brings the file to the newest schema version. A file of a newer
 // program is refused: it may hold rules that this one would break.
@@ -69,7 +69,7 @@ func (s *Store) migrate(ctx context.Context) error {
 }
 
 func newer(what string, version int) error {
-	return fault.Wrapf(fault.StorageFailed, ErrNewer, "%s has schema version %d, and this program knows up to %d", what, version, len(migrations))
+	return fault.Wrapf(fault.StorageFailed, ErrNewer, "%s has schema version %d, but this release supports up to %d", what, version, len(migrations))
 }
 
 // apply runs a file that leaves the store at the given schema version.

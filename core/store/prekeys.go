@@ -64,7 +64,7 @@ func scanPublicPrekey(r scanner) (k Prekey, err error) {
 // check binds the public key to the ID (04#prekey).
 func (k *Prekey) check() error {
 	if suite.Hex256(k.PublicKey) != k.ID {
-		return fault.New(fault.StorageFailed, "public key of prekey %s is another one", k.ID)
+		return fault.New(fault.StorageFailed, "the public key of prekey %s does not match its ID", k.ID)
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 // ErrDamaged is in the chain of the error, storage_failed, that a row has in its
 // member Damaged: what was written in it does not open. It was altered, copied
 // there from another row, or sealed under another vault key.
-var ErrDamaged = errors.New("does not open under the vault key")
+var ErrDamaged = errors.New("cannot be decrypted with the vault key")
 
 // The tables with sealed bodies, by their names in the schema.
 const (

@@ -155,7 +155,7 @@ func CheckRelayURL(s string, policy URLPolicy) error {
 		if policy == Development && IsLoopbackName(host) {
 			return nil
 		}
-		return errors.New("relay url: scheme is not https")
+		return errors.New("relay url: must start with https://")
 	}
 	if !isDNSHost(host) {
 		return errors.New("relay url: the host is not a valid DNS name")

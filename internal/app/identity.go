@@ -3,6 +3,7 @@ package app
 import (
 	"errors"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/spelling"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -41,6 +43,9 @@ func (a *App) FindIdentity(name string) (*Identity, error) {
 	if errors.Is(err, keystore.ErrDestroyed) {
 		return nil, apperr.Hintf(err, "its public log is kept in %s; give a new identity a different name", a.IdentityDir(name))
 	}
+	if errors.Is(err, fault.IdentityUnavailable) {
+		return nil, a.explainMissing(name, err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -53,6 +58,22 @@ func (a *App) FindIdentity(name string) (*Identity, error) {
 		return nil, err
 	}
 	return &Identity{Name: name, Store: store, Settings: s}, nil
+}
+
+// explainMissing names the identities that exist if name is not one of them.
+func (a *App) explainMissing(name string, failed error) error {
+	names, err := keystore.List(a.IdentitiesDir())
+	if err != nil || slices.Contains(names, name) {
+		return failed
+	}
+	missing := fault.New(fault.IdentityUnavailable, "there is no identity %q in %s", name, a.DataDir())
+	switch {
+	case len(names) == 0:
+		return apperr.Hintf(missing, "create it: ace init --name %s", name)
+	case a.Options.Identity == "" && name == a.Config().DefaultIdentity:
+		return apperr.Hintf(missing, "it is the configured default; choose %s with ace identity use NAME", spelling.List(names, "or"))
+	}
+	return apperr.Hintf(missing, "use %s, or create it: ace init --name %s", spelling.List(names, "or"), name)
 }
 
 // CurrentIdentity finds the identity that [App.IdentityName] selects.

@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -27,6 +28,8 @@ func (s *Session) Resolve(ctx context.Context, typed string) (string, error) {
 		return "", apperr.Hintf(apperr.Usagef("%q is not the start of a known peer's ID", typed), "give the full ACE ID, or @name@host")
 	case errors.Is(err, fault.UnknownPeer) && !strings.Contains(typed, "@"):
 		return "", apperr.Hintf(err, "a peer is an ACE ID, @name@host, or a name given with ace contact name")
+	case errors.Is(err, fault.UnknownPeer):
+		return "", fmt.Errorf("cannot find %.80q: %w", userinput.Peer(typed), err)
 	case strings.Contains(typed, "@") && fault.CodeOf(err).Category() == fault.Transient:
 		return "", apperr.Hintf(err, "nothing was queued or changed, because only that relay can resolve the handle; try again later, or give the ACE ID")
 	}

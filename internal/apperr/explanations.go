@@ -42,7 +42,7 @@ func Explanations() []Explanation {
 		{"kel_conflict", "the key event log contradicts the one already known for this identity", "ask the peer over another channel which log is theirs. If the identity is yours and you did not change its keys elsewhere, run ace identity recover"},
 		{"unknown_peer", "the peer is not registered at that relay, or its descriptor has expired", "check the address, or ask the peer to run ace publish"},
 		{"not_registered", "the identity is not registered at the relay", "run ace publish"},
-		{"not_permitted", "the peer has not accepted you as a contact, or does not accept requests from strangers", "run ace connect PEER; if the peer is closed to strangers, one of you must invite the other: ace contact invite PEER -o FILE"},
+		{"not_permitted", "the peer has not accepted you as a contact, or does not accept requests from strangers", "run ace connect PEER, or ace why PEER if you already have; if the peer is closed to strangers, one of you must invite the other: ace contact invite PEER -o FILE"},
 		{"relay_rejected", "the relay refused the request", "look up the relay's error code: ace explain CODE"},
 		{"blocked_address", "the peer's relay has a private or reserved address", "ask the peer to use a public relay; for local development, pass --allow-loopback"},
 		{"delivery_rejected", "the recipient rejected the message", "look up the recipient's error code (remote_code in JSON): ace explain CODE"},

@@ -55,7 +55,7 @@ func TestDamagedRowsAreShown(t *testing.T) {
 			}
 		}
 	}
-	if r := s.Try("read", id); r.Status != apperr.ExitStorage || !strings.Contains(r.Err, id) || !strings.Contains(r.Err, "does not open") {
+	if r := s.Try("read", id); r.Status != apperr.ExitStorage || !strings.Contains(r.Err, id) || !strings.Contains(r.Err, "cannot be decrypted") {
 		t.Errorf("status %d: %s", r.Status, r.Err)
 	}
 }

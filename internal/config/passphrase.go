@@ -173,7 +173,7 @@ func runForPassphrase(ctx context.Context, o Process, argv []string, timeout tim
 	out.Close() // otherwise a command that keeps writing would never exit
 	err = cmd.Wait()
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		err = fmt.Errorf("has not ended within %s", timeout)
+		err = fmt.Errorf("did not finish within %s", timeout)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", argv[0], err)

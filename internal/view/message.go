@@ -48,8 +48,8 @@ func (r MessageResult) Preview() string {
 	return string(r.Untrusted.Body)
 }
 
-// Damaged stands, without quotes, for what was written and does not open any more.
-const Damaged = "(damaged: does not open)"
+// Damaged replaces stored content that cannot be decrypted. It is shown unquoted.
+const Damaged = "(damaged: cannot be decrypted)"
 
 // PrunedResult says how many messages were removed.
 type PrunedResult struct {

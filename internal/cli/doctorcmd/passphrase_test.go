@@ -72,7 +72,7 @@ func TestDoctorTellsOfASlowCommand(t *testing.T) {
 	writeConfig(s, "[passphrase]\nsource = \"file\"\nfile = \""+s.Write("pass", "tuba yacht\n")+"\"\n")
 	s.Must("init", "--yes", "--no-publish")
 	writeConfig(s, "[passphrase]\nsource = \"command\"\ntimeout = \"100ms\"\ncommand = [\"sleep\", \"60\"]\n")
-	if f := examine(s).has("passphrase", severityProblem); f == nil || !strings.Contains(f.Message, "has not ended within 100ms") {
+	if f := examine(s).has("passphrase", severityProblem); f == nil || !strings.Contains(f.Message, "did not finish within 100ms") {
 		t.Errorf("%+v", f)
 	}
 	s.Env["ACE_PASSPHRASE"] = "tuba yacht"

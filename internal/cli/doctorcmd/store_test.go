@@ -144,7 +144,7 @@ func TestStoreOfANewerAce(t *testing.T) {
 	if r.Status != apperr.ExitStorage || strings.Contains(r.Err, "disk") {
 		t.Errorf("status %d: %s", r.Status, r.Err)
 	}
-	for _, want := range []string{`"code":"storage_failed"`, `"retryable":false`, `has schema version 99, and this program knows up to `, `a newer ace has written it`, `"hint":"update ace, or`} {
+	for _, want := range []string{`"code":"storage_failed"`, `"retryable":false`, `has schema version 99, but this release supports up to `, `written by a newer release of ace`, `"hint":"update ace, or`} {
 		if !strings.Contains(r.Err, want) {
 			t.Errorf("lacks %s: %s", want, r.Err)
 		}

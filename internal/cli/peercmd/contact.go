@@ -107,7 +107,7 @@ func permitEnd(p *view.Page, expires *int64) string {
 	case *expires <= p.Now():
 		return "expired"
 	}
-	return "ends " + p.Time(*expires)
+	return "expires " + p.Time(*expires)
 }
 
 func runContactList(ctx context.Context, a *command.Invocation, state string) (err error) {
