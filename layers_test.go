@@ -24,7 +24,7 @@ var layers = [][]string{
 	{"core/fault", "core/internal/sched", "core/audit", "internal/faultdisk", "internal/proxytest", "internal/sentences", "internal/span", "internal/spelling", "internal/testsize", "internal/termtext"},
 	{"core/wire", "core/suite", "core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint", "internal/tui/keymap", "internal/tui/theme"},
 	{"core/kel", "core/policy", "core/profile", "core/prekey", "core/safety", "internal/overrides", "core/store", "relaysvc/packetlog", "internal/userinput"},
-	{"core/packet", "core/descriptor", "core/profile/delegation", "core/profile/commerce", "core/profile/task", "keystore", "relaysvc/relaydb", "internal/tomlfile"},
+	{"core/packet", "core/descriptor", "core/profile/delegation", "core/profile/commerce", "core/profile/task", "core/profile/revoke", "keystore", "relaysvc/relaydb", "internal/tomlfile"},
 	{"core/admission", "core/relayapi", "internal/custody", "internal/tui/deal", "internal/tui/draw"},
 	{"core/relayclient", "core/delivery", "relaysvc", "internal/mesh", "internal/tui/widget"},
 	{"core", "relaysvc/loadgen", "relaysvc/relayadmin", "relaysvc/relayconf"},
@@ -59,7 +59,7 @@ var forbidden = map[string][]string{
 	"core/suite": {"core/fault"},
 	"core":       {"keystore", "relaysvc", "relaysvc/relaydb"},
 	// 08#sender-state-and-busy-threads: the pipeline has no branch for a profile.
-	"core/delivery":    {"keystore", "relaysvc/relaydb", "core/relayapi", "core/profile/commerce", "core/profile/delegation", "core/profile/task"},
+	"core/delivery":    {"keystore", "relaysvc/relaydb", "core/relayapi", "core/profile/commerce", "core/profile/delegation", "core/profile/task", "core/profile/revoke"},
 	"core/relayclient": {"core/store", "core/prekey", "keystore", "relaysvc/relaydb"},
 	"relaysvc":         {"core/store", "core/prekey", "keystore"},
 }

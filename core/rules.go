@@ -5,6 +5,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/core/profile/delegation"
+	"github.com/ace-toolkit/ace/core/profile/revoke"
 	"github.com/ace-toolkit/ace/core/profile/task"
 )
 
@@ -44,6 +45,8 @@ func ruleOf(id string) profile.Rule {
 		return commerce.Rule{}
 	case profile.DelegationID:
 		return delegation.Rule{}
+	case revoke.ID:
+		return revoke.Rule{}
 	case task.ID:
 		return task.Rule{}
 	}

@@ -18,6 +18,10 @@ type OutMessage struct {
 	// RequestID is an optional local idempotency key. Enqueuing with the same key
 	// and peer returns the first entry; the content must match.
 	RequestID string
+	// Lifetime, if not 0, is the number of seconds from now after which the message
+	// expires without further attempts, at most 7 days. A packet that a relay has
+	// already accepted may still be delivered.
+	Lifetime int64
 }
 
 // States of outgoing and received messages. A message counts as delivered only
@@ -54,7 +58,7 @@ type Outgoing struct {
 	HeldUntil     int64  // when it is rejected unless approved, or 0
 	QueuedAt      int64  // when it was enqueued or approved
 	NextAttemptAt int64  // 0 if it has an outcome or awaits approval
-	ExpiresAt     int64  // when retries stop; 0 before the first attempt
+	ExpiresAt     int64  // when retries stop; 0 before the first attempt, unless it has a Lifetime
 	SettledAt     int64  // when it reached its outcome, or 0
 	RemoteCode    string
 	LastError     string // error code of the last attempt, or "" on success

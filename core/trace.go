@@ -225,7 +225,11 @@ func (t *tracer) addOutgoing(e store.OutboxEntry) error {
 	}
 	omitted(e.Attempts + 1)
 	if e.SettledAt != 0 && !unqueued {
-		trace.Events = append(trace.Events, TraceEvent{At: e.SettledAt, Event: stateOf(e), Code: e.RemoteCode})
+		end := TraceEvent{At: e.SettledAt, Event: stateOf(e), Code: e.RemoteCode}
+		if end.Event == StateAbandoned && (e.Reason == delivery.ReasonRevoked || e.Reason == delivery.ReasonRevokedByPeer) {
+			end.Code = e.Reason
+		}
+		trace.Events = append(trace.Events, end)
 	}
 	if rejectedLocally(e) {
 		trace.Events = append(trace.Events, TraceEvent{At: e.SettledAt, Event: e.Reason})

@@ -56,6 +56,8 @@ const (
 	ContactAdmitted        Event = "contact.admitted"
 	ContactDeclined        Event = "contact.declined"
 	ContactForgotten       Event = "contact.forgotten"
+	ContactRevoked         Event = "contact.revoked"
+	ContactRevokedByPeer   Event = "contact.revoked_by_peer"
 	ContactBlocked         Event = "contact.blocked"
 	ContactUnblocked       Event = "contact.unblocked"
 
@@ -125,6 +127,8 @@ func Events() []Described {
 		{ContactAdmitted, "A peer was recorded as admitted."},
 		{ContactDeclined, "A peer declined your contact request."},
 		{ContactForgotten, "You removed a contact."},
+		{ContactRevoked, "You ended a contact or withdrew a request."},
+		{ContactRevokedByPeer, "The peer ended the contact."},
 		{ContactBlocked, "You blocked a peer."},
 		{ContactUnblocked, "You unblocked a peer."},
 		{KeyDelegated, "You replaced the signing key."},

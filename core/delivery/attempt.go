@@ -99,6 +99,8 @@ func (n *Node) claim(ctx context.Context, messageID string, now int64, is due) (
 			return err
 		}
 		switch {
+		case entry.Attempts == 0 && expire(&entry, now): // later messages wait for its first attempt
+			return tx.SaveOutbox(entry)
 		case AsOf(entry, now).State != entry.State: // to end it is for ExpireDue
 			return nil
 		case entry.State != store.Pending || !is(entry):
@@ -133,7 +135,10 @@ func (n *Node) record(tx *store.Tx, a *attempt) (store.OutboxEntry, error) {
 	} else if err := a.count(tx, &entry, a.failure); err != nil {
 		return entry, err
 	}
-	entry.LastError, entry.Reason = string(fault.CodeOf(a.failure)), a.reason
+	entry.LastError = string(fault.CodeOf(a.failure))
+	if !entry.Abandoned { // it keeps the reason why it was abandoned meanwhile
+		entry.Reason = a.reason
+	}
 	if a.relay != "" {
 		entry.Relay = a.relay
 	}

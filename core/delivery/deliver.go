@@ -186,12 +186,16 @@ func (in *incoming) takeContact(tx *store.Tx) error {
 	if err != nil {
 		return err
 	}
+	_, revoked, err := tx.Revocation(in.packet.From)
+	if err != nil {
+		return err
+	}
 	state := admission.State(row.State)
 	same := row.Profile == in.contact.Profile
 	switch kind := in.contact.Kind; {
 	case state == admission.Blocked:
 		return drop(fault.New(fault.NotPermitted, "sender is blocked"))
-	case kind == admission.Request && (state == admission.Admitted || in.acceptedByRule()):
+	case kind == admission.Request && (state == admission.Admitted || !revoked && in.acceptedByRule()):
 		in.accept = true
 		return in.admit(tx, row)
 	case kind == admission.Request:

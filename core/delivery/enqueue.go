@@ -28,6 +28,9 @@ func (n *Node) EnqueueAll(ctx context.Context, messages []Message, now int64) []
 			MessageID: suite.NewMessageID(), Peer: m.To, Content: content, Type: m.Type, ThreadID: m.ThreadID,
 			RequestID: m.RequestID, CreatedAt: now, State: store.Pending, NextAttemptAt: now,
 		}}}
+		if m.Lifetime > 0 {
+			b[i].Entry.Deadline = now + m.Lifetime
+		}
 	}
 	// A repeated request and a policy denial need no descriptor.
 	b.each(ctx, n.store.View, func(tx *store.Tx, q *enqueuing) error {

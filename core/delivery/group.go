@@ -121,7 +121,7 @@ func (n *Node) prepareFirst(ctx context.Context, messageID string, now int64) *a
 	switch {
 	case a.failure != nil:
 		a.entry.MessageID = messageID
-	case a.entry.State != store.Pending || a.entry.Attempts > 0:
+	case AsOf(a.entry, now).State != store.Pending || a.entry.Attempts > 0:
 		return nil
 	default:
 		a.failure = n.prepare(ctx, a)

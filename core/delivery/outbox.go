@@ -28,6 +28,7 @@ type Message struct {
 	ThreadID  string // "" for none
 	Body      wire.Value
 	RequestID string // local idempotency key, "" for none
+	Lifetime  int64  // seconds from now until the retries stop, 0 for the protocol's limit
 }
 
 // Enqueue stores a message in the Outbox, due at once (06#outbox-sender), or
@@ -108,6 +109,9 @@ func (n *Node) content(m Message) ([]byte, error) {
 	if !wire.IsACEID(m.To) || m.To == n.id.ACEID() {
 		return nil, fault.New(fault.InvalidArgument, "recipient %.80q is not the ACE ID of another agent", m.To)
 	}
+	if m.Lifetime < 0 || m.Lifetime > wire.OfflineWindowSeconds {
+		return nil, fault.New(fault.InvalidArgument, "the lifetime must be 0 to %d seconds, not %d", wire.OfflineWindowSeconds, m.Lifetime)
+	}
 	message, ok := n.profiles.Type(m.Type)
 	if !ok {
 		return nil, fault.New(fault.UnsupportedSchema, "message type %.80q is not installed", m.Type)
@@ -165,13 +169,15 @@ func nextDelay(n int, failure error) int64 {
 	return retryDelay(n)
 }
 
-// ExpiresAt is when retries of an entry end, OFFLINE_WINDOW_SECONDS after its
-// first attempt, 0 before that.
+// ExpiresAt is when retries of an entry end: at its deadline, or
+// OFFLINE_WINDOW_SECONDS after its first attempt if that is earlier. It is 0 while
+// the entry has neither.
 func ExpiresAt(e store.OutboxEntry) int64 {
-	if e.Attempts == 0 {
-		return 0
+	end := e.FirstAttemptAt + wire.OfflineWindowSeconds
+	if e.Attempts == 0 || e.Deadline != 0 && e.Deadline < end {
+		return e.Deadline
 	}
-	return e.FirstAttemptAt + wire.OfflineWindowSeconds
+	return end
 }
 
 // expire ends an entry whose time is over at now, and reports whether it did. An
@@ -181,7 +187,7 @@ func expire(e *store.OutboxEntry, now int64) bool {
 	if e.Attempts > 0 && e.FirstAttemptAt < e.CreatedAt && e.CreatedAt <= now {
 		e.FirstAttemptAt = e.CreatedAt
 	}
-	if e.State != store.Pending || e.Attempts == 0 || now < ExpiresAt(*e) {
+	if e.State != store.Pending || ExpiresAt(*e) == 0 || now < ExpiresAt(*e) {
 		return false
 	}
 	e.State, e.SettledAt = store.Expired, ExpiresAt(*e)
@@ -244,7 +250,7 @@ func abandon(e *store.OutboxEntry, now int64) bool {
 // off. The caller has seen to it that the clock is right: see [Node.EndsByNow].
 func (n *Node) ExpireDue(ctx context.Context, now int64) error {
 	return n.store.Update(ctx, func(tx *store.Tx) error {
-		ending, err := tx.OutboxStarted(now - wire.OfflineWindowSeconds)
+		ending, err := overdue(tx, now)
 		if err != nil {
 			return err
 		}
@@ -264,7 +270,7 @@ func (n *Node) ExpireDue(ctx context.Context, now int64) error {
 // EndsByNow reports whether ExpireDue would end anything. Code: storage_failed.
 func (n *Node) EndsByNow(ctx context.Context, now int64) (ends bool, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
-		started, err := tx.OutboxStarted(now - wire.OfflineWindowSeconds)
+		started, err := overdue(tx, now)
 		if err != nil {
 			return err
 		}
@@ -273,6 +279,17 @@ func (n *Node) EndsByNow(ctx context.Context, now int64) (ends bool, err error) 
 		return err
 	})
 	return ends, err
+}
+
+// overdue returns the pending entries whose time is over at now. An entry may be
+// listed twice.
+func overdue(tx *store.Tx, now int64) ([]store.OutboxEntry, error) {
+	started, err := tx.OutboxStarted(now - wire.OfflineWindowSeconds)
+	if err != nil {
+		return nil, err
+	}
+	late, err := tx.OutboxPastDeadline(now)
+	return append(started, late...), err
 }
 
 func findEntry(tx *store.Tx, messageID string) (store.OutboxEntry, error) {

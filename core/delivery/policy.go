@@ -76,6 +76,9 @@ func (n *Node) underPolicy(tx *store.Tx, entry store.OutboxEntry, now int64) (st
 		return store.OutboxEntry{}, fault.Wrap(fault.NotPermitted, &policy.Denied{Rule: decision.Rule, Type: entry.Type})
 	case decision.Do == policy.Ask:
 		entry.State, entry.HeldAt, entry.HeldUntil = store.PendingApproval, now, now+n.policy().TTL()
+		if entry.Deadline != 0 {
+			entry.HeldUntil = min(entry.HeldUntil, entry.Deadline)
+		}
 	}
 	return entry, nil
 }

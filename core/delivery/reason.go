@@ -17,6 +17,8 @@ const (
 	ReasonClock           = "clock_refused"     // its relay and ours refuse what is signed by it: the message waits
 	ReasonDenied          = "denied_by_owner"   // who was asked: the message is rejected
 	ReasonApprovalExpired = "approval_expired"  // nobody decided in time: the message is rejected
+	ReasonRevoked         = "contact_revoked"   // by the owner: the message is abandoned
+	ReasonRevokedByPeer   = "revoked_by_peer"   // the peer ended the contact: the message is abandoned
 )
 
 // checkSender asks again, before anything leaves, what may have changed since the

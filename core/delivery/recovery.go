@@ -78,6 +78,9 @@ func (in *incoming) restore(tx *store.Tx) error {
 		in.candidate = true
 		return drop(fault.New(fault.NotPermitted, "sender is blocked"))
 	}
+	if err := in.refuseRevoked(tx); err != nil {
+		return err
+	}
 	a, err := in.n.adopt(tx, from, in.recovery.source.Value(), in.now)
 	if err != nil {
 		return err

@@ -85,7 +85,9 @@ func (in *incoming) commitRule(tx *store.Tx) error {
 	if !ok {
 		return nil
 	}
-	return rule.Commit(in.n.ruleState(tx, in.content.Type, in.state, in.now), in.event(), in.content.Body)
+	state := in.n.ruleState(tx, in.content.Type, in.state, in.now)
+	state.EndContact = func() error { return in.endedBySender(tx) }
+	return rule.Commit(state, in.event(), in.content.Body)
 }
 
 func (in *incoming) event() profile.Event {

@@ -53,6 +53,9 @@ type State struct {
 	// VerifySender checks an operational signature of the message's sender under
 	// its pinned log (01#operational-signatures). It is nil on send.
 	VerifySender func(action string, s wire.Signature, t int64, payload []byte) error
+	// EndContact makes the sender a stranger and abandons the messages to it. It is
+	// nil except in the Commit of a received message.
+	EndContact func() error
 }
 
 // Threads is the state that the rules of one profile keep of threads, each by

@@ -35,8 +35,10 @@ func addIn(tx *Tx, id string, at int64, handled bool) error {
 	return tx.AddMessage(Message{MessageID: id, Peer: "bob", Body: []byte(id), ReceivedAt: at, Handled: handled})
 }
 
+// addOut writes only columns that schema 12 has.
 func addOut(tx *Tx, id, state string, at, settledAt int64) error {
-	return tx.AddOutbox(OutboxEntry{MessageID: id, Peer: "bob", Content: []byte(id), CreatedAt: at, State: state, SettledAt: settledAt})
+	return tx.run(`INSERT INTO outbox (message_id, peer, sealed, type, thread_id, request_id, created_at, state, next_attempt_at, settled_at)
+		VALUES (?, 'bob', ?, '', '', '', ?, ?, 0, ?)`, id, tx.sealBody(outboxTable, "bob", id, []byte(id)), at, state, settledAt)
 }
 
 // wantFolder checks the bodies in a folder, oldest first.

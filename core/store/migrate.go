@@ -28,6 +28,7 @@ var migrations = []string{
 	"migrations/11_handled.sql",
 	"migrations/12_renewal.sql",
 	"migrations/13_mailbox.sql",
+	"migrations/14_ending.sql",
 }
 
 // rewrites are what a migration does to the rows that are there, where SQL alone

@@ -33,12 +33,13 @@ type OutboxEntry struct {
 	HeldAt         int64  // when it was written that had to wait for its owner, 0 for any other
 	HeldUntil      int64  // when it is rejected unless its owner has decided, 0 for any other
 	Reason         string // why it does not go on, or how its owner ended it, "" for none
+	Deadline       int64  // when the sender wants the retries to stop, or 0
 	Damaged        error  // storage_failed with [ErrDamaged] for a content that does not open, else nil
 }
 
 const outboxColumns = `message_id, peer, sealed, type, thread_id, request_id, created_at, state, attempts, first_attempt_at,
 	next_attempt_at, claimed_until, prekey, prekey_is_peer, relay, settled_at, abandoned, remote_code, last_error,
-	held_at, held_until, reason`
+	held_at, held_until, reason, deadline`
 
 // LongestDelay is the longest one between two attempts, in seconds
 // (06#outbox-sender). Only a relay asks for more.
@@ -60,7 +61,7 @@ const (
 func (e *OutboxEntry) fields() []any {
 	return []any{&e.MessageID, &e.Peer, &e.Content, &e.Type, &e.ThreadID, &e.RequestID, &e.CreatedAt, &e.State, &e.Attempts, &e.FirstAttemptAt,
 		&e.NextAttemptAt, &e.ClaimedUntil, &e.Prekey, &e.PrekeyIsPeer, &e.Relay, &e.SettledAt, &e.Abandoned, &e.RemoteCode, &e.LastError,
-		&e.HeldAt, &e.HeldUntil, &e.Reason}
+		&e.HeldAt, &e.HeldUntil, &e.Reason, &e.Deadline}
 }
 
 func (tx *Tx) scanOutbox(r scanner) (e OutboxEntry, err error) {
@@ -80,10 +81,10 @@ func (tx *Tx) oneOutbox(query string, args ...any) (e OutboxEntry, ok bool, err 
 
 // AddOutbox stores a new entry.
 func (tx *Tx) AddOutbox(e OutboxEntry) error {
-	return tx.run("INSERT INTO outbox ("+outboxColumns+") VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+	return tx.run("INSERT INTO outbox ("+outboxColumns+") VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
 		e.MessageID, e.Peer, tx.sealBody(outboxTable, e.Peer, e.MessageID, e.Content), e.Type, e.ThreadID, e.RequestID, e.CreatedAt, e.State, e.Attempts, e.FirstAttemptAt,
 		e.NextAttemptAt, e.ClaimedUntil, e.Prekey, e.PrekeyIsPeer, e.Relay, e.SettledAt, e.Abandoned, e.RemoteCode, e.LastError,
-		e.HeldAt, e.HeldUntil, e.Reason)
+		e.HeldAt, e.HeldUntil, e.Reason, e.Deadline)
 }
 
 // Outbox returns an entry and whether there is one.
@@ -143,6 +144,11 @@ func (tx *Tx) SetClaim(messageID string, until int64) error {
 // given time.
 func (tx *Tx) OutboxStarted(until int64) ([]OutboxEntry, error) {
 	return rows(tx, tx.scanOutbox, selectStarted, until)
+}
+
+// OutboxPastDeadline returns the pending entries whose Deadline is at or before now.
+func (tx *Tx) OutboxPastDeadline(now int64) ([]OutboxEntry, error) {
+	return rows(tx, tx.scanOutbox, "SELECT "+outboxColumns+" FROM outbox WHERE state = 'pending' AND deadline <> 0 AND deadline <= ?", now)
 }
 
 // RecallOutbox makes those entries due at now whose next attempt a clock has put off

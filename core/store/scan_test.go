@@ -73,7 +73,7 @@ var built = map[string][]string{
 	"Threads": {"SELECT " + threadColumns + " FROM thread WHERE profile = ? ORDER BY head_at, peer, thread_id",
 		"SELECT " + threadColumns + " FROM thread WHERE profile = ? AND peer = ? ORDER BY head_at, peer, thread_id"},
 	"PendingOn": {`SELECT message_id FROM outbox WHERE peer = ? AND thread_id = ? AND thread_id <> '' AND state = 'pending'
-		AND (attempts = 0 OR first_attempt_at > ?) AND type IN (?, ?, ?) LIMIT 1`},
+		AND (attempts = 0 OR first_attempt_at > ?) AND (deadline = 0 OR deadline > ?) AND type IN (?, ?, ?) LIMIT 1`},
 	"apply": nil, // once in the life of a store
 }
 

@@ -161,6 +161,7 @@ CREATE TABLE held_prekey (
 -- The Outbox (06#outbox-sender). state is pending_approval, pending, delivered,
 -- rejected or expired; the times are 0 before. held_until is when a message is
 -- rejected for want of its owner's decision; reason is one of delivery's.
+-- deadline is when the sender wants the retries to stop, or 0.
 CREATE TABLE outbox (
   seq              INTEGER PRIMARY KEY AUTOINCREMENT,
   message_id       TEXT NOT NULL UNIQUE,
@@ -184,13 +185,15 @@ CREATE TABLE outbox (
   last_error       TEXT NOT NULL DEFAULT '',
   held_at          INTEGER NOT NULL DEFAULT 0,
   held_until       INTEGER NOT NULL DEFAULT 0,
-  reason           TEXT NOT NULL DEFAULT ''
+  reason           TEXT NOT NULL DEFAULT '',
+  deadline         INTEGER NOT NULL DEFAULT 0
 ) STRICT;
 CREATE INDEX outbox_due ON outbox (next_attempt_at) WHERE state = 'pending';
 CREATE UNIQUE INDEX outbox_request ON outbox (peer, request_id) WHERE request_id <> '';
 CREATE INDEX outbox_thread_pending ON outbox (peer, thread_id, type) WHERE state = 'pending' AND thread_id <> '';
 CREATE INDEX outbox_thread ON outbox (peer, thread_id) WHERE thread_id <> '';
 CREATE INDEX outbox_started ON outbox (first_attempt_at) WHERE state = 'pending' AND attempts > 0;
+CREATE INDEX outbox_deadline ON outbox (deadline) WHERE state = 'pending' AND deadline <> 0;
 CREATE INDEX outbox_settled ON outbox (settled_at) WHERE state <> 'pending';
 CREATE INDEX outbox_held ON outbox (held_until) WHERE state = 'pending_approval';
 CREATE INDEX outbox_first ON outbox (peer, seq) WHERE state = 'pending' AND attempts = 0;
@@ -467,4 +470,12 @@ CREATE TABLE draft (
   updated_at INTEGER NOT NULL,
   sealed     BLOB NOT NULL,
   PRIMARY KEY (peer, thread_id)
+) STRICT;
+
+-- Revoked contacts. A permit issued to the peer at or before issued_until does not
+-- readmit it. permit is the peer's permit while its notice is unsent, else empty.
+CREATE TABLE revocation (
+  peer         TEXT PRIMARY KEY,
+  issued_until INTEGER NOT NULL,
+  permit       BLOB NOT NULL
 ) STRICT;

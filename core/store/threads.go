@@ -1,6 +1,10 @@
 package store
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/ace-toolkit/ace/core/wire"
+)
 
 // Thread is what the rules of a profile keep of a thread (08#profile-rules).
 type Thread struct {
@@ -109,18 +113,20 @@ func (tx *Tx) DeleteThreads(profile string, before int64) (int64, error) {
 
 // PendingOn returns the ID of a message of one of the given types that was queued
 // for a peer on a thread and has no outcome, "" when there is none. Messages first
-// attempted at or before the given time do not count.
+// attempted at or before the given time do not count. That time is the present minus
+// OFFLINE_WINDOW_SECONDS, and messages past their deadline do not count either.
 func (tx *Tx) PendingOn(peer, threadID string, types []string, until int64) (string, error) {
 	if len(types) == 0 {
 		return "", nil
 	}
-	args := []any{peer, threadID, until}
+	args := []any{peer, threadID, until, until + wire.OfflineWindowSeconds}
 	for _, t := range types {
 		args = append(args, t)
 	}
 	var messageID string
 	_, err := tx.get(`SELECT message_id FROM outbox WHERE peer = ? AND thread_id = ? AND thread_id <> '' AND state = 'pending'
-		AND (attempts = 0 OR first_attempt_at > ?) AND type IN (?`+strings.Repeat(", ?", len(types)-1)+`) LIMIT 1`, args, &messageID)
+		AND (attempts = 0 OR first_attempt_at > ?) AND (deadline = 0 OR deadline > ?)
+		AND type IN (?`+strings.Repeat(", ?", len(types)-1)+`) LIMIT 1`, args, &messageID)
 	return messageID, err
 }
 
@@ -138,12 +144,13 @@ func (tx *Tx) HeldOn(peer, threadID string) ([]HeldMessage, error) {
 // PendingOf returns the threads for which messages of a type were queued that have
 // no outcome, oldest first: their peers and IDs, the sender local as the opener, and
 // when the message was queued as the head's time. Messages first attempted at or
-// before the given time do not count.
+// before the given time do not count, as for [Tx.PendingOn].
 func (tx *Tx) PendingOf(messageType, local string, until int64) ([]Thread, error) {
 	scan := func(r scanner) (t Thread, err error) {
 		t.Opener = local
 		return t, r.Scan(&t.Peer, &t.ThreadID, &t.HeadAt)
 	}
 	return rows(tx, scan, `SELECT peer, thread_id, created_at FROM outbox WHERE state = 'pending' AND next_attempt_at > 0 AND type = ?
-		AND thread_id <> '' AND (attempts = 0 OR first_attempt_at > ?) ORDER BY +seq`, messageType, until)
+		AND thread_id <> '' AND (attempts = 0 OR first_attempt_at > ?) AND (deadline = 0 OR deadline > ?) ORDER BY +seq`,
+		messageType, until, until+wire.OfflineWindowSeconds)
 }

@@ -75,8 +75,8 @@ func (s *Session) Wait(ctx context.Context, out core.Outgoing, wanted string) (c
 	defer func() { stop(nil); <-retry }()
 	err := s.Await(ctx, func(ctx context.Context) (bool, error) {
 		now, err := s.Endpoint().ViewOutgoing(ctx, out.MessageID)
-		if err == nil && now.State == core.StatePendingApproval {
-			// The stored state stays pending_approval past its expiry, until upkeep runs.
+		if err == nil && (now.State == core.StatePendingApproval || now.ExpiresAt != 0 && now.ExpiresAt <= s.Now()) {
+			// The stored state does not change at its expiry, but when upkeep runs.
 			now, err = s.Endpoint().OutboxEntry(ctx, out.MessageID)
 		}
 		if err != nil {

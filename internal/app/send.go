@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
@@ -27,6 +28,8 @@ type SendRequest struct {
 	Connect bool
 	// QueueOnly skips the first attempt.
 	QueueOnly bool
+	// Expire, if not 0, stops the retries this long after the message is queued.
+	Expire time.Duration
 
 	opened bool // Complete generated ThreadID
 }
@@ -40,7 +43,7 @@ func (r *SendRequest) Complete(id *Identity, known config.Vocabulary) error {
 	if err := r.checkType(id, known); err != nil {
 		return err
 	}
-	return r.checkThread()
+	return cmp.Or(r.checkExpire(), r.checkThread())
 }
 
 // Send queues a message durably under the owner's policy and tries once to relay
@@ -99,7 +102,7 @@ func (s *Session) enqueueAgain(ctx context.Context, r SendRequest) (out core.Out
 }
 
 func (r *SendRequest) message(body wire.Value) core.OutMessage {
-	return core.OutMessage{To: r.To, Type: r.Type, ThreadID: r.ThreadID, Body: body, RequestID: r.RequestID}
+	return core.OutMessage{To: r.To, Type: r.Type, ThreadID: r.ThreadID, Body: body, RequestID: r.RequestID, Lifetime: int64(r.Expire / time.Second)}
 }
 
 // readyToSend checks the policy, requests contact if asked to, and returns the final

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -42,6 +45,14 @@ func (s *Session) expired(ctx context.Context, m core.OutMessage) (string, error
 		return "", err
 	}
 	return fmt.Sprintf("the %s that this answers expired at %s", Expiring(t.State), view.UTC(t.ExpiresAt)), nil
+}
+
+// checkExpire refuses a lifetime that the outbox cannot keep (06#outbox-sender).
+func (r *SendRequest) checkExpire() error {
+	if r.Expire != 0 && (r.Expire < time.Second || r.Expire > wire.OfflineWindowSeconds*time.Second) {
+		return apperr.Usagef("--expire must be from 1s to %dd", wire.OfflineWindowSeconds/86400)
+	}
+	return nil
 }
 
 // Expiring names the message of a thread that may expire in a state.

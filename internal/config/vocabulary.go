@@ -6,6 +6,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/profile/revoke"
 	"github.com/ace-toolkit/ace/core/profile/task"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/userinput"
@@ -16,7 +17,7 @@ type Vocabulary []*profile.Manifest
 
 // Official returns the built-in profiles: those of the specification, core first,
 // and then the bundled ones.
-func Official() Vocabulary { return append(profile.Official(), task.Manifest()) }
+func Official() Vocabulary { return append(profile.Official(), task.Manifest(), revoke.Manifest()) }
 
 // Vocabulary adds the profiles of third parties that the owner has installed for
 // the identity.
@@ -76,7 +77,7 @@ func (v Vocabulary) Named(names []string) ([]*profile.Manifest, error) {
 	for _, name := range names {
 		m, ok := v.Profile(name)
 		if !ok || m.ID == profile.CoreID {
-			return nil, apperr.Hintf(apperr.Usagef("the profile %q cannot be enabled", name), "choose text, delegation, commerce, task or a profile added with ace profile install")
+			return nil, apperr.Hintf(apperr.Usagef("the profile %q cannot be enabled", name), "choose text, delegation, commerce, task, revoke or a profile added with ace profile install")
 		}
 		if !slices.Contains(found, m) {
 			found = append(found, m)

@@ -88,6 +88,8 @@ func codeOfReason(reason string) fault.Code {
 	switch reason {
 	case apperr.ReasonDeniedByPolicy, delivery.ReasonDenied, delivery.ReasonApprovalExpired, delivery.ReasonBlocked, delivery.ReasonNoPermit:
 		return fault.NotPermitted
+	case delivery.ReasonRevoked, delivery.ReasonRevokedByPeer:
+		return fault.Expired
 	case delivery.ReasonNoIdentity:
 		return fault.IdentityUnavailable
 	case delivery.ReasonClock:

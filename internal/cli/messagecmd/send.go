@@ -3,6 +3,7 @@ package messagecmd
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -25,6 +26,7 @@ type sendOptions struct {
 	body, bodyFile     string
 	set, setFiles      []string
 	thread, requestID  string
+	expire             time.Duration
 }
 
 const noAttemptUsage = "queue the message without contacting a relay"
@@ -47,9 +49,9 @@ Other message types have fields instead of TEXT. Give --set NAME=VALUE for each,
 with a dot for a nested field: --set settlement.method=stripe-link. Official
 types have short names, such as rfq for ace:commerce:rfq:1.
 
-An rfq starts a commerce thread. Later messages need --thread, and refer to the
-message they answer automatically. If either message has expired, the command
-asks for confirmation on a terminal, and warns in a script.
+An rfq starts a commerce thread, and a task.invite a task. Later messages need
+--thread, and refer to the message they answer automatically. If an rfq or offer
+has expired, the command asks on a terminal, and warns in a script.
 
 If your policy requires approval (see ace help config), the message stays on
 this machine until you run ace outbox approve.
@@ -74,6 +76,7 @@ prints the current state of the first one.`,
 	f.StringVar(&o.bodyFile, "body-file", "", "read the JSON body from `FILE`, or - for standard input")
 	f.StringVar(&o.thread, "thread", "", "ID of the `THREAD` to send in")
 	a.CompleteOption(c, "thread", command.ThreadValues)
+	command.DurationVar(f, &o.expire, "expire", 0, "stop retrying after this `DURATION` (default 7d); a relayed message may still arrive")
 	f.StringVar(&o.requestID, "request-id", "", "idempotency `KEY`: the same key never queues a second message")
 	return a.Leaf(c, 1, 2, []any{view.OutgoingResult{}}, func(ctx context.Context, args []string) error {
 		return runSend(ctx, a, args, o)
@@ -99,7 +102,7 @@ func runSend(ctx context.Context, a *command.Invocation, args []string, o sendOp
 		o.thread = id // pasted with its line ending
 	}
 	r := app.SendRequest{
-		Type: o.messageType, ThreadID: o.thread, RequestID: o.requestID,
+		Type: o.messageType, ThreadID: o.thread, RequestID: o.requestID, Expire: o.expire,
 		ExactBody: o.body != "" || o.bodyFile != "", Connect: o.connect, QueueOnly: o.noAttempt,
 	}
 	if err := r.Complete(id, known); err != nil {

@@ -167,6 +167,9 @@ func (e traceEvent) sentence(p *view.Page) string {
 	case core.StateExpired:
 		return "expired without a receipt; it may or may not have arrived"
 	case core.StateAbandoned:
+		if e.Code != nil {
+			return "abandoned: " + code
+		}
 		return "abandoned by you"
 	case core.TraceSigned:
 		return "signed (by the sender's clock)"

@@ -17,7 +17,8 @@ import (
 func NewContactCmd(a *command.Invocation) *cobra.Command {
 	return a.Group(&cobra.Command{Use: "contact", Short: "Manage contacts, requests and blocks"},
 		newContactRequestsCmd(a), newContactAcceptCmd(a), newContactRejectCmd(a), newContactListCmd(a), newContactShowCmd(a), newContactNameCmd(a),
-		newContactBlockCmd(a), newContactUnblockCmd(a), newContactForgetCmd(a), newContactInviteCmd(a), newContactImportCmd(a))
+		newContactBlockCmd(a), newContactUnblockCmd(a), newContactForgetCmd(a), newContactRevokeCmd(a),
+		newContactInviteCmd(a), newContactImportCmd(a))
 }
 
 func newContactRequestsCmd(a *command.Invocation) *cobra.Command {

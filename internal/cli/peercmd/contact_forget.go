@@ -28,7 +28,7 @@ Unfinished messages to the peer are abandoned. Received messages and the peer's
 pinned key event log are kept.
 
 If the peer still holds a valid permit from you, its next message makes it a
-contact again. To keep it out, use ace contact block.`,
+contact again. To keep it out, use ace contact revoke or ace contact block.`,
 	}
 	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
 	return a.Leaf(c, 1, 1, []any{forgottenResult{}, contactPlan{}}, func(ctx context.Context, args []string) error {
