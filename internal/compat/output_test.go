@@ -2,6 +2,7 @@ package compat_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -19,13 +20,33 @@ func (s *sandbox) replay(transcript, filter string) {
 			continue
 		}
 		ran++
-		if got := s.run(strings.Fields(file.Name)...); !extends(got, string(file.Data)) {
+		got := s.run(strings.Fields(file.Name)...)
+		if strings.Contains(file.Name, "profile list") {
+			got = withoutNewProfiles(got, string(file.Data))
+		}
+		if !extends(got, string(file.Data)) {
 			s.t.Errorf("ace %s printed\n%sbut the release printed\n%s", file.Name, got, file.Data)
 		}
 	}
 	if ran == 0 {
 		s.t.Errorf("no recorded command contains %q", filter)
 	}
+}
+
+// withoutNewProfiles removes the profiles that the release did not bundle from the
+// output of "profile list".
+func withoutNewProfiles(output, released string) string {
+	var profiles []map[string]any
+	if json.Unmarshal([]byte(output), &profiles) == nil {
+		kept, _ := json.Marshal(slices.DeleteFunc(profiles, func(p map[string]any) bool {
+			return !strings.Contains(released, fmt.Sprintf("%q", p["id"]))
+		}))
+		return string(kept)
+	}
+	return strings.Join(slices.DeleteFunc(rows(output), func(row string) bool {
+		id, _, _ := strings.Cut(row, "\t")
+		return !strings.Contains(released, id+"\t")
+	}), "\n")
 }
 
 // extends reports whether output equals the released output, apart from new
