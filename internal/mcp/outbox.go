@@ -42,8 +42,13 @@ func (c *call) send(ctx context.Context) (r result, err error) {
 	}
 	out, err := c.session.Send(ctx, app.SendRequest{
 		To: c.peer, Type: c.args.text("type"), ThreadID: c.args.text("threadId"), RequestID: c.args.text("idempotencyKey"), Body: c.args.value("body"),
+		// Send's own attempt also asks the home relay about the keys. The server is
+		// already connected to that relay, and should not add a request to each message.
+		QueueOnly: true,
 	})
 	switch {
+	case err == nil:
+		out = c.session.FirstAttempt(ctx, out)
 	case errors.Is(err, fault.InvalidBody):
 		err = apperr.WithHint(err, "call ace_identity with this type to get the schema of its body")
 	case errors.Is(err, fault.NotPermitted), errors.Is(err, fault.UnknownPeer):
