@@ -51,7 +51,11 @@ func (c CardResult) Render(p *Page) {
 
 func (u CardUntrusted) Render(p *Page) {
 	if u.Description != "" {
-		p.Row("says of itself", termtext.Line(u.Description))
+		label := "says of itself" // scripts read this label
+		if p.TTY {
+			label = "description"
+		}
+		p.Row(label, termtext.Line(u.Description))
 	}
 	if u.Image != "" {
 		p.Row("image", termtext.Line(u.Image))

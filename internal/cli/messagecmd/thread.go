@@ -49,8 +49,8 @@ func newThreadShowCmd(a *command.Invocation) *cobra.Command {
 		Use:               "show THREAD [--with PEER]",
 		ValidArgsFunction: a.Complete(1, command.ThreadValues),
 		Short:             "Show a thread's state, messages and terms",
-		Long: `Show a commerce thread or a task: its state, the messages that can come next, and
-each accepted message with its terms. The first 8 characters of a generated
+		Long: `Show a commerce thread or a task: its state, the messages that can come next,
+and each accepted message with its terms. The first 8 characters of a generated
 thread ID are enough.`,
 		Example: `  ace thread show 3f1c2a90
   ace thread show order-7 --with bob --jq '.next[].type'`,
