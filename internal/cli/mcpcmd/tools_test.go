@@ -21,7 +21,7 @@ func TestMessageAndReceipt(t *testing.T) {
 	alice.call("ace_identity", object{"type": "text"}, "bodySchema.required.0", "message")
 
 	message := with(textTo(p.Bob, "hello"), "idempotencyKey", "one")
-	id := alice.call("ace_send", message, "attempts", "1").at("messageId")
+	id := alice.call("ace_send", message, "to", p.Bob).at("messageId")
 	alice.call("ace_send", message, "messageId", id)
 	alice.refused("ace_send", with(textTo(p.Bob, "other"), "idempotencyKey", "one"), "invalid_argument", "already used")
 	bob.call("ace_inbox", object{"waitSeconds": 55}, "messages.#", "1", "messages.0.body.message", "hello", "messages.0.from", from,
