@@ -2,7 +2,7 @@
 
 export CGO_ENABLED ?= 0
 
-.PHONY: all build dist test test-full race lint fuzz gen cover bench bench-relay crash soak soak-node sim interop
+.PHONY: all build dist test test-full race lint fuzz gen cover bench bench-relay bench-pipeline crash soak soak-node sim interop
 
 all: build lint test
 
@@ -49,6 +49,11 @@ SECONDS ?= 3
 QUEUED ?= 1000000
 bench-relay:
 	go run -C bench/peers . -rounds $(ROUNDS) -seconds $(SECONDS) -queued $(QUEUED) $(BENCH_FLAGS)
+
+# Measures sending and receiving through the commands. BASELINE is the path of an
+# earlier ace binary to compare with.
+bench-pipeline: build
+	go run ./bench/pipeline -ace ./ace -baseline "$(BASELINE)" $(BENCH_FLAGS)
 
 # Kills commands at every failpoint, then kills and restarts the relay under load.
 # Use KILLS=10000 for a long run, and SEED=n to repeat the plan of an earlier run.

@@ -63,61 +63,6 @@ const (
 	turnInterval = 20 * time.Millisecond
 )
 
-// Wait receives until the message reaches the wanted state, and retries it when due.
-func (s *Session) Wait(ctx context.Context, out core.Outgoing, wanted string) (core.Outgoing, error) {
-	defer s.hold()()
-	if wanted == core.StateRelayed && out.State != core.StateQueued && out.State != core.StatePendingApproval {
-		return out, Outcome(out)
-	}
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	retry := s.retryWhenDue(ctx, out.MessageID)
-	defer func() { stop(nil); <-retry }()
-	err := s.Await(ctx, func(ctx context.Context) (bool, error) {
-		now, err := s.Endpoint().ViewOutgoing(ctx, out.MessageID)
-		if err == nil && (now.State == core.StatePendingApproval || now.ExpiresAt != 0 && now.ExpiresAt <= s.Now()) {
-			// The stored state does not change at its expiry, but when upkeep runs.
-			now, err = s.Endpoint().OutboxEntry(ctx, out.MessageID)
-		}
-		if err != nil {
-			return false, err
-		}
-		out = now
-		return out.SettledAt != 0 || wanted == core.StateRelayed && out.State == core.StateRelayed, nil
-	})
-	switch {
-	case err != nil && out.State == core.StatePendingApproval:
-		return out, apperr.Hintf(err, "the message needs your approval: ace outbox approve %s", out.MessageID)
-	case err != nil:
-		return out, apperr.Hintf(err, "the message stays queued, and ace pull or ace listen retries it: ace outbox show %s", out.MessageID)
-	}
-	return out, Outcome(out)
-}
-
-// retryWhenDue retries the message on schedule until ctx is cancelled. The channel
-// is closed when it has stopped.
-func (s *Session) retryWhenDue(ctx context.Context, messageID string) <-chan struct{} {
-	stopped := make(chan struct{})
-	go func() {
-		defer close(stopped)
-		for {
-			entry, err := s.Endpoint().OutboxEntry(ctx, messageID)
-			if err != nil || entry.SettledAt != 0 {
-				return
-			}
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(time.Second): // an unknown_prekey receipt can make it due early
-			}
-			if entry.NextAttemptAt <= s.Now() {
-				s.Endpoint().AttemptDue(ctx, messageID) // a failure is recorded in the entry
-			}
-		}
-	}()
-	return stopped
-}
-
 // Outcome is the error of a message that did not arrive.
 func Outcome(out core.Outgoing) error {
 	switch out.State {

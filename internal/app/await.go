@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -12,8 +13,10 @@ import (
 )
 
 const (
-	// pollInterval is how often the store is checked for changes by other processes.
-	pollInterval = 250 * time.Millisecond
+	// A waiter checks the store after a tenth of the time that it has waited, within
+	// these limits. A change by another process thus adds about 5% to a wait.
+	minPollDelay = time.Millisecond
+	maxPollDelay = 100 * time.Millisecond
 	// receiveRetryDelay is the pause after a busy receive lock or a relay failure.
 	receiveRetryDelay = time.Second
 )
@@ -22,31 +25,70 @@ const (
 // another process receives for the identity, Await polls the store, and takes over
 // when that process exits. It retries an unreachable relay.
 func (s *Session) Await(ctx context.Context, check func(context.Context) (bool, error)) error {
-	defer s.hold()()
+	w := s.newWaiter(ctx)
+	defer w.close()
+	return w.until(ctx, check)
+}
+
+// waiter waits for one condition after another over one connection to the relay. It
+// starts receiving when it first has to wait.
+type waiter struct {
+	session  *Session
+	lifetime context.Context
+	news     chan struct{}
+
+	endpoint *core.Endpoint // the one that is receiving, or nil
+	stop     context.CancelFunc
+	ended    chan struct{}
+	err      error // why receiving stopped; valid once ended is closed
+}
+
+// newWaiter returns a waiter that receives until ctx is cancelled or close is called.
+func (s *Session) newWaiter(ctx context.Context) *waiter {
+	return &waiter{session: s, lifetime: ctx, news: make(chan struct{}, 1)}
+}
+
+// receive starts receiving, unless the session's current endpoint already is.
+func (w *waiter) receive() {
+	if w.endpoint == w.session.Endpoint() {
+		return
+	}
+	w.close()
+	var ctx context.Context
+	ctx, w.stop = context.WithCancel(w.lifetime)
+	w.endpoint, w.ended = w.session.Endpoint(), make(chan struct{})
+	release := w.session.hold()
+	go func() {
+		defer close(w.ended)
+		defer release()
+		w.err = cmp.Or(w.session.receiveWhile(ctx, w.news), context.Cause(ctx))
+	}()
+}
+
+// close stops receiving. The next wait starts it again.
+func (w *waiter) close() {
+	if w.endpoint != nil {
+		w.stop()
+		<-w.ended
+		w.endpoint = nil
+	}
+}
+
+// until is [Session.Await].
+func (w *waiter) until(ctx context.Context, check func(context.Context) (bool, error)) error {
+	defer w.session.hold()()
 	// A condition that is already true succeeds even after the deadline.
 	if done, err := check(context.WithoutCancel(ctx)); done || err != nil {
 		return err
 	}
-	receiving, stop := context.WithCancel(ctx)
-	news := make(chan struct{}, 1)
-	failed := make(chan error, 1)
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		failed <- s.receiveWhile(receiving, news)
-	}()
-	defer func() { stop(); <-ended }()
-	poll := time.NewTicker(pollInterval)
-	defer poll.Stop()
-	for {
+	w.receive()
+	for start := time.Now(); ; {
 		select {
-		case <-news:
-		case <-poll.C:
-		case err := <-failed:
-			if err == nil {
-				err = context.Cause(ctx)
-			}
-			return err
+		case <-w.news:
+		case <-time.After(pollDelay(time.Since(start))):
+		case <-w.ended:
+			w.close()
+			return w.err
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -58,6 +100,10 @@ func (s *Session) Await(ctx context.Context, check func(context.Context) (bool, 
 			return err
 		}
 	}
+}
+
+func pollDelay(waited time.Duration) time.Duration {
+	return min(max(waited/10, minPollDelay), maxPollDelay)
 }
 
 // receiveWhile receives whenever no other process does, and signals each event on
@@ -99,7 +145,7 @@ const (
 // cancelled. After a timeout, the hint contains the last transient error.
 func KeepAsking(ctx context.Context, ask func(context.Context) (bool, error)) error {
 	var last error
-	for pause := minAskDelay; ; pause = min(2*pause, maxAskDelay) {
+	for delay := minAskDelay; ; delay = min(2*delay, maxAskDelay) {
 		done, err := ask(ctx)
 		switch {
 		case ctx.Err() != nil:
@@ -116,7 +162,7 @@ func KeepAsking(ctx context.Context, ask func(context.Context) (bool, error)) er
 				return cause
 			}
 			return apperr.Hintf(apperr.ErrDeadline, "last error: %s", termtext.Line(last.Error()))
-		case <-time.After(pause):
+		case <-time.After(delay):
 		}
 	}
 }

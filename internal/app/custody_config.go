@@ -113,7 +113,7 @@ const reloadTimeout = 10 * time.Second
 func (c Custody) Apply(ctx context.Context, want custody.Config) (reloaded bool, err error) {
 	state, err := c.State(ctx)
 	for until := time.Now().Add(reloadTimeout); err == nil && state.Node != nil && state.Node.Custody != want && time.Now().Before(until); {
-		time.Sleep(pollInterval)
+		time.Sleep(maxPollDelay)
 		state, err = c.State(ctx)
 	}
 	reloaded = state.Node != nil && state.Node.Custody == want

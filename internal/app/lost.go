@@ -3,7 +3,6 @@ package app
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/store"
@@ -40,24 +39,4 @@ func (a *App) openEndpoint(ctx context.Context, id *Identity, c core.Config) (*c
 			id.Name, a.CommandLine("", "identity backup restore FILE --replace-store"))
 	}
 	return endpoint, err
-}
-
-// keyCheckGrace is how long a finished send waits for the home relay's answer about
-// the keys. An unresponsive home relay must not block sending to other relays.
-const keyCheckGrace = 2 * time.Second
-
-// checkKeys asks the home relay in the background whether the keys were replaced
-// elsewhere. Sending is not authenticated, so it cannot reveal that. The caller must
-// call finish, which warns if they were.
-func (s *Session) checkKeys(ctx context.Context) (finish func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	endpoint, replaced := s.Endpoint(), make(chan bool, 1)
-	go func() { replaced <- endpoint.KeysReplaced(ctx) }()
-	return func() {
-		defer cancel()
-		defer time.AfterFunc(keyCheckGrace, cancel).Stop()
-		if <-replaced {
-			s.app.Warn("your keys were replaced on another machine, so peers may drop this message and no receipt will arrive here. If that was you, use that machine. If not, run ace identity recover")
-		}
-	}
 }

@@ -74,12 +74,15 @@ func (a *App) OpenAs(ctx context.Context, id *Identity) (*Session, error) {
 // OpenSettled opens an identity that has a relay, and first checks a restored one
 // against that relay. See [core.PublishOptions] for unasked.
 func (a *App) OpenSettled(ctx context.Context, id *Identity, unasked bool) (*Session, error) {
-	relay, err := a.HomeRelay(id)
-	if err != nil {
-		return nil, err
-	}
-	if relay == "" {
-		return nil, ErrNoRelay(id)
+	// Finding a development relay costs a request, which Unlock makes anyway.
+	if !id.Settings.FollowDev || id.Settings.Relay == "" {
+		relay, err := a.HomeRelay(id)
+		if err != nil {
+			return nil, err
+		}
+		if relay == "" {
+			return nil, ErrNoRelay(id)
+		}
 	}
 	s, err := a.Unlock(ctx, id)
 	if err != nil {

@@ -50,49 +50,73 @@ func (r *SendRequest) Complete(id *Identity, known config.Vocabulary) error {
 // it. A failed attempt is a warning: the message stays queued.
 func (s *Session) Send(ctx context.Context, r SendRequest) (core.Outgoing, error) {
 	defer s.hold()()
-	known, err := s.Identity().Settings.Vocabulary()
-	if err != nil {
-		return core.Outgoing{}, err
+	q := s.enqueueAll(ctx, []SendRequest{r}, context.WithCancel)[0]
+	out := q.Outgoing
+	if q.Err != nil {
+		return out, q.Err
 	}
-	if err := r.Complete(s.Identity(), known); err != nil {
-		return core.Outgoing{}, err
+	if !r.QueueOnly {
+		defer s.checkKeys(ctx)()
+		out = s.FirstAttempt(ctx, out)
 	}
-	out, err := s.enqueue(ctx, r)
-	if err != nil {
-		return out, s.policyError(ctx, threadError(err, r), s.Policy.Load().Origin)
-	}
-	if s.Blocks(ctx, r.To) {
+	if out.State == core.StateQueued && s.Blocks(ctx, r.To) {
 		s.app.Warn("you have blocked this peer, so the message stays queued; to undo that: ace contact unblock %s", r.To)
 	}
-	if r.QueueOnly {
-		return out, nil
-	}
-	defer s.checkKeys(ctx)()
-	return s.FirstAttempt(ctx, out), nil
+	return out, nil
 }
 
-// enqueue queues the message. A message that the policy denies causes no contact
-// request. A repeated request ID returns the earlier message.
-func (s *Session) enqueue(ctx context.Context, r SendRequest) (core.Outgoing, error) {
-	if out, again, err := s.enqueueAgain(ctx, r); err != nil || again {
-		return out, err
-	}
-	ready, err := s.readyToSend(ctx, r)
-	if err != nil {
-		return core.Outgoing{}, err
-	}
-	out, err := s.Endpoint().Enqueue(ctx, r.message(ready))
-	if errors.Is(err, fault.InvalidArgument) { // another process may have been first
-		if out, again, err := s.enqueueAgain(ctx, r); again {
-			return out, err
+// enqueueAll queues messages with one commit and returns one result for each. A
+// repeated request ID returns the earlier message. limit bounds each step that may use
+// the network.
+func (s *Session) enqueueAll(ctx context.Context, requests []SendRequest, limit func(context.Context) (context.Context, context.CancelFunc)) []core.Enqueued {
+	results := make([]core.Enqueued, len(requests))
+	var messages []core.OutMessage
+	var indexes []int // of messages in requests
+	unconnected := map[string]error{}
+	known, invalid := s.Identity().Settings.Vocabulary()
+	for i := range requests {
+		r, q := &requests[i], &results[i]
+		if q.Err = invalid; q.Err == nil {
+			q.Err = r.Complete(s.Identity(), known)
+		}
+		again := false
+		if q.Err == nil {
+			q.Outgoing, again, q.Err = s.enqueueAgain(ctx, *r)
+		}
+		if q.Err != nil || again {
+			continue
+		}
+		limited, cancel := limit(ctx)
+		body, err := s.readyToSend(limited, *r, unconnected)
+		cancel()
+		if q.Err = err; err == nil {
+			messages, indexes = append(messages, r.message(body)), append(indexes, i)
 		}
 	}
-	return out, err
+	limited, cancel := limit(ctx)
+	defer cancel()
+	for j, q := range s.Endpoint().EnqueueAll(limited, messages) {
+		if errors.Is(q.Err, fault.InvalidArgument) { // another process or line may have been first
+			if out, again, err := s.enqueueAgain(ctx, requests[indexes[j]]); again {
+				q = core.Enqueued{Outgoing: out, Err: err}
+			}
+		}
+		results[indexes[j]] = q
+	}
+	for i, q := range results {
+		if q.Err != nil {
+			results[i].Err = s.policyError(ctx, threadError(q.Err, requests[i]), s.Policy.Load().Origin)
+		}
+	}
+	return results
 }
 
 // enqueueAgain reports whether the request ID was used before. It returns the
 // earlier message, or an error if the content differs.
 func (s *Session) enqueueAgain(ctx context.Context, r SendRequest) (out core.Outgoing, again bool, err error) {
+	if r.RequestID == "" {
+		return out, false, nil
+	}
 	if out, again, err = s.Endpoint().Requested(ctx, r.To, r.RequestID); err != nil || !again {
 		return out, false, err
 	}
@@ -106,8 +130,9 @@ func (r *SendRequest) message(body wire.Value) core.OutMessage {
 }
 
 // readyToSend checks the policy, requests contact if asked to, and returns the final
-// body.
-func (s *Session) readyToSend(ctx context.Context, r SendRequest) (wire.Value, error) {
+// body. A message that the policy denies causes no contact request. unconnected
+// records failed contact requests by peer, so that a group makes each only once.
+func (s *Session) readyToSend(ctx context.Context, r SendRequest, unconnected map[string]error) (wire.Value, error) {
 	if err := s.Endpoint().CheckPolicy(ctx, s.Policy.Load().rules); err != nil {
 		return r.Body, err
 	}
@@ -115,7 +140,10 @@ func (s *Session) readyToSend(ctx context.Context, r SendRequest) (wire.Value, e
 		return r.Body, err
 	}
 	if r.Connect {
-		if err := s.connectFirst(ctx, r); err != nil {
+		if unconnected[r.To] == nil {
+			unconnected[r.To] = s.connectFirst(ctx, r)
+		}
+		if err := unconnected[r.To]; err != nil {
 			return r.Body, err
 		}
 	}

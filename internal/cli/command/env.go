@@ -12,7 +12,7 @@ import (
 )
 
 // flagsWithoutEnv are the global flags that have no environment variable.
-var flagsWithoutEnv = [...]string{"help", "json", "json-schema", "yes"}
+var flagsWithoutEnv = [...]string{"batch", "help", "json", "json-schema", "yes"}
 
 // HasEnv reports whether a flag has an environment variable. The on/off flags of
 // individual commands have none.

@@ -172,10 +172,13 @@ func runBackupCreate(ctx context.Context, a *command.Invocation, args []string, 
 		return err
 	}
 	defer remove()
+	progress := a.StartProgress("copying the store")
+	defer progress.Stop()
 	snapshot, held, err := snapshot(ctx, a, id, pass, o, work)
 	if err != nil {
 		return err
 	}
+	progress.Set("encrypting and checking the backup")
 	c, err := id.Store.Backup(keystore.BackupOptions{Path: path, Snapshot: snapshot, Passphrase: sealing, Command: a.Options.Command}, a.Now())
 	if err != nil {
 		return err
@@ -250,12 +253,16 @@ func runBackupVerify(ctx context.Context, a *command.Invocation, file string, so
 	}
 	defer remove()
 	path := filepath.Join(work, "store.db")
-	c, err := unpackBackup(f, opening, path, a.Now())
+	progress := a.StartProgress("reading the backup")
+	defer progress.Stop()
+	c, err := unpackBackup(progress.Reader("reading the backup", f), opening, path, a.Now())
 	if err != nil {
 		return err
 	}
 	defer c.Destroy()
+	progress.Set("checking the store")
 	held, err := checkCopy(ctx, c, path)
+	progress.Stop()
 	if err != nil {
 		return err
 	}

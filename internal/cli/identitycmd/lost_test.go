@@ -86,6 +86,7 @@ func TestRecoveryOnAnotherMachine(t *testing.T) {
 		const replaced = "were replaced on another machine"
 		s.Says(apperr.ExitOK, replaced, "status")
 		s.Says(apperr.ExitOK, `"keys_replaced":true`, "status", "--json")
+		s.Ahead.Add(60) // send checks the keys once a minute
 		s.Says(apperr.ExitOK, replaced, "send", bob, "after")
 		s.Says(apperr.ExitLocal, replaced, "doctor")
 		// The recovered identity has a new vault key.

@@ -120,6 +120,9 @@ func runBackupRestore(ctx context.Context, a *command.Invocation, file string, o
 		return err
 	}
 	defer clear(pass)
+	progress := a.StartProgress("restoring")
+	defer progress.Stop()
+	backup := progress.Reader("restoring", f)
 	info, err := peekBackup(a, file, pass)
 	if err != nil {
 		return withBackupHint(err)
@@ -130,7 +133,7 @@ func runBackupRestore(ctx context.Context, a *command.Invocation, file string, o
 	id := findByID(a, info.ACEID)
 	switch {
 	case id == nil:
-		id, c, err = r.restoreIdentity(ctx, f, pass, cmp.Or(o.name, info.Name))
+		id, c, err = r.restoreIdentity(ctx, backup, pass, cmp.Or(o.name, info.Name))
 	case o.name != "" && o.name != id.Name:
 		err = apperr.Hintf(apperr.Usagef("the identity in the backup already exists as %s: two copies could sign conflicting key events", id.Name),
 			"to restore the messages and contacts of %s, omit --name", id.Name)
@@ -138,7 +141,7 @@ func runBackupRestore(ctx context.Context, a *command.Invocation, file string, o
 		err = apperr.Hintf(apperr.Usagef("the identity already exists as %s, and the backup has no messages or contacts to restore", id.Name),
 			"use a backup made with --include store; to restore the keys, first move the folder %s out of the ace data folder", id.Store.Dir())
 	default:
-		c, err = r.restoreStore(ctx, f, pass, id)
+		c, err = r.restoreStore(ctx, backup, pass, id)
 	}
 	if err != nil {
 		return err

@@ -124,6 +124,7 @@ The exit status is 33 if a record is corrupt.`,
 		if err != nil {
 			return err
 		}
+		defer a.StartProgress("checking the records").Stop()
 		v, err := a.Custody(id).Verify(ctx)
 		if err == nil {
 			err = a.Print(verifiedResult{v})

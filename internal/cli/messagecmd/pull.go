@@ -3,9 +3,11 @@ package messagecmd
 import (
 	"context"
 	"strings"
+	"sync/atomic"
 
 	"github.com/spf13/cobra"
 
+	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -96,7 +98,15 @@ func runPull(ctx context.Context, a *command.Invocation, most int) error {
 	defer s.Close()
 	ctx, cancel := a.GivenDeadline(ctx)
 	defer cancel()
-	r, err := s.Pull(ctx, most, a.LogEvent)
+	progress := a.StartProgress("fetching")
+	var received atomic.Int64
+	r, err := s.Pull(ctx, most, func(e core.Event) {
+		a.LogEvent(e)
+		if e.Message != nil || e.Receipt != nil {
+			progress.Set("fetching: %d messages and receipts", received.Add(1))
+		}
+	})
+	progress.Stop()
 	if err != nil {
 		return err
 	}

@@ -27,6 +27,8 @@ type sendOptions struct {
 	set, setFiles      []string
 	thread, requestID  string
 	expire             time.Duration
+	batch              string
+	lines              bool
 }
 
 const noAttemptUsage = "queue the message without contacting a relay"
@@ -57,12 +59,22 @@ If your policy requires approval (see ace help config), the message stays on
 this machine until you run ace outbox approve.
 
 With --request-id, repeating the command does not queue a second message. It
-prints the current state of the first one.`,
+prints the current state of the first one.
+
+--lines makes a message of each line of standard input. --batch reads one JSON
+object per line, with "to", either "text" or "type" and "body", and optionally
+"thread_id" and "request_id". PEER, --type and --thread are then optional
+defaults, and --request-id KEY gives line N the key KEY:N. Both work on an
+endless pipe, and --timeout applies to each message. Blank lines are skipped.
+Every other line gets one result, in input order. A failed line does not stop
+the command, and the most severe failure sets the exit status.`,
 		Example: `  ace send @bob@relay.example "hello"
   ace send bob --type rfq --set need="a logo" --set maxPrice=100
   ace send bob --type accept --thread 3f1c2a90
   ace send --connect @bob@relay.example "hello" --wait --timeout 60s
-  uptime | ace send bob --request-id "$(date +%F)"`,
+  uptime | ace send bob --request-id "$(date +%F)"
+  tail -f errors.log | ace send oncall --lines
+  echo '{"to":"bob","text":"hello"}' | ace send --batch - --wait --json`,
 	}
 	f := c.Flags()
 	f.BoolVar(&o.connect, "connect", false, "if necessary, request contact first and wait for the answer")
@@ -78,12 +90,18 @@ prints the current state of the first one.`,
 	a.CompleteOption(c, "thread", command.ThreadValues)
 	command.DurationVar(f, &o.expire, "expire", 0, "stop retrying after this `DURATION` (default 7d); a relayed message may still arrive")
 	f.StringVar(&o.requestID, "request-id", "", "idempotency `KEY`: the same key never queues a second message")
-	return a.Leaf(c, 1, 2, []any{view.OutgoingResult{}}, func(ctx context.Context, args []string) error {
+	f.StringVar(&o.batch, "batch", "", "send one message per JSON line of `FILE`, or - for standard input")
+	f.BoolVar(&o.lines, "lines", false, "send each line of standard input as a text message")
+	a.Leaf(c, 1, 2, []any{view.OutgoingResult{}}, func(ctx context.Context, args []string) error {
 		return runSend(ctx, a, args, o)
+	})
+	return a.Variant(c, []string{"batch", "lines"}, 0, 2, []any{lineResult{}, command.LineError{}}, func(ctx context.Context, args []string) error {
+		return runSendBatch(ctx, a, args, o)
 	})
 }
 
-func runSend(ctx context.Context, a *command.Invocation, args []string, o sendOptions) (err error) {
+// checkCommon validates and normalises the flags that all forms of ace send share.
+func (o *sendOptions) checkCommon() (err error) {
 	if o.wait != "" {
 		if o.wait, err = userinput.Enum("--wait", o.wait, core.StateRelayed, core.StateDelivered); err != nil {
 			return app.AsUsage(err)
@@ -92,15 +110,25 @@ func runSend(ctx context.Context, a *command.Invocation, args []string, o sendOp
 	if o.wait != "" && o.noAttempt {
 		return apperr.Usagef("--wait cannot be combined with --no-attempt")
 	}
+	if id := userinput.MessageID(o.thread); wire.IsMessageID(id) && !wire.IsThreadID(o.thread) {
+		o.thread = id // pasted with its line ending
+	}
+	return nil
+}
+
+func runSend(ctx context.Context, a *command.Invocation, args []string, o sendOptions) error {
+	if err := o.checkCommon(); err != nil {
+		return err
+	}
+	if a.RefuseValueAsText(args[1:], "--wait", core.StateRelayed, core.StateDelivered) != nil {
+		a.Warn("%q after --wait is the text of the message; to wait for that state, write --wait=%[1]s", args[1])
+	}
 	id, known, err := a.Vocabulary()
 	if err != nil {
 		return err
 	}
 	a.WarnOfStrayRules(a.Config(), nil)
 	o.known = known
-	if id := userinput.MessageID(o.thread); wire.IsMessageID(id) && !wire.IsThreadID(o.thread) {
-		o.thread = id // pasted with its line ending
-	}
 	r := app.SendRequest{
 		Type: o.messageType, ThreadID: o.thread, RequestID: o.requestID, Expire: o.expire,
 		ExactBody: o.body != "" || o.bodyFile != "", Connect: o.connect, QueueOnly: o.noAttempt,

@@ -16,7 +16,7 @@ import (
 // NewContactCmd returns ace contact and its subcommands.
 func NewContactCmd(a *command.Invocation) *cobra.Command {
 	return a.Group(&cobra.Command{Use: "contact", Short: "Manage contacts, requests and blocks"},
-		newContactRequestsCmd(a), newContactAcceptCmd(a), newContactRejectCmd(a), newContactListCmd(a), newContactShowCmd(a), newContactNameCmd(a),
+		newContactRequestsCmd(a), withAcceptBatch(a, newContactAcceptCmd(a)), newContactRejectCmd(a), newContactListCmd(a), newContactShowCmd(a), newContactNameCmd(a),
 		newContactBlockCmd(a), newContactUnblockCmd(a), newContactForgetCmd(a), newContactRevokeCmd(a),
 		newContactInviteCmd(a), newContactImportCmd(a))
 }

@@ -82,6 +82,7 @@ read-only disk can be backed up if its relay shut down cleanly.`,
 // runRelayBackup asks the running relay for a backup. If none is running, it
 // opens the store itself.
 func runRelayBackup(ctx context.Context, a *command.Invocation, t *adminTarget, path string) (b relayadmin.Backup, err error) {
+	defer a.StartProgress("backing up the store").Stop()
 	err = t.admin(a, func(r *relayadmin.Client) (err error) {
 		b, err = r.Backup(ctx, path)
 		return err
@@ -169,6 +170,7 @@ if its relay shut down cleanly.`,
 }
 
 func runRelayVerify(ctx context.Context, a *command.Invocation, t *adminTarget, args []string) (r relayadmin.Report, err error) {
+	defer a.StartProgress("checking the store").Stop()
 	if len(args) == 1 {
 		path, err := a.Path(args[0])
 		if err != nil {
@@ -245,6 +247,7 @@ confirm, type the name of the data folder. Scripts pass --yes --confirm NAME.`,
 // runRelayRestore restores the store and then writes the audit log. A failed
 // restore changes nothing, so it is not recorded.
 func runRelayRestore(ctx context.Context, a *command.Invocation, t *adminTarget, backup string, force bool) (r relaydb.Restored, err error) {
+	defer a.StartProgress("restoring the store").Stop()
 	path, err := filepath.Abs(backup)
 	if err != nil {
 		return r, apperr.Usagef("%v", err)

@@ -1,0 +1,61 @@
+package app
+
+import (
+	"context"
+	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/apperr"
+)
+
+// Wait receives until the message reaches the wanted state, and retries it when due.
+func (s *Session) Wait(ctx context.Context, out core.Outgoing, wanted string) (core.Outgoing, error) {
+	w := s.newWaiter(ctx)
+	defer w.close()
+	return w.waitFor(ctx, out, wanted)
+}
+
+func (w *waiter) waitFor(ctx context.Context, out core.Outgoing, wanted string) (core.Outgoing, error) {
+	s := w.session
+	defer s.hold()()
+	if wanted == core.StateRelayed && out.State != core.StateQueued && out.State != core.StatePendingApproval {
+		return out, Outcome(out)
+	}
+	defer s.retryWhenDue(ctx, out.MessageID)()
+	err := w.until(ctx, func(ctx context.Context) (bool, error) {
+		now, err := s.Endpoint().ViewOutgoing(ctx, out.MessageID)
+		if err == nil && (now.State == core.StatePendingApproval || now.ExpiresAt != 0 && now.ExpiresAt <= s.Now()) {
+			// The stored state does not change at its expiry, but when upkeep runs.
+			now, err = s.Endpoint().OutboxEntry(ctx, out.MessageID)
+		}
+		if err != nil {
+			return false, err
+		}
+		out = now
+		return out.SettledAt != 0 || wanted == core.StateRelayed && out.State == core.StateRelayed, nil
+	})
+	switch {
+	case err != nil && out.State == core.StatePendingApproval:
+		return out, apperr.Hintf(err, "the message needs your approval: ace outbox approve %s", out.MessageID)
+	case err != nil:
+		return out, apperr.Hintf(err, "the message stays queued, and ace pull or ace listen retries it: ace outbox show %s", out.MessageID)
+	}
+	return out, Outcome(out)
+}
+
+// retryWhenDue retries the message on schedule until stop is called. It checks every
+// second, because an unknown_prekey receipt can make the message due early.
+func (s *Session) retryWhenDue(ctx context.Context, messageID string) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	stopped := make(chan struct{})
+	go func() {
+		defer close(stopped)
+		every(ctx, time.Second, func() {
+			entry, err := s.Endpoint().OutboxEntry(ctx, messageID)
+			if err == nil && entry.SettledAt == 0 && entry.NextAttemptAt <= s.Now() {
+				s.Endpoint().AttemptDue(ctx, messageID) // a failure is recorded in the entry
+			}
+		})
+	}()
+	return func() { cancel(); <-stopped }
+}
