@@ -118,6 +118,9 @@ func (u user) checkPrivate(info fs.FileInfo, path string) error {
 		return nil
 	case uid == u.uid && perm&0o007 == 0 && u.insideVolume(path, gid):
 		return nil
+	case u.uid == rootUID && (user{u.uid, gid}).isVolume(info) && !u.inGroup(gid):
+		// A chmod would lock out the service that the volume is mounted for.
+		return fault.New(fault.StorageFailed, "%s is a volume of group %d: run ace as the user that it is mounted for", path, gid)
 	case uid == u.uid:
 		return fault.New(fault.StorageFailed, "%s is open to other users (mode %04o): run chmod %04o %q", path, perm, private, path)
 	case uid == rootUID && info.IsDir() && perm&0o002 != 0:

@@ -62,3 +62,23 @@ func TestContainerMounts(t *testing.T) {
 		}
 	}
 }
+
+func TestRootIsNotAdvisedToCloseAVolume(t *testing.T) {
+	if os.Geteuid() != rootUID {
+		t.Skip("only root can change owners")
+	}
+	dir := t.TempDir()
+	for _, c := range []struct {
+		mode fs.FileMode
+		want string
+	}{{fs.ModeSetgid | 0o775, "is a volume of group 54322"}, {0o755, "chmod 0700"}} {
+		for _, err := range []error{os.Chown(dir, rootUID, 54322), os.Chmod(dir, c.mode)} {
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := CheckDir(dir); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("mode %v: got %v, want %q", c.mode, err, c.want)
+		}
+	}
+}
