@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
+	sqlite3 "modernc.org/sqlite/lib"
+
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/relaysvc/packetlog"
 )
@@ -14,6 +16,10 @@ import (
 // it. Starting with a new one would give permanent handles to other identities,
 // so the operator must choose between [Restore] and [Reset].
 var ErrLost = errors.New("the relay's database is lost")
+
+// IsDamaged reports whether err means that SQLite found a database file corrupt or
+// did not recognise it.
+func IsDamaged(err error) bool { return isCorrupt(err) || resultCode(err) == sqlite3.SQLITE_NOTADB }
 
 // The files that ace relay serve keeps in a data folder.
 const (

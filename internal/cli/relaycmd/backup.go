@@ -188,7 +188,8 @@ func runRelayVerify(ctx context.Context, a *command.Invocation, t *adminTarget, 
 	if err := t.needStore(); err != nil {
 		return r, err
 	}
-	return verifyFile(ctx, a, t.db())
+	r, err = verifyFile(ctx, a, t.db())
+	return r, hintDamaged(err, t.data)
 }
 
 func verifyFile(ctx context.Context, a *command.Invocation, path string) (relayadmin.Report, error) {

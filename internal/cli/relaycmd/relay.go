@@ -101,7 +101,7 @@ func runRelayServe(ctx context.Context, a *command.Invocation, o *relayOptions) 
 	reload := &relayReload{
 		app: a, settings: &o.settings, started: loaded, current: loaded, level: level, usual: level.Level(), log: slog.New(config.Log),
 	}
-	defer func() { err = hintLost(hintHolder(err), loaded.Data) }()
+	defer func() { err = hintDamaged(hintLost(hintHolder(err), loaded.Data), loaded.Data) }()
 	if dev {
 		return runDevRelay(ctx, a, o.developer, config, reload)
 	}

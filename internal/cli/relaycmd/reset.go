@@ -86,6 +86,19 @@ func hintLost(err error, data string) error {
 	if !errors.Is(err, relaydb.ErrLost) {
 		return err
 	}
+	return hintRestore(err, data)
+}
+
+// hintDamaged is hintLost for a corrupt database. err must be about the store in
+// data, not about a backup.
+func hintDamaged(err error, data string) error {
+	if !relaydb.IsDamaged(err) {
+		return err
+	}
+	return hintRestore(err, data)
+}
+
+func hintRestore(err error, data string) error {
 	return apperr.Hintf(err, "restore a backup: ace relay restore FILE --force --data %s; "+
 		"or start over and release all handles: ace relay reset --data %[1]s", view.ShellQuote(data))
 }
