@@ -47,6 +47,8 @@ type App struct {
 
 	ui     UI
 	loaded atomic.Pointer[config.Config]
+
+	proxyWarned atomic.Bool // an invalid proxy variable was reported
 }
 
 // New returns an App that has read the configuration files.

@@ -11,6 +11,9 @@ import (
 // Network returns the configured proxies and certificate authorities. Every
 // request to a relay must use them.
 func (a *App) Network(ctx context.Context) (core.Network, error) {
+	if err := a.Config().Network.CheckEnvironment(a.Options.Process); err != nil && !a.proxyWarned.Swap(true) {
+		a.Warn("%v", err)
+	}
 	return a.Config().Network.Resolve(ctx, a.Options.Process.Env("HOME"))
 }
 

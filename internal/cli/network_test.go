@@ -90,6 +90,26 @@ func TestCompanyNetwork(t *testing.T) {
 	run([]string{"NO_PROXY=*"}, apperr.ExitOK, true, "identity", "delegate", "--yes")
 }
 
+func TestInvalidProxyVariableIsReported(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewStage(t)
+	s.Relay()
+	s.Must("init", "--yes", "--relay", "dev")
+	for value, warnings := range map[string]int{
+		"http://bob:hunter2%@127.0.0.1:3128":   1,
+		"bob:hunter2#@127.0.0.1:3128":          1,
+		"http://bob:hunter2%25@127.0.0.1:3128": 0,
+		"127.0.0.1:3128":                       0,
+		"socks5://127.0.0.1:1080":              0,
+	} {
+		s.Env["https_proxy"] = value
+		r := s.Try("pull")
+		if r.Status != apperr.ExitOK || strings.Count(r.Err, "https_proxy must be a URL") != warnings || strings.Contains(r.Err, "hunter2") {
+			t.Errorf("%s: status %d: %s", value, r.Status, r.Err)
+		}
+	}
+}
+
 func TestNetworkSettings(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewStage(t)

@@ -88,6 +88,26 @@ func Printable(key tomlfile.Key, value any) any {
 	return value
 }
 
+// CheckEnvironment fails if the proxy variable that applies is not a URL. net/http
+// would ignore it and connect directly. The error does not quote the value.
+func (n networkConfig) CheckEnvironment(p Process) error {
+	name := "HTTPS_PROXY"
+	if p.Env(name) == "" {
+		name = "https_proxy"
+	}
+	text := p.Env(name)
+	if n.Proxy != "" || text == "" {
+		return nil
+	}
+	if !strings.Contains(text, "://") {
+		text = "http://" + text
+	}
+	if u, err := url.Parse(text); err != nil || u.Hostname() == "" {
+		return errors.New(name + " must be a URL such as http://proxy.example:3128, with a percent-encoded password if any")
+	}
+	return nil
+}
+
 // maxCAFile is the size limit of network.ca_file in bytes. It fits a complete
 // system bundle several times.
 const maxCAFile = 4 << 20
