@@ -33,7 +33,7 @@ type box struct {
 // allBoxes returns the mailboxes in the order of the sidebar.
 func allBoxes() []*box {
 	return []*box{
-		inboxBox(), requestsBox(), approvalsBox(), outboxBox(), commerceBox(),
+		inboxBox(), requestsBox(), approvalsBox(), outboxBox(), threadsBox(),
 		draftsBox(), contactsBox(), archiveBox(), trashBox(), quarantineBox(),
 	}
 }

@@ -14,10 +14,11 @@ import (
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/keymap"
 	"github.com/ace-toolkit/ace/internal/tui/theme"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
-func commerceBox() *box {
-	return &box{name: "Commerce", empty: "No commerce threads.\nEach starts with a request for a quote.", list: listThreads}
+func threadsBox() *box {
+	return &box{name: "Threads", empty: "No trades or tasks.\nQ asks a contact for a quote, and T invites it to a task.", list: listThreads}
 }
 
 func listThreads(ctx context.Context, s *app.Session, _ mailbox.Query) ([]entry, bool, error) {
@@ -34,7 +35,7 @@ func listThreads(ctx context.Context, s *app.Session, _ mailbox.Query) ([]entry,
 	return entries, false, err
 }
 
-// thread is a commerce thread (commerce#threads).
+// thread is a trade (commerce#threads) or a task.
 type thread struct {
 	core.Thread
 	conversation conversation
@@ -66,7 +67,7 @@ const yourTurn = "! your turn"
 
 func turnLabel(t core.Thread) draw.Line {
 	switch {
-	case t.State.Final():
+	case t.Final:
 		return draw.Text(theme.Muted, "closed")
 	case !t.Enabled:
 		return draw.Text(theme.Muted, "profile disabled")
@@ -85,6 +86,9 @@ func turnLabel(t core.Thread) draw.Line {
 // threadDoc shows where a thread stands and what each party may send next.
 func threadDoc(t core.Thread, now time.Time) *draw.Doc {
 	state := draw.Text(theme.Strong, string(t.State)).Add(theme.Muted, " · you are the "+string(t.Role))
+	if t.Version > 0 {
+		state = state.Add(theme.Muted, fmt.Sprintf(" · proposal %d", t.Version))
+	}
 	var mine, theirs []string
 	for _, move := range t.Next {
 		if move.By == t.Role {
@@ -93,7 +97,7 @@ func threadDoc(t core.Thread, now time.Time) *draw.Doc {
 			theirs = append(theirs, typeLabel(move.Type))
 		}
 	}
-	doc := new(draw.Doc).Rule("commerce").Row(state, turnLabel(t)).
+	doc := new(draw.Doc).Rule(userinput.ShortName(t.Profile)).Row(state, turnLabel(t)).
 		Field("You can", theme.Plain, strings.Join(mine, ", ")).
 		Field("They can", theme.Plain, strings.Join(theirs, ", "))
 	if t.Expired {

@@ -138,7 +138,7 @@ func (c conversation) writeActions(m *model) []action {
 	actions := []action{{keymap.Reply, "reply", func() { m.openComposer(c) }}}
 	if c.Key.ThreadID != "" {
 		next := action{command: keymap.Deal, run: func() { m.nextMove(c) }}
-		if isCommerce(c.Last.Type) {
+		if app.NeedsThread(c.Last.Type) {
 			next.label = "next step"
 		}
 		actions = append(actions, next)

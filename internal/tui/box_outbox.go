@@ -85,11 +85,11 @@ func (o outgoing) read(ctx context.Context, s *app.Session, r readRequest) (page
 	return page{title: draw.Join(draw.Text(theme.Muted, "To "), peerTitle(o.Peer, o.ThreadID)), doc: doc}, err
 }
 
-// outgoingDoc shows an outgoing message. A commerce message that needs approval is
+// outgoingDoc shows an outgoing message. A thread message that needs approval is
 // followed by the one it answers, because an accept states no terms of its own.
 func outgoingDoc(ctx context.Context, s *app.Session, msg mailbox.Message, now time.Time) (*draw.Doc, error) {
 	doc := messageDoc(msg, now)
-	if msg.State != core.StatePendingApproval || msg.Damaged || !isCommerce(msg.Type) {
+	if msg.State != core.StatePendingApproval || msg.Damaged || !app.NeedsThread(msg.Type) {
 		return doc, nil
 	}
 	if t, ok, err := s.CommerceThread(ctx, msg.Key()); !ok || t.Entries == 0 {

@@ -2,6 +2,7 @@ package tui
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/ace-toolkit/ace/core"
@@ -21,19 +22,26 @@ func (m *model) askForQuote(p mailbox.Peer) {
 	m.openDealForm(conversationWith(p, suite.NewMessageID()), deal.Forms(commerce.Idle, commerce.Buyer)[0], app.Deal{})
 }
 
-// nextMove offers the messages that the user may send next in a commerce thread.
+// inviteToTask opens a task with a peer.
+func (m *model) inviteToTask(p mailbox.Peer) {
+	m.openDealForm(conversationWith(p, suite.NewMessageID()), deal.InviteForm(), app.Deal{})
+}
+
+// nextMove offers the messages that the user may send next in a trade or task.
 func (m *model) nextMove(c conversation) {
 	var d app.Deal
 	m.await(func(ctx context.Context, s *app.Session) (err error) {
 		d, err = s.Deal(ctx, c.Key)
 		return err
 	}, func() {
-		if !d.MyTurn() {
-			m.say(theme.Warn, "You cannot send a commerce message now: "+turnLabel(d.Thread).String()+".")
+		// A task can be cancelled out of turn.
+		forms := deal.FormsFor(d.Next, d.Role)
+		if d.Pending != "" || len(forms) == 0 {
+			m.say(theme.Warn, "You cannot send the next message now: "+turnLabel(d.Thread).String()+".")
 			return
 		}
 		var choices []widget.Choice
-		for _, f := range deal.Forms(d.State, d.Role) {
+		for _, f := range forms {
 			choices = append(choices, widget.Choice{
 				Name: f.Title, Label: draw.Text(theme.Plain, f.Title), Note: draw.Text(theme.Muted, typeLabel(f.Type)),
 				Pick: func() { m.openDealForm(c, f, d) },
@@ -47,7 +55,11 @@ func (m *model) nextMove(c conversation) {
 // answer refers to the thread as d has it, so an offer that arrives while the form
 // is open cannot be accepted unseen (commerce#references).
 func (m *model) openDealForm(c conversation, form deal.Form, d app.Deal) {
-	intro := draw.Paragraph(theme.Muted, "This sends a message to "+c.Peer.Name()+". It moves no money.")
+	effect := "This sends a message to " + c.Peer.Name() + "."
+	if slices.Contains(commerce.Rule{}.Types(), form.Type) {
+		effect += " It moves no money."
+	}
+	intro := draw.Paragraph(theme.Muted, effect)
 	if d.Last != nil {
 		intro.Gap().Append(messageDoc(*d.Last, m.now()))
 	} else if d.Entries > 0 {
@@ -57,7 +69,7 @@ func (m *model) openDealForm(c conversation, form deal.Form, d app.Deal) {
 		m.confirm(form.Title+"?", "send", intro, m.sendDeal(c, form.Type, d.Refer(form.Type, wire.NewObject())))
 		return
 	}
-	f := &widget.Form{Title: form.Title, Verb: "send", Intro: intro}
+	f := &widget.Form{Title: form.Title, Verb: "send", Intro: intro, AskToDiscard: true}
 	for _, field := range form.Fields {
 		example := field.Example
 		if field.Optional {

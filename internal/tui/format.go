@@ -4,19 +4,19 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
-	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/tui/deal"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/theme"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 // untrusted is the title of the rule above text that a peer wrote.
@@ -79,14 +79,11 @@ func threadLabel(id string) string {
 	return "#" + id
 }
 
-func isCommerce(messageType string) bool {
-	return slices.Contains(commerce.Rule{}.Types(), messageType)
-}
-
-// typeLabel returns "offer" for ace:commerce:offer:1, and any other profile's type in full.
+// typeLabel returns "offer" for ace:commerce:offer:1, "task.invite" for a task's
+// invite, and any other profile's type in full.
 func typeLabel(messageType string) string {
-	if isCommerce(messageType) {
-		return strings.Split(messageType, ":")[2]
+	if app.NeedsThread(messageType) {
+		return userinput.ShortName(messageType)
 	}
 	return messageType
 }
@@ -140,14 +137,14 @@ func summary(msg mailbox.Message) string {
 	return oneLine(text)
 }
 
-// bodyDoc shows a message's content: its text, its commerce terms or its JSON.
+// bodyDoc shows a message's content: its text, its terms or its JSON.
 func bodyDoc(msg mailbox.Message, zone *time.Location) *draw.Doc {
 	switch {
 	case msg.Damaged:
 		return draw.Paragraph(theme.Bad, "✗ The stored message is damaged and cannot be read. Run ace doctor.")
 	case msg.Type == profile.TextType:
 		return draw.Paragraph(theme.Content, msg.Text())
-	case !isCommerce(msg.Type):
+	case !app.NeedsThread(msg.Type):
 		return draw.Paragraph(theme.Content, indentJSON(msg.Body))
 	}
 	doc := new(draw.Doc)

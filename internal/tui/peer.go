@@ -24,6 +24,7 @@ func (m *model) peerActions(p mailbox.Peer) []action {
 	return []action{
 		{keymap.NewThread, "", func() { m.openComposer(conversationWith(p, suite.NewMessageID())) }},
 		{keymap.Quote, "", func() { m.askForQuote(p) }},
+		{keymap.Task, "", func() { m.inviteToTask(p) }},
 		{keymap.Safety, "", func() {
 			m.showProfile(p, func(doc *draw.Doc) *widget.Notice { return m.inform(p.Name(), doc) })
 		}},

@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
+	"github.com/ace-toolkit/ace/core/profile/task"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
@@ -59,7 +60,7 @@ func explain(err error) string {
 	switch hinted, ok := errors.AsType[*apperr.Hinted](err); {
 	case ok:
 		hint = hinted.Hint
-	case errors.Is(err, commerce.BadReference):
+	case errors.Is(err, commerce.BadReference), errors.Is(err, task.StaleVersion):
 		hint = "the thread has changed; read its newest message and choose again"
 	case errors.Is(err, fault.StorageFailed):
 		hint = "if the disk is full, free some space and try again; otherwise run ace doctor"

@@ -15,6 +15,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/profile/task"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
@@ -94,7 +95,7 @@ func (w *world) create(name string, passphrase []byte, days int64) {
 	}, epoch.Unix()))
 	settings := config.Settings{
 		Relay: w.relay, Dev: true, Contact: "open", Handle: name, Description: "The agent of " + name,
-		Profiles: []string{profile.TextID, profile.CommerceID},
+		Profiles: []string{profile.TextID, profile.CommerceID, task.ID},
 	}
 	check(settings.Write(keys.Dir()))
 }

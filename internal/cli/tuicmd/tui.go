@@ -30,7 +30,7 @@ func NewTUICmd(a *command.Invocation) *cobra.Command {
 		Use:   "tui [flags]",
 		Short: "Read, answer and decide in a full-screen inbox",
 		Long: `Open a full-screen inbox with conversations, contact requests, approvals, the
-outbox and commerce threads. Press ? for the keys and q to quit.
+outbox, trades and tasks. Press ? for the keys and q to quit.
 
 The TUI receives messages while it is open. If ace listen is running, the TUI
 shows what the listener receives instead. Viewing a message does not mark it as

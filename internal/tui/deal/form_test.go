@@ -13,7 +13,7 @@ import (
 func TestEveryMoveHasAFormWhoseTermsAreShown(t *testing.T) {
 	samples := map[string]string{"Expires": "2h", "Asset": "eip155:1/slip44:60", "Link": "https://pay.example/1"}
 	covered := map[string]bool{}
-	for _, f := range forms {
+	for _, f := range commerceForms {
 		covered[f.Type] = true
 		var values []string
 		for _, field := range f.Fields {

@@ -23,6 +23,7 @@ const (
 	NewThread Command = "new-thread"
 	Compose   Command = "compose"
 	Quote     Command = "quote"
+	Task      Command = "task"
 	Deal      Command = "deal"
 
 	Accept  Command = "accept"
@@ -99,7 +100,8 @@ var defaults = []Binding{
 	{"Write", NewThread, Browsing, keys{"R"}, "reply in a new thread"},
 	{"Write", Compose, Browsing, keys{"c"}, "write to a contact or a new peer"},
 	{"Write", Quote, Browsing, keys{"Q"}, "ask the peer for a quote"},
-	{"Write", Deal, Browsing, keys{"m"}, "next message of a commerce thread"},
+	{"Write", Task, Browsing, keys{"T"}, "invite the peer to a task"},
+	{"Write", Deal, Browsing, keys{"m"}, "next message of a trade or task"},
 	{"Write", Send, Typing, keys{"ctrl+s"}, "send the draft or form"},
 	{"Write", Editor, Typing, keys{"ctrl+e"}, "edit the draft in $EDITOR"},
 	{"Write", Close, Typing, keys{"esc"}, "close and keep the draft"},

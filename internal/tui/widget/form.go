@@ -20,11 +20,16 @@ type Form struct {
 	Cancel func() // may be nil
 	Error  string // shown under the fields until the next key
 	Busy   bool   // the submitted values are being processed
+	// AskToDiscard makes closing the form take a second key once a field was edited.
+	AskToDiscard bool
 
 	labels []string
 	inputs []*input
 	focus  int
+	edited bool
 }
+
+const discardPrompt = "Press esc again to discard what you typed."
 
 // Add appends a field.
 func (f *Form) Add(label, value, placeholder string) *Form {
@@ -41,8 +46,11 @@ func (f *Form) AddSecret(label string) *Form {
 
 // Key implements Dialog.
 func (f *Form) Key(key tea.KeyMsg, keys *keymap.Map) bool {
+	asked := f.Error == discardPrompt
 	f.Error = ""
 	switch name, n := KeyName(key), len(f.inputs); {
+	case closes(name, keys) && f.AskToDiscard && f.edited && !f.Busy && !asked:
+		f.Error = discardPrompt
 	case closes(name, keys):
 		f.cancel()
 		return true
@@ -54,7 +62,10 @@ func (f *Form) Key(key tea.KeyMsg, keys *keymap.Map) bool {
 	case name == "shift+tab", name == "up":
 		f.focus = (f.focus + n - 1) % n
 	default:
-		f.inputs[f.focus].key(key)
+		in := f.inputs[f.focus]
+		before := in.value()
+		in.key(key)
+		f.edited = f.edited || in.value() != before
 	}
 	return false
 }
