@@ -144,7 +144,7 @@ func (s *Schema) matchObject(v wire.Value) *MatchError {
 		}
 	}
 	if missing != nil {
-		return &MatchError{Rule: "needs " + listWords(missing, "and"), Missing: missing}
+		return &MatchError{Rule: "must have " + listWords(missing, "and"), Missing: missing}
 	}
 	for _, m := range v.Members() {
 		p := s.property(m.Key)

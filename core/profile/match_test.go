@@ -15,7 +15,7 @@ func TestMatchErrors(t *testing.T) {
 		name, body, want string
 		missing          []string
 	}{
-		{"offer", `{}`, "needs currency and price", []string{"currency", "price"}},
+		{"offer", `{}`, "must have currency and price", []string{"currency", "price"}},
 		{"deliver", `{"type":"file"}`, `type must be inline or reference, not "file"`, nil},
 		{"accept", `{"offerId":"x","\u001b":1}`, `has an unknown member "\x1b"; expected offerId`, nil},
 	} {
