@@ -21,7 +21,8 @@ const frameSize = 10
 // keptGroup bounds the memory that a batch keeps between groups.
 const keptGroup = 1 << 20
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+// castagnoli builds its table on first use, so that other commands start faster.
+func castagnoli() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) }
 
 // Batch is a group that is being put together.
 type Batch struct {
@@ -57,7 +58,7 @@ func (b *Batch) Add(said, body []byte) (place int64) {
 	place = b.Next()
 	b.data = append(append(b.data, body...), said...)
 	b.frames = binary.BigEndian.AppendUint32(b.frames, uint32(len(body)))
-	b.frames = binary.BigEndian.AppendUint32(b.frames, crc32.Checksum(b.data[place-b.start:], castagnoli))
+	b.frames = binary.BigEndian.AppendUint32(b.frames, crc32.Checksum(b.data[place-b.start:], castagnoli()))
 	b.frames = binary.BigEndian.AppendUint16(b.frames, uint16(len(said)))
 	b.count++
 	return place
@@ -108,7 +109,7 @@ func (l *Log) belongs(b *Batch, s *segment) bool {
 }
 
 func checksum(header, frames []byte) uint32 {
-	return crc32.Update(crc32.Checksum(header[8:groupHeaderSize], castagnoli), castagnoli, frames)
+	return crc32.Update(crc32.Checksum(header[8:groupHeaderSize], castagnoli()), castagnoli(), frames)
 }
 
 // Accept makes the group that was written last a part of the log.

@@ -116,7 +116,7 @@ func parse(bodies, frames []byte, place int64) (records []Record, whole bool) {
 		}
 		size, sum, said := int64(binary.BigEndian.Uint32(frames)), binary.BigEndian.Uint32(frames[4:]), int64(binary.BigEndian.Uint16(frames[8:]))
 		frames = frames[frameSize:]
-		if size+said > int64(len(bodies)) || crc32.Checksum(bodies[:size+said], castagnoli) != sum {
+		if size+said > int64(len(bodies)) || crc32.Checksum(bodies[:size+said], castagnoli()) != sum {
 			return nil, false
 		}
 		records = append(records, Record{Place: place, Size: size, Said: bodies[size : size+said]})
