@@ -33,7 +33,7 @@ var layers = [][]string{
 	{"internal/config", "internal/systemd"},
 	{"internal/view"},
 	{"internal/app"},
-	{"internal/tui", "internal/mcp", "internal/cli/command"},
+	{"core/local", "internal/tui", "internal/mcp", "internal/cli/command"},
 	{ // one layer, so that command packages cannot import each other
 		"internal/cli/clitest",
 		"internal/cli/configcmd",
