@@ -168,7 +168,7 @@ func (a *App) AnnounceDevRelay(d DevRelay) (withdraw func(), err error) {
 		return nil, err
 	}
 	_, host, _ := strings.Cut(d.URL, "://")
-	d.Path = filepath.Join(dir, devRelayPrefix+strings.NewReplacer(":", "-", "[", "", "]", "").Replace(host)+".json")
+	d.Path = filepath.Join(dir, devRelayPrefix+strings.NewReplacer(":", "-", "/", "-", "[", "", "]", "").Replace(host)+".json")
 	if err := ownerfile.Write(d.Path, append(text, '\n')); err != nil {
 		return nil, err
 	}

@@ -56,6 +56,9 @@ func (s *Session) PlanMove(ctx context.Context, relay string, handle *string) (m
 		moved.Settings.Handle = *handle
 	}
 	m.Handle = moved.Settings.Handle
+	if err := config.CheckHandleRelay(m.Handle, m.To); err != nil {
+		return m, apperr.Hintf(err, "to move without a handle, pass --no-handle")
+	}
 	if err := s.useRelay(ctx, &moved, m.To); err != nil {
 		return m, err
 	}

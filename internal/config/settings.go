@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/ownerfile"
+	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/tomlfile"
 	"github.com/ace-toolkit/ace/internal/userinput"
@@ -82,6 +83,15 @@ func ParseSettings(name string, data []byte) (s Settings, err error) {
 	s.Relay, s.Contact, s.Handle = userinput.Trim(s.Relay), userinput.Word(s.Contact), userinput.Word(s.Handle)
 	s.Tags = userinput.Tags(s.Tags...)
 	return s, err
+}
+
+// CheckHandleRelay fails if a handle is wanted at a relay that cannot issue one
+// (04#card-record). Either argument may be empty.
+func CheckHandleRelay(handle, relay string) error {
+	if handle == "" || !wire.RelayHasPath(relay) {
+		return nil
+	}
+	return apperr.Usagef("%s cannot issue handles, because its URL has a path", relay)
 }
 
 // HandleAddress returns a handle as others look it up at its relay: the bare

@@ -183,6 +183,9 @@ func checkHandle(ctx context.Context, a *command.Invocation, s config.Settings) 
 	if s.Handle == "" {
 		return nil
 	}
+	if err := config.CheckHandleRelay(s.Handle, s.Relay); err != nil {
+		return apperr.Hintf(err, "leave out --handle, or choose another relay")
+	}
 	return a.Confirm(ctx, "Claim the permanent handle "+config.HandleAddress(s.Handle, s.Relay)+"?")
 }
 

@@ -8,19 +8,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
-	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
 func newIdentityMoveCmd(a *command.Invocation) *cobra.Command {
-	var dry bool
+	var dry, noHandle bool
 	var handle string
 	c := &cobra.Command{
-		Use:               "move URL [--handle NAME] [--dry-run]",
+		Use:               "move URL [--handle NAME | --no-handle] [--dry-run]",
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Short:             "Move to another relay and keep your contacts",
 		Long: `Move your identity to the relay at URL. Your ACE ID, keys, contacts and messages
@@ -32,7 +30,7 @@ stay the same. The command:
   4. fetches the packets that are waiting at the old relay
 
 A handle includes its relay's host, so yours changes. The same name is claimed
-at the new relay, permanently, unless you choose another with --handle.
+at the new relay, permanently, unless you pass --handle or --no-handle.
 
 If step 1 or 2 fails, you stay at the old relay. Later steps are retried: upkeep
 tells the remaining contacts, and ace pull checks the old relay for 14 days. The
@@ -41,15 +39,17 @@ old relay does not have to be running. You can safely repeat the command.`,
   ace identity move https://relay.example`,
 	}
 	c.Flags().BoolVar(&dry, "dry-run", false, "check the new relay and show the plan without moving")
-	c.Flags().StringVar(&handle, "handle", "", `claim the handle `+"`NAME`"+` at the new relay, or "" for none`)
+	c.Flags().StringVar(&handle, "handle", "", "claim the handle `NAME` at the new relay")
+	c.Flags().BoolVar(&noHandle, "no-handle", false, "claim no handle at the new relay")
 	return a.Leaf(c, 1, 1, []any{moveResult{}, movePlan{}}, func(ctx context.Context, args []string) (err error) {
-		if !c.Flags().Changed("handle") {
+		switch {
+		case noHandle && handle != "":
+			return apperr.Usagef("--handle and --no-handle cannot be used together")
+		case !noHandle && handle == "":
 			return runIdentityMove(ctx, a, args[0], nil, dry)
 		}
-		if handle != "" {
-			if handle, err = userinput.Handle("--handle", handle); err != nil {
-				return app.AsUsage(err)
-			}
+		if handle, err = parseHandle(handle); err != nil {
+			return err
 		}
 		return runIdentityMove(ctx, a, args[0], &handle, dry)
 	})

@@ -59,6 +59,7 @@ func TestMoveThatIsRefusedChangesNothing(t *testing.T) {
 		{[]string{next}, "--handle NAME"},
 		{[]string{next, "--handle", "b0b"}, "--handle NAME"}, // only publishing shows that it is too similar
 		{[]string{"http://" + clitest.FreeAddress(t)}, "has not moved"},
+		{[]string{next, "--handle", "robert", "--no-handle"}, "cannot be used together"},
 		{[]string{"relay"}, "https://HOST"},
 	} {
 		if r := p.Try(append(move, c.args...)...); r.Status == apperr.ExitOK || !strings.Contains(r.Err, c.want) {
@@ -110,4 +111,20 @@ func TestMoveWhileListening(t *testing.T) {
 	p.Must("--as", "bob", "identity", "move", next, "--yes")
 	p.Must("--as", "alice", "pull")
 	p.Says(apperr.ExitOK, `["delivered","`+next+`"]`, "--as", "alice", "send", p.Bob, "hello", "--wait", "--jq", "[.state, .relay]")
+}
+
+func TestRelayWithAPathHasNoHandles(t *testing.T) {
+	t.Parallel()
+	p, address := clitest.NewPair(t), clitest.FreeAddress(t)
+	next := "http://" + address + "/ace"
+	clitest.NewStage(t).Relay("--public-url", next, "--listen", address)
+
+	p.Says(apperr.ExitUsage, "leave out --handle", "--allow-loopback", "init", "--yes", "--name", "carol", "--relay", next, "--handle", "carol")
+	p.Must("--allow-loopback", "init", "--yes", "--name", "carol", "--relay", next)
+
+	p.Says(apperr.ExitUsage, "pass --no-handle", "--as", "bob", "identity", "move", next, "--dry-run")
+	p.Says(apperr.ExitOK, "told 1 contact", "--as", "bob", "identity", "move", next, "--yes", "--no-handle")
+	p.Must("--as", "alice", "pull")
+	p.Says(apperr.ExitOK, next, "--as", "alice", "send", p.Bob, "hello", "--jq", ".relay")
+	p.Says(apperr.ExitOK, "1 message", "--as", "bob", "pull")
 }
