@@ -36,6 +36,9 @@ var (
 	citation = regexp.MustCompile(`\b(?:[0-9]{2}|commerce|delegation|custody|interop|limits|agentlink)#[A-Za-z0-9][A-Za-z0-9_-]*`)
 	chapter  = regexp.MustCompile(`^0[0-8]`)
 	heading  = regexp.MustCompile(`^#{1,4} +(.+)$`)
+	// The custody chapter is plain text. Its headings are lines of words with no
+	// punctuation.
+	plainHeading = regexp.MustCompile(`^([A-Z][A-Za-z ]*)$`)
 )
 
 var update = flag.Bool("update", false, "write "+slugList+" anew from "+specDir)
@@ -153,8 +156,12 @@ func specSlugs(t *testing.T) []string {
 		if page == "" {
 			continue
 		}
-		slugs := headingSlugs(t, name)
-		if len(slugs) == 0 && chapter.MatchString(page) {
+		pattern := heading
+		if page == "custody" {
+			pattern = plainHeading
+		}
+		slugs := headingSlugs(t, name, pattern)
+		if len(slugs) == 0 && (chapter.MatchString(page) || page == "custody") {
 			t.Errorf("%s has no heading", name)
 		}
 		for _, s := range slugs {
@@ -167,7 +174,7 @@ func specSlugs(t *testing.T) []string {
 
 // headingSlugs returns the slugs of the headings of one page, in order. As on
 // GitHub, a slug that occurs again gets a number.
-func headingSlugs(t *testing.T, name string) []string {
+func headingSlugs(t *testing.T, name string, pattern *regexp.Regexp) []string {
 	t.Helper()
 	text, err := os.ReadFile(name)
 	if err != nil {
@@ -181,7 +188,7 @@ func headingSlugs(t *testing.T, name string) []string {
 		if strings.HasPrefix(line, "```") {
 			fenced = !fenced
 		}
-		m := heading.FindStringSubmatch(line)
+		m := pattern.FindStringSubmatch(line)
 		if fenced || m == nil {
 			continue
 		}

@@ -16,7 +16,8 @@ import (
 // HoldText formats the hold of a custody configuration, such as "6h".
 func HoldText(holdMS int64) string { return span.String(time.Duration(holdMS) * time.Millisecond) }
 
-// CustodyNote tells an operator what enabling custody stores.
+// CustodyNote tells an operator what enabling custody stores
+// (custody#what-a-custodian-learns).
 func CustodyNote(c custody.Config) string {
 	strangers := "Only peers that you have admitted can leave packets here."
 	if c.AcceptsStrangers() {

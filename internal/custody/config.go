@@ -18,7 +18,8 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// OutboxLifetimeMS is how long a sender retries a message. A hold is shorter.
+// OutboxLifetimeMS is how long a sender retries a message (custody#invariants). A
+// hold is shorter.
 const OutboxLifetimeMS = wire.OfflineWindowSeconds * 1000
 
 // The values of [Config.OverflowPolicy].
@@ -87,7 +88,7 @@ func Invalid(violations []Violation) error {
 // Validate reports all violations in one error. Code: invalid_argument.
 func (c Config) Validate() error { return Invalid(c.Violations(OutboxLifetimeMS)) }
 
-// Violations lists the settings that are out of bounds.
+// Violations lists the settings that are out of bounds (custody#quotas).
 func (c Config) Violations(outboxLifetimeMS int64) []Violation {
 	var found []Violation
 	add := func(key, format string, args ...any) {

@@ -9,8 +9,8 @@ const (
 	IdentityUnavailable = "identity_unavailable"
 )
 
-// Counters are totals since the store was restored or last erased. They are
-// kept in memory and never per depositor.
+// Counters are totals since the store was restored or last erased
+// (custody#quotas). They are kept in memory and never per depositor.
 type Counters struct {
 	SinceAt         int64             `json:"since_at"` // Unix seconds
 	Accepted        int64             `json:"accepted"`

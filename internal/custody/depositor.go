@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// Token is the class token of the one class that custodians carry, class A.
+// Token is the class token of the one class that custodians carry, class A
+// (custody#what-the-depositor-writes).
 const Token = "data"
 
 // The bounds of class A.
@@ -29,9 +30,9 @@ type Message struct {
 	DescriptorAge   int64 // packet timestamp minus the descriptor's issuedAt, in seconds
 }
 
-// Carried reports whether the message is in class A: a late or repeated copy
-// does no harm, and the recipient can still decrypt it hours later. frameBytes
-// is the size of its encoded frame.
+// Carried reports whether the message is in class A: a late or repeated copy does
+// no harm, and the recipient can still decrypt it hours later
+// (custody#the-classes). frameBytes is the size of its encoded frame.
 func (m Message) Carried(frameBytes int) bool {
 	// These types depend on order or settle other messages, whichever rules this
 	// endpoint has installed.
@@ -46,8 +47,9 @@ func (m Message) Carried(frameBytes int) bool {
 const maxCustodians = 64
 
 // Receipts remembers which neighbours have which of this device's messages in
-// custody. Its only effect is to leave the deposit request off later copies.
-// The zero value is empty. It is not safe for concurrent use.
+// custody (custody#what-the-depositor-does-with-it). Its only effect is to leave
+// the deposit request off later copies. The zero value is empty. It is not safe
+// for concurrent use.
 type Receipts struct {
 	until map[string]map[string]int64 // by message ID, then custodian
 }

@@ -37,10 +37,10 @@ func (s *Store) selected(sel Selection, nowMS int64) []*Record {
 	})
 }
 
-// Erase deletes the selected records and overwrites their bytes. Erasing
-// everything also removes the files and resets the counters. Even after an
-// error the records are never sent again by this process, although a frame that
-// is being written to a link may complete. Code: storage_failed.
+// Erase deletes the selected records and overwrites their bytes (custody#erase).
+// Erasing everything also removes the files and resets the counters. Even after an
+// error the records are never sent again by this process, although a frame that is
+// being written to a link may complete. Code: storage_failed.
 func (s *Store) Erase(sel Selection, nowMS int64) (Erased, error) {
 	s.lock()
 	defer s.mu.Unlock()

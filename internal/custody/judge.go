@@ -47,9 +47,9 @@ type Candidate struct {
 	LowBattery  bool   // the level is at or below the soft floor
 }
 
-// Judge applies the acceptance table to a candidate, given the stored records
-// from oldest to newest. It returns the first refusal, or "" and the records to
-// evict. A refusal evicts nothing.
+// Judge applies the acceptance table to a candidate, given the stored records from
+// oldest to newest (custody#what-a-custodian-does-on-arrival). It returns the
+// first refusal, or "" and the records to evict. A refusal evicts nothing.
 func Judge(cfg Config, records []*Record, c Candidate) (Refusal, []*Record) {
 	switch {
 	case !c.Request.Present:
@@ -91,8 +91,8 @@ func Judge(cfg Config, records []*Record, c Candidate) (Refusal, []*Record) {
 
 type quota struct{ entries, bytes int64 }
 
-// makeRoom returns the oldest records that must go for one more of the given
-// size to fit, and false if it cannot fit under the policy.
+// makeRoom returns the oldest records that must go for one more of the given size
+// to fit, and false if it cannot fit under the policy (custody#quotas).
 func (q quota) makeRoom(records []*Record, size int64, policy string) ([]*Record, bool) {
 	bytes := size
 	for _, r := range records {

@@ -27,14 +27,14 @@ type Receipt struct {
 	HoldMS uint64 // from the receipt's timestamp
 }
 
-// Encode returns the content of the control frame. The order of the members is
-// fixed by the specification and is not that of canonical JSON.
+// Encode returns the content of the control frame (custody#shape). The order of
+// the members is fixed by the specification and is not that of canonical JSON.
 func (r Receipt) Encode() string {
 	return fmt.Sprintf(`%s{"v":1,"id":%s,"hold_ms":%d}`, ReceiptPrefix, wire.NewString(r.ID).Canonical(), r.HoldMS)
 }
 
-// DecodeReceipt parses the content of a control frame. It ignores unknown
-// members. The error is plain.
+// DecodeReceipt parses the content of a control frame (custody#shape). It ignores
+// unknown members. The error is plain.
 func DecodeReceipt(content string) (Receipt, error) {
 	body, ok := strings.CutPrefix(content, ReceiptPrefix)
 	if !ok {

@@ -12,7 +12,8 @@ import (
 // maxTried bounds the neighbours that one record is re-originated to.
 const maxTried = 256
 
-// Record describes one frame in custody. The frame itself stays on disk.
+// Record describes one frame in custody (custody#what-is-held). The frame itself
+// stays on disk.
 type Record struct {
 	ID                   string // 32 random hex characters
 	MessageID            string
@@ -34,10 +35,12 @@ func (r Record) ExpiresAtMS(holdMS int64) int64 {
 	return min(r.AcceptedAtMS+holdMS, (r.SignedAt+wire.OfflineWindowSeconds+1)*1000-1)
 }
 
-// Expired reports whether the hold has ended, under the hold now in force.
+// Expired reports whether the hold has ended, under the hold now in force
+// (custody#redelivery).
 func (r Record) Expired(holdMS, nowMS int64) bool { return nowMS > r.ExpiresAtMS(holdMS) }
 
-// eligible reports whether the frame may be sent to a neighbour now.
+// eligible reports whether the frame may be sent to a neighbour now
+// (custody#redelivery).
 func (r *Record) eligible(cfg Config, neighbour string, nowMS int64) bool {
 	if !cfg.Enabled || r.Expired(cfg.HoldMS, nowMS) || neighbour == r.Depositor {
 		return false

@@ -80,9 +80,10 @@ type Restored struct {
 	Corrupt int `json:"corrupt"`
 }
 
-// Restore opens the store for a node that starts. With custody disabled it
-// erases the files first. Otherwise it drops the expired and the corrupt records
-// and keeps all others, even above a lowered quota. Codes as for [Open].
+// Restore opens the store for a node that starts (custody#erase). With custody
+// disabled it erases the files first. Otherwise it drops the expired and the
+// corrupt records and keeps all others, even above a lowered quota. Codes as for
+// [Open].
 func Restore(o Options, nowMS int64) (*Store, Restored, error) {
 	if !o.Config.Enabled && o.Path != "" {
 		if _, err := EraseFiles(o.Path); err != nil {
@@ -242,8 +243,8 @@ func (s *Store) BeginSend(recordID, neighbour string, nowMS int64) ([]byte, erro
 	return frame, nil
 }
 
-// Sent records that a link took the whole frame. A frame that went to its
-// recipient leaves the store. Code: storage_failed.
+// Sent records that a link took the whole frame (custody#redelivery). A frame that
+// went to its recipient leaves the store. Code: storage_failed.
 func (s *Store) Sent(recordID, neighbour string) error {
 	s.lock()
 	defer s.mu.Unlock()

@@ -33,7 +33,7 @@ type Battery struct {
 	Error    string `json:"error,omitempty"` // why the configured file gave no level
 }
 
-// low reports whether the level is too low to accept deposits.
+// low reports whether the level is too low to accept deposits (custody#quotas).
 func (b Battery) low(c Config) bool { return b.Level != nil && *b.Level <= c.SoftFloor }
 
 // allowsForwarding is the battery gate for other devices' frames.

@@ -82,8 +82,9 @@ func (n *Node) firstAbandoned() *forward {
 	return nil
 }
 
-// judge offers an abandoned forward to the store. The custody receipt is sent
-// only after the record is on disk. A refusal is silent.
+// judge offers an abandoned forward to the store
+// (custody#what-a-custodian-does-on-arrival). The custody receipt is sent only
+// after the record is on disk. A refusal is silent.
 func (n *Node) judge(ctx context.Context, fw *forward) {
 	c := fw.candidate
 	standing, err := n.host.Standing(ctx, c.ArrivalPeer)
@@ -116,7 +117,7 @@ func (n *Node) judge(ctx context.Context, fw *forward) {
 }
 
 // sendCustodyReceipt queues the receipt once, on the link that the deposit came
-// over. It returns the reason if it cannot.
+// over (custody#sending-rules). It returns the reason if it cannot.
 func (n *Node) sendCustodyReceipt(ctx context.Context, l *link, receipt custody.Receipt) (dropped string) {
 	if !slices.Contains(l.dataVersions, custody.ReceiptCapability) {
 		return custody.NoCapability
@@ -152,10 +153,11 @@ func (custodyReceipt) finish(n *Node, _ *link, written bool) {
 	}
 }
 
-// redelivery is a record on its way to one neighbour. It holds no frame: the
-// link's writer reads the frame from the store, so a record that is erased or
-// expires while it waits is not sent. It never touches the suppression cache,
-// spends no hop, and returns to the store unjudged if the link does not take it.
+// redelivery is a record on its way to one neighbour (custody#redelivery). It
+// holds no frame: the link's writer reads the frame from the store, so a record
+// that is erased or expires while it waits is not sent. It never touches the
+// suppression cache, spends no hop, and returns to the store unjudged if the link
+// does not take it.
 type redelivery struct {
 	record custody.Record
 	begun  bool

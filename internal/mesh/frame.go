@@ -38,13 +38,12 @@ const (
 )
 
 // frame is the unit that links carry: a packet or a custody receipt, with the
-// fields that route it. It is a JSON object with either a "content" string or, as
-// its last member, a "packet" in canonical form. A forwarder copies the packet's
-// bytes; as an escaped string they would double the cost of forwarding.
-//
-// A frame never contains a deposit request. decodeFrame returns the request
-// separately and only encodeDeposit writes one, so no forwarded or stored copy
-// can carry it past the first hop.
+// fields that route it (custody#what-a-forwarder-does). It is a JSON object with
+// either a "content" string or, as its last member, a "packet" in canonical form.
+// A forwarder copies the packet's bytes; as an escaped string they would double
+// the cost of forwarding.  A frame never contains a deposit request. decodeFrame
+// returns the request separately and only encodeDeposit writes one, so no
+// forwarded or stored copy can carry it past the first hop.
 type frame struct {
 	id, sender, recipient string
 	ttl, hops             int64
@@ -138,7 +137,8 @@ func (f *frame) encode() []byte {
 	return slices.Concat(text[:len(text)-1], []byte(packetMember), f.rawPacket, []byte("}"))
 }
 
-// encodeDeposit encodes one of the node's own frames with a deposit request.
+// encodeDeposit encodes one of the node's own frames with a deposit request
+// (custody#what-the-depositor-writes).
 func (f frame) encodeDeposit() []byte {
 	f.metadata = f.metadata.With(requestKey, wire.NewString(custody.Token))
 	return f.encode()

@@ -150,7 +150,7 @@ func (n *Node) dispatch(fw *forward, now time.Time) bool {
 }
 
 // abandon releases the frame's key, so that the sender's next copy is forwarded,
-// and passes another device's frame to the custodian.
+// and passes another device's frame to the custodian (custody#invariants).
 func (n *Node) abandon(fw *forward) {
 	if fw.from == nil {
 		n.dequeue(fw)

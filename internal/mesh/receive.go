@@ -99,7 +99,8 @@ func (n *Node) route(ctx context.Context, l *link, data []byte) dropReason {
 	return ""
 }
 
-// receiveControl handles a custody receipt. Its only input from the outbox is
+// receiveControl handles a custody receipt (custody#authentication,
+// custody#what-the-depositor-does-with-it). Its only input from the outbox is
 // whether the message is pending, and its only effect is one time in memory.
 func (n *Node) receiveControl(ctx context.Context, l *link, f *frame) dropReason {
 	if f.recipient != n.id || f.sender != l.peer || f.hops != 0 {
