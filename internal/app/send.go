@@ -101,7 +101,7 @@ func (s *Session) enqueueAll(ctx context.Context, requests []SendRequest, limit 
 				q = core.Enqueued{Outgoing: out, Err: err}
 			}
 		}
-		results[indexes[j]] = q
+		results[indexes[j]] = core.Enqueued{Outgoing: q.Outgoing, Err: s.permitError(ctx, q.Err, messages[j].To)}
 	}
 	for i, q := range results {
 		if q.Err != nil {

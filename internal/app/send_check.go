@@ -5,7 +5,9 @@ import (
 	"errors"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/core/suite"
@@ -50,6 +52,25 @@ func isCoreType(messageType string) bool {
 		}
 	}
 	return false
+}
+
+// permitError adds the next step to the error for a missing permit. It depends on how
+// far the contact has come.
+func (s *Session) permitError(ctx context.Context, err error, peer string) error {
+	_, denied := errors.AsType[*policy.Denied](err)
+	if !errors.Is(err, fault.NotPermitted) || denied || errors.Is(err, delivery.ErrClockBehind) {
+		return err
+	}
+	contact, permitted, failed := s.Permitted(ctx, peer)
+	switch {
+	case failed != nil || permitted:
+		return err
+	case contact.State == "":
+		return apperr.Hintf(err, "ask for contact first: add --connect to ace send, or run ace connect %s", peer)
+	case contact.State == view.StatePending:
+		return apperr.Hintf(err, "the contact request has no answer yet; wait for it: ace wait contact %s", peer)
+	}
+	return apperr.Hintf(err, "see what is missing: ace why %s", peer)
 }
 
 // threadError adds a hint if the message does not fit its commerce thread.

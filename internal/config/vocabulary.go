@@ -3,6 +3,7 @@ package config
 import (
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
@@ -17,7 +18,10 @@ type Vocabulary []*profile.Manifest
 
 // Official returns the built-in profiles: those of the specification, core first,
 // and then the bundled ones.
-func Official() Vocabulary { return append(profile.Official(), task.Manifest(), revoke.Manifest()) }
+// The manifests are shared and must not be changed.
+func Official() Vocabulary { return slices.Clone(official()) }
+
+var official = sync.OnceValue(func() Vocabulary { return append(profile.Official(), task.Manifest(), revoke.Manifest()) })
 
 // Vocabulary adds the profiles of third parties that the owner has installed for
 // the identity.

@@ -24,9 +24,9 @@ func newWaitMessageCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "message [--from PEER] [--type TYPE] [flags]",
 		Short: "Wait for a message",
-		Long: `Wait for an unread message and print the oldest one. It may already be in the
+		Long: `Wait for an unhandled message and print the oldest one. It may already be in the
 inbox; use --since to skip older messages. Without --mark-read the message stays
-unread, so the next wait finds it again.`,
+unhandled, so the next wait finds it again.`,
 		Example: "  ace wait message --from bob --timeout 10m --mark-read --json",
 	}
 	f := c.Flags()
@@ -34,7 +34,7 @@ unread, so the next wait finds it again.`,
 	f.StringVar(&o.messageType, "type", "", "wait for a message of `TYPE`, such as text or rfq")
 	f.StringVar(&o.thread, "thread", "", "wait for a message in `THREAD`")
 	f.StringVar(&o.since, "since", "", "skip messages received before `TIME`: a date, a time, or a duration such as 2h")
-	f.BoolVar(&o.markRead, "mark-read", false, "mark the message as read")
+	f.BoolVar(&o.markRead, "mark-read", false, "mark the message as handled, like ace ack")
 	f.BoolVar(&o.failEmpty, "fail-empty", false, "exit with 3 instead of 22 if no message arrives in time")
 	a.CompleteOption(c, "from", command.PeerValues)
 	a.CompleteOption(c, "thread", command.ThreadValues)
