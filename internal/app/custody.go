@@ -199,12 +199,17 @@ func (c Custody) onStore(ctx context.Context, q meshctl.Request) (r meshctl.Resp
 	default:
 		return r, nil
 	}
+	settings := c.app.Config().MeshOf(c.id.Name).Custody
+	// Under a hold of 0, for example, every record would count as expired.
+	if err := settings.Validate(); err != nil && q.Selection.Expired {
+		return r, apperr.Hintf(AsUsage(err), "correct it with ace custody config set")
+	}
 	s, release, err := c.unlock(ctx)
 	if err != nil {
 		return r, err
 	}
 	defer release()
-	store, err := custody.Open(s.custodyOptions(c.app.Config().MeshOf(c.id.Name).Custody))
+	store, err := custody.Open(s.custodyOptions(settings))
 	if err != nil {
 		return r, apperr.WithHint(err, "to remove the custody store, run ace custody erase")
 	}

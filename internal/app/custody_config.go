@@ -77,6 +77,14 @@ func (a *App) AfterConfigEdit(ctx context.Context) (failed error) {
 	return failed
 }
 
+// followCustodyOff disables custody if a refused configuration does. An invalid value
+// of another key must not keep custody on (custody#invariants).
+func (a *App) followCustodyOff(refused *config.Config, identity string) {
+	if a.Config().MeshOf(identity).Custody.Enabled && !refused.MeshOf(identity).Custody.Enabled {
+		a.loaded.Store(new(a.Config().WithoutCustody(identity)))
+	}
+}
+
 func (a *App) eraseCustodyOf(ctx context.Context, name string) error {
 	id, err := a.FindIdentity(name)
 	if err != nil {
@@ -112,12 +120,15 @@ const reloadTimeout = 10 * time.Second
 // running node has the configuration in force and reports whether one does. If the
 // configuration disables custody, Apply erases every packet.
 func (c Custody) Apply(ctx context.Context, want custody.Config) (reloaded bool, err error) {
+	// Of an invalid configuration, a node applies only that custody is off.
+	invalid := config.Mesh{Links: c.app.Config().MeshOf(c.id.Name).Links, Custody: want}.Check() != nil
+	applied := func(got custody.Config) bool { return got == want || invalid && !got.Enabled }
 	state, err := c.State(ctx)
-	for until := time.Now().Add(reloadTimeout); err == nil && state.Node != nil && state.Node.Custody != want && time.Now().Before(until); {
+	for until := time.Now().Add(reloadTimeout); err == nil && state.Node != nil && !applied(state.Node.Custody) && time.Now().Before(until); {
 		time.Sleep(maxPollDelay)
 		state, err = c.State(ctx)
 	}
-	reloaded = state.Node != nil && state.Node.Custody == want
+	reloaded = state.Node != nil && applied(state.Node.Custody)
 	if state.Node != nil && !reloaded {
 		c.app.Warn("the running node (pid %d) has not applied the change; it may read another configuration file", state.Node.PID)
 	}

@@ -42,12 +42,30 @@ func (s *Session) offerToMesh(ctx context.Context, u delivery.Unposted) {
 	}
 	_, err := meshctl.Call(ctx, s.Identity().Store.Dir(), meshctl.Request{Op: meshctl.Offer, Packet: u.Packet.Raw(), Message: m})
 	switch {
-	case errors.Is(err, meshctl.ErrNotRunning) || ctx.Err() != nil:
+	case ctx.Err() != nil:
+	case errors.Is(err, meshctl.ErrNotRunning):
+		if !u.Receipt && s.app.Config().MeshOf(s.Identity().Name).On() {
+			s.app.Say("the mesh is configured but not running; start ace mesh serve before the next attempt")
+		}
 	case err != nil:
 		s.app.Warn("could not pass the packet to the mesh: %v", err)
 	case !u.Receipt:
-		s.app.Say("no relay is reachable, so the message is offered to your mesh neighbours")
+		s.app.Say("no relay is reachable, so the message is offered to your mesh neighbours%s", custodyCaveat(*m, len(u.Packet.Raw())))
 	}
+}
+
+// custodyCaveat warns a sender who might leave too early that no neighbour will store
+// an attempt (custody#the-classes).
+func custodyCaveat(m custody.Message, size int) string {
+	retry := m
+	retry.PublishedPrekey = true
+	switch {
+	case m.Carried(size):
+		return ""
+	case retry.Carried(size):
+		return "; only the next attempt can go into custody, so keep the node running"
+	}
+	return "; they can forward it but cannot take it into custody"
 }
 
 const (

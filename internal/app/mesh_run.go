@@ -85,7 +85,12 @@ func (r *runner) startMesh(ctx context.Context) error {
 			return err
 		}
 	}
-	return m.apply(ctx, m.wanted())
+	c := m.wanted()
+	err := m.apply(ctx, c)
+	if err == nil && m.options != nil && len(c.Links.Listen)+len(c.Links.Peers) == 0 {
+		s.app.Warn("the node has no address, so it cannot link to a neighbour; give --listen or --peer, or set mesh.listen or mesh.peers")
+	}
+	return err
 }
 
 // follow applies a changed configuration. A failure is reported once and retried.

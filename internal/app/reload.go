@@ -52,6 +52,9 @@ func (f *configFollower) poll(ctx context.Context, s *Session) (followed bool) {
 		err = s.follow(ctx, &next)
 	}
 	if err != nil {
+		if len(faults) == 0 {
+			f.app.followCustodyOff(&now, s.Identity().Name)
+		}
 		f.report(err)
 		return false
 	}

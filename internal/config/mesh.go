@@ -167,6 +167,19 @@ func (c Config) withMesh(of Config, identity string) Config {
 	c.Mesh, c.Custody = of.Mesh, of.Custody
 	own := c.Identities[identity]
 	own.Mesh, own.Custody = of.Identities[identity].Mesh, of.Identities[identity].Custody
+	return c.withIdentity(identity, own)
+}
+
+// WithoutCustody returns c with custody disabled for an identity.
+func (c Config) WithoutCustody(identity string) Config {
+	own := c.Identities[identity]
+	own.Custody.Enabled = new(false)
+	return c.withIdentity(identity, own)
+}
+
+// withIdentity returns c with an identity's table replaced. It does not change the
+// map that c shares with its copies.
+func (c Config) withIdentity(identity string, own identityConfig) Config {
 	if !reflect.DeepEqual(own, c.Identities[identity]) {
 		others := c.Identities
 		c.Identities = map[string]identityConfig{}

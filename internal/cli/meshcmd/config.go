@@ -48,12 +48,7 @@ packet in custody.`,
 		if len(args) > 0 {
 			return runSet(ctx, a, id, args[1:])
 		}
-		current := a.Config().MeshOf(id.Name)
-		r := newConfigResult(a, id, current.Custody)
-		if err := current.Check(); err != nil {
-			r.Warnings = append(r.Warnings, strings.Split(err.Error(), "\n")...)
-		}
-		return a.Print(r)
+		return a.Print(newConfigResult(a, id, a.Config().MeshOf(id.Name)))
 	})
 }
 
@@ -68,7 +63,9 @@ func runSet(ctx context.Context, a *command.Invocation, id *app.Identity, settin
 		values[key] = value
 		field(&after.Custody, key).Set(reflect.ValueOf(value))
 	}
-	if err := after.Check(); err != nil {
+	// An invalid value that is already in the file must not keep custody on.
+	onlyDisables := len(values) == 1 && values["enabled"] == false
+	if err := after.Check(); err != nil && !onlyDisables {
 		return apperr.Hintf(err, "nothing was changed; ace help config lists the bounds")
 	}
 	if err := confirmSwitch(ctx, a, id, before.Custody, after.Custody); err != nil {
@@ -78,7 +75,7 @@ func runSet(ctx context.Context, a *command.Invocation, id *app.Identity, settin
 	if err := c.Configure(values); err != nil {
 		return err
 	}
-	r := newConfigResult(a, id, after.Custody)
+	r := newConfigResult(a, id, after)
 	for _, key := range keys() {
 		if !field(&before.Custody, key).Equal(field(&after.Custody, key)) {
 			r.Changed = append(r.Changed, key)
@@ -165,8 +162,12 @@ type configResult struct {
 	Reloaded bool           `json:"reloaded"` // a running node has applied the change
 }
 
-func newConfigResult(a *command.Invocation, id *app.Identity, c custody.Config) configResult {
-	return configResult{Config: c, Changed: []string{}, Warnings: a.CustodyWarnings(id, c)}
+func newConfigResult(a *command.Invocation, id *app.Identity, c config.Mesh) configResult {
+	r := configResult{Config: c.Custody, Changed: []string{}, Warnings: a.CustodyWarnings(id, c.Custody)}
+	if err := c.Check(); err != nil {
+		r.Warnings = append(r.Warnings, strings.Split(err.Error(), "\n")...)
+	}
+	return r
 }
 
 func (r configResult) Render(p *view.Page) {

@@ -109,6 +109,62 @@ func TestDisablingErases(t *testing.T) {
 	})
 }
 
+// breakConfiguration enables custody in a file with invalid values in both tables.
+func (d *device) breakConfiguration() {
+	d.Write(".config/ace/config.toml", `default_identity = "default"
+[mesh]
+fanout = 99
+[identities.default.custody]
+enabled = true
+hold_ms = 0
+`)
+}
+
+func TestDisablingWorksWithInvalidConfiguration(t *testing.T) {
+	withAndWithoutNode(t, func(d *device, _ []string) {
+		d.breakConfiguration()
+		d.Says(0, "mesh.fanout: 99", "custody", "status")
+		d.Says(2, "nothing was changed", "custody", "config", "set", "enabled=false", "max_entries=1", "--yes")
+		d.has("custody status", ".enabled and .held.entries == 3")
+
+		reloaded := d.query("custody config set enabled=false --yes", ".reloaded")
+		if want := d.node != nil; (reloaded == "true") != want {
+			d.T.Errorf("reloaded is %s", reloaded)
+		}
+		d.has("custody status", ".enabled | not") // a node reports what it has in force
+		d.hasNoStore()
+	})
+}
+
+func TestInvalidHoldExpiresNothing(t *testing.T) {
+	t.Parallel()
+	d := newCustodian(t)
+	d.Deposit("default", "alice", absent)
+	d.breakConfiguration()
+	d.Ahead.Store(60)
+	d.Says(2, "custody.hold_ms: 0 is not above 0", "custody", "erase", "--expired", "--yes")
+	d.has("custody list", ".records | length == 1")
+}
+
+func TestNodeWithoutAddressWarns(t *testing.T) {
+	t.Parallel()
+	newCustodian(t).Says(0, "the node has no address", "mesh", "serve", "--idle-exit", "1ms")
+}
+
+func TestSendSaysWhatTheMeshCanDo(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t)
+	alice, bob := n.custodian(), n.device()
+	alice.befriend(bob)
+	bob.send(alice, "this brings a peer prekey")
+	alice.Must("pull")
+	n.relay.stop()
+	alice.Says(0, "the mesh is configured but not running", "send", bob.id, "one")
+	alice.serve()
+	alice.Says(0, "only the next attempt can go into custody", "send", bob.id, "two")
+	alice.Says(0, "cannot take it into custody", "send", bob.id, strings.Repeat("x", 33<<10))
+}
+
 func TestEveryWayToStopCustodyErases(t *testing.T) {
 	t.Parallel()
 	for name, stop := range map[string]func(*device){

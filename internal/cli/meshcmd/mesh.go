@@ -39,6 +39,9 @@ func meshState(ctx context.Context, a *command.Invocation) (*app.Identity, app.M
 	if err != nil {
 		return nil, app.MeshState{}, err
 	}
+	if err := a.Config().MeshOf(id.Name).Check(); err != nil {
+		a.Warn("the configuration is invalid: %v", err)
+	}
 	state, err := a.MeshState(ctx, id)
 	return id, state, err
 }
