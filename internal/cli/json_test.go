@@ -175,6 +175,8 @@ func admit(s *clitest.Stage, do func(...string) string, alice, bob string) {
 	do("--as", "bob", "contact", "forget", alice, "--dry-run")
 	do("--as", "bob", "contact", "forget", alice, "--yes")
 	do("--as", "bob", "why", alice, "--offline")
+	do("--as", "bob", "contact", "revoke", alice, "--dry-run")
+	do("--as", "bob", "contact", "revoke", alice, "--yes")
 }
 
 // inspect runs the commands that look into objects.
