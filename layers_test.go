@@ -23,10 +23,10 @@ const module = "github.com/ace-toolkit/ace"
 var layers = [][]string{
 	{"core/fault", "core/internal/sched", "core/audit", "internal/faultdisk", "internal/proxytest", "internal/sentences", "internal/span", "internal/spelling", "internal/testsize", "internal/termtext"},
 	{"core/wire", "core/suite", "core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint", "internal/tui/keymap", "internal/tui/theme"},
-	{"core/kel", "core/policy", "core/profile", "core/prekey", "core/safety", "internal/overrides", "core/store", "relaysvc/packetlog", "internal/userinput"},
+	{"core/kel", "core/policy", "core/profile", "core/prekey", "core/safety", "internal/overrides", "core/store", "relaysvc/packetlog", "relaysvc/internal/storerule", "internal/userinput"},
 	{"core/packet", "core/descriptor", "core/profile/delegation", "core/profile/commerce", "core/profile/task", "core/profile/revoke", "keystore", "relaysvc/relaydb", "internal/tomlfile"},
-	{"core/admission", "core/relayapi", "internal/custody", "internal/tui/deal", "internal/tui/draw"},
-	{"core/relayclient", "core/delivery", "relaysvc", "internal/mesh", "internal/tui/widget"},
+	{"core/admission", "core/relayapi", "relaysvc/internal/pgdb", "relaysvc/internal/store", "internal/custody", "internal/tui/deal", "internal/tui/draw"},
+	{"core/relayclient", "core/delivery", "relaysvc", "internal/pgtest", "internal/mesh", "internal/tui/widget"},
 	{"core", "relaysvc/loadgen", "relaysvc/relayadmin", "relaysvc/relayconf"},
 	{"internal/interop", "internal/echo", "internal/handler", "internal/mailbox", "internal/mailbox/mailboxtest", "internal/meshctl", "internal/token"},
 	{"internal/apperr"},
@@ -71,6 +71,7 @@ var owners = map[string][]string{
 	"go.uber.org/goleak":              {"internal/cli/clitest"},
 
 	"github.com/cloudflare/circl": {"core/suite"},
+	"github.com/jackc/pgx/v5":     {"relaysvc/internal/pgdb", "internal/pgtest"},
 	"github.com/rivo/uniseg":      {"internal/termtext", "internal/tui/draw"},
 	"golang.org/x/crypto":         {"core/suite", "keystore"},
 	"golang.org/x/sys":            {"core/suite", "keystore", "internal/cli/...", "internal/handler"},
@@ -97,7 +98,7 @@ var owners = map[string][]string{
 const pureBelow = 5
 
 var (
-	impure  = []string{"core/ownerfile", "internal/custody", "core/dial", "core/sqlconn", "internal/failpoint", "internal/proxytest", "internal/testsize", "core/store", "relaysvc/packetlog", "relaysvc/relaydb", "keystore", "internal/userinput", "internal/tomlfile"}
+	impure  = []string{"core/ownerfile", "internal/custody", "core/dial", "core/sqlconn", "internal/failpoint", "internal/proxytest", "internal/testsize", "core/store", "relaysvc/packetlog", "relaysvc/relaydb", "relaysvc/internal/pgdb", "keystore", "internal/userinput", "internal/tomlfile"}
 	effects = []string{"os", "os/exec", "os/signal", "net", "net/http", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "database/sql"}
 )
 

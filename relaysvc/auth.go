@@ -64,7 +64,7 @@ func (s *Server) authenticated(r *request, h relayapi.Headers, action string, pa
 		return fn(caller{
 			Caller: relaydb.Caller{
 				ACEID: h.ID, Incarnation: identity.Incarnation, Nonce: h.Nonce, Forget: r.now + nonceMemory,
-				Fetch: s.fetches(action, r.now),
+				Fetch: s.fetches(action, r.now), Signed: h.Timestamp,
 			},
 			identity: identity,
 			record:   record,

@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/relaysvc/internal/store"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
@@ -68,7 +69,7 @@ type directoryPage struct {
 
 // fill makes the page of a listing. Code: rate_limited (too many answers at the
 // same time).
-func (p *directoryPage) fill(ctx context.Context, db *relaydb.DB, l relaydb.Listing) error {
+func (p *directoryPage) fill(ctx context.Context, db store.Documents, l relaydb.Listing) error {
 	for {
 		p.page, p.last, p.more, p.short = relayapi.NewDirectoryPage(p.limit).Within(p.buffer.data), "", false, 0
 		err := db.Directory(ctx, l, p.add)

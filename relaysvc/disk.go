@@ -48,7 +48,7 @@ func (d *disk) below(floor int64) bool {
 // request without reading the body (07#send). Code: rate_limited.
 func storing(next route) route {
 	return func(s *Server, w http.ResponseWriter, r *request) error {
-		if s.disk.below(s.limits().DiskFloor) {
+		if s.storeFull() {
 			return fault.New(relayapi.RateLimited, "the relay's disk is full")
 		}
 		return next(s, w, r)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/relayapi"
+	"github.com/ace-toolkit/ace/relaysvc/internal/pgdb"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
@@ -25,6 +26,7 @@ var codes = map[relaydb.Refusal]fault.Code{
 	relaydb.OverBudget:    relayapi.RateLimited,
 	relaydb.DiskFull:      relayapi.RateLimited,
 	relaydb.Unknown:       fault.UnknownPeer,
+	pgdb.TooManyStreams:   relayapi.RateLimited,
 }
 
 // notPermitted is the message of every not_permitted: a sender cannot tell an

@@ -105,7 +105,7 @@ func (s *Server) serveLive(w http.ResponseWriter, _ *request) error { return s.t
 // no as soon as the relay drains, which is before it stops accepting.
 func (s *Server) serveReady(w http.ResponseWriter, r *request) error {
 	state := s.health(r.Context())
-	if state == healthOK && s.disk.below(s.limits().DiskFloor) {
+	if state == healthOK && s.storeFull() {
 		state = healthDiskFull
 	}
 	return s.tell(w, state)

@@ -97,6 +97,9 @@ func (h *hub) close(aceID string, st *stream) {
 	st.mu.Lock()
 	st.leave()
 	st.mu.Unlock()
+	if st.shared != nil {
+		st.shared.Leave()
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	t := h.topics[aceID]

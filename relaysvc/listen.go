@@ -66,7 +66,11 @@ func (l *listener) open(ctx context.Context, c caller) error {
 	if err := s.hub.open(ctx, l.aceID, st); err != nil {
 		return err
 	}
-	replayed, err := s.db.Newest(ctx, l.aceID, c.Incarnation)
+	var replayed string
+	err := s.share(ctx, c.Caller, st)
+	if err == nil {
+		replayed, err = s.db.Newest(ctx, l.aceID, c.Incarnation)
+	}
 	if err == nil {
 		// This runs after hub.open, so an unregister that it misses still ends the
 		// stream.
@@ -90,7 +94,7 @@ func (l *listener) begin(w http.ResponseWriter, r *request) error {
 	select {
 	case <-l.stream.ended:
 		l.server.hub.close(l.aceID, l.stream)
-		return errEnded
+		return l.errEnded()
 	default:
 	}
 	h := w.Header()
@@ -108,7 +112,7 @@ func (l *listener) begin(w http.ResponseWriter, r *request) error {
 	}
 	defer l.server.hub.close(l.aceID, l.stream)
 	if !l.stream.begin(newAnswerSink(w)) {
-		return errEnded
+		return l.errEnded()
 	}
 	w.WriteHeader(http.StatusOK)
 	forget(r.Header)
@@ -126,8 +130,14 @@ func forget(h http.Header) {
 	}
 }
 
-// errEnded refuses a stream whose registration ended while it was opened.
-var errEnded = fault.New(fault.NotRegistered, "the identity was unregistered while the stream was opening")
+// errEnded refuses a stream that was ended while it was opening. With a shared
+// store the cause may be a lost lease, so the client is asked to try again.
+func (l *listener) errEnded() error {
+	if l.server.cluster != nil {
+		return &fault.Error{Code: relayapi.RateLimited, Msg: "the stream was ended while it was opening", RetryAfter: 1}
+	}
+	return fault.New(fault.NotRegistered, "the identity was unregistered while the stream was opening")
+}
 
 // maxChunkedTail is the number of bytes that may follow the header of a chunked
 // listen request. A proxy can forward an empty HTTP/2 body as a final chunk that

@@ -94,7 +94,7 @@ func (s *Server) storeStats(ctx context.Context, now int64) (relaydb.Stats, erro
 
 // writeDisk writes the metrics that need no response from the store.
 func (s *Server) writeDisk(e *exposition) {
-	if free, err := s.disk.free(); err == nil {
+	if free, err := s.disk.free(); err == nil && s.cluster == nil {
 		e.gauge("disk_free_bytes", "Bytes free on the disk of the store.", float64(free))
 	}
 	e.gauge("disk_floor_bytes", "Free bytes below which the relay refuses new data.", float64(s.limits().DiskFloor))

@@ -41,6 +41,10 @@ func (s *Server) register(ctx context.Context, r *relayapi.Registration, network
 			return err
 		}
 		status, err = r.Against(record, horizon(seen))
+		if status == relayapi.Idempotent && s.cluster != nil {
+			// The first attempt may still be waiting for streams to end.
+			s.cluster.AwaitRevocation(ctx, r.ACEID)
+		}
 		if err != nil || status == relayapi.Idempotent {
 			return err
 		}

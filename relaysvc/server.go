@@ -14,10 +14,13 @@ import (
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
+	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/relaysvc/internal/pgdb"
+	"github.com/ace-toolkit/ace/relaysvc/internal/store"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
@@ -36,7 +39,10 @@ type Config struct {
 	// Open lets a development relay with a PublicURL listen on any address.
 	Open bool
 	// DBPath is the database file. A missing folder is created with mode 0700.
+	// With Database, only its folder is used, and each instance needs its own.
 	DBPath string
+	// Database selects PostgreSQL as the store. Default: SQLite at DBPath.
+	Database Database
 	// TrustedProxies are the reverse proxies whose X-Forwarded-For header is
 	// trusted. Default: none.
 	TrustedProxies []netip.Prefix
@@ -125,6 +131,9 @@ func (c *Config) Check() error {
 			return fault.Wrapf(fault.InvalidArgument, err, "public URL")
 		}
 	}
+	if err := c.Database.check(); err != nil {
+		return err
+	}
 	if err := c.Limits.check(); err != nil {
 		return err
 	}
@@ -195,9 +204,11 @@ type Server struct {
 	config   Config
 	audience string // canonical public URL; set before the first request
 	basePath string // path of the public URL, "" if it has none
-	db       *relaydb.DB
-	kels     *kel.Cache // of the logs in documents
-	states   *states    // of the logs in the store
+	db       store.Store
+	cluster  *pgdb.DB        // db, if it is shared with other instances; otherwise nil
+	folder   *ownerfile.Lock // of the data folder, if cluster is set
+	kels     *kel.Cache      // of the logs in documents
+	states   *states         // of the logs in the store
 	hub      *hub
 	waker    *waker // nil where wake hints are not offered
 	limiter  *limiter
@@ -254,24 +265,19 @@ func New(c Config) (*Server, error) {
 			return nil, err
 		}
 	}
-	if s.db, err = relaydb.OpenWith(context.Background(), c.DBPath, c.Clock(), s.storeOptions()); err != nil {
+	if err := s.openStore(context.Background()); err != nil {
 		return nil, err
 	}
-	s.workers = newWorkerPool(workerCount)
-	if err := s.db.SetHome(context.Background(), s.audience); err != nil {
-		return nil, errors.Join(err, s.Close())
-	}
-	s.warnClockGap()
 	if c.offersWakes() {
 		s.waker = newWaker(c, s.db, s.hub.listening, s.log, &s.metrics.wakes)
+		s.waker.cluster = s.cluster
 	}
 	return s, nil
 }
 
 // warnClockGap logs if the store is keeping queued packets that the clock says have
 // aged while the relay was down.
-func (s *Server) warnClockGap() {
-	gap := s.db.ClockGap()
+func (s *Server) warnClockGap(gap int64) {
 	if gap == 0 {
 		return
 	}
@@ -300,7 +306,11 @@ func (s *Server) Close() error {
 	<-s.hub.empty
 	s.workers.close()
 	defer s.prober.close()
-	return s.db.Close()
+	err := s.db.Close()
+	if s.folder != nil {
+		err = errors.Join(err, s.folder.Release())
+	}
+	return err
 }
 
 // sweep periodically deletes expired data until ctx is cancelled.
@@ -315,6 +325,9 @@ func (s *Server) sweep(ctx context.Context) {
 		}
 		now := s.config.Clock()
 		s.limiter.forget(now)
+		if s.cluster != nil {
+			s.waker.rescan() // another instance may have died before it scheduled a wake
+		}
 		if err := s.db.Sweep(ctx, now); err != nil && ctx.Err() == nil {
 			s.log.Error("sweep failed", "error", err)
 		}

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/ace-toolkit/ace/relaysvc/internal/pgdb"
 )
 
 // stream is the sending half of one listen stream.
@@ -14,6 +16,10 @@ type stream struct {
 	slow  time.Duration  // for one frame
 	woken chan time.Time // holds when there began to be something to read
 	ended chan struct{}  // closed when over is set
+
+	// These are set before the stream begins, if the store is shared.
+	shared *pgdb.Stream
+	leased func() bool // whether this instance may send frames
 
 	frame sync.Mutex // held while a frame is written
 
@@ -71,6 +77,8 @@ func (st *stream) poke(now time.Time) {
 	}
 }
 
+func (st *stream) wake() { st.poke(time.Now()) }
+
 // hold lets no frame begin until resume or end. One in progress goes on.
 func (st *stream) hold() {
 	st.mu.Lock()
@@ -120,6 +128,9 @@ func (st *stream) send(frame []byte) bool {
 		st.moved.Wait()
 	}
 	out := st.out
+	if st.leased != nil && !st.leased() {
+		out = nil
+	}
 	if out != nil {
 		_ = out.SetWriteDeadline(time.Now().Add(st.slow))
 	}

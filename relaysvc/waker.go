@@ -15,6 +15,8 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/relaysvc/internal/pgdb"
+	"github.com/ace-toolkit/ace/relaysvc/internal/store"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
@@ -31,6 +33,8 @@ const (
 	wakesAtOnce = 32
 	// wakeRetry is the pause before the second and last attempt of a wake.
 	wakeRetry = time.Second
+	// wakeClaimMargin is how much longer a claim lasts than the two attempts.
+	wakeClaimMargin = 20 * time.Second
 	// wakeMaxSleep limits the sleep until the next wake, because the clock may
 	// change. It is also the pause after a store failure.
 	wakeMaxSleep = 30 * time.Second
@@ -41,7 +45,8 @@ const (
 // there is a wake registration. Due wakes are kept in the store and survive a
 // restart.
 type waker struct {
-	db        *relaydb.DB
+	db        store.Wakes
+	cluster   *pgdb.DB // db, if other instances send wakes too
 	clock     func() int64
 	interval  int64 // least seconds between two wakes of one identity
 	timeout   time.Duration
@@ -59,20 +64,22 @@ type waker struct {
 	all   bool            // check all recipients instead of those in noted
 }
 
-func newWaker(c Config, db *relaydb.DB, listening func(string) bool, log *slog.Logger, results *[outcomes]counter) *waker {
+func newWaker(c Config, db store.Wakes, listening func(string) bool, log *slog.Logger, results *[outcomes]counter) *waker {
 	return &waker{
 		db:        db,
 		clock:     c.Clock,
 		interval:  int64(c.Timeouts.WakeInterval / time.Second),
 		timeout:   c.Timeouts.Wake,
 		listening: listening,
-		unwoken:   db.Unwoken,
-		client:    newWakeClient(c),
-		log:       log,
-		results:   results,
-		changed:   make(chan struct{}, 1),
-		disarmed:  make(chan struct{}, 1),
-		noted:     map[string]bool{},
+		unwoken: func(ctx context.Context, aceIDs []string, now int64) ([]string, error) {
+			return db.Unwoken(ctx, aceIDs, now)
+		},
+		client:   newWakeClient(c),
+		log:      log,
+		results:  results,
+		changed:  make(chan struct{}, 1),
+		disarmed: make(chan struct{}, 1),
+		noted:    map[string]bool{},
 		// Entries that were queued right before the relay ended.
 		all: true,
 	}
@@ -189,6 +196,14 @@ func (w *waker) failed(ctx context.Context, err error) {
 	if ctx.Err() == nil {
 		w.log.Error("wakes failed", "error", err)
 	}
+	w.rescan()
+}
+
+// rescan makes the next query cover all recipients.
+func (w *waker) rescan() {
+	if w == nil {
+		return
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.all = true
@@ -248,6 +263,9 @@ func (w *waker) start(ctx context.Context, due []relaydb.Wake, inFlight map[int6
 
 // send makes up to two attempts at a wake and records the result.
 func (w *waker) send(ctx context.Context, wake relaydb.Wake) {
+	if !w.claim(ctx, wake) {
+		return
+	}
 	at := w.clock()
 	status, err := w.post(ctx, wake)
 	if again(status, err) && sleep(ctx, wakeRetry) {
@@ -265,6 +283,19 @@ func (w *waker) send(ctx context.Context, wake relaydb.Wake) {
 		result = outcomeOK
 	}
 	w.results[result].Inc()
+}
+
+// claim reports whether this instance is the one to send a wake.
+func (w *waker) claim(ctx context.Context, wake relaydb.Wake) bool {
+	if w.cluster == nil {
+		return true
+	}
+	claimed, err := w.cluster.ClaimWake(ctx, wake, int64((2*w.timeout+wakeClaimMargin)/time.Second))
+	if err != nil {
+		w.failed(ctx, err)
+		sleep(ctx, wakeRetry)
+	}
+	return claimed
 }
 
 // again reports whether a failed attempt is worth retrying.

@@ -39,8 +39,12 @@ func newWorkerPool(size int) *workerPool {
 }
 
 // run calls fn on a worker and waits for it. A panic is raised again in the
-// caller. fn must not call run or wait for a client.
+// caller. fn must not call run or wait for a client. A nil pool calls fn directly.
 func (c *workerPool) run(fn func()) {
+	if c == nil {
+		fn()
+		return
+	}
 	t := c.spare.Get().(*task)
 	t.do = fn
 	c.work <- t
@@ -55,6 +59,9 @@ func (c *workerPool) run(fn func()) {
 
 // close stops the workers. run must not be called afterwards.
 func (c *workerPool) close() {
+	if c == nil {
+		return
+	}
 	close(c.work)
 	c.tasks.Wait()
 }

@@ -127,6 +127,7 @@ type Options struct {
 	// Before is called before each change to the packet log, for tests.
 	Before func(packetlog.Change) error
 
+	moving      bool  // open the store even if it is marked as moved
 	segmentSize int64 // of the packet log, for tests
 	groupsAhead int   // unsynced batches allowed, for tests
 }
@@ -213,6 +214,9 @@ func (d *DB) loadTimes(ctx context.Context, now int64) error {
 	marks, err := d.marks(ctx)
 	if err != nil {
 		return err
+	}
+	if marks[markMove] != 0 && !d.options.moving {
+		return fault.Wrap(fault.StorageFailed, ErrMoved)
 	}
 	d.lastBackup.Store(marks[markBackup])
 	return d.startClock(ctx, marks, now)

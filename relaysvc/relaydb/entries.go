@@ -5,9 +5,8 @@ import (
 	"crypto/sha256"
 	"errors"
 	"slices"
-	"strconv"
-	"strings"
 
+	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
 	"github.com/ace-toolkit/ace/relaysvc/packetlog"
 )
 
@@ -137,7 +136,7 @@ func (r *reading) entries() error {
 		}
 		// All that was found is put aside, which is not the end of the queue.
 		last := found[len(found)-1]
-		r.span.After = streamID(last.generation, last.seq)
+		r.span.After = storerule.StreamID(last.generation, last.seq)
 	}
 }
 
@@ -170,7 +169,7 @@ func (r *reading) find(id int64) (found []located, size int64, err error) {
 		return nil, 0, err
 	}
 	defer s.Reset()
-	generation, seq := parseStreamID(r.span.After)
+	generation, seq := storerule.ParseStreamID(r.span.After)
 	for i, v := range [...]int64{id, generation, seq, r.span.Now, r.log.Synced(), r.span.Entries} {
 		s.BindInt(i+1, v)
 	}
@@ -250,7 +249,7 @@ func (r *reading) give(f *located, packet []byte, entries int, size int64) (goOn
 	if int64(len(packet)) != f.size || sha256.Sum256(packet) != f.digest {
 		return false, altered("the digest does not match")
 	}
-	return r.yield(Entry{StreamID: streamID(f.generation, f.seq), Packet: packet, Entries: entries, Bytes: size}), nil
+	return r.yield(Entry{StreamID: storerule.StreamID(f.generation, f.seq), Packet: packet, Entries: entries, Bytes: size}), nil
 }
 
 const selectNewest = `
@@ -268,25 +267,6 @@ func (d *DB) Newest(ctx context.Context, aceID string, incarnation int64) (strin
 		return "", err
 	case !ok:
 		return "", Changed
-	case seq == 0:
-		return streamID(0, 0), nil
 	}
-	return streamID(d.generation, seq), nil
-}
-
-func streamID(generation, seq int64) string {
-	var b [41]byte
-	return string(strconv.AppendInt(append(strconv.AppendInt(b[:0], generation, 10), '-'), seq, 10))
-}
-
-// parseStreamID returns the two numbers of a stream ID. One too great for an
-// int64 is above every number ever given and stays so.
-func parseStreamID(s string) (generation, seq int64) {
-	a, b, _ := strings.Cut(s, "-")
-	return parseHalf(a), parseHalf(b)
-}
-
-func parseHalf(s string) int64 {
-	n, _ := strconv.ParseInt(s, 10, 64) // the greatest int64 for a number above it, 0 for ""
-	return n
+	return storerule.NewestID(d.generation, seq), nil
 }

@@ -222,6 +222,9 @@ type Caller struct {
 	// Fetch is the time of a request with which the endpoint fetches or
 	// acknowledges, which arms its wake registration; 0 for any other.
 	Fetch int64
+	// Signed is the request's timestamp. A shared store refuses with Changed if it
+	// was restored since then.
+	Signed int64
 }
 
 // Spend reserves the caller's nonce. Refusals: Changed, Replayed.

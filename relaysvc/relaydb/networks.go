@@ -4,6 +4,8 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+
+	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
 )
 
 // What is stored of an identity is charged to the client network it registered
@@ -16,7 +18,7 @@ import (
 
 // horizonBytes is an upper bound of the rows and index entries of an identity
 // that have a fixed size.
-const horizonBytes = 1024
+const horizonBytes = storerule.HorizonBytes
 
 // chargedBytes is what an identity i is charged for.
 const chargedBytes = `(1024
@@ -78,7 +80,7 @@ func (t *tx) chargeNetwork(network string, delta, budget int64) error {
 	if _, err := t.row("SELECT stored FROM networks WHERE network = ?", []any{network}, &stored); err != nil {
 		return err
 	}
-	if delta > 0 && budget > 0 && stored+delta > budget {
+	if storerule.OverBudget(stored, delta, budget) {
 		return OverBudget
 	}
 	if _, err := t.exec(`

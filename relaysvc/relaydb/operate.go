@@ -3,6 +3,8 @@ package relaydb
 import (
 	"context"
 	"database/sql"
+
+	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
 )
 
 // The operator's decisions. None of them is part of the protocol; each keeps
@@ -105,9 +107,7 @@ func (d *DB) Purge(ctx context.Context, aceID string, now int64) error {
 		case !registered:
 			return NotRegistered
 		}
-		// The barrier is above every registration that was accepted, or one of
-		// them could be played back.
-		return t.retire(id, max(now, registeredAt), now)
+		return t.retire(id, storerule.PurgeBarrier(now, registeredAt), now)
 	})
 }
 

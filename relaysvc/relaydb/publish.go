@@ -1,6 +1,10 @@
 package relaydb
 
-import "context"
+import (
+	"context"
+
+	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
+)
 
 // Descriptor is a verified PublishedAgent to store.
 type Descriptor struct {
@@ -79,14 +83,13 @@ func (t *tx) replace(id int64, query string, size int, budget int64) error {
 // newer refuses a document that is older than the stored one of the same KEL,
 // or as old with other claims. One of an earlier KEL bounds nothing.
 func (t *tx) newer(table string, id int64, kelEnd string, issuedAt int64, claims string) error {
-	var storedAt int64
-	var storedClaims string
+	var stored storerule.Version
 	ok, err := t.row("SELECT issued_at, claims FROM "+table+" WHERE identity = ? AND kel_end = ?",
-		[]any{id, kelEnd}, &storedAt, &storedClaims)
+		[]any{id, kelEnd}, &stored.IssuedAt, &stored.Claims)
 	if err != nil || !ok {
 		return err
 	}
-	if issuedAt < storedAt || issuedAt == storedAt && claims != storedClaims {
+	if !(storerule.Version{IssuedAt: issuedAt, Claims: claims}).Replaces(stored) {
 		return NotNewer
 	}
 	return nil

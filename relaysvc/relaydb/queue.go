@@ -2,11 +2,10 @@ package relaydb
 
 import (
 	"context"
-	"encoding/hex"
 
 	"github.com/ace-toolkit/ace/core/sqlconn"
-	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
 )
 
 // Packet is a packet on its way to a recipient's queue.
@@ -35,6 +34,14 @@ type Room struct {
 	// NetworkQueued bounds the bytes queued for all identities that
 	// registered from the recipient's client network.
 	NetworkQueued int64
+}
+
+func (r *Room) share() storerule.Usage {
+	return storerule.Usage{Entries: r.SenderEntries, Bytes: r.SenderBytes}
+}
+
+func (q *queueTotals) used() storerule.Usage {
+	return storerule.Usage{Entries: q.entries, Bytes: q.bytes}
 }
 
 // Recipient is what the store says of a packet's recipient.
@@ -159,7 +166,7 @@ func (t *tx) duplicate(q *queueTotals, p *Packet) (bool, error) {
 	s := t.packets.selectDuplicate
 	s.BindInt(1, q.id)
 	var key [32]byte
-	s.BindBlob(2, appendSenderKey(key[:0], p.From))
+	s.BindBlob(2, storerule.AppendSenderKey(key[:0], p.From))
 	s.BindBlob(3, p.Digest)
 	ok, err := s.Step()
 	if err != nil || !ok {
@@ -181,12 +188,9 @@ func (t *tx) room(q *queueTotals, p *Packet, room *Room) error {
 }
 
 func (t *tx) roomWithPermit(q *queueTotals, p *Packet, room *Room) error {
-	entries, bytes := room.Entries, room.Bytes
-	if q.quotaEntries > 0 {
-		entries, bytes = q.quotaEntries, q.quotaBytes
-	}
+	limit := storerule.QueueLimit(storerule.Usage{Entries: room.Entries, Bytes: room.Bytes}, storerule.Usage{Entries: q.quotaEntries, Bytes: q.quotaBytes})
 	size := int64(len(p.Raw))
-	if q.entries >= entries || q.bytes+size > bytes {
+	if storerule.QueueFull(q.used(), size, limit) {
 		freed, err := t.expireQueue(q.id, p.passed)
 		if err != nil {
 			return err
@@ -197,7 +201,7 @@ func (t *tx) roomWithPermit(q *queueTotals, p *Packet, room *Room) error {
 		if q, err = t.queue(p.To); err != nil {
 			return err
 		}
-		if q.entries >= entries || q.bytes+size > bytes {
+		if storerule.QueueFull(q.used(), size, limit) {
 			return Full
 		}
 	}
@@ -210,10 +214,7 @@ func (t *tx) roomWithPermit(q *queueTotals, p *Packet, room *Room) error {
 // share refuses a packet that would take more than its sender's share of the
 // queue (07#send). It is counted only when the queue holds as much.
 func (t *tx) share(q *queueTotals, p *Packet, room *Room) error {
-	size := int64(len(p.Raw))
-	manyEntries := room.SenderEntries > 0 && q.entries >= room.SenderEntries
-	manyBytes := room.SenderBytes > 0 && q.bytes+size > room.SenderBytes
-	if !manyEntries && !manyBytes {
+	if !storerule.ShareFull(q.used(), int64(len(p.Raw)), room.share()) {
 		return nil
 	}
 	full, err := t.shareIsFull(q.id, p, room)
@@ -235,12 +236,11 @@ func (t *tx) share(q *queueTotals, p *Packet, room *Room) error {
 const selectShare = "SELECT count(*), coalesce(sum(size), 0) FROM entries WHERE identity = ? AND sender = ?"
 
 func (t *tx) shareIsFull(id int64, p *Packet, room *Room) (bool, error) {
-	var entries, bytes int64
-	if _, err := t.row(selectShare, []any{id, senderKey(p.From)}, &entries, &bytes); err != nil {
+	var used storerule.Usage
+	if _, err := t.row(selectShare, []any{id, senderKey(p.From)}, &used.Entries, &used.Bytes); err != nil {
 		return false, err
 	}
-	return room.SenderEntries > 0 && entries >= room.SenderEntries ||
-		room.SenderBytes > 0 && bytes+int64(len(p.Raw)) > room.SenderBytes, nil
+	return storerule.ShareFull(used, int64(len(p.Raw)), room.share()), nil
 }
 
 // budget refuses a packet that would take more than the recipient's client
@@ -253,7 +253,7 @@ func (t *tx) budget(p *Packet, room *Room) error {
 	if err != nil {
 		return err
 	}
-	if q.network.queued+int64(len(p.Raw)) > room.NetworkQueued {
+	if storerule.OverBudget(q.network.queued, int64(len(p.Raw)), room.NetworkQueued) {
 		return OverBudget
 	}
 	return nil
@@ -279,7 +279,7 @@ func (t *tx) roomForStranger(q *queueTotals, p *Packet, room *Room) error {
 	if _, err := t.row(selectStrangers, []any{p.Network, q.id, p.Now}, &strangers, &ofNetwork); err != nil {
 		return err
 	}
-	if strangers >= room.Strangers || ofNetwork >= room.PerNetwork {
+	if storerule.AllowanceFull(strangers, ofNetwork, room.Strangers, room.PerNetwork) {
 		return Full
 	}
 	return t.budget(p, room)
@@ -318,7 +318,7 @@ func (t *tx) append(q *queueTotals, p *Packet) {
 		s.network = []byte(p.Network)
 	}
 	var key [32]byte
-	s.sender = appendSenderKey(key[:0], p.From)
+	s.sender = storerule.AppendSenderKey(key[:0], p.From)
 	t.metadata = s.append(t.metadata[:0])
 	place := t.batch.Add(t.metadata, p.Raw)
 	t.uses = append(t.uses, used{place, int64(len(p.Raw)) + metadataSize})
@@ -357,7 +357,7 @@ func (t *tx) insertEntry(q *queueTotals, p *Packet) (bool, error) {
 		s.BindNull(6)
 	}
 	var key [32]byte
-	s.BindBlob(7, appendSenderKey(key[:0], p.From))
+	s.BindBlob(7, storerule.AppendSenderKey(key[:0], p.From))
 	s.BindInt(8, int64(len(p.Raw)))
 	s.BindBlob(9, p.Digest)
 	s.BindInt(10, t.batch.Next())
@@ -369,17 +369,7 @@ func (t *tx) insertEntry(q *queueTotals, p *Packet) (bool, error) {
 
 // senderKey is what stands for a sender in a row: the 32 bytes of the digest
 // that an ACE ID consists of.
-func senderKey(aceID string) []byte { return appendSenderKey(nil, aceID) }
-
-func appendSenderKey(b []byte, aceID string) []byte {
-	if !wire.IsACEID(aceID) {
-		return append(b, aceID...)
-	}
-	var digits [64]byte
-	copy(digits[:], aceID[len(aceID)-len(digits):])
-	key, _ := hex.AppendDecode(b, digits[:]) // the grammar of an ACE ID allows nothing else
-	return key
-}
+func senderKey(aceID string) []byte { return storerule.AppendSenderKey(nil, aceID) }
 
 // removeTwin removes the expired entry with the digest of p.
 func (t *tx) removeTwin(q *queueTotals, p *Packet) (*queueTotals, error) {

@@ -2,11 +2,11 @@ package relaydb
 
 import (
 	"context"
-	"math"
 
 	sqlite3 "modernc.org/sqlite/lib"
 
 	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
 )
 
 // removeBatch and removeBytes bound what one step of a removal deletes. What is
@@ -20,8 +20,7 @@ const (
 // A long queue takes several transactions, so that nobody waits for the whole;
 // the nonce is spent in the first. Refusals: Changed, Replayed.
 func (d *DB) Ack(ctx context.Context, c Caller, through string) error {
-	generation, seq := parseStreamID(through)
-	var id int64
+	var id, generation, seq int64
 	var more bool
 	err := d.write(ctx, func(t *tx) error {
 		var err error
@@ -33,9 +32,7 @@ func (d *DB) Ack(ctx context.Context, c Caller, through string) error {
 		if _, err := t.row("SELECT last_seq FROM queues WHERE identity = ?", []any{id}, &last); err != nil {
 			return err
 		}
-		if generation >= t.generation {
-			generation, seq = t.generation, min(last, atLeast(generation > t.generation, seq))
-		}
+		generation, seq = storerule.AckLimit(through, t.generation, last)
 		more, err = t.removeSome(matchThrough, id, generation, seq)
 		return err
 	})
@@ -47,13 +44,6 @@ func (d *DB) Ack(ctx context.Context, c Caller, through string) error {
 		})
 	}
 	return err
-}
-
-func atLeast(beyond bool, seq int64) int64 {
-	if beyond {
-		return math.MaxInt64
-	}
-	return seq
 }
 
 const matchThrough = "identity = ? AND (generation, seq) <= (?, ?)"

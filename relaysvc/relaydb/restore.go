@@ -8,11 +8,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/ownerfile"
+	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
 	"github.com/ace-toolkit/ace/relaysvc/packetlog"
 )
 
@@ -94,7 +94,7 @@ func replace(ctx context.Context, path string, with replacement) (Restored, erro
 		return Restored{}, fault.Wrapf(fault.StorageFailed, fs.ErrExist, "%s already holds a relay's store", path)
 	}
 	r := Restored{Report: with.report, Packets: packets}
-	r.Generation = nextGeneration(with.now, generation, r.Generation)
+	r.Generation = storerule.NextGeneration(with.now, generation, r.Generation)
 	fresh := path + ".restoring"
 	defer func() { _ = removeStore(fresh) }()
 	if err := with.prepare(fresh, r.Generation); err != nil {
@@ -137,10 +137,6 @@ func CheckBackup(ctx context.Context, path string) (Report, error) {
 	}
 	return report, nil
 }
-
-// nextGeneration returns a generation above the known ones. It is at least now,
-// because a lost store may have used a later generation than the backup.
-func nextGeneration(now int64, known ...int64) int64 { return max(slices.Max(known)+1, now) }
 
 // generationOf returns the generation of the store at path and the pattern of
 // its packet log. The generation is 0 for a missing file and 1 for an unreadable

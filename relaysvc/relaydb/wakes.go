@@ -131,6 +131,15 @@ type Wake struct {
 	identity, serial int64
 }
 
+// NewWake returns a due wake for another store implementation. key identifies the
+// registration, and serial counts the wakes that became due for it.
+func NewWake(target WakeTarget, dueAt, key, serial int64) Wake {
+	return Wake{WakeTarget: target, DueAt: dueAt, identity: key, serial: serial}
+}
+
+// Serial distinguishes the wakes of one registration.
+func (w Wake) Serial() int64 { return w.serial }
+
 // Key tells the registrations of different identities apart.
 func (w Wake) Key() int64 { return w.identity }
 

@@ -1,0 +1,121 @@
+package relaysvc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/relaysvc/internal/pgdb"
+	"github.com/ace-toolkit/ace/relaysvc/relaydb"
+)
+
+// DatabaseURL is a PostgreSQL connection URL, such as
+// postgres://USER:PASSWORD@HOST/DATABASE. It is hidden when formatted or logged.
+type DatabaseURL string
+
+// String returns "" for an empty URL and a placeholder otherwise.
+func (u DatabaseURL) String() string {
+	if u == "" {
+		return ""
+	}
+	return "(hidden)"
+}
+
+// Format implements [fmt.Formatter], so that no verb shows the URL.
+func (u DatabaseURL) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, u.String()) }
+
+// MarshalText hides the URL from encoders and structured logs.
+func (u DatabaseURL) MarshalText() ([]byte, error) { return []byte(u.String()), nil }
+
+// Check validates the form of the URL. An empty URL is valid.
+func (u DatabaseURL) Check() error {
+	if u == "" {
+		return nil
+	}
+	return pgdb.CheckURL(string(u))
+}
+
+// Database selects a PostgreSQL database that any number of relay instances can
+// share. The zero value selects SQLite.
+type Database struct {
+	// URL is the connection URL. The first start creates the tables.
+	URL DatabaseURL
+	// ListenURL is a direct connection for notifications, if URL names a transaction
+	// pooler. Default: URL.
+	ListenURL DatabaseURL
+	// MaxBytes is the size of the queued packets and stored documents at which the
+	// relay refuses new data. It replaces Limits.DiskFloor. Default: no limit.
+	MaxBytes int64
+}
+
+func (d Database) check() error {
+	if err := errors.Join(d.URL.Check(), d.ListenURL.Check()); err != nil {
+		return fault.Wrapf(fault.InvalidArgument, err, "the database URL")
+	}
+	return nil
+}
+
+func (d Database) open(ctx context.Context, o relaydb.Options, clock func() int64, log *slog.Logger) (*pgdb.DB, error) {
+	return pgdb.Open(ctx, pgdb.Options{
+		Options: o, URL: string(d.URL), ListenURL: string(d.ListenURL), MaxBytes: d.MaxBytes, Clock: clock, Log: log,
+	})
+}
+
+// OfflineDatabase is a PostgreSQL store that is open for maintenance. It does not
+// count as a relay instance.
+type OfflineDatabase struct {
+	db    *pgdb.DB
+	clock func() int64
+}
+
+// OpenDatabase connects to a store and creates its tables if they are missing.
+// clock returns Unix seconds. Codes: invalid_argument, storage_failed.
+func OpenDatabase(ctx context.Context, d Database, clock func() int64) (*OfflineDatabase, error) {
+	db, err := d.open(ctx, relaydb.Options{Generation: clock()}, clock, nil)
+	if err != nil {
+		return nil, err
+	}
+	return &OfflineDatabase{db, clock}, nil
+}
+
+// Close closes the connections.
+func (o *OfflineDatabase) Close() error { return o.db.Close() }
+
+// Name returns the host, port and name of the database, without any secret.
+func (o *OfflineDatabase) Name() string { return o.db.Name() }
+
+// Used reports whether the store has data. Codes: storage_failed, lock_busy (an
+// instance is running).
+func (o *OfflineDatabase) Used(ctx context.Context) (bool, error) { return o.db.Used(ctx) }
+
+// Backup is [Operator.Backup].
+func (o *OfflineDatabase) Backup(ctx context.Context, path string) (relaydb.Backup, error) {
+	return o.db.Backup(ctx, path, o.clock())
+}
+
+// Verify is [Operator.Verify].
+func (o *OfflineDatabase) Verify(ctx context.Context) (relaydb.Report, error) {
+	return o.db.Verify(ctx)
+}
+
+// Restore replaces the data with a backup of either kind of store, and starts a new
+// generation of stream IDs. Existing data is deleted, and only with force. Codes:
+// storage_failed (with fs.ErrExist if force is needed), lock_busy.
+func (o *OfflineDatabase) Restore(ctx context.Context, backup string, force bool) (relaydb.Report, error) {
+	return o.db.Restore(ctx, backup, force)
+}
+
+// Adopt starts a new generation of stream IDs after the database was restored with
+// other tools. Codes: storage_failed, lock_busy.
+func (o *OfflineDatabase) Adopt(ctx context.Context) (relaydb.Report, error) { return o.db.Adopt(ctx) }
+
+// Migrate moves the SQLite store at path into the empty database and keeps its
+// stream IDs. The SQLite store can then no longer be served. After an interruption,
+// call Migrate again. progress gets the number of packets copied and their total.
+// Codes: storage_failed, lock_busy.
+func (o *OfflineDatabase) Migrate(ctx context.Context, path string, progress func(done, total int)) (relaydb.Report, error) {
+	return o.db.Migrate(ctx, path, progress)
+}

@@ -1,0 +1,198 @@
+package pgdb
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"errors"
+	"io/fs"
+	"net"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/ace-toolkit/ace/core/fault"
+)
+
+//go:embed schema.sql
+var schema string
+
+const (
+	version         = 1  // of schema.sql
+	poolConnections = 16 // unless the URL sets pool_max_conns
+	connectTimeout  = 5 * time.Second
+	setUpTimeout    = time.Minute
+)
+
+// CheckURL validates the form of a connection URL without reading any file. Its
+// error never quotes the URL.
+func CheckURL(text string) error {
+	scheme, rest, _ := strings.Cut(text, "://")
+	if scheme != "postgres" && scheme != "postgresql" {
+		return errors.New("must be a URL such as postgres://USER:PASSWORD@HOST/DATABASE")
+	}
+	// With an unescaped / ? or # in the password, parts of it would be taken for the
+	// port or the database name, which errors show.
+	end := strings.IndexAny(rest, "/?#")
+	if _, err := url.Parse(text); err != nil || end >= 0 && strings.Contains(rest[end:], "@") {
+		return errors.New("is not a valid URL; check the port, and percent-encode special characters in the password, such as %2F for / and %40 for @")
+	}
+	return nil
+}
+
+func parseURL(text string) (*pgxpool.Config, error) {
+	if err := CheckURL(text); err != nil {
+		return nil, fault.Wrapf(fault.InvalidArgument, err, "the database URL")
+	}
+	c, err := pgxpool.ParseConfig(text)
+	if file, ok := errors.AsType[*fs.PathError](err); ok {
+		return nil, fault.Wrapf(fault.InvalidArgument, file, "the database URL names a file that cannot be read")
+	}
+	if err != nil { // its text quotes the URL
+		return nil, fault.New(fault.InvalidArgument, "the database URL has an invalid port or parameter; check sslmode, the certificate files and any numbers")
+	}
+	if !strings.Contains(text, "pool_max_conns=") {
+		c.MaxConns = poolConnections
+	}
+	conn := c.ConnConfig
+	conn.ConnectTimeout = cmp.Or(conn.ConnectTimeout, connectTimeout)
+	conn.RuntimeParams["application_name"] = cmp.Or(conn.RuntimeParams["application_name"], "ace relay")
+	// Named statements do not survive a transaction pooler, and their cached plans
+	// would outlive the table sizes that they were made for.
+	conn.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
+	if conn.ValidateConnect == nil { // picks the primary from a list of hosts
+		conn.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
+	}
+	conn.OnNotice = func(c *pgconn.PgConn, n *pgconn.Notice) {
+		if n.SeverityUnlocalized == "WARNING" {
+			c.CustomData()[warningKey] = n.Message
+		}
+	}
+	return c, nil
+}
+
+// connect creates the pools, which connect on first use.
+func (d *DB) connect() error {
+	if _, err := parseURL(cmp.Or(d.options.ListenURL, d.options.URL)); err != nil {
+		return err
+	}
+	c, err := parseURL(d.options.URL)
+	if err != nil {
+		return err
+	}
+	control := c.Copy()
+	control.MinConns, control.MaxConns = 0, 2
+	if d.pool, err = pgxpool.NewWithConfig(context.Background(), c); err != nil {
+		return storage(err)
+	}
+	if d.control, err = pgxpool.NewWithConfig(context.Background(), control); err != nil {
+		d.pool.Close()
+	}
+	return storage(err)
+}
+
+// Name returns the host, port and name of the database, without any secret.
+func (d *DB) Name() string {
+	c := d.pool.Config().ConnConfig
+	return "postgres://" + net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port))) + "/" + cmp.Or(c.Database, c.User)
+}
+
+// lockSchema serialises creating, filling and joining the store.
+const lockSchema = "SELECT pg_advisory_xact_lock(hashtextextended('ace relay ' || coalesce(current_schema(), ''), 0))"
+
+// setUp checks the server and creates or checks the schema.
+func (d *DB) setUp(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, setUpTimeout)
+	defer cancel()
+	err := pgx.BeginTxFunc(ctx, d.pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(t pgx.Tx) error {
+		if err := checkServer(ctx, t); err != nil {
+			return err
+		}
+		return d.ensureSchema(ctx, t)
+	})
+	if err == nil {
+		err = d.Check(ctx)
+	}
+	if err != nil {
+		return fault.Wrapf(fault.StorageFailed, explain(err), "%s", d.Name())
+	}
+	return nil
+}
+
+// minServer is the oldest supported server_version_num.
+const minServer = 14_00_00
+
+func checkServer(ctx context.Context, t pgx.Tx) error {
+	var server int
+	var fsync, commit string
+	err := t.QueryRow(ctx, "SELECT current_setting('server_version_num')::int, current_setting('fsync'), current_setting('synchronous_commit')").
+		Scan(&server, &fsync, &commit)
+	switch {
+	case err != nil:
+		return err
+	case server < minServer:
+		return errors.New("the relay needs PostgreSQL 14 or newer")
+	case fsync == "off":
+		return errors.New("fsync is off, so a power failure could lose accepted packets; set fsync = on")
+	case commit == "off":
+		return errors.New("synchronous_commit is off, so a crash could lose accepted packets; set synchronous_commit = on")
+	}
+	return nil
+}
+
+func (d *DB) ensureSchema(ctx context.Context, t pgx.Tx) error {
+	if _, err := t.Exec(ctx, lockSchema); err != nil {
+		return err
+	}
+	var exists bool
+	if err := t.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_tables WHERE schemaname = current_schema() AND tablename = 'relay')").Scan(&exists); err != nil {
+		return err
+	}
+	if !exists {
+		if _, err := t.Exec(ctx, schema); err != nil {
+			return err
+		}
+		if _, err := t.Exec(ctx, "INSERT INTO relay (generation, history) VALUES ($1, "+serverHistory+")", max(d.options.Generation, 1)); err != nil {
+			return err
+		}
+	}
+	var have int
+	if err := t.QueryRow(ctx, "SELECT version, 'ace_relay_' || md5(current_schema()) FROM relay").Scan(&have, &d.channel); err != nil {
+		return err
+	}
+	return checkVersion(have)
+}
+
+func checkVersion(have int) error {
+	if have != version {
+		return fault.New(fault.StorageFailed, "the store has schema version %d, but this version of ace supports %d; upgrade ace", have, version)
+	}
+	return nil
+}
+
+// explain adds the next step to an error at start.
+func explain(err error) error {
+	step := ""
+	if _, ok := errors.AsType[*pgconn.ConnectError](err); ok {
+		step = "check the host, port and sslmode in the URL, and that the server is a running primary"
+	}
+	switch sqlState(err) {
+	case "28000", "28P01":
+		step = "check the user and password in the URL, and the server's pg_hba.conf"
+	case "3D000":
+		step = "create the database first: createdb --owner USER NAME"
+	case "42501", "3F000":
+		step = "the user needs a schema in which it can create and change tables: make it the owner of the database"
+	case "42P07", "42703":
+		step = "the database has tables of another program; give the relay its own database or schema"
+	}
+	if step == "" {
+		return err
+	}
+	return fault.New(fault.StorageFailed, "%s; %s", strings.Join(strings.Fields(err.Error()), " "), step)
+}

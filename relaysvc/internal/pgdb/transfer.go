@@ -1,0 +1,230 @@
+package pgdb
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"iter"
+	"math"
+	"math/rand/v2"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
+	"github.com/ace-toolkit/ace/relaysvc/relaydb"
+)
+
+// Backup writes one snapshot to a file in the format of [relaydb.DB.Backup].
+func (d *DB) Backup(ctx context.Context, path string, now int64) (b relaydb.Backup, err error) {
+	d.copying.Lock()
+	defer d.copying.Unlock()
+	t, err := d.pool.BeginTx(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly})
+	if err != nil {
+		return b, storage(err)
+	}
+	b, err = relaydb.WriteBackup(ctx, path, now, rowsOf(ctx, t))
+	_ = t.Rollback(ctx) // it has changed nothing
+	if err == nil && b.Restorable() {
+		// The backup is valid even if the store cannot record it.
+		_ = d.write(ctx, func(t *tx) error { t.exec("UPDATE relay SET backup_at = $1", now); return nil })
+		d.lastBackup.Store(now)
+	}
+	return b, err
+}
+
+func rowsOf(ctx context.Context, db querier) storerule.Source {
+	return func(t storerule.Table, yield func([]any) error) error {
+		rows, err := db.Query(ctx, "SELECT "+t.List()+" FROM "+t.Name)
+		if err != nil {
+			return storage(err)
+		}
+		defer rows.Close()
+		for rows.Next() {
+			row, err := rows.Values()
+			if err != nil {
+				return storage(err)
+			}
+			if err := yield(row); err != nil {
+				return err
+			}
+		}
+		return storage(rows.Err())
+	}
+}
+
+// contents describes the store before an offline operation.
+type contents struct {
+	generation, move int64
+	used             bool // an identity or a reservation is stored
+}
+
+// offline runs fn in one transaction while no instance is running. Code: lock_busy.
+func (d *DB) offline(ctx context.Context, fn func(pgx.Tx, contents) error) error {
+	var result error
+	err := pgx.BeginTxFunc(ctx, d.pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(t pgx.Tx) error {
+		// The table lock keeps an instance that was out of contact from resuming.
+		if _, err := t.Exec(ctx, lockSchema+"; LOCK relay"); err != nil {
+			return err
+		}
+		var c contents
+		var running *string
+		if err := t.QueryRow(ctx, `
+SELECT generation, move, EXISTS (SELECT FROM identities) OR EXISTS (SELECT FROM reserved_handles), (SELECT min(name) FROM live_instances) FROM relay`).
+			Scan(&c.generation, &c.move, &c.used, &running); err != nil {
+			return err
+		}
+		if running != nil {
+			result = fault.New(fault.LockBusy, "the relay instance %s is using %s; stop all instances first", *running, d.Name())
+		} else {
+			result = fn(t, c)
+		}
+		return result
+	})
+	if result != nil {
+		return result
+	}
+	return storage(err)
+}
+
+// Used reports whether the store has any data. It fails with lock_busy while an
+// instance is running.
+func (d *DB) Used(ctx context.Context) (used bool, err error) {
+	err = d.offline(ctx, func(_ pgx.Tx, c contents) error { used = c.used; return nil })
+	return used, err
+}
+
+func (d *DB) errUsed() error {
+	return fault.Wrapf(fault.StorageFailed, fs.ErrExist, "%s already holds a relay's store", d.Name())
+}
+
+// Restore replaces the store's data with a backup and starts a new generation. It
+// needs force if there is data. Codes: storage_failed (with fs.ErrExist without
+// force), lock_busy.
+func (d *DB) Restore(ctx context.Context, backup string, force bool) (r relaydb.Report, err error) {
+	if r, err = relaydb.CheckBackup(ctx, backup); err != nil {
+		return r, err
+	}
+	err = d.offline(ctx, func(t pgx.Tx, c contents) error {
+		if c.used && !force {
+			return d.errUsed()
+		}
+		err := relaydb.ReadBackup(ctx, backup, func(source storerule.Source) error {
+			_, err := load(ctx, t, source, func(int) {})
+			return err
+		})
+		if err == nil {
+			r.Generation, err = d.newGeneration(ctx, t, c.generation, r.Generation)
+		}
+		return err
+	})
+	return r, err
+}
+
+// Adopt starts a new generation after the database was restored by other means.
+// Codes: storage_failed, lock_busy.
+func (d *DB) Adopt(ctx context.Context) (r relaydb.Report, err error) {
+	if err := d.offline(ctx, func(t pgx.Tx, c contents) error {
+		_, err := d.newGeneration(ctx, t, c.generation)
+		return err
+	}); err != nil {
+		return r, err
+	}
+	return d.Verify(ctx)
+}
+
+func (d *DB) newGeneration(ctx context.Context, t pgx.Tx, known ...int64) (int64, error) {
+	now := d.options.Clock()
+	generation := storerule.NextGeneration(now, known...)
+	_, err := t.Exec(ctx, "UPDATE relay SET generation = $1, restored_at = $2", generation, now)
+	return generation, storage(err)
+}
+
+// Migrate moves the SQLite store at path into this one, which must be empty. Stream
+// IDs stay the same. The source is marked as moved before the copy is committed, so
+// the two can never both serve. After an interruption, call Migrate again. progress
+// gets the number of packets copied and their total. Codes: storage_failed,
+// lock_busy.
+func (d *DB) Migrate(ctx context.Context, path string, progress func(done, total int)) (r relaydb.Report, err error) {
+	source, err := relaydb.OpenMove(ctx, path, d.options.Clock())
+	if err != nil {
+		return r, err
+	}
+	defer func() { err = errors.Join(err, source.Close()) }()
+	_, total, err := source.Totals(ctx)
+	if err != nil {
+		return r, err
+	}
+	if err := d.offline(ctx, func(t pgx.Tx, c contents) (err error) {
+		switch {
+		case source.ID != 0 && source.ID == c.move: // an earlier run has committed
+			r, err = verify(ctx, t)
+			return err
+		case source.Done:
+			return fault.New(fault.StorageFailed, "%s was migrated to another database and is out of date; back up that relay and restore it here", path)
+		case c.used:
+			return d.errUsed()
+		}
+		if r, err = load(ctx, t, source.Rows(ctx), func(done int) { progress(done, total) }); err != nil {
+			return err
+		}
+		id := 1 + rand.Int64N(math.MaxInt64)
+		if _, err := t.Exec(ctx, "UPDATE relay SET move = $1", id); err != nil {
+			return storage(err)
+		}
+		return source.Begin(ctx, id)
+	}); err != nil {
+		return r, err
+	}
+	return r, source.Finish(ctx)
+}
+
+// load replaces all data with that of source and verifies the result.
+func load(ctx context.Context, t pgx.Tx, source storerule.Source, progress func(packets int)) (r relaydb.Report, err error) {
+	for _, table := range storerule.Tables() {
+		if err := copyTable(ctx, t, table, source, progress); err != nil {
+			return r, storage(err)
+		}
+	}
+	if _, err := t.Exec(ctx, `
+TRUNCATE network_queued, streams, instances;
+INSERT INTO network_queued SELECT network, 0, sum(bytes + stranger_bytes) FROM identities JOIN queues ON identity = id GROUP BY network;
+SELECT setval(pg_get_serial_sequence('identities', 'id'), greatest(max(id), nextval(pg_get_serial_sequence('identities', 'id')))) FROM identities;
+UPDATE relay SET history = `+serverHistory+`;
+ANALYZE identities, queues, entries, directory`); err != nil {
+		return r, storage(err)
+	}
+	if r, err = verify(ctx, t); err == nil && len(r.Problems) > 0 {
+		err = fault.New(fault.StorageFailed, "the data is damaged, so nothing was changed: %s", r.Problems[0])
+	}
+	return r, err
+}
+
+func copyTable(ctx context.Context, t pgx.Tx, table storerule.Table, source storerule.Source, progress func(packets int)) error {
+	if _, err := t.Exec(ctx, "TRUNCATE "+table.Name); err != nil {
+		return err
+	}
+	next, stop := iter.Pull2(func(yield func([]any, error) bool) {
+		errStopped := errors.New("stopped")
+		err := source(table, func(row []any) error {
+			if !yield(row, nil) {
+				return errStopped
+			}
+			return nil
+		})
+		if !errors.Is(err, errStopped) {
+			yield(nil, err) // a nil row ends the copy
+		}
+	})
+	defer stop()
+	copied := 0
+	_, err := t.CopyFrom(ctx, pgx.Identifier{table.Name}, table.Columns, pgx.CopyFromFunc(func() ([]any, error) {
+		row, err, _ := next()
+		if row != nil && table.Name == "entries" {
+			copied++
+			progress(copied)
+		}
+		return row, err
+	}))
+	return err
+}

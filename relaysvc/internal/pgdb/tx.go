@@ -1,0 +1,271 @@
+package pgdb
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
+	"github.com/ace-toolkit/ace/relaysvc/relaydb"
+)
+
+const (
+	// operationTimeout limits one read or write, including its retries. It is longer
+	// than the 5 s after which the server ends the transaction of a stalled instance.
+	operationTimeout = 10 * time.Second
+	// slots is the number of network_queued slots for batch writers, and again for
+	// all other transactions.
+	slots = 16
+	// warningKey holds the server's last warning in a connection's custom data.
+	warningKey = "warning"
+)
+
+// serverHistory changes when a standby is promoted or the data is loaded into
+// another cluster. In both cases commits may have been lost.
+const serverHistory = "(SELECT system_identifier FROM pg_control_system()) || '/' || left(pg_walfile_name(pg_current_wal_lsn()), 8)"
+
+const selectRelay = `
+SELECT version, generation, restored_at, backup_at, history = ` + serverHistory + `, extract(epoch FROM clock_timestamp())::bigint,
+  set_config('lock_timeout', '1s', true), set_config('idle_in_transaction_session_timeout', '5s', true)
+FROM relay`
+
+// errNewHistory aborts a transaction that finds a changed serverHistory.
+var errNewHistory = errors.New("the database has failed over")
+
+// tx is a write transaction. Statements without a result are sent together with
+// the next query or the commit, so most transactions take two round trips.
+type tx struct {
+	ctx     context.Context
+	conn    *pgx.Conn
+	pending *pgx.Batch
+	begun   bool // the fields below are set
+
+	generation, restoredAt int64
+
+	slot    int64
+	queued  map[string]int64 // change of the queued bytes, by network
+	revoked bool             // streams were revoked
+}
+
+// exec adds a statement to the next round trip.
+func (t *tx) exec(sql string, args ...any) { t.pending.Queue(sql, args...) }
+
+// each adds a query to the next round trip, which scans each row into dest and
+// then calls visit.
+func (t *tx) each(sql string, args, dest []any, visit func()) {
+	t.pending.Queue(sql, args...).Query(func(rows pgx.Rows) error {
+		_, err := pgx.ForEachRow(rows, dest, func() error { visit(); return nil })
+		return err
+	})
+}
+
+// row runs a query and reports whether there is a row for dest.
+func (t *tx) row(sql string, args []any, dest ...any) (found bool, err error) {
+	t.each(sql, args, dest, func() { found = true })
+	err = t.flush()
+	return found, err
+}
+
+// flush sends the pending statements and reads their results.
+func (t *tx) flush() error {
+	batch := t.pending
+	t.pending = &pgx.Batch{}
+	return storage(t.conn.SendBatch(t.ctx, batch).Close())
+}
+
+// lockName takes a lock on a name that may have no row yet.
+func (t *tx) lockName(name string) {
+	t.exec("SELECT pg_advisory_xact_lock(hashtextextended($1, 0))", name)
+}
+
+// write runs fn in a transaction. Cancelling ctx does not interrupt it, because a
+// cancelled commit has an unknown outcome.
+func (d *DB) write(ctx context.Context, fn func(*tx) error) error {
+	if err := ctx.Err(); err != nil {
+		return storage(err)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), operationTimeout)
+	defer cancel()
+	return d.transact(ctx, d.pool, fn)
+}
+
+// transact repeats an attempt for as long as it fails to get its locks.
+func (d *DB) transact(ctx context.Context, pool *pgxpool.Pool, fn func(*tx) error) error {
+	for {
+		if err := d.attempt(ctx, pool, fn); !lockFailed(err) || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// attempt runs fn in a transaction, after starting a new generation if the
+// database has failed over. It commits if fn returns nil or a refusal.
+func (d *DB) attempt(ctx context.Context, pool *pgxpool.Pool, fn func(*tx) error) error {
+	conn, err := pool.Acquire(ctx)
+	if err != nil {
+		return storage(err)
+	}
+	defer conn.Release()
+	if err := d.run(ctx, conn.Conn(), fn); !errors.Is(err, errNewHistory) {
+		return err
+	}
+	if err := d.adoptHistory(ctx, conn.Conn()); err != nil {
+		return err
+	}
+	return d.run(ctx, conn.Conn(), fn)
+}
+
+func (d *DB) run(ctx context.Context, conn *pgx.Conn, fn func(*tx) error) error {
+	t := &tx{ctx: ctx, conn: conn, pending: &pgx.Batch{}, slot: slots + rand.Int64N(slots), queued: map[string]int64{}}
+	defer func() {
+		if !conn.IsClosed() && conn.PgConn().TxStatus() != 'I' {
+			_, _ = conn.Exec(ctx, "ROLLBACK") // if this fails, the pool discards the connection
+		}
+	}()
+	d.begin(t)
+	result := fn(t)
+	if _, refused := result.(relaydb.Refusal); result != nil && !refused {
+		return result
+	}
+	if err := t.commit(); err != nil {
+		return err
+	}
+	if t.revoked {
+		d.announceRevocation()
+	}
+	return result
+}
+
+// begin adds the checks that precede every write.
+func (d *DB) begin(t *tx) {
+	before := d.options.Clock()
+	t.exec("BEGIN ISOLATION LEVEL READ COMMITTED")
+	t.pending.Queue(selectRelay).QueryRow(func(row pgx.Row) error {
+		var have int
+		var backup, now int64
+		var sameHistory bool
+		if err := row.Scan(&have, &t.generation, &t.restoredAt, &backup, &sameHistory, &now, nil, nil); err != nil {
+			return err
+		}
+		if err := errors.Join(checkVersion(have), d.checkClock(now, before, d.options.Clock())); err != nil {
+			return err
+		}
+		if !sameHistory {
+			return errNewHistory
+		}
+		t.begun = true
+		d.restoredAt.Store(t.restoredAt)
+		d.lastBackup.Store(backup)
+		return nil
+	})
+}
+
+func (t *tx) commit() error {
+	if !t.begun {
+		if err := t.flush(); err != nil {
+			return err
+		}
+	}
+	for _, network := range slices.Sorted(maps.Keys(t.queued)) {
+		t.exec(`
+INSERT INTO network_queued AS n (network, slot, bytes) VALUES ($1, $2, $3)
+ON CONFLICT (network, slot) DO UPDATE SET bytes = n.bytes + excluded.bytes`, network, t.slot, t.queued[network])
+	}
+	t.exec("COMMIT")
+	data := t.conn.PgConn().CustomData()
+	delete(data, warningKey)
+	if err := t.flush(); err != nil {
+		return err
+	}
+	// If the wait for a synchronous standby is cancelled, the commit succeeds with
+	// only a warning.
+	if warning, ok := data[warningKey]; ok {
+		return fault.New(fault.StorageFailed, "the commit may not be durable: %s", warning)
+	}
+	return nil
+}
+
+// adoptHistory starts a new generation, unless another instance has just done so.
+// Lost commits may have used stream IDs, and an old acknowledgement must not
+// delete a new packet that would get the same ID.
+func (d *DB) adoptHistory(ctx context.Context, conn *pgx.Conn) error {
+	var generation int64
+	if err := conn.QueryRow(ctx, "SELECT generation FROM relay").Scan(&generation); err != nil {
+		return storage(err)
+	}
+	now := d.options.Clock()
+	tag, err := conn.Exec(ctx, "UPDATE relay SET generation = $1, restored_at = $2, history = "+serverHistory+" WHERE history <> "+serverHistory,
+		storerule.NextGeneration(now, generation), now)
+	if tag.RowsAffected() > 0 {
+		d.log.Warn("the database has failed over or was restored; stream IDs continue in a new generation")
+	}
+	return storage(err)
+}
+
+// read runs a query and reports whether there is a row for dest.
+func (d *DB) read(ctx context.Context, sql string, args []any, dest ...any) (found bool, err error) {
+	err = d.each(ctx, sql, args, dest, func() bool { found = true; return false })
+	return found, err
+}
+
+// each runs a query. It scans each row into dest and calls visit, until that
+// returns false.
+func (d *DB) each(ctx context.Context, sql string, args, dest []any, visit func() bool) error {
+	if err := ctx.Err(); err != nil {
+		return storage(err)
+	}
+	// Cancelling a query closes its connection, which a client must not be able to
+	// cause by disconnecting.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), operationTimeout)
+	defer cancel()
+	rows, err := d.pool.Query(ctx, sql, args...)
+	if err != nil {
+		return storage(err)
+	}
+	defer rows.Close()
+	for rows.Next() && rows.Scan(dest...) == nil && visit() {
+	}
+	rows.Close()
+	return storage(rows.Err()) // includes an error of Scan
+}
+
+// orRefuse returns err if there is one, and otherwise the refusal unless ok.
+func orRefuse(ok bool, err error, refusal relaydb.Refusal) error {
+	if err != nil || ok {
+		return err
+	}
+	return refusal
+}
+
+func sqlState(err error) string {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return e.Code
+	}
+	return ""
+}
+
+// lockFailed reports a lock timeout or deadlock, after which the transaction is
+// certainly rolled back.
+func lockFailed(err error) bool {
+	state := sqlState(err)
+	return state == "55P03" || state == "40P01"
+}
+
+// storage gives a database error its code.
+func storage(err error) error {
+	if err == nil {
+		return nil
+	}
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "53100" && e.SeverityUnlocalized == "ERROR" {
+		err = errors.Join(relaydb.DiskFull, err)
+	}
+	return fault.Wrap(fault.StorageFailed, err)
+}

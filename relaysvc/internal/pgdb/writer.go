@@ -1,0 +1,113 @@
+package pgdb
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
+	"github.com/ace-toolkit/ace/relaysvc/relaydb"
+)
+
+// The limits of one batch of packets.
+const (
+	batchJobs  = 64
+	batchBytes = 1 << 20
+)
+
+// job is a packet that waits for the writer.
+type job struct {
+	relaydb.Packet
+	room   relaydb.Room
+	sender []byte
+	expiry int64 // entries that expire by then may be deleted to make room
+
+	queue *queue // nil if the recipient is unreachable
+	twin  *int64 // when a stored identical packet expires
+	seq   int64  // 0 unless the packet is queued
+	err   error
+	done  chan struct{}
+}
+
+// Enqueue is [relaydb.DB.Enqueue]. Concurrent packets share one transaction, so a
+// busy recipient's lock is taken once for all of them.
+func (d *DB) Enqueue(ctx context.Context, p relaydb.Packet, room relaydb.Room) (queued bool, err error) {
+	j := &job{Packet: p, room: room, sender: storerule.AppendSenderKey(nil, p.From), expiry: d.expiry(p.Now), done: make(chan struct{})}
+	ctx, cancel := context.WithTimeout(ctx, operationTimeout)
+	defer cancel()
+	select {
+	case d.jobs <- j:
+	case <-ctx.Done():
+		return false, storage(ctx.Err())
+	case <-d.running.Done():
+		return false, storage(errors.New("the store is closed"))
+	}
+	<-j.done // until then the writer uses the packet's memory
+	return j.seq != 0 && j.err == nil, j.err
+}
+
+// writeBatches commits packets until the store closes. Jobs that arrive during a
+// commit form the next batch; no job is delayed to fill one.
+func (d *DB) writeBatches() {
+	for {
+		select {
+		case j := <-d.jobs:
+			d.writeBatch(d.gather(j))
+		case <-d.running.Done():
+			return
+		}
+	}
+}
+
+func (d *DB) gather(first *job) []*job {
+	jobs := []*job{first}
+	for size := len(first.Raw); len(jobs) < batchJobs && size < batchBytes; {
+		select {
+		case j := <-d.jobs:
+			jobs, size = append(jobs, j), size+len(j.Raw)
+		default:
+			return jobs
+		}
+	}
+	return jobs
+}
+
+func (d *DB) writeBatch(jobs []*job) {
+	ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
+	defer cancel()
+	start := time.Now()
+	var decided time.Time
+	err := d.attempt(ctx, d.pool, func(t *tx) error {
+		defer func() { decided = time.Now() }()
+		t.slot = d.id % slots
+		return t.enqueue(jobs)
+	})
+	if !lockFailed(err) {
+		if err == nil && d.options.Observe != nil {
+			d.options.Observe(relaydb.Commit{Decisions: len(jobs), Took: time.Since(decided), Whole: time.Since(start)})
+		}
+		d.finish(jobs, err)
+		return
+	}
+	// A stalled instance holds a lock. Retry each recipient in the background, so
+	// that the others do not wait for it.
+	byRecipient := map[string][]*job{}
+	for _, j := range jobs {
+		byRecipient[j.To] = append(byRecipient[j.To], j)
+	}
+	for _, jobs := range byRecipient {
+		d.tasks.Go(func() { d.finish(jobs, d.write(d.running, func(t *tx) error { return t.enqueue(jobs) })) })
+	}
+}
+
+// finish reports the outcome of a transaction to its jobs and to other instances.
+func (d *DB) finish(jobs []*job, err error) {
+	for _, j := range jobs {
+		if err != nil {
+			j.err = err
+		} else if j.seq != 0 {
+			d.hints.add(j.queue.id)
+		}
+		close(j.done)
+	}
+}

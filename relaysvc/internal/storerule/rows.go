@@ -1,0 +1,52 @@
+package storerule
+
+import "strings"
+
+// Table names the columns of a table that move between stores.
+type Table struct {
+	Name    string
+	Columns []string
+}
+
+// List returns the columns as a list for SQL.
+func (t Table) List() string { return strings.Join(t.Columns, ", ") }
+
+// Source calls yield with each row of a table, all from one snapshot. A value is
+// an int64, bool, string, []byte or nil, and the row is valid only during the call.
+type Source func(t Table, yield func(row []any) error) error
+
+// Tables returns all data of a store, with referenced tables first. The bytes
+// queued per network are left out, because they follow from the entries.
+func Tables() []Table {
+	table := func(name, columns string) Table { return Table{name, strings.Fields(columns)} }
+	return []Table{
+		table("relay", "generation restored_at home"),
+		table("identities", `id ace_id registered incarnation registered_at digest barrier kel_end end_seq
+			epoch_seq epoch_hash network stored suspended retired_at kel_kept`),
+		table("networks", "network stored"),
+		table("kels", "identity log"),
+		table("descriptors", "identity kel_end issued_at claims expires_at agent"),
+		table("descriptor_profiles", "identity profile"),
+		table("cards", "identity kel_end issued_at claims home open listed bundle"),
+		table("card_tags", "identity tag"),
+		table("directory", "tag profile ace_id identity"),
+		table("handles", "handle skeleton identity network bound_at"),
+		table("reserved_handles", "skeleton handle at"),
+		table("blocks", "identity peer blocked revision"),
+		table("nonces", "identity nonce expires_at"),
+		table("quotas", "identity entries bytes"),
+		table("wakes", "identity gateway token armed armed_seq used_at woken_at due_at serial"),
+		table("queues", "identity last_seq entries bytes strangers stranger_bytes"),
+		table("quarantine", "identity generation seq at reason packet"),
+		table("entries", "identity generation seq stranger expires_at network sender size digest packet"),
+	}
+}
+
+// IsBoolean reports whether the columns with this name hold booleans.
+func IsBoolean(column string) bool {
+	switch column {
+	case "registered", "suspended", "kel_kept", "open", "listed", "blocked", "armed", "stranger":
+		return true
+	}
+	return false
+}
