@@ -49,6 +49,10 @@ lint_tagged() {
   packages=$(GOOS=linux GOARCH=amd64 go list -f '{{with .IgnoredGoFiles}}{{$.Dir}}:{{join . " "}}{{end}}' ./...) || return
   [ -n "$packages" ] || return 0
   while IFS=: read -r dir excluded; do
+    if [[ $dir == */internal/fsinfo ]]; then # needs macOS's own types, and has few dependencies
+      GOOS=darwin GOARCH=arm64 "$@" "$dir" || status=1
+      continue
+    fi
     files=$(GOOS=darwin GOARCH=arm64 go list -tags failpoint -f '{{join .GoFiles " "}} {{join .TestGoFiles " "}}' "$dir") || return
     for file in $excluded; do
       [[ " $files " == *" $file "* ]] || fail "$dir/$file is never linted: extend lint_tagged in .ci/go.sh"

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/relayapi"
+	"github.com/ace-toolkit/ace/internal/fsinfo"
 )
 
 // disk reports the free space on the store's file system. Below
@@ -69,5 +70,5 @@ func diskFree(path string) (uint64, error) {
 	if st.Flags&readOnlyFlag != 0 {
 		return 0, nil
 	}
-	return freeBytes(&st), nil
+	return fsinfo.FreeBytes(&st), nil
 }

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/fsinfo"
 )
 
 const (
@@ -48,11 +50,11 @@ func (c *checkup) examineSpace(code, where, dir string) {
 
 // reportFileSystem reports the free space, and a file system that SQLite cannot use.
 func (c *checkup) reportFileSystem(code, where, dir string, st *syscall.Statfs_t) {
-	if name := networkFileSystem(st); name != "" {
+	if name := fsinfo.NetworkKind(st); name != "" {
 		c.add(severityWarning, "network_file_system", "%s is on %s. SQLite's write-ahead log does not work on network file systems, so the store can be corrupted.", dir, name).
 			advise("stop ace and move the folder to a local disk or a block volume")
 	}
-	free := freeBytes(st)
+	free := fsinfo.FreeBytes(st)
 	severity := severityOK
 	switch {
 	case free < criticalSpace:

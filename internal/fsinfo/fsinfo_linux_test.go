@@ -1,4 +1,4 @@
-package relaysvc
+package fsinfo
 
 import (
 	"syscall"
@@ -7,7 +7,7 @@ import (
 
 func TestFreeBytesCountsFragments(t *testing.T) {
 	t.Parallel()
-	if got := freeBytes(&syscall.Statfs_t{Bavail: 10, Frsize: 4096, Bsize: 1 << 20}); got != 40960 {
+	if got := FreeBytes(&syscall.Statfs_t{Bavail: 10, Frsize: 4096, Bsize: 1 << 20}); got != 40960 {
 		t.Errorf("got %d bytes, want 40960", got)
 	}
 }
