@@ -21,14 +21,23 @@ import (
 // meshHooks connects an endpoint to the identity's mesh node, in whichever process
 // that runs. The hooks do nothing while there is no node.
 func (s *Session) meshHooks() core.Mesh {
-	return core.Mesh{Offer: s.offerToMesh, ConfirmsClock: func() bool {
+	var said sync.Map // a batch gets each note once
+	offer := func(ctx context.Context, u delivery.Unposted) {
+		if note := s.offerToMesh(ctx, u); note != "" {
+			if _, repeated := said.LoadOrStore(note, true); !repeated {
+				s.app.Say("%s", note)
+			}
+		}
+	}
+	return core.Mesh{Offer: offer, ConfirmsClock: func() bool {
 		// A neighbour refuses the proof of a clock that is ahead of its own.
 		node := s.mesh.Load()
 		return node != nil && len(node.Peers().Peers) > 0
 	}}
 }
 
-func (s *Session) offerToMesh(ctx context.Context, u delivery.Unposted) {
+// offerToMesh passes a packet to the node. It returns a note for the sender, or "".
+func (s *Session) offerToMesh(ctx context.Context, u delivery.Unposted) (note string) {
 	var m *custody.Message
 	if !u.Receipt {
 		m = &custody.Message{
@@ -38,20 +47,21 @@ func (s *Session) offerToMesh(ctx context.Context, u delivery.Unposted) {
 	}
 	if node := s.mesh.Load(); node != nil {
 		meshctl.OfferTo(node, u.Packet, m)
-		return
+		return ""
 	}
 	_, err := meshctl.Call(ctx, s.Identity().Store.Dir(), meshctl.Request{Op: meshctl.Offer, Packet: u.Packet.Raw(), Message: m})
 	switch {
 	case ctx.Err() != nil:
 	case errors.Is(err, meshctl.ErrNotRunning):
 		if !u.Receipt && s.app.Config().MeshOf(s.Identity().Name).On() {
-			s.app.Say("the mesh is configured but not running; start ace mesh serve before the next attempt")
+			return "the mesh is configured but not running; start ace mesh serve before the next attempt"
 		}
 	case err != nil:
 		s.app.Warn("could not pass the packet to the mesh: %v", err)
 	case !u.Receipt:
-		s.app.Say("no relay is reachable, so the message is offered to your mesh neighbours%s", custodyCaveat(*m, len(u.Packet.Raw())))
+		return "no relay is reachable, so the message is offered to your mesh neighbours" + custodyCaveat(*m, len(u.Packet.Raw()))
 	}
+	return ""
 }
 
 // custodyCaveat warns a sender who might leave too early that no neighbour will store

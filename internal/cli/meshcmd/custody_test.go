@@ -163,6 +163,12 @@ func TestSendSaysWhatTheMeshCanDo(t *testing.T) {
 	alice.serve()
 	alice.Says(0, "only the next attempt can go into custody", "send", bob.id, "two")
 	alice.Says(0, "cannot take it into custody", "send", bob.id, strings.Repeat("x", 33<<10))
+
+	line := `{"text":"hello"}` + "\n"
+	batch := alice.Try("send", bob.id, "--batch", alice.Write("batch", line+line+line))
+	if n := strings.Count(batch.Err, "offered to your mesh neighbours"); n != 1 {
+		t.Errorf("a batch printed the note %d times, want once:\n%s", n, batch.Err)
+	}
 }
 
 func TestEveryWayToStopCustodyErases(t *testing.T) {
