@@ -24,15 +24,17 @@ var pragmas = []string{"busy_timeout(50)", "journal_mode(WAL)", "synchronous(FUL
 type pool struct {
 	uri, begin string
 	pragmas    []string
-	files      openedFiles        // that a further connection has to find
-	idle       chan *sqlconn.Conn // nil for one that is not open yet
+	files      openedFiles // that a further connection has to find
+	idle       chan *sqlconn.Conn
+	unopened   chan struct{} // one value for each connection that is not open yet
 	once       sync.Once
 }
 
 func newPool(uri, begin string, connections int, pragmas ...string) *pool {
 	p := &pool{uri: uri, begin: begin, pragmas: pragmas, idle: make(chan *sqlconn.Conn, connections)}
+	p.unopened = make(chan struct{}, connections)
 	for range connections {
-		p.idle <- nil
+		p.unopened <- struct{}{}
 	}
 	return p
 }
@@ -43,19 +45,25 @@ func (p *pool) take(ctx context.Context) (c *sqlconn.Conn, err error) {
 		return nil, err
 	}
 	select {
+	case c, ok := <-p.idle: // opening a connection is expensive, so prefer an idle one
+		if ok {
+			return c, nil
+		}
+	default:
+	}
+	select {
 	case c, ok := <-p.idle:
 		if !ok {
 			return nil, errClosed
 		}
-		if c != nil {
-			return c, nil
-		}
+		return c, nil
+	case <-p.unopened:
 		err := patiently(ctx, func() (err error) {
 			c, err = p.open()
 			return err
 		})
 		if err != nil {
-			p.idle <- nil
+			p.unopened <- struct{}{}
 			return nil, err
 		}
 		return c, nil
@@ -87,8 +95,10 @@ func (p *pool) give(c *sqlconn.Conn) { p.idle <- c }
 func (p *pool) close() {
 	p.once.Do(func() {
 		for range cap(p.idle) {
-			if c := <-p.idle; c != nil {
+			select {
+			case c := <-p.idle:
 				c.Close()
+			case <-p.unopened:
 			}
 		}
 		close(p.idle)

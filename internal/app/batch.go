@@ -113,6 +113,9 @@ func (r *batchRun) queueLines(ctx context.Context) (last int, err error) {
 			return last, err
 		}
 		entries := r.queueGroup(ctx, lines)
+		for ctx.Err() != nil && len(entries) > 0 && entries[len(entries)-1].Outgoing.MessageID == "" {
+			entries = entries[:len(entries)-1] // cancelled before the commit, like unread input
+		}
 		if r.QueueOnly {
 			r.attempts.finish(ctx, entries...)
 		} else {
@@ -192,6 +195,7 @@ func (r *batchRun) resolve(ctx context.Context, typed destination) (found resolu
 func (r *batchRun) reportLines(ctx context.Context, stop context.CancelCauseFunc) {
 	w := r.session.newWaiter(ctx)
 	defer w.close()
+	var failed error
 	for e := range r.window {
 		<-e.attempted
 		if e.Err == nil && r.Wait != "" {
@@ -206,8 +210,11 @@ func (r *batchRun) reportLines(ctx context.Context, stop context.CancelCauseFunc
 		case errors.Is(e.Err, context.DeadlineExceeded) && fault.CodeOf(e.Err) == "":
 			e.Err = apperr.Hintf(apperr.ErrDeadline, "this line was not queued")
 		}
-		if err := r.Report(e.BatchResult); err != nil {
-			stop(err)
+		if failed != nil {
+			continue
+		}
+		if failed = r.Report(e.BatchResult); failed != nil {
+			stop(failed)
 		}
 	}
 }

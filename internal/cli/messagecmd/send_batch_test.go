@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/ace-toolkit/ace/core/wire"
@@ -226,5 +227,19 @@ func TestSendChecksKeysOnceAMinute(t *testing.T) {
 		if r := sendInput(p, "", "bob", "hello", "--trace"); strings.Count(r.Err, `"trace":"request"`) != want {
 			t.Errorf("send %d: want %d requests:\n%s", i+1, want, r.Err)
 		}
+	}
+}
+
+func TestClosedOutputNamesTheLastQueuedLine(t *testing.T) {
+	p := batchPair(t)
+	results, out := io.Pipe()
+	results.CloseWithError(syscall.EPIPE)
+	var stderr clitest.LockedBuffer
+	streams := p.IO(strings.Repeat("hello\n", 5000))
+	streams.Out, streams.Err = out, &stderr
+	clitest.Run(t.Context(), []string{"--as", "alice", "send", "bob", "--lines", "--no-attempt"}, streams)
+	queued := p.Must("--as", "alice", "outbox", "list", "--jq", "length")
+	if want := "warning: standard output was closed, so nothing after line " + queued + " was queued\n"; stderr.String() != want {
+		t.Errorf("got %.300q, want %q", stderr.String(), want)
 	}
 }
