@@ -16,6 +16,22 @@ import (
 // folder has a SQLite store. Ignoring that store would release its handles.
 var ErrNotMigrated = errors.New("the SQLite store has not been migrated to PostgreSQL")
 
+// CheckMigrated fails with [ErrNotMigrated] if there is a SQLite store at dbPath
+// that has not been migrated completely. Codes: storage_failed, lock_busy.
+func CheckMigrated(ctx context.Context, dbPath string, now int64) error {
+	if _, err := os.Stat(dbPath); err != nil {
+		return nil
+	}
+	old, err := relaydb.OpenMove(ctx, dbPath, now)
+	if err != nil {
+		return err
+	}
+	if err := old.Close(); err != nil || old.Done {
+		return err
+	}
+	return fault.Wrapf(fault.StorageFailed, ErrNotMigrated, "%s", dbPath)
+}
+
 // openStore opens the configured store.
 func (s *Server) openStore(ctx context.Context) error {
 	c := &s.config
@@ -63,17 +79,8 @@ func lockFolder(ctx context.Context, dbPath string, now int64) (*ownerfile.Lock,
 	if err := ownerfile.EnsureDir(filepath.Dir(dbPath)); err != nil {
 		return nil, err
 	}
-	if _, err := os.Stat(dbPath); err == nil {
-		old, err := relaydb.OpenMove(ctx, dbPath, now)
-		if err != nil {
-			return nil, err
-		}
-		if err := old.Close(); err != nil {
-			return nil, err
-		}
-		if !old.Done {
-			return nil, fault.Wrapf(fault.StorageFailed, ErrNotMigrated, "%s", dbPath)
-		}
+	if err := CheckMigrated(ctx, dbPath, now); err != nil {
+		return nil, err
 	}
 	return ownerfile.Acquire(dbPath+".lock", "ace relay", now)
 }
@@ -102,15 +109,15 @@ type Instance struct {
 	Streams int    // open listen streams
 }
 
-// instances lists the running instances. It returns nil for a SQLite store, or if
-// the database does not answer.
-func (s *Server) instances(ctx context.Context) (all []Instance) {
-	if s.cluster == nil {
-		return nil
+// Instances lists the processes that share the database, including this one. It
+// returns nil for a SQLite store. Code: storage_failed.
+func (o Operator) Instances(ctx context.Context) (all []Instance, err error) {
+	if o.server.cluster == nil {
+		return nil, nil
 	}
-	running, _ := s.cluster.Instances(ctx)
+	running, err := o.server.cluster.Instances(ctx)
 	for _, n := range running {
 		all = append(all, Instance(n))
 	}
-	return all
+	return all, err
 }

@@ -38,6 +38,9 @@ func (u DatabaseURL) Check() error {
 	return pgdb.CheckURL(string(u))
 }
 
+// ErrDatabase is part of the error if the database cannot be opened.
+var ErrDatabase = errors.New("cannot use the database")
+
 // Database selects a PostgreSQL database that any number of relay instances can
 // share. The zero value selects SQLite.
 type Database struct {
@@ -59,9 +62,13 @@ func (d Database) check() error {
 }
 
 func (d Database) open(ctx context.Context, o relaydb.Options, clock func() int64, log *slog.Logger) (*pgdb.DB, error) {
-	return pgdb.Open(ctx, pgdb.Options{
+	db, err := pgdb.Open(ctx, pgdb.Options{
 		Options: o, URL: string(d.URL), ListenURL: string(d.ListenURL), MaxBytes: d.MaxBytes, Clock: clock, Log: log,
 	})
+	if err != nil {
+		return nil, fault.Wrap(fault.CodeOf(err), fmt.Errorf("%w: %w", ErrDatabase, err))
+	}
+	return db, nil
 }
 
 // OfflineDatabase is a PostgreSQL store that is open for maintenance. It does not

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,6 +27,7 @@ import (
 type fuzzing struct {
 	*player
 	failures *failures
+	gateway  string // the only wake gateway, on loopback
 }
 
 // failures keeps what a relay logs as its own failure.
@@ -63,12 +65,14 @@ func (f *failures) take() []string {
 // refused for its number.
 func startFuzzing(f *testing.F) *fuzzing {
 	f.Helper()
-	p := &fuzzing{newPlayer(f), &failures{Handler: slog.NewTextHandler(io.Discard, nil)}}
+	gateway := httptest.NewServer(http.NotFoundHandler())
+	f.Cleanup(gateway.Close)
+	p := &fuzzing{newPlayer(f), &failures{Handler: slog.NewTextHandler(io.Discard, nil)}, gateway.URL}
 	p.option(func(c *relaysvc.Config) {
 		c.Log = p.failures
 		c.Timeouts.Header, c.Timeouts.Body, c.Timeouts.Idle = time.Second, time.Second, time.Second
 		c.Limits.Publications, c.Limits.StrangersFrom, c.Limits.StrangersTo = 1<<40, 1<<40, 1<<40
-		c.WakeGateways = []string{"https://gateway.example"}
+		c.WakeGateways = []string{p.gateway}
 	})
 	p.running().lenient.Store(true)
 	p.publish("alice")
@@ -110,7 +114,7 @@ func FuzzRoutes(f *testing.F) {
 	f.Add("POST", "/v1/card", jsonType, a.card(descriptor.CardRecord{}, epoch).Raw(), false)
 	f.Add("POST", "/v1/send", jsonType, relayapi.SendBody(a.packet(from), a.permit(from)), false)
 	f.Add("POST", "/v1/blocks", jsonType, relayapi.Block{Peer: from, Blocked: true, Revision: 1}.Body(), true)
-	f.Add("PUT", "/v1/wake", jsonType, relayapi.Wake{Gateway: "https://gateway.example", Token: strings.Repeat("a", 22)}.Body(), true)
+	f.Add("PUT", "/v1/wake", jsonType, relayapi.Wake{Gateway: p.gateway, Token: strings.Repeat("a", 22)}.Body(), true)
 	f.Fuzz(func(t *testing.T, method, target, headers string, body []byte, signed bool) {
 		var b bytes.Buffer
 		b.WriteString(method + " " + target + " HTTP/1.1\r\nHost: x\r\n")

@@ -26,9 +26,6 @@ type Status struct {
 	Streams   int   // open listen streams
 	Failure   error // of the store, nil while it accepts writes
 	Now       int64
-	// Instances are the processes that share the database, including this one. It is
-	// nil for SQLite.
-	Instances []Instance
 }
 
 // Now returns the time of the relay in Unix seconds.
@@ -40,7 +37,7 @@ func (o Operator) Status(ctx context.Context) Status {
 	s := o.server
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	status := Status{
+	return Status{
 		PublicURL: s.audience,
 		Data:      s.dataDir(),
 		Draining:  s.hub.isDraining(),
@@ -48,10 +45,6 @@ func (o Operator) Status(ctx context.Context) Status {
 		Failure:   s.Probe(ctx),
 		Now:       o.Now(),
 	}
-	if status.Failure == nil {
-		status.Instances = s.instances(ctx)
-	}
-	return status
 }
 
 // dataDir returns the absolute path of the data folder.

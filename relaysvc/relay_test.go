@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
@@ -26,6 +27,10 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	if database := os.Getenv(instanceVariable); database != "" {
+		serveInstance(database, os.Args[1])
+		return
+	}
 	testsize.MinParallel(4)
 	goleak.VerifyTestMain(m)
 }

@@ -122,11 +122,12 @@ func TestScripts(t *testing.T) {
 	}
 }
 
-func runCase(t *testing.T, c scriptCase) {
+func runCase(t *testing.T, c scriptCase, options ...func(*relaysvc.Config)) {
 	if len(c.cites) == 0 || len(c.lines) == 0 {
 		t.Fatal("a case needs a citation and lines")
 	}
 	p := newPlayer(t)
+	p.options = options
 	for len(c.lines) > 0 {
 		first := c.lines[0]
 		p.at = first.at

@@ -11,6 +11,15 @@ type Status struct {
 	Store     string `json:"store"` // StoreOK, or what broke it
 	Streams   int    `json:"streams"`
 	Now       int64  `json:"asked_at"`
+	// Instances is set if the store is a shared database. It is a pointer so that
+	// Status stays comparable.
+	Instances *[]Instance `json:"instances,omitempty"`
+}
+
+// Instance is one of the relay processes that share a database.
+type Instance struct {
+	Name    string `json:"name"` // host name and process ID
+	Streams int    `json:"streams"`
 }
 
 // StoreOK is the state of a store that takes decisions.

@@ -167,6 +167,18 @@ func (r Relay) status(q *http.Request) (any, error) {
 	status := Status{PublicURL: s.PublicURL, Data: s.Data, PID: os.Getpid(), Draining: s.Draining, Store: StoreOK, Streams: s.Streams, Now: s.Now}
 	if s.Failure != nil {
 		status.Store = s.Failure.Error()
+		return status, nil
+	}
+	running, err := r.Instances(q.Context())
+	if err != nil {
+		status.Store = err.Error()
+	}
+	var instances []Instance
+	for _, n := range running {
+		instances = append(instances, Instance(n))
+	}
+	if instances != nil {
+		status.Instances = &instances
 	}
 	return status, nil
 }

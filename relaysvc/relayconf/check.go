@@ -66,6 +66,12 @@ func (l *loader) check() {
 	if l.TLSKey != "" && l.TLSCert == "" {
 		l.refuse("tls.key", errors.New("requires tls.cert, which is not set"))
 	}
+	if l.Database.URL == "" && l.Database.ListenURL != "" {
+		l.refuse("database.listen_url", errors.New("requires database.url, which is not set"))
+	}
+	if l.Database.URL == "" && l.Database.MaxBytes != 0 {
+		l.refuse("database.max_bytes", errors.New("requires database.url; for SQLite, use limits.disk_floor"))
+	}
 	for _, g := range l.WakeGateways {
 		if err := relaysvc.CheckWakeGateway(g, l.urls()); err != nil {
 			l.refuse("wake.gateways", fmt.Errorf("%q: %w", g, err))

@@ -22,6 +22,7 @@ type Kind string
 // The kinds of values.
 const (
 	KindText     Kind = "text"
+	KindSecret   Kind = "secret text" // never printed
 	KindBool     Kind = "true or false"
 	KindCount    Kind = "number"
 	KindBytes    Kind = "bytes"    // a number, or text with a unit: "64MiB"
@@ -40,6 +41,10 @@ func Keys() []Key {
 		{"ops_listen", "ops-listen", KindText, "serve /metrics and the routes under /health/ only on this `ADDRESS` and port", false, func(s *Settings) any { return &s.OpsListen }},
 		{"admin_socket", "admin-socket", KindText, "`PATH` of the admin socket; defaults to admin.sock in the data folder", false, func(s *Settings) any { return &s.AdminSocket }},
 		{"reserved_handles", "", KindList, "handles that cannot be claimed, including their look-alikes", false, func(s *Settings) any { return &s.ReservedHandles }},
+
+		{"database.url", "", KindSecret, "PostgreSQL URL of a store that several instances can share; without it, the store is SQLite in the data folder", false, func(s *Settings) any { return &s.Database.URL }},
+		{"database.listen_url", "", KindSecret, "direct PostgreSQL URL for notifications, if database.url names a pooler", false, func(s *Settings) any { return &s.Database.ListenURL }},
+		{"database.max_bytes", "", KindBytes, "bytes of packets and documents in PostgreSQL at which the relay refuses new data; unlimited by default", false, func(s *Settings) any { return &s.Database.MaxBytes }},
 
 		{"tls.cert", "tls-cert", KindText, "PEM `FILE` with the certificate chain; enables TLS and is reloaded when it changes", false, func(s *Settings) any { return &s.TLSCert }},
 		{"tls.key", "tls-key", KindText, "PEM `FILE` with the certificate's private key, owner-only or a mounted secret", false, func(s *Settings) any { return &s.TLSKey }},

@@ -13,8 +13,7 @@ type Setting struct {
 	Origin Origin
 }
 
-// Values returns the value of every key. None of them is a secret: keys and
-// certificates are named by the paths of their files.
+// Values returns the value of every key. A secret is replaced by a placeholder.
 func (l *Loaded) Values() []Setting {
 	var all []Setting
 	for _, k := range Keys() {
@@ -24,7 +23,7 @@ func (l *Loaded) Values() []Setting {
 }
 
 // TOML returns the whole configuration as a file that has the same effect, with
-// the origin of each value.
+// the origin of each value. Secrets are left out.
 func (l *Loaded) TOML() string {
 	var b strings.Builder
 	table := ""
@@ -40,6 +39,10 @@ func (l *Loaded) TOML() string {
 		if v.Value == `""` {
 			// Not set, which an empty text would not be.
 			fmt.Fprintf(&b, "# %s is not set\n", name)
+			continue
+		}
+		if k, _ := keyNamed(v.Key); k.Kind == KindSecret {
+			fmt.Fprintf(&b, "# %s is set but not shown # %s\n", name, v.Origin)
 			continue
 		}
 		fmt.Fprintf(&b, "%s = %s # %s\n", name, v.Value, v.Origin)

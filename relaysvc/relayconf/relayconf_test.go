@@ -61,6 +61,9 @@ var sample = map[string][2]string{
 	"timeouts.spread":             {`"1m"`, "1m"},
 	"timeouts.wake":               {`"8s"`, "8s"},
 	"timeouts.wake_interval":      {`"9s"`, "9s"},
+	"database.url":                {`"postgres://ace:secret@db.example/ace"`, "postgres://ace:secret@db.example/ace"},
+	"database.listen_url":         {`"postgres://direct.example/ace"`, "postgres://direct.example/ace"},
+	"database.max_bytes":          {`"5GiB"`, "5GiB"},
 	"timeouts.sweep":              {`"7s"`, "7s"},
 }
 
@@ -377,6 +380,15 @@ func TestFileThatOthersWrite(t *testing.T) {
 	}
 }
 
+// reread loads a printed configuration. Secrets are not printed, so they come from
+// the environment.
+func reread(t *testing.T, l *relayconf.Loaded) *relayconf.Loaded {
+	t.Helper()
+	return source{file: l.TOML(), env: map[string]string{
+		"ACE_RELAY_DATABASE_URL": string(l.Database.URL), "ACE_RELAY_DATABASE_LISTEN_URL": string(l.Database.ListenURL),
+	}}.must(t)
+}
+
 // TestPrintedConfiguration prints a configuration and reads it again.
 func TestPrintedConfiguration(t *testing.T) {
 	for name, s := range map[string]source{
@@ -388,7 +400,7 @@ func TestPrintedConfiguration(t *testing.T) {
 		if _, err := toml.Decode(printed.TOML(), &map[string]any{}); err != nil {
 			t.Fatalf("%s: %v\n%s", name, err, printed.TOML())
 		}
-		again := source{file: printed.TOML()}.must(t)
+		again := reread(t, printed)
 		if !reflect.DeepEqual(again.Settings, printed.Settings) {
 			t.Errorf("%s: %+v\nprinted: %+v", name, again.Settings, printed.Settings)
 		}
@@ -488,7 +500,7 @@ func FuzzFile(f *testing.F) {
 		if len(problems) > 0 {
 			return
 		}
-		again := source{file: l.TOML()}.must(t)
+		again := reread(t, l)
 		if !reflect.DeepEqual(again.Settings, l.Settings) {
 			t.Errorf("%+v\nprinted: %+v", again.Settings, l.Settings)
 		}

@@ -33,6 +33,7 @@ type Settings struct {
 	Timeouts        relaysvc.Timeouts
 	WakeGateways    []string
 	ReservedHandles []string
+	Database        relaysvc.Database
 }
 
 // The values of log.format.
@@ -102,6 +103,7 @@ func (s *Settings) Config() relaysvc.Config {
 	return relaysvc.Config{
 		PublicURL:       s.PublicURL,
 		DBPath:          filepath.Join(s.Data, "relay.db"),
+		Database:        s.Database,
 		TrustedProxies:  s.TrustedProxies,
 		TLSCert:         s.TLSCert,
 		TLSKey:          s.TLSKey,

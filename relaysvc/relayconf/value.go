@@ -13,6 +13,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/tomlfile"
 	"github.com/ace-toolkit/ace/internal/userinput"
+	"github.com/ace-toolkit/ace/relaysvc"
 )
 
 // unit is one of numbers of bytes.
@@ -91,6 +92,9 @@ func (k Key) setText(s *Settings, text string) (err error) {
 	switch at := k.at(s).(type) {
 	case *string:
 		*at = text
+	case *relaysvc.DatabaseURL:
+		*at = relaysvc.DatabaseURL(userinput.Trim(text))
+		err = at.Check()
 	case *bool:
 		*at, err = userinput.Bool("", text)
 	case *int:
@@ -225,11 +229,16 @@ func (k Key) format(s *Settings) string {
 	switch at := k.at(s).(type) {
 	case *string:
 		return quote(*at)
+	case *relaysvc.DatabaseURL:
+		return quote(at.String())
 	case *bool:
 		return strconv.FormatBool(*at)
 	case *int:
 		return strconv.Itoa(*at)
 	case *int64:
+		if *at == 0 { // no limit; a file cannot set 0
+			return `""`
+		}
 		if k.Kind == KindBytes {
 			return formatBytes(*at)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
 	"github.com/ace-toolkit/ace/relaysvc/relayadmin"
 )
@@ -23,7 +24,7 @@ import (
 const adminSocket = "admin.sock"
 
 // adminTarget selects a relay on this machine.
-type adminTarget struct{ data, socket string }
+type adminTarget struct{ data, socket, config string }
 
 func (t *adminTarget) addTo(f *pflag.FlagSet) {
 	f.StringVar(&t.data, "data", "", "the relay's data folder `DIR` (default: relay in the ace data folder)")
@@ -87,7 +88,7 @@ func adminLeaf(a *command.Invocation, c *cobra.Command, least, most int, answers
 func relayAdminCmds(a *command.Invocation) []*cobra.Command {
 	return []*cobra.Command{
 		newRelayStatusCmd(a), newRelayDrainCmd(a), newRelayGCCmd(a),
-		newRelayBackupCmd(a), newRelayRestoreCmd(a), newRelayResetCmd(a), newRelayVerifyCmd(a),
+		newRelayBackupCmd(a), newRelayRestoreCmd(a), newRelayResetCmd(a), newRelayVerifyCmd(a), newRelayMigrateCmd(a),
 		newRelayIdentityCmd(a), newRelayHandleCmd(a), newRelayQuotaCmd(a),
 	}
 }
@@ -139,7 +140,7 @@ if the relay's store is not accepting writes.`,
 			return err
 		}
 		return apperr.Hintf(fault.New(fault.StorageFailed, "the relay's store is not accepting writes: %s", s.Store),
-			"check the relay's log, and that its disk works and has free space")
+			"check the relay's log, and that its disk or database works and has free space")
 	})
 }
 
@@ -156,6 +157,12 @@ func (s relayStatus) Render(p *view.Page) {
 	p.Row("state", state)
 	p.Row("store", s.Store)
 	p.Row("streams", p.Number(int64(s.Streams)))
+	if s.Instances == nil {
+		return
+	}
+	for _, n := range *s.Instances {
+		p.Row("instance", termtext.Line(n.Name)+", "+view.Count(n.Streams, "stream"))
+	}
 }
 
 func newRelayDrainCmd(a *command.Invocation) *cobra.Command {

@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
+	"github.com/ace-toolkit/ace/relaysvc"
 	"github.com/ace-toolkit/ace/relaysvc/relayadmin"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
@@ -58,7 +59,7 @@ The backup contains the encrypted packets and their recipients. A store on a
 read-only disk can be backed up if its relay shut down cleanly.`,
 		Example: "  ace relay backup -o relay.backup",
 	}
-	target.addTo(c.Flags())
+	target.addStoreTo(c.Flags())
 	c.Flags().StringVarP(&out, "output", "o", "", "write the backup to `FILE`, which must not exist")
 	return a.Leaf(c, 0, 0, []any{relayBackup{}}, func(ctx context.Context, _ []string) error {
 		if out == "" {
@@ -88,6 +89,15 @@ func runRelayBackup(ctx context.Context, a *command.Invocation, t *adminTarget, 
 		return err
 	})
 	if fault.CodeOf(err) != fault.RelayUnavailable {
+		return b, err
+	}
+	if configured, err := t.withDatabase(ctx, a, func(db *relaysvc.OfflineDatabase) error {
+		made, err := db.Backup(ctx, path)
+		if b = newRelayBackup(made, path); err != nil {
+			return err
+		}
+		return t.recordShared(a.Now(), "backup", path)
+	}); configured {
 		return b, err
 	}
 	if err := t.needStore(); err != nil {
@@ -156,7 +166,7 @@ packet. With FILE, check that backup instead. Exits with 33 if there is damage.
 The relay may be running or stopped. A store on a read-only disk can be checked
 if its relay shut down cleanly.`,
 	}
-	target.addTo(c.Flags())
+	target.addStoreTo(c.Flags())
 	return a.Leaf(c, 0, 1, []any{storeReport{}}, func(ctx context.Context, args []string) error {
 		r, err := runRelayVerify(ctx, a, &target, args)
 		if err != nil {
@@ -185,6 +195,13 @@ func runRelayVerify(ctx context.Context, a *command.Invocation, t *adminTarget, 
 	if fault.CodeOf(err) != fault.RelayUnavailable {
 		return r, err
 	}
+	if configured, err := t.withDatabase(ctx, a, func(db *relaysvc.OfflineDatabase) error {
+		report, err := db.Verify(ctx)
+		r = relayadmin.NewReport(report)
+		return err
+	}); configured {
+		return r, err
+	}
 	if err := t.needStore(); err != nil {
 		return r, err
 	}
@@ -202,10 +219,10 @@ func verifyFile(ctx context.Context, a *command.Invocation, path string) (relaya
 
 func newRelayRestoreCmd(a *command.Invocation) *cobra.Command {
 	var target adminTarget
-	var force, dry bool
+	var force, dry, adopt bool
 	var confirmed string
 	c := &cobra.Command{
-		Use:   "restore FILE",
+		Use:   "restore (FILE | --adopt)",
 		Short: "Restore the relay's store from a backup",
 		Long: `Restore the relay's store from a backup. Stop the relay first. The backup is
 verified before anything changes.
@@ -214,19 +231,38 @@ Clients miss no new packets after a restore. Packets that were acknowledged
 since the backup are served again, and receivers discard the duplicates.
 
 Replacing an existing store needs --force, which keeps the old files. To
-confirm, type the name of the data folder. Scripts pass --yes --confirm NAME.`,
+confirm, type the name of the data folder. Scripts pass --yes --confirm NAME.
+
+With database.url, the backup is restored into PostgreSQL. Stop all instances
+first. There, --force deletes the old data, and NAME is the database's name.
+After restoring PostgreSQL with other tools, run ace relay restore --adopt, so
+that no stream ID is used twice.`,
 	}
-	target.addTo(c.Flags())
+	target.addStoreTo(c.Flags())
 	c.Flags().BoolVar(&force, "force", false, "replace an existing store and keep its files")
 	c.Flags().StringVar(&confirmed, "confirm", "", "with --yes, confirm by repeating the data folder's `NAME`")
 	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
-	return a.Leaf(c, 1, 1, []any{relayRestored{}, relayPlan{}}, func(ctx context.Context, args []string) error {
+	c.Flags().BoolVar(&adopt, "adopt", false, "continue with a PostgreSQL database that was restored with other tools")
+	return a.Leaf(c, 0, 1, []any{relayRestored{}, relayPlan{}}, func(ctx context.Context, args []string) (err error) {
+		if adopt == (len(args) == 1) {
+			return apperr.Usagef("pass either the backup FILE or --adopt")
+		}
 		if err := target.complete(a); err != nil {
 			return err
 		}
-		backup, err := a.Path(args[0])
-		if err != nil {
+		var backup string
+		if !adopt {
+			if backup, err = a.Path(args[0]); err != nil {
+				return err
+			}
+		}
+		if configured, err := target.withDatabase(ctx, a, func(db *relaysvc.OfflineDatabase) error {
+			return target.restoreDatabase(ctx, a, db, restoreRequest{backup, adopt, force, dry, confirmed})
+		}); configured {
 			return err
+		}
+		if adopt {
+			return errNoDatabase("--adopt")
 		}
 		if dry {
 			return planRelayRestore(ctx, a, &target, backup, force)

@@ -46,6 +46,9 @@ with --tls-cert and --tls-key, or plain HTTP behind a reverse proxy. Settings
 can also come from the --config file and from ACE_RELAY_* variables. List them
 with: ace relay check-config --print
 
+The store is SQLite in the data folder. To run several instances, set
+ACE_RELAY_DATABASE_URL or database.url to a PostgreSQL database.
+
 Signals:
   SIGINT, SIGTERM  Drain: report not ready, ask streams to reconnect, finish
                    requests and exit. A second signal exits immediately.

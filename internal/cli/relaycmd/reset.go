@@ -31,12 +31,17 @@ the handles that were bound. The old files are kept in the data folder.
 To confirm, type the name of the data folder. Scripts pass --yes --confirm NAME.`,
 		Example: "  ace relay reset --data /var/lib/ace-relay",
 	}
-	target.addTo(c.Flags())
+	target.addStoreTo(c.Flags())
 	c.Flags().StringVar(&confirmed, "confirm", "", "with --yes, confirm by repeating the data folder's `NAME`")
 	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
 	return a.Leaf(c, 0, 0, []any{relayReset{}, relayPlan{}}, func(ctx context.Context, _ []string) error {
 		if err := target.complete(a); err != nil {
 			return err
+		}
+		if db, err := target.database(a); err != nil {
+			return err
+		} else if db.URL != "" {
+			return apperr.Hintf(apperr.Usagef("ace relay reset does not empty a PostgreSQL database"), "to start over, set database.url to a new, empty database")
 		}
 		if _, err := os.Stat(target.data); err != nil {
 			return apperr.Hintf(fault.Wrap(fault.StorageFailed, err), "pass the relay's data folder with --data")
@@ -84,7 +89,7 @@ func (r relayReset) Render(p *view.Page) {
 // hintLost adds the two ways to continue after the database in data was lost.
 func hintLost(err error, data string) error {
 	if !errors.Is(err, relaydb.ErrLost) {
-		return err
+		return hintDatabase(err, data)
 	}
 	return hintRestore(err, data)
 }

@@ -11,7 +11,11 @@ import (
 func (d *DB) Sweep(ctx context.Context, now int64) error {
 	now = d.expiry(now)
 	retention := now - wire.OfflineWindowSeconds
-	if err := d.sweepRows(ctx, "nonces", "expires_at < $1", now-2*maxSkew); err != nil {
+	nonces := now
+	if d.options.Elapsed != nil { // the clock is not trusted, so another instance's may be behind
+		nonces -= 2 * maxSkew
+	}
+	if err := d.sweepRows(ctx, "nonces", "expires_at < $1", nonces); err != nil {
 		return err
 	}
 	if err := d.sweepRows(ctx, "quarantine", "at <= $1", retention); err != nil {

@@ -61,37 +61,46 @@ type contents struct {
 
 // offline runs fn in one transaction while no instance is running. Code: lock_busy.
 func (d *DB) offline(ctx context.Context, fn func(pgx.Tx, contents) error) error {
-	var result error
-	err := pgx.BeginTxFunc(ctx, d.pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(t pgx.Tx) error {
-		// The table lock keeps an instance that was out of contact from resuming.
-		if _, err := t.Exec(ctx, lockSchema+"; LOCK relay"); err != nil {
-			return err
-		}
-		var c contents
-		var running *string
-		if err := t.QueryRow(ctx, `
-SELECT generation, move, EXISTS (SELECT FROM identities) OR EXISTS (SELECT FROM reserved_handles), (SELECT min(name) FROM live_instances) FROM relay`).
-			Scan(&c.generation, &c.move, &c.used, &running); err != nil {
-			return err
-		}
-		if running != nil {
-			result = fault.New(fault.LockBusy, "the relay instance %s is using %s; stop all instances first", *running, d.Name())
-		} else {
-			result = fn(t, c)
-		}
-		return result
-	})
-	if result != nil {
-		return result
+	// Check before locking too: waiting for the lock would stall running instances.
+	if _, err := d.inspect(ctx, d.pool); err != nil {
+		return err
 	}
-	return storage(err)
+	t, err := d.pool.BeginTx(ctx, pgx.TxOptions{IsoLevel: pgx.ReadCommitted})
+	if err != nil {
+		return storage(err)
+	}
+	defer func() { _ = t.Rollback(ctx) }() // does nothing after the commit
+	// The table lock keeps an instance that was out of contact from resuming.
+	if _, err := t.Exec(ctx, lockSchema+"; LOCK relay"); err != nil {
+		return storage(err)
+	}
+	c, err := d.inspect(ctx, t)
+	if err != nil {
+		return err
+	}
+	if err := fn(t, c); err != nil {
+		return err
+	}
+	return storage(t.Commit(ctx))
+}
+
+// inspect describes the store, unless an instance is running. Code: lock_busy.
+func (d *DB) inspect(ctx context.Context, db querier) (c contents, err error) {
+	var running *string
+	err = db.QueryRow(ctx, `
+SELECT generation, move, EXISTS (SELECT FROM identities) OR EXISTS (SELECT FROM reserved_handles), (SELECT min(name) FROM live_instances) FROM relay`).
+		Scan(&c.generation, &c.move, &c.used, &running)
+	if running != nil {
+		return c, fault.New(fault.LockBusy, "the relay instance %s is using %s; stop all instances first", *running, d.Name())
+	}
+	return c, storage(err)
 }
 
 // Used reports whether the store has any data. It fails with lock_busy while an
 // instance is running.
 func (d *DB) Used(ctx context.Context) (used bool, err error) {
-	err = d.offline(ctx, func(_ pgx.Tx, c contents) error { used = c.used; return nil })
-	return used, err
+	c, err := d.inspect(ctx, d.pool)
+	return c.used, err
 }
 
 func (d *DB) errUsed() error {

@@ -6,7 +6,9 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -222,6 +224,9 @@ func (d *DB) each(ctx context.Context, sql string, args, dest []any, visit func(
 	if err := ctx.Err(); err != nil {
 		return storage(err)
 	}
+	if slices.ContainsFunc(args, unstorable) {
+		return nil // it matches no row
+	}
 	// Cancelling a query closes its connection, which a client must not be able to
 	// cause by disconnecting.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), operationTimeout)
@@ -235,6 +240,12 @@ func (d *DB) each(ctx context.Context, sql string, args, dest []any, visit func(
 	}
 	rows.Close()
 	return storage(rows.Err()) // includes an error of Scan
+}
+
+// unstorable reports whether an argument is text that PostgreSQL rejects.
+func unstorable(arg any) bool {
+	text, _ := arg.(string)
+	return !utf8.ValidString(text) || strings.ContainsRune(text, 0)
 }
 
 // orRefuse returns err if there is one, and otherwise the refusal unless ok.

@@ -133,6 +133,13 @@ var contract = map[string]func(*testing.T, instances){
 		c := caller(1)
 		equal(t, dbs.race(t, relaydb.Replayed, func(db store.Store, _ int) error { return db.Spend(ctx, c) }), 1)
 	},
+	"a lookup with any bytes finds nothing": func(t *testing.T, dbs instances) {
+		for _, text := range []string{"a\x00", "\xff", "' OR true --"} {
+			_, err := dbs[0].Handle(ctx, text, home)
+			equal(t, err, relaydb.Unknown)
+			must(t, dbs[0].Directory(ctx, relaydb.Listing{Tag: text, Profile: text, Limit: 1}, nil))
+		}
+	},
 	"a refusal spends its nonce": func(t *testing.T, dbs instances) {
 		c := caller(1)
 		equal(t, dbs[0].Block(ctx, c, relaydb.Block{Peer: aceID(2)}, 0), relaydb.TooManyPeers)

@@ -1,0 +1,153 @@
+package relaycmd
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path"
+	"path/filepath"
+
+	"github.com/spf13/pflag"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/view"
+	"github.com/ace-toolkit/ace/relaysvc"
+	"github.com/ace-toolkit/ace/relaysvc/relayadmin"
+	"github.com/ace-toolkit/ace/relaysvc/relayconf"
+	"github.com/ace-toolkit/ace/relaysvc/relaydb"
+)
+
+// addStoreTo adds the flags of a command that can open the store itself.
+func (t *adminTarget) addStoreTo(f *pflag.FlagSet) {
+	t.addTo(f)
+	f.StringVar(&t.config, "config", "", "relay configuration `FILE` to read database.url from (default "+relayConfigFile+", if it exists)")
+	command.OwnEnv(f, "config", relayconf.FileVariable)
+}
+
+// database returns the PostgreSQL settings. Their URL is empty for SQLite. Problems
+// with other settings do not matter here, nor does an unreadable default file.
+func (t *adminTarget) database(a *command.Invocation) (relaysvc.Database, error) {
+	file := (&relaySettings{file: t.config}).path(a)
+	loaded, all := relayconf.Load(relayconf.Source{File: file, Env: a.IO.Getenv, Development: true, Listen: relayconf.DefaultListen})
+	var problems []relayconf.Problem
+	for _, p := range all {
+		if p.Key == "database.url" || p.Key == "" && t.config != "" {
+			problems = append(problems, p)
+		}
+	}
+	return loaded.Database, relayProblems(problems)
+}
+
+// withDatabase is like openDatabase, but refuses while the relay's data is still in
+// a SQLite store.
+func (t *adminTarget) withDatabase(ctx context.Context, a *command.Invocation, do func(*relaysvc.OfflineDatabase) error) (configured bool, err error) {
+	return t.openDatabase(ctx, a, func(db *relaysvc.OfflineDatabase) error {
+		// A lock means that a relay is running there, which has made the same check.
+		if err := relaysvc.CheckMigrated(ctx, t.db(), a.Now()); err != nil && fault.CodeOf(err) != fault.LockBusy {
+			return err
+		}
+		return do(db)
+	})
+}
+
+// recordShared writes a finished action to the audit log, if the data folder has
+// one. Commands on PostgreSQL can run on a machine without an instance.
+func (t *adminTarget) recordShared(now int64, action, target string) error {
+	if _, err := os.Stat(filepath.Join(t.data, "audit.log")); err != nil {
+		return nil
+	}
+	return t.record(now, action, target, func() error { return nil })
+}
+
+// openDatabase calls do with the PostgreSQL store and reports whether one is
+// configured. It also reports true with an error.
+func (t *adminTarget) openDatabase(ctx context.Context, a *command.Invocation, do func(*relaysvc.OfflineDatabase) error) (configured bool, err error) {
+	settings, err := t.database(a)
+	if err != nil || settings.URL == "" {
+		return err != nil, err
+	}
+	db, err := relaysvc.OpenDatabase(ctx, settings, a.Now)
+	if err != nil {
+		return true, hintDatabase(err, t.data)
+	}
+	return true, hintDatabase(errors.Join(do(db), db.Close()), t.data)
+}
+
+// errNoDatabase is the error of a command that works only with PostgreSQL.
+func errNoDatabase(what string) error {
+	return apperr.Hintf(apperr.Usagef("%s needs a PostgreSQL database", what), "set ACE_RELAY_DATABASE_URL, or database.url in the --config file")
+}
+
+// hintDatabase adds the next step to an error of a PostgreSQL store, or of a store
+// on the wrong side of a migration.
+func hintDatabase(err error, data string) error {
+	switch {
+	case errors.Is(err, relaysvc.ErrNotMigrated):
+		return apperr.Hintf(err, "move it with ace relay migrate --data %s; or unset database.url to use it; or choose another --data folder", view.ShellQuote(data))
+	case errors.Is(err, relaydb.ErrMoved):
+		return apperr.Hintf(err, "set ACE_RELAY_DATABASE_URL or database.url; if the migration was interrupted, run ace relay migrate again")
+	case errors.Is(err, relaysvc.ErrDatabase):
+		return apperr.Hintf(err, "correct the server or database.url (ACE_RELAY_DATABASE_URL), then try again")
+	}
+	return err
+}
+
+// restoreRequest holds the arguments of ace relay restore.
+type restoreRequest struct {
+	backup            string // "" with adopt
+	adopt, force, dry bool
+	confirmed         string
+}
+
+// restoreDatabase is ace relay restore for PostgreSQL.
+func (t *adminTarget) restoreDatabase(ctx context.Context, a *command.Invocation, db *relaysvc.OfflineDatabase, q restoreRequest) error {
+	used, err := db.Used(ctx)
+	if err != nil {
+		return hintInstances(err)
+	}
+	if used && !q.force && !q.adopt {
+		return apperr.Hintf(fault.New(fault.StorageFailed, "%s already holds a relay's store", db.Name()), "--force deletes that data; save it first with ace relay backup")
+	}
+	var report relaydb.Report
+	action, target := "restore", q.backup
+	switch {
+	case q.dry && q.adopt:
+		return a.PrintJSON(relayPlan{Action: "adopt", Target: db.Name()})
+	case q.dry:
+		if report, err = relaydb.CheckBackup(ctx, q.backup); err != nil {
+			return err
+		}
+		return a.PrintJSON(relayPlan{"restore", db.Name(), report.Entries, used})
+	case q.adopt:
+		action, target = "adopt", db.Name()
+		report, err = db.Adopt(ctx)
+	default:
+		if used {
+			if err := a.ConfirmName(ctx, "Delete and replace the relay's data in "+db.Name()+"?", path.Base(db.Name()), q.confirmed); err != nil {
+				return err
+			}
+		}
+		report, err = db.Restore(ctx, q.backup, used)
+	}
+	if err != nil {
+		return hintInstances(err)
+	}
+	if err := t.recordShared(a.Now(), action, target); err != nil {
+		return err
+	}
+	result := relayadmin.NewReport(report)
+	if err := a.Print(relayRestored{storeReport: storeReport(result), Path: db.Name()}); err != nil {
+		return err
+	}
+	return checkIntact(result, "the store")
+}
+
+// hintInstances explains how to free a store that is in use.
+func hintInstances(err error) error {
+	if fault.CodeOf(err) != fault.LockBusy {
+		return err
+	}
+	return apperr.Hintf(err, "stop each relay with ace relay drain; an instance that was killed counts as running for 5 s")
+}

@@ -1,0 +1,94 @@
+package relaycmd
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/pgtest"
+)
+
+const databaseVariable = "ACE_RELAY_DATABASE_URL"
+
+func TestDatabaseSettings(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewStage(t)
+	s.Says(2, "needs a PostgreSQL database", "relay", "restore", "--adopt")
+	s.Says(2, "either the backup FILE or --adopt", "relay", "restore")
+	for url, status := range map[string]int{" postgres://ace:secret@db.example/ace\n": 0, "postgres://ace:1/secret@db.example/ace": 2} {
+		s.Env[databaseVariable] = url
+		for _, args := range []string{"check-config --print", "check-config --print --json", "serve --print-config"} {
+			r := s.Try(strings.Fields("relay " + args + " --public-url https://relay.example")...)
+			if r.Status != status || strings.Contains(r.Out+r.Err, "secret") || !strings.Contains(r.Out+r.Err, databaseVariable) {
+				t.Errorf("%s: %+v", args, r)
+			}
+		}
+	}
+}
+
+// TestPostgresOperation takes a relay from SQLite to two instances and back.
+func TestPostgresOperation(t *testing.T) {
+	t.Parallel()
+	url, s := pgtest.Start(t).URL(), clitest.NewStage(t)
+	address := clitest.FreeAddress(t)
+	data, second, backup := filepath.Join(s.Dir, "one"), filepath.Join(s.Dir, "two"), filepath.Join(s.Dir, "backup")
+	serve := func(data, listen string) *relayProcess {
+		return startRelay(t, []string{databaseVariable + "=" + s.Env[databaseVariable]}, nil,
+			"ace", "relay", "serve", "--dev", "--data", data, "--listen", listen, "--public-url", "http://"+address)
+	}
+	stop := func(p *relayProcess) {
+		p.signal(syscall.SIGTERM)
+		p.ends(0)
+	}
+	sqlite := serve(data, address)
+	s.Must("init", "--allow-loopback", "--yes", "--relay", "http://"+address, "--handle", "alice")
+	s.Says(2, "needs a PostgreSQL database", "relay", "migrate", "--data", data)
+	s.Env[databaseVariable] = url
+	s.Says(31, "ace relay drain", "relay", "migrate", "--data", data)
+	stop(sqlite)
+
+	s.Says(33, "ace relay migrate", "relay", "serve", "--dev", "--data", data)
+	s.Says(33, "ace relay migrate", "relay", "backup", "-o", backup, "--data", data)
+	for range 2 {
+		clitest.ValidateLines(t, s, "ace relay migrate", s.Must("relay", "migrate", "--data", data, "--json"))
+	}
+	delete(s.Env, databaseVariable)
+	s.Says(33, "was migrated to PostgreSQL", "relay", "serve", "--dev", "--data", data)
+	s.Env[databaseVariable] = url
+
+	one, two := serve(data, address), serve(second, "127.0.0.1:0")
+	s.Must("pull", "--allow-loopback")
+	s.Must("relay", "handle", "reserve", "admin", "--data", data)
+	s.Says(0, "admin", "relay", "handle", "list", "--data", second)
+	s.Says(0, "alice", "relay", "id", "list", "--data", second)
+	s.Must("relay", "gc", "--data", second)
+	status := s.Must("relay", "status", "--data", second, "--json")
+	clitest.ValidateLines(t, s, "ace relay status", status)
+	if strings.Count(status, " pid ") != 2 {
+		t.Errorf("status does not list two instances: %s", status)
+	}
+	s.Must("relay", "backup", "-o", backup, "--data", second)
+	s.Says(31, "stop all instances", "relay", "restore", backup, "--data", data)
+	stop(one)
+	stop(two)
+
+	s.Must("relay", "verify", "--data", second)
+	s.Must("relay", "backup", "-o", backup+"2", "--data", second)
+	s.Says(2, "empty database", "relay", "reset", "--data", second)
+	s.Says(33, "--force", "relay", "restore", backup, "--data", second)
+	s.Must("relay", "restore", backup, "--data", second, "--force", "--yes", "--confirm", "postgres")
+	s.Must("relay", "restore", "--adopt", "--data", second)
+	audit, err := os.ReadFile(filepath.Join(second, "audit.log"))
+	clitest.Must(t, err)
+	if all := string(audit) + one.log.String() + two.log.String(); !strings.Contains(all, "adopt") || strings.Contains(all, pgtest.Password) {
+		t.Errorf("logs: %s", all)
+	}
+
+	delete(s.Env, databaseVariable)
+	s.Must("relay", "restore", backup, "--data", data, "--force", "--yes", "--confirm", "one")
+	serve(data, address)
+	s.Says(0, "alice", "relay", "id", "list", "--data", data)
+}
