@@ -38,6 +38,7 @@ type attempt struct {
 	reason string            // of this host, for not having tried, "" for none
 
 	content packet.Content
+	keys    sealingKeys
 	sealed  *packet.Packet
 	failure error
 	stopped bool // the host cancelled it before the post completed, so it does not count
@@ -293,7 +294,10 @@ func (n *Node) sealAttempt(ctx context.Context, a *attempt, c packet.Content) (*
 	if err != nil {
 		return nil, err
 	}
-	sealed, err := n.seal(ctx, a.peer.id, a.entry.MessageID, c, key, a.now)
+	if a.keys, err = n.sealingKeys(ctx, a.peer.id, key, a.now); err != nil {
+		return nil, err
+	}
+	sealed, err := n.sealWith(a.keys, a.peer.id, a.entry.MessageID, c)
 	if err != nil {
 		return nil, err
 	}

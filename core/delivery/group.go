@@ -2,7 +2,9 @@ package delivery
 
 import (
 	"context"
+	"sync"
 
+	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/store"
 )
 
@@ -86,45 +88,74 @@ func (n *Node) claimGroup(ctx context.Context, peer string, messageIDs []string,
 
 // postGroup makes the attempts of a prefix of the claimed messages.
 func (n *Node) postGroup(ctx context.Context, claims []store.Due, now int64, clock func() int64) (attempts []*attempt) {
-	a := n.prepareFirst(ctx, claims[0].MessageID, now)
-	for a != nil {
+	g := &group{n: n, now: now}
+	for a := g.prepare(ctx, claims[0].MessageID); a != nil; {
 		attempts = append(attempts, a)
 		rest := claims[len(attempts):]
-		var ahead chan *attempt
-		if len(rest) > 0 && a.failure == nil && !n.sequential {
-			ahead = make(chan *attempt)
-			go func() { ahead <- n.prepareFirst(ctx, rest[0].MessageID, now) }()
-		}
-		n.postAttempt(ctx, a)
 		var next *attempt
-		if ahead != nil {
-			next = <-ahead
+		overlap := len(rest) > 0 && a.failure == nil && !n.sequential
+		if overlap {
+			// Signing needs a deep stack, so it stays in this goroutine.
+			var posting sync.WaitGroup
+			posting.Go(func() { n.postAttempt(ctx, a) })
+			next = g.prepare(ctx, rest[0].MessageID)
+			posting.Wait()
+		} else {
+			n.postAttempt(ctx, a)
 		}
 		if len(rest) == 0 || a.failure != nil || clock() != now {
 			break
 		}
-		if a = next; ahead == nil {
-			a = n.prepareFirst(ctx, rest[0].MessageID, now)
+		if a = next; !overlap {
+			a = g.prepare(ctx, rest[0].MessageID)
 		}
 	}
 	return attempts
 }
 
-// prepareFirst prepares the first attempt of a claimed message. It returns nil if the
-// message has been settled, abandoned or deleted since the claim.
-func (n *Node) prepareFirst(ctx context.Context, messageID string, now int64) *attempt {
-	a := &attempt{number: 1, now: now}
-	a.failure = n.store.View(ctx, func(tx *store.Tx) (err error) {
-		a.entry, _, err = tx.Outbox(messageID)
-		return err
-	})
-	switch {
-	case a.failure != nil:
-		a.entry.MessageID = messageID
-	case AsOf(a.entry, now).State != store.Pending || a.entry.Attempts > 0:
+// group prepares first attempts to one peer. The checks and keys of the last one are
+// reused while the store and the identity are unchanged.
+type group struct {
+	n   *Node
+	now int64
+
+	last     attempt // the last one that was prepared in full
+	revision int64   // of the store, before last was prepared
+	own      *kel.State
+}
+
+// prepare prepares the first attempt of a claimed message. It returns nil if the message
+// has expired, or has been settled, abandoned or deleted since the claim.
+func (g *group) prepare(ctx context.Context, messageID string) *attempt {
+	n, a := g.n, &attempt{number: 1, now: g.now}
+	revision, err := n.store.Revision(ctx)
+	if err == nil {
+		err = n.store.View(ctx, func(tx *store.Tx) (err error) {
+			a.entry, _, err = tx.Outbox(messageID)
+			return err
+		})
+	}
+	switch own := n.id.State(); {
+	case err != nil:
+		a.entry.MessageID, a.failure = messageID, err
+	case AsOf(a.entry, g.now).State != store.Pending || a.entry.Attempts > 0:
 		return nil
+	case g.last.sealed != nil && g.revision == revision && g.own == own:
+		a.failure = g.sealLikeLast(a)
 	default:
 		a.failure = n.prepare(ctx, a)
+		g.last, g.revision, g.own = *a, revision, own
 	}
 	return a
+}
+
+func (g *group) sealLikeLast(a *attempt) (err error) {
+	a.peer, a.permit, a.keys, a.isPeer = g.last.peer, g.last.permit, g.last.keys, g.last.isPeer
+	if a.content, err = StoredContent(a.entry); err != nil {
+		return err
+	}
+	if a.sealed, err = g.n.sealWith(a.keys, a.peer.id, a.entry.MessageID, a.content); err == nil {
+		a.prekey = a.sealed.Prekey
+	}
+	return err
 }

@@ -30,6 +30,8 @@ func (e *endpoint) receivePage(entries []delivery.Entry) (page delivery.Page, to
 
 // takeQueue returns what waits for an endpoint, and empties its queue.
 func (w *world) takeQueue(of *endpoint) []delivery.Entry {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	entries := w.queues[of.id.ACEID()]
 	w.queues[of.id.ACEID()] = nil
 	return entries

@@ -17,23 +17,39 @@ import (
 // large), invalid_argument (the prekey cannot be encapsulated to),
 // identity_unavailable, storage_failed, lock_busy.
 func (n *Node) seal(ctx context.Context, to, messageID string, c packet.Content, prekey []byte, now int64) (*packet.Packet, error) {
-	key, err := encapsulationKey(to, prekey)
+	keys, err := n.sealingKeys(ctx, to, prekey, now)
 	if err != nil {
 		return nil, err
 	}
-	t := n.id.SigningTime(now)
+	return n.sealWith(keys, to, messageID, c)
+}
+
+// sealingKeys is what packets to one peer with the same timestamp can share.
+type sealingKeys struct {
+	to      *suite.EncapsulationKey
+	offered []byte // the peer prekey to carry; its seed is committed
+	t       int64  // the packet's timestamp
+}
+
+func (n *Node) sealingKeys(ctx context.Context, to string, prekey []byte, now int64) (keys sealingKeys, err error) {
+	if keys.to, err = encapsulationKey(to, prekey); err != nil {
+		return keys, err
+	}
+	keys.t = n.id.SigningTime(now)
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		c.Prekey, err = (&knownPeer{}).offer(tx, to, t, now)
+		keys.offered, err = (&knownPeer{}).offer(tx, to, keys.t, now)
 		return err
 	})
-	if err != nil {
-		return nil, err
-	}
+	return keys, err
+}
+
+func (n *Node) sealWith(keys sealingKeys, to, messageID string, c packet.Content) (*packet.Packet, error) {
+	c.Prekey = keys.offered
 	plaintext, err := c.Canonical()
 	if err != nil {
 		return nil, err
 	}
-	return packet.Seal(n.id, to, messageID, t, plaintext, key)
+	return packet.Seal(n.id, to, messageID, keys.t, plaintext, keys.to)
 }
 
 func encapsulationKey(peer string, prekey []byte) (*suite.EncapsulationKey, error) {

@@ -60,7 +60,7 @@ func (x *side) read(name string) state {
 	vault := suite.NewSeed() // nothing sealed is read
 	defer vault.Destroy()
 	s := state{outbox: map[string]store.OutboxEntry{}, attempts: map[string][]store.Attempt{}, inbox: map[string]bool{}}
-	db, err := store.Open(x.t.Context(), filepath.Join(dir, filepath.Base(x.stateFiles()[0])), vault)
+	db, err := store.Open(x.t.Context(), filepath.Join(dir, "store.db"), vault)
 	if err != nil {
 		x.t.Fatal(err)
 	}
