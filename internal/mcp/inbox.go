@@ -21,6 +21,8 @@ func (c *call) read(ctx context.Context) (result, error) {
 	switch {
 	case err != nil:
 		return result{}, err
+	case !c.args.has("action") && len(c.args.value("messages").Items()) > 0:
+		return result{}, badArgument(`nothing was marked; add "action": "ack"`, "the argument messages needs the action ack")
 	case c.args.has("messageId"):
 		return c.readOne(ctx, f.Peer)
 	case c.args.integer("offset", 0) > 0:

@@ -6,6 +6,8 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/policy"
+	"github.com/ace-toolkit/ace/core/profile/task"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/mailbox"
@@ -40,21 +42,49 @@ func (c *call) send(ctx context.Context) (r result, err error) {
 	if c.peer, err = c.session.ResolveOther(ctx, c.args.text("to")); err != nil {
 		return r, err
 	}
+	if err := c.session.AwaitPolicy(ctx); err != nil {
+		return r, c.sendError(ctx, err)
+	}
 	out, err := c.session.Send(ctx, app.SendRequest{
 		To: c.peer, Type: c.args.text("type"), ThreadID: c.args.text("threadId"), RequestID: c.args.text("idempotencyKey"), Body: c.args.value("body"),
 		// Send's own attempt also asks the home relay about the keys. The server is
 		// already connected to that relay, and should not add a request to each message.
 		QueueOnly: true,
 	})
-	switch {
-	case err == nil:
-		out = c.session.FirstAttempt(ctx, out)
-	case errors.Is(err, fault.InvalidBody):
-		err = apperr.WithHint(err, "call ace_identity with this type to get the schema of its body")
-	case errors.Is(err, fault.NotPermitted), errors.Is(err, fault.UnknownPeer):
-		err = apperr.WithHint(err, "ask for contact with the action connect of ace_network, and wait until the action peers shows admitted")
+	if err != nil {
+		return c.outgoingResult(out, c.sendError(ctx, err))
 	}
-	return c.outgoingResult(out, err)
+	return c.outgoingResult(c.session.FirstAttempt(ctx, out), nil)
+}
+
+// sendError gives a failed send a next step that the agent can take. The hints of
+// package app address the owner, and would tell the agent how to change the policy.
+func (c *call) sendError(ctx context.Context, err error) error {
+	_, denied := errors.AsType[*policy.Denied](err)
+	switch {
+	case errors.Is(err, app.ErrPolicyNotApplied): // the cause quotes the owner's files
+		return apperr.Hintf(fault.New(fault.NotPermitted, "sending is paused because the owner's configuration is invalid"),
+			"nothing was queued; ask the owner to run ace config check")
+	case denied:
+		return apperr.Hintf(err, "tell the owner; do not look for another way to deliver the message")
+	case errors.Is(err, fault.InvalidBody):
+		return apperr.WithHint(err, "call ace_identity with this type to get the schema of its body")
+	case errors.Is(err, fault.UnsupportedSchema):
+		return apperr.Hintf(err, "use a type that both sides have: ace_identity lists yours, and the action lookup of ace_network lists the peer's profiles")
+	case errors.Is(err, task.StaleVersion), errors.Is(err, task.BadReference), errors.Is(err, task.WrongRole), errors.Is(err, task.TransitionNotAllowed): // trades have the same codes
+		return apperr.Hintf(err, "call ace_threads with the threadId to see what can come next, and read the thread's newest message with ace_inbox")
+	case errors.Is(err, fault.ThreadBusy):
+		return apperr.Hintf(err, "wait until ace_threads shows no pendingMessageId for this thread")
+	case errors.Is(err, fault.NotPermitted), errors.Is(err, fault.UnknownPeer):
+		switch contact, permitted, failed := c.session.Permitted(ctx, c.peer); {
+		case failed != nil || permitted:
+		case contact.State == "":
+			return apperr.Hintf(err, "ask for contact with the action connect of ace_network, and wait until the action peers shows admitted")
+		case contact.State == view.StatePending:
+			return apperr.Hintf(err, "the peer has not answered yet; wait until the action peers of ace_network shows admitted")
+		}
+	}
+	return err
 }
 
 // entry returns the outbox entry that the argument messageId names.
@@ -120,6 +150,10 @@ func (c *call) retry(ctx context.Context) (result, error) {
 	out, err := c.entry(ctx)
 	if err != nil {
 		return result{}, err
+	}
+	if out.State == core.StatePendingApproval {
+		return result{}, apperr.Hintf(fault.New(fault.NotPermitted, "message %s waits for the owner's approval", out.MessageID),
+			"tell the owner; the message is sent when the owner approves it")
 	}
 	return c.outgoingResult(c.session.Retry(ctx, out))
 }

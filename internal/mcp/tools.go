@@ -61,7 +61,7 @@ func tools() []tool {
 			{"requests", token.Read, (*call).requests, nil, "list contact requests that await a decision"},
 			{"peers", token.Read, (*call).peers, nil, "list contacts and their states"},
 			{"import", token.Connect, (*call).importSource, []string{"source"}, "verify and store source"},
-			{"import_invitation", token.Connect, (*call).importInvitation, []string{"invitation"}, "store invitation; then connect to its author"},
+			{"import_invitation", token.Connect, (*call).importInvitation, []string{"invitation"}, "store invitation; then connect to its author, who cannot accept your messages until you do"},
 			{"publish", token.Connect, (*call).publish, nil, "publish your descriptor and card if they are out of date"},
 			{"connect", token.Connect, (*call).connect, nil, "ask peer or source for contact; peers shows the answer later"},
 			{"reject", token.Connect, (*call).reject, []string{"peer"}, "decline the contact request of peer"},

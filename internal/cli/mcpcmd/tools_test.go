@@ -79,7 +79,7 @@ func TestPolicyApplies(t *testing.T) {
 	clitest.MustWrite(t, policy, askForText)
 	alice := stdioAgent(p, "alice", "--config", policy, "--allow-admission")
 	id := alice.call("ace_send", textTo(p.Bob, "held"), "state", "pending_approval").at("messageId")
-	alice.refused("ace_outbox", object{"action": "retry", "messageId": id}, "not_permitted", "approval")
+	alice.refused("ace_outbox", object{"action": "retry", "messageId": id}, "not_permitted", "the owner's approval")
 	alice.refused("ace_outbox", object{"action": "approve", "messageId": id}, "invalid_argument", "one of list, retry, abandon")
 	alice.call("ace_outbox", object{"action": "retry"}, "relayed", "0")
 	p.Must("--as", "alice", "outbox", "approve", id)
@@ -87,10 +87,28 @@ func TestPolicyApplies(t *testing.T) {
 	alice.call("ace_outbox", object{"action": "abandon", "messageId": id}, "state", "abandoned")
 
 	clitest.MustWrite(t, policy, strings.Replace(askForText, `"ask"`, `"deny"`, 1))
-	p.Eventually("the changed policy refuses the message", func() bool {
-		r, _ := alice.try("ace_send", textTo(p.Bob, "refused"))
-		return r.at("error.reason") == "denied_by_policy"
-	})
+	alice.refused("ace_send", textTo(p.Bob, "refused"), "not_permitted", "denied_by_policy")
+	alice.refused("ace_send", textTo(p.Bob, "refused"), "not_permitted", "tell the owner")
+}
+
+// No message is queued under a policy that the owner has replaced, even if the
+// replacement has a mistake.
+func TestChangedPolicyAppliesToTheNextSend(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewPair(t)
+	policy := filepath.Join(p.Dir, "policy.toml")
+	clitest.MustWrite(t, policy, "")
+	alice := stdioAgent(p, "alice", "--config", policy)
+	alice.call("ace_send", textTo(p.Bob, "allowed"), "status", "pending")
+	for _, rule := range []string{`{ do = "aks" }`, `{ do = ask }`, `{ type = "txet", do = "ask" }`, `{ peer = "nobody", do = "ask" }`} {
+		clitest.MustWrite(t, policy, "[policy]\nrules = ["+rule+"]\n")
+		alice.refused("ace_send", textTo(p.Bob, "paused"), "not_permitted", "configuration is invalid")
+	}
+	alice.call("ace_outbox", object{"action": "list"}, "messages.#", "1")
+	clitest.MustWrite(t, policy, askForText)
+	alice.call("ace_send", textTo(p.Bob, "held"), "state", "pending_approval")
+	clitest.MustWrite(t, policy, "[policy]\nrules = [{ do = \"deny\" }]\n")
+	alice.refused("ace_send", textTo(p.Bob, "refused"), "not_permitted", "denied_by_policy")
 }
 
 func TestNetworkActions(t *testing.T) {
@@ -112,6 +130,7 @@ func TestNetworkActions(t *testing.T) {
 	alice.call("ace_network", on("lookup", carolID), "card.tags.0", "poems")
 	alice.refused("ace_send", textTo(carolID, "early"), "not_permitted", "ace_network")
 	alice.call("ace_network", with(on("connect", carolID), "note", "hi"), "state", "pending")
+	alice.refused("ace_send", textTo(carolID, "early"), "not_permitted", "peers of ace_network")
 	carol.until(p, "ace_network", object{"action": "requests"}, "requests.0.note", "hi")
 	carol.call("ace_network", on("reject", aliceID), "state", "rejected")
 	alice.until(p, "ace_network", object{"action": "peers"}, "peers.#", "1")
@@ -154,6 +173,7 @@ func TestBadArgumentsChangeNothing(t *testing.T) {
 		{"ace_inbox", object{"cursor": "x"}, "invalid_argument", "not a cursor"},
 		{"ace_inbox", object{"action": "ack"}, "invalid_argument", "needs the argument messages"},
 		{"ace_inbox", object{"action": "ack", "messages": []any{object{"from": p.Bob}}}, "invalid_argument", "messages[0].messageId is missing"},
+		{"ace_inbox", object{"messages": []any{object{"from": p.Bob, "messageId": "m"}}}, "invalid_argument", "needs the action ack"},
 		{"ace_outbox", object{"action": "abandon"}, "invalid_argument", "needs the argument messageId"},
 		{"ace_network", object{"action": "connect"}, "invalid_argument", "either peer or source"},
 		{"ace_threads", object{"state": "open"}, "invalid_argument", "one of"},

@@ -27,6 +27,7 @@ type sendOptions struct {
 	set, setFiles      []string
 	thread, requestID  string
 	expire             time.Duration
+	given              func(flag string) bool
 	batch              string
 	lines              bool
 }
@@ -89,6 +90,7 @@ the command, and the most severe failure sets the exit status.`,
 	f.StringVar(&o.thread, "thread", "", "ID of the `THREAD` to send in")
 	a.CompleteOption(c, "thread", command.ThreadValues)
 	command.DurationVar(f, &o.expire, "expire", 0, "stop retrying after this `DURATION` (default 7d); a relayed message may still arrive")
+	o.given = f.Changed
 	f.StringVar(&o.requestID, "request-id", "", "idempotency `KEY`: the same key never queues a second message")
 	f.StringVar(&o.batch, "batch", "", "send one message per JSON line of `FILE`, or - for standard input")
 	f.BoolVar(&o.lines, "lines", false, "send each line of standard input as a text message")
@@ -106,6 +108,9 @@ func (o *sendOptions) checkCommon() (err error) {
 		if o.wait, err = userinput.Enum("--wait", o.wait, core.StateRelayed, core.StateDelivered); err != nil {
 			return app.AsUsage(err)
 		}
+	}
+	if o.expire == 0 && o.given("expire") { // 0 would select the default of 7 days
+		return apperr.Usagef("--expire must be at least 1s")
 	}
 	if o.wait != "" && o.noAttempt {
 		return apperr.Usagef("--wait cannot be combined with --no-attempt")
