@@ -47,7 +47,7 @@ const (
 	NotRegistered Refusal = "not registered"
 	// Changed: the registration is not the one that the caller looked at.
 	// Read it again and decide again.
-	Changed Refusal = "the registration changed during the request"
+	Changed Refusal = "the registration changed meanwhile"
 	// Replayed: the nonce is spent.
 	Replayed Refusal = "the nonce was used before"
 	// OtherKEL: the document's KEL is not the registered one.
@@ -60,11 +60,11 @@ const (
 	TooManyPeers Refusal = "too many tracked peers"
 	// Unreachable: the recipient is not registered, has blocked the sender
 	// or, without a permit, is not open to strangers.
-	Unreachable Refusal = "the recipient does not accept packets from this sender"
+	Unreachable Refusal = "the recipient takes nothing from this sender"
 	// Full: the recipient's queue or its stranger allowance is full.
 	Full Refusal = "the queue is full"
 	// OverBudget: the client network has no room for more stored bytes.
-	OverBudget Refusal = "the storage quota of the client network is used up"
+	OverBudget Refusal = "the byte budget of the client network is used up"
 	// Behind: too many entries of the directory have expired since the last
 	// sweep.
 	Behind Refusal = "too many expired entries"
