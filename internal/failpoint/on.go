@@ -89,6 +89,9 @@ func Cost(n int) int {
 	if text, ok := os.LookupEnv("ACE_FAILPOINT_SCRYPT"); ok {
 		return int(number(text))
 	}
+	if cheap {
+		return leastCost
+	}
 	return n
 }
 
