@@ -1,0 +1,77 @@
+# The steps that test the relay on PostgreSQL. They start their own servers on
+# loopback and never use the system's cluster. A missing program is a failure.
+
+# need_postgres installs the programs with CI=true, and puts them in PATH.
+need_postgres() {
+  add_postgres_path
+  if ! have initdb || ! have pgbouncer; then
+    apt_install postgresql pgbouncer || fail 'needs PostgreSQL and PgBouncer: install the packages postgresql and pgbouncer'
+    add_postgres_path
+  fi
+}
+
+add_postgres_path() {
+  local dir
+  for dir in /usr/sbin /usr/lib/postgresql/*/bin; do PATH=$PATH:$dir; done
+}
+
+postgres_tests() {
+  need_postgres
+  ACE_TEST_POSTGRES=1 record_failures go test -run Postgres ./relaysvc ./relaysvc/internal/... ./internal/cli/relaycmd
+}
+
+free_port() {
+  node -e 'const s = net.createServer().listen(0, "127.0.0.1", () => { console.log(s.address().port); s.close(); })'
+}
+
+# start_postgres starts a throwaway server and sets database_url. Its folder is
+# outside $WORK, because as root the server runs as the user nobody.
+start_postgres() {
+  local as=() port until=$((SECONDS + 60))
+  port=$(free_port)
+  postgres_dir=$(mktemp -d)
+  trap 'status=$?; (end_children) || true; rm -rf "$postgres_dir"; exit "$status"' EXIT
+  if [ $EUID -eq 0 ]; then
+    chown nobody "$postgres_dir"
+    as=(setpriv --reuid nobody --regid "$(id -g nobody)" --clear-groups)
+  fi
+  (cd "$postgres_dir" && "${as[@]}" initdb -D data -U ace -A trust --no-sync) >"$WORK/postgres.log" 2>&1 || fail initdb "$WORK/postgres.log"
+  (cd "$postgres_dir" && exec "${as[@]}" postgres -D data -h 127.0.0.1 -p "$port" -k '') >"$WORK/postgres.log" 2>&1 &
+  child $!
+  until pg_isready -q -h 127.0.0.1 -p "$port" -U ace; do
+    [ $SECONDS -lt $until ] || fail 'PostgreSQL did not start' "$WORK/postgres.log"
+    sleep 0.1
+  done
+  database_url=postgres://ace@127.0.0.1:$port/postgres
+}
+
+# start_instances DIR starts three instances behind a round-robin proxy and sets
+# relay_url.
+start_instances() {
+  local ports port
+  need_postgres
+  start_postgres
+  in_private "$1"
+  ports=("$(free_port)" "$(free_port)" "$(free_port)")
+  node .ci/balance.mjs "${ports[@]}" >"$1/proxy.out" 2>&1 &
+  child $!
+  relay_url=$(line_within 30 "$1/proxy.out" '^http' $!) || fail 'the proxy did not start' "$1/proxy.out"
+  for port in "${ports[@]}"; do
+    ACE_RELAY_DATABASE_URL=$database_url ACE_RELAY_TIMEOUTS_SPREAD=1ms "$ACE" relay serve --dev --data "$1/$port" \
+      --listen "127.0.0.1:$port" --public-url "$relay_url" --trusted-proxy 127.0.0.1 >"$1/$port.out" 2>>"$1/relay.err" &
+    child $!
+    line_within 30 "$1/$port.out" '"event" *: *"ready"' $! >/dev/null || fail 'an instance did not become ready' "$1/relay.err"
+  done
+}
+
+postgres_conformance() {
+  # Turn a skip for missing peers into a failure.
+  skip() { fail "$1"; }
+  need_peers
+  local dir=$WORK/instances
+  start_instances "$dir"
+  (cd "$JS/peer" && node conformance.mjs --url "$relay_url" --fast) >"$dir/log" 2>&1 ||
+    fail 'the conformance suite' "$dir/log" "$dir/relay.err"
+  tail -n 1 "$dir/log"
+  grep -q ' passed, 0 failed, ' "$dir/log" || fail 'the suite printed no count' "$dir/log"
+}
