@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/wire"
@@ -188,6 +190,11 @@ func (l *Loaded) Warnings() []Problem {
 		}
 	}
 	all = append(all, fileWarnings("", l.file, 0o022)...)
+	for _, k := range Keys() {
+		if text, ok := k.at(&l.Settings).(*relaysvc.DatabaseURL); ok && strings.HasPrefix(string(l.Origin(k.Name)), string(FromFile)) && hasPassword(*text) {
+			all = append(all, fileWarnings(k.Name, l.file, 0o004)...)
+		}
+	}
 	// The relay checks who can read the key when it loads it. A mounted secret may
 	// have a wider mode than a file of its own.
 	all = append(all, fileWarnings("tls.key", l.TLSKey, 0o002)...)
@@ -196,6 +203,15 @@ func (l *Loaded) Warnings() []Problem {
 		warn("data", l.Data+" depends on the folder in which the relay is started")
 	}
 	return all
+}
+
+func hasPassword(text relaysvc.DatabaseURL) bool {
+	u, err := url.Parse(string(text))
+	if err != nil {
+		return false
+	}
+	_, set := u.User.Password()
+	return set || u.Query().Has("password")
 }
 
 // fileWarnings looks for a file and for permissions that it should not have.

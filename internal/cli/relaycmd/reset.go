@@ -105,5 +105,5 @@ func hintDamaged(err error, data string) error {
 
 func hintRestore(err error, data string) error {
 	return apperr.Hintf(err, "restore a backup: ace relay restore FILE --force --data %s; "+
-		"or start over and release all handles: ace relay reset --data %[1]s", view.ShellQuote(data))
+		"or start over and release all handles: ace relay reset --data %[1]s; or, if the relay uses PostgreSQL, set database.url", view.ShellQuote(data))
 }

@@ -11,10 +11,11 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// selectPage reads the registration and the page in one snapshot. An empty page is
-// one row with seq 0. Packets beyond the byte limit are not read from disk.
+// selectPage reads the registration and a page in one snapshot. An empty page is
+// one row with seq 0. Packets beyond the first $8 bytes are null.
 const selectPage = `
-SELECT coalesce(generation, 0), coalesce(seq, 0), e.digest, packet, coalesce(found, 0), count(seq) OVER (), coalesce(sum(size) OVER (), 0)::bigint
+SELECT coalesce(generation, 0), coalesce(seq, 0), e.digest, CASE WHEN total = size OR total <= $8::bigint THEN packet END,
+  coalesce(found, 0), count(seq) OVER (), coalesce(sum(size) OVER (), 0)::bigint
 FROM identities i LEFT JOIN LATERAL (
   SELECT *, count(*) OVER () AS found, sum(size) OVER (ORDER BY generation, seq) AS total FROM (
     SELECT generation, seq, size, digest, packet FROM entries
@@ -22,41 +23,66 @@ FROM identities i LEFT JOIN LATERAL (
 ) e ON total = size OR total <= $7::bigint
 WHERE ace_id = $1 AND registered AND incarnation = $2 ORDER BY generation, seq`
 
+// firstRead limits the packet bytes of a page's first query. A caller may stop at
+// the first entry to reserve memory, and the rest would be transferred in vain.
+const firstRead = 64 << 10
+
 type position struct{ generation, seq int64 }
 
 // Entries is [relaydb.DB.Entries].
 func (d *DB) Entries(ctx context.Context, span relaydb.Span, yield func(relaydb.Entry) bool) (more bool, err error) {
-	var at position
-	at.generation, at.seq = storerule.ParseStreamID(span.After)
-	for {
-		var digest, packet pgtype.DriverBytes
-		var found, entries, size, read, passed int64
-		var corrupt []position
-		registered := false
-		err := d.each(ctx, selectPage, []any{span.ACEID, span.Incarnation, at.generation, at.seq, span.Now, span.Entries, span.Bytes},
-			[]any{&at.generation, &at.seq, &digest, &packet, &found, &entries, &size}, func() bool {
-				registered, more = true, found >= span.Entries || entries < found
-				if entries == 0 {
-					return false
-				}
-				e := relaydb.Entry{StreamID: storerule.StreamID(at.generation, at.seq), Packet: packet, Entries: int(entries - read), Bytes: size - passed}
-				read, passed = read+1, passed+int64(len(packet))
-				if sum := sha256.Sum256(packet); !bytes.Equal(sum[:], digest) {
-					corrupt = append(corrupt, at)
-				} else if !yield(e) {
-					more = true
-					return false
-				}
-				return true
-			})
-		for _, p := range corrupt {
-			d.quarantine(ctx, span, p)
+	for limit := int64(firstRead); ; limit = span.Bytes {
+		p, err := d.readPage(ctx, span, limit, yield)
+		for _, at := range p.corrupt {
+			d.quarantine(ctx, span, at)
 		}
 		// A page with only corrupt packets is not the end of the queue.
-		if err != nil || !more || read == 0 || int64(len(corrupt)) < read {
-			return more, orRefuse(registered, err, relaydb.Changed)
+		onlyCorrupt := p.more && len(p.corrupt) > 0 && p.yielded.Entries == 0
+		if err != nil || !p.cut && !onlyCorrupt {
+			return p.more, err
 		}
+		span.After = storerule.StreamID(p.last.generation, p.last.seq)
+		span.Entries -= p.yielded.Entries
+		span.Bytes -= p.yielded.Bytes
 	}
+}
+
+// page is the result of one query for entries.
+type page struct {
+	last    position
+	yielded storerule.Usage
+	corrupt []position
+	more    bool
+	cut     bool // the span continues beyond the bytes that were read
+}
+
+func (d *DB) readPage(ctx context.Context, span relaydb.Span, limit int64, yield func(relaydb.Entry) bool) (p page, err error) {
+	var at position
+	var digest, packet pgtype.DriverBytes
+	var found, entries, size int64
+	registered := false
+	generation, seq := storerule.ParseStreamID(span.After)
+	err = d.each(ctx, selectPage, []any{span.ACEID, span.Incarnation, generation, seq, span.Now, span.Entries, span.Bytes, limit},
+		[]any{&at.generation, &at.seq, &digest, &packet, &found, &entries, &size}, func() bool {
+			registered, p.more = true, found >= span.Entries || entries < found
+			if packet == nil {
+				p.cut = entries > 0
+				return false
+			}
+			p.last = at
+			if sum := sha256.Sum256(packet); !bytes.Equal(sum[:], digest) {
+				p.corrupt = append(p.corrupt, at)
+				return true
+			}
+			goOn := yield(relaydb.Entry{
+				StreamID: storerule.StreamID(at.generation, at.seq), Packet: packet, Entries: int(entries - p.yielded.Entries), Bytes: size - p.yielded.Bytes,
+			})
+			p.yielded.Entries++
+			p.yielded.Bytes += int64(len(packet))
+			p.more = p.more || !goOn
+			return goOn
+		})
+	return p, orRefuse(registered, err, relaydb.Changed)
 }
 
 // quarantine takes a corrupt packet out of its queue. If that fails, the next read

@@ -216,6 +216,21 @@ var contract = map[string]func(*testing.T, instances){
 		must(t, dbs[2].Ack(ctx, caller(1), fmt.Sprint("1-", read-1))) // takes several steps
 		equal(t, len(page(t, dbs[0], 1, "")), 1)
 	},
+	"a large page keeps its limits": func(t *testing.T, dbs instances) {
+		for _, letter := range "abcdef" {
+			enqueue(t, dbs[0], 1, strings.Repeat(string(letter), 30_000))
+		}
+		for _, limits := range [][2]int64{{4, 1 << 20}, {100, 149_999}} {
+			var got []string
+			more, err := dbs[1].Entries(ctx, relaydb.Span{ACEID: aceID(1), Incarnation: 1, Entries: limits[0], Bytes: limits[1], Now: epoch},
+				func(e relaydb.Entry) bool {
+					got = append(got, fmt.Sprintf("%.1s %d %d", e.Packet, e.Entries, e.Bytes))
+					return true
+				})
+			must(t, err)
+			equal(t, []any{got, more}, []any{[]string{"a 4 120000", "b 3 90000", "c 2 60000", "d 1 30000"}, true})
+		}
+	},
 	"an ack beyond the end spares later packets": func(t *testing.T, dbs instances) {
 		enqueue(t, dbs[0], 1, "a")
 		must(t, dbs[1].Ack(ctx, caller(1), "99999999999999999999-0"))
