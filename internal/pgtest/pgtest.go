@@ -25,9 +25,6 @@ import (
 // Password is the password of the servers' only user.
 const Password = "never-print-this"
 
-// enabled is read at start, before a test can change the environment.
-var enabled = os.Getenv("ACE_TEST_POSTGRES") != ""
-
 // Server is a PostgreSQL server that stops when its test ends.
 type Server struct {
 	Port int
@@ -51,7 +48,7 @@ func Start(t testing.TB, settings ...string) *Server {
 
 func newServer(t testing.TB) *Server {
 	t.Helper()
-	if !enabled {
+	if os.Getenv("ACE_TEST_POSTGRES") == "" { // read during the test, so that the test cache tracks it
 		t.Skip("skipped a PostgreSQL test: set ACE_TEST_POSTGRES=1 or run .ci/run postgres")
 	}
 	s := &Server{t: t, Port: FreePort(t)}
