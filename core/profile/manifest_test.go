@@ -138,7 +138,7 @@ func TestSchemaErrors(t *testing.T) {
 	tests := []struct{ value, want string }{
 		{`{"n":1,"s":"a","l":[{"b":true,"x":[null]}]}`, ""},
 		{`[]`, "must be an object, not an array"},
-		{`{}`, `needs n`},
+		{`{}`, `must have n`},
 		{`{"n":1,"z":1}`, `has an unknown member "z"; expected l, n or s`},
 		{`{"n":4}`, `n must be an integer from 1 to 3`},
 		{`{"n":"1"}`, `n must be an integer, not a string`},
