@@ -18,6 +18,10 @@ import (
 // withoutJSON lists the commands whose answer is no JSON document.
 var withoutJSON = []string{"ace completion", "ace demo", "ace gen", "ace help", "ace listen unit", "ace man", "ace mcp", "ace mcp config", "ace relay unit", "ace skill", "ace tui"}
 
+// needPostgres lists the commands that cannot succeed without a PostgreSQL server.
+// TestPostgresOperation in relaycmd checks their output against the schema.
+var needPostgres = []string{"ace relay migrate"}
+
 // TestJSONContract runs every command with --json against a real relay and
 // holds what it prints against the schema that ace --json-schema prints.
 func TestJSONContract(t *testing.T) {
@@ -139,7 +143,7 @@ func TestJSONContract(t *testing.T) {
 		if slices.Contains(withoutJSON, command) != (len(answers) == 0) {
 			t.Errorf("%s: has %d types of answer", command, len(answers))
 		}
-		if len(answers) > 0 && !seen[command] {
+		if len(answers) > 0 && !seen[command] && !slices.Contains(needPostgres, command) {
 			t.Errorf("%s was not run", command)
 		}
 	}
