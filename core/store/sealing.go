@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 
 	"github.com/ace-toolkit/ace/core/sqlconn"
 )
@@ -97,9 +98,7 @@ func (tx *Tx) vacuum() error {
 		return err
 	}
 	if pages*size <= vacuumInMemory {
-		if err := tx.script("PRAGMA temp_store = MEMORY"); err != nil {
-			return err
-		}
+		return tx.script("VACUUM")
 	}
-	return tx.script("VACUUM")
+	return errors.Join(tx.script("PRAGMA temp_store = FILE; VACUUM"), tx.script("PRAGMA temp_store = MEMORY"))
 }

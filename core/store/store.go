@@ -75,7 +75,9 @@ func Open(ctx context.Context, path string, vaultKey *suite.Seed) (*Store, error
 	s := &Store{path: path, seal: sealKey(vaultKey), bodies: bodies}
 	sqlconn.SyncDataOnly()
 	uri := sqlconn.FileURI(path)
-	s.writer = newPool(uri, "BEGIN IMMEDIATE", 1, pragmas...)
+	// A statement that fires triggers journals its pages. By default, SQLite writes
+	// that journal to the system's temporary folder, which Scrub does not reach.
+	s.writer = newPool(uri, "BEGIN IMMEDIATE", 1, append(pragmas, "temp_store(MEMORY)")...)
 	s.reader = newPool(uri, "BEGIN", maxReaders, append(pragmas, "query_only(1)")...)
 	s.watcher = newPool(uri, "BEGIN", 1, s.reader.pragmas...)
 	if err = s.prepare(ctx); err == nil {
