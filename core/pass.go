@@ -121,14 +121,14 @@ func (p *pass) sendTo(ctx context.Context, peer string, messages []store.Due, pr
 	for i, m := range messages {
 		ids[i] = m.MessageID
 	}
-	// Groups double in size while the relay accepts them.
+	// Groups grow while the relay accepts them.
 	for size := 1; len(ids) > 0; progress() {
 		now, err := p.now() // a pass can take minutes, and delays count from the attempt
 		if err != nil {
 			return err
 		}
 		done, accepted, err := p.node.AttemptGroup(ctx, peer, ids[:min(size, len(ids))], now, p.config.Clock)
-		ids, size = ids[done:], max(1, 2*accepted)
+		ids, size = ids[done:], max(1, 8*accepted)
 		p.accepted.Add(int64(accepted))
 		switch {
 		case ctx.Err() != nil:

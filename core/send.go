@@ -254,15 +254,19 @@ func asOf(entry store.OutboxEntry, postponed []string, now int64) store.OutboxEn
 }
 
 func (e *Endpoint) viewOutgoing(ctx context.Context, entry store.OutboxEntry) (out Outgoing, err error) {
-	err = e.store.View(ctx, func(tx *store.Tx) error {
-		name, err := tx.Name(entry.Peer)
-		if err != nil {
-			return err
-		}
-		out, err = outgoingOf(entry, name)
+	err = e.store.View(ctx, func(tx *store.Tx) (err error) {
+		out, err = namedOutgoing(tx, entry)
 		return err
 	})
 	return out, err
+}
+
+func namedOutgoing(tx *store.Tx, entry store.OutboxEntry) (Outgoing, error) {
+	name, err := tx.Name(entry.Peer)
+	if err != nil {
+		return Outgoing{}, err
+	}
+	return outgoingOf(entry, name)
 }
 
 func outgoingOf(entry store.OutboxEntry, name string) (Outgoing, error) {

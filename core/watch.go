@@ -38,16 +38,15 @@ func (e *Endpoint) NextMessage(ctx context.Context, f InboxFilter) (m Message, o
 // an overdue message may not appear as expired yet.
 //
 // Code: invalid_argument for an unknown message.
-func (e *Endpoint) ViewOutgoing(ctx context.Context, messageID string) (Outgoing, error) {
-	var entry store.OutboxEntry
-	err := e.store.View(ctx, func(tx *store.Tx) (err error) {
-		entry, err = findOutgoing(tx, messageID)
+func (e *Endpoint) ViewOutgoing(ctx context.Context, messageID string) (out Outgoing, err error) {
+	err = e.store.View(ctx, func(tx *store.Tx) error {
+		entry, err := findOutgoing(tx, messageID)
+		if err == nil {
+			out, err = namedOutgoing(tx, entry)
+		}
 		return err
 	})
-	if err != nil {
-		return Outgoing{}, err
-	}
-	return e.viewOutgoing(ctx, entry)
+	return out, err
 }
 
 func findOutgoing(tx *store.Tx, messageID string) (store.OutboxEntry, error) {

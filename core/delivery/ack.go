@@ -92,8 +92,10 @@ func (n *Node) Pull(ctx context.Context, p Pulling) (Report, error) {
 	if reading == nil {
 		reading = n.NewReading()
 	}
+	pages, overlap := &pager{net: net}, reading.jobs.queue != nil && !n.sequential
+	defer pages.discard()
 	for max == 0 || report.Fetched < max {
-		entries, err := net.Inbox(ctx, reading.At(), p.Clock())
+		entries, err := pages.fetch(ctx, reading.At(), p.Clock())
 		if err == nil && p.Page != nil {
 			p.Page(len(entries))
 		}
@@ -102,6 +104,9 @@ func (n *Node) Pull(ctx context.Context, p Pulling) (Report, error) {
 		}
 		if max > 0 {
 			entries = entries[:min(len(entries), max-report.Fetched)]
+		}
+		if len(entries) == wire.MaxInboxPage && report.Fetched+len(entries) != max && overlap {
+			pages.prefetch(ctx, entries[len(entries)-1].StreamID, p.Clock())
 		}
 		var page Page
 		if len(entries) > 0 {

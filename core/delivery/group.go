@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"context"
+	"iter"
 	"sync"
 
 	"github.com/ace-toolkit/ace/core/kel"
@@ -89,28 +90,53 @@ func (n *Node) claimGroup(ctx context.Context, peer string, messageIDs []string,
 // postGroup makes the attempts of a prefix of the claimed messages.
 func (n *Node) postGroup(ctx context.Context, claims []store.Due, now int64, clock func() int64) (attempts []*attempt) {
 	g := &group{n: n, now: now}
-	for a := g.prepare(ctx, claims[0].MessageID); a != nil; {
+	prepared := func(yield func(*attempt) bool) {
+		for _, c := range claims {
+			a := g.prepare(ctx, c.MessageID)
+			if a == nil {
+				return
+			}
+			if failed := a.failure != nil; !yield(a) || failed {
+				return
+			}
+		}
+	}
+	if !n.sequential {
+		prepared = oneAhead(prepared)
+	}
+	for a := range prepared {
 		attempts = append(attempts, a)
-		rest := claims[len(attempts):]
-		var next *attempt
-		overlap := len(rest) > 0 && a.failure == nil && !n.sequential
-		if overlap {
-			// Signing needs a deep stack, so it stays in this goroutine.
-			var posting sync.WaitGroup
-			posting.Go(func() { n.postAttempt(ctx, a) })
-			next = g.prepare(ctx, rest[0].MessageID)
-			posting.Wait()
-		} else {
-			n.postAttempt(ctx, a)
-		}
-		if len(rest) == 0 || a.failure != nil || clock() != now {
+		if n.postAttempt(ctx, a); a.failure != nil || len(attempts) == len(claims) || clock() != now {
 			break
-		}
-		if a = next; !overlap {
-			a = g.prepare(ctx, rest[0].MessageID)
 		}
 	}
 	return attempts
+}
+
+// oneAhead runs seq in another goroutine, which produces each value while the caller
+// works on the one before. The goroutine has ended when the caller's loop ends.
+func oneAhead[T any](seq iter.Seq[T]) iter.Seq[T] {
+	return func(yield func(T) bool) {
+		values, stop := make(chan T), make(chan struct{})
+		var producer sync.WaitGroup
+		defer producer.Wait()
+		defer close(stop)
+		producer.Go(func() {
+			defer close(values)
+			for v := range seq {
+				select {
+				case values <- v:
+				case <-stop:
+					return
+				}
+			}
+		})
+		for v := range values {
+			if !yield(v) {
+				return
+			}
+		}
+	}
 }
 
 // group prepares first attempts to one peer. The checks and keys of the last one are

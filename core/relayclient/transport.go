@@ -43,6 +43,7 @@ func (c *Client) newHTTP(d *dial.Dialer, proxy func(*http.Request) (*url.URL, er
 			IdleConnTimeout:        idleConnTimeout,
 			MaxResponseHeaderBytes: maxHeaderBytes,
 			DisableCompression:     true,
+			WriteBufferSize:        32 << 10, // a typical packet and its permit in one write
 		}
 	}
 	return &http.Client{
