@@ -130,7 +130,7 @@ race_compile() {
 # detector's one-second pause at the exit of each process that a test starts.
 race_tests() {
   need_c_compiler
-  GORACE=atexit_sleep_ms=0 record_failures race_go test -p 3 -short -shuffle=on -vet=off -timeout 15m
+  GORACE=atexit_sleep_ms=0 record_failures race_go test -p 2 -short -shuffle=on -vet=off -timeout 15m
 }
 
 # fuzz_all runs every fuzz target for FUZZ_SECONDS.

@@ -21,6 +21,7 @@ func numbers(rows []store.Audit) (at []int64) {
 
 // A row comes back as it was written, and what later calls write stays behind it.
 func TestAuditRows(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	row := store.Audit{
 		At: 5, Event: audit.MessageRejected, Code: "invalid_body", Peer: alice, MessageID: "00000001-a", Relay: "https://r", KELSeq: 3, ExpiresAt: 9, Count: 2,
@@ -36,6 +37,7 @@ func TestAuditRows(t *testing.T) {
 }
 
 func TestAuditFilter(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	update(t, s, func(tx *store.Tx) error {
 		for _, a := range []store.Audit{
@@ -79,6 +81,7 @@ func TestAuditFilter(t *testing.T) {
 // Strangers can send as many packets as they like: what is noted of them leaves
 // room for the owner's decisions, and goes before them.
 func TestAuditKeepsDecisionsLongest(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	s.BoundAudit(store.AuditBounds{Rows: 10})
 	update(t, s, func(tx *store.Tx) error {
@@ -109,6 +112,7 @@ func TestAuditKeepsDecisionsLongest(t *testing.T) {
 }
 
 func TestAuditEndsByAge(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	for _, c := range []struct {
 		bounds store.AuditBounds
@@ -135,6 +139,7 @@ func TestAuditEndsByAge(t *testing.T) {
 
 // What was noted before schema 7 is an event of today's vocabulary.
 func TestSchema3KeepsTheAuditLog(t *testing.T) {
+	t.Parallel()
 	path := unpackSchema3(t)
 	db, err := sql.Open("sqlite", path)
 	if err != nil {
@@ -164,6 +169,7 @@ func TestSchema3KeepsTheAuditLog(t *testing.T) {
 }
 
 func TestAttemptsAreBounded(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	update(t, s, func(tx *store.Tx) error {
 		for _, id := range []string{"m", "other"} {
@@ -195,6 +201,7 @@ func TestAttemptsAreBounded(t *testing.T) {
 }
 
 func TestAttemptComesBackAsItWas(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	a := store.Attempt{
 		MessageID: "m", Number: 2, At: 3, Relay: "https://r", Status: 403, Code: "not_permitted", RemoteCode: "not_permitted",
@@ -214,6 +221,7 @@ func TestAttemptComesBackAsItWas(t *testing.T) {
 }
 
 func TestOutboxWithPrefix(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	update(t, s, func(tx *store.Tx) error {
 		for i := range 3 {

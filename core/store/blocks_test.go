@@ -9,6 +9,7 @@ import (
 )
 
 func TestUnsettledBlocks(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	update(t, s, func(tx *store.Tx) error {
 		return errors.Join(
@@ -38,6 +39,7 @@ func TestUnsettledBlocks(t *testing.T) {
 // Who is due a permit follows from the permits and the rows, in whichever order
 // they were written.
 func TestContactsDueAPermit(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	row := func(peer, state string) store.Contact { return store.Contact{Peer: peer, State: state, Since: 1} }
 	permit := func(under string) store.Permit { return store.Permit{Raw: []byte("{}"), Delegation: under} }
@@ -78,6 +80,7 @@ func TestContactsDueAPermit(t *testing.T) {
 // A lost prekey makes those that are admitted then due, until its descriptors have
 // ended or they were told of another one, whatever else is written of them.
 func TestContactsDueALostPrekey(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	row := func(peer, state string) store.Contact { return store.Contact{Peer: peer, State: state, Since: 1} }
 	const carl = "ace:sha256:cccc"
@@ -114,6 +117,7 @@ func TestContactsDueALostPrekey(t *testing.T) {
 }
 
 func TestPruning(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	entry := func(id, state string, settled int64) store.OutboxEntry {
 		return store.OutboxEntry{MessageID: id, Peer: alice, Content: []byte("{}"), State: state, SettledAt: settled}

@@ -12,6 +12,7 @@ import (
 
 // Examine counts what waits beside a store that is in use, and changes no file.
 func TestExamine(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "ace", "store.db")
 	if c, err := Examine(t.Context(), path, 0, 0, 0); err != nil || c.Exists {
 		t.Errorf("no store: %+v, %v", c, err)
@@ -91,6 +92,7 @@ func TestExamine(t *testing.T) {
 
 // What keeps a store from being read says nothing of what is in it.
 func TestExamineTellsDamageFromWhatIsInTheWay(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		make    func(t *testing.T, path string)
 		damaged bool

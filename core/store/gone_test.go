@@ -12,6 +12,7 @@ import (
 // No further connection is opened to a store that is gone: it would make an empty file
 // that others can read, which keeps the next process from starting.
 func TestGoneStoreIsNotMadeAgain(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "ace", "store.db")
 	s, err := Open(t.Context(), path, suite.NewSeed())
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 // TestHandling: the attempts at a message are there until it is marked, and begin
 // anew when the mark is taken away.
 func TestHandling(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	row := store.Handling{MessageID: "m", Peer: alice, Attempts: 3, Failures: 2, StartedAt: 5, Running: true, LastExit: 137, LastError: "e", NextAttemptAt: 9}
 	update(t, s, func(tx *store.Tx) error {

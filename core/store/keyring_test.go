@@ -52,6 +52,7 @@ func destroyed(k *suite.DecapsulationKey) bool {
 
 // An expanded key stays while its row does, and no longer.
 func TestKeyringFollowsTheRows(t *testing.T) {
+	t.Parallel()
 	s, ids := ringStore(t, 3)
 	used := make([]*suite.DecapsulationKey, 3)
 	for range 2 {
@@ -96,6 +97,7 @@ func TestKeyringFollowsTheRows(t *testing.T) {
 // A reader, whose row may be gone meanwhile, leaves no key behind, and a writer
 // a bounded number, those it used last.
 func TestKeyringIsBounded(t *testing.T) {
+	t.Parallel()
 	s, ids := ringStore(t, keyringSize+1)
 	err := s.View(t.Context(), func(tx *Tx) error {
 		k, err := usePrekey(tx, ids[0])

@@ -11,6 +11,7 @@ import (
 // TestReadKnownChangesNothing: whoever only looks makes no file, and takes nothing
 // from a store of another version or of others.
 func TestReadKnownChangesNothing(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	path := filepath.Join(dir, "ace", "store.db")
 	if k, err := ReadKnown(t.Context(), path, 5); err != nil || k.Peers != nil {

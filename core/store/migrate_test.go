@@ -53,6 +53,7 @@ func unpackSchema3(t *testing.T) (path string) {
 }
 
 func TestSchema3KeepsMessages(t *testing.T) {
+	t.Parallel()
 	s, path := openSchema3(t)
 	db, err := sql.Open("sqlite", path)
 	if err != nil {
@@ -101,6 +102,7 @@ func TestSchema3KeepsMessages(t *testing.T) {
 }
 
 func TestSchema3KeepsTheSeenStore(t *testing.T) {
+	t.Parallel()
 	s, _ := openSchema3(t)
 	update(t, s, func(tx *store.Tx) error {
 		for peer, want := range map[string]int64{"": 236, "ace:sha256:bb": 80, "ace:sha256:cc": 76, "ace:sha256:dd": 80} {
@@ -124,6 +126,7 @@ func TestSchema3KeepsTheSeenStore(t *testing.T) {
 }
 
 func TestSchema3KeepsTheRest(t *testing.T) {
+	t.Parallel()
 	s, path := openSchema3(t)
 	update(t, s, func(tx *store.Tx) error {
 		offered, err := tx.Prekeys(bob)

@@ -36,6 +36,7 @@ func withhold(tx *Tx, m Message) error {
 // A sender whose messages fill quarantine pushes out his own, and none of others.
 // What goes is told.
 func TestQuarantineIsNotPushedOutByOthers(t *testing.T) {
+	t.Parallel()
 	s := openNew(t)
 	add := func(tx *Tx, peer, id, gone string) {
 		t.Helper()
@@ -68,6 +69,7 @@ func TestQuarantineIsNotPushedOutByOthers(t *testing.T) {
 // What is in quarantine has one number for good, a packet or a message, and what
 // comes of one kind pushes out none of the other.
 func TestQuarantineNumbers(t *testing.T) {
+	t.Parallel()
 	s := openNew(t)
 	m := Message{MessageID: "m", Peer: "p", Type: "t", ThreadID: "x", Body: []byte("{}"), SentAt: 1, ReceivedAt: 2}
 	s.must(t, func(tx *Tx) error {
@@ -132,6 +134,7 @@ func TestQuarantineNumbers(t *testing.T) {
 // The numbers of a store from before go on behind the last one it gave, also when
 // that one was dropped.
 func TestQuarantineNumbersGoOn(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "ace", "store.db")
 	if err := prepareFile(path); err != nil {
 		t.Fatal(err)
@@ -184,6 +187,7 @@ func TestQuarantineNumbersGoOn(t *testing.T) {
 // What is held for its owner has not ended: upkeep removes it not before it has,
 // and a copy of the store sends it no more than what was queued.
 func TestHeldEntries(t *testing.T) {
+	t.Parallel()
 	s := openNew(t)
 	held := OutboxEntry{MessageID: "h", Peer: "p", Content: []byte("{}"), State: PendingApproval, HeldAt: 5, HeldUntil: 10, NextAttemptAt: 5}
 	s.must(t, func(tx *Tx) error {

@@ -34,6 +34,7 @@ func left(t *testing.T, tx *store.Tx) (ids []string) {
 // the history of a thread it stays, but for the ID that its other party has chosen;
 // what else was said on the thread goes.
 func TestDeleteHandled(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	said := received(alice, "old", 9, true)
 	said.ThreadID = "x"
@@ -75,6 +76,7 @@ func TestDeleteHandled(t *testing.T) {
 // TestMessageNumbersAreGivenOnce: who has seen all messages finds the next one also
 // after the last ones were removed, and those that wait are counted rightly.
 func TestMessageNumbersAreGivenOnce(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	for round := range int64(3) {
 		var seen int64
@@ -116,6 +118,7 @@ func TestMessageNumbersAreGivenOnce(t *testing.T) {
 // TestDeleteHandledInPortions: a call removes a bounded number of messages and of
 // bytes, and looks at what it has left once.
 func TestDeleteHandledInPortions(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name   string
 		many   int
@@ -158,6 +161,7 @@ func TestDeleteHandledInPortions(t *testing.T) {
 // TestDeletedMessageLeavesTheFiles: of a message that was removed no file has what
 // was written, neither at its start nor in the pages behind it.
 func TestDeletedMessageLeavesTheFiles(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "ace")
 	path := filepath.Join(dir, "store.db")
 	s := open(t, path, suite.NewSeed())
@@ -189,6 +193,7 @@ func TestDeletedMessageLeavesTheFiles(t *testing.T) {
 // TestSchema3CanPrune: what an older program has written can be removed, and is
 // counted as before.
 func TestSchema3CanPrune(t *testing.T) {
+	t.Parallel()
 	s, _ := openSchema3(t)
 	update(t, s, func(tx *store.Tx) error {
 		n, _, err := tx.DeleteHandled(5000, &store.HandledPlace{})
@@ -203,6 +208,7 @@ func TestSchema3CanPrune(t *testing.T) {
 // TestUnhandledAreCountedWhateverGoes: also a message that waits may be removed,
 // by nobody here.
 func TestUnhandledAreCountedWhateverGoes(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "ace", "store.db")
 	s := open(t, path, suite.NewSeed())
 	update(t, s, func(tx *store.Tx) error {

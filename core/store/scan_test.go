@@ -83,6 +83,7 @@ var built = map[string][]string{
 // however many peers and messages there are: no statement of the package reads a
 // table that grows from one end to the other, but for those named above.
 func TestNoStatementReadsAWholeTable(t *testing.T) {
+	t.Parallel()
 	s, err := Open(t.Context(), filepath.Join(t.TempDir(), "ace", "store.db"), suite.NewSeed())
 	if err != nil {
 		t.Fatal(err)
@@ -115,6 +116,7 @@ func TestNoStatementReadsAWholeTable(t *testing.T) {
 
 // Only who is named calls what reads a whole table.
 func TestWhoReadsAWholeTable(t *testing.T) {
+	t.Parallel()
 	for _, dir := range []string{"..", "../delivery", "../../internal/app", "../../internal/cli/command", "../../internal/cli/doctorcmd", "../../internal/cli/identitycmd", "../profile/commerce", "../profile/delegation"} {
 		for name, file := range filesOf(t, dir) {
 			name := strings.TrimPrefix(filepath.ToSlash(filepath.Join("core/store", name)), "/")

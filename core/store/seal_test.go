@@ -105,6 +105,7 @@ func execute(t *testing.T, path, statement string) {
 // (agentlink-messages, At rest on your node: "with the message's record ID as associated
 // data").
 func TestBodiesAreBoundToTheirRows(t *testing.T) {
+	t.Parallel()
 	const swap = "UPDATE %[1]s SET sealed = o.sealed FROM (SELECT seq, sealed FROM %[1]s) AS o WHERE o.seq = 3 - %[1]s.seq AND %[1]s.seq <= 2"
 	for name, c := range map[string]struct {
 		statement, table string
@@ -144,6 +145,7 @@ func TestBodiesAreBoundToTheirRows(t *testing.T) {
 // Under another vault key nothing opens, and all is listed; under its own all
 // does.
 func TestBodiesNeedTheirVaultKey(t *testing.T) {
+	t.Parallel()
 	_, path, key := written(t)
 	for _, list := range listed(t, open(t, path, suite.NewSeed())) {
 		for _, r := range list {
@@ -164,6 +166,7 @@ func TestBodiesNeedTheirVaultKey(t *testing.T) {
 // What was written is in no file of an open or a closed store, and not in a
 // backup's copy of it.
 func TestBodiesAreNotInTheFiles(t *testing.T) {
+	t.Parallel()
 	s, path, _ := written(t)
 	dir := filepath.Dir(path)
 	if err := s.Snapshot(t.Context(), filepath.Join(dir, "copy.db"), 9); err != nil {

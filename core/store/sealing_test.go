@@ -151,6 +151,7 @@ func holds(t testing.TB, dir, text string) bool {
 // Opening a store of before seals every row, and while it is open nothing that
 // was in the clear is in a file, the write-ahead log included.
 func TestMigrationSealsRows(t *testing.T) {
+	t.Parallel()
 	for _, count := range []int{1, 100, 450} {
 		dir := schema4(t, count)
 		if !holds(t, dir, secret) {
@@ -172,6 +173,7 @@ func TestMigrationSealsRows(t *testing.T) {
 // A process of the program before that still has the store open writes nothing in
 // the clear into it: its statements fail.
 func TestOlderProgramCannotWriteClearRows(t *testing.T) {
+	t.Parallel()
 	dir := schema4(t, 3)
 	path := filepath.Join(dir, "store.db")
 	db, err := sql.Open("sqlite", path)
@@ -233,6 +235,7 @@ func TestTracesGoWhenNobodyReads(t *testing.T) {
 // next opening finds each row sealed or each in the clear, and ends with all of
 // them sealed and no trace left.
 func TestMigrationCutShort(t *testing.T) {
+	t.Parallel()
 	const count = 100
 	origin, key := schema4(t, count), suite.NewSeed()
 	ops := cutMigration(t, origin, key, -1, count)

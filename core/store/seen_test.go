@@ -13,6 +13,7 @@ import (
 // The seen store counts and orders its entries as a plain list does
 // (06#deduplication), whichever are added and deleted.
 func TestSeenFollowsItsEntries(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	var list []store.Seen

@@ -15,6 +15,7 @@ import (
 // A snapshot holds what an installation can safely go on from, and leaves the
 // store it was taken from as it is.
 func TestSnapshot(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	seed := suite.NewSeed()
 	key := suite.NewDecapsulationKey(seed).PublicKey()
@@ -97,6 +98,7 @@ func moved(t *testing.T, path string) string {
 }
 
 func TestCheckSnapshotRefusesWhatIsNone(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "copy.db")
 	s := newStore(t)
 	update(t, s, func(tx *store.Tx) error { return tx.Bind(alice) })

@@ -46,6 +46,7 @@ func update(t *testing.T, s *store.Store, f func(*store.Tx) error) {
 }
 
 func TestFilesAreTheOwnersAlone(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "ace")
 	path := filepath.Join(dir, "store.db")
 	s := open(t, path, suite.NewSeed())
@@ -66,6 +67,7 @@ func TestFilesAreTheOwnersAlone(t *testing.T) {
 }
 
 func TestOpenRefusesWhatOthersCanReach(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, chmod string
 		mode        os.FileMode
@@ -101,6 +103,7 @@ func TestOpenRefusesWhatOthersCanReach(t *testing.T) {
 }
 
 func TestStoreOfANewerProgramIsRefused(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "ace", "store.db")
 	key := suite.NewSeed()
 	s, err := store.Open(t.Context(), path, key)
@@ -121,6 +124,7 @@ func TestStoreOfANewerProgramIsRefused(t *testing.T) {
 
 // TestOlderStoreIsMigrated opens a file of schema version 1 with a message in it.
 func TestOlderStoreIsMigrated(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "ace")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
@@ -158,6 +162,7 @@ func TestOlderStoreIsMigrated(t *testing.T) {
 }
 
 func TestFailedUpdateChangesNothing(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	broken := errors.New("broken")
 	err := s.Update(t.Context(), func(tx *store.Tx) error {
@@ -175,6 +180,7 @@ func TestFailedUpdateChangesNothing(t *testing.T) {
 }
 
 func TestEndOfContextIsNoStorageFailure(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -185,6 +191,7 @@ func TestEndOfContextIsNoStorageFailure(t *testing.T) {
 
 // One process writes at a time; the end of its context ends the wait of another.
 func TestOneWriterAtATime(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "ace", "store.db")
 	key := suite.NewSeed()
 	a, b := open(t, path, key), open(t, path, key)
@@ -202,6 +209,7 @@ func TestOneWriterAtATime(t *testing.T) {
 
 // What a transaction has changed when its context ends is undone.
 func TestEndOfContextUndoes(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	err := s.Update(ctx, func(tx *store.Tx) error {
@@ -224,6 +232,7 @@ func TestEndOfContextUndoes(t *testing.T) {
 // A version is another one after every change but the mark of a message, made by
 // whomever.
 func TestVersion(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "ace", "store.db")
 	key := suite.NewSeed()
 	a, b := open(t, path, key), open(t, path, key)
@@ -266,6 +275,7 @@ func TestVersion(t *testing.T) {
 }
 
 func TestTwoProcessesShareAStore(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "ace", "store.db")
 	key := suite.NewSeed()
 	a, b := open(t, path, key), open(t, path, key)
@@ -282,6 +292,7 @@ func TestTwoProcessesShareAStore(t *testing.T) {
 }
 
 func TestBinding(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	update(t, s, func(tx *store.Tx) error { return tx.Bind(alice) })
 	update(t, s, func(tx *store.Tx) error { return tx.Bind(alice) })
@@ -292,6 +303,7 @@ func TestBinding(t *testing.T) {
 }
 
 func TestReceiveLock(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "ace", "store.db")
 	key := suite.NewSeed()
 	a, b := open(t, path, key), open(t, path, key)
@@ -324,6 +336,7 @@ func prekey(peer, slot string) store.Prekey {
 }
 
 func TestPrekeys(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	offered, current := prekey(alice, store.SlotOffered), prekey("", store.SlotCurrent)
 	update(t, s, func(tx *store.Tx) error {
@@ -349,6 +362,7 @@ func TestPrekeys(t *testing.T) {
 
 // A sealed seed opens only in its own row and under its own vault key.
 func TestSealedSeedIsBoundToItsRow(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "ace", "store.db")
 	key := suite.NewSeed()
 	s := open(t, path, key)
@@ -384,6 +398,7 @@ func TestSealedSeedIsBoundToItsRow(t *testing.T) {
 // After a deleted key was scrubbed, neither its sealed seed nor its public key
 // is in any file.
 func TestDeletedSeedLeavesTheFiles(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "ace")
 	path := filepath.Join(dir, "store.db")
 	s := open(t, path, suite.NewSeed())

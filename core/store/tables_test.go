@@ -13,6 +13,7 @@ import (
 const bob = "ace:sha256:bbbb"
 
 func TestPeers(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	update(t, s, func(tx *store.Tx) error {
 		return errors.Join(
@@ -60,6 +61,7 @@ func check(t *testing.T, err error, ok bool, format string, args ...any) {
 }
 
 func TestContactsExpire(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	row := store.Contact{Peer: alice, State: "pending", Profile: "p", Since: 1, ExpiresAt: 10}
 	update(t, s, func(tx *store.Tx) error { return tx.SetContact(row) })
@@ -75,6 +77,7 @@ func TestContactsExpire(t *testing.T) {
 }
 
 func TestRequestsKeepTheirOrder(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	update(t, s, func(tx *store.Tx) error {
 		return errors.Join(tx.AddRequest(store.Request{Peer: alice, Body: []byte("1"), ReceivedAt: 5}),
@@ -91,6 +94,7 @@ func TestRequestsKeepTheirOrder(t *testing.T) {
 }
 
 func TestMessages(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	message := func(i int) store.Message {
 		return store.Message{MessageID: fmt.Sprintf("0000000%d-", i), Peer: alice, Type: "t", Body: []byte("{}"), SentAt: int64(i), ReceivedAt: int64(i)}
@@ -127,6 +131,7 @@ func TestMessages(t *testing.T) {
 }
 
 func TestOutbox(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	e := store.OutboxEntry{MessageID: "m", Peer: alice, Content: []byte("{}"), Type: "t", RequestID: "r", CreatedAt: 1, State: store.Pending, NextAttemptAt: 1}
 	update(t, s, func(tx *store.Tx) error { return tx.AddOutbox(e) })
@@ -150,6 +155,7 @@ func TestOutbox(t *testing.T) {
 // What a clock that was ahead has put off is due, and not what a relay has asked for:
 // an attempt explains that, also one of a process that has read the clock a little later.
 func TestRecallOutbox(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	const now, far = 1_000_000, 1_000_000 + 2*store.LongestDelay
 	for id, at := range map[string]int64{"asked": now, "asked later": now + 2, "ahead": now + store.LongestDelay + 1, "no attempt": 0} {
@@ -175,6 +181,7 @@ func TestRecallOutbox(t *testing.T) {
 }
 
 func TestBoundedTables(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	update(t, s, func(tx *store.Tx) error {
 		for i := range 110 {
@@ -192,6 +199,7 @@ func TestBoundedTables(t *testing.T) {
 }
 
 func TestRetryCounts(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	update(t, s, func(tx *store.Tx) error {
 		for want := int64(1); want <= 3; want++ {
@@ -208,6 +216,7 @@ func TestRetryCounts(t *testing.T) {
 }
 
 func TestSeenCounters(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	update(t, s, func(tx *store.Tx) error {
 		return errors.Join(addSeen(tx, store.Seen{Timestamp: 1, Peer: alice, MessageID: "a"}),

@@ -19,6 +19,7 @@ func entry(n int) store.ThreadEntry {
 }
 
 func TestThreadHistory(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	row := thread(alice, "x", 0, false, false)
 	update(t, s, func(tx *store.Tx) error {
@@ -50,6 +51,7 @@ func TestThreadHistory(t *testing.T) {
 }
 
 func TestOpenThreadsAreCountedByPeer(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	update(t, s, func(tx *store.Tx) error {
 		return errors.Join(
@@ -76,6 +78,7 @@ func TestOpenThreadsAreCountedByPeer(t *testing.T) {
 // in which this identity has sent nothing, may go once its head is old; any other
 // is kept.
 func TestDeleteThreads(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	update(t, s, func(tx *store.Tx) error {
 		return errors.Join(
@@ -105,6 +108,7 @@ func TestDeleteThreads(t *testing.T) {
 }
 
 func TestPendingOn(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	add := func(id, peer, thread, messageType, state string, attempts int, first int64) store.OutboxEntry {
 		return store.OutboxEntry{MessageID: id, Peer: peer, ThreadID: thread, Type: messageType, State: state, Attempts: attempts, FirstAttemptAt: first, Content: []byte("c")}
@@ -133,6 +137,7 @@ func TestPendingOn(t *testing.T) {
 }
 
 func TestHeldOn(t *testing.T) {
+	t.Parallel()
 	s := newStore(t)
 	update(t, s, func(tx *store.Tx) error {
 		for _, e := range []store.OutboxEntry{

@@ -15,6 +15,7 @@ import (
 // What upkeep asks for costs what is due, however many peers and messages there
 // are: each of its queries looks it up in an index.
 func TestUpkeepReadsOnlyWhatIsDue(t *testing.T) {
+	t.Parallel()
 	s, err := Open(t.Context(), filepath.Join(t.TempDir(), "ace", "store.db"), suite.NewSeed())
 	if err != nil {
 		t.Fatal(err)
@@ -56,6 +57,7 @@ func plan(t *testing.T, s *Store, query string) (steps []string) {
 
 // A store of the first schema keeps its rows.
 func TestMigrationKeepsRows(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "ace", "store.db")
 	if err := prepareFile(path); err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 
 // Who accepted a stranger by itself was once told that the stranger had admitted it.
 func TestNewsOfAContactIsTrueForBoth(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.BesideRelay(t)
 	bob := s.Must("init", "--yes", "--name", "bob", "--relay", "dev", "--contact", "open", "--accept", "text", "--jq", ".ace_id")
@@ -21,6 +22,7 @@ func TestNewsOfAContactIsTrueForBoth(t *testing.T) {
 }
 
 func TestProfileThatCannotBeRemoved(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.BesideRelay(t)
 	s.Says(apperr.ExitUsage, "is always enabled and cannot be removed", "profile", "remove", "core")
@@ -29,6 +31,7 @@ func TestProfileThatCannotBeRemoved(t *testing.T) {
 
 // The advice was once to connect, which fails for a blocked peer too.
 func TestRenewalForABlockedPeer(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.BesideRelay(t)
 	bob := s.Befriend()
@@ -40,6 +43,7 @@ func TestRenewalForABlockedPeer(t *testing.T) {
 
 // The advice was once to look the issuer up, which the command has just done.
 func TestVoidCredentialNeedsANewOne(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.BesideRelay(t)
 	file := filepath.Join(s.Dir, "credential.json")
@@ -52,6 +56,7 @@ func TestVoidCredentialNeedsANewOne(t *testing.T) {
 
 // By a clock that is behind, young permits were once called void.
 func TestPermitsAheadOfTheClock(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.BesideRelay(t)
 	s.Befriend()
@@ -66,6 +71,7 @@ func TestPermitsAheadOfTheClock(t *testing.T) {
 
 // A new key leaves each backup behind the log. What it holds is not lost by that.
 func TestAdviceAboutABackupOfAnOlderKey(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)
 	clitest.MustWrite(t, p.Path("pass"), "a long passphrase\n")
@@ -80,6 +86,7 @@ func TestAdviceAboutABackupOfAnOlderKey(t *testing.T) {
 
 // A listener needs the passphrase again at the next signing key, maybe months later.
 func TestAdviceAboutAListenerWithTheOldPassphrase(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)
 	clitest.MustWrite(t, p.Path("pass"), "a long passphrase\n")

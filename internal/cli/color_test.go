@@ -12,6 +12,7 @@ import (
 
 // TestColor goes through what decides whether an error has colour.
 func TestColor(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		tty    bool
 		env    map[string]string
@@ -59,6 +60,7 @@ func TestColor(t *testing.T) {
 
 // The titles of columns are bold on a terminal and as wide as without.
 func TestColoredTitles(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--name", "alice")
 	show := func(color string) string {

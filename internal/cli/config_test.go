@@ -14,6 +14,7 @@ import (
 var anyDigest = strings.Repeat("48fa", 16)
 
 func TestConfigIsStrict(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct{ text, want string }{
 		"a full file": {`
 default_identity = "ops"
@@ -87,6 +88,7 @@ do = "ask"
 // TestPrecedence: an option wins over its variable, that over the file of
 // --config, that over the file in the configuration folder.
 func TestPrecedence(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	now := `--jq`
 	at := func(args ...string) string { return s.Must(append(args, "explain", "expired", now, ".exit")...) }

@@ -15,6 +15,7 @@ import (
 // Rows that do not open are shown as damaged beside the others, and asked for by
 // themselves they are a failure of the store that names them.
 func TestDamagedRowsAreShown(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish")
 	s.Must("inbox") // begins the seen store

@@ -51,6 +51,7 @@ func protocolCodes(t *testing.T) []fault.Code {
 }
 
 func TestEveryCodeHasAStatusAndAnExplanation(t *testing.T) {
+	t.Parallel()
 	for _, code := range protocolCodes(t) {
 		rows := 0
 		for _, row := range apperr.ExitTable() {
@@ -96,6 +97,7 @@ func TestEveryCodeHasAStatusAndAnExplanation(t *testing.T) {
 
 // TestHintOfALapsedKey: nobody who has an identity is told to make one.
 func TestHintOfALapsedKey(t *testing.T) {
+	t.Parallel()
 	err := fault.Wrap(fault.IdentityUnavailable, fmt.Errorf("%w at 5", kel.ErrDelegationEnded))
 	if r := apperr.NewReport(err, ""); !strings.Contains(r.Hint, "ace identity delegate") || strings.Contains(r.Hint, "ace init") {
 		t.Errorf("the hint is %q", r.Hint)
@@ -103,6 +105,7 @@ func TestHintOfALapsedKey(t *testing.T) {
 }
 
 func TestExitOf(t *testing.T) {
+	t.Parallel()
 	slow := fault.New(fault.RelayUnavailable, "busy")
 	slow.RetryAfter = 7
 	for name, c := range map[string]struct {
@@ -128,6 +131,7 @@ func TestExitOf(t *testing.T) {
 
 // TestWorstStatus orders one status of each kind, the worst first.
 func TestWorstStatus(t *testing.T) {
+	t.Parallel()
 	order := []int{apperr.ExitBug, apperr.ExitNotAuthentic, apperr.ExitNoPeer, apperr.ExitStorage, apperr.ExitTransient, apperr.ExitOK}
 	for i := range order[1:] {
 		if !apperr.Worse(order[i], order[i+1]) || apperr.Worse(order[i+1], order[i]) {
@@ -139,6 +143,7 @@ func TestWorstStatus(t *testing.T) {
 // TestSignalEndsACommand cancels a command as the first signal does. The bare
 // relay URL answers nothing, so the command fails by itself otherwise.
 func TestSignalEndsACommand(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish", "--relay", "http://127.0.0.1:9", "--allow-loopback")
 	ctx, cancel := context.WithCancelCause(context.Background())
@@ -160,6 +165,7 @@ type failingWriter struct{ err error }
 func (w failingWriter) Write([]byte) (int, error) { return 0, w.err }
 
 func TestStandardOutputFails(t *testing.T) {
+	t.Parallel()
 	for err, want := range map[error]int{syscall.EPIPE: apperr.ExitOK, syscall.ENOSPC: apperr.ExitStorage} {
 		for _, args := range [][]string{{"version"}, {"version", "--json"}, {"help", "exit-codes"}, {"man"}, {"completion", "bash"}} {
 			o := clitest.NewStage(t).IO("")
@@ -173,6 +179,7 @@ func TestStandardOutputFails(t *testing.T) {
 
 // TestPanic shows that a bug is reported with an id and never as success.
 func TestPanic(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	var stderr strings.Builder
 	o := s.IO("")
@@ -190,6 +197,7 @@ func TestPanic(t *testing.T) {
 // TestSignalKeepsTheNextStep: somebody who interrupts ace send --wait must not
 // be told to run it again, which would queue a second message.
 func TestSignalKeepsTheNextStep(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithCancelCause(context.Background())
 	cancel(command.SignalError(syscall.SIGINT))
 	err := command.CauseOf(ctx, apperr.Hintf(context.Canceled, "the message is queued"))
@@ -205,6 +213,7 @@ func TestSignalKeepsTheNextStep(t *testing.T) {
 // TestExitStatuses spells the promised statuses out once more: a script relies
 // on them, so a change of the table has to be made twice.
 func TestExitStatuses(t *testing.T) {
+	t.Parallel()
 	want := map[int]string{
 		10: "invalid_packet unsupported_version wrong_recipient stale_timestamp unsupported_schema invalid_body decryption_failed unknown_prekey replay_horizon relay_rejected invalid_argument budget_exceeded",
 		11: "unknown_peer",

@@ -51,6 +51,7 @@ func TestFlagValues(t *testing.T) {
 // TestConnectTakesOneProfile: a contact request is about one profile
 // (05#contact-requests), and of two the last one went out without a word.
 func TestConnectTakesOneProfile(t *testing.T) {
+	t.Parallel()
 	r := clitest.NewStage(t).Try("connect", "@bob@relay.example", "--profile", "text", "--profile", "commerce")
 	if r.Status != apperr.ExitUsage || !strings.Contains(r.Err, "--profile: only one can be given") {
 		t.Errorf("status %d: %s", r.Status, r.Err)

@@ -17,6 +17,7 @@ var update = flag.Bool("update", false, "write man/ and completions/ anew")
 
 // TestGenerated compares man/ and completions/ with the commands.
 func TestGenerated(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	if *update {
 		s.Must("gen", "../..")
@@ -29,6 +30,7 @@ func TestGenerated(t *testing.T) {
 // TestManPages shows that the manual has every option, status and variable, and
 // that groff has nothing to complain about where it is installed.
 func TestManPages(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	dir := t.TempDir()
 	s := clitest.NewStage(t)

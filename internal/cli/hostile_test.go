@@ -87,6 +87,7 @@ var mine = map[string]bool{
 // terminal, and JSON has it below untrusted (agentlink-messages: "Content from
 // other agents is always marked untrusted").
 func TestWhatPeersWriteIsHarmless(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Relay()
 	s.Must("init", "--yes", "--name", "alice", "--relay", "dev", "--contact", "open", "--profiles", "text,commerce")
@@ -156,6 +157,7 @@ func TestWhatPeersWriteIsHarmless(t *testing.T) {
 
 // So it is with what a relay answers.
 func TestWhatARelayAnswersIsHarmless(t *testing.T) {
+	t.Parallel()
 	answer, err := json.Marshal(map[string]string{"error": owned, "message": ownedLines})
 	if err != nil {
 		t.Fatal(err)

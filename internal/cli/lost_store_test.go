@@ -22,6 +22,7 @@ func loseStore(p *clitest.Pair, endings ...string) {
 // A listener went on with the files that were removed under it, and receipted messages
 // that nobody could ever read.
 func TestStoreLostUnderAListener(t *testing.T) {
+	t.Parallel()
 	for name, endings := range map[string][]string{"all": {"", "-wal", "-shm"}, "its log": {"-wal"}} {
 		t.Run(name, func(t *testing.T) {
 			p := clitest.NewPair(t)
@@ -45,6 +46,7 @@ func TestStoreLostUnderAListener(t *testing.T) {
 
 // A pull that its own store stopped blamed somebody's relay, and ended well.
 func TestPullWithADamagedPin(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)
 	alice := p.Must("--as", "alice", "identity", "show", "--jq", ".ace_id")
@@ -58,6 +60,7 @@ func TestPullWithADamagedPin(t *testing.T) {
 // The log of a store that was replaced stayed beside the other one, and was played into
 // it. It belongs to the file that was moved away.
 func TestStoreReplacedUnderAListener(t *testing.T) {
+	t.Parallel()
 	p := clitest.NewPair(t)
 	path := p.Path(bobsStore)
 	before := p.File(bobsStore)

@@ -9,6 +9,7 @@ import (
 )
 
 func TestMissingIdentityNamesTheExistingOnes(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.BesideRelay(t)
 	s.Says(apperr.ExitNoIdentity, `there is no identity "bob"`, "--as", "bob", "status")
@@ -18,6 +19,7 @@ func TestMissingIdentityNamesTheExistingOnes(t *testing.T) {
 }
 
 func TestUnknownHandleIsNamed(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.BesideRelay(t)
 	_, host, _ := strings.Cut(s.Must("identity", "show", "--jq", ".relay"), "://")

@@ -18,6 +18,7 @@ var guideCommands = regexp.MustCompile("(?m)(?:^|`)(ace [^`\n>#|]*)")
 // TestNodeGuide: every command of the guide is one, with options that it has, and
 // its configuration is in order.
 func TestNodeGuide(t *testing.T) {
+	t.Parallel()
 	text, err := os.ReadFile("../../docs/node/README.md")
 	clitest.Must(t, err)
 	s := clitest.NewStage(t)

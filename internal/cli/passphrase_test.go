@@ -47,6 +47,7 @@ func TestNoSecretOnTheCommandLine(t *testing.T) {
 }
 
 func TestPassphraseSources(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	file := s.Write("pass", "from a file\r\nsecond line\n")
 	none := config.PassphraseSource{}
@@ -93,6 +94,7 @@ func TestPassphraseSources(t *testing.T) {
 
 // TestInitAsks goes through ace init at a terminal.
 func TestInitAsks(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	next := filepath.Join(s.Dir, "usb-next-root")
 	var asked strings.Builder
@@ -122,6 +124,7 @@ func TestInitAsks(t *testing.T) {
 
 // TestDifferentPassphrases makes nothing when the two do not agree.
 func TestDifferentPassphrases(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	n := byte('a')
 	o := s.IO("\n\n")

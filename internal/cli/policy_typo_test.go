@@ -11,6 +11,7 @@ import (
 
 // Each of these was taken, and could allow what its writer meant to stop.
 func TestPolicyTyposAreRefused(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	for _, c := range []struct{ name, text, want string }{
 		{"empty peer", `policy.rules = [{peer = "", do = "allow"}]`, "rule 1: peer is empty"},
@@ -31,6 +32,7 @@ func TestPolicyTyposAreRefused(t *testing.T) {
 
 // Rules under a misspelt name held for nobody, and only doctor said so.
 func TestPolicyOfNoIdentityIsWarnedOf(t *testing.T) {
+	t.Parallel()
 	p := clitest.NewPair(t)
 	const rules = ".policy]\nrules = [{do = 'deny'}]\n"
 	file := p.Write("config.toml", "[identities.alcie"+rules+"[identities.bob"+rules)

@@ -14,6 +14,7 @@ import (
 )
 
 func TestConfirm(t *testing.T) {
+	t.Parallel()
 	for typed, want := range map[string]int{
 		"y\n": apperr.ExitOK, "YES\n": apperr.ExitOK, " Y \n": apperr.ExitOK, "n\n": apperr.ExitDeclined, "\n": apperr.ExitDeclined, "": apperr.ExitDeclined, "yep\n": apperr.ExitDeclined,
 	} {
@@ -34,6 +35,7 @@ func TestConfirm(t *testing.T) {
 
 // TestConfirmName: what is lost is named, by typing it or beside --yes.
 func TestConfirmName(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		typed, given  string
 		yes, noInput  bool
@@ -63,6 +65,7 @@ func TestConfirmName(t *testing.T) {
 
 // TestSignalEndsAQuestion: nobody has to answer before a command can be ended.
 func TestSignalEndsAQuestion(t *testing.T) {
+	t.Parallel()
 	typed, terminal := io.Pipe()
 	defer terminal.Close() // ends the read
 	for name, ask := range map[string]func(*command.Invocation, context.Context) error{

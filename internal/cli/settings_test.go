@@ -14,6 +14,7 @@ import (
 // Two commands at once changed the settings of one identity, and one change was
 // lost: each writes the whole file.
 func TestSettingsChangedAtOnce(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--name", "alice")
 	const each = 8

@@ -26,6 +26,7 @@ var sent = regexp.MustCompile(`(?i)\bsent\b`)
 // Help and output never call a message "sent", because that hides whether it is
 // queued, relayed or delivered.
 func TestNothingSaysSent(t *testing.T) {
+	t.Parallel()
 	checked := 0
 	look := func(where, text string) {
 		checked++

@@ -12,6 +12,7 @@ import (
 
 // A wrong clock is named as the cause, instead of advice about peers or permits.
 func TestWrongClockIsNamed(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name  string
 		ahead int64
@@ -48,6 +49,7 @@ func TestWrongClockIsNamed(t *testing.T) {
 // Programs are told of the clock too, also by the upkeep of a listener, which has the
 // same answer.
 func TestWrongClockInJSON(t *testing.T) {
+	t.Parallel()
 	s := clitest.BesideRelay(t)
 	s.Ahead.Store(8 * clitest.Day)
 	r := s.Try("maintain", "--json")
@@ -63,6 +65,7 @@ func TestWrongClockInJSON(t *testing.T) {
 
 // To look at the Outbox by a clock that is ahead ends nothing, and puts nothing off.
 func TestOutboxByAClockAhead(t *testing.T) {
+	t.Parallel()
 	s := clitest.BesideRelay(t)
 	bob := s.Befriend()
 	s.Must("send", bob, "hi")

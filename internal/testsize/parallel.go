@@ -2,7 +2,6 @@ package testsize
 
 import (
 	"flag"
-	"runtime"
 	"strconv"
 )
 
@@ -10,7 +9,8 @@ import (
 // suits packages whose tests mostly wait for timers, disks or processes. Call it at
 // the start of TestMain. An explicit -parallel flag overrides it.
 func MinParallel(n int) {
-	if err := flag.Set("test.parallel", strconv.Itoa(max(n, runtime.GOMAXPROCS(0)))); err != nil {
+	current := flag.Lookup("test.parallel").Value.(flag.Getter).Get().(int)
+	if err := flag.Set("test.parallel", strconv.Itoa(max(n, current))); err != nil {
 		panic(err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 // With a clock that is far ahead, doctor must not advise a new signing key.
 func TestDoctorDelegatesByNoWrongClock(t *testing.T) {
+	t.Parallel()
 	s := clitest.BesideRelay(t)
 	s.Must("identity", "delegate", "--not-after", "100d")
 	for severity, ahead := range map[string]int64{severityWarning: 90 * clitest.Day, severityProblem: 400 * clitest.Day} {

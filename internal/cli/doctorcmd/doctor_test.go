@@ -125,6 +125,7 @@ func chmod(s *clitest.Stage, path string, mode os.FileMode) {
 // A healthy identity has nothing that is worse than a notice, and doctor does not
 // change it.
 func TestDoctorOfTheHealthy(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Relay()
 	s.Must("init", "--yes", "--relay", "dev", "--handle", "alice")
@@ -150,6 +151,7 @@ func TestDoctorOfTheHealthy(t *testing.T) {
 }
 
 func TestDoctorWithoutAnIdentity(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish")
 	checkScenario(s, scenario{code: "identity", severity: severityProblem, cause: func(s *clitest.Stage) {

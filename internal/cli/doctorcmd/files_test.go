@@ -17,6 +17,7 @@ import (
 
 // Other commands refuse unsafe files, but doctor must still run and report them.
 func TestDoctorOfFiles(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	old := time.Now().Add(-2 * leftoverAge)
 	left := func(s *clitest.Stage, path string) {
@@ -62,6 +63,7 @@ func TestDoctorOfFiles(t *testing.T) {
 
 // Only root can change a file's owner, so --fix does not try.
 func TestDoctorOfOwners(t *testing.T) {
+	t.Parallel()
 	if os.Geteuid() != 0 {
 		t.Skip("only root gives files away")
 	}
@@ -72,6 +74,7 @@ func TestDoctorOfOwners(t *testing.T) {
 
 // A temporary file that a process may still be writing is left alone.
 func TestDoctorLeavesWhatIsNew(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish")
 	clitest.Must(t, os.WriteFile(s.At(".new-1"), nil, 0o600))
@@ -126,6 +129,7 @@ func TestDoctorOfLocks(t *testing.T) {
 }
 
 func TestDoctorOfTheConfiguration(t *testing.T) {
+	t.Parallel()
 	repair := func(s *clitest.Stage) { writeConfig(s, "default_identity = \"default\"\n") }
 	runScenarios(t, false, []scenario{
 		{name: "unknown key", code: "config", severity: severityProblem, repair: repair, cause: func(s *clitest.Stage) { writeConfig(s, "default_idenity = \"x\"\n") }},
@@ -164,6 +168,7 @@ func TestDoctorOfTheConfiguration(t *testing.T) {
 
 // Root must not be advised to take over the files of a service user.
 func TestDoctorOfAnotherUsersHome(t *testing.T) {
+	t.Parallel()
 	if os.Geteuid() != 0 {
 		t.Skip("only root can change owners")
 	}

@@ -12,6 +12,7 @@ import (
 
 // A message that the handler no longer gets is a problem.
 func TestDoctorOfAMessageGivenUp(t *testing.T) {
+	t.Parallel()
 	p := clitest.NewPair(t)
 	checkScenario(p.Stage, scenario{code: "handler_given_up", severity: severityProblem, args: []string{"--as", "bob"}, cause: func(*clitest.Stage) { p.FailHandler("1") }})
 	if got := p.Unhandled(); got != "hello" {
@@ -20,6 +21,7 @@ func TestDoctorOfAMessageGivenUp(t *testing.T) {
 }
 
 func TestDoctorOfAFailingHandler(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Relay()
 	s.Must("init", "--yes", "--relay", "dev")
@@ -33,6 +35,7 @@ func TestDoctorOfAFailingHandler(t *testing.T) {
 
 // The advice for a full inbox must not discard messages that wait for a handler.
 func TestDoctorDiscardsNoBacklog(t *testing.T) {
+	t.Parallel()
 	for _, n := range []int64{capacity - 1, capacity} {
 		c := &checkup{Invocation: command.NewInvocation(command.IO{})}
 		c.examineRows(store.Condition{Unhandled: n})
@@ -44,6 +47,7 @@ func TestDoctorDiscardsNoBacklog(t *testing.T) {
 
 // A handler that crashes the listener at every start is reported.
 func TestDoctorOfAHandlerCutOff(t *testing.T) {
+	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Send("fatal")
 	p.Send("next")

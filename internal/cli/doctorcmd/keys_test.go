@@ -15,6 +15,7 @@ func nextRoot(s *clitest.Stage) string {
 }
 
 func TestDoctorOfKeys(t *testing.T) {
+	t.Parallel()
 	var text []byte
 	runScenarios(t, false, []scenario{
 		{name: "ends", code: "signing_key", severity: severityWarning, cause: func(s *clitest.Stage) { s.Must("identity", "delegate", "--not-after", "5d") }},
@@ -43,6 +44,7 @@ func TestDoctorOfKeys(t *testing.T) {
 }
 
 func TestDoctorOfTheNextRoot(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish")
 	moved := filepath.Join(s.Dir, "moved")
@@ -54,6 +56,7 @@ func TestDoctorOfTheNextRoot(t *testing.T) {
 }
 
 func TestDoctorOfAnIdentityWithoutARelay(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish")
 	if f := examine(s).has("no_relay", severityWarning); f == nil || *f.Advice != "choose one: ace --as default publish --relay URL" {
@@ -84,6 +87,7 @@ func grow(s *clitest.Stage, events int) {
 // The three limits of a log: for strangers, for a routine rotation and for an emergency.
 // Recovery frees the room again.
 func TestDoctorOfTheBudget(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish")

@@ -11,6 +11,7 @@ import (
 
 // systemd 254 passes credentials with mode 0440.
 func TestPassphraseAsACredential(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	pass := s.Write("passphrase", "tuba yacht\n")
 	s.Must("init", "--yes", "--no-publish", "--passphrase-file", pass)

@@ -11,6 +11,7 @@ import (
 // Each way in which a passphrase source can fail. The cases share one identity, because
 // unlocking is slow.
 func TestDoctorOfThePassphrase(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	file := func(s *clitest.Stage, text string) string {
 		path := s.Write("pass", text)
@@ -53,6 +54,7 @@ func TestDoctorOfThePassphrase(t *testing.T) {
 
 // A passphrase source is configured, but the keys are not encrypted.
 func TestDoctorOfUnsealedKeys(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish")
@@ -68,6 +70,7 @@ func TestDoctorOfUnsealedKeys(t *testing.T) {
 
 // The finding names the reason why a passphrase command failed.
 func TestDoctorTellsOfASlowCommand(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	writeConfig(s, "[passphrase]\nsource = \"file\"\nfile = \""+s.Write("pass", "tuba yacht\n")+"\"\n")
 	s.Must("init", "--yes", "--no-publish")

@@ -10,6 +10,7 @@ import (
 
 // The relay shares the stage's clock, but its Date header uses the system's.
 func TestDoctorOfWhatIsPublished(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	dead := []string{"--relay", "http://127.0.0.1:1"}
 	runScenarios(t, true, []scenario{
@@ -35,6 +36,7 @@ func TestDoctorOfWhatIsPublished(t *testing.T) {
 }
 
 func TestDoctorOfBlocks(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Relay()
 	s.Must("init", "--yes", "--relay", "dev")
@@ -46,6 +48,7 @@ func TestDoctorOfBlocks(t *testing.T) {
 
 // Permits that expire soon, have expired, or were signed with a replaced key.
 func TestDoctorOfPermits(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	for _, i := range []scenario{
 		{name: "ends", code: "permit_issued", severity: severityNotice, cause: func(s *clitest.Stage) { s.Ahead.Store(25 * clitest.Day) }},
@@ -79,6 +82,7 @@ func TestDoctorOfPermits(t *testing.T) {
 
 // A restored identity that its relay has not seen yet.
 func TestDoctorOfTheRestored(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
 	s.Relay()

@@ -21,6 +21,7 @@ func queued(s *clitest.Stage, attempts int, first, next int64) {
 }
 
 func TestDoctorOfTheStore(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	now := time.Now().Unix()
 	away := func(s *clitest.Stage) {
@@ -103,6 +104,7 @@ func TestDoctorOfTheStore(t *testing.T) {
 
 // The suggested fix performs overdue and postponed attempts.
 func TestDoctorOfAnOverdueOutbox(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Relay()
 	s.Must("init", "--yes", "--relay", "dev")
@@ -117,6 +119,7 @@ func TestDoctorOfAnOverdueOutbox(t *testing.T) {
 
 // ace wait skips a damaged message and still returns later ones.
 func TestWaitPassesOverDamage(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Relay()
 	s.Must("init", "--yes", "--relay", "dev")
@@ -135,6 +138,7 @@ func TestWaitPassesOverDamage(t *testing.T) {
 
 // The error for a newer store is not retryable and does not blame the disk.
 func TestStoreOfANewerAce(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish")

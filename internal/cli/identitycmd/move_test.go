@@ -13,7 +13,6 @@ import (
 // twoRelays returns a pair, the URL of its relay, and that of a second relay with its
 // own stage.
 func twoRelays(t *testing.T) (p *clitest.Pair, old, next string, other *clitest.Stage) {
-	t.Parallel()
 	p, other = clitest.NewPair(t), clitest.NewStage(t)
 	var ready view.RelayReady
 	clitest.Must(t, json.Unmarshal([]byte(other.Relay()), &ready))
@@ -25,6 +24,7 @@ func handleAt(name, relay string) string {
 }
 
 func TestMove(t *testing.T) {
+	t.Parallel()
 	p, old, next, _ := twoRelays(t)
 	p.Must("--as", "alice", "send", handleAt("bob", old), "before")
 
@@ -49,6 +49,7 @@ func TestMove(t *testing.T) {
 }
 
 func TestMoveThatIsRefusedChangesNothing(t *testing.T) {
+	t.Parallel()
 	p, old, next, other := twoRelays(t)
 	other.Must("init", "--yes", "--relay", "dev", "--handle", "bob")
 	move := []string{"--as", "bob", "identity", "move", "--yes"}
@@ -74,6 +75,7 @@ func TestMoveThatIsRefusedChangesNothing(t *testing.T) {
 }
 
 func TestMoveUpdatesTheConfiguration(t *testing.T) {
+	t.Parallel()
 	p, old, next, _ := twoRelays(t)
 	p.Env["ACE_CONFIG"] = p.Write("config.toml", "[identities.bob]\nrelay = \""+old+"\" # mine\n")
 	p.Must("--as", "bob", "identity", "move", next, "--yes")
@@ -84,6 +86,7 @@ func TestMoveUpdatesTheConfiguration(t *testing.T) {
 }
 
 func TestRelayChangedInTheConfiguration(t *testing.T) {
+	t.Parallel()
 	p, _, next, _ := twoRelays(t)
 	alice := p.Must("identity", "show", "alice", "--jq", ".ace_id")
 	p.Env["ACE_CONFIG"] = p.Write("config.toml", "[identities.bob]\nrelay = \""+next+"\"\n")
@@ -106,6 +109,7 @@ func TestRelayChangedInTheConfiguration(t *testing.T) {
 }
 
 func TestMoveWhileListening(t *testing.T) {
+	t.Parallel()
 	p, _, next, _ := twoRelays(t)
 	p.Listen(nil)
 	p.Must("--as", "bob", "identity", "move", next, "--yes")

@@ -24,6 +24,7 @@ func otherMachine(s *clitest.Stage) *clitest.Stage {
 
 // A rehearsal must detect a next root that was used on another machine.
 func TestRehearsalAsksTheHomeRelay(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	const unknown = "cannot tell whether this next root was used on another machine"
 	t.Run("spent elsewhere", func(t *testing.T) {

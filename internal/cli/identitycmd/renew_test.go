@@ -43,6 +43,7 @@ func fillLog(s *clitest.Stage, left int) {
 // dlg, which only --emergency uses, and a recovery gives back the room of the
 // current root.
 func TestEmergencyRoom(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish", "--name", "alice", "--relay", "https://relay.example")
@@ -71,6 +72,7 @@ func TestEmergencyRoom(t *testing.T) {
 }
 
 func TestParseEnd(t *testing.T) {
+	t.Parallel()
 	const now = 1760140800 // 2025-10-11T00:00:00Z
 	for text, want := range map[string]int64{
 		"90d": now + 90*86400, "12h": now + 12*3600, "366d": now + 366*86400,
@@ -91,6 +93,7 @@ func TestParseEnd(t *testing.T) {
 // A clock that the relay contradicts must not date an event: the log would be invalid
 // until that time (01#verifier-rules rule 1).
 func TestNoEventAheadOfTheTime(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Relay()
 	next := filepath.Join(s.Dir, "next")
@@ -130,6 +133,7 @@ func TestNoEventAheadOfTheTime(t *testing.T) {
 // The key's expiry and its event's time must come from one clock reading. Otherwise a
 // slow machine would refuse a short lifetime (01#verifier-rules rule 4).
 func TestKeyEndsAfterItsEvent(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	next, log := filepath.Join(s.Dir, "next"), filepath.Join(s.Dir, "kel.json")
 	s.Must("init", "--yes", "--no-publish", "--relay", "https://relay.example", "--next-root-out", next)

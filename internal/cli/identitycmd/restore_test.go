@@ -19,6 +19,7 @@ func appendEvent(s *clitest.Stage, name string) {
 // A backup that lacks an event known to the relay is refused. With --offline it is
 // restored, but cannot sign or use the relay (01#rotation-and-recovery).
 func TestRestoreBehindTheRelay(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
 	s.Relay()
@@ -66,6 +67,7 @@ func TestRestoreBehindTheRelay(t *testing.T) {
 // A relay that serves nothing of an identity any more still refuses a log that
 // lacks what it knew (07#registration).
 func TestRestoreBehindTheHorizon(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
 	s.Relay()
@@ -87,6 +89,7 @@ func TestRestoreBehindTheHorizon(t *testing.T) {
 
 // A destroyed identity without later events can be restored under another name.
 func TestRestoreAfterDestroy(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
 	s.Relay()

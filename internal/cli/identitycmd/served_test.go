@@ -12,6 +12,7 @@ import (
 
 // A recovery on a new machine must list every setting that it does not restore.
 func TestBareRecoveryNamesWhatItLeaves(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.BesideRelay(t)
 	s.Befriend()
@@ -48,6 +49,7 @@ func TestBareRecoveryNamesWhatItLeaves(t *testing.T) {
 // A peer that pinned a dropped key discards the automatic permit, so the plan must name
 // the command that issues another.
 func TestPermitAfterAFork(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	for name, command := range map[string]string{"folder": "permit renew", "bare": "connect"} {
 		t.Run(name, func(t *testing.T) {

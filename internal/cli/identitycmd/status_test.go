@@ -11,6 +11,7 @@ import (
 
 // Local state is shown whether the relay refuses the connection or never responds.
 func TestStatusWithUnresponsiveRelay(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--name", "alice")
@@ -34,6 +35,7 @@ func TestStatusWithUnresponsiveRelay(t *testing.T) {
 
 // With an expired key the relay cannot be asked, so it must not be blamed.
 func TestStatusWithExpiredKey(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
 	s.Relay()
@@ -50,6 +52,7 @@ func TestStatusWithExpiredKey(t *testing.T) {
 
 // An identity is reachable only when it is both registered and published.
 func TestStatusBeforePublishing(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
 	s.Relay()

@@ -13,6 +13,7 @@ import (
 
 // A running listener applies a changed configuration and ignores an invalid one.
 func TestListenFollowsConfig(t *testing.T) {
+	t.Parallel()
 	p := clitest.NewPair(t)
 	file := p.Path("conf/ace/config.toml") // of the listener alone
 	clitest.Must(t, os.MkdirAll(filepath.Dir(file), 0o700))
@@ -55,6 +56,7 @@ func TestListenFollowsConfig(t *testing.T) {
 
 // Changed rules apply immediately and do not interrupt a running handler.
 func TestConfigBesideHandler(t *testing.T) {
+	t.Parallel()
 	p := clitest.NewPair(t)
 	file := p.Path("conf/ace/config.toml")
 	clitest.Must(t, os.MkdirAll(filepath.Dir(file), 0o700))

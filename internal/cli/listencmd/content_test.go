@@ -9,6 +9,7 @@ import (
 
 // --no-content keeps message text out of the journal.
 func TestListenWithoutContent(t *testing.T) {
+	t.Parallel()
 	for _, format := range []string{"--json", "--json=false"} {
 		t.Run(format, func(t *testing.T) {
 			p := clitest.NewPair(t)

@@ -12,6 +12,7 @@ import (
 // A listener warns that its signing key expires, and resumes after another process
 // creates a new one.
 func TestListenBehindTheEndOfTheKey(t *testing.T) {
+	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Must("--as", "bob", "identity", "delegate", "--not-after", "10d")
 	p.Must("--as", "bob", "maintain")

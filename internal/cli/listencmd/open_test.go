@@ -9,6 +9,7 @@ import (
 
 // --timeout also limits the wait for the passphrase source.
 func TestListenTimeoutWithoutAPassphrase(t *testing.T) {
+	t.Parallel()
 	p := &clitest.Pair{Stage: clitest.NewStage(t)}
 	p.Must("init", "--yes", "--no-publish", "--relay", "https://relay.example", "--passphrase-file", p.Write("pass", "tuba yacht\n"))
 	l := p.Launch(nil, "ace", "listen", "--json", "--forever", "--timeout", "50ms", "--passphrase-command", "false")

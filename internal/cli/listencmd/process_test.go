@@ -29,6 +29,7 @@ import (
 
 // A second receiver fails and names the first. Other commands work concurrently.
 func TestListenersExcludeEachOther(t *testing.T) {
+	t.Parallel()
 	p := clitest.NewPair(t)
 	l := p.Listen(nil, append([]string{"--exec"}, p.Script("cat >>log; echo >>log")...)...)
 	for _, args := range [][]string{{"listen"}, {"listen", "--exec", "--", "true"}, {"listen", "--poll", "1"}, {"pull"}} {
@@ -57,6 +58,7 @@ func TestListenersExcludeEachOther(t *testing.T) {
 // The first signal lets a running handler finish. The second does not, and the
 // message is handled again later.
 func TestListenersEnd(t *testing.T) {
+	t.Parallel()
 	p := clitest.NewPair(t)
 	handle := append([]string{"--exec"}, p.Script(`echo $ACE_ATTEMPT $$ >>log; trap "" TERM; until test -e "go"; do sleep 0.02; done`)...)
 	attempt := func(n string) func() bool {
@@ -89,6 +91,7 @@ func TestListenersEnd(t *testing.T) {
 
 // Killing the listener loses no message. On Linux its handler dies too.
 func TestListenersKilled(t *testing.T) {
+	t.Parallel()
 	p := clitest.NewPair(t)
 	handle := append([]string{"--exec"}, p.Script(`echo $ACE_ATTEMPT $$ >>log; test $ACE_ATTEMPT -ge 3 || exec sleep 60`)...)
 	listed := func(want string) {
@@ -137,6 +140,7 @@ func gone(t *testing.T, log string) bool {
 
 // A misbehaving handler blocks neither the listener nor other senders.
 func TestBadCommands(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)
 	handle := p.Script(`case $(cat) in
@@ -177,6 +181,7 @@ func TestBadCommands(t *testing.T) {
 // On a full disk the listener exits with storage_failed or waits to fetch again.
 // Everything it printed is stored, and the next listener misses nothing.
 func TestListenOnAFullDisk(t *testing.T) {
+	t.Parallel()
 	p := clitest.NewPair(t)
 	handle := p.Script(`cat >>log; echo >>log`)
 	info, err := os.Stat(p.Path(".local/share/ace/identities/bob/store.db"))
@@ -243,6 +248,7 @@ func serviceManager(t *testing.T) (*net.UnixConn, func(prefix string)) {
 // The listener reports readiness, liveness, handler results and shutdown. The
 // handler does not inherit the service manager's variables.
 func TestListenTellsTheServiceManager(t *testing.T) {
+	t.Parallel()
 	p := clitest.NewPair(t)
 	manager, told := serviceManager(t)
 	l := p.Launch([]string{"NOTIFY_SOCKET=" + manager.LocalAddr().String(), "WATCHDOG_USEC=200000"},
@@ -262,6 +268,7 @@ func TestListenTellsTheServiceManager(t *testing.T) {
 
 // A listener whose output is blocked stops feeding the watchdog.
 func TestListenThatHangs(t *testing.T) {
+	t.Parallel()
 	p := clitest.NewPair(t)
 	manager, told := serviceManager(t)
 	out, stuck, err := os.Pipe()
@@ -289,6 +296,7 @@ func TestListenThatHangs(t *testing.T) {
 
 // A listener that has been inactive for too long stops feeding the watchdog.
 func TestWatchdog(t *testing.T) {
+	t.Parallel()
 	manager, told := serviceManager(t)
 	d := &daemon{
 		manager: systemd.Manager{Socket: manager.LocalAddr().String(), Watchdog: 20 * time.Millisecond},
@@ -311,6 +319,7 @@ func TestWatchdog(t *testing.T) {
 
 // The silence between infrequent polls does not trip the watchdog.
 func TestWatchdogOfAPoll(t *testing.T) {
+	t.Parallel()
 	const hour = 3600
 	d := &daemon{silence: listenOptions{poll: hour}.silence(), started: time.Now().Add(-hour * time.Second)}
 	d.until.Store(int64(listenOptions{poll: hour}.silence()))
@@ -327,6 +336,7 @@ func TestWatchdogOfAPoll(t *testing.T) {
 // Behind a proxy that buffers streams indefinitely, only polling receives
 // messages.
 func TestPollThroughAProxy(t *testing.T) {
+	t.Parallel()
 	relay := clitest.FreeAddress(t)
 	target, err := url.Parse("http://" + relay)
 	clitest.Must(t, err)
@@ -377,6 +387,7 @@ func TestPollThroughAProxy(t *testing.T) {
 
 // The unit runs the requested command, and systemd accepts it.
 func TestListenUnit(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--name", "ops", "--no-publish", "--relay", "https://relay.example")
 	odd := filepath.Join(s.Dir, `an "odd" $PATH %h`)

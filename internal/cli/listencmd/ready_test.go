@@ -21,6 +21,7 @@ func (hold heldReady) Write(line []byte) (int, error) {
 
 // No handler runs before the ready event is printed.
 func TestNoHandlerRunsBeforeReady(t *testing.T) {
+	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Send("waiting")
 	p.Must("--as", "bob", "pull")

@@ -24,6 +24,7 @@ import (
 // A listener publishes and applies settings that another command changes.
 // Otherwise its upkeep would reopen a card that was closed.
 func TestListenFollowsSettings(t *testing.T) {
+	t.Parallel()
 	p := clitest.NewPair(t)
 	l := p.Listen(nil)
 	l.Prints(`"event":"upkeep"`)
@@ -47,6 +48,7 @@ func TestListenFollowsSettings(t *testing.T) {
 // A handler that changes its listener's settings can finish, and messages arrive
 // meanwhile.
 func TestHandlerChangesSettings(t *testing.T) {
+	t.Parallel()
 	p := clitest.NewPair(t)
 	l := p.Listen(nil, append([]string{"--exec"}, p.Script(`ace card set --description "$(cat)" --no-publish >&2
 		sleep 2; echo $ACE_ATTEMPT >>log; until test -e go; do sleep 0.02; done`)...)...)
@@ -98,6 +100,7 @@ func TestListenLosesItsRole(t *testing.T) {
 
 // Reloading the settings does not change the start time in the receive lock.
 func TestListenKeepsItsTime(t *testing.T) {
+	t.Parallel()
 	p := clitest.NewPair(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

@@ -39,6 +39,7 @@ func TestListenUnitPaths(t *testing.T) {
 
 // ACE_PASSPHRASE does not reach the service, so the command warns.
 func TestListenUnitWithoutAPassphrase(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	pass := s.Write("pass", "tuba yacht\n")
 	s.Must("init", "--yes", "--no-publish", "--name", "plain")
@@ -54,6 +55,7 @@ func TestListenUnitWithoutAPassphrase(t *testing.T) {
 
 // With --forever, a missing handler gives a status after which the unit restarts.
 func TestListenForeverWithoutItsHandler(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	for args, want := range map[string]int{"--forever": apperr.ExitLocal, "--once": apperr.ExitUsage, "--forever --exec-timeout 0": apperr.ExitUsage} {
 		if r := s.Try(strings.Fields("listen " + args + " --exec -- ./gone")...); r.Status != want {

@@ -11,6 +11,7 @@ import (
 // ace maintain warns of a signing key that expires soon. It fails once the key has
 // expired, even if nothing needs publishing.
 func TestMaintainAfterKeyExpiry(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)
 	if r := p.Try("--as", "bob", "maintain"); strings.Contains(r.Err, "signing key") {

@@ -7,6 +7,7 @@ import (
 
 // The help of ace outbox list explains every state that --state accepts.
 func TestStates(t *testing.T) {
+	t.Parallel()
 	for _, state := range outgoingStates() {
 		if !strings.Contains(outboxLong, "\n  "+state+" ") {
 			t.Errorf("the help of ace outbox list lacks %s", state)

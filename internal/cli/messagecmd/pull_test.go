@@ -12,6 +12,7 @@ import (
 
 // Unsent receipts are counted separately from packets that were not accepted.
 func TestPullCountsUnsentReceiptsSeparately(t *testing.T) {
+	t.Parallel()
 	for want, r := range map[string]pullResult{
 		"nothing new\n30 receipts did not reach the sender's relay: ace quarantine list\n":                                                             {ReceiptsGivenUp: 30},
 		"nothing new\n2 packets not accepted: 0 rejected, 0 dropped, 2 quarantined\n1 receipt did not reach the sender's relay: ace quarantine list\n": {Quarantined: 2, ReceiptsGivenUp: 1},
@@ -26,6 +27,7 @@ func TestPullCountsUnsentReceiptsSeparately(t *testing.T) {
 
 // The timeline of a message in the inbox says that only its receipt failed.
 func TestTraceShowsAnUnsentReceipt(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish")

@@ -10,6 +10,7 @@ import (
 )
 
 func TestQuarantine(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish")
 	if r := s.Try("quarantine", "list", "--fail-empty"); r.Status != apperr.ExitEmpty {
@@ -41,6 +42,7 @@ func TestQuarantine(t *testing.T) {
 
 // A processed packet whose receipt failed is distinguished from an unprocessed one.
 func TestQuarantineOfReceipts(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish")

@@ -23,6 +23,7 @@ func unresponsiveRelay(t *testing.T) string {
 // An unresponsive home relay must not use up --timeout before messages for other
 // relays are retried.
 func TestUnresponsiveHomeRelayDoesNotBlockRetries(t *testing.T) {
+	t.Parallel()
 	for _, verb := range []string{"pull", "maintain"} {
 		t.Run(verb, func(t *testing.T) {
 			t.Parallel()
@@ -49,6 +50,7 @@ func TestUnresponsiveHomeRelayDoesNotBlockRetries(t *testing.T) {
 
 // A timeout has the same exit status for one message as for --all.
 func TestRetryAtItsDeadline(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)
 	id := p.Must("--as", "alice", "send", p.Bob, "hello", "--jq", ".message_id")

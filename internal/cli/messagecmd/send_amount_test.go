@@ -10,6 +10,7 @@ import (
 
 // A price that is not a decimal string causes a warning.
 func TestSendWarnsOfNonDecimalAmounts(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.BesideRelay(t)
 	bob := s.Befriend()

@@ -10,6 +10,7 @@ import (
 
 // send --wait exits when the approval expires, even if no listener records the expiry.
 func TestSendWaitEndsWithTheApproval(t *testing.T) {
+	t.Parallel()
 	p := clitest.NewPair(t)
 	file := p.Write("config.toml", "[policy]\napproval_ttl = '2m'\nrules = [{do = 'ask'}]")
 	ended := make(chan clitest.Result, 1)

@@ -23,7 +23,6 @@ import (
 // faultyRelay returns alice, her contacts bob and carol, and a relay whose handling of
 // packets for bob the test can replace.
 func faultyRelay(t *testing.T) (p *clitest.Pair, forBob *atomic.Pointer[http.HandlerFunc]) {
-	t.Parallel()
 	p, forBob = &clitest.Pair{Stage: clitest.NewStage(t)}, new(atomic.Pointer[http.HandlerFunc])
 	address := clitest.FreeAddress(t)
 	pass, transport := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address}), &http.Transport{}
@@ -52,6 +51,7 @@ func faultyRelay(t *testing.T) (p *clitest.Pair, forBob *atomic.Pointer[http.Han
 }
 
 func TestUnresponsiveRelayDoesNotBlockOtherLines(t *testing.T) {
+	t.Parallel()
 	p, forBob := faultyRelay(t)
 	posted := make(chan struct{})
 	signal := sync.OnceFunc(func() { close(posted) })
@@ -87,6 +87,7 @@ func TestUnresponsiveRelayDoesNotBlockOtherLines(t *testing.T) {
 }
 
 func TestRateLimitedLinesStayQueued(t *testing.T) {
+	t.Parallel()
 	p, forBob := faultyRelay(t)
 	var posts atomic.Int64
 	forBob.Store(new(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -20,7 +20,6 @@ import (
 
 // batchPair is a pair in which alice calls her peer bob.
 func batchPair(t *testing.T) *clitest.Pair {
-	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Must("--as", "alice", "contact", "name", p.Bob, "bob")
 	return p
@@ -56,6 +55,7 @@ func received(p *clitest.Pair) []string {
 }
 
 func TestBatchContinuesAfterBadLines(t *testing.T) {
+	t.Parallel()
 	p := batchPair(t)
 	var in, want []string
 	for i, c := range []struct{ line, want string }{
@@ -95,6 +95,7 @@ func TestBatchContinuesAfterBadLines(t *testing.T) {
 }
 
 func TestBatchUsage(t *testing.T) {
+	t.Parallel()
 	p := batchPair(t)
 	for want, args := range map[string][]string{
 		"only one of":       {"bob", "--lines", "--batch", "-"},
@@ -114,6 +115,7 @@ func TestBatchUsage(t *testing.T) {
 }
 
 func TestLinesKeepOrderAndRepeatSafely(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	p := batchPair(t)
 	var texts, want []string
@@ -174,6 +176,7 @@ func (c *pipe) expect(want string) {
 // A line is relayed while an earlier one still waits for its receipt, and a signal
 // does not hide a queued line.
 func TestEndlessPipeWithWait(t *testing.T) {
+	t.Parallel()
 	p := batchPair(t)
 	c := startPipe(p, "bob", "--lines", "--wait", "--timeout", "0")
 	relay := func(text string, pending int) {
@@ -196,6 +199,7 @@ func TestEndlessPipeWithWait(t *testing.T) {
 }
 
 func TestBatchWaitTimesOut(t *testing.T) {
+	t.Parallel()
 	p := batchPair(t)
 	p.Timeout = clitest.TimeoutBehind(func() bool { return p.File(".local/share/ace/identities/alice/store.db-receive.lock") != "" })
 	r := sendInput(p, "a\nb\n", "bob", "--lines", "--wait", "--timeout", "1ms", "--json")
@@ -205,6 +209,7 @@ func TestBatchWaitTimesOut(t *testing.T) {
 }
 
 func TestRunningBatchFollowsKeysAndPolicy(t *testing.T) {
+	t.Parallel()
 	p := batchPair(t)
 	rules := p.Write("rules.toml", "")
 	c := startPipe(p, "bob", "--lines", "--config", rules)
@@ -221,6 +226,7 @@ func TestRunningBatchFollowsKeysAndPolicy(t *testing.T) {
 }
 
 func TestSendChecksKeysOnceAMinute(t *testing.T) {
+	t.Parallel()
 	p := batchPair(t)
 	for i, want := range []int{2, 1, 2} {
 		p.Ahead.Store(int64(i / 2 * 60))
@@ -231,6 +237,7 @@ func TestSendChecksKeysOnceAMinute(t *testing.T) {
 }
 
 func TestClosedOutputNamesTheLastQueuedLine(t *testing.T) {
+	t.Parallel()
 	p := batchPair(t)
 	results, out := io.Pipe()
 	results.CloseWithError(syscall.EPIPE)

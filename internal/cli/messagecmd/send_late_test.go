@@ -16,6 +16,7 @@ import (
 
 // The peer's relay accepts the connection but does not respond within --timeout.
 func TestSendToARelayThatIsSilent(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	address := clitest.FreeAddress(t)
 	target, err := url.Parse("http://" + address)

@@ -12,6 +12,7 @@ import (
 // Concurrent commands with one request ID each generate a thread ID, but must agree on
 // one message (agentlink: idempotency key).
 func TestRequestIDOfAnRFQAtOnce(t *testing.T) {
+	t.Parallel()
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)
 	for _, name := range []string{"alice", "bob"} {

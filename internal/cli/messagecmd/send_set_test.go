@@ -19,6 +19,7 @@ const kinds = `{"id":"example:k:1","messages":[{"type":"example:k:1","schema":{"
 	"open":{"type":"object","additionalProperties":true,"required":[],"properties":{"n":{"type":"integer"}}}}}}]}`
 
 func TestSetBody(t *testing.T) {
+	t.Parallel()
 	m, err := profile.ParseManifest([]byte(kinds))
 	if err != nil {
 		t.Fatal(err)
@@ -74,6 +75,7 @@ func TestSetBody(t *testing.T) {
 }
 
 func TestShortTypes(t *testing.T) {
+	t.Parallel()
 	var short []string
 	for _, m := range profile.Official() {
 		for _, msg := range m.Messages {

@@ -8,6 +8,7 @@ import (
 )
 
 func TestStateAfterWaitIsTextWithAWarning(t *testing.T) {
+	t.Parallel()
 	p := batchPair(t)
 	p.Listen(nil)
 	if r := sendInput(p, "", "bob", "--wait", "relayed"); !strings.HasPrefix(r.Out, "delivered ") || !strings.Contains(r.Err, "write --wait=relayed") {
@@ -16,6 +17,7 @@ func TestStateAfterWaitIsTextWithAWarning(t *testing.T) {
 }
 
 func TestSendWithoutAPermitNamesTheNextStep(t *testing.T) {
+	t.Parallel()
 	p := batchPair(t)
 	p.Must("init", "--yes", "--name", "carol", "--relay", "dev")
 	p.Says(apperr.ExitNotAllowed, "ace connect "+p.Bob, "--as", "carol", "send", p.Bob, "hello")

@@ -17,6 +17,7 @@ import (
 
 // A thread ID is untrusted text, and two peers may choose the same one.
 func TestThreadIDsChosenByPeers(t *testing.T) {
+	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish", "--profiles", "commerce")
 	peers := []string{"ace:sha256:" + strings.Repeat("a", 64), "ace:sha256:" + strings.Repeat("b", 64)}
@@ -55,6 +56,7 @@ func TestThreadIDsChosenByPeers(t *testing.T) {
 // An expired message needs confirmation on a terminal, and only causes a warning in a
 // script.
 func TestExpiredIsConfirmed(t *testing.T) {
+	t.Parallel()
 	late := core.OutMessage{Type: commerce.Offer, Body: wire.NewObject(wire.M("expiresAt", wire.NewInt(1)))}
 	home := filepath.Join(t.TempDir(), "home")
 	clitest.NewStage(t).Must("init", "--yes", "--home", home)

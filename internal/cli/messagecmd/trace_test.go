@@ -9,6 +9,7 @@ import (
 
 // A handler's final failure stays in the timeline after its attempts are deleted.
 func TestTraceOfAMessageGivenUp(t *testing.T) {
+	t.Parallel()
 	p := clitest.NewPair(t)
 	id := p.FailHandler("1")
 	p.Must("--as", "bob", "ack", id)
