@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -36,11 +37,23 @@ func CheckURL(text string) error {
 	if scheme != "postgres" && scheme != "postgresql" {
 		return errors.New("must be a URL such as postgres://USER:PASSWORD@HOST/DATABASE")
 	}
-	// With an unescaped / ? or # in the password, parts of it would be taken for the
-	// port or the database name, which errors show.
-	end := strings.IndexAny(rest, "/?#")
-	if _, err := url.Parse(text); err != nil || end >= 0 && strings.Contains(rest[end:], "@") {
-		return errors.New("is not a valid URL; check the port, and percent-encode special characters in the password, such as %2F for / and %40 for @")
+	// Errors show the host, port and database name, so no part of a password may be
+	// taken for them. The driver ends the password at the first @.
+	authority, tail := rest, ""
+	if end := strings.IndexAny(rest, "/?#"); end >= 0 {
+		authority, tail = rest[:end], rest[end:]
+	}
+	user, hosts := "", authority
+	if at := strings.Index(authority, "@"); at >= 0 {
+		user, hosts = authority[:at+1], authority[at+1:]
+	}
+	for host := range strings.SplitSeq(hosts, ",") {
+		if _, err := url.Parse("postgres://" + user + host + tail); err != nil || strings.Contains(host+tail, "@") {
+			return errors.New("is not a valid URL; check the port, and percent-encode special characters in the password, such as %2F for / and %40 for @")
+		}
+	}
+	if location, _, _ := strings.Cut(hosts+tail, "?"); strings.Contains(location, "=") {
+		return errors.New("has a parameter in its host or database name; put ? before the first parameter and & between them")
 	}
 	return nil
 }
@@ -194,5 +207,16 @@ func explain(err error) error {
 	if step == "" {
 		return err
 	}
-	return fault.New(fault.StorageFailed, "%s; %s", strings.Join(strings.Fields(err.Error()), " "), step)
+	return fault.New(fault.StorageFailed, "%s; %s", oneLine{err}, step)
+}
+
+// oneLine reformats the driver's connection error, which has an indented line for
+// each attempt. Attempts with and without TLS often fail in the same way.
+type oneLine struct{ error }
+
+func (e oneLine) Unwrap() error { return e.error }
+
+func (e oneLine) Error() string {
+	lines := slices.Compact(strings.Split(e.error.Error(), "\n\t"))
+	return strings.Replace(strings.Join(lines, "; "), ":; ", ": ", 1)
 }

@@ -278,5 +278,8 @@ func storage(err error) error {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "53100" && e.SeverityUnlocalized == "ERROR" {
 		err = errors.Join(relaydb.DiskFull, err)
 	}
+	if _, ok := errors.AsType[*pgconn.ConnectError](err); ok {
+		err = oneLine{err}
+	}
 	return fault.Wrap(fault.StorageFailed, err)
 }

@@ -27,8 +27,24 @@ func TestMalformedURLIsNotQuoted(t *testing.T) {
 	for _, url := range []string{
 		"host=db.example password=%s", "mysql://ace:%s@db.example/ace", "postgres://ace:1/%s@db.example/ace",
 		"postgres://ace:1?%s@db.example/ace", "postgres://ace:%s@db.example:port/ace", "postgres://ace:%s%%zz@db.example/ace",
+		"postgres://ace:x@%s@db.example/ace", "postgres://ace:x@y,%s@db.example/ace", "postgres://ace:x@y/%s@db.example/ace",
 	} {
 		fails(t, pgdb.CheckURL(fmt.Sprintf(url, pgtest.Password)), "URL")
+	}
+	for _, url := range []string{"postgres://db.example/ace&password=", "postgres://db.example/ace;user=ace;password=", "postgres://db.example;password="} {
+		fails(t, pgdb.CheckURL(url+pgtest.Password), "put ? before")
+	}
+}
+
+func TestValidDatabaseURLs(t *testing.T) {
+	t.Parallel()
+	for _, url := range []string{
+		"postgres://ace:a%40b=,@db.example/ace?sslmode=verify-full", "postgresql:///ace?host=/run/postgresql", "postgres://db.example?password=a",
+		"postgres://ace@db1:5432,db2:5432/ace", "postgres://ace@db1:5433,db2/ace", "postgres://[2001:db8::1]:5432,[2001:db8::2]:5432/ace",
+	} {
+		if err := pgdb.CheckURL(url); err != nil {
+			t.Errorf("%s %v", url, err)
+		}
 	}
 }
 
@@ -70,6 +86,10 @@ func TestPostgresStartChecks(t *testing.T) {
 	pgtest.Exec(t, url, "ALTER SYSTEM SET fsync = off")
 	server.Crash()
 	fails(t, open(url), "check the host, port")
+	pgtest.Eventually(t, "a connection error", func() bool { err = running.Check(ctx); return strings.Contains(err.Error(), "refused") })
+	if text := err.Error(); strings.ContainsAny(text, "\n\t") {
+		t.Errorf("the error is not one line: %q", text)
+	}
 	server.Start()
 	fails(t, open(url), "fsync is off")
 }
