@@ -16,7 +16,7 @@ import (
 // request signed at the far end of the window is fresh (07#authentication).
 const nonceMemory = 2*wire.TimestampWindowSeconds + 1
 
-// maxDecisions bounds how often a request is decided anew because the
+// maxDecisions bounds how often a request is decided again because the
 // registration that it rests on changed meanwhile.
 const maxDecisions = 8
 

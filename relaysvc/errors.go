@@ -13,7 +13,7 @@ import (
 )
 
 // codes gives each refusal of the store its code (07#errors). Changed has
-// none: a request that meets it is decided anew.
+// none: a request that meets it is decided again.
 var codes = map[relaydb.Refusal]fault.Code{
 	relaydb.NotRegistered: fault.NotRegistered,
 	relaydb.Replayed:      relayapi.Replay,

@@ -66,7 +66,7 @@ func (m *memory) fits(size int64) bool {
 
 // take waits for bytes, and reports whether it got them in time. More than
 // there can ever be is all of it.
-func (m *memory) take(ctx context.Context, size int64, patience time.Duration) bool {
+func (m *memory) take(ctx context.Context, size int64, timeout time.Duration) bool {
 	if m.try(size) {
 		return true
 	}
@@ -76,12 +76,12 @@ func (m *memory) take(ctx context.Context, size int64, patience time.Duration) b
 	m.serve()
 	m.recall()
 	m.mu.Unlock()
-	return m.wait(ctx, w, patience) || !m.leave(w)
+	return m.wait(ctx, w, timeout) || !m.leave(w)
 }
 
 // wait waits for the bytes of w and has those go who become too slow meanwhile.
-func (m *memory) wait(ctx context.Context, w *waiter, patience time.Duration) bool {
-	over := time.NewTimer(patience)
+func (m *memory) wait(ctx context.Context, w *waiter, timeout time.Duration) bool {
+	over := time.NewTimer(timeout)
 	defer over.Stop()
 	look := time.NewTicker(max(m.slow, time.Millisecond))
 	defer look.Stop()

@@ -4,7 +4,7 @@ package relaysvc
 func (s *Server) limits() *Limits { return s.bounds.Load() }
 
 // Reload takes over new limits, of which zero stands for the default, and
-// reads the certificate anew. It changes nothing when the limits are wrong, and
+// reads the certificate again. It changes nothing when the limits are wrong, and
 // keeps the certificate when the new one does not load. What is open or stored
 // beyond a lower limit stays; BodyMemory stays as it was at the start. Codes:
 // invalid_argument, storage_failed.

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// busyPatience is how long a transaction waits for another process.
-	busyPatience = 5 * time.Second
+	// busyTimeout is how long a transaction waits for another process.
+	busyTimeout = 5 * time.Second
 	// maxReaders bounds the connections that read at the same time.
 	maxReaders = 4
 )
@@ -112,7 +112,7 @@ func patiently(ctx context.Context, f func() error) error {
 	if !sqlconn.IsBusy(err) {
 		return err
 	}
-	for end := time.Now().Add(busyPatience); sqlconn.IsBusy(err) && ctx.Err() == nil && time.Now().Before(end); {
+	for end := time.Now().Add(busyTimeout); sqlconn.IsBusy(err) && ctx.Err() == nil && time.Now().Before(end); {
 		err = f()
 	}
 	return err
@@ -132,7 +132,7 @@ func truncateLog(ctx context.Context, c *sqlconn.Conn) (truncated bool, err erro
 	if err != nil {
 		return false, err
 	}
-	for end := time.Now().Add(busyPatience); ; {
+	for end := time.Now().Add(busyTimeout); ; {
 		var busy bool
 		if _, err = s.Step(); err == nil {
 			err = s.Scan(&busy)

@@ -62,7 +62,7 @@ func (tx *Tx) sealRows() error {
 // system's temporary folder, in which bodies are sealed already.
 const vacuumInMemory = 64 << 20
 
-// rebuild writes the file anew once after rows were sealed, and reports whether it
+// rebuild writes the file again once after rows were sealed, and reports whether it
 // did: secure_delete clears what is deleted, but not what SQLite left in unused
 // parts of pages when it moved rows. What is interrupted is done again at the
 // next opening, and so is what another process keeps from being done.
@@ -84,7 +84,7 @@ func (s *Store) rebuild(ctx context.Context) (done bool, err error) {
 }
 
 // tracesGone notes that nothing is left of rows in the clear: the file is written
-// anew and its log is empty.
+// again and its log is empty.
 func (tx *Tx) tracesGone() error {
 	return tx.run("DELETE FROM counter WHERE name = ?", tracesLeft)
 }

@@ -21,10 +21,10 @@ import (
 //     have come since, the owner may have let it go or given it up, and a receiver
 //     remembers it for a limited time only (06#deduplication). It is expired, which
 //     says that its outcome is unknown until a receipt tells (06#outbox-sender).
-//   - What was published is published anew, and the registration made again. So
+//   - What was published is published again, and the registration made again. So
 //     are block decisions, with their revisions: the relay says which are no
 //     longer the last (05#blocks).
-//   - Entries of an inbox are counted anew.
+//   - Entries of an inbox are counted again.
 //
 // All else stays. The seen store knows what was taken in before the copy; what
 // was taken in later may come again, as 05#admission-recovery has it for a store

@@ -16,7 +16,7 @@ const (
 	// commits wait longer for the disk, which is busy with it; less moves pages
 	// that change often more often.
 	stepPages = 1024
-	// logPages is the length from which the write-ahead log begins anew: 32 MiB.
+	// logPages is the length from which the write-ahead log restarts: 32 MiB.
 	// Commits wait for the disk while it does, and longer, each, while the file
 	// of the log grows. A start after a crash reads the whole log.
 	logPages = 8192
@@ -29,19 +29,19 @@ const (
 	// resetAgain is the time to the next attempt when a reader was in the way: a
 	// backup can be so for long, and each attempt costs the writer a moment.
 	resetAgain = 50 * time.Millisecond
-	// mostPatience is how many milliseconds an attempt waits for readers at most.
+	// maxReaderWait is how many milliseconds an attempt waits for readers at most.
 	// It doubles with each that fails and halves with each that does not: where
 	// many read at a time there may never be a moment when none does, but one that
 	// begins while the writer waits is not in the way. After an attempt that waited
 	// in vain the writer is left alone for writerShare times as long, because a
 	// backup is not over soon.
-	mostPatience = 32
-	writerShare  = 30
+	maxReaderWait = 32
+	writerShare   = 30
 )
 
 // checkpointer keeps the write-ahead log short. It moves pages into the file beside
 // the writer, over a connection of its own, and leaves to the writer the rest:
-// only the writer can begin the log anew while others write.
+// only the writer can restart the log while others write.
 type checkpointer struct {
 	conn        *conn
 	state       *breakage
@@ -50,17 +50,17 @@ type checkpointer struct {
 	due         chan struct{}   // holds a token when there is something to do
 	erasing     chan chan error // who waits for the log to be empty
 	closing     <-chan struct{} // of the store
-	rest        time.Time       // when to try again; of the loop alone, as patience
-	patience    int32           // milliseconds that the next attempt waits for readers
+	rest        time.Time       // when to try again; of the loop alone, as readerWait
+	readerWait  int32           // milliseconds that the next attempt waits for readers
 	step, limit int64           // of pages
 	unmoved     atomic.Int64    // written since pages were moved
-	pages       atomic.Int64    // written since the log began anew
+	pages       atomic.Int64    // written since the log restarted
 	busy        sync.Mutex      // held while it is at the disk
 	started     time.Time
 	since       atomic.Int64 // when the first deletion that is still in the log happened, by clock; 0 for none
 }
 
-// resetMode is how the log begins anew.
+// resetMode is how the log restarts.
 type resetMode string
 
 const (
@@ -71,8 +71,8 @@ const (
 
 // reset is what the writer is asked for.
 type reset struct {
-	mode     resetMode
-	patience int32 // milliseconds to wait for readers
+	mode       resetMode
+	readerWait int32 // milliseconds to wait for readers
 }
 
 type resetResult struct {
@@ -115,7 +115,7 @@ func (w *writer) resetLog(r reset) resetResult {
 		return resetResult{err: err}
 	}
 	since := w.checkpointer.since.Load()
-	left, err := checkpoint(w.tx.conn, r.mode, r.patience)
+	left, err := checkpoint(w.tx.conn, r.mode, r.readerWait)
 	if err != nil {
 		w.fail(err)
 		return resetResult{err: err}
@@ -130,14 +130,14 @@ func (w *writer) resetLog(r reset) resetResult {
 }
 
 // checkpoint returns how many pages are left to move, at least 1 when somebody
-// was in the way for longer than patience, in milliseconds. It fails when the
+// was in the way for longer than readerWait, in milliseconds. It fails when the
 // disk does; a full one only leaves more.
-func checkpoint(c *conn, mode resetMode, patience int32) (left int64, err error) {
+func checkpoint(c *conn, mode resetMode, readerWait int32) (left int64, err error) {
 	s, err := c.Prepare(string(mode))
 	if err != nil {
 		return 0, err
 	}
-	c.BusyTimeout(patience)
+	c.BusyTimeout(readerWait)
 	defer c.BusyTimeout(busyMilliseconds)
 	failpoint.Here(failpoint.Checkpoint)
 	ok, err := s.Step()
@@ -197,11 +197,11 @@ func (k *checkpointer) work(waiting []chan error) []chan error {
 		_, err = k.move()
 	}
 	if !done && err == nil {
-		k.rest = time.Now().Add(resetAgain + writerShare*time.Duration(k.patience)*time.Millisecond)
-		k.patience = min(max(1, 2*k.patience), mostPatience)
+		k.rest = time.Now().Add(resetAgain + writerShare*time.Duration(k.readerWait)*time.Millisecond)
+		k.readerWait = min(max(1, 2*k.readerWait), maxReaderWait)
 		return waiting
 	}
-	k.patience /= 2
+	k.readerWait /= 2
 	for _, w := range waiting {
 		w <- err
 	}
@@ -225,7 +225,7 @@ func (k *checkpointer) next(waiting bool) time.Duration {
 	return max(wait, time.Until(k.rest))
 }
 
-// reset moves the log into the file and begins it anew, and reports whether it
+// reset moves the log into the file and restarts it, and reports whether it
 // could.
 func (k *checkpointer) reset(mode resetMode) (done bool, err error) {
 	if err := k.state.get(); err != nil {
@@ -241,7 +241,7 @@ func (k *checkpointer) reset(mode resetMode) (done bool, err error) {
 		}
 	}
 	select {
-	case k.requests <- reset{mode, k.patience}:
+	case k.requests <- reset{mode, k.readerWait}:
 		r := <-k.answers
 		return r.done, r.err
 	case <-k.closing:
@@ -277,19 +277,19 @@ func (k *checkpointer) erase(ctx context.Context) error {
 	return askToErase(ctx, k.erasing, k.closing)
 }
 
-// erasePatience bounds how long somebody waits for a reader, such as a backup,
+// eraseTimeout bounds how long somebody waits for a reader, such as a backup,
 // that keeps what was deleted from being erased.
-const erasePatience = 5 * time.Second
+const eraseTimeout = 5 * time.Second
 
-// askToErase asks a loop that erases, and waits for its answer or for as long as
-// there is patience: what is left then, the loop erases later.
+// askToErase asks an erasing loop to run, and waits for its answer for at most
+// eraseTimeout. The loop erases what is left later.
 func askToErase(ctx context.Context, asked chan<- chan error, closing <-chan struct{}) error {
 	done := make(chan error, 1)
-	patience := time.NewTimer(erasePatience)
-	defer patience.Stop()
+	timeout := time.NewTimer(eraseTimeout)
+	defer timeout.Stop()
 	select {
 	case asked <- done:
-	case <-patience.C:
+	case <-timeout.C:
 		return nil
 	case <-closing:
 		return errClosed
@@ -299,7 +299,7 @@ func askToErase(ctx context.Context, asked chan<- chan error, closing <-chan str
 	select {
 	case err := <-done:
 		return err
-	case <-patience.C:
+	case <-timeout.C:
 		return nil
 	case <-ctx.Done():
 		return storage(ctx.Err())

@@ -62,7 +62,7 @@ SELECT tag, profile, ace_id, identity FROM listings WHERE identity = ? ON CONFLI
 }
 
 // SetHome tells the store the relay's public URL: the directory lists the card
-// records with this home. A store that was another relay's makes it anew.
+// records with this home. A store that was another relay's makes it again.
 func (d *DB) SetHome(ctx context.Context, home string) error {
 	return d.write(ctx, func(t *tx) error {
 		if n, err := t.exec("UPDATE relay SET home = ? WHERE home <> ?", home, home); err != nil || n == 0 {

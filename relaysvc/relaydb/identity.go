@@ -9,7 +9,7 @@ import (
 // Identity is what the store says of an identity, without its KEL.
 type Identity struct {
 	Registered bool
-	// Incarnation grows when the identity registers anew, rotates or
+	// Incarnation grows when the identity registers again, rotates or
 	// unregisters. A decision that looked at one incarnation does not hold
 	// for the next.
 	Incarnation int64

@@ -54,7 +54,7 @@ func (t *tx) settle(id int64) error {
 	return t.charge(id, delta, 0)
 }
 
-// move charges an identity that registers anew for stored bytes, and to
+// move charges an identity that registers again for stored bytes, and to
 // network. Refusal: OverBudget, as charge does.
 func (t *tx) move(id int64, network string, stored, budget int64) error {
 	var from string
