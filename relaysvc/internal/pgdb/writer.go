@@ -3,6 +3,7 @@ package pgdb
 import (
 	"context"
 	"errors"
+	"runtime"
 	"time"
 
 	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
@@ -60,6 +61,9 @@ func (d *DB) writeBatches() {
 }
 
 func (d *DB) gather(first *job) []*job {
+	// The first sender wakes the writer ahead of the others that are ready to run.
+	// Yield to them, or every other transaction would hold a single packet.
+	runtime.Gosched()
 	jobs := []*job{first}
 	for size := len(first.Raw); len(jobs) < batchJobs && size < batchBytes; {
 		select {
