@@ -88,7 +88,7 @@ func (d *demo) startRelay(ctx context.Context) (url string, stop func() error, e
 	d.showCommand("relay", "ace", "relay", "serve", "--dev")
 	ctx, cancel := context.WithCancel(ctx)
 	out := &firstLine{line: make(chan string, 1)}
-	var stderr bytes.Buffer
+	var stderr errorBuffer
 	ended := make(chan int, 1)
 	go func() {
 		o := d.ioOf("relay", out, &stderr)
@@ -199,7 +199,8 @@ func (d *demo) ask(ctx context.Context, who string, args ...string) (string, err
 }
 
 func (d *demo) run(ctx context.Context, who string, args []string) (string, error) {
-	var out, stderr bytes.Buffer
+	var out bytes.Buffer
+	var stderr errorBuffer
 	o := d.ioOf(who, &out, &stderr)
 	if status := Run(ctx, args, o); status != apperr.ExitOK {
 		return out.String(), fmt.Errorf("ace %s exited with status %d: %s", strings.Join(args, " "), status, strings.TrimSpace(stderr.String()))

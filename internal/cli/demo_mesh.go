@@ -131,7 +131,7 @@ func (m *meshDemo) serve(who string, flags ...string) {
 	args := append([]string{"mesh", "serve"}, flags...)
 	fmt.Fprintf(m.transcript, "%s$ ace %s &\n", who, strings.Join(args, " "))
 	m.nodes.Go(func() {
-		var stderr strings.Builder
+		var stderr errorBuffer
 		// With --quiet, standard error gets only the final error.
 		if Run(m.ctx, append(args, "--quiet"), m.ioOf(who, io.Discard, &stderr)) != apperr.ExitOK {
 			m.fail(errors.New(who + "'s node failed: " + strings.TrimSpace(stderr.String())))
