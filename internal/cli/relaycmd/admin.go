@@ -70,6 +70,9 @@ func (t *adminTarget) admin(a *command.Invocation, do func(*relayadmin.Client) e
 	if fault.CodeOf(err) == fault.RelayUnavailable && !errors.Is(err, context.DeadlineExceeded) {
 		return apperr.WithHint(err, "start one with ace relay serve, or select a running one with --data DIR or --admin-socket PATH; its ready line shows both")
 	}
+	if fault.CodeOf(err) == fault.StorageFailed {
+		return apperr.WithHint(err, "read the relay's log, and check its disk or its database server")
+	}
 	return err
 }
 

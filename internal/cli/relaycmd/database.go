@@ -72,7 +72,11 @@ func (t *adminTarget) openDatabase(ctx context.Context, a *command.Invocation, d
 	if err != nil {
 		return true, hintDatabase(err, t.data)
 	}
-	return true, hintDatabase(errors.Join(do(db), db.Close()), t.data)
+	err = hintDatabase(errors.Join(do(db), db.Close()), t.data)
+	if fault.CodeOf(err) == fault.StorageFailed {
+		err = apperr.WithHint(err, "check that database.url names the right database and that its server runs")
+	}
+	return true, err
 }
 
 // errNoDatabase is the error of a command that works only with PostgreSQL.
