@@ -234,7 +234,10 @@ func TestRecoveryKilled(t *testing.T) {
 		if got := alice.must("outbox", "list", "--jq", `map(select(.state == "relayed")) | length`); got != "2" {
 			t.Errorf("%s messages wait for their receipt", got)
 		}
-		alice.pull(d)
+		if d(alice, "pull") { // it retries at once after unknown_prekey
+			w.later() // the claim of the killed attempt expires
+			alice.must("pull")
+		}
 		alice.must("outbox", "retry", "--all")
 		bob.must("pull")
 		alice.must("pull")
