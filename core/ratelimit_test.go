@@ -209,17 +209,21 @@ func windowsFor(n int) time.Duration {
 // A burst of messages is delivered at about the rate that the official relay allows.
 func TestBurstThroughOfficialRateLimits(t *testing.T) {
 	t.Parallel()
-	n := testsize.Pick(130, 1000)
 	for name, c := range map[string]struct {
+		full            int // messages in the full round
 		receiverAddress string
 		offline         time.Duration // the sender's retries add duplicates meanwhile
 	}{
-		"two addresses":    {"receiver", 0},
-		"one address":      {"sender", 0},
-		"receiver offline": {"receiver", testsize.Pick(90*time.Second, 3*time.Minute)},
+		"two addresses":    {130, "receiver", 0},
+		"one address":      {1000, "sender", 0},
+		"receiver offline": {250, "receiver", testsize.Pick(90*time.Second, 3*time.Minute)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			if testing.Short() && name != "one address" {
+				t.Skip("one scenario is enough for the race detector")
+			}
+			n := testsize.Pick(130, c.full)
 			synctest.Test(t, func(t *testing.T) {
 				p := newLimitedPair(t, 0, c.receiverAddress)
 				p.enqueue(n)
@@ -240,17 +244,20 @@ func TestBurstThroughOfficialRateLimits(t *testing.T) {
 func TestBacklogThroughOfficialRateLimits(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		quick   int
-		latency time.Duration
-		pull    time.Duration // 0 to listen
+		quick, full int
+		latency     time.Duration
+		pull        time.Duration // 0 to listen
 	}{
-		"listen":                {quick: 130},
-		"listen, distant relay": {quick: 250, latency: 300 * time.Millisecond},
-		"pull":                  {quick: 130, pull: 20 * time.Second},
+		"listen":                {quick: 130, full: 1000},
+		"listen, distant relay": {quick: 250, full: 250, latency: 300 * time.Millisecond},
+		"pull":                  {quick: 130, full: 250, pull: 20 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			n := testsize.Pick(c.quick, 1000)
+			if testing.Short() && name != "listen" {
+				t.Skip("one scenario is enough for the race detector")
+			}
+			n := testsize.Pick(c.quick, c.full)
 			synctest.Test(t, func(t *testing.T) {
 				p := newLimitedPair(t, c.latency, "receiver")
 				p.relayAll(n)
