@@ -98,7 +98,7 @@ func (t *table) goals() (all []goal) {
 		system, what string
 		must, bold   float64
 	}{
-		{"postgres", "accepted/s ÷ PostgreSQL commits/s", 1.3, 2},
+		{"postgres", "accepted/s ÷ PostgreSQL commits/s", 1.6, 2.5},
 		{"redis", "accepted/s ÷ Redis, appendfsync always", 0.5, 0.9},
 		{"nats", "accepted/s ÷ NATS JetStream, sync always", 2, 3},
 	} {
