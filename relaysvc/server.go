@@ -291,7 +291,7 @@ func (s *Server) warnClockGap(gap int64) {
 func (s *Server) storeOptions() relaydb.Options {
 	return relaydb.Options{
 		Generation: cmp.Or(s.config.generation, s.config.Clock()),
-		Elapsed:    s.config.Elapsed,
+		Elapsed:    failpoint.Stopwatch(s.config.Elapsed),
 		Observe:    s.metrics.committed,
 		Damaged: func(reason string) {
 			s.log.Error("quarantined a corrupt packet", "reason", reason)

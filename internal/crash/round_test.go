@@ -177,6 +177,9 @@ func (p plan) environment(ahead int64) []string {
 		"ACE_FAILPOINT_SWEEP=" + p.sweep.String(), "ACE_FAILPOINT_CLOCK=" + strconv.FormatInt(ahead, 10),
 		"ACE_FAILPOINT_SEGMENT=" + strconv.FormatInt(p.segment, 10),
 	}
+	if ahead > 0 { // otherwise the relay suspects the clock and delays expiry
+		env = append(env, "ACE_FAILPOINT_TRUST_CLOCK=1")
+	}
 	if p.place != "" {
 		env = append(env, fmt.Sprintf("ACE_FAILPOINT=%s:%d", p.place, p.pass))
 	}

@@ -5,6 +5,7 @@
 //	ACE_FAILPOINT=committed:3   SIGKILL at the third pass of that place
 //	ACE_FAILPOINT=sync-error:3  the third fsync of the store fails
 //	ACE_FAILPOINT_CLOCK=86400   the clock is that many seconds ahead
+//	ACE_FAILPOINT_TRUST_CLOCK=1 the relay does not delay expiry after such a jump
 //	ACE_FAILPOINT_SWEEP=20ms    the time between two sweeps
 //	ACE_FAILPOINT_SEGMENT=65536 the length of the packet log's segments, in bytes
 //	ACE_FAILPOINT_SCRYPT=16384  the N of scrypt for new key files

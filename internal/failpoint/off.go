@@ -37,3 +37,6 @@ func Second() time.Duration { return time.Second }
 
 // Silence returns how long a relay may be silent.
 func Silence(d time.Duration) time.Duration { return d }
+
+// Stopwatch returns the monotonic clock that the relay checks its wall clock against.
+func Stopwatch(elapsed func() int64) func() int64 { return elapsed }

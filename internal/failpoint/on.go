@@ -124,3 +124,13 @@ func number(text string) int64 {
 	}
 	return n
 }
+
+// Stopwatch returns the monotonic clock that the relay checks its wall clock
+// against. With ACE_FAILPOINT_TRUST_CLOCK it returns nil, so that a test can let
+// days pass by setting the clock forward.
+func Stopwatch(elapsed func() int64) func() int64 {
+	if _, ok := os.LookupEnv("ACE_FAILPOINT_TRUST_CLOCK"); ok {
+		return nil
+	}
+	return elapsed
+}
