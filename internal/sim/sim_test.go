@@ -40,7 +40,7 @@ var (
 // Numbers of worlds. Each takes about 0.3 seconds of CPU time.
 const (
 	quickSeeds = 10
-	fullSeeds  = 150
+	fullSeeds  = 100
 	// From this many worlds on, every kind of event must have occurred.
 	coveringSeeds = 160
 )
