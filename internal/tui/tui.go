@@ -55,12 +55,15 @@ func Run(ctx context.Context, newApp func(app.UI) (*app.App, error), o Options) 
 	m.openIdentity(o.Identity)
 	m.handleEventsWhile(func() bool { return m.startup.opening && m.dialog() == nil })
 	options := []tea.ProgramOption{
-		tea.WithContext(m.lifetime), tea.WithoutSignalHandler(), tea.WithInput(o.In), tea.WithOutput(o.Out), tea.WithAltScreen(),
+		tea.WithoutSignalHandler(), tea.WithInput(o.In), tea.WithOutput(o.Out), tea.WithAltScreen(),
 	}
 	if o.Mouse {
 		options = append(options, tea.WithMouseCellMotion())
 	}
-	_, err = tea.NewProgram(m, options...).Run()
+	program := tea.NewProgram(m, options...)
+	// With tea.WithContext, bubbletea would close its input while still reading it.
+	defer context.AfterFunc(m.lifetime, program.Quit)()
+	_, err = program.Run()
 	if m.lifetime.Err() != nil {
 		return nil
 	}
