@@ -69,10 +69,8 @@ func TestPastedDraftSurvivesKill(t *testing.T) {
 	p := open().see("hello").press("r").see("ctrl+s send")
 	p.press("\x1b[200~quarterly figures\rq"+ctrlS+"\x1b[201~").see("quarterly figures", "draft saved")
 	p.press(ctrlE).see("quarterly numbers")
-	s.Eventually("the edited draft is saved", func() bool {
-		_, after, _ := strings.Cut(p.recent(), "quarterly numbers")
-		return strings.Contains(after, "draft saved")
-	})
+	// A quick save changes no line, so resize to have the state drawn again.
+	p.resize(122, 30).see("quarterly numbers", "draft saved")
 	p.kill()
 	must(t, filepath.WalkDir(s.Dir, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.Type().IsRegular() {
