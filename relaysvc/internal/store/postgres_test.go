@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -214,15 +213,12 @@ func TestPostgresStore(t *testing.T) {
 		used, _ := filled(t)
 		equal(t, errors.Is(migrate(used), fs.ErrExist), true)
 
-		// A failure during the copy leaves the source in service.
-		var once atomic.Bool
-		admin := pgtest.Connect(t, url)
-		_, err := target.Migrate(ctx, path, func(int, int) {
-			if !once.Swap(true) {
-				_, _ = admin.Exec(ctx, "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE query LIKE 'copy %'")
-			}
-		})
-		equal(t, fault.CodeOf(err), fault.StorageFailed)
+		// A connection lost during the copy leaves the source in service.
+		pgtest.Exec(t, url, `
+CREATE FUNCTION hang_up() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_terminate_backend(pg_backend_pid()), pg_sleep(60); END';
+CREATE TRIGGER hang_up BEFORE INSERT ON entries FOR EACH ROW EXECUTE FUNCTION hang_up()`)
+		equal(t, fault.CodeOf(migrate(target)), fault.StorageFailed)
+		pgtest.Exec(t, url, "DROP TRIGGER hang_up ON entries")
 		must(t, openSQLite(t, path).Close())
 
 		// A failure at the commit leaves it marked.
@@ -230,7 +226,7 @@ func TestPostgresStore(t *testing.T) {
 CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE ''refused''; END';
 CREATE CONSTRAINT TRIGGER refuse AFTER UPDATE OF move ON relay INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION refuse()`)
 		fails(t, migrate(target), "refused")
-		_, err = relaydb.Open(ctx, path, epoch)
+		_, err := relaydb.Open(ctx, path, epoch)
 		equal(t, errors.Is(err, relaydb.ErrMoved), true)
 		pgtest.Exec(t, url, "DROP TRIGGER refuse ON relay")
 
