@@ -2,7 +2,7 @@ package relaysvc
 
 import "context"
 
-// Activity says in four numbers what a relay does, and of nobody.
+// Activity summarises a relay's load without identifying any client.
 type Activity struct {
 	Sends   int // accepted and queued since the start
 	Streams int // open
@@ -10,8 +10,8 @@ type Activity struct {
 	Queued  int // entries that wait for their recipients
 }
 
-// Activity returns what the relay does now. It counts what is stored: it is
-// made for development. Code: storage_failed.
+// Activity returns the current totals. It counts stored rows, so it is meant for
+// development. Code: storage_failed.
 func (s *Server) Activity(ctx context.Context) (Activity, error) {
 	a := Activity{Sends: int(s.metrics.sends[sendQueued].value()), Streams: s.hub.count()}
 	var err error

@@ -12,15 +12,15 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// nonceMemory is how long a nonce is remembered, in seconds: as long as a
-// request signed at the far end of the window is fresh (07#authentication).
+// nonceMemory is how long a nonce is remembered, in seconds. A request dated at
+// the far end of the window stays fresh that long (07#authentication).
 const nonceMemory = 2*wire.TimestampWindowSeconds + 1
 
-// maxDecisions bounds how often a request is decided again because the
-// registration that it rests on changed meanwhile.
+// maxDecisions limits how often a request is retried because its identity's
+// registration changed concurrently.
 const maxDecisions = 8
 
-// decide runs fn until it meets no relaydb.Changed.
+// decide retries fn while it fails with relaydb.Changed.
 func decide(fn func() error) error {
 	var err error
 	for range maxDecisions {
@@ -38,9 +38,9 @@ type caller struct {
 	record   *relayapi.Record
 }
 
-// authenticated checks a request for action up to its nonce, in the order of
-// 07#authentication, and then runs fn, which reserves the nonce with its own
-// effect in one transaction. Its arguments have been validated before.
+// authenticated runs the checks of 07#authentication that precede the nonce,
+// then calls fn. fn must reserve the nonce in the same transaction as its own
+// change. The request's arguments must already be validated.
 func (s *Server) authenticated(r *request, h relayapi.Headers, action string, payload []byte, fn func(caller) error) error {
 	return decide(func() error {
 		identity, record, err := s.record(r.Context(), h.ID)
@@ -72,8 +72,8 @@ func (s *Server) authenticated(r *request, h relayapi.Headers, action string, pa
 	})
 }
 
-// record returns what the relay keeps of an identity, and no record for one
-// never seen or whose KEL is deleted.
+// record returns the stored state of an identity. The record is nil if the
+// identity is unknown or its KEL was deleted.
 func (s *Server) record(ctx context.Context, aceID string) (relaydb.Identity, *relayapi.Record, error) {
 	i, err := s.db.Identity(ctx, aceID)
 	if errors.Is(err, relaydb.NotRegistered) {
@@ -98,9 +98,9 @@ func (s *Server) record(ctx context.Context, aceID string) (relaydb.Identity, *r
 	}, nil
 }
 
-// state returns the state of a stored KEL that ends in kelEnd. The bound on
-// future events held when it was stored, and a clock that was set back since
-// must not make a registered identity fail.
+// state returns the state of the stored KEL that ends in kelEnd. It skips the
+// check for future events: that passed when the KEL was stored, and setting the
+// clock back must not lock out a registered identity.
 func (s *Server) state(ctx context.Context, aceID, kelEnd string) (*kel.State, error) {
 	if state := s.states.get(kelEnd); state != nil {
 		return state, nil

@@ -8,7 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// maxBlockBody bounds the body of a block request, which has some 150 bytes.
+// maxBlockBody limits the body of a block request, normally about 150 bytes.
 const maxBlockBody = 4096
 
 // serveBlock is POST /v1/blocks (07#blocks).

@@ -13,28 +13,26 @@ import (
 	"github.com/ace-toolkit/ace/core/relayapi"
 )
 
-// body is the body of a request in memory, from its arrival until the answer.
+// body is a request body, held in memory until the response is written.
 type body struct {
 	buffer
-	kept     bool // what was read from it may live longer than the request
-	recalled bool // others needed the memory before all of it had come
+	kept      bool // parsed values may outlive the request
+	reclaimed bool // its memory was reclaimed before it had fully arrived
 }
 
-// bodyMemoryWait is how long a body waits for others to leave memory, before the
-// request is refused.
+// bodyMemoryWait is how long a request waits for memory before it is refused.
 const bodyMemoryWait = 2 * time.Second
 
-// readBody returns the body of a request, which has to be JSON of at most limit
-// bytes, and makes the time of the request that of its end. Codes:
-// invalid_argument, payload_too_large, rate_limited (too many bodies at the same
-// time).
+// readBody reads a JSON body of at most limit bytes, then updates the request's
+// time. Codes: invalid_argument, payload_too_large, rate_limited (too many
+// concurrent bodies).
 func (s *Server) readBody(w http.ResponseWriter, r *request, limit int64) ([]byte, error) {
 	r.body.kept = true
 	return s.borrowBody(w, r, limit)
 }
 
-// borrowBody is readBody for a route that holds on to nothing of the body: its
-// memory is another's once the request is answered.
+// borrowBody is readBody for a route that keeps no reference to the body. The
+// buffer is reused after the response.
 func (s *Server) borrowBody(w http.ResponseWriter, r *request, limit int64) ([]byte, error) {
 	if !isJSON(r.Header["Content-Type"]) {
 		return nil, s.abandon(w, r, limit, fault.New(fault.InvalidArgument, "the content type must be %s", relayapi.MediaJSON))
@@ -43,7 +41,7 @@ func (s *Server) borrowBody(w http.ResponseWriter, r *request, limit int64) ([]b
 		return nil, s.abandon(w, r, limit, tooLarge(limit))
 	}
 	switch err := s.fill(w, r, limit); {
-	case err != nil && r.body.recalled:
+	case err != nil && r.body.reclaimed:
 		w.Header().Set("Connection", "close")
 		return nil, errNoMemory
 	case errors.Is(err, os.ErrDeadlineExceeded):
@@ -57,8 +55,7 @@ func (s *Server) borrowBody(w http.ResponseWriter, r *request, limit int64) ([]b
 		return nil, s.abandon(w, r, limit, tooLarge(limit))
 	}
 	_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
-	// A body may come so slowly that what is in it, or the nonce beside it, was
-	// still good when it began and is not now.
+	// A slow body can outlast the validity of its content or of the nonce.
 	if err := s.readClock(r); err != nil {
 		return nil, err
 	}
@@ -73,29 +70,28 @@ func isJSON(contentType []string) bool {
 	if len(contentType) == 1 && contentType[0] == relayapi.MediaJSON {
 		return true
 	}
-	// Joined, because one given twice is no media type.
+	// Join the values, so that a repeated header fails to parse.
 	media, _, err := mime.ParseMediaType(strings.Join(contentType, ","))
 	return err == nil && media == relayapi.MediaJSON
 }
 
-// errNoMemory refuses a body or a page for which there is no room beside those
-// of others.
+// errNoMemory refuses a body or a page when the memory limit is reached.
 var errNoMemory = &fault.Error{Code: relayapi.RateLimited, Msg: "the relay is short of memory", RetryAfter: 1}
 
-// fill reads the body of a request until its end or past its limit. It takes
-// memory for what has arrived, not for what was announced.
+// fill reads the body until EOF or until it exceeds limit. It reserves memory as
+// data arrives, regardless of Content-Length.
 func (s *Server) fill(w http.ResponseWriter, r *request, limit int64) error {
 	b := &r.body.buffer
-	back := func() {}
-	defer func() { back() }()
+	done := func() {}
+	defer func() { done() }()
 	for size := 0; ; size++ {
 		if !s.bodies.take(r.Context(), int64(sizes[size]), bodyMemoryWait) {
 			return errNoMemory
 		}
 		s.bodies.grow(b, size)
-		back()
-		back = s.bodies.lend(b.held(), func() {
-			r.body.recalled = true
+		done()
+		done = s.bodies.track(b.held(), func() {
+			r.body.reclaimed = true
 			_ = http.NewResponseController(w).SetReadDeadline(longAgo)
 		})
 		room := b.data[:min(int64(cap(b.data)), limit+1)]
@@ -110,7 +106,7 @@ func (s *Server) fill(w http.ResponseWriter, r *request, limit int64) error {
 	}
 }
 
-// readUntil reads until b is full or there is an error, the end among them.
+// readUntil reads until b is full or r returns an error, including io.EOF.
 func readUntil(r io.Reader, b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
 		var m int
@@ -120,7 +116,7 @@ func readUntil(r io.Reader, b []byte) (n int, err error) {
 	return n, err
 }
 
-// release ends the use of the body of a request.
+// release frees the memory reserved for a request's body.
 func (s *Server) release(r *request) {
 	if r.body.kept {
 		s.bodies.drop(&r.body.buffer)
@@ -129,35 +125,35 @@ func (s *Server) release(r *request) {
 	s.bodies.free(&r.body.buffer)
 }
 
-// setReadDeadline bounds the time for the body of a request.
+// setReadDeadline starts the timeout for the request body.
 func (s *Server) setReadDeadline(w http.ResponseWriter) {
 	// A handler under test may have no connection, and then no deadline.
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(s.config.Timeouts.Body))
 }
 
-// abandon gives a body up that is refused with err, whether it comes or not. One
-// that waits to be told to come is not told so.
+// abandon refuses a request with err without reading its body first. A client
+// that waits for 100 Continue does not get it.
 func (s *Server) abandon(w http.ResponseWriter, r *request, limit int64, err error) error {
 	w.Header().Set("Connection", "close")
-	if waitsToSend(r) || r.ProtoMajor > 1 { // HTTP/2 stops a client by itself
+	if waitsToSend(r) || r.ProtoMajor > 1 { // HTTP/2 resets the stream
 		return err
 	}
 	return &abandoned{err, limit}
 }
 
-// abandoned refuses a request whose body is still to come.
+// abandoned is the refusal of a request whose body is unread.
 type abandoned struct {
 	error
-	rest int64 // bytes of it that are read after the answer
+	rest int64 // bytes to discard after the response
 }
 
 // Unwrap returns the refusal.
 func (a *abandoned) Unwrap() error { return a.error }
 
-// readOn sends the answer to a request that was refused with err and reads on
-// for a while where the body is still to come: a client that is writing when the
-// connection closes might never see the answer.
-func readOn(w http.ResponseWriter, r *http.Request, err error) {
+// discardBody flushes the response to an abandoned request and discards the rest
+// of its body. A client that is still writing when the connection closes might
+// never see the response.
+func discardBody(w http.ResponseWriter, r *http.Request, err error) {
 	var a *abandoned
 	if !errors.As(err, &a) {
 		return
@@ -167,8 +163,8 @@ func readOn(w http.ResponseWriter, r *http.Request, err error) {
 	}
 }
 
-// waitsToSend reports whether a client holds its body back until the relay asks
-// for it, which net/http does when a route begins to read.
+// waitsToSend reports whether the client is waiting for 100 Continue, which
+// net/http sends at the first read of the body.
 func waitsToSend(r *request) bool {
 	return r.ProtoAtLeast(1, 1) && strings.EqualFold(r.Header.Get("Expect"), "100-continue") && r.body.data == nil
 }

@@ -58,8 +58,8 @@ func TestBodyIsReturned(t *testing.T) {
 	if !w.last.IsZero() {
 		t.Fatalf("the next request has the deadline %s", w.last)
 	}
-	if len(s.bodies.lent) > 0 {
-		t.Fatalf("%d loans of a body that has come", len(s.bodies.lent))
+	if len(s.bodies.reserved) > 0 {
+		t.Fatalf("%d loans of a body that has come", len(s.bodies.reserved))
 	}
 	s.release(r)
 	if s.bodies.left != s.bodies.limit {

@@ -13,8 +13,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// claimWindow is the day in which a client network binds at most
-// HANDLE_CLAIMS_PER_NETWORK_PER_DAY handles. It slides.
+// claimWindow is the sliding window of HANDLE_CLAIMS_PER_NETWORK_PER_DAY, in
+// seconds.
 const claimWindow = 86400
 
 // servePublishCard is POST /v1/card (07#descriptors-and-cards).
@@ -37,8 +37,8 @@ func (s *Server) servePublishCard(w http.ResponseWriter, r *request) error {
 	return s.accept(w, relayapi.OK())
 }
 
-// storeCard stores a verified card record of a registered identity in place of
-// an older one, and binds its handle on account of a client network.
+// storeCard replaces the card record of a registered identity with a verified
+// one. Binding its handle counts against network.
 func (s *Server) storeCard(ctx context.Context, bundle *descriptor.CardBundle, network string, now int64) error {
 	claim := func(b relaydb.Bindings) (bool, error) { return s.claim(bundle, b, now) }
 	return stored(s.db.PublishCard(ctx, relaydb.Card{
@@ -75,8 +75,8 @@ func (s *Server) claim(bundle *descriptor.CardBundle, b relaydb.Bindings, now in
 	return outcome == relayapi.Bound, err
 }
 
-// reserved reports whether the operator keeps the handle, or one that looks
-// like it, by configuration. What is reserved later is in the store.
+// reserved reports whether the configuration reserves the handle or a
+// look-alike. Reservations made at run time are in the store.
 func (s *Server) reserved(handle string) bool {
 	skeleton := relayapi.Skeleton(handle)
 	return slices.ContainsFunc(s.config.ReservedHandles, func(r string) bool { return relayapi.Skeleton(r) == skeleton })

@@ -16,41 +16,39 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// MaxChaosDelay bounds [Chaos.Delay]. It is below the time after which clients
-// and the relay itself give a connection up.
+// MaxChaosDelay limits [Chaos.Delay]. It is below the connection timeouts of
+// clients and of the relay.
 const MaxChaosDelay = 30 * time.Second
 
-// Chaos are the faults that a development relay plays, so that clients can be
-// tested against them. It does what a network, a proxy or a busy relay may do
-// to POST /v1/send and GET /v1/listen, and breaks no promise of the relay:
-// {"ok":true} still means that the packet is queued durably.
+// Chaos configures the faults that a development relay injects for testing
+// clients. It simulates a bad network, proxy or busy relay on POST /v1/send and
+// GET /v1/listen. The relay's guarantees still hold: {"ok":true} means that the
+// packet is queued durably.
 //
-// The members but the last two are probabilities.
+// Drop, Dup and Error are probabilities.
 type Chaos struct {
-	// Drop breaks the connection. A send ends without an answer, half of the
-	// time before the packet is looked at and half of the time after it was
-	// queued. A stream does not open, or is cut at an entry: before it, or in
-	// the middle of it.
+	// Drop breaks the connection. A send gets no response; half of the dropped
+	// sends are processed first. A stream fails to open, or is cut before or in
+	// the middle of an entry.
 	Drop float64
 	// Dup sends an entry of a stream twice.
 	Dup float64
-	// Error refuses a send or a stream, by turns of the dice with 429
-	// rate_limited and Retry-After, 500 internal_error, or the 503 and
-	// Retry-After of a proxy in front of the relay.
+	// Error refuses a send or a stream with one of these, chosen at random: 429
+	// rate_limited with Retry-After, 500 internal_error, or a proxy's 503 with
+	// Retry-After.
 	Error float64
-	// Delay is the longest wait before a send is looked at, before a stream
-	// opens and before each of its entries. Each wait is anything up to it.
+	// Delay is the maximum random wait before a send is processed, before a stream
+	// opens and before each of its entries.
 	Delay time.Duration
-	// Seed decides what happens: the n-th send and the n-th stream of two runs
-	// with one seed meet the same faults.
+	// Seed makes runs repeatable: with the same seed, the n-th send and the n-th
+	// stream get the same faults.
 	Seed uint64
 }
 
-// check refuses what is no probability and delays that nobody waits for. Code:
-// invalid_argument.
+// check validates the probabilities and the delay. Code: invalid_argument.
 func (c *Chaos) check() error {
 	for _, p := range []float64{c.Drop, c.Dup, c.Error} {
-		if !(p >= 0 && p <= 1) { // so that not a number is refused too
+		if !(p >= 0 && p <= 1) { // also rejects NaN
 			return fault.New(fault.InvalidArgument, "chaos: %v is not a probability from 0 to 1", p)
 		}
 	}
@@ -60,7 +58,7 @@ func (c *Chaos) check() error {
 	return nil
 }
 
-// The sequences of dice, so that a send does not change what streams meet.
+// Sends and streams use separate random sequences, so neither affects the other.
 const (
 	diceOfSends = iota
 	diceOfStreams
@@ -93,7 +91,7 @@ func (f *faults) send(w http.ResponseWriter, r *http.Request) {
 	case refused:
 		f.refuse(w, r, d)
 	case dropped && late:
-		f.server.serve(&mute{w}, r)
+		f.server.serve(&discardWriter{w}, r)
 		panic(http.ErrAbortHandler)
 	case dropped:
 		panic(http.ErrAbortHandler)
@@ -113,14 +111,14 @@ func (f *faults) listen(w http.ResponseWriter, r *http.Request) {
 	case dropped:
 		panic(http.ErrAbortHandler)
 	}
-	s := &shaky{ResponseWriter: w, faults: f, dice: d, ctx: r.Context()}
+	s := &faultyStream{ResponseWriter: w, faults: f, dice: d, ctx: r.Context()}
 	f.server.serve(s, r)
 	if s.cut {
-		panic(http.ErrAbortHandler) // a handler that returns would end the stream cleanly
+		panic(http.ErrAbortHandler) // returning would end the stream cleanly
 	}
 }
 
-// refuse answers in place of the relay.
+// refuse writes a random error response.
 func (f *faults) refuse(w http.ResponseWriter, r *http.Request, d dice) {
 	if r.ContentLength != 0 {
 		// A client that is still writing might not see the answer.
@@ -141,8 +139,8 @@ func (f *faults) refuse(w http.ResponseWriter, r *http.Request, d dice) {
 	}
 }
 
-// pause waits for a part of the longest delay. A client that is gone and a
-// relay that drains end it.
+// pause waits for a random part of Delay. It returns early if the client
+// disconnects or the relay drains.
 func (f *faults) pause(ctx context.Context, d dice) {
 	wait := time.Duration(d.Float64() * float64(f.Delay))
 	if wait == 0 {
@@ -157,7 +155,7 @@ func (f *faults) pause(ctx context.Context, d dice) {
 	}
 }
 
-// dice decides for one send or one stream. Each throws what it needs in one
+// dice is the random source of one send or stream. Values are drawn in a fixed
 // order, whatever the probabilities are.
 type dice struct{ *rand.Rand }
 
@@ -167,15 +165,15 @@ func (f *faults) dice(kind, n uint64) dice {
 
 func (d dice) hit(probability float64) bool { return d.Float64() < probability }
 
-// mute takes an answer that never leaves.
-type mute struct{ http.ResponseWriter }
+// discardWriter discards a response.
+type discardWriter struct{ http.ResponseWriter }
 
-func (*mute) WriteHeader(int)               {}
-func (*mute) Write(p []byte) (int, error)   { return len(p), nil }
-func (m *mute) Unwrap() http.ResponseWriter { return m.ResponseWriter }
+func (*discardWriter) WriteHeader(int)               {}
+func (*discardWriter) Write(p []byte) (int, error)   { return len(p), nil }
+func (m *discardWriter) Unwrap() http.ResponseWriter { return m.ResponseWriter }
 
-// shaky is the connection of a stream. Its Write gets whole frames.
-type shaky struct {
+// faultyStream injects faults into a stream. Write must be given whole frames.
+type faultyStream struct {
 	http.ResponseWriter
 	faults *faults
 	dice   dice
@@ -185,11 +183,11 @@ type shaky struct {
 
 var errCut = errors.New("chaos cut the stream")
 
-func (s *shaky) Unwrap() http.ResponseWriter { return s.ResponseWriter }
+func (s *faultyStream) Unwrap() http.ResponseWriter { return s.ResponseWriter }
 
 var endOfFrame = []byte("\n\n")
 
-func (s *shaky) Write(p []byte) (int, error) {
+func (s *faultyStream) Write(p []byte) (int, error) {
 	for frame := range bytes.SplitAfterSeq(p, endOfFrame) {
 		if err := s.frame(frame); err != nil {
 			return 0, err
@@ -198,9 +196,8 @@ func (s *shaky) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// frame writes one frame, or what is left of it. Only entries have an id;
-// everything else passes.
-func (s *shaky) frame(frame []byte) error {
+// frame writes one frame. Faults apply only to entries, the frames with an id.
+func (s *faultyStream) frame(frame []byte) error {
 	if s.cut {
 		return errCut
 	}

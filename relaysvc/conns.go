@@ -11,17 +11,17 @@ import (
 	"syscall"
 )
 
-// connections bounds how many connections are open at the same time. The bound
-// protects the process; it is not one per address, which 07#listen forbids for
-// streams. So that nobody keeps others out by keeping connections, one on which
-// nothing is asked makes room for the next.
+// connections limits the number of open connections to protect the process. The
+// limit is global, because 07#listen forbids one per address for streams. At the
+// limit, an idle connection is closed to admit a new one, so idle clients cannot
+// lock others out.
 type connections struct {
 	mu      sync.Mutex
-	changed *sync.Cond // of mu: a place is or can be made free, the bound moved, or the end
-	open    int        // guarded by mu, as what follows
+	changed *sync.Cond // on mu; signals a free slot, an idle connection, a new limit or closing
+	open    int        // mu guards this and the fields below
 	limit   int
 	closed  bool
-	idle    *list.List // of net.Conn between two requests, the longest first
+	idle    *list.List // of net.Conn between requests, longest idle first
 	idleAt  map[net.Conn]*list.Element
 }
 
@@ -31,13 +31,13 @@ func newConnections(limit int) *connections {
 	return c
 }
 
-// storeFiles is how many files a store of some size has open, at most.
+// storeFiles is the minimum number of file descriptors reserved for the store.
 const storeFiles = 128
 
-// places returns how many connections there may be of as many as the operator
-// allows. A quarter of the files that the process may have open is left to the
-// store, for which it is a failed disk when it can open none.
-func places(allowed int) int {
+// connectionLimit caps the configured limit so that a quarter of the process's
+// file descriptors remain for the store. The store treats a file that it cannot
+// open as a disk failure.
+func connectionLimit(allowed int) int {
 	var files syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
 		return allowed
@@ -47,8 +47,8 @@ func places(allowed int) int {
 	return min(allowed, int(min(max(most, 1), 1<<30)))
 }
 
-// take waits for a place, for which it ends a connection that is idle. It
-// answers false after end.
+// take waits for a slot and closes an idle connection if necessary. It returns
+// false after end is called.
 func (c *connections) take() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -60,7 +60,7 @@ func (c *connections) take() bool {
 		}
 		conn := c.forget(longest)
 		c.mu.Unlock()
-		cutOff(conn) // gives its place back
+		cutOff(conn) // releases its slot
 		c.mu.Lock()
 	}
 	if !c.closed {
@@ -89,15 +89,15 @@ func (c *connections) watch(conn net.Conn, state http.ConnState) {
 	}
 }
 
-// forget takes a connection from those that are idle. The caller holds mu.
+// forget removes a connection from the idle list. The caller holds mu.
 func (c *connections) forget(e *list.Element) net.Conn {
 	conn := c.idle.Remove(e).(net.Conn)
 	delete(c.idleAt, conn)
 	return conn
 }
 
-// cutOff closes a connection, and one over TLS without the goodbye that its
-// client might have no room for.
+// cutOff closes a connection without the TLS close alert, which could block if
+// the client is not reading.
 func cutOff(conn net.Conn) {
 	if over, ok := conn.(*securedConn); ok {
 		conn = over.over
@@ -108,8 +108,8 @@ func cutOff(conn net.Conn) {
 	conn.Close()
 }
 
-// bound changes the limit. Connections over a lower one stay open, until one
-// that is idle has to make room.
+// bound changes the limit. Connections beyond a lower limit stay open until they
+// are idle and their slot is needed.
 func (c *connections) bound(limit int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -117,7 +117,7 @@ func (c *connections) bound(limit int) {
 	c.changed.Broadcast()
 }
 
-// end wakes who waits for a place: none will come.
+// end makes current and future calls of take return false.
 func (c *connections) end() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -138,12 +138,12 @@ func (c *connections) count() int {
 	return c.open
 }
 
-// boundedListener accepts one connection more than there are places, which
-// waits for one. Those beyond wait where the operating system keeps them.
+// boundedListener enforces the connection limit. One accepted connection waits
+// for a slot; the others wait in the kernel's backlog.
 type boundedListener struct {
 	net.Listener
-	places *connections
-	log    *slog.Logger
+	slots *connections
+	log   *slog.Logger
 }
 
 func (l *boundedListener) Accept() (net.Conn, error) {
@@ -151,25 +151,25 @@ func (l *boundedListener) Accept() (net.Conn, error) {
 	if err != nil {
 		var number syscall.Errno
 		if errors.As(err, &number) {
-			// Too many open files, for one. The number alone: the rest of the
-			// text has addresses. net/http tries again, up to a second later.
+			// For example, too many open files. Log only the errno, because the full
+			// error contains addresses. net/http retries within a second.
 			l.log.Error("cannot accept connections", "error", number)
 		}
 		return nil, err
 	}
-	if !l.places.take() {
+	if !l.slots.take() {
 		conn.Close()
 		return nil, net.ErrClosed
 	}
-	return &boundedConn{Conn: conn, give: sync.OnceFunc(l.places.give)}, nil
+	return &boundedConn{Conn: conn, give: sync.OnceFunc(l.slots.give)}, nil
 }
 
 func (l *boundedListener) Close() error {
-	l.places.end()
+	l.slots.end()
 	return l.Listener.Close()
 }
 
-// boundedConn gives its place back when it is closed, however often that is.
+// boundedConn releases its slot when it is first closed.
 type boundedConn struct {
 	net.Conn
 	give func()
@@ -180,6 +180,6 @@ func (c *boundedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// CloseWrite ends what is sent, so that a client which is still writing gets
-// to read the answer.
+// CloseWrite half-closes the connection, so that a client that is still writing
+// can read the response.
 func (c *boundedConn) CloseWrite() error { return closeWrite(c.Conn) }

@@ -37,8 +37,8 @@ func (s *Server) servePublishDescriptor(w http.ResponseWriter, r *request) error
 	return s.accept(w, relayapi.OK())
 }
 
-// storeDescriptor stores a verified descriptor of a registered identity in
-// place of an older one.
+// storeDescriptor replaces the descriptor of a registered identity with a
+// verified one.
 func (s *Server) storeDescriptor(ctx context.Context, agent *descriptor.PublishedAgent) error {
 	profiles := make([]string, len(agent.Profiles))
 	for i, p := range agent.Profiles {

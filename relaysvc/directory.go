@@ -14,10 +14,10 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// maxExpired bounds the listings that a page passes over because their
-// descriptor has expired since the last sweep, some microseconds each. A page
-// that would pass over more is refused until the sweep has taken them away: it
-// may not be empty while there is more to list.
+// maxExpired limits how many listings a page skips because their descriptor
+// expired since the last sweep. Each costs a few microseconds. Beyond the limit,
+// the request is refused until the sweep has run, because a page must not be
+// empty while more entries follow.
 const maxExpired = 10_000
 
 // serveDirectory is GET /v1/cards (07#descriptors-and-cards).
@@ -52,23 +52,23 @@ func (s *Server) serveDirectory(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	return s.acceptLent(w, page.finish(), s.answers, page.buffer.held())
+	return s.acceptReserved(w, page.finish(), s.answers, page.buffer.held())
 }
 
-// directoryPage is a page that is being made. Its memory grows with what is
-// found, and counts until the client has taken the page.
+// directoryPage is a page under construction. Its buffer grows as needed and
+// stays reserved until the client has read the page.
 type directoryPage struct {
 	memory *memory
 	buffer buffer
 	limit  int64
 	page   *relayapi.Page
 	last   string // ACE ID of the last entry
-	more   bool   // there are entries after it
-	short  int    // bytes that the page needs and did not get
+	more   bool   // more entries follow
+	short  int    // bytes that the page needs but could not reserve
 }
 
-// fill makes the page of a listing. Code: rate_limited (too many answers at the
-// same time).
+// fill builds the page for a listing. Code: rate_limited (too many concurrent
+// responses).
 func (p *directoryPage) fill(ctx context.Context, db store.Documents, l relaydb.Listing) error {
 	for {
 		p.page, p.last, p.more, p.short = relayapi.NewDirectoryPage(p.limit).Within(p.buffer.data), "", false, 0
@@ -76,8 +76,8 @@ func (p *directoryPage) fill(ctx context.Context, db store.Documents, l relaydb.
 		if err != nil || p.short == 0 {
 			return err
 		}
-		// Not while rows were read. What is given back first cannot be what
-		// others wait for.
+		// Wait for memory only now that the query has ended. Free the old buffer
+		// first, because other requests may be waiting for it.
 		p.memory.free(&p.buffer)
 		size := sizeFor(p.short)
 		if !p.memory.take(ctx, int64(sizes[size]), bodyMemoryWait) {
@@ -98,8 +98,8 @@ func (p *directoryPage) add(aceID string, bundle []byte) bool {
 	return true
 }
 
-// room has the page go on in a buffer for need bytes, if there is memory. The
-// largest holds every page.
+// room grows the buffer to need bytes if memory is available. The largest buffer
+// size fits any page.
 func (p *directoryPage) room(need int) bool {
 	size := sizeFor(need)
 	if sizes[size] <= cap(p.buffer.data) {
@@ -124,8 +124,8 @@ func (p *directoryPage) finish() []byte {
 	return p.page.Finish(formatCursor(p.last))
 }
 
-// A cursor is the digest of the last ACE ID of a page, so that it also
-// continues after an agent that is gone.
+// formatCursor returns the digest part of a page's last ACE ID. Such a cursor
+// stays valid when that agent is removed.
 
 func formatCursor(aceID string) string {
 	return strings.TrimPrefix(aceID, wire.ACEID(""))

@@ -12,8 +12,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// codes gives each refusal of the store its code (07#errors). Changed has
-// none: a request that meets it is decided again.
+// codes maps the store's refusals to error codes (07#errors). Changed has no
+// code, because the request is retried.
 var codes = map[relaydb.Refusal]fault.Code{
 	relaydb.NotRegistered: fault.NotRegistered,
 	relaydb.Replayed:      relayapi.Replay,
@@ -29,14 +29,14 @@ var codes = map[relaydb.Refusal]fault.Code{
 	pgdb.TooManyStreams:   relayapi.RateLimited,
 }
 
-// notPermitted is the message of every not_permitted: a sender cannot tell an
-// unknown, a closed and a blocking recipient apart (07#send).
+// notPermitted is the message of every not_permitted, so that a sender cannot
+// distinguish unknown, closed and blocking recipients (07#send).
 const notPermitted = "the recipient does not accept this packet"
 
-// noRoom is the message of a request for which the disk has no room.
+// noRoom is the message for a full disk.
 const noRoom = "the relay's disk is full"
 
-// retryAfter is the delay in seconds that a 429 without one of its own asks for.
+// retryAfter is the default Retry-After of a 429, in seconds.
 const retryAfter = 30
 
 // refuse answers a request with err. It is the one place that writes error
@@ -54,9 +54,9 @@ func (s *Server) refuse(w http.ResponseWriter, r *http.Request, err error) {
 	s.write(w, status, relayapi.ErrorBody(code, message))
 }
 
-// explain returns what the client is told about err. What failed inside the
-// relay is for its log alone, and not even for that when it failed because the
-// client hung up: anybody can do so as often as they like.
+// explain returns the public form of err. Internal failures are only logged.
+// They are not logged if the client disconnected, because anyone could flood the
+// log that way.
 func (s *Server) explain(ctx context.Context, err error) (code fault.Code, message string, delay int64) {
 	var refusal relaydb.Refusal
 	if errors.As(err, &refusal) {
@@ -90,7 +90,7 @@ func (s *Server) accept(w http.ResponseWriter, body []byte) error {
 	return nil
 }
 
-// Header values that every answer has, in the form that net/http keeps.
+// Header values shared by all responses, in net/http's representation.
 var (
 	valueJSON    = []string{relayapi.MediaJSON}
 	valueNosniff = []string{"nosniff"}
@@ -102,6 +102,6 @@ func (s *Server) write(w http.ResponseWriter, status int, body []byte) {
 	h["Content-Type"] = valueJSON
 	h.Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(status)
-	// The client is gone when this fails, and there is nobody to tell.
+	// A failure means that the client has disconnected.
 	_, _ = w.Write(body)
 }

@@ -6,28 +6,28 @@ import (
 	"sync"
 )
 
-// forwarded watches for a proxy that the operator forgot to name: behind it all
-// clients would be one client network (07#client-networks). Two clients that
-// one untrusted peer speaks for give it away. Somebody can pretend to be a
-// proxy, and so it is said once and changes nothing.
+// forwarded detects a proxy that is missing from the trusted proxies. All
+// clients behind it would count as one client network (07#client-networks). The
+// sign is an untrusted peer that forwards for two different clients. Anyone can
+// fake that, so the only effect is a single warning.
 type forwarded struct {
-	mu   sync.Mutex
-	said bool       // guarded by mu, as what follows
-	peer netip.Addr // that spoke for a client last
-	hop  string     // and what it said of it
+	mu     sync.Mutex
+	warned bool       // mu guards this and the fields below
+	peer   netip.Addr // last peer that sent X-Forwarded-For
+	hop    string     // the value that it sent
 }
 
-// notice looks at the header of one request and reports whether it is the one
-// that gives a proxy away.
+// notice records the header of one request. It returns true once, when it
+// detects a proxy.
 func (f *forwarded) notice(peer netip.Addr, hop string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.said {
+	if f.warned {
 		return false
 	}
-	f.said = f.peer == peer && f.hop != hop
+	f.warned = f.peer == peer && f.hop != hop
 	f.peer, f.hop = peer, hop
-	return f.said
+	return f.warned
 }
 
 // watchForwarding warns of a proxy that is not trusted.

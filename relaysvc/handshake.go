@@ -13,10 +13,9 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-// tlsListener makes the handshakes of TLS connections itself, each on a
-// goroutine of its own, because what is to be served depends on the outcome:
-// net/http takes HTTP/2 from a *tls.Conn alone, and HTTP/1.1 goes through a
-// refusingConn.
+// tlsListener performs each TLS handshake in its own goroutine, because the
+// negotiated protocol decides the connection's type. net/http serves HTTP/2 only
+// on a *tls.Conn, while HTTP/1.1 needs a refusingConn.
 type tlsListener struct {
 	net.Listener
 	config *tls.Config
@@ -24,7 +23,7 @@ type tlsListener struct {
 	log    *slog.Logger
 
 	accepted chan accepted
-	ctx      context.Context // ends with the listener
+	ctx      context.Context // cancelled by Close
 	stop     context.CancelFunc
 	tasks    sync.WaitGroup
 }
@@ -34,7 +33,7 @@ type accepted struct {
 	err  error
 }
 
-// newTLSListener takes over ln. Close ends its goroutines.
+// newTLSListener takes ownership of ln. Close stops its goroutines.
 func newTLSListener(ln net.Listener, config *tls.Config, handshake time.Duration, log *slog.Logger) *tlsListener {
 	config = config.Clone()
 	config.NextProtos = []string{"h2", "http/1.1"}
@@ -44,7 +43,7 @@ func newTLSListener(ln net.Listener, config *tls.Config, handshake time.Duration
 	return l
 }
 
-// Accept returns the next connection whose handshake is over.
+// Accept returns the next connection that has completed its handshake.
 func (l *tlsListener) Accept() (net.Conn, error) {
 	select {
 	case a := <-l.accepted:
@@ -54,8 +53,8 @@ func (l *tlsListener) Accept() (net.Conn, error) {
 	}
 }
 
-// Close stops accepting, gives up the handshakes in progress and waits for
-// their goroutines.
+// Close stops accepting, cancels running handshakes and waits for their
+// goroutines.
 func (l *tlsListener) Close() error {
 	l.stop()
 	err := l.Listener.Close()
@@ -69,7 +68,7 @@ func (l *tlsListener) run() {
 		if err == nil {
 			l.tasks.Go(func() { l.handshake(conn) })
 		} else {
-			// net/http decides whether to go on, and waits before it does.
+			// net/http decides whether to retry, and backs off.
 			l.hand(accepted{err: err})
 		}
 	}
@@ -90,8 +89,8 @@ func (l *tlsListener) handshake(raw net.Conn) {
 	l.hand(accepted{conn: &securedConn{refusingConn{Conn: conn, log: l.log}, conn}})
 }
 
-// refuse ends a connection without a handshake. A client that speaks plain HTTP
-// gets to know.
+// refuse closes a connection after a failed handshake. A client that sent plain
+// HTTP gets an error response first.
 func (l *tlsListener) refuse(raw net.Conn, err error) {
 	var plain tls.RecordHeaderError
 	if errors.As(err, &plain) && plain.Conn != nil && looksLikeHTTP(plain.RecordHeader) {
@@ -102,8 +101,8 @@ func (l *tlsListener) refuse(raw net.Conn, err error) {
 	raw.Close()
 }
 
-// looksLikeHTTP reports whether what a client sent in place of a record begins
-// with a method in upper case.
+// looksLikeHTTP reports whether an invalid TLS record header starts like an HTTP
+// method.
 func looksLikeHTTP(header [5]byte) bool {
 	for _, c := range header[:3] {
 		if c < 'A' || c > 'Z' {
@@ -113,7 +112,8 @@ func looksLikeHTTP(header [5]byte) bool {
 	return true
 }
 
-// hand gives the outcome to Accept, or gives it up with the listener.
+// hand passes a to Accept, or closes its connection if the listener closes
+// first.
 func (l *tlsListener) hand(a accepted) {
 	select {
 	case l.accepted <- a:
@@ -130,5 +130,5 @@ type securedConn struct {
 	over *tls.Conn
 }
 
-// ConnectionState tells net/http that the connection is one over TLS.
+// ConnectionState lets net/http recognise the connection as TLS.
 func (c *securedConn) ConnectionState() tls.ConnectionState { return c.over.ConnectionState() }

@@ -11,31 +11,29 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-// The states that GET /health and its kin tell, the member status of their
-// answer.
+// Values of the status member in health responses.
 const (
 	healthOK       = "ok"
 	healthDraining = "draining"
-	healthFailed   = "failed"    // the store takes no decisions
-	healthDiskFull = "disk_full" // the disk of the store is below its floor
+	healthFailed   = "failed"    // the store accepts no writes
+	healthDiskFull = "disk_full" // free space is below the floor
 )
 
-// probeTimeout is how long the store may take to answer whether it works.
+// probeTimeout limits a health check of the store.
 const probeTimeout = 5 * time.Second
 
-// probeFresh is how old its answer may be.
+// probeFresh is how long its result is cached.
 const probeFresh = time.Second
 
-// watchedFor is how long after its last question somebody counts as watching
-// whether the relay is ready: a few rounds of any balancer.
+// watchedFor is how long after a health request the relay assumes that a load
+// balancer is polling it. It covers several typical polling intervals.
 const watchedFor = time.Minute
 
-// prober asks the store whether it works, one question at a time for all who
-// want to know: anybody may ask for GET /health, and a store that hangs answers
-// nobody.
+// prober runs one health check of the store at a time and shares the result. GET
+// /health is public, so a hanging store must not accumulate checks.
 type prober struct {
 	tasks   sync.WaitGroup
-	watched atomic.Int64 // Unix seconds of the last question about readiness
+	watched atomic.Int64 // Unix seconds of the last health request
 
 	mu   sync.Mutex
 	last *probe // guarded by mu
@@ -43,12 +41,11 @@ type prober struct {
 
 type probe struct {
 	began time.Time
-	done  chan struct{} // closed when err is the answer
+	done  chan struct{} // closed when err is set
 	err   error
 }
 
-// ask returns the question in progress, one that was answered just now, or a
-// new one.
+// ask returns the running or cached probe, or starts a new one.
 func (p *prober) ask(check func() error) *probe {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -64,8 +61,8 @@ func (p *prober) ask(check func() error) *probe {
 	return q
 }
 
-// close waits for the question in progress, which the store answers when it
-// closes, and forgets what it said before.
+// close waits for the running probe, which ends when the store closes, and
+// clears the cached result.
 func (p *prober) close() {
 	p.tasks.Wait()
 	p.mu.Lock()
@@ -82,7 +79,8 @@ func (q *probe) over() bool {
 	}
 }
 
-// wait returns the answer. Code: storage_failed, also when ctx ends first.
+// wait returns the probe's result. Code: storage_failed, also if ctx is done
+// first.
 func (q *probe) wait(ctx context.Context) error {
 	select {
 	case <-q.done:
@@ -92,26 +90,28 @@ func (q *probe) wait(ctx context.Context) error {
 	}
 }
 
-// serveHealth is GET /health, which is the operator's (07#operations): whether
-// the relay does its work.
+// serveHealth is GET /health (07#operations). It reports whether the relay
+// works.
 func (s *Server) serveHealth(w http.ResponseWriter, r *request) error {
-	return s.tell(w, s.health(r.Context()))
+	return s.writeHealth(w, s.health(r.Context()))
 }
 
-// serveLive is GET /health/live: the process answers.
-func (s *Server) serveLive(w http.ResponseWriter, _ *request) error { return s.tell(w, healthOK) }
+// serveLive is GET /health/live. It reports that the process responds.
+func (s *Server) serveLive(w http.ResponseWriter, _ *request) error {
+	return s.writeHealth(w, healthOK)
+}
 
-// serveReady is GET /health/ready: whether clients should be sent here. It says
-// no as soon as the relay drains, which is before it stops accepting.
+// serveReady is GET /health/ready. It reports whether clients should be routed
+// here, and fails as soon as the relay drains, before it stops accepting.
 func (s *Server) serveReady(w http.ResponseWriter, r *request) error {
 	state := s.health(r.Context())
 	if state == healthOK && s.storeFull() {
 		state = healthDiskFull
 	}
-	return s.tell(w, state)
+	return s.writeHealth(w, state)
 }
 
-// health asks the relay and its store.
+// health returns the status of the relay and its store.
 func (s *Server) health(ctx context.Context) string {
 	s.prober.watched.Store(time.Now().Unix())
 	if s.draining() {
@@ -125,13 +125,12 @@ func (s *Server) health(ctx context.Context) string {
 	return healthOK
 }
 
-// watched reports whether somebody, a balancer perhaps, has asked for the state
-// of the relay and will want to know that it drains.
+// watched reports whether the relay's health was polled recently.
 func (s *Server) watched() bool {
 	return time.Since(time.Unix(s.prober.watched.Load(), 0)) < watchedFor
 }
 
-func (s *Server) tell(w http.ResponseWriter, state string) error {
+func (s *Server) writeHealth(w http.ResponseWriter, state string) error {
 	status := http.StatusOK
 	if state != healthOK {
 		status = http.StatusServiceUnavailable
@@ -140,8 +139,8 @@ func (s *Server) tell(w http.ResponseWriter, state string) error {
 	return nil
 }
 
-// Probe waits until the store has taken a decision, which may be a second old,
-// or says why it does not. Code: storage_failed.
+// Probe checks that the store accepts writes. The result may be up to one second
+// old. Code: storage_failed.
 func (s *Server) Probe(ctx context.Context) error {
 	if err := s.db.Err(); err != nil {
 		return err

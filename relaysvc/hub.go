@@ -11,17 +11,17 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// hub knows the open listen streams. It wakes those of an identity when an
-// entry is queued, ends them when its registration does, and asks all of them
-// to reconnect when the relay drains.
+// hub tracks the open listen streams. It wakes an identity's streams when an
+// entry is queued and ends them when its registration ends. During a drain, it
+// asks all streams to reconnect.
 type hub struct {
 	perIdentity, limit int
 	drained            chan struct{} // closed when the relay drains, after spread is set
-	spread             time.Duration // over which streams are asked to reconnect
-	empty              chan struct{} // closed when the relay drains and the last stream is over
+	spread             time.Duration // period in which streams are asked to reconnect
+	empty              chan struct{} // closed when the last stream ends during a drain
 
 	mu       sync.Mutex
-	topics   map[string]*topic // by ACE ID; guarded by mu, as what follows
+	topics   map[string]*topic // by ACE ID; mu guards this and the fields below
 	streams  int
 	draining bool
 }
@@ -29,8 +29,8 @@ type hub struct {
 // topic holds the streams of one identity.
 type topic struct {
 	streams map[*stream]bool
-	// fences counts the registrations and unregistrations in progress.
-	// While there is one, no stream opens; lifted is closed after the last.
+	// fences counts the registration changes in progress. No stream opens while it
+	// is positive. lifted is closed when it returns to zero.
 	fences int
 	lifted chan struct{}
 }
@@ -39,9 +39,8 @@ func newHub(perIdentity, limit int) *hub {
 	return &hub{perIdentity: perIdentity, limit: limit, drained: make(chan struct{}), empty: make(chan struct{}), topics: map[string]*topic{}}
 }
 
-// open takes a place for a stream of an identity, waiting for fences first:
-// what the caller reads from the store afterwards is the outcome of those.
-// Code: rate_limited (07#listen).
+// open adds a stream for an identity. It waits for fences first, so that the
+// caller's later reads see their outcome. Code: rate_limited (07#listen).
 func (h *hub) open(ctx context.Context, aceID string, st *stream) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -60,7 +59,7 @@ func (h *hub) open(ctx context.Context, aceID string, st *stream) error {
 	t := h.topics[aceID]
 	switch {
 	case h.draining:
-		// It is one that was just asked to reconnect, and that is soon possible.
+		// The client was probably just asked to reconnect, and soon can.
 		return &fault.Error{Code: relayapi.RateLimited, Msg: "the relay is about to restart", RetryAfter: 1}
 	case h.streams >= h.limit:
 		return fault.New(relayapi.RateLimited, "the relay has too many open streams")
@@ -72,7 +71,7 @@ func (h *hub) open(ctx context.Context, aceID string, st *stream) error {
 	return nil
 }
 
-// topic returns the topic of an identity, making it if need be. The caller
+// topic returns an identity's topic and creates it if necessary. The caller
 // holds mu.
 func (h *hub) topic(aceID string) *topic {
 	t := h.topics[aceID]
@@ -83,16 +82,15 @@ func (h *hub) topic(aceID string) *topic {
 	return t
 }
 
-// tidy forgets the topic of an identity when nothing is left in it. The caller
-// holds mu.
+// tidy deletes an identity's topic if it is unused. The caller holds mu.
 func (h *hub) tidy(aceID string, t *topic) {
 	if len(t.streams) == 0 && t.fences == 0 {
 		delete(h.topics, aceID)
 	}
 }
 
-// close gives the place of a stream back. Whoever serves the stream calls it
-// last, so that no frame is in progress.
+// close removes a stream. The goroutine that serves the stream calls it last, so
+// no frame is in flight.
 func (h *hub) close(aceID string, st *stream) {
 	st.mu.Lock()
 	st.leave()
@@ -107,11 +105,11 @@ func (h *hub) close(aceID string, st *stream) {
 	h.streams--
 	h.tidy(aceID, t)
 	if h.draining && h.streams == 0 {
-		close(h.empty) // no other opens from here on
+		close(h.empty) // no stream opens during a drain
 	}
 }
 
-// wake tells the streams of an identity that there is something to read.
+// wake notifies an identity's streams of a new entry.
 func (h *hub) wake(aceID string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -125,10 +123,10 @@ func (h *hub) wake(aceID string) {
 	}
 }
 
-// supersede takes a decision after which what is open for an identity serves it
-// no more: its streams end when that was taken, or may have been, and go on
-// otherwise. Meanwhile no frame begins and no stream opens; a frame that began
-// before is given up with its stream.
+// supersede runs decide, a store change that invalidates an identity's streams.
+// While it runs, no frame starts and no stream opens. If the change was or may
+// have been committed, the streams end and any frame in flight is aborted.
+// Otherwise they resume.
 func (h *hub) supersede(aceID string, decide func() error) (err error) {
 	streams, lift := h.fence(aceID)
 	defer lift()
@@ -138,21 +136,21 @@ func (h *hub) supersede(aceID string, decide func() error) (err error) {
 			finish(st)
 		}
 	}()
-	if err = decide(); untaken(err) {
+	if err = decide(); notCommitted(err) {
 		finish = (*stream).resume
 	}
 	return err
 }
 
-// untaken reports whether a decision is known not to have been taken. What
-// becomes of one that the disk failed at, nobody knows.
-func untaken(err error) bool {
+// notCommitted reports whether err proves that the change was not committed.
+// After a storage failure, the outcome is unknown.
+func notCommitted(err error) bool {
 	var refusal relaydb.Refusal
 	return err != nil && (errors.As(err, &refusal) || !errors.Is(err, fault.StorageFailed))
 }
 
-// fence holds the streams of an identity and returns them, and lets none open
-// until lift is called.
+// fence pauses and returns an identity's streams. No new one opens until lift is
+// called.
 func (h *hub) fence(aceID string) (streams []*stream, lift func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -175,8 +173,8 @@ func (h *hub) fence(aceID string) (streams []*stream, lift func()) {
 	}
 }
 
-// drain asks every stream to reconnect, each at some moment within spread so
-// that their clients do not all come back at once, and lets no new one open.
+// drain refuses new streams and asks each open one to reconnect at a random time
+// within spread, so that the clients do not all return at once.
 func (h *hub) drain(spread time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -27,8 +27,8 @@ func (s *Server) serveInbox(w http.ResponseWriter, r *request) error {
 	page := &inboxPage{server: s, limit: limit}
 	defer func() { s.pages.free(&page.memory) }()
 	err = s.authenticated(r, h, kel.ActionInbox, relayapi.InboxPayload(since, limit), func(c caller) error {
-		// Reading comes first: a page that is read in vain costs nobody
-		// anything, a nonce that is spent in vain costs the caller a retry.
+		// Read before spending the nonce. A wasted read is harmless, but a wasted
+		// nonce costs the caller a retry.
 		err := page.fill(r.Context(), relaydb.Span{
 			ACEID: h.ID, Incarnation: c.Incarnation, After: since, Entries: limit, Bytes: wire.MaxPageBytes, Now: r.now,
 		})
@@ -40,23 +40,23 @@ func (s *Server) serveInbox(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	return s.acceptLent(w, page.body, s.pages, page.memory.held())
+	return s.acceptReserved(w, page.body, s.pages, page.memory.held())
 }
 
-// inboxPage is a page that is being made.
+// inboxPage is a page under construction.
 type inboxPage struct {
 	server *Server
 	limit  int64
 	memory buffer
 	page   *relayapi.Page
 	cursor string
-	short  int // bytes that the page needs and did not get
-	first  int // of these for its first entry
+	short  int // bytes that the page needs but could not reserve
+	first  int // bytes that its first entry needs
 	body   []byte
 }
 
-// fill makes the page of a span. Code: rate_limited (too many pages at the same
-// time).
+// fill builds the page for a span. Code: rate_limited (too many concurrent
+// pages).
 func (p *inboxPage) fill(ctx context.Context, span relaydb.Span) error {
 	for {
 		p.page, p.cursor, p.short = relayapi.NewInboxPage(p.limit), "", 0
@@ -69,7 +69,7 @@ func (p *inboxPage) fill(ctx context.Context, span relaydb.Span) error {
 			p.body = p.page.Finish(p.cursor)
 			return nil
 		}
-		// Not there, where a transaction was open.
+		// Wait for memory only now that the transaction has ended.
 		size, ok := p.server.pages.tryFirst(p.short, p.first)
 		if !ok && !p.server.pages.take(ctx, int64(sizes[size]), bodyMemoryWait) {
 			return errNoMemory
@@ -86,8 +86,8 @@ func (p *inboxPage) add(e relaydb.Entry) bool {
 	return true
 }
 
-// room reports whether the page has the memory for e. A page may be a short one
-// where others hold too much of that.
+// room reports whether e fits in the buffer. Pages can be shorter when memory is
+// scarce.
 func (p *inboxPage) room(e relaydb.Entry) bool {
 	alone := len(e.Packet) + relayapi.PageOverhead(1)
 	if p.page.Entries() > 0 {

@@ -9,22 +9,21 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Limits bound what the relay does for others. Rates are per minute, and a
-// minute's worth may come at once. Nothing is bounded per address but through
-// its client network (07#client-networks), and streams not even that
+// Limits restrict the resources that clients can use. Rates are per minute and
+// allow a burst of one minute's worth. Addresses are limited only by client
+// network (07#client-networks), and streams are not limited by address at all
 // (07#listen).
 type Limits struct {
 	// QueueEntries and QueueBytes bound a recipient's queue of packets sent
 	// with a permit. Default: 10,000 and 64 MiB.
 	QueueEntries, QueueBytes int64
 	// SenderEntries and SenderBytes bound one sender's share of a recipient's
-	// queue. Default: a half of the queue's bounds.
+	// queue. Default: half of the queue's limits.
 	SenderEntries, SenderBytes int64
-	// NetworkStored and NetworkQueued are the byte budgets of a client
-	// network: for what is stored of the identities that registered from it
-	// (registrations, descriptors, card records, wake registrations,
-	// horizons), and for the packets queued for them. Default: 256 MiB and
-	// 2 GiB.
+	// NetworkStored and NetworkQueued are byte budgets for the identities that
+	// registered from one client network. NetworkStored covers registrations,
+	// descriptors, card records, wake registrations and horizons. NetworkQueued
+	// covers the packets queued for them. Default: 256 MiB and 2 GiB.
 	NetworkStored, NetworkQueued int64
 	// BlockPeers caps the peers whose blocks are tracked for an identity, at
 	// least MIN_BLOCK_CAP. Default: 4096.
@@ -32,22 +31,21 @@ type Limits struct {
 	// StreamsPerIdentity and Streams bound open listen streams. Default: 16
 	// and 10,000.
 	StreamsPerIdentity, Streams int
-	// Publications bounds the registrations, descriptors and card records of
+	// Publications is the rate of registrations, descriptors and card records from
 	// one client network. Default: 1200.
 	Publications int64
-	// StrangersFrom and StrangersTo bound the packets that strangers of one
-	// client network send and that one recipient gets. Default: 600 and 300.
+	// StrangersFrom and StrangersTo are the rates of packets without a permit from
+	// one client network and to one recipient. Default: 600 and 300.
 	StrangersFrom, StrangersTo int64
 	// Connections bounds the connections open at the same time, and the
 	// requests in progress over HTTP/2. Default: 20,000.
 	Connections int
-	// BodyMemory bounds the bytes of request bodies in memory at the same
-	// time. So does it, each apart, those of inbox pages and streams, and those
-	// of the directory and the lookups, which need no authentication.
-	// Default: 256 MiB.
+	// BodyMemory is the size in bytes of each of three memory pools: request
+	// bodies; inbox pages and streams; and the unauthenticated directory and
+	// lookups. Default: 256 MiB.
 	BodyMemory int64
-	// DiskFloor is the free space in bytes below which the relay takes no
-	// more packets and documents, so that there is room for what frees space.
+	// DiskFloor is the free space in bytes below which the relay refuses packets
+	// and documents. The reserve lets operations that free space still run.
 	// Default: 256 MiB.
 	DiskFloor int64
 }
@@ -80,21 +78,21 @@ func setDefault[T int | int64](field *T, value T) {
 	}
 }
 
-// rounding is what the sums of a bucket may be off by. An event that comes after
-// the delay that was asked for is not refused for it.
+// rounding is the tolerance for floating-point error in a bucket, so that a
+// client that waits for Retry-After is not refused again.
 const rounding = 1e-9
 
-// maxBuckets bounds the memory of the limiter: some 100 bytes each.
+// maxBuckets limits the limiter's memory, at about 100 bytes per bucket.
 const maxBuckets = 1 << 18
 
-// limiter counts events by key. A key is a kind of event with the client
-// network or identity that it is counted for.
+// limiter is a rate limiter. A key names a kind of event and a client network or
+// identity.
 type limiter struct {
 	mu      sync.Mutex
 	buckets map[string]bucket // guarded by mu
 }
 
-// bucket has spent this much of a minute's worth at that time.
+// bucket records how much of the allowance was spent as of time at.
 type bucket struct {
 	spent float64
 	at    int64
@@ -102,14 +100,14 @@ type bucket struct {
 
 func newLimiter() *limiter { return &limiter{buckets: map[string]bucket{}} }
 
-// allow counts one event of key at now, of which perMinute are allowed. It
-// refuses with rate_limited, and then counts nothing.
+// allow counts one event for key, or fails with rate_limited and counts nothing.
 func (l *limiter) allow(key string, perMinute, now int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	b := l.buckets[key].after(perMinute, now)
 	if _, known := l.buckets[key]; known {
-		// Also when it refuses: a clock that was set back starts counting here.
+		// Update even on refusal, so that refilling resumes if the clock was set
+		// back.
 		l.buckets[key] = b
 	}
 	if over := b.spent + 1 - float64(perMinute); over > rounding {
@@ -123,9 +121,10 @@ func (l *limiter) allow(key string, perMinute, now int64) error {
 	return nil
 }
 
-// makeRoom forgets counts when there are as many as there may be: those that are
-// over and, if that is not enough, any eighth. That lets some through; keeping
-// more would let whoever has many networks fill the memory. The caller holds mu.
+// makeRoom evicts buckets when there are most of them: first the expired ones,
+// then arbitrary ones until an eighth is free. This lets some extra requests
+// through, but an attacker with many networks cannot exhaust memory. The caller
+// holds mu.
 func (l *limiter) makeRoom(most int, now int64) {
 	if len(l.buckets) < most {
 		return
@@ -139,7 +138,7 @@ func (l *limiter) makeRoom(most int, now int64) {
 	}
 }
 
-// after returns b as it is at now: what was spent comes back evenly.
+// after returns b refilled up to now, at a constant rate.
 func (b bucket) after(perMinute, now int64) bucket {
 	passed := max(0, now-b.at)
 	return bucket{spent: max(0, b.spent-float64(passed)*float64(perMinute)/60), at: now}

@@ -99,9 +99,9 @@ func (l *listener) begin(w http.ResponseWriter, r *request) error {
 	}
 	h := w.Header()
 	h.Set("Content-Type", relayapi.MediaStream)
-	h.Set("X-Accel-Buffering", "no") // for a proxy that would collect events
+	h.Set("X-Accel-Buffering", "no") // disables proxy buffering
 	if r.ProtoMajor == 1 && l.server.config.Chaos == nil {
-		conn, err := takeOver(w, r.Request)
+		conn, err := hijack(w, r.Request)
 		if err == nil {
 			return l.detach(w, conn, r.ContentLength < 0)
 		}
@@ -131,7 +131,7 @@ func forget(h http.Header) {
 }
 
 // errEnded refuses a stream that was ended while it was opening. With a shared
-// store the cause may be a lost lease, so the client is asked to try again.
+// store the cause may be a lost lease, so the client is asked to retry.
 func (l *listener) errEnded() error {
 	if l.server.cluster != nil {
 		return &fault.Error{Code: relayapi.RateLimited, Msg: "the stream was ended while it was opening", RetryAfter: 1}
@@ -227,7 +227,7 @@ type waiting struct {
 	stream    *stream
 	hub       *hub
 	gone      <-chan struct{}
-	draining  <-chan struct{} // nil once it was noticed
+	draining  <-chan struct{} // nil once the drain has started
 	every     time.Duration   // between heartbeats
 	heartbeat *time.Timer
 	leave     *time.Timer
@@ -302,8 +302,8 @@ func (l *listener) event(frame []byte, kind int) bool {
 	return true
 }
 
-// forward sends one part of the entries after the last one, and reports whether
-// there may be more and whether the stream goes on.
+// forward sends the next part of the queue. It reports whether more entries may
+// follow and whether the stream is still open.
 func (l *listener) forward() (more, ok bool) {
 	pages := l.server.pages
 	defer func() { pages.free(&l.part) }()
@@ -333,14 +333,14 @@ func (l *listener) forward() (more, ok bool) {
 	return more, true
 }
 
-// sendPart sends the frames in the buffer, and reports whether the stream goes
-// on.
+// sendPart sends the buffered frames and reports whether the stream is still
+// open.
 func (l *listener) sendPart() bool {
-	defer l.server.pages.lend(l.part.held(), l.stream.hurry)()
+	defer l.server.pages.track(l.part.held(), l.stream.abortWrite)()
 	return l.stream.send(append(l.part.data, "\r\n"...))
 }
 
-// frames are those of one part.
+// frames collects the frames of one part.
 type frames struct {
 	*listener
 	last              string

@@ -18,7 +18,7 @@ func TestLoansAreRecalled(t *testing.T) {
 			if !m.try(unit) {
 				t.Fatal("no memory")
 			}
-			back = m.lend(unit, func() {
+			back = m.track(unit, func() {
 				ended[name]++
 				go m.give(unit) // as its owner does when the client is gone
 			})
@@ -58,7 +58,7 @@ func TestLoansAreRecalled(t *testing.T) {
 		if m.take(t.Context(), unit, 6*time.Second) {
 			t.Fatal("took what others use")
 		}
-		if back := m.lend(int64(sizes[0]), func() {}); len(m.lent) > 0 {
+		if back := m.track(int64(sizes[0]), func() {}); len(m.reserved) > 0 {
 			t.Fatal("a small buffer is noted")
 		} else {
 			back()

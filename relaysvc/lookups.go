@@ -8,8 +8,8 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// The lookups of 07#descriptors-and-cards. They need no authentication and
-// answer everybody alike.
+// The lookups of 07#descriptors-and-cards need no authentication and give every
+// client the same response.
 
 // serveDescriptor is GET /v1/descriptor/{aceId}.
 func (s *Server) serveDescriptor(w http.ResponseWriter, r *request) error {
@@ -41,9 +41,9 @@ func (s *Server) serveHandle(w http.ResponseWriter, r *request) error {
 	})
 }
 
-// serveDocument answers with a document. There is memory for the longest one
-// until the client has taken it. Code: rate_limited (too many answers at the
-// same time).
+// serveDocument responds with a document. It reserves memory for the largest
+// possible one until the client has read it. Code: rate_limited (too many
+// concurrent responses).
 func (s *Server) serveDocument(w http.ResponseWriter, r *request, find func(context.Context) ([]byte, error)) error {
 	if !s.answers.take(r.Context(), wire.MaxPublishedAgentBytes, bodyMemoryWait) {
 		return errNoMemory
@@ -53,7 +53,7 @@ func (s *Server) serveDocument(w http.ResponseWriter, r *request, find func(cont
 	if err != nil {
 		return err
 	}
-	return s.acceptLent(w, document, s.answers, wire.MaxPublishedAgentBytes)
+	return s.acceptReserved(w, document, s.answers, wire.MaxPublishedAgentBytes)
 }
 
 func checkTarget(aceID string) error {

@@ -6,31 +6,32 @@ import (
 	"time"
 )
 
-// memory bounds the bytes that requests hold at the same time: whoever finds
-// too little left waits in order. A quarter is left to the smallest buffers,
-// which never wait behind a large one: clients that begin large bodies and do
-// not end them cost the others nothing. It keeps buffers for another use.
+// memory limits the bytes that requests hold concurrently, and pools their
+// buffers. Requests that do not fit wait in FIFO order. A quarter of the limit
+// is kept for the smallest buffers, which never wait behind a larger one, so
+// stalled large bodies do not block small requests.
 type memory struct {
 	spare [len(sizes)]sync.Pool // of *[]byte
-	slow  time.Duration         // that a client may have a loan where others wait
+	slow  time.Duration         // how long a client may hold a reservation while others wait
 
-	mu      sync.Mutex
-	left    int64     // guarded by mu, as what follows
-	limit   int64     // of left
-	waiting []*waiter // the first is the next
-	lent    map[*loan]bool
+	mu       sync.Mutex
+	left     int64     // mu guards this and the fields below
+	limit    int64     // maximum of left
+	waiting  []*waiter // in FIFO order
+	reserved map[*reservation]bool
 }
 
 type waiter struct {
 	size int64
-	got  chan struct{} // closed when the bytes are its own
+	got  chan struct{} // closed when the bytes are granted
 }
 
 func newMemory(limit int64, slow time.Duration) *memory {
-	return &memory{slow: slow, left: limit, limit: limit, lent: map[*loan]bool{}}
+	return &memory{slow: slow, left: limit, limit: limit, reserved: map[*reservation]bool{}}
 }
 
-// try takes bytes if they are left and nobody waits.
+// try reserves size bytes without waiting. Only the smallest buffer size may
+// overtake waiting requests.
 func (m *memory) try(size int64) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -42,9 +43,9 @@ func (m *memory) try(size int64) bool {
 	return true
 }
 
-// tryFirst takes a buffer for all bytes of a page or a part or, where too much
-// is in the hands of others for that, a small one that is enough for its first
-// entry. It returns which buffer that is, the one for all when neither is left.
+// tryFirst reserves a buffer for all bytes of a page or part. If that fails, it
+// tries the smallest buffer, provided that the first entry fits. It returns the
+// buffer's index in sizes; on failure, that is the index needed for all.
 func (m *memory) tryFirst(all, first int) (size int, ok bool) {
 	size = sizeFor(all)
 	switch {
@@ -56,7 +57,7 @@ func (m *memory) tryFirst(all, first int) (size int, ok bool) {
 	return size, false
 }
 
-// fits reports whether bytes are left. The caller holds mu.
+// fits reports whether size bytes are available. The caller holds mu.
 func (m *memory) fits(size int64) bool {
 	if size > int64(sizes[0]) && size < m.limit {
 		return m.left-size >= min(m.limit/4, m.limit-size)
@@ -64,8 +65,8 @@ func (m *memory) fits(size int64) bool {
 	return m.left >= size
 }
 
-// take waits for bytes, and reports whether it got them in time. More than
-// there can ever be is all of it.
+// take waits to reserve size bytes and reports whether it succeeded in time. A
+// size above the limit reserves the whole limit.
 func (m *memory) take(ctx context.Context, size int64, timeout time.Duration) bool {
 	if m.try(size) {
 		return true
@@ -74,24 +75,24 @@ func (m *memory) take(ctx context.Context, size int64, timeout time.Duration) bo
 	m.mu.Lock()
 	m.waiting = append(m.waiting, w)
 	m.serve()
-	m.recall()
+	m.reclaim()
 	m.mu.Unlock()
 	return m.wait(ctx, w, timeout) || !m.leave(w)
 }
 
-// wait waits for the bytes of w and has those go who become too slow meanwhile.
+// wait waits until w is granted, and periodically aborts slow clients.
 func (m *memory) wait(ctx context.Context, w *waiter, timeout time.Duration) bool {
 	over := time.NewTimer(timeout)
 	defer over.Stop()
-	look := time.NewTicker(max(m.slow, time.Millisecond))
-	defer look.Stop()
+	poll := time.NewTicker(max(m.slow, time.Millisecond))
+	defer poll.Stop()
 	for {
 		select {
 		case <-w.got:
 			return true
-		case <-look.C:
+		case <-poll.C:
 			m.mu.Lock()
-			m.recall()
+			m.reclaim()
 			m.mu.Unlock()
 		case <-ctx.Done():
 			return false
@@ -101,7 +102,7 @@ func (m *memory) wait(ctx context.Context, w *waiter, timeout time.Duration) boo
 	}
 }
 
-// leave gives up waiting, unless the bytes have come after all.
+// leave removes w from the queue. It returns false if w was already granted.
 func (m *memory) leave(w *waiter) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -122,7 +123,7 @@ func (m *memory) give(size int64) {
 	m.serve()
 }
 
-// serve gives bytes to those who wait. The caller holds mu.
+// serve grants memory to waiting requests in order. The caller holds mu.
 func (m *memory) serve() {
 	for len(m.waiting) > 0 && m.fits(m.waiting[0].size) {
 		w := m.waiting[0]
@@ -132,8 +133,8 @@ func (m *memory) serve() {
 	}
 }
 
-// sizes are those of the buffers that are kept for another use: for a send of
-// the usual length, some growth, the largest body and the largest page.
+// sizes lists the pooled buffer sizes: a typical send, three intermediate steps,
+// the largest body and the largest page.
 var sizes = [...]int{20 << 10, 80 << 10, 320 << 10, 1 << 20, 2<<20 + 128<<10, 8<<20 + 256<<10}
 
 // buffer is memory for a body or a page. Its zero value is empty.
@@ -142,8 +143,8 @@ type buffer struct {
 	size int // index in sizes, when data is not nil
 }
 
-// sizeFor returns the index of the smallest buffer for n bytes, the largest for
-// more.
+// sizeFor returns the index of the smallest buffer that holds n bytes, or of the
+// largest buffer if none does.
 func sizeFor(n int) int {
 	i := 0
 	for i < len(sizes)-1 && sizes[i] < n {
@@ -152,7 +153,7 @@ func sizeFor(n int) int {
 	return i
 }
 
-// held is what the buffer counts for.
+// held returns the bytes reserved for the buffer.
 func (b *buffer) held() int64 {
 	if b.data == nil {
 		return 0
@@ -160,8 +161,8 @@ func (b *buffer) held() int64 {
 	return int64(sizes[b.size])
 }
 
-// grow gives a buffer another size, for which the bytes have been taken, and
-// keeps what is in it.
+// grow moves the content of b to a buffer of sizes[size] bytes, which the caller
+// has already reserved.
 func (m *memory) grow(b *buffer, size int) {
 	var data []byte
 	if p, ok := m.spare[size].Get().(*[]byte); ok {
@@ -174,7 +175,7 @@ func (m *memory) grow(b *buffer, size int) {
 	b.data, b.size = data, size
 }
 
-// free gives a buffer back for another use. Nobody may look at it any more.
+// free releases a buffer for reuse. No references to its data may remain.
 func (m *memory) free(b *buffer) {
 	if b.data == nil {
 		return
@@ -184,7 +185,8 @@ func (m *memory) free(b *buffer) {
 	m.drop(b)
 }
 
-// drop gives the bytes of a buffer back, whose memory somebody still looks at.
+// drop releases a buffer's reservation without reusing it, because its data is
+// still referenced.
 func (m *memory) drop(b *buffer) {
 	m.give(b.held())
 	b.data = nil

@@ -57,15 +57,14 @@ const (
 
 var outcome = [outcomes]string{"ok", "failed"}
 
-// metrics counts what the relay does. The instruments may be used from any
-// goroutine and never fail. No label carries an identity, a handle or an
-// address: every value a label can take stands in this file, in the table of
-// routes, or in that of 07#errors.
+// metrics holds the relay's instruments, which are safe for concurrent use. No
+// label contains an identity, a handle or an address. Every label value comes
+// from this file, the route tables or 07#errors.
 type metrics struct {
 	started   int64                    // Unix seconds
 	routes    map[string]*routeMetrics // by label; not changed after newMetrics
 	sends     [sendResults]counter
-	commit    *histogram // seconds from the decision to send until it is durable
+	commit    *histogram // seconds until an accepted packet is durable
 	acks      counter    // accepted acknowledgements
 	events    [eventKinds]counter
 	lag       *histogram        // seconds from the queueing of an entry to its event
@@ -74,28 +73,28 @@ type metrics struct {
 	replays   counter
 	skews     counter // requests refused for their timestamp
 	wakes     [outcomes]counter
-	decisions counter      // that the store made durable
-	fsync     *histogram   // seconds for a group of them to reach the disk
-	write     *histogram   // seconds for the whole transaction of that group
+	decisions counter      // committed store operations
+	fsync     *histogram   // seconds to sync one batch
+	write     *histogram   // seconds for the whole transaction of one batch
 	kelEvents atomic.Int64 // of the longest KEL seen
 	store     storeWatch
 }
 
-// routeMetrics are those of one route.
+// routeMetrics holds the instruments of one route.
 type routeMetrics struct {
 	label   string
 	codes   map[fault.Code]*counter // not changed after newMetrics
 	seconds *histogram
 }
 
-// What stands beside the codes of 07#errors: success, and a client that hung up
-// before it had its answer.
+// Label values in addition to the codes of 07#errors: success, and a client that
+// disconnected before the response.
 const (
 	codeOK   fault.Code = "ok"
 	codeGone fault.Code = "client_gone"
 )
 
-// labelOther is the route of a request that has none.
+// labelOther is the route label of requests that match no route.
 const labelOther = "other"
 
 func newMetrics(now int64) *metrics {
@@ -143,7 +142,7 @@ func (m *metrics) route(method, path string) *routeMetrics {
 	return m.routes[labelOther]
 }
 
-// refused counts what a refusal says about the relay as a whole.
+// refused updates the relay-wide counters for a refusal.
 func (m *metrics) refused(code fault.Code) {
 	switch code {
 	case relayapi.Replay:
@@ -153,8 +152,8 @@ func (m *metrics) refused(code fault.Code) {
 	}
 }
 
-// checked counts a check of a signature that began at start and ended with err.
-// One that failed for another reason did not get as far as the signature.
+// checked records a signature check that began at start. It ignores errors that
+// occur before the signature is verified.
 func (m *metrics) checked(start time.Time, err error) {
 	switch {
 	case err == nil:
@@ -183,22 +182,22 @@ func (m *metrics) sendRefused(code fault.Code) {
 	m.sends[result].Inc()
 }
 
-// serveMetrics is GET /metrics, which is the operator's (07#operations).
-// Code: rate_limited (too many answers at the same time), where anybody can ask.
+// serveMetrics is GET /metrics (07#operations). Code: rate_limited (too many
+// concurrent responses), only on the public listener.
 func (s *Server) serveMetrics(w http.ResponseWriter, r *request) error {
 	if s.ops == nil {
 		if !s.answers.take(r.Context(), metricsBytes, bodyMemoryWait) {
 			return errNoMemory
 		}
 		defer s.answers.give(metricsBytes)
-		defer s.answers.lend(metricsBytes, func() { _ = http.NewResponseController(w).SetWriteDeadline(longAgo) })()
+		defer s.answers.track(metricsBytes, func() { _ = http.NewResponseController(w).SetWriteDeadline(longAgo) })()
 	}
 	w.Header().Set("Content-Type", mediaMetrics)
 	_, _ = w.Write([]byte(s.exposition(r.Context(), r.now)))
 	return nil
 }
 
-// metricsBytes is what the page of GET /metrics takes at most.
+// metricsBytes is the maximum size of the metrics page.
 const metricsBytes = 80 << 10
 
 // exposition returns the page of GET /metrics.
@@ -265,7 +264,7 @@ func writeLabelled(e *exposition, name, help, label string, values []string, cou
 	}
 }
 
-// writeState writes what the process knows without asking anybody.
+// writeState writes the gauges that need no access to the store.
 func (s *Server) writeState(e *exposition) {
 	draining := 0.0
 	if s.draining() {

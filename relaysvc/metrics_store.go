@@ -28,7 +28,7 @@ func (m *metrics) sawKEL(events int) {
 // storeWatch caches the store's figures, so that frequent scrapes add no load.
 type storeWatch struct {
 	mu    sync.Mutex
-	taken time.Time // guarded by mu, as what follows
+	taken time.Time // mu guards this and the fields below
 	stats relaydb.Stats
 	err   error
 }

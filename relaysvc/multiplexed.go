@@ -12,10 +12,9 @@ import (
 // requests in progress.
 const refusalTime = time.Second
 
-// multiplexed answers a request over HTTP/2, of which one connection carries
-// many. Each costs as much memory as a connection of HTTP/1, until the client
-// has read the answer, and so there are as many in progress as there may be
-// connections.
+// multiplexed serves an HTTP/2 request. One connection carries many requests,
+// and each uses as much memory as an HTTP/1 connection until its response is
+// read. Limits.Connections therefore also limits concurrent requests.
 func (s *Server) multiplexed(w http.ResponseWriter, r *http.Request, answer func() error) {
 	control := http.NewResponseController(w)
 	defer s.requests.Add(-1)
@@ -29,6 +28,6 @@ func (s *Server) multiplexed(w http.ResponseWriter, r *http.Request, answer func
 	if err != nil {
 		s.refuse(w, r, err)
 	}
-	// What net/http writes after the handler is not counted here any more.
+	// Flush while the request still counts against the limit.
 	_ = control.Flush()
 }

@@ -14,9 +14,9 @@ func (s *Server) clientNetwork(r *http.Request) string {
 	return relayapi.ClientNetwork(s.clientAddress(r)).String()
 }
 
-// clientAddress is the connection's peer address. When that is a trusted
-// proxy, it is the last address of X-Forwarded-For that is not one: what
-// stands before it, the client may have written itself.
+// clientAddress returns the connection's peer address. If that is a trusted
+// proxy, it returns the last untrusted address in X-Forwarded-For, because the
+// client can forge the earlier ones.
 func (s *Server) clientAddress(r *http.Request) netip.Addr {
 	peer, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
@@ -34,7 +34,7 @@ func (s *Server) clientAddress(r *http.Request) netip.Addr {
 	return client
 }
 
-// hop returns the address that a proxy wrote. Some write its port as well.
+// hop parses one X-Forwarded-For address, with or without a port.
 func hop(text string) (netip.Addr, bool) {
 	if addr, err := netip.ParseAddr(text); err == nil {
 		return addr, true

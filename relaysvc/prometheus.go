@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// counter counts what happened since the relay started. Its zero value is
-// ready, and counting allocates nothing.
+// counter is a monotonic counter. Its zero value is ready to use, and counting
+// does not allocate.
 type counter struct{ n atomic.Uint64 }
 
-// Inc counts one more.
+// Inc adds 1.
 func (c *counter) Inc() { c.n.Add(1) }
 
-// Add counts n more.
+// Add adds n.
 func (c *counter) Add(n uint64) { c.n.Add(n) }
 
 func (c *counter) value() float64 { return float64(c.n.Load()) }
@@ -31,7 +31,7 @@ func newHistogram(bounds ...float64) *histogram {
 	return &histogram{bounds: bounds, counts: make([]atomic.Uint64, len(bounds)+1)}
 }
 
-// Observe counts a value, in seconds where the name of the metric says so.
+// Observe records a value in the metric's unit.
 func (h *histogram) Observe(v float64) {
 	i := 0
 	for i < len(h.bounds) && v > h.bounds[i] {
@@ -52,7 +52,7 @@ func (h *histogram) Since(start time.Time) { h.Observe(time.Since(start).Seconds
 // exposition is a page in the text format of Prometheus, version 0.0.4.
 type exposition struct{ strings.Builder }
 
-// family begins the metrics of one name, which comes after ace_relay_.
+// family starts a metric family. It adds metricPrefix to name.
 func (e *exposition) family(name, kind, help string) series {
 	name = metricPrefix + name
 	e.WriteString("# HELP " + name + " " + help + "\n# TYPE " + name + " " + kind + "\n")
@@ -80,8 +80,8 @@ type series struct {
 	name string
 }
 
-// add writes a value. Labels are names and values in turns, from the relay's
-// own vocabulary: no value needs an escape, and none comes from a request.
+// add writes a value. labels alternates names and values. They are not escaped
+// and must never come from a request.
 func (s series) add(value float64, labels ...string) { s.write("", value, labels) }
 
 func (s series) write(suffix string, value float64, labels []string) {

@@ -33,7 +33,7 @@ func (s *Server) serveRegister(w http.ResponseWriter, r *request) error {
 	return s.accept(w, relayapi.OKStatus(status))
 }
 
-// register is 07#registration step 6, on account of a client network.
+// register is 07#registration step 6. The stored bytes count against network.
 func (s *Server) register(ctx context.Context, r *relayapi.Registration, network string) (status relayapi.Status, err error) {
 	err = decide(func() error {
 		seen, record, err := s.record(ctx, r.ACEID)
@@ -52,14 +52,14 @@ func (s *Server) register(ctx context.Context, r *relayapi.Registration, network
 		if status == relayapi.Refreshed {
 			return stored(store())
 		}
-		// A stream opened under another registration or delegation delivers
-		// nothing from here on (07#registration).
+		// Streams opened under an earlier registration or delegation must stop
+		// delivering (07#registration).
 		return stored(s.hub.supersede(r.ACEID, store))
 	})
 	return status, err
 }
 
-// known returns what the store says of an identity, nil for one never seen.
+// known returns &i, or nil if the identity has never registered.
 func known(i relaydb.Identity) *relaydb.Identity {
 	if i.Incarnation == 0 {
 		return nil
@@ -67,7 +67,7 @@ func known(i relaydb.Identity) *relaydb.Identity {
 	return &i
 }
 
-// horizon returns that of an identity whose KEL is deleted, else nil.
+// horizon returns the horizon of an identity whose KEL was deleted, or nil.
 func horizon(i relaydb.Identity) *relayapi.Horizon {
 	if known(i) == nil || i.KELKept {
 		return nil
@@ -91,12 +91,12 @@ func (s *Server) toStore(r *relayapi.Registration, network string) relaydb.Regis
 	}
 }
 
-// budgetRetry is the delay in seconds that a client is asked for whose network
-// has used up its bytes. They come back when its identities unregister or their
-// descriptors expire, which takes hours rather than seconds.
+// budgetRetry is the Retry-After, in seconds, for a network that has used up its
+// byte budget. The budget recovers only when identities unregister or
+// descriptors expire, which takes hours.
 const budgetRetry = 3600
 
-// stored gives the refusal of a byte budget its code and its delay
+// stored converts relaydb.OverBudget to rate_limited with a delay
 // (07#registration).
 func stored(err error) error {
 	if !errors.Is(err, relaydb.OverBudget) {

@@ -141,7 +141,7 @@ func (s *Server) answer(to http.ResponseWriter, r *http.Request, find finder) {
 	}
 	if err := s.dispatch(w, r, find); err != nil {
 		s.refuse(w, r, err)
-		readOn(w, r, err)
+		discardBody(w, r, err)
 	}
 }
 

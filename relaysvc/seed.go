@@ -19,30 +19,28 @@ import (
 // Seeded counts what [Server.Seed] stored.
 type Seeded struct {
 	Agents, Cards int
-	// Elsewhere counts the agents whose relays, and the cards whose home, are
-	// others than this relay: they are served here as they are, and whoever
-	// looks them up goes there.
+	// Elsewhere counts the agents and cards that name only other relays. They are
+	// served unchanged, so clients that look them up will contact those relays.
 	Elsewhere int
 }
 
-// maxSeedLine bounds one line in bytes. A document has at most 1048576 in its
-// canonical form; the rest is room for blanks and escapes.
+// maxSeedLine limits one line, in bytes. A canonical document has at most 1 MiB;
+// the rest allows for white space and escapes.
 const maxSeedLine = 2 * wire.MaxPublishedAgentBytes
 
-// Seed stores published agents and card bundles, one JSON object a line, as a
-// lookup returns them. Empty lines are skipped.
+// Seed stores published agents and card bundles, given as one JSON object per
+// line in the form that lookups return. It skips empty lines.
 //
-// Each is verified as on publication (04#verification, 04#card-record). What
-// no document carries is the registration of its identity at this relay:
-// whoever seeds vouches for that, so Seed is for development only. It is dated
-// 0, so that any registration of the identity's own replaces it. In contrast
-// to a publication, a document may name other relays than this one, no rate
-// applies, and handles are not counted per day.
+// Each document is verified as on publication (04#verification, 04#card-record).
+// Seed registers its identity without a signed request, so it is for development
+// only. That registration has timestamp 0, and any real one replaces it. Unlike
+// on publication, a document may name only other relays, and neither rate limits
+// nor the daily handle limit apply.
 //
-// The first line that fails ends it, and the error names the line; what stands
-// before it is stored. Codes: invalid_argument (not a development relay, not
-// one of the two kinds, a line over 2 MiB), storage_failed, and those of
-// POST /v1/descriptor and POST /v1/card.
+// Seed stops at the first failing line and names it in the error. Earlier lines
+// stay stored. Codes: invalid_argument (not a development relay, an unknown kind
+// of document, a line over 2 MiB), storage_failed, and those of POST
+// /v1/descriptor and POST /v1/card.
 func (s *Server) Seed(ctx context.Context, documents io.Reader) (Seeded, error) {
 	var done Seeded
 	if !s.config.Development {
@@ -53,7 +51,7 @@ func (s *Server) Seed(ctx context.Context, documents io.Reader) (Seeded, error) 
 	lines.Buffer(nil, maxSeedLine)
 	number := 1
 	for ; lines.Scan(); number++ {
-		line := bytes.Clone(bytes.TrimSpace(lines.Bytes())) // the buffer is used again
+		line := bytes.Clone(bytes.TrimSpace(lines.Bytes())) // the scanner reuses its buffer
 		if len(line) == 0 {
 			continue
 		}
@@ -70,7 +68,7 @@ func (s *Server) Seed(ctx context.Context, documents io.Reader) (Seeded, error) 
 	return done, nil
 }
 
-// seedCode gives the refusals of the store their code, as an answer does.
+// seedCode returns the code that an HTTP response would have for err.
 func seedCode(err error) fault.Code {
 	var refusal relaydb.Refusal
 	if errors.As(err, &refusal) {
@@ -129,8 +127,9 @@ func (s *Server) seedCard(ctx context.Context, v wire.Value, now int64, done *Se
 	return nil
 }
 
-// vouch registers the identity of a log unless it is registered already. With
-// another log, its documents are refused as on publication.
+// vouch registers the identity of a log unless it is already registered. If it
+// is registered with a different log, its documents are refused as on
+// publication.
 func (s *Server) vouch(ctx context.Context, state *kel.State) error {
 	_, record, err := s.record(ctx, state.ACEID())
 	if err != nil || record != nil && record.Registered {
@@ -140,6 +139,5 @@ func (s *Server) vouch(ctx context.Context, state *kel.State) error {
 	return err
 }
 
-// seedNetwork is a client network for one seeded identity, which shares its
-// budgets with nobody.
+// seedNetwork gives each seeded identity its own client network and budgets.
 func seedNetwork(aceID string) string { return "seed " + aceID }

@@ -13,7 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// permitCacheEntries bounds the permits remembered, of less than 1 KiB each.
+// permitCacheEntries limits the cache of verified permits, each under 1 KiB.
 const permitCacheEntries = 1 << 15
 
 // serveSend is POST /v1/send (07#send).
@@ -36,8 +36,8 @@ func (s *Server) serveSend(w http.ResponseWriter, r *request) error {
 	return nil
 }
 
-// processSend decides about a packet in the steps of 07#send. Nil means that
-// it is queued durably, now or already before.
+// processSend runs the steps of 07#send. It returns nil if the packet is queued
+// durably, by this request or an earlier one.
 func (s *Server) processSend(r *request, send relayapi.SendRequest) error {
 	// 07#send step 1
 	p := send.Packet
@@ -67,12 +67,13 @@ func (s *Server) processSend(r *request, send relayapi.SendRequest) error {
 	})
 }
 
-// sendWithKnownKEL is 07#send steps 2 to 4 for a permit that is good under the
-// KEL of the recipient that was used last. The store then decides everything
-// else in one transaction, in the order of the chapter. It answers with
-// relaydb.Changed, having changed nothing, where the steps have to be taken one
-// by one: a permit that is bad must neither hide a duplicate nor an unreachable
-// recipient, and may be good under a KEL that is newer than the one in memory.
+// sendWithKnownKEL is the fast path of 07#send steps 2 to 4, for a permit that
+// is valid under the recipient's cached KEL. The store makes the remaining
+// checks in one transaction, in the specification's order.
+//
+// It returns relaydb.Changed, with nothing stored, if the steps must run one by
+// one. An invalid permit must not mask a duplicate or an unreachable recipient,
+// and it may be valid under a newer KEL.
 func (s *Server) sendWithKnownKEL(ctx context.Context, permit []byte, q relaydb.Packet) error {
 	state := s.states.of(q.To)
 	if state == nil || s.permits.Verify(permit, state, q.To, q.From, q.Now) != nil {
@@ -93,7 +94,7 @@ func (s *Server) sendWithPermit(ctx context.Context, permit []byte, q relaydb.Pa
 	return s.enqueueUnder(ctx, recipient.KELEnd, q)
 }
 
-// enqueueUnder queues a packet whose permit is good under the recipient's KEL
+// enqueueUnder queues a packet whose permit is valid under the recipient's KEL
 // that ends in kelEnd.
 func (s *Server) enqueueUnder(ctx context.Context, kelEnd string, q relaydb.Packet) error {
 	q.KELEnd = kelEnd
@@ -101,8 +102,8 @@ func (s *Server) enqueueUnder(ctx context.Context, kelEnd string, q relaydb.Pack
 	return s.enqueue(ctx, q)
 }
 
-// sendAsStranger is 07#send step 5. The store checks the allowance again, and
-// then for good; here it comes before the rates, as in the chapter.
+// sendAsStranger is 07#send step 5. The store's check of the allowance is the
+// authoritative one; this check puts it before the rates, as specified.
 func (s *Server) sendAsStranger(ctx context.Context, q relaydb.Packet, recipient relaydb.Recipient) error {
 	switch {
 	case !recipient.Open:
@@ -120,7 +121,7 @@ func (s *Server) sendAsStranger(ctx context.Context, q relaydb.Packet, recipient
 	return s.enqueue(ctx, q)
 }
 
-// enqueue queues a packet and then tells the recipient's streams.
+// enqueue queues a packet and wakes the recipient's streams.
 func (s *Server) enqueue(ctx context.Context, q relaydb.Packet) error {
 	limits := s.limits()
 	start := time.Now()
@@ -141,8 +142,7 @@ func (s *Server) enqueue(ctx context.Context, q relaydb.Packet) error {
 	return err
 }
 
-// countSend counts a send that was accepted. Refusals are counted where they
-// are answered.
+// countSend counts an accepted send. [Server.answered] counts refusals.
 func (s *Server) countSend(queued bool, err error) {
 	switch {
 	case queued:

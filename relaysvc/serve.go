@@ -25,16 +25,15 @@ func LoopbackURL(addr net.Addr) (string, error) {
 	return url, nil
 }
 
-// MoveOperations has GET /metrics and what is below GET /health answered on ln,
-// and no longer where Serve answers everything else. GET /health itself is on
-// both. Call it before Serve, which closes ln.
+// MoveOperations serves GET /metrics and the paths below /health on ln instead
+// of the main listener. GET /health itself stays on both. Call it before Serve,
+// which closes ln.
 func (s *Server) MoveOperations(ln net.Listener) { s.ops = ln }
 
-// Serve answers requests on ln until ctx ends or the operator asks for a drain,
-// and closes ln. It then drains:
-// GET /health and GET /health/ready say so while it still accepts, every
-// stream gets an event that asks its client to reconnect, requests in progress
-// finish, and Serve returns nil.
+// Serve handles requests on ln until ctx is done or the operator requests a
+// drain. It then drains, closes ln and returns nil. During the drain, GET
+// /health and GET /health/ready report it, every stream is asked to reconnect,
+// and requests in flight finish.
 func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 	if err := s.bind(ln); err != nil {
 		s.closeListeners(ln)
@@ -63,19 +62,19 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 	case failure = <-ended:
 	case asked = <-s.drains:
 	case <-s.db.Broken():
-		// Nothing is stored any more, and what a new start finds may be less
-		// than what this process believes.
+		// The store accepts no more writes, and the disk may hold less than this
+		// process has in memory.
 		failure = s.db.Err()
 		s.log.Error("the store failed", "error", failure)
 	case <-ctx.Done():
 	}
 	s.log.Info("draining")
-	// The operator's listener is the last to go: it tells how the drain does.
+	// Close the operator's listener last, because it reports on the drain.
 	return errors.Join(failure, s.drain(context.WithoutCancel(ctx), server, asked.or(s.config.Timeouts)), ops.Close())
 }
 
-// Draining returns a channel that closes when Serve begins to drain, whoever
-// asked for that and also when it does so by itself.
+// Draining returns a channel that is closed when Serve starts to drain, for any
+// reason.
 func (s *Server) Draining() <-chan struct{} { return s.hub.drained }
 
 // bind checks the listener of a development relay and, when no public URL is
@@ -106,9 +105,9 @@ func (s *Server) httpServer(handler http.Handler) *http.Server {
 		IdleTimeout:       s.config.Timeouts.Idle,
 		WriteTimeout:      s.config.Timeouts.Body + s.config.Timeouts.Write,
 		MaxHeaderBytes:    maxHeaderBytes,
-		// OPTIONS * is no route either.
+		// OPTIONS * gets not_found like any unknown route.
 		DisableGeneralOptionsHandler: true,
-		// What net/http has to say names addresses.
+		// net/http's log messages contain addresses.
 		ErrorLog: log.New(io.Discard, "", 0),
 	}
 }
@@ -121,8 +120,8 @@ func (s *Server) serveMain(server *http.Server, ln net.Listener) error {
 	return server.Serve(newTLSListener(ln, s.tlsConfig(), s.config.Timeouts.Header, s.log))
 }
 
-// drain ends the main listener: streams first, while new connections still
-// find out that they should go elsewhere, and then what else is in progress.
+// drain shuts down the main listener. It ends streams first, while new
+// connections can still learn of the drain, and then waits for other requests.
 func (s *Server) drain(ctx context.Context, server *http.Server, times Timeouts) error {
 	s.hub.drain(times.Spread)
 	ctx, cancel := context.WithTimeout(ctx, times.Drain)
@@ -137,8 +136,8 @@ func (s *Server) drain(ctx context.Context, server *http.Server, times Timeouts)
 	return err
 }
 
-// endStreams waits until the streams are over, those too that have left their
-// handler, and cuts off what is not in time.
+// endStreams waits for all streams, including hijacked ones, and aborts those
+// still open when ctx is done.
 func (s *Server) endStreams(ctx context.Context) {
 	select {
 	case <-s.hub.empty:
@@ -148,9 +147,8 @@ func (s *Server) endStreams(ctx context.Context) {
 	}
 }
 
-// settle waits until the clients of the streams have left, at most for the time
-// over which they are asked to. It takes all of that where somebody watches
-// whether the relay is ready, and needs some rounds to turn others away.
+// settle waits up to spread for the streams to close. If a load balancer polls
+// the relay, it waits the full time, so that the balancer can reroute clients.
 func (s *Server) settle(ctx context.Context, spread time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, spread)
 	defer cancel()

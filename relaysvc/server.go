@@ -161,7 +161,7 @@ func (c *Config) Check() error {
 		return fault.New(fault.InvalidArgument, "TLS needs both a certificate and a key")
 	}
 	if c.TLSCert != "" && c.Timeouts.Heartbeat >= c.Timeouts.Write {
-		// HTTP/2 ends a stream on which nothing was written for so long.
+		// HTTP/2 resets a stream that is silent for the write timeout.
 		return fault.New(fault.InvalidArgument, "with TLS, the heartbeat interval (%s) must be shorter than the write timeout (%s)", c.Timeouts.Heartbeat, c.Timeouts.Write)
 	}
 	if c.Clock == nil {
@@ -254,7 +254,7 @@ func New(c Config) (*Server, error) {
 		disk:        &disk{path: c.DBPath},
 		log:         slog.New(c.Log),
 		drains:      make(chan Drain, 1),
-		connections: newConnections(places(c.Limits.Connections)),
+		connections: newConnections(connectionLimit(c.Limits.Connections)),
 		metrics:     newMetrics(c.Clock()),
 		salt:        suite.RandomBytes(16),
 	}

@@ -7,28 +7,25 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 )
 
-// maxStateEvents bounds the events of the KELs in memory, of some 16 KB each.
+// maxStateEvents limits the events of the cached KELs, each about 16 KB.
 const maxStateEvents = 4096
 
-// states remembers the verified KELs of identities that requests rest on, by
-// the hash of their last event. It stands for the whole log, because every
-// event has the hash of the one before it. What the store says of an identity
-// ends in such a hash, so that nothing here can be out of date. Those used
-// longest ago go first.
+// states is an LRU cache of verified KELs, keyed by the hash of their last
+// event. Events are hash-chained, so that hash identifies the whole log. The
+// store gives each identity's current hash, so a hit is never stale.
 type states struct {
 	mu     sync.Mutex
-	recent *list.List               // of *kel.State, most recently used first; guarded by mu, as what follows
+	recent *list.List               // of *kel.State, most recently used first; mu guards this and the fields below
 	byEnd  map[string]*list.Element // by the hash of the last event
 	latest map[string]*list.Element // by ACE ID: the one used last
-	events int                      // in all of them
+	events int                      // total of all cached logs
 }
 
 func newStates() *states {
 	return &states{recent: list.New(), byEnd: map[string]*list.Element{}, latest: map[string]*list.Element{}}
 }
 
-// get returns the state of the KEL that ends in kelEnd, or nil when it is not
-// there.
+// get returns the state of the KEL that ends in kelEnd, or nil.
 func (s *states) get(kelEnd string) *kel.State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -39,8 +36,7 @@ func (s *states) get(kelEnd string) *kel.State {
 	return s.use(e)
 }
 
-// of returns the state of an identity that was used last, or nil. The store
-// may have another by now.
+// of returns an identity's most recently used state, or nil. It may be stale.
 func (s *states) of(aceID string) *kel.State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -61,7 +57,7 @@ func (s *states) put(state *kel.State) {
 	e := s.recent.PushFront(state)
 	s.byEnd[state.LastHash()] = e
 	s.use(e)
-	// The newest stays, however long it is.
+	// Always keep the newest log, even if it exceeds the limit.
 	for s.events += len(state.Events()); s.events > maxStateEvents && s.recent.Len() > 1; {
 		s.forget(s.recent.Back())
 	}

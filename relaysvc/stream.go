@@ -13,8 +13,8 @@ import (
 
 // stream is the sending half of one listen stream.
 type stream struct {
-	slow  time.Duration  // for one frame
-	woken chan time.Time // holds when there began to be something to read
+	slow  time.Duration  // write timeout for one frame
+	woken chan time.Time // holds the time of the first pending wake-up
 	ended chan struct{}  // closed when over is set
 
 	// These are set before the stream begins, if the store is shared.
@@ -24,20 +24,20 @@ type stream struct {
 	frame sync.Mutex // held while a frame is written
 
 	mu    sync.Mutex
-	over  bool       // guarded by mu, as what follows
+	over  bool       // mu guards this and the fields below
 	out   sink       // while frames may be written
-	holds int        // how many decisions no frame begins before
+	holds int        // no frame starts while this is positive
 	moved *sync.Cond // over or holds has changed; its lock is mu
 }
 
-// sink takes the frames of a stream: an answer of net/http, or a connection
-// that was taken from it.
+// sink is the destination of a stream's frames: an http.ResponseWriter or a
+// hijacked connection.
 type sink interface {
-	// send writes a frame, which has frameHead bytes before it and frameTail
-	// after it for the use of the sink.
+	// send writes a frame. The slice has frameHead spare bytes at the start and
+	// frameTail at the end for the sink's use.
 	send(frame []byte) error
 	SetWriteDeadline(time.Time) error
-	// finish ends the answer as complete.
+	// finish ends the response cleanly.
 	finish()
 }
 
@@ -46,7 +46,7 @@ const (
 	frameTail = len("\r\n")
 )
 
-// framed returns a frame with room for a sink around it.
+// framed copies a frame and adds the spare bytes that a sink needs.
 func framed(frame []byte) []byte {
 	b := make([]byte, frameHead, frameHead+len(frame)+frameTail)
 	return append(append(b, frame...), "\r\n"...)
@@ -58,8 +58,8 @@ func newStream(slow time.Duration) *stream {
 	return st
 }
 
-// begin lets frames be written to out, and answers false when the stream has
-// been ended before it began: the request can still be refused then.
+// begin attaches out. It returns false if the stream has already ended, in which
+// case the request can still be refused.
 func (st *stream) begin(out sink) bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -69,17 +69,17 @@ func (st *stream) begin(out sink) bool {
 	return !st.over
 }
 
-// poke says that there is something to read.
+// poke signals that there is something to read.
 func (st *stream) poke(now time.Time) {
 	select {
 	case st.woken <- now:
-	default: // it has not looked since the last time
+	default: // a wake-up is already pending
 	}
 }
 
 func (st *stream) wake() { st.poke(time.Now()) }
 
-// hold lets no frame begin until resume or end. One in progress goes on.
+// hold blocks new frames until resume or end. A frame in flight continues.
 func (st *stream) hold() {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -94,8 +94,8 @@ func (st *stream) resume() {
 	st.moved.Broadcast()
 }
 
-// end cuts the stream off: a frame in progress is given up, and end returns
-// when that is over. Nothing is written afterwards.
+// end closes the stream. It aborts any frame in flight and waits for that write
+// to return. Nothing is written afterwards.
 func (st *stream) end() {
 	st.mu.Lock()
 	if st.out != nil {
@@ -107,8 +107,7 @@ func (st *stream) end() {
 	defer st.frame.Unlock()
 }
 
-// leave marks the stream as over and lets go of the connection. The caller
-// holds mu.
+// leave marks the stream as ended and detaches its sink. The caller holds mu.
 func (st *stream) leave() {
 	st.out = nil
 	if !st.over {
@@ -118,8 +117,8 @@ func (st *stream) leave() {
 	}
 }
 
-// send writes one frame as framed returns it, and reports whether the stream
-// goes on.
+// send writes one frame built by framed and reports whether the stream is still
+// open.
 func (st *stream) send(frame []byte) bool {
 	st.frame.Lock()
 	defer st.frame.Unlock()
@@ -138,8 +137,8 @@ func (st *stream) send(frame []byte) bool {
 	return out != nil && out.send(frame) == nil
 }
 
-// hurry gives up a frame in progress. The stream then ends by itself.
-func (st *stream) hurry() {
+// abortWrite fails the frame in flight, which ends the stream.
+func (st *stream) abortWrite() {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if st.out != nil {
@@ -147,8 +146,8 @@ func (st *stream) hurry() {
 	}
 }
 
-// answerSink is the answer of a handler, over HTTP/2 or where the connection
-// cannot be had.
+// answerSink writes to a handler's response, for HTTP/2 and other connections
+// that cannot be hijacked.
 type answerSink struct {
 	*http.ResponseController
 	w http.ResponseWriter
@@ -167,11 +166,11 @@ func (a *answerSink) send(frame []byte) error {
 
 func (a *answerSink) finish() {} // the handler returns
 
-// connSink is a connection of HTTP/1.1 without what net/http needs for one: its
-// goroutine, its buffers and the header of the request, some 30 KB together.
+// connSink writes to a hijacked HTTP/1 connection. Hijacking frees net/http's
+// goroutine, buffers and request header, about 30 KB in total.
 type connSink struct {
 	net.Conn
-	chunked bool // not for a client of HTTP/1.0
+	chunked bool // false for HTTP/1.0
 }
 
 func (c *connSink) send(frame []byte) error {
@@ -184,7 +183,7 @@ func (c *connSink) send(frame []byte) error {
 	return err
 }
 
-// setChunkSize makes a chunk of a frame. Its size may have leading zeros.
+// setChunkSize turns a frame into an HTTP chunk, with a zero-padded size.
 func setChunkSize(frame []byte) {
 	const digits = "0123456789abcdef"
 	size := len(frame) - frameHead - frameTail
@@ -202,9 +201,8 @@ func (c *connSink) finish() {
 	}
 }
 
-// takeOver takes the connection of a request of HTTP/1 and begins the answer
-// on it.
-func takeOver(w http.ResponseWriter, r *http.Request) (*connSink, error) {
+// hijack takes over an HTTP/1 connection and writes the response header.
+func hijack(w http.ResponseWriter, r *http.Request) (*connSink, error) {
 	conn, _, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		return nil, err

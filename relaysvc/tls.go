@@ -35,7 +35,7 @@ type certificate struct {
 	log               *slog.Logger
 
 	mu      sync.Mutex
-	pair    *tls.Certificate // guarded by mu, as what follows
+	pair    *tls.Certificate // mu guards this and the fields below
 	seen    [2]stamp         // of the files when they were last read
 	checked int64            // Unix seconds
 }

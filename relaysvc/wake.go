@@ -13,16 +13,16 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// The values of Config.WakeGateways that are no URL.
+// Special values of Config.WakeGateways.
 const (
-	// AnyGateway allows every gateway whose address is not blocked. Whoever
-	// registers can then have the relay make requests to hosts of their choice.
+	// AnyGateway allows every gateway whose address is not blocked. Any registered
+	// client can then make the relay contact a host of its choice.
 	AnyGateway = "*"
 	// LoopbackGateways allows gateways on this machine, in development.
 	LoopbackGateways = "loopback"
 )
 
-// maxWakeBody bounds the body of a wake registration, which has some 2600 bytes.
+// maxWakeBody limits the body of a wake registration, about 2600 bytes.
 const maxWakeBody = 16 << 10
 
 // wakeRoutes exist where wake hints are offered; elsewhere they are not_found
@@ -108,16 +108,16 @@ func (s *Server) serveDeleteWake(w http.ResponseWriter, r *request) error {
 	return s.accept(w, relayapi.OK())
 }
 
-// wakeAfter has the recipient of an accepted packet woken if need be, after the
-// answer is on its way: nothing that depends on its registration comes before
-// (07#wake-hints).
+// wakeAfter schedules a wake for the recipient of an accepted packet. It flushes
+// the response first, so that timing does not reveal whether there is a wake
+// registration (07#wake-hints).
 func (s *Server) wakeAfter(w http.ResponseWriter, recipient string) {
 	if s.waker == nil {
 		return
 	}
-	// The client is gone when this fails, and its packet is queued all the same.
+	// A failure means that the client has disconnected. The packet stays queued.
 	_ = http.NewResponseController(w).Flush()
-	s.waker.note(strings.Clone(recipient)) // part of the body
+	s.waker.note(strings.Clone(recipient)) // recipient points into the pooled body
 }
 
 // fetches returns the time of a request that arms the caller's wake

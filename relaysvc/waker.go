@@ -60,7 +60,7 @@ type waker struct {
 	disarmed chan struct{} // holds a token when wakes have become due
 
 	mu    sync.Mutex
-	noted map[string]bool // recipients of new entries; guarded by mu, as what follows
+	noted map[string]bool // recipients of new entries; mu guards this and the field below
 	all   bool            // check all recipients instead of those in noted
 }
 
@@ -80,7 +80,7 @@ func newWaker(c Config, db store.Wakes, listening func(string) bool, log *slog.L
 		changed:  make(chan struct{}, 1),
 		disarmed: make(chan struct{}, 1),
 		noted:    map[string]bool{},
-		// Entries that were queued right before the relay ended.
+		// Cover entries that were queued just before the last shutdown.
 		all: true,
 	}
 }
@@ -132,8 +132,8 @@ func leaveToken(c chan<- struct{}) {
 	}
 }
 
-// take returns the recipients noted since the last call, or whether to look at
-// all.
+// take returns the recipients noted since the last call, and whether all must be
+// checked.
 func (w *waker) take() (noted []string, all bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

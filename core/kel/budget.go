@@ -17,24 +17,24 @@ const (
 	// registration request is smaller.
 	maxDescriptorBytes = 4*4*2048 + 32*(wire.MaxTypeBytes+128) + wire.MaxExtBytes + 8192
 
-	// maxLogBytes is what that leaves to a log in a PublishedAgent.
+	// maxLogBytes is the space that remains for the log in a PublishedAgent.
 	maxLogBytes = wire.MaxPublishedAgentBytes - maxDescriptorBytes
 
 	// emergencyEvents is the room kept free for a rot and its dlg.
 	emergencyEvents = 2
 )
 
-// Budget is the room that is left in a log. MAX_KEL_EVENTS alone would let a
-// log outgrow MAX_PUBLISHED_AGENT_BYTES, after which the identity could neither
-// publish nor register; so bytes count as well, and the last room is kept for
-// a rot and its dlg, without which a stolen key could not be replaced.
+// Budget is the room left in a log, in events and in bytes. With only
+// MAX_KEL_EVENTS, a log could outgrow MAX_PUBLISHED_AGENT_BYTES, and the
+// identity could then neither publish nor register. The last of the room is
+// reserved for a rot and its dlg, so that a stolen key can be replaced.
 type Budget struct {
 	Events int // of MAX_KEL_EVENTS
-	Bytes  int // of canonical JSON, beside the largest descriptor
+	Bytes  int // of canonical JSON, allowing for the largest descriptor
 }
 
-// Budget returns the room that is left. Either number is negative in a log
-// that others built beyond it.
+// Budget returns the room that is left. Either number can be negative in a log
+// built by another implementation.
 func (s *State) Budget() Budget {
 	return Budget{Events: wire.MaxKELEvents - len(s.events), Bytes: maxLogBytes - len(s.Raw())}
 }
@@ -43,17 +43,17 @@ func (s *State) Budget() Budget {
 // of the current root epoch.
 func (s *State) RecoveryBudget() Budget { return s.epochBase().Budget() }
 
-// After returns the room that is certain to be left after so many more events.
+// After returns the room that is certain to remain after appending the given
+// number of events.
 func (b Budget) After(events int) Budget {
 	return Budget{Events: b.Events - events, Bytes: b.Bytes - events*maxEventBytes}
 }
 
-// Routine reports whether there is room for a rot and its dlg beside what is
-// kept for an emergency. A log without it can still be rotated, and then no
-// more.
+// Routine reports whether a rot and its dlg fit without using the emergency
+// reserve. If not, the log can be rotated at most once more.
 func (b Budget) Routine() bool { return b.Appends() >= 2*emergencyEvents }
 
-// Emergency reports that no more room is left than is kept for an emergency.
+// Emergency reports whether at most the emergency reserve is left.
 func (b Budget) Emergency() bool { return b.Appends() <= emergencyEvents }
 
 // Appends returns how many events of any kind are certain to fit.
@@ -61,8 +61,8 @@ func (b Budget) Appends() int {
 	return max(0, min(b.Events, b.Bytes/maxEventBytes))
 }
 
-// admitDelegation refuses a dlg that would use the emergency room, unless it
-// completes an icp or a rot: then nothing is delegated yet.
+// admitDelegation refuses a dlg that would use the emergency reserve, unless it
+// is the first dlg after an icp or a rot.
 func (b Budget) admitDelegation(replaces bool) error {
 	need := 1
 	if replaces {

@@ -8,11 +8,11 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Incept makes a new identity: a log of one icp, signed by root, committing to
-// next (the [Commitment] of the next root) at ts, in Unix seconds.
+// Incept creates an identity: a log of one icp, signed by root at ts, in Unix
+// seconds. next is the [Commitment] of the next root.
 //
-// Codes: invalid_argument for a ts, a next or a commitment that is refused;
-// identity_unavailable when root cannot sign.
+// Codes: invalid_argument for an invalid ts, next or commitment;
+// identity_unavailable if root cannot sign.
 func Incept(root *suite.SigningKey, next string, ts int64) (*State, error) {
 	key := root.PublicKey()
 	if err := checkNext(next, nil, key); err != nil {
@@ -21,10 +21,10 @@ func Incept(root *suite.SigningKey, next string, ts int64) (*State, error) {
 	return appendEvent(nil, root, Event{Type: Inception, TS: ts, Key: key, Next: next})
 }
 
-// Ephemeral makes an identity whose root and next root are forgotten at once: it
-// signs for MAX_SIGNING_KEY_LIFETIME seconds from now on and can never be
-// rotated or recovered. It is for tests, and for agents that end with their
-// process. Code: invalid_argument for a broken clock.
+// Ephemeral creates an identity and discards its root and next root. It can sign
+// for MAX_SIGNING_KEY_LIFETIME seconds and can never be rotated or recovered. It
+// is for tests and for agents that live only as long as their process. Code:
+// invalid_argument for a broken clock.
 func Ephemeral(now int64) (*Identity, error) {
 	root, next, signing := newKey(), newKey(), newKey()
 	defer root.Destroy()
@@ -41,13 +41,13 @@ func Ephemeral(now int64) (*Identity, error) {
 
 func newKey() *suite.SigningKey { return suite.NewSigningKey(suite.NewSeed()) }
 
-// Delegate appends a dlg, signed by the current root, that delegates key at ts
-// until notAfter, both in Unix seconds; 0 is no end.
+// Delegate appends a dlg, signed by the current root, that delegates key from ts
+// until notAfter. Both are Unix seconds; a notAfter of 0 means no expiry.
 //
-// Codes: invalid_argument for what a signer has to refuse
-// (01#rotation-and-recovery), a key of another length, times out of bounds, and
-// a log that would leave no room for an emergency ([Budget]);
-// identity_unavailable when root is not the current root or cannot sign.
+// Codes: invalid_argument for a dlg that 01#rotation-and-recovery forbids, a key
+// of the wrong length, times out of range, or a log that would lose its
+// emergency reserve ([Budget]); identity_unavailable if root is not the current
+// root or cannot sign.
 func (s *State) Delegate(root *suite.SigningKey, key []byte, ts, notAfter int64) (*State, error) {
 	if !bytes.Equal(root.PublicKey(), s.Root()) {
 		return nil, fault.New(fault.IdentityUnavailable, "key is not the current root")
@@ -61,13 +61,12 @@ func (s *State) Delegate(root *suite.SigningKey, key []byte, ts, notAfter int64)
 	return appendEvent(s, root, Event{Type: Delegation, TS: ts, Key: key, NotAfter: notAfter})
 }
 
-// Rotate appends a rot to the committed next root, which signs it, and commits
-// to next at ts, in Unix seconds. The delegation ends with it.
+// Rotate appends a rot at ts, in Unix seconds. newRoot, the committed next root,
+// signs it, and next is the new commitment. The rot ends the delegation.
 //
-// Codes: invalid_argument for a ts or a next that is refused
-// (01#rotation-and-recovery) and for a log without room for the rot and its dlg
-// ([Budget]); identity_unavailable when newRoot is not the committed next root
-// or cannot sign.
+// Codes: invalid_argument for an invalid ts or next (01#rotation-and-recovery)
+// or a log without room for the rot and its dlg ([Budget]); identity_unavailable
+// if newRoot is not the committed next root or cannot sign.
 func (s *State) Rotate(newRoot *suite.SigningKey, next string, ts int64) (*State, error) {
 	return s.rotateFrom(s, newRoot, next, ts)
 }
@@ -80,8 +79,8 @@ func (s *State) Recover(newRoot *suite.SigningKey, next string, ts int64) (*Stat
 	return s.rotateFrom(s.epochBase(), newRoot, next, ts)
 }
 
-// epochBase returns the log up to the start of the current epoch. No check is
-// due: it is a prefix of a verified log.
+// epochBase returns the log up to the start of the current epoch. A prefix of a
+// verified log needs no further checks.
 func (s *State) epochBase() *State {
 	n := s.epoch + 1
 	base := newState(wire.NewArray(s.log.Items()[:n]...), s.aceID, s.events[:n])
@@ -89,9 +88,9 @@ func (s *State) epochBase() *State {
 	return base
 }
 
-// rotateFrom appends the rot to base, which is s or its beginning. The keys
-// that next must not commit to are those of s: a dropped dlg revealed its key
-// all the same.
+// rotateFrom appends the rot to base, which is s or a prefix of it. next is
+// checked against all keys of s, because a dropped dlg has still revealed its
+// key.
 func (s *State) rotateFrom(base *State, newRoot *suite.SigningKey, next string, ts int64) (*State, error) {
 	key := newRoot.PublicKey()
 	if Commitment(wire.SchemeMLDSA65, key) != s.Next() {
@@ -106,8 +105,8 @@ func (s *State) rotateFrom(base *State, newRoot *suite.SigningKey, next string, 
 	return appendEvent(base, newRoot, Event{Type: Rotation, TS: ts, Key: key, Next: next})
 }
 
-// checkNext refuses a next that commits to a key revealed by the events or by
-// the event it is for (01#rotation-and-recovery).
+// checkNext refuses a next that commits to key or to a key revealed by events
+// (01#rotation-and-recovery).
 func checkNext(next string, events []Event, key []byte) error {
 	if !wire.IsHexDigest(next) {
 		return fault.New(fault.InvalidArgument, "next %.80q is not a 64-character hex digest", next)
@@ -122,8 +121,8 @@ func checkNext(next string, events []Event, key []byte) error {
 	return nil
 }
 
-// checkDelegate holds a signer's refusals of a dlg (01#rotation-and-recovery)
-// and the bounds of rule 4.
+// checkDelegate makes a signer's checks of a dlg (01#rotation-and-recovery) and
+// checks the bounds of rule 4.
 func (s *State) checkDelegate(key []byte, ts, notAfter int64) error {
 	switch {
 	case len(key) != wire.PublicKeyBytes:
@@ -140,8 +139,8 @@ func (s *State) checkDelegate(key []byte, ts, notAfter int64) error {
 	return nil
 }
 
-// appendEvent signs e as the next event of s, nil for an inception, and
-// verifies the log that results as anybody else would.
+// appendEvent signs e as the next event of s, which is nil for an inception, and
+// verifies the resulting log as a peer would.
 func appendEvent(s *State, root *suite.SigningKey, e Event) (*State, error) {
 	next, err := signEvent(s, root, e)
 	if err != nil {

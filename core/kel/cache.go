@@ -9,26 +9,25 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Weights of a cached state, in events: one takes about 16 KiB, the expanded
-// key of the delegation about three times as much.
+// Cache weights, in events. An event takes about 16 KiB, and the delegation's
+// expanded key about three times as much.
 const (
 	keyWeight     = 3
 	averageWeight = keyWeight + 5
 )
 
-// Cache remembers verified logs, so that a log which comes again costs a
-// comparison. It keeps the expanded key of each delegation with it. The logs
-// used longest ago go first. Failures are not remembered.
+// Cache is an LRU cache of verified logs and their expanded delegation keys. It
+// does not cache failures.
 //
-// A hit needs the very log that was verified, signatures included. It is
-// compared in full: that is several times cheaper than a cryptographic digest
-// of it, and at least as strict.
+// A hit requires an identical log, including signatures. The cache compares the
+// whole log, which is several times cheaper than hashing it and at least as
+// strict.
 //
-// A nil *Cache remembers nothing. A Cache is safe for concurrent use.
+// A nil *Cache caches nothing. A Cache is safe for concurrent use.
 type Cache struct {
 	bound int // in events
 
-	mu     sync.Mutex // guards the fields below; verification is outside of it
+	mu     sync.Mutex // guards the fields below; not held during verification
 	weight int        // of all entries together, in events
 	recent *list.List // of *State, most recently used first
 	byTail map[string]*list.Element
@@ -41,8 +40,8 @@ func NewCache(entries int) *Cache {
 	return &Cache{bound: entries * averageWeight, recent: list.New(), byTail: map[string]*list.Element{}}
 }
 
-// Verify is the function [Verify], but does not verify a log it remembers
-// again: then only the bound on future timestamps is checked.
+// Verify is like the function [Verify], but for a cached log it checks only the
+// bound on future timestamps.
 func (c *Cache) Verify(log wire.Value, now int64) (*State, error) {
 	if c == nil {
 		return Verify(log, now)
@@ -75,7 +74,7 @@ func (c *Cache) find(log wire.Value) *State {
 	if !ok {
 		return nil
 	}
-	// Comparing takes time, and a state never changes: no need for the lock.
+	// States are immutable, so the slow comparison needs no lock.
 	s := e.Value.(*State)
 	if !s.log.Equal(log) {
 		return nil
@@ -102,8 +101,8 @@ func (c *Cache) remove(e *list.Element) {
 	c.weight -= s.weight()
 }
 
-// detached returns s with its log in memory of its own: what is remembered must
-// not keep a whole response, whose size is the sender's choice.
+// detached returns s with its own copy of the log, so that the cache does not
+// retain a whole response, whose size the sender controls.
 func (s *State) detached() *State {
 	d := newState(detach(s.log), s.aceID, s.events)
 	d.epoch, d.delegated = s.epoch, s.delegated
@@ -133,9 +132,9 @@ func detach(v wire.Value) wire.Value {
 
 func (s *State) weight() int { return len(s.events) + keyWeight }
 
-// tail is the key under which a log is looked up: the signature text of its
-// last event, or empty for what is no log. Hedged signatures make it differ
-// between logs; where somebody makes two logs share one, they take turns.
+// tail returns a log's cache key: the signature text of its last event, or "" if
+// it is malformed. Hedged signatures make keys differ between logs. Logs that
+// are crafted to share a key only evict each other.
 func tail(log wire.Value) string {
 	items := log.Items()
 	if len(items) == 0 {

@@ -29,7 +29,7 @@ type Event struct {
 	Hash     string // hex SHA-256 of the canonical bytes
 }
 
-// entry is an event as a log carries it: of good shape, not yet verified.
+// entry is a well-formed event that has not been verified yet.
 type entry struct {
 	Event
 	scheme  string // of Key
@@ -66,8 +66,8 @@ func readEntry(v wire.Value) (entry, error) {
 	return e, r.Close()
 }
 
-// readUnsigned reads every member but sig. Keys may have any scheme and length
-// here: rules 2 to 4 of 01#verifier-rules judge them at the event's own turn.
+// readUnsigned reads every member but sig. It accepts keys of any scheme and
+// length, because rules 2 to 4 of 01#verifier-rules check them in event order.
 func readUnsigned(r *wire.Reader) entry {
 	var e entry
 	e.Type = eventType(r)
@@ -103,9 +103,9 @@ func eventType(r *wire.Reader) string {
 
 func (e *entry) readKey(r *wire.Reader) {
 	e.scheme = r.String("scheme")
-	// No length is a matter of shape; no carrier of a log is longer than this.
+	// Any length is well-formed. No object that carries a log is longer than this.
 	e.Key = r.Base64("publicKey", 0, wire.MaxPublishedAgentBytes)
-	_ = r.Close() // the error is the event's as well
+	_ = r.Close() // the event's reader reports the same error
 }
 
 func readSignature(r *wire.Reader) rootSignature {
@@ -114,7 +114,7 @@ func readSignature(r *wire.Reader) rootSignature {
 		scheme: o.String("scheme"),
 		value:  o.Base64("value", wire.SignatureBytes, wire.SignatureBytes),
 	}
-	_ = o.Close() // the error is the event's as well
+	_ = o.Close() // the event's reader reports the same error
 	return sig
 }
 
@@ -133,7 +133,7 @@ func (e *entry) appendCanonical(b []byte) []byte {
 	if e.Type == Delegation {
 		return wire.AppendField(b, e.notAfterOrEmpty())
 	}
-	next, _ := hex.DecodeString(e.Next) // a hex digest by shape
+	next, _ := hex.DecodeString(e.Next) // already checked to be a hex digest
 	return wire.AppendField(b, next)
 }
 

@@ -11,11 +11,11 @@ import (
 )
 
 // Verify replays a log at now, in Unix seconds, in the order of
-// 01#verifier-rules, and returns what it says. It does not ask whether the
-// identity is usable: that is [State.Usable].
+// 01#verifier-rules, and returns its state. It does not check that the identity
+// is usable; see [State.Usable].
 //
-// Codes: invalid_argument for a broken clock, invalid_kel, and
-// invalid_signature for a well-formed signature that does not verify.
+// Codes: invalid_argument for a broken clock, invalid_kel, and invalid_signature
+// for a well-formed signature that does not verify.
 func Verify(log wire.Value, now int64) (*State, error) {
 	if err := wire.CheckTime(now); err != nil {
 		return nil, fault.Wrap(fault.InvalidArgument, err)
@@ -87,8 +87,8 @@ func checkLink(e, before *entry) error {
 	return nil
 }
 
-// checkFuture is the time bound of rule 1, the one thing about a log that can
-// be true later and not now.
+// checkFuture is the time bound of rule 1, the only check that depends on the
+// clock.
 func checkFuture(lastTS, now int64) error {
 	if lastTS > now+wire.TimestampWindowSeconds {
 		return fmt.Errorf("kel: ts %d is more than %d seconds ahead of %d", lastTS, wire.TimestampWindowSeconds, now)
@@ -129,7 +129,7 @@ func replay(log wire.Value, entries []entry) (*State, error) {
 	return r.state, nil
 }
 
-// replayer is a state in the making.
+// replayer builds a state event by event.
 type replayer struct {
 	state   *State
 	key     *suite.VerifyKey // the current root
@@ -137,8 +137,8 @@ type replayer struct {
 	message []byte           // M of the event, reused
 }
 
-// root is rule 2 for icp and rule 3 for rot: either way the root that
-// the event names signs it. It ends the delegation.
+// root is rule 2 for icp and rule 3 for rot. Either event is signed by the root
+// that it names, and ends the delegation.
 func (r *replayer) root(e *entry) error {
 	if err := e.checkKey("root"); err != nil {
 		return err

@@ -2,10 +2,10 @@ package kel
 
 import "github.com/ace-toolkit/ace/core/fault"
 
-// Outcome says what a candidate log did to a pin (01#pinning).
+// Outcome is the effect of a candidate log on a pin (01#pinning).
 type Outcome string
 
-// The outcomes of 01#pinning that leave a pin behind.
+// The successful outcomes of 01#pinning.
 const (
 	Adopted   Outcome = "adopted"   // there was no pin
 	Extended  Outcome = "extended"  // the candidate has more events
@@ -13,12 +13,12 @@ const (
 	Unchanged Outcome = "unchanged" // the candidate is the pin or a prefix of it
 )
 
-// Reconcile compares a candidate with the pinned state, nil for none, and
-// returns the state that is pinned afterwards (01#pinning). The caller holds
-// the lock under which it read the pin until it has stored the result.
+// Reconcile compares a candidate with the pinned state, which may be nil, and
+// returns the state to pin (01#pinning). The caller must hold one lock from
+// reading the pin until storing the result.
 //
-// Code: kel_conflict, for a fork that 01#verifier-rules rule 6 does not allow
-// and for another ACE ID; the pin then stays as it is.
+// Code: kel_conflict for a different ACE ID or a fork that 01#verifier-rules
+// rule 6 does not allow. The pin is then unchanged.
 func Reconcile(pin, candidate *State) (Outcome, *State, error) {
 	if pin == nil {
 		return Adopted, candidate, nil

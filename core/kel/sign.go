@@ -63,16 +63,15 @@ func (s *State) VerifySignature(action string, sig wire.Signature, timestamp, no
 	return s.CheckUsable(now)
 }
 
-// CheckSignature is the part of [State.VerifySignature] that does not depend on
-// the clock, steps 1 to 4 of 01#operational-signatures. A signature for which it
-// holds is still to be refused when the identity is no longer usable: whoever
-// remembers its outcome calls [State.CheckUsable] each time.
+// CheckSignature runs steps 1 to 4 of 01#operational-signatures, the part of
+// [State.VerifySignature] that does not depend on the clock. A caller that
+// caches the result must still call [State.CheckUsable] on every use.
 //
-// The outcome is the same for every state with the same [State.LastHash].
-// Codes: stale_peer_binding, code.
+// The result is the same for every state with the same [State.LastHash]. Codes:
+// stale_peer_binding, code.
 func (s *State) CheckSignature(action string, sig wire.Signature, timestamp int64, payload []byte, code fault.Code) error {
-	// Step 1, the scheme, is shape: a wire.Signature has no other.
-	// Step 2: the seq is that of the current delegation.
+	// Step 1: parsing a wire.Signature has checked the scheme. Step 2: the seq is
+	// that of the current delegation.
 	d := s.delegated
 	if d == nil {
 		return fault.New(fault.StalePeerBinding, "signer has no signing delegation")
@@ -120,8 +119,7 @@ type Identity struct {
 	signer Signer
 }
 
-// NewIdentity joins a log and a signer. Whether they belong together is
-// checked by each Sign.
+// NewIdentity pairs a log with a signer. Each Sign checks that they match.
 func NewIdentity(state *State, signer Signer) *Identity {
 	return &Identity{state: state, signer: signer}
 }
@@ -136,14 +134,14 @@ func (i *Identity) State() *State { return i.state }
 // what is signed at now (01#operational-signatures).
 func (i *Identity) SigningTime(now int64) int64 { return max(now, i.state.LastTS()) }
 
-// ErrDelegationEnded is in the chain of the error, identity_unavailable, of a
-// signature behind the end of the delegation.
+// ErrDelegationEnded is wrapped, with code identity_unavailable, when signing is
+// attempted after the delegation has expired.
 var ErrDelegationEnded = errors.New("signing delegation ended")
 
-// CheckSigning reports whether the identity can sign at t, which comes from
-// [Identity.SigningTime] (01#operational-signatures). The signer is not asked.
-// Codes: identity_unavailable, with [ErrDelegationEnded] in the chain behind the
-// end of the delegation; invalid_argument for a broken clock.
+// CheckSigning checks that the identity can sign at t, which comes from
+// [Identity.SigningTime] (01#operational-signatures). It does not call the
+// signer. Codes: identity_unavailable, wrapping [ErrDelegationEnded] if the
+// delegation has expired; invalid_argument for a broken clock.
 func (i *Identity) CheckSigning(t int64) error {
 	if err := wire.CheckTime(t); err != nil {
 		return fault.Wrap(fault.InvalidArgument, err)
@@ -160,12 +158,12 @@ func (i *Identity) CheckSigning(t int64) error {
 	return nil
 }
 
-// Sign checks the identity at t, as 01#operational-signatures asks of a
-// signer, and signs action over payload. t comes from [Identity.SigningTime],
-// or is later where 04#verification asks for more.
+// Sign makes the signer's checks of 01#operational-signatures at t, and signs
+// action over payload. t comes from [Identity.SigningTime], or is later if
+// 04#verification requires it.
 //
-// Codes: identity_unavailable for an identity that cannot sign at t, a signer
-// of another key or one that fails; invalid_argument for a broken clock.
+// Codes: identity_unavailable if the identity cannot sign at t, or the signer
+// fails or has a different key; invalid_argument for a broken clock.
 func (i *Identity) Sign(action string, t int64, payload []byte) (wire.Signature, error) {
 	if err := i.CheckSigning(t); err != nil {
 		return wire.Signature{}, err

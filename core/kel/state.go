@@ -14,12 +14,12 @@ type Delegated struct {
 	NotAfter int64  // Unix seconds; 0: until replaced
 }
 
-// State is a verified log and what it says. It is immutable and safe for
-// concurrent use; what its methods return is read-only. Only [Verify],
-// [Cache.Verify] and the builders make one.
+// State is a verified log. It is immutable and safe for concurrent use, and
+// callers must not modify what its methods return. Only [Verify], [Cache.Verify]
+// and the builders create one.
 //
-// A State of Verify keeps the JSON text that its log was parsed from in memory,
-// whatever else was in it; one of a Cache does not.
+// A State from Verify retains the whole JSON text that its log was parsed from.
+// A State from a Cache does not.
 type State struct {
 	log       wire.Value
 	aceID     string
@@ -27,7 +27,7 @@ type State struct {
 	epoch     int64
 	delegated *Delegated
 
-	// Computed when first asked for: many states are only compared.
+	// Computed lazily, because many states are only compared.
 	raw    func() []byte
 	digest func() string
 	key    func() *suite.VerifyKey // nil without a delegation
@@ -83,8 +83,8 @@ func (s *State) EpochStart() int64 { return s.epoch }
 // rot there is none until a dlg.
 func (s *State) Delegated() *Delegated { return s.delegated }
 
-// Usable reports whether the identity is usable at now: a signing key is
-// delegated and its time is not over (01#verifier-rules rule 5).
+// Usable reports whether the identity has an unexpired signing key at now
+// (01#verifier-rules rule 5).
 func (s *State) Usable(now int64) bool {
 	d := s.delegated
 	return d != nil && (d.NotAfter == 0 || now < d.NotAfter)
@@ -96,6 +96,6 @@ func (s *State) Value() wire.Value { return s.log }
 // Raw returns the canonical JSON of the log.
 func (s *State) Raw() []byte { return s.raw() }
 
-// Digest returns the hex SHA-256 of Raw. Two logs of the same events differ in
-// it when they carry different signatures.
+// Digest returns the hex SHA-256 of Raw. It differs between logs that have the
+// same events but different signatures.
 func (s *State) Digest() string { return s.digest() }

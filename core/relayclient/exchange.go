@@ -19,9 +19,9 @@ import (
 	"github.com/ace-toolkit/ace/internal/failpoint"
 )
 
-// The bounds of what is read of a body, in bytes. A lookup returns an object of
-// at most MAX_PUBLISHED_AGENT_BYTES in canonical form; another serialization may
-// be longer.
+// Size limits for response bodies, in bytes. A lookup returns an object of at
+// most MAX_PUBLISHED_AGENT_BYTES in canonical form; another serialization may be
+// longer.
 const (
 	maxShortBody  = 64 << 10
 	maxLookupBody = 2 * wire.MaxPublishedAgentBytes

@@ -7,23 +7,23 @@ import (
 	"github.com/ace-toolkit/ace/core/audit"
 )
 
-// AuditBounds say how much of the audit log is kept.
+// AuditBounds limits the size of the audit log.
 type AuditBounds struct {
-	Seconds int64 // the age of the oldest row
-	Rows    int64 // looked at from time to time, so that there may be a few more
+	Seconds int64 // maximum age of a row
+	Rows    int64 // checked periodically, so it can be exceeded slightly
 }
 
-// defaultAuditBounds hold until [Store.BoundAudit] sets others.
+// defaultAuditBounds applies until [Store.BoundAudit] is called.
 var defaultAuditBounds = AuditBounds{Seconds: 90 * 86400, Rows: 100_000}
 
-// BoundAudit sets how much of the audit log is kept from then on. A member of 0 is
-// the usual one: 90 days, 100,000 rows.
+// BoundAudit sets the limits of the audit log. A zero field means the default:
+// 90 days, 100,000 rows.
 func (s *Store) BoundAudit(b AuditBounds) {
 	b = AuditBounds{Seconds: cmp.Or(b.Seconds, defaultAuditBounds.Seconds), Rows: cmp.Or(b.Rows, defaultAuditBounds.Rows)}
 	s.auditBounds.Store(&b)
 }
 
-// audited returns how much is kept now.
+// audited returns the current limits.
 func (s *Store) audited() AuditBounds {
 	if b := s.auditBounds.Load(); b != nil {
 		return *b
@@ -31,18 +31,18 @@ func (s *Store) audited() AuditBounds {
 	return defaultAuditBounds
 }
 
-// Audit is a row of the audit log. Members that do not apply are "" and 0.
+// Audit is a row of the audit log. Fields that do not apply are zero.
 type Audit struct {
-	Seq       int64 // given by the store, in the order of the log
+	Seq       int64 // assigned by the store, in log order
 	At        int64
 	Event     audit.Event
 	Code      string
-	Peer      string // of a packet as it states it, which need not be true
+	Peer      string // for a packet, its unverified claim
 	MessageID string // likewise
 	Relay     string
 	KELSeq    int64 // last event of a log
 	ExpiresAt int64 // of a permit or a document
-	Count     int64 // of what the event is about
+	Count     int64 // number of items that the event covers
 }
 
 const auditColumns = "at, event, code, peer, message_id, relay, kel_seq, expires_at, count"
@@ -51,7 +51,7 @@ func (a *Audit) fields() []any {
 	return []any{&a.Seq, &a.At, &a.Event, &a.Code, &a.Peer, &a.MessageID, &a.Relay, &a.KELSeq, &a.ExpiresAt, &a.Count}
 }
 
-// AddAudit adds a row to the audit log, and removes some when there are too many.
+// AddAudit appends a row to the audit log and enforces the row limit.
 func (tx *Tx) AddAudit(a Audit) error {
 	var seq int64
 	_, err := tx.get("INSERT INTO audit ("+auditColumns+") VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?) RETURNING seq",
@@ -62,12 +62,12 @@ func (tx *Tx) AddAudit(a Audit) error {
 	return tx.trimAudit()
 }
 
-// every is after how many new rows they are counted.
+// every returns the number of inserts between checks of the row limit.
 func (b AuditBounds) every() int64 { return max(1, min(256, b.Rows/16)) }
 
-// trimAudit removes rows beyond the bound. The oldest about packets go first:
-// anybody can send those, and nobody is to push the owner's decisions out of the
-// log with them. The same holds for the calls of an agent with a token.
+// trimAudit removes rows beyond the limit. It removes the oldest packet and
+// token events first, so that peers and agents cannot flush the owner's
+// decisions from the log.
 func (tx *Tx) trimAudit() error {
 	var rows int64
 	if _, err := tx.get("SELECT count(*) FROM audit", nil, &rows); err != nil {
@@ -89,14 +89,14 @@ func (tx *Tx) PruneAudit(now int64) error {
 	return tx.run("DELETE FROM audit WHERE at <= ?", now-tx.store.audited().Seconds)
 }
 
-// AuditFilter selects rows of the audit log. Zero members select everything.
+// AuditFilter selects rows of the audit log. Zero fields match everything.
 type AuditFilter struct {
-	After     int64 // rows behind this Seq
+	After     int64 // rows after this Seq
 	Since     int64 // at or after
 	Peer      string
-	MessageID string // or the start of one
+	MessageID string // or a prefix of one
 	Events    []audit.Event
-	Limit     int // the newest Limit
+	Limit     int // only the newest Limit rows
 }
 
 // Audits returns the selected rows, oldest first.

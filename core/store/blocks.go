@@ -5,9 +5,9 @@ type Block struct {
 	Peer     string
 	Blocked  bool
 	Revision int64
-	// Posted is the relay that the decision was last handed to, Settled the one
-	// that has answered for good, each "" before. Superseded says that this one
-	// holds a later decision.
+	// Posted is the relay that the decision was last submitted to. Settled is the
+	// relay that gave a final response. Both are "" until then. Superseded means
+	// that this relay holds a later decision.
 	Posted, Settled string
 	Superseded      bool
 }
@@ -15,7 +15,7 @@ type Block struct {
 const (
 	blockColumns = "peer, blocked, revision, posted, settled, superseded"
 
-	// Two ranges of the index: a comparison with <> would read all of it.
+	// Use two index ranges, because <> would scan the whole index.
 	selectUnsettled = "SELECT " + blockColumns + " FROM block WHERE settled < ? UNION ALL SELECT " + blockColumns +
 		" FROM block WHERE settled > ? ORDER BY revision, peer"
 )
@@ -31,20 +31,20 @@ func (tx *Tx) Block(peer string) (Block, bool, error) {
 	return b, ok, err
 }
 
-// SetBlock records a decision, in place of the earlier one about the peer.
+// SetBlock records a decision and replaces any earlier one about the peer.
 func (tx *Tx) SetBlock(b Block) error {
 	return tx.run("INSERT OR REPLACE INTO block ("+blockColumns+") VALUES (?, ?, ?, ?, ?, ?)",
 		b.Peer, b.Blocked, b.Revision, b.Posted, b.Settled, b.Superseded)
 }
 
-// UnsettledBlocks returns the decisions that a relay has not answered for good,
-// the oldest first.
+// UnsettledBlocks returns the decisions that have no final response from relay,
+// oldest first.
 func (tx *Tx) UnsettledBlocks(relay string) ([]Block, error) {
 	return rows(tx, func(r scanner) (b Block, err error) { return b, r.Scan(b.fields()...) }, selectUnsettled, relay, relay)
 }
 
-// ForgetSettledBlocks makes the decisions that a relay has answered due again:
-// it has lost what it held.
+// ForgetSettledBlocks makes the decisions that relay settled due again. Call it
+// when the relay has lost its data.
 func (tx *Tx) ForgetSettledBlocks(relay string) error {
 	return tx.run("UPDATE block SET posted = '', settled = '', superseded = 0 WHERE settled = ?", relay)
 }

@@ -11,48 +11,48 @@ import (
 	"github.com/ace-toolkit/ace/core/sqlconn"
 )
 
-// ManyFailures of a handler at one message are no passing trouble: the pauses
-// between them come to more than eight minutes.
+// ManyFailures is the number of handler failures for one message that counts as
+// persistent. The delays between them total more than eight minutes.
 const ManyFailures = 10
 
-// ManyCutOffs are so many attempts at one message without an outcome that its handler
-// may be what ends the listener. With the one begun last, which does not count, they
-// are fewer than the five starts after which systemd gives up by default.
+// ManyCutOffs is the number of interrupted attempts for one message which
+// suggests that its handler kills the listener. Including the running attempt,
+// that is below systemd's default limit of five starts.
 const ManyCutOffs = 3
 
-// Condition is how a store on disk is.
+// Condition describes the health of a store on disk.
 type Condition struct {
 	Exists   bool
 	Bytes    int64 // of the database
-	LogBytes int64 // of the write-ahead log beside it
+	LogBytes int64 // of its write-ahead log
 	Damage   string
 	// Removed and Emptied are true if a store that was in use is missing or empty.
 	Removed, Emptied bool
 	RecreatedAt      int64 // when this store replaced a removed one, or 0
-	// Unread is why it cannot be read now, which says nothing of damage: no room on
-	// the disk, a disk that fails, or another process that has it (lock_busy).
+	// Unread is why the store cannot be read now: a full or failing disk, or
+	// another process's lock (lock_busy). It does not imply damage.
 	Unread error
-	// Version is that of the schema. One of an older program is brought to ours
-	// when the store is opened. What follows is read only of one that is ours.
+	// Version is the store's schema version, and OurVersion is this release's.
+	// Open migrates an older store. The fields below are set only if both match.
 	Version, OurVersion int
-	Identity            string // whose store it is, "" for nobody's yet
+	Identity            string // the store's owner, or "" if it is not bound yet
 	Unhandled           int64
-	GivenUp             int64 // of these, those that a handler gets no more
-	Failing             int64 // of these, those that it still gets after ManyFailures or more
-	CutOff              int64 // of these, those that it still gets after ManyCutOffs or more
-	Pending             int64 // messages of the Outbox without an outcome
-	Overdue             int64 // of these, the attempts that should have been made
-	Postponed           int64 // of these, those that a clock which was ahead has put off
-	Ending              int64 // of these, first attempted so long ago that their time ends
+	GivenUp             int64 // unhandled messages that are no longer retried
+	Failing             int64 // unhandled messages still retried after ManyFailures or more
+	CutOff              int64 // unhandled messages still retried after ManyCutOffs or more
+	Pending             int64 // Outbox messages without an outcome
+	Overdue             int64 // pending messages whose attempt is overdue
+	Postponed           int64 // pending messages postponed by a clock that was ahead
+	Ending              int64 // pending messages that are about to expire
 	Quarantined         int64
-	NewestAt            int64 // the latest time at which a message came or was queued, 0 for none
+	NewestAt            int64 // when the latest message was received or queued, or 0
 }
 
-// Examine looks at the store at path from outside, without its vault key and
-// without changing it, as far as it can be read at now: what reads wrong is its Damage,
-// and what keeps it from being read is Unread. The attempts that were due at overdue or
-// before count as overdue, the messages first attempted at ending or before as ending.
-// All pages are read. Code: storage_failed.
+// Examine reads every page of the store at path and reports its condition at
+// now. It needs no vault key and changes nothing. Corruption is reported in
+// Damage and other read failures in Unread. Attempts due at or before overdue
+// count as Overdue. Messages first attempted at or before ending count as
+// Ending. Code: storage_failed.
 func Examine(ctx context.Context, path string, now, overdue, ending int64) (c Condition, err error) {
 	c.OurVersion = len(migrations)
 	found, err := checkPresence(path)
@@ -90,7 +90,7 @@ func Examine(ctx context.Context, path string, now, overdue, ending int64) (c Co
 	return c, nil
 }
 
-// fail notes what reading ended with.
+// fail records a read error as Damage or Unread.
 func (c *Condition) fail(err error) {
 	if !sqlconn.IsDamage(err) {
 		c.Unread = err

@@ -6,7 +6,7 @@ type Contact struct {
 	State     string
 	Profile   string // "" when none is recorded
 	Since     int64
-	ExpiresAt int64 // 0: stays
+	ExpiresAt int64 // 0 for never
 }
 
 const contactColumns = "peer, state, profile, since, expires_at"
@@ -15,8 +15,8 @@ func scanContact(r scanner) (c Contact, err error) {
 	return c, r.Scan(&c.Peer, &c.State, &c.Profile, &c.Since, &c.ExpiresAt)
 }
 
-// Contact returns the row of a peer and whether there is one at now: an
-// expired row is none.
+// Contact returns a peer's row and whether there is one that is unexpired at
+// now.
 func (tx *Tx) Contact(peer string, now int64) (Contact, bool, error) {
 	var c Contact
 	ok, err := tx.get("SELECT "+contactColumns+" FROM contact WHERE peer = ? AND (expires_at = 0 OR expires_at > ?)",
@@ -29,7 +29,7 @@ func (tx *Tx) Contacts(now int64) ([]Contact, error) {
 	return rows(tx, scanContact, "SELECT "+contactColumns+" FROM contact WHERE expires_at = 0 OR expires_at > ? ORDER BY since, peer", now)
 }
 
-// SetContact writes a row, in place of any the peer has.
+// SetContact inserts or replaces a peer's row.
 func (tx *Tx) SetContact(c Contact) error {
 	return tx.run(`INSERT OR REPLACE INTO contact (`+contactColumns+`, permit_under, prekey_lost_until)
 		VALUES (?, ?, ?, ?, ?, coalesce((SELECT delegation FROM permit WHERE peer = ? AND direction = 'issued'), ''),
@@ -37,14 +37,15 @@ func (tx *Tx) SetContact(c Contact) error {
 		c.Peer, c.State, c.Profile, c.Since, c.ExpiresAt, c.Peer, c.Peer)
 }
 
-// Two ranges of permit_under: a comparison with <> would read all of its index.
+// Use two ranges of permit_under, because <> would scan the whole index.
 const selectDueContacts = "SELECT " + contactColumns + " FROM contact WHERE state = 'admitted' AND permit_under < ? UNION SELECT " +
 	contactColumns + " FROM contact WHERE state = 'admitted' AND permit_under > ? UNION SELECT " +
 	contactColumns + " FROM contact WHERE state = 'admitted' AND prekey_lost_until <> 0 AND prekey_lost_until > ? ORDER BY since, peer"
 
-// ContactsDueARefresh returns the rows in state "admitted" whose peer's newest
-// issued permit was not signed under the given delegation, or who may encrypt at
-// now to a prekey that was lost (see [Tx.SetPrekeyLost]), oldest first.
+// ContactsDueARefresh returns the admitted peers that need a refresh, oldest
+// first. A peer needs one if its newest issued permit was not signed under
+// delegation, or if it may still encrypt to a lost prekey at now (see
+// [Tx.SetPrekeyLost]).
 func (tx *Tx) ContactsDueARefresh(delegation string, now int64) ([]Contact, error) {
 	return rows(tx, scanContact, selectDueContacts, delegation, delegation, now)
 }
@@ -63,14 +64,14 @@ func (tx *Tx) ContactDueAPermit(peer, delegation string) (due bool, err error) {
 	return tx.get("SELECT 1 FROM contact WHERE peer = ? AND state = 'admitted' AND permit_under <> ?", []any{peer, delegation}, new(int))
 }
 
-// SetPrekeyLost notes that each peer that is admitted may encrypt, until the given
-// time, to a published prekey whose seed is not here.
+// SetPrekeyLost records that, until the given time, any admitted peer may
+// encrypt to a published prekey whose seed is lost.
 func (tx *Tx) SetPrekeyLost(until int64) error {
 	return tx.run("UPDATE contact SET prekey_lost_until = ? WHERE state = 'admitted'", until)
 }
 
-// ClearPrekeyLost takes back what [Tx.SetPrekeyLost] noted of a peer, which was
-// sent the prekey of now.
+// ClearPrekeyLost undoes [Tx.SetPrekeyLost] for a peer that has been sent the
+// current prekey.
 func (tx *Tx) ClearPrekeyLost(peer string) error {
 	return tx.run("UPDATE contact SET prekey_lost_until = 0 WHERE peer = ?", peer)
 }
@@ -91,7 +92,7 @@ type Request struct {
 	Peer       string
 	Body       []byte // canonical JSON of the ace:contact:1 body, nil when it is damaged
 	ReceivedAt int64
-	Damaged    error // storage_failed with [ErrDamaged] for a body that does not open, else nil
+	Damaged    error // wraps [ErrDamaged] if the body cannot be decrypted
 }
 
 func (q *Request) fields() []any { return []any{&q.Peer, &q.Body, &q.ReceivedAt} }
@@ -123,7 +124,7 @@ func (tx *Tx) Request(peer string, after int64) (Request, bool, error) {
 	return q, ok, err
 }
 
-// AddRequest holds a request, in place of the sender's earlier one.
+// AddRequest stores a request and replaces the sender's earlier one.
 func (tx *Tx) AddRequest(q Request) error {
 	if err := tx.DeleteRequest(q.Peer); err != nil {
 		return err
@@ -145,11 +146,11 @@ const (
 	PermitHeld   PermitDirection = "held"   // by the peer to this identity
 )
 
-// Permit is a delivery permit as it is kept (05#delivery-permits).
+// Permit is a stored delivery permit (05#delivery-permits).
 type Permit struct {
 	Raw                 []byte // canonical JSON
 	IssuedAt, ExpiresAt int64
-	Delegation          string // that signed it, of an issued one
+	Delegation          string // that signed it; issued permits only
 }
 
 const permitColumns = "raw, issued_at, expires_at, delegation"
@@ -163,7 +164,7 @@ func (tx *Tx) Permit(peer string, d PermitDirection) (Permit, bool, error) {
 	return p, ok, err
 }
 
-// SetPermit keeps a permit in place of the peer's earlier one.
+// SetPermit stores a permit and replaces the peer's earlier one.
 func (tx *Tx) SetPermit(peer string, d PermitDirection, p Permit) error {
 	err := tx.run("INSERT OR REPLACE INTO permit (peer, direction, "+permitColumns+") VALUES (?, ?, ?, ?, ?, ?)",
 		peer, string(d), p.Raw, p.IssuedAt, p.ExpiresAt, p.Delegation)

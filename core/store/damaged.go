@@ -1,9 +1,9 @@
 package store
 
-// CountDamaged returns how many messages, messages of the Outbox without an outcome
-// and held requests do not open: it tries each.
+// CountDamaged decrypts every received message, pending Outbox message and held
+// request, and returns how many fail.
 func (tx *Tx) CountDamaged() (n int64, err error) {
-	count := func(damaged error) { // ErrDamaged is in its chain
+	count := func(damaged error) { // wraps ErrDamaged
 		if damaged != nil {
 			n++
 		}

@@ -19,7 +19,7 @@ func (tx *Tx) scanDraft(r scanner) (d Draft, err error) {
 // SaveDraft seals and stores a draft. An empty text deletes it.
 func (tx *Tx) SaveDraft(d Draft) error {
 	tx.scrub = true // the log holds the previous text
-	return tx.aside(func() error {
+	return tx.unversioned(func() error {
 		if len(d.Text) == 0 {
 			return tx.run("DELETE FROM draft WHERE peer = ? AND thread_id = ?", d.Peer, d.ThreadID)
 		}

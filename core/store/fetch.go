@@ -1,6 +1,6 @@
 package store
 
-// How many entries the bounded tables keep.
+// Row limits of the bounded tables.
 const (
 	maxQuarantine = 100
 	maxFetches    = 20_000 // twice a relay's default queue
@@ -54,7 +54,7 @@ func (tx *Tx) setFetchTime(key string, at int64) error {
 	return tx.run("INSERT INTO fetch VALUES (?, 0, ?) ON CONFLICT DO UPDATE SET at = excluded.at", key, at)
 }
 
-// ClearRetries forgets the count of an entry that has its final disposition.
+// ClearRetries deletes the count of an entry that has its final disposition.
 func (tx *Tx) ClearRetries(streamID string) error {
 	return tx.run("DELETE FROM fetch WHERE stream_id = ?", streamID)
 }
@@ -81,12 +81,13 @@ func (tx *Tx) Retries() (map[string]int64, error) {
 
 // Quarantined is an inbox entry that was given up.
 type Quarantined struct {
-	ID       int64 // of the record, given by the store
+	ID       int64 // assigned by the store
 	StreamID string
 	Packet   []byte // canonical JSON
 	Code     string // of the last failure
 	At       int64
-	// Unreceipted says that it is done with, and only its receipt could not be sent.
+	// Unreceipted means that the packet was processed, but its receipt could not
+	// be sent.
 	Unreceipted bool
 }
 

@@ -8,9 +8,9 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-// ErrGone is in the error of a commit to a store whose files are no longer those that
-// were opened. The system would take the writes, and nobody ever read them: a message
-// would have its receipt and be lost (06#receive-pipeline step 10).
+// ErrGone is wrapped by the error of a commit after the store's files were
+// removed or replaced. The writes would succeed but never be read, so a message
+// would get its receipt and be lost (06#receive-pipeline step 10).
 var ErrGone = errors.New("it was removed or replaced while it was open")
 
 // openedFiles are the database and its write-ahead log as they were opened, by path.
@@ -45,8 +45,8 @@ func (files openedFiles) checkOne(name string) error {
 	return err
 }
 
-// logLeftBehind reports whether the database has gone without its log. SQLite leaves
-// that as it is then, and would play it into whatever database is there next.
+// logLeftBehind reports whether the database is gone but its write-ahead log
+// remains. SQLite would leave that log and apply it to the next database there.
 func (s *Store) logLeftBehind() bool {
 	return s.files != nil && errors.Is(s.files.checkOne(s.path), ErrGone) && s.files.checkOne(s.path+"-wal") == nil
 }

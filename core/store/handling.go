@@ -2,14 +2,14 @@ package store
 
 import "github.com/ace-toolkit/ace/core/ownerfile"
 
-// Handling is what came of handing a message to a handler.
+// Handling records the handler's attempts for one message.
 type Handling struct {
 	MessageID, Peer string
-	Attempts        int // begun, the one under way included
-	Failures        int // attempts that ended and failed
+	Attempts        int // started, including a running one
+	Failures        int // attempts that finished with an error
 	StartedAt       int64
-	Running         bool // begun and not ended: under way, or cut off
-	LastExit        int  // status of the last attempt that ended, 128 and the number for a signal
+	Running         bool // the last attempt is running or was interrupted
+	LastExit        int  // of the last finished attempt; 128+n for signal n
 	LastError       string
 	NextAttemptAt   int64
 	GivenUp         bool
@@ -23,35 +23,35 @@ func (h *Handling) fields() []any {
 
 func scanHandling(r scanner) (h Handling, err error) { return h, r.Scan(h.fields()...) }
 
-// Handling returns what came of the attempts at a message, the zero Handling of
-// it when there were none.
+// Handling returns the record for a message. Its counts are zero if there has
+// been no attempt.
 func (tx *Tx) Handling(peer, messageID string) (Handling, error) {
 	h := Handling{MessageID: messageID, Peer: peer}
 	_, err := tx.get("SELECT "+handlingColumns+" FROM handling WHERE message_id = ? AND peer = ?", []any{messageID, peer}, h.fields()...)
 	return h, err
 }
 
-// Handlings returns the attempts at all messages that are not handled.
+// Handlings returns the records of all unhandled messages that have one.
 func (tx *Tx) Handlings() ([]Handling, error) {
 	return rows(tx, scanHandling, "SELECT "+handlingColumns+" FROM handling")
 }
 
-// SetHandling saves what came of the attempts at a message.
+// SetHandling saves the record for a message.
 func (tx *Tx) SetHandling(h Handling) error {
-	return tx.aside(func() error {
+	return tx.unversioned(func() error {
 		return tx.run("INSERT OR REPLACE INTO handling ("+handlingColumns+") VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
 			h.MessageID, h.Peer, h.Attempts, h.Failures, h.StartedAt, h.Running, h.LastExit, h.LastError, h.NextAttemptAt, h.GivenUp)
 	})
 }
 
-// Unhandled is a message for the handlers.
+// Unhandled identifies a message that is waiting for a handler.
 type Unhandled struct {
-	Seq                   int64 // messages came in this order
+	Seq                   int64 // order of arrival
 	MessageID, Peer, Type string
 }
 
-// Unhandled returns at most limit messages behind seq, in the order in which they
-// came, that are not handled nor given up.
+// Unhandled returns at most limit messages after seq that are neither handled
+// nor given up, in order of arrival.
 func (tx *Tx) Unhandled(seq int64, limit int) ([]Unhandled, error) {
 	scan := func(r scanner) (u Unhandled, err error) { return u, r.Scan(&u.Seq, &u.MessageID, &u.Peer, &u.Type) }
 	return rows(tx, scan, `SELECT seq, m.message_id, m.peer, type FROM message m
@@ -59,25 +59,24 @@ func (tx *Tx) Unhandled(seq int64, limit int) ([]Unhandled, error) {
 		WHERE handled = 0 AND seq > ? AND coalesce(given_up, 0) = 0 ORDER BY seq LIMIT ?`, seq, limit)
 }
 
-// UnhandledAgain returns a number that changes whenever a message that was handled
-// or given up is so no longer.
+// UnhandledAgain returns a number that changes whenever a handled or given-up
+// message is reset to unhandled.
 func (tx *Tx) UnhandledAgain() (n int64, err error) {
 	_, err = tx.get("SELECT value FROM counter WHERE name = 'unhandled_again'", nil, &n)
 	return n, err
 }
 
-// aside runs f, whose changes leave the [Version] of the store as it is.
-func (tx *Tx) aside(f func() error) error {
+// unversioned runs f and excludes its changes from the store's [Version].
+func (tx *Tx) unversioned(f func() error) error {
 	before := tx.conn.TotalChanges()
 	err := f()
-	tx.store.handled += tx.conn.TotalChanges() - before
+	tx.store.unversioned += tx.conn.TotalChanges() - before
 	return err
 }
 
-// LockHandlers takes the role of handing messages of this store to handlers, which
-// one process has at a time, as [Store.LockReceive] does that of receiving. A
-// store in memory has no other process. Codes: lock_busy, which names the holder,
-// and storage_failed.
+// LockHandlers acquires the handler role, which one process holds at a time,
+// like [Store.LockReceive]. An in-memory store needs no lock. Codes: lock_busy,
+// which names the holder, and storage_failed.
 func (s *Store) LockHandlers(command string, now int64) (release func() error, err error) {
 	if s.path == "" {
 		return func() error { return nil }, nil

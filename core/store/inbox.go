@@ -6,16 +6,16 @@ import "strings"
 // step 10 and what the application reads.
 type Message struct {
 	MessageID  string
-	Peer       string // who sent it
+	Peer       string // the sender
 	Type       string
 	ThreadID   string
 	Body       []byte // canonical JSON, nil when it is damaged
 	SentAt     int64
 	ReceivedAt int64
 	Handled    bool
-	HandledAt  int64 // when it was marked, 0 for not or unknown
-	HandledRun int   // the attempt of a handler that ended with it, 0 for another's mark
-	Damaged    error // storage_failed with [ErrDamaged] for a body that does not open, else nil
+	HandledAt  int64 // when it was marked, or 0 if it is unhandled or the time is unknown
+	HandledRun int   // the handler attempt that was running when it was marked, or 0
+	Damaged    error // wraps [ErrDamaged] if the body cannot be decrypted
 }
 
 const messageColumns = "message_id, peer, type, thread_id, sealed, sent_at, received_at, handled, handled_at, handled_run"
@@ -30,15 +30,15 @@ func (tx *Tx) scanMessage(r scanner) (m Message, err error) {
 	return m, err
 }
 
-// lastNumber is the last number (seq) that was given to a message.
+// lastNumber is the highest seq ever assigned to a message.
 const lastNumber = `(SELECT max(value, coalesce((SELECT max(seq) FROM message), 0)) FROM counter WHERE name = 'message_removed')`
 
-// countUnhandled takes from the numbers that were given those that are not of a
-// message which waits.
+// countUnhandled subtracts the handled and removed messages from all that were
+// ever stored.
 const countUnhandled = "SELECT " + lastNumber + " - value FROM counter WHERE name = 'handled'"
 
-// AddMessage stores a delivered message. One that is there already stays as it
-// is: the record of a message is written once per (peer, message ID).
+// AddMessage stores a delivered message, unless one with the same peer and
+// message ID exists.
 func (tx *Tx) AddMessage(m Message) error {
 	return tx.run("INSERT INTO message (seq, "+messageColumns+") VALUES (1 + "+lastNumber+", ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING",
 		m.MessageID, m.Peer, m.Type, m.ThreadID, tx.sealBody(messageTable, m.Peer, m.MessageID, m.Body), m.SentAt, m.ReceivedAt, m.Handled, m.HandledAt, m.HandledRun)
@@ -50,12 +50,12 @@ func (tx *Tx) HasMessage(peer, messageID string) (bool, error) {
 	return tx.get("SELECT 1 FROM message WHERE message_id = ? AND peer = ?", []any{messageID, peer}, &one)
 }
 
-// MessageFilter selects messages. Zero members select everything.
+// MessageFilter selects messages. Zero fields match everything.
 type MessageFilter struct {
 	Peer, Type, ThreadID string
 	Unhandled            bool
 	Since                int64 // received at or after
-	Limit                int   // the newest Limit
+	Limit                int   // only the newest Limit messages
 }
 
 // where returns the condition of a filter and its parameters.
@@ -83,8 +83,8 @@ func (tx *Tx) Messages(f MessageFilter) ([]Message, error) {
 		where+" ORDER BY seq DESC LIMIT ?) ORDER BY seq", append(args, limit)...)
 }
 
-// FirstMessage returns the oldest of the selected messages that opens, and whether
-// there is one: a damaged one must not keep the others from whoever waits.
+// FirstMessage returns the oldest selected message and whether there is one. It
+// skips damaged messages, so that they do not block the others.
 func (tx *Tx) FirstMessage(f MessageFilter) (m Message, ok bool, err error) {
 	where, args := f.where()
 	for damaged := 0; ; damaged++ {
@@ -98,8 +98,8 @@ func (tx *Tx) FirstMessage(f MessageFilter) (m Message, ok bool, err error) {
 	}
 }
 
-// MessagesWithPrefix returns at most limit messages, of one peer or with "" of
-// all, whose ID begins with prefix, which has to be made of hex digits and
+// MessagesWithPrefix returns at most limit messages from peer, or from anyone if
+// peer is "", whose ID starts with prefix. prefix must consist of hex digits and
 // hyphens.
 func (tx *Tx) MessagesWithPrefix(prefix, peer string, limit int) ([]Message, error) {
 	return rows(tx, tx.scanMessage, "SELECT "+messageColumns+` FROM message
@@ -107,19 +107,19 @@ func (tx *Tx) MessagesWithPrefix(prefix, peer string, limit int) ([]Message, err
 		prefix, prefix+"~", peer, peer, limit)
 }
 
-// SetHandled marks the message of a peer with the given ID as handled at now and
-// reports whether there is one. A mark that is there stays.
+// SetHandled marks a peer's message as handled at now and reports whether the
+// message exists. An earlier mark is kept.
 func (tx *Tx) SetHandled(peer, messageID string, now int64) (bool, error) {
 	return tx.mark("UPDATE message SET "+setHandled+" WHERE message_id = ? AND peer = ?", now, messageID, peer)
 }
 
-// setHandled ends a handler's attempt with the mark, if one is under way.
+// setHandled sets the mark and records the running handler attempt, if any.
 const setHandled = `handled = 1, handled_at = CASE handled WHEN 0 THEN ? ELSE handled_at END,
 	handled_run = CASE handled WHEN 0 THEN coalesce((SELECT attempts FROM handling h
 		WHERE h.message_id = message.message_id AND h.peer = message.peer AND running), 0) ELSE handled_run END`
 
-// UnsetHandled takes that mark away, and forgets the attempts at a message that
-// had none. It reports whether there is one.
+// UnsetHandled removes a message's mark and its handler attempts. It reports
+// whether the message exists.
 func (tx *Tx) UnsetHandled(peer, messageID string) (bool, error) {
 	if _, err := tx.mark("DELETE FROM handling WHERE message_id = ? AND peer = ?", messageID, peer); err != nil {
 		return false, err
@@ -128,7 +128,7 @@ func (tx *Tx) UnsetHandled(peer, messageID string) (bool, error) {
 }
 
 func (tx *Tx) mark(query string, args ...any) (found bool, err error) {
-	err = tx.aside(func() error {
+	err = tx.unversioned(func() error {
 		n, err := tx.exec(query, args...)
 		found = n > 0
 		return err
@@ -136,10 +136,10 @@ func (tx *Tx) mark(query string, args ...any) (found bool, err error) {
 	return found, err
 }
 
-// SetAllHandled marks the messages of a peer, or with "" of all, as handled at now
-// and returns how many were not marked before.
+// SetAllHandled marks the messages from peer, or from anyone if peer is "", as
+// handled at now. It returns how many were newly marked.
 func (tx *Tx) SetAllHandled(peer string, now int64) (n int64, err error) {
-	err = tx.aside(func() error {
+	err = tx.unversioned(func() error {
 		n, err = tx.exec("UPDATE message SET "+setHandled+" WHERE handled = 0 AND (? = '' OR peer = ?)", now, peer, peer)
 		return err
 	})

@@ -5,10 +5,10 @@ import (
 	"math"
 )
 
-// WalkMessages calls visit for at most f.Limit selected messages, until it returns
-// false. Unhandled messages come oldest first, so that they can be worked off in
-// order; any other selection comes newest first. The walk continues behind a
-// position that visit was given earlier, or starts at 0.
+// WalkMessages calls visit for at most f.Limit selected messages, until it
+// returns false. Unhandled messages come oldest first, so that they can be
+// processed in order; any other selection comes newest first. behind is a
+// position from an earlier call of visit, or 0 to start at the beginning.
 func (tx *Tx) WalkMessages(f MessageFilter, behind int64, visit func(position int64, m Message) bool) error {
 	where, args := f.where()
 	query := "SELECT seq, " + messageColumns + " FROM message INDEXED BY message_unhandled WHERE " + where + " AND seq > ? ORDER BY seq LIMIT 1"

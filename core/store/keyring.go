@@ -8,17 +8,17 @@ import (
 	"github.com/ace-toolkit/ace/core/suite"
 )
 
-// keyringSize bounds the expanded private keys that are kept: those of the
-// descriptor, and a few that peers encrypt to at the same time.
+// keyringSize limits the cached private keys. It covers the descriptor's and a
+// few peer prekeys in concurrent use.
 const keyringSize = 16
 
-// keyring keeps expanded private keys, because expanding one costs as much as
-// using it. A key goes when its row is deleted by this process, when others are
-// used more lately, and at the close of the store. The caller has seen the row:
-// one that another process has deleted is not used any more.
+// keyring is an LRU cache of expanded private keys, because expanding one costs
+// as much as using it. A key is also destroyed when this process deletes its row
+// or closes the store. Callers read the row first, so a key that another process
+// deleted is not used.
 type keyring struct {
-	mu   sync.Mutex // held while a key is used, so that none is destroyed meanwhile
-	keys []ringKey  // used last comes last
+	mu   sync.Mutex // held while a key is in use, so that it is not destroyed
+	keys []ringKey  // most recently used last
 }
 
 type ringKey struct {
@@ -26,13 +26,13 @@ type ringKey struct {
 	key *suite.DecapsulationKey
 }
 
-// UsePrekey runs use with the private key of a prekey of the store, valid
-// inside of it. An error of use is returned as it is. Code: storage_failed for
-// a key that is not there and a seed that the vault key does not open.
+// UsePrekey calls use with a prekey's private key, which is valid only during
+// the call. It returns use's error unchanged. Code: storage_failed if the key is
+// missing or its seed cannot be decrypted.
 func (tx *Tx) UsePrekey(id string, use func(*suite.DecapsulationKey) error) error {
 	ring := &tx.store.keys
 	if !tx.writes {
-		// What a reader sees may be deleted by now: it keeps nothing.
+		// The key may have been deleted since this snapshot, so do not cache it.
 		key, err := tx.expandPrekey(id)
 		if err != nil {
 			return err
@@ -69,7 +69,7 @@ func (r *keyring) find(id string) int {
 	return slices.IndexFunc(r.keys, func(k ringKey) bool { return k.id == id })
 }
 
-// take removes a key and returns it, nil when it is not there.
+// take removes and returns a key, or returns nil.
 func (r *keyring) take(id string) *suite.DecapsulationKey {
 	i := r.find(id)
 	if i < 0 {

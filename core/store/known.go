@@ -11,17 +11,17 @@ import (
 	"github.com/ace-toolkit/ace/core/sqlconn"
 )
 
-// Known is what a store knows by name, for somebody who is typing.
+// Known lists the names in a store, for shell completion.
 type Known struct {
-	Peers    [][2]string // ACE ID and petname, "" for none: peers with a name, contacts and requesters
-	Threads  [][2]string // thread ID and ACE ID, the one that changed last first
+	Peers    [][2]string // ACE ID and petname (or "") of named peers, contacts and requesters
+	Threads  [][2]string // thread ID and ACE ID, most recently changed first
 	Received [][2]string // message ID and ACE ID, newest first
 	Sent     [][2]string // message ID and ACE ID of the Outbox, newest first
 }
 
-// ReadKnown reads up to most of each from the store at path, without its vault key
-// and without changing it. It is empty for a store that is not there or of another
-// schema version. Code: storage_failed.
+// ReadKnown reads at most most items of each kind from the store at path. It
+// needs no vault key and changes nothing. The result is empty if the store is
+// missing or has another schema version. Code: storage_failed.
 func ReadKnown(ctx context.Context, path string, most int) (k Known, err error) {
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		return k, nil

@@ -86,7 +86,7 @@ func (tx *Tx) OutgoingMail(m Mail) (OutboxEntry, error) {
 // SaveMail writes the seen mark, folder and trash time of a row. It replaces the
 // row, so that the triggers update the totals of the old and the new folder.
 func (tx *Tx) SaveMail(m Mail) error {
-	return tx.aside(func() error {
+	return tx.unversioned(func() error {
 		if n, err := tx.exec("DELETE FROM mail WHERE source = ?", m.source); err != nil || n == 0 {
 			return err
 		}

@@ -7,8 +7,8 @@ import (
 	"github.com/ace-toolkit/ace/core/suite"
 )
 
-// openMemory opens a store that is in memory. All its transactions share one
-// connection, which is the database.
+// openMemory opens an in-memory store. The database lives in one connection,
+// which all transactions share.
 func openMemory(ctx context.Context, vaultKey *suite.Seed) (*Store, error) {
 	bodies, err := newBodyKeys(vaultKey)
 	if err != nil {
@@ -23,7 +23,7 @@ func openMemory(ctx context.Context, vaultKey *suite.Seed) (*Store, error) {
 	return s, nil
 }
 
-// lockMemory takes the receive role of a store that no other process has.
+// lockMemory acquires the receive role of an in-memory store.
 func (s *Store) lockMemory() (release func() error, err error) {
 	if !s.held.CompareAndSwap(false, true) {
 		return nil, fault.New(fault.LockBusy, "another receiver is already using this store")

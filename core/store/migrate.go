@@ -12,8 +12,8 @@ import (
 //go:embed schema.sql migrations
 var sources embed.FS
 
-// migrations are the files that lead from each schema version to the next:
-// the first makes version 1 of an empty file.
+// migrations lists the files that upgrade the schema by one version each. The
+// first creates version 1 in an empty database.
 var migrations = []string{
 	"migrations/01_first.sql",
 	"migrations/02_threads.sql",
@@ -31,16 +31,15 @@ var migrations = []string{
 	"migrations/14_ending.sql",
 }
 
-// rewrites are what a migration does to the rows that are there, where SQL alone
-// cannot, by the name of its file.
+// rewrites holds the migration steps that SQL cannot express, by file name.
 var rewrites = map[string]func(*Tx) error{"migrations/05_sealed.sql": (*Tx).sealRows}
 
 // ErrNewer reports a store, or a copy of one, with a schema that only a newer
 // release supports. Retrying does not help.
 var ErrNewer = errors.New("it was written by a newer release of ace")
 
-// migrate brings the file to the newest schema version. A file of a newer
-// program is refused: it may hold rules that this one would break.
+// migrate upgrades the store to the newest schema version. It refuses a store of
+// a newer release, whose invariants this release might break.
 func (s *Store) migrate(ctx context.Context) error {
 	return s.Update(ctx, func(tx *Tx) error {
 		var version int

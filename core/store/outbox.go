@@ -6,48 +6,49 @@ const (
 	Delivered       = "delivered"
 	Rejected        = "rejected"
 	Expired         = "expired"
-	PendingApproval = "pending_approval" // not in the Outbox yet: its owner has not let it
+	PendingApproval = "pending_approval" // waiting for the owner's approval to enter the Outbox
 )
 
 // OutboxEntry is one message of the Outbox (06#outbox-sender).
 type OutboxEntry struct {
 	MessageID      string
 	Peer           string
-	Content        []byte // canonical private content without its protocol members, nil when it is damaged
+	Content        []byte // canonical private content without protocol members; nil if damaged
 	Type           string
 	ThreadID       string
-	RequestID      string // local idempotency key, "" without
+	RequestID      string // local idempotency key, or ""
 	CreatedAt      int64
 	State          string
 	Attempts       int
-	FirstAttemptAt int64 // 0 before
+	FirstAttemptAt int64 // 0 before the first attempt
 	NextAttemptAt  int64
-	ClaimedUntil   int64  // an attempt is being made until then, or the last one was stopped then, 0: none
-	Prekey         string // of the latest attempt, "" when that encrypted nothing
+	ClaimedUntil   int64  // when the running attempt's claim expires, or when the last was stopped; 0 for none
+	Prekey         string // of the latest attempt; "" if it built no packet
 	PrekeyIsPeer   bool   // that prekey was a peer prekey
-	Relay          string // that accepted it last, "" before
+	Relay          string // that last accepted it, or ""
 	SettledAt      int64  // 0 while pending
 	Abandoned      bool
 	RemoteCode     string
 	LastError      string
-	HeldAt         int64  // when it was written that had to wait for its owner, 0 for any other
-	HeldUntil      int64  // when it is rejected unless its owner has decided, 0 for any other
-	Reason         string // why it does not go on, or how its owner ended it, "" for none
+	HeldAt         int64  // when it was held for approval, or 0
+	HeldUntil      int64  // when it is rejected unless approved, or 0
+	Reason         string // why it is stalled or how its owner ended it, or ""
 	Deadline       int64  // when the sender wants the retries to stop, or 0
-	Damaged        error  // storage_failed with [ErrDamaged] for a content that does not open, else nil
+	Damaged        error  // wraps [ErrDamaged] if the content cannot be decrypted
 }
 
 const outboxColumns = `message_id, peer, sealed, type, thread_id, request_id, created_at, state, attempts, first_attempt_at,
 	next_attempt_at, claimed_until, prekey, prekey_is_peer, relay, settled_at, abandoned, remote_code, last_error,
 	held_at, held_until, reason, deadline`
 
-// LongestDelay is the longest one between two attempts, in seconds
-// (06#outbox-sender). Only a relay asks for more.
+// LongestDelay is the maximum backoff between two attempts, in seconds
+// (06#outbox-sender). Only a relay can ask for more.
 const LongestDelay = 3600
 
-// postponed are the pending entries whose next attempt is further away than that, ?2,
-// at the time ?1, and not because of an attempt that was made by about then: a clock
-// that was ahead has set it. Another process may have made one since the clock was read.
+// postponed matches pending entries that were scheduled by a clock that was
+// ahead. Their next attempt is more than ?2 (LongestDelay) after ?1 (now), and
+// no attempt up to ?1 + ?2 set that time. The margin allows for an attempt that
+// another process made after the clock was read.
 const postponed = `state = 'pending' AND next_attempt_at > ?1 + ?2 AND NOT EXISTS (SELECT 1 FROM attempt
 	WHERE attempt.message_id = outbox.message_id AND attempt.next_attempt_at = outbox.next_attempt_at AND attempt.at <= ?1 + ?2)`
 
@@ -92,8 +93,8 @@ func (tx *Tx) Outbox(messageID string) (OutboxEntry, bool, error) {
 	return tx.oneOutbox("SELECT "+outboxColumns+" FROM outbox WHERE message_id = ?", messageID)
 }
 
-// OutboxWithPrefix returns at most limit entries whose message ID begins with
-// prefix, which has to be made of hex digits and hyphens.
+// OutboxWithPrefix returns at most limit entries whose message ID starts with
+// prefix, which must consist of hex digits and hyphens.
 func (tx *Tx) OutboxWithPrefix(prefix string, limit int) ([]OutboxEntry, error) {
 	return rows(tx, tx.scanOutbox, "SELECT "+outboxColumns+" FROM outbox WHERE message_id >= ? AND message_id < ? ORDER BY message_id LIMIT ?",
 		prefix, prefix+"~", limit)
@@ -115,13 +116,13 @@ func (tx *Tx) OutboxPending(until int64) ([]OutboxEntry, error) {
 	return rows(tx, tx.scanOutbox, selectPending, until)
 }
 
-// Due names a message whose attempt is due.
+// Due identifies a message whose attempt is due.
 type Due struct {
 	MessageID, Peer string
 	ClaimedUntil    int64 // see [OutboxEntry]
 }
 
-// OutboxDue names those of OutboxPending, in their order.
+// OutboxDue is [Tx.OutboxPending] without the content.
 func (tx *Tx) OutboxDue(until int64) ([]Due, error) {
 	return rows(tx, scanDue, selectDue, until)
 }
@@ -151,8 +152,8 @@ func (tx *Tx) OutboxPastDeadline(now int64) ([]OutboxEntry, error) {
 	return rows(tx, tx.scanOutbox, "SELECT "+outboxColumns+" FROM outbox WHERE state = 'pending' AND deadline <> 0 AND deadline <= ?", now)
 }
 
-// RecallOutbox makes those entries due at now whose next attempt a clock has put off
-// that was ahead.
+// RecallOutbox makes entries due at now if a clock that was ahead postponed
+// them.
 func (tx *Tx) RecallOutbox(now int64) error {
 	return tx.run("UPDATE outbox SET next_attempt_at = ?1 WHERE "+postponed, now, LongestDelay)
 }
@@ -167,22 +168,22 @@ func (tx *Tx) OutboxPostponed(now int64) ([]string, error) {
 	return rows(tx, func(r scanner) (id string, err error) { return id, r.Scan(&id) }, "SELECT message_id FROM outbox WHERE "+postponed, now, LongestDelay)
 }
 
-// OutboxAhead returns the message that has not been attempted yet and was queued
-// for the same peer first, "" when that is not before the given one.
+// OutboxAhead returns the oldest unattempted message to peer that was queued
+// before messageID, or "".
 func (tx *Tx) OutboxAhead(peer, messageID string) (ahead string, err error) {
 	_, err = tx.get(`SELECT message_id FROM outbox WHERE peer = ? AND state = 'pending' AND attempts = 0
 		AND seq < (SELECT seq FROM outbox WHERE message_id = ?) ORDER BY seq LIMIT 1`, []any{peer, messageID}, &ahead)
 	return ahead, err
 }
 
-// OutboxHeld returns the entries that wait for their owner and are to be rejected
-// at or before the given time unless he decides, in the order they were written.
+// OutboxHeld returns the entries awaiting approval whose HeldUntil is at or
+// before until, in the order they were written.
 func (tx *Tx) OutboxHeld(until int64) ([]OutboxEntry, error) {
 	return rows(tx, tx.scanOutbox, selectHeld, until)
 }
 
-// Requeue makes an entry that was held the last of the Outbox, as of the given
-// time. The caller saves the rest of it.
+// Requeue moves a held entry to the end of the Outbox and sets its creation
+// time. The caller saves its other fields.
 func (tx *Tx) Requeue(messageID string, createdAt int64) error {
 	return tx.run("UPDATE outbox SET seq = (SELECT max(seq) FROM outbox) + 1, created_at = ? WHERE message_id = ?", createdAt, messageID)
 }
@@ -200,7 +201,7 @@ func (tx *Tx) CountHeld(now int64) (n int, err error) {
 	return n, err
 }
 
-// SaveOutbox writes what changes about an entry. The message itself stays.
+// SaveOutbox writes an entry's mutable fields. The message itself is unchanged.
 func (tx *Tx) SaveOutbox(e OutboxEntry) error {
 	return tx.run(`UPDATE outbox SET state = ?, attempts = ?, first_attempt_at = ?, next_attempt_at = ?, claimed_until = ?, prekey = ?,
 		prekey_is_peer = ?, relay = ?, settled_at = ?, abandoned = ?, remote_code = ?, last_error = ?, reason = ? WHERE message_id = ?`,

@@ -11,11 +11,11 @@ const (
 	OwnCard       DocumentKind = "card"
 )
 
-// Document is an own document as last signed.
+// Document is the latest signed version of one of this identity's documents.
 type Document struct {
 	IssuedAt int64
 	Raw      []byte // canonical JSON
-	Relay    string // the relay that confirmed it, "" before
+	Relay    string // the relay that confirmed it, or ""
 }
 
 // Own returns a document of this identity and whether there is one.
@@ -25,7 +25,7 @@ func (tx *Tx) Own(kind DocumentKind) (Document, bool, error) {
 	return d, ok, err
 }
 
-// SetOwn keeps a document of this identity.
+// SetOwn stores a document of this identity.
 func (tx *Tx) SetOwn(kind DocumentKind, d Document) error {
 	return tx.run("INSERT OR REPLACE INTO own VALUES (?, ?, ?, ?)", string(kind), d.IssuedAt, d.Raw, d.Relay)
 }
@@ -48,8 +48,8 @@ func (tx *Tx) SetRegistration(relay string, r Registration) error {
 	return tx.run("INSERT OR REPLACE INTO registration VALUES (?, ?, ?)", relay, r.Timestamp, r.KELEnd)
 }
 
-// Bind makes the store that of one identity, once. Code: storage_failed when it
-// is that of another.
+// Bind permanently assigns the store to an identity. Code: storage_failed if it
+// belongs to another.
 func (tx *Tx) Bind(aceID string) error {
 	var bound string
 	ok, err := tx.get("SELECT value FROM note WHERE name = 'identity'", nil, &bound)
@@ -64,15 +64,14 @@ func (tx *Tx) Bind(aceID string) error {
 	return nil
 }
 
-// Withdrawn reports whether the owner has taken the identity from its relay for
-// as long as it is not published again (07#registration).
+// Withdrawn reports whether the owner has unregistered the identity and not
+// published it since (07#registration).
 func (tx *Tx) Withdrawn() (bool, error) {
 	value, err := tx.note("withdrawn")
 	return value != "", err
 }
 
-// SetWithdrawn keeps that the owner has, or has not, taken the identity from its
-// relay.
+// SetWithdrawn sets the result of [Tx.Withdrawn].
 func (tx *Tx) SetWithdrawn(withdrawn bool) error {
 	if !withdrawn {
 		return tx.run("DELETE FROM note WHERE name = 'withdrawn'")
@@ -80,16 +79,15 @@ func (tx *Tx) SetWithdrawn(withdrawn bool) error {
 	return tx.setNote("withdrawn", "yes")
 }
 
-// InboxCursor returns the stream ID through which the inbox at a relay was
-// processed when somebody noted it last, "" for none.
+// InboxCursor returns the last saved stream ID for a relay's inbox, or "".
 func (tx *Tx) InboxCursor(relay string) (string, error) { return tx.note("inbox " + relay) }
 
-// SetInboxCursor notes the stream ID of the last entry processed at a relay.
+// SetInboxCursor saves the stream ID of the last entry processed at a relay.
 func (tx *Tx) SetInboxCursor(relay, streamID string) error {
 	return tx.setNote("inbox "+relay, streamID)
 }
 
-// note returns a named text, "" when it is not there.
+// note returns a named text, or "".
 func (tx *Tx) note(name string) (text string, err error) {
 	_, err = tx.get("SELECT value FROM note WHERE name = ?", []any{name}, &text)
 	return text, err

@@ -24,15 +24,15 @@ func (tx *Tx) Pinned() ([]string, error) {
 	return rows(tx, text, "SELECT peer FROM pin ORDER BY peer")
 }
 
-// PinRefreshed returns when a packet last made the pin of peer be refreshed,
-// and false when none did.
+// PinRefreshed returns when a packet last caused a refresh of peer's pin, and
+// whether one ever did.
 func (tx *Tx) PinRefreshed(peer string) (int64, bool, error) {
 	var at int64
 	ok, err := tx.get("SELECT at FROM pin_refresh WHERE peer = ?", []any{peer}, &at)
 	return at, ok, err
 }
 
-// SetPinRefreshed records that a packet made the pin of peer be refreshed.
+// SetPinRefreshed records that a packet caused a refresh of peer's pin.
 func (tx *Tx) SetPinRefreshed(peer string, at int64) error {
 	return tx.run("INSERT INTO pin_refresh VALUES (?, ?) ON CONFLICT DO UPDATE SET at = excluded.at", peer, at)
 }
@@ -54,17 +54,17 @@ func (tx *Tx) SetDescriptor(peer string, raw []byte) error {
 type Card struct {
 	IssuedAt     int64
 	ClaimsDigest string
-	Raw          []byte // canonical JSON, nil where the horizon alone is kept
+	Raw          []byte // canonical JSON, or nil if only the horizon is kept
 }
 
-// Card returns the card kept of a peer and whether there is one.
+// Card returns a peer's stored card and whether there is one.
 func (tx *Tx) Card(peer string) (Card, bool, error) {
 	var c Card
 	ok, err := tx.get("SELECT issued_at, claims_digest, raw FROM card WHERE peer = ?", []any{peer}, &c.IssuedAt, &c.ClaimsDigest, &c.Raw)
 	return c, ok, err
 }
 
-// SetCard keeps a card unless one with a later issuedAt is kept.
+// SetCard stores a card unless the stored one has a later issuedAt.
 func (tx *Tx) SetCard(peer string, c Card) error {
 	return tx.run(`INSERT INTO card VALUES (?, ?, ?, COALESCE(?, x'')) ON CONFLICT DO UPDATE
 		SET issued_at = excluded.issued_at, claims_digest = excluded.claims_digest, raw = excluded.raw
@@ -122,8 +122,7 @@ func (tx *Tx) PeerNamed(name string) (string, error) {
 	return peer, err
 }
 
-// SetName gives a peer the petname, in place of the one it has; "" only takes
-// that away.
+// SetName replaces a peer's petname. An empty name removes it.
 func (tx *Tx) SetName(peer, name string) error {
 	if err := tx.run("DELETE FROM petname WHERE peer = ?", peer); err != nil || name == "" {
 		return err

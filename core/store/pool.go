@@ -16,15 +16,15 @@ const (
 	maxReaders = 4
 )
 
-// pragmas hold on every connection to a file. The timeout is short because
-// patiently repeats: a wait inside SQLite does not end with its context.
+// pragmas apply to every connection to a file. The busy timeout is short because
+// a wait inside SQLite cannot be cancelled; retryBusy repeats it.
 var pragmas = []string{"busy_timeout(50)", "journal_mode(WAL)", "synchronous(FULL)", "foreign_keys(ON)", "secure_delete(ON)"}
 
-// pool are the connections of one kind, for as many goroutines at a time.
+// pool holds connections of one kind and opens them on demand.
 type pool struct {
 	uri, begin string
 	pragmas    []string
-	files      openedFiles // that a further connection has to find
+	files      openedFiles // must be unchanged when another connection opens
 	idle       chan *sqlconn.Conn
 	unopened   chan struct{} // one value for each connection that is not open yet
 	once       sync.Once
@@ -58,7 +58,7 @@ func (p *pool) take(ctx context.Context) (c *sqlconn.Conn, err error) {
 		}
 		return c, nil
 	case <-p.unopened:
-		err := patiently(ctx, func() (err error) {
+		err := retryBusy(ctx, func() (err error) {
 			c, err = p.open()
 			return err
 		})
@@ -105,9 +105,9 @@ func (p *pool) close() {
 	})
 }
 
-// patiently repeats f while another process holds the lock that it needs, until
-// the time for that or ctx is over.
-func patiently(ctx context.Context, f func() error) error {
+// retryBusy repeats f while another process holds the lock, until busyTimeout
+// has passed or ctx is done.
+func retryBusy(ctx context.Context, f func() error) error {
 	err := f()
 	if !sqlconn.IsBusy(err) {
 		return err
@@ -121,12 +121,12 @@ func patiently(ctx context.Context, f func() error) error {
 // rollback ends a transaction that was not committed.
 func rollback(c *sqlconn.Conn) {
 	if c.InTransaction() {
-		_ = c.Command("ROLLBACK") // it is undone all the same when the file is opened again
+		_ = c.Command("ROLLBACK") // on failure, SQLite rolls back at the next open
 	}
 }
 
-// truncateLog empties the write-ahead log and reports whether nobody kept it
-// from that.
+// truncateLog empties the write-ahead log and reports whether it succeeded.
+// Other connections can prevent it.
 func truncateLog(ctx context.Context, c *sqlconn.Conn) (truncated bool, err error) {
 	s, err := c.Prepare("PRAGMA wal_checkpoint(TRUNCATE)")
 	if err != nil {

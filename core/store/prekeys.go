@@ -6,7 +6,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// sealLabel names the one purpose of the subkey that seeds are sealed under.
+// sealLabel is the derivation label of the subkey that seals seeds.
 const sealLabel = "ace/store/prekey/1"
 
 // The slots of a [Prekey].
@@ -27,9 +27,9 @@ type Prekey struct {
 	At        int64 // generated, superseded or last carried, by slot
 }
 
-// Prekeys returns the keys offered to a peer, or with "" the published ones, in
-// the order of their times. Code: storage_failed, also for a seed that the
-// vault key does not open and for a public key that is not the ID's.
+// Prekeys returns the keys offered to peer, or the published ones if peer is "",
+// ordered by At. Code: storage_failed, also if a seed cannot be decrypted or a
+// public key does not match its ID.
 func (tx *Tx) Prekeys(peer string) ([]Prekey, error) {
 	return rows(tx, tx.scanPrekey, "SELECT id, peer, slot, public_key, sealed, at FROM prekey WHERE peer = ? ORDER BY at, rowid", peer)
 }
@@ -74,8 +74,8 @@ func (tx *Tx) PublicPrekeys(peer string) ([]Prekey, error) {
 	return rows(tx, scanPublicPrekey, "SELECT "+prekeyColumns+" FROM prekey WHERE peer = ? ORDER BY at, rowid", peer)
 }
 
-// Prekey returns what is kept about the key with the given ID, without either
-// part of it, and whether there is one.
+// Prekey returns a key's metadata, without PublicKey and Seed, and whether it
+// exists.
 func (tx *Tx) Prekey(id string) (Prekey, bool, error) {
 	k := Prekey{ID: id}
 	ok, err := tx.get("SELECT peer, slot, at FROM prekey WHERE id = ?", []any{id}, &k.Peer, &k.Slot, &k.At)
@@ -106,8 +106,8 @@ func (tx *Tx) DeletePrekey(id string) error {
 	return tx.run("DELETE FROM prekey WHERE id = ?", id)
 }
 
-// DeletePrekeys removes every key but a current one whose time is at or before
-// the given one, as [Tx.DeletePrekey] does.
+// DeletePrekeys is [Tx.DeletePrekey] for all keys, except the current one, whose
+// At is at or before until.
 func (tx *Tx) DeletePrekeys(until int64) error {
 	deleted, err := rows(tx, text, "DELETE FROM prekey WHERE slot <> 'current' AND at <= ? RETURNING id", until)
 	tx.scrub = tx.scrub || len(deleted) > 0
@@ -115,26 +115,26 @@ func (tx *Tx) DeletePrekeys(until int64) error {
 	return err
 }
 
-// HeldPrekey is the peer prekey held of a peer (04#peer-prekeys).
+// HeldPrekey is the peer prekey received from a peer (04#peer-prekeys).
 type HeldPrekey struct {
 	PublicKey []byte // 1216 bytes
 	Timestamp int64  // of the packet that carried it
 	Pin       string // hash of the peer's last pinned event it was authenticated under
 }
 
-// HeldPrekey returns the key held of a peer and whether there is one.
+// HeldPrekey returns the key received from a peer and whether there is one.
 func (tx *Tx) HeldPrekey(peer string) (HeldPrekey, bool, error) {
 	var h HeldPrekey
 	ok, err := tx.get("SELECT public_key, timestamp, pin FROM held_prekey WHERE peer = ?", []any{peer}, &h.PublicKey, &h.Timestamp, &h.Pin)
 	return h, ok, err
 }
 
-// SetHeldPrekey holds a key, in place of the peer's earlier one.
+// SetHeldPrekey stores a peer's key and replaces its earlier one.
 func (tx *Tx) SetHeldPrekey(peer string, h HeldPrekey) error {
 	return tx.run("INSERT OR REPLACE INTO held_prekey VALUES (?, ?, ?, ?)", peer, h.PublicKey, h.Timestamp, h.Pin)
 }
 
-// DropHeldPrekey forgets the key held of a peer.
+// DropHeldPrekey deletes the key received from a peer.
 func (tx *Tx) DropHeldPrekey(peer string) error {
 	return tx.run("DELETE FROM held_prekey WHERE peer = ?", peer)
 }
@@ -145,6 +145,6 @@ func sealKey(vaultKey *suite.Seed) []byte {
 	return suite.Subkey(key, sealLabel)
 }
 
-// rowIdentity is what a sealed seed is bound to: moved to another row, it does
-// not open.
+// rowIdentity binds a sealed seed to its row, so that it cannot be decrypted in
+// another.
 func rowIdentity(k Prekey) []byte { return wire.EncodePayload("prekey", k.Peer, k.ID) }

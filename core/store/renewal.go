@@ -1,8 +1,11 @@
 package store
 
-// Renewal selects the admitted peers of whom a permit is held that has not ended at Now,
-// who were issued none after IssuedBy, and who have left a request unanswered (see
-// [Tx.SetUnanswered]) or with whom a permit of either direction ends by EndsBy.
+// Renewal selects the admitted peers whose permits need renewal. A peer matches
+// if all of these are true:
+//   - The permit held from it is unexpired at Now.
+//   - Its latest permit from this identity was issued at or before IssuedBy.
+//   - It has left a request unanswered (see [Tx.SetUnanswered]), or a permit in
+//     either direction expires by EndsBy.
 type Renewal struct{ Now, IssuedBy, EndsBy int64 }
 
 const (
@@ -26,12 +29,12 @@ func (tx *Tx) ContactDueARenewal(peer string, r Renewal) (bool, error) {
 	return tx.get(selectRenewal, []any{r.Now, r.IssuedBy, r.EndsBy, peer}, new(int))
 }
 
-// SetUnanswered notes that a relay has taken a request for a peer, if that is admitted.
+// SetUnanswered records that a relay accepted a request for an admitted peer.
 func (tx *Tx) SetUnanswered(peer string) error {
 	return tx.run("UPDATE contact SET unanswered = 1 WHERE peer = ? AND state = 'admitted'", peer)
 }
 
-// ClearUnanswered takes back what [Tx.SetUnanswered] noted.
+// ClearUnanswered undoes [Tx.SetUnanswered].
 func (tx *Tx) ClearUnanswered(peer string) error {
 	return tx.run("UPDATE contact SET unanswered = 0 WHERE peer = ? AND unanswered = 1", peer)
 }

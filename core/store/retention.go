@@ -1,13 +1,14 @@
 package store
 
-// What one call of [Tx.DeleteHandled] looks at and removes at most, so that other
-// writers need not wait long for it. One message may be larger.
+// These limit the rows that one [Tx.DeleteHandled] scans and the bytes that it
+// removes, so that other writers are not blocked for long. The last message may
+// exceed the byte limit.
 const (
 	retentionRows  = 500
 	retentionBytes = 4 << 20
 )
 
-// inHistory says that a message is in the history of a thread that is kept.
+// inHistory is true for a message that a stored thread refers to.
 const inHistory = `EXISTS (SELECT 1 FROM thread_entry AS e WHERE e.message_id = m.message_id AND e.peer = m.peer AND e.sender = m.peer)`
 
 const (
@@ -16,25 +17,24 @@ const (
 	countHandled = `SELECT count(*) FROM message AS m WHERE handled <> 0 AND received_at <= ? AND NOT ` + inHistory
 )
 
-// HandledPlace is a place among the handled messages, in the order in which they
-// came. The zero value is before all of them.
+// HandledPlace is a cursor over the handled messages in order of arrival. The
+// zero value is the start.
 type HandledPlace struct{ receivedAt, seq int64 }
 
-// handledMessage is a message that is handled.
+// handledMessage is a candidate for deletion.
 type handledMessage struct {
 	place   HandledPlace
 	bytes   int64
-	history bool // of a thread
+	history bool // a thread refers to it
 }
 
 func scanHandled(r scanner) (m handledMessage, err error) {
 	return m, r.Scan(&m.place.receivedAt, &m.place.seq, &m.bytes, &m.history)
 }
 
-// DeleteHandled removes some of the handled messages behind a place that were
-// received at or before the given time, but for those in the history of a thread,
-// and moves the place behind what it has looked at. It returns how many went, and
-// whether there may be more behind the place.
+// DeleteHandled removes a batch of the handled messages that were received at or
+// before until, except those in a thread's history. It starts after at and
+// advances it. It returns how many it removed and whether more may remain.
 func (tx *Tx) DeleteHandled(until int64, at *HandledPlace) (removed int64, more bool, err error) {
 	list, err := rows(tx, scanHandled, selectHandled, until, at.receivedAt, at.seq, retentionRows)
 	if err != nil {

@@ -8,9 +8,9 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// ErrDamaged is in the chain of the error, storage_failed, that a row has in its
-// member Damaged: what was written in it does not open. It was altered, copied
-// there from another row, or sealed under another vault key.
+// ErrDamaged is wrapped, with code storage_failed, in the Damaged field of a row
+// that cannot be decrypted. The row was altered, copied from another row, or
+// sealed under another vault key.
 var ErrDamaged = errors.New("cannot be decrypted with the vault key")
 
 // The tables with sealed bodies, by their names in the schema.
@@ -23,9 +23,9 @@ const (
 	draftTable    = "draft"
 )
 
-// bodyKeys seal what people wrote, by table, each under a subkey of its own of
-// the vault key (agentlink-messages, At rest on your node). They are derived once for an
-// open store.
+// bodyKeys holds the keys that seal message content, one subkey of the vault key
+// per table (agentlink-messages, At rest on your node). They are derived when
+// the store is opened.
 type bodyKeys map[string]*suite.SealKey
 
 func newBodyKeys(vaultKey *suite.Seed) (bodyKeys, error) {
@@ -44,14 +44,14 @@ func newBodyKeys(vaultKey *suite.Seed) (bodyKeys, error) {
 	return keys, nil
 }
 
-// sealBody seals what was written in a row. It opens in that row alone: of that
-// table, with that peer and that message ID, "" where the table has none.
+// sealBody encrypts a body and binds it to its table, peer and message ID. The
+// ID is "" if the table has none.
 func (tx *Tx) sealBody(table, peer, messageID string, body []byte) []byte {
 	return tx.store.bodies[table].Seal(body, wire.EncodePayload(table, peer, messageID))
 }
 
-// openBody opens what sealBody sealed, in its memory. The failure names the row
-// and is that of the row, not of the query: others are still to be read.
+// openBody decrypts the result of sealBody in place. Its error names the row.
+// Callers store it in the row's Damaged field and continue with other rows.
 func (tx *Tx) openBody(table, peer, messageID string, sealed []byte) (body []byte, damaged error) {
 	body, err := tx.store.bodies[table].Open(sealed, wire.EncodePayload(table, peer, messageID))
 	switch {

@@ -10,12 +10,12 @@ import (
 // sealingBatch is how many rows the migration has in memory at a time.
 const sealingBatch = 200
 
-// tracesLeft names the counter that is there from the sealing of rows that were
-// in the clear until nothing of them is left in the files.
+// tracesLeft names a counter that exists while plaintext from before the sealing
+// migration may remain in the files.
 const tracesLeft = "traces_left"
 
-// unsealed are the tables with rows in the clear in a store of before schema 5,
-// with the statements that read a batch of them and seal one.
+// unsealed lists the tables that held plaintext before schema 5, with the
+// statements that read a batch and seal one row.
 var unsealed = [...]struct{ table, batch, seal string }{
 	{messageTable, "SELECT seq, peer, message_id, sealed FROM message WHERE seq > ? ORDER BY seq LIMIT ?", "UPDATE message SET sealed = ? WHERE seq = ?"},
 	{outboxTable, "SELECT seq, peer, message_id, sealed FROM outbox WHERE seq > ? ORDER BY seq LIMIT ?", "UPDATE outbox SET sealed = ? WHERE seq = ?"},
@@ -33,9 +33,8 @@ func scanClearRow(r scanner) (c clearRow, err error) {
 	return c, r.Scan(&c.seq, &c.peer, &c.messageID, &c.body)
 }
 
-// sealRows seals the rows that a program of before schema 5 has written. It is
-// part of the migration's one transaction: a store has all of them sealed or
-// none.
+// sealRows seals the rows written before schema 5. It runs in the migration's
+// transaction, so either all rows are sealed or none.
 func (tx *Tx) sealRows() error {
 	for _, t := range unsealed {
 		for last := int64(0); ; {
@@ -57,15 +56,15 @@ func (tx *Tx) sealRows() error {
 	return tx.setCounter(tracesLeft, 1)
 }
 
-// vacuumInMemory bounds the size of a store, in bytes, that is rebuilt with
-// memory alone. Of a larger one SQLite keeps the copy in a nameless file of the
-// system's temporary folder, in which bodies are sealed already.
+// vacuumInMemory is the size of the largest store that is rebuilt in memory, in
+// bytes. For a larger one, SQLite uses an unlinked temporary file. Bodies are
+// already sealed by then.
 const vacuumInMemory = 64 << 20
 
-// rebuild writes the file again once after rows were sealed, and reports whether it
-// did: secure_delete clears what is deleted, but not what SQLite left in unused
-// parts of pages when it moved rows. What is interrupted is done again at the
-// next opening, and so is what another process keeps from being done.
+// rebuild vacuums the store once after the sealing migration, and reports
+// whether it did. secure_delete clears deleted rows, but not the copies that
+// SQLite leaves in unused parts of pages when it moves rows. If rebuild is
+// interrupted or blocked by another process, the next Open repeats it.
 func (s *Store) rebuild(ctx context.Context) (done bool, err error) {
 	c, err := s.writer.take(ctx)
 	if err != nil {
@@ -76,15 +75,15 @@ func (s *Store) rebuild(ctx context.Context) (done bool, err error) {
 	if _, due, err := tx.counter(tracesLeft); err != nil || !due {
 		return false, err
 	}
-	err = patiently(ctx, tx.vacuum)
+	err = retryBusy(ctx, tx.vacuum)
 	if sqlconn.IsBusy(err) {
 		return false, nil
 	}
 	return err == nil, err
 }
 
-// tracesGone notes that nothing is left of rows in the clear: the file is written
-// again and its log is empty.
+// tracesGone records that no plaintext remains: the file is rebuilt and its log
+// is empty.
 func (tx *Tx) tracesGone() error {
 	return tx.run("DELETE FROM counter WHERE name = ?", tracesLeft)
 }

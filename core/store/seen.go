@@ -15,7 +15,7 @@ func (tx *Tx) SeenHorizon() (int64, bool, error) { return tx.counter("seen_horiz
 // SetSeenHorizon sets H.
 func (tx *Tx) SetSeenHorizon(h int64) error { return tx.setCounter("seen_horizon", h) }
 
-// HasHistory reports whether any packet was ever taken in.
+// HasHistory reports whether any packet was ever accepted.
 func (tx *Tx) HasHistory() (bool, error) {
 	var one int
 	return tx.get(`SELECT 1 WHERE EXISTS (SELECT 1 FROM seen) OR EXISTS (SELECT 1 FROM message) OR EXISTS (SELECT 1 FROM withheld)
@@ -28,28 +28,28 @@ func (tx *Tx) HasSeen(peer, messageID string) (bool, error) {
 	return tx.get("SELECT 1 FROM seen WHERE message_id = ? AND peer = ?", []any{messageID, peer}, &one)
 }
 
-// SeenWithPrefix returns at most limit entries whose message ID begins with prefix,
-// which has to be made of hex digits and hyphens, of one sender or, when peer is "",
-// of any.
+// SeenWithPrefix returns at most limit entries from peer, or from anyone if peer
+// is "", whose message ID starts with prefix. prefix must consist of hex digits
+// and hyphens.
 func (tx *Tx) SeenWithPrefix(prefix, peer string, limit int) ([]Seen, error) {
 	return rows(tx, scanSeen, `SELECT timestamp, peer, message_id FROM seen WHERE message_id >= ?1 AND message_id < ?2 AND (?3 = '' OR peer = ?3)
 		ORDER BY message_id, peer LIMIT ?4`, prefix, prefix+"~", peer, limit)
 }
 
-// SeenState is what decides about a message of one sender, in one look.
+// SeenState holds the deduplication state for one sender, read in one query.
 type SeenState struct {
-	Started          bool  // H is there
+	Started          bool  // H is set
 	Horizon          int64 // H
 	Entries          int64
 	Earliest         int64 // smallest timestamp of an entry, 0 for none
 	OfSender         int64 // entries of the sender
-	EarliestOfSender int64 // of them, 0 for none
+	EarliestOfSender int64 // smallest timestamp of the sender's entries, 0 for none
 	HasSenderHorizon bool
 	SenderHorizon    int64 // H[sender]
-	SenderHorizons   bool  // there is one of any sender
+	SenderHorizons   bool  // at least one sender has a horizon
 }
 
-// SeenState returns how things stand for a sender.
+// SeenState returns the state for a sender.
 func (tx *Tx) SeenState(peer string) (SeenState, error) {
 	var s SeenState
 	_, err := tx.get(`SELECT EXISTS (SELECT 1 FROM counter WHERE name = 'seen_horizon'),
@@ -62,7 +62,7 @@ func (tx *Tx) SeenState(peer string) (SeenState, error) {
 	return s, err
 }
 
-// AddSeen inserts an entry of the sender that s is about, and counts it in s.
+// AddSeen inserts an entry and updates s, which must be its sender's state.
 func (tx *Tx) AddSeen(e Seen, s *SeenState) error {
 	if err := tx.run("INSERT INTO seen VALUES (?, ?, ?)", e.Peer, e.Timestamp, e.MessageID); err != nil {
 		return err
@@ -87,7 +87,7 @@ func (tx *Tx) countSeen(e Seen, s *SeenState) (err error) {
 	} else {
 		err = tx.run("UPDATE seen_sender SET entries = entries + 1 WHERE peer = ?", e.Peer)
 	}
-	if err == nil && s.OfSender > 0 && e.Timestamp < s.EarliestOfSender { // seldom: it is in an index
+	if err == nil && s.OfSender > 0 && e.Timestamp < s.EarliestOfSender { // a separate, rare update, because the column is indexed
 		err = tx.run("UPDATE seen_sender SET earliest = ? WHERE peer = ?", e.Timestamp, e.Peer)
 	}
 	if err != nil {
@@ -203,7 +203,8 @@ func (tx *Tx) RaiseSenderHorizon(peer string, h int64) (int64, error) {
 	return h, tx.addSenderHorizons(1)
 }
 
-// addSenderHorizons keeps the count of them: there may be as many as entries.
+// addSenderHorizons updates the cached count of sender horizons, which can be as
+// large as the number of entries.
 func (tx *Tx) addSenderHorizons(n int64) error {
 	return tx.run("UPDATE counter SET value = value + ? WHERE name = 'sender_horizons'", n)
 }

@@ -7,28 +7,26 @@ import (
 	"github.com/ace-toolkit/ace/core/sqlconn"
 )
 
-// snapshotRules make a copy of a store safe to go on from. What was open at the
-// time of the copy may have been decided since by the installation it was taken
-// from:
+// snapshotRules make a copy of a store safe to restore. The original
+// installation may have continued after the copy was taken.
+//   - The copy has no seeds, even sealed ones. Seeds are deleted on schedule for
+//     forward secrecy (04#prekey, 04#peer-prekeys), and a copy would outlive
+//     them. Packets for them get unknown_prekey, and their senders switch to the
+//     next published prekey. Publishing it marks the contacts, because some
+//     packets get no receipt (see [Tx.SetPrekeyLost]).
+//   - The copy has no peer prekeys, which their issuers may have deleted
+//     (04#peer-prekeys).
+//   - Pending and held messages expire and are not retried. They may since have
+//     been delivered, approved or abandoned, and a receiver deduplicates only
+//     for a limited time (06#deduplication). Their outcome is unknown until a
+//     receipt arrives (06#outbox-sender).
+//   - The registration, documents and block decisions are submitted again. The
+//     relay reports which block revisions are outdated (05#blocks).
+//   - The retry counts of inbox entries restart.
 //
-//   - No seed is in a copy, sealed or not: seeds are deleted on time so that past
-//     packets stay closed (04#prekey, 04#peer-prekeys), and a copy would outlive
-//     them. Packets to them are answered with unknown_prekey, and their senders
-//     take the prekey that is published next. Whoever publishes it marks the
-//     contacts that send what has no answer (see [Tx.SetPrekeyLost]).
-//   - No key of a peer is held: its issuer may have deleted it (04#peer-prekeys).
-//   - No message is sent again by itself, nor one that was held. Its receipt may
-//     have come since, the owner may have let it go or given it up, and a receiver
-//     remembers it for a limited time only (06#deduplication). It is expired, which
-//     says that its outcome is unknown until a receipt tells (06#outbox-sender).
-//   - What was published is published again, and the registration made again. So
-//     are block decisions, with their revisions: the relay says which are no
-//     longer the last (05#blocks).
-//   - Entries of an inbox are counted again.
-//
-// All else stays. The seen store knows what was taken in before the copy; what
-// was taken in later may come again, as 05#admission-recovery has it for a store
-// that is lost.
+// Everything else is kept. The seen store covers packets from before the copy.
+// Later ones may be delivered again, as 05#admission-recovery describes for a
+// lost store.
 var snapshotRules = [...]string{
 	"DELETE FROM prekey",
 	"DELETE FROM held_prekey",
@@ -41,9 +39,9 @@ var snapshotRules = [...]string{
 const expireInSnapshot = `UPDATE outbox SET state = 'expired', abandoned = 1, settled_at = ?, claimed_until = 0,
 	last_error = 'not attempted again after a backup' WHERE state IN ('pending', 'pending_approval')`
 
-// Snapshot copies the store into an empty file at path, as it stands at one
-// moment, and makes the copy safe to go on from (see snapshotRules). Others may
-// use the store meanwhile. Codes: lock_busy, storage_failed.
+// Snapshot writes a consistent copy of the store into an empty file at path and
+// applies snapshotRules to it. The store can be used concurrently. Codes:
+// lock_busy, storage_failed.
 func (s *Store) Snapshot(ctx context.Context, path string, now int64) error {
 	if err := s.vacuumInto(ctx, path); err != nil {
 		return err
@@ -72,7 +70,7 @@ func (s *Store) vacuumInto(ctx context.Context, path string) error {
 	}
 	defer s.writer.give(c)
 	tx := &Tx{ctx: ctx, conn: c, store: s}
-	return patiently(ctx, func() error { return tx.run("VACUUM INTO ?", path) })
+	return retryBusy(ctx, func() error { return tx.run("VACUUM INTO ?", path) })
 }
 
 // Contents is what a snapshot holds.
@@ -80,8 +78,8 @@ type Contents struct {
 	Messages, Outgoing int64
 }
 
-// CheckSnapshot checks a snapshot to the last page: that it is whole, of a
-// version that this program knows, that of the identity, and without seeds. It
+// CheckSnapshot checks that a snapshot is intact, has a supported schema
+// version, belongs to aceID and contains no seeds. It reads every page and
 // changes nothing. Code: storage_failed.
 func CheckSnapshot(ctx context.Context, path, aceID string) (c Contents, err error) {
 	conn, err := sqlconn.Open(sqlconn.FileURI(path), coded, "query_only(ON)")

@@ -1,16 +1,15 @@
 // Package store is the endpoint's durable state: one SQLite file that only its
 // owner can read.
 //
-// It knows bytes and scalars, not meanings: what a row says, and when it may
-// change, is known by the packages above, which work in transactions of
-// [Store.Update] and [Store.View]. SQL text is found here alone. Prekey seeds
-// and what people wrote are sealed before they reach a row (see prekeys.go and
-// seal.go), and what was deleted is gone from the files after [Store.Scrub].
+// The package contains all of the endpoint's SQL, but no protocol rules. Higher
+// packages apply those within [Store.Update] and [Store.View]. Prekey seeds and
+// message content are encrypted before they are stored (see prekeys.go and
+// seal.go). [Store.Scrub] removes deleted data from the files.
 //
-// Several processes may open one store. A writer waits its turn for a few
-// seconds and then fails with lock_busy; every other failure is storage_failed.
-// The receive role is held by one process at a time ([Store.LockReceive]). A
-// store of no path is in memory and gone when it closes.
+// Several processes may open one store. A writer waits a few seconds for the
+// lock and then fails with lock_busy; every other failure is storage_failed. One
+// process at a time holds the receive role ([Store.LockReceive]). A store
+// without a path is kept in memory until it is closed.
 package store
 
 import (
@@ -36,23 +35,25 @@ type Store struct {
 	writer  *pool
 	reader  *pool
 	watcher *pool       // one connection, for Revision
-	scrub   atomic.Bool // rows were deleted whose bytes have to leave the files
-	held    atomic.Bool // the receive role of a store in memory is
+	scrub   atomic.Bool // deleted rows still have to be removed from the files
+	held    atomic.Bool // an in-memory store's receive role is taken
 	closed  atomic.Bool
 	keys    keyring
 
-	auditBounds atomic.Pointer[AuditBounds] // nil: the usual ones
+	auditBounds atomic.Pointer[AuditBounds] // nil means the defaults
 
-	handled int64 // rows that the writer has changed for handlers; it is the writer's
+	unversioned int64 // rows changed by Tx.unversioned; guarded by the writer connection
 }
 
-// Open opens the store at path, making it and its folder when they are not
-// there. The folder has to be 0700 and the file 0600, both owned by the user.
-// The vault key, which is not kept, seals prekey seeds, message bodies, contents
-// of the Outbox and contact requests. A store of an older program is brought up
-// to date, and nothing that it had in the clear is left. Without a path ("") the
-// store is in memory: for tests, and for agents that keep nothing. Codes:
-// storage_failed, including [ErrEmptied], and lock_busy.
+// Open opens the store at path, and creates it and its folder if necessary. The
+// folder must have mode 0700 and the file 0600, both owned by the user. An empty
+// path opens an in-memory store, for tests and temporary agents.
+//
+// Subkeys of vaultKey encrypt prekey seeds, message bodies, Outbox content and
+// contact requests; vaultKey itself is not retained. A store of an earlier
+// release is migrated, and its plaintext is erased.
+//
+// Codes: storage_failed, including [ErrEmptied], and lock_busy.
 func Open(ctx context.Context, path string, vaultKey *suite.Seed) (*Store, error) {
 	if path == "" {
 		return openMemory(ctx, vaultKey)
@@ -91,20 +92,20 @@ func Open(ctx context.Context, path string, vaultKey *suite.Seed) (*Store, error
 	return s, nil
 }
 
-// prepareFile makes the folder and an empty file where there is none, and
-// checks that nobody but the owner can reach them. SQLite gives the files beside
-// the database its mode, and takes them as it finds them.
+// prepareFile creates the folder and an empty file if necessary, and checks that
+// only the owner can access them. SQLite creates its sidecar files with the
+// database's mode, but does not check existing ones.
 func prepareFile(path string) error {
 	if err := ownerfile.EnsureDir(filepath.Dir(path)); err != nil {
 		return err
 	}
-	for _, beside := range []string{"", "-wal", "-shm"} {
-		if err := ownerfile.CheckFile(path + beside); err != nil {
+	for _, suffix := range []string{"", "-wal", "-shm"} {
+		if err := ownerfile.CheckFile(path + suffix); err != nil {
 			return err
 		}
 	}
-	// One that is there is SQLite's alone to open: closing any descriptor of a file drops
-	// all locks that this process has on it.
+	// Only SQLite may open an existing file: closing any descriptor of a file
+	// drops all of this process's locks on it.
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
 	if errors.Is(err, os.ErrExist) {
 		return nil
@@ -117,9 +118,9 @@ func prepareFile(path string) error {
 
 const receiveLockSuffix = "-receive.lock"
 
-// LockReceive takes the receive role of this store, which one process has at a
-// time, and leaves command and now, in Unix seconds, for others to read. Call
-// release at the end. Codes: lock_busy, which names the holder, and
+// LockReceive acquires the store's receive role, which one process holds at a
+// time. It records command and now, in Unix seconds, for other processes. The
+// caller must call release. Codes: lock_busy, which names the holder, and
 // storage_failed.
 func (s *Store) LockReceive(command string, now int64) (release func() error, err error) {
 	if s.path == "" {
@@ -149,7 +150,7 @@ func (s *Store) prepare(ctx context.Context) error {
 		return err
 	}
 	s.reader.files, s.watcher.files = s.files, s.files
-	// A process that ended before its Scrub may have left deleted bytes behind.
+	// A process that exited before its Scrub may have left deleted bytes behind.
 	s.scrub.Store(true)
 	if err := s.Scrub(ctx); err != nil || !rebuilt || s.scrub.Load() {
 		return err
@@ -157,13 +158,13 @@ func (s *Store) prepare(ctx context.Context) error {
 	return s.Update(ctx, (*Tx).tracesGone)
 }
 
-// Close scrubs and closes the store, when the transactions under way have ended.
+// Close waits for running transactions, then scrubs and closes the store.
 func (s *Store) Close() error {
 	if s.closed.Swap(true) {
 		return nil
 	}
 	if s.logLeftBehind() {
-		s.scrub.Store(true) // which moves it into the file that is open
+		s.scrub.Store(true) // checkpoints the log into the open file
 	}
 	err := s.Scrub(context.Background())
 	s.watcher.close()
@@ -174,9 +175,9 @@ func (s *Store) Close() error {
 	return err
 }
 
-// Update runs f in a transaction that may write and commits it unless f fails.
-// An error of f is returned as it is; what f changed is then undone. Nothing is
-// committed to files that are gone ([ErrGone]).
+// Update runs f in a write transaction and commits it. If f fails, Update rolls
+// back and returns that error unchanged. It does not commit if the files were
+// removed or replaced ([ErrGone]).
 func (s *Store) Update(ctx context.Context, f func(*Tx) error) error {
 	return s.run(ctx, s.writer, func(tx *Tx) error {
 		if err := f(tx); err != nil {
@@ -198,30 +199,29 @@ func (s *Store) Update(ctx context.Context, f func(*Tx) error) error {
 	})
 }
 
-// View runs f in a transaction that sees one state of the store.
+// View runs f in a read transaction with a consistent snapshot.
 func (s *Store) View(ctx context.Context, f func(*Tx) error) error {
 	return s.run(ctx, s.reader, f)
 }
 
-// run runs f in a transaction, and undoes what f has not committed.
+// run runs f in a transaction, and rolls back unless f commits.
 func (s *Store) run(ctx context.Context, p *pool, f func(*Tx) error) error {
 	c, err := p.take(ctx)
 	if err != nil {
 		return failed(ctx, err)
 	}
 	defer p.give(c)
-	if err := patiently(ctx, func() error { return c.Command(p.begin) }); err != nil {
+	if err := retryBusy(ctx, func() error { return c.Command(p.begin) }); err != nil {
 		return failed(ctx, err)
 	}
 	defer rollback(c)
 	return f(&Tx{ctx: ctx, conn: c, store: s, writes: p == s.writer})
 }
 
-// Scrub empties the write-ahead log when seeds or messages were deleted since the
-// last time, so that their sealed bytes are in no file: secure_delete clears the
-// pages of the database, but the log keeps the old ones until it is truncated.
-// A reader of another process can keep it from that; the next Scrub tries
-// again. Code: storage_failed.
+// Scrub truncates the write-ahead log if seeds or messages were deleted since
+// the last call. secure_delete clears the database's pages, but the log keeps
+// old copies until it is truncated. If a reader in another process prevents
+// that, the next Scrub retries. Code: storage_failed.
 func (s *Store) Scrub(ctx context.Context) error {
 	if s.path == "" || !s.scrub.Load() {
 		return nil
@@ -243,7 +243,7 @@ func (s *Store) Scrub(ctx context.Context) error {
 	return nil
 }
 
-// failed gives err its code, unless it is the end of the caller's context.
+// failed gives err its code, or returns ctx's error if ctx is done.
 func failed(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() != nil {
 		return ctx.Err()

@@ -6,7 +6,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Thread is what the rules of a profile keep of a thread (08#profile-rules).
+// Thread is the stored state of a profile's thread (08#profile-rules).
 type Thread struct {
 	Profile  string
 	Peer     string
@@ -47,8 +47,8 @@ func (tx *Tx) Thread(profile, peer, threadID string) (Thread, bool, error) {
 	return t, ok, err
 }
 
-// Threads returns the threads of a profile with a peer, or with all of them when
-// peer is "", the one with the oldest head first.
+// Threads returns a profile's threads with peer, or with anyone if peer is "",
+// ordered by HeadAt.
 func (tx *Tx) Threads(profile, peer string) ([]Thread, error) {
 	query, args := "SELECT "+threadColumns+" FROM thread WHERE profile = ?", []any{profile}
 	if peer != "" {
@@ -63,8 +63,8 @@ func (tx *Tx) ThreadPeers(profile, threadID string) ([]string, error) {
 	return rows(tx, text, "SELECT peer FROM thread WHERE profile = ? AND thread_id = ? ORDER BY peer", profile, threadID)
 }
 
-// ThreadEntries returns the last n entries of a thread, 0 being all, the newest
-// first.
+// ThreadEntries returns the last n entries of a thread, newest first. An n of 0
+// means all.
 func (tx *Tx) ThreadEntries(profile, peer, threadID string, n int) ([]ThreadEntry, error) {
 	if n == 0 {
 		n = -1
@@ -89,8 +89,7 @@ func (tx *Tx) HasThreadEntry(profile, peer, sender, messageID string) (bool, err
 		[]any{profile, peer, sender, messageID}, &one)
 }
 
-// SaveThread writes a thread whose history has e as its last entry, the one
-// numbered t.Entries.
+// SaveThread writes a thread and appends e as its entry number t.Entries.
 func (tx *Tx) SaveThread(t Thread, e ThreadEntry) error {
 	err := tx.run("INSERT INTO thread ("+threadColumns+`) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE
 		SET state = excluded.state, final = excluded.final, sent = excluded.sent, entries = excluded.entries, head_at = excluded.head_at`,
@@ -102,19 +101,19 @@ func (tx *Tx) SaveThread(t Thread, e ThreadEntry) error {
 		t.Profile, t.Peer, t.ThreadID, t.Entries, e.Type, e.MessageID, e.Timestamp, e.Sender)
 }
 
-// DeleteThreads deletes the threads of a profile whose last entry is from before
-// the given time and which are final, or on which this identity has neither sent
-// nor queued anything. It returns how many went.
+// DeleteThreads deletes a profile's threads whose last entry is older than
+// before, if they are final or this identity has neither sent nor queued
+// anything on them. It returns how many it deleted.
 func (tx *Tx) DeleteThreads(profile string, before int64) (int64, error) {
 	return tx.exec(`DELETE FROM thread WHERE profile = ? AND head_at < ? AND (final = 1 OR sent = 0)
 		AND (final = 1 OR NOT EXISTS (SELECT 1 FROM outbox AS o
 			WHERE o.peer = thread.peer AND o.thread_id = thread.thread_id AND o.thread_id <> ''))`, profile, before)
 }
 
-// PendingOn returns the ID of a message of one of the given types that was queued
-// for a peer on a thread and has no outcome, "" when there is none. Messages first
-// attempted at or before the given time do not count. That time is the present minus
-// OFFLINE_WINDOW_SECONDS, and messages past their deadline do not count either.
+// PendingOn returns the ID of a pending message to peer on a thread with one of
+// the given types, or "". until is the current time minus
+// OFFLINE_WINDOW_SECONDS. Messages that were first attempted at or before until,
+// or are past their deadline, are ignored.
 func (tx *Tx) PendingOn(peer, threadID string, types []string, until int64) (string, error) {
 	if len(types) == 0 {
 		return "", nil
@@ -130,10 +129,10 @@ func (tx *Tx) PendingOn(peer, threadID string, types []string, until int64) (str
 	return messageID, err
 }
 
-// HeldMessage names a message that waits for its owner.
+// HeldMessage identifies a message that is awaiting approval.
 type HeldMessage struct{ MessageID, Type string }
 
-// HeldOn returns the messages for a peer on a thread that wait for their owner, in
+// HeldOn returns the messages to peer on a thread that are awaiting approval, in
 // the order they were written.
 func (tx *Tx) HeldOn(peer, threadID string) ([]HeldMessage, error) {
 	return rows(tx, func(r scanner) (h HeldMessage, err error) { return h, r.Scan(&h.MessageID, &h.Type) },
@@ -141,10 +140,9 @@ func (tx *Tx) HeldOn(peer, threadID string) ([]HeldMessage, error) {
 		ORDER BY +seq`, peer, threadID)
 }
 
-// PendingOf returns the threads for which messages of a type were queued that have
-// no outcome, oldest first: their peers and IDs, the sender local as the opener, and
-// when the message was queued as the head's time. Messages first attempted at or
-// before the given time do not count, as for [Tx.PendingOn].
+// PendingOf returns a Thread for each pending message of a type, oldest first.
+// It sets only Peer, ThreadID, Opener (to local) and HeadAt (to the time of
+// queueing). until is as for [Tx.PendingOn].
 func (tx *Tx) PendingOf(messageType, local string, until int64) ([]Thread, error) {
 	scan := func(r scanner) (t Thread, err error) {
 		t.Opener = local

@@ -6,9 +6,8 @@ import (
 	"github.com/ace-toolkit/ace/core/sqlconn"
 )
 
-// Tx is one transaction. It is valid only inside the function it was given to,
-// and of use to the goroutine of that alone. It does nothing more once the
-// context it was begun with has ended.
+// Tx is one transaction. It is valid only during the function that received it
+// and is not safe for concurrent use. Its methods fail once its context is done.
 type Tx struct {
 	ctx         context.Context
 	conn        *sqlconn.Conn
@@ -18,18 +17,18 @@ type Tx struct {
 	deletedKeys []string // prekeys whose rows it has deleted
 }
 
-// Version names a state of the store, as a writing transaction sees it. Two that
-// are equal name the same one, but for what is the handlers' (see [Tx.aside]); the same
-// state may have several.
+// Version identifies a state of the store as seen by a write transaction. Equal
+// versions mean the same state, except for changes made in [Tx.unversioned]. One
+// state may have several versions.
 type Version struct {
-	others int64 // what other connections have committed, by a number of SQLite's
-	own    int64 // rows that this one has changed
+	others int64 // SQLite's data_version, which covers other connections
+	own    int64 // rows changed by this connection
 }
 
-// Version returns that of the store as tx has it, its own changes included.
+// Version returns the store's version, including the changes of tx.
 func (tx *Tx) Version() (v Version, err error) {
 	_, err = tx.get("PRAGMA data_version", nil, &v.others)
-	v.own = tx.conn.TotalChanges() - tx.store.handled
+	v.own = tx.conn.TotalChanges() - tx.store.unversioned
 	return v, err
 }
 
@@ -64,13 +63,13 @@ func (tx *Tx) exec(query string, args ...any) (int64, error) {
 	return tx.conn.Changes(), nil
 }
 
-// run is exec for callers that do not count.
+// run is exec without the row count.
 func (tx *Tx) run(query string, args ...any) error {
 	_, err := tx.exec(query, args...)
 	return err
 }
 
-// script runs statements without parameters that are not needed again.
+// script runs statements without parameters and does not cache them.
 func (tx *Tx) script(text string) error { return failed(tx.ctx, tx.conn.Script(text)) }
 
 // get scans the one row of a query and reports whether there is one.
@@ -87,7 +86,8 @@ func (tx *Tx) get(query string, args []any, into ...any) (bool, error) {
 	return true, failed(tx.ctx, s.Scan(into...))
 }
 
-// rows collects the rows of a query, each read by scan, which runs no other.
+// rows collects the rows of a query using scan, which must not run another
+// query.
 func rows[T any](tx *Tx, scan func(row scanner) (T, error), query string, args ...any) ([]T, error) {
 	s, err := tx.statement(query, args)
 	if err != nil {

@@ -3,9 +3,9 @@ package store
 // maxWithheld is how many messages are withheld at most.
 const maxWithheld = 10_000
 
-// Withheld is a delivered message that is kept from its reader.
+// Withheld is a delivered message that is held in quarantine.
 type Withheld struct {
-	Number int64 // in quarantine, given by the store
+	Number int64 // quarantine number, assigned by the store
 	Message
 }
 
@@ -21,15 +21,16 @@ func (tx *Tx) scanWithheld(r scanner) (w Withheld, err error) {
 	return w, err
 }
 
-// nextInQuarantine gives the next number in quarantine.
+// nextInQuarantine allocates a quarantine number.
 func (tx *Tx) nextInQuarantine() (n int64, err error) {
 	_, err = tx.get("UPDATE counter SET value = value + 1 WHERE name = 'quarantine' RETURNING value", nil, &n)
 	return n, err
 }
 
-// AddWithheld keeps a delivered message from its reader. One that is there already
-// stays as it is. Of more than 10,000 the oldest one goes of whom most are from, so
-// that nobody can push out what others have sent; it is returned, nil for none.
+// AddWithheld quarantines a delivered message, unless it is already there.
+// Beyond 10,000 messages, it evicts the oldest one from the sender with the
+// most, so that one sender cannot displace the others. It returns the evicted
+// message, or nil.
 func (tx *Tx) AddWithheld(m Message) (gone *Withheld, err error) {
 	n, err := tx.nextInQuarantine()
 	if err != nil {

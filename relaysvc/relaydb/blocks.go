@@ -9,9 +9,9 @@ type Block struct {
 	Revision int64
 }
 
-// Block stores b unless the caller tracks peersMax peers already. A peer that
-// is blocked no more is tracked as well, for its revision. Refusals: Changed,
-// Replayed, OldRevision, TooManyPeers.
+// Block stores b, unless it would exceed peersMax tracked peers. An unblocked
+// peer stays tracked, to keep its revision. Refusals: Changed, Replayed,
+// OldRevision, TooManyPeers.
 func (d *DB) Block(ctx context.Context, c Caller, b Block, peersMax int) error {
 	return d.write(ctx, func(t *tx) error {
 		id, err := t.admit(c)

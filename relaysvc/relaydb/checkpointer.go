@@ -12,64 +12,63 @@ import (
 )
 
 const (
-	// stepPages are what is moved into the file at a time: 4 MiB. More makes
-	// commits wait longer for the disk, which is busy with it; less moves pages
-	// that change often more often.
+	// stepPages is the size of one checkpoint step: 4 MiB. Larger steps delay
+	// commits, which share the disk. Smaller ones copy hot pages more often.
 	stepPages = 1024
-	// logPages is the length from which the write-ahead log restarts: 32 MiB.
-	// Commits wait for the disk while it does, and longer, each, while the file
-	// of the log grows. A start after a crash reads the whole log.
+	// logPages is the length at which the write-ahead log restarts: 32 MiB.
+	// Commits wait during a restart, and are slower while the log file grows.
+	// Crash recovery reads the whole log.
 	logPages = 8192
-	// nearlyDone is what the writer may be left to move itself while decisions
-	// wait.
+	// nearlyDone is the most pages to leave for the writer's own checkpoint, which
+	// blocks writes.
 	nearlyDone = 128
-	// eraseDelay is how long the bytes of what was deleted may stay in the log.
-	// Emptying it at every deletion would have each wait for the disk twice.
+	// eraseDelay is how long deleted data may stay in the log. Truncating the log
+	// after every deletion would cost each one a second sync.
 	eraseDelay = 4 * time.Second
-	// resetAgain is the time to the next attempt when a reader was in the way: a
-	// backup can be so for long, and each attempt costs the writer a moment.
+	// resetAgain is the retry delay after a reader blocked a reset. A backup can
+	// block it for a long time, and each attempt briefly stops the writer.
 	resetAgain = 50 * time.Millisecond
-	// maxReaderWait is how many milliseconds an attempt waits for readers at most.
-	// It doubles with each that fails and halves with each that does not: where
-	// many read at a time there may never be a moment when none does, but one that
-	// begins while the writer waits is not in the way. After an attempt that waited
-	// in vain the writer is left alone for writerShare times as long, because a
-	// backup is not over soon.
+	// maxReaderWait limits how long a reset waits for readers, in milliseconds.
+	// The wait doubles after a failure and halves after a success. Waiting helps
+	// because overlapping readers may never leave a gap, while readers that start
+	// during the wait do not block the reset. After a failure, the writer runs
+	// undisturbed for writerShare times the wait, because the reader may be a long
+	// backup.
 	maxReaderWait = 32
 	writerShare   = 30
 )
 
-// checkpointer keeps the write-ahead log short. It moves pages into the file beside
-// the writer, over a connection of its own, and leaves to the writer the rest:
-// only the writer can restart the log while others write.
+// checkpointer keeps the write-ahead log short. It copies pages into the
+// database on its own connection, concurrently with the writer. It asks the
+// writer to finish, because only the writer can restart the log under load.
 type checkpointer struct {
 	conn        *conn
 	state       *breakage
 	requests    chan reset
 	answers     chan resetResult
-	due         chan struct{}   // holds a token when there is something to do
-	erasing     chan chan error // who waits for the log to be empty
+	due         chan struct{}   // holds a token when there is work
+	erasing     chan chan error // requests to empty the log
 	closing     <-chan struct{} // of the store
-	rest        time.Time       // when to try again; of the loop alone, as readerWait
+	rest        time.Time       // no retry before this time; only loop uses it and readerWait
 	readerWait  int32           // milliseconds that the next attempt waits for readers
-	step, limit int64           // of pages
-	unmoved     atomic.Int64    // written since pages were moved
-	pages       atomic.Int64    // written since the log restarted
-	busy        sync.Mutex      // held while it is at the disk
+	step, limit int64           // in pages
+	unmoved     atomic.Int64    // pages written since the last checkpoint
+	pages       atomic.Int64    // pages written since the log restarted
+	busy        sync.Mutex      // held during a checkpoint
 	started     time.Time
-	since       atomic.Int64 // when the first deletion that is still in the log happened, by clock; 0 for none
+	since       atomic.Int64 // clock time of the oldest deletion in the log; 0 for none
 }
 
-// resetMode is how the log restarts.
+// resetMode is the pragma that runs a checkpoint.
 type resetMode string
 
 const (
-	restartLog  resetMode = "PRAGMA wal_checkpoint(RESTART)"  // from its start, over what is there
-	truncateLog resetMode = "PRAGMA wal_checkpoint(TRUNCATE)" // empty
-	moveLog     resetMode = "PRAGMA wal_checkpoint(PASSIVE)"  // not at all
+	restartLog  resetMode = "PRAGMA wal_checkpoint(RESTART)"  // reuses the log from its start
+	truncateLog resetMode = "PRAGMA wal_checkpoint(TRUNCATE)" // empties the log
+	moveLog     resetMode = "PRAGMA wal_checkpoint(PASSIVE)"  // only copies pages
 )
 
-// reset is what the writer is asked for.
+// reset asks the writer to restart the log.
 type reset struct {
 	mode       resetMode
 	readerWait int32 // milliseconds to wait for readers
@@ -92,7 +91,7 @@ func openCheckpointer(path string, state *breakage, closing <-chan struct{}) (*c
 	}, nil
 }
 
-// clock returns the nanoseconds since the checkpointer began, more than 0.
+// clock returns the nanoseconds since the checkpointer started. It is never 0.
 func (k *checkpointer) clock() int64 { return int64(time.Since(k.started)) + 1 }
 
 func (k *checkpointer) age(since int64) time.Duration { return time.Duration(k.clock() - since) }
@@ -129,9 +128,9 @@ func (w *writer) resetLog(r reset) resetResult {
 	return resetResult{done: left == 0}
 }
 
-// checkpoint returns how many pages are left to move, at least 1 when somebody
-// was in the way for longer than readerWait, in milliseconds. It fails when the
-// disk does; a full one only leaves more.
+// checkpoint runs a checkpoint and returns how many pages are left. That is at
+// least 1 if a reader blocked it for more than readerWait milliseconds or the
+// disk is full. Other disk failures are errors.
 func checkpoint(c *conn, mode resetMode, readerWait int32) (left int64, err error) {
 	s, err := c.Prepare(string(mode))
 	if err != nil {
@@ -153,7 +152,7 @@ func checkpoint(c *conn, mode resetMode, readerWait int32) (left int64, err erro
 	return max(busy, log-moved), nil
 }
 
-// loop works until the store closes.
+// loop runs until the store closes.
 func (k *checkpointer) loop() {
 	defer k.conn.Close()
 	timer := time.NewTimer(0)
@@ -179,7 +178,7 @@ func (k *checkpointer) loop() {
 	}
 }
 
-// work does what is due and returns who still waits.
+// work does what is due and returns the erase requests that are still waiting.
 func (k *checkpointer) work(waiting []chan error) []chan error {
 	if time.Now().Before(k.rest) {
 		return waiting
@@ -208,7 +207,7 @@ func (k *checkpointer) work(waiting []chan error) []chan error {
 	return nil
 }
 
-// next returns the time until there is something to do, 0 for never.
+// next returns the time until work is due, or 0 if none is.
 func (k *checkpointer) next(waiting bool) time.Duration {
 	since := k.since.Load()
 	wait := time.Duration(0)
@@ -225,8 +224,7 @@ func (k *checkpointer) next(waiting bool) time.Duration {
 	return max(wait, time.Until(k.rest))
 }
 
-// reset moves the log into the file and restarts it, and reports whether it
-// could.
+// reset checkpoints and restarts the log, and reports whether it succeeded.
 func (k *checkpointer) reset(mode resetMode) (done bool, err error) {
 	if err := k.state.get(); err != nil {
 		return false, err
@@ -249,7 +247,7 @@ func (k *checkpointer) reset(mode resetMode) (done bool, err error) {
 	}
 }
 
-// move moves what it can, and returns how many pages are left.
+// move runs a passive checkpoint and returns how many pages are left.
 func (k *checkpointer) move() (left int64, err error) {
 	k.busy.Lock()
 	defer k.busy.Unlock()
@@ -264,21 +262,21 @@ func (k *checkpointer) move() (left int64, err error) {
 	return left, err
 }
 
-// settle waits until the checkpointer is not at the disk.
+// settle waits for a running checkpoint to finish.
 func (k *checkpointer) settle() {
 	k.busy.Lock()
 	defer k.busy.Unlock()
 }
 
-// erase returns when nothing that was deleted before is left in the log. Where
-// a reader is in the way for long, it leaves that to the checkpointer.
+// erase waits until earlier deletions are gone from the log. After eraseTimeout,
+// the work continues in the background.
 func (k *checkpointer) erase(ctx context.Context) error {
 	k.since.CompareAndSwap(0, k.clock())
 	return askToErase(ctx, k.erasing, k.closing)
 }
 
-// eraseTimeout bounds how long somebody waits for a reader, such as a backup,
-// that keeps what was deleted from being erased.
+// eraseTimeout limits how long a caller waits while a reader, such as a backup,
+// prevents erasure.
 const eraseTimeout = 5 * time.Second
 
 // askToErase asks an erasing loop to run, and waits for its answer for at most

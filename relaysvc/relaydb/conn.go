@@ -2,12 +2,12 @@ package relaydb
 
 import "github.com/ace-toolkit/ace/core/sqlconn"
 
-// conn is a connection of one of the few goroutines that have one to
-// themselves, with the room that reading a queue needs.
+// conn is a connection that one goroutine uses at a time, with scratch buffers
+// for reading a queue.
 type conn struct {
 	*sqlconn.Conn
-	found  []located // by a look at a queue
-	packet []byte    // of the packet log
+	found  []located // entries of the current read
+	packet []byte    // read from the packet log
 }
 
 // openConn opens a connection to the file at path and runs the pragmas.

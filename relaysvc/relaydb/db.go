@@ -45,8 +45,8 @@ func (r Refusal) Error() string { return string(r) }
 const (
 	// NotRegistered: the identity has no active registration.
 	NotRegistered Refusal = "not registered"
-	// Changed: the registration is not the one that the caller looked at.
-	// Read it again and decide again.
+	// Changed: the registration changed after the caller read it. Read it again
+	// and retry.
 	Changed Refusal = "the registration changed meanwhile"
 	// Replayed: the nonce is spent.
 	Replayed Refusal = "the nonce was used before"
@@ -68,9 +68,9 @@ const (
 	// Behind: too many entries of the directory have expired since the last
 	// sweep.
 	Behind Refusal = "too many expired entries"
-	// DiskFull: the disk has no room for what the decision writes.
+	// DiskFull: the disk has no room for the write.
 	DiskFull Refusal = "the disk is full"
-	// Unknown: there is no such document, or it does not count.
+	// Unknown: the document does not exist or is not served.
 	Unknown Refusal = "unknown"
 	// Taken: the handle is bound.
 	Taken Refusal = "the handle is bound to an identity"
@@ -265,7 +265,7 @@ const (
 	readerCache = "cache_size(-4096)"
 )
 
-// busyMilliseconds is how long a connection waits for a lock of another.
+// busyMilliseconds is how long a connection waits for another's lock.
 const busyMilliseconds = 10_000
 
 // connPragmas apply to every connection.
@@ -325,7 +325,7 @@ func (d *DB) read(ctx context.Context, query string, args []any, dest ...any) (b
 	return found(stmt.QueryRowContext(ctx, args...).Scan(dest...))
 }
 
-// each runs query on the pool and calls scan for every row until it answers
+// each runs query on the pool and calls scan for every row until it returns
 // false.
 func (d *DB) each(ctx context.Context, query string, args []any, scan func(*sql.Rows) (bool, error)) error {
 	stmt, err := d.cache.get(ctx, query)

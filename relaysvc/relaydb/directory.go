@@ -10,9 +10,9 @@ type Listing struct {
 	After   string // ACE ID after which to start, "" for the first
 	Tag     string // exact card tag, "" for any
 	Profile string // exact ID of a profile of the descriptor, "" for any
-	Limit   int64  // the most entries that are wanted
-	// Expired is the most entries to pass over because their descriptor has
-	// expired since the last sweep.
+	Limit   int64  // maximum number of entries
+	// Expired is the maximum number of entries to skip because their descriptor
+	// has expired since the last sweep.
 	Expired int64
 	Now     int64
 }
@@ -22,13 +22,13 @@ SELECT l.ace_id, CASE WHEN d.expires_at > ? THEN c.bundle END
 FROM directory l CROSS JOIN descriptors d ON d.identity = l.identity CROSS JOIN cards c ON c.identity = l.identity
 WHERE l.tag = ? AND l.profile = ? AND l.ace_id > ? ORDER BY l.ace_id LIMIT ?`
 
-// Directory calls yield with the ACE ID and CardBundle of every listed
-// identity that l selects, in order of ACE ID, until it answers false or there
-// are Limit and one more.
+// Directory calls yield with the ACE ID and CardBundle of each listed identity
+// that l selects, ordered by ACE ID. It stops when yield returns false or after
+// Limit+1 entries.
 //
-// It reads an entry for each that it yields, whatever the filters, and those
-// whose descriptor has expired since the last sweep. When these are more than
-// Expired it refuses with Behind: the next sweep removes them.
+// Whatever the filters, it reads only the rows that it yields and those whose
+// descriptor has expired since the last sweep. If there are more than Expired of
+// the latter, it refuses with Behind; the next sweep removes them.
 func (d *DB) Directory(ctx context.Context, l Listing, yield func(aceID string, bundle []byte) bool) error {
 	read, want := int64(0), l.Limit+1
 	most := want + l.Expired
@@ -48,7 +48,7 @@ func (d *DB) Directory(ctx context.Context, l Listing, yield func(aceID string, 
 	return err
 }
 
-// relist makes the directory agree with what is stored of an identity.
+// relist updates an identity's directory rows from its stored documents.
 func (t *tx) relist(id int64) error {
 	if _, err := t.exec(`
 DELETE FROM directory WHERE identity = ?
@@ -61,8 +61,8 @@ SELECT tag, profile, ace_id, identity FROM listings WHERE identity = ? ON CONFLI
 	return err
 }
 
-// SetHome tells the store the relay's public URL: the directory lists the card
-// records with this home. A store that was another relay's makes it again.
+// SetHome sets the relay's public URL. The directory lists the card records with
+// this home, and is rebuilt if the URL has changed.
 func (d *DB) SetHome(ctx context.Context, home string) error {
 	return d.write(ctx, func(t *tx) error {
 		if n, err := t.exec("UPDATE relay SET home = ? WHERE home <> ?", home, home); err != nil || n == 0 {

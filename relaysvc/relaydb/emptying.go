@@ -2,12 +2,12 @@ package relaydb
 
 import "github.com/ace-toolkit/ace/relaysvc/packetlog"
 
-// longLast is the part of a segment's size, as 1/longLast, from which the log's
-// last segment is emptied when nothing in it is queued: 1 MiB. Below it, what
-// was deleted is overwritten where it is, and the file goes on.
+// The last segment is emptied when nothing in it is queued and it has reached
+// 1/longLast of the segment size: 1 MiB. Below that, deleted packets are
+// overwritten in place.
 const longLast = 64
 
-// removable reports whether a segment is of no more use.
+// removable reports whether a segment can be removed or emptied.
 func removable(log *packetlog.Log, u *usage, s packetlog.Segment) bool {
 	if s.Last && s.End-s.Start < log.SegmentSize()/longLast {
 		return false
@@ -15,7 +15,7 @@ func removable(log *packetlog.Log, u *usage, s packetlog.Segment) bool {
 	return u.of(s) == 0
 }
 
-// emptying asks the writer for the log's last segment to be emptied.
+// emptying asks the writer to empty the log's last segment.
 type emptying struct {
 	segment packetlog.Segment
 	done    chan emptied
@@ -26,8 +26,8 @@ type emptied struct {
 	err  error
 }
 
-// empty empties the last segment of the log, unless packets have come into it:
-// only the writer knows.
+// empty empties the last segment unless packets were added to it. Only the
+// writer can check that.
 func (e *eraser) empty(s packetlog.Segment) (done bool, err error) {
 	r := emptying{segment: s, done: make(chan emptied, 1)}
 	select {
@@ -39,8 +39,8 @@ func (e *eraser) empty(s packetlog.Segment) (done bool, err error) {
 	}
 }
 
-// emptyLast empties the last segment between two groups, when the log still ends
-// where it did.
+// emptyLast empties the last segment between two groups, unless the log has
+// grown.
 func (w *writer) emptyLast(s packetlog.Segment) emptied {
 	if err := w.state.get(); err != nil || w.tx.log.End() != s.End {
 		return emptied{err: err}

@@ -14,8 +14,8 @@ import (
 type Entry struct {
 	StreamID string
 	Packet   []byte
-	// Entries and Bytes are how many packets, and how long, the span has from
-	// this one on.
+	// Entries and Bytes are the number and total size of the span's remaining
+	// packets, including this one.
 	Entries int
 	Bytes   int64
 }
@@ -25,9 +25,9 @@ type Span struct {
 	ACEID       string
 	Incarnation int64
 	After       string // stream ID after which it begins; "" or "-" for the start
-	Entries     int64  // at most
-	Bytes       int64  // as many as fit in, but one if there is any
-	Now         int64  // entries that are expired then are left out
+	Entries     int64  // maximum number of entries
+	Bytes       int64  // maximum total size; the first entry may exceed it
+	Now         int64  // entries that have expired by then are omitted
 }
 
 const (
@@ -38,13 +38,12 @@ WHERE identity = ? AND (generation, seq) > (?, ?) AND expires_at > ? AND (place 
 	selectBody = "SELECT packet FROM bodies WHERE id = ?"
 )
 
-// Entries calls yield with each entry of a span in stream order until it
-// answers false, and reports whether there may be more entries after the last.
-// The packet is valid during the call only. It refuses with Changed when the
-// identity is not registered in that incarnation.
+// Entries calls yield with each entry of a span in stream order until it returns
+// false, and reports whether more entries may follow. The packet is valid only
+// during the call. It refuses with Changed if the identity is not registered in
+// that incarnation.
 //
-// A packet that is not the one that was queued is yielded to nobody: it is put
-// aside, and the rest is served.
+// Corrupt packets are skipped and quarantined.
 func (d *DB) Entries(ctx context.Context, span Span, yield func(Entry) bool) (more bool, err error) {
 	c, err := d.readers.take(ctx)
 	if err != nil {
@@ -61,7 +60,7 @@ func (d *DB) Entries(ctx context.Context, span Span, yield func(Entry) bool) (mo
 	return r.more, err
 }
 
-// reading is one look at a queue.
+// reading is the state of one call of Entries.
 type reading struct {
 	conn  *conn
 	log   *packetlog.Log
@@ -79,20 +78,20 @@ type located struct {
 	digest                [32]byte
 }
 
-// damage names an entry whose packet is not the one that was queued.
+// damage identifies an entry whose packet is corrupt.
 type damage struct {
 	identity, generation, seq int64
 	reason                    string
 }
 
-// run reads in a transaction, so that the registration and the entries are
-// those of one moment.
+// run reads the registration and the entries in one transaction, for a
+// consistent snapshot.
 func (r *reading) run() error {
 	if err := r.conn.Command("BEGIN"); err != nil {
 		return err
 	}
 	err := r.entries()
-	// Not a commit, which fails when a damaged page was met.
+	// COMMIT would fail after reading a damaged page.
 	if end := r.conn.Command("ROLLBACK"); err == nil {
 		err = end
 	}
@@ -134,13 +133,13 @@ func (r *reading) entries() error {
 		if !r.more || len(found) == 0 || len(r.bad)-before < len(found) {
 			return nil
 		}
-		// All that was found is put aside, which is not the end of the queue.
+		// All of these entries were corrupt, but the queue continues.
 		last := found[len(found)-1]
 		r.span.After = storerule.StreamID(last.generation, last.seq)
 	}
 }
 
-// packets yields those of the entries that are found.
+// packets yields the packets of found and records the corrupt ones.
 func (r *reading) packets(id int64, found []located, size int64) error {
 	for i := range found {
 		f := &found[i]
@@ -161,8 +160,8 @@ func (r *reading) packets(id int64, found []located, size int64) error {
 	return nil
 }
 
-// find returns the entries of the span and the bytes of their packets, and
-// notes whether there may be more. It reads none of these.
+// find returns the entries of the span and the total size of their packets,
+// without reading the packets. It sets r.more.
 func (r *reading) find(id int64) (found []located, size int64, err error) {
 	s, err := r.conn.Prepare(selectEntries)
 	if err != nil {
@@ -193,7 +192,8 @@ func (r *reading) find(id int64) (found []located, size int64, err error) {
 	}
 }
 
-// altered is the error of a packet with another digest than was stored.
+// altered is the error for a packet that is missing or does not match its
+// digest.
 type altered string
 
 func (a altered) Error() string { return string(a) }
@@ -226,10 +226,10 @@ func (r *reading) packet(f *located, entries int, size int64) (goOn bool, err er
 	return r.give(f, s.Bytes(0), entries, size)
 }
 
-// keptPacket bounds the memory that a connection keeps for a packet.
+// keptPacket limits the packet buffer that a connection keeps for reuse.
 const keptPacket = 64 << 10
 
-// logged is packet for one that is in the packet log.
+// logged is like packet, for a packet in the packet log.
 func (r *reading) logged(f *located, entries int, size int64) (goOn bool, err error) {
 	packet := slices.Grow(r.conn.packet[:0], int(f.size))[:f.size]
 	if f.size <= keptPacket {
@@ -257,8 +257,8 @@ SELECT coalesce((SELECT min(e.seq) - 1 FROM entries e WHERE e.place >= ? AND e.i
 FROM identities i JOIN queues q ON q.identity = i.id
 WHERE i.ace_id = ? AND i.registered = 1 AND i.incarnation = ?`
 
-// Newest returns the stream ID that the identity was given last, "0-0" before
-// the first: of those whose packets have reached the disk. It refuses with Changed as Entries does.
+// Newest returns the identity's newest stream ID whose packet is durable, or
+// "0-0" if there is none yet. It refuses with Changed as Entries does.
 func (d *DB) Newest(ctx context.Context, aceID string, incarnation int64) (string, error) {
 	var seq int64
 	ok, err := d.read(ctx, selectNewest, []any{d.log.Synced(), aceID, incarnation}, &seq)

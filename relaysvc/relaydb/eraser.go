@@ -10,29 +10,29 @@ import (
 )
 
 const (
-	// eraseWait is how long the bytes of deleted packets stay in the packet log,
-	// so that many are overwritten and synced together.
+	// eraseWait is how long deleted packets stay in the packet log, so that many
+	// can be overwritten with one sync.
 	eraseWait = 2 * time.Second
-	// tidyEvery is the time to the next look without a deletion.
+	// tidyEvery is the interval between runs when nothing is deleted.
 	tidyEvery = time.Minute
 	// eraseBatch bounds the packets that are overwritten together.
 	eraseBatch = 1024
 )
 
-// eraser takes the bytes of deleted packets out of the packet log, and removes
-// its segments. What is to be erased are rows, so that a crash forgets none.
+// eraser overwrites deleted packets in the packet log and removes unused
+// segments. Pending erasures are stored as rows, so they survive a crash.
 type eraser struct {
 	d     *DB
 	due   chan struct{}   // holds a token when something was deleted
-	asked chan chan error // who waits for all to be erased
-	last  chan emptying   // for the writer
+	asked chan chan error // requests to erase everything now
+	last  chan emptying   // requests to the writer
 }
 
 func newEraser(d *DB) *eraser {
 	return &eraser{d: d, due: make(chan struct{}, 1), asked: make(chan chan error), last: make(chan emptying)}
 }
 
-// note follows a commit that has deleted packets of the log.
+// note signals that a commit has deleted packets.
 func (e *eraser) note() {
 	select {
 	case e.due <- struct{}{}:
@@ -40,9 +40,9 @@ func (e *eraser) note() {
 	}
 }
 
-// loop works until the store closes.
+// loop runs until the store closes.
 func (e *eraser) loop() {
-	timer := time.NewTimer(0) // what a crash has left over
+	timer := time.NewTimer(0) // finish what a crash left behind
 	defer timer.Stop()
 	for {
 		select {
@@ -62,8 +62,8 @@ func (e *eraser) loop() {
 	}
 }
 
-// pause lets more gather, answers who asks meanwhile, and reports whether the
-// store is still open.
+// pause waits eraseWait for more deletions and serves requests meanwhile. It
+// returns false if the store closes.
 func (e *eraser) pause() bool {
 	timer := time.NewTimer(eraseWait)
 	defer timer.Stop()
@@ -79,8 +79,8 @@ func (e *eraser) pause() bool {
 	}
 }
 
-// tidy erases what was deleted and moves what is left of sparse segments. What
-// fails is tried again later.
+// tidy erases deleted packets and compacts sparse segments. A later run retries
+// failures.
 func (e *eraser) tidy() {
 	if e.erase() != nil {
 		return
@@ -92,14 +92,14 @@ func (e *eraser) tidy() {
 	}
 }
 
-// flush returns when nothing that was deleted before is left in the log. Where
-// a reader is in the way for long it leaves that to the loop.
+// flush waits until earlier deletions are erased from the log. After
+// eraseTimeout, the work continues in the background.
 func (e *eraser) flush(ctx context.Context) error {
 	return askToErase(ctx, e.asked, e.d.closing)
 }
 
-// finish is flush for a store that closes: nobody may ever open it again. What
-// fails is left to whoever does.
+// finish erases pending deletions before the store closes, because it may never
+// be opened again. If that fails, the next start retries.
 func (e *eraser) finish() {
 	if e.d.state.get() != nil {
 		return
@@ -109,8 +109,7 @@ func (e *eraser) finish() {
 	}
 }
 
-// erase overwrites what was deleted, and removes segments of which nothing is
-// left.
+// erase overwrites deleted packets and removes unused segments.
 func (e *eraser) erase() error {
 	for last := true; ; {
 		some, err := e.d.eraseable()
@@ -122,7 +121,7 @@ func (e *eraser) erase() error {
 			return err
 		}
 		if work.empty() {
-			e.note() // what it is of has not reached the disk yet
+			e.note() // the deleted packets are not synced yet
 			return nil
 		}
 		if !e.d.grace.wait(e.d.closing) {
@@ -130,7 +129,7 @@ func (e *eraser) erase() error {
 		}
 		last, err = e.overwrite(&work)
 		if errors.Is(err, packetlog.ErrFull) {
-			return err // a file system that never writes in place
+			return err // a copy-on-write file system needs space to overwrite
 		}
 		if err != nil {
 			return e.d.fail(err)
@@ -142,23 +141,21 @@ func (e *eraser) erase() error {
 	}
 }
 
-// erasure is what can be erased.
+// erasure is a batch of work for the eraser.
 type erasure struct {
-	dead   []packetlog.Segment // of these only the last of all may be the log's last
+	dead   []packetlog.Segment // only the final element can be the log's last segment
 	ranges []packetlog.Range
 }
 
 func (e erasure) empty() bool { return len(e.dead)+len(e.ranges) == 0 }
 
-// gather looks for what can be erased, by a decision of its own: what was
-// deleted before is then durably so, and the log durably a part of the store,
-// so that replaying never meets what is missing in it. The last segment goes as
-// a whole only where last says so.
+// gather collects a batch in its own write transaction. That commit makes
+// earlier deletions and the synced position durable, so replay never reads an
+// erased range. The log's last segment is included only if last is set.
 func (e *eraser) gather(last bool) (work erasure, err error) {
 	err = e.d.write(context.Background(), func(t *tx) error {
 		work = erasure{}
-		// A commit that writes nothing leaves those of packets alone before it
-		// where they are, which need not be the disk.
+		// An empty commit would not sync earlier packet-only commits.
 		if err := t.touch(); err != nil {
 			return err
 		}
@@ -189,8 +186,8 @@ func (e *eraser) gather(last bool) (work erasure, err error) {
 	return work, err
 }
 
-// touch has a commit write something: one that changes nothing, or a row to
-// what it is, does not reach the disk.
+// touch forces the commit to write. SQLite does not sync a transaction that
+// changes nothing, even if it updates a row to the same value.
 func (t *tx) touch() error {
 	if err := t.conn.Command("INSERT INTO erasures (place, size) VALUES (-1, 0)"); err != nil {
 		return err
@@ -207,8 +204,8 @@ func inside(r packetlog.Range, segments []packetlog.Segment) bool {
 	return false
 }
 
-// overwrite erases. When something came into the last segment meanwhile it
-// takes that out of work, and says so.
+// overwrite performs an erasure. If the last segment has grown meanwhile, it
+// removes that segment from work and returns false.
 func (e *eraser) overwrite(work *erasure) (all bool, err error) {
 	all = true
 	for i, s := range work.dead {
@@ -226,7 +223,7 @@ func (e *eraser) overwrite(work *erasure) (all bool, err error) {
 	return all, e.d.log.Erase(work.ranges)
 }
 
-// settle notes that something is erased.
+// settle deletes the rows of a completed erasure.
 func (e *eraser) settle(work erasure) error {
 	return e.d.write(context.Background(), func(t *tx) error {
 		for _, s := range work.dead {
@@ -243,7 +240,7 @@ func (e *eraser) settle(work erasure) error {
 	})
 }
 
-// eraseable looks, without a decision, whether there may be something to erase.
+// eraseable reports whether there may be something to erase. It only reads.
 func (d *DB) eraseable() (some bool, err error) {
 	for _, s := range d.log.Segments() {
 		if removable(d.log, d.usage, s) {
@@ -254,8 +251,7 @@ func (d *DB) eraseable() (some bool, err error) {
 	return some, err
 }
 
-// eraseLater leaves a packet in the log, and what the log says of it, to the
-// eraser.
+// eraseLater schedules the erasure of a packet and its metadata.
 func (t *tx) eraseLater(v victim) error {
 	if _, err := t.exec("INSERT INTO erasures (place, size) VALUES (?, ?)", v.place, v.size+metadataSize); err != nil {
 		return err

@@ -12,8 +12,8 @@ import (
 	"github.com/ace-toolkit/ace/core/ownerfile"
 )
 
-// checkMode refuses a file that others can reach. Of one that is no relay's it
-// says that instead: there is no use in changing its mode.
+// checkMode refuses a file that other users can access. If the file is not a
+// relay's, it reports that instead, because changing the mode would not help.
 func checkMode(ctx context.Context, path string) error {
 	mode := ownerfile.CheckFile(path)
 	if mode == nil {
@@ -33,7 +33,7 @@ func checkMode(ctx context.Context, path string) error {
 	return mode
 }
 
-// errForeign is the error of a file that a relay did not make.
+// errForeign reports a file that a relay did not create.
 var errForeign = errors.New("not a relay store or backup")
 
 // checkRelay refuses a database that is not a store of this version.

@@ -2,24 +2,23 @@ package relaydb
 
 import "sync"
 
-// grace tells when nobody reads any more what was there at some moment: what a
-// reader has found in the database must stay in the packet log until it has
-// read it there.
+// grace lets the eraser wait for earlier readers. A packet that a reader has
+// found in the database must stay in the packet log until it has been read.
 type grace struct {
 	mu      sync.Mutex
 	current *readings
-	before  []*readings // begun earlier and not over yet
+	before  []*readings // earlier readers that have not finished
 }
 
-// readings are those that began between two calls of over.
+// readings counts the readers that entered between two calls of wait.
 type readings struct {
 	n    int
-	over chan struct{} // closed when there are none left, and no more come
+	over chan struct{} // closed when the last has left and no more can enter
 }
 
 func newGrace() *grace { return &grace{current: &readings{over: make(chan struct{})}} }
 
-// enter begins a reading that ends with leave.
+// enter registers a reader, which must call leave.
 func (g *grace) enter() *readings {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -35,8 +34,8 @@ func (g *grace) leave(r *readings) {
 	}
 }
 
-// wait returns true when all readings are over that have begun, false when
-// giveUp is closed before. One goroutine waits at a time.
+// wait returns true once all current readers have left, or false if giveUp is
+// closed first. Only one goroutine may call it at a time.
 func (g *grace) wait(giveUp <-chan struct{}) bool {
 	g.mu.Lock()
 	g.before = append(g.before, g.current)

@@ -6,14 +6,13 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// What is left of an identity that unregistered is its row in identities, with
-// the barrier, the epoch start and the last event, and its rows in descriptors
-// and cards, with issuedAt and claims of the newest ones. They have a fixed
-// size and stay for good. The KEL stays for OFFLINE_WINDOW_SECONDS
-// (07#registration).
+// An unregistered identity keeps some fixed-size rows permanently. Its row in
+// identities has the barrier, the epoch start and the last event. Its rows in
+// descriptors and cards have the newest issuedAt and claims. Its KEL is kept for
+// OFFLINE_WINDOW_SECONDS (07#registration).
 
-// releaseBatch bounds what one transaction of a sweep deletes, some of it of a
-// megabyte.
+// releaseBatch limits the items that one sweep transaction deletes. Each can be
+// a megabyte.
 const releaseBatch = 32
 
 const (
@@ -22,9 +21,8 @@ const (
 	selectUnusedWake        = "SELECT identity FROM wakes WHERE used_at <= ? LIMIT 1"
 )
 
-// releaseExpired deletes what identities no longer have a claim to at now: the
-// KELs of those that unregistered, descriptors, wake registrations and packets
-// that were put aside.
+// releaseExpired deletes expired KELs of unregistered identities, descriptors,
+// wake registrations and quarantined packets.
 func (d *DB) releaseExpired(ctx context.Context, now int64) error {
 	for _, release := range []func(context.Context, int64) error{d.releaseKELs, d.releaseDescriptors, d.releaseWakes, d.releaseQuarantine} {
 		if err := release(ctx, now); err != nil {
@@ -50,8 +48,8 @@ func (t *tx) releaseKEL(id int64) error {
 	return t.settle(id)
 }
 
-// releaseDescriptors deletes descriptors that have expired. They count no more
-// by themselves; this gives their bytes back and takes them from the directory.
+// releaseDescriptors deletes expired descriptors. Lookups already ignore them;
+// this frees their bytes and removes them from the directory.
 func (d *DB) releaseDescriptors(ctx context.Context, now int64) error {
 	return d.release(ctx, selectExpiredDescriptor, now, (*tx).releaseDescriptor)
 }
@@ -69,8 +67,8 @@ func (t *tx) releaseDescriptor(id int64) error {
 	return t.settle(id)
 }
 
-// release calls one for every identity that query finds with the time, a batch
-// in a transaction. What was called for is found no more.
+// release calls one for every ID that query returns for the given time, in
+// batches of one transaction each. one must make the row stop matching.
 func (d *DB) release(ctx context.Context, query string, time int64, one func(t *tx, id int64) error) error {
 	for more := true; more; {
 		if err := d.write(ctx, func(t *tx) error {

@@ -6,12 +6,11 @@ import (
 	"github.com/ace-toolkit/ace/internal/failpoint"
 )
 
-// Identity is what the store says of an identity, without its KEL.
+// Identity is the stored state of an identity, without its KEL.
 type Identity struct {
 	Registered bool
-	// Incarnation grows when the identity registers again, rotates or
-	// unregisters. A decision that looked at one incarnation does not hold
-	// for the next.
+	// Incarnation increases when the identity registers again, rotates or
+	// unregisters. A check made against one incarnation is not valid for the next.
 	Incarnation int64
 	Timestamp   int64  // of the newest accepted registration
 	Digest      string // hex SHA-256 of its M
@@ -34,8 +33,8 @@ func (i *Identity) fields() []any {
 	}
 }
 
-// Identity returns what is known of an identity that is or was registered. For
-// one never seen it refuses with NotRegistered.
+// Identity returns the state of an identity that is or was registered. It
+// refuses with NotRegistered for an unknown one.
 func (d *DB) Identity(ctx context.Context, aceID string) (Identity, error) {
 	var i Identity
 	ok, err := d.read(ctx, selectIdentity, []any{aceID}, i.fields()...)
@@ -70,12 +69,12 @@ type Registration struct {
 	EpochHash string
 	KEL       []byte // canonical JSON
 	Network   string // client network of the request
-	Budget    int64  // bytes that may be stored for that network; 0 for any number
+	Budget    int64  // byte budget of that network; 0 for no limit
 }
 
-// Register stores r with its KEL. The decision was made against seen, nil for
-// an identity never seen; it is refused with Changed when the store says
-// something else by now, and with OverBudget when the network has no room.
+// Register stores r with its KEL. seen is the state that r was checked against,
+// or nil for an unknown identity. It refuses with Changed if the state is now
+// different, and with OverBudget if the network has no room.
 func (d *DB) Register(ctx context.Context, r Registration, seen *Identity) error {
 	return d.write(ctx, func(t *tx) error {
 		if seen == nil {
@@ -121,7 +120,7 @@ func (t *tx) updateIdentity(r Registration, seen Identity) error {
 	if now != seen {
 		return Changed
 	}
-	// A refreshed registration changes nothing that another decision rests on.
+	// A refresh keeps the incarnation, so concurrent requests stay valid.
 	if seen.Registered && seen.KELEnd == r.KELEnd {
 		_, err := t.exec("UPDATE identities SET registered_at = ?, digest = ? WHERE ace_id = ?",
 			r.Timestamp, r.Digest, r.ACEID)
@@ -142,13 +141,13 @@ UPDATE identities SET registered = 1, incarnation = incarnation + 1, registered_
 INSERT INTO kels (identity, log) VALUES (?, ?) ON CONFLICT DO UPDATE SET log = excluded.log`, id, r.KEL); err != nil {
 		return err
 	}
-	// Documents of the earlier KEL count no more.
+	// Documents of the earlier KEL are no longer served.
 	return t.relist(id)
 }
 
-// chargeRegistration charges an identity for its new KEL and returns its row.
-// One that unregistered is charged to the network of r from here on, with its
-// horizon; one that is registered stays with the network it registered from.
+// chargeRegistration charges an identity for its new KEL and returns its row ID.
+// A registered identity stays with its original network. An unregistered one
+// moves, with its horizon, to the network of r.
 func (t *tx) chargeRegistration(r Registration, registered bool) (int64, error) {
 	var id, before, stored int64
 	if _, err := t.row(`
@@ -163,10 +162,9 @@ SELECT i.id, coalesce(length(k.log), 0), i.stored FROM identities i LEFT JOIN ke
 	return id, t.move(id, r.Network, stored+delta, r.Budget)
 }
 
-// Unregister ends the registration that seen describes, and with it the queue,
-// the documents, the blocks and the wake registration; the KEL for its time, the
-// horizon, the handle and the spent nonces stay. The timestamp becomes the
-// barrier.
+// Unregister ends the registration that seen describes and makes timestamp the
+// barrier. It deletes the queue, documents, blocks and wake registration. It
+// keeps the horizon, handle and spent nonces, and the KEL until that expires.
 // Refusals: Changed, Replayed.
 func (d *DB) Unregister(ctx context.Context, c Caller, seen Identity, timestamp, now int64) error {
 	return d.write(ctx, func(t *tx) error {
@@ -197,7 +195,7 @@ WHERE id = ?`, barrier, now, id); err != nil {
 	for _, query := range []string{
 		"UPDATE descriptors SET agent = NULL WHERE identity = ?",
 		"DELETE FROM descriptor_profiles WHERE identity = ?",
-		// The home has no fixed size.
+		// Clear home too, so that the remaining row has a fixed size.
 		"UPDATE cards SET bundle = NULL, home = '', listed = 0 WHERE identity = ?",
 		"DELETE FROM card_tags WHERE identity = ?",
 		"DELETE FROM directory WHERE identity = ?",
@@ -219,8 +217,8 @@ type Caller struct {
 	Incarnation int64
 	Nonce       string
 	Forget      int64 // the nonce may be forgotten after this time
-	// Fetch is the time of a request with which the endpoint fetches or
-	// acknowledges, which arms its wake registration; 0 for any other.
+	// Fetch is the time of a request that fetches or acknowledges, and so arms the
+	// wake registration. It is 0 for other requests.
 	Fetch int64
 	// Signed is the request's timestamp. A shared store refuses with Changed if it
 	// was restored since then.

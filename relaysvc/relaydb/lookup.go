@@ -2,8 +2,8 @@ package relaydb
 
 import "context"
 
-// A stored document counts while its identity is registered and not suspended,
-// and its KEL is the registered one.
+// A stored document is served only while its identity is registered and not
+// suspended, and its KEL is the registered one.
 
 // Descriptor returns the PublishedAgent of an identity that is unexpired at
 // now. Refusal: Unknown.

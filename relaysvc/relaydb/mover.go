@@ -12,9 +12,9 @@ const (
 	// moveBatch and moveBytes bound what one transaction moves out of the log.
 	moveBatch = 32
 	moveBytes = 512 << 10
-	// sparse is the part of a segment, as 1/sparse, below which what is left of it
-	// moves into the database: the log is never longer than that many times what
-	// is queued, one segment apart.
+	// A segment that is less than 1/sparse full has its remaining packets moved
+	// into the database. The log is therefore at most sparse times the queued
+	// bytes, plus one segment.
 	sparse = 2
 )
 
@@ -27,7 +27,7 @@ func (e *eraser) moveOne() bool {
 			continue
 		}
 		if s.End > e.d.log.Synced() {
-			continue // what moves is seen at once, and what came before it may not be yet
+			continue // moved packets would become visible before earlier, unsynced ones
 		}
 		if e.move(s) == nil && e.d.usage.of(s) == 0 {
 			return true
@@ -54,8 +54,8 @@ const (
 	moveEntry     = "UPDATE entries SET place = NULL, body = ? WHERE identity = ? AND generation = ? AND seq = ?"
 )
 
-// moveSome moves the next packets of a segment and reports whether there may be
-// others.
+// moveSome moves the next batch of a segment's packets and reports whether more
+// may remain.
 func (t *tx) moveSome(s packetlog.Segment) (more bool, err error) {
 	victims, _, err := t.victims(selectMovable, s.Start, s.End)
 	if err != nil {
@@ -73,8 +73,7 @@ func (t *tx) moveSome(s packetlog.Segment) (more bool, err error) {
 	return len(victims) == moveBatch, nil
 }
 
-// moveBody moves one packet as it is: whether it is the one that was queued is
-// found out when it is read.
+// moveBody moves one packet without verifying it. Readers check its digest.
 func (t *tx) moveBody(v victim) error {
 	id, err := t.copyBody(v)
 	if err != nil {
@@ -87,8 +86,8 @@ func (t *tx) moveBody(v victim) error {
 	return t.eraseLater(v)
 }
 
-// copyBody copies what the log has of a packet into a body, and returns its
-// row. There is none where the log has nothing.
+// copyBody copies a packet from the log into the bodies table and returns its
+// row ID. If the packet is missing, that ID has no row.
 func (t *tx) copyBody(v victim) (id int64, err error) {
 	id = t.nextBody
 	t.nextBody++

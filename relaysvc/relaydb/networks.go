@@ -8,28 +8,27 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
 )
 
-// What is stored of an identity is charged to the client network it registered
-// from (07#registration): the canonical bytes of its KEL, descriptor and card
-// record, those of its wake registration, and horizonBytes for the rest, the
-// horizon, which is there from its first registration on and for good. A KEL
-// stays charged until it is deleted, or whoever registers and unregisters in
-// turn would store for nothing. Blocks have a cap of their own and packets a
-// budget of their own.
+// An identity's stored data is charged to the client network that it registered
+// from (07#registration). The charge covers its canonical KEL, descriptor and
+// card record, its wake registration, and horizonBytes for the permanent
+// horizon. A KEL stays charged until it is deleted; otherwise registering and
+// unregistering would give free storage. Blocks and packets have separate
+// limits.
 
-// horizonBytes is an upper bound of the rows and index entries of an identity
-// that have a fixed size.
+// horizonBytes is an upper bound for an identity's fixed-size rows and index
+// entries.
 const horizonBytes = storerule.HorizonBytes
 
-// chargedBytes is what an identity i is charged for.
+// chargedBytes is the SQL expression for the charge of identity i.
 const chargedBytes = `(1024
   + coalesce((SELECT length(log) FROM kels WHERE identity = i.id), 0)
   + coalesce((SELECT length(agent) FROM descriptors WHERE identity = i.id), 0)
   + coalesce((SELECT length(bundle) FROM cards WHERE identity = i.id), 0)
   + coalesce((SELECT length(gateway) + length(token) FROM wakes WHERE identity = i.id), 0))`
 
-// charge changes what an identity is charged for by delta bytes. It refuses
-// with OverBudget when its network would have more than budget bytes (0: any
-// number) after a growth, and then has changed nothing.
+// charge adds delta bytes to an identity's charge. If an increase would take its
+// network over budget, it changes nothing and refuses with OverBudget. A budget
+// of 0 means no limit.
 func (t *tx) charge(id, delta, budget int64) error {
 	if delta == 0 {
 		return nil
@@ -45,7 +44,7 @@ func (t *tx) charge(id, delta, budget int64) error {
 	return err
 }
 
-// settle charges an identity for what is left of it after deletions.
+// settle recalculates an identity's charge after deletions.
 func (t *tx) settle(id int64) error {
 	var delta int64
 	if _, err := t.row("SELECT "+chargedBytes+" - i.stored FROM identities i WHERE i.id = ?", []any{id}, &delta); err != nil {
@@ -54,8 +53,8 @@ func (t *tx) settle(id int64) error {
 	return t.charge(id, delta, 0)
 }
 
-// move charges an identity that registers again for stored bytes, and to
-// network. Refusal: OverBudget, as charge does.
+// move sets the charge of a returning identity to stored bytes and assigns it to
+// network. Refusal: OverBudget.
 func (t *tx) move(id int64, network string, stored, budget int64) error {
 	var from string
 	var before int64
@@ -92,8 +91,8 @@ ON CONFLICT DO UPDATE SET stored = stored + excluded.stored`, network, delta); e
 	return err
 }
 
-// totals are the checks of what is kept beside the rows that it follows from.
-// Each query returns the rows that are wrong.
+// totals lists the consistency checks of derived data. Each query returns the
+// inconsistent rows.
 var totals = []struct{ query, problem string }{
 	{"SELECT i.id FROM identities i WHERE i.stored <> " + chargedBytes, "identity %v: its recorded usage does not match its stored data"},
 	{`
@@ -112,8 +111,8 @@ SELECT i.id FROM identities i LEFT JOIN kels k ON k.identity = i.id
 WHERE (k.identity IS NOT NULL) <> i.kel_kept OR i.registered = 1 AND i.kel_kept = 0`, "identity %v: its key event log is missing or should have been deleted"},
 }
 
-// CheckTotals compares what is charged to identities and client networks, and
-// the directory, with the rows they follow from, and returns what is wrong.
+// CheckTotals compares the charges of identities and networks, and the
+// directory, with the rows that they are derived from. It returns the problems.
 func (d *DB) CheckTotals(ctx context.Context) ([]string, error) { return checkTotals(ctx, d.reader) }
 
 func checkCharges(ctx context.Context, db *sql.DB, r *Report) error {

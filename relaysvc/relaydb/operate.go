@@ -7,8 +7,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
 )
 
-// The operator's decisions. None of them is part of the protocol; each keeps
-// what the protocol promises to the identities.
+// This file has the operator's actions. They are not part of the protocol, but
+// preserve its guarantees.
 
 // Account is what an operator sees of an identity.
 type Account struct {
@@ -19,14 +19,14 @@ type Account struct {
 	RegisteredAt int64  // signed timestamp of the newest registration
 	RetiredAt    int64  // when it unregistered, 0 while registered
 	Network      string // client network it registered from
-	Stored       int64  // bytes charged for what is stored of it, its queue apart
+	Stored       int64  // bytes charged, excluding its queue
 	Entries      int64  // queued with a permit
 	Bytes        int64
 	Strangers    int64 // queued without one
 	Quota        *Quota
 }
 
-// Quota bounds the queue of one identity in place of the relay's own bounds.
+// Quota overrides the relay's queue limits for one identity.
 type Quota struct{ Entries, Bytes int64 }
 
 const selectAccounts = `
@@ -64,8 +64,8 @@ func (d *DB) Account(ctx context.Context, aceID string) (Account, error) {
 	return found[0], nil
 }
 
-// Accounts returns at most limit identities in order of ACE ID, from the one
-// that follows after.
+// Accounts returns at most limit identities whose ACE ID is greater than after,
+// in order.
 func (d *DB) Accounts(ctx context.Context, after string, limit int) ([]Account, error) {
 	var all []Account
 	err := d.each(ctx, selectAccounts+"WHERE i.ace_id > ? ORDER BY i.ace_id LIMIT ?", []any{after, limit},
@@ -92,8 +92,8 @@ func (d *DB) Suspend(ctx context.Context, aceID string, suspended bool) error {
 	})
 }
 
-// Purge ends an identity's registration as its own unregister at now would,
-// and deletes the same. Refusals: Unknown, NotRegistered.
+// Purge acts as if the identity had unregistered at now. Refusals: Unknown,
+// NotRegistered.
 func (d *DB) Purge(ctx context.Context, aceID string, now int64) error {
 	return d.write(ctx, func(t *tx) error {
 		var id, registeredAt int64
@@ -111,8 +111,8 @@ func (d *DB) Purge(ctx context.Context, aceID string, now int64) error {
 	})
 }
 
-// SetQuota bounds the queue of an identity; nil gives it the relay's bounds
-// again. What is queued stays. Refusal: Unknown.
+// SetQuota sets an identity's queue limits; nil restores the relay's. Queued
+// packets are kept. Refusal: Unknown.
 func (d *DB) SetQuota(ctx context.Context, aceID string, q *Quota) error {
 	return d.write(ctx, func(t *tx) error {
 		var id int64
@@ -140,8 +140,8 @@ type Handle struct {
 	At     int64  // when it was bound or reserved
 }
 
-// Handles returns at most limit bound and reserved handles in order, from the
-// one that follows after.
+// Handles returns at most limit bound and reserved handles that sort after the
+// given one, in order.
 func (d *DB) Handles(ctx context.Context, after string, limit int) ([]Handle, error) {
 	var all []Handle
 	err := d.each(ctx, `
@@ -157,8 +157,8 @@ WHERE handle > ? ORDER BY handle LIMIT ?`, []any{after, limit}, func(rows *sql.R
 	return all, err
 }
 
-// Reserve keeps every handle of a skeleton from being claimed from now on. One
-// that is bound stays bound. Refusal: Taken, when it is bound already.
+// Reserve prevents future claims of every handle with the given skeleton.
+// Refusal: Taken, if one is already bound.
 func (d *DB) Reserve(ctx context.Context, handle, skeleton string, now int64) error {
 	return d.write(ctx, func(t *tx) error {
 		var bound bool

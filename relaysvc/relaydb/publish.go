@@ -15,7 +15,7 @@ type Descriptor struct {
 	ExpiresAt int64
 	Profiles  []string // IDs of the profiles it lists
 	Raw       []byte   // canonical JSON
-	Budget    int64    // bytes that may be stored for the network it registered from; 0 for any number
+	Budget    int64    // byte budget of the identity's network; 0 for no limit
 }
 
 // CheckPublisher refuses with NotRegistered or OtherKEL unless the identity is
@@ -70,8 +70,8 @@ ON CONFLICT DO UPDATE SET kel_end = excluded.kel_end, issued_at = excluded.issue
 	return t.relist(id)
 }
 
-// replace charges an identity for a document of size bytes in place of the one
-// whose size the query finds. Refusal: OverBudget.
+// replace charges an identity for a document of size bytes and credits the old
+// one, whose size query returns. Refusal: OverBudget.
 func (t *tx) replace(id int64, query string, size int, budget int64) error {
 	var before int64
 	if _, err := t.row(query, []any{id}, &before); err != nil {
@@ -80,8 +80,8 @@ func (t *tx) replace(id int64, query string, size int, budget int64) error {
 	return t.charge(id, int64(size)-before, budget)
 }
 
-// newer refuses a document that is older than the stored one of the same KEL,
-// or as old with other claims. One of an earlier KEL bounds nothing.
+// newer refuses a document that is older than the stored one, or equally old
+// with different claims. It ignores a stored document of an earlier KEL.
 func (t *tx) newer(table string, id int64, kelEnd string, issuedAt int64, claims string) error {
 	var stored storerule.Version
 	ok, err := t.row("SELECT issued_at, claims FROM "+table+" WHERE identity = ? AND kel_end = ?",
@@ -109,7 +109,7 @@ type Card struct {
 	Tags     []string
 	Raw      []byte // canonical JSON
 	Network  string // client network of the request
-	Budget   int64  // bytes that may be stored for the network it registered from; 0 for any number
+	Budget   int64  // byte budget of the identity's network; 0 for no limit
 }
 
 // Bindings is what the store knows about the handle that a card names.
@@ -120,11 +120,10 @@ type Bindings struct {
 	Oldest int64  // when the first of these was bound
 }
 
-// PublishCard stores c in place of an older one, and binds its handle when
-// decide says so. Claims of the client network are counted after since.
-// Refusals: NotRegistered, OtherKEL, NotNewer, the error of decide, which is
-// called in the transaction, perhaps twice, and has to be a pure function, and
-// OverBudget.
+// PublishCard replaces an older card with c, and binds its handle if decide
+// returns true. The network's claims are counted after since. decide must be a
+// pure function: it runs in the transaction, possibly twice. Refusals, in order:
+// NotRegistered, OtherKEL, NotNewer, the error of decide, OverBudget.
 func (d *DB) PublishCard(ctx context.Context, c Card, since, now int64, decide func(Bindings) (bind bool, err error)) error {
 	return d.write(ctx, func(t *tx) error {
 		id, err := t.registered(c.ACEID, c.KELEnd)

@@ -6,9 +6,8 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// quarantine puts an entry aside whose packet is not the one that was queued.
-// Where the store does not even let that happen, the entry stays and is found
-// again by who reads next: it is served to nobody either way.
+// quarantine removes an entry with a corrupt packet from its queue. If that
+// write fails, the next reader finds the entry again. It is never served.
 func (d *DB) quarantine(ctx context.Context, b damage, now int64) {
 	d.damaged(b.reason)
 	_ = d.write(ctx, func(t *tx) error {
@@ -16,14 +15,14 @@ func (d *DB) quarantine(ctx context.Context, b damage, now int64) {
 		if err != nil || len(victims) == 0 {
 			return err // acknowledged meanwhile
 		}
-		return t.dropAll(victims, func(v victim) error { return t.putAside(v, now, b.reason) })
+		return t.dropAll(victims, func(v victim) error { return t.addToQuarantine(v, now, b.reason) })
 	})
 }
 
-// putAside keeps the body of an entry for the operator: out of the packet log,
-// whose segments go, and where it is when it is in the database, whose pages
-// may be damaged.
-func (t *tx) putAside(v victim, now int64, reason string) (err error) {
+// addToQuarantine keeps an entry's packet for the operator. A packet in the log
+// is copied out, because segments are removed. A packet in the database stays in
+// place, because its pages may be damaged.
+func (t *tx) addToQuarantine(v victim, now int64, reason string) (err error) {
 	if v.place >= 0 {
 		if v.body, err = t.copyBody(v); err != nil {
 			return err
@@ -37,17 +36,17 @@ func (t *tx) putAside(v victim, now int64, reason string) (err error) {
 	return err
 }
 
-// selectOldQuarantine leaves out what cannot be deleted.
+// selectOldQuarantine skips packets on damaged pages, which cannot be deleted.
 const selectOldQuarantine = "SELECT id FROM quarantine WHERE at <= ? AND reason <> '" + damagedPages + "' LIMIT 1"
 
-// releaseQuarantine deletes packets that were put aside OFFLINE_WINDOW_SECONDS
-// ago, when they would have expired at the latest: nobody asks for them any more.
+// releaseQuarantine deletes packets that were quarantined OFFLINE_WINDOW_SECONDS
+// ago. They would have expired by now.
 func (d *DB) releaseQuarantine(ctx context.Context, now int64) error {
 	return d.release(ctx, selectOldQuarantine, now-wire.OfflineWindowSeconds, (*tx).dropQuarantined)
 }
 
-// dropQuarantined deletes a packet that was put aside, or keeps it as one whose
-// pages are damaged, too.
+// dropQuarantined deletes a quarantined packet. If its pages are damaged, it
+// records that instead.
 func (t *tx) dropQuarantined(id int64) error {
 	var body int64
 	if _, err := t.row("SELECT body FROM quarantine WHERE id = ?", []any{id}, &body); err != nil {

@@ -21,11 +21,11 @@ type Packet struct {
 	Now     int64
 	Expires int64
 
-	passed int64 // entries whose time was over by then make room
+	passed int64 // entries that expired by this time may be removed to make room
 }
 
-// Room bounds a recipient's queue. A bound of 0 on a sender's share or on a
-// network is none.
+// Room limits a recipient's queue. For a sender's share or a network, 0 means no
+// limit.
 type Room struct {
 	Entries, Bytes             int64 // of the packets with a permit
 	SenderEntries, SenderBytes int64 // of these, from one sender
@@ -44,11 +44,11 @@ func (q *queueTotals) used() storerule.Usage {
 	return storerule.Usage{Entries: q.entries, Bytes: q.bytes}
 }
 
-// Recipient is what the store says of a packet's recipient.
+// Recipient is the stored state of a packet's recipient.
 type Recipient struct {
 	KELEnd    string
 	Queued    bool // a byte-identical packet is queued
-	Open      bool // it takes packets from strangers
+	Open      bool // it accepts packets from strangers
 	Strangers int64
 	OfNetwork int64 // stranger entries from the packet's network
 }
@@ -80,10 +80,10 @@ func (d *DB) Recipient(ctx context.Context, p Packet) (Recipient, error) {
 	return r, err
 }
 
-// Enqueue queues p and reports whether it did: a byte-identical packet that is
-// queued already stays alone. It holds on to nothing of p. Refusals, in the
-// order of the checks: Unreachable, Changed (the recipient's KEL is another
-// than the permit was verified with), Full, OverBudget.
+// Enqueue queues p and reports whether it did. It returns false for a
+// byte-identical duplicate of a queued packet. It keeps no reference to p.
+// Refusals, in the order of the checks: Unreachable, Changed (the recipient's
+// KEL is not the one that the permit was verified with), Full, OverBudget.
 func (d *DB) Enqueue(ctx context.Context, p Packet, room Room) (queued bool, err error) {
 	j := d.writes.job()
 	j.packet, j.room = p, room
@@ -94,7 +94,7 @@ func (d *DB) Enqueue(ctx context.Context, p Packet, room Room) (queued bool, err
 	return queued, err
 }
 
-// packetStatements are those that a packet may need.
+// packetStatements holds the prepared statements for queueing a packet.
 type packetStatements struct {
 	selectQueue, selectBlock, updateQueue *sqlconn.Stmt
 	selectNetwork, updateNetwork          *sqlconn.Stmt
@@ -125,9 +125,9 @@ func (p *packetStatements) prepare(c *conn) error {
 	return nil
 }
 
-// enqueue is Enqueue in a transaction. Whether the packet is a duplicate comes
-// before whether there is room (07#send); it is looked up only where the two
-// may differ, because an insertion finds out by itself.
+// enqueue is Enqueue in a transaction. A duplicate takes precedence over a full
+// queue (07#send). enqueue looks for one explicitly only before refusing,
+// because the insert detects duplicates itself.
 func (t *tx) enqueue(p *Packet, room *Room) (queued bool, err error) {
 	q, err := t.queue(p.To)
 	if err != nil {
@@ -160,8 +160,7 @@ func orRefuse(err error, r Refusal) error {
 	return r
 }
 
-// duplicate reports whether a byte-identical packet is queued that has not
-// expired.
+// duplicate reports whether an unexpired, byte-identical packet is queued.
 func (t *tx) duplicate(q *queueTotals, p *Packet) (bool, error) {
 	s := t.packets.selectDuplicate
 	s.BindInt(1, q.id)
@@ -176,7 +175,7 @@ func (t *tx) duplicate(q *queueTotals, p *Packet) (bool, error) {
 	return s.Int(2) > p.Now, nil
 }
 
-// room refuses a packet that may not enter the queue, duplicates apart.
+// room refuses a packet that may not enter the queue. It ignores duplicates.
 func (t *tx) room(q *queueTotals, p *Packet, room *Room) error {
 	if p.KELEnd == "" {
 		return t.roomForStranger(q, p, room)
@@ -211,8 +210,8 @@ func (t *tx) roomWithPermit(q *queueTotals, p *Packet, room *Room) error {
 	return t.budget(p, room)
 }
 
-// share refuses a packet that would take more than its sender's share of the
-// queue (07#send). It is counted only when the queue holds as much.
+// share refuses a packet that would exceed its sender's share of the queue
+// (07#send). It counts the share only if the whole queue is that large.
 func (t *tx) share(q *queueTotals, p *Packet, room *Room) error {
 	if !storerule.ShareFull(q.used(), int64(len(p.Raw)), room.share()) {
 		return nil
@@ -243,8 +242,8 @@ func (t *tx) shareIsFull(id int64, p *Packet, room *Room) (bool, error) {
 	return storerule.ShareFull(used, int64(len(p.Raw)), room.share()), nil
 }
 
-// budget refuses a packet that would take more than the recipient's client
-// network has for all queues.
+// budget refuses a packet that would exceed the queue budget of the recipient's
+// client network.
 func (t *tx) budget(p *Packet, room *Room) error {
 	if room.NetworkQueued == 0 {
 		return nil
@@ -285,7 +284,7 @@ func (t *tx) roomForStranger(q *queueTotals, p *Packet, room *Room) error {
 	return t.budget(p, room)
 }
 
-// insert queues a packet that may enter, unless it is a duplicate.
+// insert queues an admitted packet unless it is a duplicate.
 func (t *tx) insert(q *queueTotals, p *Packet) (bool, error) {
 	inserted, err := t.insertEntry(q, p)
 	if err != nil {
@@ -296,7 +295,7 @@ func (t *tx) insert(q *queueTotals, p *Packet) (bool, error) {
 		if err != nil || duplicate {
 			return false, err
 		}
-		// Its twin has expired and is only waiting to be removed.
+		// An identical entry has expired but has not been swept yet.
 		if q, err = t.removeTwin(q, p); err != nil {
 			return false, err
 		}
@@ -310,7 +309,7 @@ func (t *tx) insert(q *queueTotals, p *Packet) (bool, error) {
 	return true, nil
 }
 
-// append adds a packet to what goes into the packet log.
+// append adds a packet to the batch for the packet log.
 func (t *tx) append(q *queueTotals, p *Packet) {
 	s := metadata{identity: q.id, generation: t.generation, seq: q.lastSeq + 1, expires: p.Expires, stranger: p.KELEnd == "", alone: t.alone}
 	copy(s.digest[:], p.Digest)
@@ -367,8 +366,8 @@ func (t *tx) insertEntry(q *queueTotals, p *Packet) (bool, error) {
 	return t.conn.Changes() > 0, nil
 }
 
-// senderKey is what stands for a sender in a row: the 32 bytes of the digest
-// that an ACE ID consists of.
+// senderKey returns the stored form of a sender: the 32-byte digest in its ACE
+// ID.
 func senderKey(aceID string) []byte { return storerule.AppendSenderKey(nil, aceID) }
 
 // removeTwin removes the expired entry with the digest of p.

@@ -2,8 +2,7 @@ package relaydb
 
 import "context"
 
-// readers are the connections that read queues, for as many goroutines at a
-// time.
+// readers is the pool of connections that read queues.
 type readers struct {
 	path string
 	idle chan *conn // nil for one that is not open yet

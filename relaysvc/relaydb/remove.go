@@ -9,16 +9,16 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
 )
 
-// removeBatch and removeBytes bound what one step of a removal deletes. What is
-// deleted is also overwritten, which costs as much as writing it did.
+// removeBatch and removeBytes limit one step of a removal. Deleted data is also
+// overwritten, which costs as much as writing it.
 const (
 	removeBatch = 128
 	removeBytes = 4 << 20
 )
 
-// Ack deletes the caller's entries up to and including the stream ID through.
-// A long queue takes several transactions, so that nobody waits for the whole;
-// the nonce is spent in the first. Refusals: Changed, Replayed.
+// Ack deletes the caller's entries up to and including the stream ID through. A
+// long queue takes several transactions, so that other writes are not blocked.
+// The first one spends the nonce. Refusals: Changed, Replayed.
 func (d *DB) Ack(ctx context.Context, c Caller, through string) error {
 	var id, generation, seq int64
 	var more bool
@@ -27,7 +27,7 @@ func (d *DB) Ack(ctx context.Context, c Caller, through string) error {
 		if id, err = t.admit(c); err != nil {
 			return err
 		}
-		// What is queued while the removal goes on stays.
+		// Keep entries that are queued during the removal.
 		var last int64
 		if _, err := t.row("SELECT last_seq FROM queues WHERE identity = ?", []any{id}, &last); err != nil {
 			return err
@@ -56,8 +56,8 @@ type victim struct {
 	stranger                        bool
 }
 
-// remove deletes the entries of one queue that match, whose first argument is
-// the queue, and keeps the totals.
+// remove deletes the entries that satisfy the SQL condition match, and updates
+// the totals.
 func (t *tx) remove(match string, args ...any) error {
 	for {
 		more, err := t.removeSome(match, args...)
@@ -67,8 +67,7 @@ func (t *tx) remove(match string, args ...any) error {
 	}
 }
 
-// removeSome removes as many as one step may, and reports whether there may be
-// others.
+// removeSome removes one batch and reports whether more may remain.
 func (t *tx) removeSome(match string, args ...any) (more bool, err error) {
 	victims, more, err := t.victims(removeQuery(match), args...)
 	if err != nil {
@@ -106,7 +105,7 @@ func (t *tx) victims(query string, args ...any) (victims []victim, more bool, er
 	}
 }
 
-// drop deletes entries, with their bodies, and keeps the totals.
+// drop deletes entries and their bodies, and updates the totals.
 func (t *tx) drop(victims []victim) error { return t.dropAll(victims, t.deleteBody) }
 
 func (t *tx) dropAll(victims []victim, deleteBody func(victim) error) error {
@@ -129,15 +128,15 @@ func (t *tx) dropAll(victims []victim, deleteBody func(victim) error) error {
 	return nil
 }
 
-// deleteBody deletes a body. One whose pages are damaged stays: SQLite commits
-// no transaction that has met them, so that the decision has to be taken again,
-// by one that knows.
+// deleteBody deletes a body. SQLite cannot commit a transaction that has touched
+// damaged pages, so such a body fails the operation. The retry finds it in
+// t.damaged and quarantines it instead.
 func (t *tx) deleteBody(v victim) error {
 	if v.place >= 0 {
 		return t.eraseLater(v)
 	}
 	if t.damaged[v.body] {
-		return t.putAside(v, 0, damagedPages)
+		return t.addToQuarantine(v, 0, damagedPages)
 	}
 	_, err := t.exec("DELETE FROM bodies WHERE id = ?", v.body)
 	if isCorrupt(err) {
@@ -148,7 +147,7 @@ func (t *tx) deleteBody(v victim) error {
 
 const damagedPages = "its pages are damaged"
 
-// damagedBody is a body that cannot be deleted.
+// damagedBody is the error for a body that cannot be deleted.
 type damagedBody struct {
 	error
 	id int64
@@ -160,7 +159,7 @@ func isCorrupt(err error) bool {
 	return err != nil && resultCode(err) == sqlite3.SQLITE_CORRUPT
 }
 
-// discount takes entries of one queue out of the totals.
+// discount subtracts entries of one queue from the totals.
 func (t *tx) discount(victims []victim) error {
 	var c, strangers counts
 	for _, v := range victims {
@@ -193,15 +192,14 @@ UPDATE queues SET entries = entries - ?, bytes = bytes - ?, strangers = stranger
 	return nil
 }
 
-// expiredFirst is how far into a queue the search for expired entries looks:
-// those with a permit expire in stream order, and there are at most as many
-// others as the stranger allowance. What a clock that was set back hides from
-// it, the next sweep finds.
+// expiredFirst searches only the head of a queue for expired entries. Entries
+// with a permit expire in stream order, and the stranger allowance limits the
+// others. The next sweep finds any that it misses after the clock was set back.
 const expiredFirst = `
 (generation, seq) IN (SELECT generation, seq FROM entries WHERE identity = ? ORDER BY generation, seq LIMIT 64) AND expires_at <= ?`
 
-// expireQueue removes entries of a queue whose time is over, and reports
-// whether there were any.
+// expireQueue removes a queue's expired entries and reports whether there were
+// any.
 func (t *tx) expireQueue(id, now int64) (removed bool, err error) {
 	if err := t.writeTotals(); err != nil {
 		return false, err

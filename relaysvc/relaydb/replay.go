@@ -2,10 +2,10 @@ package relaydb
 
 import "github.com/ace-toolkit/ace/relaysvc/packetlog"
 
-// replay brings the database and the packet log together when the store is
-// opened. A packet of the log that the database has lost gets its entry again;
-// an entry whose packet the log has lost goes. Nobody was answered for either
-// kind of loss alone: an answer means that the log had reached the disk.
+// replay reconciles the database with the packet log when the store is opened.
+// It restores entries that the database lost and removes entries whose packets
+// the log lost. No accepted packet is lost, because a send is answered only
+// after the log is synced.
 func (t *tx) replay() (err error) {
 	var synced int64
 	if _, err := t.row("SELECT synced FROM relay", nil, &synced); err != nil {
@@ -51,11 +51,11 @@ INSERT INTO networks (network, queued) SELECT network, ? FROM identities WHERE i
 ON CONFLICT DO UPDATE SET queued = queued + excluded.queued`
 )
 
-// replayOne queues a packet of the log unless it was queued before: a queue
-// never gives a number twice. One that was decided together with something else
-// is never missing when it was answered, because then the commit had reached
-// the disk; without the rest it must not be queued, such as a registration that
-// it came right after.
+// replayOne queues a packet from the log unless its queue has already used that
+// sequence number. It erases a packet whose batch had other operations. Such a
+// batch is answered only after its commit is synced, so the sender got no
+// response. The packet may also depend on a lost operation, such as a
+// registration.
 func (t *tx) replayOne(r packetlog.Record) error {
 	s, err := parseMetadata(r.Said)
 	if err != nil {
@@ -70,7 +70,7 @@ func (t *tx) replayOne(r packetlog.Record) error {
 		_, err := t.exec("INSERT OR IGNORE INTO erasures (place, size) VALUES (?, ?)", r.Place, r.Size+metadataSize)
 		return err
 	}
-	// Its twin had expired when it came.
+	// Remove an identical entry, which had expired when this packet arrived.
 	if err := t.remove(selectTwin, s.identity, s.sender, s.digest[:], r.Size); err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (t *tx) replayOne(r packetlog.Record) error {
 	return err
 }
 
-// dropBeyond removes the entries whose packets would be beyond the log's end.
+// dropBeyond removes the entries that point past the end of the log.
 func (t *tx) dropBeyond(end int64) error {
 	if err := t.remove("place >= ?", end); err != nil {
 		return err

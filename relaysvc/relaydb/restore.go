@@ -100,15 +100,15 @@ func replace(ctx context.Context, path string, with replacement) (Restored, erro
 	if err := with.prepare(fresh, r.Generation); err != nil {
 		return Restored{}, err
 	}
-	aside := path + ".replaced-" + strconv.FormatInt(with.now, 10)
+	target := path + ".replaced-" + strconv.FormatInt(with.now, 10)
 	if generation > 0 {
-		r.Replaced = aside
-		if err := linkNew(os.Link, path, aside); err != nil {
+		r.Replaced = target
+		if err := linkNew(os.Link, path, target); err != nil {
 			return Restored{}, err
 		}
 	}
 	// Even without a database: SQLite would apply a leftover log to the new one.
-	if err := moveSidecars(path, aside); err != nil {
+	if err := moveSidecars(path, target); err != nil {
 		return Restored{}, err
 	}
 	if err := os.Rename(fresh, path); err != nil {
@@ -120,7 +120,7 @@ func replace(ctx context.Context, path string, with replacement) (Restored, erro
 // CheckBackup verifies that path is an intact backup. It changes nothing. Code:
 // storage_failed.
 func CheckBackup(ctx context.Context, path string) (Report, error) {
-	if _, err := os.Stat(path); err != nil { // SQLite would make it
+	if _, err := os.Stat(path); err != nil { // SQLite would create it
 		return Report{}, fault.Wrap(fault.StorageFailed, err)
 	}
 	if err := checkMode(ctx, path); err != nil {
@@ -159,7 +159,7 @@ func generationOf(ctx context.Context, path string) (generation int64, packets s
 	if err != nil {
 		return 1, onlyLog(path), nil
 	}
-	_, _, err = readGeneration(ctx, dsn(path)) // closing the last connection moves the log
+	_, _, err = readGeneration(ctx, dsn(path)) // closing the last connection checkpoints the log
 	return generation, filepath.Join(filepath.Dir(path), packetlog.Pattern(id)), err
 }
 
@@ -223,10 +223,10 @@ func copyFile(from, to string) (err error) {
 	return fault.Wrap(fault.StorageFailed, errors.Join(err, dst.Sync(), dst.Close()))
 }
 
-// moveSidecars moves SQLite's journal files from the database at path to aside.
-func moveSidecars(path, aside string) error {
+// moveSidecars moves SQLite's journal files from the database at path to target.
+func moveSidecars(path, target string) error {
 	for _, ending := range sidecars {
-		err := os.Rename(path+ending, aside+ending)
+		err := os.Rename(path+ending, target+ending)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fault.Wrap(fault.StorageFailed, err)
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Stats says what the store holds.
+// Stats describes the content of the store.
 type Stats struct {
 	Entries, Bytes  int64 // queued for all identities, strangers' packets included
 	StrangerEntries int64 // of these, without a permit
@@ -17,19 +17,19 @@ type Stats struct {
 	Registered      int64 // identities
 	Suspended       int64 // of these, by the operator
 	Retired         int64 // identities that unregistered
-	Quarantined     int64 // entries put aside
-	Damaged         int64 // packets found since the store was opened that were not those queued
+	Quarantined     int64 // entries in quarantine
+	Damaged         int64 // corrupt packets found since the store was opened
 	Nonces          int64 // remembered
-	NetworkStored   int64 // bytes charged to the client network with most of them
-	NetworkQueued   int64 // bytes queued for the client network with most of them
+	NetworkStored   int64 // highest stored bytes of any client network
+	NetworkQueued   int64 // highest queued bytes of any client network
 	FileSize        int64 // bytes of the database, of its write-ahead log and of the packet log
 	LogSize         int64
 	PacketLogSize   int64
 }
 
-// Stats returns what the store holds at now. Sums of the queues are exact, what
-// has to be counted is counted at most one hundredth of the time and may be
-// older. Code: storage_failed.
+// Stats returns the store's figures at now. The queue totals are exact. Figures
+// that need a table scan are cached, so that scanning takes at most 1% of the
+// time. Code: storage_failed.
 func (d *DB) Stats(ctx context.Context, now int64) (Stats, error) {
 	total := d.writer.tx.counted
 	s := Stats{
@@ -46,8 +46,8 @@ func (d *DB) Stats(ctx context.Context, now int64) (Stats, error) {
 	return s, d.counts.into(&s, func(c *counted) error { return d.count(ctx, c) })
 }
 
-// oldest returns the age of the oldest entry that is not expired. Entries of a
-// kind live equally long, so that the first to expire is the oldest.
+// oldest returns the age of the oldest unexpired entry. Entries of one kind have
+// the same lifetime, so the first to expire is the oldest.
 func (d *DB) oldest(ctx context.Context, now int64) (int64, error) {
 	age := int64(0)
 	for _, kind := range []struct {
@@ -76,7 +76,7 @@ func sizeOf(path string) int64 {
 	return info.Size()
 }
 
-// counted is what only a look at every row tells.
+// counted holds the figures that need a table scan.
 type counted struct{ registered, suspended, retired, nonces, stored, queued int64 }
 
 func (d *DB) count(ctx context.Context, c *counted) error {
@@ -87,10 +87,10 @@ FROM identities`, nil, &c.registered, &c.suspended, &c.retired, &c.nonces, &c.st
 	return err
 }
 
-// counter keeps what was counted until counting again has become cheap enough.
+// counter caches those figures for 100 times as long as the scan took.
 type counter struct {
 	mu   sync.Mutex
-	last counted   // guarded by mu, as what follows
+	last counted   // mu guards this and the field below
 	next time.Time // when to count again
 }
 
@@ -108,7 +108,7 @@ func (c *counter) into(s *Stats, count func(*counted) error) error {
 	return nil
 }
 
-// damaged counts a packet that is not the one that was queued.
+// damaged counts and reports a corrupt packet.
 func (d *DB) damaged(reason string) {
 	d.corrupt.Add(1)
 	if d.options.Damaged != nil {

@@ -8,40 +8,38 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/packetlog"
 )
 
-// syncer answers packets when the packet log has reached the disk as far as
-// they are in it. The writer takes the next decisions meanwhile. Until then no
-// reader sees their entries, because nobody may be told the stream ID of a
-// packet that a power cut would take away.
+// syncer completes queued packets once the packet log is synced past them. The
+// writer continues with the next batch meanwhile. Readers do not see the entries
+// until then, because a power failure could revoke their stream IDs.
 type syncer struct {
 	log          *packetlog.Log
 	state        *breakage
 	checkpointer *checkpointer
 	observe      func(Commit)
 	groups       chan *group
-	waiting      atomic.Int64 // groups that were handed over and are not answered
+	waiting      atomic.Int64 // groups handed over and not yet completed
 	spare        chan *group
 }
 
-// group is packets that were committed together and wait for the disk.
+// group is a batch of committed packets that is waiting for a sync.
 type group struct {
 	jobs    []*job
 	results []error
-	through int64     // the end of the log then
-	began   time.Time // the transaction
+	through int64     // end of the log at the commit
+	began   time.Time // start of the transaction
 }
 
-// spareGroups are kept for later: one is at the disk, one is being handed over,
-// one is being decided.
+// spareGroups is the number of pooled groups: one being synced, one being handed
+// over and one being filled.
 const spareGroups = 3
 
-// newSyncer returns a syncer for which ahead groups may wait beside the one that
-// is being handed over. None is best: what comes while the writer waits is one
-// group, and costs one commit.
+// newSyncer returns a syncer whose queue holds ahead groups. Zero performs best,
+// because everything that arrives while the writer waits then shares one commit.
 func newSyncer(log *packetlog.Log, state *breakage, observe func(Commit), ahead int) *syncer {
 	return &syncer{log: log, state: state, observe: observe, groups: make(chan *group, ahead), spare: make(chan *group, spareGroups)}
 }
 
-// group returns an empty one.
+// group returns an empty group.
 func (s *syncer) group() *group {
 	select {
 	case g := <-s.spare:
@@ -54,9 +52,8 @@ func (s *syncer) group() *group {
 	}
 }
 
-// take gets a group from the writer. One packet with nobody before it is
-// answered at once: handing it over would take longer than what could be
-// decided meanwhile.
+// take accepts a group from the writer. A single packet is synced inline if the
+// syncer is idle, because the handover would cost more than it saves.
 func (s *syncer) take(g *group) {
 	if len(g.jobs) == 1 && s.waiting.Load() == 0 && cap(s.groups) == 0 {
 		s.finish(g)
@@ -66,7 +63,7 @@ func (s *syncer) take(g *group) {
 	s.groups <- g
 }
 
-// loop works until groups is closed.
+// loop runs until groups is closed.
 func (s *syncer) loop() {
 	for g := range s.groups {
 		s.finish(g)
@@ -74,15 +71,14 @@ func (s *syncer) loop() {
 	}
 }
 
-// finish answers a group when it has reached the disk. One goroutine is at it
-// at a time.
+// finish syncs a group and completes its jobs. It never runs concurrently.
 func (s *syncer) finish(g *group) {
 	start := time.Now()
 	err := s.sync(g.through)
 	s.answer(g, time.Since(start), err)
 }
 
-// sync breaks the store when the disk fails.
+// sync syncs the log and marks the store as broken if that fails.
 func (s *syncer) sync(through int64) error {
 	if err := s.state.get(); err != nil {
 		return err

@@ -1,9 +1,8 @@
 package relaydb
 
-// totalsCache is what the packets of a transaction have looked up and changed
-// of queues and networks. It is written back before any other decision of the
-// same transaction and before the commit, so that a group that goes to one
-// recipient costs one look and one update.
+// totalsCache caches the queue and network totals that a transaction's packets
+// read and change. It is written back before any other operation and before the
+// commit. A batch for one recipient therefore costs one query and one update.
 type totalsCache struct {
 	queues   map[string]*queueTotals // by ACE ID
 	blocked  map[pair]bool
@@ -13,8 +12,7 @@ type totalsCache struct {
 
 type pair struct{ to, from string }
 
-// queueTotals is a row of queues, with what the decision about a packet needs
-// of its identity.
+// queueTotals is a row of queues, plus the identity's fields that Enqueue needs.
 type queueTotals struct {
 	id                       int64
 	kelEnd                   []byte
@@ -70,7 +68,7 @@ UPDATE queues SET last_seq = ?, entries = ?, bytes = ?, strangers = ?, stranger_
 INSERT INTO networks (network, queued) VALUES (?, ?) ON CONFLICT DO UPDATE SET queued = excluded.queued`
 )
 
-// queue returns the queue of an identity that takes packets, or nil.
+// queue returns the queue of a registered, unsuspended identity, or nil.
 func (t *tx) queue(aceID string) (*queueTotals, error) {
 	if q := t.totals.queues[aceID]; q != nil {
 		return q, nil
@@ -127,7 +125,7 @@ func (t *tx) blocked(q *queueTotals, p *Packet) (bool, error) {
 	return b, nil
 }
 
-// writeTotals writes back what packets have changed and forgets the rest.
+// writeTotals writes back the changed totals and clears the cache.
 func (t *tx) writeTotals() error {
 	if len(t.totals.queues) == 0 {
 		return nil

@@ -19,15 +19,15 @@ type tx struct {
 	log                     *packetlog.Log
 	batch                   packetlog.Batch // what the packets of this transaction add to the log
 	metadata                []byte          // scratch
-	alone                   bool            // there are packets alone
-	synced                  int64           // as the database knows it
+	alone                   bool            // the batch has only packets
+	synced                  int64           // synced position of the log, as stored in the database
 	usage                   *usage
-	uses                    []used         // changes of it
-	erasing                 bool           // something of the log is to be erased
+	uses                    []used         // pending changes to usage
+	erasing                 bool           // the eraser has new work
 	erased                  bool           // something was deleted or overwritten
 	damaged                 map[int64]bool // bodies that cannot be deleted
 	change                  counts
-	counted                 *queued // what all committed transactions come to
+	counted                 *queued // totals of all committed transactions
 }
 
 // counts is what a transaction changes in the sum of all queues.
@@ -42,8 +42,8 @@ func (q *queued) add(c counts) {
 	q.strangers.Add(c.strangers)
 }
 
-// prepare makes the statements that every group needs and reads what is kept
-// in memory. The tables are there.
+// prepare prepares the common statements, replays the log and loads the cached
+// totals. The tables must exist.
 func (t *tx) prepare() error {
 	for text, s := range map[string]**sqlconn.Stmt{"BEGIN IMMEDIATE": &t.begin, "COMMIT": &t.commit, "ROLLBACK": &t.rollback} {
 		var err error
@@ -73,14 +73,14 @@ SELECT (SELECT generation FROM relay), (SELECT synced FROM relay), (SELECT coale
 	return nil
 }
 
-// committed keeps what a transaction has changed.
+// committed applies a transaction's changes to the cached totals.
 func (t *tx) committed() {
 	t.counted.add(t.change)
 	t.usage.change(t.log, t.uses)
 	t.forget()
 }
 
-// forget drops what is known of a transaction that has ended.
+// forget clears the state of a finished transaction.
 func (t *tx) forget() {
 	t.change = counts{}
 	t.uses = t.uses[:0]
@@ -126,7 +126,7 @@ func (t *tx) row(query string, args []any, dest ...any) (bool, error) {
 	return true, s.Scan(dest...)
 }
 
-// writeSynced notes how far the packet log has reached the disk.
+// writeSynced stores the synced position of the packet log.
 func (t *tx) writeSynced() error {
 	synced := t.log.Synced()
 	if synced == t.synced {

@@ -6,19 +6,18 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/packetlog"
 )
 
-// usage is how many bytes of each segment of the packet log belong to entries,
-// by what is committed.
+// usage tracks the bytes of each log segment that belong to committed entries.
 type usage struct {
 	mu   sync.Mutex
 	live map[int64]int64 // by start; guarded by mu
 }
 
-// used is a part of the log that an entry got, or with a negative size lost.
+// used is a range of the log that became live or, with a negative size, dead.
 type used struct{ place, size int64 }
 
 const selectUsed = "SELECT coalesce(sum(size + ?), 0) FROM entries WHERE place >= ? AND place < ?"
 
-// init asks the database.
+// init loads the usage from the database.
 func (u *usage) init(t *tx) error {
 	u.live = map[int64]int64{}
 	for _, s := range t.log.Segments() {
@@ -31,7 +30,7 @@ func (u *usage) init(t *tx) error {
 	return nil
 }
 
-// change follows a commit.
+// change applies the changes of a commit.
 func (u *usage) change(log *packetlog.Log, changes []used) {
 	if len(changes) == 0 {
 		return

@@ -16,17 +16,17 @@ import (
 // maxProblems bounds the problems that a report lists.
 const maxProblems = 100
 
-// Report says what a check of a whole store found.
+// Report is the result of checking a whole store.
 type Report struct {
 	Generation  int64 // of stream IDs
 	Identities  int64 // registered
 	Entries     int64 // queued packets
 	Bytes       int64 // of these
-	Quarantined int64 // entries put aside because their bytes had changed
-	TakenAt     int64 // when the backup was made; 0 for a store that is none
+	Quarantined int64 // corrupt entries in quarantine
+	TakenAt     int64 // when the backup was made; 0 if this is not a backup
 	Problems    []string
-	// Unguarded: it could not be told whether a relay has the store open. If one
-	// does, problems may be what it was writing.
+	// Unguarded reports that the store could not be locked. If a relay has it
+	// open, Problems may reflect writes in progress.
 	Unguarded bool
 }
 
@@ -36,16 +36,16 @@ func (r *Report) problem(format string, args ...any) {
 	}
 }
 
-// Verify checks the whole store while it is in use: the structure of the file,
-// the digest of every packet and the totals kept beside the rows.
+// Verify checks the whole store while it is in use: the file's structure, every
+// packet's digest and the derived totals.
 func (d *DB) Verify(ctx context.Context) (Report, error) {
 	defer d.grace.leave(d.grace.enter())
 	return verify(ctx, d.reader, d.log)
 }
 
-// VerifyFile is [DB.Verify] for a store that no relay has open, or a backup.
-// It needs to write only where a relay did not close its store.
-// Codes: storage_failed, also [ErrUnfinished]; lock_busy.
+// VerifyFile is [DB.Verify] for a closed store or a backup. It needs write
+// access only if the store was not closed cleanly. Codes: storage_failed, also
+// [ErrUnfinished]; lock_busy.
 func VerifyFile(ctx context.Context, path string, now int64) (Report, error) {
 	c, err := openClosed(ctx, path, "ace relay verify", now)
 	if err != nil {
@@ -56,7 +56,7 @@ func VerifyFile(ctx context.Context, path string, now int64) (Report, error) {
 	return r, errors.Join(err, c.close())
 }
 
-// verifyClosed is VerifyFile for a file that nobody else knows.
+// verifyClosed is VerifyFile without locking, for a private file.
 func verifyClosed(ctx context.Context, path string) (Report, error) {
 	c := newClosed(path)
 	if err := c.open(ctx, false); err != nil {
@@ -66,7 +66,7 @@ func verifyClosed(ctx context.Context, path string) (Report, error) {
 	return r, errors.Join(err, c.close())
 }
 
-// logOf opens the packet log of a store to read in it.
+// logOf opens a store's packet log for reading.
 func logOf(ctx context.Context, db *sql.DB, path string, readOnly bool) (*packetlog.Log, error) {
 	var id []byte
 	if err := db.QueryRowContext(ctx, "SELECT log_id FROM relay").Scan(&id); err != nil {
@@ -156,7 +156,7 @@ FROM entries e LEFT JOIN bodies b ON b.id = e.body ORDER BY e.place`)
 				return err
 			}
 			if packet == nil && place >= synced {
-				continue // cut off with the power: nobody was answered, and the next start drops it
+				continue // lost in a power failure before it was accepted; the next start drops it
 			}
 		}
 		r.Entries++
@@ -168,7 +168,7 @@ FROM entries e LEFT JOIN bodies b ON b.id = e.body ORDER BY e.place`)
 	return rows.Err()
 }
 
-// readLogged reads a packet of the log, nil for one that is not there.
+// readLogged reads a packet from the log, or returns nil if it is missing.
 func readLogged(log *packetlog.Log, place, size int64) ([]byte, error) {
 	packet := make([]byte, size)
 	err := log.ReadAt(packet, place)

@@ -7,16 +7,16 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// A wake registration is armed by its storing and by every request with which
-// its endpoint fetches, and disarmed by the wake that it is then due. What is
-// due is a row as well, so that a restart drops none (07#wake-hints).
+// A wake registration is armed when it is stored and whenever its endpoint
+// fetches. It is disarmed when a wake becomes due. Due wakes are stored, so they
+// survive a restart (07#wake-hints).
 
 // WakeTarget is where the wakes of an identity go.
 type WakeTarget struct{ Gateway, Token string }
 
-// SetWake stores the caller's wake registration in place of an older one, and
-// arms it. The network it registered from may store budget bytes (0: any
-// number). Refusals: Changed, Replayed, OverBudget.
+// SetWake stores or replaces the caller's wake registration and arms it. budget
+// is the byte budget of the caller's network, or 0 for no limit. Refusals:
+// Changed, Replayed, OverBudget.
 func (d *DB) SetWake(ctx context.Context, c Caller, w WakeTarget, budget, now int64) error {
 	return d.write(ctx, func(t *tx) error {
 		id, err := t.admit(c)
@@ -27,7 +27,7 @@ func (d *DB) SetWake(ctx context.Context, c Caller, w WakeTarget, budget, now in
 		if err := t.replace(id, "SELECT length(gateway) + length(token) FROM wakes WHERE identity = ?", size, budget); err != nil {
 			return err
 		}
-		// A wake that is due stays so, and the time of the last one stays.
+		// Keep any due wake and the time of the last one.
 		_, err = t.exec(`
 INSERT INTO wakes (identity, gateway, token, armed, armed_seq, used_at)
 SELECT ?, ?, ?, 1, last_seq, ? FROM queues WHERE identity = ?
@@ -57,8 +57,7 @@ func (t *tx) dropWake(id int64) error {
 	return t.settle(id)
 }
 
-// rearm arms the wake registration of an identity that fetches at now, and
-// keeps it alive. There may be none.
+// rearm arms and renews an identity's wake registration, if it has one.
 func (t *tx) rearm(id, now int64) error {
 	_, err := t.exec(`
 UPDATE wakes SET armed = 1, armed_seq = (SELECT last_seq FROM queues q WHERE q.identity = wakes.identity), used_at = max(used_at, ?)
@@ -70,16 +69,15 @@ const selectUnwoken = `
 SELECT i.ace_id FROM identities i JOIN wakes w ON w.identity = i.id JOIN queues q ON q.identity = i.id
 WHERE w.armed = 1 AND q.last_seq > w.armed_seq AND w.used_at > ?`
 
-// armedSample bounds the registrations that are looked at to find that none is
-// armed. A relay that has more answers for each identity.
+// armedSample limits the registrations that are scanned to rule out that any is
+// armed. With more registrations, Unwoken queries each identity.
 const armedSample = 100
 
-// selectArmed tells whether a registration may be armed: one of the sample is,
-// or there are others.
+// selectArmed is true if the sample has an armed registration or is incomplete.
 const selectArmed = "SELECT coalesce(max(armed), 0) OR count(*) > ? FROM (SELECT armed FROM wakes LIMIT ?)"
 
-// Unwoken returns those of the given identities, or of all when there are none,
-// whose wake registration is armed although an entry was queued since.
+// Unwoken returns the identities whose wake registration is armed and has had an
+// entry queued since. It checks aceIDs, or all identities if that is empty.
 func (d *DB) Unwoken(ctx context.Context, aceIDs []string, now int64) ([]string, error) {
 	var unwoken []string
 	collect := func(rows *sql.Rows) (bool, error) {
@@ -104,9 +102,9 @@ func (d *DB) Unwoken(ctx context.Context, aceIDs []string, now int64) ([]string,
 	return unwoken, nil
 }
 
-// Disarm makes a wake due for each of the given identities whose wake
-// registration is armed although an entry was queued since: at now, or interval
-// seconds after the last one.
+// Disarm makes a wake due for each given identity that [DB.Unwoken] would
+// return. The wake is due at now, but at least interval seconds after the last
+// one.
 func (d *DB) Disarm(ctx context.Context, aceIDs []string, now, interval int64) error {
 	return d.write(ctx, func(t *tx) error {
 		for _, aceID := range aceIDs {
@@ -140,7 +138,7 @@ func NewWake(target WakeTarget, dueAt, key, serial int64) Wake {
 // Serial distinguishes the wakes of one registration.
 func (w Wake) Serial() int64 { return w.serial }
 
-// Key tells the registrations of different identities apart.
+// Key identifies the wake's registration.
 func (w Wake) Key() int64 { return w.identity }
 
 const selectDueWakes = `
@@ -161,8 +159,8 @@ func (d *DB) DueWakes(ctx context.Context, now, limit int64) ([]Wake, error) {
 	return due, err
 }
 
-// WakeSent notes that w was sent at a time. One that became due meanwhile is
-// deferred to interval seconds after that.
+// WakeSent records when w was sent. A wake that became due meanwhile is deferred
+// until interval seconds after that.
 func (d *DB) WakeSent(ctx context.Context, w Wake, at, interval int64) error {
 	return d.write(ctx, func(t *tx) error {
 		_, err := t.exec(`
@@ -172,8 +170,8 @@ UPDATE wakes SET woken_at = ?, due_at = CASE WHEN serial <> ? THEN max(due_at, ?
 	})
 }
 
-// ForgetWake deletes the registration that w was sent for, whose token the
-// gateway does not know. One with another token stays.
+// ForgetWake deletes w's registration after the gateway rejected its token. It
+// keeps a registration that has since changed.
 func (d *DB) ForgetWake(ctx context.Context, w Wake) error {
 	return d.write(ctx, func(t *tx) error {
 		var same bool
@@ -185,8 +183,8 @@ func (d *DB) ForgetWake(ctx context.Context, w Wake) error {
 	})
 }
 
-// releaseWakes deletes the registrations whose endpoint has not asked for
-// anything for OFFLINE_WINDOW_SECONDS.
+// releaseWakes deletes the registrations that were unused for
+// OFFLINE_WINDOW_SECONDS.
 func (d *DB) releaseWakes(ctx context.Context, now int64) error {
 	return d.release(ctx, selectUnusedWake, now-wire.OfflineWindowSeconds, (*tx).dropWake)
 }
