@@ -29,7 +29,7 @@ unknown key is an error. To view or change settings, see ace config --help.
   age = "90d"
   rows = 100000
 
-  [inbox]                            # how long to keep messages marked as read
+  [inbox]                            # how long to keep handled messages
   keep = "365d"                      # at least 14d; the default is forever
 
   [tui]                              # settings of ace tui

@@ -19,8 +19,8 @@ func NewStatusCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status [--offline]",
 		Short: "Show whether peers can reach you, and what is waiting",
-		Long: `Show whether peers can reach you, and count unread messages, pending outgoing
-messages and contact requests.
+		Long: `Show whether peers can reach you, and count unhandled messages (shown as
+unread), pending outgoing messages and contact requests.
 
 You are reachable if your signing key is valid, the relay confirms your
 registration, and your published descriptor has not expired. An unreachable

@@ -32,8 +32,8 @@ A message must match every part of the query:
                                  (default: inbox and archive)
   since:TIME, before:TIME        2h, 7d, a date or Unix seconds
   is:received, is:outgoing       direction
-  is:unread, is:read             whether you have opened it in ace tui
-  is:unhandled                   not marked by ace ack or a handler
+  is:read, is:unread             seen (opened in ace tui, or handled) or not
+  is:unhandled                   not handled by ace ack or a handler
   is:STATE                       state of an outgoing message, such as queued`,
 		Example: `  ace search invoice from:bob since:7d
   ace search '"release notes"' --limit 1 --json

@@ -68,7 +68,7 @@ so it cannot be shown again. The audit log records its use under NAME.
 
 SCOPES
   read        read messages, threads and contacts; look up peers
-  send        send messages, mark them as read, retry and abandon them
+  send        send messages, mark them as handled, retry and abandon them
   connect     ask for contact, reject requests, block, import and publish
   admission   invite, accept and unblock; also needs ace mcp --allow-admission`,
 		Example: `  ace token create assistant

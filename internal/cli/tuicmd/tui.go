@@ -33,8 +33,8 @@ func NewTUICmd(a *command.Invocation) *cobra.Command {
 outbox, trades and tasks. Press ? for the keys and q to quit.
 
 The TUI receives messages while it is open. If ace listen is running, the TUI
-shows what the listener receives instead. Viewing a message does not mark it as
-handled, so a handler still gets it.
+shows what the listener receives instead. Viewing a message marks it as seen,
+not as handled, so a handler still gets it.
 
 Linear mode is for screen readers: it prints numbered lists and reads one
 command per line. ACE_ACCESSIBLE=1, ACCESSIBLE=1 and TERM=dumb also select it.
