@@ -9,7 +9,6 @@ import (
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/relayapi"
-	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
@@ -20,10 +19,7 @@ const claimWindow = 86400
 // servePublishCard is POST /v1/card (07#descriptors-and-cards).
 func (s *Server) servePublishCard(w http.ResponseWriter, r *request) error {
 	network := s.clientNetwork(r.Request)
-	if err := s.limiter.allow("publish "+network, s.limits().Publications, r.now); err != nil {
-		return err
-	}
-	body, err := s.readBody(w, r, wire.MaxPublishedAgentBytes)
+	body, err := s.readPublication(w, r, network)
 	if err != nil {
 		return err
 	}

@@ -8,16 +8,12 @@ import (
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/relayapi"
-	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
 // servePublishDescriptor is POST /v1/descriptor (07#descriptors-and-cards).
 func (s *Server) servePublishDescriptor(w http.ResponseWriter, r *request) error {
-	if err := s.limiter.allow("publish "+s.clientNetwork(r.Request), s.limits().Publications, r.now); err != nil {
-		return err
-	}
-	body, err := s.readBody(w, r, wire.MaxPublishedAgentBytes)
+	body, err := s.readPublication(w, r, s.clientNetwork(r.Request))
 	if err != nil {
 		return err
 	}

@@ -15,10 +15,7 @@ import (
 // serveRegister is POST /v1/register (07#registration).
 func (s *Server) serveRegister(w http.ResponseWriter, r *request) error {
 	network := s.clientNetwork(r.Request)
-	if err := s.limiter.allow("publish "+network, s.limits().Publications, r.now); err != nil {
-		return err
-	}
-	body, err := s.readBody(w, r, wire.MaxPublishedAgentBytes)
+	body, err := s.readPublication(w, r, network)
 	if err != nil {
 		return err
 	}
@@ -31,6 +28,15 @@ func (s *Server) serveRegister(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	return s.accept(w, relayapi.OKStatus(status))
+}
+
+// readPublication reads the body of a registration, descriptor or card record.
+// The three share one rate limit per client network.
+func (s *Server) readPublication(w http.ResponseWriter, r *request, network string) ([]byte, error) {
+	if err := s.limiter.allow("publish "+network, s.limits().Publications, r.now); err != nil {
+		return nil, err
+	}
+	return s.readBody(w, r, wire.MaxPublishedAgentBytes)
 }
 
 // register is 07#registration step 6. The stored bytes count against network.

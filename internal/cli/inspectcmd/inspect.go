@@ -173,13 +173,9 @@ func isMessageID(subject string) bool {
 }
 
 func inspectPacket(a *command.Invocation, file, recipient string) error {
-	text, err := a.ReadArg(file, wire.MaxPacketBytes, fault.InvalidPacket)
+	p, err := readPacket(a, file)
 	if err != nil {
 		return err
-	}
-	p, err := packet.Decode(text)
-	if err != nil {
-		return userinput.JSONError(file, text, err)
 	}
 	view := relayView{
 		MessageID: p.MessageID, From: p.From, To: p.To, SignedAt: &p.Timestamp, PrekeyID: &p.Prekey, PrekeyKind: prekeyUnknown,

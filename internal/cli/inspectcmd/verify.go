@@ -91,14 +91,23 @@ func (r packetResult) Render(p *view.Page) {
 	p.Row("signature", r.Signature)
 }
 
-func runPacketVerify(a *command.Invocation, file, sender string) error {
+// readPacket decodes the packet in a file, or in standard input for "-".
+func readPacket(a *command.Invocation, file string) (*packet.Packet, error) {
 	text, err := a.ReadArg(file, wire.MaxPacketBytes, fault.InvalidPacket)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	p, err := packet.Decode(text)
 	if err != nil {
-		return userinput.JSONError(file, text, err)
+		return nil, userinput.JSONError(file, text, err)
+	}
+	return p, nil
+}
+
+func runPacketVerify(a *command.Invocation, file, sender string) error {
+	p, err := readPacket(a, file)
+	if err != nil {
+		return err
 	}
 	r := packetResult{
 		MessageID: p.MessageID, From: p.From, To: p.To, SignedAt: p.Timestamp, PrekeyID: p.Prekey,
