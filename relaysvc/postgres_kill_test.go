@@ -91,6 +91,16 @@ func (n *instance) stop(s os.Signal) error {
 	return n.cmd.Wait()
 }
 
+// freeze stops the process. Its threads may still run when the signal has been sent.
+func (n *instance) freeze() {
+	must(n.t, n.cmd.Process.Signal(syscall.SIGSTOP))
+	var err error = syscall.EINTR
+	for err == syscall.EINTR {
+		_, err = syscall.Wait4(n.cmd.Process.Pid, nil, syscall.WUNTRACED, nil)
+	}
+	must(n.t, err)
+}
+
 // balance returns a client that sends each request to the next instance.
 func balance(t *testing.T, instances ...*instance) *relay {
 	var next atomic.Int64
@@ -242,7 +252,7 @@ func TestPostgresFrozenInstance(t *testing.T) {
 	frozen := newInstance(t, server.URL())
 	a := balance(t, newInstance(t, server.URL())).registered()
 	l := a.via(balance(t, frozen)).connected()
-	must(t, frozen.cmd.Process.Signal(syscall.SIGSTOP))
+	frozen.freeze()
 	stopped := time.Now()
 	a.deliver()
 	a.expect("ok", a.unregister(epoch+1))

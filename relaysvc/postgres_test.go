@@ -128,7 +128,7 @@ func TestPostgresInstances(t *testing.T) {
 	})
 	t.Run("one wake, and none for a listener elsewhere", func(t *testing.T) {
 		s := newSink(t)
-		rs := startInstances(t, 3, server.Schema(t), func(c *relaysvc.Config) { c.WakeGateways = []string{s.url} })
+		rs := startInstances(t, 3, server.Schema(t), offering)
 		asleep, token := rs[0].waking(s)
 		listener, _ := rs[0].waking(s)
 		listener.connected()
@@ -140,6 +140,26 @@ func TestPostgresInstances(t *testing.T) {
 		for _, r := range rs {
 			r.quiet(s)
 		}
+	})
+	t.Run("the row of a closed stream prevents no wake", func(t *testing.T) {
+		s, url := newSink(t), server.Schema(t)
+		a, token := startInstances(t, 1, url, offering)[0].waking(s)
+		pgtest.Exec(t, url, `
+CREATE RULE delayed AS ON DELETE TO streams DO INSTEAD NOTHING;
+INSERT INTO streams (instance, id, identity) SELECT instances.id, 1, identity FROM instances, queues`)
+		a.queue()
+		s.want(token)
+	})
+	t.Run("a wake that a shutdown interrupts is sent by the next instance", func(t *testing.T) {
+		s, url := newSink(t), server.Schema(t)
+		s.answers(func(string) int { <-t.Context().Done(); return http.StatusNoContent })
+		r := startInstances(t, 1, url, offering)[0]
+		a, token := r.waking(s)
+		a.queue()
+		s.want(token)
+		r.stop()
+		startInstances(t, 1, url, offering)
+		s.want(token)
 	})
 	t.Run("a lost notification is found by polling", func(t *testing.T) {
 		url := server.Schema(t)
@@ -190,7 +210,8 @@ func TestPostgresOutage(t *testing.T) {
 	for _, r := range rs {
 		pgtest.Eventually(t, "recovery", func() bool {
 			instances, _ := r.server.Operator().Instances(t.Context())
-			return len(instances) == 2 && r.readiness() == 200
+			// A row from before the crash is still listed for a second after its lease.
+			return r.server.Leased() && len(instances) == 2 && r.readiness() == 200
 		})
 	}
 	l = a.via(rs[1]).connected()

@@ -272,6 +272,7 @@ func (w *waker) send(ctx context.Context, wake relaydb.Wake) {
 		status, err = w.post(ctx, wake)
 	}
 	if err != nil && ctx.Err() != nil {
+		w.release(ctx, wake)
 		return
 	}
 	if err := w.settle(context.WithoutCancel(ctx), wake, status, at); err != nil {
@@ -296,6 +297,13 @@ func (w *waker) claim(ctx context.Context, wake relaydb.Wake) bool {
 		sleep(ctx, wakeRetry)
 	}
 	return claimed
+}
+
+// release lets another instance send a wake that a shutdown has interrupted.
+func (w *waker) release(ctx context.Context, wake relaydb.Wake) {
+	if w.cluster != nil {
+		_ = w.cluster.ReleaseWake(context.WithoutCancel(ctx), wake) // otherwise the claim expires
+	}
 }
 
 // again reports whether a failed attempt is worth retrying.

@@ -36,16 +36,19 @@ func (t *tx) rearm(o *owner, now int64) {
 }
 
 // needsWake holds for a registration w that is armed, was used after $1 and has a
-// new entry, unless the identity has a stream at any instance (07#wake-hints).
+// new entry, unless the identity has a stream at an instance other than $2
+// (07#wake-hints). The caller checks its own streams in memory, because the row of
+// a closed stream is deleted later.
 const needsWake = `
 w.armed AND w.used_at > $1 AND w.armed_seq < (SELECT last_seq FROM queues WHERE identity = w.identity)
-AND NOT EXISTS (SELECT FROM live_streams WHERE identity = w.identity)`
+AND NOT EXISTS (SELECT FROM live_streams WHERE identity = w.identity AND instance <> $2)`
 
-// Unwoken is [relaydb.DB.Unwoken]. It leaves out identities with an open stream.
+// Unwoken is [relaydb.DB.Unwoken]. It leaves out identities with an open stream at
+// another instance.
 func (d *DB) Unwoken(ctx context.Context, aceIDs []string, now int64) (unwoken []string, err error) {
-	sql, args := "SELECT ace_id FROM wakes w JOIN identities ON id = identity WHERE "+needsWake, []any{now - wire.OfflineWindowSeconds}
+	sql, args := "SELECT ace_id FROM wakes w JOIN identities ON id = identity WHERE "+needsWake, []any{now - wire.OfflineWindowSeconds, d.id}
 	if len(aceIDs) > 0 {
-		sql, args = sql+" AND ace_id = ANY ($2)", append(args, aceIDs)
+		sql, args = sql+" AND ace_id = ANY ($3)", append(args, aceIDs)
 	}
 	var aceID string
 	err = d.each(ctx, sql, args, []any{&aceID}, func() bool { unwoken = append(unwoken, aceID); return true })
@@ -58,7 +61,7 @@ func (d *DB) Disarm(ctx context.Context, aceIDs []string, now, interval int64) e
 		t.exec("SELECT FROM queues q JOIN identities ON id = identity WHERE ace_id = ANY ($1) ORDER BY identity FOR NO KEY UPDATE OF q", aceIDs)
 		t.exec(`
 UPDATE wakes w SET armed = false, serial = serial + 1, due_at = least(greatest($3::bigint, woken_at + $4::bigint), $3 + $4)
-WHERE identity IN (SELECT id FROM identities WHERE ace_id = ANY ($2)) AND `+needsWake, now-wire.OfflineWindowSeconds, aceIDs, now, interval)
+WHERE identity IN (SELECT id FROM identities WHERE ace_id = ANY ($5)) AND `+needsWake, now-wire.OfflineWindowSeconds, d.id, now, interval, aceIDs)
 		return nil
 	})
 }
@@ -76,7 +79,7 @@ WHERE due_at IS NOT NULL AND used_at > $1 AND claimed_until <= now() ORDER BY du
 }
 
 // ClaimWake reports whether this instance is the one to send w. The claim ends with
-// WakeSent, or after the given number of seconds if the instance dies.
+// WakeSent or ReleaseWake, or after the given number of seconds if the instance dies.
 func (d *DB) ClaimWake(ctx context.Context, w relaydb.Wake, seconds int64) (claimed bool, err error) {
 	err = d.write(ctx, func(t *tx) (err error) {
 		claimed, err = t.row(`
@@ -85,6 +88,14 @@ WHERE identity = $1 AND serial = $2 AND due_at = $3 AND claimed_until <= now() R
 		return err
 	})
 	return claimed && err == nil, err
+}
+
+// ReleaseWake ends this instance's claim on a wake that it has not sent.
+func (d *DB) ReleaseWake(ctx context.Context, w relaydb.Wake) error {
+	return d.write(ctx, func(t *tx) error {
+		t.exec("UPDATE wakes SET claimed_until = '-infinity' WHERE identity = $1", w.Key())
+		return nil
+	})
 }
 
 // WakeSent is [relaydb.DB.WakeSent].
