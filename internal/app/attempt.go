@@ -8,20 +8,24 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
-// FirstAttempt tries to relay a queued message that has had no attempt, and
-// returns its state afterwards. A failure is reported as a warning.
+// FirstAttempt tries to relay a message that the caller has just queued or approved,
+// and returns its state afterwards. A listener may start the attempt first, and
+// FirstAttempt then waits for its result. A failure is reported as a warning.
 func (s *Session) FirstAttempt(ctx context.Context, out core.Outgoing) core.Outgoing {
+	return s.firstAttempt(ctx, out, fault.LockBusy)
+}
+
+func (s *Session) firstAttempt(ctx context.Context, out core.Outgoing, busy error) core.Outgoing {
 	defer s.hold()()
-	if out.State != core.StateQueued || out.Attempts > 0 {
+	if !unattempted(out) {
 		return out
 	}
-	out, err := s.attempt(ctx, out, s.Endpoint().AttemptDue)
+	out, err := s.attempt(ctx, out, s.Endpoint().AttemptDue, busy)
 	if err != nil {
 		s.app.Warn("not relayed yet: %s", s.describeFailure(ctx, out.To, err))
 	}
@@ -41,11 +45,11 @@ func (s *Session) describeFailure(ctx context.Context, peer string, failed error
 	return termtext.Line(text + "; the peer's relays: " + strings.Join(known.Descriptor.Relays, " "))
 }
 
-// attempt makes one attempt after earlier messages to the peer have had theirs. It
+// attempt makes one attempt, and waits for its turn while try fails with busy. It
 // returns the updated entry even if the attempt failed.
-func (s *Session) attempt(ctx context.Context, out core.Outgoing, try func(context.Context, string) (core.Outgoing, error)) (core.Outgoing, error) {
+func (s *Session) attempt(ctx context.Context, out core.Outgoing, try func(context.Context, string) (core.Outgoing, error), busy error) (core.Outgoing, error) {
 	_, failed := try(ctx, out.MessageID)
-	for until := time.Now().Add(turnTimeout); errors.Is(failed, delivery.ErrNotItsTurn) && ctx.Err() == nil && time.Now().Before(until); {
+	for until := time.Now().Add(turnTimeout); errors.Is(failed, busy) && ctx.Err() == nil && time.Now().Before(until); {
 		time.Sleep(turnInterval)
 		_, failed = try(ctx, out.MessageID)
 	}
@@ -56,8 +60,8 @@ func (s *Session) attempt(ctx context.Context, out core.Outgoing, try func(conte
 	return now, failed
 }
 
-// turnTimeout limits the wait for another process that is sending an earlier
-// message, which usually takes one request. turnInterval is the polling interval.
+// turnTimeout limits the wait for another process that is sending to the peer, which
+// usually takes one request. turnInterval is the polling interval.
 const (
 	turnTimeout  = 10 * time.Second
 	turnInterval = 20 * time.Millisecond

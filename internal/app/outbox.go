@@ -57,7 +57,7 @@ func (s *Session) Retry(ctx context.Context, out core.Outgoing) (core.Outgoing, 
 	if out.SettledAt != 0 && out.State != core.StateExpired { // a wrong clock may have caused the expiry
 		return out, nil
 	}
-	out, err := s.attempt(ctx, out, s.Endpoint().Attempt)
+	out, err := s.attempt(ctx, out, s.Endpoint().Attempt, delivery.ErrNotItsTurn)
 	switch {
 	case err == nil, apperr.RemoteIs(err, fault.StaleTimestamp), errors.Is(err, delivery.ErrClockBehind): // keep the hint about the clock
 		return out, err

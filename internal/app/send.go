@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
@@ -57,7 +58,11 @@ func (s *Session) Send(ctx context.Context, r SendRequest) (core.Outgoing, error
 	}
 	if !r.QueueOnly {
 		defer s.checkKeys(ctx)()
-		out = s.FirstAttempt(ctx, out)
+		if q.repeated { // a command that was killed may still hold the message's claim
+			out = s.firstAttempt(ctx, out, delivery.ErrNotItsTurn)
+		} else {
+			out = s.FirstAttempt(ctx, out)
+		}
 	}
 	if out.State == core.StateQueued && s.Blocks(ctx, r.To) {
 		s.app.Warn("you have blocked this peer, so the message stays queued; to undo that: ace contact unblock %s", r.To)
@@ -65,11 +70,16 @@ func (s *Session) Send(ctx context.Context, r SendRequest) (core.Outgoing, error
 	return out, nil
 }
 
+type enqueued struct {
+	core.Enqueued
+	repeated bool // an earlier command has used the request ID
+}
+
 // enqueueAll queues messages with one commit and returns one result for each. A
 // repeated request ID returns the earlier message. limit bounds each step that may use
 // the network.
-func (s *Session) enqueueAll(ctx context.Context, requests []SendRequest, limit func(context.Context) (context.Context, context.CancelFunc)) []core.Enqueued {
-	results := make([]core.Enqueued, len(requests))
+func (s *Session) enqueueAll(ctx context.Context, requests []SendRequest, limit func(context.Context) (context.Context, context.CancelFunc)) []enqueued {
+	results := make([]enqueued, len(requests))
 	var messages []core.OutMessage
 	var indexes []int // of messages in requests
 	unconnected := map[string]error{}
@@ -79,11 +89,10 @@ func (s *Session) enqueueAll(ctx context.Context, requests []SendRequest, limit 
 		if q.Err = invalid; q.Err == nil {
 			q.Err = r.Complete(s.Identity(), known)
 		}
-		again := false
 		if q.Err == nil {
-			q.Outgoing, again, q.Err = s.enqueueAgain(ctx, *r)
+			q.Outgoing, q.repeated, q.Err = s.enqueueAgain(ctx, *r)
 		}
-		if q.Err != nil || again {
+		if q.Err != nil || q.repeated {
 			continue
 		}
 		limited, cancel := limit(ctx)
@@ -101,7 +110,7 @@ func (s *Session) enqueueAll(ctx context.Context, requests []SendRequest, limit 
 				q = core.Enqueued{Outgoing: out, Err: err}
 			}
 		}
-		results[indexes[j]] = core.Enqueued{Outgoing: q.Outgoing, Err: s.permitError(ctx, q.Err, messages[j].To)}
+		results[indexes[j]].Enqueued = core.Enqueued{Outgoing: q.Outgoing, Err: s.permitError(ctx, q.Err, messages[j].To)}
 	}
 	for i, q := range results {
 		if q.Err != nil {

@@ -3,7 +3,9 @@ package messagecmd
 import (
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/apperr"
 )
 
@@ -23,4 +25,16 @@ func TestSendWithoutAPermitNamesTheNextStep(t *testing.T) {
 	p.Says(apperr.ExitNotAllowed, "ace connect "+p.Bob, "--as", "carol", "send", p.Bob, "hello")
 	p.Must("--as", "carol", "connect", p.Bob)
 	p.Says(apperr.ExitNotAllowed, "ace wait contact "+p.Bob, "--as", "carol", "send", p.Bob, "hello")
+}
+
+// A listener can claim a message just before the command that queued it does.
+func TestFirstAttemptWaitsForAnotherClaim(t *testing.T) {
+	t.Parallel()
+	p := batchPair(t)
+	p.Env["ACE_CONFIG"] = p.Write("ask.toml", `policy.rules = [{ do = "ask" }]`)
+	id := p.Send("hello")
+	p.InStore("alice", func(tx *store.Tx) error { return tx.SetClaim(id, time.Now().Unix()+2) })
+	if r := p.Try("--as", "alice", "outbox", "approve", id, "--jq", ".state"); r.Out != "relayed\n" || r.Err != "" {
+		t.Errorf("%+v", r)
+	}
 }
