@@ -21,7 +21,7 @@ const module = "github.com/ace-toolkit/ace"
 // import only packages of a lower layer, and a package listed nowhere fails
 // the test. The programs of bench/ measure the product and are no part of it.
 var layers = [][]string{
-	{"core/fault", "core/internal/sched", "core/audit", "internal/faultdisk", "internal/fsinfo", "internal/proxytest", "internal/sentences", "internal/span", "internal/spelling", "internal/testsize", "internal/termtext"},
+	{"core/fault", "core/internal/sched", "core/audit", "internal/faultdisk", "internal/fsinfo", "internal/proxytest", "internal/sentences", "internal/span", "internal/spelling", "internal/testnet", "internal/testsize", "internal/termtext"},
 	{"core/wire", "core/suite", "core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint", "internal/tui/keymap", "internal/tui/theme"},
 	{"core/kel", "core/policy", "core/profile", "core/prekey", "core/safety", "internal/overrides", "core/store", "relaysvc/packetlog", "relaysvc/internal/storerule", "internal/userinput"},
 	{"core/packet", "core/descriptor", "core/profile/delegation", "core/profile/commerce", "core/profile/task", "core/profile/revoke", "keystore", "relaysvc/relaydb", "internal/tomlfile"},
@@ -98,7 +98,7 @@ var owners = map[string][]string{
 const pureBelow = 5
 
 var (
-	impure  = []string{"core/ownerfile", "internal/custody", "core/dial", "core/sqlconn", "internal/failpoint", "internal/proxytest", "internal/testsize", "core/store", "relaysvc/packetlog", "relaysvc/relaydb", "relaysvc/internal/pgdb", "keystore", "internal/userinput", "internal/tomlfile"}
+	impure  = []string{"core/ownerfile", "internal/custody", "core/dial", "core/sqlconn", "internal/failpoint", "internal/proxytest", "internal/testnet", "internal/testsize", "core/store", "relaysvc/packetlog", "relaysvc/relaydb", "relaysvc/internal/pgdb", "keystore", "internal/userinput", "internal/tomlfile"}
 	effects = []string{"os", "os/exec", "os/signal", "net", "net/http", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "database/sql"}
 )
 

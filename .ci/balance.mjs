@@ -17,4 +17,5 @@ const server = http.createServer({ maxHeaderSize: 1 << 20 }, (request, response)
   response.on('close', () => upstream.destroy());
   request.pipe(upstream);
 });
+server.keepAliveTimeout = 0; // closing an idle connection would race with its next request
 server.listen(0, '127.0.0.1', () => console.log(`http://127.0.0.1:${server.address().port}`));

@@ -20,8 +20,15 @@ postgres_tests() {
   ACE_TEST_POSTGRES=1 record_failures go test -run Postgres ./relaysvc ./relaysvc/internal/... ./internal/cli/relaycmd
 }
 
+# free_port prints an unused port. It leaves a connection in TIME_WAIT, so for a
+# minute Linux assigns the port only to a listener that asks for it by number.
 free_port() {
-  node -e 'const s = net.createServer().listen(0, "127.0.0.1", () => { console.log(s.address().port); s.close(); })'
+  node -e '
+    const server = net.createServer((conn) => { conn.end(); server.close(); });
+    server.listen(0, "127.0.0.1", () => {
+      console.log(String(server.address().port));
+      net.connect(server.address().port, "127.0.0.1").resume();
+    });'
 }
 
 # start_postgres starts a throwaway server and sets database_url. Its folder is

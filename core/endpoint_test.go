@@ -20,11 +20,13 @@ import (
 	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testnet"
 	"github.com/ace-toolkit/ace/internal/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
 func TestMain(m *testing.M) {
+	testnet.DisableDNS()
 	testsize.MinParallel(4)
 	goleak.VerifyTestMain(m)
 }
@@ -55,7 +57,7 @@ func (r *relay) stand() { r.stood.Store(time.Now().Unix()) }
 func newRelay(t *testing.T, changes ...func(*relaysvc.Config)) *relay {
 	t.Helper()
 	r := configureRelay(t, changes...)
-	r.serve(t, "127.0.0.1:0")
+	r.serve(t, testnet.Reserve(t).String())
 	return r
 }
 

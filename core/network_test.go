@@ -5,8 +5,9 @@ import (
 	"net"
 	"net/http"
 	"sync"
-	"sync/atomic"
 	"testing"
+
+	"github.com/ace-toolkit/ace/internal/testnet"
 )
 
 // loopbackTransport carries the requests that a test's own transport passes on, to pipe
@@ -16,7 +17,6 @@ var loopbackTransport = &testNetwork{sockets: http.Transport{DisableKeepAlives: 
 type testNetwork struct {
 	sockets http.Transport
 	pipes   sync.Map // host to *http.Transport
-	ports   atomic.Int32
 }
 
 func (n *testNetwork) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -30,9 +30,10 @@ func (n *testNetwork) RoundTrip(r *http.Request) (*http.Response, error) {
 // testing/synctest, whose clock does not advance while a goroutine reads a socket.
 func newPipeRelay(t *testing.T) *relay {
 	t.Helper()
-	listener := &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{}), port: 2000 + int(loopbackTransport.ports.Add(1))}
+	listener := &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{}), address: testnet.Reserve(t)}
 	r := configureRelay(t)
 	loopbackTransport.pipes.Store(listener.Addr().String(), &http.Transport{DialContext: listener.dial, DisableKeepAlives: true})
+	t.Cleanup(func() { loopbackTransport.pipes.Delete(listener.Addr().String()) })
 	r.transport = loopbackTransport
 	r.serveOn(t, listener)
 	return r
@@ -40,10 +41,10 @@ func newPipeRelay(t *testing.T) *relay {
 
 // pipeListener is a net.Listener whose connections are net.Pipes.
 type pipeListener struct {
-	conns  chan net.Conn
-	closed chan struct{}
-	once   sync.Once
-	port   int
+	conns   chan net.Conn
+	closed  chan struct{}
+	once    sync.Once
+	address net.Addr
 }
 
 func (l *pipeListener) dial(context.Context, string, string) (net.Conn, error) {
@@ -71,8 +72,8 @@ func (l *pipeListener) Close() error {
 }
 
 // Addr returns a loopback address, which a development relay requires. No socket
-// is bound to it.
-func (l *pipeListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: l.port} }
+// listens on it.
+func (l *pipeListener) Addr() net.Addr { return l.address }
 
 // pipeConn gives a pipe the client address that the relay's rate limits need.
 type pipeConn struct {

@@ -22,6 +22,7 @@ import (
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testnet"
 	"github.com/ace-toolkit/ace/internal/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
@@ -31,6 +32,7 @@ func TestMain(m *testing.M) {
 		serveInstance(database, os.Args[1])
 		return
 	}
+	testnet.DisableDNS()
 	testsize.MinParallel(4)
 	goleak.VerifyTestMain(m)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testnet"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
@@ -147,7 +148,7 @@ func TestWakesAreNotOffered(t *testing.T) {
 	r := start(t, nil)
 	a := r.registered()
 	for range 2 {
-		r.expect("not_found", a.putWake("http://127.0.0.1:1", newToken()))
+		r.expect("not_found", a.putWake(testnet.RefusingURL(t), newToken()))
 		r.expect("not_found", a.deleteWake())
 		r.expect("not_found", r.do(call{method: "PUT", path: "/v1/wake"}))
 	}
@@ -181,7 +182,7 @@ func TestWakeRegistration(t *testing.T) {
 		{"short token", "invalid_argument", with(t, body, "token", wire.NewString(strings.Repeat("a", 21)))},
 		{"long token", "invalid_argument", with(t, body, "token", wire.NewString(strings.Repeat("a", 513)))},
 		{"token with another character", "invalid_argument", with(t, body, "token", wire.NewString(strings.Repeat("a.", 20)))},
-		{"another gateway than signed", "invalid_signature", with(t, body, "gateway", wire.NewString("http://127.0.0.1:9"))},
+		{"another gateway than signed", "invalid_signature", with(t, body, "gateway", wire.NewString(testnet.RefusingURL(t)))},
 		{"another token than signed", "invalid_signature", with(t, body, "token", wire.NewString(newToken()))},
 	} {
 		t.Run(c.name, func(t *testing.T) { put(c.body, good).expect(t, c.want) })
@@ -206,7 +207,7 @@ func TestWakeRegistration(t *testing.T) {
 // registered from.
 func TestWakeBudget(t *testing.T) {
 	t.Parallel()
-	const gateway = "http://127.0.0.1:1"
+	gateway := testnet.RefusingURL(t)
 	r := wakers(t, nil)
 	a := r.registered()
 	var stored int64

@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testnet"
 )
 
 const okBody = `{"ok":true}`
@@ -295,10 +296,8 @@ func TestErrorKeepsWhatTheRelaySaid(t *testing.T) {
 }
 
 func TestUnreachableRelay(t *testing.T) {
-	relay := newRelay(t, hang)
-	relay.Close()
 	client, _ := newClient(t, nil)
-	wantCode(t, client.PutCard(t.Context(), relay.URL, []byte("{}")), fault.RelayUnavailable)
+	wantCode(t, client.PutCard(t.Context(), testnet.RefusingURL(t), []byte("{}")), fault.RelayUnavailable)
 }
 
 func TestCancelledExchange(t *testing.T) {

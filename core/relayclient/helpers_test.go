@@ -18,11 +18,15 @@ import (
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testnet"
 )
 
 const now = 1760140800
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testnet.DisableDNS()
+	goleak.VerifyTestMain(m)
+}
 
 // newIdentity returns an identity whose delegation never ends.
 func newIdentity(t *testing.T) *kel.Identity {

@@ -18,6 +18,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/testnet"
 )
 
 // protocolCodes reads the constants of core/fault, so that a new code cannot be
@@ -145,7 +146,7 @@ func TestWorstStatus(t *testing.T) {
 func TestSignalEndsACommand(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewStage(t)
-	s.Must("init", "--yes", "--no-publish", "--relay", "http://127.0.0.1:9", "--allow-loopback")
+	s.Must("init", "--yes", "--no-publish", "--relay", testnet.RefusingURL(t), "--allow-loopback")
 	ctx, cancel := context.WithCancelCause(context.Background())
 	cancel(command.SignalError(syscall.SIGTERM))
 	o := s.IO("")

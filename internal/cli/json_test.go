@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/testnet"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -119,7 +120,7 @@ func TestJSONContract(t *testing.T) {
 	do("--as", "alice", "outbox", "prune")
 	do("--as", "bob", "inbox", "prune", "--older-than", "14d", "--dry-run")
 	do("--as", "bob", "inbox", "prune", "--older-than", "14d")
-	do("--as", "alice", "wake", "set", "http://127.0.0.1:9", "--token-file", s.Write("token", strings.Repeat("A", 22)))
+	do("--as", "alice", "wake", "set", testnet.RefusingURL(s.T), "--token-file", s.Write("token", strings.Repeat("A", 22)))
 	do("--as", "alice", "wake", "clear")
 
 	admit(s, do, alice, bob)

@@ -95,12 +95,13 @@ func TestInvalidProxyVariableIsReported(t *testing.T) {
 	s := clitest.NewStage(t)
 	s.Relay()
 	s.Must("init", "--yes", "--relay", "dev")
+	proxy := clitest.FreeAddress(t)
 	for value, warnings := range map[string]int{
-		"http://bob:hunter2%@127.0.0.1:3128":   1,
-		"bob:hunter2#@127.0.0.1:3128":          1,
-		"http://bob:hunter2%25@127.0.0.1:3128": 0,
-		"127.0.0.1:3128":                       0,
-		"socks5://127.0.0.1:1080":              0,
+		"http://bob:hunter2%@" + proxy:   1,
+		"bob:hunter2#@" + proxy:          1,
+		"http://bob:hunter2%25@" + proxy: 0,
+		proxy:                            0,
+		"socks5://" + proxy:              0,
 	} {
 		s.Env["https_proxy"] = value
 		r := s.Try("pull")

@@ -18,6 +18,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testnet"
 )
 
 const scriptDir = "../../testdata/script"
@@ -56,6 +57,10 @@ func TestScripts(t *testing.T) {
 			env.Setenv("HOME", home)
 			env.Setenv("XDG_RUNTIME_DIR", runtime)
 			env.Setenv("GORACE", os.Getenv("GORACE"))
+			// A script that uses its relay's URL after stopping it listens on $RESERVED,
+			// so that no other relay gets the port.
+			env.Setenv("RESERVED", testnet.Reserve(env.T().(testing.TB)).String())
+			env.Setenv("DOWN", testnet.RefusingURL(env.T().(testing.TB)))
 			return os.MkdirAll(runtime, 0o700)
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli"
+	"github.com/ace-toolkit/ace/internal/testnet"
 )
 
 // repository is the root of the checkout. Page names are relative to it.
@@ -18,6 +19,7 @@ var repository = os.DirFS("../..")
 
 // TestMain turns the test binary into the program when it is called as "ace".
 func TestMain(m *testing.M) {
+	testnet.DisableDNS()
 	if filepath.Base(os.Args[0]) == "ace" {
 		os.Exit(cli.Main(os.Args[1:], cli.System()))
 	}

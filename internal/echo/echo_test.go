@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testnet"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
@@ -175,7 +176,7 @@ func TestEachStartIsSomebodyElse(t *testing.T) {
 }
 
 func TestStartNeedsItsRelay(t *testing.T) {
-	_, err := Start(t.Context(), Config{Relay: "http://127.0.0.1:1", Dir: filepath.Join(t.TempDir(), "echo")})
+	_, err := Start(t.Context(), Config{Relay: testnet.RefusingURL(t), Dir: filepath.Join(t.TempDir(), "echo")})
 	if err == nil {
 		t.Fatal("started without a relay")
 	}

@@ -7,7 +7,6 @@ package pgtest
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"os/user"
@@ -20,6 +19,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/ace-toolkit/ace/internal/testnet"
 )
 
 // Password is the password of the servers' only user.
@@ -51,7 +52,7 @@ func newServer(t testing.TB) *Server {
 	if os.Getenv("ACE_TEST_POSTGRES") == "" { // read during the test, so that the test cache tracks it
 		t.Skip("skipped a PostgreSQL test: set ACE_TEST_POSTGRES=1 or run .ci/run postgres")
 	}
-	s := &Server{t: t, Port: FreePort(t)}
+	s := &Server{t: t, Port: testnet.Reserve(t).Port}
 	var err error
 	s.dir, err = os.MkdirTemp("", "ace-pg") // the server's user cannot enter t.TempDir
 	s.check(err)
@@ -110,7 +111,7 @@ func (s *Server) Schema(t testing.TB) string {
 // Pooler starts PgBouncer in transaction mode and returns its URL.
 func (s *Server) Pooler() string {
 	s.t.Helper()
-	port := FreePort(s.t)
+	port := testnet.Reserve(s.t).Port
 	config := s.write("pgbouncer.ini", fmt.Sprintf(`[databases]
 postgres = host=127.0.0.1 port=%d
 [pgbouncer]
@@ -160,17 +161,6 @@ func Eventually(t testing.TB, what string, ok func() bool) {
 			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
-}
-
-// FreePort returns an unused loopback port.
-func FreePort(t testing.TB) int {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	return ln.Addr().(*net.TCPAddr).Port
 }
 
 func (s *Server) check(err error) {

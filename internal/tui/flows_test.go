@@ -121,8 +121,8 @@ func TestPurchase(t *testing.T) {
 	d.see("confirmed", "closed")
 }
 
-// Not parallel: another test's relay could take the closed port.
 func TestOffline(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.pair()
 	d := w.openAlice()

@@ -22,12 +22,14 @@ import (
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/failpoint"
 	"github.com/ace-toolkit/ace/internal/mailbox/mailboxtest"
+	"github.com/ace-toolkit/ace/internal/testnet"
 	"github.com/ace-toolkit/ace/keystore"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
 func TestMain(m *testing.M) {
 	failpoint.CheapKeys()
+	testnet.DisableDNS()
 	goleak.VerifyTestMain(m)
 }
 
@@ -58,7 +60,7 @@ func newWorld(t testing.TB) *world {
 	w := &world{TB: t, ctx: t.Context(), dir: t.TempDir()}
 	check(os.Chmod(w.dir, 0o700))
 	w.env = map[string]string{"HOME": w.dir, "XDG_RUNTIME_DIR": w.dir, "TERM": "xterm-256color", "COLORTERM": "truecolor"}
-	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	listener := must(net.ListenTCP("tcp", testnet.Reserve(t)))
 	w.relay = must(relaysvc.LoopbackURL(listener.Addr()))
 	server := must(relaysvc.New(relaysvc.Config{Development: true, PublicURL: w.relay, DBPath: filepath.Join(w.dir, "relay.db"), Clock: epoch.Unix}))
 	ctx, cancel := context.WithCancel(context.Background())

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/testnet"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
@@ -136,10 +137,10 @@ func TestInterruptedRegistration(t *testing.T) {
 }
 
 func TestConfigBounds(t *testing.T) {
-	good := Config{URL: "http://127.0.0.1:1"}
+	good := Config{URL: testnet.RefusingURL(t)}
 	for name, change := range map[string]func(*Config){
 		"no URL":              func(c *Config) { c.URL = "" },
-		"no canonical URL":    func(c *Config) { c.URL = "http://127.0.0.1:1/" },
+		"no canonical URL":    func(c *Config) { c.URL += "/" },
 		"http elsewhere":      func(c *Config) { c.URL = "http://relay.example" },
 		"too many senders":    func(c *Config) { c.Senders = MaxClients + 1 },
 		"negative recipients": func(c *Config) { c.Recipients = -1 },

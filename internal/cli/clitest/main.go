@@ -13,6 +13,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/internal/testnet"
 	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
@@ -26,6 +27,7 @@ var Run func(ctx context.Context, args []string, o command.IO) int
 func Main(m *testing.M, main func([]string, command.IO) int, run func(context.Context, []string, command.IO) int) {
 	Run = run
 	failpoint.CheapKeys()
+	testnet.DisableDNS()
 	testsize.MinParallel(5) // commands mostly wait for disks, timers and other processes
 	testscript.Main(leakChecked{m}, map[string]func(){"ace": func() { scriptedAce(main) }})
 }

@@ -2,11 +2,12 @@ package clitest
 
 import (
 	"bytes"
-	"net"
 	"os"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/testnet"
 )
 
 // Timeout limits how long tests wait for an expected event.
@@ -30,23 +31,10 @@ func (l *LockedBuffer) String() string {
 	return l.b.String()
 }
 
-// FreeAddress returns a loopback address with a free port. It leaves a connection in
-// TIME_WAIT, so for a minute Linux assigns the port only to a listener that asks for
-// it by number.
+// FreeAddress returns a loopback address that is reserved until the test ends.
 func FreeAddress(t *testing.T) string {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	client, err := net.Dial("tcp", ln.Addr().String())
-	Must(t, err)
-	defer client.Close()
-	server, err := ln.Accept()
-	Must(t, err)
-	Must(t, server.Close()) // the end that closes first is the one that stays
-	return ln.Addr().String()
+	return testnet.Reserve(t).String()
 }
 
 // MustWrite writes a file or fails the test.

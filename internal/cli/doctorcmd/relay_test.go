@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testnet"
 )
 
 // The relay shares the stage's clock, but its Date header uses the system's.
 func TestDoctorOfWhatIsPublished(t *testing.T) {
 	t.Parallel()
 	clitest.SkipUnderRace(t)
-	dead := []string{"--relay", "http://127.0.0.1:1"}
+	down := testnet.RefusingURL(t)
 	runScenarios(t, true, []scenario{
 		{name: "ended", code: "descriptor", severity: severityProblem, cause: func(s *clitest.Stage) { s.Ahead.Store(8 * clitest.Day) }},
 		{name: "ending", code: "descriptor", severity: severityWarning, cause: func(s *clitest.Stage) { s.Ahead.Store(4 * clitest.Day) }},
@@ -25,12 +26,12 @@ func TestDoctorOfWhatIsPublished(t *testing.T) {
 		{name: "handle", code: "handle", severity: severityProblem, cause: func(s *clitest.Stage) {
 			s.Must("card", "set", "--handle", "alice", "--no-publish", "--yes", "--confirm", "alice")
 		}},
-		{name: "down", code: "relay", severity: severityProblem, cause: func(s *clitest.Stage) { s.Env["ACE_RELAY"] = dead[1] }, repair: func(s *clitest.Stage) { delete(s.Env, "ACE_RELAY") }},
+		{name: "down", code: "relay", severity: severityProblem, cause: func(s *clitest.Stage) { s.Env["ACE_RELAY"] = down }, repair: func(s *clitest.Stage) { delete(s.Env, "ACE_RELAY") }},
 		{name: "clock of a few seconds", code: "clock", severity: severityNotice, cause: func(s *clitest.Stage) { s.Ahead.Store(20) }, repair: func(s *clitest.Stage) { s.Ahead.Store(2) }},
 		{name: "clock behind", code: "clock", severity: severityWarning, cause: func(s *clitest.Stage) { s.Ahead.Store(-100) }, repair: func(s *clitest.Stage) { s.Ahead.Store(0) }},
 		{name: "clock ahead", code: "clock", severity: severityProblem, cause: func(s *clitest.Stage) { s.Ahead.Store(400) }, repair: func(s *clitest.Stage) { s.Ahead.Store(0) }},
 		{name: "file of a relay", code: "dev_relay", severity: severityNotice, cause: func(s *clitest.Stage) {
-			clitest.Must(s.T, os.WriteFile(filepath.Join(s.Dir, "runtime/ace/dev-relay-127.0.0.1-9.json"), []byte(`{"url":"http://127.0.0.1:9","pid":2147483000}`), 0o600))
+			clitest.Must(s.T, os.WriteFile(filepath.Join(s.Dir, "runtime/ace/dev-relay-stale.json"), []byte(`{"url":"`+down+`","pid":2147483000}`), 0o600))
 		}},
 	})
 }
@@ -42,7 +43,7 @@ func TestDoctorOfBlocks(t *testing.T) {
 	s.Must("init", "--yes", "--relay", "dev")
 	bob := s.Befriend()
 	checkScenario(s, scenario{code: "blocks", severity: severityWarning, cause: func(s *clitest.Stage) {
-		s.Must("contact", "block", bob, "--yes", "--relay", "http://127.0.0.1:1")
+		s.Must("contact", "block", bob, "--yes", "--relay", testnet.RefusingURL(t))
 	}})
 }
 

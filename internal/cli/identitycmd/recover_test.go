@@ -7,6 +7,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testnet"
 )
 
 // recovering returns the command that recovers the stage's default identity.
@@ -35,7 +36,7 @@ func TestRehearsalAsksTheHomeRelay(t *testing.T) {
 		s.Says(apperr.ExitOK, unknown, recovering(s, "--rehearse", "--no-publish")...)
 	})
 	t.Run("relay away", func(t *testing.T) {
-		const relay = "http://127.0.0.1:1"
+		relay := testnet.RefusingURL(t)
 		s := clitest.NewStage(t)
 		s.Must("init", "--yes", "--no-publish", "--relay", relay, "--allow-loopback")
 		s.Says(apperr.ExitOK, "could not get the log from the home relay", recovering(s, "--rehearse")...)
