@@ -150,14 +150,14 @@ func run(ctx context.Context, o *options) (err error) {
 	}
 	t := newTable(o)
 	err = measure(ctx, o, dir, t)
-	// What was measured before something failed is worth its time.
+	// Print the results so far, even after a failure.
 	if o.json {
 		return errors.Join(err, t.printJSON(os.Stdout))
 	}
 	return errors.Join(err, t.print(os.Stdout))
 }
 
-// measure goes on with the next kind of rows after one that failed.
+// measure runs each kind of row, and continues after a failure.
 func measure(ctx context.Context, o *options, dir string, t *table) error {
 	var failed error
 	if slices.Contains(o.rows, rowSends) {

@@ -18,8 +18,8 @@ type process struct {
 	stderr *bytes.Buffer // read it after ended
 }
 
-// startProcess starts cmd, which is not bound to ctx: who starts a process also
-// ends it, in the order of its own.
+// startProcess starts cmd without binding it to ctx, so that the caller controls
+// the order of shutdown.
 func startProcess(ctx context.Context, cmd *exec.Cmd) (*process, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -47,11 +47,11 @@ func startProcess(ctx context.Context, cmd *exec.Cmd) (*process, error) {
 
 func (p *process) pid() int { return p.cmd.Process.Pid }
 
-// endTime is how long a process may take to end in its own way.
+// endTime is the grace period for a process to exit.
 const endTime = 10 * time.Second
 
-// kill ends the process and its children and waits for that: with a signal
-// first, if one is given that lets it do so itself.
+// kill stops the process and its children and waits for them. If first is set,
+// it sends that signal before killing.
 func (p *process) kill(first syscall.Signal) error {
 	if first != 0 {
 		_ = p.cmd.Process.Signal(first)

@@ -17,9 +17,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/loadgen"
 )
 
-// redis is a Redis server that writes its log to the disk before it answers,
-// and is spared what else it would do meanwhile: snapshots and rewriting its
-// log.
+// redis is a Redis server that syncs its log before replying. Snapshots and log
+// rewriting are disabled.
 type redis struct {
 	body              int
 	dir, program      string
@@ -124,7 +123,7 @@ func (r *redis) dial(ctx context.Context) (*redisConn, error) {
 	return conn, nil
 }
 
-// do sends a command and reads an answer that is no list.
+// do sends a command and reads a reply that is not a list.
 func (c *redisConn) do(args ...string) error {
 	c.out = fmt.Appendf(c.out[:0], "*%d\r\n", len(args))
 	for _, a := range args {

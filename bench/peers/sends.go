@@ -18,7 +18,8 @@ type system interface {
 	// prepare makes it ready once, with its data in dir. The error wraps
 	// errMissing when it is not installed.
 	prepare(ctx context.Context, dir string) error
-	// session starts it with nothing stored, for so many clients.
+	// session starts the system with an empty store for the given number of
+	// clients.
 	session(ctx context.Context, clients int) (*session, error)
 	// close ends what prepare has started.
 	close() error
@@ -96,7 +97,7 @@ func prepareSystems(ctx context.Context, o *options, dir string, t *table) (read
 }
 
 func measureOne(ctx context.Context, o *options, s system, clients int, t *table) (err error) {
-	flushDisk() // what the last one has left to write is not this one's
+	flushDisk() // do not charge the previous system's writes to this one
 	session, err := s.session(ctx, clients)
 	if err != nil {
 		return err

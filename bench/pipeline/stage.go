@@ -54,7 +54,7 @@ func (s *stage) command(program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(s.ctx, program, args...)
 	cmd.Env = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + s.dir, "XDG_RUNTIME_DIR=" + s.dir,
-		// Nobody receives the batches, so the relay must hold all of them.
+		// The batches are never received, so the relay must hold all of them.
 		"ACE_RELAY_LIMITS_QUEUE_ENTRIES=100000", "ACE_RELAY_LIMITS_SENDER_ENTRIES=100000",
 		"ACE_RELAY_LIMITS_QUEUE_BYTES=1GiB", "ACE_RELAY_LIMITS_SENDER_BYTES=1GiB",
 	}

@@ -68,9 +68,9 @@ func (c *Contact) VerifySource(from string, now int64, o descriptor.Options) (*d
 	return source, nil
 }
 
-// CheckMembers checks the member rules that no schema states: the grammar of
-// the profile, the bytes of the note and that exactly a rejection has no permit
-// (05#contact-requests). Code: invalid_body.
+// CheckMembers checks the rules that the schema cannot express: the profile's
+// grammar, the note's size in bytes, and that every kind except a rejection has
+// a permit and a rejection has none (05#contact-requests). Code: invalid_body.
 func (c *Contact) CheckMembers() error {
 	hasPermit := c.Permit.Kind() != wire.Null
 	switch {
@@ -86,10 +86,10 @@ func (c *Contact) CheckMembers() error {
 	return nil
 }
 
-// VerifyPermit checks the member rules and verifies the reply permit as issued
-// by from, whose state is given, to to. The permit is nil for a rejection.
-// Codes: invalid_body, invalid_argument (clock), invalid_authorization,
-// stale_peer_binding.
+// VerifyPermit checks the member rules and verifies that the reply permit was
+// issued by from to to. state is the state of from. The permit is nil for a
+// rejection. Codes: invalid_body, invalid_argument (clock),
+// invalid_authorization, stale_peer_binding.
 func (c *Contact) VerifyPermit(state *kel.State, from, to string, now int64) (*Permit, error) {
 	if err := c.CheckMembers(); err != nil || c.Kind == Rejected {
 		return nil, err

@@ -23,7 +23,7 @@ func DecodeInvitation(text []byte) (*Invitation, error) {
 	if len(text) > MaxInvitationBytes {
 		return nil, fault.New(fault.InvalidAuthorization, "invitation: %d bytes, more than %d", len(text), MaxInvitationBytes)
 	}
-	// Each protocol object has the bound; the two are one level down.
+	// The limit applies to each of the two members, which are one level down.
 	v, err := wire.Parse(text, wire.MaxJSONDepth+1)
 	if err != nil {
 		return nil, fault.Wrapf(fault.InvalidAuthorization, err, "invitation")
@@ -41,7 +41,7 @@ func DecodeInvitation(text []byte) (*Invitation, error) {
 	return i, fault.Wrapf(fault.InvalidAuthorization, err, "invitation")
 }
 
-// Inviter returns the ACE ID that the agent states, to find its pin by.
+// Inviter returns the unverified ACE ID of the agent, for looking up its pin.
 func (i *Invitation) Inviter() string { return descriptor.StatedID(i.Agent) }
 
 // NewInvitation returns the invitation of an agent with a permit it issued.

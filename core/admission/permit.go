@@ -1,7 +1,6 @@
-// Package admission keeps the rules of chapter 05 that can be decided from
-// bytes, state and a clock reading: delivery permits, contact bodies, whose
-// packets go on at step 2 of the receive pipeline, and which contact requests
-// are held. The table itself is stored elsewhere.
+// Package admission implements the rules of chapter 05 that need no I/O:
+// delivery permits, contact bodies, step 2 of the receive pipeline, and which
+// contact requests are held. The admission table is stored elsewhere.
 //
 // Start at [VerifyPermit] and [IssuePermit], [DecodeContact] and [Receive].
 package admission

@@ -12,31 +12,28 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// PermitCache remembers permits whose signature verified, so that one which
-// comes again costs a digest. The permits used longest ago go first.
+// PermitCache is an LRU cache of permits whose signature has been verified. A
+// hit costs one digest.
 //
-// What it remembers is bound to the log under which it was true: after a new
-// event at the issuer nothing finds it any more. Everything that depends on the
-// clock or on who asks is checked each time.
+// Each entry is bound to the issuer's log, so a new event invalidates it. Checks
+// that depend on the clock or on the parties run every time.
 //
-// Refusals are not remembered. Each bad permit can differ from the one before,
-// so that remembering them would save an attacker's verifications only where
-// the attacker repeats itself, and would let it push out the good ones. Nor is a
-// permit in another form than its canonical one: a single permit would fill any
-// number of places. So each place costs a signature of an issuer.
+// Failures are not cached: an attacker could vary each bad permit and evict the
+// good ones. Non-canonical permits are not cached either, because one permit has
+// any number of such forms. Each entry therefore costs an issuer's signature.
 //
-// A nil *PermitCache remembers nothing. A PermitCache is safe for concurrent use.
+// A nil *PermitCache caches nothing. A PermitCache is safe for concurrent use.
 type PermitCache struct {
 	bound int // entries
 
-	mu     sync.Mutex // guards the fields below; verification is outside of it
+	mu     sync.Mutex // guards the fields below; not held during verification
 	recent *list.List // of *heldPermit, most recently used first
 	byKey  map[permitKey]*list.Element
 }
 
-// permitKey names the bytes of a permit and the log that they verified under.
-// The hash of the last event stands for the whole log, the name of the issuer
-// and its current delegation included.
+// permitKey identifies a permit and the log that it was verified under. The hash
+// of the last event covers the whole log, including the issuer's ID and current
+// delegation.
 type permitKey struct {
 	permit [sha256.Size]byte
 	log    string // kel.State.LastHash
@@ -54,11 +51,11 @@ func NewPermitCache(entries int) *PermitCache {
 	return &PermitCache{bound: entries, recent: list.New(), byKey: map[permitKey]*list.Element{}}
 }
 
-// Verify is [VerifyPermit] of a permit as JSON text, whose size the caller has
-// bounded. It does not verify a signature that it remembers again
-// (05#delivery-permits, 01#operational-signatures).
+// Verify is [VerifyPermit] for JSON text, whose size the caller must limit. It
+// skips the signature check for a cached permit (05#delivery-permits,
+// 01#operational-signatures).
 //
-// Codes: those of VerifyPermit, and invalid_authorization for a text that
+// Codes: those of VerifyPermit, and invalid_authorization for text that
 // 02#json-values does not accept.
 func (c *PermitCache) Verify(raw []byte, state *kel.State, issuer, subject string, now int64) error {
 	key := permitKey{permit: sha256.Sum256(raw), log: state.LastHash()}
@@ -107,12 +104,12 @@ func (c *PermitCache) add(key permitKey, t terms, state *kel.State) {
 	if c == nil {
 		return
 	}
-	// Memory of its own: the text of the permit, and what it came in, can go.
+	// Copy the strings, so that the cache does not retain the request.
 	t.issuer, t.subject = state.ACEID(), strings.Clone(t.subject)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if _, ok := c.byKey[key]; ok {
-		return // two verified it at a time
+		return // another goroutine added it
 	}
 	c.byKey[key] = c.recent.PushFront(&heldPermit{key: key, terms: t})
 	for c.recent.Len() > c.bound {

@@ -6,8 +6,8 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// State is what the admission table says of a peer (chapter 05). A peer that it
-// does not list is a stranger.
+// State is a peer's state in the admission table (chapter 05). A peer that is
+// not listed is a stranger.
 type State string
 
 // The states of a peer.
@@ -22,13 +22,13 @@ const (
 type Verdict int
 
 const (
-	// Drop ends the packet.
+	// Drop discards the packet.
 	Drop Verdict = iota
-	// Authenticate goes on with step 3: the sender's pin decides.
+	// Authenticate continues with step 3, using the sender's pin.
 	Authenticate
-	// Candidate decrypts the packet without any network lookup or pin write
-	// and goes on only if its content makes it a recovery candidate or, see
-	// [IsContactCandidate], a contact candidate.
+	// Candidate decrypts the packet without any network lookup or pin write. It
+	// continues only for a recovery candidate or a contact candidate (see
+	// [IsContactCandidate]).
 	Candidate
 )
 
@@ -50,11 +50,10 @@ const (
 	Closed = "closed"
 )
 
-// IsContactCandidate reports whether a packet whose sender cannot be
-// authenticated from a pin goes on as a contact candidate, by the setting of
-// the local card record and the packet's content (05#receiver-admission,
-// 06#receive-pipeline): a stranger's has to be a request and the receiver open,
-// that of a pending or admitted peer may be of any kind.
+// IsContactCandidate reports whether a packet that cannot be authenticated from
+// a pin is a contact candidate (05#receiver-admission, 06#receive-pipeline). A
+// stranger's packet must be a request, and the local card record must be open. A
+// pending or admitted peer may send any kind of contact message.
 func IsContactCandidate(sender State, localContact, messageType string, body wire.Value) bool {
 	if messageType != profile.ContactType {
 		return false

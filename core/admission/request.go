@@ -14,11 +14,10 @@ func (r HeldRequest) Expired(now int64) bool {
 	return now-r.ReceivedAt >= wire.ContactRequestTTLSeconds
 }
 
-// Hold returns which of the held requests, given oldest first, leave the store
-// when a request of from, received at now, is put into it: expired ones, an
-// earlier one of the same sender, which it replaces, and, when
-// MAX_PENDING_CONTACT_REQUESTS others are held still, the oldest (05#flow
-// step 2).
+// Hold returns the held requests to remove when a request from from arrives at
+// now. held is ordered oldest first. It removes expired requests and the
+// sender's earlier one. If MAX_PENDING_CONTACT_REQUESTS others remain, it also
+// removes the oldest (05#flow step 2).
 func Hold(held []HeldRequest, from string, now int64) (leaving []HeldRequest) {
 	var staying []HeldRequest
 	for _, r := range held {

@@ -90,7 +90,7 @@ func (a *PublishedAgent) readPrekey(r *wire.Reader) {
 	if o.Err() == nil && a.PrekeyID != suite.Hex256(a.Prekey) {
 		o.FailMember("id", "not the digest of publicKey")
 	}
-	_ = o.Close() // the error is r's as well
+	_ = o.Close() // the parent reader reports the same error
 }
 
 func readProfiles(r *wire.Reader) []Profile {
@@ -98,7 +98,7 @@ func readProfiles(r *wire.Reader) []Profile {
 	for i, item := range r.Array("profiles", 0, maxProfiles) {
 		o := r.Element("profiles", i, item)
 		p := Profile{ID: o.Matching("id", "namespaced identifier, such as example:note:1", wire.IsNamespacedID), Digest: o.HexDigest("digest")}
-		_ = o.Close() // the error is r's as well
+		_ = o.Close() // the parent reader reports the same error
 		if p.ID == profile.CoreID {
 			o.FailMember("id", "the core profile must not be listed")
 		}

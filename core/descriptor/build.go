@@ -16,13 +16,12 @@ type Fields struct {
 	Ext       wire.Value // null or empty: none
 }
 
-// Build signs a descriptor, issued at the greatest of now, the time of the last
-// KEL event and previousIssuedAt+1; previousIssuedAt is that of the descriptor
-// before it, -1 for none (04#verification). What it returns passes [Verify] at
-// now; of the options it reads URLs alone.
+// Build signs a descriptor. Its issuedAt is the greatest of now, the time of the
+// last KEL event and previousIssuedAt+1 (04#verification). previousIssuedAt is
+// -1 for the first descriptor. The result passes [Verify] at now. Only o.URLs is
+// used.
 //
-// Codes: invalid_argument (the clock, or fields that no verifier accepts),
-// identity_unavailable.
+// Codes: invalid_argument (the clock, or invalid fields), identity_unavailable.
 func Build(id *kel.Identity, f Fields, now, previousIssuedAt int64, o Options) (*PublishedAgent, error) {
 	t, err := issueTime(id, now, previousIssuedAt)
 	if err != nil {

@@ -19,21 +19,20 @@ func endsAt(d *document, pin *kel.State) bool {
 	return pin != nil && d.end == pin.LastHash()
 }
 
-// Replaces decides whether candidate, verified just now, replaces cached (nil:
-// none) under the subject's pin after reconciliation (04#caching). It returns
-// nil when it does. The cached descriptor can be refused its place whether it
-// is expired or not.
+// Replaces returns nil if the newly verified candidate may replace cached, which
+// can be nil (04#caching). pin is the subject's pin after reconciliation. A
+// candidate can be refused even if cached has expired.
 //
 // Codes: stale_peer_binding (an older candidate), invalid_authorization (an
-// equal issuedAt with other claims).
+// equal issuedAt with different claims).
 func Replaces(cached, candidate *PublishedAgent, pin *kel.State) error {
 	if cached == nil || !endsAt(&cached.document, pin) {
 		return nil // nothing held, or the subject's KEL advanced
 	}
 	if !endsAt(&candidate.document, pin) {
 		// 04 is silent on a candidate whose kel is a prefix of the pin. The
-		// signature does not cover the kel, so a relay can cut it short; were
-		// it to replace the cached descriptor, none would be left to use.
+		// signature does not cover the kel, so a relay can truncate it. Accepting
+		// such a candidate would leave no usable descriptor.
 		return fault.New(fault.StalePeerBinding, "descriptor: its key log is older than the pinned one")
 	}
 	switch {
@@ -45,9 +44,9 @@ func Replaces(cached, candidate *PublishedAgent, pin *kel.State) error {
 	return nil
 }
 
-// CardHorizon is what a client keeps for good about an identity's card records:
-// the highest issuedAt and the digest of the claims at it (04#card-record). The
-// zero value is that of an identity none is known of.
+// CardHorizon is what a client keeps permanently about an identity's card
+// records: the highest issuedAt and the digest of its claims (04#card-record).
+// The zero value means that no record is known.
 type CardHorizon struct {
 	IssuedAt     int64
 	ClaimsDigest string

@@ -107,7 +107,7 @@ func readCard(r *wire.Reader) Card {
 		c.Image = r.Matching("image", "HTTPS URL", wire.IsHTTPSURL)
 	}
 	c.Tags = readDistinct(r, "tags", 0, maxTags, "tag (1 to 32 lower-case letters, digits and hyphens)", isTag)
-	_ = r.Close() // the error is that of the record's reader as well
+	_ = r.Close() // the parent reader reports the same error
 	return c
 }
 
@@ -154,7 +154,7 @@ func readERC8004(r *wire.Reader) []ERC8004 {
 		if slices.Contains(list, e) {
 			o.Fail("is a duplicate")
 		}
-		_ = o.Close() // the error is r's as well
+		_ = o.Close() // the parent reader reports the same error
 		list = append(list, e)
 	}
 	return list

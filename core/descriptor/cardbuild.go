@@ -6,14 +6,12 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// BuildCard signs a card record, issued at the greatest of now, the time of the
-// last KEL event and previousIssuedAt+1; previousIssuedAt is that of the record
-// before it, -1 for none (04#verification). It sets ACEID and IssuedAt itself.
-// What it returns passes [VerifyCard] at now; of the options it reads URLs
-// alone.
+// BuildCard signs a card record and sets its ACEID and IssuedAt. IssuedAt is the
+// greatest of now, the time of the last KEL event and previousIssuedAt+1
+// (04#verification). previousIssuedAt is -1 for the first record. The result
+// passes [VerifyCard] at now. Only o.URLs is used.
 //
-// Codes: invalid_argument (the clock, or fields that no verifier accepts),
-// identity_unavailable.
+// Codes: invalid_argument (the clock, or invalid fields), identity_unavailable.
 func BuildCard(id *kel.Identity, r CardRecord, now, previousIssuedAt int64, o Options) (*CardBundle, error) {
 	t, err := issueTime(id, now, previousIssuedAt)
 	if err != nil {

@@ -11,11 +11,11 @@ import (
 	"github.com/ace-toolkit/ace/internal/span"
 )
 
-// maxText bounds the text of a document before it is parsed, in bytes. Its
-// canonical form has at most 1048576; the rest is room for blanks and escapes.
+// maxText limits a document's text before parsing, in bytes. The canonical form
+// has at most 1 MiB; the rest allows for white space and escapes.
 const maxText = 2 * wire.MaxPublishedAgentBytes
 
-// Options of a verifier. The zero value is that of production.
+// Options configure verification. The zero value is for production.
 type Options struct {
 	URLs wire.URLPolicy // Development also accepts http with a loopback host
 	KELs *kel.Cache     // nil: verify every log
@@ -66,7 +66,7 @@ func parse(data []byte) (wire.Value, error) {
 // it as a whole, and leaves the signed object to the caller.
 func (d *document) open(v wire.Value, path, signed string) (wire.Value, error) {
 	r := wire.NewReader(v, path)
-	d.kel = r.Value("kel") // a kel that is no list is for the log's verifier to refuse
+	d.kel = r.Value("kel") // the log's verifier checks that it is a list
 	object := r.Value(signed)
 	if err := r.Close(); err != nil {
 		return wire.Value{}, err

@@ -10,11 +10,10 @@ import (
 // maxRegistrationDepth bounds the nesting of a registration file.
 const maxRegistrationDepth = 32
 
-// ClaimsACE reports whether a registration file, the JSON that the tokenURI of
-// an agent in an ERC-8004 registry leads to, names aceID among its services: the
-// half of an erc8004 claim that the agent's owner on the chain makes
-// (04#card-record). Which file that is, only the chain says; reading it is the
-// caller's. The error, for text that is no JSON object, is plain.
+// ClaimsACE reports whether an ERC-8004 registration file lists aceID among its
+// services. That is the on-chain owner's half of an erc8004 claim
+// (04#card-record). The caller must fetch the file from the agent's tokenURI on
+// the chain. Text that is not a JSON object gives a plain error.
 func ClaimsACE(registration []byte, aceID string) (bool, error) {
 	file, err := wire.Parse(registration, maxRegistrationDepth)
 	if err != nil {

@@ -55,12 +55,12 @@ func (b *CardBundle) CheckPinnedHandle(pinned string) error {
 	return fault.New(fault.InvalidAuthorization, "card record: handle %q, pinned as %q at the same home", b.Handle, pinned)
 }
 
-// CheckResolved checks a verified bundle that the relay a.Home answered for a
-// (04#card-record). pinnedID is the ACE ID pinned for a, and pinnedHandle the
-// handle pinned for the bundle's ACE ID at a.Home; "" is none.
+// CheckResolved checks a verified bundle that the relay a.Home returned for a
+// (04#card-record). pinnedID is the ACE ID pinned for a, and pinnedHandle is the
+// handle pinned for the bundle's ACE ID at a.Home. Either may be "".
 //
-// Codes: unknown_peer (the home or the handle is another),
-// invalid_authorization (against a pin, which is told first where both hold).
+// Codes: unknown_peer (a different home or handle), invalid_authorization (a
+// conflict with a pin, which takes precedence).
 func (a HandleAddress) CheckResolved(b *CardBundle, pinnedID, pinnedHandle string) error {
 	if b.Home != a.Home {
 		return fault.New(fault.UnknownPeer, "%s: the record's home is %.100q", a, b.Home)

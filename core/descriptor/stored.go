@@ -9,9 +9,9 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// DecodeStored reads back the Raw of a PublishedAgent verified earlier, without
-// its signatures, its times and the policy it was accepted under. What it
-// returns has no State. Code: storage_failed.
+// DecodeStored parses the Raw of a PublishedAgent that was verified earlier. It
+// does not check signatures, times or the URL policy, and the result has no
+// State. Code: storage_failed.
 func DecodeStored(raw []byte) (*PublishedAgent, error) {
 	v, err := wire.Parse(raw, wire.MaxJSONDepth)
 	if err != nil {

@@ -54,8 +54,8 @@ func shapeAt(v wire.Value, now int64, policy wire.URLPolicy) (*PublishedAgent, e
 	return a, nil
 }
 
-// StatedID returns the ACE ID that a PublishedAgent states, to find its pin by,
-// "" for none. Nothing is verified.
+// StatedID returns the unverified ACE ID of a PublishedAgent, or "". Use it to
+// look up the pin.
 func StatedID(published wire.Value) string {
 	claims, _ := published.Get("descriptor")
 	id, _ := claims.Get("aceId")

@@ -25,7 +25,7 @@ const (
 
 // canonical returns the canonical JSON of p.
 func (p *Packet) canonical() []byte {
-	const others = 1024 // more than everything but the three Base64 values takes
+	const others = 1024 // upper bound for everything except the three Base64 values
 	size := others + wire.Base64Len(len(p.KEMCiphertext)) + wire.Base64Len(len(p.Payload)) + wire.Base64Len(len(p.Signature.Value))
 	b := append(make([]byte, 0, size), beforeKEM...)
 	b = append(wire.AppendBase64(b, p.KEMCiphertext), beforePayload...)
@@ -39,9 +39,9 @@ func (p *Packet) canonical() []byte {
 	return append(append(b, p.To...), atEnd...)
 }
 
-// decodeCanonical decodes a packet that is in canonical form already, as
-// senders and relays write it, without building a JSON value. It refuses
-// everything else and says nothing about it: [DecodeValue] does.
+// decodeCanonical is the fast path for a packet in canonical form, as senders
+// and relays write it. It builds no JSON value. For any other input it returns
+// false, and [DecodeValue] gives the reason.
 func decodeCanonical(data []byte) (*Packet, bool) {
 	s := scanner{Scanner: wire.NewScanner(data), decoded: make([]byte, 0, len(data)/4*3)}
 	p := s.packet()
@@ -52,10 +52,10 @@ func decodeCanonical(data []byte) (*Packet, bool) {
 	return &p, true
 }
 
-// CutEnvelope reads a packet in canonical form at the start of text and returns
-// what follows it. It is for a relay: the Base64 values are validated, not
-// decoded, and Raw is a part of text. It refuses everything else and says
-// nothing about it: [DecodeValue] does (03#decoding).
+// CutEnvelope reads a canonical packet at the start of text and returns the
+// rest. It is for relays: Base64 values are validated but not decoded, and Raw
+// points into text. For any other input it returns false, and [DecodeValue]
+// gives the reason (03#decoding).
 func CutEnvelope(text []byte) (e Envelope, rest []byte, ok bool) {
 	s := scanner{Scanner: wire.NewScanner(text)}
 	p := s.packet()
@@ -68,8 +68,8 @@ func CutEnvelope(text []byte) (e Envelope, rest []byte, ok bool) {
 	return p.Envelope(), rest, true
 }
 
-// scanner reads packets. Without room for the bytes of Base64 values it only
-// validates these.
+// scanner reads canonical packets. Without a decoded buffer, it only validates
+// Base64 values.
 type scanner struct {
 	wire.Scanner
 	decoded []byte // of all Base64 values, one after another

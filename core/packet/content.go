@@ -9,8 +9,8 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Content is private content (03#private-content). Type and body are not yet
-// held against an installed schema.
+// Content is private content (03#private-content). Its type and body have not
+// been checked against an installed schema.
 type Content struct {
 	Type         string
 	SchemaDigest string     // message digest of Type, 64 hex characters
@@ -20,19 +20,18 @@ type Content struct {
 	Prekey       []byte     // 1216 bytes: the peer prekey that the sender offers
 }
 
-// Admission is the recovery data of an Outbox retry: three objects that
-// 05#admission-recovery gives a meaning.
+// Admission is the recovery data of an Outbox retry: the three objects of
+// 05#admission-recovery.
 type Admission struct {
 	Proof, Permit, Source wire.Value
 }
 
-// ParseContent reads a decrypted plaintext. A text that is not in canonical form
-// is accepted. Code: invalid_body, for every failure.
+// ParseContent reads a decrypted plaintext, which need not be canonical. Code:
+// invalid_body, for every failure.
 //
-// When it fails, the Content is nil or, if the text is an object with a
-// well-formed prekey, one in which only Prekey is set: the rules of peer prekeys
-// apply to a packet that opened, whatever becomes of its content
-// (06#receive-pipeline).
+// On failure, the Content is nil unless the text is an object with a well-formed
+// prekey. Then only Prekey is set, because the peer prekey rules apply to every
+// packet that was decrypted (06#receive-pipeline).
 func ParseContent(plaintext []byte) (*Content, error) {
 	if len(plaintext) > wire.MaxPlaintextBytes {
 		return nil, errTooLarge(len(plaintext))
@@ -66,7 +65,7 @@ func readContent(v wire.Value) (*Content, error) {
 	if r.Has("admission") {
 		a := r.Object("admission")
 		c.Admission = &Admission{Proof: object(a, "proof"), Permit: object(a, "permit"), Source: object(a, "source")}
-		_ = a.Close() // the error is r's as well
+		_ = a.Close() // the parent reader reports the same error
 		if isCore(c.Type) {
 			r.FailMember("admission", "not allowed on a receipt or contact packet")
 		}

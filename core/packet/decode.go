@@ -6,8 +6,8 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Bounds of a decoded payload in bytes (03#decoding): what AES-GCM adds to
-// nothing and to the largest plaintext.
+// Size limits of a decoded payload (03#decoding): the AES-GCM overhead plus an
+// empty or the largest plaintext.
 const (
 	minPayloadBytes = suite.GCMNonceBytes + suite.GCMTagBytes
 	maxPayloadBytes = wire.MaxPlaintextBytes + minPayloadBytes
@@ -40,7 +40,7 @@ func DecodeValue(v wire.Value) (*Packet, error) {
 	if v.Kind() != wire.Object {
 		return nil, fault.New(fault.InvalidPacket, "packet: is %s, not an object", v.Kind())
 	}
-	// Not by the reader, which gives up on an object of too many members.
+	// Bypass the reader, which rejects an object with too many members.
 	ace, _ := v.Get("ace")
 	switch version, isString := ace.AsString(); {
 	case !isString:
@@ -63,7 +63,7 @@ func DecodeValue(v wire.Value) (*Packet, error) {
 	p.Prekey = e.HexDigest("prekey")
 	p.KEMCiphertext = e.Base64("kemCiphertext", suite.KEMCiphertextBytes, suite.KEMCiphertextBytes)
 	p.Payload = e.Base64("payload", minPayloadBytes, maxPayloadBytes)
-	_ = e.Close() // the error is r's as well
+	_ = e.Close() // the parent reader reports the same error
 	p.Signature = r.Signature("signature")
 	if err := r.Close(); err != nil {
 		return nil, fault.Wrap(fault.InvalidPacket, err)

@@ -23,14 +23,14 @@ type Packet struct {
 	Payload       []byte // nonce[12] ‖ ciphertext ‖ tag[16]
 	Signature     wire.Signature
 
-	raw []byte // nil when Raw is to make it
+	raw []byte // nil if Raw has to compute it
 }
 
 // Raw returns the canonical JSON of the packet, which the caller must not
 // change.
 func (p *Packet) Raw() []byte {
 	if p.raw == nil {
-		return p.canonical() // most that are received are never asked
+		return p.canonical() // computed lazily, because most received packets never need it
 	}
 	return p.raw
 }
@@ -52,8 +52,8 @@ func (p *Packet) Value() wire.Value {
 	)
 }
 
-// Envelope is what a relay reads of a packet that decodes (07#send): it looks
-// neither into the ciphertext nor at the signature.
+// Envelope is the part of a valid packet that a relay reads (07#send). It
+// excludes the ciphertext and the signature.
 type Envelope struct {
 	From, To  string // ACE IDs, never equal
 	Timestamp int64  // the signer's t at this attempt, Unix seconds

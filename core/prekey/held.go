@@ -2,8 +2,8 @@ package prekey
 
 import "github.com/ace-toolkit/ace/core/suite"
 
-// Held is the peer prekey that this agent holds of one peer, to encrypt its
-// next first attempt to. The zero value holds none (04#peer-prekeys).
+// Held is the prekey received from one peer, used for the first attempt of the
+// next message to it. The zero value has no key (04#peer-prekeys).
 type Held struct {
 	ID        string // hex SHA-256 of PublicKey
 	PublicKey []byte // 1216 bytes
@@ -11,7 +11,7 @@ type Held struct {
 	Pin       string // hash of the last pinned KEL event it was authenticated under
 }
 
-// Carried is what a packet that opened says about the key its sender offers.
+// Carried describes the key that a decrypted packet offers.
 type Carried struct {
 	PublicKey []byte // nil when the content had none that is well formed
 	Timestamp int64
@@ -22,9 +22,10 @@ type Carried struct {
 // None reports whether no key is held.
 func (h Held) None() bool { return len(h.PublicKey) == 0 }
 
-// Record returns the key held after a packet from the peer opened, and whether
-// it is that of the packet: one is recorded when the packet is newer than the
-// one that carried the held key, whatever became of it (04#peer-prekeys).
+// Record returns the key to hold after decrypting a packet from the peer, and
+// whether that is the packet's key. It records the key of any packet that is
+// newer than the one that carried the held key, whatever the packet's
+// disposition (04#peer-prekeys).
 func (h Held) Record(c Carried) (Held, bool) {
 	if len(c.PublicKey) == 0 || c.Pin == "" || c.Contact {
 		return h, false
@@ -35,16 +36,15 @@ func (h Held) Record(c Carried) (Held, bool) {
 	return Held{ID: suite.Hex256(c.PublicKey), PublicKey: c.PublicKey, Timestamp: c.Timestamp, Pin: c.Pin}, true
 }
 
-// Usable reports whether a first attempt made at now is encrypted to the held
-// key, the peer's last pinned KEL event having the hash pin (04#peer-prekeys).
+// Usable reports whether a first attempt at now may use the held key. pin is the
+// hash of the peer's last pinned KEL event (04#peer-prekeys).
 func (h Held) Usable(now int64, pin string) bool {
 	return !h.None() && h.Pin == pin && !ended(h.Timestamp, now)
 }
 
-// Drop returns the key held after the one with the given ID turned out not to
-// work: a receipt rejected:unknown_prekey named it or encapsulating to it
-// failed. Another key stays. A blocked peer's key is dropped by storing the
-// zero value.
+// Drop discards the held key if it has the given ID. Call it after a
+// rejected:unknown_prekey receipt or a failed encapsulation. To drop a blocked
+// peer's key, store the zero value.
 func (h Held) Drop(id string) (Held, bool) {
 	if h.None() || h.ID != id {
 		return h, false

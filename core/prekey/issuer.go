@@ -6,22 +6,22 @@ type Offer struct {
 	Carried int64 // greatest timestamp of a packet that carried it as the offered key
 }
 
-// Issuer is what this agent keeps about the keys it offers to one peer: at most
-// the offered and the in-use key, nil when there is none (04#peer-prekeys). Two
-// equal values (==) hold the same keys with the same times.
+// Issuer holds the keys offered to one peer: the offered key and the in-use key,
+// each of which may be nil (04#peer-prekeys). Equal values (==) hold the same
+// keys and times.
 //
-// After a packet opened under the offered key there is none until the next
-// packet to the peer is made, which generates it.
+// After a packet is decrypted with the offered key, there is no offered key
+// until the next packet to the peer generates one.
 type Issuer struct {
 	Peer    string // ACE ID the keys are offered to
 	Offered *Offer
 	InUse   *Offer
 }
 
-// Offer returns the key that the next packet to the peer carries, generated if
-// none is offered, and records that a packet signed with the given timestamp
-// carries it. The result has to be stored before that packet is posted. Deleted
-// are the keys whose time has ended at now.
+// Offer returns the key for the next packet to the peer, generating one if
+// necessary, and records that a packet with the given timestamp carries it.
+// deleted lists the keys that have expired at now. The caller must store the
+// result before posting the packet.
 func (i Issuer) Offer(now, timestamp int64) (next Issuer, carried Key, deleted []Key) {
 	next, deleted = i.Prune(now)
 	switch {
@@ -33,11 +33,11 @@ func (i Issuer) Offer(now, timestamp int64) (next Issuer, carried Key, deleted [
 	return next, next.Offered.Key, deleted
 }
 
-// Opened records that a packet from the peer opened under the key with the
-// given ID: the offered key becomes the in-use key and the one in use until
-// then is deleted. Any other key changes nothing (04#peer-prekeys). Deleted are
-// also the keys whose time has ended at now. The result has to be stored before
-// the packet is acknowledged.
+// Opened records that a packet from the peer was decrypted with the key id. If
+// that is the offered key, it replaces the in-use key; any other key changes
+// nothing (04#peer-prekeys). deleted lists the replaced key and those that have
+// expired at now. The caller must store the result before acknowledging the
+// packet.
 func (i Issuer) Opened(id string, now int64) (next Issuer, deleted []Key) {
 	next, deleted = i.Prune(now)
 	if next.Offered == nil || next.Offered.ID != id {

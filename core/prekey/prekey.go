@@ -1,15 +1,14 @@
-// Package prekey keeps the rules of 04#prekey and 04#peer-prekeys: which X-Wing
-// key pairs an agent holds, which of them a packet goes out with, and when a
-// seed has to be deleted.
+// Package prekey implements 04#prekey and 04#peer-prekeys: which X-Wing key
+// pairs an agent holds, which one a packet carries, and when a seed must be
+// deleted.
 //
-// [Published] is the prekey of the descriptor with its superseded ones,
-// [Issuer] the two keys offered to one peer, [Held] the one key received from a
-// peer. All are plain values: a transition returns the new value and leaves its
-// receiver as it was, so that the caller stores the new value and what was
-// deleted in one transaction and keeps the old value when that fails. A
-// transition also returns the keys it deleted, whose rows the caller removes in
-// that transaction and whose seeds it destroys after it. The package reads no
-// clock and stores nothing.
+// [Published] is the descriptor's prekey with its superseded ones. [Issuer] is
+// the two keys offered to one peer. [Held] is the key received from a peer.
+//
+// All are immutable values. A transition returns the new value and the keys that
+// it deleted. The caller stores both changes in one transaction and then
+// destroys the deleted seeds; if the transaction fails, it keeps the old value.
+// The package reads no clock and stores nothing.
 package prekey
 
 import (
@@ -35,6 +34,6 @@ func NewKey(seed *suite.Seed) Key {
 // Generate returns a fresh key pair.
 func Generate() Key { return NewKey(suite.NewSeed()) }
 
-// ended reports whether a seed kept since a moment has to be gone at now: at
-// exactly the end of the window it is.
+// ended reports whether a seed kept since the given time has expired at now. It
+// expires exactly at the end of the window.
 func ended(since, now int64) bool { return now-since >= wire.OfflineWindowSeconds }

@@ -7,7 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Superseded is an earlier published prekey, kept for packets still under way.
+// Superseded is an earlier published prekey, kept for packets still in flight.
 type Superseded struct {
 	Key
 	At int64 // when it was superseded, Unix seconds
@@ -21,9 +21,9 @@ type Published struct {
 	Superseded []Superseded // oldest first, at most MAX_RETAINED_PREKEYS
 }
 
-// Rotate makes next the current prekey at now and supersedes the one before it.
-// Deleted are the keys whose retention has ended and, above
-// MAX_RETAINED_PREKEYS superseded ones, the oldest (04#prekey).
+// Rotate makes next the current prekey at now and supersedes the previous one.
+// It deletes expired keys, and the oldest beyond MAX_RETAINED_PREKEYS
+// (04#prekey).
 func (p Published) Rotate(next Key, now int64) (rotated Published, deleted []Key) {
 	rotated, deleted = p.Prune(now)
 	kept := slices.Clone(rotated.Superseded)
@@ -53,9 +53,8 @@ func (p Published) Prune(now int64) (pruned Published, deleted []Key) {
 	return pruned, deleted
 }
 
-// Find returns the key with the given ID that may open a packet at now. A
-// superseded one whose retention has ended may not, though its seed be still
-// there (04#prekey).
+// Find returns the key with the given ID if it may decrypt a packet at now. An
+// expired key may not, even if its seed has not been deleted yet (04#prekey).
 func (p Published) Find(id string, now int64) (Key, bool) {
 	if id == p.Current.ID {
 		return p.Current, true

@@ -6,19 +6,18 @@ import "github.com/ace-toolkit/ace/core/wire"
 // credential, in seconds (delegation#credentials).
 const MaxCredentialLifetime = 604800
 
-// Credential is the decoded shape of a delegation credential: the issuer
-// declares that the subject acts on its behalf (delegation#credentials). It is
-// here, and not with the rest of that profile, because every verifier of a
-// descriptor checks it.
+// Credential is a decoded delegation credential: the issuer declares that the
+// subject acts on its behalf (delegation#credentials). It is in this package
+// because every descriptor verifier checks it.
 type Credential struct {
 	Issuer, Subject     string
 	IssuedAt, ExpiresAt int64
 	Signature           wire.Signature
 }
 
-// ReadCredential reads a closed credential and checks the rules that
-// delegation#descriptor-extension states for it at now: all but its expiry and
-// its signature. The failure is r's.
+// ReadCredential reads a closed credential and checks the rules of
+// delegation#descriptor-extension at now, except its expiry and signature. It
+// records failures in r.
 func ReadCredential(r *wire.Reader, now int64) Credential {
 	c := Credential{
 		Issuer:    r.ACEID("issuer"),

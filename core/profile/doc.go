@@ -1,10 +1,10 @@
-// Package profile gives private content its meaning: profile manifests with
-// the bounded schema dialect, their digests, the set of profiles installed at
-// an endpoint, the form of the rules that go beyond a schema, and the shapes that
-// official profiles give to a descriptor's ext (08#08--profiles, 04#extensions).
+// Package profile defines the types of private content (08#08--profiles). It
+// covers manifests, the schema dialect, digests, the set of installed profiles,
+// the interface for rules beyond a schema, and the official shapes of a
+// descriptor's ext (04#extensions).
 //
-// It never fetches or runs anything: a manifest is data that somebody at this
-// endpoint chose to install. Start at [ParseManifest], [Set] and [Rule].
+// It never fetches or runs anything: a manifest is data that the endpoint's
+// owner chose to install. Start at [ParseManifest], [Set] and [Rule].
 package profile
 
 // IDs of the official profiles (08#official-manifests).

@@ -93,7 +93,7 @@ func checkCommerceExt(v wire.Value) error {
 		if slices.ContainsFunc(entries[:i], item.Equal) {
 			o.Fail("is a duplicate")
 		}
-		_ = o.Close() // the error is r's as well
+		_ = o.Close() // the parent reader reports the same error
 	}
 	return r.Close()
 }

@@ -22,5 +22,5 @@ func (s *Schema) Property(name string) (*Schema, bool) {
 	return nil, false
 }
 
-// Open reports whether an object schema takes members that it does not list.
+// Open reports whether an object schema allows members that it does not list.
 func (s *Schema) Open() bool { return s.open }

@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// maxManifestText bounds the text of a manifest before it is parsed, in
-	// bytes. Only the canonical form has a bound in 08#manifest-format; the
-	// rest is room for blanks and escapes.
+	// maxManifestText limits a manifest's text before parsing, in bytes.
+	// 08#manifest-format limits only the canonical form; the rest allows for white
+	// space and escapes.
 	maxManifestText = 16 * wire.MaxManifestBytes
 
-	// maxManifestDepth bounds the nesting of that text. 08 bounds the schema
-	// nodes but not the members of an enum inside them, so this bound refuses
-	// only what the size refuses anyway: a level costs two canonical bytes.
+	// maxManifestDepth limits the nesting of that text. Chapter 08 does not limit
+	// the depth of enum members, so this refuses only what is too large anyway:
+	// each level takes two canonical bytes.
 	maxManifestDepth = wire.MaxManifestBytes / 2
 
 	maxMessages = 32
@@ -99,7 +99,7 @@ func parseManifest(data []byte) (*Manifest, error) {
 func readMessage(r *wire.Reader, id string) *Message {
 	msg := &Message{Type: r.Matching("type", "namespaced identifier, such as example:note:1", wire.IsNamespacedID), Profile: id}
 	r.Value("schema")
-	_ = r.Close() // the error is the manifest's as well
+	_ = r.Close() // the parent reader reports the same error
 	return msg
 }
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// officialFiles are the very files of 08#official-manifests.
+// officialFiles are the unmodified files of 08#official-manifests.
 //
 //go:embed official/*.json
 var officialFiles embed.FS
@@ -13,9 +13,9 @@ var officialFiles embed.FS
 // officialNames names those files, core first.
 var officialNames = [...]string{"core", "text", "delegation", "commerce"}
 
-// Official returns the four official manifests, core first. They are exempt
-// from the rule of the reserved prefix, and their digests are computed from
-// the files here, at each call (08#official-manifests).
+// Official returns the four official manifests, core first. They may use the
+// reserved prefix. Each call computes their digests from the embedded files
+// (08#official-manifests).
 func Official() []*Manifest {
 	all := make([]*Manifest, 0, len(officialNames))
 	for _, name := range officialNames {

@@ -27,25 +27,25 @@ type Event struct {
 	ThreadID  string // "" for none
 }
 
-// Rule is what a schema cannot express about message types: references between
-// messages, state machines, embedded signed objects (08#profile-rules). It keeps
-// no state of its own and reaches that of the endpoint through State alone. The
-// body it is given matches the schema of its type.
+// Rule checks what a schema cannot express: references between messages, state
+// machines and embedded signed objects (08#profile-rules). It has no state of
+// its own and accesses the endpoint's only through State. The body that it
+// receives already matches its schema.
 type Rule interface {
 	// Types lists the message types that the rule governs.
 	Types() []string
-	// Check judges a message before it is stored for sending or taken in. It
-	// changes nothing. A code of its error that is not retryable becomes the code
-	// of the rejected receipt; another one says that no verdict was reached.
+	// Check validates a message before it is queued or accepted. It changes
+	// nothing. A permanent error's code becomes the code of the rejected receipt.
+	// A retryable error means that the check could not be completed.
 	Check(s State, e Event, body wire.Value) error
-	// Commit applies the message to the state, idempotently per sender and
-	// message ID. It runs when the message is taken in, and for a sent one when
-	// its delivered receipt comes. An error says that the state failed.
+	// Commit applies the message to the state, idempotently per sender and message
+	// ID. It runs when a received message is accepted, or when the delivered
+	// receipt of an outgoing one arrives. An error means a storage failure.
 	Commit(s State, e Event, body wire.Value) error
 }
 
-// State is what a rule may look at and change, for one message, inside the
-// transaction that decides about it.
+// State is a rule's access to the endpoint, within the transaction for one
+// message.
 type State struct {
 	Local   string // ACE ID of the endpoint
 	Now     int64  // Unix seconds
@@ -58,20 +58,19 @@ type State struct {
 	EndContact func() error
 }
 
-// Threads is the state that the rules of one profile keep of threads, each by
-// (peer, thread ID). Errors are those of the store.
+// Threads stores the threads of one profile, by peer and thread ID. Errors are
+// those of the store.
 type Threads interface {
 	// Thread returns a thread, with Length 0 when it has no history.
 	Thread(peer, threadID string) (Thread, error)
-	// CountOpen returns how many threads with peer are in no final state.
+	// CountOpen returns how many threads with peer are not in a final state.
 	CountOpen(peer string) (int, error)
-	// Append makes an entry the head of a thread, which has the given state from
-	// then on. It changes nothing when the history of a thread has the message of
-	// that sender already.
+	// Append makes e the head of a thread and sets its state. It does nothing if a
+	// thread's history already has that sender's message.
 	Append(peer, threadID string, e ThreadEntry, state string, final bool) error
 }
 
-// Thread is what a rule knows of a thread.
+// Thread is a rule's view of a thread.
 type Thread struct {
 	State  string // "" without history
 	Length int    // entries of its history
@@ -88,8 +87,8 @@ type ThreadEntry struct {
 	From      string
 }
 
-// Govern installs a rule. Its types are installed, none is of the core profile,
-// whose rules are part of the pipeline, and no other rule governs one of them.
+// Govern installs a rule. Its types must be installed, must have no other rule,
+// and must not belong to the core profile, whose rules are part of the pipeline.
 // Code: invalid_argument.
 func (s *Set) Govern(r Rule) error {
 	for _, name := range r.Types() {
@@ -115,17 +114,18 @@ type late struct {
 	profile string
 }
 
-// GovernLate has a rule of a profile that is not installed commit the messages that
-// were sent while it was.
+// GovernLate registers the rule of a profile that is no longer installed. The
+// rule only commits messages that were sent while it was.
 func (s *Set) GovernLate(r Rule, profileID string) {
 	for _, name := range r.Types() {
 		s.late[name] = late{r, profileID}
 	}
 }
 
-// CommitRule is Rule for a message that was sent, and returns the ID of its profile,
-// which may not be installed any more: its receipt commits it all the same, or the two
-// ends would know different states for good (08#sender-state-and-busy-threads step 2).
+// CommitRule is like Rule for an outgoing message, and also returns the
+// profile's ID. It finds the rule even if the profile has been removed, because
+// the two parties' states would otherwise diverge permanently
+// (08#sender-state-and-busy-threads step 2).
 func (s *Set) CommitRule(messageType string) (r Rule, profileID string, ok bool) {
 	if msg, installed := s.types[messageType]; installed {
 		r, ok = s.rules[messageType]

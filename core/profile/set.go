@@ -6,10 +6,9 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-// Set is the profiles installed at an endpoint
-// (08#installation-and-announcement), and the rules for their messages. The core
-// profile always is. Any number of goroutines may read a Set that nobody
-// installs into.
+// Set holds the profiles installed at an endpoint
+// (08#installation-and-announcement) and their rules. The core profile is always
+// installed. A Set is safe for concurrent reads, but not during a change.
 type Set struct {
 	manifests []*Manifest         // core first, then in the order of installation
 	types     map[string]*Message // by message type

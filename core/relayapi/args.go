@@ -110,9 +110,9 @@ type Directory struct {
 	Limit   int64  // 1..MAX_INBOX_PAGE
 }
 
-// ParseDirectory reads the parameters of GET /v1/cards. An empty filter is
-// refused: no card has such a tag, and it is not an absent one. The cursor is
-// the relay's own to judge. Code: invalid_argument.
+// ParseDirectory reads the parameters of GET /v1/cards. It refuses an empty
+// filter instead of treating it as absent. The relay validates the cursor. Code:
+// invalid_argument.
 func ParseDirectory(query map[string][]string) (Directory, error) {
 	var d Directory
 	for name, into := range map[string]*string{"tag": &d.Tag, "profile": &d.Profile, "cursor": &d.Cursor} {
@@ -179,8 +179,8 @@ func ParseWake(body wire.Value, urls wire.URLPolicy) (Wake, error) {
 	return w, fault.Wrap(fault.InvalidArgument, r.Close())
 }
 
-// NewWake makes a registration of gateway, which issued token, if a relay may
-// take it. Code: invalid_argument.
+// NewWake returns a validated wake registration for gateway and its token. Code:
+// invalid_argument.
 func NewWake(gateway, token string, urls wire.URLPolicy) (Wake, error) {
 	return ParseWake(Wake{gateway, token}.value(), urls)
 }
@@ -233,13 +233,13 @@ func SendBody(packet, permit []byte) []byte {
 	return append(body, '}')
 }
 
-// maxBodyDepth bounds the nesting of what ParseBody returns. A protocol object
-// in a body that is nested too deep still is so within this bound.
+// maxBodyDepth limits the nesting of ParseBody's result. A protocol object that
+// is too deep is still too deep when cut off at this depth.
 const maxBodyDepth = wire.MaxJSONDepth + 2
 
-// ParseBody parses the JSON body of a request. An object nested too deep is
-// refused with its own validation error (02#json-values), and so it gets there,
-// but without what would cost a deep stack. Code: invalid_argument.
+// ParseBody parses the JSON body of a request. It truncates excessive nesting
+// instead of refusing it, so that the affected object fails with its own
+// validation error (02#json-values). Code: invalid_argument.
 func ParseBody(data []byte) (wire.Value, error) { return parseBody(data, wire.Parse) }
 
 func parseBody(data []byte, parse func(text []byte, maxDepth int) (wire.Value, error)) (wire.Value, error) {

@@ -76,8 +76,8 @@ func Unblocked(policy wire.URLPolicy) func(netip.Addr) bool {
 	return func(a netip.Addr) bool { return !Blocked(a, policy) }
 }
 
-// BlockedText is Blocked of an address as text. What is no address literal in
-// its plain form is blocked (07#client-rules).
+// BlockedText is [Blocked] for an address as text. Anything but a plain address
+// literal is blocked (07#client-rules).
 func BlockedText(s string, policy wire.URLPolicy) bool {
 	addr, err := netip.ParseAddr(s)
 	return err != nil || Blocked(addr, policy)

@@ -16,8 +16,8 @@ func NewInboxPage(limit int64) *Page { return newPage(`{"messages":[`, limit) }
 // NewDirectoryPage starts a page of GET /v1/cards of at most limit entries.
 func NewDirectoryPage(limit int64) *Page { return newPage(`{"cards":[`, limit) }
 
-// Within has a page go on in the memory of buf, as far as it is enough, and
-// returns the page. What it used before is free for another use.
+// Within moves the page into buf, which it uses until that is full, and returns
+// the page. The previous buffer can be reused.
 func (p *Page) Within(buf []byte) *Page {
 	p.body = append(buf[:0], p.body...)
 	return p
@@ -26,19 +26,19 @@ func (p *Page) Within(buf []byte) *Page {
 // Len returns the bytes of the page so far, without its end.
 func (p *Page) Len() int { return len(p.body) }
 
-// PageOverhead is an upper bound of the bytes that a page of n entries has
-// beside these.
+// PageOverhead is an upper bound for the size of a page with n entries,
+// excluding the entries.
 func PageOverhead(n int) int { return 2*maxPageTail + n*maxEntryOverhead }
 
-// maxEntryOverhead is what stands around a packet in a page.
+// maxEntryOverhead bounds the JSON around one packet in a page.
 const maxEntryOverhead = 128
 
 func newPage(head string, limit int64) *Page {
 	return &Page{body: []byte(head), limit: int(min(limit, wire.MaxInboxPage))}
 }
 
-// maxPageTail is the room kept for the end of a page: the members' brackets and
-// a cursor, which this relay never makes longer.
+// maxPageTail is the space reserved for the end of a page: the closing brackets
+// and a cursor.
 const maxPageTail = 256
 
 // Entries returns the number of entries so far.

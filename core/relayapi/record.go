@@ -54,10 +54,9 @@ func NewHorizon(state *kel.State, barrier int64) Horizon {
 	}
 }
 
-// Against runs 07#registration step 6: what r does to the record of its
-// identity, or to its horizon when the log is deleted. Both are nil for an
-// identity never seen; with a record the horizon plays no part. The outcome of
-// the log comes before that of the timestamps.
+// Against runs 07#registration step 6 against the identity's record or, if its
+// log was deleted, its horizon. Both are nil for an unknown identity. horizon is
+// ignored if there is a record. The log is checked before the timestamps.
 //
 // Codes: kel_conflict, stale_seq, identity_conflict.
 func (r *Registration) Against(record *Record, horizon *Horizon) (Status, error) {

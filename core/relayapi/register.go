@@ -16,7 +16,7 @@ type Registration struct {
 	Raw       []byte     // canonical JSON of the request
 }
 
-// Options of a verifier. The zero value is that of production.
+// Options configure verification. The zero value is for production.
 type Options struct {
 	URLs wire.URLPolicy // Development also accepts http with a loopback host
 	KELs *kel.Cache     // nil: verify every log

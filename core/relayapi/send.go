@@ -5,24 +5,22 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// SendRequest is the body of POST /v1/send as far as step 1 of 07#send decides
-// about it: the packet decodes, its time and its permit are still to be judged.
+// SendRequest is the decoded body of POST /v1/send (07#send step 1). The
+// packet's time and the permit have not been checked.
 type SendRequest struct {
 	Packet    packet.Envelope
 	HasPermit bool
-	// Permit is the JSON text of whatever came as the permit: its canonical
-	// JSON, or less than all of it when that cannot be a permit anyway. It is
-	// to be verified, and not to be changed.
+	// Permit is the unverified permit as canonical JSON. It may be incomplete if
+	// it cannot be a valid permit. The caller must not change it.
 	Permit []byte
 }
 
-// DecodeSend reads the body of POST /v1/send, of which the caller has checked
-// that it is no longer than MAX_SEND_BODY_BYTES, and decodes the packet in it
-// (07#send step 1, 03#decoding).
+// DecodeSend reads the body of POST /v1/send and decodes its packet (07#send
+// step 1, 03#decoding). The caller must limit body to MAX_SEND_BODY_BYTES.
 //
-// A body in the form of [SendBody], or with its two members the other way round,
-// is read in one pass without a copy: what is returned shares memory with body,
-// which must not change meanwhile. Any other takes a small multiple of its size.
+// A body in the form of [SendBody], with its members in either order, is read in
+// one pass without copying. The result then shares memory with body, which must
+// not change. Any other form takes a small multiple of its size.
 //
 // Codes: invalid_argument for a body that is not the closed {packet, permit?},
 // unsupported_version, invalid_packet.
@@ -49,18 +47,18 @@ func DecodeSend(body []byte) (SendRequest, error) {
 	return request, nil
 }
 
-// sendShape holds every valid body of POST /v1/send. There is no array in it,
-// the objects at depth 2 are the last (encryption and the signatures), and a
-// packet has the most members, seven: an object that loses one keeps an unknown
-// one. The version of a packet decides about its code, wherever it stands.
+// sendShape covers every valid body of POST /v1/send. Such a body has no arrays,
+// and its deepest objects (encryption and the signatures) are at depth 2. The
+// widest is the packet with seven members, so a truncated object keeps an
+// unknown one. ace is always kept, because the version decides the error code.
 var sendShape = wire.Keep{Depth: 2, Members: 8, Name: "ace"}
 
 func parseSendText(text []byte, maxDepth int) (wire.Value, error) {
 	return wire.ParseSparse(text, maxDepth, sendShape)
 }
 
-// scanSend reads a body whose parts are canonical. It refuses every other one
-// and says nothing about it.
+// scanSend is the fast path for a body whose parts are canonical. It returns
+// false for any other.
 func scanSend(body []byte) (SendRequest, bool) {
 	s := sendScanner{rest: body}
 	switch {
@@ -100,8 +98,8 @@ func (s *sendScanner) packet() {
 	s.failed = s.failed || !ok
 }
 
-// permit reads what has the form of a permit (05#delivery-permits). Its values
-// need not be right, only canonical: they are judged at step 4 of 07#send.
+// permit reads a canonical object with the shape of a permit
+// (05#delivery-permits). Its values are checked at 07#send step 4.
 func (s *sendScanner) permit() {
 	scan := wire.NewScanner(s.rest)
 	scan.Int(`{"expiresAt":`)

@@ -2,16 +2,16 @@
 // two people compare by voice. Equal words mean that both hold the same log: the
 // same identity, up to the same last event.
 //
-// The derivation is this program's own and no part of the protocol. D is
-// SHA-256(encodePayload("ace/safety/1", aceId, lastHashHex)), with encodePayload
-// of 02#signatures, aceId in full and lastHashHex the 64 lowercase hex digits of
-// the last event's hash. Bits 10i to 10i+9 of D, the most significant first, are
-// the number of word i in words.txt, for i from 0 to 9; the fingerprint is D in
-// hex.
+// The derivation is specific to this program and is not part of the protocol. D
+// is SHA-256(encodePayload("ace/safety/1", aceId, lastHashHex)), with
+// encodePayload of 02#signatures, aceId in full and lastHashHex the 64 lowercase
+// hex digits of the last event's hash. Bits 10i to 10i+9 of D, the most
+// significant first, are the number of word i in words.txt, for i from 0 to 9;
+// the fingerprint is D in hex.
 //
-// Ten words are 100 bits. Who wants to pass for somebody has to find a log with
-// the words of a given one, which takes 2^100 trials; there is nothing to gain
-// from two logs of one's own that share their words.
+// Ten words are 100 bits. An impersonator must find a log with the same words as
+// a given one, which takes 2^100 trials. A collision between two of the
+// attacker's own logs gains nothing.
 package safety
 
 import (
@@ -34,12 +34,11 @@ const (
 	wordBits = 10
 )
 
-// wordList are 1024 English words of 4 to 6 letters, one a line, in order. The
-// list was made for this program and is under its licence. No two words begin
-// with the same four letters, and no letter changed, added or left out makes one
-// of another. The list never changes: with another one people would see a change
-// that did not happen. It is not that of any wallet, so that nobody takes the
-// words for a secret.
+// wordList has 1024 sorted English words of 4 to 6 letters, one per line. The
+// list was made for this program and is under its licence. No two words share
+// their first four letters or differ by a single edit. The list must never
+// change, or people would see a key change that did not happen. It differs from
+// wallet word lists, so that the words are not mistaken for a secret.
 //
 //go:embed words.txt
 var wordList string

@@ -150,8 +150,8 @@ func (c *Conn) Changes() int64 { return int64(sqlite3.Xsqlite3_changes(c.tls, c.
 // opened, those of triggers and of transactions that were undone included.
 func (c *Conn) TotalChanges() int64 { return int64(sqlite3.Xsqlite3_total_changes(c.tls, c.db)) }
 
-// InTransaction reports whether a transaction is open. SQLite rolls back by
-// itself after some errors.
+// InTransaction reports whether a transaction is open. SQLite rolls back
+// automatically after some errors.
 func (c *Conn) InTransaction() bool { return sqlite3.Xsqlite3_get_autocommit(c.tls, c.db) == 0 }
 
 func (c *Conn) check(rc int32) error {

@@ -11,17 +11,17 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 )
 
-// Stmt is a prepared statement. Bind its parameters, which count from 1, step
-// through its rows, whose columns count from 0, and reset it. Parameters that
-// are not bound again keep their values; a statement is reset before they are.
+// Stmt is a prepared statement. Bind its parameters, step through its rows and
+// reset it. Parameters count from 1 and columns from 0. A parameter keeps its
+// value until it is bound again, which requires a reset first.
 type Stmt struct {
 	c      *Conn
 	p      uintptr
 	values []value // of the parameters
 }
 
-// value is memory outside of Go's for a text or blob parameter: SQLite reads it
-// while Go may move what is on a stack.
+// value is C memory for a text or blob parameter. SQLite cannot be given Go
+// memory, because stacks move.
 type value struct {
 	p    uintptr
 	size int
@@ -104,8 +104,7 @@ func (s *Stmt) BindText(i int, v string) {
 	sqlite3.Xsqlite3_bind_text(s.c.tls, s.p, int32(i), p, int32(len(v)), sqlite3.SQLITE_STATIC)
 }
 
-// BindBlob binds a parameter to a copy of v, which is a blob without bytes also
-// when it is nil.
+// BindBlob binds a parameter to a copy of v. A nil v is an empty blob, not NULL.
 func (s *Stmt) BindBlob(i int, v []byte) {
 	p := s.hold(i, len(v))
 	copy(unsafe.Slice((*byte)(at(p)), len(v)), v)
@@ -116,12 +115,12 @@ func (s *Stmt) BindBlob(i int, v []byte) {
 func (s *Stmt) hold(i, size int) uintptr {
 	v := &s.values[i-1]
 	if v.p == 0 || v.size < size || v.size > keptValue {
-		// Unbound first: SQLite must not look at what is freed.
+		// Unbind first, so that SQLite does not read freed memory.
 		s.BindNull(i)
 		libc.Xfree(s.c.tls, v.p)
 		v.size = max(64, size)
 		if v.p = libc.Xmalloc(s.c.tls, types.Size_t(v.size)); v.p == 0 {
-			panic(errNoMemory) // as Go itself ends when there is none
+			panic(errNoMemory) // Go also treats lack of memory as fatal
 		}
 	}
 	return v.p
@@ -134,7 +133,7 @@ func (s *Stmt) Step() (bool, error) {
 	if rc == sqlite3.SQLITE_ROW {
 		return true, nil
 	}
-	err := s.c.check(rc) // before the reset, which may take its message
+	err := s.c.check(rc) // before the reset, which may clear the message
 	s.Reset()
 	return false, err
 }
@@ -190,8 +189,7 @@ func (s *Stmt) scanKind(i int, v reflect.Value) error {
 // Int returns a column as an integer, 0 for NULL.
 func (s *Stmt) Int(i int) int64 { return sqlite3.Xsqlite3_column_int64(s.c.tls, s.p, int32(i)) }
 
-// Bytes returns a text or blob column, which is gone after the next step or
-// reset.
+// Bytes returns a text or blob column. It is valid until the next step or reset.
 func (s *Stmt) Bytes(i int) []byte {
 	p := sqlite3.Xsqlite3_column_blob(s.c.tls, s.p, int32(i))
 	n := sqlite3.Xsqlite3_column_bytes(s.c.tls, s.p, int32(i))

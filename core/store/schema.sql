@@ -1,14 +1,13 @@
--- The endpoint's store as it is made now. The files in migrations lead an older
--- one to the same, which a test compares: a change is made in both places.
+-- The schema of a new endpoint store. The files in migrations upgrade older stores
+-- to the same schema, which a test checks. Make every change in both places.
 --
--- Every table holds bytes and scalars: what they mean is known by the packages
--- above. Times are Unix seconds; peer is always a full ACE ID; a column named
--- sealed is sealed under the vault key (see seal.go).
+-- Times are Unix seconds. peer is always a full ACE ID. A column named sealed is
+-- encrypted with a subkey of the vault key (see seal.go).
 
 -- Single values: name -> integer.
---   handled          how many message numbers given are not those of an unhandled one
---   message_removed  the highest number whose message went while it was the last one
---   unhandled_again  how often an earlier message was put before the handlers again
+--   handled          message numbers that belong to handled or removed messages
+--   message_removed  the highest number of a message that was removed while newest
+--   unhandled_again  how often a message was reset to unhandled
 --   sender_horizons  the rows of seen_horizon
 --   quarantine       the number last given to a packet or a message in quarantine
 CREATE TABLE counter (
@@ -42,8 +41,8 @@ CREATE TABLE descriptor (
   raw  BLOB NOT NULL
 ) STRICT;
 
--- The newest verified CardBundle of each identity, and with it the horizon that
--- no later one may go behind (04#card-record).
+-- The newest verified CardBundle of each identity. It is also the horizon that
+-- later records must not precede (04#card-record).
 CREATE TABLE card (
   peer          TEXT PRIMARY KEY,
   issued_at     INTEGER NOT NULL,
@@ -51,7 +50,7 @@ CREATE TABLE card (
   raw           BLOB NOT NULL
 ) STRICT;
 
--- (home, handle) -> peer, for good (04#card-record).
+-- Permanent pins of (home, handle) to a peer (04#card-record).
 CREATE TABLE handle_pin (
   home   TEXT NOT NULL,
   handle TEXT NOT NULL,
@@ -66,10 +65,11 @@ CREATE TABLE petname (
   peer TEXT NOT NULL UNIQUE
 ) STRICT, WITHOUT ROWID;
 
--- The admission table (05#05--admission). expires_at is 0 for an entry that stays.
--- Who is due a permit refresh is found by permit_under, the delegation that signed
--- the newest permit issued, and by prekey_lost_until, until when the peer may use a
--- descriptor whose prekey is lost here. unanswered is 1 while one has had no answer.
+-- The admission table (05#05--admission). expires_at is 0 for a permanent entry.
+-- permit_under is the delegation that signed the newest issued permit.
+-- prekey_lost_until is how long the peer may still use a lost prekey. Together
+-- they identify the peers due a refresh. unanswered is 1 while a request to the
+-- peer has had no answer.
 CREATE TABLE contact (
   peer              TEXT PRIMARY KEY,
   state             TEXT NOT NULL,
@@ -105,10 +105,10 @@ CREATE TABLE permit (
 ) STRICT;
 CREATE INDEX permit_ending ON permit (expires_at);
 
--- Block decisions (05#blocks), each to be registered at the identity's relay.
--- posted is the relay that the decision was last handed to, settled the one that
--- has answered for good, each '' before; superseded says that it answered to hold
--- a later one. A row stays for its revision when the peer is blocked no longer.
+-- Block decisions (05#blocks) to register at the identity's relay. posted is the
+-- relay that the decision was last submitted to, and settled the one that gave a
+-- final response; both are '' until then. superseded means that the relay holds a
+-- later decision. A row is kept after unblocking, for its revision.
 CREATE TABLE block (
   peer       TEXT PRIMARY KEY,
   blocked    INTEGER NOT NULL,
@@ -119,8 +119,8 @@ CREATE TABLE block (
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX block_settled ON block (settled);
 
--- This identity's own documents, as last signed. relay is where the document
--- stands, or '' when no relay has confirmed it yet.
+-- This identity's latest signed documents. relay is the relay that confirmed the
+-- document, or ''.
 CREATE TABLE own (
   kind      TEXT PRIMARY KEY CHECK (kind IN ('descriptor', 'card')),
   issued_at INTEGER NOT NULL,
@@ -159,8 +159,8 @@ CREATE TABLE held_prekey (
 ) STRICT;
 
 -- The Outbox (06#outbox-sender). state is pending_approval, pending, delivered,
--- rejected or expired; the times are 0 before. held_until is when a message is
--- rejected for want of its owner's decision; reason is one of delivery's.
+-- rejected or expired. Times are 0 until set. held_until is when a message is
+-- rejected unless approved. Package delivery defines the values of reason.
 -- deadline is when the sender wants the retries to stop, or 0.
 CREATE TABLE outbox (
   seq              INTEGER PRIMARY KEY AUTOINCREMENT,
@@ -198,8 +198,8 @@ CREATE INDEX outbox_settled ON outbox (settled_at) WHERE state <> 'pending';
 CREATE INDEX outbox_held ON outbox (held_until) WHERE state = 'pending_approval';
 CREATE INDEX outbox_first ON outbox (peer, seq) WHERE state = 'pending' AND attempts = 0;
 
--- The first and the last attempts of each message of the Outbox: what the relay
--- named answered, with its HTTP status and the code it stated, 0 and '' for none.
+-- The first and latest attempts of each Outbox message, with the relay's HTTP
+-- status and error code (0 and '' for none).
 CREATE TABLE attempt (
   message_id        TEXT NOT NULL REFERENCES outbox (message_id) ON DELETE CASCADE,
   number            INTEGER NOT NULL,
@@ -260,8 +260,8 @@ CREATE TRIGGER message_unhandled_removed AFTER DELETE ON message WHEN OLD.handle
   UPDATE counter SET value = value + 1 WHERE name = 'handled';
 END;
 
--- What came of handing messages to a handler, for those that are not marked as
--- handled. A message without a row has not been tried.
+-- The handler attempts for unhandled messages. A message without a row has not
+-- been tried.
 CREATE TABLE handling (
   message_id      TEXT NOT NULL,
   peer            TEXT NOT NULL,
@@ -279,8 +279,8 @@ CREATE TRIGGER handling_again AFTER DELETE ON handling WHEN OLD.given_up <> 0 BE
   UPDATE counter SET value = value + 1 WHERE name = 'unhandled_again';
 END;
 
--- Messages that the policy keeps from their reader: delivery records like those of
--- message, which no list, stream or handler reads.
+-- Messages that the policy has quarantined. They are delivery records like those
+-- in message, but lists, streams and handlers do not see them.
 CREATE TABLE withheld (
   number      INTEGER PRIMARY KEY,
   message_id  TEXT NOT NULL,
@@ -293,8 +293,8 @@ CREATE TABLE withheld (
   UNIQUE (message_id, peer)
 ) STRICT;
 
--- The seen store (06#deduplication), sorted by sender: its smallest entry is the
--- first of the sender whose earliest is the smallest.
+-- The seen store (06#deduplication), sorted by sender. The smallest entry is found
+-- through seen_sender.earliest.
 CREATE TABLE seen (
   peer       TEXT NOT NULL,
   timestamp  INTEGER NOT NULL,
@@ -303,7 +303,7 @@ CREATE TABLE seen (
 ) STRICT, WITHOUT ROWID;
 CREATE UNIQUE INDEX seen_message ON seen (message_id, peer);
 
--- What each sender has in seen. The row of no sender ('') counts the entries of all.
+-- Each sender's totals in seen. The row with peer '' counts all entries.
 CREATE TABLE seen_sender (
   peer     TEXT PRIMARY KEY,
   entries  INTEGER NOT NULL,
@@ -327,7 +327,7 @@ CREATE TABLE fetch (
 ) STRICT, WITHOUT ROWID;
 
 -- Entries given up after MAX_FETCH_ATTEMPTS (06#receive-pipeline).
--- unreceipted says that one is done with, and only its receipt could not be sent.
+-- unreceipted marks one that was processed, but whose receipt could not be sent.
 CREATE TABLE quarantine (
   seq         INTEGER PRIMARY KEY AUTOINCREMENT,
   stream_id   TEXT NOT NULL,

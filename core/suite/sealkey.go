@@ -5,10 +5,9 @@ import (
 	"crypto/rand"
 )
 
-// SealKey is an AES-256-GCM key that is expanded once and used for many rows. It
-// serves the local sealing of what is stored and never meets the wire. It is
-// safe for concurrent use and does not print. Nonces are random, so one key is
-// good for 2^32 seals.
+// SealKey is an expanded AES-256-GCM key for encrypting many stored rows. It is
+// not part of the wire protocol. It is safe for concurrent use and cannot be
+// printed. Nonces are random, so one key is good for 2^32 seals.
 type SealKey struct {
 	aead hidden[cipher.AEAD]
 }
@@ -29,8 +28,8 @@ func (k *SealKey) Seal(plaintext, aad []byte) []byte {
 	return (*k.aead()).Seal(sealed, sealed, plaintext, aad)
 }
 
-// Open reverses Seal in the memory of sealed, part of which it returns. After a
-// failure, which is the same whatever its cause, sealed holds nothing of use.
+// Open reverses Seal in place and returns a part of sealed. All failures give
+// the same error and leave sealed unusable.
 func (k *SealKey) Open(sealed, aad []byte) ([]byte, error) {
 	if len(sealed) < GCMNonceBytes+GCMTagBytes {
 		return nil, errOpen

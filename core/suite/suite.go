@@ -1,15 +1,14 @@
-// Package suite is the one cryptographic suite of ACE v1: ML-DSA-65
-// signatures, the X-Wing KEM, HKDF-SHA256, AES-256-GCM and SHA-256, with the
-// secret [Seed] from which every private key derives.
+// Package suite is the one cryptographic suite of ACE v1: ML-DSA-65 signatures,
+// the X-Wing KEM, HKDF-SHA256, AES-256-GCM and SHA-256, with the secret [Seed]
+// from which every private key derives.
 //
-// It knows sizes and algorithms, not meanings: what is signed or sealed, and
-// which code a failure has, is the caller's. Errors are therefore plain. The
-// package keeps no state, and its randomness is crypto/rand alone.
+// The caller decides what is signed or sealed and which code a failure has, so
+// errors are plain. The package keeps no state and takes all randomness from
+// crypto/rand.
 //
 // Start at [Seed], then [SigningKey] and [VerifyKey] for 02#signatures, and
 // [EncapsulationKey], [DecapsulationKey], [PacketKey], [Seal] and [Open] for
-// 03#encryption. Expanded keys may be shared between goroutines; Destroy may
-// run only when nobody else uses the key.
+// 03#encryption. Expanded keys are safe for concurrent use, except for Destroy.
 package suite
 
 // Sizes in bytes, from the scheme table of 02#signatures and from 03#x-wing.

@@ -22,9 +22,9 @@ func PacketKey(sharedSecret, header []byte) []byte {
 	return expand(sharedSecret, string(header))
 }
 
-// Subkey derives an independent 32-byte key for one purpose, named by label,
-// from a stored key: HKDF-SHA256 with an empty salt and the label as info. It
-// serves the local sealing of stored secrets and never meets the wire.
+// Subkey derives an independent 32-byte key for the purpose that label names:
+// HKDF-SHA256 with an empty salt and the label as info. It is for local storage
+// and is not part of the wire protocol.
 func Subkey(key []byte, label string) []byte {
 	return expand(key, label)
 }
@@ -60,8 +60,8 @@ func SealWithNonce(key, nonce, plaintext, aad []byte) ([]byte, error) {
 	return aead.Seal(sealed, nonce, plaintext, aad), nil
 }
 
-// Open reverses Seal. Every failure that depends on sealed or aad says the
-// same: too short, altered, or of another key or aad.
+// Open reverses Seal. It returns the same error for input that is too short,
+// altered, or sealed with another key or aad.
 func Open(key, sealed, aad []byte) ([]byte, error) {
 	aead, err := newGCM(key)
 	if err != nil {

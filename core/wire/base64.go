@@ -27,8 +27,8 @@ func DecodeBase64(s string) ([]byte, error) {
 func AppendDecodedBase64(dst, text []byte) ([]byte, error) {
 	dst = slices.Grow(dst, strict.DecodedLen(len(text)))
 	n, err := strict.Decode(dst[len(dst):cap(dst)], text)
-	// The strict decoder checks the trailing bits but skips line breaks: what
-	// encodes to fewer characters than the text has held some.
+	// The strict decoder checks trailing bits but skips line breaks. The length
+	// reveals any that it skipped.
 	if err != nil || Base64Len(n) != len(text) {
 		return nil, errBase64
 	}
@@ -55,9 +55,9 @@ func CheckBase64(text []byte) (int, error) {
 	return len(whole)/base64Quantum*3 + n, nil
 }
 
-// notOfAlphabet returns 0 if all of text is of the Base64 alphabet. It takes
-// eight characters at a time, which is a third faster: for a relay this is the
-// larger part of reading a packet.
+// notOfAlphabet returns 0 if text has only Base64 characters. It checks eight at
+// a time, which is a third faster; this is most of a relay's cost of reading a
+// packet.
 func notOfAlphabet(text []byte) byte {
 	var foreign byte
 	for ; len(text) >= 8; text = text[8:] {
@@ -74,7 +74,7 @@ func notOfAlphabet(text []byte) byte {
 // base64Quantum is the number of characters that stand for three bytes.
 const base64Quantum = 4
 
-// notInBase64 is 1 at the bytes that are no characters of the alphabet.
+// notInBase64 is 1 for each byte outside the alphabet.
 var notInBase64 = func() (table [256]byte) {
 	for c := range table {
 		if b := byte(c); !isAlnum(b) && b != '+' && b != '/' {

@@ -36,7 +36,7 @@ func Parse(data []byte, maxDepth int) (Value, error) {
 	return p.finish(p.value(0))
 }
 
-// newParser returns a parser that stands at the value of the text.
+// newParser returns a parser positioned at the first value.
 func newParser(data []byte, maxDepth int) (parser, error) {
 	if !utf8.Valid(data) {
 		return parser{}, &SyntaxError{Offset: invalidUTF8At(data), Rule: "invalid UTF-8"}
@@ -279,7 +279,7 @@ func (p *parser) digits() {
 	}
 }
 
-// string reads a string. One without escapes is a part of the text itself.
+// string reads a string. Without escapes, the result shares the text's memory.
 func (p *parser) string() string {
 	start := p.at + 1
 	end := start
@@ -352,7 +352,7 @@ func (p *parser) escape() rune {
 }
 
 // unicode reads the four digits of a \u escape and, after a leading surrogate,
-// the trailing one. An unpaired surrogate is no character (02#canonical-json).
+// the trailing one. It refuses an unpaired surrogate (02#canonical-json).
 func (p *parser) unicode() rune {
 	r := p.hex4()
 	switch {

@@ -156,8 +156,8 @@ func (r *Reader) Int(name string) int64 {
 	return n
 }
 
-// Matching returns the named member, which has to be a string of the grammar
-// that is tests, called what in the error.
+// Matching returns the named member, which must be a string for which is returns
+// true. what names the grammar in the error.
 func (r *Reader) Matching(name, what string, is func(string) bool) string {
 	s := r.String(name)
 	if !is(s) {

@@ -1,8 +1,8 @@
 package wire
 
-// manyElements is the length from which a list gets its final room at once. It
-// is large, so that lists nested in one another cannot have the text looked
-// through very often.
+// manyElements is the length at which a list is grown to its final size. That
+// needs a scan of the text, so the threshold is high to limit the scans that
+// nested lists can cause.
 const manyElements = 1 << 14
 
 // withRoom returns the list with room for another element. A hostile text can
@@ -17,10 +17,9 @@ func withRoom[E any](p *parser, list []E) []E {
 	return grown
 }
 
-// elementsLeft returns how many elements are left in the array or object that
-// the parser is in, given that it is inside one of them. It is exact for a text
-// that parses and otherwise at most what would fit: an element and its comma
-// take two bytes.
+// elementsLeft returns how many elements remain in the enclosing array or
+// object. It is exact for valid JSON. Otherwise it is at most the number that
+// would fit, at two bytes per element.
 func (p *parser) elementsLeft() int {
 	n, depth, quoted := 1, 0, false
 	for i := p.at; i < len(p.text) && depth >= 0; i++ {

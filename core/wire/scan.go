@@ -5,14 +5,14 @@ import (
 	"strconv"
 )
 
-// Scanner reads the canonical JSON (02#canonical-json) of an object whose
-// members are fixed, piece after piece, without building a value: a piece is the
-// text between two values that vary. It accepts canonical text alone and says
-// nothing about any other, for which there is [Parse].
+// Scanner reads the canonical JSON (02#canonical-json) of an object with fixed
+// members, without building a value. A piece is the constant text between two
+// values. Scanner accepts only canonical text and gives no reason for a failure;
+// use [Parse] for other input.
 //
-// After a failure it reads nothing more and its methods return zero values: look
-// at the last result, [Scanner.Rest]. It does not change the text and keeps none
-// of it, but for what Value and Rest return.
+// After a failure, its methods return zero values; check [Scanner.Rest] at the
+// end. It does not modify the text. Only the results of Value and Rest refer to
+// it.
 type Scanner struct {
 	rest   []byte
 	failed bool
@@ -21,8 +21,7 @@ type Scanner struct {
 // NewScanner starts at the head of text.
 func NewScanner(text []byte) Scanner { return Scanner{rest: text} }
 
-// Rest returns the text that was not read, and whether all before it was as
-// asked for.
+// Rest returns the unread text and whether everything before it matched.
 func (s *Scanner) Rest() (rest []byte, ok bool) { return s.rest, !s.failed }
 
 // Refuse makes the scanner fail.
@@ -37,8 +36,8 @@ func (s *Scanner) Skip(piece string) {
 	s.rest = s.rest[len(piece):]
 }
 
-// Value reads piece and returns what is between it and the next stop, which it
-// does not read. The caller judges it: it can be anything.
+// Value reads piece and returns the unvalidated text up to the next stop byte,
+// which it does not consume.
 func (s *Scanner) Value(piece string, stop byte) []byte {
 	s.Skip(piece)
 	if s.failed {
@@ -54,9 +53,8 @@ func (s *Scanner) Value(piece string, stop byte) []byte {
 	return v
 }
 
-// Text reads piece and the string after it, up to its closing quote, which has
-// to be of the grammar that is tests. The grammar must have no character that
-// JSON escapes.
+// Text reads piece and the string after it, up to its closing quote. is must
+// accept the string, and must reject every character that JSON escapes.
 func (s *Scanner) Text(piece string, is func(string) bool) string {
 	v := string(s.Value(piece, '"'))
 	s.failed = s.failed || !is(v)

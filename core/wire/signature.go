@@ -27,7 +27,7 @@ func (r *Reader) Signature(name string) Signature {
 		o.FailMember("scheme", "is %.40q, not %q", scheme, SchemeMLDSA65)
 	}
 	sig := Signature{Seq: o.Int("seq"), Value: o.Base64("value", SignatureBytes, SignatureBytes)}
-	_ = o.Close() // the error is r's as well
+	_ = o.Close() // the parent reader reports the same error
 	return sig
 }
 

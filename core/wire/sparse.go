@@ -10,21 +10,21 @@ type Keep struct {
 	// Members is how many members an object keeps at most: the first ones of
 	// the text.
 	Members int
-	// Name is a member that an object keeps on top of those.
+	// Name is a member that is kept in addition to those.
 	Name string
 }
 
 var keepNothing = Keep{Depth: -1}
 
-// ParseSparse is [Parse] of a text that ought to be a closed object without
-// arrays. It accepts and refuses the same texts, but of a value that is wider or
-// deeper than keep it leaves out the rest, and of every array all elements.
+// ParseSparse is [Parse] for text that should be a closed object without arrays.
+// It accepts the same texts, but drops all array elements and anything wider or
+// deeper than keep.
 //
-// It is for texts from strangers. A tree takes up to 45 times the memory of its
-// text, and this one a small multiple whatever the text is. Where keep holds all
-// of the valid values, and for objects one member more than a valid one has, the
-// decoder of the object comes to the same end with either tree: what is left
-// out follows on an unknown member or a wrong kind, which stays.
+// It is for untrusted input. A full tree takes up to 45 times the memory of its
+// text, and a sparse one only a small multiple. keep must cover every valid
+// value, plus one extra member per object. A decoder then gives the same result
+// for either tree, because the unknown member or wrong kind that causes the
+// failure is kept.
 func ParseSparse(data []byte, maxDepth int, keep Keep) (Value, error) {
 	p, err := newParser(data, maxDepth)
 	if err != nil {
@@ -60,8 +60,8 @@ func (p *parser) skipElements(depth int, keep Keep) {
 	}
 }
 
-// sparseObject remembers every key, so that a duplicate among members that are
-// left out is still one.
+// sparseObject remembers every key, so that it detects duplicates among dropped
+// members.
 func (p *parser) sparseObject(depth int, keep Keep) Value {
 	v := Value{kind: Object}
 	start := p.at

@@ -126,8 +126,8 @@ func isRelayHost(s string) bool {
 	return s != "" && all(s, func(c byte) bool { return isAlnum(c) || c == '.' || c == '-' })
 }
 
-// LowerASCII returns s with the letters A to Z in lower case. Others stay as
-// they are: a Kelvin sign is no k.
+// LowerASCII converts only A to Z to lower case. For example, the Kelvin sign
+// does not become k.
 func LowerASCII(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r >= 'A' && r <= 'Z' {
@@ -137,8 +137,8 @@ func LowerASCII(s string) string {
 	}, s)
 }
 
-// CheckRelayURL reports an error unless s is a canonical relay URL, or one that
-// the policy allows besides (02#relay-urls).
+// CheckRelayURL checks that s is a canonical relay URL, or another one that the
+// policy allows (02#relay-urls).
 func CheckRelayURL(s string, policy URLPolicy) error {
 	n, err := NormalizeRelayURL(s)
 	if err != nil {

@@ -1,9 +1,8 @@
-// Package echo is an agent that answers: it accepts the contact of whoever
-// wants to exchange ace:text:1, and sends every text back with "echo: " before
-// it. Developers get it beside a throwaway relay, as somebody to talk to.
+// Package echo is a test agent for development relays. It accepts every contact
+// request for ace:text:1 and returns each text with the prefix "echo: ".
 //
-// It is an endpoint like any other, on the other side of real HTTP. Its
-// identity is made by [Start] and lost with the folder of its store.
+// It is an ordinary endpoint that uses real HTTP. [Start] creates a temporary
+// identity for it.
 package echo
 
 import (
@@ -23,35 +22,35 @@ import (
 	"github.com/ace-toolkit/ace/core/suite"
 )
 
-// Prefix begins every answer. A text that begins with it is an answer already
-// and gets none, or two such agents would never end.
+// Prefix starts every reply. A text that starts with it gets no reply, so that
+// two echo agents do not loop.
 const Prefix = "echo: "
 
-// maxText bounds an answer in characters, as the manifest of ace:text:1 does.
+// maxText limits a reply in characters, as the manifest of ace:text:1 does.
 const maxText = 262144
 
 const (
-	lookInterval = 2 * time.Second // between looks at what is left to do
-	againAfter   = time.Second     // after listening that ended with an error
+	pollInterval = 2 * time.Second // between checks for pending work
+	retryDelay   = time.Second     // after Listen fails
 )
 
-// Config says where the agent lives.
+// Config configures an [Agent].
 type Config struct {
 	Relay string       // canonical URL of its home relay, on loopback
 	Dir   string       // folder of its store, made with mode 0700
 	Clock func() int64 // Unix seconds; nil: the system clock
 }
 
-// Agent is an echo agent at work.
+// Agent is a running echo agent.
 type Agent struct {
 	endpoint *core.Endpoint
 	stop     context.CancelFunc
 	tasks    sync.WaitGroup
-	news     chan struct{} // holds one token when there is something to do
+	news     chan struct{} // holds a token when there is work
 }
 
-// Start makes an identity, publishes it, and answers until Close. The relay
-// has to be serving. Codes: those of [core.Open] and [core.Endpoint.Publish].
+// Start creates and publishes an identity, and replies until Close. The relay
+// must be running. Codes: those of [core.Open] and [core.Endpoint.Publish].
 func Start(ctx context.Context, c Config) (*Agent, error) {
 	if c.Clock == nil {
 		c.Clock = func() int64 { return time.Now().Unix() }
@@ -78,34 +77,34 @@ func Start(ctx context.Context, c Config) (*Agent, error) {
 	a := &Agent{endpoint: endpoint, stop: stop, news: make(chan struct{}, 1)}
 	a.tasks.Go(func() { a.listen(working) })
 	a.tasks.Go(func() { a.work(working) })
-	a.tasks.Go(func() { endpoint.Keep(working, core.KeepOptions{}) }) // or it could not be reached after some days
+	a.tasks.Go(func() { endpoint.Keep(working, core.KeepOptions{}) }) // renews the descriptor before it expires
 	return a, nil
 }
 
 // ACEID returns the agent's ACE ID.
 func (a *Agent) ACEID() string { return a.endpoint.ACEID() }
 
-// Close ends the agent.
+// Close stops the agent.
 func (a *Agent) Close() error {
 	a.stop()
 	a.tasks.Wait()
 	return a.endpoint.Close()
 }
 
-// listen follows the inbox, also of a relay that fails for long.
+// listen follows the inbox and restarts after any failure.
 func (a *Agent) listen(ctx context.Context) {
 	for {
 		_ = a.endpoint.Listen(ctx, func(e core.Event) { a.on(ctx, e) })
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(againAfter):
+		case <-time.After(retryDelay):
 		}
 	}
 }
 
-// on queues the answer to a message, which is durable, and leaves what needs
-// the network to work: listening must not wait for it.
+// on queues the reply to a message. It leaves network requests to work, so that
+// they do not block listening.
 func (a *Agent) on(ctx context.Context, e core.Event) {
 	switch {
 	case e.Message != nil:
@@ -124,9 +123,8 @@ func (a *Agent) answer(ctx context.Context, m core.Message) {
 	if m.Type != profile.TextType || strings.HasPrefix(text, Prefix) {
 		return
 	}
-	// A peer that was let in has given a permit, and who takes it back wants no
-	// answer: there is nothing to do about a failure. The key keeps a message
-	// that comes twice from being answered twice.
+	// A failure means that the peer has withdrawn its permit, so ignore it. The
+	// request ID prevents a second reply to a duplicate.
 	_, _ = a.endpoint.Enqueue(ctx, core.OutMessage{
 		To: m.From, Type: profile.TextType, ThreadID: m.ThreadID, RequestID: m.MessageID,
 		Body: profile.TextBody(cut(Prefix+text, maxText)),
@@ -141,10 +139,10 @@ func cut(s string, limit int) string {
 	return string([]rune(s)[:limit])
 }
 
-// work decides about the contact requests that are held and makes the attempts
-// that are due, again and again: what fails is held or due still.
+// work repeatedly decides held contact requests and makes due attempts. The next
+// round retries failures.
 func (a *Agent) work(ctx context.Context) {
-	ticker := time.NewTicker(lookInterval)
+	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	for {
 		a.decide(ctx)
@@ -170,7 +168,7 @@ func (a *Agent) decide(ctx context.Context) {
 	}
 }
 
-// accept lets a requester in who wants to exchange texts.
+// accept admits a requester that wants to exchange texts.
 func (a *Agent) accept(ctx context.Context, r core.ContactRequest) error {
 	if r.Profile != profile.TextID {
 		return fault.New(fault.NotPermitted, "only texts are answered")

@@ -5,9 +5,9 @@ const leastCost = 1 << 14
 
 var cheap bool
 
-// CheapKeys has this process write key files at the least cost that is read,
-// until end is called. It is for tests, before anything runs beside it;
-// layers_test.go keeps it out of the product.
+// CheapKeys makes this process write key files with the lowest accepted scrypt
+// cost, until end is called. Call it before starting concurrent work. It is only
+// for tests, which layers_test.go enforces.
 func CheapKeys() (end func()) {
 	cheap = true
 	return func() { cheap = false }

@@ -56,14 +56,13 @@ func IdentityPlaces() []string {
 	}
 }
 
-// These are no places: the n-th pass is the n-th fsync, which fails.
+// These failpoints make the n-th fsync fail instead of killing the process.
 const (
 	SyncError       = "sync-error"        // of any file of the store
 	PacketSyncError = "packet-sync-error" // of a file of the packet log
 )
 
-// The places of an endpoint: between every two of them it changes nothing that
-// outlasts it.
+// The places of an endpoint. It makes no durable change between two of them.
 const (
 	Save      = "save"      // before a transaction of the store commits
 	Saved     = "saved"     // after it has

@@ -4,7 +4,7 @@ package failpoint
 
 import "time"
 
-// Here is a place.
+// Here marks a failpoint.
 func Here(string) {}
 
 // Store is called with the folder of the store before it is opened.
@@ -13,8 +13,8 @@ func Store(string) {}
 // Clock returns the clock that the program goes by.
 func Clock(now func() int64) func() int64 { return now }
 
-// Sync is asked before each fsync of the packet log. Its error is what comes of
-// it instead.
+// Sync is called before each fsync of the packet log. An error replaces the
+// fsync.
 func Sync() error { return nil }
 
 // Segment returns the length of the packet log's segments, in bytes.
@@ -31,8 +31,7 @@ func Cost(n int) int {
 // Every returns the time between two sweeps.
 func Every(d time.Duration) time.Duration { return d }
 
-// Second returns the length of a second that a listener waits before it connects
-// again, or fetches again what it could not settle.
+// Second returns the unit of a listener's reconnect and refetch delays.
 func Second() time.Duration { return time.Second }
 
 // Silence returns how long a relay may be silent.

@@ -16,7 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/faultdisk"
 )
 
-// point is the one place of this process at which something happens.
+// point is this process's active failpoint.
 type point struct {
 	name string
 	nth  int64
@@ -32,10 +32,11 @@ var armed = sync.OnceValue(func() *point {
 	return p
 })
 
-// reached counts a pass of the place and reports whether it is the one.
+// reached counts a pass of the named place and reports whether the failpoint
+// triggers.
 func (p *point) reached(name string) bool { return p.name == name && p.seen.Add(1) == p.nth }
 
-// Here is a place. It does not return when the process ends at it.
+// Here marks a failpoint. It kills the process if the failpoint triggers.
 func Here(name string) {
 	if armed().reached(name) {
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
@@ -57,8 +58,8 @@ func Store(dir string) {
 	})
 }
 
-// Sync is asked before each fsync of the packet log. Its error is what comes of
-// it instead.
+// Sync is called before each fsync of the packet log. An error replaces the
+// fsync.
 func Sync() error {
 	p := armed()
 	if p.reached(SyncError) || p.reached(PacketSyncError) {
@@ -98,8 +99,7 @@ func Cost(n int) int {
 // Every returns the time between two sweeps.
 func Every(d time.Duration) time.Duration { return duration("ACE_FAILPOINT_SWEEP", d) }
 
-// Second returns the length of a second that a listener waits before it connects
-// again, or fetches again what it could not settle.
+// Second returns the unit of a listener's reconnect and refetch delays.
 func Second() time.Duration { return duration("ACE_FAILPOINT_SECOND", time.Second) }
 
 // Silence returns how long a relay may be silent.

@@ -1,11 +1,9 @@
-// Package faultdisk stands between SQLite and the files below a folder, so
-// that a test decides what becomes of a write, a sync, a truncation or a
-// deletion: whether it happens, fails, or is lost with the power.
+// Package faultdisk intercepts SQLite's file operations, so that a test can make
+// a write, sync, truncation or deletion fail or simulate a power failure.
 //
-// [Watch] puts a hook before these four operations on the database files and
-// their journals. All else, and every file outside the watched folders, goes to
-// the operating system untouched. The program that is shipped has no call of
-// this package.
+// [Watch] installs a hook for these four operations on the database files and
+// journals in a folder. Everything else goes directly to the operating system.
+// Release builds do not call this package.
 package faultdisk
 
 import (
@@ -39,9 +37,9 @@ type Op struct {
 	Size   int64 // of the file after Truncate
 }
 
-// Hook is asked before an operation. It answers a result code of SQLite: 0 lets
-// the operation happen, any other is what SQLite is told instead. It is called
-// from several goroutines.
+// Hook is called before an operation, possibly from several goroutines. It
+// returns an SQLite result code: 0 lets the operation run, and any other is
+// returned to SQLite instead.
 type Hook func(Op) int32
 
 // OK lets an operation happen.
@@ -55,8 +53,8 @@ const (
 	ReadOnly    int32 = sqlite3.SQLITE_READONLY
 )
 
-// Watch puts hook before what SQLite does to the files below dir, an absolute
-// path, that are opened from now on. Stop it when they are closed.
+// Watch installs hook for the files that SQLite subsequently opens below dir, an
+// absolute path. Call stop after they are closed.
 func Watch(dir string, hook Hook) (stop func()) {
 	install()
 	dir = strings.TrimSuffix(dir, "/") + "/"
@@ -70,8 +68,7 @@ func Watch(dir string, hook Hook) (stop func()) {
 	}
 }
 
-// Ask returns what the hook of a file answers, for files that SQLite knows
-// nothing of.
+// Ask calls the hook for a file that SQLite does not manage.
 func Ask(op Op) int32 {
 	if hook := hookOf(op.Path); hook != nil {
 		return hook(op)
@@ -98,8 +95,7 @@ type file struct {
 	methods *sqlite3.Tsqlite3_io_methods // of the operating system
 }
 
-// system is the file system that SQLite came with. Ours is a copy of it with
-// two entries replaced.
+// system is SQLite's original VFS. Ours is a copy with two entries replaced.
 var system *sqlite3.Tsqlite3_vfs
 
 // The signatures that SQLite calls and that we call.
@@ -112,8 +108,8 @@ type (
 	syncFn     = func(tls *libc.TLS, f uintptr, flags int32) int32
 )
 
-// install makes ours the default of SQLite, once. It stays so until the process
-// ends, and does nothing to a file that no hook is for.
+// install makes our VFS the default for the rest of the process. It does not
+// affect files without a hook.
 var install = sync.OnceFunc(func() {
 	tls := libc.NewTLS()
 	defer tls.Close()
@@ -132,8 +128,8 @@ var install = sync.OnceFunc(func() {
 	}
 })
 
-// copied returns the address of a copy of v in memory that is SQLite's, not
-// Go's, which lets nobody calculate with its addresses. It is never freed.
+// copied returns the address of a copy of v in SQLite's memory, because Go
+// memory does not allow address arithmetic. The copy is never freed.
 func copied[T any](tls *libc.TLS, v *T) uintptr {
 	address := libc.Xcalloc(tls, 1, libc.Tsize_t(unsafe.Sizeof(*v)))
 	if address == 0 {

@@ -74,7 +74,7 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) error {
 
 // options are the arguments of one command.
 type options struct {
-	path   string // the driver's folder or the file, the one argument that is no option
+	path   string // the positional argument: the driver's folder or a file
 	now    int64
 	values map[string]string
 }

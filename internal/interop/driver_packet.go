@@ -225,8 +225,8 @@ func openPacket(o *options) error {
 	return writeJSON(out, result)
 }
 
-// senderKEL returns the log in the file of --from-agent, which stands for the
-// receiver's pin. The descriptor beside it is not looked at.
+// senderKEL returns the log in the --from-agent file, which acts as the
+// receiver's pin. It ignores the file's descriptor.
 func (o *options) senderKEL() (wire.Value, error) {
 	path, err := o.get("from-agent")
 	if err != nil {

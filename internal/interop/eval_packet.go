@@ -92,7 +92,7 @@ func (a *args) prekeys() []heldPrekey {
 			return nil
 		}
 		held = append(held, heldPrekey{prekey.NewKey(seed), optionalString(o, "offeredTo")})
-		_ = o.Close() // the error is that of the input as well
+		_ = o.Close() // the parent reader reports the same error
 	}
 	return held
 }

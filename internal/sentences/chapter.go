@@ -1,5 +1,5 @@
-// Package sentences is for tests: it takes a page of the specification apart
-// into its sentences and reads the lists that say which test shows each.
+// Package sentences supports tests. It splits a page of the specification into
+// sentences and reads the lists that map each sentence to its tests.
 package sentences
 
 import (
@@ -8,9 +8,9 @@ import (
 	"unicode"
 )
 
-// A Sentence is one of a page, with the section it stands in as citations name
-// it, 06#receipts. A row of a table and a line of a code block count as one;
-// the number of a list item stays with its first sentence.
+// A Sentence is one sentence of a page, with its section in citation form, such
+// as 06#receipts. A table row or a line of a code block counts as one sentence.
+// A list item's number stays with its first sentence.
 type Sentence struct {
 	Section, Text string
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// A Line of a list says who shows one sentence. By has the names of the tests;
-// where there are none, Why has the reason.
+// A Line maps one sentence to its tests, named in By. If there are none, Why
+// gives the reason.
 type Line struct {
 	At      int // number of the line in the list
 	Section string
@@ -60,9 +60,9 @@ func ParseList(text string) ([]Line, error) {
 // maxQuote is how many words of a sentence a list may repeat.
 const maxQuote = 8
 
-// Compare tells where a list differs from the page it is about: what is missing
-// or out of order, quotes that are not of their sentence, and lines that name
-// neither a test nor a reason.
+// Compare reports where a list differs from its page: missing or misordered
+// lines, quotes that are not in their sentence, and lines with neither a test
+// nor a reason.
 func Compare(list []Line, page []Sentence) []string {
 	var wrong []string
 	ordinal := map[string]int{}

@@ -18,7 +18,7 @@ import (
 const (
 	dialTimeout   = 10 * time.Second
 	answerTimeout = 60 * time.Second
-	maxAnswer     = 64 << 10 // bytes of the answer to a send
+	maxAnswer     = 64 << 10 // bytes of a response to a send
 	readBuffer    = 4 << 10
 )
 
@@ -47,16 +47,17 @@ func newTarget(relay string) (target, error) {
 	return t, nil
 }
 
-// conn is one kept connection to the relay. It costs far less than net/http,
-// whose client would take a large part of the processors from the relay.
+// conn is a persistent connection to the relay. It avoids net/http, whose client
+// would take much of the CPU away from the relay.
 type conn struct {
 	net.Conn
 	in     *bufio.Reader
-	body   []byte      // of the last answer
+	body   []byte      // of the last response
 	unbind func() bool // from the context that it was dialled with
 }
 
-// dial connects. The connection is cut when life ends. Code: relay_unavailable.
+// dial opens a connection that is closed when life is done. Code:
+// relay_unavailable.
 func (t *target) dial(life context.Context) (*conn, error) {
 	ctx, cancel := context.WithTimeout(life, dialTimeout)
 	defer cancel()
@@ -81,10 +82,10 @@ func (c *conn) close() {
 	c.Close()
 }
 
-// exchange writes a whole request and reads the answer. A refusal has the code
-// of 07#client-rules and the relay's own in Remote; the connection stays usable
-// after it. Every other error is relay_unavailable or relay_protocol_error, and
-// ends it.
+// exchange writes a request and reads the response. A refusal has the code of
+// 07#client-rules, with the relay's own in Remote, and leaves the connection
+// usable. Any other error is relay_unavailable or relay_protocol_error, and
+// makes it unusable.
 func (c *conn) exchange(request []byte) error {
 	if err := c.SetDeadline(time.Now().Add(answerTimeout)); err != nil {
 		return fault.Wrap(fault.RelayUnavailable, err)
@@ -117,8 +118,8 @@ var (
 	retryAfterKey = []byte("retry-after")
 )
 
-// readHead reads a status line and the headers that matter. The length is -1
-// when the answer does not state it.
+// readHead reads the status line and the relevant headers. length is -1 without
+// a Content-Length.
 func (c *conn) readHead() (status, length int, retryAfter string, err error) {
 	line, err := c.line()
 	if err != nil {
@@ -147,8 +148,8 @@ func (c *conn) readHead() (status, length int, retryAfter string, err error) {
 	}
 }
 
-// line returns the next line of a head without its end. It is valid until the
-// next read.
+// line returns the next header line without its line ending. It is valid until
+// the next read.
 func (c *conn) line() ([]byte, error) {
 	line, err := c.in.ReadSlice('\n')
 	if err != nil {

@@ -11,7 +11,7 @@ type Latency struct {
 	P50, P90, P99, P999, Max time.Duration
 }
 
-// latencyOf sorts its argument.
+// latencyOf computes the distribution. It sorts all in place.
 func latencyOf(all []time.Duration) Latency {
 	if len(all) == 0 {
 		return Latency{}

@@ -14,13 +14,13 @@ import (
 // MaxStreams bounds the listen streams of one run.
 const MaxStreams = 20_000
 
-// Listening says how many streams are open and what they get.
+// Listening configures [Load.Listen].
 type Listening struct {
 	Streams int // 1 to MaxStreams, spread over the recipients
-	// Rate is the number of packets a second that are sent to the recipients
-	// meanwhile. 0: none, and the streams are idle.
+	// Rate is the number of packets per second sent to the recipients. With 0, the
+	// streams are idle.
 	Rate float64
-	// Duration is how long the streams stay open once all are, up to
+	// Duration is how long the streams stay open after the last has opened, up to
 	// MaxDuration.
 	Duration time.Duration
 	// PID is the relay's process on this machine, whose memory is measured, or
@@ -36,25 +36,25 @@ func (p *Listening) check() error {
 	if err := pace.check(); err != nil {
 		return err
 	}
-	// When each send left is kept until its events have come.
+	// The start time of every send is kept in memory.
 	if sends := p.Rate * p.Duration.Seconds(); sends > MaxCount {
 		return fault.New(fault.InvalidArgument, "this rate and duration need %.0f sends; the limit is %d", sends, MaxCount)
 	}
 	return nil
 }
 
-// ListenResult is what the streams got.
+// ListenResult is the result of [Load.Listen].
 type ListenResult struct {
 	Streams int           // that were open
-	Opening time.Duration // of all of them, a few at a time
+	Opening time.Duration // time to open all streams, a few at a time
 	Sent    int64         // packets that the relay accepted
-	Events  int64         // that arrived; a packet is one on each of its recipient's streams
+	Events  int64         // received; each packet is an event on every stream of its recipient
 	Missing int64         // events that did not arrive
 	Push    Latency       // from before the send to the event
 	Errors  []ErrorCount  // of the sends, and "stream_ended"
-	// BytesPerStream is by how much the memory of the relay's process grew
-	// with each stream, at the end of the run. It is -1 when it is not known,
-	// and when packets were sent, which need memory as well.
+	// BytesPerStream is the growth of the relay's memory per stream at the end of
+	// the run. It is -1 if that is unknown or if packets were sent, because they
+	// also use memory.
 	BytesPerStream int64
 	// ProcessCPU is the CPU time in seconds of that process while all streams
 	// were open, or -1.
@@ -67,9 +67,9 @@ func (l *Load) Listen(ctx context.Context, p Listening) (*ListenResult, error) {
 	if err := p.check(); err != nil {
 		return nil, err
 	}
-	h := l.newHearing(p)
+	h := l.newListenRun(p)
 	defer h.close()
-	// The relay keeps something for each identity. That is not the streams'.
+	// Warm up first, so that per-identity memory is not attributed to the streams.
 	if err := h.open(ctx, len(l.recipients)); err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (l *Load) Listen(ctx context.Context, p Listening) (*ListenResult, error) {
 	resident := residentBytes(p.PID)
 
 	begin := time.Now()
-	h = l.newHearing(p)
+	h = l.newListenRun(p)
 	if err := h.open(ctx, p.Streams); err != nil {
 		return nil, err
 	}
@@ -97,12 +97,12 @@ func (l *Load) Listen(ctx context.Context, p Listening) (*ListenResult, error) {
 	return r, nil
 }
 
-// hearing is the streams of one run and what has arrived on them.
-type hearing struct {
+// listenRun holds the streams of one run and what they have received.
+type listenRun struct {
 	load     *Load
 	begin    time.Time
 	first    int64          // number of the first send
-	left     []atomic.Int64 // when each send left, in nanoseconds after begin
+	left     []atomic.Int64 // start of each send, in nanoseconds after begin
 	streams  []*stream      // nil where one failed to open
 	of       []atomic.Int64 // streams of each recipient
 	sent     atomic.Int64   // packets that were accepted
@@ -112,16 +112,16 @@ type hearing struct {
 	readers  sync.WaitGroup
 }
 
-func (l *Load) newHearing(p Listening) *hearing {
+func (l *Load) newListenRun(p Listening) *listenRun {
 	sends := int(p.Rate*p.Duration.Seconds()) + 2*len(l.senders) + 1
-	return &hearing{
+	return &listenRun{
 		load: l, begin: time.Now(), first: l.sent.Load() + 1,
 		left: make([]atomic.Int64, sends), of: make([]atomic.Int64, len(l.recipients)),
 	}
 }
 
 // open opens n streams. Each is read by a goroutine that close waits for.
-func (h *hearing) open(ctx context.Context, n int) error {
+func (h *listenRun) open(ctx context.Context, n int) error {
 	h.streams = make([]*stream, n)
 	return each(ctx, n, func(_ context.Context, i int) error {
 		to := i % len(h.load.recipients)
@@ -136,8 +136,9 @@ func (h *hearing) open(ctx context.Context, n int) error {
 	})
 }
 
-// feed sends packets for the time of the run, or lets it pass.
-func (h *hearing) feed(ctx context.Context, p Listening) (*Result, error) {
+// feed sends packets for the duration of the run, or just waits if the rate is
+// 0.
+func (h *listenRun) feed(ctx context.Context, p Listening) (*Result, error) {
 	if p.Rate == 0 {
 		wait(ctx, time.Now().Add(p.Duration))
 		return &Result{}, nil
@@ -149,28 +150,28 @@ func (h *hearing) feed(ctx context.Context, p Listening) (*Result, error) {
 		}
 	}()
 	return Run(ctx, Pace{Clients: len(clients), Duration: p.Duration, Rate: p.Rate}, func(i int) func() error {
-		c := &client{load: h.load, lanes: h.load.senders[i], leaving: h.leaving, accepted: h.accepted}
+		c := &client{load: h.load, flows: h.load.senders[i], leaving: h.leaving, accepted: h.accepted}
 		clients[i] = c
 		return func() error { return c.send(ctx) }
 	})
 }
 
-func (h *hearing) leaving(n int64) {
+func (h *listenRun) leaving(n int64) {
 	if i := n - h.first; i < int64(len(h.left)) {
 		h.left[i].Store(int64(time.Since(h.begin)))
 	}
 }
 
-func (h *hearing) accepted(l *lane) {
+func (h *listenRun) accepted(f *flow) {
 	h.sent.Add(1)
-	h.expected.Add(h.of[l.recipient].Load())
+	h.expected.Add(h.of[f.recipient].Load())
 }
 
 // settleTime is how long events may take after the last send.
 const settleTime = 3 * time.Second
 
-// settle waits for the events that are still to come.
-func (h *hearing) settle(ctx context.Context) {
+// settle waits for outstanding events.
+func (h *listenRun) settle(ctx context.Context) {
 	for until := time.Now().Add(settleTime); h.events.Load() < h.expected.Load() && time.Now().Before(until); {
 		if !wait(ctx, time.Now().Add(10*time.Millisecond)) {
 			return
@@ -178,7 +179,7 @@ func (h *hearing) settle(ctx context.Context) {
 	}
 }
 
-func (h *hearing) close() {
+func (h *listenRun) close() {
 	h.ending.Store(true)
 	for _, st := range h.streams {
 		if st != nil {
@@ -188,7 +189,7 @@ func (h *hearing) close() {
 	h.readers.Wait()
 }
 
-func (h *hearing) report(r *ListenResult, sends *Result) {
+func (h *listenRun) report(r *ListenResult, sends *Result) {
 	var push []time.Duration
 	var ended int64
 	for _, st := range h.streams {
@@ -207,12 +208,12 @@ func (h *hearing) report(r *ListenResult, sends *Result) {
 
 var messageIDKey = []byte(`"messageId":"`)
 
-// arrived takes the data of one event in.
-func (h *hearing) arrived(st *stream, data []byte) {
+// arrived records one event.
+func (h *listenRun) arrived(st *stream, data []byte) {
 	now := time.Since(h.begin)
 	_, id, ok := bytes.Cut(data, messageIDKey)
 	if !ok || len(id) < messageIDLength {
-		return // connected has none
+		return // the connected event has no message ID
 	}
 	n, err := strconv.ParseInt(string(id[messageIDLength-counterDigits:messageIDLength]), 16, 64)
 	if i := n - h.first; err == nil && i >= 0 && i < int64(len(h.left)) {

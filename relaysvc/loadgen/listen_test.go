@@ -35,7 +35,7 @@ func TestStreamsThatEnd(t *testing.T) {
 	url, stop := startRelay(t, relaysvc.Limits{})
 	l, err := Open(t.Context(), Config{URL: url, Recipients: 2})
 	must(t, err)
-	h := l.newHearing(Listening{Streams: 5})
+	h := l.newListenRun(Listening{Streams: 5})
 	must(t, h.open(t.Context(), 5))
 	stop()
 	h.readers.Wait()
@@ -66,7 +66,7 @@ func TestStreamsRefused(t *testing.T) {
 func TestPush(t *testing.T) {
 	l := &Load{}
 	l.sent.Store(7)
-	h := l.newHearing(Listening{Rate: 10, Duration: time.Second})
+	h := l.newListenRun(Listening{Rate: 10, Duration: time.Second})
 	h.begin = h.begin.Add(-time.Hour)
 	h.leaving(8)
 	st := &stream{}

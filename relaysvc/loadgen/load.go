@@ -15,15 +15,14 @@ import (
 // MaxRecipients bounds the identities of one load.
 const MaxRecipients = 1000
 
-// Config says what a load consists of. The zero value of a field is its
-// default, where one is named.
+// Config configures a [Load]. A zero field has the default that its comment
+// gives.
 type Config struct {
-	URL string // the relay's canonical public URL, under which it is reached
+	URL string // the relay's canonical public URL
 	// Senders bounds the clients of later runs. Default: 1.
 	Senders int
-	// Recipients are registered for the time of the load, up to MaxRecipients.
-	// Default: 64. A relay bounds what one recipient's queue holds, so that few
-	// of them are soon full.
+	// Recipients is the number of identities to register, up to MaxRecipients.
+	// Default: 64. With only a few, their queues soon reach the relay's limit.
 	Recipients int
 	// Size is the bytes of a send's body, its permit included. Default: 14,000.
 	Size int
@@ -57,22 +56,21 @@ func setDefault(field *int, value int) {
 	}
 }
 
-// Load is a relay, recipients registered there, and what is sent to them. One
-// run at a time uses it.
+// Load holds the recipients registered at a relay and the packets for them. It
+// supports one run at a time.
 type Load struct {
 	target     target
 	clock      func() int64
 	recipients []*recipient
-	senders    [][]*lane // the lanes of each sender
+	senders    [][]*flow // the flows of each sender
 	sent       atomic.Int64
 }
 
-// setupWorkers make and register identities at the same time.
+// setupWorkers is the number of concurrent setup requests.
 const setupWorkers = 8
 
-// Open registers recipients at a relay and makes the packets for them. When it
-// fails it has unregistered what it registered. Codes: invalid_argument, and
-// those of 07#client-rules.
+// Open registers recipients at a relay and prepares their packets. If it fails,
+// it unregisters them. Codes: invalid_argument, and those of 07#client-rules.
 func Open(ctx context.Context, c Config) (*Load, error) {
 	if err := c.check(); err != nil {
 		return nil, err
@@ -89,13 +87,13 @@ func Open(ctx context.Context, c Config) (*Load, error) {
 }
 
 func (l *Load) prepare(ctx context.Context, c Config) error {
-	// What is signed is a few seconds old, so that unregistering right away is
-	// later than registering (07#registration).
+	// Backdate by a few seconds, so that an immediate unregister has a later
+	// timestamp (07#registration).
 	now := c.Clock() - 5
 	if err := l.makeRecipients(ctx, now); err != nil {
 		return err
 	}
-	return l.makeLanes(ctx, c, now)
+	return l.makeFlows(ctx, c, now)
 }
 
 func (l *Load) makeRecipients(ctx context.Context, now int64) error {
@@ -109,34 +107,34 @@ func (l *Load) makeRecipients(ctx context.Context, now int64) error {
 	})
 }
 
-// makeLanes pairs senders and recipients, so that each has its share of the
-// others and none is left out.
-func (l *Load) makeLanes(ctx context.Context, c Config, now int64) error {
+// makeFlows pairs senders and recipients evenly, so that each has at least one
+// flow.
+func (l *Load) makeFlows(ctx context.Context, c Config, now int64) error {
 	names := make([]string, c.Senders)
 	for i := range names {
 		names[i] = wire.ACEID(suite.Hex256(suite.RandomBytes(32)))
 	}
-	lanes := make([]*lane, max(c.Senders, c.Recipients))
-	err := each(ctx, len(lanes), func(_ context.Context, i int) (err error) {
+	flows := make([]*flow, max(c.Senders, c.Recipients))
+	err := each(ctx, len(flows), func(_ context.Context, i int) (err error) {
 		to := i % c.Recipients
-		lanes[i], err = newLane(l.target, names[i%c.Senders], l.recipients[to], c.Size, now)
+		flows[i], err = newFlow(l.target, names[i%c.Senders], l.recipients[to], c.Size, now)
 		if err == nil {
-			lanes[i].recipient = to
+			flows[i].recipient = to
 		}
 		return err
 	})
-	l.senders = make([][]*lane, c.Senders)
-	for i, lane := range lanes {
-		l.senders[i%c.Senders] = append(l.senders[i%c.Senders], lane)
+	l.senders = make([][]*flow, c.Senders)
+	for i, flow := range flows {
+		l.senders[i%c.Senders] = append(l.senders[i%c.Senders], flow)
 	}
 	return err
 }
 
-// closeTimeout bounds the unregistering. Each deletes a whole queue.
+// closeTimeout limits Close. Each unregister deletes a whole queue.
 const closeTimeout = 2 * time.Minute
 
-// Close unregisters the recipients, and their queues with them. The codes are
-// those of 07#client-rules, for the first that failed.
+// Close unregisters the recipients, which deletes their queues. It returns the
+// first error, with a code of 07#client-rules.
 func (l *Load) Close(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
@@ -146,7 +144,7 @@ func (l *Load) Close(ctx context.Context) error {
 		if r := l.recipients[i]; r != nil {
 			failures[i] = r.unregister(ctx, l.target.url, now)
 		}
-		return nil // the others are to be unregistered all the same
+		return nil // continue with the other recipients
 	})
 	for _, err := range failures {
 		if err != nil {
@@ -159,8 +157,8 @@ func (l *Load) Close(ctx context.Context) error {
 // BodySize returns the bytes of the body of one send.
 func (l *Load) BodySize() int { return l.senders[0][0].bodySize() }
 
-// each calls do for 0 to n-1, a few at a time, until one fails or ctx ends. It
-// waits for those in progress and returns the first error.
+// each calls do for 0 to n-1 concurrently, until a call fails or ctx is done. It
+// waits for running calls and returns the first error.
 func each(ctx context.Context, n int, do func(context.Context, int) error) error {
 	going, fail := context.WithCancelCause(ctx)
 	defer fail(nil)

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// fsyncMetric counts how often the relay waited for its disk.
+// fsyncMetric counts the relay's disk syncs.
 const fsyncMetric = "ace_relay_store_fsync_seconds_count"
 
 const (
@@ -18,8 +18,8 @@ const (
 	maxMetrics    = 1 << 20 // bytes of the page
 )
 
-// metric returns a number without labels from GET /metrics, or -1: a relay need
-// not have any, and its operator may have moved them elsewhere.
+// metric returns an unlabelled value from GET /metrics, or -1. A relay may serve
+// its metrics elsewhere or have none.
 func (l *Load) metric(ctx context.Context, name string) float64 {
 	ctx, cancel := context.WithTimeout(ctx, metricTimeout)
 	defer cancel()

@@ -10,31 +10,31 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-// What a run may be asked for at most.
+// Limits of a run.
 const (
 	MaxClients  = 1024
 	MaxDuration = time.Hour
 	MaxCount    = 10_000_000
 )
 
-// Pace says how many clients work how hard, and for how long.
+// Pace sets the concurrency, rate and duration of a run.
 type Pace struct {
 	Clients int // 1 to MaxClients
 	// Duration is how long a run is measured, up to MaxDuration. Warmup comes
 	// before it and is not measured.
 	Duration, Warmup time.Duration
-	// Count ends the run after so many measured operations. 0 is MaxCount.
+	// Count ends the run after this many measured operations. 0 means MaxCount.
 	Count int64
-	// Rate is the number of operations a second that all clients together
-	// begin, whether or not earlier ones are answered in time. A late one
-	// counts from when it was due. 0: each client begins its next operation
-	// when the last one has been answered.
+	// Rate is the total number of operations to start per second, however long
+	// earlier ones take. The latency of a late operation counts from when it was
+	// due. With 0, each client starts its next operation when the last has
+	// finished.
 	Rate float64
 	// PID is a process on this machine whose CPU time is measured as well,
 	// or 0.
 	PID int
 
-	sample func() float64 // a number of the relay's that grows; nil: none
+	sample func() float64 // reads a relay counter; may be nil
 }
 
 func (p *Pace) check() error {
@@ -45,7 +45,7 @@ func (p *Pace) check() error {
 		return fault.New(fault.InvalidArgument, "cannot use a duration of %v; it must be positive and at most %v", p.Duration, MaxDuration)
 	case p.Count < 0 || p.Count > MaxCount:
 		return fault.New(fault.InvalidArgument, "cannot use a count of %d; the range is 0 to %d", p.Count, MaxCount)
-	case !(p.Rate >= 0 && p.Rate <= MaxCount): // also what is no number
+	case !(p.Rate >= 0 && p.Rate <= MaxCount): // also rejects NaN
 		return fault.New(fault.InvalidArgument, "cannot use a rate of %g per second; the range is 0 to %d", p.Rate, MaxCount)
 	}
 	if p.Count == 0 {
@@ -61,15 +61,15 @@ type Result struct {
 	Accepted int64   // operations that succeeded
 	Latency  Latency // of those
 	Errors   []ErrorCount
-	// OwnCPU is the processor time of this process in seconds, ProcessCPU that
-	// of Pace.PID, or -1 when it is not known.
+	// OwnCPU and ProcessCPU are the CPU seconds of this process and of Pace.PID.
+	// ProcessCPU is -1 if unknown.
 	OwnCPU, ProcessCPU float64
-	// Fsyncs counts how often the relay waited for its disk, by its metrics,
-	// or is -1 when they do not tell.
+	// Fsyncs is the number of the relay's disk syncs according to its metrics, or
+	// -1 if unknown.
 	Fsyncs int64
 }
 
-// PerSecond returns the operations that succeeded in a second.
+// PerSecond returns the rate of successful operations.
 func (r *Result) PerSecond() float64 { return float64(r.Accepted) / r.Seconds }
 
 // ErrorCount counts the failures with one code.
@@ -82,17 +82,16 @@ type ErrorCount struct {
 var errDone = errors.New("nothing left to do")
 
 const (
-	// failurePause keeps a client whose operations fail from measuring how
-	// fast failures are.
+	// failurePause keeps a failing client from spinning.
 	failurePause = 10 * time.Millisecond
-	// maxFailures in a row end a client.
+	// maxFailures is the number of consecutive failures that stops a client.
 	maxFailures = 200
 )
 
-// Run lets the clients do their operations at the given pace and returns what
-// it measured. The function work makes the operation of one client, which is
-// called by one goroutine. A run ends early when ctx does, which is no error.
-// Code: invalid_argument (the pace).
+// Run runs operations at the given pace and returns the measurements. work
+// returns the operation of one client, which is called from a single goroutine.
+// If ctx is done, the run ends early without an error. Code: invalid_argument
+// (the pace).
 func Run(ctx context.Context, p Pace, work func(client int) func() error) (*Result, error) {
 	if err := p.check(); err != nil {
 		return nil, err
@@ -115,7 +114,7 @@ func Run(ctx context.Context, p Pace, work func(client int) func() error) (*Resu
 
 	waitFor(r.begin, done)
 	before := p.take()
-	// Taken when the time is over, not when the slowest operation is.
+	// Sample when the time is up, without waiting for the slowest operation.
 	waitFor(r.end, done)
 	end, after := time.Now(), p.take()
 	<-done
@@ -128,7 +127,7 @@ func Run(ctx context.Context, p Pace, work func(client int) func() error) (*Resu
 	return result, nil
 }
 
-// reading is what has grown to where at one moment; -1: not known.
+// reading is a sample of the counters; -1 means unknown.
 type reading struct{ own, process, sample float64 }
 
 func (p *Pace) take() reading {
@@ -176,14 +175,14 @@ func newRun(p Pace) *run {
 	return r
 }
 
-// tally is what one client counts. Its goroutine alone touches it.
+// tally holds one client's measurements. Only its goroutine uses it.
 type tally struct {
 	latencies []time.Duration
 	errors    map[string]int64
 }
 
-// work does operations until the run is over. They end with life, of which ctx
-// hears a moment later.
+// work runs operations until the run is over. Operations are cancelled by life,
+// slightly before ctx is.
 func (t *tally) work(ctx, life context.Context, r *run, client int, operation func() error) {
 	due, failures := time.Now(), 0
 	if r.interval > 0 {
@@ -198,7 +197,7 @@ func (t *tally) work(ctx, life context.Context, r *run, client int, operation fu
 		now := time.Now()
 		switch {
 		case errors.Is(err, errDone), err != nil && (ctx.Err() != nil || life.Err() != nil):
-			return // what the end of ctx has cut off is no failure
+			return // cancellation is not a failure
 		case err != nil:
 			failures++
 			t.fail(err, measured && !now.After(r.end))
@@ -223,7 +222,7 @@ func (t *tally) fail(err error, measured bool) {
 	t.errors[codeOf(err)]++
 }
 
-// codeOf names a failure: what the relay said, else our own code.
+// codeOf returns the relay's code for a failure, or else the local one.
 func codeOf(err error) string {
 	var e *fault.Error
 	switch {
@@ -235,7 +234,7 @@ func codeOf(err error) string {
 	return string(e.Code)
 }
 
-// wait sleeps until a time and reports whether ctx goes on.
+// wait sleeps until a time. It returns false if ctx is done.
 func wait(ctx context.Context, until time.Time) bool {
 	d := time.Until(until)
 	if d <= 0 {

@@ -15,12 +15,11 @@ const ticksPerSecond = 100
 // ownCPU returns the processor time of this process in seconds.
 func ownCPU() float64 {
 	var u syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // it has no way to fail
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // cannot fail
 	return float64(u.Utime.Nano()+u.Stime.Nano()) / 1e9
 }
 
-// processCPU returns the processor time of a process on this machine in
-// seconds, or -1 where /proc does not tell.
+// processCPU returns the CPU seconds of a local process from /proc, or -1.
 func processCPU(pid int) float64 {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
@@ -39,8 +38,8 @@ func processCPU(pid int) float64 {
 	return float64(user+system) / ticksPerSecond
 }
 
-// residentBytes returns the memory of a process on this machine that is in
-// RAM, or -1 where /proc does not tell.
+// residentBytes returns the resident memory of a local process from /proc, or
+// -1.
 func residentBytes(pid int) int64 {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
 	if err != nil {

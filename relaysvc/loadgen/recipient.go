@@ -11,8 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// recipient is an identity that exists for the time of the load. Its keys are
-// in memory alone.
+// recipient is a temporary identity whose keys exist only in memory.
 type recipient struct {
 	id         *kel.Identity
 	registered bool
@@ -38,14 +37,14 @@ func (r *recipient) client(relay string) *relayclient.Client {
 	return relayclient.New(relayclient.Config{Identity: r.id, URLs: wire.Development, Configured: []string{relay}})
 }
 
-// register sees the request through even when ctx ends: one that is given up
-// might be accepted after the recipient has unregistered.
+// register ignores cancellation, because the relay could accept an abandoned
+// request after the recipient has unregistered.
 func (r *recipient) register(ctx context.Context, relay string, now int64) error {
 	c := r.client(relay)
 	defer c.Close()
 	_, err := c.Register(context.WithoutCancel(ctx), relay, now)
 	var refused *fault.Error
-	r.registered = !errors.As(err, &refused) || refused.Status == 0 // as far as is known
+	r.registered = !errors.As(err, &refused) || refused.Status == 0 // assume success unless the relay refused
 	return err
 }
 

@@ -8,10 +8,10 @@ import (
 	"github.com/ace-toolkit/ace/core/relayapi"
 )
 
-// Send lets clients send packets with permits, each over its own connection.
-// A recipient whose queue is full gets nothing more; a client that has only
-// such recipients ends. Code: invalid_argument (the pace, or more clients than
-// the load has senders).
+// Send has each client send packets with permits over its own connection. A
+// recipient is skipped once its queue is full, and a client stops when all of
+// its recipients are. Code: invalid_argument (the pace, or more clients than the
+// load has senders).
 func (l *Load) Send(ctx context.Context, p Pace) (*Result, error) {
 	if p.Clients > len(l.senders) {
 		return nil, fault.New(fault.InvalidArgument, "cannot use %d clients; the load has %d senders", p.Clients, len(l.senders))
@@ -24,29 +24,28 @@ func (l *Load) Send(ctx context.Context, p Pace) (*Result, error) {
 		}
 	}()
 	return Run(ctx, p, func(i int) func() error {
-		c := &client{load: l, lanes: l.senders[i]}
+		c := &client{load: l, flows: l.senders[i]}
 		clients[i] = c
 		return func() error { return c.send(ctx) }
 	})
 }
 
-// client is one sender with its kept connection.
+// client is one sender with its persistent connection.
 type client struct {
 	load  *Load
 	conn  *conn // nil before the first send and after a failure
-	lanes []*lane
-	next  int // lane
+	flows []*flow
+	next  int // index in flows
 
-	// Where they are set: what to do before send number n leaves, and after
-	// one on a lane has been accepted.
+	// Optional hooks, called before send number n and after an accepted send.
 	leaving  func(n int64)
-	accepted func(*lane)
+	accepted func(*flow)
 }
 
-// send sends one packet on the next lane.
+// send sends one packet on the next flow.
 func (c *client) send(ctx context.Context) error {
-	l := c.lane()
-	if l == nil {
+	f := c.flow()
+	if f == nil {
 		return errDone
 	}
 	if c.conn == nil {
@@ -60,27 +59,27 @@ func (c *client) send(ctx context.Context) error {
 	if c.leaving != nil {
 		c.leaving(n)
 	}
-	err := c.conn.exchange(l.number(n))
+	err := c.conn.exchange(f.number(n))
 	var refused *fault.Error
 	switch {
 	case err == nil && c.accepted != nil:
-		c.accepted(l)
+		c.accepted(f)
 	case err == nil:
 	case errors.As(err, &refused) && refused.Status != 0:
-		l.full = refused.Remote == string(relayapi.RecipientInboxFull)
+		f.full = refused.Remote == string(relayapi.RecipientInboxFull)
 	default:
 		c.close()
 	}
 	return err
 }
 
-// lane returns the next lane that is not full, or nil.
-func (c *client) lane() *lane {
-	for range c.lanes {
-		l := c.lanes[c.next%len(c.lanes)]
+// flow returns the next flow whose recipient is not full, or nil.
+func (c *client) flow() *flow {
+	for range c.flows {
+		f := c.flows[c.next%len(c.flows)]
 		c.next++
-		if !l.full {
-			return l
+		if !f.full {
+			return f
 		}
 	}
 	return nil

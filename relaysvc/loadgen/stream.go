@@ -18,8 +18,8 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// stream is one open listen stream. Its reader alone touches push and ended
-// until it is closed.
+// stream is one open listen stream. Only its reader uses push and ended until it
+// is closed.
 type stream struct {
 	conn  *conn
 	body  io.ReadCloser
@@ -56,7 +56,7 @@ func (l *Load) listenRequest(r *recipient) ([]byte, error) {
 	h.Apply(header)
 	var text strings.Builder
 	fmt.Fprintf(&text, "GET %s/v1/listen?since=- HTTP/1.1\r\nHost: %s\r\nAccept: %s\r\n", l.target.prefix, l.target.host, relayapi.MediaStream)
-	_ = header.Write(&text) // a builder takes everything
+	_ = header.Write(&text) // a strings.Builder never fails
 	text.WriteString("\r\n")
 	return []byte(text.String()), nil
 }
@@ -80,14 +80,14 @@ func (st *stream) begin(request []byte) error {
 
 const (
 	messageIDLength = 36
-	firstLine       = 512 // bytes of memory for a line, until one is longer
+	firstLine       = 512 // initial size of the line buffer
 	maxLine         = wire.MaxPacketBytes + 4096
 )
 
 var dataField = []byte("data:")
 
-// read takes events in until the stream ends.
-func (st *stream) read(h *hearing) {
+// read records events until the stream ends.
+func (st *stream) read(h *listenRun) {
 	lines := bufio.NewScanner(st.body)
 	lines.Buffer(make([]byte, firstLine), maxLine)
 	for lines.Scan() {

@@ -2,13 +2,13 @@ package relayadmin
 
 import "github.com/ace-toolkit/ace/relaysvc/relaydb"
 
-// Status is the answer to GET /status.
+// Status is the response to GET /status.
 type Status struct {
 	PublicURL string `json:"public_url"`
 	Data      string `json:"data"` // folder of its store
 	PID       int    `json:"pid"`
 	Draining  bool   `json:"draining"`
-	Store     string `json:"store"` // StoreOK, or what broke it
+	Store     string `json:"store"` // StoreOK, or the store's error
 	Streams   int    `json:"streams"`
 	Now       int64  `json:"asked_at"`
 	// Instances is set if the store is a shared database. It is a pointer so that
@@ -22,7 +22,7 @@ type Instance struct {
 	Streams int    `json:"streams"`
 }
 
-// StoreOK is the state of a store that takes decisions.
+// StoreOK is the state of a store that accepts writes.
 const StoreOK = "ok"
 
 // Identity is what the relay knows of an identity.

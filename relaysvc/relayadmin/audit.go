@@ -11,30 +11,30 @@ import (
 	"github.com/ace-toolkit/ace/core/ownerfile"
 )
 
-// AuditLog is the append-only record of what the operator did. Its file has
-// mode 0600 and one JSON object a line.
+// AuditLog is the append-only record of the operator's actions. Its file has
+// mode 0600 and one JSON object per line.
 type AuditLog struct {
 	mu   sync.Mutex
 	file *os.File // guarded by mu
 	next int64    // number of the next action of this process; guarded by mu
 }
 
-// auditLine is one line. An action has two with the same pid and action number:
-// that it begins, and what became of it. One without the second was cut short.
+// auditLine is one line of the log. Each action writes a start line and an
+// outcome line with the same pid and number. A missing outcome means that the
+// action was interrupted.
 type auditLine struct {
 	At     int64  `json:"at"`
 	PID    int    `json:"pid"`
 	Number int64  `json:"number"`
 	Action string `json:"action"`
 	Target string `json:"target,omitempty"`
-	// Request is what was asked for, where the action and the target leave that
-	// open.
+	// Request is the request body, for actions that have parameters.
 	Request json.RawMessage `json:"request,omitempty"`
 	Outcome string          `json:"outcome"` // "begun", "done" or a code
 }
 
-// OpenAuditLog opens the log at path for appending, making it when it is
-// missing. Code: storage_failed, also for a file that others can read.
+// OpenAuditLog opens the log at path for appending, and creates it if necessary.
+// Code: storage_failed, also for a file that other users can read.
 func OpenAuditLog(path string) (*AuditLog, error) {
 	if err := ownerfile.CheckFile(path); err != nil {
 		return nil, err
@@ -49,7 +49,7 @@ func OpenAuditLog(path string) (*AuditLog, error) {
 	return &AuditLog{file: f}, nil
 }
 
-// endLine ends a line that was cut short, so that the next one is its own.
+// endLine terminates a truncated last line.
 func endLine(f *os.File) error {
 	info, err := f.Stat()
 	if err != nil || info.Size() == 0 {
@@ -66,8 +66,9 @@ func endLine(f *os.File) error {
 // Close closes the file.
 func (l *AuditLog) Close() error { return fault.Wrap(fault.StorageFailed, l.file.Close()) }
 
-// Record takes an action at a time between its two lines. One that cannot be
-// recorded is not taken. Code: storage_failed, besides those of act.
+// Record logs the start of an action, runs act and logs its outcome. If the
+// start cannot be logged, act does not run. Codes: storage_failed and those of
+// act.
 func (l *AuditLog) Record(at int64, action, target string, act func() error) error {
 	return l.record(auditLine{At: at, Action: action, Target: target}, act)
 }

@@ -17,17 +17,16 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-// maxAnswer bounds what is read of an answer, in bytes.
+// maxAnswer limits a response, in bytes.
 const maxAnswer = 16 << 20
 
-// Client asks a running relay over its socket.
+// Client calls a running relay over its admin socket.
 type Client struct {
 	path string
 	http *http.Client
 }
 
-// NewClient returns the client of the relay whose socket is at path. Close
-// gives its connection back.
+// NewClient returns a client for the socket at path. The caller must call Close.
 func NewClient(path string) *Client {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		var d net.Dialer
@@ -39,9 +38,8 @@ func NewClient(path string) *Client {
 // Close closes the connection to the relay.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// Status asks for the state of the relay. Codes, as of every method:
-// relay_unavailable when no relay answers, relay_protocol_error, and what the
-// relay refuses with.
+// Status returns the state of the relay. Codes, as for every method:
+// relay_unavailable, relay_protocol_error, and the relay's own.
 func (c *Client) Status(ctx context.Context) (s Status, err error) {
 	return s, c.call(ctx, http.MethodGet, "/status", nil, &s)
 }
@@ -51,17 +49,17 @@ func (c *Client) Identities(ctx context.Context, after string, limit int) (all [
 	return all, c.call(ctx, http.MethodGet, "/identities?"+list(after, limit), nil, &all)
 }
 
-// Identity asks for one identity.
+// Identity returns one identity.
 func (c *Client) Identity(ctx context.Context, aceID string) (i Identity, err error) {
 	return i, c.call(ctx, http.MethodGet, "/identities/"+url.PathEscape(aceID), nil, &i)
 }
 
-// Suspend takes an identity out of sight.
+// Suspend hides an identity from senders and lookups.
 func (c *Client) Suspend(ctx context.Context, aceID string) error {
 	return c.call(ctx, http.MethodPut, "/identities/"+url.PathEscape(aceID)+"/suspension", nil, nil)
 }
 
-// Resume brings it back.
+// Resume lifts a suspension.
 func (c *Client) Resume(ctx context.Context, aceID string) error {
 	return c.call(ctx, http.MethodDelete, "/identities/"+url.PathEscape(aceID)+"/suspension", nil, nil)
 }
@@ -71,7 +69,7 @@ func (c *Client) Purge(ctx context.Context, aceID string) error {
 	return c.call(ctx, http.MethodDelete, "/identities/"+url.PathEscape(aceID), nil, nil)
 }
 
-// SetQuota bounds the queue of an identity; nil lifts that.
+// SetQuota sets an identity's queue limits; nil restores the defaults.
 func (c *Client) SetQuota(ctx context.Context, aceID string, q *Quota) error {
 	path := "/identities/" + url.PathEscape(aceID) + "/quota"
 	if q == nil {
@@ -111,7 +109,8 @@ func (c *Client) Collect(ctx context.Context) error {
 	return c.call(ctx, http.MethodPost, "/gc", nil, nil)
 }
 
-// Drain makes the relay drain and end. Nil keeps what it was configured with.
+// Drain makes the relay drain and exit. A nil argument keeps the configured
+// value.
 func (c *Client) Drain(ctx context.Context, deadline, spread *time.Duration) error {
 	return c.call(ctx, http.MethodPost, "/drain", drainRequest{inSeconds(deadline), inSeconds(spread)}, nil)
 }
@@ -128,7 +127,7 @@ func list(after string, limit int) string {
 	return url.Values{"after": {after}, "limit": {strconv.Itoa(limit)}}.Encode()
 }
 
-// call sends one request and reads the answer into it, unless that is nil.
+// call sends one request and decodes the response into into, unless that is nil.
 func (c *Client) call(ctx context.Context, method, path string, body, into any) error {
 	var text []byte
 	if body != nil {
@@ -163,8 +162,8 @@ func (c *Client) call(ctx context.Context, method, path string, body, into any) 
 	return fault.Wrap(fault.RelayProtocolError, json.Unmarshal(answer, into))
 }
 
-// unreachable says why no relay answers. At a path that is too long for a socket
-// none can.
+// unreachable explains a failed request. No relay can be listening on a path
+// that is too long for a socket.
 func (c *Client) unreachable(ctx context.Context, err error) error {
 	if CheckPath(c.path) != nil || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED) {
 		return fault.New(fault.RelayUnavailable, "no relay is running at the admin socket %s", c.path)

@@ -6,15 +6,15 @@ import (
 	"os"
 )
 
-// ownersListener accepts from the relay's own user and from root. The folder
-// and the mode of the socket keep others away; this holds also where somebody
-// has opened those to them. From whoever is refused not a byte is read.
+// ownersListener accepts connections only from the relay's user and root, even
+// if the permissions of the socket or its folder were widened. It reads nothing
+// from a refused connection.
 type ownersListener struct {
 	net.Listener
 	log *slog.Logger
 }
 
-// Accept waits for a connection of somebody who may speak.
+// Accept waits for a connection from an authorised user.
 func (l ownersListener) Accept() (net.Conn, error) {
 	for {
 		c, err := l.Listener.Accept()
@@ -26,9 +26,9 @@ func (l ownersListener) Accept() (net.Conn, error) {
 			return c, nil
 		}
 		l.log.Warn("a connection to the admin socket was refused", "uid", uid, "error", err)
-		c.Close() // after it is told: whoever sees the end finds the reason in the log
+		c.Close() // after logging, so that the reason is there when the client notices
 	}
 }
 
-// mayAsk reports whether a user may act on a relay of the user own.
+// mayAsk reports whether uid may administer a relay that runs as user own.
 func mayAsk(uid, own int) bool { return uid == own || uid == 0 }

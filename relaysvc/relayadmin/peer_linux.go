@@ -6,11 +6,11 @@ import (
 	"syscall"
 )
 
-// unknownUID is that of a peer that the system does not name.
+// unknownUID stands for a peer whose user cannot be determined.
 const unknownUID = -1
 
-// peerUID returns the user whose process opened the other end of c, as the
-// kernel noted it then.
+// peerUID returns the user that opened the other end of c, as recorded by the
+// kernel.
 func peerUID(c net.Conn) (uid int, err error) {
 	unix, ok := c.(*net.UnixConn)
 	if !ok {

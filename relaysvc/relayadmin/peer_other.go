@@ -7,6 +7,6 @@ import (
 	"os"
 )
 
-// peerUID answers the relay's own user: here the folder of the socket, mode
-// 0700, and the mode of the socket, 0600, are what keeps others away.
+// peerUID returns the relay's own user. On these systems, only the modes of the
+// folder (0700) and the socket (0600) restrict access.
 func peerUID(net.Conn) (uid int, err error) { return os.Geteuid(), nil }

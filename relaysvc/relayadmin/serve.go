@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	maxPage     = 1000 // entries of a list in one answer
+	maxPage     = 1000 // entries in one response
 	maxBody     = 1 << 16
 	headerLimit = 10 * time.Second
 )
@@ -31,17 +31,17 @@ const (
 type Relay struct {
 	relaysvc.Operator
 	Audit *AuditLog
-	// Log takes which connections were refused. Default: nothing is logged.
+	// Log receives refused connections. Default: nothing is logged.
 	Log slog.Handler
 }
 
-// lastAnswers is how long an answer in progress may still take at the end: the
-// one to a drain is.
+// lastAnswers is the grace period for responses in flight at shutdown, such as
+// the response to a drain.
 const lastAnswers = 2 * time.Second
 
-// Serve answers on ln until ctx ends, finishes what is in progress, closes ln
-// and removes the socket. On Linux only processes of the relay's own user and of
-// root get an answer, whoever else can reach the socket.
+// Serve handles requests on ln until ctx is done. It then finishes those in
+// flight, closes ln and removes the socket. On Linux, it serves only the relay's
+// own user and root.
 func Serve(ctx context.Context, ln net.Listener, r Relay) error {
 	server := &http.Server{
 		Handler:           r.handler(),
@@ -67,11 +67,11 @@ func Serve(ctx context.Context, ln net.Listener, r Relay) error {
 	return nil
 }
 
-// action answers a request with a value to be written as JSON.
+// action handles a request and returns the value to write as JSON.
 type action func(Relay, *http.Request) (any, error)
 
-// reads lists the requests that change nothing, changes those that are
-// recorded, with the name they are recorded under.
+// reads lists the read-only routes. changes lists the audited ones, each with
+// its name in the audit log.
 var (
 	reads = map[string]action{
 		"GET /status":          Relay.status,
@@ -119,8 +119,8 @@ func (r Relay) handler() http.Handler {
 	return mux
 }
 
-// request is the body of a request, for the audit log, which leaves it to be
-// read again. One that is no JSON is refused by the action.
+// request returns a request's body for the audit log and leaves it readable. It
+// returns nil for invalid JSON, which the action refuses.
 func request(q *http.Request) json.RawMessage {
 	text, _ := io.ReadAll(io.LimitReader(q.Body, maxBody))
 	q.Body = io.NopCloser(bytes.NewReader(text))
@@ -155,7 +155,7 @@ func respond(w http.ResponseWriter, answer any, err error) {
 	_ = json.NewEncoder(w).Encode(answer)
 }
 
-// done is the answer of an action that has no other.
+// done is the response of an action without a result.
 type done struct {
 	OK bool `json:"ok"`
 }
@@ -272,9 +272,8 @@ func (r Relay) verify(q *http.Request) (any, error) {
 	return NewReport(report), err
 }
 
-// backup writes the file itself, so that the copy passes through nobody's
-// memory. Its path is absolute: the relay has another current folder than the
-// command that asks.
+// backup has the relay write the file directly. The path must be absolute,
+// because the relay and the client have different working directories.
 func (r Relay) backup(q *http.Request) (any, error) {
 	path := q.URL.Query().Get("path")
 	if !filepath.IsAbs(path) {
@@ -284,8 +283,8 @@ func (r Relay) backup(q *http.Request) (any, error) {
 	return Backup{Report: NewReport(b.Report), Path: path, SHA256: b.SHA256, Size: b.Size}, err
 }
 
-// drainRequest is the body of POST /drain, in seconds; null keeps what the
-// relay was configured with.
+// drainRequest is the body of POST /drain, in seconds. null keeps the configured
+// value.
 type drainRequest struct {
 	Deadline *float64 `json:"deadline"`
 	Spread   *float64 `json:"spread"`
@@ -320,7 +319,7 @@ func aceID(q *http.Request) (string, error) {
 	return id, nil
 }
 
-// position returns where a list goes on and how much of it is wanted.
+// position parses the cursor and the limit of a list request.
 func position(q url.Values) (after string, limit int, err error) {
 	limit = maxPage
 	if text := q.Get("limit"); text != "" {

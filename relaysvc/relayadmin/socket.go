@@ -11,10 +11,11 @@ import (
 	"github.com/ace-toolkit/ace/core/ownerfile"
 )
 
-// maxSocketPath is what every system takes as the path of a socket, in bytes.
+// maxSocketPath is the longest socket path that all systems support, in bytes.
 const maxSocketPath = 103
 
-// CheckPath refuses a path that no socket can have. Code: invalid_argument.
+// CheckPath refuses a path that is too long for a socket. Code:
+// invalid_argument.
 func CheckPath(path string) error {
 	if len(path) > maxSocketPath {
 		return fault.New(fault.InvalidArgument, "the admin socket path has %d bytes, but the limit is %d: %s", len(path), maxSocketPath, path)
@@ -22,8 +23,8 @@ func CheckPath(path string) error {
 	return nil
 }
 
-// Listen makes the socket, mode 0600, in a folder of mode 0700. It takes the
-// place of one that an ended relay left, never of one that is served. Codes:
+// Listen creates the socket with mode 0600 in a folder with mode 0700. It
+// replaces a stale socket, but never one that is in use. Codes:
 // invalid_argument, lock_busy, storage_failed.
 func Listen(path string) (net.Listener, error) {
 	if err := CheckPath(path); err != nil {
@@ -46,8 +47,7 @@ func Listen(path string) (net.Listener, error) {
 	return ln, nil
 }
 
-// removeSocket removes a socket that nobody serves, and nothing else that has
-// its name.
+// removeSocket removes a stale socket. It refuses a live one and any other file.
 func removeSocket(path string) error {
 	info, err := os.Lstat(path)
 	switch {

@@ -99,16 +99,16 @@ func (l *loader) checkTimeouts() {
 		l.refusePair("timeouts.drain", "timeouts.spread", fmt.Errorf("drain (%s) must be longer than spread (%s)", t.Drain, t.Spread))
 	}
 	if l.TLSCert != "" && t.Heartbeat >= t.Write {
-		// HTTP/2 ends a stream on which nothing was written for so long.
+		// HTTP/2 resets a stream that is silent for the write timeout.
 		l.refusePair("timeouts.heartbeat", "timeouts.write", fmt.Errorf("with TLS, heartbeat (%s) must be shorter than write (%s)", t.Heartbeat, t.Write))
 	}
 }
 
-// refusePair is refuse for two values that do not fit each other, at the place
-// of one that was set.
+// refusePair records a conflict between two values, at the location of one that
+// was set.
 func (l *loader) refusePair(key, other string, err error) {
 	if l.failed[key] || l.failed[other] {
-		return // with a default in its place there may be nothing wrong
+		return // the conflict may only be with the default that replaced it
 	}
 	if l.places[key] == "" {
 		key = other
@@ -116,8 +116,7 @@ func (l *loader) refusePair(key, other string, err error) {
 	l.refuse(key, err)
 }
 
-// complete asks the relay itself for what is left to check, and for its
-// defaults.
+// complete runs the relay's own checks and takes over its defaults.
 func (l *loader) complete() {
 	c := l.Config()
 	c.Development = l.src.Development
@@ -214,7 +213,7 @@ func hasPassword(text relaysvc.DatabaseURL) bool {
 	return set || u.Query().Has("password")
 }
 
-// fileWarnings looks for a file and for permissions that it should not have.
+// fileWarnings warns if a file is missing or has any of the permissions in mask.
 func fileWarnings(key, path string, mask os.FileMode) []Problem {
 	if path == "" {
 		return nil
@@ -242,8 +241,8 @@ func isLoopback(address string) bool {
 	return err == nil && addr.Unmap().IsLoopback()
 }
 
-// Exposed reports whether others reach the relay over plain HTTP without a
-// proxy, which is the warning that a start gives as well.
+// Exposed reports whether other machines can reach the relay over plain HTTP
+// without a proxy. The relay also warns of this at startup.
 func (l *Loaded) Exposed() bool {
 	return !isLoopback(l.Listen) && l.TLSCert == "" && len(l.TrustedProxies) == 0
 }

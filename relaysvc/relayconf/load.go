@@ -15,10 +15,10 @@ import (
 
 // Problem is something wrong with a configuration.
 type Problem struct {
-	// Where is the place: a file with its line, a variable or an option. It
-	// is empty for what is missing altogether.
+	// Where is a file and line, a variable or a flag. It is empty for a missing
+	// setting.
 	Where string
-	// Key is the setting, or what stands in its place.
+	// Key is the name of the setting, or the unknown name that was given.
 	Key string
 	// Text says what is wrong, in lower case.
 	Text string

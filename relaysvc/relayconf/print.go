@@ -9,7 +9,7 @@ import (
 // Setting is the effective value of one key.
 type Setting struct {
 	Key    string
-	Value  string // as the file has it
+	Value  string // in TOML syntax
 	Origin Origin
 }
 
@@ -37,7 +37,7 @@ func (l *Loaded) TOML() string {
 			name = last
 		}
 		if v.Value == `""` {
-			// Not set, which an empty text would not be.
+			// An empty string would count as a value.
 			fmt.Fprintf(&b, "# %s is not set\n", name)
 			continue
 		}
@@ -50,8 +50,8 @@ func (l *Loaded) TOML() string {
 	return b.String()
 }
 
-// Changes compares two configurations and returns the keys that differ, those
-// that a running relay takes over apart from those that need a new start.
+// Changes returns the keys that differ between two configurations: those that a
+// running relay can apply, and those that need a restart.
 func Changes(before, after *Loaded) (live, restart []string) {
 	for _, k := range Keys() {
 		was, is := k.at(&before.Settings), k.at(&after.Settings)
@@ -66,7 +66,8 @@ func Changes(before, after *Loaded) (live, restart []string) {
 	return live, restart
 }
 
-// placeholders are the words for values that help shows, as a page has them.
+// placeholders replaces the value names of flag help with words for the
+// reference page.
 var placeholders = strings.NewReplacer("`DIR`", "folder", "`ADDRESS`", "address", "`PATH`", "path", "`FILE`", "file", "`LEVEL`", "level", "`FORMAT`", "format", "`", "")
 
 // Reference returns a table of every setting, as Markdown.

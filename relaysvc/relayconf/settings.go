@@ -17,7 +17,7 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-// Settings is what an operator decides about a relay.
+// Settings is a relay's configuration.
 type Settings struct {
 	PublicURL       string
 	Listen          string
@@ -45,8 +45,8 @@ const (
 // DefaultListen is the default listen address of a production relay.
 const DefaultListen = "127.0.0.1:8420"
 
-// Source says where the configuration comes from. A value on the command line
-// wins over the environment, that over the file, that over the default.
+// Source says where the configuration comes from. The order of precedence is
+// flags, environment, file, defaults.
 type Source struct {
 	// File is the path of the TOML file, "" for none. A missing one is a
 	// problem.
@@ -54,8 +54,8 @@ type Source struct {
 	// Env returns a variable of the environment and whether it is set. An
 	// empty one counts as not set.
 	Env func(string) (string, bool)
-	// Environ is the whole environment, as lines NAME=VALUE, to find variables
-	// in it that no setting has. It may be nil.
+	// Environ is the whole environment as NAME=VALUE lines, used to detect unknown
+	// variables. It may be nil.
 	Environ []string
 	// Flags are the options given on the command line: their text by key.
 	Flags map[string]string

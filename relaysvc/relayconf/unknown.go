@@ -10,12 +10,11 @@ import (
 // FileVariable is the variable that names the configuration file.
 const FileVariable = envPrefix + "CONFIG"
 
-// Strays returns a problem for each variable of the environment that looks like
-// one of a setting and is none. They are no reason not to start: what runs a
-// relay may set variables of its own.
+// Strays returns a problem for each unknown ACE_RELAY_ variable. They do not
+// prevent startup, because a service manager may set such variables itself.
 func (l *Loaded) Strays() []Problem { return l.strays }
 
-// strays finds them in an environment of lines NAME=VALUE.
+// strays finds the unknown variables in a list of NAME=VALUE lines.
 func strays(environ []string) []Problem {
 	known := map[string]bool{FileVariable: true}
 	for _, k := range Keys() {

@@ -42,9 +42,9 @@ CREATE TABLE networks (
   queued  INTEGER NOT NULL DEFAULT 0
 ) STRICT, WITHOUT ROWID;
 
--- Apart from identities, because a KEL can have a megabyte. The row of an
--- unregistered identity goes when its retention is over; what is left of the
--- identity then, its horizon, is kept for good.
+-- KELs are separate from identities, because one can be a megabyte. An
+-- unregistered identity's row is deleted after its retention period. Only its
+-- horizon remains, permanently.
 CREATE TABLE kels (
   identity INTEGER PRIMARY KEY REFERENCES identities (id),
   log      BLOB    NOT NULL
@@ -86,8 +86,8 @@ CREATE TABLE card_tags (
   PRIMARY KEY (identity, tag)
 ) STRICT, WITHOUT ROWID;
 
--- What the directory shows, but for the expiry of descriptors: an identity for
--- each of its tags, or any (''), with each of its profiles, or any ('').
+-- The directory's content, ignoring the expiry of descriptors. An identity has one
+-- row for each pair of tag and profile, where '' matches any.
 CREATE VIEW listings (tag, profile, ace_id, identity) AS
 SELECT t.tag, p.profile, i.ace_id, i.id
 FROM identities i JOIN cards c ON c.identity = i.id JOIN descriptors d ON d.identity = i.id
@@ -98,8 +98,8 @@ WHERE i.registered = 1 AND i.suspended = 0
   AND c.bundle IS NOT NULL AND c.kel_end = i.kel_end AND c.listed = 1 AND c.home = (SELECT home FROM relay)
   AND d.agent IS NOT NULL AND d.kel_end = i.kel_end;
 
--- The rows of listings in the order of a page, so that one costs what it
--- returns whatever its filters are.
+-- The rows of listings in page order, so that a page reads only the rows that it
+-- returns, whatever its filters.
 CREATE TABLE directory (
   tag      TEXT    NOT NULL,
   profile  TEXT    NOT NULL,
@@ -153,8 +153,8 @@ CREATE TABLE quotas (
   bytes    INTEGER NOT NULL
 ) STRICT;
 
--- Wake registrations. armed_seq is the last_seq of the queue when it was armed:
--- a later entry is one to wake for.
+-- Wake registrations. armed_seq is the queue's last_seq at the time of arming; a
+-- later entry causes a wake.
 CREATE TABLE wakes (
   identity  INTEGER PRIMARY KEY REFERENCES identities (id),
   gateway   TEXT    NOT NULL,
@@ -182,8 +182,8 @@ CREATE TABLE queues (
   stranger_bytes INTEGER NOT NULL DEFAULT 0
 ) STRICT;
 
--- The packets apart from what is decided with: counting, expiring and removing
--- entries reads none of their pages, and damage to these harms nothing else.
+-- Queue entries, without their packets. Counting, expiring and removing entries
+-- therefore reads no packet pages and is not affected by damage to them.
 CREATE TABLE entries (
   identity   INTEGER NOT NULL REFERENCES identities (id), -- the recipient
   generation INTEGER NOT NULL,
@@ -207,7 +207,7 @@ CREATE INDEX entries_expiry ON entries (stranger, expires_at);
 CREATE INDEX entries_place ON entries (place, size) WHERE place IS NOT NULL;
 CREATE INDEX entries_strangers ON entries (identity, network, expires_at) WHERE stranger = 1;
 
--- Parts of the packet log whose entries are gone, but not their bytes yet.
+-- Ranges of the packet log whose entries are deleted but not yet overwritten.
 CREATE TABLE erasures (
   place INTEGER PRIMARY KEY,
   size  INTEGER NOT NULL
@@ -219,9 +219,9 @@ CREATE TABLE bodies (
   packet BLOB NOT NULL
 ) STRICT;
 
--- Entries whose packet is no longer the one that was queued. They are served to
--- nobody and wait for the operator. The body stays where it is: its pages may
--- be damaged, so that it can be neither moved nor deleted.
+-- Entries with a corrupt packet. They are never served and are kept for the
+-- operator. The body stays in place, because damaged pages can be neither moved
+-- nor deleted.
 CREATE TABLE quarantine (
   id         INTEGER PRIMARY KEY,
   identity   INTEGER NOT NULL,

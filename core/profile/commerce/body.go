@@ -5,11 +5,11 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// CheckBody checks what commerce#messages asks of a body beyond its schema,
-// which the body matches. Code: invalid_body.
+// CheckBody checks the rules of commerce#messages that the schema does not
+// cover. The body must already match the schema. Code: invalid_body.
 //
-// Amounts are not checked to be decimal, nor is anything to have expired: the
-// text gives no grammar and no code for either.
+// It checks neither that amounts are decimal nor expiry, because the
+// specification gives no grammar or code for those.
 func CheckBody(messageType string, body wire.Value) error {
 	r := wire.NewReader(body, "body")
 	switch messageType {

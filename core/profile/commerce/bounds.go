@@ -9,15 +9,15 @@ import (
 const (
 	maxOpenThreads = 1000 // per peer
 
-	// maxHistory bounds a history. Only counter-offers can make one long, so they
-	// alone are refused, and a thread that is full still comes to its end.
+	// maxHistory limits a thread's length. Only counter-offers can make a thread
+	// long, so only they are refused, and a full thread can still finish.
 	maxHistory = 1000
 
 	retentionSeconds = 2_592_000
 )
 
-// checkBounds refuses a message that a bound has no room for. Nothing is ever
-// discarded to make room.
+// checkBounds refuses a message that would exceed a limit. It never discards
+// anything to make room.
 func checkBounds(threads profile.Threads, t profile.Thread, peer, messageType string) error {
 	switch {
 	case messageType == Offer && t.Length >= maxHistory:
@@ -32,7 +32,7 @@ func checkBounds(threads profile.Threads, t profile.Thread, peer, messageType st
 	return err
 }
 
-// DeletableBefore returns the time before which the head of a thread has to be
-// for the thread to be deleted: a thread in a final state, or one in which the
-// local agent has sent nothing. Any other is kept.
+// DeletableBefore returns the retention cutoff for a thread's last message. An
+// older thread may be deleted if it is in a final state or the local agent has
+// sent nothing in it.
 func DeletableBefore(now int64) int64 { return now - retentionSeconds }

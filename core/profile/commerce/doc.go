@@ -1,11 +1,10 @@
-// Package commerce is the official profile ace:commerce:1: the rules for its
-// messages, which are a state machine for each thread, references between the
-// messages of a thread, and the forms of settlement
-// (commerce#commerce-profile-acecommerce1).
+// Package commerce implements the official profile ace:commerce:1: a state
+// machine per thread, references between a thread's messages, and the forms of
+// settlement (commerce#commerce-profile-acecommerce1).
 //
-// It judges words only. A received message never authorises a payment: whether
-// to pay, what to deliver and whether an amount is acceptable is for the
-// application to decide, and so is what has expired.
+// It only validates messages. A received message never authorises a payment. The
+// application decides whether to pay, what to deliver, whether an amount is
+// acceptable and what has expired.
 //
 // Start at [Rule] and [Next].
 package commerce

@@ -28,8 +28,8 @@ const (
 	Seller Role = "seller"
 )
 
-// Move is a message that a state takes: its type, who sends it, and the state
-// that it leads to.
+// Move is a message that a state allows: its type, its sender and the resulting
+// state.
 type Move struct {
 	Type string
 	By   Role
@@ -56,7 +56,7 @@ var moves = [...]struct {
 	{Delivered, Move{Confirm, Buyer, Confirmed}},
 }
 
-// Next returns the messages that a state takes, none for a final one.
+// Next returns the messages that a state allows. A final state allows none.
 func Next(s State) (next []Move) {
 	for _, m := range moves {
 		if m.from == s {

@@ -14,8 +14,8 @@ func (Rule) Types() []string {
 	return []string{RFQ, Offer, Accept, Reject, Invoice, Payment, Deliver, Confirm}
 }
 
-// Check is the check of commerce#check-order, in that order. The constraints of
-// the body, which have no place in it, come with step 1, the other invalid_body.
+// Check implements commerce#check-order. That order omits the body's
+// constraints, so they are checked with step 1, which also yields invalid_body.
 //
 // Codes: invalid_body, those of this package, and those of the store.
 func (Rule) Check(s profile.State, e profile.Event, body wire.Value) error {
@@ -29,8 +29,7 @@ func (Rule) Check(s profile.State, e profile.Event, body wire.Value) error {
 	if err != nil {
 		return err
 	}
-	// 3 cannot fail: a thread is found by its peer, who with the local agent is
-	// its parties.
+	// 3 cannot fail: threads are looked up by peer, so the parties always match.
 	t, err := s.Threads.Thread(peer, e.ThreadID)
 	if err != nil {
 		return err
@@ -48,11 +47,11 @@ func (Rule) Check(s profile.State, e profile.Event, body wire.Value) error {
 	return checkBounds(s.Threads, t, peer, e.Type) // 7
 }
 
-// Commit applies the transition of a message that was taken in here or, by its
-// delivered receipt, there. A bound does not stand in its way: on send, the state
-// follows what the receiver has applied. A message that the state does not take
-// changes nothing. That can only be a late receipt for a message that expired, or
-// a receipt of a peer that does not keep to the rules
+// Commit applies the transition of a message that this agent accepted or,
+// according to its delivered receipt, the peer accepted. It ignores limits,
+// because the sender's state must follow the receiver's. A message that the
+// state does not allow changes nothing. That happens only for a late receipt of
+// an expired message, or for a peer that breaks the rules
 // (08#sender-state-and-busy-threads).
 func (Rule) Commit(s profile.State, e profile.Event, _ wire.Value) error {
 	peer, err := peerOf(s.Local, e)

@@ -8,8 +8,8 @@ const (
 	stripeLink = "stripe-link"
 )
 
-// checkInvoiceSettlement reads the settlement of an invoice, which is closed for
-// each method. The failure is r's.
+// checkInvoiceSettlement reads an invoice's settlement, a closed object for each
+// method. It records failures in r.
 func checkInvoiceSettlement(r *wire.Reader) {
 	switch method := r.String("method"); method {
 	case stablecoin:
@@ -24,8 +24,8 @@ func checkInvoiceSettlement(r *wire.Reader) {
 	_ = r.Close() // the error stays with r
 }
 
-// checkPaymentSettlement reads the settlement of a payment, {method, proof}, whose
-// proof is closed for each method. The failure is r's.
+// checkPaymentSettlement reads a payment's settlement, {method, proof}. The
+// proof is a closed object for each method. It records failures in r.
 func checkPaymentSettlement(r *wire.Reader) {
 	method, proof := r.String("method"), r.Object("proof")
 	switch method {

@@ -64,7 +64,7 @@ func (a *Invocation) Known() store.Known {
 	return k // possibly partial
 }
 
-// label names a peer beside a value.
+// label returns the description of a peer in a completion.
 func label(k store.Known, aceID string) string {
 	for _, p := range k.Peers {
 		if p[0] == aceID && p[1] != "" {

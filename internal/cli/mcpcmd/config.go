@@ -23,7 +23,7 @@ const tokenVariable = "ACE_MCP_TOKEN"
 // client is the settings format of an MCP client.
 type client struct {
 	file, table string
-	http        map[string]any // the members beside url; nil if the client has only stdio
+	http        map[string]any // the members other than url; nil if the client has only stdio
 }
 
 func clientNames() []string {

@@ -16,7 +16,7 @@ import (
 )
 
 // The bubbles text area wraps all of its text on every key, so longer text is
-// kept aside and can only be appended to.
+// stored separately and can only be appended to.
 const (
 	maxInlineBytes = 16 << 10
 	maxInlineLines = 500

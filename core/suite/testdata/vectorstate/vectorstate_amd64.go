@@ -1,9 +1,10 @@
-// Package vectorstate tells whether the processor holds live data in the upper
-// halves of its vector registers. Tests use it to see, without measuring time,
-// whether AVX code returned without VZEROUPPER.
+// Package vectorstate reports whether the upper halves of the vector registers
+// are in use. Tests use it to detect, without timing, AVX code that returned
+// without VZEROUPPER.
 package vectorstate
 
-// Readable reports whether this processor tells (XGETBV with ECX = 1).
+// Readable reports whether this processor exposes that state (XGETBV with ECX =
+// 1).
 func Readable() bool {
 	return features()&xsaveEnabled != 0 && extended()&xgetbvInUse != 0
 }

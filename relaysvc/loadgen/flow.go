@@ -12,21 +12,21 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// permitSeconds is the life of the permits, longer than any load.
+// permitSeconds is the lifetime of the permits, longer than any run.
 const permitSeconds = 24 * 3600
 
-// lane is the way from one sender to one recipient: a whole request, ready but
-// for its message ID.
-type lane struct {
+// flow is the traffic from one sender to one recipient. It holds a prepared
+// request in which only the message ID changes.
+type flow struct {
 	request   []byte
 	counter   int // where the last 12 hex digits of the message ID begin
 	recipient int // index
 	full      bool
 }
 
-// newLane prepares sends from a sender to a recipient whose body has at least
-// size bytes, and at most three more: base64 comes in fours.
-func newLane(t target, from string, to *recipient, size int, now int64) (*lane, error) {
+// newFlow prepares a request whose body has size to size+3 bytes, because Base64
+// grows in steps of four.
+func newFlow(t target, from string, to *recipient, size int, now int64) (*flow, error) {
 	permit, err := admission.IssuePermit(to.id, from, now, permitSeconds)
 	if err != nil {
 		return nil, err
@@ -44,28 +44,30 @@ func newLane(t target, from string, to *recipient, size int, now int64) (*lane, 
 	head := fmt.Sprintf("POST %s/v1/send HTTP/1.1\r\nHost: %s\r\nContent-Type: %s\r\nContent-Length: %d\r\n\r\n",
 		t.prefix, t.host, relayapi.MediaJSON, len(body))
 	request := append([]byte(head), body...)
-	return &lane{request: request, counter: bytes.Index(request, []byte(messageID)) + len(messageID) - counterDigits}, nil
+	return &flow{request: request, counter: bytes.Index(request, []byte(messageID)) + len(messageID) - counterDigits}, nil
 }
 
-// counterDigits end a message ID. The digits before them are the lane's own.
+// counterDigits is the length of the counter at the end of a message ID. The
+// preceding digits identify the flow.
 const counterDigits = 12
 
-// number makes the request another packet by counting in its message ID.
-func (l *lane) number(n int64) []byte {
+// number writes n into the message ID and returns the request.
+func (f *flow) number(n int64) []byte {
 	var b [8]byte
 	for i := range b {
 		b[i] = byte(n >> (56 - 8*i))
 	}
-	hex.Encode(l.request[l.counter:], b[8-counterDigits/2:])
-	return l.request
+	hex.Encode(f.request[f.counter:], b[8-counterDigits/2:])
+	return f.request
 }
 
 // bodySize returns the bytes of the body.
-func (l *lane) bodySize() int {
-	return len(l.request) - bytes.Index(l.request, []byte("\r\n\r\n")) - 4
+func (f *flow) bodySize() int {
+	return len(f.request) - bytes.Index(f.request, []byte("\r\n\r\n")) - 4
 }
 
-// opaquePacket is a packet of the right shape that nobody could open or verify.
+// opaquePacket returns a well-formed packet with a random ciphertext and
+// signature.
 func opaquePacket(from, to, messageID string, payload int, now int64) []byte {
 	random := func(n int) wire.Value { return wire.NewString(wire.EncodeBase64(suite.RandomBytes(n))) }
 	return wire.NewObject(
