@@ -101,6 +101,7 @@ Besides listen and peers, [mesh] has these keys, shown with their defaults.
 
 CUSTODY
 Change [custody] with ace custody config set. Disabling it erases its packets.
+Sizes and hold_ms may have a unit, in quotes: "64MiB", "10MB", "1g", "2h".
 
   hold_ms = 21600000                 Above 0 and below 604800000 (7 days).
   max_entries_per_depositor = 64     For each admitted peer; at least 1.

@@ -32,16 +32,16 @@ type meshConfig struct {
 // custodyConfig is [custody] as written. The fields have the names and meanings of
 // [custody.Config].
 type custodyConfig struct {
-	Enabled                *bool   `toml:"enabled" default:"false"`
-	HoldMS                 *int64  `toml:"hold_ms" default:"21600000"`
-	MaxEntriesPerDepositor *int64  `toml:"max_entries_per_depositor" default:"64"`
-	MaxBytesPerDepositor   *int64  `toml:"max_bytes_per_depositor" default:"2097152"`
-	MaxEntries             *int64  `toml:"max_entries" default:"512"`
-	MaxBytes               *int64  `toml:"max_bytes" default:"16777216"`
-	StrangerMaxEntries     *int64  `toml:"stranger_max_entries" default:"0"`
-	StrangerMaxBytes       *int64  `toml:"stranger_max_bytes" default:"0"`
-	OverflowPolicy         *string `toml:"overflow_policy" default:"drop_oldest"`
-	Deposit                *bool   `toml:"deposit" default:"true"`
+	Enabled                *bool         `toml:"enabled" default:"false"`
+	HoldMS                 *milliseconds `toml:"hold_ms" default:"21600000"`
+	MaxEntriesPerDepositor *int64        `toml:"max_entries_per_depositor" default:"64"`
+	MaxBytesPerDepositor   *byteCount    `toml:"max_bytes_per_depositor" default:"2097152"`
+	MaxEntries             *int64        `toml:"max_entries" default:"512"`
+	MaxBytes               *byteCount    `toml:"max_bytes" default:"16777216"`
+	StrangerMaxEntries     *int64        `toml:"stranger_max_entries" default:"0"`
+	StrangerMaxBytes       *byteCount    `toml:"stranger_max_bytes" default:"0"`
+	OverflowPolicy         *string       `toml:"overflow_policy" default:"drop_oldest"`
+	Deposit                *bool         `toml:"deposit" default:"true"`
 }
 
 // Mesh is the effective mesh and custody configuration of one identity.
@@ -71,7 +71,8 @@ func overlay[Table any](dst any, tables ...Table) {
 	for _, table := range tables {
 		for field, value := range reflect.ValueOf(table).Fields() {
 			if !value.IsNil() {
-				reflect.ValueOf(dst).Elem().FieldByName(field.Name).Set(reflect.Indirect(value))
+				target := reflect.ValueOf(dst).Elem().FieldByName(field.Name)
+				target.Set(reflect.Indirect(value).Convert(target.Type()))
 			}
 		}
 	}

@@ -21,7 +21,11 @@ func TestMeshTablesMatchTheirPackages(t *testing.T) {
 	} {
 		var got, want []string
 		for _, f := range tomlfile.Fields(table) {
-			got = append(got, fmt.Sprint(table.Field(f.Index[0]).Name, " ", f.Name, " ", strings.TrimPrefix(f.Type.String(), "*"), " ", defaultOf(f)))
+			goType := strings.TrimPrefix(f.Type.String(), "*")
+			if _, ok := quantityOf(f.Type); ok {
+				goType = "int64"
+			}
+			got = append(got, fmt.Sprint(table.Field(f.Index[0]).Name, " ", f.Name, " ", goType, " ", defaultOf(f)))
 		}
 		v := reflect.ValueOf(defaults)
 		for _, f := range tomlfile.Fields(v.Type()) {

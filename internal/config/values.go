@@ -73,6 +73,8 @@ func plain(v reflect.Value) any {
 		return text.String()
 	}
 	switch v.Kind() {
+	case reflect.Int64:
+		return v.Int()
 	case reflect.Slice:
 		list := make([]any, v.Len())
 		for i := range list {
@@ -113,6 +115,9 @@ func ParseValue(key tomlfile.Key, args ...string) (any, error) {
 		return nil, apperr.Hintf(apperr.Usagef("%s takes one value", key), "put a value with spaces in quotes")
 	}
 	value, err := tomlfile.ParseValue(t, args[0])
+	if q, ok := quantityOf(t); ok {
+		value, err = parseQuantity(q, args[0], value)
+	}
 	if err != nil {
 		return nil, newProblem(&tomlfile.Error{Key: key, Err: err}).refusal()
 	}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 	"syscall"
 	"unicode/utf8"
 
@@ -147,7 +148,11 @@ func newDocument(name string, data []byte) (*document, error) {
 
 func (f *File) libraryError(err error) *Error {
 	if syntax, ok := errors.AsType[toml.ParseError](err); ok {
-		return &Error{File: f.Name, Line: syntax.Position.Line, Err: fmt.Errorf("invalid TOML: %.200s", syntax.Message)}
+		var advice string
+		if strings.HasPrefix(syntax.Message, "expected a top-level item to end") { // as after the 64 of 64MiB
+			advice = "; a value with a unit or spaces needs quotes"
+		}
+		return &Error{File: f.Name, Line: syntax.Position.Line, Err: fmt.Errorf("invalid TOML: %.200s%s", syntax.Message, advice)}
 	}
 	return &Error{File: f.Name, Err: err}
 }

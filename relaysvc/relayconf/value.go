@@ -22,13 +22,8 @@ type unit struct {
 	bytes  int64
 }
 
-// The units of numbers of bytes: what is printed has one of the binary ones, and
-// what is read any.
-var (
-	binaryUnits = []unit{{"KiB", 1 << 10}, {"MiB", 1 << 20}, {"GiB", 1 << 30}, {"TiB", 1 << 40}}
-	// B comes last, because each of the others ends in it.
-	units = append(binaryUnits[:len(binaryUnits):len(binaryUnits)], unit{"kB", 1e3}, unit{"MB", 1e6}, unit{"GB", 1e9}, unit{"TB", 1e12}, unit{"B", 1})
-)
+// binaryUnits are the units in which sizes are printed.
+var binaryUnits = []unit{{"KiB", 1 << 10}, {"MiB", 1 << 20}, {"GiB", 1 << 30}, {"TiB", 1 << 40}}
 
 // setTOML stores a value from the file.
 func (k Key) setTOML(s *Settings, value any) error {
@@ -138,39 +133,32 @@ func (k Key) parseNumber(text string, most int64) (int64, error) {
 	if k.Kind == KindBytes {
 		return ParseBytes(text)
 	}
-	return parseInt(text, text, 1, most, "not an integer")
-}
-
-// ParseBytes reads a number of bytes, at least 1: digits alone, or with one of
-// the units B, KiB, MiB, GiB and TiB, or kB, MB, GB and TB. Other spellings, such
-// as Mb and KB, are ambiguous and refused.
-func ParseBytes(text string) (int64, error) {
-	digits, factor := cutUnit(text)
-	return parseInt(text, digits, factor, math.MaxInt64, "not a size such as 64MiB")
-}
-
-// parseInt reads the digits of a text, each worth factor.
-func parseInt(text, digits string, factor, most int64, otherwise string) (int64, error) {
-	n, err := strconv.ParseInt(digits, 10, 64)
+	n, err := strconv.ParseInt(text, 10, 64)
 	switch {
 	case errors.Is(err, strconv.ErrSyntax):
-		return 0, fmt.Errorf("%q is %s", text, otherwise)
-	case err != nil || n > most/factor:
+		return 0, fmt.Errorf("%q is not an integer", text)
+	case err != nil || n > most:
 		return 0, fmt.Errorf("%s is too large", text)
-	case n < 1:
-		return 0, fmt.Errorf("%s is less than 1", text)
 	}
-	return n * factor, nil
+	return atLeastOne(n, text)
 }
 
-func cutUnit(text string) (digits string, factor int64) {
-	text = userinput.Trim(text)
-	for _, u := range units {
-		if d, ok := strings.CutSuffix(text, u.suffix); ok {
-			return strings.TrimSpace(d), u.bytes
-		}
+// ParseBytes reads a number of bytes, at least 1, with an optional unit. kB, MB, GB
+// and TB are powers of 1000. KiB, MiB, GiB, TiB and the letters K, M, G and T are powers
+// of 1024. Case does not matter, except that a unit of bits such as Mb is refused.
+func ParseBytes(text string) (int64, error) {
+	n, err := userinput.Size(text)
+	if err != nil {
+		return 0, err
 	}
-	return text, 1
+	return atLeastOne(n, text)
+}
+
+func atLeastOne(n int64, text string) (int64, error) {
+	if n < 1 {
+		return 0, fmt.Errorf("%s is less than 1", text)
+	}
+	return n, nil
 }
 
 // The range of a timeout. Shorter ones cause busy loops, and sums of much longer

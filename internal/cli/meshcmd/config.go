@@ -24,7 +24,8 @@ func newConfigCmd(a *command.Invocation) *cobra.Command {
 		Use:   "config [set KEY=VALUE...]",
 		Short: "Show or change the custody settings",
 		Long: `Show the custody settings of the identity, or change them with "set".
-ace help config describes the keys. hold_ms also accepts a duration such as 2h.
+ace help config describes the keys. hold_ms also accepts a duration such as 2h,
+and the byte limits accept a size such as 64MiB, 10MB or 1g.
 
 "set" checks the whole result and changes nothing if a value is out of bounds.
 It writes [custody] in the configuration file, or [identities.NAME.custody] if
@@ -33,7 +34,7 @@ you have several identities. A running node applies the change within seconds.
 Enabling custody shows what it stores and asks first. Disabling it erases every
 packet in custody.`,
 		Example: `  ace custody config
-  ace custody config set enabled=true hold_ms=2h
+  ace custody config set enabled=true hold_ms=2h max_bytes=64MiB
   ace custody config set enabled=false --yes`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
@@ -120,11 +121,6 @@ func parseSetting(typed string) (key string, value any, err error) {
 	}
 	key = strings.TrimPrefix(userinput.Code(key), "custody.")
 	value, err = config.ParseValue(tomlfile.Key{"custody", key}, text)
-	if err != nil && key == "hold_ms" {
-		if d, notDuration := userinput.Duration("", text); notDuration == nil {
-			return key, d.Milliseconds(), nil
-		}
-	}
 	if err != nil {
 		return "", nil, err
 	}
