@@ -23,6 +23,45 @@ type Mesh struct {
 	ConfirmsClock func() bool
 }
 
+// OfferQueued gives a mesh the packets that it missed, for example because it started
+// after they were attempted. It considers the pending messages whose latest attempt
+// failed with a transient error, oldest first. For each one that wanted accepts, it
+// seals a new packet and calls offer.
+//
+// This is not an attempt: no relay is contacted, and the outbox and its retry schedule
+// do not change. A message that cannot be sealed now is skipped; its next attempt records
+// the reason.
+//
+// Codes: storage_failed, lock_busy.
+func (e *Endpoint) OfferQueued(ctx context.Context, wanted func(messageID string) bool, offer func(delivery.Unposted)) error {
+	var failed []store.FailedAttempt
+	err := e.store.View(ctx, func(tx *store.Tx) (err error) {
+		failed, err = tx.OutboxFailed()
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for _, f := range failed {
+		if fault.Code(f.Code).Category() != fault.Transient || !wanted(f.MessageID) {
+			continue
+		}
+		now, err := e.now()
+		if err != nil {
+			return err
+		}
+		switch u, err := e.node.Reseal(ctx, f.MessageID, now); {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err == nil:
+			offer(u)
+		case errors.Is(err, fault.LockBusy), errors.Is(err, fault.StorageFailed) && !errors.Is(err, store.ErrDamaged):
+			return err
+		}
+	}
+	return nil
+}
+
 // ReceiveDirect processes a packet that arrived without a relay
 // (06#receive-pipeline). It calls on, which may be nil, with each event after the
 // change is stored. It needs no receive lock and may run concurrently with

@@ -3,6 +3,7 @@ package core_test
 import (
 	"context"
 	"errors"
+	"reflect"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -168,4 +169,87 @@ func TestMeshConfirmsTheClockForExpiry(t *testing.T) {
 		}
 		confirmed.Store(true)
 	}
+}
+
+// queuedOffers returns what OfferQueued offers of all messages except one.
+func (a *agent) queuedOffers(except string) (offered []delivery.Unposted) {
+	a.t.Helper()
+	err := a.OfferQueued(a.t.Context(), func(id string) bool { return id != except }, func(u delivery.Unposted) { offered = append(offered, u) })
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	return offered
+}
+
+func TestQueuedMessagesAreOfferedWithoutAnAttempt(t *testing.T) {
+	t.Parallel()
+	r := newRelay(t)
+	alice, bob := newAgent(t, r, closed()), newAgent(t, r, open())
+	befriend(alice, bob)
+	bob.send(alice, "brings a peer prekey")
+	alice.pull()
+	alice.send(bob, "accepted by the relay")
+	r.stop()
+	first, second := alice.sendUnrelayed(bob, fault.RelayUnavailable), alice.sendUnrelayed(bob, fault.RelayUnavailable)
+	unwanted, abandoned := alice.sendUnrelayed(bob, fault.RelayUnavailable), alice.sendUnrelayed(bob, fault.RelayUnavailable)
+	if _, err := alice.Abandon(t.Context(), abandoned.MessageID); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := alice.Enqueue(t.Context(), core.OutMessage{To: bob.ACEID(), Body: profile.TextBody("not attempted")}); err != nil {
+		t.Fatal(err)
+	}
+
+	before := alice.stored(first.MessageID)
+	offered := alice.queuedOffers(unwanted.MessageID)
+	if len(offered) != 2 || offered[0].Packet.MessageID != first.MessageID || offered[1].Packet.MessageID != second.MessageID {
+		t.Fatalf("offered %d packets, want the first two that failed, in order", len(offered))
+	}
+	if !before.PrekeyIsPeer || offered[0].PeerPrekey {
+		t.Error("only the first attempt may use the peer prekey")
+	}
+	if after := alice.stored(first.MessageID); !reflect.DeepEqual(after, before) {
+		t.Errorf("the entry changed:\n%+v\n%+v", before, after)
+	}
+	fromBob := bob.offers()
+	wantKinds(t, bob.receiveDirect(offered[0].Packet), core.EventMessage)
+	wantKinds(t, alice.receiveDirect(onlyOffer(t, fromBob).Packet), core.EventReceipt)
+	if n := len(alice.queuedOffers(unwanted.MessageID)); n != 1 {
+		t.Errorf("offered %d packets after a receipt, want 1", n)
+	}
+}
+
+func TestQueuedMessagesThatMustNotBeOffered(t *testing.T) {
+	t.Parallel()
+	r := newRelay(t)
+	alice, bob, carol := newAgent(t, r, closed()), newAgent(t, r, open()), newAgent(t, r, open())
+	befriend(alice, bob)
+	befriend(alice, carol)
+	if _, err := bob.Block(t.Context(), alice.ACEID()); err != nil {
+		t.Fatal(err)
+	}
+	alice.sendUnrelayed(bob, fault.NotPermitted)
+	r.stop()
+	want := func(when string, n int) {
+		t.Helper()
+		if got := len(alice.queuedOffers("")); got != n {
+			t.Errorf("%s: offered %d packets, want %d", when, got, n)
+		}
+	}
+	want("refused by the relay", 0)
+
+	r.ahead.Store(8 * day)
+	alice.sendUnrelayed(carol, fault.RelayUnavailable)
+	want("expired descriptor", 0)
+	agent, err := carol.LocalAgent(t.Context())
+	if err == nil {
+		_, err = alice.ImportAgent(t.Context(), agent.Raw())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	want("descriptor renewed by a link", 1)
+	if d, err := alice.Block(t.Context(), carol.ACEID()); !d.Blocked {
+		t.Fatal(err)
+	}
+	want("blocked recipient", 0)
 }

@@ -208,14 +208,18 @@ func isCode(text string) bool {
 }
 
 // prepare runs an attempt of 06#outbox-sender up to the post.
-func (n *Node) prepare(ctx context.Context, a *attempt) (err error) {
+func (n *Node) prepare(ctx context.Context, a *attempt) error {
+	return n.prepareWith(ctx, a, n.findDescriptor)
+}
+
+func (n *Node) prepareWith(ctx context.Context, a *attempt, findDescriptor func(context.Context, *attempt) error) (err error) {
 	if a.content, err = StoredContent(a.entry); err != nil {
 		return err
 	}
 	if err := n.checkSender(ctx, a); err != nil {
 		return err
 	}
-	if err := n.findDescriptor(ctx, a); err != nil { // step 1
+	if err := findDescriptor(ctx, a); err != nil { // step 1
 		return err
 	}
 	if err := n.findPermit(ctx, a); err != nil { // step 3: without one nothing is sealed
@@ -229,7 +233,7 @@ func (n *Node) prepare(ctx context.Context, a *attempt) (err error) {
 func (n *Node) postAttempt(ctx context.Context, a *attempt) {
 	if a.failure == nil {
 		a.asked, a.failure = n.post(ctx, a.peer.agent.Relays, a.sealed, a.permit)
-		n.offerAttempt(ctx, a, a.content, a.sealed, a.failure)
+		n.offerAttempt(ctx, a)
 		switch {
 		case a.failure == nil:
 			a.relay = a.asked

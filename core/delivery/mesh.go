@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/packet"
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
@@ -38,19 +40,56 @@ func (n *Node) markUnreachable(failure error) error {
 
 // offerAttempt passes the packet of a failed attempt to Config.Unposted. The
 // attempt is recorded as if the hook did not exist (06#outbox-sender).
-func (n *Node) offerAttempt(ctx context.Context, a *attempt, c packet.Content, sealed *packet.Packet, failure error) {
-	if !errors.As(failure, new(unreachableError)) {
-		return
+func (n *Node) offerAttempt(ctx context.Context, a *attempt) {
+	if errors.As(a.failure, new(unreachableError)) {
+		n.unposted(ctx, n.unpostedOf(a))
 	}
-	_, governed := n.profiles.Rule(c.Type)
-	n.unposted(ctx, Unposted{
-		Packet:             sealed,
+}
+
+func (n *Node) unpostedOf(a *attempt) Unposted {
+	_, governed := n.profiles.Rule(a.content.Type)
+	return Unposted{
+		Packet:             a.sealed,
 		Governed:           governed,
-		Type:               c.Type,
+		Type:               a.content.Type,
 		PeerPrekey:         a.isPeer,
-		BodyBytes:          len(c.Body.Canonical()),
+		BodyBytes:          len(a.content.Body.Canonical()),
 		DescriptorIssuedAt: a.peer.agent.IssuedAt,
+	}
+}
+
+// Reseal returns a new packet for a pending message that has had its first attempt. The
+// packet is what a retry would post (06#outbox-sender step 2), but Reseal is not an
+// attempt: it uses only the cached descriptor, contacts no relay and does not change the
+// entry.
+//
+// Codes: invalid_argument if the message is not such a message, stale_descriptor,
+// not_permitted, identity_unavailable, storage_failed, lock_busy.
+func (n *Node) Reseal(ctx context.Context, messageID string, now int64) (Unposted, error) {
+	a := &attempt{now: now}
+	err := n.store.View(ctx, func(tx *store.Tx) (err error) {
+		a.entry, err = findEntry(tx, messageID)
+		return err
 	})
+	if err != nil {
+		return Unposted{}, err
+	}
+	if a.entry.Attempts == 0 || AsOf(a.entry, now).State != store.Pending {
+		return Unposted{}, fault.New(fault.InvalidArgument, "message %s is not waiting for a retry", messageID)
+	}
+	a.number = a.entry.Attempts + 1
+	if err := n.prepareWith(ctx, a, n.cachedDescriptor); err != nil {
+		return Unposted{}, err
+	}
+	return n.unpostedOf(a), nil
+}
+
+// cachedDescriptor is step 1 of 06#outbox-sender when no relay can be asked.
+func (n *Node) cachedDescriptor(ctx context.Context, a *attempt) (err error) {
+	if a.peer, err = n.viewPeer(ctx, a.entry.Peer, a.now); err == nil && !a.peer.usable(a.now) {
+		err = fault.New(fault.StaleDescriptor, "no valid descriptor of %s is cached", a.entry.Peer)
+	}
+	return err
 }
 
 // offerReceipt passes a receipt that could not be posted to Config.Unposted.

@@ -38,13 +38,7 @@ func (s *Session) meshHooks() core.Mesh {
 
 // offerToMesh passes a packet to the node. It returns a note for the sender, or "".
 func (s *Session) offerToMesh(ctx context.Context, u delivery.Unposted) (note string) {
-	var m *custody.Message
-	if !u.Receipt {
-		m = &custody.Message{
-			Type: u.Type, Governed: u.Governed, PublishedPrekey: !u.PeerPrekey,
-			BodyBytes: u.BodyBytes, DescriptorAge: u.Packet.Timestamp - u.DescriptorIssuedAt,
-		}
-	}
+	m := custodyFacts(u)
 	if node := s.mesh.Load(); node != nil {
 		meshctl.OfferTo(node, u.Packet, m)
 		return ""
@@ -54,7 +48,7 @@ func (s *Session) offerToMesh(ctx context.Context, u delivery.Unposted) (note st
 	case ctx.Err() != nil:
 	case errors.Is(err, meshctl.ErrNotRunning):
 		if !u.Receipt && s.app.Config().MeshOf(s.Identity().Name).On() {
-			return "the mesh is configured but not running; start ace mesh serve before the next attempt"
+			return "the mesh is configured but not running; start ace mesh serve to offer the message to your neighbours"
 		}
 	case err != nil:
 		s.app.Warn("could not pass the packet to the mesh: %v", err)
@@ -62,6 +56,38 @@ func (s *Session) offerToMesh(ctx context.Context, u delivery.Unposted) (note st
 		return "no relay is reachable, so the message is offered to your mesh neighbours" + custodyCaveat(*m, len(u.Packet.Raw()))
 	}
 	return ""
+}
+
+// custodyFacts returns what decides whether a packet may go into custody, or nil for a
+// receipt.
+func custodyFacts(u delivery.Unposted) *custody.Message {
+	if u.Receipt {
+		return nil
+	}
+	return &custody.Message{
+		Type: u.Type, Governed: u.Governed, PublishedPrekey: !u.PeerPrekey,
+		BodyBytes: u.BodyBytes, DescriptorAge: u.Packet.Timestamp - u.DescriptorIssuedAt,
+	}
+}
+
+// offerQueued gives a node the queued messages that it does not have: those attempted
+// before it started, and those that needed a descriptor which a new link has brought. It
+// does so after each signal on linkUp, at most once a second, until ctx is cancelled.
+func (s *Session) offerQueued(ctx context.Context, node *mesh.Node, linkUp <-chan struct{}) {
+	for {
+		select {
+		case <-linkUp:
+		case <-ctx.Done():
+			return
+		}
+		err := s.Use(func(e *core.Endpoint) error {
+			return e.OfferQueued(ctx, node.WantsOffer, func(u delivery.Unposted) { node.Offer(u.Packet, *custodyFacts(u)) })
+		})
+		if err != nil && ctx.Err() == nil {
+			s.app.Warn("could not offer the queued messages to the mesh; they wait for their next attempt: %v", err)
+		}
+		sleep(ctx, 1)
+	}
 }
 
 // custodyCaveat warns a sender who might leave too early that no neighbour will store

@@ -171,7 +171,7 @@ func (m *meshRunner) open(ctx context.Context, c config.Mesh) error {
 	if err != nil {
 		return err
 	}
-	events := make(chan mesh.Event, meshEventBuffer)
+	events, linkUp := make(chan mesh.Event, meshEventBuffer), make(chan struct{}, 1)
 	host := newMeshHost(s, func(e core.Event) { m.on(Event{Event: e}) })
 	node, err := mesh.Start(ctx, mesh.Options{
 		Config: c.Links, Custody: s.custodyOptions(c.Custody), Host: host, URLs: s.app.URLPolicy(id), Now: s.app.preciseNow,
@@ -179,6 +179,12 @@ func (m *meshRunner) open(ctx context.Context, c config.Mesh) error {
 			select {
 			case events <- e:
 			default:
+			}
+			if e.Kind == mesh.EventLinkUp {
+				select {
+				case linkUp <- struct{}{}:
+				default:
+				}
 			}
 		},
 	})
@@ -201,7 +207,10 @@ func (m *meshRunner) open(ctx context.Context, c config.Mesh) error {
 	var running sync.WaitGroup
 	running.Go(func() { recheckOnChange(watching, s, node) })
 	running.Go(func() { m.report(watching, events) })
+	offering, stopOffering := context.WithCancel(watching)
+	running.Go(func() { s.offerQueued(offering, node, linkUp) })
 	m.stop = func() {
+		stopOffering()
 		host.drain()
 		stopControl()
 		s.mesh.Store(nil)
@@ -234,8 +243,8 @@ func (m *meshRunner) close() {
 	}
 }
 
-// recheckOnChange has the node examine its links after a commit to the store, at most
-// once a second, so that a blocked neighbour is dropped promptly.
+// recheckOnChange has the node examine its links and depositors after a commit to the
+// store, at most once a second, so that a block takes effect promptly.
 func recheckOnChange(ctx context.Context, s *Session, node *mesh.Node) {
 	for range s.Changes(ctx) {
 		node.Recheck()

@@ -12,8 +12,9 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 )
 
-// demoStepTimeout only limits a step of the mesh demo that never completes.
-const demoStepTimeout = time.Minute
+// demoStepTimeout only limits a step of the mesh demo that never completes. It
+// leaves time for a retry, which follows a minute after a lost packet.
+const demoStepTimeout = 2 * time.Minute
 
 // meshDemo is a run of ace demo --mesh. After the first failure, its methods do
 // nothing.

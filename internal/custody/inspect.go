@@ -1,6 +1,7 @@
 package custody
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -33,6 +34,18 @@ func (s *Store) Usage() Usage {
 	s.lock()
 	defer s.mu.Unlock()
 	return usageOf(s.records)
+}
+
+// Depositors returns the ACE IDs that have records in the store.
+func (s *Store) Depositors() []string {
+	s.lock()
+	defer s.mu.Unlock()
+	ids := make([]string, len(s.records))
+	for i, r := range s.records {
+		ids[i] = r.Depositor
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
 // Records returns all readable records, oldest first.

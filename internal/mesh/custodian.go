@@ -63,6 +63,17 @@ func (n *Node) sweep() {
 	n.reportStoreError(err)
 }
 
+// eraseBlocked erases the records of blocked depositors. A depositor whose standing
+// cannot be read keeps its records until the next check.
+func (n *Node) eraseBlocked(ctx context.Context) {
+	for _, depositor := range n.store.Depositors() {
+		if standing, err := n.host.Standing(ctx, depositor); err == nil && standing == Blocked {
+			_, err := n.store.Erase(custody.Selection{Depositor: depositor}, n.nowMS())
+			n.reportStoreError(err)
+		}
+	}
+}
+
 func (n *Node) announceAll() {
 	n.mu.Lock()
 	defer n.mu.Unlock()

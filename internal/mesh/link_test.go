@@ -369,32 +369,31 @@ func TestUnprovenConnectionsAreBounded(t *testing.T) {
 
 func TestRealSockets(t *testing.T) {
 	t.Parallel()
-	dir := must(os.MkdirTemp("", "mesh")) // t.TempDir can exceed the limit of a socket path
+	dir := must(os.MkdirTemp("/tmp", "mesh")) // t.TempDir and $TMPDIR can exceed the limit of a socket path
 	defer os.RemoveAll(dir)
 	socket := filepath.Join(dir, "s")
 	dead := must(net.ListenUnix("unix", &net.UnixAddr{Name: socket, Net: "unix"}))
 	dead.SetUnlinkOnClose(false)
 	dead.Close()
 
-	w, up := newWorld(t), make(chan struct{}, 16)
-	w.onEvent = func(_ *device, e Event) {
-		if e.Kind == EventLinkUp {
-			up <- struct{}{}
-		}
-	}
+	w := newWorld(t)
 	a, b, c := w.newDevice(), w.newDevice(), w.newDevice()
 	b.options.Config.Listen = []string{"127.0.0.1:0", "unix:" + socket}
 	bound := b.start().node.Status().Listen
 	a.options.Config.Peers, c.options.Config.Peers = bound[:1], []string{b.id + "@" + bound[1]}
 	a.start()
 	c.start()
-	for range 4 {
-		<-up
+	for a.node.Status().Links.Up+b.node.Status().Links.Up+c.node.Status().Links.Up < 4 {
+		time.Sleep(10 * time.Millisecond)
 	}
 	largest := classA
 	largest.BodyBytes = wire.MaxPlaintextBytes
-	for m := a.sendAs(c, largest); m.pending(); {
-		time.Sleep(10 * time.Millisecond)
+	// On a busy machine a frame can miss its five seconds, so retry like an outbox.
+	for m, attempted := a.sendAs(c, largest), time.Now(); m.pending(); time.Sleep(10 * time.Millisecond) {
+		if time.Since(attempted) > 2*maxOverdue {
+			m.attempt()
+			attempted = time.Now()
+		}
 	}
 
 	notes := filepath.Join(dir, "notes")

@@ -144,6 +144,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	n.eraseBlocked(ctx)
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	n.cancel = cancel
 	if o.Listen == nil {
@@ -260,7 +261,8 @@ func (n *Node) Custody() *custody.Store { return n.store }
 // Restored reports what the node found in its store at start.
 func (n *Node) Restored() custody.Restored { return n.restored }
 
-// Recheck makes the node examine its links now, rather than within a minute.
+// Recheck makes the node examine its links and depositors now, rather than within
+// a minute. It closes the links and erases the records of blocked peers.
 // Call it after an admission, a pin or the device's own keys have changed.
 func (n *Node) Recheck() { n.wakeRecheck.notify() }
 
@@ -275,6 +277,7 @@ func (n *Node) recheckLoop(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+		n.eraseBlocked(ctx)
 		n.recheckLinks(ctx)
 	}
 }

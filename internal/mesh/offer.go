@@ -46,10 +46,7 @@ func (n *Node) Offer(p *packet.Packet, m custody.Message) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.withdraw(f.id)
-	total := size
-	for _, cached := range n.offers {
-		total += cached.size
-	}
+	total := size + n.offerBytes()
 	for len(n.offers) >= maxOffers || total > maxOfferBytes {
 		total -= n.offers[0].size
 		n.offers = slices.Delete(n.offers, 0, 1)
@@ -60,6 +57,23 @@ func (n *Node) Offer(p *packet.Packet, m custody.Message) {
 		o.targets[l.peer] = offerWaiting
 	}
 	n.flush()
+}
+
+// WantsOffer reports whether the node has no packet of a message, and could cache one
+// without evicting another.
+func (n *Node) WantsOffer(messageID string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return len(n.offers) < maxOffers && n.offerBytes()+maxFrameBytes <= maxOfferBytes &&
+		!slices.ContainsFunc(n.offers, func(o *offer) bool { return o.frame.id == messageID })
+}
+
+// offerBytes requires Node.mu.
+func (n *Node) offerBytes() (total int) {
+	for _, o := range n.offers {
+		total += o.size
+	}
+	return total
 }
 
 // Withdraw stops offering a message, for example because a later attempt reached

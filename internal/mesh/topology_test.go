@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -375,6 +376,52 @@ func TestOfferReachesLaterNeighbours(t *testing.T) {
 		a.node.mu.Lock()
 		defer a.node.mu.Unlock()
 		want(t, "cached offers", len(a.node.offers), 0)
+	})
+}
+
+func TestWantsOfferOnlyWithRoom(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, e := w.start(), w.newDevice()
+		m := a.send(e)
+		want(t, "a cached message", a.node.WantsOffer(m.id), false)
+		want(t, "another message", a.node.WantsOffer("other"), true)
+		a.node.mu.Lock()
+		cached := a.node.offers[0]
+		cached.size = maxOfferBytes - maxFrameBytes + 1
+		a.node.mu.Unlock()
+		want(t, "without room for the largest frame", a.node.WantsOffer("other"), false)
+		a.node.mu.Lock()
+		cached.size, a.node.offers = 1, slices.Repeat([]*offer{cached}, maxOffers)
+		a.node.mu.Unlock()
+		want(t, "with the most offers", a.node.WantsOffer("other"), false)
+	})
+}
+
+func TestBlockedDepositorsRecordsAreErased(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		b, e := w.start(), w.start()
+		var messages []*message
+		for range 3 {
+			d := w.start()
+			link := w.connect(d, b)
+			messages = append(messages, d.send(e))
+			pass(abandonTime)
+			link.cut()
+		}
+		want(t, "stored", b.stored(), 3)
+		b.setStanding(messages[0].from, Blocked)
+		b.node.Recheck()
+		pass(0)
+		want(t, "stored after a block", b.stored(), 2)
+		b.stop()
+		b.setStanding(messages[1].from, Blocked)
+		want(t, "stored after a start", b.start().stored(), 1)
+
+		w.connect(b, e)
+		pass(time.Second)
+		for i, arrivals := range []int{0, 0, 1} {
+			want(t, "arrivals", messages[i].arrivals(), arrivals)
+		}
 	})
 }
 

@@ -165,7 +165,7 @@ func (m *model) toggleBlock(p app.PeerProfile) {
 	}
 	m.confirmTyped("Block "+name+"?", "block", "Messages and requests from this peer will be refused. You can unblock it in Contacts.", operation{
 		success: "Blocked " + name + ".", cli: []string{"contact block", peerArgument(p.Names)},
-		run: endpointJob((*core.Endpoint).Block, id),
+		run: func(ctx context.Context, s *app.Session) error { return errOf(s.Block(ctx, id)) },
 	})
 }
 

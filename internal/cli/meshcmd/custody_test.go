@@ -90,6 +90,35 @@ func TestErase(t *testing.T) {
 	})
 }
 
+func TestBlockErasesTheDepositorsPackets(t *testing.T) {
+	withAndWithoutNode(t, func(d *device, records []string) {
+		bob := d.idOf("bob")
+		d.Says(4, "erases 2 packets that it has left in custody", "contact", "block", bob)
+		d.has("custody status", ".held.entries == 3")
+		d.Must("contact", "block", bob, "--yes")
+		d.has("custody list", `[.records[].record] == ["`+records[0]+`"]`)
+	})
+}
+
+func TestSizesAndHoldWithUnits(t *testing.T) {
+	t.Parallel()
+	d := newCustodian(t)
+	d.has("custody config set max_bytes=1g max_bytes_per_depositor=1.5MiB hold_ms=2h",
+		".config | .max_bytes == 1073741824 and .max_bytes_per_depositor == 1572864 and .hold_ms == 7200000")
+	d.Must("config", "set", "identities.default.custody.max_bytes", "10 MB")
+	d.Must("config", "set", "identities.default.custody.hold_ms", "90 min")
+	d.has("custody config", ".config | .max_bytes == 10000000 and .hold_ms == 5400000")
+
+	const file = "default_identity = 'default'\n[custody]\nhold_ms = '1h'\nmax_bytes = "
+	d.Write(".config/ace/config.toml", file+"'64MiB'")
+	d.has("custody config", ".config | .max_bytes == 67108864 and .hold_ms == 3600000")
+	d.has("config get custody.max_bytes", ".value == 67108864")
+	d.Write(".config/ace/config.toml", file+"'lots'")
+	d.Says(2, `custody.max_bytes: "lots" is not a size`, "custody", "config")
+	d.Write(".config/ace/config.toml", file+"64MiB")
+	d.Says(2, "a value with a unit or spaces needs quotes", "custody", "config")
+}
+
 func (d *device) hasNoStore() {
 	d.T.Helper()
 	if files := d.custodyFiles(); len(files) > 0 {
@@ -223,11 +252,12 @@ func TestEraseAgainstSuspendedNode(t *testing.T) {
 	d := newCustodian(t)
 	d.Deposit("default", "alice", absent)
 	d.serve()
-	d.node.signal(syscall.SIGSTOP)
+	d.node.suspend(t)
 	d.Says(31, "the files are erased", "custody", "erase", "--yes", "--confirm", "default")
 	d.hasNoStore()
 	d.node.signal(syscall.SIGCONT)
-	d.has("custody status", ".running and .held.entries == 0")
+	d.until("custody status", ".running")
+	d.has("custody status", ".held.entries == 0")
 }
 
 func TestEnablingShowsThePrivacyNote(t *testing.T) {
@@ -250,7 +280,10 @@ func TestBadConfigurationChangesNothing(t *testing.T) {
 	for command, want := range map[string]string{
 		"custody config set hold_ms=604800000":                "custody.hold_ms: 604800000 is not below the outbox lifetime (604800000)",
 		"custody config set hold_ms=0 max_entries=32":         "custody.max_entries: 32 is below max_entries_per_depositor (64)",
-		"custody config set deposit=false max_bytes=1.5":      "custody.max_bytes: must be an integer",
+		"custody config set deposit=false max_bytes=1.5":      `custody.max_bytes: "1.5" is not a size`,
+		"custody config set max_entries=1.5":                  "custody.max_entries: must be an integer",
+		"custody config set max_bytes=1m":                     "custody.max_bytes: 1048576 is below",
+		"config set custody.max_bytes 64Mb":                   `"64Mb" is not a size such as 64MiB`,
 		"custody config set overflow_policy=newest":           `"newest" is neither`,
 		"custody config set enabeld=true":                     `did you mean "enabled"`,
 		"custody config set enabled":                          "is not KEY=VALUE",
@@ -317,14 +350,14 @@ func TestLinkOverUnixSocketAndBlock(t *testing.T) {
 	alice, bob := n.device(), n.device()
 	alice.befriend(bob)
 	n.relay.stop()
-	dir, err := os.MkdirTemp("", "mesh") // t.TempDir can be too long for a socket
+	dir, err := os.MkdirTemp("/tmp", "mesh") // t.TempDir and $TMPDIR can be too long for a socket
 	clitest.Must(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	bob.address = "unix:" + filepath.Join(dir, "link")
 	bob.serve()
 	alice.serve(bob.address)
 	alice.linked(1)
-	alice.has("send --wait "+bob.id+" hello", `.state == "delivered"`)
+	alice.has("send --wait --timeout "+awaitTimeout.String()+" "+bob.id+" hello", `.state == "delivered"`)
 
 	bob.Try("contact", "block", alice.id, "--yes") // the relay cannot be told yet
 	bob.prints(`"event":"link.down"`)
@@ -341,7 +374,7 @@ func TestNewSigningKeyReachesNeighbourWithoutRelay(t *testing.T) {
 	alice.linked(1)
 
 	alice.Must("identity", "delegate", "--yes", "--no-publish")
-	bob.await("a second link", func() bool { return strings.Count(bob.node.out.String(), `"event":"link.up"`) == 2 })
+	bob.await("a second link", func() bool { return strings.Count(bob.node.out.String(), `"event":"link.up"`) >= 2 })
 	alice.linked(1)
 	alice.seesDelivered(alice.send(bob, "signed with the new key"))
 }

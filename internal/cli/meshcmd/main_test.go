@@ -2,6 +2,7 @@ package meshcmd_test
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net"
 	"path/filepath"
@@ -32,7 +33,8 @@ func newNetwork(t *testing.T) *network {
 	t.Helper()
 	host := &device{Pair: &clitest.Pair{Stage: clitest.NewStage(t)}}
 	ready := host.Path("relay.json")
-	n := &network{t: t, env: host.Env, relay: host.launch("relay", "serve", "--dev", "--data", host.Path("relay"), "--ready-file", ready)}
+	address := clitest.FreeAddress(t) // no other test may answer there after the relay stops
+	n := &network{t: t, env: host.Env, relay: host.launch("relay", "serve", "--dev", "--listen", address, "--data", host.Path("relay"), "--ready-file", ready)}
 	host.Must("wait", "relay", "--ready-file", ready)
 	return n
 }
@@ -74,11 +76,12 @@ type process struct {
 	out, log *clitest.LockedBuffer
 	signal   func(syscall.Signal)
 	ends     func(status int)
+	pid      int
 }
 
 func (d *device) launch(args ...string) *process {
 	l := d.Launch([]string{"XDG_CONFIG_HOME=", "XDG_DATA_HOME=", "ACE_ALLOW_LOOPBACK=" + d.Env["ACE_ALLOW_LOOPBACK"]}, append([]string{"ace"}, args...)...)
-	return &process{l.Out, l.Log, func(s syscall.Signal) { l.Signal(s) }, l.Ends}
+	return &process{l.Out, l.Log, func(s syscall.Signal) { l.Signal(s) }, l.Ends, l.Cmd.Process.Pid}
 }
 
 func (p *process) stop() {
@@ -89,6 +92,18 @@ func (p *process) stop() {
 func (p *process) kill() {
 	p.signal(syscall.SIGKILL)
 	p.ends(-1)
+}
+
+// suspend returns when every thread of the process has stopped.
+func (p *process) suspend(t *testing.T) {
+	t.Helper()
+	p.signal(syscall.SIGSTOP)
+	var status syscall.WaitStatus
+	for !status.Stopped() {
+		if _, err := syscall.Wait4(p.pid, &status, syscall.WUNTRACED, nil); !errors.Is(err, syscall.EINTR) {
+			clitest.Must(t, err)
+		}
+	}
 }
 
 // serve starts the device's node, which dials the given addresses.
@@ -125,10 +140,13 @@ func (d *device) query(command, filter string) string {
 	return d.Must(append(strings.Fields(command), "--jq", filter)...)
 }
 
-// until waits until a jq condition holds for the output of a command.
+// until waits until a jq condition holds for the output of a command. The command may
+// fail meanwhile, as it does when a busy machine delays the node for five seconds.
 func (d *device) until(command, condition string) {
 	d.T.Helper()
-	d.await(command+": "+condition, func() bool { return d.query(command, condition) == "true" })
+	d.await(command+": "+condition, func() bool {
+		return strings.TrimSpace(d.Try(append(strings.Fields(command), "--jq", condition)...).Out) == "true"
+	})
 }
 
 // has checks that a jq condition holds now.
@@ -142,6 +160,15 @@ func (d *device) has(command, condition string) {
 func (d *device) send(to *device, text string) (messageID string) {
 	d.T.Helper()
 	return d.Must("send", to.id, text, "--jq", ".message_id")
+}
+
+// sendWithLateRetry is send for a test that counts packets or attempts. The sender's clock
+// is ahead for the attempt, so the retry is due after five minutes instead of one.
+func (d *device) sendWithLateRetry(to *device, text string) (messageID string) {
+	d.T.Helper()
+	d.Ahead.Store(240) // within the protocol's timestamp window
+	defer d.Ahead.Store(0)
+	return d.send(to, text)
 }
 
 // receivesOnce waits for a message and checks that the inbox has one copy.

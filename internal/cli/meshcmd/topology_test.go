@@ -65,7 +65,7 @@ func TestLineCustodySurvivesKill(t *testing.T) {
 	onlyInFullRound(t)
 	t.Parallel()
 	l := newLine(t)
-	message := l.a.send(l.e, "across the cut")
+	message := l.a.sendWithLateRetry(l.e, "across the cut")
 	row := l.a.query("outbox show "+message, ".")
 	l.a.until("mesh status", ".own.receipts_received == 1")
 	l.b.has("custody status", ".counters.accepted == 1 and .held.entries == 1")
@@ -91,7 +91,10 @@ func TestLineEraseLeavesOnlyTheSendersRetries(t *testing.T) {
 	onlyInFullRound(t)
 	t.Parallel()
 	l := newLine(t)
-	messages := []string{l.a.send(l.e, "one"), l.a.send(l.e, "two"), l.a.send(l.e, "three")}
+	var messages []string
+	for _, text := range []string{"one", "two", "three"} {
+		messages = append(messages, l.a.sendWithLateRetry(l.e, text))
+	}
 	l.b.until("custody status", ".held.entries == 3")
 
 	l.b.has("custody erase --all --yes --confirm default", ".erased == 3 and .counters_reset and .remaining == []")
@@ -123,7 +126,7 @@ func TestStarKeepsOneCopyAtEachLeaf(t *testing.T) {
 	}
 	a.linked(3)
 
-	message := a.send(e, "to whoever meets E")
+	message := a.sendWithLateRetry(e, "to whoever meets E")
 	a.until("mesh status", ".own.receipts_received == 3")
 	for _, leaf := range []*device{b, c, d} {
 		leaf.has("custody status", ".counters.accepted == 1 and .held.entries == 1")
@@ -143,6 +146,20 @@ func TestStarKeepsOneCopyAtEachLeaf(t *testing.T) {
 
 	d.Must("custody", "config", "set", "hold_ms=1")
 	d.until("custody status", ".counters.expired == 1 and .held.entries == 0")
+}
+
+func TestQueuedMessageIsOfferedWhenALinkComesUp(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t)
+	alice, bob := n.device(), n.device()
+	alice.befriend(bob)
+	n.relay.stop()
+	message := alice.sendWithLateRetry(bob, "queued before the node starts")
+	alice.serve()
+	bob.serve(alice.address)
+	bob.receivesOnce(message)
+	alice.seesDelivered(message)
+	alice.has("outbox show "+message, ".attempts == 1")
 }
 
 // The custodian is never linked to both at once, and all three run ace listen.

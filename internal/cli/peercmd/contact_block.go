@@ -22,6 +22,7 @@ func newContactBlockCmd(a *command.Invocation) *cobra.Command {
 		Short:             "Block a peer",
 		Long: `Refuse everything that a peer sends, and discard its contact request. The block
 applies on this machine at once, and at your relay once the relay confirms it.
+Packets that the peer has left in your custody are erased.
 
 To block a peer that you have never looked up, give its full ACE ID. To remove a
 block, run ace contact unblock or invite the peer.`,
@@ -99,10 +100,13 @@ func runContactBlock(ctx context.Context, a *command.Invocation, typed string, d
 			return planContact(ctx, a, s, "block", peer)
 		}
 		question := fmt.Sprintf("Block %s? You will get no messages or receipts from it.", termtext.Line(typed))
+		if n := s.DepositsOf(ctx, peer); n > 0 {
+			question += fmt.Sprintf(" This erases %s that it has left in custody.", view.Count(n, "packet"))
+		}
 		if err := a.Confirm(ctx, question); err != nil {
 			return err
 		}
-		d, err := s.Endpoint().Block(ctx, peer)
+		d, err := s.Block(ctx, peer)
 		return printDecision(a, d, err)
 	})
 }

@@ -1,0 +1,14 @@
+package store
+
+// FailedAttempt names a pending message whose latest attempt failed.
+type FailedAttempt struct {
+	MessageID string
+	Code      string // the entry's LastError
+}
+
+// OutboxFailed returns the pending messages whose latest attempt failed, in the order
+// they were queued.
+func (tx *Tx) OutboxFailed() ([]FailedAttempt, error) {
+	return rows(tx, func(r scanner) (f FailedAttempt, err error) { return f, r.Scan(&f.MessageID, &f.Code) },
+		"SELECT message_id, last_error FROM outbox WHERE state = 'pending' AND attempts > 0 AND last_error <> '' ORDER BY +seq")
+}

@@ -1,0 +1,35 @@
+package app
+
+import (
+	"context"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/custody"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// Block is [core.Endpoint.Block], and also erases the packets that the peer has left in
+// custody. A failure to erase them is a warning, because the block is in force.
+func (s *Session) Block(ctx context.Context, peer string) (core.BlockDecision, error) {
+	defer s.hold()()
+	decision, failure := s.Endpoint().Block(ctx, peer)
+	if decision.ACEID == "" || !s.Identity().hasCustodyStore() {
+		return decision, failure
+	}
+	// An unresponsive relay may have used up the caller's time.
+	erased, err := s.Custody().Erase(context.WithoutCancel(ctx), custody.Selection{Depositor: decision.ACEID})
+	switch {
+	case err != nil:
+		s.app.Warn("could not erase the peer's packets in custody: %v; to try again, run ace custody erase --depositor %s", err, decision.ACEID)
+	case erased.Entries > 0:
+		s.app.Say("erased %s that the peer had left in custody", view.Count(erased.Entries, "packet"))
+	}
+	return decision, failure
+}
+
+// DepositsOf counts the packets that [Session.Block] would erase. It returns 0 if the
+// custody store cannot be read.
+func (s *Session) DepositsOf(ctx context.Context, peer string) int {
+	records, _ := s.Custody().List(ctx, custody.Selection{Depositor: peer})
+	return len(records)
+}
