@@ -52,8 +52,27 @@ func CheckURL(text string) error {
 			return errors.New("is not a valid URL; check the port, and percent-encode special characters in the password, such as %2F for / and %40 for @")
 		}
 	}
-	if location, _, _ := strings.Cut(hosts+tail, "?"); strings.Contains(location, "=") {
+	location, query, _ := strings.Cut(hosts+tail, "?")
+	if strings.Contains(location, "=") {
 		return errors.New("has a parameter in its host or database name; put ? before the first parameter and & between them")
+	}
+	return checkPasswordIsLast(query)
+}
+
+// checkPasswordIsLast refuses a parameter after a password. It could be the rest of a
+// password that contains &, and errors quote the names and values of parameters. Only
+// parameters that no error quotes may follow.
+func checkPasswordIsLast(query string) error {
+	afterPassword := false
+	for parameter := range strings.SplitSeq(query, "&") {
+		name, _, _ := strings.Cut(parameter, "=")
+		if afterPassword && !slices.Contains([]string{"password", "sslpassword", "sslmode"}, name) {
+			return errors.New("has a parameter after a password; put the password last, and write & in it as %26")
+		}
+		if decoded, err := url.PathUnescape(name); err == nil {
+			name = decoded
+		}
+		afterPassword = afterPassword || strings.Contains(strings.ToLower(name), "password")
 	}
 	return nil
 }
