@@ -28,10 +28,15 @@ func Main(args []string, o command.IO) int {
 	defer stop(nil)
 	signal.Ignore(syscall.SIGPIPE) // report a closed pipe as a write error
 	var last atomic.Pointer[func()]
-	o.CatchSignals = sync.OnceFunc(func() { command.CatchSignals(stop, &last) })
+	var exiting sync.Mutex
+	o.CatchSignals = sync.OnceFunc(func() { command.CatchSignals(stop, &last, &exiting) })
 	o.BeforeExit = func(f func()) { last.Store(&f) }
 	o.NotifyReload = command.NotifyReload
-	return Run(ctx, args, o)
+	status := Run(ctx, args, o)
+	// The cleanup after a second signal can make Run return. The signal still decides
+	// the exit status.
+	exiting.Lock()
+	return status
 }
 
 // Run is [Main] without the signals, for a program that runs several commands.

@@ -86,7 +86,7 @@ func (r *run) do(ctx context.Context) outcome {
 	_ = syscall.Kill(-pid, syscall.SIGKILL)
 	o := outcomeOf(r.cmd.ProcessState, err)
 	switch {
-	case why == stopped:
+	case why == stopped || r.groups.killed():
 		o.interrupted = true // whatever its exit status
 	case why == timedOut:
 		o.reason = fmt.Sprintf("timed out after %s", r.timeout)
@@ -216,6 +216,12 @@ func (g *groups) remove(pid int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	delete(g.pids, pid)
+}
+
+func (g *groups) killed() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.closed
 }
 
 // kill kills all running handlers and prevents new ones.

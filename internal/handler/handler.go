@@ -134,8 +134,11 @@ func (q *Queue) Busy() bool { return q.busy.Load() > 0 }
 // Hold pauses or resumes the start of new runs. Running handlers continue.
 func (q *Queue) Hold(hold bool) { q.held.Store(hold) }
 
-// Kill kills all running handlers and prevents new ones.
-func (q *Queue) Kill() { q.groups.kill() }
+// Kill interrupts all running handlers at once and prevents new ones.
+func (q *Queue) Kill() {
+	q.Hold(true)
+	q.groups.kill()
+}
 
 // Run handles messages until ctx is cancelled. Running handlers then have ten
 // seconds, or Timeout if that is shorter; the rest are stopped and repeated later.

@@ -533,7 +533,7 @@ func TestHold(t *testing.T) {
 	}
 }
 
-// TestKill ends runs at once, and no other begins.
+// Kill interrupts running handlers at once, and no other starts.
 func TestKill(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
@@ -542,7 +542,9 @@ func TestKill(t *testing.T) {
 	stop := p.run(q)
 	p.waitFile("log", "\n")
 	q.Kill()
-	p.await(1)
+	if got := p.await(1)[0]; !got.Interrupted || got.Handling.Failures != 0 {
+		t.Errorf("a killed run counts as a failure: %+v", got)
+	}
 	must(t, stop())
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"os/signal"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -12,8 +13,9 @@ import (
 )
 
 // CatchSignals calls stop on the first SIGINT or SIGTERM. On the second it runs last
-// and exits. It starts a thread, so only commands that wait call it.
-func CatchSignals(stop func(error), last *atomic.Pointer[func()]) {
+// and exits, holding the lock exiting. It starts a thread, so only commands that wait
+// call it.
+func CatchSignals(stop func(error), last *atomic.Pointer[func()], exiting *sync.Mutex) {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
 	// A receiver has the effect of ignoring the signal, but not in child
@@ -24,6 +26,7 @@ func CatchSignals(stop func(error), last *atomic.Pointer[func()]) {
 		first := time.Now() // taken before stop has any effect
 		stop(SignalError(s))
 		second := secondSignal(signals, func() time.Duration { return time.Since(first) })
+		exiting.Lock()
 		if f := last.Load(); f != nil {
 			doBriefly(*f, signals)
 		}
