@@ -31,6 +31,7 @@ func Files(configDir, extra string) []string {
 func (c *Config) Read(path string) error {
 	l := newLayer(tomlfile.Load(path))
 	l.mergeInto(c, map[string]Value{})
+	c.TUI.Problems = append(c.TUI.Problems, l.values.TUI.Problems...)
 	for _, p := range l.problems {
 		if !p.deferred {
 			return p.usage()

@@ -25,9 +25,13 @@ type TUI struct {
 	Clipboard bool `toml:"clipboard" default:"false"`
 	// Keys replaces the keys of commands.
 	Keys map[string][]string `toml:"keys"`
+
+	// Problems are the invalid values in this table. They stop only the TUI.
+	Problems []error `toml:"-"`
 }
 
 func (t *TUI) check(c checker) {
+	before := len(c.layer.problems)
 	c.enum("theme", &t.Theme, "auto", "dark", "light", "ansi")
 	// Commands are added one at a time, so that a problem is reported at its line.
 	valid := map[string][]string{}
@@ -38,5 +42,9 @@ func (t *TUI) check(c checker) {
 			checker{c.layer, c.key.Child("keys"), written}.fail(name, cmp.Or(errors.Unwrap(err), err))
 			delete(valid, name)
 		}
+	}
+	for _, p := range c.layer.problems[before:] {
+		p.deferred = true
+		t.Problems = append(t.Problems, p.usage())
 	}
 }

@@ -22,6 +22,9 @@ func (c *checkup) examineConfig(context.Context) {
 			f.advise("correct the file; ace help config lists the keys")
 		}
 	}
+	for _, err := range c.Config().TUI.Problems {
+		c.failed(severityWarning, "config", err).advise("correct the file; until then, ace tui does not start")
+	}
 	for _, path := range []string{"/etc/ace/config.toml", filepath.Join(c.ConfigDir(), "ace", "config.toml"), c.Options.ConfigFile} {
 		info, err := os.Stat(path)
 		if path != "" && err == nil && info.Mode().Perm()&0o022 != 0 {

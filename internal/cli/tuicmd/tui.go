@@ -89,6 +89,9 @@ func (o options) open(ctx context.Context, a *command.Invocation) error {
 
 func (o options) settings(a *command.Invocation) (tui.Options, error) {
 	conf := a.Config().TUI
+	if len(conf.Problems) > 0 {
+		return tui.Options{}, conf.Problems[0]
+	}
 	name, err := userinput.Enum("--theme", cmp.Or(o.theme, conf.Theme, "auto"), theme.Names...)
 	linear := conf.Linear || needsLinear(a.IO)
 	return tui.Options{

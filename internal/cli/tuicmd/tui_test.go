@@ -39,6 +39,24 @@ func TestUsageErrors(t *testing.T) {
 	}
 }
 
+func TestInvalidSettingsStopOnlyTheTUI(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewStage(t)
+	s.Must("init", "--yes")
+	for config, want := range map[string]string{
+		"[tui.keys]\narchiv = ['e']":                 "c.toml:2: tui.keys.archiv",
+		"[tui.keys]\narchive = ['w']\ntrash = ['w']": "c.toml:3: tui.keys.trash",
+		"[tui]\ntheme = 'pink'":                      "c.toml:2: tui.theme",
+	} {
+		s.Env["ACE_CONFIG"] = s.Write("c.toml", config)
+		s.Must("status")
+		s.Says(apperr.ExitUsage, want, "tui")
+		s.Says(apperr.ExitUsage, want, "config", "check")
+		s.Says(apperr.ExitLocal, want, "doctor")
+	}
+	s.Says(apperr.ExitUsage, "is not a command", "config", "set", "tui.keys.archiv", "e")
+}
+
 func TestWhatSelectsLinearMode(t *testing.T) {
 	t.Parallel()
 	for variables, want := range map[string]bool{
