@@ -76,16 +76,16 @@ func (c *checkup) examineClock(date, before, after int64) {
 
 // examineAtRelay checks the registration and then the published documents.
 func (c *checkup) examineAtRelay(ctx context.Context) {
+	if c.keysReplaced(ctx) {
+		c.reportReplacedKeys()
+		return
+	}
 	withdrawn, err := c.session.Endpoint().Withdrawn(ctx)
 	if err != nil || withdrawn {
 		return // examinePublished has reported this
 	}
 	registered, err := c.session.Endpoint().Registered(ctx)
 	switch {
-	case !registered && c.session.Endpoint().KeysReplaced(ctx):
-		c.add(severityProblem, "registration", "The keys of this identity were replaced on another machine, so the relay refuses this copy.").
-			advise("if that was you, use that machine; if not, run: %s", c.ace("identity recover --next-root FILE"))
-		return
 	case err != nil:
 		c.failed(severityProblem, "registration", err)
 		return
