@@ -32,6 +32,9 @@ type Config struct {
 	// is empty, operations that need a home relay fail. To change it, see
 	// [Endpoint.PlanMove].
 	Relay string
+	// TemporaryRelay says that Relay replaces the home relay only for this endpoint.
+	// Publishing there is then not a move, and contacts are not told.
+	TemporaryRelay bool
 
 	Profiles []*profile.Manifest // profiles to enable in addition to core; listed in the descriptor
 	// Rules are the rules of third-party profiles. The rules of an official

@@ -16,6 +16,9 @@ import (
 // An identity moves when it publishes at another Config.Relay. Peers keep using the
 // descriptor that they hold (04#caching), so upkeep sends each contact a request,
 // which carries the new one. Until then packets arrive at the former relay.
+//
+// With Config.TemporaryRelay a move begins but does not finish. It ends without an
+// announcement when the identity publishes at its home relay again.
 const (
 	// announceSeconds is how long upkeep tries to tell a contact. After that, the
 	// permits on both sides have expired.
@@ -127,20 +130,39 @@ func (p *publication) beginMove(tx *store.Tx, old *descriptor.PublishedAgent) er
 // contacts told, so that they never switch to a relay that has refused the identity.
 func (p *publication) finishMove(tx *store.Tx) error {
 	m, err := tx.Move()
-	if err != nil || m.Leaving == "" {
+	if err != nil || m.Leaving == "" || p.config.TemporaryRelay {
 		return err
 	}
-	left := m.Leaving
-	if m.Leaving = ""; left == p.config.Relay {
+	left := slices.DeleteFunc(slices.Compact([]string{m.Disclosed, m.Leaving}), func(url string) bool { return url == "" || url == p.config.Relay })
+	if m.Leaving, m.Disclosed = "", ""; len(left) == 0 {
 		return tx.SetMove(m)
 	}
-	m.At = p.now
-	m.Former = append(p.formerRelays(m, p.now), store.FormerRelay{URL: left, Until: p.now + formerRelaySeconds})
+	m.At, m.Former = p.now, p.formerRelays(m, p.now)
+	for _, url := range left {
+		m.Former = slices.DeleteFunc(m.Former, func(f store.FormerRelay) bool { return f.URL == url })
+		m.Former = append(m.Former, store.FormerRelay{URL: url, Until: p.now + formerRelaySeconds})
+	}
 	m.Former = m.Former[max(0, len(m.Former)-maxFormerRelays):]
 	if err := tx.SetMove(m); err != nil {
 		return err
 	}
 	return tx.SetDescriptorDue(p.now + announceSeconds)
+}
+
+// noteDisclosure is called before the descriptor goes to a peer. A peer that learns a
+// temporary relay in this way keeps using it, so the return must be announced.
+func (e *Endpoint) noteDisclosure(ctx context.Context) error {
+	if !e.config.TemporaryRelay {
+		return nil
+	}
+	return e.store.Update(ctx, func(tx *store.Tx) error {
+		m, err := tx.Move()
+		if err != nil || m.Leaving == "" || m.Disclosed == e.config.Relay {
+			return err
+		}
+		m.Disclosed = e.config.Relay
+		return tx.SetMove(m)
+	})
 }
 
 // formerRelays returns the relays other than the home relay at which packets may wait.
@@ -168,6 +190,16 @@ func (e *Endpoint) readMove(tx *store.Tx, s *Status, now int64) error {
 	m, err := tx.Move()
 	if err != nil || s.Withdrawn {
 		return err
+	}
+	if e.config.TemporaryRelay {
+		known, err := knownRelay(tx, m)
+		if err != nil {
+			return err
+		}
+		if known != "" && known != s.Relay {
+			s.KnownAt = known
+			s.add("%s is only a temporary relay, and your contacts know you at %s. To stay here, run ace identity move %[1]s", s.Relay, known)
+		}
 	}
 	for _, former := range e.formerRelays(m, now) {
 		if former.FailedAt != 0 {

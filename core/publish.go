@@ -495,6 +495,12 @@ func (p *publication) confirm(ctx context.Context, kind store.DocumentKind, issu
 		if err != nil || own.IssuedAt != issuedAt {
 			return err
 		}
+		// The descriptor may have been published while the relay was temporary.
+		if kind == store.OwnDescriptor {
+			if err := p.finishMove(tx); err != nil {
+				return err
+			}
+		}
 		// A card record that the relay lost is still marked as published; see
 		// markRelayStateLost.
 		if taken := kind == store.OwnCard && p.done.Card; own.Relay == p.config.Relay && !taken {
@@ -502,11 +508,6 @@ func (p *publication) confirm(ctx context.Context, kind store.DocumentKind, issu
 		}
 		if err := tx.AddAudit(store.Audit{At: p.now, Event: publications[kind], Relay: p.config.Relay}); err != nil {
 			return err
-		}
-		if kind == store.OwnDescriptor {
-			if err := p.finishMove(tx); err != nil {
-				return err
-			}
 		}
 		own.Relay = p.config.Relay
 		return tx.SetOwn(kind, own)
@@ -526,11 +527,13 @@ func (e *Endpoint) ensurePublished(ctx context.Context, now int64) error {
 		upToDate = err == nil && agent.Usable(now, e.config.Identity.State())
 		return err
 	})
-	if err != nil || upToDate {
+	if err == nil && !upToDate {
+		_, err = e.Publish(ctx, PublishOptions{Unasked: true})
+	}
+	if err != nil {
 		return err
 	}
-	_, err = e.Publish(ctx, PublishOptions{Unasked: true})
-	return err
+	return e.noteDisclosure(ctx)
 }
 
 func remoteError(err error) string {

@@ -49,6 +49,7 @@ type Status struct {
 	Withdrawn         bool     // the owner has unregistered the identity
 	UnconfirmedBlocks int      // blocks and unblocks that the relay has not confirmed
 	Untold            int      // contacts that have not been told of a move to another relay
+	KnownAt           string   // with Config.TemporaryRelay, the other relay at which contacts know the identity
 	Undrained         []string // former relays that may hold packets, but whose last fetch failed
 	Warnings          []string
 }

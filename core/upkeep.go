@@ -189,6 +189,9 @@ func (e *Endpoint) refreshIfDue(ctx context.Context, peer string) (due bool, err
 // refreshPermit sends an admitted peer a request with a fresh permit.
 func (e *Endpoint) refreshPermit(ctx context.Context, aceID string, now int64) error {
 	request, err := e.contactRequest(ctx, aceID, now)
+	if err == nil {
+		err = e.noteDisclosure(ctx)
+	}
 	if err != nil {
 		return err
 	}

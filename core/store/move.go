@@ -9,8 +9,10 @@ import (
 // Move records changes of the identity's home relay. The zero value means none.
 type Move struct {
 	// Leaving is the relay that peers know, from when a descriptor for another relay
-	// is signed until a relay accepts a descriptor.
+	// is signed until a home relay accepts a descriptor.
 	Leaving string `json:"leaving,omitempty"`
+	// Disclosed is a temporary relay that some peers may have learned since then.
+	Disclosed string `json:"disclosed,omitempty"`
 	// At is when the home relay last changed.
 	At int64 `json:"at,omitempty"`
 	// Former lists the relays at which packets may still wait, oldest first.

@@ -49,7 +49,7 @@ func (s *Session) PlanMove(ctx context.Context, relay string, handle *string) (m
 		return m, err
 	}
 	if given := a.Options.Relay; given != "" && m.current != m.To {
-		a.Warn("--relay or ACE_RELAY selects %s; remove it after the move, or the identity moves back", given)
+		a.Warn("--relay or ACE_RELAY selects %s; remove it after the move, or commands keep using that relay", given)
 	}
 	moved := m.before
 	if handle != nil {
@@ -59,6 +59,7 @@ func (s *Session) PlanMove(ctx context.Context, relay string, handle *string) (m
 	if err := config.CheckHandleRelay(m.Handle, m.To); err != nil {
 		return m, apperr.Hintf(err, "to move without a handle, pass --no-handle")
 	}
+	s.movingTo = m.To
 	if err := s.useRelay(ctx, &moved, m.To); err != nil {
 		return m, err
 	}

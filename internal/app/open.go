@@ -169,6 +169,7 @@ func (s *Session) load(ctx context.Context, id *Identity, keys *keystore.Unlocke
 	}
 	c.Identity, c.VaultKey, c.Heard = keys.Identity, keys.Vault, s.reportAlive
 	c.Mesh = s.meshHooks()
+	c.TemporaryRelay = c.Relay != s.movingTo && a.isTemporary(id, c.Relay)
 	if previous := s.Endpoint(); previous != nil {
 		c.ListensSince = previous.ListensSince()
 	}

@@ -15,9 +15,21 @@ func (a *App) Loopback(id *Identity) bool { return id.Settings.Dev || a.Options.
 
 // HomeRelay returns the URL of an identity's home relay for this call, "" when
 // it has none.
-func (a *App) HomeRelay(id *Identity) (string, error) {
+func (a *App) HomeRelay(id *Identity) (string, error) { return a.homeRelay(id, a.Options.Relay) }
+
+// isTemporary reports whether url is the identity's relay only because of
+// Options.Relay. Such a relay does not move the identity.
+func (a *App) isTemporary(id *Identity, url string) bool {
+	if a.Options.Relay == "" {
+		return false
+	}
+	stored, _ := a.homeRelay(id, "") // "" if it is unusable
+	return url != stored
+}
+
+// homeRelay returns the URL of given, or of the stored relay if given is "".
+func (a *App) homeRelay(id *Identity, given string) (string, error) {
 	s := id.Settings
-	given := a.Options.Relay
 	if given == "" {
 		given = a.Config().Identities[id.Name].Relay
 	}

@@ -13,10 +13,11 @@ import (
 // for concurrent use. It stays valid when [Session.Run] replaces the endpoint after
 // a change of keys or settings.
 type Session struct {
-	app     *App
-	Policy  atomic.Pointer[sessionPolicy]
-	onAlive atomic.Pointer[func()]    // RunOptions.OnAlive of the current Run
-	mesh    atomic.Pointer[mesh.Node] // the node that Run has started, or nil
+	app      *App
+	Policy   atomic.Pointer[sessionPolicy]
+	onAlive  atomic.Pointer[func()]    // RunOptions.OnAlive of the current Run
+	mesh     atomic.Pointer[mesh.Node] // the node that Run has started, or nil
+	movingTo string                    // the relay of [Session.PlanMove], which is not stored yet
 
 	mu      sync.Mutex
 	current opened

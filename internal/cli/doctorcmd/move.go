@@ -7,8 +7,12 @@ import (
 
 // examineMove reports what is unfinished after a change of the home relay.
 func (c *checkup) examineMove(st core.Status) {
-	if st.DescriptorAt != "" && st.DescriptorAt != st.Relay && !st.Withdrawn {
-		c.add(severityProblem, "move", "Your relay is now %s, but peers still know you at %s.", st.Relay, st.DescriptorAt).
+	switch {
+	case st.KnownAt != "":
+		c.add(severityWarning, "move", "--relay or ACE_RELAY selects %s, but your contacts know you at %s.", st.Relay, st.KnownAt).
+			advise("remove that setting, or move: %s", c.ace("identity move %s", st.Relay))
+	case st.DescriptorAt != "" && st.DescriptorAt != st.Relay && !st.Withdrawn:
+		c.add(severityProblem, "move", "Your relay is %s, but the descriptor was last published at %s.", st.Relay, st.DescriptorAt).
 			command(c.ace("maintain"))
 	}
 	if st.Untold > 0 {

@@ -108,6 +108,60 @@ func TestRelayChangedInTheConfiguration(t *testing.T) {
 	p.Says(apperr.ExitOK, next, "--as", "alice", "send", p.Bob, "hello", "--jq", ".relay")
 }
 
+func TestRelayOverrideDoesNotMove(t *testing.T) {
+	t.Parallel()
+	p, old, next, _ := twoRelays(t)
+	aliceSendsTo := func(relay string) {
+		t.Helper()
+		p.Must("--as", "alice", "pull")
+		p.Says(apperr.ExitOK, relay, "--as", "alice", "send", p.Bob, "hello", "--jq", ".relay")
+	}
+	p.Must("--as", "bob", "--relay", next, "maintain")
+	p.Must("--as", "bob", "--relay", next, "pull")
+	aliceSendsTo(old)
+	if out := p.Must("--as", "bob", "maintain"); strings.Contains(out, "permit") {
+		t.Errorf("the return was announced: %s", out)
+	}
+	p.Says(apperr.ExitOK, "[]", "--as", "bob", "status", "--jq", ".warnings")
+
+	// A container changes only its environment, and then follows the advice.
+	p.Env["ACE_RELAY"] = next
+	p.Must("--as", "bob", "maintain")
+	p.Says(apperr.ExitOK, "identity move "+next, "--as", "bob", "status")
+	p.Says(apperr.ExitLocal, "identity move "+next, "--as", "bob", "doctor", "--offline")
+	delete(p.Env, "ACE_RELAY")
+	aliceSendsTo(old)
+	p.Says(apperr.ExitOK, "told 1 contact\nfetched 2 messages", "--as", "bob", "--relay", next, "identity", "move", next, "--yes")
+	p.Says(apperr.ExitOK, "[]", "--as", "bob", "--relay", next, "status", "--jq", ".warnings")
+	aliceSendsTo(next)
+}
+
+// A permit refresh carries the descriptor, so the contact switches to the other relay.
+func TestReturnFromADisclosedOverride(t *testing.T) {
+	t.Parallel()
+	for name, refresh := range map[string]func(p *clitest.Pair) []string{
+		"by command": func(p *clitest.Pair) []string {
+			return []string{"permit", "renew", p.Must("identity", "show", "alice", "--jq", ".ace_id")}
+		},
+		"by upkeep": func(p *clitest.Pair) []string {
+			p.Must("--as", "bob", "identity", "delegate", "--no-publish")
+			return []string{"maintain"}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p, old, next, _ := twoRelays(t)
+			p.Must(append([]string{"--as", "bob", "--relay", next}, refresh(p)...)...)
+			p.Must("--as", "alice", "pull")
+			p.Says(apperr.ExitOK, next, "--as", "alice", "send", p.Bob, "hello", "--jq", ".relay")
+			p.Must("--as", "bob", "maintain")
+			p.Says(apperr.ExitOK, "1 message", "--as", "bob", "pull")
+			p.Must("--as", "alice", "pull")
+			p.Says(apperr.ExitOK, old, "--as", "alice", "send", p.Bob, "again", "--jq", ".relay")
+		})
+	}
+}
+
 func TestMoveWhileListening(t *testing.T) {
 	t.Parallel()
 	p, _, next, _ := twoRelays(t)
