@@ -135,6 +135,15 @@ var relayHints = map[fault.Code]string{
 
 const keysReplaced = "your keys were replaced on another machine. If that was you, use that machine. If not, run ace identity recover"
 
+// holderHint returns the next step if another process holds a lock.
+func holderHint(h fault.Holder) string {
+	switch h.Command {
+	case "ace tui", "ace inbox", "ace inbox list", "ace mcp": // these receive only if no other process does
+		return fmt.Sprintf("%s is receiving for this identity; quit it (pid %d) and try again. It can run together with ace listen if you start the listener first", h.Command, h.PID)
+	}
+	return fmt.Sprintf("wait for that process, or stop it: kill %d", h.PID)
+}
+
 // HintFor returns the most specific next step for an error: its own hint, the hint
 // for its cause, or the advice for the remote or local code.
 func HintFor(err error, r Report) string {
@@ -156,7 +165,7 @@ func HintFor(err error, r Report) string {
 		return "correct the JSON; if you did not write it, get a complete copy"
 	}
 	if r.Holder != nil && r.Holder.PID > 0 {
-		return fmt.Sprintf("wait for that process, or stop it: kill %d", r.Holder.PID)
+		return holderHint(*r.Holder)
 	}
 	if r.Exit == ExitUsage {
 		return "" // the message already names the mistake

@@ -29,10 +29,12 @@ queued messages, and runs ace maintain at startup and at least once an hour.
 Messages are saved before they are printed. If a sender's relay is unreachable,
 its receipts are delayed; other messages still arrive.
 
-Only one process can receive for an identity; a second one exits with 31. All
-other commands work while the listener runs. It applies changes to the identity
-and to configured rules within a few seconds (see ace help config). Changed
-identity settings take effect after running handlers finish.
+Only one process can receive for an identity; a second one exits with 31. Start
+the listener before ace tui, ace inbox --follow or ace mcp, which otherwise
+receive themselves. All other commands work while the listener runs. It applies
+changes to the identity and to configured rules within a few seconds (see
+ace help config). Changed identity settings take effect after running handlers
+finish.
 
 If [mesh] has addresses or custody is enabled, the listener also runs the mesh
 node (see ace mesh serve) and keeps running while the relay is unreachable.
