@@ -96,6 +96,8 @@ func (u user) checkSecret(info fs.FileInfo, path string) error {
 	uid, _ := owner(info)
 	switch perm := info.Mode().Perm(); {
 	case onReadOnlyMount(path):
+		// Neither owner nor mode identifies a mounted secret: Kubernetes defaults to
+		// 0644, and Docker Compose keeps the owner and mode of the host's file.
 		return nil
 	case uid != rootUID || u.uid == rootUID:
 		return err
