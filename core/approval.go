@@ -82,3 +82,19 @@ func (e *Endpoint) decide(ctx context.Context, messageID string, decide func(con
 	}
 	return e.viewOutgoing(ctx, entry)
 }
+
+// AbandonAsAgent is [Endpoint.Abandon] for a caller that may not decide for the owner.
+// A message awaiting approval is rejected with the reason withdrawn_by_agent.
+//
+// Code: invalid_argument for an unknown message.
+func (e *Endpoint) AbandonAsAgent(ctx context.Context, messageID string) (Outgoing, error) {
+	now, err := e.now()
+	if err != nil {
+		return Outgoing{}, err
+	}
+	entry, err := e.node.AbandonAsAgent(ctx, messageID, now)
+	if err != nil {
+		return Outgoing{}, err
+	}
+	return e.viewOutgoing(ctx, entry)
+}

@@ -241,7 +241,7 @@ func (t *tracer) addOutgoing(e store.OutboxEntry) error {
 // rejectedLocally reports whether an entry was rejected locally while awaiting
 // approval, and so was never sent.
 func rejectedLocally(e store.OutboxEntry) bool {
-	return e.Reason == delivery.ReasonDenied || e.Reason == delivery.ReasonApprovalExpired
+	return e.Reason == delivery.ReasonDenied || e.Reason == delivery.ReasonApprovalExpired || e.Reason == delivery.ReasonWithdrawn
 }
 
 // addAudits adds audit events, including those of packets that have no other

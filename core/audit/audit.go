@@ -30,10 +30,11 @@ const (
 	QuarantineReleased  Event = "quarantine.released"
 	QuarantineDropped   Event = "quarantine.dropped"
 
-	ApprovalHeld    Event = "approval.held"
-	ApprovalGranted Event = "approval.granted"
-	ApprovalDenied  Event = "approval.denied"
-	ApprovalExpired Event = "approval.expired"
+	ApprovalHeld      Event = "approval.held"
+	ApprovalGranted   Event = "approval.granted"
+	ApprovalDenied    Event = "approval.denied"
+	ApprovalExpired   Event = "approval.expired"
+	ApprovalWithdrawn Event = "approval.withdrawn"
 
 	ReceiptUnsent        Event = "receipt.unsent"
 	ReceiptUnknownPrekey Event = "receipt.unknown_prekey"
@@ -109,6 +110,7 @@ func Events() []Described {
 		{ApprovalGranted, "You approved a message that was held."},
 		{ApprovalDenied, "You denied or cancelled a message that was held."},
 		{ApprovalExpired, "A message that was held was rejected because you did not decide in time."},
+		{ApprovalWithdrawn, "An agent withdrew a message that was held, before you decided."},
 		{ReceiptUnsent, "No receipt can be sent for an accepted or refused message; the code gives the reason."},
 		{ReceiptUnknownPrekey, "A receipt said that the prekey of an attempt is not known any more, so the next attempt uses the published one."},
 		{PinAdopted, "The key event log of a peer was pinned for the first time."},

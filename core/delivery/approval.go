@@ -20,7 +20,7 @@ import (
 // those of [Node.Enqueue], with which it stays held.
 func (n *Node) Approve(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, err error) {
 	err = n.decide(ctx, messageID, func(tx *store.Tx, e *store.OutboxEntry) error {
-		if e.HeldAt > 0 && !e.Abandoned && e.Reason != ReasonDenied && e.Reason != ReasonApprovalExpired && e.State != store.PendingApproval {
+		if e.HeldAt > 0 && !e.Abandoned && e.Reason != ReasonDenied && e.Reason != ReasonApprovalExpired && e.Reason != ReasonWithdrawn && e.State != store.PendingApproval {
 			entry = *e
 			return nil
 		}
@@ -62,6 +62,22 @@ func (n *Node) Deny(ctx context.Context, messageID string, now int64) (entry sto
 		}
 		entry = *e
 		return nil
+	})
+	return entry, err
+}
+
+// AbandonAsAgent is [Node.Abandon] for a caller that may not decide for the owner. A
+// held message is rejected with [ReasonWithdrawn].
+func (n *Node) AbandonAsAgent(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, err error) {
+	err = n.decide(ctx, messageID, func(tx *store.Tx, e *store.OutboxEntry) (err error) {
+		if AsOf(*e, now).State == store.PendingApproval {
+			e.State, e.SettledAt, e.Reason = store.Rejected, now, ReasonWithdrawn
+			err = noteMessage(tx, audit.ApprovalWithdrawn, e.Peer, e.MessageID, now)
+		} else {
+			abandon(e, now)
+		}
+		entry = *e
+		return err
 	})
 	return entry, err
 }

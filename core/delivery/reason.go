@@ -11,14 +11,15 @@ import (
 // The reasons of this host in an Outbox entry. They are no codes of the protocol,
 // and no peer ever sees them.
 const (
-	ReasonNoIdentity      = "identity_unusable" // no signing key is in force: the message waits
-	ReasonBlocked         = "peer_blocked"      // by the owner: the message waits
-	ReasonNoPermit        = "permit_missing"    // no valid one is held: the message waits
-	ReasonClock           = "clock_refused"     // its relay and ours refuse what is signed by it: the message waits
-	ReasonDenied          = "denied_by_owner"   // who was asked: the message is rejected
-	ReasonApprovalExpired = "approval_expired"  // nobody decided in time: the message is rejected
-	ReasonRevoked         = "contact_revoked"   // by the owner: the message is abandoned
-	ReasonRevokedByPeer   = "revoked_by_peer"   // the peer ended the contact: the message is abandoned
+	ReasonNoIdentity      = "identity_unusable"  // no signing key is in force: the message waits
+	ReasonBlocked         = "peer_blocked"       // by the owner: the message waits
+	ReasonNoPermit        = "permit_missing"     // no valid one is held: the message waits
+	ReasonClock           = "clock_refused"      // its relay and ours refuse what is signed by it: the message waits
+	ReasonDenied          = "denied_by_owner"    // who was asked: the message is rejected
+	ReasonApprovalExpired = "approval_expired"   // nobody decided in time: the message is rejected
+	ReasonWithdrawn       = "withdrawn_by_agent" // before the owner decided: the message is rejected
+	ReasonRevoked         = "contact_revoked"    // by the owner: the message is abandoned
+	ReasonRevokedByPeer   = "revoked_by_peer"    // the peer ended the contact: the message is abandoned
 )
 
 // checkSender asks again, before anything leaves, what may have changed since the

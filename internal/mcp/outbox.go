@@ -163,5 +163,5 @@ func (c *call) abandon(ctx context.Context) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	return c.outgoingResult(c.endpoint.Abandon(ctx, out.MessageID))
+	return c.outgoingResult(c.endpoint.AbandonAsAgent(ctx, out.MessageID))
 }

@@ -86,7 +86,7 @@ func runExplain(a *command.Invocation, args []string) error {
 // unchanged.
 func codeOfReason(reason string) fault.Code {
 	switch reason {
-	case apperr.ReasonDeniedByPolicy, delivery.ReasonDenied, delivery.ReasonApprovalExpired, delivery.ReasonBlocked, delivery.ReasonNoPermit:
+	case apperr.ReasonDeniedByPolicy, delivery.ReasonDenied, delivery.ReasonApprovalExpired, delivery.ReasonWithdrawn, delivery.ReasonBlocked, delivery.ReasonNoPermit:
 		return fault.NotPermitted
 	case delivery.ReasonRevoked, delivery.ReasonRevokedByPeer:
 		return fault.Expired

@@ -91,6 +91,33 @@ func TestPolicyApplies(t *testing.T) {
 	alice.refused("ace_send", textTo(p.Bob, "refused"), "not_permitted", "tell the owner")
 }
 
+func TestAgentWithdrawsAHeldMessage(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewPair(t)
+	alice := stdioAgent(p, "alice", "--config", p.Write("policy.toml", askForText))
+	id := alice.call("ace_send", textTo(p.Bob, "held"), "state", "pending_approval").at("messageId")
+	for range 2 {
+		alice.call("ace_outbox", object{"action": "abandon", "messageId": id}, "state", "rejected", "reason", "withdrawn_by_agent")
+	}
+	p.Says(apperr.ExitOK, `["held","withdrawn_by_agent"]`, "--as", "alice", "trace", id, "--jq", "[.events[].event]")
+	p.Says(apperr.ExitOK, "withdrawn by an agent", "--as", "alice", "trace", id)
+	p.Says(apperr.ExitOK, `["approval.held","approval.withdrawn"]`, "--as", "alice", "audit", "--jq", `[.[].event | select(startswith("approval"))] | sort`)
+	for _, decision := range []string{"approve", "deny"} {
+		if r := p.Try("--as", "alice", "outbox", decision, id, "--yes"); !strings.Contains(r.Err, "is not waiting for approval") {
+			t.Errorf("%s: %+v", decision, r)
+		}
+	}
+}
+
+func TestListenerNamesTheServerThatReceives(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewPair(t)
+	bob := stdioAgent(p, "bob")
+	p.Send("hello")
+	bob.until(p, "ace_identity", nil, "unread", "1") // the server holds the receive lock
+	p.Says(apperr.ExitHeld, "ace mcp is receiving for this identity; quit it (pid ", "--as", "bob", "listen")
+}
+
 // No message is queued under a policy that the owner has replaced, even if the
 // replacement has a mistake.
 func TestChangedPolicyAppliesToTheNextSend(t *testing.T) {

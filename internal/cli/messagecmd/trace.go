@@ -158,6 +158,8 @@ func (e traceEvent) sentence(p *view.Page) string {
 		return "denied by you; it never left this machine"
 	case delivery.ReasonApprovalExpired:
 		return "not approved in time; it never left this machine"
+	case delivery.ReasonWithdrawn:
+		return "withdrawn by an agent before you decided; it never left this machine"
 	case core.TraceOmitted:
 		return view.Count(*e.Count, "attempt") + " omitted"
 	case core.StateDelivered:
