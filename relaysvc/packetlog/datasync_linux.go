@@ -5,8 +5,8 @@ import (
 	"syscall"
 )
 
-// datasync leaves the times of the file alone: as durable as a whole sync, and
-// half the wait.
+// datasync skips the file's timestamps. It is as durable as fsync and takes half
+// as long.
 func datasync(f *os.File) error {
 	for {
 		err := syscall.Fdatasync(int(f.Fd()))

@@ -5,17 +5,17 @@ import (
 	"hash/crc32"
 )
 
-// groupMark begins every group. No packet has its first byte, which is in no
-// UTF-8 text.
+// groupMark starts every group. Its first byte is invalid in UTF-8, so no packet
+// contains it.
 const groupMark = "\xffgrp"
 
-// The header of a group: the mark, the checksum of all that follows of the
-// header and of the frames, the place of the header, the bytes of the bodies,
-// those of the frames, the number of bodies, and four bytes for later.
+// A group's header has the mark, a checksum of the rest of the header and the
+// frames, the header's place, the sizes of the bodies and of the frames, the
+// number of bodies, and four reserved bytes.
 const groupHeaderSize = 32
 
-// frameSize is that of a frame: the length of the body, the checksum of it and
-// of what the store said, and the length of that.
+// frameSize is the size of a frame: the body's length, the checksum of body and
+// metadata, and the metadata's length.
 const frameSize = 10
 
 // keptGroup bounds the memory that a batch keeps between groups.
@@ -24,7 +24,7 @@ const keptGroup = 1 << 20
 // castagnoli builds its table on first use, so that other commands start faster.
 func castagnoli() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) }
 
-// Batch is a group that is being put together.
+// Batch is a group under construction.
 type Batch struct {
 	start  int64 // place of its header
 	count  int
@@ -42,8 +42,8 @@ func (l *Log) Begin(b *Batch) {
 	b.frames = b.frames[:0]
 }
 
-// next returns the place of the next group: in the last segment unless that is
-// long enough, or shorter than it was. What it has lost stays missing.
+// next returns the place of the next group. It starts a new segment if the last
+// one is full or has been truncated, so lost places are never reused.
 func (l *Log) next() int64 {
 	s := l.last()
 	if s == nil || l.end-s.start >= l.options.SegmentSize || l.end > s.start+s.size.Load() {
@@ -52,14 +52,13 @@ func (l *Log) next() int64 {
 	return max(l.end, s.start+int64(segmentHeaderSize))
 }
 
-// Add adds a body and what the store says of it, which comes right after it,
-// and returns the place that the body will have.
-func (b *Batch) Add(said, body []byte) (place int64) {
+// Add appends a body, followed by its metadata, and returns the body's place.
+func (b *Batch) Add(metadata, body []byte) (place int64) {
 	place = b.Next()
-	b.data = append(append(b.data, body...), said...)
+	b.data = append(append(b.data, body...), metadata...)
 	b.frames = binary.BigEndian.AppendUint32(b.frames, uint32(len(body)))
 	b.frames = binary.BigEndian.AppendUint32(b.frames, crc32.Checksum(b.data[place-b.start:], castagnoli()))
-	b.frames = binary.BigEndian.AppendUint16(b.frames, uint16(len(said)))
+	b.frames = binary.BigEndian.AppendUint16(b.frames, uint16(len(metadata)))
 	b.count++
 	return place
 }
@@ -73,9 +72,8 @@ func (b *Batch) Len() int { return b.count }
 // End returns the place after the group.
 func (b *Batch) End() int64 { return b.start + int64(len(b.data)+len(b.frames)) }
 
-// Write writes a group that has bodies, over any that was written but not
-// accepted. It need not have reached the disk. Errors: ErrFull,
-// storage_failed.
+// Write writes a non-empty group, over any that was written but not accepted. It
+// does not sync. Errors: ErrFull, storage_failed.
 func (l *Log) Write(b *Batch) error {
 	s := l.last()
 	if !l.belongs(b, s) {
@@ -95,15 +93,15 @@ func (l *Log) Write(b *Batch) error {
 	b.data = append(b.data, b.frames...)
 	err := l.writeAt(s, b.data, b.start)
 	b.data = b.data[:len(b.data)-len(b.frames)]
-	l.appended(s) // not earlier: a sync that began before the write would take the note away
+	l.appended(s) // after the write, or a concurrent sync could clear the mark too early
 	if err == nil {
 		s.size.Store(b.End() - s.start)
 	}
 	return err
 }
 
-// belongs reports whether a group that was begun last is to be in s, the last
-// segment or nil.
+// belongs reports whether the current group goes into s, the last segment, which
+// may be nil.
 func (l *Log) belongs(b *Batch, s *segment) bool {
 	return s != nil && b.start == max(l.end, s.start+int64(segmentHeaderSize))
 }
@@ -115,13 +113,12 @@ func checksum(header, frames []byte) uint32 {
 // Accept makes the group that was written last a part of the log.
 func (l *Log) Accept(b *Batch) { l.end = b.End() }
 
-// Withdraw takes the group back that was written last, or in part, and not
-// accepted: it must not be found by Recover, also not after a power cut. Code:
-// storage_failed.
+// Withdraw durably removes the last group, which was fully or partly written but
+// not accepted, so that Recover never finds it. Code: storage_failed.
 func (l *Log) Withdraw(b *Batch) error {
 	s := l.last()
 	if !l.belongs(b, s) {
-		return nil // its segment could not be made
+		return nil // its segment could not be created
 	}
 	a, err := s.apart()
 	if err != nil {

@@ -30,27 +30,26 @@ import (
 	"github.com/ace-toolkit/ace/internal/failpoint"
 )
 
-// SegmentSize is the length from which a segment is followed by another, in
-// bytes.
+// SegmentSize is the size in bytes at which a new segment starts.
 const SegmentSize = 64 << 20
 
-// ErrMissing is the error of a place that the log does not have.
+// ErrMissing reports a place that is not in the log.
 var ErrMissing = errors.New("the data is missing from the packet log")
 
-// ErrFull is the error of a write for which the disk has no room.
+// ErrFull reports a write that failed because the disk is full.
 var ErrFull = errors.New("the disk is full")
 
-// ErrSync is the error of a sync. What the files hold is then unknown, and a
-// second attempt may answer well for what was lost.
+// ErrSync reports a failed sync. The content of the files is then unknown, and a
+// retry may succeed although data was lost.
 var ErrSync = errors.New("syncing to disk failed")
 
-// ID tells the logs of different stores apart.
+// ID distinguishes the logs of different stores.
 type ID [16]byte
 
-// Kind is what is about to happen to a file.
+// Kind is a kind of file operation.
 type Kind string
 
-// The changes of files.
+// The file operations.
 const (
 	Write    Kind = "write"
 	Truncate Kind = "truncate"
@@ -58,7 +57,7 @@ const (
 	Delete   Kind = "delete"
 )
 
-// Change is about to happen to the file at Path.
+// Change is an operation that is about to be applied to the file at Path.
 type Change struct {
 	Kind   Kind
 	Path   string
@@ -67,13 +66,14 @@ type Change struct {
 	Size   int64 // of the file after Truncate
 }
 
-// Options are what a log may be opened with.
+// Options configure a log.
 type Options struct {
-	// Before is asked before each change. An error is what comes of it instead.
+	// Before is called before each change. If it fails, the change fails with its
+	// error.
 	Before func(Change) error
-	// ReadOnly is for a log of which nothing is to be changed.
+	// ReadOnly opens the log without changing anything.
 	ReadOnly bool
-	// SegmentSize is for tests that want many. Default: SegmentSize.
+	// SegmentSize lets tests use small segments. Default: SegmentSize.
 	SegmentSize int64
 }
 
@@ -91,17 +91,17 @@ type Log struct {
 	options Options
 
 	mu       sync.RWMutex
-	segments []*segment // by start; guarded by mu, as what follows
-	unsynced []*segment // something was appended since they were synced
+	segments []*segment // by start; mu guards this and the field below
+	unsynced []*segment // appended to since their last sync
 
-	end    int64        // where the next group may begin; of the goroutine that appends
-	synced atomic.Int64 // what is before it has reached the disk
+	end    int64        // end of the accepted groups; only the appending goroutine uses it
+	synced atomic.Int64 // everything before this place is durable
 	closed atomic.Bool
-	failed error // of a sync; of the goroutine that syncs
+	failed error // of a sync; only the syncing goroutine uses it
 }
 
-// Open opens the log of a store, of which a folder may hold several. It reads
-// nothing before [Log.Recover] is called. Code: storage_failed.
+// Open opens a store's log. A folder may hold several logs. No packets are read
+// until [Log.Recover] is called. Code: storage_failed.
 func Open(dir string, id ID, o Options) (*Log, error) {
 	if o.Before == nil {
 		o.Before = func(Change) error { return nil }
@@ -131,7 +131,7 @@ func Open(dir string, id ID, o Options) (*Log, error) {
 
 // Close closes the files.
 func (l *Log) Close() error {
-	l.closed.Store(true) // first: what is not found from here on may be there
+	l.closed.Store(true) // first, so that failing reads are not reported as ErrMissing
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var err error
@@ -142,12 +142,12 @@ func (l *Log) Close() error {
 	return failure(err)
 }
 
-// Synced returns the place before which everything has reached the disk.
+// Synced returns the place before which everything is durable.
 func (l *Log) Synced() int64 { return l.synced.Load() }
 
-// Sync returns when all groups that were accepted before end at or before
-// through have reached the disk. One that failed lets no other succeed: the
-// disk does not say again what it has lost. Code: storage_failed.
+// Sync makes the accepted groups up to through durable. After one failure, every
+// later Sync fails, because the kernel reports a lost write only once. Code:
+// storage_failed.
 func (l *Log) Sync(through int64) error {
 	if l.failed != nil {
 		return l.failed
@@ -192,8 +192,8 @@ func (l *Log) datasync(s *segment) error {
 	return nil
 }
 
-// ReadAt reads what the log has at a place. Errors: ErrMissing when it does not
-// have as much, else storage_failed.
+// ReadAt fills p from a place in the log. Errors: ErrMissing if the log does not
+// have that range, otherwise storage_failed.
 func (l *Log) ReadAt(p []byte, place int64) error {
 	err := ErrMissing
 	if s := l.holding(place); s != nil && place+int64(len(p)) <= s.start+s.size.Load() {
@@ -213,7 +213,7 @@ type Segment struct {
 	Last       bool // groups are appended to it
 }
 
-// Segments returns the parts, by their start.
+// Segments returns the segments in order.
 func (l *Log) Segments() []Segment {
 	all := l.all()
 	segments := make([]Segment, 0, len(all))
@@ -232,12 +232,11 @@ func (l *Log) SegmentOf(place int64) (start int64, ok bool) {
 	return s.start, true
 }
 
-// SegmentSize returns the length from which a segment is followed by another,
-// in bytes.
+// SegmentSize returns the size in bytes at which a new segment starts.
 func (l *Log) SegmentSize() int64 { return l.options.SegmentSize }
 
-// End returns the place after the groups that were accepted. It is for the
-// goroutine that appends.
+// End returns the place after the accepted groups. Only the appending goroutine
+// may call it.
 func (l *Log) End() int64 { return l.end }
 
 // Size returns the bytes of all files.
@@ -286,7 +285,7 @@ func (l *Log) last() *segment {
 	return l.segments[len(l.segments)-1]
 }
 
-// failure gives an error of a file its code.
+// failure gives a file error its code.
 func failure(err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		err = errors.Join(ErrFull, err)
@@ -303,5 +302,5 @@ func (l *Log) Paths() []string {
 	return paths
 }
 
-// closeAfter closes f when err, if any, has been met.
+// closeAfter closes f and joins any failure with err.
 func closeAfter(f *os.File, err error) error { return errors.Join(err, failure(f.Close())) }

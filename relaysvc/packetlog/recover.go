@@ -8,18 +8,18 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-// Record is a body of the log and what the store said of it.
+// Record is a packet in the log and its metadata.
 type Record struct {
 	Place, Size int64
-	Said        []byte // valid during the call
+	Said        []byte // the metadata; valid during the call
 }
 
-// Recover calls yield with every body from a place on, in order: that of a
-// group which the store is sure of, or of the log's end. The first group that
-// is not whole was being written when the power went, and nobody was answered
-// for it: it is cut off, with all that comes after. Afterwards the log ends
-// after the last whole group, and all of it has reached the disk.
-// It returns the bytes that were cut off. Code: storage_failed.
+// Recover calls yield with every packet from the place from, in order. from must
+// be a group boundary that the store knows to be synced, or the end of the log.
+//
+// The first incomplete group was being written during a power failure, so none
+// of its sends were accepted. Recover truncates the log there, syncs the rest
+// and returns the number of bytes dropped. Code: storage_failed.
 func (l *Log) Recover(from int64, yield func(Record) error) (dropped int64, err error) {
 	if err := l.checkReaches(from); err != nil {
 		return 0, err
@@ -40,16 +40,15 @@ func (l *Log) Recover(from int64, yield func(Record) error) (dropped int64, err 
 	}
 	for _, s := range l.all() {
 		if s.start+s.size.Load() >= from {
-			l.appended(s) // what a process wrote that was killed may not be there yet
+			l.appended(s) // a killed process may have left it unsynced
 		}
 	}
 	l.end = at
 	return dropped, l.Sync(at)
 }
 
-// checkReaches refuses a log that has something after a place, but nothing up
-// to it: a file in between is gone or short, and what is after it would be
-// taken for what no answer was given for.
+// checkReaches refuses a log with a gap at from, caused by a missing or short
+// file. Recovery would otherwise drop the accepted packets after the gap.
 func (l *Log) checkReaches(from int64) error {
 	for _, s := range l.all() {
 		switch {
@@ -62,8 +61,8 @@ func (l *Log) checkReaches(from int64) error {
 	return nil
 }
 
-// group yields what the group at a place has and returns where it ends, which
-// is that place when there is no whole one.
+// group yields the records of the group at a place and returns its end. It
+// returns at if there is no complete group.
 func (l *Log) group(at int64, yield func(Record) error) (next int64, err error) {
 	s := l.holding(at)
 	if s == nil {
@@ -107,25 +106,25 @@ func unlessMissing(err error) error {
 	return err
 }
 
-// parse returns the records of a group whose bodies begin at a place, and
-// whether each body is the one that was written.
+// parse returns the records of a group whose bodies start at place, and whether
+// all checksums match.
 func parse(bodies, frames []byte, place int64) (records []Record, whole bool) {
 	for len(frames) > 0 {
 		if len(frames) < frameSize {
 			return nil, false
 		}
-		size, sum, said := int64(binary.BigEndian.Uint32(frames)), binary.BigEndian.Uint32(frames[4:]), int64(binary.BigEndian.Uint16(frames[8:]))
+		size, sum, metaSize := int64(binary.BigEndian.Uint32(frames)), binary.BigEndian.Uint32(frames[4:]), int64(binary.BigEndian.Uint16(frames[8:]))
 		frames = frames[frameSize:]
-		if size+said > int64(len(bodies)) || crc32.Checksum(bodies[:size+said], castagnoli()) != sum {
+		if size+metaSize > int64(len(bodies)) || crc32.Checksum(bodies[:size+metaSize], castagnoli()) != sum {
 			return nil, false
 		}
-		records = append(records, Record{Place: place, Size: size, Said: bodies[size : size+said]})
-		bodies, place = bodies[size+said:], place+size+said
+		records = append(records, Record{Place: place, Size: size, Said: bodies[size : size+metaSize]})
+		bodies, place = bodies[size+metaSize:], place+size+metaSize
 	}
 	return records, len(bodies) == 0
 }
 
-// cutFrom removes what the log has from a place on.
+// cutFrom truncates the log at a place.
 func (l *Log) cutFrom(at int64) (dropped int64, err error) {
 	for _, s := range l.all() {
 		end := s.start + s.size.Load()
