@@ -108,11 +108,11 @@ const fullInboxAdvice = "if you use a handler, start or fix it; ace inbox list -
 func (c *checkup) examineRows(s store.Condition) {
 	switch {
 	case s.Unhandled >= capacity:
-		c.add(severityProblem, "inbox_full", "The inbox is full with %d unread messages, so no more are received.", s.Unhandled).advise(fullInboxAdvice)
+		c.add(severityProblem, "inbox_full", "The inbox is full with %d unhandled messages, so no more are received.", s.Unhandled).advise(fullInboxAdvice)
 	case s.Unhandled >= capacity*fullShare/100:
-		c.add(severityWarning, "inbox_full", "The inbox has %d unread messages. Receiving stops at %d.", s.Unhandled, capacity).advise(fullInboxAdvice)
+		c.add(severityWarning, "inbox_full", "The inbox has %d unhandled messages. Receiving stops at %d.", s.Unhandled, capacity).advise(fullInboxAdvice)
 	default:
-		c.ok("inbox", "The inbox has %s.", view.Count(s.Unhandled, "unread message"))
+		c.ok("inbox", "The inbox has %s.", view.Count(s.Unhandled, "unhandled message"))
 	}
 	if s.Overdue > 0 {
 		c.add(severityWarning, "outbox_overdue", "The next attempt for %s is more than two hours overdue. Either ace listen and ace maintain are not running, or the peers' relays are unreachable.", messageCount(s.Overdue)).
