@@ -6,10 +6,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/testnet"
 )
 
 const startRelay = "docs/tutorial.md#1-start-a-relay"
@@ -43,7 +46,12 @@ func TestExamples(t *testing.T) {
 			for _, source := range sources {
 				blocks = append(blocks, shellBlocks(t, source)...)
 			}
-			for i, output := range runSession(t, blocks) {
+			var env []string
+			if slices.Contains(sources, "docs/mesh.md") {
+				// The page stops its relay, and no other test may then answer at that port.
+				env = append(env, "ACE_RELAY_LISTEN="+testnet.Reserve(t).String())
+			}
+			for i, output := range runSession(t, blocks, env...) {
 				t.Logf("%s printed:\n%s", blocks[i].position, output)
 				for _, want := range blocks[i].expect {
 					if !strings.Contains(output, want) {
@@ -72,7 +80,7 @@ func shellBlocks(t *testing.T, source string) []block {
 }
 
 // runSession runs blocks in one shell and returns the standard output of each.
-func runSession(t *testing.T, blocks []block) []string {
+func runSession(t *testing.T, blocks []block, extraEnv ...string) []string {
 	t.Helper()
 	home, env := newHome(t)
 	script := prologue
@@ -82,7 +90,7 @@ func runSession(t *testing.T, blocks []block) []string {
 	ctx, cancel := context.WithTimeout(t.Context(), sessionTimeout)
 	defer cancel()
 	shell := exec.CommandContext(ctx, "bash", "-c", script)
-	shell.Dir, shell.Env = home, env
+	shell.Dir, shell.Env = home, append(env, extraEnv...)
 	shell.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	shell.Cancel = func() error { return syscall.Kill(-shell.Process.Pid, syscall.SIGKILL) }
 	if stderr, err := shell.CombinedOutput(); err != nil {
