@@ -439,8 +439,8 @@ func TestNobodyWantsOutput(t *testing.T) {
 // freely or where a passphrase is.
 func TestEnvironment(t *testing.T) {
 	t.Parallel()
-	environ := append(os.Environ(), "ACE_PASSPHRASE=s", "ACE_PASSPHRASE_FILE=s", "ACE_NEXT_PASSPHRASE_COMMAND=s", "CREDENTIALS_DIRECTORY=s",
-		"ACE_THREAD_ID=stale", "ACE_HOME=kept")
+	environ := []string{"PATH=" + os.Getenv("PATH"), "ACE_PASSPHRASE=s", "ACE_PASSPHRASE_FILE=s", "ACE_NEXT_PASSPHRASE_COMMAND=s",
+		"CREDENTIALS_DIRECTORY=s", "ACE_THREAD_ID=stale", "ACE_HOME=kept"}
 	for thread, want := range map[string]string{"": "", "order-7": "order-7", "$(id)": "", "-rf": "", "a b": "", "\u202e": "", strings.Repeat("x", 129): ""} {
 		p := newPlace(t)
 		p.receive("a", thread, "$(hostile)")
