@@ -80,6 +80,17 @@ fail() {
 
 have() { command -v "$1" >/dev/null; }
 
+# use_memory_for_temporary_files sets TMPDIR to /dev/shm if that has 4 GiB free and
+# allows programs to run. It keeps a TMPDIR that the user has chosen.
+use_memory_for_temporary_files() {
+  [ "${TMPDIR:-/tmp}" = /tmp ] && [ -w /dev/shm ] || return 0
+  [ "$(df -Pk /dev/shm | awk 'NR == 2 { print $4 }')" -ge $((4 << 20)) ] || return 0
+  local probe
+  probe=$(mktemp /dev/shm/ace-ci.XXXXXX) || return 0
+  if echo '#!/bin/sh' >"$probe" && chmod +x "$probe" && "$probe" 2>/dev/null; then export TMPDIR=/dev/shm; fi
+  rm -f "$probe"
+}
+
 # apt_install PACKAGE... installs Debian packages. It fails unless CI=true, so that
 # it never changes a developer's machine.
 apt_install() {

@@ -14,6 +14,9 @@ var fullCost = failpoint.CheapKeys()
 
 // TestFullCost writes every kind of sealed file as the program does, and opens it.
 func TestFullCost(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the test has no concurrency for the race detector to check")
+	}
 	fullCost()
 	defer func() { fullCost = failpoint.CheapKeys() }()
 	_, _, backup := backedUp(t, "")

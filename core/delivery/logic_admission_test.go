@@ -21,6 +21,9 @@ import (
 // TestLogicAdmission covers chapter 05: each step of a trace is a real packet or
 // a call of a real node. The traces of a relay run in relaysvc.
 func TestLogicAdmission(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the test has no concurrency for the race detector to check")
+	}
 	t.Parallel()
 	runLogic(t, "blocks-admission.json", admissionAnswer, func(t *testing.T, config *wire.Reader, _ []wire.Value) step {
 		if config.String("role") == "relay" {

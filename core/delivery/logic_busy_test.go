@@ -17,6 +17,9 @@ import (
 // TestLogicBusyThread covers 08#sender-state-and-busy-threads with real packets,
 // a real store and the whole pipeline.
 func TestLogicBusyThread(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the test has no concurrency for the race detector to check")
+	}
 	t.Parallel()
 	runLogic(t, "busy-thread.json", nil, func(t *testing.T, config *wire.Reader, steps []wire.Value) step {
 		return newBusyTrace(t, config, steps).step

@@ -16,6 +16,9 @@ import (
 // TestLogicCommerce covers commerce#messages, commerce#settlement and
 // commerce#threads, with the state of threads in a real store.
 func TestLogicCommerce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the test has no concurrency for the race detector to check")
+	}
 	t.Parallel()
 	runLogic(t, "commerce.json", commerceAnswer, func(t *testing.T, config *wire.Reader, _ []wire.Value) step {
 		return newCommerceTrace(t, config.String("local")).step

@@ -21,6 +21,9 @@ import (
 // 05#admission-recovery and the renewal of 05#delivery-permits, on real keys, a
 // real store and the receive pipeline.
 func TestLogicOutbox(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the test has no concurrency for the race detector to check")
+	}
 	t.Parallel()
 	runLogic(t, "outbox.json", outboxAnswer, func(t *testing.T, config *wire.Reader, steps []wire.Value) step {
 		return newOutboxTrace(t, config, steps).step

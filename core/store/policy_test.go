@@ -69,6 +69,9 @@ func TestQuarantineIsNotPushedOutByOthers(t *testing.T) {
 // What is in quarantine has one number for good, a packet or a message, and what
 // comes of one kind pushes out none of the other.
 func TestQuarantineNumbers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the test has no concurrency for the race detector to check")
+	}
 	t.Parallel()
 	s := openNew(t)
 	m := Message{MessageID: "m", Peer: "p", Type: "t", ThreadID: "x", Body: []byte("{}"), SentAt: 1, ReceivedAt: 2}

@@ -235,6 +235,9 @@ func TestTracesGoWhenNobodyReads(t *testing.T) {
 // next opening finds each row sealed or each in the clear, and ends with all of
 // them sealed and no trace left.
 func TestMigrationCutShort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the test has no concurrency for the race detector to check")
+	}
 	t.Parallel()
 	const count = 100
 	origin, key := schema4(t, count), suite.NewSeed()

@@ -173,6 +173,7 @@ func TestCheckMentions(t *testing.T) {
 // Every command in help, examples, hints and ace explain exists and has the flags
 // that the text gives it.
 func TestMentionedCommandsExist(t *testing.T) {
+	clitest.SkipUnderRace(t)
 	t.Parallel()
 	a, all := wholeCommandTree(t)
 	check := func(where, text string) {
