@@ -35,7 +35,7 @@ type Options struct {
 	// BeforeUnlock, if not nil, is called before an identity's keys are read.
 	BeforeUnlock func()
 	// OnOpen, if not nil, is called after an identity has been opened.
-	OnOpen func(id *Identity, relay string)
+	OnOpen func(s *Session, relay string)
 	// OnRequest, if not nil, is called after each request to a relay.
 	OnRequest func(relayclient.Exchange)
 }

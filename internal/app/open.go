@@ -180,11 +180,11 @@ func (s *Session) load(ctx context.Context, id *Identity, keys *keystore.Unlocke
 		}
 		return err
 	}
-	if a.Options.OnOpen != nil {
-		a.Options.OnOpen(id, c.Relay)
-	}
 	s.Policy.Store(&sessionPolicy{c.Policy, origin})
 	s.replace(opened{endpoint, id, keys, c.Relay})
+	if a.Options.OnOpen != nil {
+		a.Options.OnOpen(s, c.Relay)
+	}
 	return a.nameEcho(ctx, s)
 }
 

@@ -42,7 +42,7 @@ func NewInvocation(o IO) *Invocation {
 		Now:          o.Now,
 		WithTimeout:  o.WithTimeout,
 		BeforeUnlock: o.CatchSignals,
-		OnOpen:       a.traceOpened,
+		OnOpen:       a.opened,
 	}, app.UI{Passphrase: a.promptPassphrase, Confirm: a.promptUnusual, Notify: a.printNotice})
 	return a
 }

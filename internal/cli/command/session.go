@@ -11,27 +11,10 @@ import (
 // nameLookupTimeout keeps a busy store from blocking output.
 const nameLookupTimeout = time.Second
 
-// OpenLocal is [app.App.OpenLocal]. Output then uses the session's peer names.
-func (a *Invocation) OpenLocal(ctx context.Context) (*app.Session, error) {
-	return a.useNames(a.App.OpenLocal(ctx))
-}
-
-// OpenOnline is [app.App.OpenOnline]. Output then uses the session's peer names.
-func (a *Invocation) OpenOnline(ctx context.Context) (*app.Session, error) {
-	return a.useNames(a.App.OpenOnline(ctx))
-}
-
-// OpenUnattended is [app.App.OpenUnattended]. Output then uses the session's peer
-// names.
-func (a *Invocation) OpenUnattended(ctx context.Context) (*app.Session, error) {
-	return a.useNames(a.App.OpenUnattended(ctx))
-}
-
-func (a *Invocation) useNames(s *app.Session, err error) (*app.Session, error) {
-	if err == nil {
-		a.session.Store(s)
-	}
-	return s, err
+// opened is called for each session. Output uses the peer names of the latest one.
+func (a *Invocation) opened(s *app.Session, relay string) {
+	a.session.Store(s)
+	a.traceOpened(s.Identity(), relay)
 }
 
 // peerName returns the petname or pinned handle of a peer. It returns "" if there

@@ -44,6 +44,7 @@ func TestTerminalOutput(t *testing.T) {
 		{[]string{"thread", "show", thread[:8]}, []string{"rfq from the buyer", "a logo", "90", "USDC", "two drafts"}, "\x1b"},
 		{[]string{"contact", "list"}, []string{"PEER", " bob ", "admitted  expires in"}, p.Bob},
 		{[]string{"why", "bob"}, []string{"you to bob: yes"}, "ace:sha256"},
+		{[]string{"contact", "revoke", "bob", "--yes"}, []string{"bob: revoked"}, "ace:sha256"},
 	} {
 		var out strings.Builder
 		streams := p.IO("")
