@@ -101,7 +101,8 @@ func (a *App) IdentityName() (string, error) {
 	case len(names) == 0:
 		return "", apperr.Hintf(fault.New(fault.IdentityUnavailable, "there is no identity in %s", a.DataDir()), "run ace init")
 	case len(names) > 1:
-		return "", apperr.Usagef("there are several identities; choose one with --as: %s", strings.Join(names, ", "))
+		return "", apperr.Hintf(apperr.Usagef("there are several identities; choose one with --as: %s", strings.Join(names, ", ")),
+			"to set a default, run ace identity use %s", names[0])
 	}
 	return names[0], nil
 }

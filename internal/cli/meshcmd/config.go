@@ -46,6 +46,9 @@ packet in custody.`,
 		if err != nil {
 			return err
 		}
+		if len(args) == 3 && !strings.Contains(args[1]+args[2], "=") { // KEY VALUE, as in ace config set
+			return runSet(ctx, a, id, []string{args[1] + "=" + args[2]})
+		}
 		if len(args) > 0 {
 			return runSet(ctx, a, id, args[1:])
 		}

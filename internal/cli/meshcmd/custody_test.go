@@ -281,6 +281,7 @@ func TestBadConfigurationChangesNothing(t *testing.T) {
 		"custody config set hold_ms=604800000":                "custody.hold_ms: 604800000 is not below the outbox lifetime (604800000)",
 		"custody config set hold_ms=0 max_entries=32":         "custody.max_entries: 32 is below max_entries_per_depositor (64)",
 		"custody config set deposit=false max_bytes=1.5":      `custody.max_bytes: "1.5" is not a size`,
+		"custody config set max_entries 32":                   "custody.max_entries: 32 is below",
 		"custody config set max_entries=1.5":                  "custody.max_entries: must be an integer",
 		"custody config set max_bytes=1m":                     "custody.max_bytes: 1048576 is below",
 		"config set custody.max_bytes 64Mb":                   `"64Mb" is not a size such as 64MiB`,
