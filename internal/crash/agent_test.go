@@ -14,17 +14,18 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// agent is a recipient: its keys, what it has done at the relay, and the model
-// of its queue. Its owner goroutine uses all but the permits and the model.
+// agent is a recipient: its keys, its state at the relay and the model of its
+// queue. Only the permits and the model are shared with other goroutines than
+// its owner.
 type agent struct {
 	*queue
 	id       *kel.Identity
 	audience string
 
 	signedAt   int64  // of the newest registration or unregistration
-	pending    []byte // a registration without an answer
-	handle     string // that its card names
-	holds      bool   // the relay has bound it to the agent
+	pending    []byte // an unanswered registration request
+	handle     string // the handle in its card
+	holds      bool   // the relay has bound the handle to the agent
 	card       documents
 	describing documents
 	spent      []spent
@@ -44,27 +45,27 @@ type spent struct {
 
 // documents are what an agent has published of one kind.
 type documents struct {
-	paths    []string // of the lookups
-	issuedAt int64    // of the newest one signed, -1 before
+	paths    []string // lookup paths
+	issuedAt int64    // of the newest signed document, or -1
 	held     document // what the relay serves
-	asked    document // what it may serve instead, having given no answer
+	asked    document // an unanswered upload, which the relay may serve instead
 }
 
-// document is one that was signed, or none.
+// document is a signed document. The zero value means none.
 type document struct {
 	raw     []byte
 	expires int64
 }
 
-// block is what an agent has asked for one peer.
+// block is an agent's block state for one peer.
 type block struct {
 	peer     string
-	revision int64 // of the newest one accepted, 0 for none
+	revision int64 // newest accepted revision, or 0
 	blocked  bool
-	asked    int64 // revision of the newest one, whatever came of it
+	asked    int64 // newest requested revision, accepted or not
 }
 
-// born is how long before its making an identity says that it was made.
+// born is how many seconds an identity's inception is backdated.
 const born = 3600
 
 func newAgent(name, handle, audience string, now int64, f *findings) (*agent, error) {
@@ -91,13 +92,13 @@ func newAgent(name, handle, audience string, now int64, f *findings) (*agent, er
 
 func strangerID() string { return wire.ACEID(suite.Hex256(suite.RandomBytes(32))) }
 
-// after returns a time for a request that has to be newer than those before.
+// after returns a timestamp that is later than all it returned before.
 func (a *agent) after(now int64) int64 {
 	a.signedAt = max(now, a.signedAt+1)
 	return a.signedAt
 }
 
-// permit returns one for a sender, valid for days.
+// permit returns a permit for subject that is valid for at least another day.
 func (a *agent) permit(subject string, now int64) ([]byte, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -112,7 +113,7 @@ func (a *agent) permit(subject string, now int64) ([]byte, error) {
 	return p.Raw(), nil
 }
 
-// signed is an authenticated request.
+// signed builds an authenticated request.
 func (a *agent) signed(method, path, action string, payload, body []byte, now int64) (request, error) {
 	h, err := relayapi.SignHeaders(a.id, action, a.audience, suite.NewNonce(), payload, now)
 	if err != nil {
@@ -184,8 +185,8 @@ func (a *agent) introduceAs(handle string, now int64) (document, error) {
 	return document{c.Raw(), wire.MaxInt}, nil
 }
 
-// envelopes makes packets that decode and that nobody could open. What is
-// large in them is the same each time.
+// envelopes builds packets that decode but cannot be decrypted. The large
+// members are reused between packets.
 type envelopes struct {
 	ciphertext string
 	payloads   []string
@@ -197,7 +198,7 @@ func newEnvelopes() *envelopes {
 		ciphertext: wire.EncodeBase64(suite.RandomBytes(wire.KEMCiphertextBytes)),
 		signature:  wire.Signature{Seq: 1, Value: suite.RandomBytes(wire.SignatureBytes)}.Object(),
 	}
-	// Entries in one page of the database, in some, and in many.
+	// The sizes span one, several and many database pages.
 	for _, size := range []int{64, 64, 64, 1000, 1000, 5000, 5000, 20_000, 150_000} {
 		e.payloads = append(e.payloads, wire.EncodeBase64(suite.RandomBytes(size)))
 	}

@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-// TestBlockKilled kills blocking a peer, while the relay is away, and the upkeep
-// that registers the decision at every place (05#blocks): in the end the peer is
-// blocked here and at the relay, and an answer that was lost is not taken for that
-// of a later decision.
+// TestBlockKilled blocks a peer while the relay is unreachable and then runs
+// upkeep to register the block (05#blocks). It kills both commands at every
+// failpoint. The peer must end up blocked locally and at the relay, and a lost
+// response must not be mistaken for the response to a later decision.
 func TestBlockKilled(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, program(t))

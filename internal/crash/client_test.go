@@ -12,11 +12,11 @@ import (
 	"github.com/ace-toolkit/ace/core/relayapi"
 )
 
-// ok is the outcome of a request that was answered with 200. Any other is the
-// code of the refusal, or "" without an answer.
+// ok is the outcome of a request that got status 200. Other outcomes are the
+// relay's error code, or "" if there was no response.
 const ok = "ok"
 
-// client speaks to one run of a relay.
+// client is an HTTP client for one run of a relay.
 type client struct {
 	url  string
 	http *http.Client
@@ -33,15 +33,15 @@ func newClient(p place) *client {
 
 func (c *client) close() { c.http.CloseIdleConnections() }
 
-// request is one of 07#endpoints.
+// request is a request to one of the routes in 07#endpoints.
 type request struct {
 	method, path string
 	body         []byte
 	header       http.Header
-	network      string // client address, as the proxy tells it; "" is any
+	network      string // client address for X-Forwarded-For; "" means any
 }
 
-// do sends a request and returns the body of the answer and its outcome.
+// do sends a request and returns the response body and the outcome.
 func (c *client) do(ctx context.Context, r request) (body []byte, outcome string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -62,7 +62,7 @@ func (c *client) open(ctx context.Context, r request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	req.GetBody = nil // a request is sent once
+	req.GetBody = nil // prevent automatic retries
 	if r.header != nil {
 		req.Header = r.header.Clone()
 	}

@@ -1,35 +1,35 @@
-// Package crash kills the program and looks what is left. A command that changes
-// an identity's keys dies at each of its places (identity_test.go); the rest is
-// about the relay. The real program runs
-// on a real folder under concurrent senders, owners and listeners, dies of
-// SIGKILL at a random instant or at a place around its commit, starts again on
-// the same folder, and is compared with a model of what it has answered:
+// Package crash kills the real program and checks the state that it leaves.
 //
-//   - a packet that was accepted is served until it is acknowledged, byte for
-//     byte, once, under one stream ID, in the order of the stream IDs, and no
-//     entry ever appears below one that was served before (07#send, 07#inbox);
-//   - an entry whose acknowledgement was answered does not come back;
-//   - a nonce that an answered request spent stays spent (07#authentication);
-//   - registrations, unregistrations, blocks, documents, handles and wake
-//     registrations that were answered hold (07#registration, 07#blocks,
-//     07#descriptors-and-cards, 07#wake-hints);
-//   - what was asked and not answered has happened as a whole or not at all.
+// TestCrash runs the relay on a real folder with concurrent senders, queue
+// owners and listeners. It sends SIGKILL at a random instant or at a failpoint
+// around a commit, restarts the relay on the same folder, and compares it with
+// a model built from its responses:
 //
-// All of this is seen over HTTP, as a client sees it. The files are looked at
-// too: a store that a dead relay has left has no problem that a check finds, a
-// packet that is gone is in none of the files some time after, and the packet
-// log is no longer than what is queued demands.
+//   - An accepted packet is served until it is acknowledged: byte for byte,
+//     once, under one stream ID and in stream ID order. No entry ever appears
+//     below one that was already served (07#send, 07#inbox).
+//   - An entry does not come back after a successful acknowledgement.
+//   - The nonce of an answered request stays spent (07#authentication).
+//   - Confirmed registrations, unregistrations, blocks, documents, handles and
+//     wake registrations persist (07#registration, 07#blocks,
+//     07#descriptors-and-cards, 07#wake-hints).
+//   - An unanswered request took effect completely or not at all.
+//
+// These checks use HTTP, as a client would. The test also inspects the files:
+// the store of a killed relay passes verification, a deleted packet eventually
+// disappears from every file, and the packet log is no larger than the queued
+// packets require.
 //
 //	go test ./internal/crash -run TestCrash -kills 10000 -timeout 0 -v
 //
-// Commands that change the keys of an identity are killed as well, at each of
-// their places, and so is what sends and receives messages. The stream of a
-// listener is cut at every byte (TestListenCut), and two listeners and their
-// relay live through all of it at once (TestSoak), also with handlers that crash
-// and a relay that fails on purpose (TestNodeSoak).
+// A seed determines a round's plan: who does what, and where the relay dies. It
+// does not determine how the processes interleave.
 //
-// A seed gives the plan of a round: who does what, and where the relay dies.
-// How the processes interleave is not in it.
+// Other tests kill the commands that change keys (identity_test.go) or send and
+// receive messages, at each of their failpoints ("places" in the code).
+// TestListenCut cuts a listener's stream at every byte offset. TestSoak
+// combines the faults for two listeners and their relay. TestNodeSoak adds
+// crashing handlers and a relay that injects faults.
 package crash
 
 import (
@@ -68,7 +68,7 @@ func TestMain(m *testing.M) {
 	}))
 }
 
-// TestCrash is a round of kills.
+// TestCrash kills the relay repeatedly and compares it with the model.
 func TestCrash(t *testing.T) {
 	s := *seed
 	if s == 0 {

@@ -19,14 +19,16 @@ import (
 
 var stride = flag.Int("stride", 0, "bytes between two cuts in the stream of one message; 0 means 997, or 50 in a full round")
 
-// TestListenCut is a listener whose stream is cut, message after message of
-// fifty, at offsets that lie a stride apart and begin one further with each. A
-// stride of 50 cuts every offset of the answer to a request for the stream once:
-// in the header, in the connected event, and in the event of a message. A stride
-// of 1 cuts every byte of the whole run, which takes an hour. What comes of it is
-// that of an unbroken stream (07#client-rules, 06#receive-pipeline): each message
-// is stored, shown, acknowledged and receipted once, and the next connection
-// begins after the last entry that was processed, after 1, 2, 4 … 30 seconds.
+// TestListenCut repeatedly cuts a listener's stream while it receives 50
+// messages. The cuts are a stride apart, and start one byte later with each
+// message. A stride of 50 cuts the response once at every offset: in the
+// header, the connected event and the message event. A stride of 1 cuts every
+// byte of the whole run and takes an hour.
+//
+// The result must equal that of an unbroken stream (07#client-rules,
+// 06#receive-pipeline): each message is stored, shown, acknowledged and
+// receipted once. The listener reconnects after 1, 2, 4 … 30 seconds and
+// resumes after the last processed entry.
 func TestListenCut(t *testing.T) {
 	t.Parallel()
 	const messages = 50
@@ -67,8 +69,8 @@ func TestListenCut(t *testing.T) {
 	}
 }
 
-// acquainted makes two homes whose identities have admitted each other, alice
-// being the one that asked.
+// acquainted creates two homes whose identities have admitted each other. Alice
+// sends the contact request.
 func acquainted(t *testing.T, p place) (alice, bob *home) {
 	t.Helper()
 	alice = newHome(t, p).init("--contact", "open", "--accept", "text")
@@ -79,7 +81,7 @@ func acquainted(t *testing.T, p place) (alice, bob *home) {
 	return alice, bob
 }
 
-// pullUntilSettled pulls until all of the Outbox is delivered.
+// pullUntilSettled pulls until every Outbox entry is delivered.
 func (h *home) pullUntilSettled() {
 	h.t.Helper()
 	for range 600 {
@@ -95,26 +97,26 @@ func (h *home) pullUntilSettled() {
 type cutter struct {
 	t              *testing.T
 	messages, step int
-	asked, queued  chan struct{} // closed at the first request; when the messages wait at the relay
+	asked, queued  chan struct{} // closed at the first request, and once all messages are queued
 
 	mu       sync.Mutex // guards what follows
 	once     sync.Once
-	message  int // whose event comes next
-	offset   int // at which its stream is cut next
+	message  int // index of the next message
+	offset   int // offset of the next cut
 	since    string
 	cuts     int
-	row      int          // cuts since there was progress
-	failures int          // in a row, as the client has to count them
-	want     []waits      // of it, a row after each progress or drain
-	offsets  map[int]bool // at which a stream was cut
-	shortest int          // stream up to the end of a message
+	row      int          // cuts since the last progress
+	failures int          // consecutive failures, as the client must count them
+	want     []waits      // expected delays; progress or a drain starts a new series
+	offsets  map[int]bool // offsets that were cut
+	shortest int          // fewest stream bytes up to the end of a message
 }
 
-// waits are the seconds that a client has to wait after failures in a row.
+// waits lists the expected reconnect delays for a series of failures.
 type waits struct {
 	seconds []int64
-	// fewer is whether the client may know of one failure less: it also takes a
-	// connection for a kept one which it had opened for another request.
+	// fewer allows the client to count one failure less. The client also treats a
+	// connection as reused if it opened it for another request.
 	fewer bool
 }
 
@@ -136,7 +138,7 @@ func (c *cutter) stream(o *opening) {
 	if since != c.since {
 		c.t.Errorf("message %d: since is %s after %s", c.message, since, c.since)
 	}
-	const most = 8 // the tenth failure in a row ends listening
+	const most = 8 // the listener exits at the tenth consecutive failure
 	switch {
 	case c.message == c.messages:
 		c.mu.Unlock()
@@ -146,8 +148,8 @@ func (c *cutter) stream(o *opening) {
 		c.again()
 		o.drain()
 	case c.offset == 0:
-		// A signed GET on a kept connection that turns out to be dead is made
-		// once more: that is no failure of the relay.
+		// The client retries a signed GET once if a reused connection turns out to
+		// be dead. That does not count as a relay failure.
 		c.cut(o, !o.kept)
 		o.client.Close()
 	default:
@@ -155,7 +157,7 @@ func (c *cutter) stream(o *opening) {
 	}
 }
 
-// forward passes a stream on to the next cut, or to the end of the message.
+// forward copies the stream up to the next cut or the end of the message.
 func (c *cutter) forward(o *opening) {
 	var f frames
 	n, end := 0, 0
@@ -176,7 +178,7 @@ func (c *cutter) forward(o *opening) {
 	})
 }
 
-// cut notes that a stream is cut at the next offset.
+// cut records a cut at the current offset and advances the offset.
 func (c *cutter) cut(o *opening, fails bool) {
 	c.cuts++
 	c.offsets[c.offset] = true
@@ -191,7 +193,7 @@ func (c *cutter) cut(o *opening, fails bool) {
 		c.want[len(c.want)-1].fewer = true
 	}
 	if c.cuts%2 == 0 {
-		_ = o.client.(*net.TCPConn).SetLinger(0) // a reset in place of an end
+		_ = o.client.(*net.TCPConn).SetLinger(0) // close with RST instead of FIN
 	}
 }
 
@@ -204,13 +206,13 @@ func (c *cutter) fail() {
 	*last = append(*last, min(int64(1)<<(c.failures-1), 30))
 }
 
-// again notes that the client counts failures from the beginning.
+// again records that the client resets its failure count.
 func (c *cutter) again() {
 	c.row, c.failures, c.want = 0, 0, append(c.want, waits{})
 }
 
-// finish notes that the event of a message ends after n bytes, and returns how
-// many bytes of the next one are passed on before the stream is cut.
+// finish records that a message event ends after n bytes. It returns how many
+// bytes of the next event to forward before the cut.
 func (c *cutter) finish(o *opening, f *frames, n int) (more int) {
 	if c.shortest == 0 || n < c.shortest {
 		c.shortest = n
@@ -260,17 +262,17 @@ func hasPrefix(list, prefix []int64) bool {
 	return len(list) >= len(prefix) && slices.Equal(list[:len(prefix)], prefix)
 }
 
-// drain answers as a relay that is about to end.
+// drain responds like a relay that is shutting down.
 func (o *opening) drain() {
 	_, _ = o.client.Write([]byte("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nConnection: close\r\n\r\nevent: drain\ndata: {}\n\n"))
 	o.client.Close()
 }
 
-// frames follows a chunked answer of HTTP/1.1 that is a stream of events.
+// frames parses an event stream in a chunked HTTP/1.1 response.
 type frames struct {
-	header, body bool // the header, the size of a chunk is read
+	header, body bool // the HTTP header, and the current chunk's size, have been read
 	line         []byte
-	left         int // bytes of the chunk
+	left         int // bytes left in the chunk
 	event        []byte
 	entry        string // stream ID of the last entry that is complete
 }
@@ -289,7 +291,7 @@ func (f *frames) add(b byte) {
 	switch {
 	case !f.header:
 		f.header = line == ""
-	case line != "": // else it is the end of a chunk
+	case line != "": // an empty line ends a chunk
 		size, err := strconv.ParseInt(line, 16, 32)
 		f.left, f.body = int(size), err == nil && size > 0
 	}

@@ -21,7 +21,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
-// home is one person's machine, at the relay of a place.
+// home is one user's machine. It uses the relay at p.
 type home struct {
 	t   *testing.T
 	p   place
@@ -51,12 +51,12 @@ func (h *home) run(env string, args ...string) (stdout string, killed bool) {
 	return strings.TrimSpace(out.String()), false
 }
 
-// must runs a command unharmed. It does in this process, as most of what it would
-// cost as one of its own is the start.
+// must runs a command without failpoints. It runs in this process, because
+// starting a new one would cost more than the command.
 func (h *home) must(args ...string) string {
 	h.t.Helper()
 	env := map[string]string{}
-	for _, line := range h.env { // the last one counts
+	for _, line := range h.env { // later entries override earlier ones
 		name, value, _ := strings.Cut(line, "=")
 		env[name] = value
 	}
@@ -83,15 +83,15 @@ func (h *home) init(args ...string) *home {
 	return h
 }
 
-// step is a command of somebody.
+// step is a command and the home that runs it.
 type step struct {
 	who  *home
 	args []string
 }
 
-// untold are the places in which something has happened that nobody else knows
-// of. As nothing that outlasts an endpoint changes between two places, whoever
-// dies at the next one leaves the same.
+// untold lists the failpoints that directly follow a write or a request. No
+// durable state changes between these and the following failpoints, so a kill
+// at any other one leaves the same state.
 var untold = []string{failpoint.Saved, failpoint.Requested}
 
 var everywhere = flag.Bool("everywhere", false, "kill a command at every place that it passes, also where nothing has changed since the one before")
@@ -100,9 +100,9 @@ var everywhere = flag.Bool("everywhere", false, "kill a command at every place t
 // kills it the first time it gets there, a full round every time.
 func lastPass() int { return testsize.Pick(1, math.MaxInt) }
 
-// walk lets scenario tell the steps of one case after another, and kills each
-// step once at every one of the places that it passes. Whoever was killed runs the
-// same command again. It returns how often that was.
+// walk kills each step of a scenario once at every pass of the given
+// failpoints, and then reruns the killed command. It calls scenario for a fresh
+// case each time and returns the number of kills.
 func walk(t *testing.T, places []string, scenario func(n int) (steps []step, check func(killed int))) (kills int) {
 	t.Helper()
 	if *everywhere {
@@ -144,7 +144,7 @@ func runSteps(steps []step, at int, env string) (killed bool) {
 	return killed
 }
 
-// serve runs the relay of a place and returns what ends it.
+// serve starts the relay and returns a function that stops it.
 func (p place) serve(t *testing.T, env ...string) (end func()) {
 	t.Helper()
 	r, err := p.start(env...)
@@ -159,13 +159,13 @@ func (p place) serve(t *testing.T, env ...string) (end func()) {
 	return func() { r.kill(syscall.SIGTERM) }
 }
 
-// TestInitKilled kills the making of an identity at every place: made again, it
-// is there once and published.
+// TestInitKilled kills init and publish at every failpoint. After a rerun the
+// identity exists once and is published.
 func TestInitKilled(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, program(t))
 	defer p.serve(t)()
-	kills := walk(t, failpoint.EndpointPlaces(), func(int) ([]step, func(int)) { // it writes files as well
+	kills := walk(t, failpoint.EndpointPlaces(), func(int) ([]step, func(int)) { // init also writes files outside the store
 		h := newHome(t, p)
 		return []step{
 				{h, []string{"init", "--yes", "--if-missing", "--relay", "dev"}},
@@ -182,8 +182,9 @@ func TestInitKilled(t *testing.T) {
 	enough(t, kills, 12)
 }
 
-// TestContactKilled kills asking for contact, accepting it and taking the answer
-// at every place: both end up admitted, each with a permit of the other.
+// TestContactKilled kills the contact request, its acceptance and the receipt
+// of the reply at every failpoint. Both sides must end up admitted, each
+// holding the other's permit.
 func TestContactKilled(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, program(t))
@@ -203,8 +204,8 @@ func TestContactKilled(t *testing.T) {
 	enough(t, kills, 20)
 }
 
-// TestRuleKilled is TestContactKilled for who accepts by rule, and has only the
-// packet to be reminded by that the reply is still due.
+// TestRuleKilled is TestContactKilled with automatic acceptance. After a kill,
+// only the request packet shows that a reply is still due.
 func TestRuleKilled(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, program(t))
@@ -223,8 +224,8 @@ func TestRuleKilled(t *testing.T) {
 	enough(t, kills, 15)
 }
 
-// wantContact wants two to be admitted at each other, each with a permit of the
-// other. from is who asked.
+// wantContact checks that both homes have admitted each other and hold each
+// other's permits. from is the ACE ID of asking.
 func wantContact(t *testing.T, asking, asked *home, from string) {
 	t.Helper()
 	const both = ` | select(.held_permit_expires_at != null and .issued_permit_expires_at != null) | .state`
@@ -237,8 +238,8 @@ func wantContact(t *testing.T, asking, asked *home, from string) {
 }
 
 // TestMessageKilled kills sending a message, receiving it and receiving its
-// receipt at every place (06#outbox-sender, 06#receive-pipeline): in the end
-// each message is in the inbox once, and delivered in the Outbox.
+// receipt at every failpoint (06#outbox-sender, 06#receive-pipeline). Each
+// message must end up in the inbox once and be marked delivered in the Outbox.
 func TestMessageKilled(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, program(t))
@@ -260,7 +261,8 @@ func TestMessageKilled(t *testing.T) {
 			}, func(killed int) {
 				sent = n
 				if killed == 0 {
-					// The attempt is claimed, and what is queued behind it waits for that.
+					// The killed attempt still holds its claim, which blocks later
+					// messages.
 					alice.forgetClaims()
 					return
 				}
@@ -272,8 +274,8 @@ func TestMessageKilled(t *testing.T) {
 	})
 	enough(t, kills, 15)
 
-	// An attempt that ended in the middle may be claimed for a while, and a
-	// receipt may be lost: an hour later both are made up for.
+	// An interrupted attempt may stay claimed for a while, and a receipt may be
+	// lost. A retry one hour later recovers from both.
 	end()
 	const later = "ACE_FAILPOINT_CLOCK=3600"
 	end = p.serve(t, later)
@@ -307,8 +309,8 @@ func TestMessageKilled(t *testing.T) {
 	}
 }
 
-// forgetClaims is the time after which an attempt whose process has died holds up
-// nobody any more.
+// forgetClaims expires all Outbox claims, so that the attempt of a killed
+// process no longer blocks other messages.
 func (h *home) forgetClaims() {
 	h.t.Helper()
 	db, err := sql.Open("sqlite", filepath.Join(h.dir, ".local/share/ace/identities/default/store.db"))
@@ -323,7 +325,7 @@ func (h *home) forgetClaims() {
 	}
 }
 
-// lines reads a JSON list of texts.
+// lines parses a JSON array of strings.
 func lines(t *testing.T, text string) (list []string) {
 	t.Helper()
 	if err := json.Unmarshal([]byte(text), &list); err != nil {

@@ -22,14 +22,13 @@ const (
 	segment  = "packets-*.log"
 )
 
-// verifyEvery is how many lives pass between two checks of the whole store.
+// verifyEvery is the number of relay runs between full checks of the store.
 const verifyEvery = 3
 
-// verify checks the store as a dead relay has left it, and as the next one will
-// find it, having brought the database and the packet log together. It does so
-// in a copy, because the next relay shall begin with what the dead one wrote.
-//
-// After a failed fsync the two may disagree in what nobody was answered for.
+// verify checks the store as the dead relay left it, and again after Open has
+// reconciled the database with the packet log. It works on a copy, so that the
+// next relay starts from the untouched files. After a failed fsync, the
+// database and the log may disagree about unanswered requests.
 func (r *round) verify(n int, p plan) {
 	if !r.made || n%verifyEvery != 0 {
 		return
@@ -78,7 +77,7 @@ func copyStore(to, from string) error {
 	}
 	for _, path := range paths {
 		if strings.HasSuffix(path, "-shm") {
-			continue // what it says is made anew from the write-ahead log
+			continue // SQLite rebuilds it from the write-ahead log
 		}
 		b, err := os.ReadFile(path)
 		if err != nil {
@@ -108,12 +107,10 @@ func storeFiles(dir string) ([]string, error) {
 // settling bounds how long the relay may take to erase.
 const settling = 30 * time.Second
 
-// settle is the load of a quiet life. It reads every queue, and then waits
-// until the files hold nothing of the packets that are gone, and the packet log
-// is no longer than what is queued demands. That is for the relay to do without
-// being asked: what has to be erased was deleted in the lives before.
-//
-// What is asked of the relay then finds the wake registrations.
+// settle is the workload of a quiet run. It reads every queue, then waits until
+// deleted packets are erased from the files and the packet log is compacted.
+// The relay must do that unprompted, because the deletions happened in earlier
+// runs. Finally settle checks the wake registrations.
 func (l *life) settle() {
 	var owners []*owner
 	for i, a := range l.agents {
@@ -151,11 +148,11 @@ func (l *life) awaitErasure() {
 	}
 }
 
-// leftover returns what is in the files and should not be, nil for nothing: a
-// packet that is gone, or a segment of the packet log, but for the last one, of
-// which less than half is queued.
+// leftover describes data that should no longer be in the files: a deleted
+// packet, or a segment other than the last that is less than half live. wrong
+// is nil if there is none.
 func (r *round) leftover() (wrong, err error) {
-	paths, err := storeFiles(r.place.data()) // sorted: segments by their start
+	paths, err := storeFiles(r.place.data()) // segments sort by their start offset
 	if err != nil {
 		return nil, err
 	}
@@ -189,11 +186,11 @@ func isSegment(path string) bool {
 	return matched
 }
 
-// saidSize is what the packet log has beside each packet, in bytes.
+// saidSize is the size in bytes of a packet's metadata in the packet log.
 const saidSize = 160
 
-// inspect looks for packets in what a file holds. It returns the bytes of those
-// that may be queued, and an error for one that is gone.
+// inspect searches a file's contents for packets. It returns the total size of
+// those that may be queued, and an error if it finds a deleted one.
 func (r *round) inspect(file []byte) (live int, wrong error) {
 	mark := []byte(`"messageId":"`)
 	for rest := file; ; {

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// kind says which promise of the relay a finding breaks.
+// kind names the relay guarantee that a finding violates.
 type kind string
 
 const (
@@ -14,17 +14,17 @@ const (
 	back         kind = "back"         // an entry that was acknowledged or erased is served
 	twice        kind = "twice"        // one packet is queued more than once
 	altered      kind = "altered"      // a packet is not the one that was sent, or not to this recipient
-	nonce        kind = "nonce"        // a spent nonce is taken again
-	registration kind = "registration" // an accepted registration, block or document does not hold
+	nonce        kind = "nonce"        // a spent nonce is accepted again
+	registration kind = "registration" // an accepted registration, block or document is lost
 	files        kind = "files"        // the store is damaged, or keeps what it must have erased
-	service      kind = "service"      // the relay answers or ends as it must not
+	service      kind = "service"      // the relay responds wrongly or exits unexpectedly
 )
 
-// findings collects what a round found. A round with any has failed.
+// findings collects the violations of a round. Any violation fails the round.
 type findings struct {
 	mu    sync.Mutex
-	count map[kind]int // guarded by mu, as what follows
-	first []string     // the first ones, in words
+	count map[kind]int // mu guards count and first
+	first []string     // descriptions of the first findings
 }
 
 const findingsKept = 20

@@ -20,14 +20,15 @@ import (
 	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
-// keeper is a home with one identity, alice, that publishes nowhere.
+// keeper is a home with one unpublished identity, alice.
 type keeper struct {
 	t            *testing.T
 	binary, home string
 	env          []string
 }
 
-// cheapKeys is for key files whose cost is not what is looked at.
+// cheapKeys lowers the scrypt cost of key files, for tests that do not check
+// it.
 const cheapKeys = "ACE_FAILPOINT_SCRYPT=16384"
 
 func newKeeper(t *testing.T) keeper {
@@ -37,14 +38,14 @@ func newKeeper(t *testing.T) keeper {
 	return o
 }
 
-// again returns another home with the same files.
+// again returns a copy of the home.
 func (o keeper) again() keeper {
 	o.t.Helper()
 	dir := filepath.Join(o.t.TempDir(), "home")
 	if out, err := exec.Command("cp", "-rp", o.home, dir).CombinedOutput(); err != nil {
 		o.t.Fatalf("%v: %s", err, out)
 	}
-	// The settings name a file of the first home.
+	// The settings contain a path into the original home.
 	settings := filepath.Join(dir, folder, "settings.toml")
 	text, err := os.ReadFile(settings)
 	if err == nil {
@@ -85,7 +86,7 @@ func (o keeper) must(args ...string) string {
 	return out
 }
 
-// hashes returns those of the events of a log that the program shows.
+// hashes returns the event hashes that "ace identity log" prints.
 func (o keeper) hashes() (all []string) {
 	o.t.Helper()
 	var log struct{ Events []struct{ Hash string } }
@@ -98,7 +99,7 @@ func (o keeper) hashes() (all []string) {
 	return all
 }
 
-// signatures returns those of a log in a file, none when there is no file.
+// signatures returns the signatures in a key log file, or nil if it is missing.
 func (o keeper) signatures(name string) [][]byte {
 	text, err := os.ReadFile(o.path(name))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -107,7 +108,7 @@ func (o keeper) signatures(name string) [][]byte {
 	return regexp.MustCompile(`"value":"[^"]+"`).FindAll(text, -1)
 }
 
-// holds reports whether a file below the folder has the text.
+// holds reports whether any file in the identity's folder contains secret.
 func (o keeper) holds(secret []byte) bool {
 	found := false
 	err := filepath.WalkDir(o.path(""), func(path string, d fs.DirEntry, err error) error {
@@ -125,9 +126,9 @@ func (o keeper) holds(secret []byte) bool {
 }
 
 // TestIdentityKilled kills each command that replaces keys at each of its
-// places: the identity is as before or as after, its keys open, no seq is signed
-// twice that a file had held (01#rotation-and-recovery), and there is one next
-// root that fits.
+// failpoints. The identity must be in either the old or the new state, with
+// keys that open and exactly one matching next root. A seq that reached a file
+// must never be signed again (01#rotation-and-recovery).
 func TestIdentityKilled(t *testing.T) {
 	t.Parallel()
 	template := newKeeper(t)
@@ -141,8 +142,8 @@ func TestIdentityKilled(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		args   []string
-		events int    // of the log afterwards
-		next   string // what ends the name of the next root afterwards
+		events int    // length of the log afterwards
+		next   string // suffix of the next root's file name afterwards
 		places []string
 	}{
 		{"delegate", []string{"identity", "delegate", "--no-publish"}, 4, "", failpoint.IdentityPlaces()[2:]},
@@ -150,7 +151,7 @@ func TestIdentityKilled(t *testing.T) {
 		{"recover", []string{"identity", "recover", "--no-publish", "--yes", "--next-root"}, 3, "-2", failpoint.IdentityPlaces()},
 	} {
 		if !testsize.Full() && c.name != "rotate" {
-			continue // rotate passes every place
+			continue // rotate reaches every failpoint
 		}
 		for _, place := range c.places {
 			for pass := 1; pass <= lastPass(); pass++ {
@@ -218,8 +219,8 @@ func (o keeper) checkKilled(before []string, made bool, events int, next string)
 	}
 }
 
-// TestIdentityRaces lets several processes replace the signing key at once: each
-// that succeeds has appended one event, and the others have changed nothing.
+// TestIdentityRaces replaces the signing key from several processes at once.
+// Each successful process appends one event, and the others change nothing.
 func TestIdentityRaces(t *testing.T) {
 	t.Parallel()
 	const processes = 6

@@ -12,7 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
-// pass writes a file with a passphrase beside the identity.
+// pass writes a passphrase file in the home and returns its path.
 func (o keeper) pass(name, text string) string {
 	o.t.Helper()
 	path := filepath.Join(o.home, name)
@@ -22,7 +22,7 @@ func (o keeper) pass(name, text string) string {
 	return path
 }
 
-// die runs a command that is killed at the n-th pass of a place.
+// die runs a command that is killed the n-th time it reaches a failpoint.
 func (o keeper) die(place string, n int, args ...string) {
 	o.t.Helper()
 	_, state, stderr := o.run(fmt.Sprintf("ACE_FAILPOINT=%s:%d", place, n), args...)
@@ -31,7 +31,7 @@ func (o keeper) die(place string, n int, args ...string) {
 	}
 }
 
-// left returns what is in the folder of the identity.
+// left lists the identity's folder.
 func (o keeper) left() (names []string) {
 	o.t.Helper()
 	entries, err := os.ReadDir(o.path(""))
@@ -44,16 +44,16 @@ func (o keeper) left() (names []string) {
 	return names
 }
 
-// TestPassphraseKilled kills a change of the passphrase at each of its places:
-// all keys are as before or all under the passphrase, for the next command as
-// well, and nothing is left behind.
+// TestPassphraseKilled kills a passphrase change at each of its failpoints. The
+// next command must find either all keys unchanged or all under the new
+// passphrase, and no temporary files may remain.
 func TestPassphraseKilled(t *testing.T) {
 	t.Parallel()
 	first := newKeeper(t)
 	for _, c := range []struct {
 		place string
 		pass  int
-		holds bool // the passphrase counts
+		holds bool // the new passphrase is in effect
 	}{
 		{failpoint.ChangeWrite, 1, false},
 		{failpoint.ChangeWrite, 2, false},
@@ -75,7 +75,7 @@ func TestPassphraseKilled(t *testing.T) {
 				o.must("identity", "show")
 			}
 			o.seeds()
-			got := slices.DeleteFunc(o.left(), func(name string) bool { return strings.HasPrefix(name, "store.db-audit.") }) // notes for the next opening
+			got := slices.DeleteFunc(o.left(), func(name string) bool { return strings.HasPrefix(name, "store.db-audit.") }) // audit records for the next open
 			if !slices.Equal(got, []string{"agent.key", "identity.lock", "kel.json", "root.key", "settings.toml"}) {
 				t.Errorf("left behind: %v", got)
 			}
@@ -83,9 +83,9 @@ func TestPassphraseKilled(t *testing.T) {
 	}
 }
 
-// TestDestroyKilled kills a destruction at each of its places: once the tombstone
-// is there the identity opens no more, and the next look at it erases what is
-// left.
+// TestDestroyKilled kills "ace identity destroy" at each of its failpoints.
+// Once the tombstone exists the identity no longer opens, and the next access
+// erases the remaining files.
 func TestDestroyKilled(t *testing.T) {
 	t.Parallel()
 	first := newKeeper(t)
@@ -108,8 +108,9 @@ func TestDestroyKilled(t *testing.T) {
 	}
 }
 
-// TestPassphraseRaces lets several processes change the passphrase at once, each
-// knowing the first one: one of them does, and the keys are whole.
+// TestPassphraseRaces changes the passphrase from several processes at once,
+// all with the same old passphrase. Exactly one succeeds and the keys stay
+// intact.
 func TestPassphraseRaces(t *testing.T) {
 	t.Parallel()
 	o := newKeeper(t)
@@ -134,7 +135,7 @@ func TestPassphraseRaces(t *testing.T) {
 	o.must("identity", "passphrase", "--passphrase-file", two, "--remove")
 }
 
-// TestFullCost wants the cost of key files and backups that nothing has lowered.
+// TestFullCost checks the default scrypt cost of key files and backups.
 func TestFullCost(t *testing.T) {
 	if !testsize.Full() {
 		t.Skip("repeats keystore.TestFullCost with the built program; set ACE_TEST_FULL=1 to run it")
@@ -157,9 +158,9 @@ func TestFullCost(t *testing.T) {
 	}
 }
 
-// TestSecretsStayInside runs what handles secrets and looks for them in all that
-// is printed and in the backup, and, once the identity is destroyed, in all that
-// is left.
+// TestSecretsStayInside runs the commands that handle secrets. No secret may
+// appear in their output, in the backup, or in the files that remain after the
+// identity is destroyed.
 func TestSecretsStayInside(t *testing.T) {
 	t.Parallel()
 	o := newKeeper(t)
@@ -216,7 +217,7 @@ func lacks(t *testing.T, path string, secrets []string) error {
 	return err
 }
 
-// seeds returns the text of the seeds in the key files, which are not sealed.
+// seeds returns the encoded seeds from the unsealed key files.
 func (o keeper) seeds() (seeds []string) {
 	o.t.Helper()
 	for _, name := range []string{"root.key", "agent.key"} {

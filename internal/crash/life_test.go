@@ -16,17 +16,17 @@ type life struct {
 	relay  *relay
 	client *client
 	ctx    context.Context
-	source func(worker int) *rand.Rand // of random numbers
-	// mortal: the relay may end by itself at any time.
+	source func(worker int) *rand.Rand // returns a worker's random source
+	// mortal is set if the relay may exit at any time.
 	mortal          bool
 	audits, answers atomic.Int64
 }
 
-// errOver ends a worker: the relay gave no answer, as the dead do.
+// errOver stops a worker when the relay does not respond.
 var errOver = errors.New("no answer")
 
-// ask sends a request and returns the body of the answer and its outcome. Its
-// error is errOver.
+// ask sends a request and returns the response body and the outcome. The only
+// error it returns is errOver.
 func (l *life) ask(r request) (body []byte, outcome string, err error) {
 	if r.network == "" {
 		r.network = l.anyNetwork()
@@ -48,7 +48,7 @@ func (l *life) ask(r request) (body []byte, outcome string, err error) {
 	return body, outcome, nil
 }
 
-// unanswered judges a missing answer: only a relay that dies may give none.
+// unanswered reports a missing response unless the relay is expected to die.
 func (l *life) unanswered(r request, err error) {
 	switch {
 	case l.ctx.Err() != nil:
@@ -59,8 +59,7 @@ func (l *life) unanswered(r request, err error) {
 	}
 }
 
-// remember keeps an authenticated request that was answered ok, to send it
-// again later.
+// remember saves a successful authenticated request for a later replay.
 func (a *agent) remember(r request, now int64) {
 	const kept = 12
 	if a.spent = append(a.spent, spent{r, now}); len(a.spent) > kept {

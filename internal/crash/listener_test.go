@@ -26,7 +26,7 @@ type listener struct {
 	more   chan struct{} // closed at the next event; guarded by mu
 }
 
-// event is one line of it, the members that the tests look at.
+// event holds the members of an output line that the tests use.
 type event struct {
 	Event     string
 	MessageID string `json:"message_id"`
@@ -40,7 +40,8 @@ type event struct {
 	Error     struct{ Code string }
 }
 
-// listen starts a listener. Its lines are also written to log, if there is one.
+// listen starts a listener. If log is not nil, it receives a copy of the
+// output.
 func (h *home) listen(log io.Writer, args ...string) *listener {
 	h.t.Helper()
 	l := &listener{t: h.t, dead: make(chan struct{}), stderr: &tail{}, more: make(chan struct{})}
@@ -69,7 +70,7 @@ func (l *listener) read(out io.Reader, log io.Writer) {
 	for {
 		line, err := lines.ReadBytes('\n')
 		if err != nil {
-			return // a line that a kill has cut short says nothing
+			return // ignore a line that a kill truncated
 		}
 		if log != nil {
 			_, _ = log.Write(line)
@@ -87,7 +88,7 @@ func (l *listener) read(out io.Reader, log io.Writer) {
 	}
 }
 
-// seen returns the events so far, those of one kind if it is named.
+// seen returns the events of one kind so far, or all events if kind is "".
 func (l *listener) seen(kind string) (list []event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -99,8 +100,8 @@ func (l *listener) seen(kind string) (list []event) {
 	return list
 }
 
-// wait waits until f is true of the listener, which it asks after each event. It
-// gives up when no event comes any more.
+// wait calls f after each event until it returns true. It fails the test if the
+// listener exits or stops producing events.
 func (l *listener) wait(what string, f func() bool) {
 	l.t.Helper()
 	for {
@@ -137,7 +138,7 @@ func (l *listener) waitMessage(text string) {
 	})
 }
 
-// end ends the process with a signal and returns its last event.
+// end signals the process, waits for it and returns its last event.
 func (l *listener) end(sig syscall.Signal) event {
 	_ = l.process.Signal(sig)
 	<-l.dead
@@ -159,7 +160,7 @@ func repeated(events []event) string {
 	return ""
 }
 
-// delays returns the seconds of the events that tell of a next connection.
+// delays returns the delay in seconds of each reconnect event.
 func delays(events []event) (list []int64) {
 	for _, e := range events {
 		if e.Event == "connection" && strings.HasPrefix(e.State, "reconnect") {

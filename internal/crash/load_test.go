@@ -11,7 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// queueFull is how many packets the senders let stand in a queue.
+// queueFull is the queue length at which the senders pause.
 const queueFull = 48
 
 // sender sends packets to all agents until the relay gives no answer.
@@ -32,9 +32,9 @@ func (l *life) sender(random *rand.Rand, agents []*agent) {
 	}
 }
 
-// pause keeps a sender that has nothing to do from spinning, and reports whether
-// the relay still answers. The answer is none of those after which the relay is
-// killed: full queues would else leave the owners no time to empty them.
+// pause keeps an idle sender from spinning, and returns errOver if the relay no
+// longer responds. Its request does not count toward plan.answers. Otherwise
+// full queues would trigger the kill before the owners could empty them.
 func (l *life) pause() error {
 	select {
 	case <-l.ctx.Done():
@@ -78,13 +78,13 @@ func (l *life) transmit(to *agent, p *packet) (string, error) {
 	return outcome, err
 }
 
-// network is an address, mostly of a client network of its own.
+// network returns the n-th client address. Each is in its own /24 until n
+// wraps.
 func network(n int64) string { return fmt.Sprintf("10.%d.%d.1", n>>8&0xff, n&0xff) }
 
 func (l *life) anyNetwork() string { return network(l.round.networks.Add(1)) }
 
-// listener follows the agent's stream, and opens it again when it ends, until
-// the relay is gone.
+// listener reads the agent's stream and reconnects until the relay is dead.
 func (l *life) listener(random *rand.Rand, a *agent) {
 	for l.ctx.Err() == nil {
 		select {

@@ -9,8 +9,8 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// TestModel lets a relay misbehave in every way that the model is there to
-// see, and behave in ways that only look like it.
+// TestModel checks that the model detects each kind of violation, and accepts
+// correct behaviour that resembles one.
 func TestModel(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -9,25 +9,25 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// queue is what the harness knows of one recipient at the relay: which packets
-// must be queued, which may be, and which must not. Everything that happens to
-// the queue is told to it at its beginning and at its end, because what is
-// asked and not answered may have been done.
+// queue models one recipient's queue at the relay: which packets must be
+// queued, which may be, and which must not. Callers record both the start and
+// the end of each operation, because an unanswered request may have taken
+// effect.
 //
-// One goroutine, the owner, scans, acknowledges, registers and unregisters, one
-// after the other. Senders and a listener run beside it.
+// One goroutine, the owner, scans, acknowledges, registers and unregisters in
+// sequence. The senders and a listener run concurrently with it.
 type queue struct {
 	name   string // for findings
 	report *findings
 
 	mu      sync.Mutex
-	clock   int64              // counts events; guarded by mu, as what follows
+	clock   int64              // logical time; mu guards it and the fields below
 	packets map[string]*packet // what may be queued, by message ID
-	gone    map[string]parting // what must not be
+	gone    map[string]parting // what must not be queued
 	highest string             // the highest stream ID served so far
 	status  status             // of the registration
-	epoch   int                // grows with each begin and end of a change of status
-	through string             // of the acknowledgement without an answer, or ""
+	epoch   int                // incremented at the start and end of each status change
+	through string             // stream ID of the unanswered acknowledgement, or ""
 }
 
 // status says whether the recipient is registered.
@@ -36,25 +36,25 @@ type status string
 const (
 	registered   status = "registered"
 	unregistered status = "unregistered"
-	unclear      status = "unclear" // it asked, and got no answer
+	unclear      status = "unclear" // a request to change the status is unanswered
 )
 
-// packet is one that may be queued.
+// packet is a packet that may be queued.
 type packet struct {
 	messageID string
 	raw       []byte
-	permit    []byte // nil for a stranger's
+	permit    []byte // nil if sent by a stranger
 	network   string // address that it is sent from
-	expires   int64  // earliest end of its retention
+	expires   int64  // earliest time at which it may expire
 	blocked   bool   // the recipient has blocked its sender
-	peer      bool   // its sender is the one that the recipient blocks now and then
+	peer      bool   // sent by the peer that the recipient blocks and unblocks
 
-	asking     int   // requests under way
-	begun      int64 // when the first request was
-	answered   int64 // when it was accepted, 0 for not yet
+	asking     int   // requests in flight
+	begun      int64 // logical time of the first request
+	answered   int64 // logical time of acceptance, or 0
 	certain    bool  // it must be queued
-	wasCertain bool  // before the unregistration that has no answer
-	leaving    bool  // an acknowledgement without an answer covers it
+	wasCertain bool  // value of certain before an unanswered unregistration
+	leaving    bool  // an unanswered acknowledgement covers it
 	streamID   string
 }
 
@@ -78,7 +78,7 @@ func (q *queue) part(p *packet, why string) {
 	q.gone[p.messageID] = parting{q.tick(), why}
 }
 
-// sending is told when p begins to be sent and returns what sent needs.
+// sending records the start of a send and returns the epoch to pass to sent.
 func (q *queue) sending(p *packet) (epoch int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -91,7 +91,7 @@ func (q *queue) sending(p *packet) (epoch int) {
 	return q.epoch
 }
 
-// sent is told the answer: "" when there was none.
+// sent records the outcome of a send, which is "" if there was no response.
 func (q *queue) sent(p *packet, epoch int, outcome string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -125,11 +125,11 @@ func (q *queue) sent(p *packet, epoch int, outcome string) {
 	}
 }
 
-// scan is one reading of the whole queue.
+// scan is one read of the whole queue.
 type scan struct {
 	begun   int64
-	must    map[string]bool // message IDs
-	settles []*packet       // nothing was asked about them when it began
+	must    map[string]bool // message IDs that the scan must find
+	settles []*packet       // packets with no request in flight when the scan began
 	found   map[string]bool
 }
 
@@ -148,7 +148,7 @@ func (q *queue) scanning() *scan {
 	return s
 }
 
-// serve is told of an entry in a page.
+// serve records an entry of an inbox page.
 func (q *queue) serve(s *scan, e relayapi.Entry) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -159,22 +159,23 @@ func (q *queue) serve(s *scan, e relayapi.Entry) {
 	s.found[id] = true
 }
 
-// stream is told of an entry in a stream that was opened at that time. What
-// left the queue since may have been on its way.
+// stream records an entry of a stream that was opened at the given logical
+// time. An entry deleted since then may already have been in transit.
 func (q *queue) stream(opened int64, e relayapi.Entry) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.served(e, opened)
 }
 
-// moment returns the time for stream.
+// moment returns the current logical time, for use with stream.
 func (q *queue) moment() int64 {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.tick()
 }
 
-// served checks an entry that the relay read after a time. The caller holds mu.
+// served checks an entry that the relay read after the given logical time. The
+// caller holds mu.
 func (q *queue) served(e relayapi.Entry, after int64) (messageID string) {
 	v, _ := e.Packet.Get("messageId")
 	messageID, _ = v.AsString()
@@ -230,8 +231,8 @@ func (q *queue) scanned(s *scan) {
 	q.checkOrder()
 }
 
-// checkPrefix checks what an acknowledgement without an answer has left: if
-// anything of what it covers is gone, everything before that is too.
+// checkPrefix checks that an unanswered acknowledgement deleted a prefix of the
+// entries it covers.
 func (q *queue) checkPrefix(s *scan) {
 	oldest := ""
 	for _, p := range s.settles {
@@ -246,8 +247,8 @@ func (q *queue) checkPrefix(s *scan) {
 	}
 }
 
-// checkOrder checks that a packet which was accepted before another was sent
-// stands before it.
+// checkOrder checks that a packet accepted before another was sent has the
+// lower stream ID.
 func (q *queue) checkOrder() {
 	for _, a := range q.packets {
 		for _, b := range q.packets {
@@ -259,8 +260,7 @@ func (q *queue) checkOrder() {
 	}
 }
 
-// acknowledging is told that the owner asks to delete what is served up to an
-// entry.
+// acknowledging records the start of an acknowledgement.
 func (q *queue) acknowledging(through string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -288,8 +288,7 @@ func (q *queue) covered() (packets []*packet) {
 	return packets
 }
 
-// registering is told that the owner asks to be registered, and entered that
-// it is.
+// registering records the start of a registration; entered records its success.
 func (q *queue) registering() { q.change(unclear) }
 func (q *queue) entered()     { q.change(registered) }
 
@@ -300,8 +299,8 @@ func (q *queue) change(s status) {
 	q.epoch++
 }
 
-// leaving is told that the owner asks to be unregistered. It returns what is
-// gone when that is answered; what is being sent meanwhile may be or not.
+// leaving records the start of an unregistration. It returns the packets that
+// must be gone once that succeeds. Packets in flight may or may not survive.
 func (q *queue) leaving() (before []*packet) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -329,9 +328,9 @@ func (q *queue) left(before []*packet) {
 	}
 }
 
-// look is told after a restart, with no request under way, whether the relay
-// knows the recipient. It reports whether that settles what was unclear: what
-// must be queued is then known only from here on.
+// look records the status that the relay reports after a restart, with no
+// request in flight. It reports whether the model's status changed. If so, only
+// a scan that starts afterwards knows which packets must be queued.
 func (q *queue) look(is status) (news bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -349,14 +348,14 @@ func (q *queue) look(is status) (news bool) {
 		case is == unregistered:
 			q.part(p, "unregistered")
 		case p.wasCertain:
-			// The unregistration did not happen, and so nothing of it did.
+			// The unregistration did not happen, so it deleted nothing.
 			p.certain = true
 		}
 	}
 	return true
 }
 
-// expire is told, while the relay is down, that its clock is put forward.
+// expire records that the clock moved forward while the relay was down.
 func (q *queue) expire(now int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -367,9 +366,9 @@ func (q *queue) expire(now int64) {
 	}
 }
 
-// unheard returns packets whose sending got no answer and that may be sent
-// again. Those of the peer may not: a block comes before the look for the same
-// packet (07#send steps 2 and 3).
+// unheard returns queued packets whose send was unanswered and can be repeated.
+// It omits the blockable peer's packets, because the relay checks blocks before
+// duplicates (07#send steps 2 and 3).
 func (q *queue) unheard() (packets []*packet) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -381,7 +380,7 @@ func (q *queue) unheard() (packets []*packet) {
 	return packets
 }
 
-// streamIDs returns those that are known to be queued, in no order.
+// streamIDs returns the stream IDs that are known to be queued, unordered.
 func (q *queue) streamIDs() (ids []string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -399,7 +398,7 @@ func (q *queue) size() int {
 	return len(q.packets)
 }
 
-// whereabouts returns the bytes of a packet that may be queued, or why it is
+// whereabouts returns the size of a packet that may be queued, or why it is
 // gone.
 func (q *queue) whereabouts(messageID string) (size int, left parting, gone bool) {
 	q.mu.Lock()

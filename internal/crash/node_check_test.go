@@ -12,9 +12,8 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// checkHandled holds what the handler of a side has done against its inbox. Runs
-// go by the order in which messages came, one message after the other: that which
-// fails holds the next ones back.
+// checkHandled compares a side's handler runs with its inbox. Messages are
+// handled one at a time in arrival order, so a failing one delays the rest.
 func (x *side) checkHandled(own state) {
 	x.t.Helper()
 	texts := map[string]string{}
@@ -51,8 +50,7 @@ func (x *side) checkHandled(own state) {
 // unhandled is how many messages wait for the handler.
 func (x *side) unhandled() string { return x.must("inbox", "list", "--unhandled", "--jq", "length") }
 
-// messagesOf returns the messages of some runs; those of one that follow each
-// other count once.
+// messagesOf returns the message IDs of runs, with consecutive repeats removed.
 func messagesOf(runs []run) (ids []string) {
 	for _, r := range runs {
 		if len(ids) == 0 || ids[len(ids)-1] != r.id {
@@ -62,7 +60,7 @@ func messagesOf(runs []run) (ids []string) {
 	return ids
 }
 
-// difference tells where two lists begin to differ.
+// difference describes the first position at which two lists differ.
 func difference(got, want []string) string {
 	n := 0
 	for n < len(got) && n < len(want) && got[n] == want[n] {
@@ -72,7 +70,7 @@ func difference(got, want []string) string {
 	return fmt.Sprintf("number %d of %d is %q, want %q of %d", n, len(got), at(got), at(want), len(want))
 }
 
-// read returns the text and the message that a handler has read.
+// read returns the message text and ID that a handler run received.
 func (h *handler) read(r run) (text, id string) {
 	if !h.json {
 		return r.rest, r.id
@@ -84,8 +82,8 @@ func (h *handler) read(r run) (text, id string) {
 	return e.Untrusted.Body.Message, e.MessageID
 }
 
-// checkAttempts: the attempts at a message count up, one ends it, and none comes
-// after that.
+// checkAttempts checks that a message's attempt numbers increase and that only
+// its last attempt is reported as handled.
 func (x *side) checkAttempts(runs []run) {
 	x.t.Helper()
 	last := map[string]int{}
@@ -106,16 +104,16 @@ func (x *side) checkAttempts(runs []run) {
 		}
 		marked[e.MessageID] = true
 	}
-	// Of others the listener that ran the last attempt was killed before it said so.
+	// A handled event may be missing only if a listener was killed.
 	if missing := len(last) - len(marked); missing > 0 && !x.killed {
 		x.t.Errorf("%s: the listeners have not said of %d messages that they are handled", x.name, missing)
 	}
 }
 
-// quarantineMost is how many packets are kept in quarantine, the newest.
+// quarantineMost is the quarantine's capacity. It keeps the newest packets.
 const quarantineMost = 100
 
-// checkLog holds the audit log of a side against what must have happened to it.
+// checkLog compares a side's audit log with the events that must have happened.
 func (x *side) checkLog(own, peer state) {
 	x.t.Helper()
 	x.checkKeyRows(own)
@@ -142,7 +140,7 @@ func (x *side) checkLog(own, peer state) {
 	x.soak.counts["rows of the audit log"] += len(own.audits)
 }
 
-// written is what a message says.
+// written matches the text of any soak message.
 var written = regexp.MustCompile(`(alice|bob) [0-9]+`)
 
 func rowsOf(s state, events ...audit.Event) (rows []store.Audit) {
@@ -154,9 +152,9 @@ func rowsOf(s state, events ...audit.Event) (rows []store.Audit) {
 	return rows
 }
 
-// checkKeyRows: each change of keys has its row, and so have the permits that it
-// made void, the registration of the new log, and its pin at the peer, whose
-// receipt was awaited before the next change.
+// checkKeyRows checks that each key change has audit rows for the change, the
+// voided permits, the registration of the new log and the peer's pin. Every pin
+// is expected because the soak waits for a receipt between changes.
 func (x *side) checkKeyRows(own state) {
 	x.t.Helper()
 	var want, got []change
@@ -190,8 +188,8 @@ func (x *side) checkKeyRows(own state) {
 	}
 }
 
-// checkPacketRows: a packet that the relay of a peer has taken was taken in or has
-// a row, and a message that was rejected has one where it was.
+// checkPacketRows checks that every relayed packet was either accepted or
+// audited, and that every rejected message has a row at its recipient.
 func (x *side) checkPacketRows(own, peer state) {
 	x.t.Helper()
 	rows, rejected := map[string]int{}, map[string]bool{}
@@ -220,10 +218,10 @@ func (x *side) checkPacketRows(own, peer state) {
 	}
 }
 
-// traced is how many messages of a side are looked at with ace trace.
+// traced is how many messages per side are checked with ace trace.
 const traced = 10
 
-// checkTraces looks at some messages as their sender and as their recipient.
+// checkTraces traces a sample of messages at both sender and recipient.
 func (x *side) checkTraces(own state) {
 	x.t.Helper()
 	step := max(1, len(x.queued)/traced)
@@ -234,7 +232,7 @@ func (x *side) checkTraces(own state) {
 	}
 }
 
-// trace is what ace trace tells, the members that the tests look at.
+// trace holds the members of the ace trace output that the tests use.
 type trace struct {
 	Direction, State string
 	Read             bool
@@ -255,8 +253,8 @@ func (x *side) trace(id string) (t trace) {
 	return t
 }
 
-// traceSent: the trace of a message has all attempts, one of which was relayed,
-// and ends with the receipt.
+// traceSent checks that the sender's trace counts every attempt and shows one
+// delivery.
 func (x *side) traceSent(id string, own state) {
 	x.t.Helper()
 	t := x.trace(id)
@@ -281,7 +279,8 @@ func (x *side) traceSent(id string, own state) {
 	x.soak.counts["traced attempts that were relayed"] += relayed
 }
 
-// traceReceived: the trace of a message says that it came, and that it is handled.
+// traceReceived checks that the recipient's trace shows the message as received
+// once and handled.
 func (x *side) traceReceived(id string) {
 	x.t.Helper()
 	t := x.trace(id)

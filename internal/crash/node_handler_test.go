@@ -14,15 +14,15 @@ import (
 // handler is the command that the listeners of a side run for each message.
 type handler struct {
 	side *side
-	json bool // it reads the event of the message
+	json bool // the handler reads the JSON event instead of the text
 
-	said []event // what the listeners said of runs that had ended
+	said []event // handled and handler_failed events of listeners that have exited
 }
 
-// misbehaviour is what a handler does that is called for a message. The message and
-// the number of the attempt decide, so that the next attempt fares otherwise: five
-// of 24 fail. Who exits with 0 has written into the file before, and some have who
-// do not.
+// misbehaviour is the handler script. The message ID and attempt number select
+// its behaviour, so a retry behaves differently. Five of the 24 cases fail.
+// Every successful run appends to the handled file, and so do some failing
+// runs.
 const misbehaviour = `
 umask 077
 cd %q
@@ -49,20 +49,20 @@ const runTimeout = 2 * time.Second
 func (x *side) handle(json bool) {
 	x.t.Helper()
 	x.handler = &handler{side: x, json: json}
-	x.env = append(x.env, "PATH="+os.Getenv("PATH"), // where the shell finds its commands
-		"ACE_FAILPOINT_SECOND=100ms") // that a listener waits after a failure
+	x.env = append(x.env, "PATH="+os.Getenv("PATH"), // for the script's commands
+		"ACE_FAILPOINT_SECOND=100ms") // shortens the listener's backoff
 	if err := os.WriteFile(x.handler.path("handle.sh"), fmt.Appendf(nil, misbehaviour[1:], x.dir), 0o600); err != nil {
 		x.t.Fatal(err)
 	}
 }
 
-// The files of a handler: its text, a line for each run that began, and one for
-// each message that was handled.
+// The handler script appends a line to runsFile when it starts, and to
+// handledFile when it has handled a message.
 const runsFile, handledFile = "runs", "handled"
 
 func (h *handler) path(name string) string { return filepath.Join(h.side.dir, name) }
 
-// options are those of the listener.
+// options returns the listener's arguments for running the handler.
 func (h *handler) options() []string {
 	if h == nil {
 		return nil
@@ -74,7 +74,7 @@ func (h *handler) options() []string {
 	return []string{"--forever", kind, "--exec-timeout", runTimeout.String(), "--", "sh", h.path("handle.sh")}
 }
 
-// run is one line of a file of a handler.
+// run is one line of runsFile or handledFile.
 type run struct {
 	id      string
 	attempt int
@@ -101,8 +101,8 @@ func (h *handler) lines(name string) (list []run) {
 	return list
 }
 
-// ended takes in what a listener has said that has ended, and looks whether a
-// process of its runs is left.
+// ended collects the handler events of a listener that has exited, and checks
+// that no handler process is left.
 func (h *handler) ended(l *listener) {
 	if h == nil {
 		return
@@ -110,7 +110,7 @@ func (h *handler) ended(l *listener) {
 	h.said = append(h.said, l.seen("handled")...)
 	h.said = append(h.said, l.seen("handler_failed")...)
 	if runtime.GOOS != "linux" {
-		return // where nothing ends a run whose listener was killed
+		return // only Linux kills a handler when its listener is killed
 	}
 	var strays []stray
 	for until := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
@@ -128,17 +128,16 @@ func (h *handler) ended(l *listener) {
 	}
 }
 
-// stray is a process of a run.
+// stray is a leftover handler process.
 type stray struct {
 	pid, group int
 	id         string
 	attempt    int
 }
 
-// unexplained returns the processes of runs, but for what a run had started whose
-// end no listener has seen: the system ends the run itself with a listener that is
-// killed, and nobody is left who could end the rest of its group. That is ended
-// here.
+// unexplained returns the handler processes that should have exited. When a
+// listener is killed, the kernel kills the handler but not the rest of its
+// process group. unexplained kills those children instead of returning them.
 func (h *handler) unexplained() (list []stray) {
 	ended := map[string]bool{}
 	for _, e := range h.said {
@@ -155,11 +154,11 @@ func (h *handler) unexplained() (list []stray) {
 	return list
 }
 
-// strays returns the processes that have the environment of a run.
+// strays finds handler processes by their environment.
 func (h *handler) strays() (list []stray) {
 	environs, _ := filepath.Glob("/proc/[0-9]*/environ")
 	for _, path := range environs {
-		text, _ := os.ReadFile(path) // it may be gone, or somebody else's
+		text, _ := os.ReadFile(path) // the process may be gone or belong to another user
 		v := map[string]string{}
 		for pair := range strings.SplitSeq(string(text), "\x00") {
 			name, value, _ := strings.Cut(pair, "=")

@@ -6,23 +6,24 @@ import (
 	"time"
 )
 
-// faults are those of the relay while two nodes are at work.
+// faults is the relay's --chaos setting in TestNodeSoak.
 const faults = "drop=0.05,dup=0.1,delay=50ms,error=0.05"
 
-// TestNodeSoak is the life of two agents: what TestSoak does, over a relay that
-// breaks connections, refuses, delays and doubles on purpose, and with a handler
-// for each message that fails, dies, hangs and floods (see misbehaviour). In the
-// end every message is delivered, settled by its receipt and handled, those of a
-// sender in the order in which they came; no process of a handler is left; the
-// audit log has what must have happened and nothing of what was written; and
-// ace trace tells of it (see node_check_test.go).
+// TestNodeSoak extends TestSoak with a relay that drops, rejects, delays and
+// duplicates requests, and with handlers that fail, die, hang and flood their
+// output (see misbehaviour).
+//
+// Every message must end up delivered, settled by its receipt and handled in
+// arrival order. No handler process may remain. The audit log must contain the
+// expected events and no message text, and ace trace must agree (see
+// node_check_test.go).
 //
 //	make soak-node MINUTES=60
 func TestNodeSoak(t *testing.T) {
 	t.Parallel()
 	s := newSoak(t)
-	s.pace = 800 * time.Millisecond // runs that fail take their time, and hold the next ones back
-	s.nudged = 8                    // a relay that delays each receipt takes its time for them
+	s.pace = 800 * time.Millisecond // failing handler runs are slow and delay later ones
+	s.nudged = 8                    // the relay delays every receipt, so retry fewer at once
 	s.handled = true
 	s.begin()
 	s.faults = faults
@@ -32,7 +33,7 @@ func TestNodeSoak(t *testing.T) {
 	s.await("an outcome of every message, whatever the relay does", func() bool {
 		return s.sides[0].waiting() == "0" && s.sides[1].waiting() == "0"
 	})
-	s.faults = "" // a receipt of the last minute may need the relay once more
+	s.faults = "" // late receipts may still need a working relay
 	s.again(syscall.SIGTERM)
 	s.await("a handled inbox on both sides", func() bool { return s.sides[0].unhandled() == "0" && s.sides[1].unhandled() == "0" })
 	s.settle()
@@ -45,11 +46,11 @@ func TestNodeSoak(t *testing.T) {
 	s.say("and of handlers and the audit log: %v", s.counts)
 }
 
-// changeEvery is in every how many turns keys are replaced, and appendsKept how
-// many appends of its log a side keeps: an hour takes more than it has.
+// Keys change once in changeEvery cycles, and only while the key log has more
+// than appendsKept appends left. An hour's soak would otherwise exhaust it.
 const changeEvery, appendsKept = 4, 24
 
-// nodeActs are those of the n-th time around.
+// nodeActs returns the acts of the n-th cycle.
 func (s *soak) nodeActs(n int) (acts []act) {
 	if soakMinutes() == 0 {
 		return []act{

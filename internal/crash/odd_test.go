@@ -15,9 +15,9 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// oddAnswers are what a listener may get in place of a stream, and the seconds
-// after which it may ask again at the earliest. Each follows a connection that
-// had brought a message and was cut, so each is the second failure in a row.
+// oddAnswers lists invalid responses to a stream request, each with the minimum
+// delay in seconds before the next request. Each follows a connection that
+// delivered a message and was cut, so it is the second consecutive failure.
 func oddAnswers(elsewhere string) []struct {
 	name   string
 	in     int64
@@ -52,8 +52,9 @@ func oddAnswers(elsewhere string) []struct {
 	}
 }
 
-// text answers with bytes and the end of the connection. An HTTP answer says that
-// it is the last, or the client's next request would race with that end.
+// text writes answer and closes the connection. It adds "Connection: close" to
+// an HTTP response, so that the client's next request does not race with the
+// close.
 func text(answer string) func(*opening) {
 	if strings.HasPrefix(answer, "HTTP/") {
 		answer = strings.Replace(answer, "\r\n", "\r\nConnection: close\r\n", 1)
@@ -65,7 +66,7 @@ func refusal(status, retryAfter string) func(*opening) {
 	return text("HTTP/1.1 " + status + "\r\nRetry-After: " + retryAfter + "\r\nContent-Length: 24\r\n\r\n{\"error\":\"rate_limited\"}")
 }
 
-// silence answers with bytes, and then with nothing until the client gives up.
+// silence writes answer and then stalls until the client gives up.
 func silence(answer string) func(*opening) {
 	return func(o *opening) {
 		_, _ = o.client.Write([]byte(answer))
@@ -73,7 +74,7 @@ func silence(answer string) func(*opening) {
 	}
 }
 
-// odd lets streams through but the next one, when the test gives it an answer.
+// odd forwards streams, but replaces one with each response sent on next.
 type odd struct {
 	next  chan func(*opening)
 	cut   chan struct{} // ends the stream that is open
@@ -101,13 +102,13 @@ func (d *odd) stream(o *opening) {
 	o.always()
 }
 
-// TestListenToOddRelays is a listener that gets, in place of its stream, what no
-// relay should answer. It goes on after the wait that 07#client-rules states,
-// follows no redirect, and misses nothing.
+// TestListenToOddRelays gives a listener invalid responses instead of a stream.
+// The listener must retry after the delay in 07#client-rules, follow no
+// redirect and miss no message.
 func TestListenToOddRelays(t *testing.T) {
 	t.Parallel()
 	x, p := newProxy(t, newPlace(t, program(t)))
-	// A stream is silent for longer than its heartbeats only when it is dead.
+	// With frequent heartbeats, only a dead stream reaches the silence timeout.
 	if err := os.WriteFile(p.config(), []byte("timeouts.heartbeat = '1s'\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -172,8 +173,8 @@ func countVisits(t *testing.T) (url string, visits *atomic.Int64) {
 	return "http://" + ln.Addr().String() + "/v1/listen", visits
 }
 
-// TestListenGivesUp is a listener whose relay fails ten times in a row, and one
-// that its relay does not know, also after it has registered three times.
+// TestListenGivesUp checks that a listener exits after ten consecutive relay
+// failures, or if the relay still does not know it after three registrations.
 func TestListenGivesUp(t *testing.T) {
 	t.Parallel()
 	x, p := newProxy(t, newPlace(t, program(t)))
@@ -217,8 +218,8 @@ func TestListenGivesUp(t *testing.T) {
 	}
 }
 
-// TestListenForever is a listener with --forever, which begins again where one
-// without gives up, and has its messages once the relay is back.
+// TestListenForever checks that --forever starts over where a listener would
+// otherwise exit, and receives its messages once the relay is back.
 func TestListenForever(t *testing.T) {
 	t.Parallel()
 	x, p := newProxy(t, newPlace(t, program(t)))
@@ -250,8 +251,8 @@ func TestListenForever(t *testing.T) {
 	}
 }
 
-// TestListenForeverWithAWrongClock is one whose clock the relay does not agree with
-// until it has been set, as after the start of a machine: it says so and goes on.
+// TestListenForeverWithAWrongClock checks that --forever survives a clock that
+// is wrong at first, as it can be just after boot.
 func TestListenForeverWithAWrongClock(t *testing.T) {
 	t.Parallel()
 	x, p := newProxy(t, newPlace(t, program(t)))
@@ -282,8 +283,8 @@ func TestListenForeverWithAWrongClock(t *testing.T) {
 	}
 }
 
-// TestPollGivesUp is a listener that polls a relay which is not there: it goes on
-// as one with a stream does.
+// TestPollGivesUp checks that a polling listener backs off from an unreachable
+// relay and exits, like a streaming one.
 func TestPollGivesUp(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, program(t))
@@ -305,9 +306,9 @@ func TestPollGivesUp(t *testing.T) {
 	}
 }
 
-// TestListenForeverWithoutAPassphrase is one whose passphrase command gives none, as
-// one that needs a service which starts later: it says so and goes on, at its start
-// and when its keys have been replaced.
+// TestListenForeverWithoutAPassphrase checks that --forever reports and retries
+// a failing passphrase command, both at startup and after a key change. Such a
+// command may depend on a service that starts later.
 func TestListenForeverWithoutAPassphrase(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, program(t))
@@ -315,7 +316,7 @@ func TestListenForeverWithoutAPassphrase(t *testing.T) {
 	alice, bob := acquainted(t, p)
 	bob.env = append(bob.env, "ACE_FAILPOINT_SECOND=1ms", "PATH="+os.Getenv("PATH"))
 	pass, gone := filepath.Join(bob.dir, "pass"), filepath.Join(bob.dir, "gone")
-	write := func(path string) { // at once: the command may look at any time
+	write := func(path string) { // atomically: the command may read it at any time
 		err := os.WriteFile(path+".new", []byte("correct horse battery staple\n"), 0o600)
 		if err == nil {
 			err = os.Rename(path+".new", path)

@@ -9,8 +9,8 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// owner does at the relay what the agent's program would, one thing after
-// another, until the relay gives no answer.
+// owner makes an agent's own requests in sequence until the relay stops
+// responding.
 type owner struct {
 	*life
 	*agent
@@ -130,7 +130,7 @@ func (o *owner) scan() error {
 	return nil
 }
 
-// acknowledge deletes some of the queue, often the oldest third.
+// acknowledge deletes a random prefix of the queue.
 func (o *owner) acknowledge() error {
 	ids := o.streamIDs()
 	if len(ids) == 0 {
@@ -150,7 +150,7 @@ func (o *owner) acknowledge() error {
 	return nil
 }
 
-// replay sends a request again that was answered: its nonce is spent.
+// replay repeats an answered request and checks that its nonce is spent.
 func (o *owner) replay() error {
 	const fresh = wire.TimestampWindowSeconds - 30
 	for len(o.spent) > 0 && o.spent[0].at < o.now()-fresh {
@@ -172,8 +172,7 @@ func (o *owner) replay() error {
 	return nil
 }
 
-// register registers the agent, with a request that got no answer if there is
-// one.
+// register registers the agent. It may repeat an unanswered request.
 func (o *owner) register() error {
 	body := o.pending
 	if body == nil || o.random.IntN(2) == 0 {
@@ -215,12 +214,12 @@ func (o *owner) leave() error {
 	o.left(before)
 	o.forgetAll()
 	if o.random.IntN(2) == 0 {
-		return errOver // and stays so into the next life
+		return errOver // stay unregistered until the next run
 	}
 	return nil
 }
 
-// forgetAll is what an unregistration does to all but the queue.
+// forgetAll clears the state, other than the queue, that unregistering deletes.
 func (a *agent) forgetAll() {
 	for _, d := range []*documents{&a.describing, &a.card} {
 		d.held, d.asked = document{}, document{}
@@ -245,8 +244,8 @@ func (o *owner) setBlock() error {
 	return nil
 }
 
-// checkBlock finds the block as it was accepted: its revision is used up, and
-// the peer's packets are refused or not.
+// checkBlock checks that the accepted block persists: its revision is used up,
+// and a blocked peer's packets are rejected.
 func (o *owner) checkBlock() error {
 	b := &o.block
 	if b.revision == 0 {
@@ -261,7 +260,7 @@ func (o *owner) checkBlock() error {
 		return errOver
 	}
 	if b.asked != b.revision {
-		return o.setBlock() // what came of the newest one is not known
+		return o.setBlock() // the outcome of the newest request is unknown
 	}
 	p := o.envelopes.packet(o.random, b.peer, o.id.ACEID(), o.now())
 	p.peer = true
@@ -272,8 +271,8 @@ func (o *owner) checkBlock() error {
 	return err
 }
 
-// publish publishes what is missing or about to expire, and now and then
-// anew.
+// publish publishes documents that are missing or about to expire, and
+// occasionally republishes the others.
 func (o *owner) publish() error {
 	for _, kind := range []struct {
 		at   string
@@ -303,8 +302,8 @@ func (o *owner) publish() error {
 	return nil
 }
 
-// rename claims another handle, which nobody may who holds one: not after
-// unregistering either.
+// rename checks that an agent with a handle cannot claim another, even after
+// unregistering.
 func (o *owner) rename() error {
 	if !o.holds {
 		return nil
@@ -325,7 +324,7 @@ func (o *owner) rename() error {
 	return nil
 }
 
-// lookUp finds the document that was accepted.
+// lookUp checks that the relay serves the accepted document.
 func (o *owner) lookUp(d *documents) error {
 	for _, path := range d.paths {
 		if err := o.lookUpAt(path, d); err != nil {
@@ -353,8 +352,7 @@ func (o *owner) lookUpAt(path string, d *documents) error {
 	return nil
 }
 
-// resend sends packets again whose sending got no answer and that are queued
-// all the same.
+// resend repeats up to two sends that were unanswered but took effect.
 func (o *owner) resend() error {
 	for i, p := range o.unheard() {
 		if i == 2 {

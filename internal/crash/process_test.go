@@ -15,16 +15,16 @@ import (
 	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
-// The exit statuses of a relay whose store failed, and of one whose data
-// another process holds.
+// The relay's exit statuses when another process holds its data and when its
+// store fails.
 const (
 	exitHeld    = 31
 	exitStorage = 33
 )
 
-// TestFsyncFailure lets an fsync of the store fail, of any file or of the packet
-// log, at the start and under load: the relay ends by itself with storage_failed, and what it had answered
-// is there after the next start.
+// TestFsyncFailure fails an fsync of any store file, or of the packet log, at
+// startup and under load. The relay must exit with storage_failed, and
+// everything it confirmed must survive the restart.
 func TestFsyncFailure(t *testing.T) {
 	r := newRound(t, 1)
 	n := 0
@@ -48,8 +48,9 @@ func TestFsyncFailure(t *testing.T) {
 	}
 }
 
-// TestSecondStart starts a relay on the data and the address of another, as one
-// does by mistake: it says who holds the data, and the other goes on.
+// TestSecondStart starts a second relay with the same data and address. The
+// second must name the process that holds the data, and the first must keep
+// serving.
 func TestSecondStart(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, program(t))

@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// proxy is between clients and a relay. It passes on what is asked, and leaves
-// streams to a function of the test.
+// proxy sits between clients and a relay. It forwards ordinary requests and
+// passes stream requests to the test's stream function.
 type proxy struct {
 	t      *testing.T
 	relay  string // address
@@ -22,9 +22,9 @@ type proxy struct {
 	all sync.WaitGroup
 
 	mu    sync.Mutex
-	conns map[net.Conn]bool // that are open; guarded by mu, as what follows
+	conns map[net.Conn]bool // open connections; mu guards it and the fields below
 	over  bool
-	sends map[string]int // packets that the relay took, by sender
+	sends map[string]int // packets that the relay accepted, by sender
 	acks  int
 }
 
@@ -34,11 +34,11 @@ type opening struct {
 	client net.Conn
 	req    *http.Request
 	kept   bool   // the connection has carried other requests
-	tail   string // that ends an answer which was cut
+	tail   string // bytes to append to a cut response
 }
 
-// newProxy starts a proxy before the relay of a place, and returns the place as
-// it is seen through it. It ends with the test.
+// newProxy starts a proxy in front of p's relay and returns p with the proxy as
+// its public address. The proxy stops when the test ends.
 func newProxy(t *testing.T, p place) (*proxy, place) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -71,7 +71,7 @@ func (x *proxy) accept() {
 	}
 }
 
-// open counts a connection as open. A nil one is none.
+// open tracks conn. If the proxy has stopped, it closes conn and returns false.
 func (x *proxy) open(conn net.Conn) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -90,8 +90,8 @@ func (x *proxy) close(conn net.Conn) {
 	conn.Close()
 }
 
-// dial connects to the relay. The window is small, so that a relay has not sent
-// long before it is cut off.
+// dial connects to the relay. The small receive buffer keeps the relay from
+// sending far past the cut.
 func (x *proxy) dial() (net.Conn, bool) {
 	conn, err := net.Dial("tcp", x.relay)
 	if err != nil {
@@ -127,7 +127,7 @@ func (x *proxy) serve(client net.Conn) {
 	}
 }
 
-// pass passes on one exchange.
+// pass forwards one request and its response.
 func (x *proxy) pass(req *http.Request, relay net.Conn, answers *bufio.Reader, client net.Conn) bool {
 	body, err := io.ReadAll(req.Body)
 	if err != nil {
@@ -169,8 +169,8 @@ func (x *proxy) sent(by string) int {
 	return x.sends[by]
 }
 
-// forward asks the relay for the stream and hands its bytes on until that is
-// enough, the relay ends it or the client is gone.
+// forward copies the relay's stream to the client until enough returns true or
+// either side closes.
 func (o *opening) forward(enough func(b byte) bool) {
 	relay, ok := o.dial()
 	if !ok {
@@ -184,7 +184,7 @@ func (o *opening) forward(enough func(b byte) bool) {
 	defer func() { <-gone }()
 	done := make(chan struct{})
 	defer close(done)
-	go func() { // a client that is gone ends the stream
+	go func() { // close the stream when the client disconnects
 		defer close(gone)
 		_, _ = io.Copy(io.Discard, o.client)
 		select {
@@ -210,5 +210,5 @@ func (o *opening) forward(enough func(b byte) bool) {
 	}
 }
 
-// always passes a stream on to its end.
+// always forwards the whole stream.
 func (o *opening) always() { o.forward(func(byte) bool { return false }) }

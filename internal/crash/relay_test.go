@@ -20,23 +20,22 @@ import (
 	"testing"
 )
 
-// place is where a relay lives: its data and its address, which stay when the
-// process dies.
+// place is a relay's data folder and address, which outlive its process.
 type place struct {
 	binary, dir, address string
-	front                string // address of the proxy before it, "" for none
-	chaos                string // the faults that it plays, "" for none
+	front                string // address of the proxy in front of it, or ""
+	chaos                string // value of --chaos, or ""
 }
 
 // ports counts the ports that were tried.
 var ports atomic.Int32
 
-// newPlace takes a free port below those that the system gives to clients, so
-// that none of them gets it while the relay is down.
+// newPlace picks a free port below the ephemeral range, so that no client
+// socket takes it while the relay is down.
 func newPlace(t *testing.T, binary string) place {
 	t.Helper()
 	next := func() int { return 20000 + os.Getpid()%5000 + int(ports.Add(1)) }
-	for port := next(); port < 32000; port = next() { // each its own: tests run side by side
+	for port := next(); port < 32000; port = next() { // parallel tests never try the same port
 		address := fmt.Sprintf("127.0.0.1:%d", port)
 		if ln, err := net.Listen("tcp", address); err == nil {
 			ln.Close()
@@ -57,7 +56,8 @@ func (p place) config() string { return filepath.Join(p.dir, "relay.toml") }
 
 func (p place) data() string { return filepath.Join(p.dir, "data") }
 
-// environment keeps the settings of who runs the test out.
+// environment isolates the relay from the settings of the user running the
+// test.
 func (p place) environment() []string { return []string{"HOME=" + p.dir, "XDG_RUNTIME_DIR=" + p.dir} }
 
 func (p place) command(env ...string) *exec.Cmd {
@@ -75,12 +75,12 @@ type relay struct {
 	process *os.Process
 	ready   chan struct{} // closed after the ready line
 	dead    chan struct{} // closed when the process has ended
-	dying   atomic.Bool   // it was told to end
+	dying   atomic.Bool   // the test has signalled it
 	state   *os.ProcessState
 	stderr  *tail
 }
 
-// start runs the relay with more environment.
+// start starts the relay with additional environment variables.
 func (p place) start(env ...string) (*relay, error) {
 	c := p.command(env...)
 	r := &relay{ready: make(chan struct{}), dead: make(chan struct{}), stderr: &tail{}}
@@ -126,13 +126,13 @@ func (r *relay) waitReady(ctx context.Context) bool {
 	return false
 }
 
-// killed reports whether the process that is dead died of SIGKILL.
+// killed reports whether the exited process died of SIGKILL.
 func (r *relay) killed() bool {
 	status, ok := r.state.Sys().(syscall.WaitStatus)
 	return ok && status.Signaled() && status.Signal() == syscall.SIGKILL
 }
 
-// tail keeps the end of what a process says.
+// tail keeps the last tailBytes of a process's output.
 type tail struct {
 	mu   sync.Mutex
 	text []byte // guarded by mu
@@ -172,9 +172,9 @@ var build = sync.OnceValues(func() (string, error) {
 	return binary, nil
 })
 
-// lookAtSource opens every folder of the module. Go's test cache follows what a
-// test opens, not what the compiler that it starts reads, and would answer for
-// a program that has changed since.
+// lookAtSource opens every folder of the module, so that a source change
+// invalidates the cached test result. Go's test cache tracks the files that a
+// test opens, but not those read by a compiler that it starts.
 func lookAtSource() error {
 	const module = "../.."
 	return filepath.WalkDir(module, func(path string, d fs.DirEntry, err error) error {
@@ -194,7 +194,7 @@ func program(t *testing.T) string {
 	return binary
 }
 
-// complaint returns a line that a relay which works does not write, or "".
+// complaint returns the first error or panic line of a relay's log, or "".
 func complaint(stderr string) string {
 	for line := range strings.Lines(stderr) {
 		if strings.Contains(line, "level=ERROR") || strings.Contains(line, "panic") {

@@ -24,7 +24,7 @@ const (
 	senderIDs      = 5
 )
 
-// round is a sequence of lives of a relay on one folder.
+// round is a sequence of relay runs ("lives") on one folder.
 type round struct {
 	t         *testing.T
 	seed      uint64
@@ -34,17 +34,17 @@ type round struct {
 	envelopes *envelopes
 	senders   []string // ACE IDs
 	agents    []*agent
-	former    []*agent // whose queues are left to expire
-	made      bool     // there is a store
+	former    []*agent // replaced agents, whose queues are left to expire
+	made      bool     // the store has been created
 	named     int
-	ahead     int64 // of the relay's clock and ours, in seconds
+	ahead     int64 // clock offset of the relay and the test, in seconds
 	networks  atomic.Int64
 	count     counters
-	died      map[string]int // kills by place, "" for a random instant
+	died      map[string]int // kills by failpoint; "" is a random instant
 	audited   int
 }
 
-// counters are of a whole round.
+// counters holds the totals of a round.
 type counters struct {
 	sends, acks, scans, replays, resends, registrations, events, verified, settled, wakes atomic.Int64
 }
@@ -74,26 +74,27 @@ func (r *round) newAgent() *agent {
 	return a
 }
 
-// handleOf returns a handle in letters that no other resembles.
+// handleOf returns a distinct handle for n, with its digits mapped to letters.
 func handleOf(n int) string {
 	return "agent-" + strings.Map(func(digit rune) rune { return digit - '0' + 'a' }, strconv.Itoa(n))
 }
 
-// plan is how one life goes.
+// plan describes one run of the relay.
 type plan struct {
-	place   string        // at which the relay dies, "" for none
-	pass    int           // of that place
-	answers int64         // after which it is killed otherwise; compared ends it when all agents were
-	after   time.Duration // from the last of these answers, or from the start when there are none
+	place   string        // failpoint at which the relay dies, or ""
+	pass    int           // which pass of that failpoint kills it
+	answers int64         // otherwise, kill it after this many responses; see compared
+	after   time.Duration // delay of the kill after the last response, or after the start if answers is 0
 	sweep   time.Duration
-	segment int64 // length of the packet log's, in bytes
-	quiet   bool  // nobody acts or listens: see settle
-	forward int64 // seconds that the clock is put forward before
-	replace int   // index of the agent that another replaces, or -1
+	segment int64 // packet log segment size, in bytes
+	quiet   bool  // no senders or listeners run; see settle
+	forward int64 // seconds to advance the clock before the run
+	replace int   // index of the agent to replace, or -1
 	signal  syscall.Signal
 }
 
-// compared is no number of answers.
+// compared, as plan.answers, ends the run once every agent has been compared
+// with the model.
 const compared = -1
 
 const (
@@ -101,8 +102,8 @@ const (
 	week = wire.OfflineWindowSeconds + 301
 )
 
-// passes bounds at which pass of a place the relay dies: as often as it comes
-// by in a life.
+// passes is roughly how often one run reaches each failpoint. It bounds
+// plan.pass.
 var passes = map[string]int{
 	failpoint.Open: 1, failpoint.Register: 2, failpoint.Unregister: 7, failpoint.Remove: 12,
 	failpoint.Sweep: 3, failpoint.Erased: 4, failpoint.Move: 6, failpoint.Checkpoint: 4, failpoint.Moved: 4,
@@ -110,11 +111,11 @@ var passes = map[string]int{
 	failpoint.Decide: 120, failpoint.Answered: 120, failpoint.Enqueue: 60,
 }
 
-// segments are some lengths of the packet log's, of which a packet of the
-// longest kind fills the first ones.
+// segments lists the packet log segment sizes to choose from. The largest
+// packet overflows all but the last.
 var segments = []int64{16 << 10, 64 << 10, 64 << 10, 512 << 10}
 
-// plan draws the next life.
+// plan returns a random plan for the next run.
 func (r *round) plan(random *rand.Rand) plan {
 	p := plan{
 		answers: 1 + random.Int64N(160),
@@ -156,18 +157,19 @@ func (r *round) plan(random *rand.Rand) plan {
 	return p
 }
 
-// quiet returns p for a life in which the relay gets time to erase.
+// quiet changes p to a run without load, which gives the relay time to erase.
 func quiet(p plan) plan {
 	p.quiet, p.answers, p.after, p.sweep = true, compared, 0, 5*time.Millisecond
 	return p
 }
 
-// last is the life that ends a round: it goes on until everything was compared.
+// last returns the plan for a round's final run, which lasts until every agent
+// has been compared.
 func last() plan {
 	return plan{answers: compared, sweep: time.Minute, segment: segments[0], replace: -1, signal: syscall.SIGTERM}
 }
 
-// failing reports whether the disk fails, in place of the relay.
+// failing reports whether p injects an fsync error instead of a kill.
 func (p plan) failing() bool {
 	return p.place == failpoint.SyncError || p.place == failpoint.PacketSyncError
 }
@@ -186,7 +188,7 @@ func (p plan) environment(ahead int64) []string {
 	return env
 }
 
-// live runs the n-th life of the relay under load until its end.
+// live runs the relay under load for the n-th time, until it exits.
 func (r *round) live(n int, p plan) {
 	r.prepare(p)
 	relay, err := r.place.start(p.environment(r.ahead)...)
@@ -221,7 +223,7 @@ func (r *round) live(n int, p plan) {
 	r.verify(n, p)
 }
 
-// prepare changes what can only change while the relay is down.
+// prepare makes the changes that require the relay to be down.
 func (r *round) prepare(p plan) {
 	if p.replace >= 0 {
 		r.former = append(r.former, r.agents[p.replace])
@@ -242,7 +244,7 @@ func (r *round) prepare(p plan) {
 	r.former = slices.DeleteFunc(r.former, func(a *agent) bool { return a.size() == 0 })
 }
 
-// endAfter kills the relay in a while.
+// endAfter kills the relay after d.
 func (l *life) endAfter(d time.Duration) *time.Timer {
 	return time.AfterFunc(d, func() { l.relay.kill(l.plan.signal) })
 }
@@ -261,14 +263,15 @@ func (l *life) work(workers *sync.WaitGroup) {
 	}
 }
 
-// judge looks at how a life ended.
+// judge checks how a run ended.
 func (r *round) judge(l *life, p plan) {
 	relay := l.relay
 	if p.failing() && !relay.killed() {
 		r.judgeFailure(relay, p.place)
 		return
 	}
-	// The kill can overtake the drain of a relay that has rightly told of its disk.
+	// The kill may arrive while the relay drains after correctly logging a disk
+	// error.
 	said := relay.stderr.String()
 	if line := complaint(said); line != "" && (!p.failing() || strings.Contains(said, "panic")) {
 		r.findings.add(service, "the relay complained: %s", line)
@@ -297,7 +300,7 @@ func (r *round) judge(l *life, p plan) {
 	r.audited += int(l.audits.Load())
 }
 
-// judgeFailure looks at the end of a relay whose disk failed.
+// judgeFailure checks the exit status of a relay whose fsync failed.
 func (r *round) judgeFailure(relay *relay, place string) {
 	if status := relay.state.ExitCode(); status != exitStorage {
 		r.findings.add(service, "the relay ended with %s after a failed fsync, want status %d\n%s", relay.state, exitStorage, relay.stderr)
@@ -306,7 +309,8 @@ func (r *round) judgeFailure(relay *relay, place string) {
 	r.died[place]++
 }
 
-// failed reports what a round has found so far.
+// failed reports the findings so far as test errors, and returns whether the
+// test has failed.
 func (r *round) failed(n int) bool {
 	found := r.findings.all()
 	for _, text := range found {
@@ -318,8 +322,8 @@ func (r *round) failed(n int) bool {
 	return len(found) > 0 || r.t.Failed()
 }
 
-// checkPlaces fails when a long round never died at one of the places: it has
-// gone from the code, and the round tests less than it says.
+// checkPlaces fails if a long round never died at some failpoint. That means
+// the failpoint was removed from the code and is no longer tested.
 func (r *round) checkPlaces() {
 	const long = 1000
 	if killCount() < long {

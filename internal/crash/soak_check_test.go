@@ -11,20 +11,20 @@ import (
 	"github.com/ace-toolkit/ace/core/suite"
 )
 
-// loss is the state of a side that was lost, as it was.
+// loss is a snapshot of a side's state just before it was deleted.
 type loss struct {
 	side    *side
 	outbox  map[string]store.OutboxEntry // of the side, by message ID
 	inbox   map[string]bool              // of the side
-	settled map[string]bool              // messages of the peer that had their outcome
+	settled map[string]bool              // the peer's messages that were already settled
 }
 
-// stateDir is where the store of an identity is.
+// stateDir returns the folder of the side's store.
 func (x *side) stateDir() string {
 	return filepath.Join(x.dir, ".local/share/ace/identities/default")
 }
 
-// stateFiles are those of the store.
+// stateFiles returns the paths of the store's files.
 func (x *side) stateFiles() []string {
 	files, err := filepath.Glob(filepath.Join(x.stateDir(), "*.db*"))
 	if err != nil || len(files) == 0 {
@@ -38,13 +38,14 @@ type state struct {
 	outbox     map[string]store.OutboxEntry
 	attempts   map[string][]store.Attempt
 	inbox      map[string]bool
-	order      []string // in which the messages of the inbox came
+	order      []string // inbox message IDs in arrival order
 	handlings  []store.Handling
 	audits     []store.Audit
 	quarantine []store.Quarantined
 }
 
-// read copies the store of a side to a folder and reads it. Nobody uses it.
+// read copies a side's store to a folder and reads the copy. The store must not
+// be in use.
 func (x *side) read(name string) state {
 	x.t.Helper()
 	dir := x.soak.folder(name)
@@ -99,12 +100,12 @@ func (x *side) read(name string) state {
 	return s
 }
 
-// lose deletes the state of a side, all but its keys and settings, and waits
-// until both hear each other again: the peer's messages bring the contact back
+// lose deletes a side's state except its keys and settings, then waits until
+// messages flow both ways again. The peer's messages restore the contact
 // (05#admission-recovery).
 func (s *soak) lose(x *side) {
 	s.t.Helper()
-	s.heal("nobody has changed a key") // a permit of the new key is held
+	s.heal("nobody has changed a key") // ensures that both hold permits for the current keys
 	x.using.Lock()
 	x.end(syscall.SIGTERM)
 	was := x.read("lost")
@@ -131,8 +132,8 @@ func (s *soak) lose(x *side) {
 	x.bar(false)
 }
 
-// check compares what was queued with what both stores hold in the end, which it
-// returns.
+// check compares the queued messages with the final state of both stores, and
+// returns that state.
 func (s *soak) check() (states [2]state) {
 	s.t.Helper()
 	for i, x := range s.sides {
@@ -151,9 +152,9 @@ func (s *soak) check() (states [2]state) {
 	return states
 }
 
-// checkShown holds what the listeners showed against the store: nothing twice,
-// nothing that is not there, and all of it unless a listener was killed before
-// it could show what it had stored.
+// checkShown compares the messages that the listeners printed with the store.
+// Each stored message is printed exactly once, unless a listener was killed
+// between storing and printing it.
 func (x *side) checkShown(s state) {
 	x.t.Helper()
 	if id := repeated(x.shown); id != "" {
@@ -172,7 +173,7 @@ func (x *side) checkShown(s state) {
 	}
 }
 
-// checkQueued judges each message of a side by what became of it at the other.
+// checkQueued checks the fate of each message that the side queued.
 func (x *side) checkQueued(own, peer state) {
 	x.t.Helper()
 	lost := x.soak.lost
@@ -183,8 +184,8 @@ func (x *side) checkQueued(own, peer state) {
 		arrived, before := peer.inbox[m.id], false
 		switch {
 		case m.lost:
-			// What a relay had taken arrives, though nobody waits for its
-			// receipt. What none had taken is lost with the Outbox.
+			// A message that a relay had accepted still arrives, although its sender
+			// no longer waits for the receipt. The others are lost with the Outbox.
 			entry = lost.outbox[m.id]
 			if kept {
 				x.t.Errorf("%s is in the outbox of %s, which was lost", m.text, x.name)
@@ -227,12 +228,12 @@ func (x *side) checkQueued(own, peer state) {
 	}
 }
 
-// refused are the rows about packets that were not taken in.
+// refused lists the audit events for packets that were not accepted.
 var refused = []audit.Event{audit.MessageDropped, audit.MessageRejected}
 
-// checkAudits holds what a receiver has noted of packets that it did not take in
-// against the Outbox of the sender: none is of a message that was given up, and
-// only those are rejected that were encrypted to a key which is gone.
+// checkAudits compares the receiver's audit rows for refused packets with the
+// sender's Outbox. Each such message must have been delivered in the end, and
+// the only allowed rejection is unknown_prekey.
 func (x *side) checkAudits(own, peer state) {
 	x.t.Helper()
 	for _, a := range own.audits {
@@ -250,7 +251,7 @@ func (x *side) checkAudits(own, peer state) {
 	x.soak.counts["quarantined"] += len(own.quarantine)
 	for _, q := range own.quarantine {
 		x.soak.counts["quarantined "+q.Code]++
-		if !x.soak.handled { // else packets are given up as the relay fails
+		if !x.soak.handled { // with relay faults, quarantined packets are expected
 			x.soak.say("%s has in quarantine: %s %.300s", x.name, q.Code, q.Packet)
 		}
 	}

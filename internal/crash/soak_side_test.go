@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// side is one of the two people.
+// side is one of the two users in a soak.
 type side struct {
 	*home
 	soak *soak
@@ -22,35 +22,34 @@ type side struct {
 	peer *side
 
 	listener *listener
-	lives    int // of it
+	lives    int // number of listeners started
 	killed   bool
-	shown    []event  // messages that its listeners showed, since the state was lost
-	handler  *handler // that its listeners run, nil for none
+	shown    []event  // messages printed by its listeners since the last state loss
+	handler  *handler // nil if its listeners run no handler
 
-	changes     []change // of its keys
-	appendsLeft int      // of its log after them
+	changes     []change // its key changes
+	appendsLeft int      // appends left in its key log
 
-	using sync.RWMutex // held while a message is queued in the state that may be lost, and noted
+	using sync.RWMutex // read-locked while queueing and recording a message; locked while deleting the state
 
 	mu     sync.Mutex
-	queued []queuedMessage // guarded by mu, as what follows
-	barred bool            // the permits it holds may be void, or lost
+	queued []queuedMessage // mu guards queued and barred
+	barred bool            // its permits may be void or lost
 }
 
-// change is one of keys.
+// change is a key change.
 type change struct {
 	rotated bool
-	seq     int64 // of the last event of the log after it
+	seq     int64 // last seq of the log after the change
 }
 
-// queuedMessage is one that "ace send" has taken.
+// queuedMessage is a message that "ace send" accepted.
 type queuedMessage struct {
 	id, text string
-	lost     bool // with the state of its sender
+	lost     bool // its sender's state was deleted afterwards
 }
 
-// try runs a command, and returns what it printed and the code that it failed
-// with, "" for none.
+// try runs a command and returns its output and error code, or "" on success.
 func (x *side) try(args ...string) (stdout, code string) {
 	c := exec.Command(x.p.binary, append(args, "--json")...)
 	c.Env = x.env
@@ -68,7 +67,7 @@ func (x *side) try(args ...string) (stdout, code string) {
 	return out.String(), fmt.Sprintf("%s: %s", c.ProcessState, &stderr)
 }
 
-// send queues messages, one after another, until the soak is to end.
+// send queues messages until the soak stops.
 func (x *side) send() {
 	for n := 1; ; n++ {
 		select {
@@ -83,14 +82,14 @@ func (x *side) send() {
 	}
 }
 
-// sendOne queues one message. A command that failed for a reason that passes is
-// given again, with the key that keeps it from queueing a second message.
+// sendOne queues one message. It retries transient failures with the same
+// request ID, which prevents a duplicate.
 func (x *side) sendOne(n int) error {
 	x.using.RLock()
 	defer x.using.RUnlock()
 	text := fmt.Sprint(x.name, " ", n)
 	for {
-		barred := x.isBarred() // that may be over before the command is
+		barred := x.isBarred() // the bar may be lifted while the command runs
 		out, code := x.try("send", x.peer.id, text, "--request-id", text)
 		switch code {
 		case "":
@@ -105,9 +104,9 @@ func (x *side) sendOne(n int) error {
 			x.queued = append(x.queued, queuedMessage{id: v.MessageID, text: text})
 			return nil
 		case "not_permitted", "unknown_peer", "relay_unavailable":
-			// Who has lost the permits of others can send again when one of them
-			// has written (05#admission-recovery), and whose peer has a new key
-			// when a fresh permit has come (05#delivery-permits).
+			// A side that lost its permits can send again once the peer has written
+			// (05#admission-recovery). A side whose peer changed keys can send again
+			// once a fresh permit arrives (05#delivery-permits).
 			if !barred && !x.isBarred() {
 				return fmt.Errorf("refused with %s", code)
 			}
@@ -125,7 +124,7 @@ func (x *side) isBarred() bool {
 	return x.barred
 }
 
-// bar says whether the side may be refused a message for want of a permit.
+// bar sets whether the side's sends may fail for lack of a permit.
 func (x *side) bar(barred bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -158,14 +157,15 @@ func (x *side) deliveredSince(n int) bool {
 	return false
 }
 
-// outbox returns what a filter makes of the Outbox: a list of texts.
+// outbox applies a jq filter, which must yield an array of strings, to the
+// Outbox.
 func (x *side) outbox(filter string) []string {
 	return lines(x.t, x.must("outbox", "list", "--jq", filter))
 }
 
-// nudge attempts the messages that have waited longest for an outcome. All of them
-// again and again would fill the queues of both at the relay, where neither finds
-// room for the receipts of the other's then (07#send, recipient_inbox_full).
+// nudge retries the oldest unsettled messages. Retrying all of them repeatedly
+// would fill both relay queues and leave no room for receipts (07#send,
+// recipient_inbox_full).
 func (x *side) nudge() {
 	ids := x.outbox(`map(select(.settled_at == null) | .message_id) | .[:` + fmt.Sprint(x.soak.nudged) + `]`)
 	if len(ids) > 0 {
@@ -173,13 +173,13 @@ func (x *side) nudge() {
 	}
 }
 
-// waiting is how many messages have no outcome.
+// waiting returns the number of unsettled messages.
 func (x *side) waiting() string {
 	return x.must("outbox", "list", "--jq", `map(select(.settled_at == null)) | length`)
 }
 
-// restart ends the listener with a signal and starts the next one, after the peer
-// has attempted what it has sent meanwhile a second time: both packets wait.
+// restart signals the listener and starts a new one. In between, the peer sends
+// a message and retries it, so that the new listener finds duplicates.
 func (x *side) restart(sig syscall.Signal) {
 	x.t.Helper()
 	x.end(sig)
@@ -202,7 +202,7 @@ func (x *side) start() {
 	x.listener.wait("being ready", func() bool { return len(x.listener.seen("ready")) > 0 })
 }
 
-// end ends the listener, if there is one.
+// end stops the listener, if there is one.
 func (x *side) end(sig syscall.Signal) {
 	x.t.Helper()
 	if x.listener == nil {
@@ -224,12 +224,11 @@ func (x *side) end(sig syscall.Signal) {
 	x.listener = nil
 }
 
-// changeKeys replaces the signing key, or the root with it, and waits until both
-// sides hear each other again: peers replace theirs one at a time
-// (06#security-considerations).
+// changeKeys delegates or rotates, then waits until messages flow both ways
+// again. Peers must change keys one at a time (06#security-considerations).
 func (x *side) changeKeys(command ...string) {
 	x.t.Helper()
-	const reserve = 8 // appends that the log keeps
+	const reserve = 8 // appends that must remain in the key log
 	x.peer.bar(true)
 	out, code := x.try(append([]string{"identity"}, command...)...)
 	var v struct {

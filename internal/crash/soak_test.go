@@ -21,17 +21,18 @@ var minutes = flag.Float64("minutes", 0, "minimum length of a soak; 0 means a fe
 // four faults. Any other injects every kind of fault at least once.
 func soakMinutes() float64 { return cmp.Or(*minutes, testsize.Pick(0.0, 1.0)) }
 
-// TestSoak is the life of two people who write to each other, steadily, through
-// one relay, each with a listener that runs: what happens to computers in months
-// happens to theirs in minutes. The relay ends and is killed, so are the
-// listeners, signing keys and roots are replaced, and once the state of one of
-// them is lost, all with the commands that people have. In the end every message
-// is delivered and settled by its receipt, none is shown twice, and none is lost
-// that the chapters do not give up (see soak_check_test.go).
+// TestSoak has two users with running listeners exchange messages steadily
+// through one relay. Meanwhile the relay and the listeners are stopped and
+// killed, signing keys and roots are replaced, and one user's state is deleted
+// once. The test uses only ordinary commands.
+//
+// Every message must end up delivered and settled by its receipt. None may be
+// shown twice, or lost unless the specification allows it (see
+// soak_check_test.go).
 //
 //	make soak MINUTES=10
 //
-// A soak that fails leaves its folder and says how to look into it.
+// A failed soak keeps its folder and prints how to inspect it.
 func TestSoak(t *testing.T) {
 	t.Parallel()
 	s := newSoak(t)
@@ -41,7 +42,7 @@ func TestSoak(t *testing.T) {
 	s.check()
 }
 
-// soak is one of them.
+// soak is the state of one soak test.
 type soak struct {
 	t       *testing.T
 	seed    uint64
@@ -49,17 +50,17 @@ type soak struct {
 	log     *os.File
 	place   place
 	relay   *relay
-	lives   int // of the relay
+	lives   int // number of relay restarts
 	sides   [2]*side
-	lost    *loss         // nil as long as nothing is
-	pace    time.Duration // between two messages of one, at least
-	nudged  int           // how many of its messages a side attempts again at a time
-	faults  string        // of the relay, "" for none
-	handled bool          // both have a handler, one of each kind
+	lost    *loss         // nil until a side's state is deleted
+	pace    time.Duration // minimum time between a side's messages
+	nudged  int           // how many messages a side retries at once
+	faults  string        // the relay's --chaos setting, or ""
+	handled bool          // one side runs --exec and the other --exec-json
 	counts  map[string]int
 
 	senders sync.WaitGroup
-	stop    chan struct{} // closed when no more is to be sent
+	stop    chan struct{} // closed to stop the senders
 }
 
 func newSoak(t *testing.T) *soak {
@@ -92,7 +93,7 @@ func (s *soak) folder(name string) string {
 	return path
 }
 
-// say writes a line of the story.
+// say writes a line to the soak's log.
 func (s *soak) say(format string, args ...any) {
 	line := time.Now().Format("15:04:05.000 ") + fmt.Sprintf(format, args...)
 	_, _ = fmt.Fprintln(s.log, line)
@@ -101,7 +102,7 @@ func (s *soak) say(format string, args ...any) {
 	}
 }
 
-// leave ends what runs and removes the folder, unless there is something to see.
+// leave stops all processes. It removes the folder unless the test failed.
 func (s *soak) leave() {
 	s.quiet()
 	for _, side := range s.sides {
@@ -125,7 +126,7 @@ func (s *soak) leave() {
   lost                   the state that was lost`, s.seed, s.dir, s.dir, s.place.dir)
 }
 
-// quiet lets nobody send any more.
+// quiet stops the senders.
 func (s *soak) quiet() {
 	select {
 	case <-s.stop:
@@ -135,8 +136,8 @@ func (s *soak) quiet() {
 	s.senders.Wait()
 }
 
-// begin starts the relay, and makes two identities that have admitted each
-// other, listen and send.
+// begin starts the relay, connects two identities, and starts their listeners
+// and senders.
 func (s *soak) begin() {
 	s.serve()
 	alice, bob := s.newSide("alice"), s.newSide("bob")
@@ -191,13 +192,14 @@ func (s *soak) serve() {
 	}
 }
 
-// act is something that happens to them.
+// act is a fault or key change that the soak injects.
 type act struct {
 	name string
 	do   func()
 }
 
-// goOn does what happens, once around or until the time is over.
+// goOn runs cycles of acts until the time is up, and always completes the
+// first.
 func (s *soak) goOn(acts func(n int) []act) {
 	s.t.Helper()
 	random := rand.New(rand.NewPCG(s.seed, 0))
@@ -216,7 +218,7 @@ func (s *soak) goOn(acts func(n int) []act) {
 	}
 }
 
-// acts are those of the n-th time around.
+// acts returns the acts of the n-th cycle.
 func (s *soak) acts(n int) (acts []act) {
 	add := func(name string, do func()) { acts = append(acts, act{name, do}) }
 	if soakMinutes() == 0 {
@@ -231,12 +233,12 @@ func (s *soak) acts(n int) (acts []act) {
 		acts = append(acts, x.changesOfKeys()...)
 	}
 	if n == 0 {
-		add("the state of one is lost", func() { s.lose(s.sides[s.seed/2%2]) }) // a seed that is drawn is odd
+		add("the state of one is lost", func() { s.lose(s.sides[s.seed/2%2]) }) // generated seeds are odd, so skip the low bit
 	}
 	return acts
 }
 
-// ends are the ends of each process that runs.
+// ends returns acts that restart each process with SIGTERM and with SIGKILL.
 func (s *soak) ends() (acts []act) {
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
 		acts = append(acts, act{"the relay gets " + sig.String(), func() { s.again(sig) }})
@@ -254,7 +256,7 @@ func (x *side) changesOfKeys() []act {
 	}
 }
 
-// do does something, and lets some time pass in which they write.
+// do runs an act and then lets the sides exchange messages for a second.
 func (s *soak) do(name string, f func()) {
 	s.t.Helper()
 	s.say("%s", name)
@@ -266,7 +268,7 @@ func (s *soak) do(name string, f func()) {
 	}
 }
 
-// again ends the relay and starts it again on its folder.
+// again signals the relay and restarts it on the same folder.
 func (s *soak) again(sig syscall.Signal) {
 	s.t.Helper()
 	s.relay.kill(sig)
@@ -281,9 +283,8 @@ func (s *soak) again(sig syscall.Signal) {
 	s.serve()
 }
 
-// heal waits until each side has got the receipt for a message that it has
-// queued from now on. What waits is attempted now and then, as people do who do
-// not want to wait for an hour.
+// heal waits until each side has a receipt for a message queued after the call.
+// It retries pending messages instead of waiting an hour for automatic retries.
 func (s *soak) heal(after string) {
 	s.t.Helper()
 	from := [2]int{s.sides[0].queuedSoFar(), s.sides[1].queuedSoFar()}
@@ -292,10 +293,10 @@ func (s *soak) heal(after string) {
 	})
 }
 
-// await waits for f, and nudges both sides meanwhile.
+// await waits until f is true, and periodically retries pending messages.
 func (s *soak) await(what string, f func() bool) {
 	s.t.Helper()
-	most := 5*time.Minute + time.Duration(soakMinutes()/4*float64(time.Minute)) // also for what has piled up
+	most := 5*time.Minute + time.Duration(soakMinutes()/4*float64(time.Minute)) // longer soaks build a longer backlog
 	deadline := time.Now().Add(most)
 	for n := 1; !f(); n++ {
 		if time.Now().After(deadline) {
@@ -312,7 +313,7 @@ func (s *soak) await(what string, f func() bool) {
 	s.say("there is %s", what)
 }
 
-// settle lets nobody send any more, and waits until all is settled.
+// settle stops the senders and waits until every message is settled.
 func (s *soak) settle() {
 	s.t.Helper()
 	s.quiet()
@@ -320,7 +321,7 @@ func (s *soak) settle() {
 	for _, x := range s.sides {
 		x.end(syscall.SIGINT)
 	}
-	for range 2 { // what came late, and then the receipts for it
+	for range 2 { // fetch late packets, then their receipts
 		for _, x := range s.sides {
 			x.must("pull")
 		}

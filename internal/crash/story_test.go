@@ -15,9 +15,8 @@ import (
 // die runs a command and reports whether it was killed.
 type die func(h *home, args ...string) (killed bool)
 
-// tell tells a story again and again, and kills each command that it gives to
-// die once at every place in which something has happened that nobody else knows
-// of. It returns how often that was.
+// tell runs story repeatedly. It kills each command that story passes to d once
+// at each of the untold failpoints, and returns the number of kills.
 func tell(t *testing.T, story func(n int, d die)) (kills int) {
 	t.Helper()
 	n := 0
@@ -52,14 +51,14 @@ func tell(t *testing.T, story func(n int, d die)) (kills int) {
 	}
 }
 
-// pull pulls under d, and once more when that was killed.
+// pull runs "ace pull" through d, and again if it was killed.
 func (h *home) pull(d die) {
 	if d(h, "pull") {
 		h.must("pull")
 	}
 }
 
-// texts returns what is in the inbox.
+// texts counts the inbox messages by text.
 func (h *home) texts() map[string]int {
 	h.t.Helper()
 	got := map[string]int{}
@@ -69,7 +68,7 @@ func (h *home) texts() map[string]int {
 	return got
 }
 
-// expectOnce fails unless the texts are in the inbox, and each once.
+// expectOnce fails unless each text is in the inbox exactly once.
 func (h *home) expectOnce(texts ...string) {
 	h.t.Helper()
 	got := h.texts()
@@ -80,8 +79,8 @@ func (h *home) expectOnce(texts ...string) {
 	}
 }
 
-// expectSettled fails unless all of the Outbox is delivered, and nothing is in
-// quarantine.
+// expectSettled fails unless every Outbox entry is delivered and the quarantine
+// is empty.
 func (h *home) expectSettled() {
 	h.t.Helper()
 	if got := h.must("outbox", "list", "--jq", `map(select(.state != "delivered") | .message_id + " " + .state)`); got != "[]" {
@@ -101,9 +100,9 @@ func (h *home) expectAdmitted() {
 	}
 }
 
-// TestListenKilled kills a listener at each of its places, from its start to the
-// acknowledgement of an entry of its stream (06#receive-pipeline, steps 1 to 11):
-// the message is in the inbox once and gets its receipt, by the next that fetches.
+// TestListenKilled kills a listener at each failpoint from its start to the
+// acknowledgement of a stream entry (06#receive-pipeline, steps 1 to 11). After
+// the next pull, the message is in the inbox once and its receipt is sent.
 func TestListenKilled(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, program(t))
@@ -154,7 +153,7 @@ func TestListenKilled(t *testing.T) {
 	enough(t, kills, 6)
 }
 
-// waitUp waits until the listener is at its stream, or dead.
+// waitUp waits until the listener is ready or has exited.
 func (l *listener) waitUp() {
 	for {
 		l.mu.Lock()
@@ -177,7 +176,7 @@ type town struct {
 	p          place
 	alice, bob *home
 	ahead      int
-	end        func() // of the relay
+	end        func() // stops the relay
 }
 
 func newTown(t *testing.T) *town {
@@ -189,8 +188,8 @@ func newTown(t *testing.T) *town {
 	return w
 }
 
-// later sets the clock so far ahead that a claimed attempt may be made by others,
-// and a pin be refreshed again.
+// later advances the clock until Outbox claims have expired and a pin may be
+// refreshed again.
 func (w *town) later() {
 	w.t.Helper()
 	w.end()
@@ -200,8 +199,8 @@ func (w *town) later() {
 	w.end = w.p.serve(w.t, clock)
 }
 
-// retry attempts alice's messages under d, and once more later when that was
-// killed.
+// retry retries alice's messages through d. If that is killed, it advances the
+// clock and retries again.
 func (w *town) retry(d die) {
 	if d(w.alice, "outbox", "retry", "--all") {
 		w.later()
@@ -209,11 +208,11 @@ func (w *town) retry(d die) {
 	}
 }
 
-// TestRecoveryKilled kills what brings a contact back whose receiver has lost its
-// state (05#admission-recovery), and the retry of a message that was encrypted to
-// a lost prekey (06#outbox-sender): the attempt that carries the recovery data,
-// the pull that restores the contact from it, the one that rejects with
-// unknown_prekey, and the one that takes that receipt.
+// TestRecoveryKilled covers restoring a contact after the receiver lost its
+// state (05#admission-recovery), and retrying a message that was encrypted to a
+// lost prekey (06#outbox-sender). It kills the attempt that carries the
+// recovery data, the pull that restores the contact, the pull that rejects with
+// unknown_prekey, and the pull that receives that receipt.
 func TestRecoveryKilled(t *testing.T) {
 	t.Parallel()
 	w := newTown(t)
@@ -225,11 +224,11 @@ func TestRecoveryKilled(t *testing.T) {
 		bob.loseState()
 		w.later()
 		bob.must("maintain")
-		bob.must("pull") // drops what it cannot open
+		bob.must("pull") // drops the packet that it cannot decrypt
 		w.retry(d)
 		bob.pull(d)
 		bob.expectAdmitted()
-		alice.must("send", id, second) // to the key that the lost state had offered
+		alice.must("send", id, second) // encrypted to a lost prekey
 		bob.pull(d)
 		if got := alice.must("outbox", "list", "--jq", `map(select(.state == "relayed")) | length`); got != "2" {
 			t.Errorf("%s messages wait for their receipt", got)
@@ -247,10 +246,10 @@ func TestRecoveryKilled(t *testing.T) {
 	enough(t, kills, 12)
 }
 
-// TestNewKeyKilled kills what follows a new signing key: the upkeep that sends a
-// fresh permit, the pull that refreshes the pin for it and answers, and the one
-// that takes the answer (06#receive-pipeline step 3, 05#delivery-permits). In the
-// end messages of the new key arrive, and those to it.
+// TestNewKeyKilled kills the commands that follow a new signing key: the upkeep
+// that sends a fresh permit, the pull that refreshes the pin and replies, and
+// the pull that receives the reply (06#receive-pipeline step 3,
+// 05#delivery-permits). Afterwards messages must arrive in both directions.
 func TestNewKeyKilled(t *testing.T) {
 	t.Parallel()
 	w := newTown(t)
@@ -264,7 +263,7 @@ func TestNewKeyKilled(t *testing.T) {
 			alice.must("maintain")
 		}
 		if d(bob, "pull") {
-			w.later() // the refresh of the pin may be spent
+			w.later() // the killed pull may have used up the pin refresh
 			bob.must("pull")
 		}
 		alice.pull(d)

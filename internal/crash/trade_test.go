@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-// TestTradeKilled kills the receiving of a commerce message, and of its receipt,
-// at every place: in the end both sides have the same entry of the thread once,
-// because the rule's commit is part of the transaction that takes the message or
-// the receipt in (08#profile-rules, 06#receive-pipeline).
+// TestTradeKilled kills the pulls of a commerce message and of its receipt at
+// every failpoint. Both sides must end up with the same single thread entry,
+// because the profile rule commits in the transaction that accepts the message
+// or receipt (08#profile-rules, 06#receive-pipeline).
 func TestTradeKilled(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, program(t))

@@ -15,7 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/suite"
 )
 
-// gateway takes the wakes of all agents.
+// gateway receives the wake hints of all agents.
 type gateway struct {
 	url string
 
@@ -40,7 +40,7 @@ func newGateway(t *testing.T) *gateway {
 	return g
 }
 
-// got reports whether a wake came since it was forgotten.
+// got reports whether a wake for token arrived since the last forget.
 func (g *gateway) got(token string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -55,8 +55,8 @@ func (g *gateway) forget(token string) {
 
 // wake is what an agent knows of its wake registration.
 type wake struct {
-	token   string // of the one that was accepted, "" for none
-	unclear bool   // something was asked since, and not answered
+	token   string // token of the accepted registration, or ""
+	unclear bool   // a later request is unanswered
 }
 
 // setWake replaces the wake registration, or removes it.
@@ -83,7 +83,7 @@ func (o *owner) setWake() error {
 	return nil
 }
 
-// keepWake asks for a wake registration where there may be none.
+// keepWake registers for wakes unless a registration is known to exist.
 func (o *owner) keepWake() error {
 	if o.wake.token != "" && !o.wake.unclear {
 		return nil
@@ -91,8 +91,8 @@ func (o *owner) keepWake() error {
 	return o.setWake()
 }
 
-// checkWake finds the wake registration as it was accepted: nobody listens, the
-// queue was read, and what is queued then is told to the gateway.
+// checkWake checks that the accepted wake registration persists: a new packet
+// must wake the gateway. The queue must have been read, with no listener open.
 func (o *owner) checkWake() error {
 	if !o.is(registered) || o.wake.unclear || o.wake.token == "" {
 		return nil

@@ -30,10 +30,10 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// patience bounds how long these tests wait for what has to come.
+// patience is the timeout for anything that must eventually happen.
 const patience = 30 * time.Second
 
-// place is an endpoint, with a folder in which its handlers work.
+// place is an endpoint and the working folder of its handlers.
 type place struct {
 	t        *testing.T
 	dir      string
@@ -62,8 +62,8 @@ func newPlace(t *testing.T) *place {
 	return p
 }
 
-// receive puts messages into the store beside the endpoint, as another process
-// that receives does.
+// receive adds messages directly to the store, as another receiving process
+// would.
 func (p *place) receive(from, thread string, texts ...string) {
 	p.t.Helper()
 	s, err := store.Open(p.t.Context(), p.path, p.key)
@@ -86,11 +86,10 @@ func (p *place) receive(from, thread string, texts ...string) {
 	}
 }
 
-// sender32 is an ACE ID.
+// sender32 builds an ACE ID by repeating name.
 func sender32(name string) string { return wire.ACEID(strings.Repeat(name, 64)[:64]) }
 
-// queue returns a queue with a handler that is a script of the shell, run in the
-// folder of the place.
+// queue returns a queue whose handler runs a shell script in p.dir.
 func (p *place) queue(script string, change func(*Config)) *Queue {
 	p.t.Helper()
 	command, err := Find([]string{"sh", "-c", "cd " + p.dir + "\n" + script})
@@ -116,7 +115,7 @@ func (p *place) queue(script string, change func(*Config)) *Queue {
 	}
 	q := New(c)
 	if !strings.Contains(script, " & ") {
-		q.stray = patience // nothing is left behind: all output is waited for
+		q.stray = patience // no children outlive the script, so wait for all output
 	}
 	if strings.Contains(script, ">trapped") {
 		q.timer = p.onceTrapped
@@ -124,7 +123,7 @@ func (p *place) queue(script string, change func(*Config)) *Queue {
 	return q
 }
 
-// onceTrapped has the time of a run begin when its shell has set its trap.
+// onceTrapped starts a run's timeout only after its shell has set its trap.
 func (p *place) onceTrapped(d time.Duration) *time.Timer {
 	for until := time.Now().Add(patience); p.file("trapped") == "" && time.Now().Before(until); {
 		time.Sleep(5 * time.Millisecond)
@@ -132,8 +131,7 @@ func (p *place) onceTrapped(d time.Duration) *time.Timer {
 	return time.NewTimer(d)
 }
 
-// run runs a queue until the function it returns is called, which returns the
-// error of the queue.
+// run starts q. The returned function stops it and returns its error.
 func (p *place) run(q *Queue) (stop func() error) {
 	ctx, cancel := context.WithCancel(p.t.Context())
 	ended := make(chan error, 1)
@@ -146,7 +144,7 @@ func (p *place) run(q *Queue) (stop func() error) {
 	return over
 }
 
-// await waits for so many results and returns them.
+// await waits for n results and returns them.
 func (p *place) await(n int) []Result {
 	p.t.Helper()
 	for until := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
@@ -162,7 +160,7 @@ func (p *place) await(n int) []Result {
 	}
 }
 
-// once handles the messages that wait, until there are so many results.
+// once runs a queue until there are n results.
 func (p *place) once(script string, n int, change func(*Config)) []Result {
 	p.t.Helper()
 	stop := p.run(p.queue(script, change))
@@ -196,8 +194,8 @@ func (p *place) unhandled() (n int) {
 	return len(list)
 }
 
-// TestOrder: the messages of a sender are handled in their order. One that fails
-// holds back those behind it, and nobody else's.
+// TestOrder checks that each sender's messages are handled in order. A failing
+// message delays only the later ones from the same sender.
 func TestOrder(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
@@ -235,14 +233,14 @@ func TestOrder(t *testing.T) {
 	}
 }
 
-// TestAtOnce: as many runs at a time as there may be, and no more.
+// TestAtOnce checks that concurrent runs reach Concurrency and never exceed it.
 func TestAtOnce(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	for _, sender := range strings.Split("abcdef", "") {
 		p.receive(sender, "", sender)
 	}
-	// Each waits until another one runs beside it, or has.
+	// Each run waits until two have been seen running concurrently.
 	p.once(`id=$(cat); mkdir run-$id
 		for i in $(seq 500); do
 			n=$(ls -d run-* | wc -l); echo $n >>seen
@@ -262,8 +260,8 @@ func TestAtOnce(t *testing.T) {
 	}
 }
 
-// TestOutcomes: what a run that is no good is taken for. Each is told and stored,
-// and ends in the time it has.
+// TestOutcomes checks how each kind of failed run is reported and stored, and
+// that it ends within its timeout.
 func TestOutcomes(t *testing.T) {
 	missing := filepath.Join(t.TempDir(), "program")
 	must(t, os.WriteFile(missing, []byte("#!/bin/sh\n"), 0o700))
@@ -309,8 +307,8 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
-// TestMarkedMeanwhile: a run that fails after somebody has marked its message as
-// handled, as it may itself, is told as a failure that brings no other run.
+// TestMarkedMeanwhile marks a message as handled during a run that then fails.
+// The failure is reported but not retried.
 func TestMarkedMeanwhile(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
@@ -337,8 +335,8 @@ func TestMarkedMeanwhile(t *testing.T) {
 	}
 }
 
-// TestPrunedMeanwhile: a run ends well after somebody has marked its message as
-// handled and removed it from the inbox, and those behind it go on.
+// TestPrunedMeanwhile marks and prunes a message during its run. The run still
+// succeeds, and later messages are handled.
 func TestPrunedMeanwhile(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
@@ -371,7 +369,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// TestStrays: what a run leaves behind in its group ends with it.
+// TestStrays checks that a handler's process group is killed when it exits.
 func TestStrays(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
@@ -382,7 +380,7 @@ func TestStrays(t *testing.T) {
 	for until := time.Now().Add(patience); !errors.Is(syscall.Kill(pid, 0), syscall.ESRCH); time.Sleep(5 * time.Millisecond) {
 		state, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 		if strings.Contains(string(state), ") Z ") {
-			break // nobody waits for it
+			break // an unreaped zombie
 		}
 		if time.Now().After(until) {
 			t.Fatal("it is still there")
@@ -390,8 +388,8 @@ func TestStrays(t *testing.T) {
 	}
 }
 
-// TestFlood: what a run writes is passed on as far as 64 KB, in lines of 4 KB at
-// most, and the rest is counted.
+// TestFlood checks that at most 64 KB of output is forwarded, in lines of at
+// most 4 KB, and that the rest is counted.
 func TestFlood(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
@@ -412,8 +410,8 @@ func TestFlood(t *testing.T) {
 	}
 }
 
-// TestFloodOfLines: what is said of each line may be many times as long as the line,
-// so that their number is bounded too.
+// TestFloodOfLines checks that the number of lines is limited too, because each
+// line's prefix can be much longer than the line.
 func TestFloodOfLines(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
@@ -424,7 +422,7 @@ func TestFloodOfLines(t *testing.T) {
 	}
 }
 
-// TestNobodyWantsOutput: a run whose output nobody gets writes it all the same.
+// TestNobodyWantsOutput checks that output is still drained when Line is nil.
 func TestNobodyWantsOutput(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
@@ -435,8 +433,8 @@ func TestNobodyWantsOutput(t *testing.T) {
 	}
 }
 
-// TestEnvironment: a run is told of its message, and not what a peer may choose
-// freely or where a passphrase is.
+// TestEnvironment checks that a handler's environment describes its message,
+// but holds no arbitrary peer text and no passphrase variables.
 func TestEnvironment(t *testing.T) {
 	t.Parallel()
 	environ := []string{"PATH=" + os.Getenv("PATH"), "ACE_PASSPHRASE=s", "ACE_PASSPHRASE_FILE=s", "ACE_NEXT_PASSPHRASE_COMMAND=s",
@@ -462,8 +460,8 @@ func TestEnvironment(t *testing.T) {
 	}
 }
 
-// TestEnded: a run under way at the end gets its grace, and then it is ended and
-// run again by the next queue, which is told that it may not be the first.
+// TestEnded checks that shutdown interrupts a run after the grace period, and
+// that the next queue repeats it as attempt 2.
 func TestEnded(t *testing.T) {
 	p := newPlace(t)
 	p.receive("a", "", "x")
@@ -481,7 +479,8 @@ func TestEnded(t *testing.T) {
 	}
 }
 
-// TestGrace: a run that ends within its grace has done its work.
+// TestGrace checks that a run that finishes within the grace period counts as
+// handled.
 func TestGrace(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
@@ -500,7 +499,7 @@ func TestGrace(t *testing.T) {
 	}
 }
 
-// TestHold lets a run under way go on, and no other begin until it is over.
+// TestHold checks that Hold lets the current run finish but starts no new one.
 func TestHold(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
@@ -548,8 +547,8 @@ func TestKill(t *testing.T) {
 	must(t, stop())
 }
 
-// TestGivenUp: after so many failures a message is left alone, those behind it go
-// on, and it comes back when its owner says so.
+// TestGivenUp checks that a message is skipped after Attempts failures, that
+// later messages proceed, and that UnmarkHandled requeues it.
 func TestGivenUp(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
@@ -571,7 +570,7 @@ func TestGivenUp(t *testing.T) {
 	}
 }
 
-// TestTypes: other types are left for somebody else.
+// TestTypes checks that messages of other types stay unhandled.
 func TestTypes(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)

@@ -7,13 +7,13 @@ import (
 	"github.com/ace-toolkit/ace/core"
 )
 
-// TestInputIsWhole: a run reads its message to the end although the program that
-// started it can write no more. The run stops that program while it reads.
+// TestInputIsWhole checks that a handler can read its whole message even if its
+// parent can no longer write. The handler suspends the parent while it reads.
 func TestInputIsWhole(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	p.receive("a", "", "a1")
-	message := bytes.Repeat([]byte("x"), 1<<20) // more than a pipe takes
+	message := bytes.Repeat([]byte("x"), 1<<20) // more than a pipe buffers
 	results := p.once(`kill -STOP $PPID; timeout 20 cat >got; kill -CONT $PPID`, 1, func(c *Config) {
 		c.Input = func(core.Message) []byte { return message }
 	})

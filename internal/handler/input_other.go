@@ -7,5 +7,5 @@ import (
 	"io"
 )
 
-// wholeInput returns what a run reads.
+// wholeInput returns the handler's standard input.
 func wholeInput(input []byte) io.Reader { return bytes.NewReader(input) }

@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A handler could read ACE_PASSPHRASE in /proc/$PPID/environ. Root still can, and may
-// be who runs the tests, so the kernel is asked.
+// A handler must not be able to read ACE_PASSPHRASE from /proc/$PPID/environ.
+// The tests may run as root, who always can, so this checks the dumpable flag.
 func TestProcessIsClosedToRuns(t *testing.T) {
 	if err := unix.Prctl(unix.PR_SET_DUMPABLE, 1, 0, 0, 0); err != nil {
 		t.Fatal(err)

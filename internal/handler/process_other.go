@@ -4,7 +4,7 @@ package handler
 
 import "syscall"
 
-// processGroup makes a run the leader of a group of its own.
+// processGroup gives a handler its own process group.
 func processGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
 // lockedToThread runs f.

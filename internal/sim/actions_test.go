@@ -13,8 +13,8 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// action is what a step may do. Weights are relative. calm ones are done by the
-// world to a host, and nothing fails under them.
+// action is something a step can do. Weights are relative. A calm action is
+// done to a host from outside, and runs without injected faults.
 type action struct {
 	name   string
 	weight int
@@ -93,11 +93,11 @@ var actions = []action{
 	{"restart the relay", 2, true, func(_ *world, h, _ *host) { h.relay.restart() }},
 }
 
-// maxSkew is how far a clock is off, such that any two are within
-// TIMESTAMP_WINDOW_SECONDS.
+// maxSkew bounds a clock's error, so that any two clocks are within
+// TIMESTAMP_WINDOW_SECONDS of each other.
 const maxSkew = 140
 
-// The codes that an operation may fail with when nothing is wrong.
+// The error codes that each operation may return without an injected fault.
 var (
 	ofConnect = []fault.Code{fault.NotPermitted, fault.UnknownPeer}
 	ofDecide  = []fault.Code{}
@@ -108,7 +108,7 @@ func (w *world) some(choices ...int) int { return choices[w.rand.IntN(len(choice
 
 func (w *world) somePair(h *host) [2]int { return [2]int{h.n, w.rand.IntN(len(w.relays))} }
 
-// wait lets time pass: mostly seconds or minutes, at times days.
+// wait advances the clock, usually by seconds or minutes and sometimes by days.
 func (w *world) wait() {
 	bound := []int64{5, 40, 90, 90, 200, 4000, 4000, 20_000, day, 4 * day}
 	w.now += 1 + w.rand.Int64N(bound[w.rand.IntN(len(bound))])
@@ -119,8 +119,8 @@ func (h *host) publish(force bool) error {
 	return err
 }
 
-// upkeep does what an endpoint does at least every hour. What it reports is no
-// wrong code either.
+// upkeep runs the endpoint's hourly maintenance and checks the codes of the
+// failures it reports.
 func (h *host) upkeep() {
 	report, err := h.endpoint.Upkeep(h.w.ctx)
 	h.expect("upkeep", err)
@@ -132,7 +132,7 @@ func (h *host) upkeep() {
 	}
 }
 
-// checkUpkeep: a pass in which nothing failed leaves nothing due
+// checkUpkeep checks that a run without failures leaves nothing due
 // (05#delivery-permits, Upkeep).
 func (h *host) checkUpkeep() {
 	v := h.load()
@@ -160,10 +160,10 @@ func (h *host) checkUpkeep() {
 	})
 }
 
-// ofUpkeep are the codes of its steps. Where both of two peers have a new key, a
-// permit refresh is a stranger's request: the peer may be closed, and receipts
-// may have taken up the stranger allowance. Where the clock of the relay is behind,
-// it serves descriptors that have expired here.
+// ofUpkeep lists the allowed error codes of each upkeep step. If both peers
+// have new keys, a permit refresh counts as a stranger's request: the peer may
+// be closed, or receipts may have used up the stranger allowance. A relay whose
+// clock is behind serves descriptors that have expired for the host.
 var ofUpkeep = map[string][]fault.Code{
 	core.UpkeepPermit: {fault.NotPermitted, fault.UnknownPeer, fault.RelayUnavailable, fault.InvalidAuthorization},
 }
@@ -186,7 +186,7 @@ func (h *host) unblock(peer *host) error {
 	return err
 }
 
-// connect asks a peer, which is found by its handle when nothing is known of it.
+// connect sends a contact request. It first resolves an unknown peer's handle.
 func (h *host) connect(peer *host) error {
 	if h.view.pins[peer.id.ACEID()] == nil {
 		if _, err := h.endpoint.Resolve(h.w.ctx, "@"+peer.name+"@"+peer.relay.host()); err != nil {
@@ -210,7 +210,7 @@ func (h *host) pull(max int) error {
 	return err
 }
 
-// hear is the application.
+// hear receives the endpoint's events, as an application would.
 func (h *host) hear(e core.Event) {
 	h.w.count("event " + e.Kind)
 	if e.Kind == core.EventMessage {
@@ -238,8 +238,8 @@ func (h *host) decide(accept bool) error {
 	return nil
 }
 
-// acceptBlindly accepts a request whether or not one is held: one that has
-// expired is never accepted (05#flow step 2).
+// acceptBlindly tries to accept a request whether or not one is held. An
+// expired request must never be accepted (05#flow step 2).
 func (h *host) acceptBlindly(peer *host) {
 	id := peer.id.ACEID()
 	at := slices.IndexFunc(h.view.requests, func(q store.Request) bool { return q.Peer == id })
@@ -256,14 +256,13 @@ func (h *host) acceptBlindly(peer *host) {
 	h.expect("accept", err, codes...)
 }
 
-// send enqueues a message and mostly makes the first attempt at once, as the
-// command line does.
+// send enqueues a message and usually attempts it at once, as the CLI does.
 func (h *host) send(peer *host) {
 	body := profile.TextBody(fmt.Sprintf("message %d", len(h.w.sent.list)))
 	h.expect("enqueue", h.enqueue(core.OutMessage{To: peer.id.ACEID(), Type: profile.TextType, Body: body}), ofSend...)
 }
 
-// enqueue returns why a message was not accepted.
+// enqueue enqueues m and records it in the ledger. It returns Enqueue's error.
 func (h *host) enqueue(m core.OutMessage) error {
 	out, err := h.endpoint.Enqueue(h.w.ctx, m)
 	h.checkPolicy(m.Type, out, err)
@@ -277,15 +276,15 @@ func (h *host) enqueue(m core.OutMessage) error {
 	if out.State != core.StatePendingApproval && h.w.chance(0.8) {
 		_, err = h.endpoint.AttemptDue(h.w.ctx, out.MessageID)
 		if errors.Is(err, delivery.ErrNotItsTurn) {
-			return nil // another process makes the attempt before it, or died in that
+			return nil // another process has claimed an earlier message, and may have died
 		}
 		h.expect("attempt", err, fault.UnknownPeer) // its descriptor has expired
 	}
 	return nil
 }
 
-// checkPermitted: nothing is enqueued to a peer without a valid permit of it
-// (06#outbox-sender).
+// checkPermitted checks that the host holds a valid permit from the recipient
+// of a newly enqueued message (06#outbox-sender).
 func (h *host) checkPermitted(tx *store.Tx, peer string) error {
 	held, _, err := tx.Permit(peer, store.PermitHeld)
 	if err != nil {
@@ -303,7 +302,7 @@ func (h *host) retry() error {
 	return err
 }
 
-// abandon gives up one message that waits.
+// abandon abandons one pending message.
 func (h *host) abandon() {
 	for _, m := range h.w.sent.of(h) {
 		e := h.view.entry(m.id)

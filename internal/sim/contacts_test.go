@@ -9,7 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// invitation is one on its private channel.
+// invitation is an invitation in transit outside the protocol.
 type invitation struct {
 	text      []byte
 	from, to  *host
@@ -18,17 +18,17 @@ type invitation struct {
 	madeAt    int64
 }
 
-// renewKeys changes the keys of the identity and publishes that.
+// renewKeys changes the identity's keys and publishes the result.
 func (h *host) renewKeys(what string, change func() error) {
 	if err := change(); err != nil {
-		h.expect(what, err, fault.InvalidArgument) // the log has no room any more
+		h.expect(what, err, fault.InvalidArgument) // the key log is full
 		return
 	}
 	h.takeUp()
 	h.expect("publish", h.publish(false))
 }
 
-// invite admits a peer and makes it an invitation.
+// invite admits a peer and creates an invitation for it.
 func (h *host) invite(peer *host) {
 	h.deciding, h.inviting = true, true
 	lifetime := int64(h.w.some(0, 600, day, 20*day))
@@ -37,14 +37,14 @@ func (h *host) invite(peer *host) {
 		h.expect("invite", err, fault.UnknownPeer)
 		return
 	}
-	delete(h.issued, peer.id.ACEID()) // the newest is the one in the invitation
+	delete(h.issued, peer.id.ACEID()) // the invitation holds the newest permit
 	h.w.invitations = append(h.w.invitations, invitation{
 		text: made.Text, from: h, to: peer, expiresAt: made.ExpiresAt, log: h.id.State().LastHash(), madeAt: h.clock(),
 	})
 }
 
-// importInvitation takes an invitation in, also once more, late, or one for
-// somebody else: that one verifies for nobody but the invited
+// importInvitation imports an invitation, which may be already imported,
+// expired or meant for someone else. Only the invited peer can verify it
 // (05#invitations step 2).
 func (h *host) importInvitation() {
 	i := slices.IndexFunc(h.w.invitations, func(i invitation) bool { return i.from != h && h.w.chance(0.6) })
@@ -65,7 +65,7 @@ func (h *host) importInvitation() {
 	codes := []fault.Code{}
 	superseded := taken.from.id.State().LastHash() != taken.log
 	if taken.to != h || h.clock() >= taken.expiresAt || h.w.now-taken.madeAt > 3*day || superseded {
-		codes = append(codes, fault.InvalidAuthorization) // or its descriptor has ended
+		codes = append(codes, fault.InvalidAuthorization) // or its descriptor has expired
 	}
 	if superseded {
 		codes = append(codes, fault.StalePeerBinding, fault.KELConflict)
@@ -73,8 +73,8 @@ func (h *host) importInvitation() {
 	h.expect("import", err, codes...)
 }
 
-// forget ends a contact: nothing of it is left but the pin, the permit issued and
-// what was received (01#pinning).
+// forget removes a contact. Only the pin, the issued permit and the received
+// messages remain (01#pinning).
 func (h *host) forget(peer *host) {
 	h.deciding = true
 	id := peer.id.ACEID()
@@ -101,8 +101,7 @@ func (h *host) forget(peer *host) {
 	})
 }
 
-// newPrekeys publishes new prekeys in a row, so that the oldest are deleted
-// before their time.
+// newPrekeys publishes n prekeys in a row, which can delete the oldest early.
 func (h *host) newPrekeys(n int) {
 	h.exhausted = h.exhausted || n > wire.MaxRetainedPrekeys
 	for range n {
@@ -118,14 +117,13 @@ func (h *host) newPrekeys(n int) {
 	}
 }
 
-// unpublish takes the registration back, with the queue.
+// unpublish unregisters the host, which deletes its queue at the relay.
 func (h *host) unpublish() {
 	_, err := h.endpoint.Unregister(h.w.ctx)
 	h.expect("unpublish", err)
 }
 
-// handle is the owner who marks the oldest messages as handled, which makes room
-// for others.
+// handle marks the n oldest messages as handled, which frees inbox capacity.
 func (h *host) handle(n int) error {
 	waiting, err := h.endpoint.Inbox(h.w.ctx, core.InboxFilter{Unhandled: true})
 	for _, m := range waiting[:min(n, len(waiting))] {
@@ -137,7 +135,7 @@ func (h *host) handle(n int) error {
 	return err
 }
 
-// keep is some hours in which every host does its upkeep in time.
+// keep simulates a few hours in which every host runs upkeep on time.
 func (w *world) keep() {
 	for range 1 + w.rand.IntN(5) {
 		w.now += 3600

@@ -5,13 +5,13 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Courses of events that chance alone brings about too rarely.
+// This file holds sequences of events that random steps produce too rarely.
 
 func (w *world) pullAside(h *host) {
 	w.aside(h, "pull", func() { h.expect("pull", h.pull(0)) })
 }
 
-// haggle takes a thread further, with both hosts at it.
+// haggle advances a commerce thread, with the two hosts taking turns.
 func (w *world) haggle(h, peer *host) {
 	thread := w.someThread()
 	for range 2 + w.rand.IntN(6) {
@@ -25,8 +25,9 @@ func (w *world) haggle(h, peer *host) {
 	}
 }
 
-// flood sends a host more than it may have room for, which it then fetches more
-// often than an entry that fails may be (06#receive-pipeline step 10).
+// flood sends a peer more messages than it may have room for. The peer then
+// pulls more often than a failing entry may be fetched (06#receive-pipeline
+// step 10).
 func (w *world) flood(h, peer *host) {
 	for range 4 {
 		w.aside(h, "send", func() { h.send(peer) })
@@ -36,7 +37,7 @@ func (w *world) flood(h, peer *host) {
 	}
 }
 
-// work lets a host handle what it gets as it comes.
+// work makes a host handle messages as they arrive.
 func (w *world) work(h, peer *host) {
 	for range 1 + w.rand.IntN(4) {
 		w.aside(peer, "send", func() { peer.send(h) })
@@ -53,9 +54,8 @@ func (w *world) work(h, peer *host) {
 	}
 }
 
-// tradeLate goes on in a thread as soon as the time of the message that keeps it
-// busy is over, whether or not somebody has noticed
-// (08#sender-state-and-busy-threads).
+// tradeLate continues a thread at the moment its pending message expires,
+// whether or not the endpoint has noticed (08#sender-state-and-busy-threads).
 func (h *host) tradeLate() {
 	w := h.w
 	for _, e := range h.view.outbox {
@@ -68,7 +68,7 @@ func (h *host) tradeLate() {
 	}
 }
 
-// decideLate accepts a contact request that has just ended (05#flow step 2).
+// decideLate accepts a contact request that has just expired (05#flow step 2).
 func (h *host) decideLate() {
 	for _, q := range h.view.requests {
 		if h.w.chance(0.5) {
@@ -79,28 +79,27 @@ func (h *host) decideLate() {
 	}
 }
 
-// sleepUntil lets time pass until the clock of the host says at.
+// sleepUntil advances time until the host's clock reads at.
 func (h *host) sleepUntil(at int64) { h.w.now = max(h.w.now, at-h.skew) }
 
-// pullAsleep pulls, and the machine sleeps between the answer and what it does
-// with it: perhaps for so long that a packet is out of its window
-// (06#receive-pipeline step 5).
+// pullAsleep suspends the machine between receiving a page and processing it,
+// possibly until a packet is outside its window (06#receive-pipeline step 5).
 func (h *host) pullAsleep() {
 	h.asleep = int64(h.w.some(60, day, wire.OfflineWindowSeconds-1, wire.OfflineWindowSeconds+1))
 	h.expect("pull", h.pull(0))
 	h.asleep = 0
 }
 
-// relapse puts the store of a host back to before it offered a prekey, to which
-// its peer then sends: the one after that which the peer uses first. The receipt
-// that calls it unknown finds the message as it was, at its next attempt, or
-// given up (06#outbox-sender).
+// relapse restores a host's store to a copy from before it offered a prekey,
+// and has the peer send to that prekey. It is the second one that the peer
+// uses. The unknown_prekey receipt finds the message unchanged, on its next
+// attempt, or abandoned (06#outbox-sender).
 func (w *world) relapse(h, peer *host) {
 	h.keepCopy()
 	w.aside(h, "send", func() { h.send(peer) })
 	w.pullAside(peer)
 	w.aside(peer, "send", func() { peer.send(h) })
-	w.now++ // of two offers of the same second the first stays held, then as with that in the receipt
+	w.now++ // the peer would ignore the receipt's offer if made in the same second as the first
 	w.pullAside(h)
 	w.pullAside(peer)
 	if w.broken != nil {

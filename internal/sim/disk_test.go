@@ -9,21 +9,20 @@ import (
 	"github.com/ace-toolkit/ace/internal/faultdisk"
 )
 
-// disk stands between the store of a host and its files. It fails for some
-// writes, or dies at one, and the host with it: what was written before is all
-// that is left.
+// disk injects faults between a host's store and its files. It fails some
+// writes, or kills the host at one and discards all later writes.
 type disk struct {
 	mu      sync.Mutex // SQLite may write on other goroutines
 	ops     int        // in this step
-	written int        // operations ever
+	written int        // total operations
 	dieAt   int        // the operation before which the host dies, 0: none
 	failAt  int        // the first operation that fails, 0: none
 	fails   int        // how many operations fail from there
 	code    int32      // what they fail with
 	dead    bool
-	power   bool              // with the host goes the power: what was not synced is lost
-	synced  map[string][]byte // the files as they were synced last, by name, for that
-	failed  bool              // some have failed in this step
+	power   bool              // the death is a power cut, which loses unsynced data
+	synced  map[string][]byte // file contents at the last sync, by name
+	failed  bool              // an operation failed in this step
 }
 
 func (d *disk) hook(w *world, op faultdisk.Op) int32 {
@@ -52,7 +51,7 @@ func (d *disk) hook(w *world, op faultdisk.Op) int32 {
 	return faultdisk.OK
 }
 
-// note keeps a file as it is: it is durable now.
+// note records a file's current contents as durable.
 func (d *disk) note(path string) {
 	data, err := os.ReadFile(path)
 	if err == nil {
@@ -60,8 +59,8 @@ func (d *disk) note(path string) {
 	}
 }
 
-// cutPower makes the death of this step one by a power cut. What was written
-// before the step is durable.
+// cutPower turns this step's death into a power cut. Data written before the
+// step is durable.
 func (h *host) cutPower() {
 	h.disk.power, h.disk.synced = true, map[string][]byte{}
 	for _, name := range files {
@@ -69,18 +68,18 @@ func (h *host) cutPower() {
 	}
 }
 
-// files are those of a store.
+// files lists the files of a store.
 var files = []string{"store.db", "store.db-wal"}
 
 func describe(op faultdisk.Op) string {
 	return fmt.Sprintf("%s of %s", op.Kind, filepath.Base(op.Path))
 }
 
-// The operations of a step of which one may be chosen: an attempt has some
-// two dozens.
+// chosenFrom is how many of a step's first disk operations a fault can hit. One
+// attempt makes about two dozen.
 const chosenFrom = 25
 
-// expose draws what happens to a host during a step.
+// expose randomly chooses the faults that a host suffers during a step.
 func (h *host) expose(weather weather) {
 	h.disk.mu.Lock()
 	defer h.disk.mu.Unlock()
@@ -108,7 +107,7 @@ func (h *host) expose(weather weather) {
 	}
 }
 
-// shelter ends what expose began.
+// shelter cancels the faults that expose scheduled.
 func (h *host) shelter() {
 	h.disk.mu.Lock()
 	defer h.disk.mu.Unlock()

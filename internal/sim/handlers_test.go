@@ -9,22 +9,22 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// handlers are what an onlooker knows of the handlers of a host: what its process
-// has told the store of them, and what they have done outside of it.
+// handlers is the test's record of a host's handlers: what the process reported
+// to the store, and what work the handlers really did.
 type handlers struct {
 	queue   core.HandlerQueue
-	known   map[received]bool // to wait, by this process
-	hanging map[string]string // the message that a handler of this process is at, by sender
+	known   map[received]bool // messages that this process knows to be waiting
+	hanging map[string]string // ID of the message whose handler is still running, by sender
 
-	worked map[received]bool // a handler has done its work for it, once or more
-	acked  map[received]bool // its owner has set the mark
+	worked map[received]bool // a handler did the work at least once
+	acked  map[received]bool // the owner marked it as handled
 
-	// In this step.
-	calls    map[received]int  // to begin an attempt
-	begun    map[received]int  // those that were granted
-	failed   map[received]bool // the last attempt has, and the store was told
-	marked   map[received]bool // the mark was set, and the store has said so
-	unmarked map[received]bool // the owner takes its mark away
+	// The fields below cover the current step.
+	calls    map[received]int  // calls to BeginHandling
+	begun    map[received]int  // calls that were granted
+	failed   map[received]bool // the store recorded that the last attempt failed
+	marked   map[received]bool // the store confirmed the handled mark
+	unmarked map[received]bool // the owner removes the handled mark
 }
 
 func newHandlers() *handlers {
@@ -34,7 +34,7 @@ func newHandlers() *handlers {
 	return x
 }
 
-// restart forgets what a process knows.
+// restart clears the state that is lost with the process.
 func (x *handlers) restart() {
 	x.queue, x.known, x.hanging = core.HandlerQueue{}, map[received]bool{}, map[string]string{}
 }
@@ -44,11 +44,11 @@ func (x *handlers) endStep() {
 	x.failed, x.marked, x.unmarked = map[received]bool{}, map[received]bool{}, map[received]bool{}
 }
 
-// handlerLimits are after how many failures a message is given up.
+// handlerLimits lists the failure limits to choose from. 0 means no limit.
 var handlerLimits = []int{0, 0, 3, 1}
 
-// runHandlers hands the oldest message of some senders to a handler, and ends
-// some runs that go on.
+// runHandlers finishes some hanging runs, and starts a handler for the oldest
+// message of some senders.
 func (h *host) runHandlers() {
 	for _, from := range slices.Sorted(maps.Keys(h.handlers.hanging)) {
 		if !h.disk.dead && h.w.chance(0.5) {
@@ -67,7 +67,7 @@ func (h *host) runHandlers() {
 	}
 }
 
-// runHandlersOn is runHandlers for a while.
+// runHandlersOn calls runHandlers several times as time passes.
 func (h *host) runHandlersOn() {
 	for range 1 + h.w.rand.IntN(6) {
 		if h.runHandlers(); h.disk.dead || h.w.broken != nil {
@@ -77,8 +77,8 @@ func (h *host) runHandlersOn() {
 	}
 }
 
-// failOn lets the handler of one message fail again and again, each time as soon as
-// it may run, and not before.
+// failOn fails one message's handler repeatedly, and checks that each retry is
+// granted exactly when it is due.
 func (h *host) failOn() {
 	for _, next := range h.waiting() {
 		if h.handlers.hanging[next.From] != "" {
@@ -103,7 +103,7 @@ func (h *host) failOn() {
 	}
 }
 
-// serveAll hands messages to a handler that never fails, until none is due.
+// serveAll runs a handler that always succeeds until no message is due.
 func (h *host) serveAll() {
 	for from, id := range maps.Clone(h.handlers.hanging) {
 		h.interrupt(received{from, id})
@@ -119,8 +119,8 @@ func (h *host) serveAll() {
 	}
 }
 
-// waiting returns the oldest message of each sender that waits for a handler. Who
-// goes on from where it was finds no fewer than who begins anew.
+// waiting returns each sender's oldest unhandled message. An incremental query
+// must find every message that a fresh query finds.
 func (h *host) waiting() (oldest []core.Waiting) {
 	for {
 		list, anew, err := h.endpoint.Waiting(h.w.ctx, &h.handlers.queue)
@@ -156,8 +156,7 @@ func (h *host) waiting() (oldest []core.Waiting) {
 	return oldest
 }
 
-// attempt asks for an attempt at a message and, when it is granted, lets the
-// handler do as run says.
+// attempt calls BeginHandling for a message and, if that is granted, calls run.
 func (h *host) attempt(key received, run func(received)) (granted bool) {
 	due, until := h.isDue(key)
 	h.handlers.calls[key]++
@@ -188,9 +187,9 @@ func (h *host) attempt(key received, run func(received)) (granted bool) {
 	return true
 }
 
-// isDue reports whether an attempt at a message is due, and else the seconds until
-// it is: 0 when there will be none. One that is farther away than the longest delay
-// is due, because the clock was set back.
+// isDue reports whether an attempt is due. If not, wait is the seconds until it
+// is, or 0 if there will be none. An attempt scheduled beyond the longest delay
+// is due, because the clock must have been set back.
 func (h *host) isDue(key received) (due bool, wait int64) {
 	h.read(func(tx *store.Tx) error {
 		list, err := tx.MessagesWithPrefix(key.id, key.from, 1)
@@ -216,7 +215,7 @@ func (h *host) handling(key received) (row store.Handling) {
 	return row
 }
 
-// misbehave is what becomes of a run.
+// misbehave gives a run a random outcome.
 func (h *host) misbehave(key received) {
 	switch n := h.w.rand.IntN(20); {
 	case n < 9:
@@ -238,7 +237,8 @@ func (h *host) misbehave(key received) {
 	}
 }
 
-// endRun ends a run: 0 in success, 1 in failure, 2 from outside.
+// endRun ends a run: how is 0 for success, 1 for failure and 2 for
+// interruption.
 func (h *host) endRun(key received, how int) {
 	switch how {
 	case 0:
@@ -269,7 +269,8 @@ func (h *host) fail(key received) {
 	h.failWithin(handlerLimits[h.w.rand.IntN(len(handlerLimits))], key)
 }
 
-// failWithin is a failure of a message that is given up after so many, 0 for never.
+// failWithin reports a failed run. The message is given up after limit
+// failures, or never if limit is 0.
 func (h *host) failWithin(limit int, key received) {
 	h.w.count("handler: fails")
 	is, err := h.endpoint.FailHandling(h.w.ctx, key.from, key.id, core.HandlerFailure{Exit: 1, Reason: "exit status 1", Attempts: limit})
@@ -278,7 +279,7 @@ func (h *host) failWithin(limit int, key received) {
 		return
 	}
 	if is.MessageID == "" {
-		return // its owner has marked it meanwhile
+		return // the owner has marked it as handled meanwhile
 	}
 	h.handlers.failed[key] = true
 	if want := limit > 0 && is.Failures >= limit; is.GivenUp != want || is.Running {
@@ -289,7 +290,7 @@ func (h *host) failWithin(limit int, key received) {
 	}
 }
 
-// interrupt ends a run from outside, which says nothing of the message: it is due
+// interrupt interrupts a run. That is not a failure, so the message is due
 // again at once.
 func (h *host) interrupt(key received) {
 	h.w.count("handler: interrupted")
@@ -304,8 +305,8 @@ func (h *host) interrupt(key received) {
 	}
 }
 
-// lie tells the store what is not so: of a message that it does not have, that one
-// is done twice, and that one which is done has failed.
+// lie makes false reports to the store: about an unknown message, a second
+// success, and a failure after success.
 func (h *host) lie(key received) {
 	h.w.count("handler: lies")
 	const unknown = "33333333-3333-4333-8333-333333333333"
@@ -331,7 +332,7 @@ func (h *host) lie(key received) {
 	h.expect("interrupt handling", err)
 }
 
-// unhandle puts a message before the handlers again.
+// unhandle requeues one message that was handled or given up.
 func (h *host) unhandle() {
 	for _, m := range h.view.messages {
 		key := received{m.Peer, m.MessageID}
@@ -348,7 +349,7 @@ func (h *host) takeBack(key received) {
 	h.expect("unmark", h.endpoint.UnmarkHandled(h.w.ctx, key.from, key.id))
 }
 
-// takeBackGivenUp puts before the handlers again what was given up.
+// takeBackGivenUp requeues every message that was given up.
 func (h *host) takeBackGivenUp() {
 	for _, m := range h.view.messages {
 		if key := (received{m.Peer, m.MessageID}); h.view.handlings[key].GivenUp {
@@ -357,8 +358,8 @@ func (h *host) takeBackGivenUp() {
 	}
 }
 
-// serveToTheEnd is the end of a world: with a handler that does not fail any more
-// every message that has come is handled.
+// serveToTheEnd checks, at the end of a world, that every received message is
+// handled once the handler stops failing.
 func (w *world) serveToTheEnd() {
 	for _, h := range w.hosts {
 		h.takeBackGivenUp()

@@ -20,74 +20,74 @@ import (
 	"github.com/ace-toolkit/ace/internal/faultdisk"
 )
 
-// host is a machine with one endpoint, whose process may die and whose files
-// may be lost or put back from a copy.
+// host is a machine with one endpoint. Its process may die, and its files may
+// be lost or restored from a copy.
 type host struct {
 	w     *world
 	n     int
-	name  string // its handle too
+	name  string // also its handle
 	shape shapeHost
 	relay *relay
 	root  *suite.SigningKey
 	next  *suite.SigningKey // the committed next root
 	id    *kel.Identity
-	was   *kel.State      // the log before
-	wasIn int             // the step in which that one ended
-	logs  map[string]bool // hashes of the last events of all logs it has had
+	was   *kel.State      // the previous key log
+	wasIn int             // the step that replaced it
+	logs  map[string]bool // last-event hash of every log it has had
 	vault *suite.Seed
 
-	dir      string // of the store; another one after each death
+	dir      string // the store's folder; changes after each death
 	moves    int
-	copy     string // folder of an older copy of the store, "" without
+	copy     string // folder of an older copy of the store, or ""
 	disk     *disk
 	unwatch  func()
 	endpoint *core.Endpoint
-	files    *store.Store // the same files, opened to look at
+	files    *store.Store // the test's own connection to the store
 
 	skew                int64
 	requests            int // in this step
 	dieBefore, dieAfter int // the request at which the host dies, 0: none
 
-	// What the host has gone through, which excuses some ends of messages.
+	// Past events that can excuse an undelivered message.
 	lost, restored, rotated, recovered bool
 
-	view         *view                 // of the store after the last step
-	looked       int                   // operations of its disk by then
-	told         map[received]int      // how often the application was told, by this store
-	shown        map[string]wire.Value // entries of its inbox that are not taken from it, by stream ID
-	fetches      map[string]int        // how often each was shown
+	view         *view                 // the store after the last step
+	looked       int                   // disk.written when view was loaded
+	told         map[received]int      // message events emitted, since this store began
+	shown        map[string]wire.Value // fetched relay entries not yet acknowledged, by stream ID
+	fetches      map[string]int        // how often each entry was fetched
 	blocked      map[string]bool       // ACE IDs it has ever blocked
 	asked        map[string]bool       // ACE IDs looked up since the last send to them
-	gate         *gate                 // of its streams
+	gate         *gate                 // holds back its streams
 	listening    bool
-	asleep       int64           // seconds that it sleeps when it has the next page
-	rivalry      bool            // another process of it is at work
-	raced        bool            // one was, in this step
+	asleep       int64           // seconds to sleep after receiving the next page
+	rivalry      bool            // a second process is running
+	raced        bool            // a second process ran in this step
 	unregistered bool            // at its relay
-	unsure       bool            // its disk has failed: a commit that was refused may show after a death
-	withdrew     bool            // it has been
-	awaited      bool            // something may be queued for it
-	keys         map[string]bool // IDs of the prekeys it ever held, by this store
+	unsure       bool            // its disk has failed, so a failed commit may appear after a restart
+	withdrew     bool            // it has unregistered at some time
+	awaited      bool            // its relay queue may not be empty
+	keys         map[string]bool // IDs of all prekeys that this store has held
 
-	keep       int64                 // for how many seconds it keeps what is handled, 0: for good
-	keptUp     int64                 // when upkeep was done last in the calm
+	keep       int64                 // seconds to keep handled messages; 0 means forever
+	keptUp     int64                 // time of the last upkeep after the faults stopped
 	inviting   bool                  // the owner invites a peer in this step
 	deciding   bool                  // the owner decides about peers in this step
-	lookups    map[string]*kel.State // the last log that a lookup showed in this step, by ACE ID
-	posting    map[string]bool       // messages of which a process of the host is making an attempt
-	receipted  map[string]bool       // whether the last receipt for a message went out or was refused for good, by its ID
-	routeless  map[string]bool       // whether the last lookup of its sender found no route, by ID of a message shown since
-	retryAfter map[nthAttempt]int64  // what a relay asked for in this step, seconds
-	exhausted  bool                  // it has deleted prekeys before their time
-	forgot     map[string]bool       // ACE IDs with whom contact was ended in this step
+	lookups    map[string]*kel.State // the last log that a lookup returned in this step, by ACE ID
+	posting    map[string]bool       // messages with an attempt in flight
+	receipted  map[string]bool       // by message ID: its last receipt was sent or permanently rejected
+	routeless  map[string]bool       // by ID of a fetched message: the last lookup of its sender found no route
+	retryAfter map[nthAttempt]int64  // Retry-After seconds received in this step
+	exhausted  bool                  // it has deleted prekeys early
+	forgot     map[string]bool       // ACE IDs forgotten in this step
 	requested  map[string]bool       // ACE IDs that were sent a contact request in this step
-	issued     map[string][]byte     // the last permit that has left it in this step, by ACE ID
+	issued     map[string][]byte     // the last permit sent in this step, by ACE ID
 	handlers   *handlers
 	policy     policy.Policy
 	owner      owner
 }
 
-// received names a message to its recipient.
+// received identifies a message at its recipient.
 type received struct{ from, id string }
 
 var names = []string{"anna", "bert", "cora", "dirk"}
@@ -115,7 +115,7 @@ func (h *host) clock() int64 { return h.w.now + h.skew }
 
 func (h *host) path() string { return filepath.Join(h.dir, "store.db") }
 
-// begin takes the store for what it is, as when it was lost or put back.
+// begin takes the store as the new baseline, as needed after a loss or restore.
 func (h *host) begin() {
 	clear(h.issued)
 	clear(h.lookups)
@@ -124,7 +124,7 @@ func (h *host) begin() {
 	h.view, h.looked = h.load(), h.disk.written
 }
 
-// open starts the endpoint's process. It may die on the way.
+// open starts the endpoint's process, which may die while opening.
 func (h *host) open() {
 	h.handlers.restart()
 	h.unwatch = faultdisk.Watch(h.dir, func(op faultdisk.Op) int32 { return h.disk.hook(h.w, op) })
@@ -168,7 +168,7 @@ func (h *host) config() core.Config {
 }
 
 func (h *host) watchFiles() {
-	// A disk that still fails is not to fail the onlooker.
+	// Injected faults must not affect the test's own connection.
 	h.shelter()
 	dead := h.disk.dead
 	h.disk.dead = false
@@ -179,7 +179,7 @@ func (h *host) watchFiles() {
 	h.disk.dead = dead
 }
 
-// close ends the process in good order.
+// close shuts the process down cleanly.
 func (h *host) close() {
 	h.shelter()
 	err := h.files.Close()
@@ -192,15 +192,15 @@ func (h *host) close() {
 	}
 }
 
-// die ends the process at this instant: nothing it does afterwards reaches its
-// files or a relay.
+// die kills the process: nothing it does afterwards reaches its files or a
+// relay.
 func (h *host) die() {
 	h.disk.mu.Lock()
 	defer h.disk.mu.Unlock()
 	h.disk.dead = true
 }
 
-// rise starts the process of a host that has died again, from its files.
+// rise restarts a dead host from its surviving files.
 func (h *host) rise() {
 	h.w.count("died")
 	clear(h.issued)
@@ -213,7 +213,7 @@ func (h *host) rise() {
 	h.open()
 }
 
-// move is rise for a host that has died while it opened.
+// move is rise for a host that died while opening its store.
 func (h *host) move() {
 	h.copyFiles(h.nextDir())
 	h.unwatch()
@@ -226,8 +226,8 @@ func (h *host) nextDir() string {
 	return filepath.Join(h.w.dir, fmt.Sprintf("%s-%d", h.name, h.moves))
 }
 
-// copyFiles copies what is left of the files of the store to a new folder, which
-// is the host's from now on.
+// copyFiles moves the host to a new folder that holds the surviving store
+// files.
 func (h *host) copyFiles(to string) {
 	if h.disk.power {
 		h.w.count("lost power")
@@ -261,8 +261,7 @@ func (h *host) export(to string) {
 	}
 }
 
-// restart closes the process and starts it again, perhaps with other files or
-// another identity.
+// restart stops the process, calls change and starts the process again.
 func (h *host) restart(change func()) {
 	h.close()
 	h.disk.dead = false
@@ -270,7 +269,7 @@ func (h *host) restart(change func()) {
 	h.open()
 }
 
-// keepCopy makes the copy that restore puts back.
+// keepCopy saves a copy of the store for restore.
 func (h *host) keepCopy() {
 	if h.copy != "" {
 		remove(h.w.t, h.copy)
@@ -279,7 +278,7 @@ func (h *host) keepCopy() {
 	h.export(h.copy)
 }
 
-// restore puts an older copy in the place of the store.
+// restore replaces the store with the saved copy.
 func (h *host) restore() {
 	h.restart(func() {
 		h.dir = h.copy
@@ -298,7 +297,7 @@ func (h *host) lose() {
 	h.forgetSent()
 }
 
-// forgetSent notes what the store does not know any more.
+// forgetSent marks the sent messages that the store no longer has.
 func (h *host) forgetSent() {
 	for _, m := range h.w.sent.list {
 		if m.from == h && h.view.entry(m.id) == nil {
@@ -307,8 +306,7 @@ func (h *host) forgetSent() {
 	}
 }
 
-// settleStep ends a step: a host that has died rises, and its store is looked
-// at.
+// settleStep ends a step: it restarts a dead host and checks its store.
 func (h *host) settleStep() {
 	if h.disk.dead {
 		h.rise()
@@ -317,19 +315,19 @@ func (h *host) settleStep() {
 	h.look()
 }
 
-// look loads the store, if it was written to, and checks all rules against what
-// it was before.
+// look reloads the store if it changed, and checks every rule against the
+// previous view.
 func (h *host) look() {
 	if h.disk.written == h.looked {
-		clear(h.lookups)    // what is pinned already
-		clear(h.retryAfter) // of attempts that were not recorded
+		clear(h.lookups)    // already pinned
+		clear(h.retryAfter) // their attempts were not recorded
 		h.handlers.endStep()
 		return
 	}
 	h.looked = h.disk.written
 	if h.disk.failed {
 		h.unsure = true
-		clear(h.issued) // what could not be written
+		clear(h.issued) // the writes may have failed
 		clear(h.lookups)
 	}
 	before := h.view
@@ -349,24 +347,25 @@ func (h *host) look() {
 	h.owner = newOwner()
 }
 
-// The failures that the weather explains, in any operation: with a new key there
-// is no own descriptor to send until the relay was reached.
+// ofNetwork lists the codes that network faults explain in any operation. After
+// a key change, the host has no descriptor to send until it reaches its relay.
 var ofNetwork = []fault.Code{fault.RelayUnavailable, fault.RelayProtocolError, fault.NotRegistered, fault.IdentityUnavailable}
 
-// refusedAs reports whether a relay refused a request with a code of its own:
-// as a replay, for it is made again once, and the network may double that too; or
-// as signed under a delegation that another process of the host has replaced.
+// refusedAs reports whether a relay rejected a request with the given code. A
+// replay occurs when the network duplicates both a request and its one retry. A
+// stale seq occurs when another process of the host has replaced the
+// delegation.
 func refusedAs(err error, code fault.Code) bool {
 	var f *fault.Error
 	return errors.As(err, &f) && f.Remote == string(code)
 }
 
-// The failures that a new signing key explains, until its holder has sent
-// permits under it.
+// ofRotation lists the codes that a new signing key explains, until its holder
+// has sent new permits.
 var ofRotation = []fault.Code{fault.NotPermitted, fault.StalePeerBinding}
 
-// expect checks the code of a failure: one of those that the operation may have,
-// or one that the faults of this step explain.
+// expect checks that err has one of codes, or a code that this step's faults
+// explain.
 func (h *host) expect(what string, err error, codes ...fault.Code) {
 	if err == nil || h.disk.dead {
 		return
@@ -377,9 +376,9 @@ func (h *host) expect(what string, err error, codes ...fault.Code) {
 	case slices.Contains(codes, code):
 	case h.listening && refusedAs(err, relayapi.StaleSeq):
 	case h.raced && refusedAs(err, fault.StaleDescriptor): // another process has published a later one
-	case h.excused() && h.withdrew && refusedAs(err, fault.StaleDescriptor): // it has forgotten what was published before, which nobody served since
-	case h.w.anyExcused() && code == fault.StaleDescriptor: // by a peer that has forgotten what was seen of it
-	case code == fault.KELConflict && (what == "decide" || what == "accept") && h.w.anyRecovered(): // a request of before the fork
+	case h.excused() && h.withdrew && refusedAs(err, fault.StaleDescriptor): // the host forgot its last descriptor, and the relay no longer serves it
+	case h.w.anyExcused() && code == fault.StaleDescriptor: // from a peer that forgot its last descriptor
+	case code == fault.KELConflict && (what == "decide" || what == "accept") && h.w.anyRecovered(): // the request predates the fork
 	case code == fault.InvalidAuthorization && h.seesADescriptorEnded():
 	case (h.rivalry || h.listening) && code == fault.LockBusy:
 	case h.disk.failed && (code == fault.StorageFailed || code == fault.LockBusy):

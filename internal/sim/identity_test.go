@@ -9,7 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// become gives the host a log and the key that it delegates to.
+// become gives the host a key log and its delegated signing key.
 func (h *host) become(state *kel.State, key *suite.SigningKey) {
 	if h.id != nil {
 		h.was, h.wasIn = h.id.State(), h.w.step
@@ -18,8 +18,8 @@ func (h *host) become(state *kel.State, key *suite.SigningKey) {
 	h.id = kel.NewIdentity(state, signer{h, key})
 }
 
-// signer signs while no process of the host has delegated to another key, as a
-// key of the keystore does.
+// signer, like a keystore key, signs only until a process of the host delegates
+// to another key.
 type signer struct {
 	h   *host
 	key *suite.SigningKey
@@ -34,8 +34,8 @@ func (s signer) Sign(message []byte, context string) ([]byte, error) {
 	return s.key.Sign(message, context)
 }
 
-// delegate makes a new signing key the host's, under the log that change makes
-// of its own. No process of it knows of that yet.
+// delegate applies change to the host's log and delegates to a new signing key.
+// Running processes do not see the new log yet.
 func (h *host) delegate(change func(*kel.State, int64) (*kel.State, error)) error {
 	key := newKey()
 	at := max(h.clock(), h.id.State().LastTS())
@@ -51,13 +51,13 @@ func (h *host) delegate(change func(*kel.State, int64) (*kel.State, error)) erro
 	return nil
 }
 
-// newSigningKey is a dlg.
+// newSigningKey appends a dlg event.
 func (h *host) newSigningKey() error {
 	return h.delegate(func(s *kel.State, _ int64) (*kel.State, error) { return s, nil })
 }
 
-// newRoot is a rot to the committed next root, and a dlg: behind the log, or in
-// the place of the current epoch, as after the theft of the root
+// newRoot adds a rot to the committed next root, and a dlg. If recover is set
+// they replace the current epoch, as after a theft of the root
 // (01#rotation-and-recovery).
 func (h *host) newRoot(recover bool) error {
 	next := newKey()
@@ -81,10 +81,10 @@ func (h *host) newRoot(recover bool) error {
 	return nil
 }
 
-// takeUp starts the process again where it has not seen the newest log.
+// takeUp restarts the process so that it loads the newest log.
 func (h *host) takeUp() { h.restart(func() {}) }
 
-// bound returns whether a pinned log is the newest of its identity.
+// knows reports whether the host has pinned the peer's newest log.
 func (h *host) knows(peer *host) bool {
 	pin := h.view.pins[peer.id.ACEID()]
 	return pin != nil && pin.LastHash() == peer.id.State().LastHash()

@@ -6,7 +6,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// ledger is what the onlooker knows of all messages.
+// ledger is the test's record of all messages.
 type ledger struct {
 	list []*sentMessage
 	byID map[string]*sentMessage
@@ -22,14 +22,14 @@ type sentMessage struct {
 	at        int64 // when it was accepted, by the sender's clock
 	stored    bool  // the recipient's store has held it
 	abandoned bool
-	expired   bool // it was, before a receipt came or not
+	expired   bool // it expired, whether or not a receipt came later
 	gone      bool // the sender's store has lost it
 }
 
 func newLedger() *ledger { return &ledger{byID: map[string]*sentMessage{}} }
 
-// add notes a message of a sender. One is known from the moment that Enqueue has
-// returned it, or that it is in the store although Enqueue failed.
+// add records a message. Call it when Enqueue returns the message, or when the
+// message is found in the store although Enqueue failed.
 func (l *ledger) add(id string, from *host, to string) *sentMessage {
 	m := l.byID[id]
 	if m == nil {
@@ -50,24 +50,24 @@ type sentReceipt struct {
 	to               *host
 	packet           string // its own message ID
 	answers, outcome string
-	prekey           string // that is unknown, "" for none
+	prekey           string // the unknown prekey, or ""
 }
 
-// passage is a packet as it was sent.
+// passage records one packet that was sent.
 type passage struct {
 	at     int64
 	prekey string
 }
 
-// inTime reports whether some packet of a message was in the window of a
-// receiver at now (06#receive-pipeline step 5).
+// inTime reports whether any packet in list is within a receiver's window at
+// now (06#receive-pipeline step 5).
 func inTime(list []passage, now int64) bool {
 	return slices.ContainsFunc(list, func(p passage) bool {
 		return p.at >= now-wire.OfflineWindowSeconds && p.at <= now+wire.TimestampWindowSeconds
 	})
 }
 
-// allInTime reports whether all were.
+// allInTime reports whether every packet in list is within the window.
 func allInTime(list []passage, now int64) bool {
 	return !slices.ContainsFunc(list, func(p passage) bool { return !inTime([]passage{p}, now) })
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-// listen makes a host follow its inbox while the world goes on: others act, and
-// another process of the same host; the network cuts the stream, holds it up and
-// opens it twice; its relay drains and restarts.
+// listen runs a listener while other hosts and a second process of this host
+// act. The network cuts, stalls and duplicates the stream, and the relay drains
+// and restarts.
 func (h *host) listen() {
 	w := h.w
 	ctx, stop := context.WithCancel(w.ctx)
@@ -50,19 +50,19 @@ func (h *host) listen() {
 	}
 }
 
-// ofListen are the codes with which listening ends although nothing is wrong:
-// another process has renewed the keys, or ten connections in a row have failed.
+// ofListen lists the codes with which Listen may exit: another process has
+// renewed the keys, or ten consecutive connections have failed.
 var ofListen = []fault.Code{fault.IdentityUnavailable, fault.RelayUnavailable}
 
-// goOn lets so many seconds pass, in which the streams of the host hand on what
-// they have, and returns when the host waits again.
+// goOn advances time with the host's streams flowing. It returns when the host
+// is idle again.
 func (h *host) goOn(seconds int64) {
 	h.gate.set(true)
 	h.w.sleep(seconds)
 	h.gate.set(false)
 }
 
-// sleep lets time pass, also that of timers.
+// sleep advances both the world's clock and the timers.
 func (w *world) sleep(seconds int64) {
 	synctest.Wait()
 	w.now += seconds
@@ -70,7 +70,7 @@ func (w *world) sleep(seconds int64) {
 	synctest.Wait()
 }
 
-// turn is what happens once while a host listens.
+// turn runs one random event while a host listens.
 func (w *world) turn(h *host) {
 	turns := []struct {
 		weight int
@@ -80,7 +80,7 @@ func (w *world) turn(h *host) {
 		{4, func() { h.rival() }},
 		{3, func() { h.runHandlers() }},
 		{3, func() { h.goOn(1 + w.rand.Int64N(100)) }},
-		{1, func() { w.sleep(1 + w.rand.Int64N(700)) }}, // nothing comes through
+		{1, func() { w.sleep(1 + w.rand.Int64N(700)) }}, // the streams stall
 		{2, func() { h.cutStreams(func(s *stream) { s.cut(w.rand.IntN(60_000)) }) }},
 		{1, func() { h.cutStreams(func(s *stream) { s.cut(w.rand.IntN(300)) }) }},
 		{1, func() { h.cutStreams((*stream).drain) }},
@@ -109,7 +109,7 @@ func (h *host) cutStreams(cut func(*stream)) {
 	}
 }
 
-// bystand is an action of another host.
+// bystand runs a random action on another host.
 func (w *world) bystand(h *host) {
 	other := w.hosts[(h.n+1+w.rand.IntN(len(w.hosts)-1))%len(w.hosts)]
 	peer := h
@@ -120,7 +120,7 @@ func (w *world) bystand(h *host) {
 	w.aside(other, a.name, func() { a.do(w, other, peer) })
 }
 
-// aside is something that a host does within a step, as in one of its own.
+// aside runs an action within a step, with its own faults and rule checks.
 func (w *world) aside(h *host, what string, do func()) {
 	w.note("  meanwhile %s: %s", h.name, what)
 	h.expose(w.plan.weather)
@@ -128,7 +128,7 @@ func (w *world) aside(h *host, what string, do func()) {
 	h.settleStep()
 }
 
-// rival is an action of another process of the host, which opens the same store.
+// rival runs an action in a second process that opens the same store.
 func (h *host) rival() {
 	w := h.w
 	if h.rivalry || h.disk.dead {
@@ -166,7 +166,7 @@ func (h *host) rival() {
 	a.do(w, h, peer)
 }
 
-// besides are the actions that are done while a host is at something else.
+// besides lists the actions that may run while a host is busy with another.
 var besides []*action
 
 var renewal = action{name: "renew the keys", do: func(_ *world, h, _ *host) { h.expect("publish", h.publish(false)) }}

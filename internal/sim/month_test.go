@@ -10,10 +10,9 @@ import (
 	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
-// TestMonthIsFlat: what an endpoint keeps for a time is gone after it, so that a
-// month of steady traffic adds to its store what it was sent to read and nothing
-// else, and nothing to its memory (06#deduplication, 06#outbox-sender,
-// 04#prekey).
+// TestMonthIsFlat checks that temporary state expires. A month of steady
+// traffic must add only the received messages to the store, and nothing to the
+// heap (06#deduplication, 06#outbox-sender, 04#prekey).
 func TestMonthIsFlat(t *testing.T) {
 	if !testsize.Full() {
 		t.Skip("simulates 87 days; set ACE_TEST_FULL=1 to run it")
@@ -24,7 +23,7 @@ func TestMonthIsFlat(t *testing.T) {
 		defer w.close()
 		w.calm = true
 		stages.set(w)
-		// What is kept longest is kept for 30 days.
+		// The longest retention is 30 days.
 		w.live(35)
 		before := w.hosts[0].weigh()
 		w.live(30)
@@ -46,7 +45,7 @@ func TestMonthIsFlat(t *testing.T) {
 			t.Errorf("the heap grows from %d to %d bytes", before.heap, after.heap)
 		}
 
-		// What is read is kept for a time as well when its reader says so.
+		// Handled messages expire too if the owner sets a retention.
 		for _, h := range w.hosts {
 			h.keep = 20 * day
 			h.restart(func() {})
@@ -71,8 +70,8 @@ const (
 	slack          = 64 << 10
 )
 
-// live is some days in which two hosts write to each other and hand what they read
-// to handlers, which fail, hang and die with their host as in any world.
+// live simulates days in which two hosts exchange messages. Their handlers
+// fail, hang and die as in any other world.
 func (w *world) live(days int) {
 	for range days * 2 {
 		if w.broken != nil {
@@ -100,7 +99,7 @@ func (w *world) live(days int) {
 	w.serveToTheEnd()
 }
 
-// forgetPast drops what the onlooker knows of messages that are over.
+// forgetPast drops the test's own records of finished messages.
 func (w *world) forgetPast() {
 	w.trace, w.receipts = nil, nil
 	clear(w.packets)
@@ -112,7 +111,7 @@ func (w *world) forgetPast() {
 	}
 }
 
-// weight is what an endpoint has come to.
+// weight is an endpoint's resource use.
 type weight struct {
 	messages, outbox, seen int   // rows
 	handlings              int   // rows of attempts at messages
@@ -127,7 +126,7 @@ func (h *host) weigh() (x weight) {
 	runtime.GC()
 	runtime.ReadMemStats(&m)
 	x.heap = m.HeapAlloc
-	// The files are as they are after a restart: the write-ahead log is in them.
+	// A restart checkpoints the write-ahead log.
 	h.takeUp()
 	err := filepath.WalkDir(h.dir, func(_ string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {

@@ -27,11 +27,11 @@ type call struct {
 	url     *url.URL
 	header  http.Header
 	body    []byte
-	issues  []byte // the permit that the packet of a send carries to its recipient
-	peer    string // that recipient, an ACE ID
-	message string // the message of the Outbox that it attempts, "" for none
-	attempt int    // which one
-	answers string // the message that its receipt answers, "" for none
+	issues  []byte // the permit that the packet issues to its recipient
+	peer    string // the recipient's ACE ID
+	message string // ID of the Outbox message, or ""
+	attempt int    // attempt number
+	answers string // for a receipt, the ID of the message it answers
 }
 
 func (c *call) String() string {
@@ -73,7 +73,7 @@ func (h *host) RoundTrip(req *http.Request) (*http.Response, error) {
 	return h.w.carry(c)
 }
 
-// carry is the fate of a request.
+// carry checks a request and applies the step's faults to it.
 func (w *world) carry(c *call) (*http.Response, error) {
 	h := c.from
 	if h.disk.dead {
@@ -108,7 +108,7 @@ func (w *world) carry(c *call) (*http.Response, error) {
 	return res, err
 }
 
-// answered keeps account of what a host has learned from an answer.
+// answered records what a host learned from a response.
 func (h *host) answered(c *call, res *http.Response, err error) {
 	delete(h.posting, c.message)
 	if c.url.Path == "/v1/listen" {
@@ -142,11 +142,11 @@ func (h *host) answered(c *call, res *http.Response, err error) {
 	}
 }
 
-// noteRoute notes, for what was shown of a peer, whether a lookup has found a
-// descriptor of it that a receipt may go to.
+// noteRoute records, for each fetched message from peer, whether the lookup
+// found a descriptor to send the receipt to.
 func (h *host) noteRoute(peer string, status int, body []byte) {
 	if status == http.StatusTooManyRequests || status >= 500 {
-		return // it may be tried again
+		return // transient
 	}
 	_, err := descriptor.Verify(body, h.clock(), descriptor.Options{KELs: h.w.kels})
 	for _, raw := range h.shown {
@@ -156,8 +156,8 @@ func (h *host) noteRoute(peer string, status int, body []byte) {
 	}
 }
 
-// learned notes the log of a descriptor that a lookup has shown and that is valid
-// by the clock of the host.
+// learned records the key log of a looked-up descriptor, if that is valid by
+// the host's clock.
 func (h *host) learned(peer string, body []byte) {
 	v, err := wire.Parse(body, wire.MaxJSONDepth)
 	if err != nil || peer == h.id.ACEID() {
@@ -241,7 +241,7 @@ func refusal(status int, body string) func(*world, *call) (*http.Response, error
 	}
 }
 
-// serve hands a request to its relay.
+// serve passes a request to its relay.
 func (w *world) serve(c *call) *http.Response {
 	if c.url.Path == "/v1/listen" {
 		return w.listen(c)
@@ -255,12 +255,13 @@ func (w *world) serve(c *call) *http.Response {
 	return res
 }
 
-// show notes that an entry was shown to a host, which then has a receipt to send: one for
-// the entry, which comes again while another before it is to be fetched again.
+// show records that a host fetched an entry and must send a receipt. One
+// receipt per entry is enough, even if the entry is fetched again because an
+// earlier one needs a retry.
 func (h *host) show(e relayapi.Entry) {
 	again := h.fetches[e.StreamID] > 0
 	h.shown[e.StreamID] = e.Packet
-	h.fetches[strings.Clone(e.StreamID)]++ // not with the page
+	h.fetches[strings.Clone(e.StreamID)]++ // do not retain the page
 	if p, err := packet.DecodeValue(e.Packet); err == nil && !(again && h.receipted[p.MessageID]) {
 		delete(h.receipted, p.MessageID)
 		delete(h.routeless, p.MessageID)
@@ -270,25 +271,24 @@ func (h *host) show(e relayapi.Entry) {
 func (c *call) request() *http.Request {
 	r := httptest.NewRequest(c.method, c.url.String(), bytes.NewReader(c.body))
 	r.Header = c.header.Clone()
-	r.RemoteAddr = fmt.Sprintf("198.51.%d.1:1", c.from.n) // a client network of its own
+	r.RemoteAddr = fmt.Sprintf("198.51.%d.1:1", c.from.n) // each host has its own client network
 	return r
 }
 
-// served keeps account of what an inbox has shown, and of what was taken from
-// it.
+// served records which inbox entries were served and which were removed.
 func (w *world) served(c *call, body []byte) {
 	h := c.from
 	switch c.url.Path {
 	case "/v1/inbox":
 		if c.url.Query().Get("limit") == "1" {
-			return // it asks whether the clock is taken, and looks at nothing
+			return // only a clock check; the entries are ignored
 		}
 		since := c.url.Query().Get("since")
 		entries, err := relayapi.ParseInboxPage(body, since)
 		if err != nil {
 			w.violate("a page can be read", "07#inbox", "%v", err)
 		}
-		// What is not there any more has expired.
+		// Entries that are no longer served have expired.
 		for id := range h.shown {
 			if since == relayapi.Dash || wire.CompareStreamIDs(id, since) > 0 {
 				delete(h.shown, id)
@@ -316,7 +316,7 @@ func (w *world) served(c *call, body []byte) {
 	}
 }
 
-// release lets a request arrive that was held back: none overtakes in order.
+// release delivers a randomly chosen delayed request.
 func (w *world) release() {
 	if len(w.late) == 0 {
 		return

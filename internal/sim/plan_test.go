@@ -8,14 +8,14 @@ import (
 	"testing"
 )
 
-// plan is what a seed comes to: a stage, the weather on it, and the steps. A
-// step has its own source of chance, so that leaving others out changes nothing
-// about it but what it finds.
+// plan is what a seed determines: a stage, fault rates and steps. Each step has
+// its own random source, so removing other steps changes only the state that it
+// starts from.
 type plan struct {
 	seed     uint64
 	shape    int
 	weather  weather
-	policies []int // of the hosts, nil: none has one
+	policies []int // index into policies for each host; nil if none has one
 	steps    []step
 	keep     []int // the steps to play, nil: all
 }
@@ -27,17 +27,17 @@ type step struct {
 	seed   uint64
 }
 
-// weather is how often things fail, in parts of one.
+// weather holds the probability of each kind of fault.
 type weather struct {
-	network float64 // a request
-	death   float64 // a host during a step
-	disk    float64 // some writes of a host during a step
+	network float64 // a request fails
+	death   float64 // a host dies during a step
+	disk    float64 // some of a host's writes fail during a step
 	relay   float64 // a relay is restarted during a request
 	rival   float64 // another process of the host acts during a request
 }
 
-// weathers are what seeds choose from: each kind of fault has worlds of its own,
-// in which it is not hidden behind others.
+// weathers lists the fault rates that seeds choose from. Some worlds have only
+// one kind of fault, so that other kinds cannot mask it.
 var weathers = []weather{
 	{},
 	{network: 0.1},
@@ -72,7 +72,7 @@ func drawPlan(seed uint64) plan {
 	return p
 }
 
-// drawFrom chooses one of some actions by their weights.
+// drawFrom chooses a random action by weight.
 func drawFrom(list []*action, r *rand.Rand) *action {
 	total := 0
 	for _, a := range list {
@@ -90,8 +90,8 @@ func drawFrom(list []*action, r *rand.Rand) *action {
 
 func (p plan) plays(n int) bool { return p.keep == nil || slices.Contains(p.keep, n) }
 
-// reduced leaves out steps, by ever smaller parts, while what is left breaks the
-// same rule.
+// reduced shrinks a failing plan. It removes ever smaller runs of steps as long
+// as the rest breaks the same rule.
 func reduced(t *testing.T, stages *stages, p plan, w *world) (plan, *world) {
 	p.keep = make([]int, 0, len(p.steps))
 	for n := range p.steps[:min(len(p.steps), w.step+1)] {

@@ -12,7 +12,8 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// policies are what the owner of a host may have laid down. Most have nothing.
+// policies lists the policies that a host may have. The empty one is the most
+// likely.
 var policies = []policy.Policy{
 	{},
 	{},
@@ -24,7 +25,7 @@ var policies = []policy.Policy{
 	{Rules: []policy.Rule{{Direction: policy.In, Type: "ace:commerce:*", Do: policy.Allow}, {Direction: policy.In, Do: policy.Deny}}, ApprovalTTL: 60},
 }
 
-// owner is what the onlooker knows of the decisions of an owner in this step.
+// owner records the decisions of a host's owner in this step.
 type owner struct {
 	approved, denied map[string]bool // messages that were held
 	released         map[received]bool
@@ -34,8 +35,7 @@ func newOwner() owner {
 	return owner{approved: map[string]bool{}, denied: map[string]bool{}, released: map[received]bool{}}
 }
 
-// says is what the policy of a host says of a message: the first rule that is
-// about it.
+// says returns the action of the first policy rule that matches a message.
 func (h *host) says(d policy.Direction, kind string) policy.Action {
 	for _, r := range h.policy.Rules {
 		start, all := strings.CutSuffix(r.Type, "*")
@@ -47,7 +47,7 @@ func (h *host) says(d policy.Direction, kind string) policy.Action {
 	return policy.Allow
 }
 
-// checkPolicy holds what came of a message that was to be sent against the policy.
+// checkPolicy compares the result of Enqueue with the policy.
 func (h *host) checkPolicy(kind string, out core.Outgoing, err error) {
 	var denied *policy.Denied
 	does := policy.Allow
@@ -65,7 +65,7 @@ func (h *host) checkPolicy(kind string, out core.Outgoing, err error) {
 	h.w.count("policy: " + string(does))
 }
 
-// judgeHeld is the owner who decides about some of the messages that wait for it.
+// judgeHeld approves or denies some of the messages that await approval.
 func (h *host) judgeHeld() {
 	for _, e := range h.view.outbox {
 		if e.State != store.PendingApproval || h.disk.dead || h.w.chance(0.3) {
@@ -79,16 +79,16 @@ func (h *host) judgeHeld() {
 	}
 }
 
-// approve lets a message go, and mostly makes the first attempt.
+// approve approves a message and may make its first attempt.
 func (h *host) approve(id string) {
 	h.owner.approved[id] = true
 	out, err := h.endpoint.Approve(h.w.ctx, id)
 	if err != nil {
-		codes := append([]fault.Code{fault.InvalidArgument}, ofSend...) // its time is over, or another process has decided
+		codes := append([]fault.Code{fault.InvalidArgument}, ofSend...) // the approval expired, or another process decided
 		for _, code := range ofTrade {
 			codes = append(codes, fault.Code(code))
 		}
-		h.expect("approve", err, append(codes, fault.InvalidBody)...) // a credential has ended
+		h.expect("approve", err, append(codes, fault.InvalidBody)...) // a credential has expired
 		return
 	}
 	h.w.count("policy: approved")
@@ -110,7 +110,7 @@ func (h *host) deny(id string) {
 	h.expect("deny", err, fault.InvalidArgument)
 }
 
-// forceHeld tries what does not let a message go that is held.
+// forceHeld tries to send a held message without approving it.
 func (h *host) forceHeld() {
 	at := slices.IndexFunc(h.view.outbox, func(e store.OutboxEntry) bool { return e.State == store.PendingApproval })
 	if at < 0 {
@@ -127,7 +127,7 @@ func (h *host) forceHeld() {
 	h.expect("retry", h.retry())
 }
 
-// release puts some messages into the inbox that the policy has set aside.
+// release moves some withheld messages into the inbox.
 func (h *host) release() {
 	for _, m := range h.view.withheld {
 		if h.disk.dead || h.w.chance(0.5) {
@@ -142,7 +142,7 @@ func (h *host) release() {
 	}
 }
 
-// outlastHeld lets the time of all that is held pass, so that each ends.
+// outlastHeld advances the clock until every held message must have expired.
 func (w *world) outlastHeld() {
 	for _, h := range w.hosts {
 		if !slices.ContainsFunc(h.view.outbox, func(e store.OutboxEntry) bool { return e.State == store.PendingApproval }) {

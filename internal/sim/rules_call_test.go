@@ -15,8 +15,8 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// checkCall checks what a host must have made durable before a request leaves
-// it, and what it may say.
+// checkCall checks an outgoing request's contents, and the state that the host
+// must have made durable before sending it.
 func (w *world) checkCall(c *call) {
 	if id, ok := strings.CutPrefix(c.url.Path, "/v1/descriptor/"); ok {
 		c.from.asked[id] = true
@@ -31,8 +31,9 @@ func (w *world) checkCall(c *call) {
 	}
 }
 
-// noteKeys takes down which prekeys are stored for a peer, "" for the published ones,
-// when a request leaves that may offer one: at the end of the step it can be gone.
+// noteKeys records the prekeys stored for peer, or the published ones for "".
+// It runs when a request may offer a prekey, because the key may be deleted by
+// the end of the step.
 func (h *host) noteKeys(tx *store.Tx, peer string) error {
 	kept, err := tx.Prekeys(peer)
 	for _, k := range kept {
@@ -42,8 +43,8 @@ func (h *host) noteKeys(tx *store.Tx, peer string) error {
 	return err
 }
 
-// checkAck: nothing is acknowledged that is not settled in the store, and only
-// what was fetched (06#receive-pipeline, Acknowledgement).
+// checkAck checks that every acknowledged entry was fetched and is settled in
+// the store (06#receive-pipeline, Acknowledgement).
 func (h *host) checkAck(through string) {
 	if h.fetches[through] == 0 {
 		h.w.violate("what is acknowledged was fetched", "06#receive-pipeline", "%s: %s", h.name, through)
@@ -66,7 +67,7 @@ func (h *host) checkAck(through string) {
 			if err != nil {
 				return err
 			}
-			late := p.CheckWindow(h.clock()) != nil // and dropped, before anybody looks whether it was seen
+			late := p.CheckWindow(h.clock()) != nil // dropped before the duplicate check
 			if m := h.w.sent.byID[p.MessageID]; m != nil && m.from.id.ACEID() == p.From && seen && !late && !settled[id] && times[m.id] == 1 {
 				row, _, err := tx.Contact(p.From, h.clock())
 				if err != nil {
@@ -84,8 +85,7 @@ func (h *host) checkAck(through string) {
 	})
 }
 
-// timesShown counts the entries that are not taken from the inbox by their
-// messages.
+// timesShown counts the fetched, unacknowledged entries by message ID.
 func (h *host) timesShown() map[string]int {
 	times := map[string]int{}
 	for _, raw := range h.shown {
@@ -96,9 +96,9 @@ func (h *host) timesShown() map[string]int {
 	return times
 }
 
-// checkReceipted: a message that was taken in, or comes again, is not
-// acknowledged before its receipt went out (06#receive-pipeline step 11). A
-// receipt without a route is not sent.
+// checkReceipted checks that an accepted or duplicate message is acknowledged
+// only after its receipt was sent (06#receive-pipeline step 11). A receipt with
+// no route is exempt.
 func (h *host) checkReceipted(m *sentMessage) {
 	w := h.w
 	sent, tried := h.receipted[m.id]
@@ -112,8 +112,8 @@ func (h *host) checkReceipted(m *sentMessage) {
 	}
 }
 
-// settledIn returns what a store says to have dropped, rejected or given up, by
-// sender and message or by stream ID.
+// settledIn returns the packets that a store dropped, rejected or quarantined,
+// keyed by sender and message ID or by stream ID.
 func settledIn(tx *store.Tx) (map[string]bool, error) {
 	settled := map[string]bool{}
 	audits, err := tx.Audits(refused)
@@ -130,21 +130,21 @@ func settledIn(tx *store.Tx) (map[string]bool, error) {
 	return settled, err
 }
 
-// sending is a packet on its way out, with what the sender's store holds.
+// sending is an outgoing packet and the related state of the sender's store.
 type sending struct {
 	h       *host
 	packet  *packet.Packet
-	permit  *admission.Permit // nil without
+	permit  *admission.Permit // nil if there is none
 	entry   store.OutboxEntry // zero for receipts and contact packets
-	ahead   string            // ID of the message that has its first attempt before, "" for none
+	ahead   string            // ID of an earlier message that must be attempted first, or ""
 	peer    *descriptor.PublishedAgent
 	held    store.HeldPrekey
 	pinned  string // digest of the last pinned event
-	newest  []byte // permit held
-	state   string // of the recipient in the admission table
-	source  bool   // an own descriptor is held that may go out
+	newest  []byte // the held permit
+	state   string // the recipient's state in the admission table
+	source  bool   // the sender has a descriptor of its own that it may send
 	issues  []byte // the permit that the content carries, nil for none
-	answers string // the message that it is a receipt for, "" for none
+	answers string // for a receipt, the ID of the message it answers
 }
 
 func (h *host) checkSend(c *call) {
@@ -155,13 +155,13 @@ func (h *host) checkSend(c *call) {
 	}
 	c.peer = s.packet.To
 	defer func() { c.issues, c.answers = s.issues, s.answers }()
-	id := strings.Clone(s.packet.MessageID) // not with the request, and so below
+	id := strings.Clone(s.packet.MessageID) // clone, here and below, so as not to retain the request
 	h.w.packets[id] = append(h.w.packets[id], passage{at: s.packet.Timestamp, prekey: strings.Clone(s.packet.Prekey)})
 	s.checkSignature()
 	s.checkPermit()
 	if s.entry.MessageID != "" {
 		c.message, c.attempt = s.entry.MessageID, s.entry.Attempts+1
-		delete(h.retryAfter, nthAttempt{c.message, c.attempt}) // of one that was made and not recorded
+		delete(h.retryAfter, nthAttempt{c.message, c.attempt}) // left by an attempt that was not recorded
 		s.checkAttempt()
 		s.checkPrekey()
 		s.checkRetry()
@@ -192,9 +192,9 @@ func (h *host) readSend(body []byte) (*sending, error) {
 	return s, nil
 }
 
-// ofNewerLog reports whether the permit verifies under the log that the peer has
-// now. The answer that declines a contact request goes with the permit of that
-// request, whose source the pin does not follow (05#flow step 3).
+// ofNewerLog reports whether the permit verifies under the peer's current log.
+// A reply that declines a contact request uses that request's permit, and the
+// pin is not updated from the request's source (05#flow step 3).
 func (s *sending) ofNewerLog() bool {
 	for _, peer := range s.h.w.hosts {
 		if peer.id.ACEID() == s.packet.To {
@@ -271,8 +271,8 @@ func (s *sending) violate(rule, cite, format string, args ...any) {
 	s.h.w.violate(rule, cite, s.h.name+" sends "+s.packet.MessageID+": "+format, args...)
 }
 
-// checkSignature: a packet is signed at the signer's t by its current key
-// (01#operational-signatures).
+// checkSignature checks that a packet is signed at the signer's t with its
+// current key (01#operational-signatures).
 func (s *sending) checkSignature() {
 	now := s.h.clock()
 	if err := s.packet.VerifySignature(s.h.id.State(), now); err != nil {
@@ -283,8 +283,8 @@ func (s *sending) checkSignature() {
 	}
 }
 
-// checkPermit: an application message goes out with the newest permit of its
-// recipient, never as a stranger's (06#outbox-sender step 3).
+// checkPermit checks that an application message presents its recipient's
+// newest permit, and is never sent as a stranger (06#outbox-sender step 3).
 func (s *sending) checkPermit() {
 	switch {
 	case s.entry.MessageID == "":
@@ -295,18 +295,18 @@ func (s *sending) checkPermit() {
 	}
 }
 
-// checkAttempt: an attempt is made of a message that waits and is not over, by
-// who has claimed it, and no earlier than the schedule says (06#outbox-sender).
+// checkAttempt checks that the message is pending, unexpired, due and claimed
+// by the process that attempts it (06#outbox-sender).
 func (s *sending) checkAttempt() {
 	now := s.h.clock()
 	e := s.entry
 	switch {
-	case e.State != store.Pending && s.h.raced: // it ended while its attempt was under way
+	case e.State != store.Pending && s.h.raced: // it ended while the attempt was in flight
 	case e.State != store.Pending:
 		s.violate("a message with an end is not sent", "06#outbox-sender", "it is %s", e.State)
 	case e.Attempts > 0 && now >= e.FirstAttemptAt+wire.OfflineWindowSeconds:
 		s.violate("an expired message is not sent", "06#outbox-sender", "first attempt at %d", e.FirstAttemptAt)
-	case e.Attempts > 0 && now < e.NextAttemptAt: // a first one may come before the clock is where it was
+	case e.Attempts > 0 && now < e.NextAttemptAt: // not for first attempts: the clock may have been set back
 		s.violate("a retry waits for its time", "06#outbox-sender", "%d s early", e.NextAttemptAt-now)
 	case e.Attempts == 0 && s.ahead != "":
 		s.violate("first attempts are made in order", "06#outbox-sender", "%s was queued before", s.ahead)
@@ -319,8 +319,9 @@ func (s *sending) checkAttempt() {
 	}
 }
 
-// checkPrekey: the first attempt goes to the peer prekey held, while it is
-// usable, and every later one to the published prekey (06#outbox-sender step 2).
+// checkPrekey checks that a first attempt uses the held peer prekey if that is
+// usable, and that all others use the published prekey (06#outbox-sender step
+// 2).
 func (s *sending) checkPrekey() {
 	if s.peer == nil {
 		s.violate("a packet goes to a descriptor", "06#outbox-sender step 1", "none is held")
@@ -340,10 +341,10 @@ func (s *sending) checkPrekey() {
 	}
 }
 
-// checkRetry: every attempt after the first has looked the recipient up and, to
-// an admitted one, carries what it needs to recover (06#outbox-sender steps 1 and
-// 2, 05#admission-recovery step 1). The onlooker opens it with the recipient's
-// published key.
+// checkRetry checks that a retry follows a lookup and, for an admitted
+// recipient, carries the recovery data (06#outbox-sender steps 1 and 2,
+// 05#admission-recovery step 1). The test decrypts the packet with the
+// recipient's published prekey.
 func (s *sending) checkRetry() {
 	asked := s.h.asked[s.packet.To]
 	delete(s.h.asked, s.packet.To)
@@ -370,12 +371,12 @@ func (s *sending) checkRetry() {
 	}
 }
 
-// checkCore checks a receipt or contact packet, which the onlooker opens with
-// the recipient's published key: these go to no other.
+// checkCore checks a receipt or contact packet. These are always encrypted to
+// the recipient's published prekey, so the test can decrypt them.
 func (s *sending) checkCore() {
 	content := s.open()
 	if content == nil {
-		return // to a key that the recipient has lost
+		return // the recipient has lost the key
 	}
 	switch content.Type {
 	case profile.ReceiptType:
@@ -397,7 +398,8 @@ func (s *sending) checkCore() {
 	}
 }
 
-// open returns the content, nil when the recipient has no published key for it.
+// open decrypts the packet. It returns nil if no published prekey of the
+// recipient matches.
 func (s *sending) open() (content *packet.Content) {
 	to := s.h.w.other(s.packet.To)
 	if to == nil {
@@ -424,9 +426,9 @@ func (s *sending) open() (content *packet.Content) {
 	return content
 }
 
-// checkReceipt: a delivered message is in the store before its receipt leaves
-// (06#receive-pipeline steps 10 and 11), an unknown prekey is unknown, and a
-// permit that ends soon is renewed.
+// checkReceipt checks that a delivered message is stored before its receipt is
+// sent (06#receive-pipeline steps 10 and 11), that a prekey reported as unknown
+// really is, and that an expiring permit is renewed.
 func (h *host) checkReceipt(s *sending, r *delivery.ReceiptBody) {
 	h.w.count("receipt " + r.Outcome + " " + r.Code)
 	s.answers = strings.Clone(r.MessageID)
@@ -435,7 +437,7 @@ func (h *host) checkReceipt(s *sending, r *delivery.ReceiptBody) {
 	}
 	h.w.receipts = append(h.w.receipts, sentReceipt{
 		from: h.id.ACEID(), to: h.w.other(s.packet.To), outcome: r.Outcome, prekey: strings.Clone(r.Prekey),
-		packet: strings.Clone(s.packet.MessageID), answers: strings.Clone(r.MessageID), // not with the request
+		packet: strings.Clone(s.packet.MessageID), answers: strings.Clone(r.MessageID), // do not retain the request
 	})
 	h.read(func(tx *store.Tx) error {
 		seen, err := tx.HasSeen(s.packet.To, r.MessageID)
@@ -452,8 +454,8 @@ func (h *host) checkReceipt(s *sending, r *delivery.ReceiptBody) {
 	})
 }
 
-// checkRenewal: a receipt renews the newest permit issued to its recipient when
-// that ends soon or is void (05#delivery-permits, Renewal).
+// checkRenewal checks that a receipt renews the recipient's newest permit if
+// that is void or expires soon (05#delivery-permits, Renewal).
 func (s *sending) checkRenewal(tx *store.Tx, r *delivery.ReceiptBody) error {
 	issued, ok, err := tx.Permit(s.packet.To, store.PermitIssued)
 	if err != nil || !ok {
@@ -467,9 +469,9 @@ func (s *sending) checkRenewal(tx *store.Tx, r *delivery.ReceiptBody) error {
 	return nil
 }
 
-// checkUnknown: the prekey that a receipt calls unknown is one that the host
-// held and does not hold any more. One that it never held was offered before its
-// seed was safe, unless the host has lost it.
+// checkUnknown checks that a prekey reported as unknown was once held and is
+// now gone. Unless the host lost state, a key that it never held must have been
+// offered before its seed was saved.
 func (s *sending) checkUnknown(tx *store.Tx, id string) error {
 	if id == "" {
 		return nil

@@ -6,7 +6,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// ofHandlers is where it is said what handlers may rely on.
+// ofHandlers cites the documentation of the guarantees to handlers.
 const ofHandlers = "ace help listen"
 
 // longestDelay is the longest time between two attempts at a message, in seconds.
@@ -31,7 +31,8 @@ func marksAreEarned(h *host, before, after *view) string {
 	return ""
 }
 
-// marksStay: whether the message itself has to stay, messagesStay judges.
+// marksStay checks that handled marks persist. messagesStay checks the messages
+// themselves.
 func marksStay(h *host, before, after *view) string {
 	is := after.handled()
 	for key := range before.handled() {
@@ -60,8 +61,8 @@ func attemptsHaveMessages(_ *host, _, after *view) string {
 	return ""
 }
 
-// attemptsCount: one that was granted is counted, whatever becomes of the process;
-// one whose grant did not come back may be.
+// attemptsCount checks that a granted attempt is counted even if the process
+// dies. An attempt whose grant was not returned may be counted too.
 func attemptsCount(h *host, before, after *view) string {
 	handled := after.handled()
 	for key := range after.messagesByKey() {
@@ -79,11 +80,11 @@ func attemptsCount(h *host, before, after *view) string {
 	return ""
 }
 
-// attemptsInOrder: when a message is attempted, all that came before it of its
-// sender are handled or given up. They stay so, unless the owner takes the mark
-// back.
+// attemptsInOrder checks that a message is attempted only when its sender's
+// earlier messages are handled or given up. They stay so unless the owner
+// unmarks them.
 func attemptsInOrder(h *host, before, after *view) string {
-	waits := map[string]string{} // the oldest that waits in the end, by sender
+	waits := map[string]string{} // oldest message still waiting, by sender
 	for _, m := range after.messages {
 		key := received{m.Peer, m.MessageID}
 		if h.handlers.begun[key] > 0 && waits[m.Peer] != "" {
@@ -96,8 +97,8 @@ func attemptsInOrder(h *host, before, after *view) string {
 	return ""
 }
 
-// failuresWait: 1 s after the first failure, twice as long after each further one,
-// five minutes at most.
+// failuresWait checks the retry delay: 1 s after the first failure, doubling up
+// to five minutes.
 func failuresWait(h *host, before, after *view) string {
 	for key := range h.handlers.failed {
 		row := after.handlings[key]
@@ -124,7 +125,7 @@ func (v *view) messagesByKey() map[received]store.Message {
 	return list
 }
 
-// handled are the messages with the mark.
+// handled returns the messages that are marked as handled.
 func (v *view) handled() map[received]bool {
 	list := map[received]bool{}
 	for _, m := range v.messages {

@@ -8,7 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// ofPolicies is where it is said what a policy does.
+// ofPolicies cites the documentation of policies.
 const ofPolicies = "ace help policy"
 
 var policyRules = []rule{
@@ -18,7 +18,7 @@ var policyRules = []rule{
 	{"what is set aside stays until it is released", ofPolicies, withheldStays},
 }
 
-// unsent reports whether an entry is held, or has ended without having left.
+// unsent reports whether an entry awaits approval or ended without getting it.
 func unsent(e store.OutboxEntry) bool {
 	return e.State == store.PendingApproval || e.Reason == delivery.ReasonDenied || e.Reason == delivery.ReasonApprovalExpired
 }
@@ -38,7 +38,7 @@ func heldIsDecided(h *host, before, after *view) string {
 		was := before.entry(e.MessageID)
 		held := was != nil && was.State == store.PendingApproval || was == nil && asked
 		approved := h.owner.approved[e.MessageID]
-		denied := h.owner.denied[e.MessageID] || h.forgot[e.Peer] // what was held for a contact that has ended
+		denied := h.owner.denied[e.MessageID] || h.forgot[e.Peer] // forgetting a contact denies its held messages
 		switch {
 		case was == nil && !asked && e.HeldAt > 0:
 			return fmt.Sprintf("%s is held, and the policy does not say so", e.MessageID)
@@ -52,7 +52,8 @@ func heldIsDecided(h *host, before, after *view) string {
 	return ""
 }
 
-// deniedIsSetAside: also that what is set aside was sent to this host as it is.
+// deniedIsSetAside checks that exactly the denied messages are withheld, and
+// that each matches what was sent.
 func deniedIsSetAside(h *host, before, after *view) string {
 	for _, m := range after.messages {
 		key := received{m.Peer, m.MessageID}

@@ -15,9 +15,9 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// rule is something that a store obeys from each step to the next. check tells
-// what is wrong, or "". The store before is that of the same installation: one
-// that was lost or put back begins anew.
+// rule is an invariant of a store between two steps. check describes a
+// violation, or returns "". A lost or restored store is never compared with its
+// predecessor.
 type rule struct {
 	name, cite string
 	check      func(h *host, before, after *view) string
@@ -83,8 +83,8 @@ func outboxStays(h *host, before, after *view) string {
 	return ""
 }
 
-// datedAnew reports whether the first attempt, by a clock that was behind, has been
-// taken for one of when the message was queued.
+// datedAnew reports whether a first attempt, made while the clock was behind,
+// was redated to the time at which the message was queued.
 func datedAnew(was *store.OutboxEntry, e store.OutboxEntry) bool {
 	return was.FirstAttemptAt < was.CreatedAt && e.FirstAttemptAt == e.CreatedAt
 }
@@ -117,15 +117,15 @@ func outboxStates(h *host, before, after *view) string {
 	return ""
 }
 
-// next are the states that may follow one of the Outbox.
+// next lists the allowed transitions between Outbox states.
 var next = map[string][]string{
 	store.PendingApproval: {store.Pending, store.Rejected, store.Delivered}, // see heldIsDecided
 	store.Pending:         {store.Delivered, store.Rejected, store.Expired},
 	store.Expired:         {store.Delivered, store.Rejected},
 }
 
-// receiptsEnd: a receipt that was taken in ends a message, also one that had
-// expired.
+// receiptsEnd checks that an accepted receipt settles its message, even an
+// expired one.
 func receiptsEnd(h *host, _, after *view) string {
 	for _, r := range h.w.receipts {
 		if r.to != h || r.outcome != delivery.OutcomeDelivered {
@@ -139,11 +139,11 @@ func receiptsEnd(h *host, _, after *view) string {
 	return ""
 }
 
-// maxRetryAfter is the longest that a relay of these worlds asks for.
+// maxRetryAfter is the longest Retry-After that a simulated relay sends.
 const maxRetryAfter = 200
 
-// delaysGrow: the delay after attempt n is min(60 · 2^(n-1), 3600) seconds, or
-// what a relay asked for if that is more.
+// delaysGrow checks that the delay after attempt n is min(60 · 2^(n-1), 3600)
+// seconds, or the relay's Retry-After if that is longer.
 func delaysGrow(h *host, before, after *view) string {
 	for _, e := range after.outbox {
 		attempts := 0
@@ -159,12 +159,12 @@ func delaysGrow(h *host, before, after *view) string {
 		}
 		delay = max(delay, h.retryAfter[nthAttempt{e.MessageID, e.Attempts}])
 		if h.unsure && e.Attempts == 1 && e.NextAttemptAt == e.FirstAttemptAt+delay {
-			continue // it may be of an earlier step
+			continue // the attempt may belong to an earlier step
 		}
 		if e.LastError == "" && e.NextAttemptAt <= h.clock() && h.missed(e) {
 			continue // an unknown_prekey receipt in the same step made it due
 		}
-		// It was made at some time of this step.
+		// The attempt was made at some time during this step.
 		if waits := e.NextAttemptAt - h.clock(); waits < delay-(h.w.now-h.w.began) || waits > max(delay, maxRetryAfter) {
 			return fmt.Sprintf("%s waits %d s after attempt %d", e.MessageID, waits, e.Attempts)
 		}
@@ -178,7 +178,7 @@ func deliveredWasStored(h *host, _, after *view) string {
 		if e.State != store.Delivered || m.stored {
 			continue
 		}
-		h.w.other(m.to).read(func(tx *store.Tx) (err error) { // it may be at something just now
+		h.w.other(m.to).read(func(tx *store.Tx) (err error) { // its view may be stale in the middle of a step
 			if m.stored, err = tx.HasMessage(h.id.ACEID(), m.id); err == nil && !m.stored {
 				m.stored, err = tx.HasWithheld(h.id.ACEID(), m.id)
 			}
@@ -191,9 +191,9 @@ func deliveredWasStored(h *host, _, after *view) string {
 	return ""
 }
 
-// rejectedForAReason: all that is sent here matches its schema, so that keys
-// which the recipient has lost or deleted are a reason, the rules of profiles,
-// and nothing else.
+// rejectedForAReason checks why messages are rejected. Every simulated message
+// matches its schema, so the only valid reasons are a lost or deleted prekey
+// and profile rules.
 func rejectedForAReason(h *host, before, after *view) string {
 	for _, e := range after.outbox {
 		if e.State != store.Rejected {
@@ -213,16 +213,16 @@ func rejectedForAReason(h *host, before, after *view) string {
 	return ""
 }
 
-// missed reports whether a receipt says that the prekey of the latest attempt is
-// unknown: those for earlier ones are late (06#outbox-sender).
+// missed reports whether a receipt says that the latest attempt's prekey is
+// unknown. Receipts for earlier attempts are stale (06#outbox-sender).
 func (h *host) missed(e store.OutboxEntry) bool {
 	return slices.ContainsFunc(h.w.receipts, func(r sentReceipt) bool {
 		return r.to == h && r.answers == e.MessageID && r.prekey == e.Prekey
 	})
 }
 
-// unknownIsDropped: a receipt that was taken in and says that the peer prekey of
-// the latest attempt is unknown takes that from the held keys.
+// unknownIsDropped checks that the held peer prekey is deleted when a receipt
+// reports it as unknown for the latest attempt.
 func unknownIsDropped(h *host, before, after *view) string {
 	for _, r := range h.w.receipts {
 		e := before.entry(r.answers)
@@ -237,8 +237,8 @@ func unknownIsDropped(h *host, before, after *view) string {
 	return ""
 }
 
-// offersMove: a packet that was taken in and came to the offered key of its
-// sender has made it the key in use.
+// offersMove checks that an offered prekey becomes the key in use once it has
+// opened an accepted packet.
 func offersMove(h *host, before, after *view) string {
 	for key := range after.seen {
 		if _, was := before.seen[key]; was {
@@ -264,14 +264,14 @@ func takenInTime(h *host, before, after *view) string {
 	return ""
 }
 
-// beforeAWait reports whether a packet was in time at the start of a step in which nobody
-// slept, but a listener may have waited.
+// beforeAWait reports whether a packet was within its window at the start of a
+// step in which a listener may have waited but no host slept.
 func beforeAWait(h *host, id string) bool {
 	return h.w.now-h.w.began <= maxSlow && inTime(h.w.packets[id], h.w.began+h.skew)
 }
 
-// lookupsPin: a lookup that was answered leaves the log it showed pinned, unless
-// what is pinned supersedes it.
+// lookupsPin checks that a successful lookup pins the returned log, unless the
+// pin already supersedes it.
 func lookupsPin(h *host, _, after *view) string {
 	for peer, shown := range h.lookups {
 		is := after.pins[peer]
@@ -282,8 +282,8 @@ func lookupsPin(h *host, _, after *view) string {
 	return ""
 }
 
-// revisionsRise: also at least to the clock, so that a decision outranks those of
-// a store that was lost.
+// revisionsRise checks that block revisions increase and are at least the
+// current time, so that a decision outranks those of a lost store.
 func revisionsRise(h *host, before, after *view) string {
 	for peer, is := range after.blocks {
 		was, ok := before.blocks[peer]
@@ -295,10 +295,10 @@ func revisionsRise(h *host, before, after *view) string {
 	return ""
 }
 
-// maxSlow is how much time may pass within a step in which nobody sleeps.
+// maxSlow is how much time may pass within a step in which no host sleeps.
 const maxSlow = 6000
 
-// maxClaim is how long a process that has died keeps others from an attempt.
+// maxClaim is how long a dead process's claim may block an attempt.
 const maxClaim = 120
 
 func claimsEnd(h *host, before, after *view) string {
@@ -331,7 +331,7 @@ func messagesStay(h *host, before, after *view) string {
 	for _, m := range before.messages {
 		n := countMessages(after, m.Peer, m.MessageID)
 		if n == 0 && h.keep > 0 && m.Handled && m.ReceivedAt <= h.clock()-h.keep {
-			continue // its reader wants it no longer
+			continue // the owner's retention removed it
 		}
 		if n != 1 {
 			return fmt.Sprintf("%s is there %d times", m.MessageID, n)
@@ -391,9 +391,10 @@ func horizonsRise(h *host, before, after *view) string {
 	return ""
 }
 
-// admissionChanges: a row begins as pending, or as admitted by a decision, a rule
-// or a recovery; a pending one ends as admitted or is removed. An admitted one
-// stays, and blocks come and go, by the owner's decision alone (05#blocks).
+// admissionChanges checks transitions in the admission table. A row starts as
+// pending, or as admitted through a decision, a rule or a recovery. A pending
+// row is admitted or removed. Only the owner's decision changes an admitted row
+// or a block (05#blocks).
 func admissionChanges(h *host, before, after *view) string {
 	if h.deciding {
 		return ""
@@ -418,8 +419,8 @@ func admissionChanges(h *host, before, after *view) string {
 	return ""
 }
 
-// proved reports whether a peer has sent a permit of this host that its log
-// verifies (05#admission-recovery step 2).
+// proved reports whether a peer has presented a permit that verifies under this
+// host's log (05#admission-recovery step 2).
 func (h *host) proved(peer string) bool {
 	return slices.ContainsFunc(h.w.proofs[[2]string{peer, h.id.ACEID()}], func(p *admission.Permit) bool {
 		good := func(log *kel.State) bool { return p.Verify(log, h.id.ACEID(), peer, p.IssuedAt) == nil }
@@ -427,8 +428,8 @@ func (h *host) proved(peer string) bool {
 	})
 }
 
-// blockedIsDropped: nothing of a blocked peer is taken in, and no request of it
-// is held (05#blocks).
+// blockedIsDropped checks that no message, request or prekey from a blocked
+// peer is accepted (05#blocks).
 func blockedIsDropped(h *host, before, after *view) string {
 	for peer, is := range after.contacts {
 		if is.State != "blocked" {
@@ -453,7 +454,8 @@ func blockedIsDropped(h *host, before, after *view) string {
 	return ""
 }
 
-// admittedIsPinned: who was invited has not sent a permit yet (05#invitations).
+// admittedIsPinned checks that a newly admitted peer has a pin and a held
+// permit. An invited peer has not sent a permit yet (05#invitations).
 func admittedIsPinned(h *host, before, after *view) string {
 	for peer, is := range after.contacts {
 		if is.State != "admitted" || before.contacts[peer].State == "admitted" {
@@ -466,8 +468,8 @@ func admittedIsPinned(h *host, before, after *view) string {
 	return ""
 }
 
-// strangersAreNot: who restores its admission with a message is admitted with it
-// (05#admission-recovery).
+// strangersAreNot checks that no message from a stranger is stored. A message
+// that restores admission admits its sender too (05#admission-recovery).
 func strangersAreNot(h *host, before, after *view) string {
 	if h.deciding {
 		return ""
@@ -488,9 +490,9 @@ func requestsBounded(_ *host, _, after *view) string {
 	return ""
 }
 
-// pinsGrow: a pin is a log that the peer once had, and what takes its place
-// extends it, or forks it with a rot where the pinned log has none from there on
-// (01#verifier-rules rule 6).
+// pinsGrow checks that every pin is a log that the peer once had. A new pin
+// extends the old one, or forks it with a rot if the old one has no rot from
+// that seq on (01#verifier-rules rule 6).
 func pinsGrow(h *host, before, after *view) string {
 	for peer, is := range after.pins {
 		if is != nil && !h.w.other(peer).logs[is.LastHash()] {
@@ -523,8 +525,8 @@ func supersedes(is, was []kel.Event) bool {
 	return true
 }
 
-// permitsRenew: a permit that is good under the pin gives way to a newer one
-// only.
+// permitsRenew checks that a permit that is valid under the pin is replaced
+// only by a newer one.
 func permitsRenew(h *host, before, after *view) string {
 	for peer, was := range before.held {
 		if was.Raw == nil || after.held[peer].IssuedAt >= was.IssuedAt || h.forgot[peer] {
@@ -565,9 +567,10 @@ func prekeysBounded(_ *host, _, after *view) string {
 	return ""
 }
 
-// prekeysKept: a published key is kept for OFFLINE_WINDOW_SECONDS after another
-// took its place, a peer prekey for as long after a packet has carried it, or
-// until the peer has used the next one (04#peer-prekeys).
+// prekeysKept checks that prekeys are not deleted early. A published key is
+// kept for OFFLINE_WINDOW_SECONDS after it is replaced. A peer prekey is kept
+// as long after a packet carried it, or until the peer uses the next
+// (04#peer-prekeys).
 func prekeysKept(h *host, before, after *view) string {
 	for peer, kept := range before.prekeys {
 		slots := map[string]string{}
@@ -590,9 +593,8 @@ func prekeysKept(h *host, before, after *view) string {
 	return ""
 }
 
-// prekeysEnd: opening a packet deletes every seed whose time has ended. That one
-// was opened and committed shows in the seen store. That was at some time of this
-// step.
+// prekeysEnd checks that opening a packet deletes every expired seed. Growth of
+// the seen store shows that a packet was opened at some time during this step.
 func prekeysEnd(h *host, before, after *view) string {
 	if len(after.seen) <= len(before.seen) {
 		return ""
@@ -607,8 +609,8 @@ func prekeysEnd(h *host, before, after *view) string {
 	return ""
 }
 
-// droppedForAReason: packets are dropped here because they are late, because
-// their sender is no contact, or because a key has changed meanwhile.
+// droppedForAReason checks why packets are dropped. The valid reasons are that
+// a packet is late, its sender is not a contact, or a key has changed.
 func droppedForAReason(h *host, before, after *view) string {
 	for _, a := range after.audits[min(len(before.audits), len(after.audits)):] {
 		h.w.count(string(a.Event) + " " + a.Code)
@@ -624,7 +626,7 @@ func droppedForAReason(h *host, before, after *view) string {
 		case fault.UnknownPrekey:
 			continue // see checkReceipt
 		case fault.InvalidAuthorization:
-			// The source of a contact packet expires while it waits.
+			// The source in a contact packet can expire while the packet is queued.
 			if h.renewed(a.Peer) || h.w.now-dawn > wire.MaxDescriptorLifetime/2 {
 				continue
 			}
@@ -634,10 +636,11 @@ func droppedForAReason(h *host, before, after *view) string {
 			}
 		case fault.InvalidSignature, fault.KELConflict:
 			if from := h.w.other(a.Peer); from.recovered {
-				continue // the delegation at that seq is another now
+				continue // recovery replaced the delegation at that seq
 			}
 		case fault.InvalidBody:
-			// A credential ended on its way, or the key that signed it was replaced.
+			// A credential expired in transit, or the key that signed it was
+			// replaced.
 			if m := h.w.sent.byID[a.MessageID]; m != nil && m.kind == delegation.MessageType &&
 				(h.w.other(a.Peer).rotated || h.clock()-m.at > 60-2*maxSkew) {
 				continue
@@ -657,7 +660,7 @@ func (h *host) admits(peer string, before, after *view) bool {
 	return !h.deciding && before.contacts[peer].State == "admitted" && after.contacts[peer].State == "admitted"
 }
 
-// renewed reports whether a host or a peer of it has had another key.
+// renewed reports whether the host or the peer has ever changed keys.
 func (h *host) renewed(peer string) bool { return h.rotated || h.w.other(peer).rotated }
 
 func (w *world) anyRotated() bool {
@@ -668,8 +671,8 @@ func (w *world) anyRecovered() bool {
 	return slices.ContainsFunc(w.hosts, func(h *host) bool { return h.recovered })
 }
 
-// seesADescriptorEnded reports whether that of a peer has ended by the clock of a host,
-// and not yet by that of the relays.
+// seesADescriptorEnded reports whether some descriptor has expired by this
+// host's clock but not yet by the relays'.
 func (h *host) seesADescriptorEnded() (ended bool) {
 	for _, peer := range h.w.hosts {
 		peer.read(func(tx *store.Tx) error {

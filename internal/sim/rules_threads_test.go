@@ -11,11 +11,11 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// ofTrade are the codes by which a message of the commerce profile may be
-// rejected, of those that the bodies of these worlds can be.
+// ofTrade lists the rejection codes that simulated commerce messages can get.
 var ofTrade = []string{string(fault.ThreadBusy), "transition_not_allowed", "wrong_role", "bad_reference"}
 
-// threadsRun: a history is a run of the table from idle, and the state its end.
+// threadsRun checks that replaying a thread's history from idle through the
+// trade table is valid and yields the stored state.
 func threadsRun(h *host, _, after *view) string {
 	for key, t := range after.threads {
 		run := bargain{state: "idle"}
@@ -37,9 +37,9 @@ func threadsRun(h *host, _, after *view) string {
 	return ""
 }
 
-// threadsRefer: what the peer has sent refers to the entries before it. An own
-// message was checked when it was sent, and a late receipt may find the thread
-// elsewhere.
+// threadsRefer checks that the peer's messages refer to the right earlier
+// entries. The host's own messages are exempt: they were checked when sent, and
+// the thread may have moved on before a late receipt.
 func threadsRefer(h *host, _, after *view) string {
 	for key, t := range after.threads {
 		for i, e := range t.entries {
@@ -56,7 +56,7 @@ func threadsRefer(h *host, _, after *view) string {
 	return ""
 }
 
-// reference returns a member of a body that is a string.
+// reference returns a string member of the message body.
 func (m *sentMessage) reference(member string) string {
 	body, err := wire.Parse([]byte(m.body), wire.MaxJSONDepth)
 	if err != nil {
@@ -67,7 +67,7 @@ func (m *sentMessage) reference(member string) string {
 	return text
 }
 
-// threadRetention is after what time a thread may be deleted.
+// threadRetention is the age at which a thread may be deleted.
 const threadRetention = 30 * day
 
 func threadsGrow(h *host, before, after *view) string {
@@ -87,13 +87,14 @@ func threadsGrow(h *host, before, after *view) string {
 	return ""
 }
 
-// threadsFollow: an own message is in a history once the peer has applied it.
+// threadsFollow checks that a host's own message enters its history only after
+// the peer has applied it.
 func threadsFollow(h *host, _, after *view) string {
 	for key, t := range after.threads {
 		peer := h.w.other(key.peer)
 		theirs, ok := peer.view.threads[threadKey{h.id.ACEID(), key.id}]
 		if !ok || peer.listening || peer.excused() || h.excused() {
-			continue // deleted after its time, or lost
+			continue // expired or lost
 		}
 		for _, e := range t.entries {
 			same := func(other store.ThreadEntry) bool { return other.MessageID == e.MessageID && other.Sender == e.Sender }
@@ -105,8 +106,8 @@ func threadsFollow(h *host, _, after *view) string {
 	return ""
 }
 
-// deliveredCommits: what the receipt ends as delivered is in the history of its
-// thread, unless the outcome of another message was unknown when it was sent.
+// deliveredCommits checks that a delivered message is in its thread's history,
+// unless another message's outcome was unknown when it was sent.
 func deliveredCommits(h *host, before, after *view) string {
 	for _, e := range after.outbox {
 		was := before.entry(e.MessageID)
@@ -124,8 +125,8 @@ func deliveredCommits(h *host, before, after *view) string {
 	return ""
 }
 
-// threadsAreBusy: the time of a message may have been over before the clock was
-// set back.
+// threadsAreBusy checks that a thread has at most one pending message. It
+// allows for a message that expired before the clock was set back.
 func threadsAreBusy(h *host, _, after *view) string {
 	pending := map[threadKey]string{}
 	for _, e := range after.outbox {
@@ -142,9 +143,8 @@ func threadsAreBusy(h *host, _, after *view) string {
 	return ""
 }
 
-// tradesRejected: a commerce message that was rejected in this step was to be,
-// in the state before the step, after it or, where several were taken in, in one
-// between.
+// tradesRejected checks that each commerce rejection in this step is justified
+// by the thread's state before, during or after the step.
 func tradesRejected(h *host, before, after *view) string {
 	for _, a := range after.audits[min(len(before.audits), len(after.audits)):] {
 		m := h.w.sent.byID[a.MessageID]
@@ -165,8 +165,8 @@ func tradesRejected(h *host, before, after *view) string {
 	return ""
 }
 
-// justified reports whether a message is refused with a code at some point of
-// what a thread went through.
+// justified reports whether m would be rejected with code in any state of the
+// thread between was and is.
 func justified(was, is bargain, m *sentMessage, code string) bool {
 	for n := len(was.entries); n <= len(is.entries); n++ {
 		then := bargain{state: "idle", entries: is.entries[:n]}
@@ -181,8 +181,8 @@ func justified(was, is bargain, m *sentMessage, code string) bool {
 	return false
 }
 
-// checkThreads: at the end, where nothing was lost and no outcome is unknown,
-// both parties see the same.
+// checkThreads checks that both parties end with the same thread, unless state
+// was lost or an outcome is unknown.
 func (w *world) checkThreads() {
 	for _, h := range w.hosts {
 		for key, t := range h.view.threads {
@@ -200,16 +200,16 @@ func (w *world) checkThreads() {
 	}
 }
 
-// sameEntry leaves out the time, which is the sender's on one side and that of
-// the packet on the other.
+// sameEntry compares entries without their timestamps. One side stores the
+// sender's time and the other the packet's.
 func sameEntry(a, b store.ThreadEntry) bool {
 	return a.Type == b.Type && a.MessageID == b.MessageID && a.Sender == b.Sender
 }
 
-// unknownOutcome reports whether a message between two hosts in a thread has
-// expired, which frees its thread without a change, or was judged twice: one
-// that is rejected is not recorded as seen, and the next attempt of it, which may
-// be on its way already, can be taken in. The first receipt ends it all the same.
+// unknownOutcome reports whether a message in a thread expired or was judged
+// twice. Expiry frees the thread without changing it. A rejected message is not
+// recorded as seen, so a retry already in flight can be accepted, although the
+// first receipt settles it for the sender.
 func (w *world) unknownOutcome(a, b *host, thread string) bool {
 	return slices.ContainsFunc(w.sent.list, func(m *sentMessage) bool {
 		if m.thread != thread || !(m.from == a && m.to == b.id.ACEID() || m.from == b && m.to == a.id.ACEID()) {
@@ -230,7 +230,7 @@ func (w *world) judgedTwice(m *sentMessage) bool {
 	return len(outcomes) > 1
 }
 
-// fullHolds: a receiver takes in no more than it has room for.
+// fullHolds checks that a receiver accepts no messages beyond its capacity.
 func fullHolds(h *host, before, after *view) string {
 	capacity := int(h.shape.capacity)
 	if capacity == 0 {
@@ -255,9 +255,9 @@ func (v *view) unhandled() (n int) {
 	return n
 }
 
-// issuedIsRecorded: the permit that has left in this step is the newest one on
-// record (05#delivery-permits, Renewal). Another process may have issued one as
-// new or newer while it was on its way.
+// issuedIsRecorded checks that a permit sent in this step is the newest on
+// record (05#delivery-permits, Renewal), unless another process issued one
+// meanwhile.
 func issuedIsRecorded(h *host, _, after *view) string {
 	for peer, raw := range h.issued {
 		overtaken := h.raced && after.issued[peer].IssuedAt >= issuedAt(raw)
@@ -268,7 +268,7 @@ func issuedIsRecorded(h *host, _, after *view) string {
 	return ""
 }
 
-// issuedAt returns when a permit was issued, 0 for none.
+// issuedAt returns when a permit was issued, or 0 if raw is not a permit.
 func issuedAt(raw []byte) int64 {
 	v, err := wire.Parse(raw, wire.MaxJSONDepth)
 	if err != nil {

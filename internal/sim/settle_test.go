@@ -9,13 +9,13 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// eagerRounds is how many rounds of retries and pulls messages are given after
-// the faults have stopped, before only their expiry is waited for; and
-// eagerAttempts how many attempts a hopeful one, in as many rounds as that takes.
+// After the faults stop, messages get eagerRounds rounds of retries and pulls
+// before the test just waits for them to expire. A deliverable message (see
+// hopeful) gets eagerAttempts attempts, however many rounds that takes.
 const eagerRounds, eagerAttempts = 8, 6
 
-// settle stops the faults and lets the hosts do what upkeep does, until every
-// message has its end.
+// settle stops the faults and runs upkeep until every message is in a final
+// state.
 func (w *world) settle() {
 	w.calm = true
 	w.draw(w.plan.seed + 1<<32)
@@ -25,11 +25,11 @@ func (w *world) settle() {
 		w.release()
 	}
 	for _, h := range w.hosts {
-		h.takeBackGivenUp() // or it would take up the room of others for good
+		h.takeBackGivenUp() // otherwise they would fill the inbox permanently
 		h.judgeHeld()
 		withdrawn, err := h.endpoint.Withdrawn(w.ctx)
 		h.expect("withdrawn", err)
-		if withdrawn { // only its owner publishes it again
+		if withdrawn { // upkeep does not republish it
 			h.expect("publish", h.publish(false))
 		}
 	}
@@ -61,8 +61,7 @@ func (w *world) settle() {
 	w.checkThreads()
 }
 
-// round is one turn of upkeep, or of what is due meanwhile, and of pulling, for
-// each host.
+// round makes each host run upkeep, or only its due retries, and then pull.
 func (w *world) round(all bool) {
 	w.began = w.now
 	for _, h := range w.hosts {
@@ -74,7 +73,7 @@ func (w *world) round(all bool) {
 		}
 		h.look()
 	}
-	for again := true; again && w.broken == nil; { // what is sent, and then its receipts
+	for again := true; again && w.broken == nil; { // messages first, then their receipts
 		again = false
 		w.now += wire.PinRefreshIntervalSeconds + 1
 		for _, h := range w.hosts {
@@ -103,7 +102,7 @@ func (w *world) advance() bool {
 	if next == 0 {
 		return false
 	}
-	// A pin refresh is not suppressed any more, whatever is due at once.
+	// Always advance far enough to allow another pin refresh.
 	w.now = max(w.now+wire.PinRefreshIntervalSeconds+1, next)
 	return true
 }
@@ -119,11 +118,11 @@ func (w *world) pending() (n int) {
 	return n
 }
 
-// mostRounds is far more than any world takes to end.
+// mostRounds is far more rounds than any world needs.
 const mostRounds = 1000
 
-// expireNext moves the clock to the last second of the pending message that
-// expires first, and from there to its end.
+// expireNext moves the clock to one second before the next message expires. If
+// it is already there, it moves past the expiry.
 func (w *world) expireNext() {
 	if at := w.nextExpiry(); at-1 > w.now {
 		w.now = at - 1
@@ -146,14 +145,14 @@ func (w *world) nextExpiry() (at int64) {
 	return at
 }
 
-// hope is a message that has to be delivered, and the attempts that it had when
-// that became so.
+// hope is a message that must be delivered, and its attempt count when that was
+// established.
 type hope struct {
 	*sentMessage
 	attempts int
 }
 
-// waiting reports whether one of them has more attempts to come.
+// waiting reports whether any hopeful message still has attempts left.
 func (w *world) waiting(hopeful []hope) bool {
 	return slices.ContainsFunc(hopeful, func(m hope) bool {
 		e := m.from.view.entry(m.id)
@@ -161,10 +160,10 @@ func (w *world) waiting(hopeful []hope) bool {
 	})
 }
 
-// hopeful returns the messages that nothing but the faults keeps from being
-// delivered: sender and recipient hold each other as admitted, or the recipient
-// has lost that and recovers it from the message (05#admission-recovery), the
-// permit is good, and there is time for some attempts.
+// hopeful returns the messages that must be delivered once the faults stop.
+// Both sides have admitted each other, or the recipient recovers the admission
+// from the message (05#admission-recovery). The permit is valid, and there is
+// time for several attempts.
 func (w *world) hopeful() (list []hope) {
 	for _, m := range w.sent.list {
 		to := w.other(m.to)
@@ -173,10 +172,10 @@ func (w *world) hopeful() (list []hope) {
 			continue
 		}
 		if m.kind != profile.TextType || to.recovered && !m.from.knows(to) || m.from.recovered && !to.knows(m.from) {
-			continue // a rule may reject it, or one of the two does not know the other any more
+			continue // a profile rule may reject it, or one side has an outdated pin
 		}
 		if m.from.exhausted || !m.from.opensReceiptsOf(to) {
-			continue // they go to a prekey that it has deleted or lost, until their sender looks it up
+			continue // receipts go to a deleted or lost prekey until the peer repeats its lookup
 		}
 		if to.mayHaveForgottenBlock(m.from) || m.from.mayHaveForgottenBlock(to) {
 			continue
@@ -193,8 +192,9 @@ func (w *world) hopeful() (list []hope) {
 	return list
 }
 
-// opensReceiptsOf reports whether a host holds the prekey that is in the
-// descriptor by which a peer answers it, or the peer has to look it up.
+// opensReceiptsOf reports whether the host can decrypt the peer's receipts: it
+// holds the prekey in the peer's cached descriptor, or the peer must look it
+// up.
 func (h *host) opensReceiptsOf(peer *host) bool {
 	var agent *descriptor.PublishedAgent
 	peer.read(func(tx *store.Tx) error {
@@ -210,19 +210,19 @@ func (h *host) opensReceiptsOf(peer *host) bool {
 	return slices.ContainsFunc(h.view.prekeys[""], func(k store.Prekey) bool { return k.ID == agent.PrekeyID })
 }
 
-// mayHaveForgottenBlock reports whether a block may stand at the relay that the
-// store does not know of: it outlives the store (05#blocks).
+// mayHaveForgottenBlock reports whether the relay may hold a block that the
+// store has lost (05#blocks).
 func (h *host) mayHaveForgottenBlock(peer *host) bool {
 	return h.blocked[peer.id.ACEID()] && (h.lost || h.restored)
 }
 
-// permitted reports whether the sender holds a permit that lasts.
+// permitted reports whether the sender's permit is valid for another day.
 func (w *world) permitted(m *sentMessage) bool {
 	held := m.from.view.held[m.to]
 	return held.ExpiresAt > m.from.clock()+day && signedBy(held, w.other(m.to).id.State(), m.to)
 }
 
-// excused reports whether a host has lost something that delivery rests on.
+// excused reports whether a host has lost state that delivery depends on.
 func (h *host) excused() bool { return h.lost || h.restored }
 
 func (w *world) mustHaveEnded(hopeful []hope) {
@@ -241,8 +241,9 @@ func (w *world) mustHaveEnded(hopeful []hope) {
 	w.counted["hopeful"] += len(hopeful)
 }
 
-// checkEnd is the promise of the whole: every accepted message is delivered, and
-// then in the recipient's store, or has ended as 06#outbox-sender says.
+// checkEnd checks the main guarantee: every accepted message is either
+// delivered and in the recipient's store, or has ended as 06#outbox-sender
+// specifies.
 func (w *world) checkEnd(m *sentMessage) {
 	if m.gone || w.broken != nil {
 		return

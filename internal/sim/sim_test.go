@@ -1,18 +1,18 @@
-// Package sim plays whole worlds of agents: real endpoints on real SQLite files
-// and real relays, in one process, on a clock, a network and disks that a seed
-// decides about. Messages are sent while packets are lost, doubled, held back
-// and overtaken, answers fail, hosts die between any two writes and come back
-// from older copies. After each step the rules of the specification are looked
-// at from the outside (rules_*_test.go); then the faults stop, and every message
-// has to come to its end.
+// Package sim is a deterministic simulation of worlds of agents. It runs real
+// endpoints on SQLite files and real relays in one process, while a seed
+// controls the clock, the network and the disks. Packets are lost, duplicated,
+// delayed and reordered, and responses fail. Hosts die between any two writes
+// or are restored from older copies. After each step the test checks the
+// specification's rules from outside (rules_*_test.go). At the end the faults
+// stop, and every message must reach a final state.
 //
-// One thing happens at a time and every choice comes from the seed, so a world
-// that broke a rule breaks it again:
+// One thing happens at a time and the seed makes every choice, so a failure is
+// reproducible:
 //
 //	go test ./internal/sim -run 'TestSim$' -seed 42 -v
 //
-// A new verb of the endpoint becomes one more row of actions (actions_test.go),
-// and what it promises one more row of rules.
+// For a new endpoint operation, add a row to actions (actions_test.go) and a
+// row to rules for each of its guarantees.
 package sim
 
 import (
@@ -46,7 +46,7 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	debug.SetGCPercent(-1) // much garbage, and little that stays
+	debug.SetGCPercent(-1) // much garbage, small live heap
 	debug.SetMemoryLimit(256 << 20)
 	goleak.VerifyTestMain(m)
 }
@@ -72,8 +72,8 @@ func TestSim(t *testing.T) {
 	}
 }
 
-// playShare plays the worlds of this process and returns what happened in them
-// that was not told yet.
+// playShare plays this process's worlds and returns the counts not yet
+// reported.
 func playShare(t *testing.T, first uint64, count int) tally {
 	stages := newStages(t)
 	told := &teller{news: news{Tally: tally{}}, last: time.Now()}
@@ -97,11 +97,12 @@ func playShare(t *testing.T, first uint64, count int) tally {
 	return told.Tally
 }
 
-// report tells how a world broke a rule and how to see it again, with as few
-// steps as still break the same rule.
+// report prints a violation and a command that reproduces it in as few steps as
+// possible.
 func report(t *testing.T, stages *stages, p plan, w *world) {
 	again := fmt.Sprintf("go test ./internal/sim -run 'TestSim$' -seed %d -v", p.seed)
-	// A test tells of its errors at its end, and a long round may be ended by hand.
+	// Print at once: test errors appear only at the end, and a long round may be
+	// interrupted.
 	fmt.Printf("seed %d broke %s\n", p.seed, w.broken)
 	if *reduce && p.keep == nil {
 		p, w = reduced(t, stages, p, w)
@@ -110,19 +111,19 @@ func report(t *testing.T, stages *stages, p plan, w *world) {
 	t.Errorf("seed %d broke %s\n%s\n\nagain: %s", p.seed, w.broken, strings.Join(w.trace, "\n"), again)
 }
 
-// TestWorldsThatBrokeARule plays those again that a long round has found.
+// TestWorldsThatBrokeARule replays seeds that failed in long rounds.
 func TestWorldsThatBrokeARule(t *testing.T) {
 	stages := newStages(t)
 	seeds := []uint64{
-		500222, 502838, 503606, // receipts that were sealed ahead left under a replaced key
+		500222, 502838, 503606, // receipts sealed in advance were sent under a replaced key
 		501416, 506230, 506283, 507155, // a receipted entry is fetched again behind another
-		500990, 501860, 505655, // a held request is of before its sender's recovery
-		502590, 506392, // a descriptor has ended by a clock that is ahead
+		500990, 501860, 505655, // a held request predates its sender's recovery
+		502590, 506392, // a descriptor expired by a clock that is ahead
 		502637, // approved and abandoned in one step
-		503071, // a commit whose sync failed shows after a death
-		504545, // a seed ends later in the step than the last packet is opened
-		508880, // a peer fetches the descriptor that a store which was put back cannot open
-		508928, // the sleep of one process fell on another
+		503071, // a commit whose sync failed appears after a restart
+		504545, // a seed expires after the step's last packet is opened
+		508880, // a peer fetches a descriptor whose prekey the restored store lacks
+		508928, // one process's sleep was applied to another
 	}
 	for _, seed := range testsize.Pick(seeds[:1], seeds) {
 		if w := play(t, stages, drawPlan(seed)); w.broken != nil {
@@ -131,7 +132,7 @@ func TestWorldsThatBrokeARule(t *testing.T) {
 	}
 }
 
-// TestSimIsDeterministic: a failure that is seen once can be seen again.
+// TestSimIsDeterministic checks that a seed always produces the same trace.
 func TestSimIsDeterministic(t *testing.T) {
 	stages := newStages(t)
 	for seed := uint64(1); seed <= testsize.Pick[uint64](1, 6); seed++ {

@@ -12,24 +12,24 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// dawn is when a stage is set, and day when the plays begin.
+// dawn is the time at which a stage is built. day is in seconds.
 const (
 	dawn = 1_800_000_000
 	day  = 86400
 )
 
-// shape is a world at its beginning.
+// shape describes a world's initial state.
 type shape struct {
 	relays int
 	hosts  []shapeHost
-	// met are the hosts that have admitted each other.
+	// met lists the pairs of hosts that have admitted each other.
 	met [][2]int
 }
 
 type shapeHost struct {
 	relay    int
 	closed   bool  // contact setting
-	capacity int64 // messages not yet handled that it takes in, 0: plenty
+	capacity int64 // limit on unhandled messages; 0 means the default
 	obliges  bool  // an acceptProfiles rule accepts every request
 }
 
@@ -42,14 +42,14 @@ var shapes = []shape{
 	{relays: 2, hosts: []shapeHost{{obliges: true}, {}, {relay: 1}, {relay: 1, obliges: true}}, met: [][2]int{{0, 1}, {0, 2}, {2, 3}}},
 }
 
-// stages are the shapes as files, each made once: registering, publishing and
-// meeting again in every world would be most of its work.
+// stages caches each shape as files. Otherwise registering, publishing and
+// connecting would dominate the cost of a world.
 type stages struct {
 	t    *testing.T
 	made map[int]*stage
 }
 
-// stage is a world that was closed after its hosts have met.
+// stage is a snapshot of a world after its hosts have connected.
 type stage struct {
 	dir   string
 	now   int64
@@ -64,7 +64,7 @@ type stageHost struct {
 
 func newStages(t *testing.T) *stages { return &stages{t: t, made: map[int]*stage{}} }
 
-// set opens a world where its shape left off.
+// set starts a world from the snapshot of its shape.
 func (s *stages) set(w *world) {
 	made := s.made[w.plan.shape]
 	if made == nil {
@@ -144,8 +144,7 @@ func (w *world) must(err error) {
 	}
 }
 
-// scratch makes an empty folder that only its owner can reach, in memory where
-// the system has a place for that.
+// scratch creates an empty private folder, in memory if possible.
 func scratch(t *testing.T) string {
 	parent := "/dev/shm"
 	if _, err := os.Stat(parent); err != nil {

@@ -12,12 +12,12 @@ import (
 	"github.com/ace-toolkit/ace/core/relayapi"
 )
 
-// stream is the answer to a listen request: a relay writes to it, and its client
-// reads what the network has let through.
+// stream is the response to a listen request. The relay writes to it, and the
+// client reads what the network lets through.
 type stream struct {
 	w    *world
 	call *call
-	hang context.CancelFunc // of the relay's end
+	hang context.CancelFunc // cancels the relay's request
 	over chan struct{}      // closed when the relay's handler has returned
 
 	begun  chan struct{} // closed when status and header are set
@@ -25,15 +25,15 @@ type stream struct {
 	status int
 
 	gate *gate
-	// What follows is guarded by gate.mu.
-	waiting []byte // that the client has not read
-	left    int    // bytes until the network cuts it, < 0: it does not
-	end     error  // with which it ends behind what waits, nil while it goes on
-	shown   []byte // of the event that the client has in part
+	// gate.mu guards the fields below.
+	waiting []byte // bytes that the client has not read
+	left    int    // bytes until the network cuts it; negative means never
+	end     error  // returned after the waiting bytes; nil while open
+	shown   []byte // the event that the client has partly read
 }
 
-// gate is where the streams of a host wait until the world is ready for what
-// their client does with them: one thing happens at a time.
+// gate holds back a host's streams until the world is ready for the client to
+// react, so that one thing happens at a time.
 type gate struct {
 	mu    sync.Mutex
 	moved *sync.Cond
@@ -53,8 +53,8 @@ func (g *gate) set(open bool) {
 	g.moved.Broadcast()
 }
 
-// listen hands a listen request to its relay, whose handler runs as long as the
-// stream.
+// listen passes a listen request to its relay. The handler runs until the
+// stream ends.
 func (w *world) listen(c *call) *http.Response {
 	ctx, hang := context.WithCancel(w.ctx)
 	s := &stream{
@@ -72,13 +72,12 @@ func (w *world) listen(c *call) *http.Response {
 	if s.status == http.StatusOK {
 		w.streams = append(w.streams, s)
 		w.count("stream")
-		context.AfterFunc(c.ctx, func() { s.finish(errNetwork) }) // its client gave it up
+		context.AfterFunc(c.ctx, func() { s.finish(errNetwork) }) // the client cancelled
 	}
 	return &http.Response{StatusCode: s.status, Header: s.header, Body: s}
 }
 
-// endStreams ends the streams of a relay, or of all relays for nil, as the
-// network does or a relay that goes away.
+// endStreams breaks the streams of one relay, or of all relays if at is nil.
 func (w *world) endStreams(at *relay) {
 	kept := w.streams[:0]
 	for _, s := range w.streams {
@@ -142,15 +141,14 @@ func (s *stream) Read(p []byte) (int, error) {
 	}
 }
 
-// Close ends the stream, and returns when the relay knows that.
+// Close ends the stream and waits for the relay's handler to return.
 func (s *stream) Close() error {
 	s.hang()
 	<-s.over
 	return nil
 }
 
-// finish ends the stream behind what waits to be read, or at once where it is
-// broken.
+// finish makes Read return end after the buffered bytes.
 func (s *stream) finish(end error) {
 	s.gate.mu.Lock()
 	defer s.gate.mu.Unlock()
@@ -160,7 +158,7 @@ func (s *stream) finish(end error) {
 	s.gate.moved.Broadcast()
 }
 
-// cut makes the network end the stream after so many more bytes.
+// cut makes the network break the stream after the given number of bytes.
 func (s *stream) cut(bytes int) {
 	s.gate.mu.Lock()
 	defer s.gate.mu.Unlock()
@@ -176,7 +174,7 @@ func (s *stream) drain() {
 	s.finish(io.EOF)
 }
 
-// show keeps account of the entries that the client has read.
+// show records the entries that the client has read.
 func (s *stream) show(p []byte) {
 	s.shown = append(s.shown, p...)
 	for {

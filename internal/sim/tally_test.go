@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// tally is what has happened in all worlds of a test.
+// tally counts the events in all worlds of a test.
 type tally map[string]int
 
 func (t tally) add(w *world) {
@@ -25,7 +25,7 @@ func (t tally) String() string {
 	return "in these worlds\n" + strings.Join(list, "\n")
 }
 
-// check fails when the worlds were too peaceful to say anything.
+// check fails if some kind of event never occurred and so was not tested.
 func (t tally) check(test *testing.T) {
 	for _, what := range []string{
 		"accepted", "died", "restored", "lost", "rotate", "held back", "answer lost", "doubled", "hopeful",

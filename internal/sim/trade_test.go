@@ -10,9 +10,8 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// trade is the commerce profile as its chapter states it, written a second time:
-// what the rule of the profile answers is compared with it
-// (commerce#parties-and-roles).
+// trade is an independent copy of the commerce profile's transition table
+// (commerce#parties-and-roles). The test compares the real rule with it.
 var trade = map[[2]string]struct {
 	buyer bool
 	to    string
@@ -35,7 +34,7 @@ var tradeTypes = []string{"rfq", "offer", "accept", "reject", "invoice", "paymen
 
 func tradeType(short string) string { return "ace:commerce:" + short + ":1" }
 
-// shortType is "" for a type of another profile.
+// shortType returns a commerce type's short name, or "" for any other type.
 func shortType(of string) string {
 	for _, short := range tradeTypes {
 		if tradeType(short) == of {
@@ -52,8 +51,8 @@ type bargain struct {
 	entries []store.ThreadEntry // oldest first
 }
 
-// reference returns the member by which a type refers to an earlier message, and
-// what it has to say (commerce#references).
+// reference returns the member by which a type refers to an earlier message,
+// and its required value (commerce#references).
 func (b bargain) reference(short string) (member, id string) {
 	nth := func(back int) string {
 		if len(b.entries) < back {
@@ -74,7 +73,7 @@ func (b bargain) reference(short string) (member, id string) {
 	return "", ""
 }
 
-// judge returns the code that a message is refused with, "" for none
+// judge returns a message's rejection code, or "" if it is valid
 // (commerce#check-order).
 func (b bargain) judge(short, from, reference string) string {
 	state := b.state
@@ -99,13 +98,13 @@ type threadKey struct{ peer, id string }
 
 func (w *world) someThread() string { return fmt.Sprintf("trade %d", w.rand.IntN(3)) }
 
-// trade sends a message of the commerce profile: mostly one that may follow.
+// trade sends a commerce message, usually one that is valid in the thread.
 func (h *host) trade(peer *host) { h.tradeIn(peer, h.w.someThread()) }
 
 func (h *host) tradeIn(peer *host, thread string) {
 	w := h.w
 	key := threadKey{peer.id.ACEID(), thread}
-	v := h.load() // another process may be at work
+	v := h.load() // another process may have changed the store
 	b := v.threads[key]
 	short := tradeTypes[w.rand.IntN(len(tradeTypes))]
 	if w.chance(0.9) {
@@ -185,7 +184,7 @@ func settlement(short string) wire.Value {
 	return wire.NewObject(method, wire.Member{Key: "proof", Value: wire.NewObject(id)})
 }
 
-// vouch hands a credential to a peer.
+// vouch sends a credential to a peer.
 func (h *host) vouch(peer *host) {
 	c, err := h.endpoint.IssueCredential(peer.id.ACEID(), int64(h.w.some(60, day, 7*day)))
 	if err != nil {

@@ -13,11 +13,11 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// view is a store as it is between two steps.
+// view is a snapshot of a store between two steps.
 type view struct {
 	outbox     []store.OutboxEntry
 	messages   []store.Message
-	contacts   map[string]store.Contact // by peer, as all that follow
+	contacts   map[string]store.Contact // keyed by peer, as are the next four
 	pins       map[string]*kel.State
 	held       map[string]store.Permit
 	issued     map[string]store.Permit
@@ -35,7 +35,7 @@ type view struct {
 	withheld   []store.Withheld
 }
 
-// refused are the rows about packets that were not taken in.
+// refused selects the audit rows for packets that were not accepted.
 var refused = store.AuditFilter{Events: []audit.Event{audit.MessageDropped, audit.MessageRejected}}
 
 func (v *view) entry(id string) *store.OutboxEntry {
@@ -47,12 +47,12 @@ func (v *view) entry(id string) *store.OutboxEntry {
 	return nil
 }
 
-// message reports whether a message of a peer was taken in.
+// message reports whether a peer's message is in the inbox.
 func (v *view) message(peer, id string) bool {
 	return slices.ContainsFunc(v.messages, func(m store.Message) bool { return m.Peer == peer && m.MessageID == id })
 }
 
-// isWithheld reports whether a message of a peer is set aside.
+// isWithheld reports whether the policy withheld a peer's message.
 func (v *view) isWithheld(peer, id string) bool {
 	return slices.ContainsFunc(v.withheld, func(m store.Withheld) bool { return m.Peer == peer && m.MessageID == id })
 }
@@ -183,10 +183,10 @@ func (h *host) pinned(tx *store.Tx, peer string) (*kel.State, error) {
 	return h.w.kels.Verify(log, max(h.clock(), pin.FetchedAt))
 }
 
-// read looks at the store as it is on disk.
+// read calls f with a transaction on the host's store.
 func (h *host) read(f func(*store.Tx) error) {
-	// In a transaction that could write, but is undone: the onlooker gets by with
-	// one connection then, and to open one is the most of its work.
+	// Use a write transaction and roll it back. The test then needs only one
+	// connection, and opening connections is its main cost.
 	undone := errors.New("seen")
 	err := h.files.Update(h.w.ctx, func(tx *store.Tx) error { return cmp.Or(f(tx), undone) })
 	if err != undone {

@@ -16,18 +16,17 @@ import (
 	"time"
 )
 
-// share says which worlds a process plays: every of-th, from the n-th. Chance is
-// the same for a whole process, so that worlds are played side by side in
-// processes of their own.
+// share selects the worlds that a worker process plays: every of-th, starting
+// at the n-th. The seeded random source is global, so parallel worlds need
+// separate processes.
 var share = flag.String("share", "", "for TestSim's own use: n/of, the part of the worlds that this process plays")
 
-// parallelSeeds is from how many worlds on they are shared out.
+// parallelSeeds is the number of worlds from which worker processes are used.
 const parallelSeeds = 200
 
-// news is what a process that plays a share tells from time to time, as a line
-// of its output.
+// news is a worker's periodic progress report, printed as one line.
 type news struct {
-	Worlds int // since the last time
+	Worlds int // since the last report
 	Tally  tally
 }
 
@@ -44,14 +43,14 @@ func parseShare(t *testing.T) (n, of uint64) {
 	return n, of
 }
 
-// tellEvery is how often a share tells its news, and sayEvery how often the
-// whole says how far it is.
+// tellEvery is how often a worker reports, and sayEvery is how often the parent
+// prints its progress.
 const (
 	tellEvery = 5 * time.Second
 	sayEvery  = time.Minute
 )
 
-// teller tells the news of a share.
+// teller collects and prints a worker's reports.
 type teller struct {
 	news
 	last time.Time
@@ -73,8 +72,8 @@ func (r *teller) tell() {
 	r.last = time.Now()
 }
 
-// playShared plays worlds in as many processes as there are cores, and says each
-// minute how far they are.
+// playShared plays worlds in one process per core and prints progress every
+// minute.
 func playShared(t *testing.T, first uint64, count int) tally {
 	p := &progress{t: t, count: count, began: time.Now(), said: time.Now(), total: tally{}}
 	var shares sync.WaitGroup
@@ -87,14 +86,14 @@ func playShared(t *testing.T, first uint64, count int) tally {
 	return p.total
 }
 
-// progress gathers the news of all shares.
+// progress sums the reports of all workers.
 type progress struct {
 	t     *testing.T
 	count int
 	began time.Time
 
 	mu    sync.Mutex
-	said  time.Time // guarded by mu, as what follows
+	said  time.Time // mu guards this and the fields below
 	done  int
 	total tally
 }
@@ -119,7 +118,7 @@ func (p *progress) run(n, of int, first uint64) {
 	}
 }
 
-// read takes the news out of what a share says and passes on the rest at once.
+// read consumes a worker's reports and forwards its other output at once.
 func (p *progress) read(out io.Reader) {
 	lines := bufio.NewReader(out)
 	for {
@@ -160,7 +159,7 @@ func (p *progress) say() {
 	p.saying()
 }
 
-// saying says how far it is. The caller holds mu.
+// saying prints the progress. The caller holds mu.
 func (p *progress) saying() {
 	p.said = time.Now()
 	taken := p.said.Sub(p.began)

@@ -15,29 +15,29 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 )
 
-// world is one play of a plan.
+// world is one run of a plan.
 type world struct {
 	t           *testing.T
 	ctx         context.Context
 	dir         string
 	plan        plan
 	now         int64 // the true time; hosts and relays are off by their skew
-	began       int64 // when this step did
+	began       int64 // time at the start of this step
 	hosts       []*host
 	relays      []*relay
 	kels        *kel.Cache
 	sent        *ledger
-	step        int // the step that is played
+	step        int // the current step
 	rand        *rand.Rand
-	calm        bool                              // no faults any more
-	blocks      bool                              // somebody has blocked another
-	proofs      map[[2]string][]*admission.Permit // who sent whom what a recovery takes, by ACE ID
+	calm        bool                              // the faults have stopped
+	blocks      bool                              // some host has blocked another
+	proofs      map[[2]string][]*admission.Permit // permits sent as recovery data, by sender and recipient ACE ID
 	parted      map[[2]int]bool
 	late        []*call // requests that the network holds back
 	receipts    []sentReceipt
 	invitations []invitation
 	packets     map[string][]passage // by message ID
-	streams     []*stream            // that are open
+	streams     []*stream            // open streams
 	trace       []string
 	broken      *violation
 	counted     map[string]int
@@ -48,7 +48,7 @@ type violation struct{ rule, cite, what string }
 
 func (v *violation) String() string { return fmt.Sprintf("%q (%s): %s", v.rule, v.cite, v.what) }
 
-// violate notes the first violation; the play ends with its step.
+// violate records the first violation. The run stops after the current step.
 func (w *world) violate(rule, cite, format string, args ...any) {
 	if w.broken == nil {
 		w.broken = &violation{rule, cite, fmt.Sprintf(format, args...)}
@@ -60,12 +60,11 @@ func (w *world) note(format string, args ...any) {
 	w.trace = append(w.trace, fmt.Sprintf("%8d  ", w.now-dawn)+fmt.Sprintf(format, args...))
 }
 
-// count notes that something has happened, so that the test can say that its
-// worlds are worth something.
+// count records an event, so that the test can check its own coverage.
 func (w *world) count(what string) { w.counted[what]++ }
 
-// play runs a plan from its stage to its end. A test of its own takes what the
-// source of chance leaves behind.
+// play runs a plan to its end. It uses a subtest, whose cleanup restores the
+// global random source.
 func play(t *testing.T, stages *stages, p plan) (w *world) {
 	t.Helper()
 	played := t.Run(strconv.FormatUint(p.seed, 10), func(t *testing.T) {
@@ -120,8 +119,8 @@ func (w *world) close() {
 	remove(w.t, w.dir)
 }
 
-// play is one step: an action of a host, in the weather of the plan, and then a
-// look at all rules.
+// play runs one step: a host's action under the plan's faults, followed by a
+// check of all rules.
 func (w *world) play(n int, s step) {
 	h := w.hosts[s.host]
 	w.draw(s.seed)
@@ -140,14 +139,14 @@ func (w *world) play(n int, s step) {
 	})
 }
 
-// draw starts the chance of a step: of the scheduler, and of the keys, IDs and
-// nonces that are drawn in it.
+// draw seeds a step's randomness, both for the scheduler and for keys, IDs and
+// nonces.
 func (w *world) draw(seed uint64) {
 	w.rand = rand.New(rand.NewPCG(seed, 1))
 	cryptotest.SetGlobalRandom(w.t, seed)
 }
 
-// guard makes a panic a violation.
+// guard turns a panic into a violation.
 func (w *world) guard(f func()) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -157,7 +156,7 @@ func (w *world) guard(f func()) {
 	f()
 }
 
-// chance reports whether something of this likelihood happens.
+// chance returns true with probability p.
 func (w *world) chance(p float64) bool { return p > 0 && w.rand.Float64() < p }
 
 // other returns the host with an ACE ID, nil for none.
