@@ -56,8 +56,8 @@ func tableRows(t *testing.T, page string, row *regexp.Regexp) [][]string {
 	return rows
 }
 
-// sectionsWithRow returns the sections the table has to have: all but the
-// titles, which are the first heading of each page.
+// sectionsWithRow returns the sections that need a row: all except each page's
+// title.
 func sectionsWithRow(t *testing.T) map[string]bool {
 	t.Helper()
 	want := map[string]bool{}

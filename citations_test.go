@@ -16,13 +16,13 @@ import (
 	"github.com/ace-toolkit/ace/internal/sentences"
 )
 
-// specDir is the specification beside a checkout. It need not be there.
+// specDir is the optional specification folder next to a checkout.
 const specDir = "../shared/spec"
 
 // slugList names every section that a comment may cite, one chapter#slug a line.
 const slugList = "testdata/spec-slugs.txt"
 
-// pages maps the pages beside the chapters 00 to 08 to the word that cites them.
+// pages maps each page other than chapters 00 to 08 to its name in citations.
 var pages = map[string]string{
 	"profile-commerce":   "commerce",
 	"profile-delegation": "delegation",
@@ -43,8 +43,8 @@ var (
 
 var update = flag.Bool("update", false, "write "+slugList+" anew from "+specDir)
 
-// TestCitations checks that each section cited in a comment exists, so that a
-// search for a rule finds all its places and a misspelt one is not lost.
+// TestCitations checks that every section cited in a comment exists. A misspelt
+// citation would be missed by a search for the rule.
 func TestCitations(t *testing.T) {
 	known := map[string]bool{}
 	for _, slug := range committedSlugs(t) {
@@ -69,8 +69,8 @@ func TestCitations(t *testing.T) {
 	}
 }
 
-// TestSlugList compares the committed list with the specification itself.
-// With -update it writes the list anew.
+// TestSlugList compares the committed list with the specification. With -update
+// it rewrites the list.
 func TestSlugList(t *testing.T) {
 	if _, err := os.Stat(specDir); err != nil {
 		t.Skipf("no specification at %s to compare %s with", specDir, slugList)

@@ -102,8 +102,8 @@ var (
 	effects = []string{"os", "os/exec", "os/signal", "net", "net/http", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "database/sql"}
 )
 
-// exempt lists what a pure package may import all the same: the suite draws
-// the random bytes, and its secrets tell slog what to print in their place.
+// exempt lists the exceptions for pure packages: the suite reads random bytes,
+// and its secrets redact themselves in slog.
 var exempt = map[string][]string{"core/suite": {"crypto/rand", "log/slog"}}
 
 // TestLayers reads the imports itself. Asking "go list" would not do: the test

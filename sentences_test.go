@@ -17,14 +17,14 @@ import (
 	"github.com/ace-toolkit/ace/internal/sentences"
 )
 
-// chapterLists has a list for each chapter whose sentences are accounted for. A
-// line names the tests that fail when the rule is broken, as core/kel.TestOrder
-// or, for one case of a table, core/kel.TestOrder/notAfter 0. Chapter 07 has its
-// list beside the conformance scripts. The tests of this folder are those of ace.
+// chapterLists is the folder of lists that map a chapter's sentences to the
+// tests that fail if the rule is broken. A test is named as core/kel.TestOrder,
+// or as core/kel.TestOrder/notAfter 0 for one case of a table. Tests in the
+// repository root have the package name ace. The list for chapter 07 is with
+// the conformance scripts.
 const chapterLists = "testdata/chapters"
 
-// chapterPages maps a list to the page that it is about: of the specification, or
-// of what is built around it.
+// chapterPages maps each list to its specification or design page.
 var chapterPages = map[string]string{
 	"01":         "01-identity.md",
 	"04":         "04-descriptor.md",
@@ -36,8 +36,8 @@ var chapterPages = map[string]string{
 	"agentlink":  "../design/agentlink.md",
 }
 
-// caseFolders has the tests whose cases are files or in files: where those are,
-// with * for what stands before the next slash of the name.
+// caseFolders maps tests whose cases are in files to those files' paths. The *
+// stands for the first element of the subtest name.
 var caseFolders = map[string]string{
 	"internal/cli.TestScripts":     "testdata/script/*.txtar",
 	"internal/interop.TestVectors": "testdata/vectors/*.json",
@@ -58,9 +58,9 @@ func TestSentencesHaveTests(t *testing.T) {
 	}
 }
 
-// TestSentencesAreThoseOfTheChapters compares the lists with the specification,
-// beside the checkout or where ACE_SHARED says: no sentence is missing, and all
-// are in order.
+// TestSentencesAreThoseOfTheChapters checks that the lists have every sentence
+// of the specification, in order. ACE_SHARED overrides the specification's
+// location.
 func TestSentencesAreThoseOfTheChapters(t *testing.T) {
 	dir := specDir
 	if shared := os.Getenv("ACE_SHARED"); shared != "" {
@@ -96,8 +96,8 @@ func readList(t *testing.T, page string) []sentences.Line {
 	return list
 }
 
-// testNames has, for each package looked at, its test functions and the string
-// literals of the file that each stands in.
+// testNames maps a package and a test function to the string literals of the
+// function's file.
 type testNames map[string]map[string][]string
 
 var testName = regexp.MustCompile(`^([a-z/]+)\.((?:Test|Fuzz)\w+)(?:/(.+))?$`)
@@ -130,7 +130,8 @@ func (n testNames) missing(t *testing.T, name string) string {
 	return "there is no such case"
 }
 
-// missingCase looks for a case, a file and perhaps one in it.
+// missingCase checks for a case file and, if name has a second element, for
+// that case within it.
 func missingCase(t *testing.T, folder, name string) string {
 	t.Helper()
 	file, name, inFile := strings.Cut(name, "/")

@@ -9,8 +9,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-// The traces of blocks-admission.json that are a relay's (07#blocks) run against
-// a real one; those of an endpoint run in core/delivery.
+// TestBlockVectors runs the relay traces of blocks-admission.json (07#blocks)
+// against a real relay. The endpoint traces run in core/delivery.
 func TestBlockVectors(t *testing.T) {
 	t.Parallel()
 	data, err := os.ReadFile("../testdata/vectors/logic/blocks-admission.json")
@@ -59,8 +59,8 @@ type blockStep struct {
 	}
 }
 
-// blockPlay is a trace in progress. Callers are registered identities; of a peer
-// that is none, only the name matters.
+// blockPlay is a trace in progress. Callers are registered identities; any
+// other peer is only a name.
 type blockPlay struct {
 	*relay
 	agents map[string]*agent

@@ -12,10 +12,10 @@ import (
 	"time"
 )
 
-// standing has a clock that stands still.
+// standing is a configuration with a frozen clock.
 var standing = Config{Clock: func() int64 { return 1_760_140_800 }}
 
-// deadlines is an answer over a connection whose read deadline a test sees.
+// deadlines is a ResponseWriter that exposes its read deadline to the test.
 type deadlines struct {
 	*httptest.ResponseRecorder
 	body *io.PipeReader
@@ -30,7 +30,7 @@ func (d deadlines) SetReadDeadline(t time.Time) error {
 	return nil
 }
 
-// arriving is a request whose body is still to come.
+// arriving returns a request whose body the test writes through a pipe.
 func arriving(t *testing.T) (deadlines, *request, *io.PipeWriter) {
 	t.Helper()
 	in, out := io.Pipe()
@@ -39,8 +39,8 @@ func arriving(t *testing.T) (deadlines, *request, *io.PipeWriter) {
 	return deadlines{httptest.NewRecorder(), in, new(time.Time)}, &request{Request: r}, out
 }
 
-// TestBodyIsReturned reads a body through every size of a buffer: what it took
-// is given back, and the connection has no deadline any more.
+// TestBodyIsReturned reads a body that grows through every buffer size.
+// Afterwards its memory is released and the read deadline is cleared.
 func TestBodyIsReturned(t *testing.T) {
 	t.Parallel()
 	s := &Server{config: standing, bodies: newMemory(64<<20, 0)}
@@ -67,8 +67,8 @@ func TestBodyIsReturned(t *testing.T) {
 	}
 }
 
-// TestRecalledBody has others need the memory of a body that does not come:
-// its client may try again.
+// TestRecalledBody checks that a stalled body loses its memory to other
+// requests, and that its client may retry.
 func TestRecalledBody(t *testing.T) {
 	t.Parallel()
 	s := &Server{bodies: newMemory(1<<20, 0)}
@@ -95,7 +95,7 @@ func TestRecalledBody(t *testing.T) {
 
 const patience = 20 * time.Second
 
-// TestKeptBody reads bodies that are kept: no later body is in their memory.
+// TestKeptBody checks that later bodies do not overwrite a retained one.
 func TestKeptBody(t *testing.T) {
 	t.Parallel()
 	s := &Server{config: standing, bodies: newMemory(64<<20, time.Hour)}

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A delay keeps nobody waiting whose client is gone, nor a relay that drains.
+// An injected delay ends early if the client disconnects or the relay drains.
 func TestChaosDelayEnds(t *testing.T) {
 	t.Parallel()
 	gone, leave := context.WithCancel(t.Context())

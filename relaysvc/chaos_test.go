@@ -23,7 +23,7 @@ func startChaos(t *testing.T, c relaysvc.Chaos) *relay {
 	return start(t, func(config *relaysvc.Config) { config.Chaos = &c })
 }
 
-// fate says what became of one send.
+// fate summarises the result of one send.
 func fate(a answer, err error) string {
 	switch {
 	case err != nil:
@@ -34,8 +34,8 @@ func fate(a answer, err error) string {
 	return fmt.Sprint(a.status)
 }
 
-// Whatever happens to a send, a packet that was answered with ok is queued, and
-// sending it until it is queues it once.
+// Despite injected faults, a confirmed packet is queued, and retrying until it
+// is confirmed queues it exactly once.
 func TestChaosLosesNoAcceptedPacket(t *testing.T) {
 	t.Parallel()
 	r := startChaos(t, relaysvc.Chaos{Drop: 0.4, Error: 0.3, Seed: 1})
@@ -69,7 +69,7 @@ func TestChaosLosesNoAcceptedPacket(t *testing.T) {
 	}
 }
 
-// The n-th send of two runs meets the same fault.
+// With the same seed, the n-th send of two runs gets the same fault.
 func TestChaosFollowsItsSeed(t *testing.T) {
 	t.Parallel()
 	run := func(seed uint64) (fates []string) {
@@ -90,9 +90,8 @@ func TestChaosFollowsItsSeed(t *testing.T) {
 	}
 }
 
-// readStream reads a stream up to its end, which err tells, or until it has
-// brought so many different entries. Half of one is left when the end came in
-// the middle.
+// readStream reads until the stream ends with err or has delivered most
+// distinct entries. half reports whether it ended inside an event.
 func readStream(body io.Reader, most int) (whole []event, half bool, err error) {
 	var e event
 	seen := map[string]bool{}
@@ -120,8 +119,8 @@ func readStream(body io.Reader, most int) (whole []event, half bool, err error) 
 	return whole, false, nil
 }
 
-// A client that listens again after the last entry it has got gets every entry,
-// in order, although streams break and entries come twice.
+// A client that resumes after its last entry gets every entry in order,
+// although streams break and entries are duplicated.
 func TestChaosOnStreams(t *testing.T) {
 	t.Parallel()
 	r := startChaos(t, relaysvc.Chaos{Drop: 0.1, Dup: 0.2, Error: 0.2, Seed: 3})

@@ -7,8 +7,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-// TestConnectionsLeaveFilesToTheStore, which ends the relay when it can open
-// none: nobody may do that by connecting often.
+// TestConnectionsLeaveFilesToTheStore checks that connections cannot use up all
+// file descriptors. The relay exits if its store cannot open a file.
 func TestConnectionsLeaveFilesToTheStore(t *testing.T) {
 	var before syscall.Rlimit
 	must(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &before))

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// fullListener has no file left for a connection, or was closed.
+// fullListener is a listener whose Accept fails with err.
 type fullListener struct {
 	net.Listener
 	err error
@@ -18,8 +18,8 @@ type fullListener struct {
 
 func (l fullListener) Accept() (net.Conn, error) { return nil, l.err }
 
-// TestTooManyFiles accepts where there is no file left: the operator gets to
-// know, without an address, and no place is lost.
+// TestTooManyFiles checks that EMFILE from Accept is logged without an address
+// and does not leak a connection slot.
 func TestTooManyFiles(t *testing.T) {
 	t.Parallel()
 	address := &net.TCPAddr{IP: net.IPv4(203, 0, 113, 7), Port: 1}

@@ -10,8 +10,8 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// TestDirectoryPageGrows makes a page through every size of a buffer: it is in
-// the memory that is counted, and nothing else is.
+// TestDirectoryPageGrows grows a page through every buffer size. The accounted
+// memory must always equal the page's buffer.
 func TestDirectoryPageGrows(t *testing.T) {
 	t.Parallel()
 	m := newMemory(64<<20, time.Hour)

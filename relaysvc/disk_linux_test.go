@@ -15,7 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-// smallDisk is a file system in memory, which needs the right to mount one.
+// smallDisk is an in-memory file system. It needs permission to mount.
 type smallDisk struct {
 	t    testing.TB
 	path string
@@ -39,7 +39,8 @@ func (d *smallDisk) free() int64 {
 	return int64(st.Bavail) * st.Bsize
 }
 
-// leave fills the disk with another file until so many bytes are free.
+// leave fills the disk with another file until the given number of bytes is
+// free.
 func (d *smallDisk) leave(bytes int64) {
 	d.t.Helper()
 	file, err := os.OpenFile(filepath.Join(d.path, "filler"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
@@ -71,8 +72,8 @@ func startOn(t testing.TB, d *smallDisk, floor int64, log io.Writer) *relay {
 	return r
 }
 
-// until asks until the answer is the wanted one: the relay looks at its disk
-// once a second.
+// until repeats a request until it has the wanted outcome. The relay checks its
+// disk only once a second.
 func until(t testing.TB, want string, ask func() answer) {
 	t.Helper()
 	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
@@ -86,9 +87,9 @@ func until(t testing.TB, want string, ask func() answer) {
 	}
 }
 
-// TestDiskAtItsFloor fills the disk of a relay down to its floor: what would grow
-// the store is refused, what makes room still works, and all is well again
-// once there is room.
+// TestDiskAtItsFloor fills the disk down to its floor. Requests that grow the
+// store are rejected, those that free space still work, and the relay recovers
+// once there is space.
 func TestDiskAtItsFloor(t *testing.T) {
 	t.Parallel()
 	d := newSmallDisk(t)
@@ -130,9 +131,9 @@ func TestDiskAtItsFloor(t *testing.T) {
 	until(t, "ok", func() answer { return r.send(a.packet(strangerID()), nil) })
 }
 
-// TestDiskFull fills the disk of a relay that has no floor. A send that finds no
-// room fails, and says so in the log; nothing that was accepted is lost, and
-// the relay goes on once there is room.
+// TestDiskFull fills the disk of a relay that has no floor. A send that does
+// not fit fails and is logged. No accepted packet is lost, and the relay
+// recovers once there is space.
 func TestDiskFull(t *testing.T) {
 	t.Parallel()
 	d := newSmallDisk(t)

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestReadOnlyDisk asks for the room on a file system that nobody can write to.
+// TestReadOnlyDisk calls diskFree on a read-only file system.
 func TestReadOnlyDisk(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

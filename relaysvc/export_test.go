@@ -1,10 +1,10 @@
 package relaysvc
 
-// ForgetWatchers has a drain wait for nobody who asked whether the relay is
-// ready.
+// ForgetWatchers forgets earlier readiness probes, so that a drain does not
+// wait for them.
 func (s *Server) ForgetWatchers() { s.prober.watched.Store(0) }
 
-// FirstGeneration has a store that is made begin with stream ID 1-1.
+// FirstGeneration makes a new store start at stream ID 1-1.
 func (c *Config) FirstGeneration() { c.generation = 1 }
 
 // Leased reports whether an instance may serve streams.

@@ -57,8 +57,9 @@ func serve(t testing.TB, h http.Handler, method, target string, body []byte) ans
 	return answer{rec.Code, rec.Header(), rec.Body.Bytes()}
 }
 
-// FuzzSend posts any body to /v1/send: the answer has the form of 07#errors and
-// blames the sender, or the body holds a packet of 03#decoding.
+// FuzzSend posts arbitrary bodies to /v1/send. Either the response is a client
+// error in the form of 07#errors, or the body holds a valid packet
+// (03#decoding).
 func FuzzSend(f *testing.F) {
 	h, a := handler(f)
 	from := strangerID()
@@ -83,8 +84,9 @@ func FuzzSend(f *testing.F) {
 	})
 }
 
-// FuzzRequest sends any body anywhere: every answer is JSON of 07#errors or a
-// success, and none is a redirect or the relay's own failure.
+// FuzzRequest sends arbitrary bodies to arbitrary targets. Every response is a
+// success or an error in the form of 07#errors, never a redirect or an internal
+// error.
 func FuzzRequest(f *testing.F) {
 	h, a := handler(f)
 	f.Add("POST", "/v1/register", a.registration(epoch))

@@ -33,7 +33,7 @@ func TestHealth(t *testing.T) {
 	r.expect("not_found", r.do(call{method: "GET", path: "/health/"}))
 }
 
-// TestDiskFloor asks a relay whose disk can never be free enough.
+// TestDiskFloor checks the health routes with a floor that no disk can meet.
 func TestDiskFloor(t *testing.T) {
 	t.Parallel()
 	r := start(t, func(c *relaysvc.Config) { c.Limits.DiskFloor = 1 << 62 })
@@ -41,12 +41,12 @@ func TestDiskFloor(t *testing.T) {
 	r.wantState("/health/live", 200, "ok")
 }
 
-// TestNotReadyBeforeAcceptingStops drains a relay while a stream waits for its
-// turn to be asked away: for the time of the spread others still get in, and
-// learn that they should go elsewhere.
+// TestNotReadyBeforeAcceptingStops drains a relay that has an open stream.
+// During the spread the relay still accepts connections but reports that it is
+// not ready.
 func TestNotReadyBeforeAcceptingStops(t *testing.T) {
 	t.Parallel()
-	const long = 1000 * time.Hour // the moment within it is a random one
+	const long = 1000 * time.Hour // the stream is drained at a random point within it
 	r := start(t, func(c *relaysvc.Config) {
 		c.Timeouts.Spread, c.Timeouts.Drain, c.Timeouts.Heartbeat = long, 2*long, long
 	})
@@ -112,8 +112,8 @@ func TestOperations(t *testing.T) {
 	}
 }
 
-// TestConnectionsAreBounded fills the places for connections with requests in
-// progress. One more waits until another leaves.
+// TestConnectionsAreBounded fills the connection slots with unfinished
+// requests. A further connection waits until a slot is free.
 func TestConnectionsAreBounded(t *testing.T) {
 	t.Parallel()
 	r := start(t, func(c *relaysvc.Config) { c.Limits.Connections = 2 })
@@ -141,9 +141,9 @@ func TestConnectionsAreBounded(t *testing.T) {
 	}
 }
 
-// TestIdleConnectionsMakeRoom fills the places for connections on which nothing
-// is asked any more, which anybody can do for long. Others come in all the same,
-// and a stream stays where it is.
+// TestIdleConnectionsMakeRoom fills the connection slots with idle connections,
+// which anyone could hold for a long time. New clients still get in, and an
+// open stream is not evicted.
 func TestIdleConnectionsMakeRoom(t *testing.T) {
 	t.Parallel()
 	p := newPairFiles(t)
@@ -158,7 +158,7 @@ func TestIdleConnectionsMakeRoom(t *testing.T) {
 			l.want("connected", "")
 			for range 6 {
 				if name == "TLS" {
-					r.client.Transport = r.transport(p) // connections of its own
+					r.client.Transport = r.transport(p) // use new connections
 				} else {
 					r.client.Transport = r.client.Transport.(*http.Transport).Clone()
 				}

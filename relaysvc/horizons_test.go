@@ -23,7 +23,7 @@ func (r *relay) collect() {
 	must(r.t, r.server.Operator().Collect(context.Background()))
 }
 
-// look runs a query on the relay's file and scans its only row.
+// look runs a query on the relay's database and scans its only row.
 func (r *relay) look(query string, args []any, dest ...any) {
 	r.t.Helper()
 	db, err := sql.Open("sqlite", "file:"+r.path+"?mode=ro")
@@ -86,8 +86,9 @@ func TestHorizonVectors(t *testing.T) {
 			}
 		})
 	}
-	// No two requests of one log and timestamp differ in their digest, and
-	// another inception is another identity.
+	// The skipped steps cannot occur with real keys: requests with the same log
+	// and timestamp have the same digest, and a different inception is a
+	// different identity.
 	if done < 200 || skipped != 4 {
 		t.Fatalf("%d steps done, %d skipped", done, skipped)
 	}
@@ -160,8 +161,7 @@ func (h *horizonPlay) step(t *testing.T, where string, s horizonStep) {
 	}
 }
 
-// stored compares what the relay keeps of the identity with what the step
-// expects.
+// stored compares the identity's stored state with what the step expects.
 func (h *horizonPlay) stored(t *testing.T, where string, s horizonStep, kelKept bool) {
 	t.Helper()
 	var registered bool
@@ -234,15 +234,15 @@ func (h *horizonPlay) log(t *testing.T, events [][2]string) *kel.State {
 	return state
 }
 
-// commit returns the commitment to a root and remembers whose it is.
+// commit returns the commitment to a root and records the root under it.
 func (h *horizonPlay) commit(root *suite.SigningKey) string {
 	c := commitment(root)
 	h.roots[c] = root
 	return c
 }
 
-// request returns a registration. A log that delegates no signing key has
-// nobody to sign it.
+// request returns a registration. If the log delegates no signing key, its
+// signature is all zeros.
 func (h *horizonPlay) request(t *testing.T, state *kel.State, timestamp int64) []byte {
 	t.Helper()
 	if state.Delegated() == nil {
@@ -256,10 +256,10 @@ func (h *horizonPlay) request(t *testing.T, state *kel.State, timestamp int64) [
 	return r.Raw
 }
 
-// TestBoundsOfDocumentsOutliveThem: the newest issuedAt of a KEL bounds what is
-// published under it after unregister, and after the KEL is deleted, for the
-// horizon holds it (07#registration). A document of an earlier KEL bounds
-// nothing.
+// TestBoundsOfDocumentsOutliveThem checks that the newest issuedAt under a KEL
+// still bounds publications after unregistering and after the KEL is deleted,
+// because the horizon stores it (07#registration). A document of an earlier KEL
+// is no bound.
 func TestBoundsOfDocumentsOutliveThem(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)
@@ -299,8 +299,8 @@ func TestBoundsOfDocumentsOutliveThem(t *testing.T) {
 	r.expect("ok", a.post("/v1/card", a.card(descriptor.CardRecord{}, -1).Raw()))
 }
 
-// TestHorizonHasAFixedSize: whatever an identity stored, what is left of it is
-// the same and stays charged to the network that it registered from.
+// TestHorizonHasAFixedSize checks that a horizon's size does not depend on what
+// the identity stored, and that it stays charged to the registering network.
 func TestHorizonHasAFixedSize(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)

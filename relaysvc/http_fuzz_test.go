@@ -23,21 +23,21 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-// fuzzing is a running relay with an agent that is published there.
+// fuzzing is a running relay with one published agent.
 type fuzzing struct {
 	*player
 	failures *failures
 	gateway  string // the only wake gateway, on loopback
 }
 
-// failures keeps what a relay logs as its own failure.
+// failures collects the errors that a relay logs.
 type failures struct {
 	slog.Handler
 	mu    sync.Mutex
 	lines []string // guarded by mu
 }
 
-// Handle keeps an error.
+// Handle records r if it is an error.
 func (f *failures) Handle(_ context.Context, r slog.Record) error {
 	if r.Level < slog.LevelError {
 		return nil
@@ -61,8 +61,7 @@ func (f *failures) take() []string {
 	return lines
 }
 
-// startFuzzing runs a relay on which what is slow is over soon, and nothing is
-// refused for its number.
+// startFuzzing starts a relay with short timeouts and no effective rate limits.
 func startFuzzing(f *testing.F) *fuzzing {
 	f.Helper()
 	gateway := httptest.NewServer(http.NotFoundHandler())
@@ -79,8 +78,9 @@ func startFuzzing(f *testing.F) *fuzzing {
 	return p
 }
 
-// FuzzHTTP writes any bytes on a connection. Whatever the relay answers has the
-// form of 07#errors and is not its own failure, and it then answers others.
+// FuzzHTTP writes arbitrary bytes to a connection. Every error response must
+// have the form of 07#errors, the relay must log no failure, and it must still
+// serve other clients.
 func FuzzHTTP(f *testing.F) {
 	p := startFuzzing(f)
 	for _, c := range hostileRequests(p.agent("alice")) {
@@ -93,8 +93,9 @@ func FuzzHTTP(f *testing.F) {
 	})
 }
 
-// FuzzRoutes sends any request to the routes, with a good length and, when it
-// is one that is signed, good headers: what comes after these is reached too.
+// FuzzRoutes sends arbitrary requests with a correct length and, for signed
+// routes, valid headers, so that the fuzzer reaches the code behind those
+// checks.
 func FuzzRoutes(f *testing.F) {
 	p := startFuzzing(f)
 	for _, cases := range readScripts(f) {
@@ -132,12 +133,12 @@ func FuzzRoutes(f *testing.F) {
 	})
 }
 
-// signedFor returns the headers of 07#authentication for a request that is
-// fuzzed, none when nobody signs such requests.
+// signedFor returns the 07#authentication headers for a fuzzed request, or nil
+// if the route is not signed.
 func (p *fuzzing) signedFor(t *testing.T, method, target string, body []byte) http.Header {
 	p.t = t
 	path, _, _ := strings.Cut(target, "?")
-	// An agent that has left reaches nothing any more.
+	// Unregistering is omitted: it would make all later requests fail early.
 	signable := []string{
 		"GET /v1/inbox", "POST /v1/inbox/ack", "GET /v1/listen", "PUT /v1/wake", "DELETE /v1/wake", "POST /v1/blocks",
 	}
@@ -163,7 +164,8 @@ func (p *fuzzing) talk(t *testing.T, data []byte) {
 	everything, err := io.ReadAll(w.in)
 	w.noTimeout(err)
 	<-written
-	// The answer to HEAD has a length and no body, which only its sender knows.
+	// A HEAD response has a length but no body, so it cannot be parsed without
+	// knowing the request.
 	if !bytes.Contains(data, []byte("HEAD ")) {
 		checkAnswers(t, everything)
 	}
@@ -180,9 +182,8 @@ func (p *fuzzing) talk(t *testing.T, data []byte) {
 	answer{resp.StatusCode, resp.Header, body}.expect(t, "ok")
 }
 
-// tapFromAnywhere connects from one of many loopback addresses. A connection
-// keeps its port for a minute after its end, and one address has not enough of
-// them.
+// tapFromAnywhere connects from a random loopback address. A closed connection
+// holds its port for a minute, so a single address would run out of ports.
 func (p *fuzzing) tapFromAnywhere(t *testing.T) *wireTap {
 	t.Helper()
 	to := strings.TrimPrefix(p.url, "http://")
@@ -195,8 +196,8 @@ func (p *fuzzing) tapFromAnywhere(t *testing.T) *wireTap {
 	return &wireTap{t, conn, bufio.NewReader(conn)}
 }
 
-// checkAnswers checks each of the answers on a connection. The last one may be
-// cut off, when the relay has no more time for a client.
+// checkAnswers checks every response on a connection. The last may be truncated
+// by a timeout.
 func checkAnswers(t *testing.T, everything []byte) {
 	t.Helper()
 	in := bufio.NewReader(bytes.NewReader(everything))
@@ -216,10 +217,10 @@ func checkAnswers(t *testing.T, everything []byte) {
 		case resp.StatusCode == http.StatusOK && resp.Header.Get("Content-Type") != relayapi.MediaJSON:
 			// A stream, or the text of the metrics.
 		case resp.StatusCode == http.StatusServiceUnavailable && bytes.HasPrefix(body, []byte(`{"status":`)):
-			// The health of a relay whose client did not wait for it.
+			// A health response to a client that did not wait for the probe.
 		default:
-			// internal_error is for a client that is taken for gone, because it
-			// has closed its half; other failures are in the log.
+			// internal_error is allowed, because the relay treats a half-closed
+			// client as gone. Real failures appear in the log.
 			(answer{resp.StatusCode, resp.Header, body}).outcome(t)
 		}
 	}

@@ -44,15 +44,15 @@ func TestFence(t *testing.T) {
 	})
 }
 
-// takingSink is a connection that takes every frame.
+// takingSink is a connection that accepts every frame.
 type takingSink struct{ frames atomic.Int64 }
 
 func (s *takingSink) send([]byte) error              { s.frames.Add(1); return nil }
 func (*takingSink) SetWriteDeadline(time.Time) error { return nil }
 func (*takingSink) finish()                          {}
 
-// TestSupersede has something to send while a registration is decided: nothing
-// is sent before the outcome, and afterwards only when that is a refusal.
+// TestSupersede sends a frame while a registration is being decided. The frame
+// must wait for the outcome, and is sent only if the registration is rejected.
 func TestSupersede(t *testing.T) {
 	t.Parallel()
 	unknown := fault.Wrap(fault.StorageFailed, errors.New("a failed disk"))
@@ -91,8 +91,8 @@ func TestSupersede(t *testing.T) {
 	}
 }
 
-// TestSupersedeDoesNotWaitForAFrame decides while a client does not take the
-// frame that is being sent to it.
+// TestSupersedeDoesNotWaitForAFrame decides a registration while a frame is
+// blocked on a client that does not read.
 func TestSupersedeDoesNotWaitForAFrame(t *testing.T) {
 	t.Parallel()
 	h, st := newHub(1, 1), quiet()
@@ -131,7 +131,7 @@ func TestDrainingHubOpensNothing(t *testing.T) {
 	}
 }
 
-// blockedSink is a connection that takes a frame when released is closed.
+// blockedSink is a connection whose writes block until released is closed.
 type blockedSink struct {
 	started, released chan struct{}
 	written, late     atomic.Bool

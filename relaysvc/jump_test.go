@@ -17,9 +17,9 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-// TestClockJumps sets the relay's clock an hour ahead and back, and an hour back
-// and ahead, with a sweep each time: no nonce is accepted again, no entry is
-// lost, streams go on.
+// TestClockJumps moves the relay's clock by an hour in each direction and back,
+// with a sweep after each move. No nonce is accepted twice, no entry is lost,
+// and streams stay open.
 func TestClockJumps(t *testing.T) {
 	t.Parallel()
 	for name, jump := range map[string]int64{"ahead": 3600, "back": -3600} {
@@ -79,8 +79,8 @@ func TestRestartWithTheClockAheadKeepsQueues(t *testing.T) {
 	}
 }
 
-// TestServeEndsWithTheStore lets an fsync fail: the relay ends by itself and
-// says why, and answers no request with ok after the failure.
+// TestServeEndsWithTheStore fails an fsync. Serve must return the cause, and no
+// request may succeed after the failure.
 func TestServeEndsWithTheStore(t *testing.T) {
 	t.Parallel()
 	var failing atomic.Bool
@@ -118,15 +118,15 @@ func TestServeEndsWithTheStore(t *testing.T) {
 
 	r.run(nil)
 	defer r.stop()
-	// What failed to reach the disk for sure may be there all the same.
+	// A write whose fsync failed may still have reached the disk.
 	if got := texts(a.messages()); len(got) > 1 || len(got) == 1 && got[0] != string(p) {
 		t.Fatalf("%d entries, and not the one that was answered with ok", len(got))
 	}
 }
 
-// TestKnownKEL sends under a KEL that the relay has in memory, while the
-// recipient gets another: only what the registered one allows goes in, and the
-// order of the chapter holds.
+// TestKnownKEL sends to a recipient whose cached KEL is then replaced. Only
+// permits under the registered KEL are accepted, and the checks keep the
+// specification's order.
 func TestKnownKEL(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)
@@ -136,7 +136,7 @@ func TestKnownKEL(t *testing.T) {
 	r.expect("ok", r.send(first, old))
 	r.expect("ok", r.send(a.packet(from), old))
 
-	// A bad permit hides no duplicate, and no block.
+	// The duplicate and block checks come before the permit check.
 	r.expect("ok", r.send(first, []byte(`{"not":"a permit"}`)))
 	r.expect("not_permitted", r.send(a.packet(from), []byte(`{"not":"a permit"}`)))
 	r.expect("not_permitted", r.send(a.packet(other), old))
@@ -154,7 +154,7 @@ func TestKnownKEL(t *testing.T) {
 	r.expect("not_permitted", r.send(a.packet(from), a.permit(from)))
 	r.expect("ok", a.register(epoch+3))
 	r.expect("ok", r.send(first, a.permit(from)))
-	// The permit is known by now, and still it ends.
+	// A cached permit still expires.
 	short := a.permit(from)
 	r.expect("ok", r.send(a.packet(from), short))
 	r.now.Add(3600)
@@ -186,7 +186,7 @@ func TestSharesAndBudgets(t *testing.T) {
 	r.expect("ok", r.send(big, b.permit(other)))
 }
 
-// TestHTTP10 listens with a client that knows no chunks.
+// TestHTTP10 listens with a client that does not support chunked encoding.
 func TestHTTP10(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)
@@ -202,7 +202,8 @@ func TestHTTP10(t *testing.T) {
 	from := strangerID()
 	p := a.packet(from)
 	r.expect("ok", r.send(p, a.permit(from)))
-	// A drain does not wait for what is queued: the packet has to have begun.
+	// A drain does not wait for queued entries, so wait for the packet's first
+	// byte.
 	stream := bufio.NewReader(resp.Body)
 	_, err = stream.Peek(len(relayapi.Event(relayapi.EventConnected)) + 1)
 	must(t, err)

@@ -7,17 +7,17 @@ import (
 	"time"
 )
 
-// lenientListener moves the deadlines of some connections on by patience, so that
-// the short times which a test sets for slow clients do not end the others on a
-// machine that stalls.
+// lenientListener extends the deadlines of some connections by patience. The
+// short timeouts that a test sets for slow clients then do not affect the other
+// clients on an overloaded machine.
 type lenientListener struct {
 	net.Listener
 
-	mu     sync.Mutex      // held over a dial, which Accept may hear of first
-	spared map[string]bool // by the address of the client, until it is accepted
+	mu     sync.Mutex      // held during a dial, because Accept may return before it does
+	spared map[string]bool // client addresses that are dialled but not yet accepted
 }
 
-// dialSpared makes such a connection.
+// dialSpared dials a connection with extended deadlines.
 func (l *lenientListener) dialSpared(ctx context.Context) (net.Conn, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -52,7 +52,8 @@ func (c sparedConn) SetWriteDeadline(t time.Time) error {
 	return c.TCPConn.SetWriteDeadline(movedOn(t))
 }
 
-// movedOn leaves no deadline none, and one of long ago in the past.
+// movedOn extends a deadline. A zero deadline stays zero, and one from long ago
+// stays in the past.
 func movedOn(t time.Time) time.Time {
 	if t.IsZero() {
 		return t

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestLimiterKeepsCounts fills the limiter: what is over goes first, and never
-// all of the rest.
+// TestLimiterKeepsCounts overfills the limiter. It must evict expired counts
+// first, and never all live ones.
 func TestLimiterKeepsCounts(t *testing.T) {
 	t.Parallel()
 	const most = 64
@@ -30,8 +30,8 @@ func TestLimiterKeepsCounts(t *testing.T) {
 	}
 }
 
-// TestLimiterAfterAClockSetBack uses a count up an hour ahead: it comes back at
-// its rate, not an hour later.
+// TestLimiterAfterAClockSetBack exhausts a count while the clock is an hour
+// ahead. The count must refill at its normal rate, not an hour later.
 func TestLimiterAfterAClockSetBack(t *testing.T) {
 	t.Parallel()
 	l := newLimiter()

@@ -18,7 +18,7 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-// patience bounds how long a test waits for what has to come.
+// patience is the timeout for anything that must eventually happen.
 const patience = 20 * time.Second
 
 // event is one event of a stream; a heartbeat has the name ":".
@@ -178,7 +178,7 @@ func TestListenMany(t *testing.T) {
 
 func TestStreamEndsWithItsRegistration(t *testing.T) {
 	t.Parallel()
-	// No heartbeat that would end the stream as well.
+	// Disable heartbeats, which would also end the stream.
 	r := start(t, func(c *relaysvc.Config) { c.Timeouts.Heartbeat = time.Hour })
 	a := r.registered()
 	from := strangerID()
@@ -203,8 +203,8 @@ func TestStreamEndsWithItsRegistration(t *testing.T) {
 	l.wantEnd()
 }
 
-// TestStreamOutlivesWhatIsRefused: a rotation for which the client network has no
-// room, and an unregister that is older than the registration, change nothing.
+// TestStreamOutlivesWhatIsRefused checks that a stream survives a rotation that
+// exceeds the network's budget, and an unregister older than the registration.
 func TestStreamOutlivesWhatIsRefused(t *testing.T) {
 	t.Parallel()
 	r := start(t, func(c *relaysvc.Config) { c.Timeouts.Heartbeat = time.Hour })
@@ -243,8 +243,8 @@ func TestStreamBounds(t *testing.T) {
 	r.wantPlace(c)
 }
 
-// wantPlace opens a stream for x, whose place is free once the relay has
-// noticed that another one is over.
+// wantPlace opens a stream for x. It retries until the relay has noticed that
+// another stream ended and freed its slot.
 func (r *relay) wantPlace(x *agent) {
 	r.t.Helper()
 	for deadline := time.Now().Add(patience); ; time.Sleep(time.Millisecond) {
@@ -310,8 +310,7 @@ func TestDrain(t *testing.T) {
 	}
 }
 
-// TestSlowBody sends a part of a body, to a route that reads it and to others
-// that do not.
+// TestSlowBody sends an incomplete body to routes that do and do not read it.
 func TestSlowBody(t *testing.T) {
 	r := start(t, func(c *relaysvc.Config) { c.Timeouts.Body = 30 * time.Millisecond })
 	for path, want := range map[string]string{"/v1/send": "invalid_argument", "/v1/unregister": "invalid_argument", "/nowhere": "not_found"} {
@@ -352,8 +351,8 @@ func TestSlowHeader(t *testing.T) {
 	}
 }
 
-// TestBrokenClock checks that no request is decided on a clock that is no wire
-// integer.
+// TestBrokenClock checks that no request is decided while the clock's value is
+// not a valid wire integer.
 func TestBrokenClock(t *testing.T) {
 	t.Parallel()
 	var broken atomic.Bool

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// TestLoansAreRecalled waits for memory that clients hold: those who have had
-// their time lose it, as many as it takes and no one else.
+// TestLoansAreRecalled waits for memory that clients hold. Only reservations
+// past their grace period are revoked, and only as many as needed.
 func TestLoansAreRecalled(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -20,7 +20,7 @@ func TestLoansAreRecalled(t *testing.T) {
 			}
 			back = m.track(unit, func() {
 				ended[name]++
-				go m.give(unit) // as its owner does when the client is gone
+				go m.give(unit) // as the owner does when its client is gone
 			})
 			return back
 		}
@@ -34,7 +34,7 @@ func TestLoansAreRecalled(t *testing.T) {
 		if len(ended) > 0 {
 			t.Fatal("a loan was ended, and nobody waits")
 		}
-		// Two are left, which are for small buffers.
+		// The two remaining units are reserved for small buffers.
 		for _, size := range []int64{unit, 2 * unit} {
 			if !m.take(t.Context(), size, time.Second) {
 				t.Fatalf("did not get %d", size)
@@ -43,7 +43,7 @@ func TestLoansAreRecalled(t *testing.T) {
 		if len(ended) != 3 || ended["done"]+ended["fresh"] > 0 {
 			t.Fatalf("ended: %v", ended)
 		}
-		// One more goes at once, and the last when it has had its time.
+		// One more is revoked at once, and the last after its grace period.
 		for range 2 {
 			if !m.take(t.Context(), unit, 6*time.Second) {
 				t.Fatal("nothing for who has patience")

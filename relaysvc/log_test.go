@@ -11,7 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-// logged runs a relay with a log of the level debug.
+// logged starts a relay that logs at debug level.
 func logged(t testing.TB, change func(*relaysvc.Config)) (*relay, *syncBuffer) {
 	t.Helper()
 	log := &syncBuffer{}
@@ -24,8 +24,7 @@ func logged(t testing.TB, change func(*relaysvc.Config)) (*relay, *syncBuffer) {
 	return r, log
 }
 
-// TestLogOfHostileTraffic looks in the log of every level for what must never
-// be there.
+// TestLogOfHostileTraffic checks that no secret appears in the debug log.
 func TestLogOfHostileTraffic(t *testing.T) {
 	t.Parallel()
 	r, log := logged(t, nil)
@@ -55,8 +54,8 @@ func TestLogOfHostileTraffic(t *testing.T) {
 	}
 }
 
-// TestLogMetadata shows what the operator gets who asked for it: networks, and
-// callers under names that lead back to nobody.
+// TestLogMetadata checks that LogMetadata logs client networks and pseudonyms
+// of callers.
 func TestLogMetadata(t *testing.T) {
 	t.Parallel()
 	r, log := logged(t, func(c *relaysvc.Config) { c.LogMetadata = true })
@@ -75,8 +74,8 @@ func TestLogMetadata(t *testing.T) {
 	}
 }
 
-// TestLogMetadataOfAStream over HTTP/2, whose request is forgotten while it goes
-// on.
+// TestLogMetadataOfAStream covers an HTTP/2 stream, whose request is released
+// while the stream is still open.
 func TestLogMetadataOfAStream(t *testing.T) {
 	t.Parallel()
 	log := &syncBuffer{}
@@ -93,7 +92,7 @@ func TestLogMetadataOfAStream(t *testing.T) {
 	}
 }
 
-// TestPseudonymsDoNotLast logs one identity in two runs of a relay.
+// TestPseudonymsDoNotLast checks that a caller's pseudonym changes on restart.
 func TestPseudonymsDoNotLast(t *testing.T) {
 	t.Parallel()
 	r, log := logged(t, func(c *relaysvc.Config) { c.LogMetadata = true })
@@ -113,8 +112,8 @@ func TestPseudonymsDoNotLast(t *testing.T) {
 	}
 }
 
-// TestForgottenProxy forwards requests of two clients to a relay that trusts no
-// proxy. It says so, once.
+// TestForgottenProxy forwards requests from two clients to a relay that trusts
+// no proxy. The relay warns once.
 func TestForgottenProxy(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// TestMemoryIsGivenInOrder takes more than there is.
+// TestMemoryIsGivenInOrder checks that waiters get memory in order of arrival.
 func TestMemoryIsGivenInOrder(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -53,7 +53,7 @@ func TestMemoryIsGivenInOrder(t *testing.T) {
 	})
 }
 
-// TestMemoryIsNotWaitedForForever gives up waiting.
+// TestMemoryIsNotWaitedForForever checks that take times out.
 func TestMemoryIsNotWaitedForForever(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -70,7 +70,7 @@ func TestMemoryIsNotWaitedForForever(t *testing.T) {
 			t.Fatal("took for a client that is gone")
 		}
 		m.give(1 << 20)
-		// More than there can ever be is all of it.
+		// A request above the limit takes all of the memory.
 		if !m.take(t.Context(), 1<<30, time.Second) || m.try(1) {
 			t.Fatal("all of it is not all")
 		}
@@ -81,7 +81,7 @@ func TestMemoryIsNotWaitedForForever(t *testing.T) {
 	})
 }
 
-// TestWaitingComesFirst asks for what is left while somebody waits for more.
+// TestWaitingComesFirst requests the free memory while a larger request waits.
 func TestWaitingComesFirst(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -170,7 +170,7 @@ func TestCrew(t *testing.T) {
 	}
 }
 
-// TestChunks checks the form of a chunk of HTTP/1.1.
+// TestChunks checks the HTTP/1.1 chunk framing.
 func TestChunks(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"x", "0123456789abcdef", string(bytes.Repeat([]byte("y"), 0x12345))} {
@@ -187,8 +187,7 @@ func TestChunks(t *testing.T) {
 	}
 }
 
-// TestSpread checks that streams are asked to reconnect within the time and not
-// all at once.
+// TestSpread checks that reconnect times vary and lie within the spread.
 func TestSpread(t *testing.T) {
 	t.Parallel()
 	seen := map[time.Duration]bool{}

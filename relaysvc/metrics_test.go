@@ -22,16 +22,15 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-// promised are the metrics that operators were told of. A name may be added,
-// never taken away.
+// promised lists the released metric names. Names may be added but never
+// removed.
 var promised = strings.Fields(`
 	build_info requests_total request_seconds send_total send_commit_seconds queue_entries queue_bytes
 	queue_oldest_age_seconds stranger_entries inbox_ack_total listen_streams listen_events_total listen_lag_seconds
 	registrations kel_events_max sig_verify_total sig_verify_seconds nonce_cache_entries replay_total wakes_total
 	network_bytes_ratio_max store_write_seconds store_fsync_seconds store_size_bytes disk_free_bytes corrupt_rows_total clock_skew_rejects_total draining`)
 
-// scrape is what GET /metrics says: the value of each series, and the kind of
-// each name.
+// scrape is a parsed GET /metrics response.
 type scrape struct {
 	t      testing.TB
 	text   string
@@ -54,8 +53,8 @@ var (
 	parts      = []string{"_bucket", "_sum", "_count"} // of a histogram
 )
 
-// parseMetrics is strict: every series belongs to the name declared last, none
-// comes twice, and the buckets of a histogram grow up to its count.
+// parseMetrics parses strictly: every series belongs to the last declared name,
+// none is repeated, and histogram buckets are cumulative up to the count.
 func parseMetrics(t testing.TB, text string) scrape {
 	t.Helper()
 	s := scrape{t: t, text: text, kinds: map[string]string{}, values: map[string]float64{}}
@@ -120,8 +119,8 @@ func (s scrape) want(series string, value float64) {
 	}
 }
 
-// traffic does a bit of everything at a relay, and returns what must appear
-// neither in its metrics nor in its log.
+// traffic makes requests of every kind, and returns the values that must not
+// appear in the metrics or the log.
 func traffic(r *relay) (secrets []string) {
 	t := r.t
 	a := r.registered()
@@ -254,11 +253,11 @@ func TestLastBackupSurvivesARestart(t *testing.T) {
 	r.scrape().want("last_backup_timestamp_seconds", float64(epoch))
 }
 
-// metricName finds the metrics that a text is about.
+// metricName matches the metric names in a text.
 var metricName = regexp.MustCompile(`\bace_relay_[a-z_]+\b`)
 
-// TestOperatorPages checks that what operators copy from docs/relay asks for
-// metrics that there are, and only for them.
+// TestOperatorPages checks that the files in docs/relay name only metrics that
+// exist.
 func TestOperatorPages(t *testing.T) {
 	t.Parallel()
 	known := start(t, nil).scrape().kinds
@@ -284,7 +283,7 @@ func TestOperatorPages(t *testing.T) {
 	}
 }
 
-// TestAlerts checks that each alert is there, with what it has to have.
+// TestAlerts checks that each alert exists and has its required fields.
 func TestAlerts(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../docs/relay/alerts.yml")

@@ -30,8 +30,8 @@ func field(name, value string) []byte {
 	return append(append(b, byte(len(value))), value...)
 }
 
-// stall asks for a path n times over one connection of HTTP/2, and lets no byte
-// of an answer come.
+// stall requests a path n times over one HTTP/2 connection. Its flow-control
+// window is zero, so no response body can be sent.
 func (r *relay) stall(p *pairFiles, path string, n int) *tls.Conn {
 	r.t.Helper()
 	raw, err := r.client.Transport.(*http.Transport).DialContext(r.t.Context(), "tcp", "")
@@ -65,8 +65,8 @@ func wantFrames(t *testing.T, conn io.Reader, kind byte, n int) {
 	}
 }
 
-// TestManyRequestsOverOneConnection whose answers nobody reads: as many stay as
-// there may be connections, and the others are given up soon.
+// TestManyRequestsOverOneConnection never reads its responses. The relay keeps
+// as many requests as its connection limit and promptly resets the rest.
 func TestManyRequestsOverOneConnection(t *testing.T) {
 	t.Parallel()
 	p := newPairFiles(t)
@@ -85,8 +85,8 @@ func TestManyRequestsOverOneConnection(t *testing.T) {
 	}
 }
 
-// TestUnreadMetrics takes no more memory than there is for what anybody may ask
-// for.
+// TestUnreadMetrics checks that unread metrics pages stay within the memory
+// limit for unauthenticated requests.
 func TestUnreadMetrics(t *testing.T) {
 	t.Parallel()
 	p := newPairFiles(t)

@@ -10,7 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-// from is a request of a client in another network.
+// from posts a request from the given client network.
 func (a *agent) from(network, path string, body []byte) answer {
 	a.t.Helper()
 	return a.do(call{method: "POST", path: path, body: body, network: network})
@@ -29,9 +29,10 @@ func (r *relay) charged(network string) int64 {
 	return stored
 }
 
-// TestRegisteredNetwork: an identity is charged to the network that it
-// registered from, wherever its later requests come from; one that unregistered
-// and registers anew, to the new one, with its horizon (07#registration).
+// TestRegisteredNetwork checks that an identity is charged to the network it
+// registered from, wherever later requests come from. If it unregisters and
+// registers again, it and its horizon are charged to the new network
+// (07#registration).
 func TestRegisteredNetwork(t *testing.T) {
 	t.Parallel()
 	const x, y = "198.51.100.1", "2001:db8:0:1ff::1"
@@ -66,8 +67,8 @@ func TestRegisteredNetwork(t *testing.T) {
 	}
 }
 
-// TestNetworkBudget: what would exceed the budget is rate_limited and changes
-// nothing; a network next to it is not concerned.
+// TestNetworkBudget checks that a request beyond the budget gets rate_limited
+// and changes nothing. A neighbouring network is unaffected.
 func TestNetworkBudget(t *testing.T) {
 	t.Parallel()
 	const x, y = "198.51.100.1", "198.51.101.1"
@@ -99,8 +100,8 @@ func TestNetworkBudget(t *testing.T) {
 	r.expect("ok", b.from(y, "/v1/register", b.registration(epoch)))
 }
 
-// TestHandleClaimsComeBack: the delay that is asked for after too many claims
-// is the time until the first of them is a day old.
+// TestHandleClaimsComeBack checks that Retry-After, after too many claims, is
+// the time until the first claim is a day old.
 func TestHandleClaimsComeBack(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)

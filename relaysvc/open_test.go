@@ -11,12 +11,12 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-// abroad is a listener on loopback that says it listens on another address.
+// abroad is a loopback listener that reports a non-loopback address.
 type abroad struct{ net.Listener }
 
 func (abroad) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 8420} }
 
-// A development relay listens beyond loopback only when it is told to.
+// A development relay listens beyond loopback only if Open is set.
 func TestOpenDevelopmentRelay(t *testing.T) {
 	t.Parallel()
 	for _, open := range []bool{false, true} {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// TestDrainOr: what is not given is as configured, and streams are asked to
-// reconnect within the time that there is.
+// TestDrainOr checks that unset values default to the configured ones, and that
+// the spread fits within the total time.
 func TestDrainOr(t *testing.T) {
 	t.Parallel()
 	configured := Timeouts{Drain: 30 * time.Second, Spread: 10 * time.Second}

@@ -10,15 +10,15 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-// TestStatusOfAStoreThatHangs asks a relay whose writer waits for good: the
-// operator is told what does not answer, and the rest.
+// TestStatusOfAStoreThatHangs blocks the store's writer. Status must name the
+// unresponsive part and still report the rest.
 func TestStatusOfAStoreThatHangs(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)
 	db, err := sql.Open("sqlite", "file:"+r.path+"?_txlock=immediate")
 	must(t, err)
 	defer db.Close()
-	other, err := db.Begin() // while it lasts, nothing else is written
+	other, err := db.Begin() // blocks all other writes
 	must(t, err)
 	defer other.Rollback()
 

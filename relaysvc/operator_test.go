@@ -23,7 +23,7 @@ func (r *relay) listed(handle string) *agent {
 	return a
 }
 
-// whole is all of an answer that a client sees, the time it was given apart.
+// whole returns the full response as text, without its Date header.
 func (a answer) whole() string {
 	header := a.header.Clone()
 	header.Del("Date")
@@ -34,9 +34,9 @@ func (a answer) whole() string {
 	return fmt.Sprintf("%d\n%s\n%s", a.status, strings.Join(lines, "\n"), a.body)
 }
 
-// TestASuspendedIdentityLooksUnknown to everybody but itself, to the byte
-// (07#send): with a permit and without, for a packet that is queued already
-// and a new one, and in every lookup.
+// TestASuspendedIdentityLooksUnknown checks that others get byte-identical
+// responses for a suspended and an unknown identity (07#send): with and without
+// a permit, for new and duplicate packets, and in every lookup.
 func TestASuspendedIdentityLooksUnknown(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)
@@ -62,7 +62,7 @@ func TestASuspendedIdentityLooksUnknown(t *testing.T) {
 	if page := get("/v1/cards"); string(page.body) != `{"cards":[],"cursor":null}` {
 		t.Errorf("directory: %s", page.body)
 	}
-	// What it publishes meanwhile does not bring it back.
+	// Publishing does not lift the suspension.
 	r.now.Add(10)
 	r.expect("ok", a.post("/v1/card", a.card(descriptor.CardRecord{Handle: "alice", Listed: true}, epoch).Raw()))
 	r.expect("ok", a.register(epoch+10))
@@ -71,7 +71,7 @@ func TestASuspendedIdentityLooksUnknown(t *testing.T) {
 		t.Errorf("directory after a publication: %s", page.body)
 	}
 
-	// Its own it fetches as before.
+	// It can still fetch its own queue.
 	same(t, texts(a.messages()), []string{string(queued)})
 	must(t, r.server.Operator().Suspend(t.Context(), a.aceID(), false))
 	r.expect("ok", get("/v1/card/"+a.aceID()))
@@ -79,8 +79,8 @@ func TestASuspendedIdentityLooksUnknown(t *testing.T) {
 	r.expect("ok", r.send(a.packet(from), a.permit(from)))
 }
 
-// TestASuspensionOutlivesARegistration: an identity that is purged and comes
-// back is out of sight all the same.
+// TestASuspensionOutlivesARegistration checks that a purged identity is still
+// suspended after it registers again.
 func TestASuspensionOutlivesARegistration(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)
@@ -93,8 +93,8 @@ func TestASuspensionOutlivesARegistration(t *testing.T) {
 	r.expect("not_permitted", r.send(a.packet(from), a.permit(from)))
 }
 
-// TestPurgeEndsAStream, and nothing comes on it afterwards. No registration up
-// to then can be played back (07#registration).
+// TestPurgeEndsAStream also checks that no earlier registration can be replayed
+// after the purge (07#registration).
 func TestPurgeEndsAStream(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)
@@ -127,8 +127,8 @@ func TestPurgeEndsAStream(t *testing.T) {
 	}
 }
 
-// TestAQuotaBoundsAQueue: at its bound a send is refused, and what is queued
-// stays, also where that is more.
+// TestAQuotaBoundsAQueue checks that sends are rejected at the quota, and that
+// entries already queued stay even if they exceed it.
 func TestAQuotaBoundsAQueue(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)
@@ -158,8 +158,8 @@ func TestAQuotaBoundsAQueue(t *testing.T) {
 	}
 }
 
-// TestReservedHandles keeps all that look like one from being claimed, until it
-// is released.
+// TestReservedHandles checks that a reserved handle and its lookalikes cannot
+// be claimed until it is released.
 func TestReservedHandles(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)
@@ -188,7 +188,7 @@ func TestReservedHandles(t *testing.T) {
 	}
 }
 
-// TestAccountsAndHandles shows an operator what is stored of each.
+// TestAccountsAndHandles checks the operator's view of accounts and handles.
 func TestAccountsAndHandles(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)

@@ -14,8 +14,8 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// The tests of this file send requests with two faults at once: the first
-// check of the chapter decides.
+// The tests in this file send requests with two faults at once. The check that
+// comes first in the specification must decide.
 
 const elsewhere = "https://relay.example"
 
@@ -200,8 +200,8 @@ func TestReplay(t *testing.T) {
 	}
 }
 
-// TestRoutes checks that whatever is no route is refused in JSON where it
-// stands: no path is cleaned and nobody is redirected.
+// TestRoutes checks that unknown routes get a JSON error, with no path cleaning
+// and no redirect.
 func TestRoutes(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)
@@ -217,7 +217,7 @@ func TestRoutes(t *testing.T) {
 	r.expect("invalid_argument", r.do(call{method: "GET", path: "/v1/descriptor/" + strings.ToUpper(strangerID())}))
 	r.expect("unknown_peer", r.do(call{method: "GET", path: "/v1/descriptor/" + strangerID()}))
 	r.expect("ok", r.do(call{method: "GET", path: "/health"}))
-	// A client of net/http sends OPTIONS * for this path alone.
+	// net/http sends "OPTIONS *" only for this path.
 	star, err := http.NewRequest("OPTIONS", r.url, nil)
 	must(t, err)
 	star.URL.Path = "*"

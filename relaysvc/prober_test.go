@@ -10,11 +10,11 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-// TestProber asks a store that hangs: everybody gets an answer, and the store
-// one question.
+// TestProber probes a store that hangs. Every caller gets a result, and the
+// store is probed only once.
 func TestProber(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { // in which an answer stays fresh
+	synctest.Test(t, func(t *testing.T) { // the fake clock keeps a result fresh
 		var p prober
 		asked, hung := 0, make(chan struct{})
 		check := func() error {
@@ -45,15 +45,15 @@ func TestProber(t *testing.T) {
 	})
 }
 
-// TestWatchedDrain drains a relay without streams. Where somebody has asked
-// whether it is ready, they get the time of the spread to turn others away.
+// TestWatchedDrain drains a relay without streams. If readiness has been
+// probed, the drain waits for the spread so that a load balancer can react.
 func TestWatchedDrain(t *testing.T) {
 	t.Parallel()
 	s, err := New(Config{PublicURL: "https://relay.example", DBPath: filepath.Join(t.TempDir(), "data", "relay.db")})
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.settle(t.Context(), time.Hour) // comes back
+	s.settle(t.Context(), time.Hour) // returns at once
 	if got := s.health(t.Context()); got != healthOK {
 		t.Fatal(got)
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// TestExposition spells out a page with a metric of each kind.
+// TestExposition checks the exact text of a page with one metric of each kind.
 func TestExposition(t *testing.T) {
 	t.Parallel()
 	var e exposition

@@ -27,8 +27,8 @@ func (a *agent) publications(handle string) publications {
 	}
 }
 
-// TestPublications follows an agent through what makes its documents count and
-// not count (07#descriptors-and-cards).
+// TestPublications checks when an agent's documents are served and when they
+// are not (07#descriptors-and-cards).
 func TestPublications(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)
@@ -89,9 +89,9 @@ func TestPublications(t *testing.T) {
 	})
 }
 
-// TestClockSetBack: a clock that was set back behind the last event of a stored
-// KEL refuses requests for their time. The KEL itself was verified when it was
-// stored, and is no failure of the store now.
+// TestClockSetBack sets the clock to before the last event of a stored KEL.
+// Requests are rejected for their timestamp. The KEL was verified when it was
+// stored, so it must not cause a store failure now.
 func TestClockSetBack(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)

@@ -19,7 +19,7 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-// wireTap is a connection on which a test writes what it likes.
+// wireTap is a raw connection to the relay.
 type wireTap struct {
 	t    testing.TB
 	conn net.Conn
@@ -35,10 +35,11 @@ func (r *relay) tap(t testing.TB) *wireTap {
 	return &wireTap{t, conn, bufio.NewReader(conn)}
 }
 
-// write sends bytes. That the relay has closed already shows in its answer.
+// write sends bytes. It ignores errors, because an early close shows in the
+// response.
 func (w *wireTap) write(text string) { _, _ = io.WriteString(w.conn, text) }
 
-// answer reads the next answer, after those that only say "go on".
+// answer reads the next response, skipping interim ones.
 func (w *wireTap) answer() (answer, bool) {
 	w.t.Helper()
 	for {
@@ -58,7 +59,7 @@ func (w *wireTap) answer() (answer, bool) {
 	}
 }
 
-// ended checks that the relay has closed the connection and said no more.
+// ended checks that the relay closed the connection without sending more.
 func (w *wireTap) ended() {
 	w.t.Helper()
 	rest, err := io.ReadAll(w.in)
@@ -76,14 +77,14 @@ func (w *wireTap) noTimeout(err error) {
 	}
 }
 
-// hostile is what a client writes, and the outcomes of the answers.
+// hostile is a client's raw bytes and the expected outcome of each response.
 type hostile struct {
 	name, bytes string
 	want        []string
 }
 
-// hostileRequests are requests that no HTTP library makes, about an agent that
-// is published.
+// hostileRequests returns requests that no HTTP library would send. The agent
+// must be published.
 func hostileRequests(a *agent) []hostile {
 	packet := string(relayapi.SendBody(a.packet(strangerID()), nil))
 	head := func(lines ...string) string { return strings.Join(lines, "\r\n") + "\r\n\r\n" }
@@ -210,11 +211,11 @@ func hostileRequests(a *agent) []hostile {
 	}
 }
 
-// TestHostileBytes sends them. Each gets the code and status of 07#errors with
-// its JSON body, whether net/http or a route refuses it, and the connection
-// then answers another request or is closed.
+// TestHostileBytes checks that each hostile request gets the code, status and
+// JSON body of 07#errors, whether net/http or a route rejects it. The
+// connection must then serve another request or be closed.
 func TestHostileBytes(t *testing.T) {
-	// Only bodies that never end go to a relay with little time for them.
+	// Only the unfinished bodies go to the relay with a short body timeout.
 	unfinished := []string{
 		"a body that ends early", "chunks that do not end",
 		"a length beyond the bound", "an enormous length",
@@ -255,8 +256,8 @@ func TestHostileBytes(t *testing.T) {
 	}
 }
 
-// TestRefusedBeforeTheBody has a client ask whether to send a body that is
-// refused whatever is in it. The answer is no, at once, and not "go on".
+// TestRefusedBeforeTheBody sends "Expect: 100-continue" with headers that
+// guarantee rejection. The relay must reject at once instead of sending 100.
 func TestRefusedBeforeTheBody(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)
@@ -284,9 +285,9 @@ func TestRefusedBeforeTheBody(t *testing.T) {
 	}
 }
 
-// TestRefusedWhileTheBodyIsToCome announces a body that is refused whatever is
-// in it, and does not send it. The answer does not wait for the body, and a
-// client that writes all of it before it reads sees the answer too.
+// TestRefusedWhileTheBodyIsToCome sends headers that guarantee rejection. The
+// response must not wait for the body, and must also reach a client that writes
+// the whole body before reading.
 func TestRefusedWhileTheBodyIsToCome(t *testing.T) {
 	t.Parallel()
 	r := start(t, func(c *relaysvc.Config) { c.Timeouts.Body = time.Hour })
@@ -322,9 +323,9 @@ func TestRefusedWhileTheBodyIsToCome(t *testing.T) {
 	}
 }
 
-// TestTimeOfASlowBody lets the time of a request run out while its body comes:
-// it is decided when it is complete, or a nonce could be forgotten by then
-// (07#authentication).
+// TestTimeOfASlowBody lets a request's timestamp go stale while its body
+// arrives. The relay must check the time once the body is complete, because the
+// nonce could have been forgotten by then (07#authentication).
 func TestTimeOfASlowBody(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)
@@ -368,7 +369,7 @@ func TestTimeOfASlowBody(t *testing.T) {
 	}
 }
 
-// members returns many members of an object.
+// members returns n JSON object members, followed by an "ace" member.
 func members(n int) string {
 	var b strings.Builder
 	for i := range n {

@@ -37,7 +37,8 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// born is when identities are made: long ago, so that permits may be old.
+// born is the inception time of test identities. It is early enough for old
+// permits.
 const born = epoch - 2*wire.MaxPermitLifetime
 
 // epoch is the relay's time when a test begins.
@@ -56,8 +57,8 @@ type relay struct {
 	ended  chan error // gets what Serve returns
 	stop   func()
 
-	// lenient has the timeouts be short for taps alone, and longer for the
-	// connections that client makes from now on.
+	// lenient, once set, keeps short timeouts for taps only. Connections that
+	// client opens afterwards get longer ones.
 	lenient atomic.Bool
 }
 
@@ -96,7 +97,7 @@ func (r *relay) run(change func(*relaysvc.Config)) {
 	address := ln.Addr().String()
 	lenient := &lenientListener{Listener: ln, spared: map[string]bool{}}
 	dial := func(ctx context.Context, network, host string) (net.Conn, error) {
-		if host != "" && r.lenient.Load() { // a tap names none
+		if host != "" && r.lenient.Load() { // a tap dials with an empty host
 			return lenient.dialSpared(ctx)
 		}
 		return new(net.Dialer).DialContext(ctx, network, address)
@@ -150,7 +151,7 @@ func (r *relay) do(c call) answer {
 	return a
 }
 
-// try is do for other goroutines than the test's own.
+// try is like do but returns errors, so that other goroutines can call it.
 func (r *relay) try(c call) (answer, error) {
 	req, err := http.NewRequest(c.method, r.url+c.path, bytes.NewReader(c.body))
 	if err != nil {
@@ -177,7 +178,7 @@ func (r *relay) try(c call) (answer, error) {
 	return answer{resp.StatusCode, resp.Header, body}, err
 }
 
-// outcome is "ok" or the code of a refusal, whose form it checks.
+// outcome returns "ok" or the error code. It also checks the error's format.
 func (a answer) outcome(t testing.TB) string {
 	t.Helper()
 	var v struct {
@@ -275,7 +276,8 @@ func (r *relay) registered() *agent {
 	return a
 }
 
-// published returns one that also has a descriptor and an open card record.
+// published returns a registered agent with a descriptor and an open card
+// record.
 func (r *relay) published() *agent {
 	r.t.Helper()
 	a := r.registered()
@@ -321,8 +323,7 @@ func (a *agent) post(path string, body []byte) answer {
 	return a.do(call{method: "POST", path: path, body: body})
 }
 
-// signed makes the headers of a request, which change may spoil before they
-// are signed.
+// signed returns the authentication headers for a request.
 func (a *agent) signed(action string, payload []byte) http.Header {
 	a.t.Helper()
 	return a.signedAt(action, payload, a.url, suite.NewNonce(), a.now.Load())
@@ -367,7 +368,7 @@ func (a *agent) unregister(ts int64) answer {
 	return a.do(call{method: "POST", path: "/v1/unregister", header: a.signedAt(kel.ActionUnregister, nil, a.url, suite.NewNonce(), ts)})
 }
 
-// permit returns one of a for subject.
+// permit returns a permit that a issues to subject.
 func (a *agent) permit(subject string) []byte {
 	a.t.Helper()
 	p, err := admission.IssuePermit(a.id(), subject, a.now.Load(), 3600)
@@ -377,7 +378,7 @@ func (a *agent) permit(subject string) []byte {
 
 func strangerID() string { return wire.ACEID(suite.Hex256(suite.RandomBytes(32))) }
 
-// opaque returns a packet that decodes and that nobody could open.
+// opaque returns a packet that decodes but cannot be decrypted.
 func opaque(from, to string, ts int64, size int) []byte {
 	return wire.NewObject(
 		wire.M("ace", wire.NewString("1")),
@@ -416,7 +417,7 @@ func with(t testing.TB, raw []byte, key string, v wire.Value) []byte {
 	return o.With(key, v).Canonical()
 }
 
-// within returns raw with a member of one of its objects set.
+// within returns raw with a member of a nested object set.
 func within(t testing.TB, raw []byte, object, key string, v wire.Value) []byte {
 	t.Helper()
 	o, err := wire.Parse(raw, wire.MaxJSONDepth)

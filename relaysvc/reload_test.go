@@ -42,7 +42,7 @@ func TestReloadLimits(t *testing.T) {
 	r.expect("rate_limited", r.do(listen))
 
 	must(t, server.Reload(relaysvc.Limits{StreamsPerIdentity: 3, Connections: 4, Publications: 2}))
-	// Two streams and the request: one connection more than there were places.
+	// Two streams and this request exceed the old connection limit by one.
 	a.listen("-").want("connected", "")
 	r.expect("ok", a.register(epoch+1))
 	r.expect("rate_limited", a.register(epoch+2))
@@ -55,8 +55,8 @@ func TestReloadLimits(t *testing.T) {
 	must(t, server.Close())
 }
 
-// TestReloadCertificate reads a certificate anew without waiting for the next
-// look at its files.
+// TestReloadCertificate checks that a reload reads the certificate at once,
+// without waiting for the next poll of its files.
 func TestReloadCertificate(t *testing.T) {
 	p := newPairFiles(t)
 	config := relaysvc.Config{

@@ -9,9 +9,9 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// TestReplayAfterARestore restores a backup that does not know of a nonce which
-// was spent after it: the request is not served again, and who signs a new one
-// is (07#authentication "accepted once").
+// TestReplayAfterARestore restores a backup taken before a nonce was spent. The
+// replayed request must be rejected and a newly signed one served
+// (07#authentication "accepted once").
 func TestReplayAfterARestore(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)

@@ -14,8 +14,8 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// perform sends a request. With the name of a stream, an answer that is one is
-// opened under it.
+// perform sends a request. If stream is not empty and the response is an event
+// stream, it is kept open under that name.
 func (p *player) perform(c call, stream string) answer {
 	p.t.Helper()
 	req, err := http.NewRequest(c.method, p.url+c.path, bytes.NewReader(c.body))
@@ -36,7 +36,7 @@ func (p *player) perform(c call, stream string) answer {
 	}
 	defer resp.Body.Close()
 	if resp.Header.Get("Content-Type") == relayapi.MediaStream {
-		return answer{resp.StatusCode, resp.Header, nil} // which has no end
+		return answer{resp.StatusCode, resp.Header, nil} // a stream's body has no end
 	}
 	body, err := io.ReadAll(resp.Body)
 	p.check(err)
@@ -59,8 +59,8 @@ func (p *player) follow(resp *http.Response) *listening {
 	return l
 }
 
-// expectation checks one line about an answer, the first of which names its
-// status and outcome.
+// expectation checks one expectation line against a response. The first line
+// gives the status and outcome.
 func (p *player) expectation(got answer, line string, first bool) {
 	p.t.Helper()
 	words := strings.Fields(line)
@@ -146,7 +146,7 @@ func (p *player) refusal(got answer, code string) {
 	}
 }
 
-// json returns the body of an answer, which has to be JSON and called so.
+// json parses a response body and checks that its content type is JSON.
 func (p *player) json(got answer) wire.Value {
 	p.t.Helper()
 	if media := got.header.Get("Content-Type"); media != relayapi.MediaJSON {
@@ -251,8 +251,8 @@ func (p *player) packets(got answer, names []string) {
 	}
 }
 
-// cards checks whose CardBundles a page of the directory holds. They are in the
-// order of the ACE IDs, which the names of a script do not show.
+// cards checks which agents a directory page lists. The page is sorted by ACE
+// ID, so the order of names in the script does not matter.
 func (p *player) cards(got answer, names []string) {
 	p.t.Helper()
 	var have, want []string

@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	// sentenceList is the list in the folder of the scripts of what shows each
-	// sentence of the chapter.
+	// sentenceList is the file, in the scripts folder, that maps each sentence of
+	// the chapter to the tests that cover it.
 	sentenceList = "sentences.txt"
-	// shared has the chapter itself, beside a checkout or where ACE_SHARED says.
-	// It need not be there.
+	// shared is the optional folder with the specification. ACE_SHARED overrides
+	// it.
 	shared = "../../shared"
 )
 
@@ -31,8 +31,8 @@ func readSentences(t *testing.T) []sentences.Line {
 	return list
 }
 
-// TestSentences checks that what the list names exists, that it has every
-// section of the chapter, and that every case of a script is in it.
+// TestSentences checks that the list names only existing tests, covers every
+// section of the chapter and includes every script case.
 func TestSentences(t *testing.T) {
 	t.Parallel()
 	known := map[string]bool{}
@@ -71,8 +71,7 @@ func TestSentences(t *testing.T) {
 	}
 }
 
-// isGoTest reports whether there is a test of that name: a package, a dot and
-// a function.
+// isGoTest reports whether a test exists. name has the form package.Function.
 func isGoTest(t *testing.T, name string) bool {
 	t.Helper()
 	dot := strings.LastIndexByte(name, '.')

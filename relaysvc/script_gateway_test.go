@@ -21,7 +21,7 @@ type gateway struct {
 	arrived chan *wakeRequest
 
 	mu   sync.Mutex
-	next []string // statuses of the next answers, guarded by mu; then 200
+	next []string // statuses of the next responses, then 200; guarded by mu
 }
 
 // wakeRequest is what a gateway was sent.
@@ -62,8 +62,8 @@ func (g *gateway) answers(statuses []string) {
 	g.next = append(g.next, statuses...)
 }
 
-// woken waits for a wake and checks that it is the request of 07#wake-hints and
-// no more than that.
+// woken waits for a wake and checks that it is exactly the request of
+// 07#wake-hints.
 func (p *player) woken(name, token string) {
 	p.t.Helper()
 	select {
@@ -81,8 +81,8 @@ func (p *player) woken(name, token string) {
 	}
 }
 
-// quiet checks that nothing else arrives. It wakes somebody new, twice: a wake
-// that was due before would come before the second of these.
+// quiet checks that no wake is pending. It wakes two new agents in turn; a
+// pending wake would arrive before the second.
 func (p *player) quiet(name string) {
 	p.t.Helper()
 	before := p.sum("wakes_total")
@@ -94,13 +94,13 @@ func (p *player) quiet(name string) {
 		p.fill("1", "sender", marker)
 		p.woken(name, marker)
 	}
-	// The relay knows that these are done, and sends none of them again.
+	// Wait until the relay has recorded both, so that it does not repeat them.
 	p.metric("wakes_total", wire.Decimal(before+2))
 }
 
 var metricLine = regexp.MustCompile(`(?m)^ace_relay_([a-z_]+)(?:\{[^}]*\})? (\d+)$`)
 
-// metric waits until the relay counts so many of something, over all labels.
+// metric waits until a metric's sum over all labels equals count.
 func (p *player) metric(name, count string) {
 	p.t.Helper()
 	want := p.number(count)
@@ -115,7 +115,7 @@ func (p *player) metric(name, count string) {
 	}
 }
 
-// sum returns what the relay has counted of something, over all labels.
+// sum returns a metric's sum over all labels.
 func (p *player) sum(name string) int64 {
 	p.t.Helper()
 	sum := int64(0)

@@ -20,8 +20,8 @@ type draft struct {
 	*player
 	call
 	parts   []*part
-	edits   []edit // of the finished body
-	pad     int    // bytes of the body at least
+	edits   []edit // applied to the finished body
+	pad     int    // minimum body size in bytes
 	auth    []string
 	dropped []string // names of headers that are left out
 	listen  string   // name of the stream
@@ -32,7 +32,7 @@ type draft struct {
 type part struct {
 	kind   string
 	args   []string
-	claims []edit // before it is signed
+	claims []edit // applied before signing
 }
 
 // edit sets a member to a value, or removes it.
@@ -41,8 +41,8 @@ type edit struct {
 	value *wire.Value
 }
 
-// exchange runs a request, which is its first line with what is under it, and
-// checks the answer against the other lines.
+// exchange sends the request in the first line and its indented lines, and
+// checks the response against the other lines.
 func (p *player) exchange(lines []scriptLine) {
 	p.t.Helper()
 	p.running()
@@ -61,7 +61,8 @@ func (p *player) exchange(lines []scriptLine) {
 	}
 }
 
-// values returns those that a request is sent with, one after the other.
+// values returns the values of an "each" line. The request is sent once with
+// each.
 func values(lines []scriptLine) []string {
 	for _, l := range lines {
 		if list, ok := strings.CutPrefix(l.text, "each "); ok && l.under {
@@ -95,7 +96,7 @@ func (p *player) once(request []string, name string, lines []scriptLine) {
 	}
 }
 
-// prepare makes a request, or looks up the one that is to be sent again.
+// prepare builds a request, or looks up a named one for "again".
 func (p *player) prepare(request []string, lines []scriptLine) (c call, stream string) {
 	p.t.Helper()
 	if request[0] != "again" {
@@ -108,7 +109,7 @@ func (p *player) prepare(request []string, lines []scriptLine) (c call, stream s
 	return c, ""
 }
 
-// verify checks the answer against the lines that say something about it.
+// verify checks the response against the "<" lines.
 func (p *player) verify(got answer, lines []scriptLine) {
 	p.t.Helper()
 	checked := false
@@ -136,7 +137,7 @@ func (p *player) has(got answer, lines []scriptLine) bool {
 	return true
 }
 
-// write makes the request of some lines.
+// write builds a request from its script lines.
 func (p *player) write(request []string, lines []scriptLine) (c call, stream string) {
 	p.t.Helper()
 	if len(request) != 2 {
@@ -153,7 +154,7 @@ func (p *player) write(request []string, lines []scriptLine) (c call, stream str
 	return d.call, d.listen
 }
 
-// line takes in a line under a request.
+// line applies one indented line to the request.
 func (d *draft) line(text string) {
 	d.t.Helper()
 	word, rest, _ := strings.Cut(text, " ")
@@ -202,8 +203,8 @@ func (d *draft) edit(text string) edit {
 	return edit{strings.Split(path, "."), &v}
 }
 
-// A header of the script is kept under its own name until the request is
-// complete, so that it replaces what the request would have.
+// A script's header is stored under a prefixed name until the request is
+// complete, so that it can replace or accompany the generated header.
 const (
 	replacing = "replace "
 	beside    = "beside "
@@ -371,7 +372,7 @@ func (d *draft) card(args []string, claims []edit) wire.Value {
 	return d.document(a, "card", kel.ActionCardRecord, t, object, claims)
 }
 
-// document signs the claims and puts them beside the KEL.
+// document signs the claims and wraps them with the KEL.
 func (d *draft) document(a *agent, member, action string, t int64, claims wire.Value, edits []edit) wire.Value {
 	d.t.Helper()
 	for _, e := range edits {
@@ -396,7 +397,7 @@ func (d *draft) permit(args []string, claims []edit) wire.Value {
 	return d.signed(a, kel.ActionDeliveryPermit, t, object)
 }
 
-// packet makes one that decodes. Nobody can open it or verify its signature.
+// packet builds a packet that decodes but cannot be decrypted or verified.
 func (d *draft) packet(args []string, _ []edit) wire.Value {
 	d.t.Helper()
 	from, to := d.agent(option(args, "from", "")).aceID(), d.agent(option(args, "to", "")).aceID()
@@ -425,8 +426,8 @@ func (d *draft) signed(a *agent, action string, t int64, claims wire.Value) wire
 	return claims.With("signature", d.signature(a, action, t, a.state.Delegated().Seq, claims.Canonical()))
 }
 
-// signature signs as 02#signatures says, whatever the signer's KEL says of the
-// time.
+// signature signs as in 02#signatures, without checking t against the signer's
+// KEL.
 func (d *draft) signature(a *agent, action string, t, seq int64, payload []byte) wire.Value {
 	d.t.Helper()
 	value, err := a.signing.Sign(kel.Message(a.aceID(), t, wire.Decimal(seq), payload), action)
@@ -456,7 +457,7 @@ func (d *draft) sign() {
 	h.Apply(d.header)
 }
 
-// nonce returns the one of that name, and a fresh one without a name.
+// nonce returns the named nonce, or a fresh one if name is empty.
 func (d *draft) nonce(name string) string {
 	if name == "" {
 		return suite.NewNonce()
@@ -522,7 +523,8 @@ func option(args []string, name, missing string) string {
 	return missing
 }
 
-// cutOption is option, and args without both words.
+// cutOption is like option, but also returns args without the name and its
+// value.
 func cutOption(args []string, name string) (rest []string, value string) {
 	i := slices.Index(args, name)
 	if i < 0 || i+1 >= len(args) {

@@ -23,8 +23,8 @@ import (
 // format that this file and the other script_*_test.go read.
 const scripts = "../testdata/relay"
 
-// scriptCase is one case of a script: a name, what of the chapter it shows,
-// and the lines to run.
+// scriptCase is one case of a script: its name, the parts of the chapter it
+// covers, and its lines.
 type scriptCase struct {
 	name  string
 	cites []scriptCite
@@ -52,8 +52,8 @@ var (
 	arguments = regexp.MustCompile(`^([A-Za-z]+)([+-][0-9]+)?$`)
 )
 
-// readScripts returns the cases of every script by the name of its file
-// without the ending.
+// readScripts returns the cases of every script, keyed by file name without
+// extension.
 func readScripts(t testing.TB) map[string][]scriptCase {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(scripts, "*.txt"))
@@ -100,9 +100,9 @@ func readScript(t testing.TB, name string) []scriptCase {
 	return cases
 }
 
-// busyScripts are those in which the relay does something by itself, beside the
-// one request at a time that all of them make. A short run, as that of the race
-// detector, makes no others.
+// busyScripts lists the scripts in which the relay does background work. The
+// others make one request at a time, so short runs, such as those under the
+// race detector, skip them.
 var busyScripts = []string{"listen", "wake-hints"}
 
 // TestScripts runs the conformance scripts, each case against a relay of its
@@ -199,8 +199,8 @@ func (p *player) running() *relay {
 
 func (p *player) clock() int64 { return p.running().now.Load() }
 
-// agent returns the identity of that name, with a root, a next root and a
-// delegation of long ago.
+// agent returns the named identity. It creates one, with a long-standing
+// delegation, on first use.
 func (p *player) agent(name string) *agent {
 	p.t.Helper()
 	if p.agents[name] == nil {
@@ -246,7 +246,7 @@ func (p *player) variable(name string) string {
 	return p.agent(name).aceID()
 }
 
-// time reads a time: now, start, either with a distance, or Unix seconds.
+// time parses "now" or "start", with an optional offset, or Unix seconds.
 func (p *player) time(text string) int64 {
 	p.t.Helper()
 	m := arguments.FindStringSubmatch(text)
@@ -256,7 +256,7 @@ func (p *player) time(text string) int64 {
 	return p.number(text)
 }
 
-// command runs a line that is no request.
+// command runs a line that is not a request.
 func (p *player) command(text string) {
 	p.t.Helper()
 	words := strings.Fields(text)
@@ -269,7 +269,7 @@ func (p *player) command(text string) {
 	p.fail("no such command: %s", words[0])
 }
 
-// commands are the lines of a script that are no request.
+// commands lists the script lines that are not requests.
 var commands = []struct {
 	form *regexp.Regexp
 	run  func(p *player, args []string)
@@ -394,8 +394,8 @@ func (p *player) rotate(name, at string, extend func(*kel.State, *suite.SigningK
 	p.delegate(name, at, "")
 }
 
-// register, publish and fill bring about what a case begins with. They send
-// the requests that the scripts of their sections test.
+// register, publish and fill set up a case. Other scripts test the requests
+// that they send.
 
 func (p *player) register(name string) {
 	p.t.Helper()

@@ -47,8 +47,8 @@ func TestSeed(t *testing.T) {
 		t.Errorf("served is not what was seeded: %.80s", served)
 	}
 
-	// A seeded identity is a registered one, and its own registration replaces
-	// what was vouched for.
+	// A seeded identity counts as registered. Its own registration replaces the
+	// seeded one.
 	packet := a.packet(strangerID())
 	r.expect("ok", r.send(packet, nil))
 	r.expect("ok", a.inbox())
@@ -59,13 +59,13 @@ func TestSeed(t *testing.T) {
 	}
 	same(t, texts(a.messages()), []string{string(packet)})
 
-	// Once more is no other thing.
+	// Seeding is idempotent.
 	if done, err := r.seed(document, card); err != nil || done.Agents != 1 || done.Cards != 1 {
 		t.Errorf("seeded again: %+v, %v", done, err)
 	}
 }
 
-// Handles of a seed are not counted for the day of anybody's client network.
+// Seeded handles do not count against any client network's daily claims.
 func TestSeedCountsNoClaims(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)

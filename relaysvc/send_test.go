@@ -78,7 +78,8 @@ func TestStrangerAllowances(t *testing.T) {
 		}
 		if n < 7 {
 			r.expect("recipient_inbox_full", r.sendFrom(network(n), a.packet(strangerID()), nil))
-			// Another address of the same /24, and what a client puts in front.
+			// Use another address of the same /24, with a forged forwarding entry
+			// before it.
 			r.expect("recipient_inbox_full", r.sendFrom("203.0.113.9, "+strings.TrimSuffix(network(n), "7")+"250", a.packet(strangerID()), nil))
 		}
 	}
@@ -112,7 +113,8 @@ func TestStrangerRates(t *testing.T) {
 	r.expect("ok", r.send(a.packet(strangerID()), nil))
 	r.expect("ok", r.send(b.packet(strangerID()), nil))
 	r.expect("rate_limited", r.send(b.packet(strangerID()), nil))
-	// The allowance comes before the rates, and a recipient's refusal before both.
+	// The recipient's refusal is checked first, then the allowance, then the
+	// rates.
 	r.expect("recipient_inbox_full", r.send(a.packet(strangerID()), nil))
 	r.expect("not_permitted", r.send(r.registered().packet(strangerID()), nil))
 	from := strangerID()
@@ -157,7 +159,7 @@ func TestQueueBounds(t *testing.T) {
 	r.expect("recipient_inbox_full", r.send(opaque(from, a.aceID(), epoch, 6000), a.permit(from)))
 }
 
-// TestConcurrentSenders sends at once what is to be queued and what is not.
+// TestConcurrentSenders sends acceptable and unacceptable packets concurrently.
 func TestConcurrentSenders(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)

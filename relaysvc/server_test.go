@@ -146,12 +146,12 @@ func TestUnregisterCutsABlockedStream(t *testing.T) {
 	resp, err := r.client.Do(req)
 	must(t, err)
 	defer resp.Body.Close()
-	_, err = io.ReadFull(resp.Body, make([]byte, 100_000)) // it has begun
+	_, err = io.ReadFull(resp.Body, make([]byte, 100_000)) // the stream has begun
 	must(t, err)
 	r.expect("ok", a.unregister(epoch+1))
 	r.expect("ok", a.register(epoch+2))
 	r.expect("ok", a.inbox())
-	// What was on its way arrives, and then the stream is cut off.
+	// Data already in flight arrives, and then the stream is cut off.
 	body, err := io.ReadAll(resp.Body)
 	if events := bytes.Count(body, []byte("id: ")); err == nil || events > n/2 {
 		t.Fatalf("%d events, and then %v", events, err)
@@ -169,9 +169,9 @@ func (l lines) Handle(context.Context, slog.Record) error {
 	return nil
 }
 
-// TestFailures breaks the store under a relay: requests fail with
-// internal_error, the log and GET /health say so, and what a client that hangs
-// up leaves behind is logged by nobody.
+// TestFailures breaks a relay's store. Requests fail with internal_error, and
+// the log and GET /health report it. Errors caused by a client disconnecting
+// are not logged.
 func TestFailures(t *testing.T) {
 	t.Parallel()
 	var logged atomic.Int64

@@ -18,12 +18,12 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-// The tests of this file are clients that take their time, by the hundred. Each
-// checks that somebody else is served meanwhile.
+// The tests in this file run hundreds of slow clients. Each checks that another
+// client is still served.
 
 var manyStreams = flag.Int("streams", 500, "listen streams that TestManyStreams opens")
 
-// bystander is an identity that has nothing to do with a flood.
+// bystander is a well-behaved client that runs during a flood.
 type bystander struct {
 	*agent
 	packets int
@@ -43,8 +43,8 @@ func (b *bystander) isServed(t *testing.T) {
 	b.ack(entries[0].StreamID).expect(t, "ok")
 }
 
-// TestOneByteAtATime sends a body of two megabytes a byte at a time. The relay
-// gives it up, says so and closes.
+// TestOneByteAtATime sends a 2 MB body one byte at a time. The relay must time
+// out, send an error and close the connection.
 func TestOneByteAtATime(t *testing.T) {
 	r := start(t, func(c *relaysvc.Config) { c.Timeouts.Body = 300 * time.Millisecond })
 	r.lenient.Store(true)
@@ -77,8 +77,8 @@ func TestOneByteAtATime(t *testing.T) {
 	other.isServed(t)
 }
 
-// TestHalfOpenBodies begins many bodies and never ends them. They hold no more
-// memory than there is for bodies, and take it from nobody else.
+// TestHalfOpenBodies starts many bodies and never finishes them. They must stay
+// within the body memory limit and not starve other clients.
 func TestHalfOpenBodies(t *testing.T) {
 	t.Parallel()
 	const memory = 8 << 20
@@ -91,7 +91,7 @@ func TestHalfOpenBodies(t *testing.T) {
 	taps := make([]*wireTap, 100)
 	for i := range taps {
 		taps[i] = r.tap(t)
-		// With what they send, these would hold 100 MB.
+		// Without the limit, these would hold 100 MB.
 		taps[i].write("POST /v1/send HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 2000000\r\n\r\n")
 	}
 	var writers sync.WaitGroup
@@ -112,13 +112,13 @@ func TestHalfOpenBodies(t *testing.T) {
 	if n := outcomes["rate_limited"] + outcomes["invalid_argument"]; n == 0 || len(outcomes) > 2 {
 		t.Fatalf("the answers: %v", outcomes)
 	}
-	// All of it has come back.
+	// The memory has been released.
 	big := opaque(strangerID(), other.aceID(), epoch, wire.MaxPlaintextBytes)
 	r.expect("ok", r.send(big, nil))
 }
 
-// TestSilentConnections opens more connections than there are places and says
-// nothing on them. They go, and others come in.
+// TestSilentConnections opens more silent connections than the limit allows.
+// They must time out so that other clients get in.
 func TestSilentConnections(t *testing.T) {
 	t.Parallel()
 	const places = 20
@@ -127,7 +127,7 @@ func TestSilentConnections(t *testing.T) {
 		c.Timeouts.Header, c.Timeouts.Idle = time.Second, time.Second
 	})
 	r.lenient.Store(true)
-	// A kept connection may go for its silence while a request is written to it.
+	// An idle connection could time out just as a request is written to it.
 	r.client.Transport.(*http.Transport).DisableKeepAlives = true
 	other := r.bystander()
 	for range 2 * places {
@@ -136,11 +136,11 @@ func TestSilentConnections(t *testing.T) {
 	other.isServed(t)
 }
 
-// TestUnreadPages asks for pages of megabytes and reads none. The relay gives
-// them up, and others are served meanwhile.
+// TestUnreadPages requests large pages and never reads them. The relay must
+// time them out and serve other clients meanwhile.
 func TestUnreadPages(t *testing.T) {
-	write := 4 * time.Second // in which others are answered
-	if testing.Short() {     // as by the race detector, which takes longer
+	write := 4 * time.Second // long enough to serve the other client
+	if testing.Short() {     // the race detector's runs are short mode, and slower
 		write = 10 * time.Second
 	}
 	r := start(t, func(c *relaysvc.Config) { c.Timeouts.Body, c.Timeouts.Write = time.Second, write })
@@ -161,7 +161,8 @@ func TestUnreadPages(t *testing.T) {
 	}
 	other.isServed(t)
 	other.isServed(t)
-	// Until the one that asks is the only one: a page that is read in time comes whole.
+	// Wait until only the polling connection is left. Reading a page before its
+	// timeout would deliver all of it.
 	for deadline := time.Now().Add(write + patience); r.connections() > 1; time.Sleep(20 * time.Millisecond) {
 		r.client.CloseIdleConnections()
 		if time.Now().After(deadline) {
@@ -191,9 +192,9 @@ func (r *relay) connections() int {
 	return n
 }
 
-// TestManyStreams holds many streams open, most of which are silent, and wakes
-// every one of them. -streams=10000 is what a relay takes by default; it needs
-// twice as many open files.
+// TestManyStreams opens many mostly idle streams and wakes each of them.
+// -streams=10000 is the relay's default limit, and needs twice as many file
+// descriptors.
 func TestManyStreams(t *testing.T) {
 	t.Parallel()
 	const perIdentity = 16
@@ -201,7 +202,7 @@ func TestManyStreams(t *testing.T) {
 	r := start(t, func(c *relaysvc.Config) {
 		c.Limits.Streams, c.Limits.Connections = n, 2*n+100
 		c.Limits.Publications = 100_000
-		c.Timeouts.Heartbeat = time.Hour // the events alone
+		c.Timeouts.Heartbeat = time.Hour // no heartbeats between the events
 	})
 	other := r.bystander()
 	var agents []*agent

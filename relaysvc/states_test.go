@@ -38,7 +38,7 @@ func TestStates(t *testing.T) {
 	next := log(1)
 	s.put(next)
 	s.get(short.LastHash())
-	s.events += maxStateEvents - 4 // as if there were many, which takes long to make
+	s.events += maxStateEvents - 4 // fake a full cache, which is slow to build
 	last := log(1)
 	s.put(last)
 	if s.get(last.LastHash()) != last || s.get(short.LastHash()) != short || s.events > maxStateEvents {
@@ -74,7 +74,7 @@ func TestStatesLatest(t *testing.T) {
 	if s.of(short.ACEID()) != short {
 		t.Fatal("not the log used last")
 	}
-	s.put(long) // as who verified it at the same time does
+	s.put(long) // as a concurrent verification would
 	if s.of(short.ACEID()) != long || s.events != 3 {
 		t.Fatal("not the log used last")
 	}

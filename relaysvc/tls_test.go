@@ -30,7 +30,7 @@ type pairFiles struct {
 	cert, key string
 	writes    int64
 	roots     *x509.CertPool
-	ends      time.Time // of the validity of what is made next
+	ends      time.Time // expiry of the next certificate
 }
 
 func newPairFiles(t testing.TB) *pairFiles {
@@ -66,8 +66,8 @@ func (p *pairFiles) renew(serial int64) {
 	p.write(p.key, key)
 }
 
-// write replaces a file and makes it look newer than before, whatever the
-// clock of the file system can tell apart.
+// write replaces a file and advances its modification time, regardless of the
+// file system's timestamp resolution.
 func (p *pairFiles) write(path string, text []byte) {
 	p.t.Helper()
 	must(p.t, os.WriteFile(path, text, 0o600))
@@ -92,7 +92,7 @@ func startTLS(t testing.TB, p *pairFiles, change func(*relaysvc.Config)) *relay 
 	return r
 }
 
-// transport returns a new one, with connections of its own.
+// transport returns a transport with its own connections.
 func (r *relay) transport(p *pairFiles) *http.Transport {
 	r.t.Helper()
 	transport := &http.Transport{
@@ -164,8 +164,8 @@ func TestTLSHeaders(t *testing.T) {
 	}
 }
 
-// TestNoHTTP2WithoutTLS speaks HTTP/2 to a plain relay as a client does that
-// knows the server to speak it.
+// TestNoHTTP2WithoutTLS checks that a plain relay rejects HTTP/2 with prior
+// knowledge.
 func TestNoHTTP2WithoutTLS(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)
@@ -196,8 +196,8 @@ func (s *syncBuffer) String() string {
 	return s.b.String()
 }
 
-// TestCertificateFollowsItsFiles renews the certificate under a running relay:
-// whole, in halves and broken.
+// TestCertificateFollowsItsFiles replaces a running relay's certificate and
+// key: both at once, one at a time, and with invalid files.
 func TestCertificateFollowsItsFiles(t *testing.T) {
 	t.Parallel()
 	p, log := newPairFiles(t), &syncBuffer{}
@@ -259,8 +259,8 @@ func TestCertificateFollowsItsFiles(t *testing.T) {
 	}
 }
 
-// TestCertificateNobodyTakes loads certificates that clients refuse: the relay
-// serves with them, and says so.
+// TestCertificateNobodyTakes loads certificates that clients would reject. The
+// relay serves with them and logs a warning.
 func TestCertificateNobodyTakes(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -294,7 +294,7 @@ func TestCertificateNobodyTakes(t *testing.T) {
 	}
 }
 
-// TestTLSFiles refuses to start with files that cannot be used.
+// TestTLSFiles checks that the relay does not start with unusable files.
 func TestTLSFiles(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -327,8 +327,8 @@ func TestTLSFiles(t *testing.T) {
 	}
 }
 
-// TestLogHasNoHandshakes fails handshakes and looks for the address of who did
-// it in the log.
+// TestLogHasNoHandshakes checks that a failed handshake does not log the
+// client's address.
 func TestLogHasNoHandshakes(t *testing.T) {
 	t.Parallel()
 	p, log := newPairFiles(t), &syncBuffer{}

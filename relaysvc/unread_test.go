@@ -15,8 +15,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// list stores n identities whose card records are listed and as long as they
-// may be, past the checks of a publication: the relay serves what is stored.
+// list stores n identities with listed card records of the maximum size. It
+// bypasses the publication checks; the relay serves whatever is stored.
 func (r *relay) list(n int) (aceIDs []string) {
 	r.t.Helper()
 	r.stop()
@@ -36,14 +36,14 @@ func (r *relay) list(n int) (aceIDs []string) {
 	return aceIDs
 }
 
-// TestUnreadDirectory asks for pages of megabytes, which takes no
-// authentication, and reads none: they take no more memory than there is for
-// what anybody may ask for, and none from who owns a queue.
+// TestUnreadDirectory requests large directory pages and never reads them. They
+// must stay within the memory limit for unauthenticated requests, and take none
+// from queue owners.
 func TestUnreadDirectory(t *testing.T) {
 	t.Parallel()
 	configure := func(c *relaysvc.Config) {
 		c.Limits.BodyMemory = 12 << 20                           // for one page and a half
-		c.Timeouts.Body, c.Timeouts.Write = time.Hour, time.Hour // nobody is too slow
+		c.Timeouts.Body, c.Timeouts.Write = time.Hour, time.Hour // no client times out
 	}
 	r := start(t, configure)
 	agents := r.list(9)
@@ -58,7 +58,7 @@ func TestUnreadDirectory(t *testing.T) {
 
 	w := r.tap(t)
 	must(t, w.conn.(interface{ SetReadBuffer(int) error }).SetReadBuffer(4096))
-	r.expect("ok", r.get("/health")) // behind the page on its connection: that has given its memory back
+	r.expect("ok", r.get("/health")) // on the same connection, so the page's memory has been released
 	w.write("GET /v1/cards HTTP/1.1\r\nHost: x\r\n\r\n")
 	if line, err := w.in.ReadString('\n'); line != "HTTP/1.1 200 OK\r\n" {
 		t.Fatalf("the page begins with %q: %v", line, err)
@@ -83,9 +83,9 @@ func TestUnreadDirectory(t *testing.T) {
 	}
 }
 
-// TestPagesWaitForMemory asks for more pages at a time than there is memory
-// for: all of them come, whole and one after the other. One that has waited
-// for long is told to ask again.
+// TestPagesWaitForMemory requests more pages at once than fit in memory. All
+// arrive complete, one after another. A request that waits too long is told to
+// retry.
 func TestPagesWaitForMemory(t *testing.T) {
 	t.Parallel()
 	configure := func(c *relaysvc.Config) { c.Limits.BodyMemory = 9 << 20 }
@@ -114,9 +114,9 @@ func TestPagesWaitForMemory(t *testing.T) {
 	}
 }
 
-// TestSlowClientsMakeRoom fills the memory with bodies that do not end, pages
-// that nobody reads and streams that nobody reads. Who needs a larger part of
-// it gets it long before these are given up otherwise.
+// TestSlowClientsMakeRoom fills the memory with unfinished bodies, unread pages
+// and unread streams. A client that needs a large buffer must get it long
+// before those time out.
 func TestSlowClientsMakeRoom(t *testing.T) {
 	r := start(t, func(c *relaysvc.Config) {
 		c.Limits.BodyMemory = 24 << 20
@@ -147,8 +147,8 @@ func TestSlowClientsMakeRoom(t *testing.T) {
 		"streams": {16, func() string { return authenticated("/v1/listen", kel.ActionListen, relayapi.ListenPayload("-")) }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			// Who has waited for two seconds is told to ask again, and does while the
-			// answer still comes before the first of the flood is out of time.
+			// A request that waits two seconds gets 429. Retry only while the
+			// response would still precede the flood's first timeout.
 			last := time.Now().Add(9 * time.Second)
 			insist := func(ask func() answer) answer {
 				for {
@@ -163,7 +163,7 @@ func TestSlowClientsMakeRoom(t *testing.T) {
 				w.write(flood.request())
 				defer w.conn.Close()
 			}
-			time.Sleep(1500 * time.Millisecond) // the memory is theirs, and so was their time
+			time.Sleep(1500 * time.Millisecond) // let the flood take the memory and outlast its grace period
 			large := opaque(from, other.aceID(), epoch, 40_000)
 			insist(func() answer { return r.send(large, other.permit(from)) }).expect(t, "ok")
 			got := insist(other.inbox)
@@ -175,14 +175,14 @@ func TestSlowClientsMakeRoom(t *testing.T) {
 	}
 }
 
-// TestSmallPacketsComeOneByOne takes all the memory there is for large parts
-// with streams that nobody reads. Whoever has several small packets queued gets
-// them all the same, on a shorter page or in a shorter part.
+// TestSmallPacketsComeOneByOne uses up the memory for large buffers with unread
+// streams. A client with several small packets still gets them, in shorter
+// pages or batches.
 func TestSmallPacketsComeOneByOne(t *testing.T) {
 	t.Parallel()
 	r := start(t, func(c *relaysvc.Config) {
 		c.Limits.BodyMemory = 6_000_000                          // for two of the largest packets
-		c.Timeouts.Body, c.Timeouts.Write = time.Hour, time.Hour // nobody is too slow
+		c.Timeouts.Body, c.Timeouts.Write = time.Hour, time.Hour // no client times out
 	})
 	slow, other, from := r.registered(), r.registered(), strangerID()
 	for range 5 {
@@ -216,7 +216,7 @@ func TestSmallPacketsComeOneByOne(t *testing.T) {
 	if len(entries) == 0 || len(entries) > len(queued) {
 		t.Fatalf("a page of %d entries", len(entries))
 	}
-	same(t, texts(entries), queued[:len(entries)]) // a stream may give some back for a moment
+	same(t, texts(entries), queued[:len(entries)]) // may be longer if a stream briefly releases memory
 	l := other.listen(relayapi.Dash)
 	l.want("connected", "")
 	for _, p := range queued {

@@ -15,8 +15,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-// The traces of relay-send.json run against a real relay. Their names stand
-// for identities with keys, and each of their bytes for bytesPerByte real ones,
+// The traces of relay-send.json run against a real relay. Each name in a trace
+// becomes an identity with keys. Each byte stands for bytesPerByte real bytes,
 // because a real packet has more than a thousand.
 const bytesPerByte = 8
 
@@ -118,7 +118,7 @@ type play struct {
 	agents   map[string]*agent // by name
 	expires  map[string]int64  // of a recipient's newest descriptor
 	wanted   map[string]int64  // its descriptor_expires
-	packets  map[string][]byte // by what a trace says of it
+	packets  map[string][]byte // by their description in the trace
 	kind     map[string]string // of a packet: normal or stranger
 	cards    map[string]int64  // issuedAt of the newest card record
 	networks []string          // client networks named so far
@@ -133,12 +133,12 @@ func newPlay(t *testing.T, trace sendTrace) *play {
 	p.relay = start(t, func(c *relaysvc.Config) {
 		c.Limits.StrangersFrom = strangersFrom
 		c.Limits.QueueEntries = trace.Config.MaxNormalEntries
-		// The remainder is for what a packet has beyond its multiple.
+		// Leave slack for packets slightly larger than their scaled size.
 		c.Limits.QueueBytes = trace.Config.MaxNormalBytes * bytesPerByte
 		if c.Limits.QueueBytes > 0 {
 			c.Limits.QueueBytes += bytesPerByte - 1
 		}
-		// The queue's own bounds are tried here, not a sender's share of it.
+		// Test the queue's own limits, not a sender's share.
 		c.Limits.SenderEntries, c.Limits.SenderBytes = c.Limits.QueueEntries, c.Limits.QueueBytes
 	})
 	for name, r := range trace.Config.Recipients {
@@ -200,8 +200,8 @@ func (p *play) publishCard(name, contact string) {
 	p.expect("ok", a.post("/v1/card", card.Raw()))
 }
 
-// publishDescriptor publishes one that expires when the trace says, or as late
-// as a descriptor may: see renew.
+// publishDescriptor publishes a descriptor that expires when the trace says,
+// capped at the maximum lifetime. See renew.
 func (p *play) publishDescriptor(name string) {
 	p.t.Helper()
 	a := p.agents[name]
@@ -215,7 +215,7 @@ func (p *play) publishDescriptor(name string) {
 	p.expect("ok", a.post("/v1/descriptor", d.Raw()))
 }
 
-// renew publishes descriptors again that the trace takes for unexpired.
+// renew republishes expired descriptors that the trace assumes are still valid.
 func (p *play) renew() {
 	p.t.Helper()
 	for name, wanted := range p.wanted {
@@ -284,7 +284,7 @@ func (p *play) ack(s sendStep) {
 	p.expect("ok", a.ack(entries[len(s.BytesIDs)-1].StreamID))
 }
 
-// queued counts the entries of a queue by how they came in.
+// queued counts a queue's normal and stranger entries.
 func (p *play) queued(name string) (normal, stranger int) {
 	p.t.Helper()
 	a := p.agents[name]
@@ -351,8 +351,8 @@ func packetKey(bytesID, to string, timestamp int64) string {
 	return fmt.Sprint(bytesID, " ", to, " ", timestamp)
 }
 
-// sized returns a packet of size bytes, or up to three more, because its
-// payload grows by four. A size below the smallest packet gives that.
+// sized returns a packet of size bytes, or up to three more because base64
+// grows in steps of four. It never returns less than the smallest valid packet.
 func sized(from, to string, ts int64, size int) []byte {
 	const smallest = 28
 	room := size - len(opaque(from, to, ts, smallest)) + wire.Base64Len(smallest)

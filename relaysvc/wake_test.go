@@ -18,7 +18,7 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
-// sink is a wake gateway on loopback that keeps what it is sent.
+// sink is a wake gateway on loopback that records its requests.
 type sink struct {
 	t      testing.TB
 	url    string
@@ -97,8 +97,8 @@ func wakers(t testing.TB, change func(*relaysvc.Config)) *relay {
 	})
 }
 
-// offering has a relay wake gateways on loopback. A request is not given up,
-// and so not sent again, however slow the machine is.
+// offering enables wakes to loopback gateways. The long timeout prevents
+// retries on a slow machine.
 func offering(c *relaysvc.Config) {
 	c.WakeGateways = []string{relaysvc.LoopbackGateways}
 	c.Timeouts.Wake = time.Hour
@@ -132,8 +132,8 @@ func (a *agent) queue() {
 	a.expect("ok", a.send(a.packet(from), a.permit(from)))
 }
 
-// quiet checks that no wake is on its way: those of two others, one after the
-// other, are the next to come.
+// quiet checks that no wake is pending: it wakes two other agents in turn and
+// expects their wakes next.
 func (r *relay) quiet(s *sink) {
 	r.t.Helper()
 	for range 2 {
@@ -228,8 +228,8 @@ func TestWakeBudget(t *testing.T) {
 	r.expect("ok", a.putWake(gateway, strings.Repeat("a", 100)))
 }
 
-// TestWake is the arming of 07#wake-hints: one wake covers every entry until
-// the endpoint next fetches or acknowledges.
+// TestWake checks the arming rule of 07#wake-hints: one wake covers every entry
+// until the endpoint next fetches or acknowledges.
 func TestWake(t *testing.T) {
 	s := newSink(t)
 	r := wakers(t, func(c *relaysvc.Config) { c.Timeouts.WakeInterval = time.Second })
@@ -261,7 +261,7 @@ func TestWake(t *testing.T) {
 	}
 }
 
-// untilSilent waits until the relay has noticed that a's streams are closed.
+// untilSilent waits until the relay has noticed that all streams are closed.
 func (r *relay) untilSilent(a *agent) {
 	r.t.Helper()
 	for deadline := time.Now().Add(patience); r.server.Operator().Status(r.t.Context()).Streams > 0; {
@@ -272,8 +272,8 @@ func (r *relay) untilSilent(a *agent) {
 	}
 }
 
-// TestWhatNeedsNoWake: a stream that is open, a duplicate, a refused packet, a
-// deleted or replaced registration.
+// TestWhatNeedsNoWake checks that no wake is sent for an open stream, a
+// duplicate, a rejected packet, or a deleted or replaced registration.
 func TestWhatNeedsNoWake(t *testing.T) {
 	t.Parallel()
 	s := newSink(t)
@@ -366,7 +366,7 @@ func TestWakeExpires(t *testing.T) {
 			r.now.Add(1)
 			b.queue()
 			r.quiet(s)
-			// What expired does not come back, swept or not.
+			// An expired registration is not revived, whether or not it was swept.
 			r.expect("ok", b.inbox())
 			b.queue()
 			r.quiet(s)
@@ -380,8 +380,8 @@ func TestWakeExpires(t *testing.T) {
 	}
 }
 
-// TestWakeIsDeferred keeps the interval between two wakes of one identity, over
-// a restart too.
+// TestWakeIsDeferred checks the minimum interval between an identity's wakes,
+// also across a restart.
 func TestWakeIsDeferred(t *testing.T) {
 	t.Parallel()
 	s := newSink(t)
@@ -389,7 +389,7 @@ func TestWakeIsDeferred(t *testing.T) {
 	a, token := r.waking(s)
 	a.queue()
 	s.want(token)
-	r.quiet(s) // by then the first is noted as sent
+	r.quiet(s) // also waits until the first is recorded as sent
 	r.now.Add(10)
 	r.expect("ok", a.inbox())
 	a.queue()
@@ -410,8 +410,8 @@ func TestWakeIsDeferred(t *testing.T) {
 	r.quiet(s)
 }
 
-// noted waits until the relay has noted what it was answered: one that ends
-// before sends a wake again.
+// noted waits until the relay has recorded the gateway's responses. A relay
+// that stops earlier repeats the wake after a restart.
 func (r *relay) noted() {
 	r.t.Helper()
 	for deadline := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
@@ -425,7 +425,7 @@ func (r *relay) noted() {
 	}
 }
 
-// TestWakeComesByItself lets a deferred wake come without anything else to do.
+// TestWakeComesByItself checks that an idle relay sends a deferred wake.
 func TestWakeComesByItself(t *testing.T) {
 	t.Parallel()
 	s := newSink(t)
@@ -443,8 +443,8 @@ func TestWakeComesByItself(t *testing.T) {
 	}
 }
 
-// TestWakeAnswers: a gateway that does not know the token ends the
-// registration; every other answer ends the wake.
+// TestWakeAnswers checks each gateway status. 404 and 410 delete the
+// registration, and a server error is retried once.
 func TestWakeAnswers(t *testing.T) {
 	t.Parallel()
 	s := newSink(t)
@@ -512,8 +512,8 @@ func TestForgottenTokenOnly(t *testing.T) {
 	s.want(token)
 }
 
-// TestGatewayThatHangs changes nothing for senders, nor for the recipients of
-// other gateways, and does not hold up the end of the relay.
+// TestGatewayThatHangs checks that a hanging gateway delays neither senders,
+// other gateways' wakes nor the relay's shutdown.
 func TestGatewayThatHangs(t *testing.T) {
 	t.Parallel()
 	s, hanging := newSink(t), newSink(t)
@@ -536,20 +536,20 @@ func TestGatewayThatHangs(t *testing.T) {
 	hanging.want(token)
 	r.quiet(s)
 	r.stop()
-	// What was in progress is due again.
+	// The interrupted wake is due again.
 	r.run(offering)
 	hanging.want(token)
 }
 
-// TestWakeAfterACrash: an entry that was queued right before the relay ended
-// has its wake after the next start.
+// TestWakeAfterACrash checks that an entry queued just before the relay stopped
+// gets its wake after the restart.
 func TestWakeAfterACrash(t *testing.T) {
 	t.Parallel()
 	s := newSink(t)
 	r := wakers(t, nil)
 	a, token := r.waking(s)
 	r.stop()
-	r.run(nil) // takes the packet and has nobody who sends wakes
+	r.run(nil) // accepts the packet but sends no wakes
 	a.queue()
 	r.stop()
 	r.run(offering)
@@ -557,7 +557,7 @@ func TestWakeAfterACrash(t *testing.T) {
 	r.quiet(s)
 }
 
-// TestWakesAtOnce bounds the requests that are in progress at the same time.
+// TestWakesAtOnce checks the limit on concurrent wake requests.
 func TestWakesAtOnce(t *testing.T) {
 	t.Parallel()
 	const atOnce, agents = 32, 36
@@ -576,7 +576,7 @@ func TestWakesAtOnce(t *testing.T) {
 	for range atOnce {
 		delete(tokens, s.next().token)
 	}
-	// Those that were queued last have to wait: nobody else is woken now.
+	// The last ones queued must wait for a free slot.
 	if len(tokens) != agents-atOnce || len(s.calls) > 0 {
 		t.Fatalf("%d tokens are left, %d more wakes came", len(tokens), len(s.calls))
 	}

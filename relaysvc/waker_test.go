@@ -21,9 +21,9 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// TestWakesGoThroughNoProxy, whatever the environment names: it would look the
-// gateway's name up by itself, out of reach of the policy. Loopback, where every
-// other test has its gateway, is never asked of a proxy.
+// TestWakesGoThroughNoProxy checks that wakes ignore proxy variables. A proxy
+// would resolve the gateway's name itself and bypass the address policy. Other
+// tests cannot show this, because loopback requests never use a proxy.
 func TestWakesGoThroughNoProxy(t *testing.T) {
 	t.Parallel()
 	if newWakeClient(Config{}).Transport.(*http.Transport).Proxy != nil {
@@ -31,8 +31,8 @@ func TestWakesGoThroughNoProxy(t *testing.T) {
 	}
 }
 
-// TestWakeAddresses: the relay makes no request to a blocked address, whatever
-// name stands for it, and a blocked gateway is not tried again.
+// TestWakeAddresses checks that the relay sends no request to a blocked address
+// under any name, and does not retry a blocked gateway.
 func TestWakeAddresses(t *testing.T) {
 	t.Parallel()
 	reached := 0
@@ -136,7 +136,7 @@ func TestWakerReplacesADeadHTTP2Connection(t *testing.T) {
 	})
 }
 
-// TestWakeTimeout: a gateway has a bounded time to answer.
+// TestWakeTimeout checks that a request to a gateway times out.
 func TestWakeTimeout(t *testing.T) {
 	end := make(chan struct{})
 	gateway := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-end }))
@@ -150,8 +150,8 @@ func TestWakeTimeout(t *testing.T) {
 	}
 }
 
-// TestNotes: a send leaves a note and waits for nothing, also when there are
-// too many to keep.
+// TestNotes checks that a send notifies the waker without blocking, even when
+// there are too many notes to keep.
 func TestNotes(t *testing.T) {
 	t.Parallel()
 	listening := map[string]bool{"listens": true}
@@ -178,8 +178,9 @@ func TestNotes(t *testing.T) {
 	none.note("a") // where wake hints are not offered
 }
 
-// TestNotesRest: those noted while the waker rests are one look at the store,
-// each of them once, and after the rest the next one is looked at right away.
+// TestNotesRest checks that notes arriving during the waker's pause are
+// deduplicated into one store query, and that a note after the pause is handled
+// at once.
 func TestNotesRest(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -207,7 +208,7 @@ func TestNotesRest(t *testing.T) {
 				t.Fatalf("looks %q, want %q", looks, all)
 			}
 		}
-		want("") // at everything
+		want("") // a full scan
 		for _, id := range []string{"a", "b", "a"} {
 			w.note(id)
 			want("")

@@ -12,8 +12,8 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-// answering listens and gives each request on a connection the next answer.
-// After the last it closes the connection.
+// answering serves one connection, sends the next answer for each request, and
+// closes after the last.
 func answering(t *testing.T, answers ...string) target {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -62,7 +62,7 @@ func TestExchange(t *testing.T) {
 	if e := err.(*fault.Error); e.Remote != "rate_limited" || e.Status != 429 || e.RetryAfter != 7 {
 		t.Errorf("%+v", e)
 	}
-	must(t, c.exchange([]byte(request))) // the connection is as good as before
+	must(t, c.exchange([]byte(request))) // the connection is still usable
 	wantCode(t, c.exchange([]byte(request)), fault.RelayUnavailable)
 }
 
@@ -105,7 +105,7 @@ func TestTarget(t *testing.T) {
 	}
 }
 
-// TestCut ends a connection that waits for an answer together with its context.
+// TestCut checks that cancelling the context interrupts a pending request.
 func TestCut(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)

@@ -32,8 +32,8 @@ func wantCode(t *testing.T, err error, code fault.Code) {
 	}
 }
 
-// startRelay runs a relay with a store on disk until stop is called, at the end
-// of the test if not before.
+// startRelay runs a relay with an on-disk store until stop is called or the
+// test ends.
 func startRelay(t *testing.T, limits relaysvc.Limits) (url string, stop func()) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")

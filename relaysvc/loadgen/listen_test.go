@@ -21,7 +21,7 @@ func TestListen(t *testing.T) {
 	if r.Push.P50 <= 0 || r.Push.Max < r.Push.P50 || r.BytesPerStream != -1 {
 		t.Errorf("%+v", r)
 	}
-	// What is queued from before counts for nothing.
+	// Packets queued by an earlier run are not counted.
 	r, err = l.Listen(t.Context(), Listening{Streams: 3, Duration: 10 * time.Millisecond})
 	must(t, err)
 	if r.Sent != 0 || r.Events != 0 || r.Push != (Latency{}) {
@@ -61,8 +61,8 @@ func TestStreamsRefused(t *testing.T) {
 	must(t, l.Close(t.Context()))
 }
 
-// TestPush counts from the send that an event is about, not from the beginning
-// of the run, an hour ago.
+// TestPush checks that push latency is measured from the matching send, not
+// from the start of the run an hour earlier.
 func TestPush(t *testing.T) {
 	l := &Load{}
 	l.sent.Store(7)

@@ -28,8 +28,8 @@ func queued(t *testing.T, l *Load) (n int) {
 	return n
 }
 
-// TestSend also finds out whether all packets are different: the relay accepts
-// one that is queued already and keeps it once (07#send step 3).
+// TestSend also checks that all packets differ. The relay accepts a duplicate
+// but queues it only once (07#send step 3).
 func TestSend(t *testing.T) {
 	url, _ := startRelay(t, relaysvc.Limits{})
 	l, err := Open(t.Context(), Config{URL: url, Senders: 3, Recipients: 2, Size: 12_000})
@@ -55,10 +55,10 @@ func TestSend(t *testing.T) {
 	defer c.Close()
 	_, err = c.Inbox(t.Context(), url, "-", 100, time.Now().Unix())
 	wantCode(t, err, fault.NotRegistered)
-	must(t, l.Close(t.Context())) // once more does no harm
+	must(t, l.Close(t.Context())) // Close is idempotent
 }
 
-// TestFullQueues ends a load by itself when nobody can take anything more.
+// TestFullQueues checks that a run ends once every queue is full.
 func TestFullQueues(t *testing.T) {
 	url, _ := startRelay(t, relaysvc.Limits{QueueEntries: 8, SenderEntries: 8})
 	l, err := Open(t.Context(), Config{URL: url, Senders: 2, Recipients: 3, Size: 12_000})
@@ -78,7 +78,7 @@ func TestOpenCleansUp(t *testing.T) {
 	_, err := Open(t.Context(), c)
 	wantCode(t, err, fault.RelayUnavailable)
 
-	// The same step by step, on a relay that takes four again.
+	// Repeat Open's steps on a fresh relay that also accepts only four.
 	url, _ = startRelay(t, relaysvc.Limits{Publications: 4})
 	c.URL = url
 	must(t, c.check())
@@ -103,8 +103,8 @@ func TestOpenCleansUp(t *testing.T) {
 	wantCode(t, err, fault.RelayUnavailable)
 }
 
-// TestInterruptedRegistration ends the context while the relay looks at a
-// registration. Given up there, it would be accepted after the clean-up.
+// TestInterruptedRegistration cancels the context while the relay processes a
+// registration. If the client abandoned it, it could succeed after the cleanup.
 func TestInterruptedRegistration(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -156,7 +156,7 @@ func TestConfigBounds(t *testing.T) {
 	}
 	url, _ := startRelay(t, relaysvc.Limits{})
 	_, err := Open(t.Context(), Config{URL: url, Recipients: 1, Size: 5000})
-	wantCode(t, err, fault.InvalidArgument) // a permit and a signature alone have more
+	wantCode(t, err, fault.InvalidArgument) // the permit and signature alone are larger
 }
 
 func TestMetric(t *testing.T) {

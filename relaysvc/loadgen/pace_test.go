@@ -44,8 +44,8 @@ func TestOpenLoop(t *testing.T) {
 			}
 		})
 		must(t, err)
-		// The one due at 500 ms ends at 850, and so do those due at 600, 700
-		// and 800: they counted from when they were due.
+		// The operation due at 500 ms ends at 850, as do those due at 600, 700 and
+		// 800. Latency counts from the due time.
 		if r.Accepted != 10 || r.Latency.Max != 350*time.Millisecond || r.Latency.P90 != 250*time.Millisecond || r.Latency.P50 != 0 {
 			t.Errorf("%+v", r)
 		}
@@ -105,7 +105,7 @@ func TestFailures(t *testing.T) {
 	})
 }
 
-// TestGivingUp bounds what a client tries whose every operation fails.
+// TestGivingUp checks that a client stops after maxFailures failures.
 func TestGivingUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, err := Run(t.Context(), Pace{Clients: 1, Duration: MaxDuration}, func(int) func() error {
@@ -132,7 +132,7 @@ func TestRunEndsWithItsContext(t *testing.T) {
 	})
 }
 
-// TestCutOff does not count what fails because the run was ended.
+// TestCutOff checks that failures caused by cancelling the run are not counted.
 func TestCutOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestReadOfAFileThatWasClosed is the moment between finding a segment and
-// reading in it, in which another goroutine removes it.
+// TestReadOfAFileThatWasClosed covers a segment that another goroutine removes
+// between a reader's lookup and its read.
 func TestReadOfAFileThatWasClosed(t *testing.T) {
 	t.Parallel()
 	l, err := Open(t.TempDir(), ID{}, Options{})

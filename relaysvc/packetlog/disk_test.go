@@ -12,26 +12,26 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/packetlog"
 )
 
-// disk is what would be on the disk after a power cut: the files as they were
-// synced last, and what was changed since, of which anything may be there.
+// disk models a power cut. It holds each file as last synced, and the later
+// changes, any of which may survive.
 type disk struct {
 	files   map[string]*diskFile // by path
-	deleted map[string]*diskFile // may be back: the folder was not synced since
+	deleted map[string]*diskFile // may reappear, because the folder has not been synced since
 	random  *rand.Rand
-	left    int               // changes until the power goes
-	after   map[string][]byte // what a power cut has left, nil while there is power
+	left    int               // changes until the power cut
+	after   map[string][]byte // the files after the power cut; nil before it
 }
 
 type diskFile struct {
 	synced  []byte
-	durable bool // it was synced once
-	named   bool // so was the folder since
+	durable bool // the file has been synced at least once
+	named   bool // its folder has been synced since
 	changes []packetlog.Change
 }
 
 var errPower = errors.New("the power is gone")
 
-// newDisk begins with the files of a folder as they are.
+// newDisk starts from a folder's current files.
 func newDisk(t *testing.T, dir string, left int, random *rand.Rand) *disk {
 	t.Helper()
 	d := &disk{files: map[string]*diskFile{}, deleted: map[string]*diskFile{}, random: random, left: left}
@@ -44,14 +44,14 @@ func newDisk(t *testing.T, dir string, left int, random *rand.Rand) *disk {
 	return d
 }
 
-// before takes part in the change that the log is about to make.
+// before is the log's Before hook. It records a change or cuts the power.
 func (d *disk) before(c packetlog.Change) error {
 	if d.after != nil {
 		return errPower
 	}
 	d.settle()
 	if d.left--; d.left < 0 {
-		if c.Kind != packetlog.Sync { // under way
+		if c.Kind != packetlog.Sync { // the interrupted change may partly survive
 			d.note(c)
 		}
 		d.after = d.cut()
@@ -61,8 +61,8 @@ func (d *disk) before(c packetlog.Change) error {
 	return nil
 }
 
-// settle notes what followed the last change: the log syncs the folder after
-// the first sync of a file, and after it has deleted one.
+// settle records the folder syncs implied by the last change. The log syncs the
+// folder after a file's first sync and after a deletion.
 func (d *disk) settle() {
 	clear(d.deleted)
 	for _, f := range d.files {
@@ -107,12 +107,11 @@ func (d *disk) cut() map[string][]byte {
 	return left
 }
 
-// sector is what a disk writes as a whole.
+// sector is the size of an atomic disk write.
 const sector = 512
 
-// survives returns the file with nothing, some or all of what was changed since
-// it was synced, each sector on its own. The length may be there without the
-// bytes.
+// survives returns the file with a random subset of its unsynced changes,
+// chosen per sector. A new length may survive without its data.
 func (f *diskFile) survives(random *rand.Rand) []byte {
 	content := slices.Clone(f.synced)
 	odds := []int{0, 5, 50, 95, 100}[random.IntN(5)]
@@ -147,7 +146,7 @@ func apply(content []byte, c packetlog.Change) []byte {
 	return content
 }
 
-// lay writes files as they were left into another folder.
+// lay writes the surviving files into a new folder.
 func lay(t *testing.T, dir string, left map[string][]byte) {
 	t.Helper()
 	must(t, os.Mkdir(dir, 0o700))

@@ -11,9 +11,9 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/packetlog"
 )
 
-// FuzzRecover gives the only segment any content after its header and compares
-// what is recovered with another reading of the format. With mend, the
-// checksums are made right first where there is something to sum.
+// FuzzRecover puts arbitrary content after the only segment's header, and
+// compares recovery with an independent parser. If mend is set, it first fixes
+// the checksums where it can.
 func FuzzRecover(f *testing.F) {
 	dir := f.TempDir()
 	l := begin(f, dir, 0, packetlog.Options{})
@@ -41,7 +41,8 @@ func FuzzRecover(f *testing.F) {
 		binary.BigEndian.PutUint32(claims[20:], lengths[1])
 		f.Add(claims, true)
 	}
-	// Frames that leave some of the bodies, that are cut short, that say more.
+	// Frames that cover too little of the bodies, are truncated, or claim too
+	// much.
 	for _, c := range []struct {
 		size, said, frames uint32
 	}{{3, 0, frame}, {10, 0, frame - 1}, {10, 9, frame}, {10, 0, frame + 3}, {11, 0, frame}} {
@@ -97,8 +98,7 @@ func FuzzRecover(f *testing.F) {
 	})
 }
 
-// mended returns the content with right checksums of the groups at its
-// beginning, as far as their lengths make sense.
+// mended fixes the checksums of the leading groups whose lengths are plausible.
 func mended(content []byte) []byte {
 	content = slices.Clone(content)
 	for at := 0; ; {
@@ -124,8 +124,8 @@ func mended(content []byte) []byte {
 
 type lengths struct{ bodies, at int }
 
-// groupAt returns the bytes of the group at a place of the content, by the
-// lengths that it claims, nil for less than these.
+// groupAt returns the group at an offset according to its declared lengths, or
+// nil if the content is too short.
 func groupAt(content []byte, at int) ([]byte, lengths) {
 	if len(content)-at < groupHeader {
 		return nil, lengths{}
@@ -142,8 +142,8 @@ func sum(parts ...[]byte) uint32 {
 	return crc32.Checksum(slices.Concat(parts...), crc32.MakeTable(crc32.Castagnoli))
 }
 
-// reading returns what the whole groups at the beginning of the content have,
-// and the length of these.
+// reading returns the packets in the valid leading groups, and those groups'
+// total size.
 func reading(content []byte) (packets []packet, size int64) {
 	for at := 0; ; {
 		g, next := groupAt(content, at)

@@ -13,7 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/packetlog"
 )
 
-// The sizes of the format, said again so that a change of it is noticed.
+// The format's sizes, repeated here so that a format change fails the tests.
 const (
 	segmentHeader = 32
 	groupHeader   = 32
@@ -37,7 +37,7 @@ func open(t testing.TB, dir string, o packetlog.Options) *packetlog.Log {
 	return l
 }
 
-// begin opens the log of a folder and recovers it from a place on.
+// begin opens the log in dir and recovers it from the given offset.
 func begin(t testing.TB, dir string, from int64, o packetlog.Options) *packetlog.Log {
 	t.Helper()
 	l := open(t, dir, o)
@@ -46,7 +46,7 @@ func begin(t testing.TB, dir string, from int64, o packetlog.Options) *packetlog
 	return l
 }
 
-// packet is a body with its place and what the store said of it.
+// packet is a body with its offset in the log and its metadata.
 type packet struct {
 	place      int64
 	said, body string
@@ -56,7 +56,7 @@ func body(name string, size int) string {
 	return strings.Repeat(name+".", size/(len(name)+1)+1)[:size]
 }
 
-// write makes a group of bodies and writes it.
+// write writes the bodies as one group, without accepting it.
 func write(t testing.TB, l *packetlog.Log, b *packetlog.Batch, bodies ...string) []packet {
 	t.Helper()
 	var packets []packet
@@ -69,7 +69,7 @@ func write(t testing.TB, l *packetlog.Log, b *packetlog.Batch, bodies ...string)
 	return packets
 }
 
-// add makes a group of bodies a part of the log.
+// add writes and accepts a group.
 func add(t testing.TB, l *packetlog.Log, bodies ...string) []packet {
 	t.Helper()
 	var b packetlog.Batch
@@ -101,7 +101,7 @@ func fillSegments(t testing.TB, l *packetlog.Log, n int) (packets []packet) {
 	return nil
 }
 
-// fillSegment adds groups until the last segment is long enough.
+// fillSegment adds groups until the last segment is full.
 func fillSegment(t testing.TB, l *packetlog.Log) (packets []packet) {
 	t.Helper()
 	for range 20 {
@@ -114,8 +114,8 @@ func fillSegment(t testing.TB, l *packetlog.Log) (packets []packet) {
 	return nil
 }
 
-// recovered opens the log of a folder anew and returns what it recovers from a
-// place on, and the bytes that it cut off.
+// recovered reopens the log in dir. It returns the packets recovered from the
+// given offset and the number of bytes dropped.
 func recovered(t testing.TB, dir string, from int64) ([]packet, int64) {
 	t.Helper()
 	l, err := packetlog.Open(dir, storeID, packetlog.Options{SegmentSize: smallSegment})
@@ -142,7 +142,7 @@ func recoverAll(t testing.TB, l *packetlog.Log, from int64) (packets []packet, d
 	return packets, dropped
 }
 
-// smallSegment gets a test many segments.
+// smallSegment is a segment size that gives a test many segments.
 const smallSegment = 500
 
 func small() packetlog.Options { return packetlog.Options{SegmentSize: smallSegment} }
@@ -175,7 +175,7 @@ func lastPath(t testing.TB, l *packetlog.Log) string {
 	return paths[len(paths)-1]
 }
 
-// segmentPath is how a segment is named.
+// segmentPath returns the file name of a segment.
 func segmentPath(dir string, id packetlog.ID, start int64) string {
 	return filepath.Join(dir, fmt.Sprintf("packets-%x-%016x.log", id[:4], start))
 }

@@ -63,7 +63,7 @@ func TestReadByPlace(t *testing.T) {
 	}
 }
 
-// TestBatch compares what a group says of itself with the file.
+// TestBatch compares what a Batch reports with the file.
 func TestBatch(t *testing.T) {
 	t.Parallel()
 	l := begin(t, t.TempDir(), 0, small())
@@ -126,7 +126,7 @@ func TestReadWhatIsMissing(t *testing.T) {
 	missing(l.End()-3, 4)
 	missing(1<<62, 1)
 
-	// Nor is it read what a longer group has left that was written over.
+	// The remains of a longer, overwritten group are not readable either.
 	var b packetlog.Batch
 	write(t, l, &b, body("long", 300))
 	write(t, l, &b, "short")
@@ -135,7 +135,7 @@ func TestReadWhatIsMissing(t *testing.T) {
 	missing(l.End()-3, 4)
 }
 
-// TestPlaceIsGivenOnce takes places through all that could give one again.
+// TestPlaceIsGivenOnce checks that no operation makes the log reuse an offset.
 func TestPlaceIsGivenOnce(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -211,8 +211,8 @@ func TestSync(t *testing.T) {
 	}
 }
 
-// TestSyncDuringWrite syncs the groups before while another is being written:
-// that is not on the disk afterwards, and the next sync has to put it there.
+// TestSyncDuringWrite syncs while a group is being written. That sync does not
+// cover the new group, so the next one must.
 func TestSyncDuringWrite(t *testing.T) {
 	t.Parallel()
 	var l *packetlog.Log
@@ -262,14 +262,14 @@ func TestSyncFails(t *testing.T) {
 	if l.Synced() != synced {
 		t.Errorf("synced %d after a failure, want %d", l.Synced(), synced)
 	}
-	broken = nil // the disk forgets what it has lost
+	broken = nil // the disk stops reporting the error
 	if err := l.Sync(l.End()); !errors.Is(err, fault.StorageFailed) || l.Synced() != synced {
 		t.Errorf("the sync after one that failed: %v, synced %d", err, l.Synced())
 	}
 }
 
-// TestWriteFails has every kind of change fail while the log grows: the error
-// is returned, and when the disk works again so does the log.
+// TestWriteFails fails each kind of change while the log grows. The log returns
+// the error, and works again once the disk does.
 func TestWriteFails(t *testing.T) {
 	t.Parallel()
 	for _, want := range []error{syscall.EIO, syscall.ENOSPC, syscall.EDQUOT} {
@@ -333,7 +333,7 @@ func TestReadersBesideTheWriter(t *testing.T) {
 	l := begin(t, t.TempDir(), 0, packetlog.Options{SegmentSize: 4 << 10})
 	const n = 150
 	var known [n]packet
-	var synced, removed atomic.Int64 // of known; the place before which all may be gone
+	var synced, removed atomic.Int64 // synced is an index into known; data before offset removed may be gone
 	ends := make(chan [2]int64, n)
 	var tasks sync.WaitGroup
 	check := func(err error) {
@@ -383,8 +383,8 @@ func TestReadersBesideTheWriter(t *testing.T) {
 	tasks.Wait()
 }
 
-// TestFolder opens logs in folders with names that mean something elsewhere,
-// two in one, and none in one that is not there.
+// TestFolder opens two logs in one folder whose name has glob characters, and
+// fails to open one in a missing folder.
 func TestFolder(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), `a[b]*?\c`)

@@ -12,23 +12,23 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/packetlog"
 )
 
-// life is a log in use between two power cuts, and what is known of it.
+// life is a log and its model between two power cuts.
 type life struct {
 	t      *testing.T
 	random *rand.Rand
 	disk   *disk
 	log    *packetlog.Log
 	groups [][]packet // accepted, in order
-	ends   []int64    // of them
-	flying []packet   // the group that may be there: not accepted, or not yet withdrawn
-	synced int        // groups that Sync has returned for
-	floor  int        // those that the store has durably noted as synced
-	n      int        // of bodies, to tell them apart
+	ends   []int64    // end offset of each group
+	flying []packet   // a group that may survive: not yet accepted or withdrawn
+	synced int        // number of groups that Sync has confirmed
+	floor  int        // number of groups that the store has durably recorded as synced
+	n      int        // counter that makes bodies distinct
 }
 
-// TestPowerCut cuts the power in the middle of any change of any file, again
-// and again, and recovers each time what Sync has returned for, and nothing
-// that was not written or that was withdrawn.
+// TestPowerCut repeatedly cuts the power during a random file change. Recovery
+// must return everything that Sync confirmed, and nothing unwritten or
+// withdrawn.
 func TestPowerCut(t *testing.T) {
 	t.Parallel()
 	seeds := testsize.Pick[uint64](10, 40)
@@ -49,12 +49,12 @@ func TestPowerCut(t *testing.T) {
 	}
 }
 
-// live uses the log until the power goes.
+// live uses the log until the power cut.
 func (y *life) live(dir string) {
 	y.disk = newDisk(y.t, dir, y.random.IntN(60), y.random)
 	syncing := false
 	l, err := packetlog.Open(dir, storeID, packetlog.Options{SegmentSize: 3000, Before: func(c packetlog.Change) error {
-		// The goroutine that syncs is not the one that appends.
+		// Simulate a sync from another goroutine during an append.
 		if c.Kind == packetlog.Write && !syncing && y.log != nil && y.random.IntN(3) == 0 {
 			syncing = true
 			y.sync()
@@ -86,7 +86,7 @@ func (y *life) live(dir string) {
 	}
 }
 
-// from returns a place that the store may have noted as synced.
+// from returns an offset that the store may have recorded as synced.
 func (y *life) from() int64 {
 	n := y.floor + y.random.IntN(y.synced-y.floor+1)
 	if n == 0 {
@@ -140,8 +140,8 @@ func (y *life) group(accept bool) {
 	y.flying = nil
 }
 
-// erase erases a body that the store does not need replayed, and removes
-// segments of such.
+// erase erases a body that needs no replay, and removes some segments that need
+// none.
 func (y *life) erase() {
 	if y.floor == 0 {
 		return
@@ -165,7 +165,7 @@ func (y *life) recover(dir string) {
 	for _, path := range entries {
 		left[path] = readFile(y.t, path)
 	}
-	// In a folder of its own, so that the next life has to recover too.
+	// Recover a copy, so that the next life has to recover too.
 	looking := filepath.Join(y.t.TempDir(), "looking")
 	lay(y.t, looking, left)
 	l, err := packetlog.Open(looking, storeID, packetlog.Options{SegmentSize: 3000})
@@ -201,7 +201,7 @@ func (y *life) recover(dir string) {
 	if n > first {
 		end = y.ends[n-1]
 	}
-	// Perhaps it goes on in a segment that has no group yet.
+	// The log may continue in a segment that has no group yet.
 	if l.End() != end && l.End() != end+segmentHeader {
 		y.t.Errorf("the log ends at %d, after %d groups of %v from %d", l.End(), n, y.ends, from)
 	}

@@ -27,14 +27,14 @@ func TestRecoverNothing(t *testing.T) {
 	}
 }
 
-// TestRecoverFrom recovers from every end of a group, which are also the starts
-// and ends of segments.
+// TestRecoverFrom recovers from the end of every group, which includes every
+// segment boundary.
 func TestRecoverFrom(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	l := begin(t, dir, 0, small())
 	var packets []packet
-	from := map[int64]int{0: 0} // how many packets are before
+	from := map[int64]int{0: 0} // number of packets before each offset
 	for i := range 14 {
 		packets = append(packets, add(t, l, body(fmt.Sprint("a", i), 40), "", body(fmt.Sprint("b", i), 33*i))...)
 		from[l.End()] = len(packets)
@@ -58,8 +58,8 @@ func TestRecoverFrom(t *testing.T) {
 	}
 }
 
-// TestRecoverBeyondTheEnd opens a log that is shorter than the store believes:
-// what is appended comes after all places that the store may know.
+// TestRecoverBeyondTheEnd opens a log that is shorter than the store believes.
+// New data must go after every offset that the store may know.
 func TestRecoverBeyondTheEnd(t *testing.T) {
 	t.Parallel()
 	for _, beyond := range []int64{1, 100, 10 * smallSegment} {
@@ -84,8 +84,9 @@ func TestRecoverBeyondTheEnd(t *testing.T) {
 	}
 }
 
-// TestRecoverRefusesAGap opens a log that has segments after the place that the
-// store is sure of, but not what comes before them. Nothing is cut off.
+// TestRecoverRefusesAGap opens a log in which data is missing between the
+// store's synced offset and later segments. Recovery fails and truncates
+// nothing.
 func TestRecoverRefusesAGap(t *testing.T) {
 	t.Parallel()
 	for name, harm := range map[string]func(path string) error{
@@ -131,14 +132,14 @@ func TestRecoverStopsWhenTold(t *testing.T) {
 	}
 }
 
-// torn is a log of two segments, of whose last group the file is to be damaged,
-// or of more, in which that group is in the middle.
+// torn is a log with one group to damage: either the last group of two
+// segments, or one in the middle of a longer log.
 type torn struct {
 	dir            string
 	files          map[string][]byte
-	before         []packet // the damage
+	before         []packet // packets before the damaged group
 	path           string
-	at, end, total int64 // of the group in its file; all that may be dropped
+	at, end, total int64 // the group's range in its file, and the bytes that may be dropped
 }
 
 func newTorn(t *testing.T, middle bool) torn {
@@ -165,7 +166,7 @@ func newTorn(t *testing.T, middle bool) torn {
 	return x
 }
 
-// damaged recovers after the group's file was given another content.
+// damaged replaces the content of the group's file and checks the recovery.
 func (x torn) damaged(t *testing.T, what string, content []byte, dropped int64) {
 	t.Helper()
 	for path, old := range x.files {
@@ -215,7 +216,7 @@ func TestRecoverFlipped(t *testing.T) {
 	}
 }
 
-// TestRecoverZeros has the file longer than what was written of it.
+// TestRecoverZeros recovers a file that was extended but not fully written.
 func TestRecoverZeros(t *testing.T) {
 	t.Parallel()
 	x := newTorn(t, false)
@@ -227,7 +228,7 @@ func TestRecoverZeros(t *testing.T) {
 	x.damaged(t, "zeros after", slices.Concat(content[:x.at], make([]byte, 3*smallSegment)), 3*smallSegment)
 }
 
-// TestRecoverMoved has a group that is whole, but another place's.
+// TestRecoverMoved recovers a log with valid groups at the wrong offset.
 func TestRecoverMoved(t *testing.T) {
 	t.Parallel()
 	x := newTorn(t, false)
@@ -236,8 +237,8 @@ func TestRecoverMoved(t *testing.T) {
 	x.damaged(t, "moved", slices.Concat(content[:x.at], groups), int64(len(groups)))
 }
 
-// TestRecoverClaims has headers that claim more than there is: they take no
-// memory for it.
+// TestRecoverClaims checks that oversized lengths in a header cause no large
+// allocation.
 func TestRecoverClaims(t *testing.T) {
 	x := newTorn(t, false)
 	for _, claims := range [][2]uint32{{1 << 31, 0}, {0, 1 << 31}, {1<<32 - 1, 1<<32 - 1}, {1<<32 - 1, 40}, {uint32(x.total), 0}} {
@@ -251,8 +252,8 @@ func TestRecoverClaims(t *testing.T) {
 	}
 }
 
-// TestRecoverFails has each step of cutting fail where segments follow the torn
-// group: the next attempt does what is left.
+// TestRecoverFails fails each step of truncating a log whose torn group has
+// later segments. The next recovery must finish the job.
 func TestRecoverFails(t *testing.T) {
 	t.Parallel()
 	x := newTorn(t, true)
@@ -280,8 +281,8 @@ func TestRecoverFails(t *testing.T) {
 	same(t, "after failures", got, x.before)
 }
 
-// TestRecoverSyncs makes sure that what is found has reached the disk: a
-// process that was killed may have left it in the system's memory.
+// TestRecoverSyncs checks that recovered data is synced. A killed process may
+// have left it only in the page cache.
 func TestRecoverSyncs(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -310,7 +311,7 @@ func TestRecoverSyncs(t *testing.T) {
 
 func TestWithdraw(t *testing.T) {
 	t.Parallel()
-	for _, made := range []bool{false, true} { // in a segment, in one that is made for it
+	for _, made := range []bool{false, true} { // in an existing segment, and in a new one
 		dir := t.TempDir()
 		l := begin(t, dir, 0, small())
 		packets := fill(t, l, "p", 1)
@@ -343,7 +344,8 @@ func TestWithdraw(t *testing.T) {
 	}
 }
 
-// TestWithdrawReachesTheDisk: a power cut does not bring the group back.
+// TestWithdrawReachesTheDisk checks that a power cut cannot bring back a
+// withdrawn group.
 func TestWithdrawReachesTheDisk(t *testing.T) {
 	t.Parallel()
 	var kinds []packetlog.Kind

@@ -15,8 +15,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/packetlog"
 )
 
-// TestSegmentBeingMade has the power go while a segment is made: what its file
-// holds of the header is no obstacle, and the segment is made again.
+// TestSegmentBeingMade simulates a power cut during a segment's creation. The
+// partial header is harmless, and the segment is created again.
 func TestSegmentBeingMade(t *testing.T) {
 	t.Parallel()
 	for _, first := range []bool{true, false} {
@@ -48,7 +48,7 @@ func TestSegmentBeingMade(t *testing.T) {
 			}
 		}
 	}
-	// One that was made, but has no group yet.
+	// A segment with a complete header but no group yet.
 	dir := t.TempDir()
 	writeFile(t, segmentPath(dir, storeID, 7000), headerOf(storeID, 7000))
 	l := begin(t, dir, 7000, small())
@@ -60,13 +60,14 @@ func TestSegmentBeingMade(t *testing.T) {
 	same(t, "made", got, packets)
 }
 
-// TestForeignSegments has files at the place of a segment that are none of it.
+// TestForeignSegments checks that Open rejects, and does not change, a file
+// that is named like a segment but is not one.
 func TestForeignSegments(t *testing.T) {
 	t.Parallel()
-	other := storeID // in the 4 bytes that are in the name
+	other := storeID // identical in the 4 bytes that the name contains
 	other[15]++
 	for name, c := range map[string]struct {
-		start   int64 // by the name
+		start   int64 // the offset in the file name
 		content []byte
 	}{
 		"another log":     {0, headerOf(other, 0)},
@@ -86,7 +87,7 @@ func TestForeignSegments(t *testing.T) {
 			t.Errorf("%s: the file was changed to %q", name, got)
 		}
 	}
-	// Another log's, by its name, is left alone.
+	// A file named for another log is left alone.
 	dir := t.TempDir()
 	writeFile(t, segmentPath(dir, packetlog.ID{9}, 0), headerOf(packetlog.ID{9}, 0))
 	writeFile(t, segmentPath(dir, storeID, 0)+".old", headerOf(storeID, 0))
@@ -154,13 +155,13 @@ func TestErase(t *testing.T) {
 			t.Errorf("packet %d: %.30q, %v", i, got, err)
 		}
 	}
-	// A part of which the log has only the beginning.
+	// A range that extends past the end of the log.
 	last := packets[len(packets)-1]
 	must(t, l.Erase([]packetlog.Range{{Place: last.place, Size: 1 << 20}}))
 	if got := readFile(t, lastPath(t, l)); len(got) != len(want[lastPath(t, l)]) {
 		t.Errorf("the file has %d bytes, had %d", len(got), len(want[lastPath(t, l)]))
 	}
-	// The log goes on behind it.
+	// The log continues after the erased range.
 	more := add(t, l, "more")
 	got, dropped := recovered(t, dir, end)
 	same(t, "after erasing", got, more)
@@ -169,8 +170,7 @@ func TestErase(t *testing.T) {
 	}
 }
 
-// TestEraseFails also makes sure that what is erased is synced, in every
-// segment once.
+// TestEraseFails also checks that Erase syncs each affected segment once.
 func TestEraseFails(t *testing.T) {
 	t.Parallel()
 	var broken packetlog.Kind
@@ -209,7 +209,7 @@ func TestEraseFails(t *testing.T) {
 			t.Errorf("%s: synced %d times, want once", path, synced[path])
 		}
 	}
-	// Erasing is not what Sync answers for.
+	// A failed Erase does not affect Sync.
 	if must(t, l.Sync(l.End())); l.Synced() != l.End() {
 		t.Errorf("synced %d, want %d", l.Synced(), l.End())
 	}
@@ -223,7 +223,7 @@ func TestRemove(t *testing.T) {
 	must(t, l.Sync(l.End()))
 	segments := l.Segments()
 	gone := segments[1]
-	must(t, l.Remove(gone.Start+1)) // no start of a segment
+	must(t, l.Remove(gone.Start+1)) // not the start of a segment
 	must(t, l.Remove(l.End()))
 	readable(t, l, packets)
 
@@ -256,8 +256,8 @@ func TestRemove(t *testing.T) {
 	same(t, "after the removed segment", got, packets[slices.IndexFunc(packets, func(p packet) bool { return p.place >= gone.End }):])
 }
 
-// TestRemoveDuringRead removes segments that are being read: a reader is told
-// that they are missing, or still reads what they had.
+// TestRemoveDuringRead removes segments during reads. A reader gets either the
+// original bytes or an error that they are missing.
 func TestRemoveDuringRead(t *testing.T) {
 	t.Parallel()
 	l := begin(t, t.TempDir(), 0, packetlog.Options{SegmentSize: 1})
@@ -311,20 +311,20 @@ func TestRemoveFails(t *testing.T) {
 	}
 	readable(t, l, packets)
 	broken = false
-	must(t, os.Remove(l.Paths()[0])) // what is gone already needs no removing
+	must(t, os.Remove(l.Paths()[0])) // Remove tolerates a missing file
 	must(t, l.Remove(0))
 	if l.Segments()[0].Start == 0 {
 		t.Error("the segment is still there")
 	}
 }
 
-// TestEmpty empties the last segment: what it had is gone from the file, and
-// what comes later is at new places, in another one.
+// TestEmpty empties the last segment. Its data leaves the file, and later data
+// goes to new offsets in a new segment.
 func TestEmpty(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	l := begin(t, dir, 0, small())
-	must(t, l.Empty()) // there is none
+	must(t, l.Empty()) // no segment yet
 	packets := fill(t, l, "gone", 3)
 	must(t, l.Sync(l.End()))
 	end, path := l.End(), lastPath(t, l)
@@ -336,7 +336,7 @@ func TestEmpty(t *testing.T) {
 		t.Errorf("reading what is gone: %v", err)
 	}
 	must(t, l.Empty()) // again
-	for range 2 {      // with a start in between, and without
+	for range 2 {      // with and without a restart in between
 		more := fill(t, l, "more", 2)
 		if more[0].place <= end || lastPath(t, l) == path {
 			t.Errorf("the next is at %d, after %d, in %s", more[0].place, end, lastPath(t, l))

@@ -52,7 +52,7 @@ type running struct {
 	*relayadmin.Client
 	operator relaysvc.Operator
 	url, dir string
-	ended    chan error   // of the relay
+	ended    chan error   // receives the result of Serve
 	shut     func() error // closes its store
 }
 
@@ -70,7 +70,7 @@ func start(t *testing.T) running {
 	r := running{operator: server.Operator(), url: url, dir: dir, shut: sync.OnceValue(server.Close), ended: make(chan error, 1)}
 	serving, stop := context.WithCancel(ctx)
 	go func() {
-		defer close(r.ended) // for the cleanup, when a test has waited for it
+		defer close(r.ended) // lets the cleanup proceed if the test has taken the result
 		r.ended <- server.Serve(serving, ln)
 	}()
 
@@ -193,7 +193,7 @@ func TestBackupVerifyAndCollect(t *testing.T) {
 	must(t, r.Collect(ctx))
 }
 
-// TestDrainEndsTheRelay while the admin socket still answers.
+// TestDrainEndsTheRelay also checks that the admin socket still responds.
 func TestDrainEndsTheRelay(t *testing.T) {
 	r := start(t)
 	must(t, r.Drain(ctx, nil, nil))
@@ -205,7 +205,7 @@ func TestDrainEndsTheRelay(t *testing.T) {
 	}
 }
 
-// TestStatusOfAStoreThatTakesNoDecisions says why.
+// Status gives the reason why a store accepts no writes.
 func TestStatusOfAStoreThatTakesNoDecisions(t *testing.T) {
 	r := start(t)
 	must(t, r.Drain(ctx, nil, nil))
@@ -218,8 +218,8 @@ func TestStatusOfAStoreThatTakesNoDecisions(t *testing.T) {
 	}
 }
 
-// TestEveryChangeIsRecorded: two lines each, also for one that is refused, and
-// none for a look.
+// TestEveryChangeIsRecorded checks that each change, even a rejected one,
+// writes two audit lines, and that a read writes none.
 func TestEveryChangeIsRecorded(t *testing.T) {
 	r := start(t)
 	id := r.register(t)
@@ -286,7 +286,7 @@ func TestTheSocketIsItsOwnersAlone(t *testing.T) {
 	wants(t, relayadmin.CheckPath(strings.Repeat("x", 104)), fault.InvalidArgument)
 }
 
-// audited returns the lines of an audit log, each as it is but for the process.
+// audited returns the lines of an audit log without their process fields.
 func audited(t *testing.T, path string) (got []string) {
 	t.Helper()
 	text, err := os.ReadFile(path)
@@ -314,7 +314,7 @@ func wantLines(t *testing.T, got []string, want ...string) {
 	}
 }
 
-// TestWhatWasAskedForIsOnRecord, where the action and the target do not say it.
+// The audit log records request parameters beyond the action and the target.
 func TestWhatWasAskedForIsOnRecord(t *testing.T) {
 	r := start(t)
 	id := r.register(t)
@@ -332,7 +332,8 @@ func TestWhatWasAskedForIsOnRecord(t *testing.T) {
 		at+` 3 drain  {"deadline":null,"spread":1} done`)
 }
 
-// TestTheAuditLogGoesOn where a process was killed in the middle of a line.
+// The audit log stays usable after a process was killed in the middle of a
+// line.
 func TestTheAuditLogGoesOn(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "audit.log")
 	must(t, os.WriteFile(path, []byte(`{"at":1,"act`), 0o600))
@@ -350,20 +351,20 @@ func TestTheAuditLogGoesOn(t *testing.T) {
 	wants(t, err, fault.StorageFailed)
 }
 
-// TestWhatCannotBeRecordedIsNotDone.
+// An action does not run if its audit line cannot be written.
 func TestWhatCannotBeRecordedIsNotDone(t *testing.T) {
 	log, err := relayadmin.OpenAuditLog(filepath.Join(t.TempDir(), "audit.log"))
 	must(t, err)
 	must(t, log.Close())
 	wants(t, log.Record(5, "purge", "id", func() error { t.Error("it was done"); return nil }), fault.StorageFailed)
 
-	// What could not be recorded afterwards is told.
+	// A failure to record the result is reported.
 	log, err = relayadmin.OpenAuditLog(filepath.Join(t.TempDir(), "audit.log"))
 	must(t, err)
 	wants(t, log.Record(5, "purge", "id", log.Close), fault.StorageFailed)
 }
 
-// TestOddRequests: what no command sends is refused with a code.
+// TestOddRequests checks that requests that no command sends get an error code.
 func TestOddRequests(t *testing.T) {
 	r := start(t)
 	id := r.register(t)

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// TestDrainBounds: what the client sends is what the relay does.
+// TestDrainBounds checks that the deadline and spread survive encoding.
 func TestDrainBounds(t *testing.T) {
 	deadline, spread := 90*time.Second, 1500*time.Millisecond
 	both := drainRequest{inSeconds(&deadline), inSeconds(&spread)}.bounds()

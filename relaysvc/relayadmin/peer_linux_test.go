@@ -15,9 +15,9 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relayadmin"
 )
 
-// TestOnlyItsOwnerAndRootMaySpeak opens a socket to everybody and asks as
-// another user, which is nothing but a thread that gives its rights away: only
-// root can.
+// TestOnlyItsOwnerAndRootMaySpeak makes the socket accessible to all and
+// connects as another user. It changes one thread's user ID, which requires
+// root.
 func TestOnlyItsOwnerAndRootMaySpeak(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can be another user")
@@ -30,7 +30,7 @@ func TestOnlyItsOwnerAndRootMaySpeak(t *testing.T) {
 	must(t, err)
 	must(t, os.Chmod(dir, 0o755))
 	must(t, os.Chmod(path, 0o666))
-	log, err := os.Create(filepath.Join(t.TempDir(), "log")) // which is read while others write
+	log, err := os.Create(filepath.Join(t.TempDir(), "log")) // a file is safe to read during concurrent writes
 	must(t, err)
 	defer log.Close()
 	logged := func() string {
@@ -61,7 +61,7 @@ func TestOnlyItsOwnerAndRootMaySpeak(t *testing.T) {
 	if got := logged(); !strings.Contains(got, "refused") || !strings.Contains(got, "uid=4711") {
 		t.Errorf("the log has %q", got)
 	}
-	must(t, as(0)) // and the socket serves on
+	must(t, as(0)) // the socket still serves
 	if got := strings.Count(logged(), "\n"); got != 1 {
 		t.Errorf("the log has %d lines", got)
 	}
@@ -72,7 +72,7 @@ func dialAs(path string, uid int) (c net.Conn, err error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		runtime.LockOSThread() // for good: the thread ends with the goroutine
+		runtime.LockOSThread() // never unlocked, so the thread exits with the goroutine
 		if _, _, errno := syscall.RawSyscall(syscall.SYS_SETRESUID, uintptr(uid), uintptr(uid), uintptr(uid)); errno != 0 {
 			err = errno
 			return

@@ -21,8 +21,8 @@ import (
 
 var update = flag.Bool("update", false, "write the reference in docs/relay anew")
 
-// sample has, for each key, a value that is not its default: as TOML and as the
-// text of a variable or an option.
+// sample has a non-default value for each key, both as TOML and as the text of
+// a variable or flag.
 var sample = map[string][2]string{
 	"public_url":                  {`"https://relay.example"`, "https://relay.example"},
 	"listen":                      {`"[::1]:9"`, "[::1]:9"},
@@ -67,7 +67,7 @@ var sample = map[string][2]string{
 	"timeouts.sweep":              {`"7s"`, "7s"},
 }
 
-// source is a configuration of a file, an environment and options.
+// source is a configuration given as a file, environment variables and flags.
 type source struct {
 	file  string // its text, "" for none
 	env   map[string]string
@@ -200,7 +200,8 @@ func TestPrecedence(t *testing.T) {
 	}
 }
 
-// TestDefaultsFollowWhatTheyRestOn sets a bound from which another is derived.
+// TestDefaultsFollowWhatTheyRestOn checks that a derived default follows the
+// limit it is derived from.
 func TestDefaultsFollowWhatTheyRestOn(t *testing.T) {
 	l := source{file: "public_url = 'https://relay.example'\nlimits.queue_entries = 100\n"}.must(t)
 	if l.Limits.SenderEntries != 50 {
@@ -215,8 +216,8 @@ func TestDefaultsFollowWhatTheyRestOn(t *testing.T) {
 	}
 }
 
-// TestProblems has one problem of each kind, with its place. All of them are
-// listed.
+// TestProblems checks that problems of every kind are all listed, each with its
+// location.
 func TestProblems(t *testing.T) {
 	s := source{
 		file: `# a relay
@@ -282,7 +283,7 @@ all = 1
 	}
 }
 
-// TestChecks has what no single value gets wrong by itself, or by its form.
+// TestChecks covers values that parse but are invalid, alone or in combination.
 func TestChecks(t *testing.T) {
 	for name, c := range map[string]struct{ file, want string }{
 		"good":                {"", ""},
@@ -341,7 +342,8 @@ func TestFileThatIsNotThere(t *testing.T) {
 	}
 }
 
-// TestPipe names a pipe as the file: it has no end, and nobody may write to it.
+// TestPipe checks that a FIFO is rejected as the file, because reading it could
+// block forever.
 func TestPipe(t *testing.T) {
 	pipe := filepath.Join(t.TempDir(), "relay.toml")
 	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
@@ -353,7 +355,7 @@ func TestPipe(t *testing.T) {
 	}
 }
 
-// TestMappedProxies names proxies by IPv4-mapped addresses, which are those of
+// TestMappedProxies checks that IPv4-mapped proxy addresses are treated as
 // IPv4.
 func TestMappedProxies(t *testing.T) {
 	l := source{file: "public_url = 'https://relay.example'\ntrusted_proxies = ['::ffff:10.0.0.1', '::ffff:10.9.9.9/104', '::ffff:0:0/90']"}.must(t)

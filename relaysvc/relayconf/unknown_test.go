@@ -7,7 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relayconf"
 )
 
-// TestStrays finds the variables that no setting has, and offers what is near.
+// TestStrays checks that unknown variables are reported with a suggestion.
 func TestStrays(t *testing.T) {
 	const no = ": unknown variable"
 	for _, c := range []struct {

@@ -89,9 +89,8 @@ func flip(t *testing.T, path, text string) {
 	must(t, os.WriteFile(path, data, 0o600))
 }
 
-// TestRestoreGoesOnInANewGeneration: what is queued after a restore is above
-// every stream ID that was given before it, also above those given after the
-// backup.
+// TestRestoreGoesOnInANewGeneration checks that stream IDs after a restore
+// exceed all earlier ones, including those issued after the backup.
 func TestRestoreGoesOnInANewGeneration(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)
@@ -130,7 +129,7 @@ func TestRestoreGoesOnInANewGeneration(t *testing.T) {
 	}
 }
 
-// TestRestoreRefusesWhatIsNoWholeBackup, and leaves no store behind.
+// Restoring anything but an intact backup fails and leaves no store behind.
 func TestRestoreRefusesWhatIsNoWholeBackup(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)
@@ -168,7 +167,7 @@ func verifyError(path string) error {
 	return err
 }
 
-// TestABackupSaysItselfWhatItIs: whole, or the copy of a damaged store.
+// A backup records whether it was taken from an intact or a damaged store.
 func TestABackupSaysItselfWhatItIs(t *testing.T) {
 	t.Parallel()
 	dir, path, copied := backedUp(t)
@@ -207,7 +206,7 @@ func alter(t *testing.T, path, query string) {
 	must(t, db.Close())
 }
 
-// TestVerifyFindsEachKindOfDamage that SQL can do.
+// TestVerifyFindsEachKindOfDamage covers the damage that SQL statements can do.
 func TestVerifyFindsEachKindOfDamage(t *testing.T) {
 	t.Parallel()
 	for query, want := range map[string]string{
@@ -232,7 +231,7 @@ func TestVerifyFindsEachKindOfDamage(t *testing.T) {
 	}
 }
 
-// TestAReportIsBounded, and counts what there is.
+// A report gives the store's counts and lists at most 100 problems.
 func TestAReportIsBounded(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(dataDir(t), "relay.db")
@@ -260,8 +259,7 @@ INSERT INTO quarantine (identity, generation, seq, at, reason, body) VALUES (1, 
 	}
 }
 
-// wantFiles compares the names in a folder, with that of each packet log cut
-// short.
+// wantFiles compares the names in a folder, with packet log names shortened.
 func wantFiles(t *testing.T, dir string, want ...string) {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
@@ -279,8 +277,7 @@ func wantFiles(t *testing.T, dir string, want ...string) {
 	}
 }
 
-// backedUp is a folder with a store, closed, of one packet and its backup
-// copy.db.
+// backedUp creates a closed store with one packet, and its backup copy.db.
 func backedUp(t *testing.T) (dir, path, copied string) {
 	t.Helper()
 	dir = dataDir(t)
@@ -294,8 +291,8 @@ func backedUp(t *testing.T) (dir, path, copied string) {
 	return dir, path, copied
 }
 
-// TestRestoreIsAboveAStoreThatIsLost: the same backup restored twice where
-// nothing is known of the store between gives no stream ID twice.
+// TestRestoreIsAboveAStoreThatIsLost restores one backup twice, with no
+// knowledge of the first restored store. No stream ID may be issued twice.
 func TestRestoreIsAboveAStoreThatIsLost(t *testing.T) {
 	t.Parallel()
 	dir, _, copied := backedUp(t)
@@ -306,8 +303,8 @@ func TestRestoreIsAboveAStoreThatIsLost(t *testing.T) {
 			t.Fatalf("%s: generation %d", name, r.Generation)
 		}
 	}
-	// With a clock that is behind, it is above what is there all the same, and
-	// above the backup.
+	// Even with a clock that is behind, the generation exceeds those of the
+	// existing store and the backup.
 	two := filepath.Join(dir, "two", "relay.db")
 	r, err := relaydb.Restore(ctx, copied, two, true, 5)
 	must(t, err)
@@ -332,7 +329,7 @@ func TestRestoreIsAboveAStoreThatIsLost(t *testing.T) {
 	}
 }
 
-// TestRestoreReplacesAStoreThatCannotBeRead, and keeps it with all its files.
+// A restore replaces an unreadable store and keeps all of its files.
 func TestRestoreReplacesAStoreThatCannotBeRead(t *testing.T) {
 	t.Parallel()
 	dir, path, copied := backedUp(t)
@@ -363,7 +360,8 @@ func TestRestoreReplacesAStoreThatCannotBeRead(t *testing.T) {
 	}
 }
 
-// TestRestoreKeepsWhatStandsInTheLog of a store that was killed.
+// The store that a restore replaces keeps the write-ahead log of a killed
+// relay.
 func TestRestoreKeepsWhatStandsInTheLog(t *testing.T) {
 	t.Parallel()
 	dir, path, copied := backedUp(t)
@@ -385,8 +383,8 @@ func TestRestoreKeepsWhatStandsInTheLog(t *testing.T) {
 	}
 }
 
-// TestWhatACutRestoreLeftIsNotPlayedIn: a log that stands beside a store which
-// was being made belongs to no other.
+// The write-ahead log left by an interrupted restore must not be applied to the
+// next restored store.
 func TestWhatACutRestoreLeftIsNotPlayedIn(t *testing.T) {
 	t.Parallel()
 	dir, path, copied := backedUp(t)
@@ -420,7 +418,7 @@ func TestWhatACutRestoreLeftIsNotPlayedIn(t *testing.T) {
 	wantFiles(t, dir, "again.db", "copy.db", "other", "packets.log", "relay.db", "relay.db.lock")
 }
 
-// TestBackupsOfOneNameAtOnce: one of them is made.
+// Exactly one of several concurrent backups to the same name succeeds.
 func TestBackupsOfOneNameAtOnce(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)
@@ -448,7 +446,7 @@ func TestBackupsOfOneNameAtOnce(t *testing.T) {
 	wantFiles(t, dir, "copy.db", "relay.db", "relay.db.lock")
 }
 
-// TestVerifyLeavesABackupAlone: its bytes and its folder stay as they are.
+// Verifying a backup changes neither its bytes nor its folder.
 func TestVerifyLeavesABackupAlone(t *testing.T) {
 	t.Parallel()
 	dir, path, copied := backedUp(t)
@@ -469,8 +467,8 @@ func TestVerifyLeavesABackupAlone(t *testing.T) {
 	must(t, d.Close())
 }
 
-// TestAStoreBehindALinkIsTheSame: it has one lock, and a restore goes where it
-// is.
+// A store opened through a symlink has the same lock, and a restore follows the
+// link.
 func TestAStoreBehindALinkIsTheSame(t *testing.T) {
 	t.Parallel()
 	dir, path, copied := backedUp(t)
@@ -494,14 +492,15 @@ func TestAStoreBehindALinkIsTheSame(t *testing.T) {
 	}
 	wantFiles(t, filepath.Dir(link), "relay.db")
 
-	// The folder behind the link is the owner's alone too.
+	// The link's target folder must be private too.
 	must(t, os.Chmod(dir, 0o755))
 	if _, err := relaydb.Open(ctx, link, now); fault.CodeOf(err) != fault.StorageFailed {
 		t.Errorf("in an open folder: %v", err)
 	}
 }
 
-// TestStoresOfOtherVersionsAndOtherFiles are refused with what they are.
+// The error says whether a file is another version's store or not a store at
+// all.
 func TestStoresOfOtherVersionsAndOtherFiles(t *testing.T) {
 	t.Parallel()
 	_, _, copied := backedUp(t)

@@ -22,13 +22,13 @@ func fill(t *testing.T, d *DB, id int, text string) {
 	}
 }
 
-// TestLogStaysShort writes many times the length that the write-ahead log may
-// have, without a pause, and reads meanwhile.
+// TestLogStaysShort continuously writes many times the write-ahead log's limit,
+// with concurrent reads.
 func TestLogStaysShort(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
 	d := newStore(t)
-	d.checkpointer.limit = 256 // before it has anything to do
+	d.checkpointer.limit = 256 // set while the checkpointer is still idle
 	if err := d.Register(ctx, Registration{ACEID: "alice", KELEnd: "end", KEL: []byte("[]"), Network: "n"}, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -39,8 +39,9 @@ func TestLogStaysShort(t *testing.T) {
 		group.Go(func() {
 			for k := range 200 {
 				if d.checkpointer.pages.Load() > 4096 && longest.Load() <= 32<<20 {
-					// Half of the bound: the checkpointer or a reader has had no processor, and
-					// the other half is to last for seconds.
+					// The log is at half of its bound, so the checkpointer or a reader
+					// has been starved of CPU. Slow down, so that the other half lasts
+					// for seconds.
 					time.Sleep(250 * time.Millisecond)
 				}
 				fill(t, d, 1+k+1000*n, text)
@@ -50,7 +51,7 @@ func TestLogStaysShort(t *testing.T) {
 		})
 	}
 	group.Wait()
-	// 80 MB were written. Readers may have been in the way a few times.
+	// 80 MB were written. Readers may have blocked a few checkpoints.
 	if n := longest.Load(); n > 32<<20 {
 		t.Fatalf("the log has %d bytes", n)
 	}
@@ -59,9 +60,8 @@ func TestLogStaysShort(t *testing.T) {
 	}
 }
 
-// TestReadersTakeTurns writes while there is never a moment without a reader:
-// each begins before the one before it ends. The log begins anew all the same,
-// again and again.
+// TestReadersTakeTurns writes while overlapping readers leave no gap. The
+// write-ahead log must still restart repeatedly.
 func TestReadersTakeTurns(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
@@ -91,8 +91,7 @@ func TestReadersTakeTurns(t *testing.T) {
 	}
 }
 
-// takeTurns has one reader after the other until stop is closed, of which each
-// begins before the one before it ends.
+// takeTurns runs overlapping read transactions until stop is closed.
 func (d *DB) takeTurns(ctx context.Context, stop <-chan struct{}) error {
 	var before *conn
 	defer func() { d.readers.give(before) }()
@@ -121,8 +120,8 @@ func (d *DB) takeTurns(ctx context.Context, stop <-chan struct{}) error {
 	}
 }
 
-// TestReaderInTheWay holds a read transaction open, as a backup does: decisions
-// and sweeps go on, and the log is emptied once it is over.
+// TestReaderInTheWay holds a read transaction open, as a backup does. Writes
+// and sweeps continue, and the log is truncated once the reader ends.
 func TestReaderInTheWay(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
@@ -169,8 +168,8 @@ func TestReaderInTheWay(t *testing.T) {
 	}
 }
 
-// TestEraseEndsWithTheStore waits for a log to be emptied that a reader holds,
-// and the store closes.
+// TestEraseEndsWithTheStore closes the store while a truncation of the log
+// waits for a reader.
 func TestEraseEndsWithTheStore(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
@@ -192,7 +191,7 @@ func TestEraseEndsWithTheStore(t *testing.T) {
 	for d.checkpointer.since.Load() == 0 {
 		time.Sleep(time.Millisecond)
 	}
-	time.Sleep(20 * time.Millisecond) // the checkpointer has taken it on
+	time.Sleep(20 * time.Millisecond) // let the checkpointer start on it
 	closed := make(chan error)
 	go func() { closed <- d.Close() }()
 	if err := <-erased; !errors.Is(err, errClosed) {
@@ -207,8 +206,8 @@ func TestEraseEndsWithTheStore(t *testing.T) {
 	}
 }
 
-// TestLogIsMovedInSteps writes less than the log may have: pages are moved into
-// the file all the same, so that beginning the log anew is little work.
+// TestLogIsMovedInSteps checks that pages are checkpointed before the log
+// reaches its limit, so that restarting the log is cheap.
 func TestLogIsMovedInSteps(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()

@@ -11,8 +11,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// frozen makes a folder with what fill puts there, and has nothing written to
-// it afterwards: by its mode where that counts, else as a file system.
+// frozen creates a folder, calls fill and makes the folder read-only. It uses
+// the mode, or a read-only mount when running as root.
 func frozen(t *testing.T, fill func(dir string)) (dir string) {
 	t.Helper()
 	dir = dataDir(t)
@@ -74,8 +74,9 @@ func TestReadOnlyFolder(t *testing.T) {
 	}
 }
 
-// TestReadOnlyFolderWithoutALock says that it cannot tell who has a store open.
-// A backup needs no lock.
+// TestReadOnlyFolderWithoutALock checks that the report is marked Unguarded if
+// the lock file is missing, because the store could be in use. A backup file
+// needs no lock.
 func TestReadOnlyFolderWithoutALock(t *testing.T) {
 	t.Parallel()
 	dir := frozen(t, func(dir string) {
@@ -95,8 +96,8 @@ func TestReadOnlyFolderWithoutALock(t *testing.T) {
 	}
 }
 
-// TestReadOnlyFolderOfAKilledRelay refuses what would have to be written first,
-// and takes it where it can be: nothing that was accepted is left out.
+// TestReadOnlyFolderOfAKilledRelay checks that a store that needs recovery is
+// rejected if read-only, and loses no accepted packet if writable.
 func TestReadOnlyFolderOfAKilledRelay(t *testing.T) {
 	t.Parallel()
 	live := dataDir(t)
@@ -124,8 +125,8 @@ func TestReadOnlyFolderOfAKilledRelay(t *testing.T) {
 	}
 }
 
-// TestReadOnlyFolderAfterAPowerCut makes no backup of a store whose database has
-// yet to learn what is in the log of packets.
+// TestReadOnlyFolderAfterAPowerCut checks that a backup fails if the packet log
+// has not been replayed into the database.
 func TestReadOnlyFolderAfterAPowerCut(t *testing.T) {
 	t.Parallel()
 	live := dataDir(t)
@@ -143,8 +144,8 @@ func TestReadOnlyFolderAfterAPowerCut(t *testing.T) {
 	}
 }
 
-// TestReadOnlyFolderOfAnEmptiedLog makes a backup of a store whose packets were
-// all fetched: its log ends where it began anew.
+// TestReadOnlyFolderOfAnEmptiedLog backs up a store whose packets were all
+// acknowledged, so that its log ends where it restarted.
 func TestReadOnlyFolderOfAnEmptiedLog(t *testing.T) {
 	t.Parallel()
 	dir := frozen(t, func(dir string) {

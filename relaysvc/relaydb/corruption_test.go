@@ -14,7 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// noise returns n bytes that occur once in a store.
+// noise returns n random bytes, which are unique within a store.
 func noise(random *rand.Rand, n int) string {
 	b := make([]byte, n)
 	for i := range b {
@@ -39,9 +39,8 @@ func atRest(t *testing.T, texts []string) []byte {
 	return file
 }
 
-// TestEachBit flips every bit of a packet, one after the other, in every other
-// packet of the store: each is found and counted, and the packets between are
-// served as they were sent.
+// TestEachBit flips each bit position in turn, in every second packet. Each
+// damaged packet is detected and counted, and the others are served unchanged.
 func TestEachBit(t *testing.T) {
 	t.Parallel()
 	const packets, size = 64, 48
@@ -91,19 +90,19 @@ func textsOf(t *testing.T, d *relaydb.DB) (texts []string) {
 	return texts
 }
 
-// TestEachPage flips bits anywhere in the store, also where SQLite keeps its
-// own. Whatever that does, nobody is served a packet that was not sent, nothing
-// panics, and what fails says that the store did.
+// TestEachPage flips bits in every page, including SQLite's own structures. The
+// store must never panic or serve an altered packet, and every error must be a
+// storage failure.
 func TestEachPage(t *testing.T) {
 	t.Parallel()
-	flips := testsize.Pick(1, 3) // of a page
+	flips := testsize.Pick(1, 3) // per page
 	random := rand.New(rand.NewPCG(2, 2))
 	texts := mixed(random)
 	file := atRest(t, texts)
 	for page := 0; page < len(file); page += pageSize {
 		for range flips {
 			changed := bytes.Clone(file)
-			// What SQLite keeps is at the start and at the end of a page.
+			// SQLite's structures are at the start and end of a page.
 			at := page + random.IntN(64)
 			if random.IntN(2) == 0 {
 				at = page + pageSize - 1 - random.IntN(256)
@@ -114,9 +113,9 @@ func TestEachPage(t *testing.T) {
 	}
 }
 
-// TestTruncated cuts the store off at every page. An empty file is a new store,
-// which knows nobody; any other is refused, or serves what is whole and says
-// that the rest is not.
+// TestTruncated truncates the store at every page boundary. An empty file
+// counts as a new store. Any other must be rejected, or serve the intact
+// packets and report the damage.
 func TestTruncated(t *testing.T) {
 	t.Parallel()
 	texts := mixed(rand.New(rand.NewPCG(3, 3)))
@@ -138,8 +137,8 @@ func mixed(random *rand.Rand) (texts []string) {
 	return texts
 }
 
-// opened opens a store with these bytes and reads the queue. It returns how
-// many packets are served, and whether anything said that the store is damaged.
+// opened opens a store with these bytes and reads the queue. It returns the
+// number of packets served, and whether any damage was reported.
 func opened(t *testing.T, what string, file []byte, texts []string) (packets int, complained bool) {
 	t.Helper()
 	path := filepath.Join(dataDir(t), "relay.db")

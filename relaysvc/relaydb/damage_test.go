@@ -15,7 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// watched opens a store and counts what it reports as damaged.
+// watched opens a store and collects its damage reports.
 func watched(t *testing.T, path string) (*relaydb.DB, *[]string) {
 	t.Helper()
 	var reasons []string
@@ -25,8 +25,8 @@ func watched(t *testing.T, path string) (*relaydb.DB, *[]string) {
 	return d, &reasons
 }
 
-// damaged changes a database with five packets, each of several pages, while
-// nobody has it open.
+// damaged creates a database with five multi-page packets, changes its closed
+// file and opens it.
 func damaged(t *testing.T, change func(file []byte)) (d *relaydb.DB, reasons *[]string) {
 	t.Helper()
 	path, _ := fivePackets(t, true)
@@ -34,7 +34,7 @@ func damaged(t *testing.T, change func(file []byte)) (d *relaydb.DB, reasons *[]
 	return watched(t, path)
 }
 
-// damagedLog changes the packet log instead.
+// damagedLog is like damaged but changes the packet log.
 func damagedLog(t *testing.T, change func(file []byte)) (d *relaydb.DB, reasons *[]string) {
 	t.Helper()
 	path, log := fivePackets(t, false)
@@ -76,7 +76,7 @@ func each(t *testing.T, test func(t *testing.T, damaged func(*testing.T, func([]
 
 func long(n int) string { return strings.Repeat(fmt.Sprintf("packet %d ", n), 3000) }
 
-// find returns where the last whole occurrence of a text is.
+// find returns the offset of the last occurrence of text.
 func find(t *testing.T, file []byte, text string) int {
 	t.Helper()
 	i := bytes.LastIndex(file, []byte(text))
@@ -87,7 +87,8 @@ func find(t *testing.T, file []byte, text string) int {
 }
 
 // TestDamageIsNotTheEnd reads one entry at a time from a queue whose first
-// entries are damaged: a part without a packet is the end of a queue (07#inbox).
+// entries are damaged. The store must skip them, because an empty page means
+// the end of the queue (07#inbox).
 func TestDamageIsNotTheEnd(t *testing.T) { each(t, damageIsNotTheEnd) }
 
 func damageIsNotTheEnd(t *testing.T, damaged func(*testing.T, func([]byte)) (*relaydb.DB, *[]string)) {
@@ -113,7 +114,7 @@ func damageIsNotTheEnd(t *testing.T, damaged func(*testing.T, func([]byte)) (*re
 	}
 }
 
-// served checks that the first and the last two of five packets are served.
+// served checks that exactly the packets with the given numbers are served.
 func served(t *testing.T, d *relaydb.DB, want ...int) {
 	t.Helper()
 	got := queue(t, d, "alice")
@@ -147,8 +148,8 @@ func changedPacketIsPutAside(t *testing.T, damaged func(*testing.T, func([]byte)
 	}
 }
 
-// TestWhatWasPutAsideGoes sweeps when a packet that was put aside would have
-// expired for sure: its bytes go, and the operator's alert ends.
+// TestWhatWasPutAsideGoes checks that a sweep erases a quarantined packet once
+// it has certainly expired, which clears the operator's alert.
 func TestWhatWasPutAsideGoes(t *testing.T) { each(t, whatWasPutAsideGoes) }
 
 func whatWasPutAsideGoes(t *testing.T, damaged func(*testing.T, func([]byte)) (*relaydb.DB, *[]string)) {
@@ -168,13 +169,14 @@ func whatWasPutAsideGoes(t *testing.T, damaged func(*testing.T, func([]byte)) (*
 	}
 }
 
-// breakChain makes a page of a packet name one as the next that is not there.
+// breakChain points one of a packet's overflow pages at a page that does not
+// exist.
 func breakChain(t *testing.T) func([]byte) {
 	return func(file []byte) {
 		const size = 4096
 		for at := 0; at < len(file); at += size {
 			page := file[at : at+size]
-			// A page of a chain begins with the number of the next one.
+			// An overflow page starts with the number of the next one.
 			if bytes.Contains(page, []byte("packet 2 packet 2")) && page[0] == 0 && page[3] != 0 {
 				copy(page, []byte{0x7f, 0xff, 0xff, 0xff})
 				return
@@ -195,15 +197,15 @@ func TestBrokenPagesArePutAside(t *testing.T) {
 	served(t, d, 0, 1, 3, 4)
 	enqueue(t, d, packet("alice", "bob", long(5)))
 	served(t, d, 0, 1, 3, 4, 5)
-	// It stays: nothing deletes it, and nothing stops at it.
+	// It stays quarantined: the sweep can neither delete it nor be blocked by it.
 	must(t, d.Sweep(ctx, now+wire.OfflineWindowSeconds))
 	if s, err := d.Stats(ctx, now); err != nil || s.Quarantined != 1 {
 		t.Fatalf("%+v, %v", s, err)
 	}
 }
 
-// TestBrokenPagesOfAChangedPacket takes a packet for one whose bytes changed,
-// and then finds that its pages cannot be deleted.
+// TestBrokenPagesOfAChangedPacket quarantines a packet as changed, and then
+// finds that its pages cannot be deleted.
 func TestBrokenPagesOfAChangedPacket(t *testing.T) {
 	t.Parallel()
 	path, _ := fivePackets(t, true)
@@ -219,8 +221,8 @@ func TestBrokenPagesOfAChangedPacket(t *testing.T) {
 	enqueue(t, d, packet("alice", "bob", "goes on"))
 }
 
-// TestBrokenPagesAreAcknowledged acknowledges entries among which is one whose
-// pages cannot even be deleted.
+// TestBrokenPagesAreAcknowledged acknowledges a range that includes an entry
+// whose pages cannot be deleted.
 func TestBrokenPagesAreAcknowledged(t *testing.T) {
 	t.Parallel()
 	d, reasons := damaged(t, breakChain(t))
@@ -235,7 +237,7 @@ func TestBrokenPagesAreAcknowledged(t *testing.T) {
 	}
 }
 
-// run changes a store that nobody has open.
+// run executes a statement on a closed store.
 func run(t *testing.T, path, statement string) {
 	t.Helper()
 	db, err := sql.Open("sqlite", path)
@@ -244,7 +246,7 @@ func run(t *testing.T, path, statement string) {
 	must(t, errors.Join(err, db.Close()))
 }
 
-// TestMissingPacket deletes a packet behind the back of its entry.
+// TestMissingPacket deletes a packet's body but not its entry.
 func TestMissingPacket(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(dataDir(t), "relay.db")

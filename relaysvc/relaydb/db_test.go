@@ -97,7 +97,7 @@ func queue(t *testing.T, d *relaydb.DB, id string) []relaydb.Entry {
 	return entries
 }
 
-var nonces atomic.Int64 // of tests that run side by side
+var nonces atomic.Int64 // shared by parallel tests
 
 func caller(id string, i relaydb.Identity) relaydb.Caller {
 	return relaydb.Caller{ACEID: id, Incarnation: i.Incarnation, Nonce: fmt.Sprint(nonces.Add(1)), Forget: now + 601}
@@ -260,8 +260,8 @@ func inFiles(t *testing.T, dir, text string) bool {
 	return false
 }
 
-// TestConcurrentDecisions checks that decisions that share a commit do not
-// touch one another: some senders are refused, the others all get through.
+// TestConcurrentDecisions checks that writes in one commit are independent:
+// some senders are rejected and all others succeed.
 func TestConcurrentDecisions(t *testing.T) {
 	t.Parallel()
 	d := newDB(t)
@@ -326,8 +326,8 @@ func TestNonceOnce(t *testing.T) {
 	must(t, d.Spend(ctx, c))
 }
 
-// TestStaleDecision stores decisions that were made against a registration
-// which another one has changed meanwhile.
+// TestStaleDecision submits writes that are based on a registration that has
+// changed since.
 func TestStaleDecision(t *testing.T) {
 	t.Parallel()
 	d := newDB(t)

@@ -10,9 +10,9 @@ import (
 	"github.com/ace-toolkit/ace/internal/testsize"
 )
 
-// crowd lists n identities, agent-00000 and on, whose descriptors expire at
-// 1000. Every one has the tag "all" and the profile "x:all"; every thousandth
-// the tag "rare", and the one after it the profile "x:rare".
+// crowd lists n identities from agent-00000 on, whose descriptors expire at
+// 1000. All have the tag "all" and the profile "x:all". Every thousandth has
+// the tag "rare", and the one after it has the profile "x:rare".
 func crowd(t *testing.T, d *DB, n int) {
 	t.Helper()
 	ok(t, d.SetHome(context.Background(), "home"))
@@ -51,7 +51,7 @@ func page(t *testing.T, d *DB, l Listing) []string {
 	return got
 }
 
-// TestDirectoryFilters asks a crowd for what few of it have.
+// TestDirectoryFilters filters a large directory by rare tags and profiles.
 func TestDirectoryFilters(t *testing.T) {
 	t.Parallel()
 	d := newStore(t)
@@ -82,8 +82,8 @@ func TestDirectoryFilters(t *testing.T) {
 	}
 }
 
-// TestExpiredListings lets most of a crowd expire. A page passes over it while
-// that is little work, and the sweep takes it away.
+// TestExpiredListings expires most listings. A page skips them only while that
+// is cheap, and a sweep deletes them.
 func TestExpiredListings(t *testing.T) {
 	t.Parallel()
 	d := newStore(t)
@@ -112,8 +112,8 @@ func TestExpiredListings(t *testing.T) {
 	checkedTotals(t, d)
 }
 
-// TestCrawlWhileItChanges reads page after page while identities come, go and
-// return. Whoever stays is seen once.
+// TestCrawlWhileItChanges pages through the directory while identities leave
+// and return. Each one that stays must be listed exactly once.
 func TestCrawlWhileItChanges(t *testing.T) {
 	t.Parallel()
 	d := newStore(t)
@@ -132,7 +132,8 @@ func TestCrawlWhileItChanges(t *testing.T) {
 		after = got[18]
 		last := after
 		ok(t, d.write(ctx, func(t *tx) error {
-			// Those whose number ends in 7 come and go, the last one of the page too.
+			// Identities whose number ends in 7 leave and return. The page's last one
+			// leaves too.
 			for i := 7; i < 500; i += 10 {
 				if (i/10+round)%3 == 0 {
 					if err := t.suspend(fmt.Sprintf("agent-%05d", i), round%2 == 0); err != nil {
@@ -202,8 +203,8 @@ func TestRelisting(t *testing.T) {
 	}
 }
 
-// TestIdentityPlans checks that what is asked for often or of a large store
-// reads what it returns: it walks an index and sorts nothing.
+// TestIdentityPlans checks that frequent or large queries walk an index and do
+// not sort.
 func TestIdentityPlans(t *testing.T) {
 	t.Parallel()
 	d := newStore(t)

@@ -22,14 +22,13 @@ func (d *DB) MoveAll(ctx context.Context) error {
 	return nil
 }
 
-// WithSegments returns options with segments of the packet log of a size.
+// WithSegments sets the packet log's segment size.
 func (o Options) WithSegments(size int64) Options {
 	o.segmentSize = size
 	return o
 }
 
-// WithGroupsAhead returns options with which decisions go on for a number of
-// groups while the disk does not answer.
+// WithGroupsAhead sets how many groups may be written while a sync is pending.
 func (o Options) WithGroupsAhead(n int) Options {
 	o.groupsAhead = n
 	return o
@@ -38,8 +37,8 @@ func (o Options) WithGroupsAhead(n int) Options {
 // LogFiles returns the files of the packet log.
 func (d *DB) LogFiles() []string { return d.log.Paths() }
 
-// Tidy returns when what was deleted is erased, and what is left of sparse
-// segments moved, when the store is closed, or when neither happens for long.
+// Tidy waits until deleted packets are erased and sparse segments are
+// compacted. It also returns if the store closes, or after 30 seconds.
 func (d *DB) Tidy() {
 	for deadline := time.Now().Add(30 * time.Second); d.untidy() && time.Now().Before(deadline); {
 		d.eraser.note()
@@ -59,20 +58,20 @@ func (d *DB) untidy() bool {
 	return false
 }
 
-// MoveOne moves what is left of the first sparse segment.
+// MoveOne moves the live packets out of the first sparse segment.
 func (d *DB) MoveOne() { d.eraser.moveOne() }
 
-// HandedOver returns how many groups of packets wait for the syncer, those
-// that it is at apart.
+// HandedOver returns how many groups wait for the syncer, excluding those being
+// synced.
 func (d *DB) HandedOver() int { return len(d.syncer.groups) }
 
-// HoldEraser keeps the eraser waiting as a reader does.
+// HoldEraser blocks the eraser, as a reader does.
 func (d *DB) HoldEraser() (release func()) {
 	r := d.grace.enter()
 	return func() { d.grace.leave(r) }
 }
 
-// Turn tells the moments apart at which the eraser has begun to wait for
+// Turn returns a value that changes each time the eraser starts to wait for
 // readers.
 func (d *DB) Turn() any {
 	d.grace.mu.Lock()

@@ -13,28 +13,28 @@ import (
 	"github.com/ace-toolkit/ace/internal/faultdisk"
 )
 
-// disk is what would be on the disk after a power cut: the files as they were
-// synced last, and what was written since, of which anything may be there.
+// disk models a power cut. It holds each file as last synced, and the later
+// writes, any of which may survive.
 type disk struct {
 	mu      sync.Mutex
-	files   map[string]*diskFile // by path; guarded by mu, as what follows
-	deleted map[string]*diskFile // may be back: the folder was not synced since
+	files   map[string]*diskFile // by path; mu guards it and the fields below
+	deleted map[string]*diskFile // may reappear, because the folder has not been synced since
 	random  *rand.Rand
 }
 
 type diskFile struct {
 	synced  []byte
-	named   bool // the folder was synced since it was made
+	named   bool // the folder has been synced since the file was created
 	changes []change
 }
 
-// change is a write of data at a place, or with nil data a truncation to it.
+// change is a write at an offset, or a truncation if data is nil.
 type change struct {
 	data []byte
 	at   int64
 }
 
-// newDisk begins with the files of a folder as they are.
+// newDisk starts from a folder's current files.
 func newDisk(t *testing.T, dir string, random *rand.Rand) *disk {
 	t.Helper()
 	d := &disk{files: map[string]*diskFile{}, deleted: map[string]*diskFile{}, random: random}
@@ -50,7 +50,7 @@ func newDisk(t *testing.T, dir string, random *rand.Rand) *disk {
 	return d
 }
 
-// note follows an operation.
+// note records an operation.
 func (d *disk) note(op faultdisk.Op) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -96,11 +96,11 @@ func (d *disk) cut() map[string][]byte {
 	return left
 }
 
-// sector is what a disk writes as a whole.
+// sector is the size of an atomic disk write.
 const sector = 512
 
-// survives returns the file with nothing, some or all of what was written
-// since it was synced, each sector on its own.
+// survives returns the file with a random subset of its unsynced writes, chosen
+// per sector.
 func (f *diskFile) survives(random *rand.Rand) []byte {
 	content := slices.Clone(f.synced)
 	odds := []int{0, 1, 50, 99, 100}[random.IntN(5)]
@@ -133,7 +133,7 @@ func (c change) apply(content []byte) []byte {
 	return content
 }
 
-// lay writes files as they were left into another folder.
+// lay writes the surviving files into a new folder.
 func lay(t *testing.T, dir string, left map[string][]byte) {
 	t.Helper()
 	must(t, os.Mkdir(dir, 0o700))

@@ -22,8 +22,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// book is what one worker has asked of the store and what it was told. It has
-// one recipient, and asks for one thing after another.
+// book records one worker's requests and their results. A worker has one
+// recipient and makes one request at a time.
 type book struct {
 	id     string
 	alice  relaydb.Identity
@@ -32,7 +32,7 @@ type book struct {
 
 	mu     sync.Mutex
 	page   page
-	asking *page // what the page becomes if the decision under way is taken
+	asking *page // the state if the request in flight succeeds
 }
 
 // page is the state of a recipient: texts by stream order, and spent nonces.
@@ -49,7 +49,7 @@ func (p page) without(n int, nonce string) *page {
 	return &page{slices.Clone(p.texts[n:]), append(slices.Clone(p.nonces), nonce)}
 }
 
-// work asks for random decisions until one fails, and returns why.
+// work makes random writes until one fails, and returns its error.
 func (b *book) work(d *relaydb.DB) error {
 	for {
 		b.n++
@@ -97,8 +97,8 @@ func (b *book) told() {
 	b.page, b.asking = *b.asking, nil
 }
 
-// outcomes returns what the store may hold now: what was told, or that and
-// what is being asked.
+// outcomes returns the states that the store may hold: the confirmed one, with
+// or without the request in flight.
 func (b *book) outcomes() (pages []page) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -109,7 +109,7 @@ func (b *book) outcomes() (pages []page) {
 	return pages
 }
 
-// compare checks that the store holds one of the outcomes and goes on from it.
+// compare checks that the store holds one of the outcomes, and adopts that one.
 func (b *book) compare(t *testing.T, d *relaydb.DB, outcomes []page) {
 	t.Helper()
 	var texts []string
@@ -145,7 +145,7 @@ func newBooks(t *testing.T, d *relaydb.DB, seed uint64) []*book {
 	return books
 }
 
-// together lets all workers work until the store fails or closes.
+// together runs all workers until the store fails or closes.
 func together(d *relaydb.DB, books []*book) (wait func() []error) {
 	var workers sync.WaitGroup
 	errs := make([]error, len(books))
@@ -155,12 +155,12 @@ func together(d *relaydb.DB, books []*book) (wait func() []error) {
 	return func() []error { workers.Wait(); return errs }
 }
 
-// openFlaky opens a store with short segments, whose packet log is on the disk
-// of faultdisk as well.
+// openFlaky opens a store with small segments whose packet log also goes
+// through faultdisk.
 func openFlaky(t *testing.T, path string) *relaydb.DB { return openFlakyAhead(t, path, 0) }
 
-// openFlakyAhead is openFlaky with decisions going on for a number of groups
-// while the disk does not answer.
+// openFlakyAhead is openFlaky with a limit on the groups written while a sync
+// is pending.
 func openFlakyAhead(t *testing.T, path string, ahead int) *relaydb.DB {
 	t.Helper()
 	o := relaydb.Options{Before: func(c packetlog.Change) error {
@@ -180,9 +180,9 @@ func openFlakyAhead(t *testing.T, path string, ahead int) *relaydb.DB {
 	return d
 }
 
-// TestPowerCut cuts the power again and again, at a random operation on the
-// files, and opens what the disk may hold then: every decision that was told
-// is there, and the one under way is there as a whole or not at all.
+// TestPowerCut repeatedly cuts the power at a random file operation and opens
+// what survives. Every confirmed write must be there, and a write in flight
+// must be complete or absent.
 func TestPowerCut(t *testing.T) {
 	t.Parallel()
 	const seed = 1
@@ -205,8 +205,9 @@ func TestPowerCut(t *testing.T) {
 	}
 }
 
-// cutPower works on the store of a folder, lays into another what the disk
-// may hold at some instant, and returns what the workers may find there.
+// cutPower runs the workers on the store in dir and cuts the power at a random
+// operation. It writes the surviving files to next, and returns each worker's
+// possible states.
 func cutPower(t *testing.T, dir, next string, books []*book, random *rand.Rand) (outcomes [][]page) {
 	t.Helper()
 	disk := newDisk(t, dir, random)
@@ -214,7 +215,7 @@ func cutPower(t *testing.T, dir, next string, books []*book, random *rand.Rand) 
 	off := make(chan struct{})
 	var ops int
 	var left map[string][]byte
-	var mu sync.Mutex // one operation at a time, as for the instant
+	var mu sync.Mutex // serialises operations, so that the cut has a single instant
 	stop := faultdisk.Watch(dir, func(op faultdisk.Op) int32 {
 		mu.Lock()
 		defer mu.Unlock()
@@ -235,7 +236,7 @@ func cutPower(t *testing.T, dir, next string, books []*book, random *rand.Rand) 
 	var sweeps sync.WaitGroup
 	sweeps.Go(func() {
 		for sweeping.Err() == nil {
-			_ = d.Sweep(sweeping, now) // moves the log into the file
+			_ = d.Sweep(sweeping, now) // checkpoints the write-ahead log
 		}
 	})
 	within(t, off, "nothing more is written")
@@ -247,9 +248,9 @@ func cutPower(t *testing.T, dir, next string, books []*book, random *rand.Rand) 
 	return outcomes
 }
 
-// TestFsyncFails lets one fsync fail, of the log or of the file. No decision is
-// told as taken from then on, nothing is synced again, and what was told before
-// is there when the store is opened anew.
+// TestFsyncFails fails one fsync of the log or the database. Afterwards no
+// write is confirmed and no sync is retried. Everything confirmed earlier is
+// there when the store is reopened.
 func TestFsyncFails(t *testing.T) {
 	t.Parallel()
 	fails := testsize.Pick(4, 12)
@@ -284,8 +285,8 @@ func TestFsyncFails(t *testing.T) {
 			for _, err := range wait() {
 				wantFailed(t, err)
 			}
-			// A commit that was under way beside a failed checkpoint has ended by
-			// now, and nobody was told that it went well.
+			// Any commit concurrent with a failed checkpoint has ended by now,
+			// without reporting success.
 			broken.Store(true)
 			wantFailed(t, d.Check(ctx))
 			wantFailed(t, d.Err())
@@ -307,7 +308,7 @@ func TestFsyncFails(t *testing.T) {
 	}
 }
 
-// within waits for what has to come.
+// within waits for c, and fails with otherwise after a minute.
 func within(t *testing.T, c <-chan struct{}, otherwise string) {
 	t.Helper()
 	select {
@@ -324,9 +325,9 @@ func wantFailed(t *testing.T, err error) {
 	}
 }
 
-// TestWritesFail fills the disk up, makes it read-only or lets it refuse
-// writes. Every decision meanwhile is refused clearly and none is half taken. A
-// full disk that has room again is used again without opening the store anew.
+// TestWritesFail makes the disk full, read-only or broken. Every write then
+// fails with a clear error, and none is partly applied. Once a full disk has
+// space, the store works again without being reopened.
 func TestWritesFail(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -10,7 +10,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// TestForeignFile is refused for what it is: its mode is its own.
+// TestForeignFile checks that a file that is not a store is rejected for that
+// reason, not for its mode.
 func TestForeignFile(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)

@@ -15,11 +15,11 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// TestClockJumpsAhead sweeps with a clock that is an hour ahead of what has
-// passed: nothing is forgotten. It is forgotten when the time has passed.
+// TestClockJumpsAhead sweeps with a wall clock an hour ahead of the elapsed
+// time. Nothing expires until that time has really passed.
 func TestClockJumpsAhead(t *testing.T) {
 	t.Parallel()
-	elapsed := int64(5000) // since some moment
+	elapsed := int64(5000) // from an arbitrary origin
 	d, err := relaydb.OpenWith(ctx, filepath.Join(dataDir(t), "relay.db"), now, relaydb.Options{Elapsed: func() int64 { return elapsed }})
 	must(t, err)
 	t.Cleanup(func() { d.Close() })
@@ -44,9 +44,8 @@ func TestClockJumpsAhead(t *testing.T) {
 	}
 }
 
-// TestFullQueueAfterAJump sends to a full queue, and beyond a sender's share,
-// with a clock that is ahead of what has passed: nothing makes room that is not
-// over.
+// TestFullQueueAfterAJump exceeds a queue's limits and a sender's share while
+// the wall clock is ahead. No entry may expire early to make room.
 func TestFullQueueAfterAJump(t *testing.T) {
 	t.Parallel()
 	for name, room := range map[string]relaydb.Room{
@@ -74,8 +73,8 @@ func TestFullQueueAfterAJump(t *testing.T) {
 	}
 }
 
-// TestSweepTakesAllThatExpired sweeps more than one transaction takes, of
-// several queues and both kinds, and nothing else.
+// TestSweepTakesAllThatExpired sweeps more entries than one transaction
+// deletes, across several queues and both kinds. Unexpired entries stay.
 func TestSweepTakesAllThatExpired(t *testing.T) {
 	t.Parallel()
 	d := newDB(t)
@@ -107,8 +106,8 @@ func TestSweepTakesAllThatExpired(t *testing.T) {
 	}
 }
 
-// TestLongQueueIsAcknowledged removes more than one transaction takes, up to
-// stream IDs beyond what was given.
+// TestLongQueueIsAcknowledged acknowledges more entries than one transaction
+// deletes, also through stream IDs that were never issued.
 func TestLongQueueIsAcknowledged(t *testing.T) {
 	t.Parallel()
 	for _, through := range []string{"1-299", "1-100000", "2-0", "99999999999999999999-0"} {
@@ -133,8 +132,8 @@ func TestLongQueueIsAcknowledged(t *testing.T) {
 	}
 }
 
-// TestQueuedDuringRemovalStays acknowledges everything, and more than there is,
-// while packets are queued between the transactions that this takes.
+// TestQueuedDuringRemovalStays acknowledges past the end of the queue, while
+// packets are queued between the acknowledgement's transactions.
 func TestQueuedDuringRemovalStays(t *testing.T) {
 	t.Parallel()
 	room := relaydb.Room{Entries: 10_000, Bytes: 1 << 30}
@@ -175,9 +174,8 @@ func enqueueIn(t *testing.T, d *relaydb.DB, p relaydb.Packet, room relaydb.Room)
 	}
 }
 
-// TestBytesGoByThemselves waits until what was acknowledged, expired or erased
-// with its identity is in none of the files, while the store is in use and
-// nobody sweeps.
+// TestBytesGoByThemselves checks that a running store erases acknowledged,
+// expired and unregistered packets from all files without an explicit sweep.
 func TestBytesGoByThemselves(t *testing.T) {
 	t.Parallel()
 	for name, remove := range map[string]func(*testing.T, *relaydb.DB, relaydb.Identity) error{
@@ -209,8 +207,8 @@ func TestBytesGoByThemselves(t *testing.T) {
 	}
 }
 
-// TestBytesGoWithTheEnd closes a store right after an acknowledgement: a relay
-// that is stopped for good leaves nothing of it.
+// TestBytesGoWithTheEnd checks that Close erases a packet that was just
+// acknowledged, because the relay may never start again.
 func TestBytesGoWithTheEnd(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)
@@ -224,7 +222,7 @@ func TestBytesGoWithTheEnd(t *testing.T) {
 	}
 }
 
-// TestStats compares what the store says of itself with what was put in.
+// TestStats compares a store's statistics with its contents.
 func TestStats(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(dataDir(t), "relay.db")

@@ -7,8 +7,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// A store gives stream IDs of the generation it was made with for as long as it
-// is there, whatever later openings say.
+// A store keeps the generation it was created with, whatever options it is
+// opened with later.
 func TestGenerationOfAStore(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(dataDir(t), "relay.db")

@@ -10,7 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// actor does to a store what one identity's requests do.
+// actor makes the store calls of one identity's requests.
 type actor struct {
 	t      *testing.T
 	d      *DB
@@ -94,7 +94,7 @@ func wantRefusal(t *testing.T, err error, want Refusal) {
 	}
 }
 
-// figures returns what a query finds, a row of integers.
+// figures returns the row of integers that a query yields.
 func figures(t *testing.T, d *DB, query string, args ...any) []int64 {
 	t.Helper()
 	rows, err := d.reader.Query(query, args...)
@@ -170,8 +170,9 @@ func TestCharges(t *testing.T) {
 	}
 }
 
-// TestBudget lets each write exceed the budget of the network by one byte: it
-// is refused and changes nothing. With that byte it is accepted.
+// TestBudget makes each write exceed the network's budget by one byte. The
+// write is rejected and changes nothing, but succeeds with one more byte of
+// budget.
 func TestBudget(t *testing.T) {
 	t.Parallel()
 	d := newStore(t)
@@ -204,7 +205,7 @@ func TestBudget(t *testing.T) {
 			}
 		})
 	}
-	// What shrinks is accepted also by a network that is over its budget.
+	// A write that frees space succeeds even if the network is over its budget.
 	ok(t, a.describe(20, 1, now+2))
 	ok(t, a.unregister(now))
 	wantRefusal(t, a.register("m", "2", 101, 1124), OverBudget)
@@ -212,7 +213,7 @@ func TestBudget(t *testing.T) {
 	checkedTotals(t, d)
 }
 
-// image is the whole store as text, but for spent nonces.
+// image dumps the store as text, except for spent nonces.
 func image(t *testing.T, d *DB) string {
 	t.Helper()
 	var out strings.Builder
@@ -293,7 +294,7 @@ func TestTotalsHold(t *testing.T) {
 	}
 }
 
-// TestCheckTotals spoils totals and sees that the check says so.
+// TestCheckTotals corrupts totals and expects the check to report them.
 func TestCheckTotals(t *testing.T) {
 	t.Parallel()
 	for name, spoil := range map[string]string{
@@ -320,7 +321,8 @@ func TestCheckTotals(t *testing.T) {
 	}
 }
 
-// TestUnregisterLeavesNothing looks for what an identity had stored and queued.
+// TestUnregisterLeavesNothing checks that an identity's documents and packets
+// are all deleted.
 func TestUnregisterLeavesNothing(t *testing.T) {
 	t.Parallel()
 	d := newStore(t)
@@ -343,7 +345,7 @@ SELECT (SELECT count(agent) FROM descriptors), (SELECT count(*) FROM descriptor_
 	if got := figures(t, d, count); fmt.Sprint(got) != "[0 0 0 0 0 0 0 0 0 0]" {
 		t.Fatalf("left behind after the retention: %v", got)
 	}
-	// The horizon has a fixed size, whatever there was.
+	// The horizon's size does not depend on what was stored.
 	if got := figures(t, d, "SELECT stored, length(kel_end) + length(epoch_hash) FROM identities"); got[0] != horizonBytes {
 		t.Fatalf("charged %d", got[0])
 	}

@@ -6,8 +6,7 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// TestPurgeIsAnUnregisterByTheOperator: the queue is gone, and no registration
-// up to then can be played back.
+// A purge deletes the queue, and no earlier registration can be replayed.
 func TestPurgeIsAnUnregisterByTheOperator(t *testing.T) {
 	t.Parallel()
 	d := newDB(t)
@@ -25,8 +24,7 @@ func TestPurgeIsAnUnregisterByTheOperator(t *testing.T) {
 	}
 }
 
-// TestPurgeIsAboveARegistrationFromAhead: the clock of an identity may be some
-// way ahead.
+// The purge barrier covers a registration signed by a clock that is ahead.
 func TestPurgeIsAboveARegistrationFromAhead(t *testing.T) {
 	t.Parallel()
 	d := newDB(t)

@@ -13,8 +13,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// TestBackupOfPackets backs a store up whose packets are in the log, moved out
-// of it, or both, and restores it elsewhere: the backup alone holds them all.
+// TestBackupOfPackets backs up a store with packets in the log, the database or
+// both. The backup file alone must restore all of them.
 func TestBackupOfPackets(t *testing.T) {
 	t.Parallel()
 	for name, moved := range map[string]int{"log": 0, "both": 2, "moved": 4} {
@@ -60,7 +60,7 @@ func TestBackupOfPackets(t *testing.T) {
 	}
 }
 
-// TestBackupOfADamagedLog says that it is the copy of a damaged store, and
+// TestBackupOfADamagedLog checks that the backup is marked as damaged and still
 // holds the other packets.
 func TestBackupOfADamagedLog(t *testing.T) {
 	t.Parallel()
@@ -72,7 +72,7 @@ func TestBackupOfADamagedLog(t *testing.T) {
 		t.Fatalf("%+v", b)
 	}
 	served(t, d, 0, 2, 3, 4)
-	// Put aside, it is damaged no more.
+	// Once the packet is quarantined, the store counts as intact.
 	b, err = d.Backup(ctx, copied+"2", now)
 	must(t, err)
 	if !b.Restorable() || b.Entries != 4 || b.Quarantined != 1 {
@@ -80,8 +80,8 @@ func TestBackupOfADamagedLog(t *testing.T) {
 	}
 }
 
-// TestBackupUnderLoad backs a store up again and again while packets come, go
-// and are moved. Each copy is whole, and is one moment of the queue.
+// TestBackupUnderLoad takes backups while packets are added, deleted and moved.
+// Each must be an intact, consistent snapshot.
 func TestBackupUnderLoad(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)
@@ -149,8 +149,8 @@ func TestBackupUnderLoad(t *testing.T) {
 	sound(t, d)
 }
 
-// TestBackupKeepsWhatItCopies acknowledges packets while a copy of them is being
-// made: their bytes stay until it is.
+// TestBackupKeepsWhatItCopies acknowledges packets during a backup. They must
+// not be erased until it finishes.
 func TestBackupKeepsWhatItCopies(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)
@@ -170,7 +170,7 @@ func TestBackupKeepsWhatItCopies(t *testing.T) {
 			for d.Turn() == turn {
 				time.Sleep(time.Millisecond)
 			}
-			// The eraser has come. One that waited for nobody would be done soon.
+			// The eraser has started. If it ignored the backup, it would finish soon.
 			for tries := 0; tries < 100 && inFiles(t, dir, long(1)); tries++ {
 				time.Sleep(5 * time.Millisecond)
 			}
@@ -188,8 +188,8 @@ func TestBackupKeepsWhatItCopies(t *testing.T) {
 	}
 }
 
-// TestReplacedStoreKeepsItsLog restores a backup over a store. Each of the two
-// goes on with a packet log of its own.
+// TestReplacedStoreKeepsItsLog restores a backup over a store. The old and new
+// stores must have separate packet logs.
 func TestReplacedStoreKeepsItsLog(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)
@@ -217,7 +217,7 @@ func TestReplacedStoreKeepsItsLog(t *testing.T) {
 	d.Tidy()
 	must(t, d.Close())
 
-	// The backup itself, opened where it is, is a third.
+	// The backup, opened in place, gets a third log.
 	d = open(t, copied)
 	enqueue(t, d, packet("alice", "bob", "in the backup"))
 	for _, name := range d.LogFiles() {

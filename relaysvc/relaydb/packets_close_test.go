@@ -13,8 +13,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// TestCloseDuringABackup closes the store while a copy of it is being made: the
-// backup fails, or is whole. It is none of a damaged store.
+// TestCloseDuringABackup checks that the backup either fails or is intact. It
+// must not report the store as damaged.
 func TestCloseDuringABackup(t *testing.T) {
 	t.Parallel()
 	d := open(t, filepath.Join(dataDir(t), "relay.db"))
@@ -41,9 +41,9 @@ func TestCloseDuringABackup(t *testing.T) {
 	}
 }
 
-// TestCloseAndOpenUnderTraffic closes a store many times while it is used, in
-// every way that changes the packet log. Who is refused is told that the store
-// failed; what was answered is there.
+// TestCloseAndOpenUnderTraffic repeatedly closes a store during every kind of
+// packet log change. Rejected calls get a storage failure, and confirmed writes
+// persist.
 func TestCloseAndOpenUnderTraffic(t *testing.T) {
 	t.Parallel()
 	rounds := testsize.Pick(3, 15)
@@ -90,7 +90,7 @@ func TestCloseAndOpenUnderTraffic(t *testing.T) {
 }
 
 // TestCloseWhileTheEraserWaits closes a store whose eraser waits for a reader.
-// Both end when the reader does.
+// Close and the eraser finish when the reader does.
 func TestCloseWhileTheEraserWaits(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(dataDir(t), "relay.db")

@@ -11,10 +11,10 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// TestLogShorterThanTheDatabase cuts the log in a group that the disk had not
-// taken, while the database has: its packets were answered to nobody and go, and
-// what comes next is read back right, also when what the database wanted erased
-// of the lost part is.
+// TestLogShorterThanTheDatabase truncates the log inside an unsynced group that
+// the database already references. Its packets were never confirmed and are
+// dropped. Later packets must read back correctly, even after pending erasures
+// of the lost range have run.
 func TestLogShorterThanTheDatabase(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)
@@ -67,9 +67,9 @@ func TestLogShorterThanTheDatabase(t *testing.T) {
 	}
 }
 
-// TestLogShorterThanItWas cuts off what had reached the disk. What is lost is
-// put aside when it is read, and what comes later is not taken for it: neither
-// is served in its place, nor removed with it.
+// TestLogShorterThanItWas truncates synced data. Lost packets are quarantined
+// when read. Later packets are neither served in their place nor deleted with
+// them.
 func TestLogShorterThanItWas(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(dataDir(t), "relay.db")
@@ -103,8 +103,8 @@ func TestLogShorterThanItWas(t *testing.T) {
 	wantTexts(t, d, want...)
 }
 
-// TestMissingLog takes the files of the log away: nothing is served in place of
-// what was acknowledged to its senders, and nothing changes until they are back.
+// TestMissingLog removes all log files. Open must fail and change nothing until
+// the files are back.
 func TestMissingLog(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)
@@ -135,8 +135,8 @@ func TestMissingLog(t *testing.T) {
 	sound(t, d)
 }
 
-// TestMissingSegment takes one file of several away: its packets are put aside,
-// the others are served, and what comes later goes where it should.
+// TestMissingSegment removes one of several segments. Its packets are
+// quarantined, the others are served, and new packets are stored correctly.
 func TestMissingSegment(t *testing.T) {
 	t.Parallel()
 	for name, missing := range map[string]int{"first": 0, "middle": 1, "last": 3} {
@@ -180,9 +180,9 @@ func TestMissingSegment(t *testing.T) {
 	}
 }
 
-// TestMissingSegmentBeforeOthers takes the file away from which on the log has
-// to be replayed, after a crash. What follows was answered and must not go with
-// it: nothing is opened until the file is back.
+// TestMissingSegmentBeforeOthers removes the first segment to replay after a
+// crash. Later segments hold confirmed packets and must not be dropped, so Open
+// fails until the file is back.
 func TestMissingSegmentBeforeOthers(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)

@@ -21,9 +21,9 @@ func wantFull(t *testing.T, err error) {
 	}
 }
 
-// TestNoRoomForPackets lets the disk have no room in each of the places where a
-// packet is written, or fail there. The packet is refused, and is not there
-// later either; with room again all goes on, without opening the store anew.
+// TestNoRoomForPackets makes each write of a packet fail with a full or broken
+// disk. The packet is rejected and never appears later. Once there is space,
+// the store works again without being reopened.
 func TestNoRoomForPackets(t *testing.T) {
 	t.Parallel()
 	const segment = 8192
@@ -65,7 +65,7 @@ func TestNoRoomForPackets(t *testing.T) {
 			for _, text := range want {
 				enqueue(t, d, packet("alice", "bob", text))
 			}
-			if name == "packet log" || name == "broken log" { // the segment is begun already
+			if name == "packet log" || name == "broken log" { // the segment must already exist
 				want = append(want, "begins a segment")
 				enqueue(t, d, packet("alice", "bob", "begins a segment"))
 			}
@@ -98,8 +98,8 @@ func TestNoRoomForPackets(t *testing.T) {
 	}
 }
 
-// TestRefusedIsNotThereAfterACrash ends the relay right after a packet was
-// refused because the database had no room.
+// TestRefusedIsNotThereAfterACrash crashes right after a packet was rejected
+// because the database was full.
 func TestRefusedIsNotThereAfterACrash(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)
@@ -127,8 +127,8 @@ func TestRefusedIsNotThereAfterACrash(t *testing.T) {
 	sound(t, d)
 }
 
-// TestNewSegmentThatIsNotSynced breaks the store: what the disk has of a file
-// that it failed to take is unknown.
+// A failed sync of a new segment fails the store, because the file's state on
+// disk is unknown.
 func TestNewSegmentThatIsNotSynced(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(dataDir(t), "relay.db")
@@ -157,8 +157,8 @@ func TestNewSegmentThatIsNotSynced(t *testing.T) {
 	sound(t, d)
 }
 
-// TestNoRoomToErase has no room for zeros, as on a file system that never
-// writes in place: the store goes on, and erases when there is room.
+// TestNoRoomToErase fails the zeroing writes with ENOSPC, as a copy-on-write
+// file system can. The store keeps working and erases once there is space.
 func TestNoRoomToErase(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)

@@ -7,8 +7,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// removals are the ways in which the first packet of alice goes, and the time
-// by which a sweep is to have removed it.
+// removals lists the ways to remove alice's first packet. Each returns the time
+// at which a sweep must have erased it.
 var removals = map[string]func(*testing.T, *relaydb.DB, relaydb.Identity) (now int64){
 	"acknowledged": func(t *testing.T, d *relaydb.DB, i relaydb.Identity) int64 {
 		must(t, d.Ack(ctx, caller("alice", i), "1-1"))
@@ -31,9 +31,9 @@ var removals = map[string]func(*testing.T, *relaydb.DB, relaydb.Identity) (now i
 	},
 }
 
-// TestRemovedBytesAreGone removes a packet that is in the log, or has moved out
-// of it, in every way. After a sweep its bytes are in none of the files, and
-// the packets beside it are whole.
+// TestRemovedBytesAreGone removes a packet in every way, from the log and from
+// the database. After a sweep no file contains it, and its neighbours are
+// intact.
 func TestRemovedBytesAreGone(t *testing.T) {
 	t.Parallel()
 	for name, remove := range removals {
@@ -75,8 +75,8 @@ func TestRemovedBytesAreGone(t *testing.T) {
 	}
 }
 
-// TestReplacedTwinIsGone queues a packet anew whose twin has expired: there is
-// one left in the files.
+// TestReplacedTwinIsGone queues a packet again after it expired. Only one copy
+// may remain in the files.
 func TestReplacedTwinIsGone(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)
@@ -95,8 +95,8 @@ func TestReplacedTwinIsGone(t *testing.T) {
 	}
 }
 
-// TestErasedAfterACrash ends the relay between an acknowledgement and the
-// erasing: the next one erases.
+// TestErasedAfterACrash crashes between an acknowledgement and the erasure. The
+// next run must erase the packet.
 func TestErasedAfterACrash(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)

@@ -15,8 +15,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// tap stands before the changes of a packet log and lets a test decide what
-// becomes of them.
+// tap intercepts the packet log's file changes, so that a test can delay or
+// fail them.
 type tap struct {
 	hook atomic.Pointer[func(packetlog.Change) error]
 }
@@ -31,7 +31,7 @@ func (p *tap) before(c packetlog.Change) error {
 	return nil
 }
 
-// holdSync has the next sync wait until it is released.
+// holdSync blocks the next sync until release is called.
 func (p *tap) holdSync(t *testing.T) (held <-chan struct{}, release func()) {
 	reached, released := make(chan struct{}), make(chan struct{})
 	var one atomic.Bool
@@ -45,15 +45,15 @@ func (p *tap) holdSync(t *testing.T) (held <-chan struct{}, release func()) {
 	return reached, once(t, released)
 }
 
-// once returns what closes a channel, at the latest when the test ends: a store
-// closes only when nobody is held up.
+// once returns a function that closes c. It also runs at cleanup, because a
+// store cannot close while a hook is blocked.
 func once(t *testing.T, c chan struct{}) func() {
 	end := sync.OnceFunc(func() { close(c) })
 	t.Cleanup(end)
 	return end
 }
 
-// openTapped opens a store with segments of a size, 0 for the usual one.
+// openTapped opens a store with the given segment size, or the default for 0.
 func openTapped(t *testing.T, path string, segment int64) (*relaydb.DB, *tap) {
 	t.Helper()
 	tap := &tap{}
@@ -70,7 +70,7 @@ func openSegmented(t *testing.T, path string, segment int64) *relaydb.DB {
 	return d
 }
 
-// until waits for what has to become so.
+// until waits until so returns true, and fails with otherwise after a minute.
 func until(t *testing.T, otherwise string, so func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(time.Minute); !so(); time.Sleep(time.Millisecond) {
@@ -98,7 +98,7 @@ func files(t *testing.T, dir, pattern string) []string {
 	return found
 }
 
-// copyLive copies a store in use, at a moment when nobody writes.
+// copyLive copies an open store. No write may be in progress.
 func copyLive(t *testing.T, dir string) (to string) {
 	t.Helper()
 	to = dataDir(t)
@@ -107,7 +107,7 @@ func copyLive(t *testing.T, dir string) (to string) {
 	return to
 }
 
-// total returns the length of files together.
+// total returns the combined size of files.
 func total(t *testing.T, files []string) (size int64) {
 	t.Helper()
 	for _, name := range files {
@@ -133,7 +133,7 @@ func stranger(to, from, text string) relaydb.Packet {
 	return p
 }
 
-// state is what the owner and the operator see of some queues.
+// state describes the given queues as their owners and the operator see them.
 func state(t *testing.T, d *relaydb.DB, ids ...string) string {
 	t.Helper()
 	var b strings.Builder
@@ -161,7 +161,7 @@ func wantTexts(t *testing.T, d *relaydb.DB, want ...string) {
 	}
 }
 
-// sized is a text of a length that occurs once.
+// sized returns a text of the given length that is unique to n.
 func sized(n, length int) string {
 	text := fmt.Sprintf("<%d>", n)
 	return strings.Repeat(text, length/len(text)+1)[:length]

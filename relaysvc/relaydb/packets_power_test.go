@@ -11,7 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/faultdisk"
 )
 
-// durable returns the files as they are sure to be after a power cut.
+// durable returns the file contents that are certain to survive a power cut.
 func (d *disk) durable() map[string][]byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -22,13 +22,13 @@ func (d *disk) durable() map[string][]byte {
 	return left
 }
 
-// eraseWatch notes what reaches the disk, lets one sync of the packet log wait,
-// and keeps what the disk holds once a packet was overwritten.
+// eraseWatch records what reaches the disk and blocks one sync of the packet
+// log. It takes a snapshot of the disk once a packet has been overwritten.
 type eraseWatch struct {
 	disk *disk
 
 	mu       sync.Mutex
-	held     chan struct{} // closed when a sync waits; nil for none to wait
+	held     chan struct{} // closed when a sync blocks; nil to block none
 	released chan struct{}
 	zeros    bool
 	left     map[string][]byte
@@ -63,10 +63,10 @@ func (w *eraseWatch) hook(op faultdisk.Op) int32 {
 	return faultdisk.OK
 }
 
-// TestErasedIsDeletedOnTheDisk cuts the power when a deleted packet was
-// overwritten. Its deletion has reached the disk before, and so has the place up
-// to which the log need not be replayed: else replaying would stop at it, and
-// take the packets behind it away that were answered.
+// TestErasedIsDeletedOnTheDisk cuts the power once a deleted packet has been
+// overwritten. The deletion and the replay offset must already be durable.
+// Otherwise replay would stop at the erased packet and drop the confirmed ones
+// after it.
 func TestErasedIsDeletedOnTheDisk(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)

@@ -10,8 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// reopened closes a store, keeps its database as it is then under a name, and
-// opens it again.
+// reopened closes a store, copies its database to keep, and opens it again.
 func reopened(t *testing.T, d *relaydb.DB, path, keep string) *relaydb.DB {
 	t.Helper()
 	must(t, d.Close())
@@ -21,8 +20,8 @@ func reopened(t *testing.T, d *relaydb.DB, path, keep string) *relaydb.DB {
 	return open(t, path)
 }
 
-// TestReplay opens the database of an earlier moment with the log of a later
-// one, as a power cut leaves them. What came between is as it was.
+// TestReplay opens an older database with a newer log, as after a power cut.
+// Replay must restore everything in between.
 func TestReplay(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)
@@ -52,7 +51,7 @@ func TestReplay(t *testing.T) {
 	if got := state(t, d, "alice", "carol"); got != want {
 		t.Fatalf("after replaying:\n%.2000s\nwant:\n%.2000s", got, want)
 	}
-	// The stranger counts as one from that network.
+	// The replayed stranger entry still counts against its network.
 	enqueue(t, d, stranger("alice", "eve", "another"))
 	if _, err := d.Enqueue(ctx, stranger("alice", "eve", "too many"), room); err != relaydb.Full {
 		t.Fatalf("a third stranger of the network: %v", err)
@@ -72,8 +71,8 @@ func TestReplay(t *testing.T) {
 	}
 }
 
-// TestReplayBringsNothingBack opens the database of a moment after an
-// acknowledgement, of packets that are in the part of the log which is replayed.
+// TestReplayBringsNothingBack checks that replay does not restore packets whose
+// acknowledgement is already in the database.
 func TestReplayBringsNothingBack(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)
@@ -84,7 +83,7 @@ func TestReplayBringsNothingBack(t *testing.T) {
 	must(t, d.Close())
 
 	d, tap := openTapped(t, path, 0)
-	defer d.HoldEraser()() // what it overwrites does not go with an earlier database
+	defer d.HoldEraser()() // erased data would not match the older database
 	held, release := tap.holdSync(t)
 	answers := make(chan answer, 9)
 	go func() {

@@ -10,8 +10,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// TestSparseSegmentsGo acknowledges most of many packets: what is left moves, in
-// order, and the files are not much longer than it is.
+// TestSparseSegmentsGo acknowledges most packets. The rest move to the database
+// in order, and the files shrink to about their size.
 func TestSparseSegmentsGo(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)
@@ -46,7 +46,7 @@ func TestSparseSegmentsGo(t *testing.T) {
 		must(t, d.Close())
 		d = openSegmented(t, path, segment)
 	}
-	// Those that moved are acknowledged like any.
+	// Moved packets can be acknowledged like any other.
 	must(t, d.Ack(ctx, caller("alice", alice), "1-4"))
 	wantTexts(t, d, want[4:]...)
 	must(t, d.Sweep(ctx, now))
@@ -82,8 +82,8 @@ func TestLogStaysBounded(t *testing.T) {
 	sound(t, d)
 }
 
-// TestReadingKeepsItsSnapshot acknowledges, erases, moves and removes under a
-// reader: it gets what was there when it began, undamaged.
+// TestReadingKeepsItsSnapshot acknowledges, erases, moves and removes packets
+// during a read. The reader must still get its snapshot intact.
 func TestReadingKeepsItsSnapshot(t *testing.T) {
 	t.Parallel()
 	const segment, size, packets = 4096, 2000, 12
@@ -118,7 +118,7 @@ func TestReadingKeepsItsSnapshot(t *testing.T) {
 	must(t, d.Ack(ctx, caller("carol", carol), "1-11"))
 	must(t, d.Ack(ctx, caller("alice", alice), "1-6"))
 	until(t, "the eraser does not come", func() bool { return d.Turn() != turn })
-	// It waits for the reader. What waits for it has what was deleted left alone.
+	// The eraser waits for the reader, so the deleted data is untouched.
 	if n := len(d.LogFiles()); n != packets {
 		t.Errorf("%d segments are left of %d", n, packets)
 	}
@@ -147,8 +147,8 @@ func TestReadingKeepsItsSnapshot(t *testing.T) {
 	sound(t, d)
 }
 
-// TestReadersBesideTheEraser reads all the time while packets come, go, and are
-// moved: what is read is whole, in order and without a gap.
+// TestReadersBesideTheEraser reads continuously while packets are added,
+// deleted and moved. Every read must be intact, ordered and free of gaps.
 func TestReadersBesideTheEraser(t *testing.T) {
 	t.Parallel()
 	packets := testsize.Pick(100, 300)
@@ -210,8 +210,8 @@ func TestReadersBesideTheEraser(t *testing.T) {
 	sound(t, d)
 }
 
-// TestLastSegmentIsEmptied acknowledges all there is: the log keeps no bytes of
-// it, and what comes later is served, also after another start.
+// TestLastSegmentIsEmptied acknowledges every packet. The log keeps none of
+// their bytes, and later packets are served, also after a restart.
 func TestLastSegmentIsEmptied(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)
@@ -237,8 +237,8 @@ func TestLastSegmentIsEmptied(t *testing.T) {
 	}
 }
 
-// TestLastSegmentInUse has a packet come while the eraser waits to empty the
-// last segment: it stays, and what was deleted is erased.
+// TestLastSegmentInUse queues a packet while the eraser waits to empty the last
+// segment. The new packet stays and the deleted ones are erased.
 func TestLastSegmentInUse(t *testing.T) {
 	t.Parallel()
 	dir := dataDir(t)

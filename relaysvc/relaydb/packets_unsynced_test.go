@@ -7,15 +7,15 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// answer is what an Enqueue has returned.
+// answer is the result of an Enqueue.
 type answer struct {
 	text   string
 	queued bool
 	err    error
 }
 
-// sendLater queues packets, each on its own, once the one before it waits for
-// the disk.
+// sendLater enqueues each packet in its own goroutine, once the previous one is
+// waiting for its sync.
 func sendLater(t *testing.T, d *relaydb.DB, answers chan answer, packets ...relaydb.Packet) {
 	t.Helper()
 	for _, p := range packets {
@@ -40,8 +40,8 @@ func wantSilence(t *testing.T, answers chan answer) {
 	}
 }
 
-// TestUnsyncedIsNotSeen has packets wait for the disk. Nobody is answered for
-// them, nor for a duplicate of one, and no reader sees them; decisions go on.
+// TestUnsyncedIsNotSeen blocks the sync of some packets. Neither they nor their
+// duplicates are confirmed, and no reader sees them. Other writes continue.
 func TestUnsyncedIsNotSeen(t *testing.T) {
 	t.Parallel()
 	d, tap := openTapped(t, filepath.Join(dataDir(t), "relay.db"), 0)
@@ -99,8 +99,8 @@ func wantQueued(t *testing.T, d *relaydb.DB, p relaydb.Packet, want bool) {
 	}
 }
 
-// TestUnsyncedIsDeleted acknowledges beyond what was given while a packet waits
-// for the disk: its sender is answered, and it is gone.
+// TestUnsyncedIsDeleted acknowledges past the end of the queue while a packet
+// waits for its sync. The send succeeds and the packet is deleted.
 func TestUnsyncedIsDeleted(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(dataDir(t), "relay.db")
@@ -129,8 +129,8 @@ func TestUnsyncedIsDeleted(t *testing.T) {
 	sound(t, d)
 }
 
-// TestUnsyncedIsNotMoved has a segment become sparse whose packets wait for the
-// disk: one that moved would be seen before those that came before it.
+// TestUnsyncedIsNotMoved makes a segment sparse while its packets wait for
+// their sync. A moved packet would become visible before earlier ones.
 func TestUnsyncedIsNotMoved(t *testing.T) {
 	t.Parallel()
 	d, tap := openTapped(t, filepath.Join(dataDir(t), "relay.db"), 4096)

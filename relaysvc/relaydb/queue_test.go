@@ -8,8 +8,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// TestEnqueueDecides calls Enqueue alone, without the look at the recipient
-// that comes first and that another request may have made out of date.
+// TestEnqueueDecides calls Enqueue without the recipient check that normally
+// precedes it, because a concurrent request can make that check stale.
 func TestEnqueueDecides(t *testing.T) {
 	t.Parallel()
 	d := newDB(t)
@@ -48,7 +48,7 @@ func TestEnqueueDecides(t *testing.T) {
 		t.Fatalf("%d entries", got)
 	}
 
-	// What was read for another incarnation does not hold.
+	// Reads for another incarnation are rejected.
 	_, err := d.Entries(ctx, relaydb.Span{ACEID: "alice", Incarnation: alice.Incarnation + 1, Entries: 1, Bytes: 100, Now: now}, nil)
 	refused(t, err, relaydb.Changed)
 	_, err = d.Newest(ctx, "alice", alice.Incarnation+1)

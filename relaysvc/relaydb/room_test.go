@@ -24,7 +24,7 @@ func sound(t *testing.T, d *relaydb.DB) relaydb.Report {
 	return r
 }
 
-// try queues a packet of a sender with some bytes, which differ each time.
+// try enqueues a unique packet of the given size.
 func try(t *testing.T, d *relaydb.DB, to, from string, size int, room relaydb.Room) error {
 	t.Helper()
 	text := suite.NewMessageID() + strings.Repeat("x", size-len(suite.NewMessageID()))
@@ -35,8 +35,8 @@ func try(t *testing.T, d *relaydb.DB, to, from string, size int, room relaydb.Ro
 	return err
 }
 
-// TestSenderShare fills a sender's share of a queue. Others have room left, and
-// what the sender has in other queues does not count.
+// TestSenderShare fills a sender's share of a queue. Other senders still have
+// room, and the sender's entries in other queues do not count.
 func TestSenderShare(t *testing.T) {
 	t.Parallel()
 	for name, room := range map[string]relaydb.Room{
@@ -62,7 +62,8 @@ func TestSenderShare(t *testing.T) {
 	}
 }
 
-// TestDuplicateComesFirst sends what is queued already where there is no room.
+// TestDuplicateComesFirst checks that a duplicate succeeds even if there is no
+// room.
 func TestDuplicateComesFirst(t *testing.T) {
 	t.Parallel()
 	d := newDB(t)
@@ -117,8 +118,8 @@ func TestQuotaInPlaceOfRoom(t *testing.T) {
 	}
 }
 
-// TestSuspendedTakesNothing suspends a recipient, to whom a look and a packet
-// then say what they say of an unknown one.
+// TestSuspendedTakesNothing checks that Recipient and Enqueue treat a suspended
+// identity like an unknown one.
 func TestSuspendedTakesNothing(t *testing.T) {
 	t.Parallel()
 	d := newDB(t)
@@ -136,8 +137,8 @@ func TestSuspendedTakesNothing(t *testing.T) {
 	must(t, try(t, d, "alice", "bob", 100, room))
 }
 
-// TestExpiredMakesRoom fills a queue with what expires and then needs its room,
-// before any sweep.
+// TestExpiredMakesRoom checks that expired entries free their room before any
+// sweep.
 func TestExpiredMakesRoom(t *testing.T) {
 	t.Parallel()
 	d := newDB(t)
@@ -152,7 +153,7 @@ func TestExpiredMakesRoom(t *testing.T) {
 	if queued, err := d.Enqueue(ctx, p, room); err != nil || !queued {
 		t.Fatalf("queued %v, error %v", queued, err)
 	}
-	// A twin of what has expired is no duplicate.
+	// A copy of an expired packet is not a duplicate.
 	again := old
 	again.Now, again.Expires = p.Now, p.Expires
 	if queued, err := d.Enqueue(ctx, again, relaydb.Room{Entries: 3, Bytes: 1000}); err != nil || !queued {
@@ -161,8 +162,8 @@ func TestExpiredMakesRoom(t *testing.T) {
 	sound(t, d)
 }
 
-// TestExpiredTwin sends a packet whose expired twin is still stored and has to
-// go, because there is room enough for both.
+// TestExpiredTwin resends a packet whose expired copy is still stored. The copy
+// must be deleted although there is room for both.
 func TestExpiredTwin(t *testing.T) {
 	t.Parallel()
 	d := newDB(t)
@@ -177,8 +178,8 @@ func TestExpiredTwin(t *testing.T) {
 	}
 }
 
-// TestTotalsOfGroups takes many decisions at the same time, of which commits
-// take in several, and compares the totals with the rows.
+// TestTotalsOfGroups makes many concurrent writes that share commits, and
+// compares the totals with the rows.
 func TestTotalsOfGroups(t *testing.T) {
 	t.Parallel()
 	d := newDB(t)

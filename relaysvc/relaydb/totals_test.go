@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// TestRoomIsMadeAmongOthers has one transaction queue packets for several, of
-// whom one gets room only when an entry goes that is over: all totals are those
-// of the entries.
+// TestRoomIsMadeAmongOthers queues packets for several recipients in one
+// transaction. One of them has room only after an expired entry is deleted. All
+// totals must match the entries.
 func TestRoomIsMadeAmongOthers(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
@@ -32,7 +32,7 @@ func TestRoomIsMadeAmongOthers(t *testing.T) {
 	if err := d.write(ctx, func(tx *tx) error {
 		for _, p := range []*Packet{packet("alice", "over", 10), packet(ids[1], "another", 20), packet("alice", "new", 20)} {
 			for n := range others - 1 {
-				// So that there are totals of others to write back.
+				// Load other queues' totals, so that they must be written back.
 				if _, err := tx.queue(ids[2+n]); err != nil {
 					return err
 				}

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestUnwoken asks for those to wake among registrations that are not armed: by
-// name, and for all.
+// TestUnwoken finds the identities to wake among many disarmed registrations,
+// both by name and in a full scan.
 func TestUnwoken(t *testing.T) {
 	t.Parallel()
 	const now = int64(1000)

@@ -23,9 +23,8 @@ func newStore(t *testing.T) *DB {
 	return d
 }
 
-// TestGroupFailure puts a decision that fails in the middle of a group: the
-// others are durable, what it had written is not, and neither is lost what a
-// refused one had settled.
+// TestGroupFailure puts a failing write in the middle of a group. Only its
+// changes are rolled back. A write that returns a refusal keeps its changes.
 func TestGroupFailure(t *testing.T) {
 	t.Parallel()
 	d := newStore(t)
@@ -50,7 +49,7 @@ func TestGroupFailure(t *testing.T) {
 	group := []func(*tx) error{insert("a"), refuses, fails, insert("b")}
 	want := []error{nil, Full, fault.StorageFailed, nil}
 
-	// The writer is busy while the group gathers.
+	// Keep the writer busy while the group gathers.
 	started, release := make(chan struct{}), make(chan struct{})
 	var tasks sync.WaitGroup
 	tasks.Go(func() {
@@ -75,8 +74,7 @@ func TestGroupFailure(t *testing.T) {
 	}
 }
 
-// TestGroupCommit commits a whole group at once, without the luck of the
-// scheduler.
+// TestGroupCommit commits a full group without depending on the scheduler.
 func TestGroupCommit(t *testing.T) {
 	t.Parallel()
 	l := newWriteQueue()
@@ -106,8 +104,8 @@ func TestGroupCommit(t *testing.T) {
 	}
 }
 
-// TestUndoneGroupLeavesNoTotals undoes a group with packets in it and takes each
-// decision again.
+// TestUndoneGroupLeavesNoTotals rolls back a group with packets and retries
+// each write.
 func TestUndoneGroupLeavesNoTotals(t *testing.T) {
 	t.Parallel()
 	w := newWriter(t, Options{})
@@ -125,7 +123,7 @@ func TestUndoneGroupLeavesNoTotals(t *testing.T) {
 		_, err := t.exec("INSERT INTO kels (identity, log) VALUES (999, x'00')")
 		return err
 	}), send("second")})
-	// One that fails in a packet itself, in the middle of another.
+	// Also roll back a transaction that has already taken a packet.
 	if err := w.tx.begin.Run(); err != nil {
 		t.Fatal(err)
 	}
@@ -223,8 +221,8 @@ func TestPlans(t *testing.T) {
 	}
 }
 
-// TestDurability checks what a commit rests on: the log is synced before it is
-// answered.
+// TestDurability checks the pragmas that make a commit durable before it is
+// confirmed.
 func TestDurability(t *testing.T) {
 	t.Parallel()
 	w := newWriter(t, Options{})
@@ -236,7 +234,8 @@ func TestDurability(t *testing.T) {
 	}
 }
 
-// TestCommitOfPacketsAlone does not wait for the disk, and any other does again.
+// TestCommitOfPacketsAlone checks that a commit of only packets does not sync
+// the database, and that the next other commit does.
 func TestCommitOfPacketsAlone(t *testing.T) {
 	t.Parallel()
 	w := newWriter(t, Options{})
@@ -259,9 +258,8 @@ func TestCommitOfPacketsAlone(t *testing.T) {
 	}
 }
 
-// TestCommitBesideAFailure has the checkpointer fail at the disk while a decision is
-// being committed: what the files hold is in doubt, and nobody is told that it
-// is durable.
+// TestCommitBesideAFailure simulates a checkpointer disk failure during a
+// commit. The files are then in doubt, so the commit must not report success.
 func TestCommitBesideAFailure(t *testing.T) {
 	t.Parallel()
 	var d *DB
@@ -285,7 +283,7 @@ func TestCommitBesideAFailure(t *testing.T) {
 	}
 }
 
-// TestEndedContext decides nothing for who is gone already.
+// TestEndedContext checks that a write with a cancelled context does not run.
 func TestEndedContext(t *testing.T) {
 	t.Parallel()
 	d := newStore(t)
