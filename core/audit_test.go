@@ -129,8 +129,8 @@ func TestNotesBesideTheStore(t *testing.T) {
 	}
 }
 
-// A file that a crash has cut short, or that somebody has written into, adds no
-// event that the log does not know, and one that others can read is refused.
+// A truncated or tampered journal adds no unknown event to the log. A journal that
+// other users can read is refused.
 func TestNotesThatAreDamaged(t *testing.T) {
 	t.Parallel()
 	a := newAgent(t, newRelay(t), open())
@@ -149,7 +149,7 @@ func TestNotesThatAreDamaged(t *testing.T) {
 	}
 }
 
-// However many passphrases somebody tries, the file stays small.
+// The journal stays small however many passphrases are tried.
 func TestNotesAreBounded(t *testing.T) {
 	t.Parallel()
 	a := newAgent(t, newRelay(t), open())

@@ -15,7 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 )
 
-// intercepted is a network in which a function may hold up or fail each request.
+// intercepted is a network in which a function may delay or fail each request.
 type intercepted func(*http.Request) error
 
 func (f intercepted) RoundTrip(q *http.Request) (*http.Response, error) {

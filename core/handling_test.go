@@ -101,8 +101,8 @@ func TestHandlingCutOff(t *testing.T) {
 	}
 }
 
-// TestHandlingEnds: by the mark, which somebody else may set while an attempt is
-// under way, or after so many failures.
+// Handling ends when the message is marked as handled, which another process may do
+// during an attempt, or after the maximum number of failures.
 func TestHandlingEnds(t *testing.T) {
 	t.Parallel()
 	_, alice, waiting := handled(t, "one", "two", "three")

@@ -11,8 +11,8 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// What ended is kept for as long as a receipt of it may come, and what has not
-// ended for good.
+// A settled message is kept as long as a receipt for it may arrive. An unsettled one is
+// never pruned.
 func TestPruneOutbox(t *testing.T) {
 	t.Parallel()
 	r := newRelay(t)

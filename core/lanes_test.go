@@ -36,8 +36,8 @@ func (m *manyMute) RoundTrip(q *http.Request) (*http.Response, error) {
 	return loopbackTransport.RoundTrip(q)
 }
 
-// besideMuteRelays makes bob, who has a message for each of some peers behind as many
-// mute relays, and then one for quick, who is at his own.
+// besideMuteRelays creates bob with one queued message for each of many peers, each on
+// its own unresponsive relay. His last message is for quick, who uses bob's relay.
 func besideMuteRelays(t *testing.T, many, atOnce int) (bob, quick *agent, behind []*agent, way *manyMute, near *relay) {
 	t.Helper()
 	near = newPipeRelay(t)
@@ -87,9 +87,9 @@ func (a *agent) mustPull() {
 	}
 }
 
-// TestMuteRelaysLeaveTheirLanes: a pass serves two peers at once, and more relays say
-// nothing: the message to somebody else leaves beside them, in the same pass
-// (agentlink: different recipients never wait for each other).
+// A pass sends to two peers at once, and more than two relays are unresponsive. The
+// message to another peer is still sent in the same pass (agentlink: different
+// recipients never wait for each other).
 func TestMuteRelaysLeaveTheirLanes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -156,8 +156,8 @@ func TestMuteRelaysKeepPermitsAlone(t *testing.T) {
 	})
 }
 
-// A message behind a permit refresh that took a moment too long for its lane waited for
-// the refreshes of all others.
+// Regression: if a permit refresh took just long enough to free its worker slot, the
+// message after it waited for all other peers' refreshes.
 func TestMessageFollowsItsLatePermit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -211,8 +211,7 @@ func TestStoppedPassesTakeTurns(t *testing.T) {
 	})
 }
 
-// TestOneOfEachRoute: of many peers behind one relay that says nothing one goes ahead
-// of somebody else.
+// Of many peers on one unresponsive relay, only one is served before other peers.
 func TestOneOfEachRoute(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

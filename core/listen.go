@@ -12,9 +12,9 @@ import (
 	"github.com/ace-toolkit/ace/internal/failpoint"
 )
 
-// refetchSeconds is how long a listener waits before it fetches an entry again
-// that ended in retry or hold. A shorter wait could spend all fetches that
-// MAX_FETCH_ATTEMPTS allows while a pin refresh is still suppressed.
+// refetchSeconds is how long a listener waits before refetching an entry that ended in
+// retry or hold. A shorter wait could use up MAX_FETCH_ATTEMPTS while the pin refresh
+// is still rate-limited.
 const refetchSeconds = wire.PinRefreshIntervalSeconds + 1
 
 // lastRefetchSeconds is the delay from the second refetch on, for a packet that
@@ -68,7 +68,7 @@ type listening struct {
 	*Endpoint
 	on      func(Event)
 	reading *delivery.Reading
-	began   bool   // the first page of the inbox is read
+	began   bool   // the first page of the inbox has been read
 	through string // stream ID of the last entry acknowledged, "" for none
 
 	registrations int  // since the last stream or acknowledgement
@@ -83,7 +83,7 @@ type listening struct {
 type refetch struct {
 	delivery.Page
 	at    time.Time // when it is due
-	first bool      // since the last entry was acknowledged
+	first bool      // it is the first refetch since the last acknowledgement
 	due   bool      // the delay has already elapsed while streaming
 }
 

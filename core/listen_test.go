@@ -153,7 +153,7 @@ func TestListenResendsAReceiptSoon(t *testing.T) {
 			t.Errorf("waits %v, %v", waits, err)
 		}
 
-		// What is processed begins anew.
+		// An acknowledged entry resets the refetch delay.
 		alice.pull()
 		bob.send(alice, "y")
 		network := &refusing{path: "/v1/send", times: 1}

@@ -13,9 +13,9 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// An identity moves when it publishes at another Config.Relay. Peers keep using the
-// descriptor that they hold (04#caching), so upkeep sends each contact a request,
-// which carries the new one. Until then packets arrive at the former relay.
+// An identity moves when it publishes at another Config.Relay. Peers keep using their
+// cached descriptor (04#caching), so upkeep sends each contact a request that carries
+// the new one. Until then, packets arrive at the former relay.
 //
 // With Config.TemporaryRelay a move begins but does not finish. It ends without an
 // announcement when the identity publishes at its home relay again.
@@ -106,9 +106,10 @@ func knownRelay(tx *store.Tx, m store.Move) (string, error) {
 	return agent.Relays[0], nil
 }
 
-// beginMove is called before the stored descriptor is replaced. If that names another
-// relay, it records the relay. It also dates the new documents after both old ones,
-// because peers follow the newer of a descriptor and a card record that disagree.
+// beginMove is called before the stored descriptor is replaced. If the old descriptor
+// names another relay, beginMove records that relay and dates the new documents after
+// both old ones. The date matters because peers follow the newer document when a
+// descriptor and a card record disagree.
 func (p *publication) beginMove(tx *store.Tx, old *descriptor.PublishedAgent) error {
 	if old == nil || slices.Contains(old.Relays, p.config.Relay) {
 		return nil
@@ -170,8 +171,8 @@ func (e *Endpoint) formerRelays(m store.Move, now int64) []store.FormerRelay {
 	return slices.DeleteFunc(slices.Clone(m.Former), func(f store.FormerRelay) bool { return f.Until <= now || f.URL == e.config.Relay })
 }
 
-// isAnnouncing reports whether contacts that are due a descriptor are due it because
-// of a move.
+// isAnnouncing reports whether a move is being announced. If so, the move is why
+// contacts need a new descriptor.
 func isAnnouncing(tx *store.Tx, now int64) (bool, error) {
 	m, err := tx.Move()
 	return m.At != 0 && now < m.At+announceSeconds, err

@@ -113,9 +113,10 @@ func (e *Endpoint) drainFormer(ctx context.Context, skipSeconds int64, most int,
 	return errors.Join(failures...)
 }
 
-// forwardCard gives a former relay the card record that names the new home, and returns
-// the issuedAt of the record that needs no further upload. The relay then stops listing
-// the identity, and peers that look there find the new home (04#card-record).
+// forwardCard uploads the card record that names the new home to a former relay. That
+// relay then stops listing the identity, and peers that look there find the new home
+// (04#card-record). It returns the issuedAt of the last record that the relay accepted
+// or permanently refused.
 func (e *Endpoint) forwardCard(ctx context.Context, former store.FormerRelay, card store.Document) int64 {
 	if card.Relay != e.config.Relay || card.IssuedAt == former.Card {
 		return former.Card

@@ -207,7 +207,7 @@ func (p *proxy) allDelivered(t *testing.T, a *agent) bool {
 	return !slices.ContainsFunc(list, func(o core.Outgoing) bool { return o.State != core.StateDelivered })
 }
 
-// A relay that does not answer for one recipient holds up nobody else's messages.
+// One recipient's unresponsive relay does not block messages to other peers.
 func TestRecipientsDoNotWait(t *testing.T) {
 	t.Parallel()
 	r, p := newProxied(t)

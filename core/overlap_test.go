@@ -55,8 +55,8 @@ type kept struct {
 	asked *atomic.Int64 // how often a pass of upkeep could have begun
 }
 
-// keepBesideMuteRelay makes bob keep what is due, upkeep too or not, to one peer at
-// his own relay and three behind a mute one, two peers at once.
+// keepBesideMuteRelay runs Keep for bob, with or without upkeep, sending to two peers
+// at once. One peer uses his relay and three use an unresponsive one.
 func keepBesideMuteRelay(t *testing.T, upkeep bool) (bob kept, quick *agent, behind []*agent, way *muteRelay) {
 	t.Helper()
 	agent, quick, behind, deaf := besideDeafRelay(t)
@@ -101,15 +101,15 @@ func (a *agent) mustEnqueue(to *agent, text string) {
 	}
 }
 
-// TestPassesOverlap: while a pass waits for a relay that says nothing, the next one
-// serves what fell due meanwhile, and does not wait for that relay too. Nothing
-// leaves twice, and all of it once the relay answers (agentlink: different recipients
-// never wait for each other).
+// While a pass waits for an unresponsive relay, the next pass sends the messages that
+// became due meanwhile, without waiting for that relay. No message is sent twice, and
+// all are sent once the relay responds (agentlink: different recipients never wait for
+// each other).
 func TestPassesOverlap(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		bob, quick, behind, way := keepBesideMuteRelay(t, false)
-		for range behind { // the third one beside those that take long
+		for range behind { // the third runs concurrently with the slow ones
 			if host := way.next(t); host != way.host {
 				t.Fatalf("first %s is asked", host)
 			}
@@ -132,8 +132,8 @@ func TestPassesOverlap(t *testing.T) {
 	})
 }
 
-// TestUpkeepKeepsNobody: nor does what falls due wait for upkeep, while permit
-// refreshes wait for such a relay.
+// Due messages do not wait for upkeep while its permit refreshes wait for an
+// unresponsive relay.
 func TestUpkeepKeepsNobody(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -187,8 +187,8 @@ func (e *Endpoint) ImportAgent(ctx context.Context, text []byte) (*Peer, error) 
 	return &Peer{ACEID: found.Agent.ACEID, Descriptor: found.Agent, PinOutcome: string(found.Outcome)}, nil
 }
 
-// lookupCard asks the relays of a descriptor in order until one serves the card
-// record of its identity (04#card-record), nil when none does.
+// lookupCard asks a descriptor's relays in order for the identity's card record
+// (04#card-record). It returns nil if none has one.
 func (e *Endpoint) lookupCard(ctx context.Context, agent *descriptor.PublishedAgent, now int64) (*descriptor.CardBundle, error) {
 	var failure error
 	for _, relay := range agent.Relays {

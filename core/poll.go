@@ -44,8 +44,8 @@ type polling struct {
 	reading   *delivery.Reading
 	again     int64         // seconds until the refetch; 0 if none is scheduled or it is due
 	window    delivery.Page // after the last round, or zero if that round failed
-	began     bool          // the first page of the inbox is read
-	connected bool          // the last round has reached the relay
+	began     bool          // the first page of the inbox has been read
+	connected bool          // the last round reached the relay
 	reconnect *relayclient.Reconnect
 }
 
@@ -151,7 +151,7 @@ func (p *polling) begin(ctx context.Context, entries int) {
 }
 
 func (p *polling) succeed() {
-	_, _ = p.reconnect.Next(relayclient.Ending{Progress: true, Clean: true}) // no failure
+	_, _ = p.reconnect.Next(relayclient.Ending{Progress: true, Clean: true}) // resets the failure count
 	if !p.connected {
 		p.connected = true
 		p.on(Event{Kind: EventConnection, Connection: &ConnectionEvent{State: "connected"}})

@@ -9,8 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/relayclient"
 )
 
-// TestPollCountsFailuresInARow: a round that succeeds begins the count anew, and
-// is told of once.
+// A successful round resets the failure count and is reported once.
 func TestPollCountsFailuresInARow(t *testing.T) {
 	t.Parallel()
 	var told []string

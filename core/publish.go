@@ -20,8 +20,8 @@ const (
 	// descriptorLifetime is the maximum that 04#fields allows, so that an agent
 	// that runs only occasionally stays reachable.
 	descriptorLifetime = wire.MaxDescriptorLifetime
-	// prekeyLife is how long a published prekey is the current one. With
-	// MAX_RETAINED_PREKEYS superseded ones it is well within 04#prekey.
+	// prekeyLife is the age in seconds at which a published prekey is replaced. At this
+	// rate, the superseded keys stay well within MAX_RETAINED_PREKEYS (04#prekey).
 	prekeyLife = 86400
 )
 
@@ -342,8 +342,8 @@ func (p *publication) prepareDescriptor(tx *store.Tx, served int64) (agent *desc
 	return agent, true, tx.SetOwn(store.OwnDescriptor, store.Document{IssuedAt: agent.IssuedAt, Raw: agent.Raw()})
 }
 
-// expiry counts the lifetime from the time of issue that descriptor.Build will
-// choose (04#verification).
+// expiry returns the expiry of a new descriptor, counted from the issuedAt that
+// descriptor.Build will choose (04#verification).
 func (p *publication) expiry(previous int64) int64 {
 	return max(p.config.Identity.SigningTime(p.now), previous+1) + descriptorLifetime
 }
@@ -371,7 +371,7 @@ func (p *publication) prekey(tx *store.Tx) (publicKey []byte, rotated bool, err 
 	return publicKey, true, err
 }
 
-// listed returns the enabled profiles as a descriptor lists them: never core.
+// listed returns the enabled profiles for a descriptor, which never lists core.
 func (e *Endpoint) listed() []descriptor.Profile {
 	var list []descriptor.Profile
 	for _, m := range e.profiles.Manifests() {
@@ -423,7 +423,7 @@ func (p *publication) prepareCard(tx *store.Tx, served int64) (card *descriptor.
 	record := p.config.Card
 	record.Home = p.config.Relay
 	if own.Relay == record.Home && card.Handle != "" && card.Handle != record.Handle {
-		// 04#card-record: a handle is set once, for as long as home is the same.
+		// 04#card-record: a handle cannot change while the home relay stays the same.
 		return nil, false, fault.New(fault.InvalidArgument, "the handle %q is permanent at this relay and cannot be changed to %q", card.Handle, record.Handle)
 	}
 	if card != nil && !p.force && card.IssuedAt >= served && sameCard(card.CardRecord, record) &&
@@ -443,7 +443,7 @@ func sameCard(a, b descriptor.CardRecord) bool {
 		slices.Equal(a.Card.Tags, b.Card.Tags) && slices.Equal(a.Pay, b.Pay) && slices.Equal(a.ERC8004, b.ERC8004)
 }
 
-// served returns what the home relay serves for this identity, null for nothing.
+// served returns this identity's document at the home relay, or null.
 func (p *publication) served(ctx context.Context, lookup func(ctx context.Context, relay, aceID string) (wire.Value, error)) (wire.Value, error) {
 	v, err := lookup(ctx, p.config.Relay, p.ACEID())
 	if errors.Is(err, fault.UnknownPeer) {

@@ -10,7 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-// deaf carries requests and loses the answers to uploads.
+// deaf delivers requests but loses the responses to uploads.
 type deaf struct{}
 
 func (deaf) RoundTrip(r *http.Request) (*http.Response, error) {

@@ -85,8 +85,8 @@ func (f *following) gets(texts ...string) {
 	}
 }
 
-// insist attempts a message until a relay takes it: to one that was made anew
-// nobody is registered until the listener has found out.
+// insist attempts a message until a relay accepts it. A recreated relay has no
+// registration for the recipient until the listener notices the loss.
 func (a *agent) insist(to *agent, text string) {
 	a.t.Helper()
 	out, err := a.Enqueue(a.t.Context(), core.OutMessage{To: to.ACEID(), Body: profile.TextBody(text)})
@@ -123,7 +123,7 @@ func TestRelayMadeAnew(t *testing.T) {
 		f.gets(texts[0], texts[1])
 	}
 
-	// Somebody who has never met alice finds her.
+	// A peer that has never met alice can find her.
 	carol.wait("alice to be found", func() error {
 		_, err := carol.Lookup(t.Context(), alice.ACEID())
 		return err

@@ -35,8 +35,8 @@ func TestQuietPeersKeepTheirPermits(t *testing.T) {
 	}
 }
 
-// A contact packet has one attempt (06#outbox-sender), and may be lost: a permit refresh
-// is made anew each day until it is answered, or no permit is left to send it with.
+// A contact packet has one attempt (06#outbox-sender) and may be lost. A permit refresh
+// is therefore repeated daily until it is answered or no valid permit is left.
 func TestUnansweredRefresh(t *testing.T) {
 	t.Parallel()
 	r := newRelay(t)

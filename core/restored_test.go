@@ -143,7 +143,8 @@ func TestReceiptAfterARestoreIsNoRequest(t *testing.T) {
 	alice.wantDescriptorDue(bob, true)
 }
 
-// When every descriptor of before has ended, nobody encrypts to its prekey.
+// Once all descriptors from before the restore have expired, no peer uses a lost
+// prekey.
 func TestLongAfterARestore(t *testing.T) {
 	t.Parallel()
 	r := newRelay(t)

@@ -183,7 +183,7 @@ func TestPrunedMessageComesAgain(t *testing.T) {
 	}
 }
 
-// Upkeep keeps what is handled for good, unless its owner has said for how long.
+// Upkeep keeps handled messages forever, unless the owner has set a retention period.
 func TestUpkeepPrunesTheInbox(t *testing.T) {
 	t.Parallel()
 	r, alice, _ := handled(t, "one", "two")
@@ -212,9 +212,9 @@ func TestUpkeepPrunesTheInbox(t *testing.T) {
 	}
 }
 
-// What a trade was made of stays as long as its thread (commerce#bounds-and-retention):
-// an open one in which both have spoken for good, one that has ended for 30 days.
-// What else was said in the thread does not.
+// A trade's messages are kept as long as its thread (commerce#bounds-and-retention).
+// That is forever for an open thread in which both sides have sent, and 30 days for a
+// finished one. Other messages in the thread are pruned.
 func TestPruneLeavesTheThreads(t *testing.T) {
 	t.Parallel()
 	r, buyer, seller := traders(t)

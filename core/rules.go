@@ -38,7 +38,7 @@ func install(profiles []*profile.Manifest, rules []profile.Rule) (*profile.Set, 
 	return set, nil
 }
 
-// ruleOf returns the rule of an official or bundled profile, nil for one that has none.
+// ruleOf returns the rule of an official or bundled profile, or nil if it has none.
 func ruleOf(id string) profile.Rule {
 	switch id {
 	case profile.CommerceID:

@@ -15,7 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 )
 
-// holds reports whether a text is in a file beside the agent's store.
+// holds reports whether a file in the folder of the agent's store contains text.
 func (a *agent) holds(text string) bool {
 	a.t.Helper()
 	dir := filepath.Dir(a.config.StorePath)

@@ -14,8 +14,8 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 )
 
-// deafRelay is the way to a relay that takes connections and, while it is deaf, says
-// nothing until those who asked give up.
+// deafRelay is the transport to a relay that accepts connections but, while deaf is
+// set, does not respond until the caller gives up.
 type deafRelay struct {
 	host  string
 	clock *relay // passes while they wait
@@ -58,8 +58,8 @@ func (d *deafRelay) times() (n int, behind bool) {
 	return n, n > 0 && !slices.ContainsFunc(d.asked[slices.Index(d.asked, d.host):], func(host string) bool { return host != d.host })
 }
 
-// besideDeafRelay makes bob, who has admitted one at his own relay and three behind
-// another, the way to which is returned.
+// besideDeafRelay creates bob with one contact at his own relay and three at another.
+// It also returns the transport to that other relay.
 func besideDeafRelay(t *testing.T) (bob, quick *agent, behind []*agent, way *deafRelay) {
 	t.Helper()
 	near, far := newPipeRelay(t), newPipeRelay(t)
@@ -80,11 +80,10 @@ func besideDeafRelay(t *testing.T) (bob, quick *agent, behind []*agent, way *dea
 	return bob, quick, behind, way
 }
 
-// TestDeafRelayKeepsNobody: a pass over what is due waits for a relay that says
-// nothing once, whatever waits for the peers behind it, and not before it has served
-// the others. Nothing of what is left out counts as an attempt, and all of it leaves
-// in its order once the relay answers (agentlink: different recipients never wait
-// for each other).
+// A pass waits for an unresponsive relay only once, however many messages are queued
+// for its peers, and only after serving the other peers. Skipped messages are not
+// counted as attempted, and are sent in order once the relay responds (agentlink:
+// different recipients never wait for each other).
 func TestDeafRelayKeepsNobody(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -39,9 +39,8 @@ func (w *without) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.next.RoundTrip(r)
 }
 
-// TestStrandedReceiptHoldsUpNobody: who listens takes in, shows and receipts what
-// comes behind a message whose receipt does not get to its sender, and acknowledges
-// all of it, once, when that is fetched again.
+// When a message's receipt cannot be sent, a listener still stores, reports and answers
+// later messages. It acknowledges them all, once, after refetching that message.
 func TestStrandedReceiptHoldsUpNobody(t *testing.T) {
 	t.Parallel()
 	for name, listen := range map[string]func(context.Context, *agent, func(core.Event)) error{

@@ -177,8 +177,8 @@ func (e *Endpoint) acknowledge(ctx context.Context, page *delivery.Page) error {
 	return err
 }
 
-// finish waits for a pull's background requests, until afterPull before ctx's deadline.
-// It reports whether one succeeded and there is time to read the inbox again.
+// finish waits for a pull's background requests, but stops afterPull before ctx's
+// deadline. It reports whether one succeeded and there is time to read the inbox again.
 func finish(ctx context.Context, r *delivery.Reading) bool {
 	if deadline, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
@@ -196,7 +196,7 @@ const afterPull = 2 * time.Second
 // it from one that lost its store again.
 const maxRegistrations = 3
 
-// pullRegistered pulls, and again after a registration when the relay needs one.
+// pullRegistered pulls. If the relay requires a registration, it registers and retries.
 func (e *Endpoint) pullRegistered(ctx context.Context, p delivery.Pulling) (delivery.Report, error) {
 	pulled, err := e.node.Pull(ctx, p)
 	for n := 0; n < maxRegistrations && e.needsRegistration(ctx, err); n++ {
@@ -208,8 +208,7 @@ func (e *Endpoint) pullRegistered(ctx context.Context, p delivery.Pulling) (deli
 	return pulled, err
 }
 
-// cursor returns the stream ID through which an earlier pull or listener processed
-// the inbox, "" for none.
+// cursor returns the last stream ID processed by an earlier pull or listener, or "".
 func (e *Endpoint) cursor(ctx context.Context) (at string, err error) {
 	err = e.store.View(ctx, func(tx *store.Tx) error {
 		at, err = tx.InboxCursor(e.config.Relay)

@@ -22,7 +22,7 @@ type Thread struct {
 	Peer     string // ACE ID
 	PeerName string
 	State    commerce.State
-	Final    bool          // no message follows
+	Final    bool          // no further message is allowed
 	Role     commerce.Role // this identity's role
 	PeerRole commerce.Role
 	// Version is the number of a task's latest proposal, or 0.

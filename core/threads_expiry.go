@@ -28,8 +28,7 @@ func (e *Endpoint) addExpiry(tx *store.Tx, t *Thread, now int64) error {
 	return nil
 }
 
-// bodyOf returns the body of an entry of a thread, null for one that is gone or
-// damaged.
+// bodyOf returns the body of a thread entry, or null if it is deleted or damaged.
 func (e *Endpoint) bodyOf(tx *store.Tx, peer string, entry store.ThreadEntry) (wire.Value, error) {
 	if entry.Sender == e.ACEID() {
 		sent, ok, err := tx.Outbox(entry.MessageID)

@@ -10,9 +10,8 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
-// An unregistered identity is found by nobody and comes back with the next
-// publication, whose timestamp has to be after the barrier (07#registration),
-// also within the same second.
+// An unregistered identity cannot be found until it is published again. The new
+// timestamp must be after the barrier (07#registration), even within the same second.
 func TestUnregisterAndBack(t *testing.T) {
 	t.Parallel()
 	r := newRelay(t)

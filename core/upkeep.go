@@ -78,7 +78,7 @@ func (e *Endpoint) Upkeep(ctx context.Context) (UpkeepReport, error) {
 	u.failed(UpkeepKey, "", unsigned)
 	for _, step := range []struct {
 		name       string
-		registered bool // it needs a registration, and a signature
+		registered bool // the step needs a registration and a valid signing key
 		do         func(context.Context) error
 	}{
 		{UpkeepRegistration, true, u.registerOnDemand},
@@ -137,7 +137,7 @@ func (u *upkeep) registerBlocks(ctx context.Context) error {
 func (u *upkeep) listRefreshes(ctx context.Context) error {
 	due, err := u.node.RefreshesDue(ctx, u.now)
 	if err == nil && len(due) > 0 {
-		err = u.node.CheckOwnDescriptor(ctx, u.now) // else each of them would fail
+		err = u.node.CheckOwnDescriptor(ctx, u.now) // without a descriptor, every refresh would fail
 	}
 	if err != nil {
 		return err

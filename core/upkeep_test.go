@@ -51,7 +51,7 @@ func (a *agent) refuses(other *agent) bool {
 	return err != nil
 }
 
-// change opens the store of an agent beside it, as another process does.
+// change opens the agent's store a second time, as another process would.
 func (a *agent) change(f func(tx *store.Tx) error) {
 	a.t.Helper()
 	s, err := store.Open(a.t.Context(), a.config.StorePath, a.config.VaultKey)
@@ -294,8 +294,8 @@ func wantPermits(t *testing.T, a *agent, issued, held bool) {
 	}
 }
 
-// A relay that is down fails its steps, and the next pass does what this one could
-// not. Nothing but seeds is removed meanwhile: nobody says that the clock is right.
+// While the relay is down, the steps that need it fail, and the next run completes
+// them. Only seeds are deleted meanwhile, because the clock is unconfirmed.
 func TestUpkeepGoesOn(t *testing.T) {
 	r := newRelay(t)
 	alice, bob, carl := newAgent(t, r, closed()), newAgent(t, r, open()), newAgent(t, r, open())
@@ -546,8 +546,8 @@ func TestKeep(t *testing.T) {
 	<-ended
 }
 
-// A pass is put off while somebody else has changed what the identity says of
-// itself: it would publish what was so before.
+// Upkeep is postponed while another process has changed the identity's settings,
+// because it would publish the old ones.
 func TestKeepPutsOff(t *testing.T) {
 	t.Parallel()
 	alice := newAgent(t, newRelay(t), closed())
@@ -597,9 +597,9 @@ func TestInvitation(t *testing.T) {
 	}
 }
 
-// The first message that is signed with a new key finds the permit refresh ahead of
-// it: the peer has what it needs for its receipt (05#delivery-permits). Nobody can
-// receipt what stands before the refresh, least of all to who is closed.
+// The permit refresh precedes the first message signed with a new key, so that the peer
+// has a permit for its receipt (05#delivery-permits). A message sent before the refresh
+// would get no receipt, especially if its sender is closed to strangers.
 func TestPermitRefreshGoesFirst(t *testing.T) {
 	t.Parallel()
 	r := newRelay(t)

@@ -211,8 +211,8 @@ func (f *facts) readOutbox(tx *store.Tx, id string) (err error) {
 	return f.readBusy(tx, id)
 }
 
-// waitingFor counts the messages to a peer that have no outcome, and returns the
-// code with which the last attempt of one failed.
+// waitingFor counts the messages to a peer that have no outcome. Among those that were
+// attempted, it takes the one due last and returns the error code of its last attempt.
 func waitingFor(tx *store.Tx, id string) (n int, failed string, err error) {
 	pending, err := tx.OutboxPending(math.MaxInt64)
 	last := int64(-1)
@@ -228,7 +228,7 @@ func waitingFor(tx *store.Tx, id string) (n int, failed string, err error) {
 	return n, failed, err
 }
 
-// readBusy notes the threads with a peer that a waiting message makes busy.
+// readBusy collects the threads with a peer that are busy because of a pending message.
 func (f *facts) readBusy(tx *store.Tx, id string) error {
 	pending, err := tx.OutboxPending(math.MaxInt64)
 	if err != nil {
@@ -273,8 +273,8 @@ func (f *facts) send() (reasons []Reason) {
 	case !f.PinUsable:
 		add(Reason{Code: WhyPeerKeyEnded, Stops: true})
 	case !f.Usable:
-		// Without a fresh descriptor no attempt gets anywhere (06#outbox-sender
-		// step 1), and a lookup has just failed to bring one.
+		// No attempt can succeed without a fresh descriptor (06#outbox-sender step 1),
+		// so this stops delivery if the lookup has just failed.
 		add(Reason{Code: WhyDescriptorStale, Stops: f.lookup != nil})
 	}
 	reasons = append(reasons, f.out...)
@@ -306,7 +306,7 @@ func (f *facts) sendPermit() (reasons []Reason) {
 	switch {
 	case f.State == admission.Blocked:
 	case f.State == admission.Pending && f.Issued.IssuedAt < f.ExpiresAt-wire.OfflineWindowSeconds:
-		// The permit in a request counts as issued once a relay took the request.
+		// The permit in a request is recorded as issued only when a relay accepts it.
 		reasons = append(reasons, Reason{Code: WhyRequestUnsent})
 	case f.State == admission.Pending:
 		reasons = append(reasons, Reason{Code: WhyRequestSent, At: f.ExpiresAt})
@@ -323,8 +323,7 @@ func (f *facts) sendPermit() (reasons []Reason) {
 	return reasons
 }
 
-// permitReason judges a permit and says what is wrong with one that is not
-// valid.
+// permitReason reports whether a permit is valid and, if it is not, why.
 func permitReason(p delivery.PermitStanding, now int64) (r Reason, valid bool) {
 	switch {
 	case p.Valid:
@@ -351,7 +350,7 @@ func (f *facts) receive() (reasons []Reason) {
 		add(Reason{Code: WhyMoveUntold, Stops: true})
 	}
 	if f.block.Revision > 0 && !f.endpoint.settled(f.block) {
-		// An unblock that the relay does not know leaves its block in force.
+		// Until the relay learns of an unblock, it keeps enforcing the block.
 		add(Reason{Code: WhyBlockUnconfirmed, Stops: !f.block.Blocked})
 	}
 	if f.block.Superseded {

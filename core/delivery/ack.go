@@ -18,7 +18,7 @@ type Page struct {
 	Unreceipted bool // the unfinished entries lack only their receipts
 	Owed        bool // some of those receipts are queued or in flight
 	Pending     bool // all of them are: [Reading.Advance] finishes the entries without a refetch
-	RateLimited bool // a relay refused a receipt for its rate: an early refetch would not help
+	RateLimited bool // a receipt was rate-limited, so an early refetch would not help
 	Ready       bool // a pin that entries wait for has arrived, so a refetch would finish them
 	Ended       bool // a hold or a local failure blocks all later entries
 }
@@ -60,10 +60,10 @@ func countFetch(tx *store.Tx, e Entry, r *Result, now int64) error {
 	return tx.AddQuarantine(store.Quarantined{StreamID: e.StreamID, Packet: e.Packet.Canonical(), Code: string(r.Code), At: now, Unreceipted: r.Unreceipted})
 }
 
-// Report says how far a pull came.
+// Report describes the progress of a pull.
 type Report struct {
 	Fetched int // entries fetched
-	Page        // of all of them
+	Page        // the state after the last page; Through covers all pages
 }
 
 func (r *Report) add(fetched int, p Page) {
@@ -74,18 +74,19 @@ func (r *Report) add(fetched int, p Page) {
 	r.Page = p
 }
 
-// Pulling says how to Pull.
+// Pulling holds the options of [Node.Pull].
 type Pulling struct {
 	Net     Net      // the inbox to read; nil means that of the home relay
-	Reading *Reading // where to go on, nil for the start of the inbox
-	Max     int      // most entries to fetch, 0 for all
+	Reading *Reading // the position to continue from; nil means the start of the inbox
+	Max     int      // maximum number of entries to fetch; 0 means all
 	Clock   func() int64
-	On      func(Result)      // told of each result
-	Page    func(entries int) // told of each page before it is processed; may be nil
+	On      func(Result)      // called with each result
+	Page    func(entries int) // if not nil, called before each page is processed
 }
 
-// Pull processes the inbox to its end, or to the first entry that holds up all behind
-// it, and acknowledges (07#inbox). The report is valid also beside an error.
+// Pull processes and acknowledges inbox entries (07#inbox). It stops at the end of the
+// inbox, or at the first entry that blocks all later ones. The report is valid even
+// with an error.
 func (n *Node) Pull(ctx context.Context, p Pulling) (Report, error) {
 	var report Report
 	reading, max, net := p.Reading, p.Max, cmp.Or(p.Net, n.net)

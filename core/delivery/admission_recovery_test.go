@@ -63,8 +63,7 @@ func TestLostStateComesBackWithARetry(t *testing.T) {
 	bob.pullOne(delivery.Delivered, "")
 }
 
-// recoverable is a receiver that knows nobody and a sender that holds its
-// permit.
+// recoverable is a receiver with no contacts and a sender that holds its permit.
 type recoverable struct {
 	world     *world
 	to        *endpoint
@@ -109,9 +108,8 @@ func (r *recoverable) take(t *testing.T) delivery.Result {
 	return r.to.take(p)
 }
 
-// The checks of 05#admission-recovery steps 2 and 3 in their order: in each case
-// what comes after the fault is wrong too. Nothing is recorded and nobody is
-// answered.
+// The checks of 05#admission-recovery steps 2 and 3 run in order: each case also breaks
+// the later checks. Nothing is recorded and no reply is sent.
 func TestRecoveryRefusals(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

@@ -8,16 +8,16 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// Approve lets a message go that was held for its owner: it is in the Outbox from
-// then on, the last of it and created at now, because it was not there before. It
-// comes behind what was queued meanwhile; what 06#outbox-sender and
-// 08#sender-state-and-busy-threads ask of a message that is enqueued is asked
-// now; and the time that rules see is later than that of the messages they have
-// seen. Its retries end OFFLINE_WINDOW_SECONDS after its first attempt as those of
-// any other. One that was approved already is returned as it is. Codes:
-// invalid_argument for a message that is unknown, waits for no decision or was
-// abandoned, as one that a backup held, and
-// those of [Node.Enqueue], with which it stays held.
+// Approve queues a message that is awaiting the owner's approval. The message joins the
+// end of the outbox with now as its creation time, so profile rules see it as later
+// than the messages queued meanwhile. It must pass the checks for a new message
+// (06#outbox-sender, 08#sender-state-and-busy-threads). Its retries end
+// OFFLINE_WINDOW_SECONDS after its first attempt, as usual. A message that is already
+// approved is returned unchanged.
+//
+// Codes: invalid_argument if the message is unknown, is not awaiting approval or was
+// abandoned, as in a restored backup; and those of [Node.Enqueue], which leave it
+// awaiting approval.
 func (n *Node) Approve(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, err error) {
 	err = n.decide(ctx, messageID, func(tx *store.Tx, e *store.OutboxEntry) error {
 		if e.HeldAt > 0 && !e.Abandoned && e.Reason != ReasonDenied && e.Reason != ReasonApprovalExpired && e.Reason != ReasonWithdrawn && e.State != store.PendingApproval {
@@ -27,7 +27,7 @@ func (n *Node) Approve(ctx context.Context, messageID string, now int64) (entry 
 		if e.State != store.PendingApproval {
 			return fault.New(fault.InvalidArgument, "message %s is not waiting for approval", e.MessageID)
 		}
-		if now >= e.HeldUntil { // to end it is for ExpireDue
+		if now >= e.HeldUntil { // ExpireDue records the expiry
 			return fault.New(fault.InvalidArgument, "the approval period of message %s has expired", e.MessageID)
 		}
 		content, err := StoredContent(*e)
@@ -47,10 +47,10 @@ func (n *Node) Approve(ctx context.Context, messageID string, now int64) (entry 
 	return entry, err
 }
 
-// Deny ends a message that was held for its owner: it is rejected, with the reason
-// denied_by_owner, and nothing of it ever left. One that was denied already is
-// returned as it is. Code: invalid_argument for a message that is unknown or waits
-// for no decision.
+// Deny rejects a message that is awaiting approval, with the reason denied_by_owner.
+// The message is never sent. A message that is already denied is returned unchanged.
+//
+// Code: invalid_argument if the message is unknown or is not awaiting approval.
 func (n *Node) Deny(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, err error) {
 	err = n.decide(ctx, messageID, func(tx *store.Tx, e *store.OutboxEntry) error {
 		denied, err := deny(tx, e, now)
@@ -82,7 +82,7 @@ func (n *Node) AbandonAsAgent(ctx context.Context, messageID string, now int64) 
 	return entry, err
 }
 
-// decide runs a decision on an entry and saves what becomes of it.
+// decide applies a decision to an entry and saves the entry, in one transaction.
 func (n *Node) decide(ctx context.Context, messageID string, decide func(*store.Tx, *store.OutboxEntry) error) error {
 	return n.store.Update(ctx, func(tx *store.Tx) error {
 		entry, err := findEntry(tx, messageID)
@@ -96,7 +96,7 @@ func (n *Node) decide(ctx context.Context, messageID string, decide func(*store.
 	})
 }
 
-// deny ends a held entry by its owner's will and reports whether it did.
+// deny rejects an entry if it is awaiting approval, and reports whether it did.
 func deny(tx *store.Tx, e *store.OutboxEntry, now int64) (denied bool, err error) {
 	if e.State != store.PendingApproval {
 		return false, nil
@@ -105,21 +105,21 @@ func deny(tx *store.Tx, e *store.OutboxEntry, now int64) (denied bool, err error
 	return true, noteMessage(tx, audit.ApprovalDenied, e.Peer, e.MessageID, now)
 }
 
-// lapse ends a held entry about which nobody has decided in time.
-func lapse(e *store.OutboxEntry, now int64) {
+// expireApproval rejects an entry whose approval period has expired.
+func expireApproval(e *store.OutboxEntry, now int64) {
 	if e.State == store.PendingApproval && now >= e.HeldUntil {
 		e.State, e.SettledAt, e.Reason = store.Rejected, e.HeldUntil, ReasonApprovalExpired
 	}
 }
 
-// rejectOverdue ends the held entries about which nobody has decided in time.
+// rejectOverdue rejects and saves all entries whose approval period has expired.
 func rejectOverdue(tx *store.Tx, now int64) error {
 	overdue, err := tx.OutboxHeld(now)
 	if err != nil {
 		return err
 	}
 	for _, e := range overdue {
-		lapse(&e, now)
+		expireApproval(&e, now)
 		if err := noteMessage(tx, audit.ApprovalExpired, e.Peer, e.MessageID, now); err != nil {
 			return err
 		}

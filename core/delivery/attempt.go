@@ -18,8 +18,8 @@ import (
 // claimSeconds is how long a claim blocks other attempts if its process dies.
 const claimSeconds = 120
 
-// isClaimed reports whether a claim is in force. One from before the clock was set back
-// is not.
+// isClaimed reports whether a claim is in force. It ignores a claim made before the
+// clock was set back.
 func isClaimed(until, now int64) bool { return until > now && until <= now+claimSeconds }
 
 // attempt is the state and result of one attempt (06#outbox-sender).
@@ -28,43 +28,45 @@ type attempt struct {
 	number int
 	now    int64
 	peer   peer
-	permit *admission.Permit // of the peer, presented to the relay
+	permit *admission.Permit // the peer's permit, presented to the relay
 
-	prekey string            // that the packet was encrypted to, "" when nothing was
-	isPeer bool              // it is a peer prekey
-	issued *admission.Permit // that the content carries, to be recorded once sent
-	asked  string            // relay that took the packet or whose failure counts, "" for none
-	relay  string            // that took the packet, "" for none
-	reason string            // of this host, for not having tried, "" for none
+	prekey string            // ID of the prekey that the packet is encrypted to, or ""
+	isPeer bool              // that prekey is a peer prekey
+	issued *admission.Permit // permit in the content, recorded as issued once a relay accepts it
+	asked  string            // the relay that accepted the packet or whose error is reported, or ""
+	relay  string            // the relay that accepted the packet, or ""
+	reason string            // local reason for the failure, or ""
 
 	content packet.Content
 	keys    sealingKeys
 	sealed  *packet.Packet
 	failure error
-	stopped bool // the host cancelled it before the post completed, so it does not count
+	stopped bool // cancelled before the post completed, so the attempt does not count
 }
 
-// Attempt makes one attempt to deliver a message (06#outbox-sender) and returns
-// its entry afterwards. The error is that of the attempt; the message stays
-// queued. A message with an outcome, or one that waits for its owner, is returned
-// as it is. Messages to one peer have their first attempts in the order they were
-// queued, so that those ahead of it have theirs before. Codes: invalid_argument
-// for an unknown message, lock_busy while another process makes an attempt, also
-// of one ahead ([ErrNotItsTurn]), not_permitted, identity_unavailable, and those
-// of lookups and relays.
+// Attempt makes one attempt to deliver a message (06#outbox-sender) and returns the
+// updated entry. If the attempt fails, Attempt returns its error and the message stays
+// queued. A message that has an outcome or is awaiting approval is returned unchanged.
+//
+// First attempts to one peer are made in outbox order, so Attempt begins with any
+// earlier messages that have had none.
+//
+// Codes: invalid_argument for an unknown message, lock_busy while another process is
+// attempting this message or an earlier one ([ErrNotItsTurn]), not_permitted,
+// identity_unavailable, and those of lookups and relays.
 func (n *Node) Attempt(ctx context.Context, messageID string, now int64) (store.OutboxEntry, error) {
-	entry, claimed, err := n.takeTurn(ctx, messageID, now, anyTime)
+	entry, claimed, err := n.claimInOrder(ctx, messageID, now, anyTime)
 	if err != nil || !claimed {
 		return entry, err
 	}
 	return n.attemptClaimed(ctx, entry, now)
 }
 
-// AttemptDue is Attempt for a message that is due at now, or has had no attempt
-// yet, and reports whether a relay took it. Any other is returned as it is: another
-// process has made the attempt meanwhile.
+// AttemptDue is like [Node.Attempt], but only for a message that is due or has had no
+// attempt yet. It reports whether a relay accepted the packet. Any other message is
+// returned unchanged, because another process has attempted it meanwhile.
 func (n *Node) AttemptDue(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, taken bool, err error) {
-	entry, claimed, err := n.takeTurn(ctx, messageID, now, func(e store.OutboxEntry) bool { return e.Attempts == 0 || e.NextAttemptAt <= now })
+	entry, claimed, err := n.claimInOrder(ctx, messageID, now, func(e store.OutboxEntry) bool { return e.Attempts == 0 || e.NextAttemptAt <= now })
 	if err != nil || !claimed {
 		return entry, false, err
 	}
@@ -84,27 +86,28 @@ func (n *Node) attemptClaimed(ctx context.Context, entry store.OutboxEntry, now 
 	return entry, cmp.Or(err, a.failure)
 }
 
-// due says which of the pending messages an attempt is wanted of.
-type due func(store.OutboxEntry) bool
+// attemptFilter reports whether a pending message should be attempted.
+type attemptFilter func(store.OutboxEntry) bool
 
 func anyTime(store.OutboxEntry) bool { return true }
 
-// claim takes a pending message that is due for one attempt, and reports whether
-// it did. It does not while another one is ahead, whose ID it returns.
-func (n *Node) claim(ctx context.Context, messageID string, now int64, is due) (entry store.OutboxEntry, claimed bool, ahead string, err error) {
+// claim reserves a pending message for one attempt if wanted accepts it, and reports
+// whether it did. If an earlier message must be attempted first, claim returns that
+// message's ID instead.
+func (n *Node) claim(ctx context.Context, messageID string, now int64, wanted attemptFilter) (entry store.OutboxEntry, claimed bool, ahead string, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
 		if entry, err = findEntry(tx, messageID); err != nil {
 			return err
 		}
-		if ahead, err = messageAhead(tx, entry, is); err != nil || ahead != "" {
+		if ahead, err = messageAhead(tx, entry, wanted); err != nil || ahead != "" {
 			return err
 		}
 		switch {
 		case entry.Attempts == 0 && expire(&entry, now): // later messages wait for its first attempt
 			return tx.SaveOutbox(entry)
-		case AsOf(entry, now).State != entry.State: // to end it is for ExpireDue
+		case AsOf(entry, now).State != entry.State: // ExpireDue records the expiry
 			return nil
-		case entry.State != store.Pending || !is(entry):
+		case entry.State != store.Pending || !wanted(entry):
 			return nil
 		case isClaimed(entry.ClaimedUntil, now):
 			return fault.New(fault.LockBusy, "another process is attempting to deliver %s; its claim expires in %d s", messageID, entry.ClaimedUntil-now)
@@ -116,11 +119,12 @@ func (n *Node) claim(ctx context.Context, messageID string, now int64, is due) (
 	return entry, claimed && err == nil, ahead, err
 }
 
-// record ends an attempt's claim, counts the attempt and schedules the next one. If a
-// receipt has settled the message meanwhile, its outcome stays.
+// record releases an attempt's claim, counts the attempt and schedules the next one. If
+// a receipt has settled the message meanwhile, its outcome stays.
 //
-// A stopped attempt is not counted. Neither is one whose time both the peer's relay and
-// the home relay refuse: the message's seven days would start at a wrong time.
+// A stopped attempt is not counted. Neither is an attempt when both the peer's relay
+// and the home relay refuse the local clock, because the message's seven days would
+// start at the wrong time.
 func (n *Node) record(tx *store.Tx, a *attempt) (store.OutboxEntry, error) {
 	entry, err := findEntry(tx, a.entry.MessageID)
 	if err != nil {
@@ -137,7 +141,7 @@ func (n *Node) record(tx *store.Tx, a *attempt) (store.OutboxEntry, error) {
 		return entry, err
 	}
 	entry.LastError = string(fault.CodeOf(a.failure))
-	if !entry.Abandoned { // it keeps the reason why it was abandoned meanwhile
+	if !entry.Abandoned { // an entry abandoned meanwhile keeps its reason
 		entry.Reason = a.reason
 	}
 	if a.relay != "" {
@@ -166,23 +170,24 @@ func (a *attempt) count(tx *store.Tx, e *store.OutboxEntry, failure error) (err 
 	return err
 }
 
-// windowStart is when the seven days of a first attempt begin. Where no relay has taken
-// the packet, and so the clock, that is not before the own descriptor that one has taken:
-// by a clock far behind it they would be over as soon as it is set.
+// windowStart returns the start of the seven-day retry window for a first attempt. A
+// relay that accepts the packet also confirms the clock. Otherwise the clock may be far
+// behind, and correcting it would expire the message. The window then starts no earlier
+// than this identity's published descriptor, whose time a relay has accepted.
 func (a *attempt) windowStart(tx *store.Tx) (int64, error) {
 	if a.relay != "" {
 		return a.now, nil
 	}
 	own, _, err := tx.Own(store.OwnDescriptor)
-	// Each of the two times may be off by the window.
+	// Each of the two times may be off by the timestamp window.
 	if own.Relay != "" && own.IssuedAt > a.now+2*wire.TimestampWindowSeconds {
 		return own.IssuedAt, err
 	}
 	return a.now, err
 }
 
-// row is what is kept of an attempt beside the entry that it has changed:
-// of one that was not counted, until the next.
+// row returns the history row of an attempt, given the updated entry. The next attempt
+// replaces the row of one that was not counted.
 func (a *attempt) row(e store.OutboxEntry, failure error) store.Attempt {
 	row := store.Attempt{
 		MessageID: e.MessageID, Number: a.number, At: a.now, Relay: a.asked, Code: e.LastError,
@@ -201,8 +206,8 @@ func (a *attempt) row(e store.OutboxEntry, failure error) store.Attempt {
 	return row
 }
 
-// isCode reports whether a text of a relay has the form of a code. What else a
-// relay writes is not kept.
+// isCode reports whether text from a relay has the form of an error code. No other text
+// from a relay is stored.
 func isCode(text string) bool {
 	return len(text) <= 64 && strings.Trim(text, "abcdefghijklmnopqrstuvwxyz0123456789_") == ""
 }
@@ -222,7 +227,7 @@ func (n *Node) prepareWith(ctx context.Context, a *attempt, findDescriptor func(
 	if err := findDescriptor(ctx, a); err != nil { // step 1
 		return err
 	}
-	if err := n.findPermit(ctx, a); err != nil { // step 3: without one nothing is sealed
+	if err := n.findPermit(ctx, a); err != nil { // step 3's condition, checked before sealing
 		return err
 	}
 	a.sealed, err = n.sealAttempt(ctx, a, a.content) // step 2
@@ -246,8 +251,8 @@ func (n *Node) postAttempt(ctx context.Context, a *attempt) {
 	}
 }
 
-// findDescriptor is step 1: a valid descriptor, refreshed when it is not, and
-// on every attempt after the first.
+// findDescriptor is step 1. It refreshes the peer's descriptor if the cached one is
+// unusable, and on every attempt after the first.
 func (n *Node) findDescriptor(ctx context.Context, a *attempt) error {
 	p, err := n.viewPeer(ctx, a.entry.Peer, a.now)
 	if err != nil {
@@ -275,8 +280,8 @@ func (n *Node) findDescriptor(ctx context.Context, a *attempt) error {
 	return nil
 }
 
-// findPermit is the condition of step 3: the newest permit of the peer that is
-// valid under its current pin. There is no fallback to the stranger path.
+// findPermit checks the condition of step 3: the newest permit from the peer must be
+// valid under the peer's current pin. There is no fallback to the stranger path.
 func (n *Node) findPermit(ctx context.Context, a *attempt) error {
 	return n.store.View(ctx, func(tx *store.Tx) (err error) {
 		a.permit, err = n.heldPermit(tx, a.peer, a.now)
@@ -288,8 +293,8 @@ func (n *Node) findPermit(ctx context.Context, a *attempt) error {
 	})
 }
 
-// sealAttempt is step 2. The first attempt encrypts to the peer prekey held
-// while it is usable, every later one to the published prekey.
+// sealAttempt is step 2. The first attempt encrypts to the held peer prekey if it is
+// usable. All other attempts encrypt to the published prekey.
 func (n *Node) sealAttempt(ctx context.Context, a *attempt, c packet.Content) (*packet.Packet, error) {
 	if err := n.addAdmission(ctx, a, &c); err != nil {
 		return nil, err
@@ -333,9 +338,9 @@ func (n *Node) chooseKey(ctx context.Context, a *attempt) ([]byte, error) {
 	return a.peer.agent.Prekey, nil
 }
 
-// addAdmission is 05#admission-recovery step 1: every attempt after the first to
-// an admitted peer carries what a receiver that lost its state needs. It is left
-// out when it does not fit or the identity has no unexpired PublishedAgent.
+// addAdmission is 05#admission-recovery step 1. Every retry to an admitted peer carries
+// recovery data, in case the peer has lost its state. The data is omitted if it does
+// not fit or this identity has no unexpired PublishedAgent.
 func (n *Node) addAdmission(ctx context.Context, a *attempt, c *packet.Content) error {
 	if a.number == 1 || a.peer.state() != admission.Admitted {
 		return nil

@@ -12,19 +12,19 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// note adds a row about a peer to the audit log, in the transaction of what it is
-// about.
+// note adds an event about a peer to the audit log. tx is the transaction that makes
+// the change.
 func note(tx *store.Tx, event audit.Event, peer string, now int64) error {
 	return tx.AddAudit(store.Audit{At: now, Event: event, Peer: peer})
 }
 
-// noteMessage is note about a message of a peer, or to it.
+// noteMessage is like note, for an event about a message.
 func noteMessage(tx *store.Tx, event audit.Event, peer, messageID string, now int64) error {
 	return tx.AddAudit(store.Audit{At: now, Event: event, Peer: peer, MessageID: messageID})
 }
 
-// refusals are the events of packets that are not taken in. One that was has no
-// row of its own.
+// refusals maps the outcomes of undelivered packets to audit events. A delivered packet
+// has no audit row.
 var refusals = map[Outcome]audit.Event{
 	Dropped:     audit.MessageDropped,
 	Rejected:    audit.MessageRejected,
@@ -33,20 +33,20 @@ var refusals = map[Outcome]audit.Event{
 	Quarantined: audit.MessageQuarantined,
 }
 
-// noteResult adds what became of a packet.
+// noteResult logs the outcome of a packet.
 func noteResult(tx *store.Tx, r Result, now int64) error {
 	return tx.AddAudit(store.Audit{At: now, Event: refusals[r.Outcome], Code: string(r.Code), Peer: r.From, MessageID: r.MessageID})
 }
 
-// pinEvents are the events of a pin that has changed.
+// pinEvents maps the changes of a pin to audit events.
 var pinEvents = map[kel.Outcome]audit.Event{
 	kel.Adopted:   audit.PinAdopted,
 	kel.Extended:  audit.PinExtended,
 	kel.Recovered: audit.PinRecovered,
 }
 
-// noteAdopted notes what a PublishedAgent has changed of the pin that was there
-// before, and that the permit held of the peer is void under the new one.
+// noteAdopted logs how a PublishedAgent changed a peer's pin, and whether the change
+// voids the permit held from that peer.
 func (n *Node) noteAdopted(tx *store.Tx, id string, before *kel.State, a adopted, now int64) error {
 	event, changed := pinEvents[a.outcome]
 	if !changed {
@@ -62,8 +62,8 @@ func (n *Node) noteAdopted(tx *store.Tx, id string, before *kel.State, a adopted
 	return tx.AddAudit(store.Audit{At: now, Event: audit.PermitVoided, Peer: id, ExpiresAt: held.ExpiresAt})
 }
 
-// noteConflict notes a failure that says that a log contradicts the pinned one,
-// and returns the failure. The transaction that met it is undone by then.
+// noteConflict logs failure if it is a kel_conflict, and returns it. It uses a new
+// transaction, because the one that failed was rolled back.
 func (n *Node) noteConflict(ctx context.Context, id string, failure error, now int64) error {
 	if !errors.Is(failure, fault.KELConflict) {
 		return failure
@@ -77,8 +77,9 @@ func (n *Node) noteConflict(ctx context.Context, id string, failure error, now i
 	return failure
 }
 
-// noteHeld notes a permit of a peer that takes the place of the one held, nil for
-// none. The same one comes again with each retry of the peer's.
+// noteHeld logs a permit received from a peer. before is the permit that it replaces,
+// or nil. An identical permit is not logged, because each of the peer's retries carries
+// it again.
 func noteHeld(tx *store.Tx, id string, before, permit *admission.Permit, now int64) error {
 	if before != nil && bytes.Equal(before.Raw(), permit.Raw()) {
 		return nil
@@ -86,26 +87,26 @@ func noteHeld(tx *store.Tx, id string, before, permit *admission.Permit, now int
 	return tx.AddAudit(store.Audit{At: now, Event: audit.PermitReceived, Peer: id, ExpiresAt: permit.ExpiresAt})
 }
 
-// noteIssued notes a permit that was issued to a peer, before it is saved.
+// noteIssued logs a permit issued to a peer. Call it before saving the permit.
 func noteIssued(tx *store.Tx, id string, permit *admission.Permit, now int64) error {
 	earlier, _, err := tx.Permit(id, store.PermitIssued)
 	if err != nil {
 		return err
 	}
 	event := audit.PermitIssued
-	if earlier.Delegation != "" { // that of a forgotten contact has none
+	if earlier.Delegation != "" { // empty if there is no earlier permit or the contact was forgotten
 		event = audit.PermitRenewed
 	}
 	return tx.AddAudit(store.Audit{At: now, Event: event, Peer: id, ExpiresAt: permit.ExpiresAt})
 }
 
-// noteUnsent notes that no receipt can be sent for a message of a peer. One that
-// can be sent later is not noted here: its packet is fetched again.
+// noteUnsent logs that the receipt for a message failed permanently. A transient
+// failure is not logged here, because the packet is fetched again.
 func noteUnsent(tx *store.Tx, to, messageID string, failure error, now int64) error {
 	return tx.AddAudit(store.Audit{At: now, Event: audit.ReceiptUnsent, Code: string(fault.CodeOf(failure)), Peer: to, MessageID: messageID})
 }
 
-// unsent records a rate limit, or a failure after which no receipt can be sent, and
+// unsent records the failure of a receipt if it is permanent or a rate limit, and
 // returns the failure.
 func (n *Node) unsent(ctx context.Context, to, messageID string, failure error, now int64) error {
 	if failure == nil || ctx.Err() != nil || isTransient(failure) && !IsRateLimit(failure) {

@@ -119,8 +119,7 @@ func TestDecisionsAreNoted(t *testing.T) {
 	}
 }
 
-// A request that a relay refuses for good leaves the table as it was, and that is
-// noted.
+// A request that a relay refuses permanently is logged and leaves the table unchanged.
 func TestRefusedRequestIsNoted(t *testing.T) {
 	t.Parallel()
 	w := newWorld()

@@ -10,10 +10,11 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Block decides that a peer is blocked (05#blocks): from now on its packets are
-// dropped. The contact request held of it is discarded, and so is the prekey
-// held (04#peer-prekeys). What it was issued and what it issued stays. The
-// decision is returned to be registered at the relay. Code: invalid_argument.
+// Block blocks a peer, so that its packets are dropped (05#blocks). It discards the
+// peer's contact request and held prekey (04#peer-prekeys), and keeps the permits of
+// both directions. The caller registers the returned decision at the relay.
+//
+// Code: invalid_argument.
 func (n *Node) Block(ctx context.Context, id string, now int64) (decision store.Block, err error) {
 	if err := n.checkOther(id); err != nil {
 		return decision, err
@@ -33,10 +34,11 @@ func (n *Node) Block(ctx context.Context, id string, now int64) (decision store.
 	return decision, err
 }
 
-// Unblock decides that a peer is blocked no longer: it is a stranger then
-// (05#blocks). A peer that is not held as blocked keeps its row; the decision
-// goes to the relay all the same, which may hold a block that this store has
-// lost. Code: invalid_argument.
+// Unblock turns a blocked peer into a stranger (05#blocks). If the peer is not blocked
+// locally, its row is unchanged. The caller registers the decision in that case too,
+// because the relay may hold a block that this store has lost.
+//
+// Code: invalid_argument.
 func (n *Node) Unblock(ctx context.Context, id string, now int64) (decision store.Block, err error) {
 	if err := n.checkOther(id); err != nil {
 		return decision, err

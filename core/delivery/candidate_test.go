@@ -76,8 +76,8 @@ func TestOrderOfCandidateSteps(t *testing.T) {
 	}
 }
 
-// behind is alice, who holds bob as admitted under a key that he has replaced,
-// and whose refresh fails for good.
+// behind returns a world in which alice has admitted bob under a key that he has since
+// replaced. Her pin refresh fails permanently.
 func behind(t *testing.T) (w *world, alice, bob *endpoint) {
 	w, alice, bob = friends(t)
 	w.now += 10

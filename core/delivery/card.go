@@ -9,10 +9,11 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// AdoptCard verifies the CardBundle that a relay served for an ACE ID, under the
-// pin of the identity, the horizon kept of its card records and the handle
-// pinned for it, and keeps it (04#card-record). A card pins no log. Codes: those
-// of 04#card-record, stale_descriptor, invalid_authorization.
+// AdoptCard verifies and stores the CardBundle that a relay served for an ACE ID
+// (04#card-record). The bundle must agree with that identity's pinned log, card horizon
+// and pinned handle. AdoptCard does not pin a log.
+//
+// Codes: those of 04#card-record, stale_descriptor, invalid_authorization.
 func (n *Node) AdoptCard(ctx context.Context, id string, served wire.Value, now int64) (bundle *descriptor.CardBundle, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
 		if bundle, err = n.verifyCard(tx, served, now); err != nil {
@@ -33,9 +34,11 @@ func (n *Node) AdoptCard(ctx context.Context, id string, served wire.Value, now 
 	return bundle, n.noteConflict(ctx, id, err, now)
 }
 
-// AdoptResolved is AdoptCard for the answer of the relay of a handle: it also
-// checks that the record names that home and handle, and pins the handle to the
-// ACE ID on its first resolution (04#card-record). Codes also: unknown_peer.
+// AdoptResolved is like [Node.AdoptCard], for the result of resolving a handle. It also
+// checks that the record names that home and handle. The first resolution pins the
+// handle to the ACE ID (04#card-record).
+//
+// Codes: those of AdoptCard, unknown_peer.
 func (n *Node) AdoptResolved(ctx context.Context, a descriptor.HandleAddress, served wire.Value, now int64) (bundle *descriptor.CardBundle, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
 		if bundle, err = n.verifyCard(tx, served, now); err != nil {
@@ -60,9 +63,11 @@ func (n *Node) AdoptResolved(ctx context.Context, a descriptor.HandleAddress, se
 	return bundle, n.noteConflict(ctx, statedID(served), err, now)
 }
 
-// AdoptListed is AdoptCard for an entry of the directory of a relay, which may
-// serve as many as it likes: of an identity that is not known here it keeps the
-// horizon alone. Codes: those of AdoptCard.
+// AdoptListed is like [Node.AdoptCard], for an entry in a relay's directory. A relay
+// can list any number of entries, so only the horizon is stored for an unknown
+// identity.
+//
+// Codes: those of AdoptCard.
 func (n *Node) AdoptListed(ctx context.Context, served wire.Value, now int64) (bundle *descriptor.CardBundle, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
 		if bundle, err = n.verifyCard(tx, served, now); err != nil {
@@ -91,7 +96,7 @@ func (n *Node) AdoptListed(ctx context.Context, served wire.Value, now int64) (b
 	return bundle, err
 }
 
-// verifyCard verifies a card under what is kept of the identity it names.
+// verifyCard verifies a card against the pin and horizon of the identity it names.
 func (n *Node) verifyCard(tx *store.Tx, served wire.Value, now int64) (*descriptor.CardBundle, error) {
 	o := n.verify
 	id := statedID(served)
@@ -113,7 +118,7 @@ func (n *Node) verifyCard(tx *store.Tx, served wire.Value, now int64) (*descript
 	return bundle, horizon.Accept(bundle)
 }
 
-// statedID returns the ACE ID that a card bundle claims, to find its pin by.
+// statedID returns the unverified ACE ID in a card bundle, for looking up its pin.
 func statedID(served wire.Value) string {
 	card, _ := served.Get("card")
 	id, _ := card.Get("aceId")

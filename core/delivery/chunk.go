@@ -7,76 +7,76 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// chunkSize bounds how many packets are processed in one transaction. It keeps
-// other writers of the store waiting for about ten milliseconds.
+// chunkSize limits the packets processed in one transaction, so that other writers wait
+// about ten milliseconds.
 const chunkSize = 64
 
-// errAlone says that a packet needs the network, before anything of it was
-// written. It is processed by itself, in transactions of its own.
-var errAlone = errors.New("the packet needs the network")
+// errNeedsNetwork reports that a packet of a chunk needs a network request. Nothing has
+// been written for the packet. It is processed again alone, in its own transactions.
+var errNeedsNetwork = errors.New("the packet needs the network")
 
-// chunk is some entries of a page that one transaction has processed, in order
-// and each with what the one before had changed.
+// chunk is a run of consecutive entries processed in one transaction. Each entry sees
+// the changes of the earlier ones.
 type chunk struct {
-	n     *Node
-	jobs  *dispatcher
-	known *known
-	taken []*taken
-	// barrier says that what follows may depend on what becomes of these entries
-	// after the transaction.
+	n       *Node
+	jobs    *dispatcher
+	cache   *txCache
+	entries []*chunkEntry
+	// barrier means that later entries may depend on what happens to these after the
+	// commit, so these must be finished first.
 	barrier bool
-	alone   int // so many entries behind it are to be processed alone
+	alone   int // how many of the following entries must be processed alone
 }
 
-// taken is an entry of a chunk.
-type taken struct {
+// chunkEntry is an entry of a chunk.
+type chunkEntry struct {
 	in *incoming
 	fetched
-	receipt *outgoingReceipt // to be sent, nil for none
-	answer  bool             // step 11 needs the network before it writes, or is no receipt
-	retried bool             // earlier fetches of it ended in retry
+	receipt *outgoingReceipt // the receipt to send, or nil
+	answer  bool             // step 11 is not prepared: it needs a lookup or is a contact reply
+	retried bool             // an earlier fetch ended in retry
 }
 
-// processChunk processes entries in one transaction. It ends before one that has
-// to be processed alone, and behind one whose outcome holds up the rest. When
-// the transaction fails, nothing is changed, and each goes alone: the failure
-// is then that of one.
+// processChunk processes entries in one transaction. It stops before an entry that must
+// be processed alone, and after one that sets the barrier. If the transaction fails,
+// all entries are left to be processed alone, so that the failure affects only the
+// entry that caused it.
 func (n *Node) processChunk(ctx context.Context, entries []fetched, clock func() int64, jobs *dispatcher) *chunk {
 	c := &chunk{n: n, jobs: jobs}
 	err := n.store.Update(ctx, func(tx *store.Tx) (err error) {
-		if c.known, err = n.takeKnown(tx); err != nil {
+		if c.cache, err = n.takeCache(tx); err != nil {
 			return err
 		}
 		for _, e := range entries {
-			if err := c.take(ctx, tx, e, clock()); err != nil {
+			if err := c.add(ctx, tx, e, clock()); err != nil {
 				return err
 			}
 			if c.barrier {
 				break
 			}
 		}
-		c.known.version, err = tx.Version()
+		c.cache.version, err = tx.Version()
 		return err
 	})
 	if err != nil {
 		return &chunk{n: n, barrier: true, alone: len(entries)}
 	}
-	c.known.seen.tx = nil
-	n.last.Store(c.known)
-	for _, t := range c.taken {
-		t.in.tx, t.in.known = nil, nil
+	c.cache.seen.tx = nil
+	n.lastCache.Store(c.cache)
+	for _, ce := range c.entries {
+		ce.in.tx, ce.in.cache = nil, nil
 	}
 	return c
 }
 
-// take is steps 1 to 10 for one entry, and what has to be stored before step 11.
-func (c *chunk) take(ctx context.Context, tx *store.Tx, e fetched, now int64) error {
-	c.known.at(now)
-	in := &incoming{n: c.n, now: now, jobs: c.jobs, tx: tx, known: c.known}
+// add runs steps 1 to 10 for one entry and prepares step 11.
+func (c *chunk) add(ctx context.Context, tx *store.Tx, e fetched, now int64) error {
+	c.cache.at(now)
+	in := &incoming{n: c.n, now: now, jobs: c.jobs, tx: tx, cache: c.cache}
 	err := in.run(ctx, e.Packet)
 	var s *stop
 	switch {
-	case errors.Is(err, errAlone):
+	case errors.Is(err, errNeedsNetwork):
 		c.barrier, c.alone = true, 1
 		return nil
 	case err != nil && !errors.As(err, &s):
@@ -85,27 +85,27 @@ func (c *chunk) take(ctx context.Context, tx *store.Tx, e fetched, now int64) er
 	if err := in.conclude(ctx, err); err != nil {
 		return err
 	}
-	t := &taken{in: in, fetched: e}
-	if t.retried, err = tx.Retried(e.StreamID); err != nil {
+	ce := &chunkEntry{in: in, fetched: e}
+	if ce.retried, err = tx.Retried(e.StreamID); err != nil {
 		return err
 	}
-	c.taken = append(c.taken, t)
+	c.entries = append(c.entries, ce)
 	if in.changesPeer() {
-		c.known.forget(in.packet.From)
+		c.cache.forget(in.packet.From)
 	}
-	return c.prepareAnswer(tx, t)
+	return c.prepareAnswer(tx, ce)
 }
 
-// prepareAnswer stores what step 11 needs stored. A descriptor that has to be
-// refreshed first, and the reply to a contact request, are left for later.
-func (c *chunk) prepareAnswer(tx *store.Tx, t *taken) error {
-	in := t.in
+// prepareAnswer prepares the receipt of step 11 in tx. A contact reply, or a receipt
+// that needs a refreshed descriptor, is left until after the commit.
+func (c *chunk) prepareAnswer(tx *store.Tx, ce *chunkEntry) error {
+	in := ce.in
 	if !in.result.Outcome.Final() {
 		c.barrier = true
 		return nil
 	}
 	if in.replyDue() {
-		t.answer, c.barrier = true, true
+		ce.answer, c.barrier = true, true
 		return nil
 	}
 	body, due := in.receiptBody()
@@ -117,18 +117,18 @@ func (c *chunk) prepareAnswer(tx *store.Tx, t *taken) error {
 		return err
 	}
 	if !p.usable(in.now) {
-		t.answer, c.barrier = true, true
+		ce.answer, c.barrier = true, true
 		return nil
 	}
-	t.receipt, err = c.n.prepareReceipt(tx, c.known.of(p.id), p, body, in.now)
+	ce.receipt, err = c.n.prepareReceipt(tx, c.cache.of(p.id), p, body, in.now)
 	switch {
 	case isTransient(err):
 		return err
 	case err != nil:
-		t.receipt = nil // there is no route: no receipt is sent
+		ce.receipt = nil // there is no route: no receipt is sent
 		return noteUnsent(tx, p.id, body.MessageID, err, in.now)
-	case t.receipt.renewal != nil:
-		c.barrier = true // it counts as issued once it was sent
+	case ce.receipt.renewal != nil:
+		c.barrier = true // the renewal is recorded only after it is sent
 	}
 	return nil
 }

@@ -16,19 +16,21 @@ import (
 
 // contactPacket is an ace:contact:1 to send.
 type contactPacket struct {
-	to      peer              // with the descriptor to encrypt to
-	permit  *admission.Permit // of the peer, nil for the stranger path
-	relays  []string          // nil: those of the descriptor
+	to      peer              // includes the descriptor to encrypt to
+	permit  *admission.Permit // the peer's permit; nil for the stranger path
+	relays  []string          // nil means the descriptor's relays
 	kind    string
 	profile string
 	note    string
 }
 
-// sendContact makes the single attempt of a contact packet, to the published
-// prekey of the peer (06#receipts), and records the permit it carries as issued and
-// that the peer, which pins the source beside it, was sent the descriptor.
-// Codes: identity_unavailable without an own descriptor, those of a permit that
-// is not valid any more, and those of lookups and relays.
+// sendContact makes the single attempt of a contact packet, encrypted to the peer's
+// published prekey (06#receipts). The packet carries this identity's descriptor, which
+// the peer pins, and a permit, unless it is a rejection. On success, sendContact
+// records that both were sent.
+//
+// Codes: identity_unavailable if this identity has no descriptor, those of an invalid
+// permit, and those of lookups and relays.
 func (n *Node) sendContact(ctx context.Context, c contactPacket, now int64) error {
 	source, err := n.needOwnAgent(ctx, now)
 	if err != nil {
@@ -77,15 +79,16 @@ func (n *Node) sendContact(ctx context.Context, c contactPacket, now int64) erro
 // ContactRequest is a request to connect (05#flow step 1).
 type ContactRequest struct {
 	To      string // ACE ID of a peer that was looked up
-	Profile string // "": the recorded one, else one that both list
+	Profile string // "" means the recorded profile, or else any shared one
 	Note    string // at most MAX_NOTE_BYTES
-	// Home is the home relay of the peer's card record, whose contact is open.
-	// It is used when no permit of the peer is held.
+	// Home is the home relay in the peer's card record, which must be open. It is used
+	// when no permit from the peer is held.
 	Home string
 }
 
-// CanSend reports whether a request may be sent with a permit held from the
-// peer, and fails with not_permitted for a blocked peer.
+// CanSend reports whether a permit from the peer is held for sending a request.
+//
+// Code: not_permitted for a blocked peer.
 func (n *Node) CanSend(ctx context.Context, id string, now int64) (withPermit bool, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
 		p, err := n.loadPeer(tx, id, now)
@@ -102,11 +105,12 @@ func (n *Node) CanSend(ctx context.Context, id string, now int64) (withPermit bo
 	return withPermit, err
 }
 
-// SendRequest records a peer as pending and sends it a contact request
-// (05#flow step 1). To a peer held as admitted the request is a permit refresh:
-// its row stays. A relay that refuses the request for good leaves the table as
-// it was. Codes: invalid_argument, not_permitted, identity_unavailable, and
-// those of lookups and relays.
+// SendRequest records a peer as pending and sends it a contact request (05#flow step
+// 1). An admitted peer stays admitted, and the request only refreshes the permits. If
+// the request fails permanently, the peer's previous row is restored.
+//
+// Codes: invalid_argument, not_permitted, identity_unavailable, and those of lookups
+// and relays.
 func (n *Node) SendRequest(ctx context.Context, q ContactRequest, now int64) (store.Contact, error) {
 	if len(q.Note) > wire.MaxNoteBytes {
 		return store.Contact{}, fault.New(fault.InvalidArgument, "note has %d bytes, more than %d", len(q.Note), wire.MaxNoteBytes)
@@ -165,9 +169,8 @@ func (n *Node) recordPending(ctx context.Context, p peer, q ContactRequest, now 
 	return row, permit, err
 }
 
-// undoPending puts the row back that the peer had before a request that was
-// refused, and returns why it was. A row that is not the pending one any more
-// was decided meanwhile and stays.
+// undoPending restores the peer's previous row after a refused request, and returns the
+// refusal. It leaves the row alone if it has changed meanwhile.
 func (n *Node) undoPending(ctx context.Context, p peer, pending store.Contact, refused error, now int64) error {
 	err := n.store.Update(ctx, func(tx *store.Tx) error {
 		row, _, err := tx.Contact(p.id, pending.Since)
@@ -200,7 +203,7 @@ func (n *Node) findRequest(tx *store.Tx, from string, now int64) (*admission.Con
 	return DecodeRequest(q)
 }
 
-// DecodeRequest reads a held request back. Code: storage_failed.
+// DecodeRequest decodes a stored contact request. Code: storage_failed.
 func DecodeRequest(q store.Request) (*admission.Contact, error) {
 	if q.Damaged != nil {
 		return nil, q.Damaged
@@ -216,8 +219,8 @@ func DecodeRequest(q store.Request) (*admission.Contact, error) {
 	return c, nil
 }
 
-// ErrNoReply is in the chain of the error of a decision about a contact request that
-// stands, and of which the requester was not told. The code is that of the reply.
+// ErrNoReply means that a decision about a contact request was saved, but the reply to
+// the requester failed. The error that wraps it has the code of that failure.
 var ErrNoReply = errors.New("the requester was not notified")
 
 func noReply(err error) error {
@@ -227,13 +230,13 @@ func noReply(err error) error {
 	return fmt.Errorf("%w: %w", ErrNoReply, err)
 }
 
-// AcceptRequest accepts a held contact request (05#flow step 3): it pins the
-// source, holds the requester's permit, records the requester as admitted and
-// replies. When the reply cannot be sent ([ErrNoReply]), the request stays held, so that
-// accepting it again sends the reply again. Codes: invalid_argument when no
-// request is held, unsupported_schema when its profile is not enabled any more
-// (05#contact-requests: both endpoints list it), not_permitted for a blocked peer,
-// those of 04#verification and of permits, identity_unavailable, and those of relays.
+// AcceptRequest accepts a held contact request (05#flow step 3). It pins the source,
+// stores the requester's permit, admits the requester and replies. If the reply fails
+// ([ErrNoReply]), the request stays held, and accepting it again resends the reply.
+//
+// Codes: invalid_argument if no request is held, unsupported_schema if its profile is
+// no longer enabled (05#contact-requests), not_permitted for a blocked peer,
+// identity_unavailable, and those of 04#verification, permits and relays.
 func (n *Node) AcceptRequest(ctx context.Context, from string, now int64) (store.Contact, error) {
 	c, permit, err := n.openRequest(ctx, from, now)
 	if err != nil {
@@ -268,8 +271,8 @@ func (n *Node) openRequest(ctx context.Context, from string, now int64) (c *admi
 	return c, permit, fault.Wrapf(fault.StorageFailed, err, "contact request of %s", from)
 }
 
-// admitRequester is AcceptRequest's transaction. A source whose descriptor has
-// expired while the request was held is looked up instead.
+// admitRequester is AcceptRequest's transaction. If the descriptor in the request has
+// expired meanwhile, it looks up a current one.
 func (n *Node) admitRequester(ctx context.Context, from string, c *admission.Contact, permit *admission.Permit, now int64) (row store.Contact, err error) {
 	accept := func(tx *store.Tx, source wire.Value) error {
 		if row, _, err = tx.Contact(from, now); err != nil {
@@ -305,11 +308,12 @@ func (n *Node) admitRequester(ctx context.Context, from string, c *admission.Con
 	return row, err
 }
 
-// RejectRequest declines a held contact request. The reply, one attempt whose
-// failure is [ErrNoReply], is sealed to the requester's source without pinning it. A
-// permit that is not valid any more is not presented (04#caching), and without
-// one there is no reply.
-// Codes: invalid_argument when no request is held, and those of AcceptRequest.
+// RejectRequest declines a held contact request and makes one attempt to reply. A
+// failed reply is reported as [ErrNoReply]. The reply is encrypted to the request's
+// source, which is not pinned. If the requester's permit is no longer valid, no reply
+// is sent (04#caching).
+//
+// Codes: invalid_argument if no request is held, and those of AcceptRequest.
 func (n *Node) RejectRequest(ctx context.Context, from string, now int64) error {
 	c, permit, err := n.openRequest(ctx, from, now)
 	if err != nil {

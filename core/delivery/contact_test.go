@@ -43,7 +43,7 @@ func (n *deciding) Post(context.Context, string, []byte, []byte) error {
 	return fault.New(fault.NotPermitted, "closed")
 }
 
-// A refused request takes back no decision that was made while it was under way.
+// A refused request does not undo a decision made while it was in flight.
 func TestRefusedRequestKeepsALaterDecision(t *testing.T) {
 	t.Parallel()
 	w := newWorld()

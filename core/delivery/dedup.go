@@ -6,10 +6,10 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// minSeenCapacity is the least C that 06#deduplication allows an endpoint.
+// minSeenCapacity is the smallest capacity C that 06#deduplication allows.
 const minSeenCapacity = 100_000
 
-// senderShare is the part of C that one sender may hold: Q = max(1, floor(C / 16)).
+// senderShare sets the quota of one sender: Q = max(1, floor(C / 16)).
 const senderShare = 16
 
 // Verdict says whether a message was seen before (06#deduplication).
@@ -29,9 +29,10 @@ type SeenStore struct {
 	Capacity int64 // C, in entries
 }
 
-// Start makes a new store begin with H = F - 1. Code: storage_failed when the
-// horizon is missing beside a delivery history: forgetting it would take old
-// packets for new ones.
+// Start initialises a new store with H = F - 1.
+//
+// Code: storage_failed if the store has a delivery history but no horizon. A new
+// horizon could let old packets pass as new.
 func (s SeenStore) Start(tx *store.Tx, now int64) error {
 	_, started, err := tx.SeenHorizon()
 	if err != nil || started {
@@ -47,7 +48,7 @@ func (s SeenStore) Start(tx *store.Tx, now int64) error {
 	return tx.SetSeenHorizon(seenFloor(now) - 1)
 }
 
-// Judge says what a message is, without changing anything.
+// Judge returns the verdict for a message and changes nothing.
 func (s SeenStore) Judge(tx *store.Tx, e store.Seen) (Verdict, error) { return s.in(tx).judge(e) }
 
 // Commit inserts a new message and applies the bounds in the order of
@@ -56,19 +57,19 @@ func (s SeenStore) Commit(tx *store.Tx, e store.Seen, now int64) error {
 	return s.in(tx).commit(e, now)
 }
 
-// seenTx is the seen store in one transaction, in which nobody else changes it.
-// It remembers what it has read, so that most messages cost two statements.
+// seenTx is the seen store within one transaction. No other writer can change the store
+// meanwhile, so seenTx caches what it reads and most messages cost two statements.
 type seenTx struct {
 	SeenStore
 	tx     *store.Tx
-	peer   string // that state is about, "" before it is read
+	peer   string // the sender that state describes; "" if state is not loaded
 	state  store.SeenState
 	folded bool // sender horizons were folded, and none has changed since
 }
 
 func (s SeenStore) in(tx *store.Tx) *seenTx { return &seenTx{SeenStore: s, tx: tx} }
 
-// read reads how things stand for a sender, unless that is known.
+// read loads the state for a sender, unless it is cached.
 func (s *seenTx) read(peer string) (err error) {
 	if s.peer == peer {
 		return nil
@@ -112,7 +113,7 @@ func (s *seenTx) commit(e store.Seen, now int64) error {
 	if s.within(now) {
 		return nil
 	}
-	s.peer = "" // what is known may be over
+	s.peer = "" // applying the bounds invalidates the cached state
 	if err := s.bound(e.Peer, now); err != nil {
 		return err
 	}
@@ -140,11 +141,11 @@ func (s *seenTx) bound(peer string, now int64) error {
 	return s.foldSenderHorizons(s.tx)
 }
 
-// quota is Q, in entries of one sender.
+// quota returns Q, the maximum number of entries per sender.
 func (s SeenStore) quota() int64 { return max(1, s.Capacity/senderShare) }
 
-// applyFloor is step 1, Floor: the entries below F leave, and H is raised to the
-// last of them.
+// applyFloor is step 1, Floor. It removes the entries below F and raises H to the
+// latest of them.
 func (s SeenStore) applyFloor(tx *store.Tx, now int64) error {
 	last, ok, err := tx.LatestSeenBefore(seenFloor(now))
 	if err != nil || !ok {
@@ -190,8 +191,8 @@ func (s SeenStore) applyCapacity(tx *store.Tx) error {
 	}
 }
 
-// evict removes an entry into its sender's horizon, and with it every entry of
-// that sender at or below it.
+// evict raises the sender's horizon to an entry's timestamp, and removes the sender's
+// entries at or below that horizon.
 func evict(tx *store.Tx, e store.Seen) error {
 	h, err := tx.RaiseSenderHorizon(e.Peer, e.Timestamp)
 	if err != nil {

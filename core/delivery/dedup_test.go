@@ -200,8 +200,8 @@ func openStore(t *testing.T) *store.Store {
 	return s
 }
 
-// A horizon that is missing beside a delivery history is no new store, whichever
-// part of the history is left (06#deduplication).
+// A store with any part of a delivery history but no horizon is not treated as new
+// (06#deduplication).
 func TestSeenStoreRefusesALostHorizon(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

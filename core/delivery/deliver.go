@@ -12,9 +12,8 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// deliver is steps 9 and 10 inside their transaction. A stop leaves behind only
-// what holds whatever becomes of the packet: the prekey rules and the permit of
-// its recovery data.
+// deliver runs steps 9 and 10 in tx. If it returns a stop, tx contains only changes
+// that apply to every outcome: the prekey rules and the permit from the recovery data.
 func (in *incoming) deliver(tx *store.Tx) error {
 	if err := in.holdAdmission(tx); err != nil {
 		return err
@@ -22,14 +21,14 @@ func (in *incoming) deliver(tx *store.Tx) error {
 	if err := in.deduplicate(tx); err != nil { // 9
 		return err
 	}
-	if err := in.takeIn(tx); err != nil { // 10
+	if err := in.processContent(tx); err != nil { // 10
 		return err
 	}
-	return in.known.seen.commit(in.seen(), in.now)
+	return in.cache.seen.commit(in.seen(), in.now)
 }
 
-// holdAdmission is 05#admission-recovery step 4: the permit of an authenticated
-// sender's recovery data is held like a renewal when it is valid.
+// holdAdmission is 05#admission-recovery step 4. A valid permit in an authenticated
+// sender's recovery data is stored like a renewal.
 func (in *incoming) holdAdmission(tx *store.Tx) error {
 	if in.candidate || in.recovery != nil || in.content.Admission == nil {
 		return nil
@@ -43,7 +42,7 @@ func (in *incoming) holdAdmission(tx *store.Tx) error {
 
 // deduplicate is step 9.
 func (in *incoming) deduplicate(tx *store.Tx) error {
-	verdict, err := in.known.seen.judge(in.seen())
+	verdict, err := in.cache.seen.judge(in.seen())
 	switch {
 	case err != nil:
 		return err
@@ -58,10 +57,10 @@ func (in *incoming) deduplicate(tx *store.Tx) error {
 	return nil
 }
 
-// acceptedBefore reports whether a duplicate is a contact request that was accepted
-// and whose reply never left: its sender is held as admitted, and was issued no
-// permit. Who died in between has only this packet to be reminded by. A request that
-// was answered is answered no second time.
+// acceptedBefore reports whether a duplicate is a contact request that was accepted but
+// never answered: its sender is admitted and has not been issued a permit. That happens
+// after a crash between the commit and the reply, and only the duplicate can then
+// trigger the reply. An answered request is not answered again.
 func (in *incoming) acceptedBefore(tx *store.Tx) (bool, error) {
 	if in.content.Type != profile.ContactType || in.contact.Kind != admission.Request {
 		return false, nil
@@ -69,24 +68,24 @@ func (in *incoming) acceptedBefore(tx *store.Tx) (bool, error) {
 	return tx.ContactDueAPermit(in.packet.From, in.n.delegation())
 }
 
-// errSeen has no code: a duplicate is no failure.
+// errSeen has no code, because a duplicate is not a failure.
 var errSeen = errors.New("seen before")
 
-// takeIn is step 10 for each kind of packet.
-func (in *incoming) takeIn(tx *store.Tx) error {
+// processContent is step 10.
+func (in *incoming) processContent(tx *store.Tx) error {
 	switch in.content.Type {
 	case profile.ReceiptType:
-		return in.takeReceipt(tx)
+		return in.processReceipt(tx)
 	case profile.ContactType:
-		return in.takeContact(tx)
+		return in.processContact(tx)
 	}
-	return in.takeMessage(tx)
+	return in.processMessage(tx)
 }
 
-// takeMessage stores the delivery record, which is the hand-over too: the
-// application reads the inbox. It has the rule's commit in its transaction, so
-// there is nothing left to complete after a crash.
-func (in *incoming) takeMessage(tx *store.Tx) error {
+// processMessage stores the delivery record. That also hands the message over, because
+// the application reads the stored inbox. The profile rule commits in the same
+// transaction, so a crash leaves nothing to complete.
+func (in *incoming) processMessage(tx *store.Tx) error {
 	if err := in.checkRule(tx); err != nil {
 		return err
 	}
@@ -109,17 +108,17 @@ func (in *incoming) takeMessage(tx *store.Tx) error {
 	return in.commitRule(tx)
 }
 
-// handOver puts a message into the inbox, while there is room.
+// handOver adds a message to the inbox, or returns a hold if the inbox is full.
 func (in *incoming) handOver(tx *store.Tx, m store.Message) error {
-	if err := in.takeRoom(tx); err != nil {
+	if err := in.reserveRoom(tx); err != nil {
 		return err
 	}
 	in.result.Message = &m
 	return tx.AddMessage(m)
 }
 
-// receiptTarget returns the entry that a receipt answers, zero when there is
-// none, and whether the same receipt was applied to it before.
+// receiptTarget returns the outbox entry that a receipt answers, or a zero entry. It
+// also reports whether the same receipt was already applied.
 func (in *incoming) receiptTarget(tx *store.Tx) (e store.OutboxEntry, applied bool, err error) {
 	e, ok, err := tx.Outbox(in.receipt.MessageID)
 	if err != nil || !ok || e.Peer != in.packet.From {
@@ -129,9 +128,9 @@ func (in *incoming) receiptTarget(tx *store.Tx) (e store.OutboxEntry, applied bo
 	return e, applied, err
 }
 
-// takeReceipt holds a renewal and applies the receipt to the message it answers
-// (06#outbox-sender). One that answers none is ignored.
-func (in *incoming) takeReceipt(tx *store.Tx) error {
+// processReceipt stores a renewed permit and applies the receipt to its message
+// (06#outbox-sender). A receipt for an unknown message is ignored.
+func (in *incoming) processReceipt(tx *store.Tx) error {
 	if in.permit != nil {
 		if err := in.n.hold(tx, in.packet.From, in.state, in.permit, in.now); err != nil {
 			return err
@@ -169,10 +168,11 @@ func (in *incoming) takeReceipt(tx *store.Tx) error {
 	return tx.SaveOutbox(e)
 }
 
-// noteContradiction notes a receipt delivered for a message that its peer had rejected.
-// A rejection is not remembered (06#receive-pipeline step 10), so that a retry which was
-// on its way is judged anew, and the first receipt stands (06#outbox-sender): the two
-// ends of a thread differ from then on, which only their owners can mend.
+// noteContradiction logs a "delivered" receipt for a message that the peer had
+// rejected. The peer does not remember rejections (06#receive-pipeline step 10), so it
+// may accept a retry that was in flight. The first receipt stands here
+// (06#outbox-sender). The two sides of a thread then disagree, and only their owners
+// can fix that.
 func (in *incoming) noteContradiction(tx *store.Tx, e store.OutboxEntry) error {
 	if e.State != store.Rejected || e.RemoteCode == "" || in.receipt.Outcome != OutcomeDelivered {
 		return nil
@@ -180,8 +180,8 @@ func (in *incoming) noteContradiction(tx *store.Tx, e store.OutboxEntry) error {
 	return noteMessage(tx, audit.MessageContradicted, e.Peer, e.MessageID, in.now)
 }
 
-// takeContact is the decision of 05#flow on a contact packet that verified.
-func (in *incoming) takeContact(tx *store.Tx) error {
+// processContact applies 05#flow to a verified contact packet.
+func (in *incoming) processContact(tx *store.Tx) error {
 	row, _, err := tx.Contact(in.packet.From, in.now)
 	if err != nil {
 		return err
@@ -212,17 +212,17 @@ func (in *incoming) takeContact(tx *store.Tx) error {
 	return nil // any other reply is ignored
 }
 
-// acceptedByRule reports whether an acceptProfiles rule accepts the request
-// without a decision: the digests are equal (05#flow step 2). That the requester
-// lists the profile with this endpoint's digest was checked before.
+// acceptedByRule reports whether acceptProfiles lists the request's profile with the
+// installed digest (05#flow step 2). An earlier step has checked that the requester
+// lists the same digest.
 func (in *incoming) acceptedByRule() bool {
 	digest, ok := in.n.owner.Load().accept[in.contact.Profile]
 	own, installed := in.n.profiles.Profile(in.contact.Profile)
 	return ok && installed && digest == own.Digest
 }
 
-// admit pins the source, holds its permit and records the sender as admitted
-// (05#flow steps 3 and 4). A row that is admitted already stays as it is.
+// admit pins the source, stores its permit and records the sender as admitted (05#flow
+// steps 3 and 4). An admitted sender keeps its row.
 func (in *incoming) admit(tx *store.Tx, row store.Contact) error {
 	if err := in.n.admit(tx, in.packet.From, in.contact.Source, in.permit, in.now); err != nil {
 		return err

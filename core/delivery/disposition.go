@@ -5,8 +5,8 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// Outcome is what became of an inbox entry: the dispositions of
-// 06#receive-pipeline, and the two ways to be taken in.
+// Outcome is the result of processing an inbox entry: delivered, duplicate, or one of
+// the dispositions of 06#receive-pipeline.
 type Outcome string
 
 // The outcomes of an entry.
@@ -23,23 +23,24 @@ const (
 // Final reports whether an entry with this outcome may be acknowledged.
 func (o Outcome) Final() bool { return o != Retry && o != Hold }
 
-// Result is what became of one entry. What the event members tell of is durable.
+// Result describes how one entry was processed. The changes that its event fields
+// report are already committed.
 type Result struct {
 	Outcome   Outcome
-	Code      fault.Code // why, "" for what was taken in
-	MessageID string     // as the packet states them, "" when it does not decode
+	Code      fault.Code // the reason; "" for a delivered or duplicate packet
+	MessageID string     // like From, as the packet claims it; "" if it does not decode
 	From      string
-	// Elsewhere says of a retry that it waits for somebody else's relay: nothing that
-	// is behind it depends on it. Unreceipted says that the packet itself is done with:
-	// only its receipt could not be sent.
+	// Elsewhere means that a retry waits for another peer's relay, so it does not block
+	// later entries. Unreceipted means that the packet itself is processed and only its
+	// receipt is unsent.
 	Elsewhere, Unreceipted bool
-	early                  bool            // a retry that only waits for its turn
-	rateLimited            bool            // the receipt was refused for its rate
+	early                  bool            // the retry only preserves the order of the sender's packets
+	rateLimited            bool            // the receipt was rate-limited
 	pending                *pendingReceipt // the receipt is queued or in flight
 
 	Message  *store.Message // delivered
-	Withheld *store.Message // delivered for its sender, and set aside by the policy
-	Receipt  *ReceiptEvent  // a receipt ended a message
+	Withheld *store.Message // reported to the sender as delivered, but quarantined by the policy
+	Receipt  *ReceiptEvent  // a receipt settled a message
 	Request  *store.Request // a contact request is held
 	Contact  *store.Contact // the admission table changed; State "" means removed
 }
@@ -47,8 +48,8 @@ type Result struct {
 // blocksInbox reports whether later entries must wait: after a hold or a local failure.
 func (r Result) blocksInbox() bool { return !r.Outcome.Final() && !r.Elsewhere }
 
-// stop ends the processing of a packet with a disposition. It travels as an
-// error, so that a step reads like any other Go function.
+// stop ends the processing of a packet with a disposition. It is an error, so that
+// steps can return it in the usual way.
 type stop struct {
 	outcome Outcome
 	cause   error

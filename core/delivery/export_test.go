@@ -58,7 +58,7 @@ func (n *Node) TestOnlyReceiveCandidate(ctx context.Context, raw wire.Value, now
 	if err := in.conclude(ctx, in.receiveCandidate(ctx)); err != nil {
 		return in.result, err
 	}
-	err := (&batch{r: n.NewReading()}).answer(ctx, &taken{in: in, answer: true})
+	err := (&batch{r: n.NewReading()}).answer(ctx, &chunkEntry{in: in, answer: true})
 	return in.result, err
 }
 

@@ -158,7 +158,8 @@ func TestAcceptedRequestThatComesAgain(t *testing.T) {
 	}
 }
 
-// The longest note is sent, and a byte more asks nobody (05#contact-requests).
+// A note of the maximum length is sent. One byte more is refused without a request
+// (05#contact-requests).
 func TestNoteThatIsTooLong(t *testing.T) {
 	t.Parallel()
 	w := newWorld()

@@ -10,14 +10,16 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// Forget ends the contact with a peer: its row, the contact request and the
-// permit held of it, its prekey and its petname go, and messages that wait for
-// it are abandoned, or denied where the owner was asked. The pin stays
-// (01#pinning), and so do messages received and the permit issued to it. The
-// peer is a stranger then, whose unexpired permit re-admits it with its next
-// retry (05#admission-recovery): only a block suspends one. Codes:
-// invalid_argument for a peer that there is no contact with, not_permitted for a
-// blocked one, whose row only unblocking clears (05#blocks).
+// Forget removes a contact: the peer's row, contact request, permit, prekey and
+// petname. It abandons the queued messages to the peer and denies those awaiting
+// approval. It keeps the pin (01#pinning), the received messages and the permit issued
+// to the peer.
+//
+// The peer becomes a stranger. While its permit is valid, its next retry admits it
+// again (05#admission-recovery); only a block suspends a permit.
+//
+// Codes: invalid_argument if there is no such contact, not_permitted for a blocked
+// peer, whose row only unblocking clears (05#blocks).
 func (n *Node) Forget(ctx context.Context, id string, now int64) (abandoned int, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
 		if err := checkForget(tx, id, now); err != nil {
@@ -43,8 +45,8 @@ func (n *Node) Forget(ctx context.Context, id string, now int64) (abandoned int,
 	return abandoned, err
 }
 
-// forgetPermits keeps the one issued, which the peer still holds, as of no delegation:
-// a new contact is due another.
+// forgetPermits deletes the permit held from a peer. It keeps the issued permit, which
+// the peer still has, but clears its delegation so that a new contact gets a new one.
 func forgetPermits(tx *store.Tx, id string) error {
 	issued, ok, err := tx.Permit(id, store.PermitIssued)
 	if err != nil {

@@ -15,11 +15,12 @@ const maxGroup = 64
 
 // AttemptGroup is [Node.AttemptDue] for the first few of a peer's messages, which are
 // listed in outbox order. It returns how many of them it has dealt with, how many a
-// relay accepted, and the error of the last attempt. The caller continues with the rest.
+// relay accepted, and the error of the last attempt. The caller continues with the
+// rest.
 //
 // Consecutive first attempts form a group: one commit claims them and one records them.
 // They are posted one after another, and each is sealed while the one before is in
-// flight. A group ends at its first failure and when the clock leaves now.
+// flight. A group ends at its first failure, or when clock no longer returns now.
 func (n *Node) AttemptGroup(ctx context.Context, peer string, messageIDs []string, now int64, clock func() int64) (done, accepted int, err error) {
 	claims, err := n.claimGroup(ctx, peer, messageIDs, now)
 	if err != nil {
@@ -59,7 +60,8 @@ func (n *Node) AttemptGroup(ctx context.Context, peer string, messageIDs []strin
 }
 
 // claimGroup claims the listed messages that are next in line for their first attempt,
-// and returns them with their previous claims. It claims nothing unless there are two.
+// and returns them with their previous claims. It claims nothing unless there are at
+// least two.
 func (n *Node) claimGroup(ctx context.Context, peer string, messageIDs []string, now int64) (claims []store.Due, err error) {
 	if len(messageIDs) < 2 {
 		return nil, nil

@@ -10,21 +10,21 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Invited is a peer that was invited.
+// Invited is the result of [Node.Invite].
 type Invited struct {
 	Invitation *admission.Invitation
 	Contact    store.Contact
-	// Unblocked is the decision that cleared a block, to be registered at the
-	// relay, or nil.
+	// Unblocked, if not nil, is the decision that removed a block. The caller registers
+	// it at the relay.
 	Unblocked *store.Block
 }
 
-// Invite creates an invitation for a peer (05#invitations step 1): it records
-// the peer as admitted, which clears a block, and issues it a permit that is
-// valid for lifetime seconds. The peer is one that was looked up, or whose
-// PublishedAgent is given, which is then pinned; agent is null otherwise. Codes:
-// invalid_argument, unknown_peer without a pin, identity_unavailable without an
-// own descriptor, and those of 04#verification.
+// Invite creates an invitation for a peer (05#invitations step 1). It admits the peer,
+// removes any block and issues a permit valid for lifetime seconds. agent is the peer's
+// PublishedAgent, which Invite pins, or null if the peer is already pinned.
+//
+// Codes: invalid_argument, unknown_peer without a pin, identity_unavailable if this
+// identity has no descriptor, and those of 04#verification.
 func (n *Node) Invite(ctx context.Context, id string, agent wire.Value, lifetime, now int64) (i Invited, err error) {
 	if err := n.checkOther(id); err != nil {
 		return i, err
@@ -76,7 +76,7 @@ func admitInvitee(tx *store.Tx, id string, now int64) (row store.Contact, unbloc
 		}
 		unblocked = &decision
 	}
-	// A new row records no profile; that of a pending one stays.
+	// A new row has no profile. A pending row keeps its profile.
 	row = store.Contact{Peer: id, State: string(admission.Admitted), Profile: row.Profile, Since: now}
 	if err := note(tx, audit.ContactAdmitted, id, now); err != nil {
 		return row, nil, err
@@ -84,10 +84,11 @@ func admitInvitee(tx *store.Tx, id string, now int64) (row store.Contact, unbloc
 	return row, unblocked, tx.SetContact(row)
 }
 
-// Import takes an invitation in (05#invitations step 2): it verifies the agent
-// under the inviter's pin and the permit under the agent, pins the one and holds
-// the other. The admission table does not change. Codes: those of
-// 04#verification, invalid_authorization.
+// Import imports an invitation (05#invitations step 2). It verifies and pins the
+// inviter's agent, then verifies and stores the permit. The admission table does not
+// change.
+//
+// Codes: those of 04#verification, invalid_authorization.
 func (n *Node) Import(ctx context.Context, i *admission.Invitation, now int64) (inviter string, err error) {
 	inviter = i.Inviter()
 	if !wire.IsACEID(inviter) || inviter == n.id.ACEID() {

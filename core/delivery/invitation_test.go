@@ -13,7 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// An invitation leads to a contact with somebody who is closed to strangers
+// An invitation establishes contact with a peer that is closed to strangers
 // (05#invitations).
 func TestInvitation(t *testing.T) {
 	t.Parallel()

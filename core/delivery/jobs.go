@@ -11,17 +11,17 @@ import (
 )
 
 const (
-	// defaultPatience is how long a reader waits for other peers' relays per page.
-	// After that, each job gets an eighth of it.
-	defaultPatience = time.Second
+	// defaultWaitLimit is how long a reader waits for other peers' relays per page.
+	// Once that is used up, it waits an eighth as long for each job.
+	defaultWaitLimit = time.Second
 	// shutdownGrace is how long Stop waits for running jobs, so that a command that
 	// exits after one message still sends its receipt.
 	shutdownGrace = 2 * time.Second
 	// failPause is how long jobs fail without running after a transient failure of the
 	// same kind for the same peer.
 	failPause = 5 * time.Second
-	// maxQueueWait limits the wait of a job, and so how long a peer with a slow relay
-	// delays the acknowledgement.
+	// maxQueueWait limits how long a job stays queued, and therefore how long a peer
+	// with a slow relay can delay the acknowledgement.
 	maxQueueWait = 90 * time.Second
 
 	maxActiveQueues       = 64
@@ -55,13 +55,13 @@ func (j *job) finished() bool {
 
 // dispatcher runs the jobs of one Reading. Only the reader's goroutine calls it.
 type dispatcher struct {
-	queue    *sched.Queue // nil: jobs run in the reader's goroutine
-	ctx      context.Context
-	cancel   context.CancelFunc
-	clock    func() int64
-	patience time.Duration
+	queue     *sched.Queue // nil: jobs run in the reader's goroutine
+	ctx       context.Context
+	cancel    context.CancelFunc
+	clock     func() int64
+	waitLimit time.Duration
 
-	budget   time.Duration    // what is left of patience for the current page
+	budget   time.Duration    // what is left of waitLimit for the current page
 	overdue  map[string]*job  // by key, the last job that the reader stopped waiting for
 	unpinned map[string]int64 // by sender, the lowest seq that waits at step 3
 
@@ -83,11 +83,11 @@ func newDispatcher() *dispatcher {
 
 // startDispatcher returns a dispatcher whose jobs run in the background. They outlast
 // ctx, so the caller must call stop.
-func startDispatcher(ctx context.Context, patience time.Duration, clock func() int64) *dispatcher {
+func startDispatcher(ctx context.Context, waitLimit time.Duration, clock func() int64) *dispatcher {
 	d := newDispatcher()
 	d.queue = sched.New(sched.Config{Slots: maxActiveQueues, Width: maxConcurrentReceipts, Backlog: maxQueuedReceipts})
 	d.ctx, d.cancel = context.WithCancel(context.WithoutCancel(ctx))
-	d.patience, d.clock = patience, clock
+	d.waitLimit, d.clock = waitLimit, clock
 	return d
 }
 
@@ -137,7 +137,7 @@ func (d *dispatcher) run(ctx context.Context, j *job, run func(context.Context) 
 func (d *dispatcher) await(ctx context.Context, j *job) error {
 	if !j.finished() && !d.isOverdue(j.key) {
 		began := time.Now()
-		timer := time.NewTimer(max(d.budget, d.patience/8-began.Sub(j.submitted)))
+		timer := time.NewTimer(max(d.budget, d.waitLimit/8-began.Sub(j.submitted)))
 		select {
 		case <-j.done:
 		case <-timer.C:

@@ -170,8 +170,8 @@ func TestSlowLookupKeepsTheOrder(t *testing.T) {
 	})
 }
 
-// A packet that names a key which nobody can look up keeps none of its supposed sender
-// waiting.
+// A packet that names an unknown key does not delay other packets from its claimed
+// sender.
 func TestUnknownKeyKeepsNoPlace(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

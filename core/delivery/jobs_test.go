@@ -98,8 +98,8 @@ func (w *slowWorld) took(entries []delivery.Entry, want ...string) (page deliver
 	return page, time.Since(began)
 }
 
-// A relay that takes long holds up what is behind for a second, once: its receipt
-// leaves all the same, and settles its message when that is fetched again.
+// A slow relay delays later entries once, for one second. The receipt is still sent,
+// and its entry is finished when it is fetched again.
 func TestSlowRelayHoldsUpNobody(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

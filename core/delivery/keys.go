@@ -26,7 +26,7 @@ func offerOf(k store.Prekey) *prekey.Offer {
 	return &prekey.Offer{Key: prekey.Key{ID: k.ID, PublicKey: k.PublicKey}, Carried: k.At}
 }
 
-// saveIssuer writes what a transition of an issuer changed.
+// saveIssuer stores the changes between two states of an issuer.
 func saveIssuer(tx *store.Tx, before, after prekey.Issuer, deleted []prekey.Key) error {
 	for _, k := range deleted {
 		if err := tx.DeletePrekey(k.ID); err != nil {
@@ -49,8 +49,8 @@ func saveOffer(tx *store.Tx, before prekey.Issuer, o *prekey.Offer, slot string)
 	return tx.PutPrekey(store.Prekey{ID: o.ID, Peer: before.Peer, Slot: slot, PublicKey: o.PublicKey, Seed: o.Seed, At: o.Carried})
 }
 
-// LoadPublished returns the prekey of the identity's descriptor with the
-// superseded ones (04#prekey). The caller destroys the seeds.
+// LoadPublished returns the identity's current and superseded published prekeys
+// (04#prekey). The caller must destroy the seeds.
 func LoadPublished(tx *store.Tx) (prekey.Published, error) {
 	kept, err := tx.Prekeys("")
 	var p prekey.Published
@@ -65,10 +65,11 @@ func LoadPublished(tx *store.Tx) (prekey.Published, error) {
 	return p, err
 }
 
-// RotatePublished generates the next published prekey at now and supersedes the
-// one before it (04#prekey). The caller publishes a descriptor with it. Where none
-// is kept, as in a restored backup, admitted peers may hold a descriptor with a
-// lost one: each is due the new descriptor (see [Node.RefreshesDue]).
+// RotatePublished generates a new published prekey and supersedes the current one
+// (04#prekey). The caller publishes a descriptor with the new key.
+//
+// A restored backup has no current prekey, and admitted peers may still use the lost
+// one. They are all marked as needing the new descriptor; see [Node.RefreshesDue].
 func RotatePublished(tx *store.Tx, now int64) (publicKey []byte, err error) {
 	before, err := LoadPublished(tx)
 	if err != nil {
@@ -93,8 +94,8 @@ func supersede(tx *store.Tx, current prekey.Key, now int64) error {
 	if current.ID != "" {
 		return tx.MovePrekey(current.ID, store.SlotSuperseded, now)
 	}
-	// Until such a descriptor expires (04#caching), a peer encrypts receipts to its
-	// prekey, and no answer tells the peer that they do not open (06#receipts).
+	// Until the old descriptor expires (04#caching), a peer encrypts receipts to the
+	// lost prekey. Receipts get no answer, so the peer cannot notice (06#receipts).
 	return tx.SetPrekeyLost(now + wire.MaxDescriptorLifetime)
 }
 
@@ -108,9 +109,9 @@ func DestroyPublished(p prekey.Published) {
 	}
 }
 
-// mayOpen reports whether a key of the store may open a packet of from: a
-// published one opens any packet, a peer prekey only those of the peer it was
-// offered to (03#encryption).
+// mayOpen reports whether a stored prekey may decrypt a packet from the given sender. A
+// published prekey serves any sender, and a peer prekey only the peer it was offered to
+// (03#encryption).
 func mayOpen(k store.Prekey, from string, now int64) bool {
 	var ok bool
 	switch {
@@ -124,13 +125,13 @@ func mayOpen(k store.Prekey, from string, now int64) bool {
 	return ok
 }
 
-// deleteEndedSeeds removes every seed whose retention has ended: implementations
-// do so whenever they open a packet (04#prekey).
+// deleteEndedSeeds deletes the seeds whose retention has expired. 04#prekey requires
+// that whenever a packet is opened.
 func deleteEndedSeeds(tx *store.Tx, now int64) error {
 	return tx.DeletePrekeys(now - wire.OfflineWindowSeconds)
 }
 
-// loadHeld returns the peer prekey held of a peer (04#peer-prekeys).
+// loadHeld returns the prekey held from a peer (04#peer-prekeys).
 func loadHeld(tx *store.Tx, peer string) (prekey.Held, error) {
 	h, ok, err := tx.HeldPrekey(peer)
 	if err != nil || !ok {
@@ -139,8 +140,8 @@ func loadHeld(tx *store.Tx, peer string) (prekey.Held, error) {
 	return prekey.Held{ID: suite.Hex256(h.PublicKey), PublicKey: h.PublicKey, Timestamp: h.Timestamp, Pin: h.Pin}, nil
 }
 
-// dropHeld forgets the key held of a peer if it is the one with the given ID,
-// and reports whether it was.
+// dropHeld deletes the prekey held from a peer if it has the given ID, and reports
+// whether it did.
 func dropHeld(tx *store.Tx, from, id string) (bool, error) {
 	held, err := loadHeld(tx, from)
 	if err != nil {

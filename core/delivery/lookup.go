@@ -18,11 +18,12 @@ type Found struct {
 	Outcome kel.Outcome // what the lookup did to the pin
 }
 
-// Lookup fetches the descriptor of a peer from the relays it is known at and the
-// home relay, in that order, verifies it under the pin, and pins it
-// (04#caching). The first relay that serves a descriptor usable now decides.
-// Codes: unknown_peer when every relay says so, a transient one when one could
-// not be asked, else the failure of what was served.
+// Lookup fetches a peer's descriptor, verifies it against the pin and pins it
+// (04#caching). It asks the peer's known relays and then the home relay, and stops at
+// the first usable descriptor.
+//
+// Codes: unknown_peer if no relay knows the peer, a transient code if a relay could not
+// be reached, otherwise the code of the verification failure.
 func (n *Node) Lookup(ctx context.Context, id string, now int64) (Found, error) {
 	p, relays, err := n.lookupRelays(ctx, id, now)
 	if err != nil {
@@ -44,8 +45,8 @@ func (n *Node) Lookup(ctx context.Context, id string, now int64) (Found, error) 
 	return Found{}, failure
 }
 
-// weight orders the failures of a lookup by what they say about the peer: a
-// relay that could not be asked may know it.
+// weight ranks lookup failures; the highest is reported. A transient failure ranks
+// highest, because that relay may know the peer.
 func weight(err error) int {
 	switch {
 	case fault.CodeOf(err).Retryable():
@@ -56,10 +57,10 @@ func weight(err error) int {
 	return 0
 }
 
-// lookupRelays returns where to look a peer up: at the relays of its cached
-// descriptor, stale or not, since a lookup is anonymous (04#caching), at the
-// home of its card record, and at the own relay. For a descriptor of a
-// superseded key those are all but the home: a thief of the key has signed the
+// lookupRelays returns the relays to ask for a peer: those of its cached descriptor,
+// the home in its card record, and this identity's home relay. A stale descriptor is
+// good enough, because a lookup is anonymous (04#caching). If the descriptor's key is
+// superseded, the card's home is skipped: a thief of that key could have signed the
 // card record too.
 func (n *Node) lookupRelays(ctx context.Context, id string, now int64) (p peer, relays []string, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
@@ -111,10 +112,11 @@ func (n *Node) lookupAt(ctx context.Context, relay string, p peer, now int64) (F
 	return n.adoptFound(ctx, p, published, now)
 }
 
-// ImportAgent takes in a PublishedAgent that was shared out of band, as one that
-// a relay served. Codes: invalid_argument for the own one, those of
-// 04#verification, and stale_descriptor or stale_peer_binding for one that may
-// not be used now.
+// ImportAgent adopts a PublishedAgent that was shared out of band, as if a relay had
+// served it.
+//
+// Codes: invalid_argument for this identity's own, those of 04#verification, and
+// stale_descriptor or stale_peer_binding if it is not usable now.
 func (n *Node) ImportAgent(ctx context.Context, published wire.Value, now int64) (Found, error) {
 	id := descriptor.StatedID(published)
 	if !wire.IsACEID(id) {
@@ -130,7 +132,7 @@ func (n *Node) ImportAgent(ctx context.Context, published wire.Value, now int64)
 	return n.adoptFound(ctx, p, published, now)
 }
 
-// adoptFound pins what was found of a peer, and returns the descriptor to use.
+// adoptFound pins a peer's PublishedAgent and returns the descriptor to use.
 func (n *Node) adoptFound(ctx context.Context, p peer, published wire.Value, now int64) (Found, error) {
 	var a adopted
 	err := n.store.Update(ctx, func(tx *store.Tx) (err error) {
@@ -142,7 +144,7 @@ func (n *Node) adoptFound(ctx context.Context, p peer, published wire.Value, now
 	}
 	found := Found{Agent: a.agent, Pin: a.pin, Outcome: a.outcome}
 	if a.refused != nil {
-		// 04#caching: an older candidate leaves the cached one, if that is usable.
+		// 04#caching: an older descriptor does not replace a usable cached one.
 		found.Agent = p.agent
 	}
 	if !(peer{agent: found.Agent, pin: a.pin}).usable(now) {
@@ -154,9 +156,9 @@ func (n *Node) adoptFound(ctx context.Context, p peer, published wire.Value, now
 	return found, nil
 }
 
-// ensureAgent returns the peer with a descriptor that may be encrypted to,
-// refreshing one that is missing, expired or stale. When that fails, the failure
-// is reported: there is no fallback to a stale descriptor (04#caching).
+// ensureAgent returns the peer with a usable descriptor, refreshing one that is
+// missing, expired or stale. If the refresh fails, there is no fallback to a stale
+// descriptor (04#caching).
 func (n *Node) ensureAgent(ctx context.Context, p peer, now int64) (peer, error) {
 	if p.usable(now) {
 		return p, nil
@@ -173,8 +175,7 @@ func (n *Node) refreshed(ctx context.Context, p peer, now int64) (peer, error) {
 	return p, nil
 }
 
-// PinnedLog returns the log that is pinned for a peer, nil when none is
-// (01#pinning). Code: storage_failed.
+// PinnedLog returns a peer's pinned log, or nil (01#pinning). Code: storage_failed.
 func (n *Node) PinnedLog(ctx context.Context, id string, now int64) (pin *kel.State, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
 		pin, err = n.loadPin(tx, id, now)

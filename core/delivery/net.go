@@ -12,19 +12,20 @@ type Entry struct {
 	Packet   wire.Value
 }
 
-// Net is the network as delivery needs it. What it returns is unverified. Errors
-// carry the codes of 07#client-rules.
+// Net is the set of relay operations that delivery needs. Its results are unverified.
+// Errors carry the codes of 07#client-rules.
 type Net interface {
 	// Lookup asks a relay, anonymously, for the PublishedAgent of an ACE ID.
 	Lookup(ctx context.Context, relay, aceID string) (wire.Value, error)
-	// Post hands a relay a packet, with a permit or nil, both canonical JSON.
+	// Post sends a packet and its permit, which may be nil, to a relay. Both are
+	// canonical JSON.
 	Post(ctx context.Context, relay string, packet, permit []byte) error
-	// Inbox returns the next entries after a stream ID ("-": the start) in
-	// stream order, at most MAX_INBOX_PAGE, none at the end.
+	// Inbox returns up to MAX_INBOX_PAGE entries after a stream ID, in stream order.
+	// "-" means the start of the inbox. An empty result means its end.
 	Inbox(ctx context.Context, since string, now int64) ([]Entry, error)
 	// Ack deletes the entries up to and including a stream ID.
 	Ack(ctx context.Context, through string, now int64) error
-	// ClockRefused asks the home relay whether it refuses what is signed at now for
-	// its time. One that does not answer does not.
+	// ClockRefused reports whether the home relay refuses a request signed at now
+	// because of its timestamp. It returns false if the relay does not respond.
 	ClockRefused(ctx context.Context, now int64) bool
 }

@@ -1,13 +1,14 @@
-// Package delivery sends and receives packets for one identity: the Outbox, the
-// receive pipeline and receipts of chapter 06, with the admission and prekey
-// rules that take effect on the way.
+// Package delivery sends and receives packets for one identity. It implements the
+// outbox, the receive pipeline and the receipts of chapter 06, and applies the
+// admission and prekey rules that they involve.
 //
-// A [Node] holds no state but its store, and in memory what its rows say and
-// which relays failed lately. A sender calls [Node.Enqueue] and
-// [Node.Attempt]; a receiver [Node.Pull], or [Node.ReceivePage] with the entries
-// of a stream. Contacts begin with [Node.SendRequest] and are decided with
-// [Node.AcceptRequest] and [Node.RejectRequest]. The network is reached through
-// [Net] alone, and never inside a transaction of the store.
+// To send, call [Node.Enqueue] and then [Node.Attempt]. To receive, call [Node.Pull],
+// or pass the entries of a stream to [Node.ReceivePage]. [Node.SendRequest] requests
+// contact, and [Node.AcceptRequest] and [Node.RejectRequest] answer a request.
+//
+// A [Node] keeps its state in the store. In memory it has only caches of stored rows
+// and a list of recently failed relays. It reaches the network only through [Net], and
+// never inside a transaction.
 package delivery
 
 import (
@@ -26,25 +27,25 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// defaultCapacity is how many messages not yet handled a receiver takes in
-// before it stops consuming its inbox.
+// defaultCapacity is the number of unhandled messages at which a receiver stops
+// consuming its inbox.
 const defaultCapacity = 100_000
 
-// cachedLogs bounds the verified key event logs kept in memory, and what else is
-// kept of as many peers.
+// cachedLogs limits the verified key event logs in memory. The other per-peer caches
+// have the same limit.
 const cachedLogs = 64
 
-// Config says for whom a Node works and with what.
+// Config configures a [Node].
 type Config struct {
 	Identity *kel.Identity
 	Store    *store.Store
 	Net      Net
 	Profiles *profile.Set
-	Accept   map[string]string // profile ID -> digest: requests accepted without a decision (05#flow step 2)
-	Home     string            // the identity's own relay, where peers are looked up too
+	Accept   map[string]string // profile ID to digest; matching requests are accepted automatically (05#flow step 2)
+	Home     string            // the identity's home relay, also used for lookups
 	URLs     wire.URLPolicy
 	Policy   policy.Policy
-	Capacity int64 // messages not yet handled, 0: 100,000
+	Capacity int64 // maximum number of unhandled messages; 0 means 100,000
 	// Patience is how long a started Reading waits for other peers' relays per page
 	// before their requests continue in the background. 0 means one second.
 	Patience time.Duration
@@ -59,37 +60,37 @@ type Config struct {
 // Node sends and receives for one identity. It is safe for concurrent use,
 // except that one goroutine receives at a time.
 type Node struct {
-	id       *kel.Identity
-	store    *store.Store
-	net      Net
-	profiles *profile.Set
-	home     string
-	verify   descriptor.Options
-	seen     SeenStore
-	owner    atomic.Pointer[ownerRules]
-	capacity int64
-	patience time.Duration
-	unposted func(context.Context, Unposted)
+	id        *kel.Identity
+	store     *store.Store
+	net       Net
+	profiles  *profile.Set
+	home      string
+	verify    descriptor.Options
+	seen      SeenStore
+	owner     atomic.Pointer[ownerRules]
+	capacity  int64
+	waitLimit time.Duration
+	unposted  func(context.Context, Unposted)
 
 	sequential bool
 
-	// What rows say that were read before.
-	logs    parsed[wire.Value]
-	agents  parsed[*descriptor.PublishedAgent]
-	permits parsed[*admission.Permit]
-	checked *admission.PermitCache
-	last    atomic.Pointer[known] // to the last chunk, nil while there is one
+	// Caches of parsed and verified rows.
+	logs      parseCache[wire.Value]
+	agents    parseCache[*descriptor.PublishedAgent]
+	permits   parseCache[*admission.Permit]
+	checked   *admission.PermitCache
+	lastCache atomic.Pointer[txCache] // the last chunk's cache; nil while a chunk is using it
 
-	detours detours
+	failover failoverOrder
 }
 
-// ownerRules are what the owner decides.
+// ownerRules holds the settings that [Node.Follow] replaces.
 type ownerRules struct {
 	policy policy.Policy
 	accept map[string]string
 }
 
-// Follow goes by other rules from now on: those of Config.Policy and Config.Accept.
+// Follow replaces Config.Policy and Config.Accept.
 func (n *Node) Follow(p policy.Policy, accept map[string]string) {
 	n.owner.Store(&ownerRules{policy: p, accept: accept})
 }
@@ -101,12 +102,12 @@ func (n *Node) policy() policy.Policy { return n.owner.Load().policy }
 func New(ctx context.Context, c Config, now int64) (*Node, error) {
 	n := &Node{
 		id: c.Identity, store: c.Store, net: c.Net, profiles: c.Profiles, home: c.Home,
-		verify:   descriptor.Options{URLs: c.URLs, KELs: kel.NewCache(cachedLogs)},
-		seen:     SeenStore{Capacity: minSeenCapacity},
-		capacity: c.Capacity,
-		patience: cmp.Or(c.Patience, defaultPatience),
-		unposted: c.Unposted,
-		checked:  admission.NewPermitCache(2 * cachedLogs),
+		verify:    descriptor.Options{URLs: c.URLs, KELs: kel.NewCache(cachedLogs)},
+		seen:      SeenStore{Capacity: minSeenCapacity},
+		capacity:  c.Capacity,
+		waitLimit: cmp.Or(c.Patience, defaultWaitLimit),
+		unposted:  c.Unposted,
+		checked:   admission.NewPermitCache(2 * cachedLogs),
 
 		sequential: c.Sequential,
 	}
@@ -126,8 +127,8 @@ func New(ctx context.Context, c Config, now int64) (*Node, error) {
 	return n, nil
 }
 
-// ownAgent returns the identity's own PublishedAgent, nil unless it is unexpired
-// and carries the current log.
+// ownAgent returns the identity's own PublishedAgent, or nil if it is missing, has
+// expired or lacks the current log.
 func (n *Node) ownAgent(tx *store.Tx, now int64) (*descriptor.PublishedAgent, error) {
 	own, ok, err := tx.Own(store.OwnDescriptor)
 	if err != nil || !ok {
@@ -143,8 +144,8 @@ func (n *Node) ownAgent(tx *store.Tx, now int64) (*descriptor.PublishedAgent, er
 	return agent, nil
 }
 
-// needOwnAgent is ownAgent for packets that cannot go without one. Code:
-// identity_unavailable.
+// needOwnAgent is like ownAgent, but fails with identity_unavailable instead of
+// returning nil.
 func (n *Node) needOwnAgent(ctx context.Context, now int64) (agent *descriptor.PublishedAgent, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
 		agent, err = n.ownAgent(tx, now)
@@ -170,9 +171,8 @@ func (n *Node) contactSetting(tx *store.Tx) (string, error) {
 	return card.Contact, nil
 }
 
-// shares reports whether a peer that lists the given profiles has a profile of
-// that ID in common with this endpoint: ID and digest are equal
-// (08#installation-and-announcement).
+// shares reports whether a profile is installed here and is in a peer's list with the
+// same digest (08#installation-and-announcement).
 func (n *Node) shares(profileID string, listed []descriptor.Profile) bool {
 	own, ok := n.profiles.Profile(profileID)
 	if !ok || profileID == profile.CoreID {

@@ -16,8 +16,8 @@ import (
 const (
 	firstDelay = 60
 	maxDelay   = store.LongestDelay
-	// clockDelay is that of an attempt which counts as none for the clock. Who sets a
-	// clock that was far behind finds it over.
+	// clockDelay follows an attempt that is not counted because the clock was refused.
+	// If the clock was far behind, correcting it ends the delay.
 	clockDelay = 600
 )
 
@@ -31,28 +31,29 @@ type Message struct {
 	Lifetime  int64  // seconds from now until the retries stop, 0 for the protocol's limit
 }
 
-// Enqueue stores a message in the Outbox, due at once (06#outbox-sender), or
-// holds it for the owner when the policy asks. The same RequestID to the same peer
-// returns the first entry, whatever the policy says by now. Codes:
-// invalid_argument, also for a RequestID of another message or a policy that
-// cannot be followed, unsupported_schema (the type is not installed),
-// invalid_body, not_permitted when the policy denies it ([policy.Denied]),
-// unknown_peer or a transient code when no descriptor is held and none can be
-// resolved, not_permitted without a valid permit of the peer, thread_busy, and
-// those of the profile rule for the type, in this order.
+// Enqueue stores a message in the outbox, due immediately (06#outbox-sender). If the
+// policy requires approval, the message waits for the owner instead. Repeating a
+// RequestID for the same peer returns the first entry, even if the policy has changed.
+//
+// Codes, in the order of the checks: invalid_argument, including for a RequestID used
+// with other content or a policy that cannot be applied; unsupported_schema if the type
+// is not installed; invalid_body; not_permitted if the policy denies the message
+// ([policy.Denied]); unknown_peer or a transient code if no descriptor is cached and
+// the lookup fails; not_permitted without a valid permit from the peer; thread_busy;
+// and those of the type's profile rule.
 func (n *Node) Enqueue(ctx context.Context, m Message, now int64) (store.OutboxEntry, error) {
 	r := n.EnqueueAll(ctx, []Message{m}, now)[0]
 	return r.Entry, r.Err
 }
 
-// judgeEntry returns the entry that was made with the same RequestID before, or
-// the given one as the policy lets it be stored.
+// judgeEntry returns the earlier entry with the same RequestID, if there is one.
+// Otherwise it returns entry with the policy applied.
 func (n *Node) judgeEntry(tx *store.Tx, entry store.OutboxEntry, now int64) (_ store.OutboxEntry, isNew bool, err error) {
 	earlier, ok, err := tx.OutboxByRequest(entry.Peer, entry.RequestID)
 	switch {
 	case err != nil:
 		return store.OutboxEntry{}, false, err
-	case ok && earlier.Damaged != nil: // what it says is not known
+	case ok && earlier.Damaged != nil: // its content cannot be compared
 		return store.OutboxEntry{}, false, earlier.Damaged
 	case ok && !bytes.Equal(earlier.Content, entry.Content):
 		return store.OutboxEntry{}, false, fault.New(fault.InvalidArgument,
@@ -64,8 +65,8 @@ func (n *Node) judgeEntry(tx *store.Tx, entry store.OutboxEntry, now int64) (_ s
 	return entry, err == nil, err
 }
 
-// ensureDescribed looks a peer up of which no descriptor is held: an expired or
-// stale one is enough to enqueue (06#outbox-sender).
+// ensureDescribed looks up a peer if no descriptor is cached. An expired or stale
+// descriptor is enough to enqueue (06#outbox-sender).
 func (n *Node) ensureDescribed(ctx context.Context, id string, now int64) error {
 	p, err := n.viewPeer(ctx, id, now)
 	if err == nil && p.agent == nil {
@@ -86,8 +87,8 @@ func (n *Node) enqueue(tx *store.Tx, entry store.OutboxEntry, body wire.Value, n
 	return tx.AddOutbox(entry)
 }
 
-// mayEnqueue is what 06#outbox-sender and 08#sender-state-and-busy-threads ask
-// before a message is in the Outbox, also of one that its owner has let go.
+// mayEnqueue runs the checks that 06#outbox-sender and 08#sender-state-and-busy-threads
+// require before a message enters the outbox. Approve runs them again.
 func (n *Node) mayEnqueue(tx *store.Tx, entry store.OutboxEntry, body wire.Value, now int64) error {
 	p, err := n.loadPeer(tx, entry.Peer, now)
 	if err != nil {
@@ -103,8 +104,8 @@ func (n *Node) mayEnqueue(tx *store.Tx, entry store.OutboxEntry, body wire.Value
 	return n.checkSend(tx, entry, body, now)
 }
 
-// content checks a message and returns its private content as it is stored:
-// canonical, without the members that each attempt adds.
+// content checks a message and returns its private content in stored form: canonical,
+// without the members that each attempt adds.
 func (n *Node) content(m Message) ([]byte, error) {
 	if !wire.IsACEID(m.To) || m.To == n.id.ACEID() {
 		return nil, fault.New(fault.InvalidArgument, "recipient %.80q is not the ACE ID of another agent", m.To)
@@ -132,7 +133,7 @@ func (n *Node) content(m Message) ([]byte, error) {
 	return c.Value().Without("prekey").Canonical(), nil
 }
 
-// StoredContent reads the content of an entry back. Code: storage_failed.
+// StoredContent decodes the content of an outbox entry. Code: storage_failed.
 func StoredContent(e store.OutboxEntry) (packet.Content, error) {
 	if e.Damaged != nil {
 		return packet.Content{}, e.Damaged
@@ -141,7 +142,7 @@ func StoredContent(e store.OutboxEntry) (packet.Content, error) {
 	if err != nil {
 		return packet.Content{}, fault.Wrapf(fault.StorageFailed, err, "outbox entry %s", e.MessageID)
 	}
-	// The prekey stands for the one that the attempt adds.
+	// The parser requires a prekey. Each attempt adds the real one.
 	placeholder := wire.NewString(wire.EncodeBase64(make([]byte, wire.PrekeyBytes)))
 	c, err := packet.ParseContentValue(v.With("prekey", placeholder))
 	if err != nil {
@@ -159,8 +160,8 @@ func retryDelay(n int) int64 {
 	return min(delay, maxDelay)
 }
 
-// nextDelay is the delay after attempt n, and at least what a relay asked for
-// that refused it for now (07#errors).
+// nextDelay returns the delay after attempt n. After a transient failure, it is at
+// least the relay's Retry-After (07#errors).
 func nextDelay(n int, failure error) int64 {
 	var f *fault.Error
 	if errors.As(failure, &f) && f.Code.Retryable() {
@@ -180,9 +181,9 @@ func ExpiresAt(e store.OutboxEntry) int64 {
 	return end
 }
 
-// expire ends an entry whose time is over at now, and reports whether it did. An
-// attempt from before the message was queued is of a clock that was behind: the time
-// counts from then.
+// expire marks a pending entry as expired if its retries have ended, and reports
+// whether it did. A first attempt dated before the entry's creation comes from a clock
+// that was behind, so the window then starts at the creation time.
 func expire(e *store.OutboxEntry, now int64) bool {
 	if e.Attempts > 0 && e.FirstAttemptAt < e.CreatedAt && e.CreatedAt <= now {
 		e.FirstAttemptAt = e.CreatedAt
@@ -194,12 +195,12 @@ func expire(e *store.OutboxEntry, now int64) bool {
 	return true
 }
 
-// AsOf returns an entry as it is at now: one whose time is over has ended, also where
-// nothing has written that down yet. What only looks ends nothing, since its clock may
-// be wrong.
+// AsOf returns an entry as it is at now: an overdue entry is expired or rejected even
+// if the store does not say so yet. Read-only callers do not save that state, because
+// their clock may be wrong.
 func AsOf(e store.OutboxEntry, now int64) store.OutboxEntry {
 	if !expire(&e, now) {
-		lapse(&e, now)
+		expireApproval(&e, now)
 	}
 	return e
 }
@@ -216,8 +217,10 @@ func MayDelete(e store.OutboxEntry, now int64) bool {
 	return false
 }
 
-// Abandon stops the retries of a pending entry: it expires (06#outbox-sender).
-// One that was held is denied. Code: invalid_argument for an unknown message.
+// Abandon stops the retries of a pending entry and marks it as expired
+// (06#outbox-sender). An entry awaiting approval is denied instead.
+//
+// Code: invalid_argument for an unknown message.
 func (n *Node) Abandon(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
 		if entry, err = findEntry(tx, messageID); err != nil {
@@ -235,8 +238,8 @@ func (n *Node) Abandon(ctx context.Context, messageID string, now int64) (entry 
 	return entry, err
 }
 
-// abandon ends a pending entry by the owner's will and reports whether it did:
-// one whose time was over had ended by itself.
+// abandon marks a pending entry as abandoned, and reports whether it did. An overdue
+// entry expires instead.
 func abandon(e *store.OutboxEntry, now int64) bool {
 	if expire(e, now) || e.State != store.Pending {
 		return false
@@ -245,9 +248,9 @@ func abandon(e *store.OutboxEntry, now int64) bool {
 	return true
 }
 
-// ExpireDue ends the entries whose time is over at now, those that were held for
-// their owner too long among them, and makes due what a clock that was ahead has put
-// off. The caller has seen to it that the clock is right: see [Node.EndsByNow].
+// ExpireDue expires overdue entries and rejects those whose approval period has
+// expired. It also makes due the entries that were postponed by a clock running ahead.
+// The caller must have checked the clock; see [Node.EndsByNow].
 func (n *Node) ExpireDue(ctx context.Context, now int64) error {
 	return n.store.Update(ctx, func(tx *store.Tx) error {
 		ending, err := overdue(tx, now)
@@ -267,7 +270,8 @@ func (n *Node) ExpireDue(ctx context.Context, now int64) error {
 	})
 }
 
-// EndsByNow reports whether ExpireDue would end anything. Code: storage_failed.
+// EndsByNow reports whether ExpireDue would expire or reject any entry. Code:
+// storage_failed.
 func (n *Node) EndsByNow(ctx context.Context, now int64) (ends bool, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
 		started, err := overdue(tx, now)
@@ -281,8 +285,8 @@ func (n *Node) EndsByNow(ctx context.Context, now int64) (ends bool, err error) 
 	return ends, err
 }
 
-// overdue returns the pending entries whose time is over at now. An entry may be
-// listed twice.
+// overdue returns the pending entries whose retries have ended. An entry may be listed
+// twice.
 func overdue(tx *store.Tx, now int64) ([]store.OutboxEntry, error) {
 	started, err := tx.OutboxStarted(now - wire.OfflineWindowSeconds)
 	if err != nil {

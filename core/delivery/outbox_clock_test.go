@@ -65,7 +65,8 @@ func TestRefusedClockIsNoAttempt(t *testing.T) {
 	}
 }
 
-// A peer's relay alone whose clock is wrong keeps no message for good: the attempt counts.
+// If only the peer's relay refuses the clock, the attempt counts, so the message does
+// not stay queued forever.
 func TestPeersRelayRefusesTheClock(t *testing.T) {
 	t.Parallel()
 	w, alice, bob := friends(t)

@@ -212,9 +212,8 @@ func TestPruneKeepsWhatWaits(t *testing.T) {
 	}
 }
 
-// TestUnknownPrekeyBehindTheEnd: rejected:unknown_prekey counts for a pending
-// message, and not once its time is over, whether or not somebody has noticed
-// (06#outbox-sender).
+// rejected:unknown_prekey applies to a pending message, but not to an overdue one, even
+// if its expiry is not stored yet (06#outbox-sender).
 func TestUnknownPrekeyBehindTheEnd(t *testing.T) {
 	t.Parallel()
 	for after, counts := range map[int64]bool{wire.OfflineWindowSeconds - 1: true, wire.OfflineWindowSeconds: false} {

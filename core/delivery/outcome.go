@@ -5,7 +5,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// ReceiptEvent tells of a receipt that ended a message.
+// ReceiptEvent reports a receipt that settled a message.
 type ReceiptEvent struct {
 	From string
 	Body *ReceiptBody
@@ -14,31 +14,31 @@ type ReceiptEvent struct {
 	Entry store.OutboxEntry
 }
 
-// receiptEffect is what a receipt does to an entry of the Outbox.
+// receiptEffect describes the effect of a receipt on an outbox entry.
 type receiptEffect struct {
-	applied  bool // false: it is ignored
-	commit   bool // the message was delivered: the profile rules' commit runs
-	dropHeld bool // the held peer prekey it names is dropped
+	applied  bool // false if the receipt is ignored
+	commit   bool // the message was delivered, so its profile rule must commit
+	dropHeld bool // the held peer prekey that the receipt names must be dropped
 }
 
-// asksForDescriptor reports whether applying a receipt needs to know the peer's
-// current published prekey: a rejection as unknown_prekey of the published
-// prekey that the latest attempt used (06#outbox-sender).
+// asksForDescriptor reports whether applying a receipt requires the peer's current
+// published prekey. It does for an unknown_prekey rejection of the latest attempt, if
+// that attempt used a published prekey (06#outbox-sender).
 func asksForDescriptor(e store.OutboxEntry, b *ReceiptBody) bool {
-	return isPrekeyMiss(b) && counts(e, b) && !e.PrekeyIsPeer
+	return isPrekeyMiss(b) && isForLatestAttempt(e, b) && !e.PrekeyIsPeer
 }
 
 func isPrekeyMiss(b *ReceiptBody) bool { return b.Code == string(fault.UnknownPrekey) }
 
-// counts reports whether an unknown_prekey is one for the latest attempt of a
-// pending message: others are late or replayed.
-func counts(e store.OutboxEntry, b *ReceiptBody) bool {
+// isForLatestAttempt reports whether an unknown_prekey receipt answers the latest
+// attempt of a pending message. Any other such receipt is late or replayed.
+func isForLatestAttempt(e store.OutboxEntry, b *ReceiptBody) bool {
 	return e.State == store.Pending && e.Prekey != "" && b.Prekey == e.Prekey
 }
 
-// applyReceipt applies a receipt that was not applied before to the entry it
-// answers. current is the peer's published prekey ID after a refresh, "" when
-// that failed or was not needed (06#outbox-sender).
+// applyReceipt applies a new receipt to the entry it answers (06#outbox-sender).
+// current is the ID of the peer's published prekey after a refresh, or "" if the
+// refresh failed or was not needed.
 func applyReceipt(e *store.OutboxEntry, b *ReceiptBody, current string, now int64) receiptEffect {
 	expire(e, now)
 	if e.State != store.Pending && e.State != store.Expired {
@@ -46,7 +46,7 @@ func applyReceipt(e *store.OutboxEntry, b *ReceiptBody, current string, now int6
 	}
 	if isPrekeyMiss(b) {
 		switch {
-		case !counts(*e, b):
+		case !isForLatestAttempt(*e, b):
 			return receiptEffect{}
 		case e.PrekeyIsPeer:
 			retryNow(e, now)

@@ -45,10 +45,10 @@ func (b *batch) process(ctx context.Context, due []fetched) error {
 	for len(due) > 0 && !b.ended {
 		c := n.processChunk(ctx, due[:min(chunkSize, len(due))], b.clock, b.r.jobs)
 		var err error
-		for _, t := range c.taken {
-			err = cmp.Or(err, b.answer(ctx, t))
+		for _, ce := range c.entries {
+			err = cmp.Or(err, b.answer(ctx, ce))
 		}
-		if due = due[len(c.taken):]; !c.barrier {
+		if due = due[len(c.entries):]; !c.barrier {
 			continue
 		}
 		if err = cmp.Or(err, b.report(ctx)); err != nil {
@@ -71,22 +71,22 @@ func (b *batch) process(ctx context.Context, due []fetched) error {
 func (b *batch) alone(ctx context.Context, f fetched) error {
 	in := &incoming{n: b.r.n, now: b.clock(), jobs: b.r.jobs}
 	if err := in.conclude(ctx, in.run(ctx, f.Packet)); err != nil {
-		b.on(in.result) // a stored message is reported even so
+		b.on(in.result) // report a stored message despite the error
 		return err
 	}
-	return cmp.Or(b.answer(ctx, &taken{in: in, fetched: f, answer: true, retried: true}), b.report(ctx))
+	return cmp.Or(b.answer(ctx, &chunkEntry{in: in, fetched: f, answer: true, retried: true}), b.report(ctx))
 }
 
 // answer starts step 11 for a committed entry. The entry stays unfinished on an error.
-func (b *batch) answer(ctx context.Context, t *taken) (err error) {
-	p := &processed{fetched: t.fetched, now: t.in.now, retried: t.retried}
+func (b *batch) answer(ctx context.Context, ce *chunkEntry) (err error) {
+	p := &processed{fetched: ce.fetched, now: ce.in.now, retried: ce.retried}
 	switch {
-	case t.in.replyDue():
-		err = t.in.replyAccepted(ctx)
-	case t.answer || t.receipt != nil:
-		p.receipt = t.in.submitReceipt(ctx, t.receipt)
+	case ce.in.replyDue():
+		err = ce.in.replyAccepted(ctx)
+	case ce.answer || ce.receipt != nil:
+		p.receipt = ce.in.submitReceipt(ctx, ce.receipt)
 	}
-	if p.result = t.in.result; err != nil {
+	if p.result = ce.in.result; err != nil {
 		p.slot = nil
 	}
 	if b.ordered {
@@ -103,7 +103,8 @@ func (b *batch) awaitReceipt(ctx context.Context, p *processed) {
 }
 
 // report waits for the receipts of the committed entries, counts their fetches in one
-// transaction, and reports their results. What is durable is reported even on an error.
+// transaction, and reports their results. Committed results are reported even on an
+// error.
 func (b *batch) report(ctx context.Context) error {
 	list := b.unreported
 	b.unreported = nil

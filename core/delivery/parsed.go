@@ -5,10 +5,10 @@ import (
 	"sync"
 )
 
-// parsed remembers what the bytes of rows say, by a name of the row. It is read
-// again when the bytes are others. It is safe for concurrent use, and what it
-// returns is shared: nobody changes it.
-type parsed[T any] struct {
+// parseCache caches parsed rows by name, and parses a row again when its bytes change.
+// It is safe for concurrent use. Callers share the returned values and must not modify
+// them.
+type parseCache[T any] struct {
 	mu   sync.Mutex
 	rows map[string]parsedRow[T]
 }
@@ -18,8 +18,8 @@ type parsedRow[T any] struct {
 	v   T
 }
 
-// read returns what raw says, by parse unless it is known.
-func (p *parsed[T]) read(name string, raw []byte, parse func([]byte) (T, error)) (T, error) {
+// read returns the parsed value of raw, from the cache if possible.
+func (p *parseCache[T]) read(name string, raw []byte, parse func([]byte) (T, error)) (T, error) {
 	p.mu.Lock()
 	row, ok := p.rows[name]
 	p.mu.Unlock()
@@ -39,7 +39,7 @@ func (p *parsed[T]) read(name string, raw []byte, parse func([]byte) (T, error))
 		if len(p.rows) < cachedLogs {
 			break
 		}
-		delete(p.rows, other) // any: the ones in use come back
+		delete(p.rows, other) // evict an arbitrary row
 	}
 	p.rows[name] = parsedRow[T]{raw, v}
 	return v, nil

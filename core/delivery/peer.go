@@ -13,7 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// peer is what the store holds of one peer.
+// peer is the stored state of one peer.
 type peer struct {
 	id    string
 	row   store.Contact // zero for a stranger
@@ -23,8 +23,8 @@ type peer struct {
 
 func (p peer) state() admission.State { return admission.State(p.row.State) }
 
-// usable reports whether the cached descriptor may be encrypted to at now, which
-// also takes a peer whose identity is usable (04#caching, 01#verifier-rules).
+// usable reports whether packets may be encrypted to the cached descriptor at now. The
+// peer's identity must be usable too (04#caching, 01#verifier-rules).
 func (p peer) usable(now int64) bool {
 	return p.agent != nil && p.agent.Usable(now, p.pin) && p.pin.Usable(now)
 }
@@ -53,9 +53,9 @@ func (n *Node) viewPeer(ctx context.Context, id string, now int64) (p peer, err 
 	return p, err
 }
 
-// loadPin returns the pinned state of a peer, nil without one. A stored pin is
-// verified again whenever it is loaded (01#pinning), at the time it verified at
-// when the clock is behind that: a late clock corrupts nothing. Code:
+// loadPin returns a peer's pinned log, or nil. The pin is verified each time it is
+// loaded (01#pinning). If the clock is behind the time when the pin was fetched, that
+// time is used instead, so that a slow clock does not make the pin look corrupt. Code:
 // storage_failed.
 func (n *Node) loadPin(tx *store.Tx, id string, now int64) (*kel.State, error) {
 	pin, ok, err := tx.Pin(id)
@@ -78,18 +78,20 @@ func (n *Node) loadPin(tx *store.Tx, id string, now int64) (*kel.State, error) {
 
 func parseJSON(raw []byte) (wire.Value, error) { return wire.Parse(raw, wire.MaxJSONDepth) }
 
-// adopted is what became of a PublishedAgent that verified.
+// adopted is the result of adopting a verified PublishedAgent.
 type adopted struct {
 	agent   *descriptor.PublishedAgent
-	pin     *kel.State // after it
+	pin     *kel.State // the pin afterwards
 	outcome kel.Outcome
 	refused error // why the descriptor did not replace the cached one, or nil
 }
 
-// adopt verifies a PublishedAgent of the given peer under its pin and pins it.
-// Reading the pin, judging by it and writing it are one exclusive transaction
-// (01#pinning); which descriptor is kept is decided by 04#caching. Codes: those
-// of 04#verification, invalid_authorization also for another identity.
+// adopt verifies a peer's PublishedAgent against its pin and updates the pin. tx must
+// be exclusive, so that the pin cannot change between reading and writing it
+// (01#pinning). 04#caching decides which descriptor is kept.
+//
+// Codes: those of 04#verification, and invalid_authorization if the agent names another
+// identity.
 func (n *Node) adopt(tx *store.Tx, id string, published wire.Value, now int64) (adopted, error) {
 	pin, err := n.loadPin(tx, id, now)
 	if err != nil {
@@ -140,9 +142,9 @@ func (n *Node) verifySource(id string, published wire.Value, pin *kel.State, now
 	return agent, nil
 }
 
-// heldPermit returns the permit held from a peer while it verifies under the
-// peer's current pin, else nil: one signed by a superseded key is never
-// presented (04#caching).
+// heldPermit returns the permit held from a peer, or nil unless it verifies under the
+// peer's current pin. A permit signed by a superseded key is never presented
+// (04#caching).
 func (n *Node) heldPermit(tx *store.Tx, p peer, now int64) (*admission.Permit, error) {
 	permit, err := n.loadPermit(tx, p.id, store.PermitHeld)
 	if err != nil || permit == nil || p.pin == nil {
@@ -154,12 +156,12 @@ func (n *Node) heldPermit(tx *store.Tx, p peer, now int64) (*admission.Permit, e
 	return permit, nil
 }
 
-// ErrClockBehind is in the chain of the error of what cannot be done because something
-// that is held, or stands at a relay, is dated ahead of the clock.
+// ErrClockBehind means that an operation failed because an object in the store or at a
+// relay is dated ahead of the local clock.
 var ErrClockBehind = errors.New("the clock of this machine is behind")
 
-// noPermit is the error, not_permitted, of what needs a permit of a peer where none that
-// is held is valid: with [ErrClockBehind] where one is that is valid later.
+// noPermit returns the not_permitted error for a peer from which no valid permit is
+// held. It wraps [ErrClockBehind] if the held permit is dated in the future.
 func (n *Node) noPermit(tx *store.Tx, id string, now int64) error {
 	permit, err := n.loadPermit(tx, id, store.PermitHeld)
 	switch {
@@ -171,8 +173,7 @@ func (n *Node) noPermit(tx *store.Tx, id string, now int64) error {
 	return fault.New(fault.NotPermitted, "you have no valid delivery permit from %s", id)
 }
 
-// hold keeps a permit that verified under pin, unless a newer one that does is
-// held.
+// hold stores a permit that was verified under pin, unless a newer valid one is held.
 func (n *Node) hold(tx *store.Tx, id string, pin *kel.State, permit *admission.Permit, now int64) error {
 	held, err := n.heldPermit(tx, peer{id: id, pin: pin}, now)
 	if err != nil || held != nil && held.IssuedAt > permit.IssuedAt {
@@ -188,7 +189,7 @@ func (n *Node) hold(tx *store.Tx, id string, pin *kel.State, permit *admission.P
 	return tx.SetPermit(id, store.PermitHeld, keptPermit(permit))
 }
 
-// issued is saveIssued for a permit that has just been signed.
+// issued logs and saves a newly signed permit.
 func (n *Node) issued(tx *store.Tx, id string, permit *admission.Permit, now int64) error {
 	if err := noteIssued(tx, id, permit, now); err != nil {
 		return err
@@ -228,9 +229,9 @@ func decodePermit(raw []byte) (*admission.Permit, error) {
 	return admission.DecodePermit(v)
 }
 
-// issuedPermit returns the newest permit issued to a peer and whether it is time
-// for a fresh one: less than PERMIT_RENEWAL_SECONDS are left, or it does not
-// verify under the current log (05#delivery-permits, Renewal).
+// issuedPermit returns the newest permit issued to a peer and whether a renewal is due.
+// It is due if less than PERMIT_RENEWAL_SECONDS remain or the permit does not verify
+// under the current log (05#delivery-permits, Renewal).
 func (n *Node) issuedPermit(tx *store.Tx, id string, now int64) (permit *admission.Permit, due bool, err error) {
 	permit, err = n.loadPermit(tx, id, store.PermitIssued)
 	if err != nil || permit == nil {
@@ -244,8 +245,8 @@ func permitDue(remaining int64, valid bool) bool {
 	return !valid || remaining < wire.PermitRenewalSeconds
 }
 
-// issue signs a permit for a peer. It counts as issued once the packet that
-// carries it was sent: the caller then calls recordIssued.
+// issue signs a permit for a peer. The caller calls recordIssued after sending the
+// packet that carries it.
 func (n *Node) issue(id string, now int64) (*admission.Permit, error) {
 	return admission.IssuePermit(n.id, id, now, wire.MaxPermitLifetime)
 }
@@ -257,8 +258,8 @@ func (n *Node) recordIssued(ctx context.Context, id string, permit *admission.Pe
 	return n.store.Update(ctx, func(tx *store.Tx) error { return n.issued(tx, id, permit, now) })
 }
 
-// isTransient reports whether repeating can help with err: transient and local
-// failures (06#error-codes).
+// isTransient reports whether a retry can help: err is a transient or local failure
+// (06#error-codes).
 func isTransient(err error) bool {
 	return err != nil && !errors.Is(err, context.Canceled) && fault.CodeOf(err).Retryable()
 }

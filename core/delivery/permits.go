@@ -7,15 +7,15 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// KeptPermit is a permit with whether it verifies now, under the issuer's
+// KeptPermit is a stored permit. Valid means that it verifies now under the issuer's
 // current log.
 type KeptPermit struct {
 	store.PeerPermit
 	Valid bool
 }
 
-// Permits returns the permits kept for all peers, by peer; that issued to a forgotten
-// one only while it is valid.
+// Permits returns the stored permits, ordered by peer. A permit issued to a forgotten
+// contact is included only while it is valid.
 func (n *Node) Permits(ctx context.Context, now int64) (list []KeptPermit, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
 		list = nil

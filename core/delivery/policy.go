@@ -12,15 +12,17 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// CheckPolicy checks that each peer that a policy names is known here. Codes:
-// invalid_argument with a [*policy.UnknownPeer], storage_failed.
+// CheckPolicy checks that every peer named in p is known locally.
+//
+// Codes: invalid_argument with a [*policy.UnknownPeer], storage_failed.
 func (n *Node) CheckPolicy(ctx context.Context, p policy.Policy) error {
 	return n.store.View(ctx, func(tx *store.Tx) error { return p.Resolve(n.names(tx)) })
 }
 
-// Decide returns what the policy says of a type of message to or from a peer. No
-// message comes in before each peer is known whom a rule names. Code:
-// invalid_argument for a rule that cannot be followed.
+// Decide returns the policy's decision for a message type to or from a peer. For an
+// incoming message, every peer that the policy names must be known.
+//
+// Code: invalid_argument for a rule that cannot be applied.
 func (n *Node) Decide(tx *store.Tx, d policy.Direction, peer, messageType string) (policy.Decision, error) {
 	if d == policy.In {
 		if err := n.policy().Resolve(n.names(tx)); err != nil {
@@ -30,8 +32,9 @@ func (n *Node) Decide(tx *store.Tx, d policy.Direction, peer, messageType string
 	return n.policy().Decide(d, peer, messageType, n.names(tx))
 }
 
-// MaySend fails when the policy denies a type of message to a peer. Codes:
-// not_permitted with a [*policy.Denied], invalid_argument.
+// MaySend returns an error if the policy denies sending a message type to a peer.
+//
+// Codes: not_permitted with a [*policy.Denied], invalid_argument.
 func (n *Node) MaySend(ctx context.Context, to, messageType string, now int64) error {
 	err := n.store.View(ctx, func(tx *store.Tx) error {
 		_, err := n.underPolicy(tx, store.OutboxEntry{Peer: to, Type: messageType}, now)
@@ -40,7 +43,7 @@ func (n *Node) MaySend(ctx context.Context, to, messageType string, now int64) e
 	return n.noteDenial(ctx, to, err, now)
 }
 
-// noteDenial returns a failure, and notes it in the audit log if it is the policy's.
+// noteDenial logs failure if it is a denial by the policy, and returns it.
 func (n *Node) noteDenial(ctx context.Context, to string, failure error, now int64) error {
 	var denied *policy.Denied
 	if !errors.As(failure, &denied) {
@@ -49,8 +52,8 @@ func (n *Node) noteDenial(ctx context.Context, to string, failure error, now int
 	return errors.Join(failure, n.store.Update(ctx, func(tx *store.Tx) error { return note(tx, audit.MessageDenied, to, now) }))
 }
 
-// names resolves petnames, and handles that were looked up before: what a relay
-// says today is no reason to let a message through.
+// names resolves petnames and pinned handles. It never asks a relay, so that a relay's
+// answer cannot let a message through.
 func (n *Node) names(tx *store.Tx) policy.Names {
 	return func(name string) (string, error) {
 		if !strings.Contains(name, "@") {
@@ -64,9 +67,10 @@ func (n *Node) names(tx *store.Tx) policy.Names {
 	}
 }
 
-// underPolicy returns a new entry as the policy lets it be stored: in the Outbox,
-// or held for its owner. Codes: not_permitted with a [*policy.Denied],
-// invalid_argument.
+// underPolicy applies the policy to a new entry, which stays pending or is marked as
+// awaiting approval.
+//
+// Codes: not_permitted with a [*policy.Denied], invalid_argument.
 func (n *Node) underPolicy(tx *store.Tx, entry store.OutboxEntry, now int64) (store.OutboxEntry, error) {
 	decision, err := n.policy().Decide(policy.Out, entry.Peer, entry.Type, n.names(tx))
 	switch {
@@ -83,9 +87,9 @@ func (n *Node) underPolicy(tx *store.Tx, entry store.OutboxEntry, now int64) (st
 	return entry, nil
 }
 
-// withholds reports whether the policy keeps a message that has come from its
-// reader. So does a rule that cannot be followed: what is set aside can be
-// released, and what was shown not taken back. Then there is a code.
+// withholds reports whether the policy quarantines an incoming message. A rule that
+// cannot be applied also quarantines it, and code is then set. That is the safe choice,
+// because a quarantined message can still be released.
 func (in *incoming) withholds(tx *store.Tx) (withheld bool, code fault.Code, err error) {
 	decision, err := in.n.policy().Decide(policy.In, in.packet.From, in.content.Type, in.n.names(tx))
 	if code := fault.CodeOf(err); code == fault.InvalidArgument {
@@ -94,16 +98,17 @@ func (in *incoming) withholds(tx *store.Tx) (withheld bool, code fault.Code, err
 	return decision.Do == policy.Deny, "", err
 }
 
-// withhold sets a message aside. For its sender it is delivered: it is kept and
-// remembered as any other, and its rule's state changes, so that both ends of a
-// thread have the same. A policy of the receiver's is no outcome of the pipeline
-// (06#receive-pipeline), and a rejection would tell the sender of it. It needs no
-// room in the inbox, so that a peer whose messages are set aside cannot fill that;
-// the one that goes for want of room in quarantine is noted.
+// withhold quarantines a message. The sender sees it as delivered: the policy is not
+// part of 06#receive-pipeline, and a rejection would reveal it. The message is stored
+// and deduplicated as usual, and its profile rule commits, so that both sides of a
+// thread agree.
+//
+// The message does not count toward the inbox capacity, so that a denied peer cannot
+// fill the inbox. If the quarantine is full, the evicted message is logged.
 func (in *incoming) withhold(tx *store.Tx, m store.Message, code fault.Code) error {
 	shown, err := tx.HasMessage(m.Peer, m.MessageID)
 	if err != nil || shown {
-		return err // it was taken in before, and the seen store has forgotten it
+		return err // delivered earlier, and since evicted from the seen store
 	}
 	if err := tx.AddAudit(store.Audit{At: in.now, Event: audit.MessageWithheld, Code: string(code), Peer: m.Peer, MessageID: m.MessageID}); err != nil {
 		return err
@@ -118,8 +123,9 @@ func (in *incoming) withhold(tx *store.Tx, m store.Message, code fault.Code) err
 	})
 }
 
-// Release puts a message that was set aside into the inbox, as the last one there,
-// and removes it where it was. Codes: invalid_argument when none has the number, storage_failed for one that is
+// Release moves a quarantined message to the end of the inbox.
+//
+// Codes: invalid_argument if no message has the number, storage_failed if it is
 // damaged.
 func (n *Node) Release(ctx context.Context, number, now int64) (released store.Withheld, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {

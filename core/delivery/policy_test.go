@@ -72,7 +72,7 @@ func TestHeldForApproval(t *testing.T) {
 	if len(bob.slots(alice)) != offered || len(w.posted) != posted || w.asked != asked {
 		t.Error("something was made, looked up or posted for it")
 	}
-	other := bob.send(carl, "y") // nobody waits for it
+	other := bob.send(carl, "y") // does not wait for the held message
 	w.now += 100
 	approved := bob.approve(held.MessageID)
 	if approved.State != store.Pending || approved.CreatedAt != w.now || approved.NextAttemptAt != w.now || approved.HeldAt != start {
@@ -110,9 +110,8 @@ func TestApprovalTooLate(t *testing.T) {
 	}
 }
 
-// TestApprovalEnds: what nobody decides about in time, and what is denied, is
-// rejected here, and stays so: no attempt is made, no receipt counts, no approval
-// comes any more.
+// A message that is denied, or not approved in time, is rejected permanently: later
+// attempts, receipts and approvals have no effect.
 func TestApprovalEnds(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -233,8 +232,8 @@ func TestApprovalMeetsTheThread(t *testing.T) {
 	}
 }
 
-// What the policy denies stores nothing and asks nobody, and neither does what no
-// rule can be followed about.
+// A message that the policy denies is not stored and causes no request. The same holds
+// when a rule cannot be applied.
 func TestPolicyDenies(t *testing.T) {
 	t.Parallel()
 	w, alice, bob := friends(t)
@@ -448,7 +447,7 @@ func TestWithheldOnceMore(t *testing.T) {
 // check is CheckPolicy of the policy that the node has.
 func (e *endpoint) check() error { return e.node.CheckPolicy(e.t.Context(), e.node.TestOnlyPolicy()) }
 
-// A rule about somebody whom nobody knows any more sets aside what comes.
+// A rule that names a peer who is no longer known quarantines incoming messages.
 func TestUnknownRuleWithholds(t *testing.T) {
 	t.Parallel()
 	_, alice, bob := friends(t)

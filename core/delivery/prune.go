@@ -9,18 +9,19 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// settledRetention is how long an ended message stays in the Outbox for its
-// sender to look at. It is longer than any has to stay (06#outbox-sender).
-// A message that the owner has seen in a conversation or filed stays longer.
+// settledRetention is how long a settled message stays in the outbox for the sender to
+// inspect. It exceeds the minimum of 06#outbox-sender. A message that the owner has
+// filed or seen in a conversation stays longer.
 const settledRetention = 30 * 86400
 
-// minRetention is how long an ended message stays whatever its sender wants: as
-// long as a receipt of it may come.
+// minRetention is the shortest allowed retention of a settled message: as long as a
+// receipt for it may still arrive.
 const minRetention = wire.OfflineWindowSeconds
 
-// PruneSettled removes the messages that ended at least age seconds ago and
-// returns how many there were. Code: invalid_argument for an age below
-// OFFLINE_WINDOW_SECONDS.
+// PruneSettled deletes the messages that were settled at least age seconds ago, and
+// returns their number.
+//
+// Code: invalid_argument for an age below OFFLINE_WINDOW_SECONDS.
 func (n *Node) PruneSettled(ctx context.Context, age, now int64) (removed int64, err error) {
 	if age < minRetention {
 		return 0, fault.New(fault.InvalidArgument, "messages must be kept for %d days after their outcome", minRetention/86400)
@@ -34,17 +35,17 @@ func (n *Node) PruneSettled(ctx context.Context, age, now int64) (removed int64,
 	return removed, err
 }
 
-// MinInboxAge is how long a received message stays whatever its reader wants, in
-// seconds: for as long as its sender may send it again (06#deduplication, Floor).
-// Until then its record keeps it from being taken in twice, also when the seen
-// store had no room for it any more.
+// MinInboxAge is the shortest allowed retention of a received message, in seconds. The
+// sender may resend the message for that long (06#deduplication, Floor). The stored
+// message prevents a second delivery even after the seen store has evicted it.
 const MinInboxAge = 2 * wire.OfflineWindowSeconds
 
-// PruneHandled removes the messages that are marked as handled and were received
-// at least age seconds ago, and returns how many there were. One in the history of
-// a thread stays as long as the thread (commerce#bounds-and-retention). They go in
-// portions, each of which stands whatever becomes of the next. Code:
-// invalid_argument for an age below MinInboxAge.
+// PruneHandled deletes the handled messages that were received at least age seconds
+// ago, and returns their number. A message in a thread's history stays as long as the
+// thread (commerce#bounds-and-retention). Deletion is committed in batches, so an error
+// leaves the earlier batches deleted.
+//
+// Code: invalid_argument for an age below MinInboxAge.
 func (n *Node) PruneHandled(ctx context.Context, age, now int64) (removed int64, err error) {
 	if err := checkInboxAge(age); err != nil {
 		return 0, err
@@ -85,10 +86,9 @@ func checkInboxAge(age int64) error {
 	return nil
 }
 
-// Prune removes what has ended, and returns how many rows that were: pending
-// entries and held requests whose time is over (05#flow), messages that ended
-// long ago, and seeds whose retention has ended (04#prekey). Old rows of the audit
-// log go with them, uncounted.
+// Prune deletes expired pending contacts and contact requests (05#flow) and old settled
+// messages, and returns their number. It also deletes expired prekey seeds (04#prekey)
+// and old audit rows, which it does not count.
 func (n *Node) Prune(ctx context.Context, now int64) (removed int64, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
 		contacts, err := tx.DeleteExpiredContacts(now)
@@ -115,9 +115,11 @@ func (n *Node) Prune(ctx context.Context, now int64) (removed int64, err error) 
 	return removed, err
 }
 
-// DeleteEndedSeeds removes the prekey seeds whose time is over at now, as Prune does
-// among other things: where that cannot be, they go all the same (04#prekey). What a
-// wrong clock takes too early is sent again by its sender. Code: storage_failed.
+// DeleteEndedSeeds deletes the expired prekey seeds. Call it when Prune cannot run,
+// because the seeds must be deleted regardless (04#prekey). If a wrong clock deletes a
+// seed too early, the sender resends the affected messages.
+//
+// Code: storage_failed.
 func (n *Node) DeleteEndedSeeds(ctx context.Context, now int64) error {
 	return n.store.Update(ctx, func(tx *store.Tx) error { return deleteEndedSeeds(tx, now) })
 }

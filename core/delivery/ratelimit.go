@@ -20,8 +20,8 @@ const (
 	rateLimitPause = 2 * time.Minute
 )
 
-// IsRateLimit reports whether a relay, or a proxy in front of it, refused a request
-// for its rate (07#errors). Further packets to the same peer would be refused too.
+// IsRateLimit reports whether a relay, or a proxy in front of it, rate-limited a
+// request (07#errors). Further packets to the same peer would be refused too.
 func IsRateLimit(err error) bool {
 	var f *fault.Error
 	return errors.As(err, &f) && f.Status == 429 && f.Remote != "recipient_inbox_full"

@@ -37,7 +37,7 @@ func (n *Node) NewReading() *Reading { return n.newReading(newDispatcher()) }
 // Config.Patience continue in the background, so the caller must call [Reading.Stop].
 // The clock dates queued receipts, and may be called from any goroutine.
 func (n *Node) StartReading(ctx context.Context, clock func() int64) *Reading {
-	return n.newReading(startDispatcher(ctx, n.patience, clock))
+	return n.newReading(startDispatcher(ctx, n.waitLimit, clock))
 }
 
 func (n *Node) newReading(d *dispatcher) *Reading {
@@ -114,7 +114,7 @@ func (r *Reading) receive(ctx context.Context, entries []Entry, on func(Result),
 			due = append(due, f)
 		}
 	}
-	r.jobs.budget = r.jobs.patience
+	r.jobs.budget = r.jobs.waitLimit
 	err := process(ctx, due)
 	for _, f := range all {
 		if f.slot.state == unprocessed {
@@ -183,7 +183,7 @@ type pendingReceipt struct {
 	code    fault.Code
 }
 
-// withReceipt returns the result of an entry, given how waiting for its receipt ended
+// withReceipt returns the result of an entry, given the error from awaiting its receipt
 // (06#receive-pipeline step 11).
 func (r Result) withReceipt(j *job, err error) Result {
 	if err == nil {

@@ -29,8 +29,7 @@ func (r reading) take(entries ...delivery.Entry) (page delivery.Page, told []del
 	return page, told
 }
 
-// cut is a network without some peers: nothing gets to them, and nobody can look them
-// up.
+// cut is a network in which posts to some peers and lookups of them fail.
 type cut struct {
 	endpointNet
 	off   map[string]bool
@@ -56,8 +55,8 @@ func (n *cut) Lookup(ctx context.Context, relay, id string) (wire.Value, error) 
 	return n.endpointNet.Lookup(ctx, relay, id)
 }
 
-// strand has a peer of alice where nothing gets to, and sends one message of it, and
-// one of somebody else before and behind it.
+// strand makes a peer of alice unreachable. It sends her one message from that peer,
+// between two messages from another peer.
 func strand(t *testing.T, before func(w *world, bob *endpoint)) (alice, bob *endpoint, net *cut, entries []delivery.Entry) {
 	w, alice, bob := friends(t)
 	carol := w.newEndpoint(t, "", nil)
@@ -80,9 +79,9 @@ func delegated(_ *world, bob *endpoint) {
 	bob.publish("open")
 }
 
-// A packet that waits for somebody's relay, with its receipt or to be authenticated,
-// ends what may be acknowledged and holds up nobody (06#receive-pipeline,
-// Acknowledgement). Those behind it are passed over when it is fetched again, and
+// A packet whose receipt or authentication waits for another peer's relay ends the
+// prefix that may be acknowledged, but does not block later packets
+// (06#receive-pipeline, Acknowledgement). Those are skipped on the refetch and
 // acknowledged with it.
 func TestStrandedPacketHoldsUpNobody(t *testing.T) {
 	t.Parallel()
@@ -123,8 +122,8 @@ func TestStrandedPacketHoldsUpNobody(t *testing.T) {
 	}
 }
 
-// What comes behind a stranded packet, page for page, is not acknowledged before it.
-// It is passed over only when it is the same packet.
+// Pages after a packet that awaits a retry are not acknowledged before it. A refetched
+// entry is skipped only if it is the same packet.
 func TestPagesBehindAStrandedPacket(t *testing.T) {
 	t.Parallel()
 	alice, bob, net, entries := strand(t, nil)
@@ -170,9 +169,9 @@ func TestUnreachedPeerIsTriedOncePerReading(t *testing.T) {
 	}
 }
 
-// Of two stranded packets each ends the prefix, and is fetched again as soon as either
-// may be. What was acknowledged between them is remembered no longer, nor what the
-// relay has no more.
+// When two packets await a retry, each ends the prefix, and both are refetched as soon
+// as either is due. The reading forgets the acknowledged entries between them and those
+// that the relay no longer has.
 func TestTwoStrandedPackets(t *testing.T) {
 	t.Parallel()
 	alice, bob, net, entries := strand(t, nil)
@@ -218,8 +217,8 @@ func TestTwoStrandedPackets(t *testing.T) {
 	}
 }
 
-// How much is remembered is bounded: what would be more is left until the stranded
-// packet has come to its end.
+// The window is bounded. Entries beyond the limit wait until the packet that awaits a
+// retry is finished.
 func TestReadingIsBounded(t *testing.T) {
 	t.Parallel()
 	alice, _, net, entries := strand(t, nil)

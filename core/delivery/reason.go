@@ -8,26 +8,25 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// The reasons of this host in an Outbox entry. They are no codes of the protocol,
-// and no peer ever sees them.
+// Local reasons recorded in an outbox entry. They are not protocol codes, and peers
+// never see them.
 const (
-	ReasonNoIdentity      = "identity_unusable"  // no signing key is in force: the message waits
-	ReasonBlocked         = "peer_blocked"       // by the owner: the message waits
-	ReasonNoPermit        = "permit_missing"     // no valid one is held: the message waits
-	ReasonClock           = "clock_refused"      // its relay and ours refuse what is signed by it: the message waits
-	ReasonDenied          = "denied_by_owner"    // who was asked: the message is rejected
-	ReasonApprovalExpired = "approval_expired"   // nobody decided in time: the message is rejected
-	ReasonWithdrawn       = "withdrawn_by_agent" // before the owner decided: the message is rejected
-	ReasonRevoked         = "contact_revoked"    // by the owner: the message is abandoned
-	ReasonRevokedByPeer   = "revoked_by_peer"    // the peer ended the contact: the message is abandoned
+	ReasonNoIdentity      = "identity_unusable"  // the message waits for a valid signing key
+	ReasonBlocked         = "peer_blocked"       // the message waits until the owner unblocks the peer
+	ReasonNoPermit        = "permit_missing"     // the message waits for a valid permit
+	ReasonClock           = "clock_refused"      // the message waits: the peer's relay and ours refuse the local clock
+	ReasonDenied          = "denied_by_owner"    // rejected: the owner denied it
+	ReasonApprovalExpired = "approval_expired"   // rejected: the owner did not decide in time
+	ReasonWithdrawn       = "withdrawn_by_agent" // rejected: withdrawn before the owner decided
+	ReasonRevoked         = "contact_revoked"    // abandoned: the owner revoked the contact
+	ReasonRevokedByPeer   = "revoked_by_peer"    // abandoned: the peer revoked the contact
 )
 
-// checkSender asks again, before anything leaves, what may have changed since the
-// message was queued: whether the identity can sign, and whether its owner has
-// blocked the peer, whose receipt would be dropped (05#blocks). A permit is looked
-// for with each attempt as well (06#outbox-sender step 3). As without one, the
-// attempt fails and the message waits, on the retry schedule, for the end of what
-// keeps it.
+// checkSender checks two conditions that may have changed since the message was queued.
+// The identity must be able to sign, and the peer must not be blocked, because its
+// receipt would be dropped (05#blocks). If either check fails, the attempt fails and
+// the message stays on its retry schedule, as it does without a permit
+// (06#outbox-sender step 3).
 func (n *Node) checkSender(ctx context.Context, a *attempt) error {
 	if !n.id.State().Usable(a.now) {
 		a.reason = ReasonNoIdentity

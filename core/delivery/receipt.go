@@ -11,8 +11,8 @@ import (
 	"github.com/ace-toolkit/ace/core/suite"
 )
 
-// isCore reports whether a type is one of the core profile, whose packets never
-// produce receipts and never go through the Outbox.
+// isCore reports whether a type belongs to the core profile. Such packets get no
+// receipts and bypass the outbox.
 func isCore(messageType string) bool {
 	return messageType == profile.ReceiptType || messageType == profile.ContactType
 }
@@ -45,16 +45,16 @@ func (in *incoming) submitReceipt(ctx context.Context, prepared *outgoingReceipt
 	})
 }
 
-// sendReceipt makes the single attempt of 06#receipts: to the published prekey
-// of the sender's descriptor, with the permit held from it, if any. Without a
-// route no receipt is sent, which is no failure. The error is a transient one:
-// the packet is then processed again.
+// sendReceipt makes the single attempt of 06#receipts. It encrypts to the sender's
+// published prekey and presents the sender's permit, if one is held. It returns only
+// transient errors, after which the packet is processed again. If there is no route, it
+// sends nothing and returns nil.
 func (n *Node) sendReceipt(ctx context.Context, to string, body ReceiptBody, now int64) error {
 	return receiptFailure(ctx, n.tryReceipt(ctx, to, body, now))
 }
 
-// receiptFailure returns what a failure to send a receipt means for the packet
-// that it answers: nothing, unless it may be sent later.
+// receiptFailure returns an error if the receipt failed transiently or was cancelled. A
+// permanent failure returns nil, because fetching the packet again would not help.
 func receiptFailure(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() != nil {
 		return ctx.Err()
@@ -82,42 +82,42 @@ func (n *Node) makeReceipt(ctx context.Context, to string, body ReceiptBody, now
 		return nil, err
 	}
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		r, err = n.prepareReceipt(tx, &knownPeer{}, p, body, now)
+		r, err = n.prepareReceipt(tx, &peerCache{}, p, body, now)
 		return err
 	})
 	return r, err
 }
 
-// outgoingReceipt is a receipt of which everything is stored that has to be
-// before it leaves.
+// outgoingReceipt is a receipt that can be posted once the transaction that prepared it
+// has committed.
 type outgoingReceipt struct {
-	to      peer   // with the descriptor to encrypt to
+	to      peer   // includes the descriptor to encrypt to
 	answers string // message ID
 	content packet.Content
 	key     *suite.EncapsulationKey
-	now, t  int64             // when it was made, and what it is signed with
-	permit  *admission.Permit // of the peer, nil for none
-	renewal *admission.Permit // that it carries, nil for none
+	now, t  int64             // when it was prepared, and the packet's timestamp
+	permit  *admission.Permit // the peer's permit, or nil
+	renewal *admission.Permit // the renewed permit that it carries, or nil
 	sealed  *packet.Packet    // nil before sealReceipt
 }
 
-// prepareReceipt makes a receipt for a peer whose descriptor may be encrypted
-// to, and stores the peer prekey that it offers.
-func (n *Node) prepareReceipt(tx *store.Tx, k *knownPeer, p peer, body ReceiptBody, now int64) (*outgoingReceipt, error) {
+// prepareReceipt builds a receipt and stores the peer prekey that it offers. The peer's
+// descriptor must be usable.
+func (n *Node) prepareReceipt(tx *store.Tx, cache *peerCache, p peer, body ReceiptBody, now int64) (*outgoingReceipt, error) {
 	r := &outgoingReceipt{to: p, answers: body.MessageID, now: now, t: n.id.SigningTime(now)}
 	var err error
-	if r.permit, r.renewal, err = n.receiptPermits(tx, k, p, now); err != nil {
+	if r.permit, r.renewal, err = n.receiptPermits(tx, cache, p, now); err != nil {
 		return nil, err
 	}
 	if r.renewal != nil {
 		body.Permit = r.renewal.Value()
 	}
 	r.content = n.coreContent(profile.ReceiptType, body.Value())
-	r.key, err = once(&k.key, func() (*suite.EncapsulationKey, error) { return encapsulationKey(p.id, p.agent.Prekey) })
+	r.key, err = once(&cache.key, func() (*suite.EncapsulationKey, error) { return encapsulationKey(p.id, p.agent.Prekey) })
 	if err != nil {
 		return nil, err
 	}
-	r.content.Prekey, err = k.offer(tx, p.id, r.t, now)
+	r.content.Prekey, err = cache.offer(tx, p.id, r.t, now)
 	return r, err
 }
 
@@ -146,8 +146,8 @@ func (n *Node) postReceipt(ctx context.Context, r *outgoingReceipt) error {
 	return n.recordIssued(ctx, r.to.id, r.renewal, r.now)
 }
 
-// findReceiptPermit takes the permit that has come since the receipt was prepared,
-// behind the packet that it answers: a peer with a new signing key sends one.
+// findReceiptPermit picks up a permit that has arrived since the receipt was prepared.
+// A peer with a new signing key sends one, possibly after the packet being answered.
 func (n *Node) findReceiptPermit(ctx context.Context, r *outgoingReceipt) error {
 	if r.permit != nil {
 		return nil
@@ -158,12 +158,12 @@ func (n *Node) findReceiptPermit(ctx context.Context, r *outgoingReceipt) error 
 	})
 }
 
-// receiptPermits returns the permit to present and the renewal to include, each
-// nil for none (05#delivery-permits, Renewal). 05 is silent on a peer that was
-// never issued a permit; an admitted one gets its first that way.
-func (n *Node) receiptPermits(tx *store.Tx, k *knownPeer, p peer, now int64) (held, renewal *admission.Permit, err error) {
-	if k.permit != nil {
-		return *k.permit, nil, nil
+// receiptPermits returns the permit to present and the renewal to include; either may
+// be nil (05#delivery-permits, Renewal). 05 is silent on a peer that was never issued a
+// permit. If it is admitted, we send its first permit as a renewal.
+func (n *Node) receiptPermits(tx *store.Tx, cache *peerCache, p peer, now int64) (held, renewal *admission.Permit, err error) {
+	if cache.permit != nil {
+		return *cache.permit, nil, nil
 	}
 	if held, err = n.heldPermit(tx, p, now); err != nil {
 		return nil, nil, err
@@ -171,7 +171,7 @@ func (n *Node) receiptPermits(tx *store.Tx, k *knownPeer, p peer, now int64) (he
 	issued, due, err := n.issuedPermit(tx, p.id, now)
 	if err != nil || !due || issued == nil && p.state() != admission.Admitted {
 		if err == nil {
-			k.permit = &held
+			cache.permit = &held
 		}
 		return held, nil, err
 	}

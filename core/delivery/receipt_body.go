@@ -17,13 +17,13 @@ const (
 type ReceiptBody struct {
 	MessageID string     // the message it answers
 	Outcome   string     // OutcomeDelivered or OutcomeRejected
-	Code      string     // outcome code, exactly when rejected
-	Prekey    string     // hex prekey ID, exactly when Code is unknown_prekey
+	Code      string     // outcome code; set if and only if rejected
+	Prekey    string     // hex prekey ID; set if and only if Code is unknown_prekey
 	Permit    wire.Value // a renewal, null when absent; not yet verified
 }
 
-// DecodeReceipt reads a receipt's body and checks the member rules of
-// 06#receipts, all but the permit's. Code: invalid_body.
+// DecodeReceipt decodes a receipt's body and checks the member rules of 06#receipts. It
+// does not verify the permit. Code: invalid_body.
 func DecodeReceipt(body wire.Value) (*ReceiptBody, error) {
 	r := wire.NewReader(body, "body")
 	b := &ReceiptBody{
@@ -49,8 +49,7 @@ func DecodeReceipt(body wire.Value) (*ReceiptBody, error) {
 
 func isOutcome(s string) bool { return s == OutcomeDelivered || s == OutcomeRejected }
 
-// readWhen reports whether the member is to be read, and fails when it is
-// present although it must not be.
+// readWhen returns required. It fails r if the member is present but not required.
 func readWhen(r *wire.Reader, name string, required bool) bool {
 	if !required && r.Has(name) {
 		r.FailMember(name, "not allowed with this outcome")
@@ -58,10 +57,12 @@ func readWhen(r *wire.Reader, name string, required bool) bool {
 	return required
 }
 
-// VerifyReceipt is [DecodeReceipt], then it verifies a renewal as issued by
-// from, the sender of the receipt, whose state is given, to to (06#receipts).
-// The permit is nil when the receipt has none. Codes: invalid_body,
-// invalid_argument (clock), invalid_authorization, stale_peer_binding.
+// VerifyReceipt is like [DecodeReceipt], but also verifies the renewed permit
+// (06#receipts). Its issuer must be from, whose log is sender, and its subject must be
+// to. The returned permit is nil if the receipt has none.
+//
+// Codes: invalid_body, invalid_argument (clock), invalid_authorization,
+// stale_peer_binding.
 func VerifyReceipt(body wire.Value, from, to string, sender *kel.State, now int64) (*ReceiptBody, *admission.Permit, error) {
 	b, err := DecodeReceipt(body)
 	if err != nil {

@@ -58,7 +58,7 @@ func TestReceiptIsOneAttempt(t *testing.T) {
 	}
 }
 
-// deaf is a network with a relay that takes nothing.
+// deaf is a network with one relay that accepts no packets.
 type deaf struct {
 	endpointNet
 	relay string

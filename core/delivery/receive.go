@@ -18,17 +18,17 @@ type incoming struct {
 	n     *Node
 	now   int64
 	jobs  *dispatcher
-	tx    *store.Tx // of the chunk that it is part of, nil for a packet by itself
-	known *known    // in the open transaction
+	tx    *store.Tx // the chunk's transaction; nil if the packet is processed alone
+	cache *txCache  // of the open transaction
 
 	packet    *packet.Packet
 	sender    peer       // as the store held it at step 2
-	candidate bool       // the sender is not authenticated from a pin, nor by its recovery data
-	state     *kel.State // the log the packet is authenticated under, nil before
+	candidate bool       // the sender is not authenticated by a pin or by recovery data
+	state     *kel.State // the log that authenticates the packet; nil until it is known
 
 	plaintext []byte
-	peerKey   bool            // it opened under a peer prekey
-	content   *packet.Content // nil until step 7, and only its Prekey set when that fails
+	peerKey   bool            // the packet was decrypted with a peer prekey
+	content   *packet.Content // nil before step 7; only Prekey is set if that step fails
 
 	contact  *admission.Contact         // of an ace:contact:1
 	source   *descriptor.PublishedAgent // verified, of an ace:contact:1
@@ -38,35 +38,36 @@ type incoming struct {
 	permit   *admission.Permit          // verified: the reply permit of a contact, the renewal of a receipt
 
 	result Result
-	accept bool // a contact request was accepted, by step 10 or before: the reply is due
+	accept bool // a contact request was accepted, now or earlier, and needs a reply
 }
 
-// view runs f in the transaction of the chunk, or in one of its own.
+// view runs f in the chunk's transaction, or else in a new read transaction.
 func (in *incoming) view(ctx context.Context, f func(*store.Tx) error) error {
 	if in.tx != nil {
 		return f(in.tx)
 	}
-	return in.n.store.View(ctx, in.knowingNothing(f))
+	return in.n.store.View(ctx, in.withNewCache(f))
 }
 
-// update is view for what writes.
+// update is like view, for an f that writes.
 func (in *incoming) update(ctx context.Context, f func(*store.Tx) error) error {
 	if in.tx != nil {
 		return f(in.tx)
 	}
-	return in.n.store.Update(ctx, in.knowingNothing(f))
+	return in.n.store.Update(ctx, in.withNewCache(f))
 }
 
-// knowingNothing is f in a transaction of its own.
-func (in *incoming) knowingNothing(f func(*store.Tx) error) func(*store.Tx) error {
+// withNewCache wraps f so that it starts with an empty cache.
+func (in *incoming) withNewCache(f func(*store.Tx) error) func(*store.Tx) error {
 	return func(tx *store.Tx) error {
-		in.known = newKnown(tx, in.n.seen)
-		in.known.at(in.now)
+		in.cache = newTxCache(tx, in.n.seen)
+		in.cache.at(in.now)
 		return f(tx)
 	}
 }
 
-// run is steps 1 to 3, which decide how the rest goes.
+// run runs steps 1 to 3 of 06#receive-pipeline, and then the remaining steps for either
+// a pinned sender or a candidate.
 func (in *incoming) run(ctx context.Context, raw wire.Value) error {
 	if err := in.decode(raw); err != nil { // 1
 		return err
@@ -93,7 +94,7 @@ func (in *incoming) run(ctx context.Context, raw wire.Value) error {
 	return in.receivePinned(ctx)
 }
 
-// receivePinned goes on with a packet of a sender whose pin can authenticate it.
+// receivePinned runs steps 4 to 10 for a packet that the sender's pin can authenticate.
 func (in *incoming) receivePinned(ctx context.Context) error {
 	in.state = in.sender.pin
 	if err := in.verifySignature(in.state); err != nil { // 4
@@ -115,10 +116,10 @@ func (in *incoming) receivePinned(ctx context.Context) error {
 	return in.commit(ctx, judged) // 9, 10
 }
 
-// receiveCandidate goes on with a packet that only its own source can
-// authenticate, in the order 06#receive-pipeline gives contact and recovery
-// candidates. Every failure before that is drop, and the pin changes in the
-// transaction of step 10 alone.
+// receiveCandidate processes a packet that can be authenticated only by the source it
+// carries. It follows the order that 06#receive-pipeline gives for contact and recovery
+// candidates. Any failure before authentication drops the packet. The pin changes only
+// in the transaction of step 10.
 func (in *incoming) receiveCandidate(ctx context.Context) error {
 	in.candidate = true
 	if err := in.checkWindow(); err != nil { // 5
@@ -129,7 +130,7 @@ func (in *incoming) receiveCandidate(ctx context.Context) error {
 	}
 	judged := in.readContent() // 7
 	if judged == nil {
-		judged = in.authenticateCandidate(ctx) // 8 with it
+		judged = in.authenticateCandidate(ctx) // includes 8
 	}
 	return in.commit(ctx, judged) // 9, 10
 }
@@ -147,7 +148,7 @@ func (in *incoming) authenticateCandidate(ctx context.Context) error {
 	return in.authenticateContact(ctx)
 }
 
-// conclude turns the end of the pipeline into a result.
+// conclude sets in.result from the error that ended the pipeline.
 func (in *incoming) conclude(ctx context.Context, err error) error {
 	r := &in.result
 	if in.packet != nil {
@@ -178,9 +179,9 @@ func (in *incoming) replyDue() bool {
 	return in.accept && (in.result.Outcome == Delivered || in.result.Outcome == Duplicate)
 }
 
-// receiptBody returns the receipt that the outcome calls for: one for every
-// authenticated packet that was delivered, a duplicate or rejected, except
-// those of the core profile (06#receipts).
+// receiptBody returns the receipt for the packet's outcome, and whether one is due.
+// Every authenticated packet that is delivered, a duplicate or rejected gets a receipt,
+// unless it belongs to the core profile (06#receipts).
 func (in *incoming) receiptBody() (body ReceiptBody, due bool) {
 	if in.content != nil && isCore(in.content.Type) {
 		return body, false

@@ -10,18 +10,17 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// recovery is the recovery data of a packet, verified
-// (05#admission-recovery).
+// recovery is the verified recovery data of a packet (05#admission-recovery).
 type recovery struct {
 	proof  *admission.Permit // issued by this identity to the sender
 	permit *admission.Permit // the sender's reply permit
 	source *descriptor.PublishedAgent
 }
 
-// isRecoveryCandidate is 05#admission-recovery step 2: the receiver has no pin
-// to authenticate the sender from, and the content carries a valid proof. A
-// packet without one takes the path of contact candidates. A stranger that was
-// looked up before is a stranger all the same.
+// isRecoveryCandidate is 05#admission-recovery step 2. It reports whether the sender is
+// unpinned and the content carries a valid proof. A stranger counts as unpinned even if
+// it was looked up before. A packet without a valid proof is treated as a contact
+// candidate.
 func (in *incoming) isRecoveryCandidate() bool {
 	unpinned := in.sender.state() == admission.Stranger || in.sender.pin == nil
 	if !unpinned || in.content.Admission == nil || in.content.Type == profile.ContactType {
@@ -36,10 +35,10 @@ func (in *incoming) isRecoveryCandidate() bool {
 	return true
 }
 
-// authenticateRecovery is 05#admission-recovery step 3 up to the record: the
-// source, the packet's signature under it, then the reply permit. The valid
-// proof justifies that work, so the log may be longer than a stranger's. From
-// here on the table's dispositions apply.
+// authenticateRecovery runs the checks of 05#admission-recovery step 3: the source, the
+// packet's signature under that source, and then the reply permit. The valid proof
+// justifies this work, so the log may be longer than a stranger's. After these checks,
+// the dispositions for a pinned sender apply.
 func (in *incoming) authenticateRecovery() error {
 	r := in.recovery
 	in.recovery = nil
@@ -63,11 +62,10 @@ func (in *incoming) authenticateRecovery() error {
 	return nil
 }
 
-// restore is the record of 05#admission-recovery step 3: it pins the source,
-// records the sender as admitted with the proof as the newest permit issued to
-// it, and holds its permit. It is part of the transaction of step 10, whatever
-// the later steps say of the packet. A sender that was blocked meanwhile is
-// dropped.
+// restore stores the result of 05#admission-recovery step 3. It pins the source, admits
+// the sender, records the proof as the newest permit issued to it, and stores its
+// permit. These changes commit with step 10 whatever the packet's outcome. If the
+// sender was blocked meanwhile, the packet is dropped.
 func (in *incoming) restore(tx *store.Tx) error {
 	from := in.packet.From
 	row, _, err := tx.Contact(from, in.now)
@@ -89,8 +87,8 @@ func (in *incoming) restore(tx *store.Tx) error {
 		return fault.New(fault.LockBusy, "the pinned log of %s changed, so the packet must be authenticated again", from)
 	}
 	in.sender.pin = a.pin
-	// The sender presents the newest permit it holds. One that was issued to it
-	// later did not arrive, so the proof takes its place on the record.
+	// The sender presents the newest permit it holds. Any permit issued later did not
+	// arrive, so the proof replaces it.
 	if err := in.n.saveIssued(tx, from, in.recovery.proof); err != nil {
 		return err
 	}
@@ -100,7 +98,7 @@ func (in *incoming) restore(tx *store.Tx) error {
 	if row.State == string(admission.Admitted) {
 		return nil
 	}
-	// A new row records no profile; that of a pending one stays.
+	// A new row has no profile. A pending row keeps its profile.
 	row = store.Contact{Peer: from, State: string(admission.Admitted), Profile: row.Profile, Since: in.now}
 	in.result.Contact = &row
 	if err := note(tx, audit.ContactAdmitted, from, in.now); err != nil {

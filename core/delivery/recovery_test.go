@@ -161,7 +161,7 @@ func TestPrekeyInUseOpens(t *testing.T) {
 	}
 }
 
-// A claim that a clock running ahead left behind keeps nobody from an attempt.
+// A claim left by a clock that was ahead does not block an attempt.
 func TestClaimFromTheFuture(t *testing.T) {
 	t.Parallel()
 	w, alice, bob := friends(t)

@@ -9,14 +9,14 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// 05#delivery-permits renews a permit with a receipt, so that peers who are quiet for
-// MAX_PERMIT_LIFETIME would lose each other. A request renews both permits, since an
-// admitted peer answers it without a decision (05#receiver-admission).
+// Receipts renew permits (05#delivery-permits), so peers that exchange nothing for
+// MAX_PERMIT_LIFETIME would lose contact. A contact request renews both permits,
+// because an admitted peer accepts it automatically (05#receiver-admission).
 const (
-	// renewAhead is how long before the end of a permit that is due, in seconds: below
-	// PERMIT_RENEWAL_SECONDS, so that receipts come first.
+	// renewAhead is how many seconds before a permit expires a request is due. It is
+	// below PERMIT_RENEWAL_SECONDS, so that receipts renew the permit first.
 	renewAhead = 10 * 86400
-	// renewEvery is the least time from one permit to the next such request.
+	// renewEvery is the minimum time from issuing a permit to the next such request.
 	renewEvery = 86400
 )
 
@@ -24,9 +24,9 @@ func renewal(now int64) store.Renewal {
 	return store.Renewal{Now: now, IssuedBy: now - renewEvery, EndsBy: now + renewAhead}
 }
 
-// delegation names the identity's current delegation by the hash of its event,
-// "" without one. The seq alone would not do: a recovery gives it to another
-// event (01#rotation-and-recovery).
+// delegation returns the event hash of the identity's current delegation, or "". The
+// seq would be ambiguous, because a recovery reuses it for another event
+// (01#rotation-and-recovery).
 func (n *Node) delegation() string {
 	state := n.id.State()
 	d := state.Delegated()
@@ -36,11 +36,13 @@ func (n *Node) delegation() string {
 	return state.Events()[d.Seq].Hash
 }
 
-// RefreshesDue returns the admitted peers to whom a request is due: those that have
-// not been issued a permit under the current delegation (05#delivery-permits), those
-// that may encrypt to a prekey that was lost (see [RotatePublished]), whom it brings the
-// descriptor, and once a day those with whom a permit is about to end or who have not
-// answered the last one. It costs what is due. Without a usable identity nothing is.
+// RefreshesDue returns the admitted peers that should be sent a contact request. A peer
+// is due one if it has no permit under the current delegation (05#delivery-permits), or
+// if it may still encrypt to a lost prekey (see [RotatePublished]). It is due one daily
+// if a permit is about to expire or it has not answered the last request.
+//
+// The cost is proportional to the number of results. There are none while the identity
+// is unusable.
 func (n *Node) RefreshesDue(ctx context.Context, now int64) (due []store.Contact, err error) {
 	if !n.id.State().Usable(now) {
 		return nil, nil
@@ -60,8 +62,8 @@ func (n *Node) RefreshesDue(ctx context.Context, now int64) (due []store.Contact
 	return due, err
 }
 
-// RefreshDue reports whether a peer is one of those of [Node.RefreshesDue], and a
-// request could go now.
+// RefreshDue reports whether [Node.RefreshesDue] includes a peer and a request can be
+// sent now.
 func (n *Node) RefreshDue(ctx context.Context, peer string, now int64) (due bool, err error) {
 	if !n.id.State().Usable(now) {
 		return false, nil
@@ -80,16 +82,16 @@ func (n *Node) RefreshDue(ctx context.Context, peer string, now int64) (due bool
 	return due, err
 }
 
-// CheckOwnDescriptor reports whether there is an unexpired own descriptor for
-// contact packets to carry. Code: identity_unavailable.
+// CheckOwnDescriptor checks that this identity has an unexpired descriptor for contact
+// packets to carry. Code: identity_unavailable.
 func (n *Node) CheckOwnDescriptor(ctx context.Context, now int64) error {
 	_, err := n.needOwnAgent(ctx, now)
 	return err
 }
 
-// contactProfile returns the profile that a request is about: the one asked for,
-// which both have to list, else the one recorded, else one that both list
-// (05#delivery-permits). Code: invalid_argument.
+// contactProfile chooses the profile of a request (05#delivery-permits). If asked is
+// not "", both sides must list it. Otherwise it chooses the recorded profile, or else
+// any shared one. Code: invalid_argument.
 func (n *Node) contactProfile(p peer, asked string) (string, error) {
 	if asked != "" {
 		if !n.shares(asked, p.agent.Profiles) {

@@ -58,7 +58,7 @@ func (n *Node) revocation(tx *store.Tx, id string, now int64) (store.Revocation,
 		return r, err
 	}
 	if !before && !hasIssued {
-		if err := checkForget(tx, id, now); err != nil && !errors.Is(err, fault.NotPermitted) { // a block is no obstacle
+		if err := checkForget(tx, id, now); err != nil && !errors.Is(err, fault.NotPermitted) { // a blocked peer can be revoked
 			return r, err
 		}
 	}
@@ -103,7 +103,7 @@ func abandonFor(tx *store.Tx, id, reason string, now int64) (abandoned int, err 
 		return 0, err
 	}
 	for _, e := range slices.Concat(pending, held) {
-		if e.Peer != id || AsOf(e, now).State != e.State { // an overdue one has ended already
+		if e.Peer != id || AsOf(e, now).State != e.State { // an overdue entry has already expired
 			continue
 		}
 		e.State, e.SettledAt, e.Abandoned, e.Reason = store.Expired, now, true, reason

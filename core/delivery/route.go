@@ -8,9 +8,8 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// Route names the relays by which a peer is reached, as far as the store knows
-// them: peers with the same route share what becomes of its relays. It is "" when
-// none is known.
+// Route returns the relays of a peer's cached descriptor as one string, or "" if none
+// is cached. Peers with the same route are affected by the same relay failures.
 func (n *Node) Route(ctx context.Context, aceID string) (route string, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
 		raw, err := tx.Descriptor(aceID)

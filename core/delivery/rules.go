@@ -8,9 +8,9 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// checkSend is the rule side of Enqueue: the thread is not busy, and then the
-// rule for the type lets the message pass (08#sender-state-and-busy-threads
-// step 1). It sees committed state only.
+// checkSend runs the profile checks of Enqueue: the thread must not be busy, and the
+// type's rule must accept the message (08#sender-state-and-busy-threads step 1). It
+// sees only committed state.
 func (n *Node) checkSend(tx *store.Tx, entry store.OutboxEntry, body wire.Value, now int64) error {
 	rule, ok := n.profiles.Rule(entry.Type)
 	if !ok {
@@ -22,9 +22,8 @@ func (n *Node) checkSend(tx *store.Tx, entry store.OutboxEntry, body wire.Value,
 	return rule.Check(n.ruleState(tx, entry.Type, nil, now), n.sendEvent(entry), body)
 }
 
-// commitSent is the rule's commit for a sent message, due when its delivered
-// receipt comes, also a late one (08#sender-state-and-busy-threads steps 2 and
-// 4).
+// commitSent commits a sent message to its profile rule. It runs when the "delivered"
+// receipt arrives, even a late one (08#sender-state-and-busy-threads steps 2 and 4).
 func (n *Node) commitSent(tx *store.Tx, entry store.OutboxEntry, now int64) error {
 	rule, profileID, ok := n.profiles.CommitRule(entry.Type)
 	if !ok {
@@ -45,12 +44,12 @@ func (n *Node) sendEvent(entry store.OutboxEntry) profile.Event {
 	}
 }
 
-// checkRule is the first half of step 10 for a message: the busy-thread check,
-// then the rule for the type (06#receive-pipeline).
+// checkRule is the first half of step 10 for a message: the busy-thread check, then the
+// type's rule (06#receive-pipeline).
 //
-// A message whose delivery record is there was judged when it came. It is here
-// again because the seen store forgot it, and judged again it would meet the
-// state that it has changed itself.
+// It skips a message that is already stored, which can arrive again after the seen
+// store has evicted it. That message has passed once, and would now be checked against
+// the state that it has itself changed.
 func (in *incoming) checkRule(tx *store.Tx) error {
 	rule, ok := in.n.profiles.Rule(in.content.Type)
 	if !ok {
@@ -67,9 +66,9 @@ func (in *incoming) checkRule(tx *store.Tx) error {
 	return refusal(rule.Check(in.n.ruleState(tx, in.content.Type, in.state, in.now), in.event(), in.content.Body))
 }
 
-// refusal makes a verdict a reject: thread_busy, and the permanent codes of
-// rules. Any other error is no verdict: the state could not be read, and the
-// packet is processed again.
+// refusal turns thread_busy and a rule's permanent codes into a reject. Any other error
+// means that the state could not be read. It is returned unchanged, so that the packet
+// is processed again.
 func refusal(err error) error {
 	switch code := fault.CodeOf(err); {
 	case code == "", code.Retryable() && code != fault.ThreadBusy:
@@ -78,8 +77,8 @@ func refusal(err error) error {
 	return reject(err)
 }
 
-// commitRule is the rule's commit of step 10, in the transaction of the delivery
-// record.
+// commitRule commits a received message to its profile rule, in the same transaction as
+// the delivery record (step 10).
 func (in *incoming) commitRule(tx *store.Tx) error {
 	rule, ok := in.n.profiles.Rule(in.content.Type)
 	if !ok {
@@ -97,8 +96,8 @@ func (in *incoming) event() profile.Event {
 	}
 }
 
-// ruleState is what the rule for a message type may reach in tx. sender is the
-// log that the packet is authenticated under, nil on send.
+// ruleState returns the state that a message type's rule may access in tx. sender is
+// the log that authenticates the packet, or nil when sending.
 func (n *Node) ruleState(tx *store.Tx, messageType string, sender *kel.State, now int64) profile.State {
 	s := profile.State{Local: n.id.ACEID(), Now: now}
 	if msg, ok := n.profiles.Type(messageType); ok {

@@ -174,8 +174,7 @@ func TestRequestIDComesBeforeBusy(t *testing.T) {
 	}
 }
 
-// TestExpiryIsNoticedByTheCheck: a message whose time is over makes no thread
-// busy, also before somebody has looked.
+// An overdue message does not make its thread busy, even before its expiry is stored.
 func TestExpiryIsNoticedByTheCheck(t *testing.T) {
 	t.Parallel()
 	w, alice, bob := traders(t)

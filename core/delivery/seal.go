@@ -37,7 +37,7 @@ func (n *Node) sealingKeys(ctx context.Context, to string, prekey []byte, now in
 	}
 	keys.t = n.id.SigningTime(now)
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		keys.offered, err = (&knownPeer{}).offer(tx, to, keys.t, now)
+		keys.offered, err = (&peerCache{}).offer(tx, to, keys.t, now)
 		return err
 	})
 	return keys, err
@@ -57,10 +57,9 @@ func encapsulationKey(peer string, prekey []byte) (*suite.EncapsulationKey, erro
 	return key, fault.Wrapf(fault.InvalidArgument, err, "prekey of %s", peer)
 }
 
-// post hands a packet to relays in order until one takes it, and returns that
-// one (06#outbox-sender step 3). The failure reported is a transient one, if
-// there is any: the same relay may take it later. The relay is then that of the
-// failure.
+// post tries relays in order and returns the first that accepts the packet
+// (06#outbox-sender step 3). If all fail, it returns the failure that postWeight ranks
+// highest, and that relay.
 func (n *Node) post(ctx context.Context, relays []string, p *packet.Packet, permit *admission.Permit) (asked string, err error) {
 	var raw []byte
 	if permit != nil {
@@ -86,8 +85,9 @@ func (n *Node) post(ctx context.Context, relays []string, p *packet.Packet, perm
 	return asked, err
 }
 
-// postWeight orders the failures of a peer's relays, 0 for none: one that may pass says
-// most, and that our clock is refused least: the others have found it right.
+// postWeight ranks the failures of a peer's relays. A transient failure ranks highest,
+// because that relay may accept the packet later. A refused clock ranks lowest, because
+// another kind of failure suggests that the clock is right.
 func postWeight(failure error) int {
 	switch {
 	case failure == nil:
@@ -100,24 +100,25 @@ func postWeight(failure error) int {
 	return 2
 }
 
-// clockRefused reports whether a relay has refused what is signed now for its time.
+// clockRefused reports whether a relay refused a request because of its timestamp.
 func clockRefused(failure error) bool {
 	var f *fault.Error
 	return errors.As(failure, &f) && f.Remote == string(fault.StaleTimestamp)
 }
 
-// postCore posts a packet of the core profile, which is dated with the clock.
+// postCore posts a packet that bypasses the outbox, trying the relays in failover
+// order. It uses the packet's timestamp as the current time.
 func (n *Node) postCore(ctx context.Context, to string, relays []string, p *packet.Packet, permit *admission.Permit) (relay string, err error) {
-	relays = n.detours.order(to, relays, p.Timestamp)
+	relays = n.failover.order(to, relays, p.Timestamp)
 	relay, err = n.post(ctx, relays, p, permit)
 	if err != nil {
 		return "", err
 	}
-	n.detours.took(to, relays, relay, p.Timestamp)
+	n.failover.record(to, relays, relay, p.Timestamp)
 	return relay, nil
 }
 
-// coreContent is the content of a packet of the core profile.
+// coreContent returns the content of a core profile packet.
 func (n *Node) coreContent(messageType string, body wire.Value) packet.Content {
 	message, ok := n.profiles.Type(messageType)
 	if !ok {

@@ -7,25 +7,25 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// Standing is how things stand with one peer.
+// Standing is the state of the contact with one peer.
 type Standing struct {
 	State     admission.State
-	ExpiresAt int64 // of a pending row, else 0
-	Described bool  // a descriptor is held
-	PinUsable bool  // a signing key of the peer is in force
-	Usable    bool  // the descriptor may be encrypted to
+	ExpiresAt int64 // when a pending row expires; otherwise 0
+	Described bool  // a descriptor is cached
+	PinUsable bool  // the peer has a valid signing key
+	Usable    bool  // packets may be encrypted to the descriptor
 	Held      PermitStanding
 	Issued    PermitStanding
 }
 
-// PermitStanding tells of the newest permit of one direction.
+// PermitStanding describes the newest permit in one direction.
 type PermitStanding struct {
-	ExpiresAt int64 // 0: there is none
+	ExpiresAt int64 // 0 if there is no permit
 	IssuedAt  int64
 	Valid     bool // it verifies now
 }
 
-// Standing returns how things stand with a peer. Code: storage_failed.
+// Standing returns the state of the contact with a peer. Code: storage_failed.
 func (n *Node) Standing(ctx context.Context, id string, now int64) (s Standing, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
 		p, err := n.loadPeer(tx, id, now)

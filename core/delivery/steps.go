@@ -35,9 +35,9 @@ func (in *incoming) loadSender(ctx context.Context) (err error) {
 	})
 }
 
-// refreshPin is step 3. It reports whether the pin cannot authenticate the
-// packet: there is none, or it is still behind after a refresh, or the refresh
-// failed for good.
+// refreshPin is step 3. It reports whether the pin cannot authenticate the packet: the
+// pin is missing, it is still behind after a refresh, or the refresh failed
+// permanently.
 func (in *incoming) refreshPin(ctx context.Context) (behind bool, err error) {
 	if in.sender.pin == nil {
 		return true, nil
@@ -46,7 +46,7 @@ func (in *incoming) refreshPin(ctx context.Context) (behind bool, err error) {
 		return false, nil
 	}
 	if in.tx != nil {
-		return false, errAlone
+		return false, errNeedsNetwork
 	}
 	if err := in.claimRefresh(ctx); err != nil {
 		return false, err
@@ -63,7 +63,7 @@ func (in *incoming) refreshPin(ctx context.Context) (behind bool, err error) {
 	return in.isBehind(p.pin), nil
 }
 
-// refreshed returns the sender with a descriptor fetched now.
+// refreshed looks up the sender and returns it with the new descriptor.
 func (in *incoming) refreshed(ctx context.Context) (peer, error) {
 	n, before, now := in.n, in.sender, in.now
 	jobs := in.jobs
@@ -164,8 +164,9 @@ func (in *incoming) matchBody() error {
 	return nil
 }
 
-// refuse is reject where the table of 06#receive-pipeline says so, and drop for
-// candidates and for packets of the core profile, which never produce receipts.
+// refuse returns the disposition for a failure in steps 6 to 8 of 06#receive-pipeline.
+// That is reject, except that candidates and core profile packets get no receipts and
+// are dropped.
 func (in *incoming) refuse(err error) error {
 	if in.candidate || isCore(in.contentType()) {
 		return drop(err)
@@ -173,8 +174,8 @@ func (in *incoming) refuse(err error) error {
 	return reject(err)
 }
 
-// contentType returns the type that the content states, also of content that
-// step 7 refused, or "".
+// contentType returns the type that the content claims, even if step 7 refused the
+// content, or "".
 func (in *incoming) contentType() string {
 	if in.content != nil && in.content.Type != "" {
 		return in.content.Type
@@ -200,8 +201,8 @@ func (in *incoming) checkCore(ctx context.Context) error {
 	return nil
 }
 
-// checkReceipt verifies a receipt (06#receipts). One that asks for it makes the
-// sender's descriptor be refreshed, before the transaction of step 10.
+// checkReceipt verifies a receipt (06#receipts). If applying it requires the sender's
+// current descriptor, checkReceipt fetches that before the transaction of step 10.
 func (in *incoming) checkReceipt(ctx context.Context) (err error) {
 	in.receipt, in.permit, err = VerifyReceipt(in.content.Body, in.packet.From, in.n.id.ACEID(), in.state, in.now)
 	if err != nil {
@@ -212,7 +213,7 @@ func (in *incoming) checkReceipt(ctx context.Context) (err error) {
 		return err
 	}
 	if in.tx != nil {
-		return errAlone
+		return errNeedsNetwork
 	}
 	if p, err := in.refreshed(ctx); err == nil {
 		in.current = p.agent.PrekeyID
@@ -222,7 +223,7 @@ func (in *incoming) checkReceipt(ctx context.Context) (err error) {
 
 func (in *incoming) receiptAsksForDescriptor(ctx context.Context) (asks bool, err error) {
 	err = in.view(ctx, func(tx *store.Tx) error {
-		verdict, err := in.known.seen.judge(in.seen())
+		verdict, err := in.cache.seen.judge(in.seen())
 		if err != nil || verdict != VerdictNew {
 			return err
 		}
@@ -237,9 +238,9 @@ func (in *incoming) receiptAsksForDescriptor(ctx context.Context) (asks bool, er
 	return asks, err
 }
 
-// authenticateContact authenticates a contact candidate: its source verifies as
-// a PublishedAgent naming from, under the sender's pin if there is one, and the
-// packet's signature under the log of that source (06#receive-pipeline).
+// authenticateContact authenticates a contact candidate (06#receive-pipeline). Its
+// source must be a valid PublishedAgent that names the sender and agrees with the
+// sender's pin, if any. The packet's signature must verify under the source's log.
 func (in *incoming) authenticateContact(ctx context.Context) error {
 	var setting string
 	err := in.view(ctx, func(tx *store.Tx) (err error) {
@@ -306,13 +307,13 @@ func (in *incoming) verifyContactPermit() (err error) {
 	return nil
 }
 
-// seen is the packet as the seen store knows it.
+// seen returns the packet's entry for the seen store.
 func (in *incoming) seen() store.Seen {
 	return store.Seen{Timestamp: in.packet.Timestamp, Peer: in.packet.From, MessageID: in.packet.MessageID}
 }
 
-// applyPrekeys applies the issuer and holder rules of 04#peer-prekeys to a
-// packet that opened, whatever becomes of it from step 7 on.
+// applyPrekeys applies the issuer and holder rules of 04#peer-prekeys to a decrypted
+// packet, even if step 7 or a later step fails.
 func (in *incoming) applyPrekeys(tx *store.Tx) error {
 	if err := in.deleteEndedSeeds(tx); err != nil {
 		return err
@@ -323,7 +324,7 @@ func (in *incoming) applyPrekeys(tx *store.Tx) error {
 		}
 	}
 	if in.candidate || in.content == nil {
-		return nil // not pinned when it was processed, or no well-formed prekey
+		return nil // the sender is not pinned, or the packet has no well-formed prekey
 	}
 	return in.recordHeld(tx, prekey.Carried{
 		PublicKey: in.content.Prekey,
@@ -333,8 +334,9 @@ func (in *incoming) applyPrekeys(tx *store.Tx) error {
 	})
 }
 
-// commit is steps 9 and 10 in one transaction, which the prekey rules join. A
-// packet that failed before, or fails here, still has them applied.
+// commit runs the prekey rules and steps 9 and 10 in one transaction. judged is the
+// result of the earlier steps. The prekey rules apply even if the packet has failed
+// those steps or fails here.
 func (in *incoming) commit(ctx context.Context, judged error) error {
 	var s *stop
 	if judged != nil && !errors.As(judged, &s) {
@@ -343,7 +345,7 @@ func (in *incoming) commit(ctx context.Context, judged error) error {
 	err := in.update(ctx, func(tx *store.Tx) error {
 		if in.recovery != nil {
 			if err := in.restore(tx); errors.As(err, &s) {
-				judged = err // before what step 8 says: the sender is not recorded
+				judged = err // overrides the result of step 8; the sender is not recorded
 			} else if err != nil {
 				return err
 			}
@@ -361,7 +363,7 @@ func (in *incoming) commit(ctx context.Context, judged error) error {
 		return nil
 	})
 	if err != nil {
-		in.result = Result{} // nothing of it is durable
+		in.result = Result{} // nothing was committed
 		return err
 	}
 	return judged

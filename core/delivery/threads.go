@@ -7,16 +7,15 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// PendingOn returns the ID of the governed message of this identity that is
-// pending in the Outbox on a thread with a peer and so makes it busy, "" when the
-// thread is free (08#sender-state-and-busy-threads). A message whose time is over
-// is not pending, whether or not somebody has noticed, and one without a thread
-// makes none busy.
+// PendingOn returns the ID of the pending governed message that makes a thread busy, or
+// "" if the thread is free (08#sender-state-and-busy-threads). A message whose retry
+// window has ended does not count, even if its expiry is not stored yet. Nor does a
+// message without a thread.
 func (n *Node) PendingOn(tx *store.Tx, peer, threadID string, now int64) (string, error) {
 	return tx.PendingOn(peer, threadID, n.profiles.Governed(), now-wire.OfflineWindowSeconds)
 }
 
-// checkBusy fails with thread_busy for a thread that is.
+// checkBusy fails with thread_busy if the thread is busy.
 func (n *Node) checkBusy(tx *store.Tx, peer, threadID string, now int64) error {
 	pending, err := n.PendingOn(tx, peer, threadID, now)
 	if err == nil && pending != "" {
@@ -25,8 +24,8 @@ func (n *Node) checkBusy(tx *store.Tx, peer, threadID string, now int64) error {
 	return err
 }
 
-// Threads returns the threads that the rules of a profile keep for the identity
-// local.
+// Threads returns the thread store of a profile's rules. local is this identity's ACE
+// ID.
 func Threads(tx *store.Tx, profileID, local string) profile.Threads {
 	return threads{tx: tx, profile: profileID, local: local}
 }
@@ -60,10 +59,10 @@ func entryOf(e store.ThreadEntry) profile.ThreadEntry {
 	return profile.ThreadEntry{Type: e.Type, MessageID: e.MessageID, Timestamp: e.Timestamp, From: e.Sender}
 }
 
-// CountOpen returns how many threads with a peer are in no final state.
+// CountOpen returns how many threads with a peer are not in a final state.
 func (s threads) CountOpen(peer string) (int, error) { return s.tx.CountOpenThreads(s.profile, peer) }
 
-// Append adds an entry to a thread, unless its history has it.
+// Append adds an entry to a thread, unless it is already in the history.
 func (s threads) Append(peer, threadID string, e profile.ThreadEntry, state string, final bool) error {
 	known, err := s.tx.HasThreadEntry(s.profile, peer, e.From, e.MessageID)
 	if err != nil || known {

@@ -18,10 +18,9 @@ func (w *world) postedSince(n int) (ids []string) {
 	return ids
 }
 
-// The first attempts of messages to one peer are made in the order they were
-// queued, whichever of them is asked for, and whatever becomes of each. A retry
-// waits for none and holds up none; those to others neither (agentlink: jobs to one
-// recipient leave in the order they were created).
+// First attempts to one peer are made in outbox order, whichever message is requested
+// and whatever the results. Retries and messages to other peers neither wait nor block
+// (agentlink: jobs to one recipient leave in the order they were created).
 func TestFirstAttemptsInOrder(t *testing.T) {
 	t.Parallel()
 	for name, refuse := range map[string]error{"taken": nil, "refused": fault.New(fault.RelayUnavailable, "down")} {
@@ -57,8 +56,8 @@ func TestFirstAttemptsInOrder(t *testing.T) {
 	}
 }
 
-// While another process makes the first attempt of a message, those behind it wait,
-// and nobody else.
+// While another process makes a message's first attempt, only later messages to the
+// same peer wait.
 func TestTurnOfAnotherProcess(t *testing.T) {
 	t.Parallel()
 	w, alice, bob := friends(t)

@@ -2,8 +2,9 @@ package delivery
 
 import "github.com/ace-toolkit/ace/core/fault"
 
-// awaitPin is the retry of step 3. It keeps the packet's place before what its sender
-// has written later, until the inbox is read from its start.
+// awaitPin returns the retry of step 3. It records the waiting packet, so that
+// checkOrder can keep the sender's later packets behind it until the inbox is
+// refetched.
 func (in *incoming) awaitPin(why error) error {
 	from, seq := in.packet.From, in.packet.Signature.Seq
 	if lowest, ok := in.jobs.unpinned[from]; !ok || seq < lowest {
@@ -12,9 +13,9 @@ func (in *incoming) awaitPin(why error) error {
 	return retry(why)
 }
 
-// checkOrder keeps a packet behind an earlier one of its sender that waits for the pin
-// which is there now. One that the pin cannot authenticate yet holds back nothing:
-// anybody can send that.
+// checkOrder defers a packet if an earlier packet from the same sender is waiting for a
+// pin that has now arrived. An earlier packet that the pin still cannot authenticate
+// defers nothing, because anyone could have forged it.
 func (in *incoming) checkOrder() error {
 	seq, waits := in.jobs.unpinned[in.packet.From]
 	if !waits || seq > in.sender.pin.Delegated().Seq {

@@ -20,7 +20,7 @@ import (
 //go:embed schema.sql
 var schema string
 
-// version is the schema's, kept in user_version.
+// version is the schema version, stored in user_version.
 const version = 3
 
 // groupLimit and groupBytes limit the operations and the packet bytes per
@@ -33,8 +33,8 @@ const (
 // errClosed is returned for a write after Close.
 var errClosed = fault.New(fault.StorageFailed, "the store is closed")
 
-// job is an operation for the writer: run, or a packet to queue. It may run
-// again if its transaction is rolled back.
+// job is an operation for the writer: either a function to run or a packet to queue. It
+// may run again if its transaction is rolled back.
 type job struct {
 	run    func(*tx) error // nil for a packet
 	packet Packet
@@ -67,7 +67,7 @@ type writeQueue struct {
 	spare sync.Pool // of *job
 
 	mu     sync.Mutex
-	jobs   []*job        // guarded by mu, as what follows
+	jobs   []*job        // mu guards jobs and closed
 	closed bool          // no more jobs are accepted
 	filled chan struct{} // holds a token when there may be jobs
 }
@@ -88,7 +88,7 @@ func (l *writeQueue) keep(j *job) {
 	l.spare.Put(j)
 }
 
-// join waits until the job is done and returns its error.
+// join queues a job, waits until it is done and returns its error.
 func (l *writeQueue) join(ctx context.Context, j *job) error {
 	if ctx.Err() != nil {
 		return fault.Wrap(fault.LockBusy, ctx.Err())
@@ -112,7 +112,7 @@ func (l *writeQueue) signal() {
 	}
 }
 
-// gather appends the next jobs to group, as many as one commit may have.
+// gather moves the next jobs to group, up to the limits of one commit.
 func (l *writeQueue) gather(group []*job) []*job {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -170,9 +170,9 @@ type writer struct {
 	checkpointer *checkpointer
 	syncer       *syncer
 	eraser       *eraser
-	lazy         bool // a commit need not reach the disk
+	lazy         bool // commits are not synced to disk
 	observe      func(Commit)
-	report       func(reason string) // of a damaged packet
+	report       func(reason string) // called for each damaged packet
 	group        []*job
 	results      []error
 	began        time.Time // of the transaction in progress
@@ -180,22 +180,22 @@ type writer struct {
 
 // Commit describes one commit for an observer.
 type Commit struct {
-	Decisions int           // that it made durable
-	Took      time.Duration // from the request to commit to the disk's answer
-	Whole     time.Duration // from the beginning of the transaction to that
+	Decisions int           // operations made durable by the commit
+	Took      time.Duration // from the start of the commit until it is on disk
+	Whole     time.Duration // from the start of the transaction until it is on disk
 }
 
-// breakage records the I/O error after which nothing is written. The files'
-// content is then unknown, and a later sync could report success for lost pages.
+// breakage records the I/O error that stops all writing. After such an error the files'
+// content is unknown, and a later sync could report success for lost pages.
 type breakage struct {
 	first  atomic.Pointer[error]
 	once   sync.Once
-	broken chan struct{} // closed when the failure is known to all
+	broken chan struct{} // closed once the failure is reported; see [DB.Broken]
 }
 
 func newBreakage() *breakage { return &breakage{broken: make(chan struct{})} }
 
-// set keeps the first failure. Nothing new is begun from here on.
+// set records the first failure. No transaction starts after that.
 func (b *breakage) set(err error) { b.first.CompareAndSwap(nil, &err) }
 
 // tell closes the broken channel.
@@ -212,8 +212,7 @@ func (b *breakage) get() error {
 // The store then refuses all writes until it is reopened.
 func (d *DB) Broken() <-chan struct{} { return d.state.broken }
 
-// Err returns why the store is broken, nil while it is not. Code:
-// storage_failed.
+// Err returns the error that broke the store, or nil. Code: storage_failed.
 func (d *DB) Err() error { return d.state.get() }
 
 func openWriter(path, used string, o Options) (*writer, error) {
@@ -293,7 +292,8 @@ func createScript(generation, restoredAt int64) string {
 		schema, max(generation, 1), restoredAt, version)
 }
 
-// close ends the connection. After a failure the log is left as it is.
+// close closes the connection and the packet log. After a failure, it leaves SQLite's
+// write-ahead log in place.
 func (w *writer) close() {
 	if w.state.get() != nil || w.noteEnd() != nil {
 		w.tx.conn.KeepLog()
@@ -336,7 +336,7 @@ func (w *writer) commit(group []*job) {
 		return
 	}
 	err := w.transact(group)
-	for len(group) == 1 && w.met(err) {
+	for len(group) == 1 && w.noteDamage(err) {
 		err = w.transact(group)
 	}
 	if err != nil && len(group) > 1 && w.state.get() == nil {
@@ -372,9 +372,9 @@ func (w *writer) answer(jobs []*job) {
 	}
 }
 
-// met records a damaged body that stopped a job, and reports whether to retry
-// the job.
-func (w *writer) met(err error) bool {
+// noteDamage records the damaged body that caused err. It reports whether the damage is
+// new, in which case the job should be retried.
+func (w *writer) noteDamage(err error) bool {
 	var d *damagedBody
 	if !errors.As(err, &d) || w.tx.damaged[d.id] {
 		return false
@@ -384,8 +384,8 @@ func (w *writer) met(err error) bool {
 	return true
 }
 
-// transact runs a group in one transaction and leaves their refusals in
-// results.
+// transact runs a batch in one transaction. It stores each job's refusal, or nil, in
+// w.results.
 func (w *writer) transact(group []*job) error {
 	if err := w.state.get(); err != nil {
 		return err
@@ -446,7 +446,7 @@ func (w *writer) syncing(wanted bool) error {
 	return err
 }
 
-// end writes the packets into their log and commits.
+// end writes the batch's packets to the packet log and commits.
 func (w *writer) end(decisions int) error {
 	failpoint.Here(failpoint.Decided)
 	packets := w.tx.batch.Len() > 0
@@ -505,7 +505,7 @@ func (w *writer) undo(err error) error {
 	w.tx.forget()
 	w.tx.erasing, w.tx.synced = false, -1
 	if rollback := w.tx.rollback.Run(); rollback != nil && resultCode(rollback) != sqlite3.SQLITE_ERROR {
-		// SQLITE_ERROR: SQLite has rolled back by itself.
+		// SQLITE_ERROR would mean that SQLite had already rolled back.
 		w.fail(rollback)
 	}
 	return err
