@@ -30,7 +30,7 @@ import (
 )
 
 var (
-	seedCount = flag.Int("seeds", 0, "how many worlds TestSim plays; 0 means 10, or 500 in a full round")
+	seedCount = flag.Int("seeds", 0, "how many worlds TestSim plays; 0 means 10, or 160 in a full round")
 	firstSeed = flag.Uint64("seed", 0, "the first world; alone when -seeds is 0")
 	kept      = flag.String("keep", "", "the steps of the world to play, such as 3,7,12: what a failure was reduced to")
 	failures  = flag.Int("failures", 1, "how many worlds may break a rule before the test stops")
@@ -40,7 +40,7 @@ var (
 // Numbers of worlds. Each takes about 0.3 seconds of CPU time.
 const (
 	quickSeeds = 10
-	fullSeeds  = 100
+	fullSeeds  = coveringSeeds
 	// From this many worlds on, every kind of event must have occurred.
 	coveringSeeds = 160
 )
