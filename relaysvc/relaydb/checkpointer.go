@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	// stepPages is the size of one checkpoint step: 4 MiB. Larger steps delay
-	// commits, which share the disk. Smaller ones copy hot pages more often.
-	stepPages = 1024
-	// logPages is the length at which the write-ahead log restarts: 32 MiB.
-	// Commits wait during a restart, and are slower while the log file grows.
-	// Crash recovery reads the whole log.
-	logPages = 8192
+	// stepBytes is the size of one checkpoint step. Smaller steps copy hot pages
+	// more often.
+	stepBytes = 4 << 20
+	// logBytes is the length at which the write-ahead log restarts. Commits wait
+	// during a restart, and are slower while the log file grows. Crash recovery
+	// reads the whole log.
+	logBytes = 32 << 20
 	// nearlyDone is the most pages to leave for the writer's own checkpoint, which
 	// blocks writes.
 	nearlyDone = 128
@@ -43,6 +43,7 @@ const (
 // writer to finish, because only the writer can restart the log under load.
 type checkpointer struct {
 	conn        *conn
+	files       databaseFiles
 	state       *breakage
 	requests    chan reset
 	answers     chan resetResult
@@ -84,8 +85,19 @@ func openCheckpointer(path string, state *breakage, closing <-chan struct{}) (*c
 	if err != nil {
 		return nil, err
 	}
+	var pageSize int64
+	if _, err := (&tx{conn: c}).row("PRAGMA page_size", nil, &pageSize); err != nil {
+		c.Close()
+		return nil, err
+	}
+	files, err := openDatabaseFiles(path)
+	if err != nil {
+		c.Close()
+		return nil, err
+	}
 	return &checkpointer{
-		conn: c, state: state, closing: closing, started: time.Now(), step: stepPages, limit: logPages,
+		conn: c, files: files, state: state, closing: closing,
+		started: time.Now(), step: stepBytes / pageSize, limit: logBytes / pageSize,
 		requests: make(chan reset), answers: make(chan resetResult),
 		due: make(chan struct{}, 1), erasing: make(chan chan error),
 	}, nil
@@ -100,7 +112,7 @@ func (k *checkpointer) age(since int64) time.Duration { return time.Duration(k.c
 func (k *checkpointer) wrote(pages int64, erased bool) {
 	total := k.pages.Add(pages)
 	first := erased && k.since.CompareAndSwap(0, k.clock())
-	if first || total >= k.limit || k.unmoved.Add(pages) >= k.step {
+	if k.unmoved.Add(pages) >= k.step || first || total >= k.limit {
 		select {
 		case k.due <- struct{}{}:
 		default:
@@ -193,7 +205,7 @@ func (k *checkpointer) work(waiting []chan error) []chan error {
 	case k.pages.Load() >= k.limit:
 		done, err = k.reset(restartLog)
 	case k.unmoved.Load() >= k.step:
-		_, err = k.move()
+		err = k.move()
 	}
 	if !done && err == nil {
 		k.rest = time.Now().Add(resetAgain + writerShare*time.Duration(k.readerWait)*time.Millisecond)
@@ -230,11 +242,10 @@ func (k *checkpointer) reset(mode resetMode) (done bool, err error) {
 		return false, err
 	}
 	for range 3 {
-		left, err := k.move()
-		if err != nil {
+		if err := k.move(); err != nil {
 			return false, err
 		}
-		if left <= nearlyDone {
+		if k.unmoved.Load() <= nearlyDone {
 			break
 		}
 	}
@@ -247,19 +258,34 @@ func (k *checkpointer) reset(mode resetMode) (done bool, err error) {
 	}
 }
 
-// move runs a passive checkpoint and returns how many pages are left.
-func (k *checkpointer) move() (left int64, err error) {
+// move copies the log's pages into the database without stopping the writer. A failure
+// marks the store as broken.
+func (k *checkpointer) move() error {
 	k.busy.Lock()
 	defer k.busy.Unlock()
 	if err := k.state.get(); err != nil {
-		return 0, err
+		return err
 	}
-	k.unmoved.Store(0)
-	if left, err = checkpoint(k.conn, moveLog, 0); err != nil {
+	err := k.copyPages()
+	if err != nil {
 		k.state.set(err)
 		k.state.tell()
 	}
-	return left, err
+	return err
+}
+
+func (k *checkpointer) copyPages() error {
+	// The second pass writes what was committed during the first.
+	for range 2 {
+		if err := writeBack(k.files.wal); err != nil {
+			return err
+		}
+	}
+	k.unmoved.Store(0)
+	if _, err := checkpoint(k.conn, moveLog, 0); err != nil {
+		return err
+	}
+	return writeBack(k.files.main)
 }
 
 // settle waits for a running checkpoint to finish.

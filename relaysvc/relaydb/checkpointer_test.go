@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -38,7 +39,7 @@ func TestLogStaysShort(t *testing.T) {
 	for n := range 4 {
 		group.Go(func() {
 			for k := range 200 {
-				if d.checkpointer.pages.Load() > 4096 && longest.Load() <= 32<<20 {
+				if d.checkpointer.pages.Load() > 8192 && longest.Load() <= 32<<20 {
 					// The log is at half of its bound, so the checkpointer or a reader
 					// has been starved of CPU. Slow down, so that the other half lasts
 					// for seconds.
@@ -227,5 +228,36 @@ func TestLogIsMovedInSteps(t *testing.T) {
 	}
 	if n := d.checkpointer.pages.Load(); n == 0 || n >= d.checkpointer.limit {
 		t.Fatalf("the log has %d pages: it restarted", n)
+	}
+}
+
+// TestLimitsFollowThePageSize opens a new store and one with the larger pages of earlier
+// releases. Both checkpoint after the same number of bytes.
+func TestLimitsFollowThePageSize(t *testing.T) {
+	t.Parallel()
+	earlier := filepath.Join(t.TempDir(), "data", "relay.db")
+	if err := prepareFiles(earlier); err != nil {
+		t.Fatal(err)
+	}
+	c, err := openConn(earlier)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = c.Script(strings.TrimPrefix(createScript(1, 0), setPageSize))
+	c.Close()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for path, pageSize := range map[string]int64{earlier: 4096, filepath.Join(t.TempDir(), "data", "relay.db"): 2048} {
+		d, err := Open(t.Context(), path, 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if k := d.checkpointer; k.step*pageSize != stepBytes || k.limit*pageSize != logBytes {
+			t.Errorf("pages of %d bytes: a step has %d pages and the log %d", pageSize, k.step, k.limit)
+		}
+		if err := d.Close(); err != nil {
+			t.Error(err)
+		}
 	}
 }

@@ -127,7 +127,7 @@ func TestTruncated(t *testing.T) {
 	}
 }
 
-const pageSize = 4096
+const pageSize = 2048
 
 // mixed returns texts that share a page, fill one, and take several.
 func mixed(random *rand.Rand) (texts []string) {

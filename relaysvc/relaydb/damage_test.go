@@ -173,9 +173,8 @@ func quarantinedPacketsAreRemoved(t *testing.T, damaged func(*testing.T, func([]
 // exist.
 func breakChain(t *testing.T) func([]byte) {
 	return func(file []byte) {
-		const size = 4096
-		for at := 0; at < len(file); at += size {
-			page := file[at : at+size]
+		for at := 0; at < len(file); at += pageSize {
+			page := file[at : at+pageSize]
 			// An overflow page starts with the number of the next one.
 			if bytes.Contains(page, []byte("packet 2 packet 2")) && page[0] == 0 && page[3] != 0 {
 				copy(page, []byte{0x7f, 0xff, 0xff, 0xff})

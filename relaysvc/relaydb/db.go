@@ -197,14 +197,13 @@ func open(ctx context.Context, path, used string, now int64, o Options) (*DB, er
 	}
 	w.checkpointer = d.checkpointer
 	d.log, d.usage, d.grace = w.tx.log, w.tx.usage, newGrace()
-	d.eraser, d.syncer = newEraser(d), newSyncer(d.log, d.state, w.observe, o.groupsAhead)
+	d.eraser, d.syncer = newEraser(d), newSyncer(d.log, d.writes, d.state, w.observe, o.groupsAhead)
 	d.syncer.checkpointer = d.checkpointer
 	w.eraser, w.syncer = d.eraser, d.syncer
 	d.reader, err = sql.Open("sqlite", dsn(path, "query_only(1)"))
 	if err != nil {
 		d.checkpointer.conn.Close()
-		w.close()
-		return nil, storage(err)
+		return nil, errors.Join(storage(err), d.closeWriter())
 	}
 	d.reader.SetMaxOpenConns(readConnections)
 	d.reader.SetMaxIdleConns(readConnections)
@@ -212,8 +211,7 @@ func open(ctx context.Context, path, used string, now int64, o Options) (*DB, er
 	if err := d.loadTimes(ctx, now); err != nil {
 		d.reader.Close()
 		d.checkpointer.conn.Close()
-		w.close()
-		return nil, err
+		return nil, errors.Join(err, d.closeWriter())
 	}
 	return d, nil
 }
@@ -265,15 +263,20 @@ func (d *DB) Close() error {
 		d.readers.close()
 		d.cache.close()
 		err = storage(d.reader.Close())
-		d.writer.close() // closing the last connection checkpoints the log
-		err = errors.Join(err, d.lock.Release())
+		err = errors.Join(err, d.closeWriter(), d.lock.Release())
 	})
 	return err
 }
 
+// closeWriter closes the last connection, which checkpoints the log, and then the files.
+func (d *DB) closeWriter() error {
+	d.writer.close()
+	return d.checkpointer.files.close()
+}
+
 // The page cache sizes of the writer and of each reader.
 const (
-	writerCache = "cache_size(-16384)"
+	writerCache = "cache_size(-8192)"
 	readerCache = "cache_size(-4096)"
 )
 

@@ -15,6 +15,7 @@ type syncer struct {
 	log          *packetlog.Log
 	state        *breakage
 	checkpointer *checkpointer
+	writes       *writeQueue
 	observe      func(Commit)
 	groups       chan *group
 	waiting      atomic.Int64 // groups handed over and not yet completed
@@ -35,8 +36,11 @@ const spareGroups = 3
 
 // newSyncer returns a syncer whose queue holds ahead groups. Zero performs best,
 // because everything that arrives while the writer waits then shares one commit.
-func newSyncer(log *packetlog.Log, state *breakage, observe func(Commit), ahead int) *syncer {
-	return &syncer{log: log, state: state, observe: observe, groups: make(chan *group, ahead), spare: make(chan *group, spareGroups)}
+func newSyncer(log *packetlog.Log, writes *writeQueue, state *breakage, observe func(Commit), ahead int) *syncer {
+	return &syncer{
+		log: log, writes: writes, state: state, observe: observe,
+		groups: make(chan *group, ahead), spare: make(chan *group, spareGroups),
+	}
 }
 
 // group returns an empty group.
@@ -52,10 +56,10 @@ func (s *syncer) group() *group {
 	}
 }
 
-// take accepts a group from the writer. A single packet is synced inline if the
-// syncer is idle, because the handover would cost more than it saves.
+// take accepts a group from the writer. A single packet is synced inline if nothing
+// else is waiting, because the handover would cost more than it saves.
 func (s *syncer) take(g *group) {
-	if len(g.jobs) == 1 && g.jobs[0].batch == nil && s.waiting.Load() == 0 && cap(s.groups) == 0 {
+	if len(g.jobs) == 1 && g.jobs[0].batch == nil && s.waiting.Load() == 0 && cap(s.groups) == 0 && s.writes.empty() {
 		s.finish(g)
 		return
 	}

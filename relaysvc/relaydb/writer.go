@@ -23,6 +23,10 @@ var schema string
 // version is the schema version, stored in user_version.
 const version = 3
 
+// setPageSize applies to a new store. A send changes several pages, which are written
+// whole to the write-ahead log, so half of SQLite's default size commits faster.
+const setPageSize = "PRAGMA page_size = 2048;\n"
+
 // groupLimit and groupBytes limit the operations and the packet bytes per
 // commit.
 const (
@@ -125,6 +129,13 @@ func (l *writeQueue) signal() {
 	case l.filled <- struct{}{}:
 	default:
 	}
+}
+
+// empty reports whether no job is waiting.
+func (l *writeQueue) empty() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.jobs) == 0
 }
 
 // gather moves the next jobs to group, up to the limits of one commit.
@@ -298,7 +309,7 @@ SELECT user_version, (SELECT count(*) FROM sqlite_schema),
 	if tables == 0 {
 		create = createScript(generation, 0)
 	}
-	if err := w.tx.conn.Script("PRAGMA journal_mode = WAL;\n" + create); err != nil {
+	if err := w.tx.conn.Script(setPageSize + "PRAGMA journal_mode = WAL;\n" + create); err != nil {
 		return err
 	}
 	return w.tx.addTables()
@@ -306,7 +317,7 @@ SELECT user_version, (SELECT count(*) FROM sqlite_schema),
 
 // createScript returns the transaction that creates an empty store.
 func createScript(generation, restoredAt int64) string {
-	return fmt.Sprintf("BEGIN IMMEDIATE;\n%s\nUPDATE relay SET generation = %d, restored_at = %d;\nPRAGMA user_version = %d;\nCOMMIT",
+	return fmt.Sprintf(setPageSize+"BEGIN IMMEDIATE;\n%s\nUPDATE relay SET generation = %d, restored_at = %d;\nPRAGMA user_version = %d;\nCOMMIT",
 		schema, max(generation, 1), restoredAt, version)
 }
 

@@ -151,7 +151,7 @@ func newWriter(t *testing.T, o Options) *writer {
 	}
 	w.checkpointer = &checkpointer{due: make(chan struct{}, 1)}
 	w.eraser = &eraser{due: make(chan struct{}, 1)}
-	w.syncer = newSyncer(w.tx.log, w.state, w.observe, 0)
+	w.syncer = newSyncer(w.tx.log, newWriteQueue(), w.state, w.observe, 0)
 	w.syncer.checkpointer = w.checkpointer
 	ended := make(chan struct{})
 	go func() { w.syncer.loop(); close(ended) }()

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -105,6 +106,7 @@ func runRelayServe(ctx context.Context, a *command.Invocation, o *relayOptions) 
 		_, err := fmt.Fprint(a.IO.Out, loaded.TOML())
 		return err
 	}
+	reserveProcessors(a)
 	level := relayLogLevel(a, loaded, dev)
 	config := relayConfig(a, loaded)
 	config.Development = dev
@@ -144,6 +146,18 @@ func runRelayServe(ctx context.Context, a *command.Invocation, o *relayOptions) 
 	ready := view.RelayReady{Event: "ready", URL: config.PublicURL, PID: os.Getpid(), Data: loaded.Data, Admin: admin.socket}
 	reload.server = server
 	return serve(ctx, a, server, ln, ready.Located(), reload)
+}
+
+// relayProcessors is the least GOMAXPROCS of a relay. A goroutine keeps its processor for
+// the first part of a system call. With two processors, requests would wait while the
+// store syncs its packet log and writes a checkpoint.
+const relayProcessors = 4
+
+// reserveProcessors raises GOMAXPROCS on a small machine, unless the operator has set it.
+func reserveProcessors(a *command.Invocation) {
+	if value, _ := a.IO.Getenv("GOMAXPROCS"); value == "" && runtime.GOMAXPROCS(0) < relayProcessors {
+		runtime.GOMAXPROCS(relayProcessors)
+	}
 }
 
 // hintHolder adds a hint to lock_busy on how to stop the relay that has the
