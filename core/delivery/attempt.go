@@ -106,7 +106,7 @@ func anyTime(store.OutboxEntry) bool { return true }
 // whether it did. If an earlier message must be attempted first, claim returns that
 // message's ID instead.
 func (n *Node) claim(ctx context.Context, messageID string, now int64, wanted attemptFilter) (entry store.OutboxEntry, claimed bool, ahead string, err error) {
-	err = n.store.Update(ctx, func(tx *store.Tx) error {
+	err = n.store.UpdateUnsynced(ctx, func(tx *store.Tx) error {
 		if entry, err = findEntry(tx, messageID); err != nil {
 			return err
 		}

@@ -86,7 +86,7 @@ func (n *Node) claimGroup(ctx context.Context, peer string, messageIDs []string,
 	if len(messageIDs) < 2 {
 		return nil, nil
 	}
-	err = n.store.Update(ctx, func(tx *store.Tx) error {
+	err = n.store.UpdateUnsynced(ctx, func(tx *store.Tx) error {
 		if claims, err = unclaimed(tx, peer, messageIDs, now); err == nil {
 			claims, err = claimAll(tx, claims, now)
 		}

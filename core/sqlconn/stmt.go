@@ -138,6 +138,9 @@ func (s *Stmt) Step() (bool, error) {
 	return false, err
 }
 
+// ReadOnly reports whether the statement leaves the database unchanged.
+func (s *Stmt) ReadOnly() bool { return sqlite3.Xsqlite3_stmt_readonly(s.c.tls, s.p) != 0 }
+
 // Reset ends the statement's rows.
 func (s *Stmt) Reset() { sqlite3.Xsqlite3_reset(s.c.tls, s.p) }
 

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -22,8 +23,12 @@ func TestGoneStoreIsNotMadeAgain(t *testing.T) {
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.View(t.Context(), func(*Tx) error { return nil }); !errors.Is(err, ErrGone) {
-		t.Errorf("read: %v", err)
+	nothing := func(*Tx) error { return nil }
+	for name, second := range map[string]func(context.Context, func(*Tx) error) error{"read": s.View, "write": s.Update} {
+		// The outer transaction uses the only open connection.
+		if err := s.View(t.Context(), func(*Tx) error { return second(t.Context(), nothing) }); !errors.Is(err, ErrGone) {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("there is a file again: %v", err)

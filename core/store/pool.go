@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -28,6 +29,9 @@ type pool struct {
 	idle       chan *sqlconn.Conn
 	unopened   chan struct{} // one value for each connection that is not open yet
 	once       sync.Once
+
+	lender   *pool // lends its idle connection while this pool has none; may be nil
+	borrowed atomic.Pointer[sqlconn.Conn]
 }
 
 func newPool(uri, begin string, connections int, pragmas ...string) *pool {
@@ -37,6 +41,16 @@ func newPool(uri, begin string, connections int, pragmas ...string) *pool {
 		p.unopened <- struct{}{}
 	}
 	return p
+}
+
+// with runs f with a connection.
+func (p *pool) with(ctx context.Context, f func(*sqlconn.Conn) error) error {
+	c, err := p.take(ctx)
+	if err != nil {
+		return failed(ctx, err)
+	}
+	defer p.give(c)
+	return f(c)
 }
 
 // take waits for a connection.
@@ -58,6 +72,9 @@ func (p *pool) take(ctx context.Context) (c *sqlconn.Conn, err error) {
 		}
 		return c, nil
 	case <-p.unopened:
+		if c := p.borrow(); c != nil {
+			return c, nil
+		}
 		err := retryBusy(ctx, func() (err error) {
 			c, err = p.open()
 			return err
@@ -81,9 +98,42 @@ func (p *pool) open() (*sqlconn.Conn, error) {
 
 var errClosed = fault.New(fault.StorageFailed, "store is closed")
 
-func (p *pool) give(c *sqlconn.Conn) { p.idle <- c }
+func (p *pool) give(c *sqlconn.Conn) {
+	if !p.borrowed.CompareAndSwap(c, nil) || !p.giveBack(c) {
+		p.idle <- c
+	}
+}
 
-// close waits for the connections that are in use.
+// borrow takes the lender's idle connection instead of opening this pool's first one, or
+// returns nil. A new connection must parse the schema, which is a tenth of the time of a
+// short command. The lender never waits for the loan: it opens another connection.
+func (p *pool) borrow() *sqlconn.Conn {
+	if p.lender == nil || len(p.unopened) < cap(p.unopened)-1 {
+		return nil
+	}
+	select {
+	case c := <-p.lender.idle:
+		p.borrowed.Store(c)
+		p.lender.unopened <- struct{}{}
+		return c
+	default:
+		return nil
+	}
+}
+
+// giveBack returns a borrowed connection, unless the lender has replaced it.
+func (p *pool) giveBack(c *sqlconn.Conn) bool {
+	select {
+	case <-p.lender.unopened:
+		p.lender.give(c)
+		p.unopened <- struct{}{}
+		return true
+	default:
+		return false
+	}
+}
+
+// close waits for the connections that are in use. A pool is closed before its lender.
 func (p *pool) close() {
 	p.once.Do(func() {
 		for range cap(p.idle) {

@@ -53,7 +53,7 @@ func (s *Store) Snapshot(ctx context.Context, path string, now int64) error {
 		return err
 	}
 	defer c.Close()
-	tx := &Tx{ctx: ctx, conn: c}
+	tx := &Tx{ctx: ctx, conn: c, writes: true}
 	if err := tx.run(expireInSnapshot, now); err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func (s *Store) vacuumInto(ctx context.Context, path string) error {
 		return failed(ctx, err)
 	}
 	defer s.writer.give(c)
-	tx := &Tx{ctx: ctx, conn: c, store: s}
+	tx := &Tx{ctx: ctx, conn: c, store: s, writes: true}
 	return retryBusy(ctx, func() error { return tx.run("VACUUM INTO ?", path) })
 }
 

@@ -17,6 +17,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -90,8 +91,8 @@ func Open(ctx context.Context, path string, vaultKey *suite.Seed) (*Store, error
 	// A statement that fires triggers journals its pages. By default, SQLite writes
 	// that journal to the system's temporary folder, which Scrub does not reach.
 	s.writer = newPool(uri, "BEGIN IMMEDIATE", 1, slices.Concat(creationPragmas(path), pragmas, []string{"temp_store(MEMORY)"})...)
-	s.reader = newPool(uri, "BEGIN", maxReaders, append(pragmas, "query_only(1)")...)
-	s.watcher = newPool(uri, "BEGIN", 1, s.reader.pragmas...)
+	s.reader = newPool(uri, "BEGIN", maxReaders, pragmas...)
+	s.watcher = newPool(uri, "BEGIN", 1, pragmas...)
 	if err = s.prepare(ctx); err == nil {
 		err = s.finishOpen(ctx, found)
 	}
@@ -138,7 +139,8 @@ func (s *Store) prepare(ctx context.Context) error {
 	if s.files, err = noteFiles(s.path); err != nil {
 		return err
 	}
-	s.reader.files, s.watcher.files = s.files, s.files
+	s.writer.files, s.reader.files, s.watcher.files = s.files, s.files, s.files
+	s.reader.lender = s.writer
 	// A process that exited before its Scrub may have left deleted bytes behind.
 	s.scrub.Store(true)
 	if err := s.Scrub(ctx); err != nil || !rebuilt || s.scrub.Load() {
@@ -170,7 +172,24 @@ func (s *Store) Close() error {
 // back and returns that error unchanged. It does not commit if the files were
 // removed or replaced ([ErrGone]), or migrated by a newer release ([ErrNewer]).
 func (s *Store) Update(ctx context.Context, f func(*Tx) error) error {
-	return s.run(ctx, s.writer, func(tx *Tx) error {
+	return s.run(ctx, s.writer, s.committing(f))
+}
+
+// UpdateUnsynced is [Store.Update] without waiting for the disk. A power failure before
+// the next Update may undo it. It suits claims, which end with their process anyway.
+func (s *Store) UpdateUnsynced(ctx context.Context, f func(*Tx) error) error {
+	return s.writer.with(ctx, func(c *sqlconn.Conn) (err error) {
+		if err := c.Script("PRAGMA synchronous = NORMAL"); err != nil {
+			return err
+		}
+		defer func() { err = cmp.Or(c.Script("PRAGMA synchronous = FULL"), err) }()
+		return s.transact(ctx, s.writer, c, s.committing(f))
+	})
+}
+
+// committing returns a transaction that runs f and commits.
+func (s *Store) committing(f func(*Tx) error) func(*Tx) error {
+	return func(tx *Tx) error {
 		if err := tx.checkVersion(); err != nil {
 			return err
 		}
@@ -194,7 +213,7 @@ func (s *Store) Update(ctx context.Context, f func(*Tx) error) error {
 			s.scrub.Store(true)
 		}
 		return nil
-	})
+	}
 }
 
 // View runs f in a read transaction with a consistent snapshot.
@@ -202,13 +221,13 @@ func (s *Store) View(ctx context.Context, f func(*Tx) error) error {
 	return s.run(ctx, s.reader, f)
 }
 
-// run runs f in a transaction, and rolls back unless f commits.
+// run runs f in a transaction on a connection of p.
 func (s *Store) run(ctx context.Context, p *pool, f func(*Tx) error) error {
-	c, err := p.take(ctx)
-	if err != nil {
-		return failed(ctx, err)
-	}
-	defer p.give(c)
+	return p.with(ctx, func(c *sqlconn.Conn) error { return s.transact(ctx, p, c, f) })
+}
+
+// transact runs f in a transaction, and rolls back unless f commits.
+func (s *Store) transact(ctx context.Context, p *pool, c *sqlconn.Conn, f func(*Tx) error) error {
 	if err := retryBusy(ctx, func() error { return c.Command(p.begin) }); err != nil {
 		return failed(ctx, err)
 	}

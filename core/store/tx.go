@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/sqlconn"
 )
 
@@ -21,14 +22,15 @@ type Tx struct {
 // versions mean the same state, except for changes made in [Tx.unversioned]. One
 // state may have several versions.
 type Version struct {
-	others int64 // SQLite's data_version, which covers other connections
-	own    int64 // rows changed by this connection
+	conn   *sqlconn.Conn // the counters belong to one connection
+	others int64         // SQLite's data_version, which covers other connections
+	own    int64         // rows changed by this connection
 }
 
 // Version returns the store's version, including the changes of tx.
 func (tx *Tx) Version() (v Version, err error) {
 	_, err = tx.get("PRAGMA data_version", nil, &v.others)
-	v.own = tx.conn.TotalChanges() - tx.store.unversioned
+	v.conn, v.own = tx.conn, tx.conn.TotalChanges()-tx.store.unversioned
 	return v, err
 }
 
@@ -39,6 +41,8 @@ func (tx *Tx) commit() error {
 	return failed(tx.ctx, tx.conn.Commit())
 }
 
+var errReadOnly = fault.New(fault.StorageFailed, "a read transaction cannot change the store")
+
 // statement returns a statement with its parameters bound.
 func (tx *Tx) statement(query string, args []any) (*sqlconn.Stmt, error) {
 	if err := tx.ctx.Err(); err != nil {
@@ -47,6 +51,9 @@ func (tx *Tx) statement(query string, args []any) (*sqlconn.Stmt, error) {
 	s, err := tx.conn.Prepare(query)
 	if err != nil {
 		return nil, err
+	}
+	if !tx.writes && !s.ReadOnly() {
+		return nil, errReadOnly
 	}
 	return s, s.Bind(args)
 }

@@ -42,7 +42,7 @@ func TestUpkeepReadsOnlyDueRows(t *testing.T) {
 
 func plan(t *testing.T, s *Store, query string) (steps []string) {
 	t.Helper()
-	err := s.View(t.Context(), func(tx *Tx) (err error) {
+	err := s.Update(t.Context(), func(tx *Tx) (err error) {
 		steps, err = rows(tx, func(r scanner) (step string, err error) {
 			var id, parent, unused int
 			return step, r.Scan(&id, &parent, &unused, &step)

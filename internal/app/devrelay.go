@@ -67,6 +67,13 @@ func (a *App) FindDevRelay() (string, error) {
 		"start one with ace relay serve --dev")
 }
 
+// isOnlyDevRelay reports whether url is the one announced relay. An identity at that
+// relay has no other to follow, so it needs no health check.
+func (a *App) isOnlyDevRelay(url string) bool {
+	relays, _ := a.DevRelays() // nil after a failure
+	return len(relays) == 1 && relays[0].URL == url
+}
+
 // DevRelays returns the announced relays, newest first. It checks the folder's owner
 // first, because any user can create folders in the temporary folder.
 func (a *App) DevRelays() ([]DevRelay, error) {

@@ -33,7 +33,7 @@ func (a *App) homeRelay(id *Identity, given string) (string, error) {
 	if given == "" {
 		given = a.Config().Identities[id.Name].Relay
 	}
-	if given == "" && s.FollowDev {
+	if given == "" && s.FollowDev && !a.isOnlyDevRelay(s.Relay) {
 		if url, err := a.FindDevRelay(); err == nil {
 			return url, nil
 		}

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/BurntSushi/toml"
@@ -146,16 +147,23 @@ func fieldType(t reflect.Type, name string) (reflect.Type, error) {
 }
 
 // Fields returns the fields of a struct type that have a toml tag, with Name set
-// to the key.
+// to the key. The caller must not change the slice.
 func Fields(t reflect.Type) []reflect.StructField {
+	if known, ok := fieldsByType.Load(t); ok {
+		return known.([]reflect.StructField)
+	}
 	var fields []reflect.StructField
 	for _, field := range reflect.VisibleFields(t) {
 		if field.Name, _, _ = strings.Cut(field.Tag.Get("toml"), ","); field.Name != "" && field.Name != "-" {
 			fields = append(fields, field)
 		}
 	}
+	fieldsByType.Store(t, fields)
 	return fields
 }
+
+// fieldsByType caches [Fields], which is called for every key of a file.
+var fieldsByType sync.Map
 
 // IsTable reports whether a field of type t is written as a table.
 func IsTable(t reflect.Type) bool { return kindOf(deref(t)) == kindTable }
