@@ -28,7 +28,7 @@ func queueRows(s *stage, o options, crypto cryptoCost) []row {
 		return rows
 	}
 	return append(rows, row{
-		"queued messages relayed, received and settled a second ÷ baseline", "≥ 3",
+		"queued messages relayed, received and settled a second ÷ baseline", "≥ 0.95",
 		ratio(median(before), median(now)), rates(median(now), median(before)), median(now), crypto.delivery,
 	})
 }

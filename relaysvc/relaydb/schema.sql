@@ -203,7 +203,9 @@ CREATE TABLE entries (
 -- A packet names its sender, so that a duplicate is found by both; one index
 -- then also adds up a sender's share of a queue.
 CREATE UNIQUE INDEX entries_digest ON entries (identity, sender, digest, size);
-CREATE INDEX entries_expiry ON entries (stranger, expires_at);
+-- place keeps the entries of one second in order of arrival, so a group of sends changes
+-- one page of this index. Older stores lack that column here; no query depends on it.
+CREATE INDEX entries_expiry ON entries (stranger, expires_at, place);
 CREATE INDEX entries_place ON entries (place, size) WHERE place IS NOT NULL;
 CREATE INDEX entries_strangers ON entries (identity, network, expires_at) WHERE stranger = 1;
 
