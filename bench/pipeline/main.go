@@ -34,10 +34,10 @@ func main() {
 	var o options
 	flag.StringVar(&o.ace, "ace", "./ace", "the binary to measure")
 	flag.StringVar(&o.baseline, "baseline", "", "an earlier binary; without it, the rows that compare with it are omitted")
-	flag.IntVar(&o.rounds, "rounds", 3, "rounds of the queue and batch measurements")
+	flag.IntVar(&o.rounds, "rounds", 5, "rounds of the queue and batch measurements")
 	flag.IntVar(&o.queued, "queued", 600, "messages in the queue")
 	flag.IntVar(&o.batch, "batch", 1000, "messages in the small batch; the large one has ten times as many")
-	flag.IntVar(&o.singles, "singles", 41, "runs of each single command")
+	flag.IntVar(&o.singles, "singles", 101, "runs of each single command")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, o)

@@ -7,14 +7,15 @@ import (
 	"time"
 )
 
-// queueRows times the three pulls that relay, receive and settle a full outbox.
-func queueRows(s *stage, o options, crypto cryptoCost) []row {
+// queueRows times the three pulls that relay, receive and settle a full outbox. It times
+// the cryptography again in each round, because the speed of a shared machine drifts.
+func queueRows(s *stage, o options, _ cryptoCost) []row {
 	var old *stage
 	if o.baseline != "" {
 		old = newStage(s.ctx, o.baseline)
 		defer func() { s.err = cmp.Or(s.err, old.close()) }()
 	}
-	var now, before []time.Duration
+	var now, before, crypto []time.Duration
 	for round := range o.rounds {
 		if old != nil {
 			old.loop(o.queued, "--no-attempt")
@@ -22,14 +23,16 @@ func queueRows(s *stage, o options, crypto cryptoCost) []row {
 		}
 		s.batch(o.queued, "--no-attempt")
 		now = append(now, drain(s, (round+1)*o.queued)/time.Duration(o.queued))
+		cost, err := measureCrypto()
+		crypto, s.err = append(crypto, cost.delivery), cmp.Or(s.err, err)
 	}
-	rows := []row{timeRow("a message relayed, received and settled ÷ its cryptography", "≤ 1.5", now, []time.Duration{crypto.delivery}, crypto.delivery)}
+	rows := []row{timeRow("a message relayed, received and settled ÷ its cryptography", "≤ 1.5", now, crypto, median(crypto))}
 	if old == nil {
 		return rows
 	}
 	return append(rows, row{
 		"queued messages relayed, received and settled a second ÷ baseline", "≥ 0.95",
-		ratio(median(before), median(now)), rates(median(now), median(before)), median(now), crypto.delivery,
+		ratio(median(before), median(now)), rates(median(now), median(before)), median(now), median(crypto),
 	})
 }
 
