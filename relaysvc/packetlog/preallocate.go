@@ -12,7 +12,7 @@ const (
 	preallocation = 512 << 10
 	// maxPreallocatedGroup is the size from which a group is cheaper to append than to
 	// write twice.
-	maxPreallocatedGroup = preallocation / 4
+	maxPreallocatedGroup = 32 << 10
 )
 
 // preallocate extends s if the group that was just written has used up its zeros. A
