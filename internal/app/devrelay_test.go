@@ -1,0 +1,36 @@
+package app_test
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/config"
+)
+
+// A development identity checks the health of a relay only if it could move there.
+func TestHomeRelayChecksOnlyOtherDevRelays(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	getenv := func(name string) (string, bool) { return dir, name == "HOME" || name == "XDG_RUNTIME_DIR" }
+	a, err := app.New(app.Options{Home: filepath.Join(dir, "data"), Process: config.Process{Getenv: getenv}}, app.UI{})
+	must(t, err)
+	var requests atomic.Int64
+	relay := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { requests.Add(1) }))
+	defer relay.Close()
+	withdraw, err := a.AnnounceDevRelay(app.DevRelay{URL: relay.URL, PID: os.Getpid()})
+	must(t, err)
+	defer withdraw()
+
+	for stored, want := range map[string]int64{relay.URL: 0, "http://127.0.0.1:1": 1} {
+		requests.Store(0)
+		url, err := a.HomeRelay(&app.Identity{Settings: config.Settings{Dev: true, FollowDev: true, Relay: stored}})
+		if err != nil || url != relay.URL || requests.Load() != want {
+			t.Errorf("stored relay %s: got %s after %d requests: %v", stored, url, requests.Load(), err)
+		}
+	}
+}
