@@ -158,9 +158,9 @@ func (s *Store) Close() error {
 		s.scrub.Store(true) // checkpoints the log into the open file
 	}
 	s.closeFiles()
-	err := s.Scrub(context.Background())
 	s.watcher.close()
-	s.reader.close()
+	s.reader.close() // returns a borrowed connection to the writer
+	err := s.Scrub(context.Background())
 	s.writer.close()
 	s.sender.release()
 	s.keys.clear()
