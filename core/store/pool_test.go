@@ -2,22 +2,9 @@ package store
 
 import (
 	"errors"
-	"path/filepath"
 	"sync"
 	"testing"
-
-	"github.com/ace-toolkit/ace/core/suite"
 )
-
-func openFresh(t *testing.T) *Store {
-	t.Helper()
-	s, err := Open(t.Context(), filepath.Join(t.TempDir(), "ace", "store.db"), suite.NewSeed())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { s.Close() })
-	return s
-}
 
 func rename(name string) func(*Tx) error {
 	return func(tx *Tx) error { return tx.SetName("ace:sha256:aaaa", name) }
@@ -25,7 +12,7 @@ func rename(name string) func(*Tx) error {
 
 func TestSequentialUseOpensOneConnection(t *testing.T) {
 	t.Parallel()
-	s := openFresh(t)
+	s := openNew(t)
 	for range 3 {
 		mustUpdate(t, s, rename("al"))
 		if err := s.View(t.Context(), rename("ice")); !errors.Is(err, errReadOnly) {
@@ -41,7 +28,7 @@ func TestSequentialUseOpensOneConnection(t *testing.T) {
 // its snapshot.
 func TestWriteDuringBorrowedRead(t *testing.T) {
 	t.Parallel()
-	s := openFresh(t)
+	s := openNew(t)
 	var before, after Version
 	mustUpdate(t, s, func(tx *Tx) (err error) { before, err = tx.Version(); return err })
 	err := s.View(t.Context(), func(tx *Tx) error {
@@ -70,7 +57,7 @@ func TestWriteDuringBorrowedRead(t *testing.T) {
 func TestConcurrentLoans(t *testing.T) {
 	t.Parallel()
 	for range 10 {
-		s := openFresh(t)
+		s := openNew(t)
 		var all sync.WaitGroup
 		for range 6 {
 			all.Go(func() {
@@ -90,7 +77,7 @@ func TestConcurrentLoans(t *testing.T) {
 
 func TestOnlyUnsyncedUpdatesSkipTheSync(t *testing.T) {
 	t.Parallel()
-	s := openFresh(t)
+	s := openNew(t)
 	level := func(into *int, result error) func(*Tx) error {
 		return func(tx *Tx) error {
 			_, err := tx.get("PRAGMA synchronous", nil, into)
