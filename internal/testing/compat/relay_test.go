@@ -12,7 +12,6 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
-	"github.com/ace-toolkit/ace/keystore"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
@@ -47,11 +46,11 @@ func checkRelay(r release, s *sandbox) {
 }
 
 // startRelay serves the relay store on a free port until the test ends.
-func (s *sandbox) startRelay() {
+func (s *sandbox) startRelay(flags ...string) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if _, stderr, status := s.try("relay", "serve", "--dev"); status != 0 {
+		if _, stderr, status := s.try(append([]string{"relay", "serve", "--dev"}, flags...)...); status != 0 {
 			s.t.Errorf("ace relay serve: exit status %d\n%s", status, stderr)
 		}
 	}()
@@ -85,20 +84,9 @@ func (h handlerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 func (s *sandbox) pull(name string) (texts []string) {
 	relay, url := s.openRelay()
 	defer relay.Close()
-	dir := s.path("home/identities/" + name)
-	keys, err := keystore.Open(dir)
-	check(s.t, err)
-	unlocked, err := keys.Unlock(nil, s.now)
-	check(s.t, err)
-	defer unlocked.Destroy()
-	endpoint, err := core.Open(s.t.Context(), core.Config{
-		Identity: unlocked.Identity, VaultKey: unlocked.Vault, StorePath: filepath.Join(dir, "store.db"),
-		Profiles: []*profile.Manifest{profile.OfficialByID("ace:text:1"), profile.OfficialByID("ace:commerce:1")},
-		Relay:    url, Loopback: true, Clock: s.clock, Transport: handlerTransport{relay.Handler()},
-	})
-	check(s.t, err)
+	endpoint := s.openEndpoint(name, url, relay.Handler(), profile.OfficialByID("ace:commerce:1"))
 	defer endpoint.Close()
-	_, err = endpoint.Pull(s.t.Context(), 0, func(e core.Event) {
+	_, err := endpoint.Pull(s.t.Context(), 0, func(e core.Event) {
 		if e.Message != nil {
 			texts = append(texts, profile.TextOf(e.Message.Body))
 		}

@@ -1,0 +1,21 @@
+package identitycmd_test
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+)
+
+// TestKeyringEntryOfRelease unlocks an identity with the keyring that a release filled.
+func TestKeyringEntryOfRelease(t *testing.T) {
+	d := newDesktop(t)
+	archive, err := filepath.Abs("../../../testdata/compat/835bee1/private/keyring.tar.bz2")
+	clitest.Must(t, err)
+	clitest.Must(t, d.command("tar", "-xjf", archive, "--no-same-owner").Run())
+	d.says(exitNoIdentityKey, "keyring", "contact", "list")
+	d.startKeyring()
+	d.extendTimeout()
+	d.says(apperr.ExitOK, "", "contact", "list")
+}
