@@ -22,6 +22,9 @@ type CreateOptions struct {
 	// NextRootPath is the file for the next root (the recovery key). It must be
 	// outside Dir and must not exist. Its folder is created if necessary.
 	NextRootPath string
+	// NextRootDigest, if set instead of NextRootPath, commits to a next root that is
+	// held elsewhere; see [NewNextRoot].
+	NextRootDigest string
 	// Passphrase encrypts root.key and agent.key, and NextPassphrase encrypts the
 	// next root. nil leaves the files unencrypted.
 	Passphrase, NextPassphrase []byte
@@ -41,7 +44,7 @@ type CreateOptions struct {
 //
 // Codes: invalid_argument, lock_busy, storage_failed, identity_unavailable.
 func Create(o CreateOptions, now int64) (*Store, error) {
-	return o.create(now, func() (*newKeys, error) { return generate(now, o.Lifetime) })
+	return o.create(now, func() (*newKeys, error) { return generate(now, o.Lifetime, o.NextRootDigest) })
 }
 
 // create writes the keys that generate returns.
@@ -73,7 +76,7 @@ func (o CreateOptions) create(now int64, generate func() (*newKeys, error)) (*St
 		return nil, err
 	}
 	if err := keys.writeDir(o); err != nil {
-		if _, made := os.Lstat(o.Dir); errors.Is(made, fs.ErrNotExist) {
+		if _, made := os.Lstat(o.Dir); keys.next != nil && errors.Is(made, fs.ErrNotExist) {
 			os.Remove(o.NextRootPath) // its identity was never created
 		}
 		return nil, err
@@ -103,7 +106,7 @@ func (o CreateOptions) check() error {
 	if o.Lifetime < 1 || o.Lifetime > wire.MaxSigningKeyLifetime {
 		return fault.New(fault.InvalidArgument, "the signing key lifetime is %d seconds, but must be 1 to %d", o.Lifetime, wire.MaxSigningKeyLifetime)
 	}
-	return checkOutside(o.Dir, o.NextRootPath)
+	return checkNextRootTarget(o.Dir, o.NextRootPath, o.NextRootDigest)
 }
 
 // checkOutside refuses a next-root path inside the identity's folder.
@@ -117,15 +120,18 @@ func checkOutside(dir, nextRootPath string) error {
 
 // newKeys are the secrets of an identity being made.
 type newKeys struct {
-	root, next, signing, vault *suite.Seed
-	log                        *kel.State
+	root, signing, vault *suite.Seed
+	next                 *suite.Seed // nil if it is held elsewhere
+	nextDigest           string
+	log                  *kel.State
 }
 
-func generate(now, lifetime int64) (*newKeys, error) {
-	k := &newKeys{root: suite.NewSeed(), next: suite.NewSeed(), signing: suite.NewSeed(), vault: suite.NewSeed()}
+func generate(now, lifetime int64, nextDigest string) (*newKeys, error) {
+	k := &newKeys{root: suite.NewSeed(), signing: suite.NewSeed(), vault: suite.NewSeed()}
+	k.chooseNext(nextDigest)
 	root := suite.NewSigningKey(k.root)
 	defer root.Destroy()
-	log, err := kel.Incept(root, commitment(k.next), now)
+	log, err := kel.Incept(root, k.nextDigest, now)
 	if err == nil {
 		log, err = log.Delegate(root, publicKey(k.signing), now, now+lifetime)
 	}
@@ -156,6 +162,9 @@ func (k *newKeys) destroy() {
 }
 
 func (k *newKeys) writeNextRoot(o CreateOptions) error {
+	if k.next == nil {
+		return nil
+	}
 	text, err := sealKeyFile(kindNextRoot, k.log.ACEID(), o.NextPassphrase, k.next)
 	if err != nil {
 		return err

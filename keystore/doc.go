@@ -24,6 +24,7 @@
 // The next root is the recovery key. It can replace the root, even a stolen one,
 // so it must be stored separately (01#rotation-and-recovery). Its file is outside
 // the folder, at a path that the owner chooses, and is never part of a backup.
+// [NewNextRoot] makes one on another machine, so that only its digest comes here.
 //
 // Key files are JSON text. With a passphrase, the keys are encrypted with
 // AES-256-GCM under a key derived by scrypt, whose parameters are in the file.

@@ -92,12 +92,18 @@ func readCost(r *wire.Reader) (c cost, salt []byte) {
 // sealKeyFile encodes seeds as a key file. Without a passphrase they are not
 // encrypted, and only the file mode protects them.
 func sealKeyFile(kind, aceID string, passphrase []byte, seeds ...*suite.Seed) ([]byte, error) {
+	return sealOwnedKeyFile(kind, wire.M("aceId", wire.NewString(aceID)), passphrase, seeds...)
+}
+
+// sealOwnedKeyFile is sealKeyFile with the member that says whose key it is: aceId, or
+// digest for a next root that was made before its identity.
+func sealOwnedKeyFile(kind string, owner wire.Member, passphrase []byte, seeds ...*suite.Seed) ([]byte, error) {
 	secret := join(seeds)
 	defer clear(secret)
 	head := wire.NewObject(
 		wire.M("ace_key", wire.NewString(kind)),
 		wire.M("version", wire.NewInt(1)),
-		wire.M("aceId", wire.NewString(aceID)),
+		owner,
 	)
 	if passphrase == nil {
 		return append(head.With("plain", wire.NewString(wire.EncodeBase64(secret))).Canonical(), '\n'), nil
@@ -129,7 +135,8 @@ func join(seeds []*suite.Seed) []byte {
 
 // keyFile is a parsed key file that has not been decrypted.
 type keyFile struct {
-	aceID  string
+	aceID  string // "" if the file has a digest instead
+	digest string
 	head   []byte // canonical JSON without the secret; the additional authenticated data
 	sealed []byte
 	plain  []byte
@@ -172,6 +179,9 @@ func decodeKeyFile(text []byte, name, kind string) (*keyFile, error) {
 }
 
 func parseKeyFile(v wire.Value, kind string) (*keyFile, error) {
+	if _, official := v.Get("ace"); official && kind == kindNextRoot {
+		return parseOfficialNextRoot(v)
+	}
 	r := wire.NewReader(v, "key")
 	if got := r.String("ace_key"); got != kind {
 		r.FailMember("ace_key", "is %.40q, not %q", got, kind)
@@ -179,7 +189,12 @@ func parseKeyFile(v wire.Value, kind string) (*keyFile, error) {
 	if r.Int("version") != 1 {
 		r.FailMember("version", "unsupported version; the file may need a newer release of ace")
 	}
-	k := &keyFile{aceID: r.ACEID("aceId")}
+	k := &keyFile{}
+	if kind == kindNextRoot && r.Has("digest") {
+		k.digest = readDigest(r)
+	} else {
+		k.aceID = r.ACEID("aceId")
+	}
 	if r.Has("plain") {
 		k.plain = r.Base64("plain", suite.SeedBytes, 2*suite.SeedBytes)
 		return k, r.Close()

@@ -11,7 +11,8 @@ import (
 )
 
 // NextRootInfo returns the identity that a next-root file names and whether the
-// file is encrypted. It needs no passphrase.
+// file is encrypted. It needs no passphrase. A file of [NewNextRoot] names no
+// identity, so aceID is "".
 //
 // Codes: identity_unavailable if the file does not exist, storage_failed.
 func NextRootInfo(path string) (aceID string, encrypted bool, err error) {
@@ -32,7 +33,7 @@ func NextRoot(path string, log *kel.State, passphrase []byte) (*suite.Seed, erro
 	if err != nil {
 		return nil, err
 	}
-	if k.aceID != log.ACEID() {
+	if k.aceID != "" && k.aceID != log.ACEID() {
 		clear(k.plain)
 		return nil, fault.New(fault.IdentityUnavailable, "%s is the recovery key (next root) of another identity, %s", path, k.aceID)
 	}

@@ -38,6 +38,9 @@ type Rotation struct {
 	// NextRootPath is the file for the new next root. It must be outside the
 	// identity's folder and must not exist. Its folder is created if necessary.
 	NextRootPath string
+	// NextRootDigest, if set instead of NextRootPath, commits to a new next root that
+	// is held elsewhere; see [NewNextRoot].
+	NextRootDigest string
 	// NextPassphrase encrypts the new next root, or is nil.
 	NextPassphrase []byte
 }
@@ -117,13 +120,9 @@ func (s *Store) rotate(r Rotation, now int64, append func(log *kel.State, root *
 		return nil, err
 	}
 	return s.renew(r.Renewal, now, func(log *kel.State, keys *newKeys, c *change) (err error) {
-		keys.root, keys.next = r.NextRoot, suite.NewSeed()
-		text, err := sealKeyFile(kindNextRoot, log.ACEID(), r.NextPassphrase, keys.next)
-		if err != nil {
-			return err
-		}
-		defer clear(text)
-		if err := c.writeNextRoot(r.NextRootPath, text); err != nil {
+		keys.root = r.NextRoot
+		keys.chooseNext(r.NextRootDigest)
+		if err := r.saveNext(c, log.ACEID(), keys.next); err != nil {
 			return err
 		}
 		keys.log, err = keys.succeed(func(root *suite.SigningKey, next string) (*kel.State, error) {
@@ -133,11 +132,24 @@ func (s *Store) rotate(r Rotation, now int64, append func(log *kel.State, root *
 	})
 }
 
+// saveNext writes the new next root, unless it is held elsewhere.
+func (r Rotation) saveNext(c *change, aceID string, next *suite.Seed) error {
+	if next == nil {
+		return nil
+	}
+	text, err := sealKeyFile(kindNextRoot, aceID, r.NextPassphrase, next)
+	if err != nil {
+		return err
+	}
+	defer clear(text)
+	return c.writeNextRoot(r.NextRootPath, text)
+}
+
 func (r Rotation) check(dir string) error {
 	if r.NextPassphrase != nil && len(r.NextPassphrase) == 0 {
 		return fault.New(fault.InvalidArgument, "the passphrase is empty")
 	}
-	return checkOutside(dir, r.NextRootPath)
+	return checkNextRootTarget(dir, r.NextRootPath, r.NextRootDigest)
 }
 
 // succeed appends a rot event using rotate, then a dlg event with the same
@@ -145,7 +157,7 @@ func (r Rotation) check(dir string) error {
 func (k *newKeys) succeed(rotate func(root *suite.SigningKey, next string) (*kel.State, error), notAfter int64) (*kel.State, error) {
 	root := suite.NewSigningKey(k.root)
 	defer root.Destroy()
-	log, err := rotate(root, commitment(k.next))
+	log, err := rotate(root, k.nextDigest)
 	if err != nil {
 		return nil, err
 	}
@@ -247,7 +259,8 @@ func clearKeys(files map[string][]byte) {
 func CreateRecovered(o CreateOptions, seen *kel.State, nextRoot *suite.Seed, now int64) (*Store, error) {
 	notAfter := recoveryTime(seen, now) + o.Lifetime
 	return o.create(now, func() (*newKeys, error) {
-		k := &newKeys{root: nextRoot, next: suite.NewSeed(), signing: suite.NewSeed(), vault: suite.NewSeed()}
+		k := &newKeys{root: nextRoot, signing: suite.NewSeed(), vault: suite.NewSeed()}
+		k.chooseNext(o.NextRootDigest)
 		log, err := k.succeed(func(root *suite.SigningKey, next string) (*kel.State, error) {
 			return recoverFrom(seen, root, next, now)
 		}, notAfter)

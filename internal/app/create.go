@@ -19,6 +19,7 @@ type NewIdentity struct {
 	Passphrase     []byte // nil leaves the keys unencrypted
 	Keyring        bool   // store Passphrase in the keyring
 	NextRootPath   string // the file to create for the recovery key
+	NextRootDigest string // instead of NextRootPath: commit to a recovery key that is held elsewhere
 	NextPassphrase []byte // nil leaves the recovery key unencrypted
 }
 
@@ -57,7 +58,7 @@ func (a *App) createFolder(ctx context.Context, n NewIdentity, create func(keyst
 		}
 	}
 	store, err := create(keystore.CreateOptions{
-		Dir: a.IdentityDir(n.Name), NextRootPath: n.NextRootPath, Files: files,
+		Dir: a.IdentityDir(n.Name), NextRootPath: n.NextRootPath, NextRootDigest: n.NextRootDigest, Files: files,
 		Passphrase: n.Passphrase, NextPassphrase: n.NextPassphrase, Command: a.Options.Command,
 	})
 	if err != nil {

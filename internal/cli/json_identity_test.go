@@ -19,6 +19,7 @@ func keep(s *clitest.Stage, do func(...string) string, alice string) {
 	home := s.Must("identity", "show", "rest", "--jq", ".relay")
 	do("--as", "rest", "identity", "move", home, "--dry-run")
 	do("--as", "rest", "identity", "move", home, "--yes")
+	do("identity", "next-root", "-o", filepath.Join(s.Dir, "offline.next-root"))
 	do("identity", "safety")
 	do("--as", "bob", "identity", "safety", alice)
 	do("identity", "passphrase", "rest", "--new-passphrase-file", pass)

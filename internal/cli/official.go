@@ -31,7 +31,7 @@ func officialEquivalent(command string) string {
 
 		"key":           "ace identity show, rotate, delegate or recover",
 		"key delegate":  "ace identity delegate",
-		"key next-root": "ace identity rotate --new-next-root-out FILE",
+		"key next-root": "ace identity next-root -o FILE",
 		"key recover":   "ace identity recover --next-root FILE",
 		"key rotate":    "ace identity rotate",
 		"key show":      "ace identity show",

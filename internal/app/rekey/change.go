@@ -133,6 +133,7 @@ func (c *Change) PlanRotation() {
 type NextRoots struct {
 	Current    *suite.Seed
 	Path       string // the file to create for the new next root
+	Digest     string // instead of Path: the new next root is held elsewhere
 	Passphrase []byte // of that file, or nil
 	// Remembered is Path if the settings are to record it, and otherwise "".
 	Remembered string
@@ -152,7 +153,7 @@ func (c *Change) Rotate(next NextRoots) error {
 }
 
 func (c *Change) rotation(next NextRoots) keystore.Rotation {
-	r := keystore.Rotation{Renewal: c.renewal(), NextRoot: next.Current, NextRootPath: next.Path, NextPassphrase: next.Passphrase}
+	r := keystore.Rotation{Renewal: c.renewal(), NextRoot: next.Current, NextRootPath: next.Path, NextRootDigest: next.Digest, NextPassphrase: next.Passphrase}
 	r.Files = func() (map[string][]byte, error) { // runs under the identity's lock
 		s, err := config.ReadSettings(c.Identity.Store.Dir())
 		if err != nil {

@@ -18,7 +18,9 @@ type Plan struct {
 	KeyExpiresAt int64   `json:"key_expires_at"`
 	// NextRoot is the file of the new next root, null when the root stays.
 	NextRoot *string `json:"next_root"`
-	Budget   Budget  `json:"budget_after"`
+	// NextRootDigest is set instead if the new next root is held elsewhere.
+	NextRootDigest *string `json:"next_root_digest"`
+	Budget         Budget  `json:"budget_after"`
 	// RelayChecked is true if the home relay was checked for a newer log.
 	RelayChecked  bool         `json:"relay_checked"`
 	PermitsVoided *int         `json:"permits_voided"` // null if there is no store to count them in

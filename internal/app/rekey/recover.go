@@ -256,7 +256,7 @@ func (r *Recovery) Apply(ctx context.Context, c *Change, next NextRoots) (err er
 	name := c.Identity.Name
 	c.Identity, err = r.app.CreateRecovered(ctx, app.NewIdentity{
 		Name: name, Settings: c.Identity.Settings, Passphrase: c.Passphrase, Keyring: r.app.WantsKeyring(name),
-		NextRootPath: next.Path, NextPassphrase: next.Passphrase,
+		NextRootPath: next.Path, NextRootDigest: next.Digest, NextPassphrase: next.Passphrase,
 	}, app.RecoveredKeys{Log: r.Log, NextRoot: next.Current, Now: c.options.Now, NotAfter: c.options.NotAfter})
 	return err
 }

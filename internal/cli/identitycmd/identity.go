@@ -17,7 +17,7 @@ func NewIdentityCmd(a *command.Invocation) *cobra.Command {
 	return a.Group(&cobra.Command{Use: "identity", Aliases: []string{"id"}, Short: "Manage identities, keys and backups"},
 		newIdentityNewCmd(a), newIdentityShowCmd(a), newIdentityListCmd(a), newIdentityLogCmd(a), newIdentitySafetyCmd(a),
 		newIdentityUseCmd(a), newIdentityRenameCmd(a), newIdentityMoveCmd(a), newIdentityRelayCmd(a), newIdentityExportCmd(a), newIdentityBackupCmd(a), newIdentityPassphraseCmd(a),
-		newIdentityDelegateCmd(a), newIdentityRotateCmd(a), newIdentityRecoverCmd(a), newIdentityDestroyCmd(a))
+		newIdentityNextRootCmd(a), newIdentityDelegateCmd(a), newIdentityRotateCmd(a), newIdentityRecoverCmd(a), newIdentityDestroyCmd(a))
 }
 
 func newIdentityShowCmd(a *command.Invocation) *cobra.Command {

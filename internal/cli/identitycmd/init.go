@@ -27,6 +27,7 @@ type initOptions struct {
 	noPublish, ifMissing  bool
 	given                 func(flag string) bool
 	nextRootOut           string
+	nextRootDigest        string
 	nextPass              config.PassphraseSource
 }
 
@@ -42,7 +43,7 @@ for it. An existing identity is never replaced.
 This also creates a recovery key, called the next root. You need it to get the
 identity back after theft or loss, so keep it offline. --next-root-out chooses
 its file. The default is in ~/.config/ace-recovery, and ace status reminds you
-until you move it.
+until you move it. With --next-root, the key never touches this machine.
 
 --keyring encrypts the keys with a passphrase that the operating system's
 keyring holds, so that agents and services start without a prompt. The
@@ -67,6 +68,7 @@ func (o *initOptions) addTo(f *pflag.FlagSet) {
 	o.given = f.Changed
 	f.StringSliceVar(&o.accept, "accept", nil, acceptUsage)
 	f.StringVar(&o.nextRootOut, "next-root-out", "", "write the recovery key (next root) to `FILE`, ideally on removable storage")
+	f.StringVar(&o.nextRootDigest, "next-root", "", "commit to the offline recovery key with this `DIGEST` (see ace identity next-root)")
 	f.BoolVar(&o.keyring, "keyring", false, keyringUsage)
 	command.AddOptions(&o.nextPass, f, "next-root-passphrase", "the next root's passphrase")
 }
@@ -120,7 +122,7 @@ func runInit(ctx context.Context, a *command.Invocation, o initOptions) error {
 		return err
 	}
 	defer clear(pass)
-	answer := initResult{Created: true, NextRoot: &nextRoot}
+	answer := initResult{Created: true, NextRoot: view.OrNull(nextRoot)}
 	var publishErr error
 	if !o.noPublish && s.Relay != "" {
 		answer.Published, publishErr = publishNew(ctx, a, id, pass)
@@ -164,6 +166,11 @@ func initExists(a *command.Invocation, o initOptions) (done bool, err error) {
 // newSettings validates the flags and prompts for missing values. It creates nothing.
 func newSettings(ctx context.Context, a *command.Invocation, o *initOptions) (s config.Settings, err error) {
 	s.Listed = o.listed
+	if o.given("next-root") {
+		if o.nextRootDigest, err = parseDigest("next-root", o.nextRootDigest, o.nextRootOut, o.nextPass); err != nil {
+			return s, err
+		}
+	}
 	if s.Contact, err = parseContact(o.contact); err != nil {
 		return s, err
 	}
@@ -228,7 +235,8 @@ func chooseRelay(ctx context.Context, a *command.Invocation, s *config.Settings,
 	return err
 }
 
-// create creates the identity and returns the path of its next root.
+// create creates the identity and returns the path of its next root, or "" for an
+// offline one.
 func create(ctx context.Context, a *command.Invocation, o initOptions, s config.Settings) (id *app.Identity, pass []byte, nextRoot string, err error) {
 	nextRoot, err = nextRootPath(ctx, a, o, &s)
 	if err != nil {
@@ -244,7 +252,8 @@ func create(ctx context.Context, a *command.Invocation, o initOptions, s config.
 		return nil, nil, "", err
 	}
 	id, err = a.CreateIdentity(ctx, app.NewIdentity{
-		Name: o.name, Settings: s, Passphrase: pass, Keyring: inKeyring, NextRootPath: nextRoot, NextPassphrase: next,
+		Name: o.name, Settings: s, Passphrase: pass, Keyring: inKeyring,
+		NextRootPath: nextRoot, NextRootDigest: o.nextRootDigest, NextPassphrase: next,
 	})
 	if err != nil {
 		return nil, nil, "", err
@@ -258,6 +267,9 @@ func create(ctx context.Context, a *command.Invocation, o initOptions, s config.
 // nextRootPath chooses the file for the next root. The default path is recorded in
 // the settings, so that ace status can warn until the file is moved.
 func nextRootPath(ctx context.Context, a *command.Invocation, o initOptions, s *config.Settings) (path string, err error) {
+	if o.nextRootDigest != "" {
+		return "", nil
+	}
 	path, byDefault := o.nextRootOut, a.RecoveryPath(o.name)
 	if path == "" && a.Interactive() && !a.Flags.Yes && !s.Dev {
 		if path, err = askPath(ctx, a, "File for the recovery key (next root)", byDefault); err != nil {
@@ -269,6 +281,9 @@ func nextRootPath(ctx context.Context, a *command.Invocation, o initOptions, s *
 
 // nextPassphrase returns the next root's passphrase, which defaults to the identity's.
 func nextPassphrase(ctx context.Context, a *command.Invocation, o initOptions, pass []byte) ([]byte, error) {
+	if o.nextRootDigest != "" {
+		return nil, nil
+	}
 	if o.nextPass.Given() {
 		return o.nextPass.Read(ctx, a.Options.Process)
 	}

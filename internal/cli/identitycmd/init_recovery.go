@@ -73,7 +73,7 @@ func findOrphans(a *command.Invocation, dir string) (orphans []orphan) {
 			continue
 		}
 		path := filepath.Join(dir, e.Name())
-		if aceID, _, err := keystore.NextRootInfo(path); err == nil {
+		if aceID, _, err := keystore.NextRootInfo(path); err == nil && aceID != "" {
 			orphans = append(orphans, orphan{path, aceID, info.ModTime()})
 		}
 	}

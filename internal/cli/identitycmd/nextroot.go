@@ -20,6 +20,7 @@ import (
 // nextRoots holds the flags for the current and the new next root.
 type nextRoots struct {
 	file, out     string
+	digest        string // of a new next root that is held elsewhere
 	pass, outPass config.PassphraseSource
 }
 
@@ -27,6 +28,7 @@ func (n *nextRoots) add(c *cobra.Command) {
 	f := c.Flags()
 	f.StringVar(&n.file, "next-root", "", "read the current recovery key (next root) from `FILE`")
 	f.StringVar(&n.out, "new-next-root-out", "", "write the new next root to `FILE`, ideally on removable storage")
+	f.StringVar(&n.digest, "new-next-root", "", "commit to the offline key with this `DIGEST` (see ace identity next-root)")
 	command.AddOptions(&n.pass, f, "next-root-passphrase", "the current next root's passphrase")
 	command.AddOptions(&n.outPass, f, "new-next-root-passphrase", "the new next root's passphrase")
 }
@@ -109,6 +111,11 @@ type openedNextRoot struct {
 // nextRoots opens the next root of log and chooses the file and passphrase of the new
 // one.
 func (r *renewal) nextRoots(ctx context.Context, flags *nextRoots, log *kel.State, dryRun bool) (next rekey.NextRoots, err error) {
+	if flags.digest != "" {
+		if next.Digest, err = parseDigest("new-next-root", flags.digest, flags.out, flags.outPass); err != nil {
+			return next, err
+		}
+	}
 	s := r.Identity.Settings
 	if flags.file == "" {
 		flags.file = s.NextRoot
@@ -121,6 +128,10 @@ func (r *renewal) nextRoots(ctx context.Context, flags *nextRoots, log *kel.Stat
 		return next, err
 	}
 	next.Current = opened.seed
+	if next.Digest != "" {
+		r.Plan.NextRootDigest = &next.Digest
+		return next, nil
+	}
 	next.Path, err = flags.path(ctx, r.a, r.Identity, &s, !dryRun)
 	if err == nil && !dryRun {
 		next.Passphrase, err = flags.newPass(ctx, r.a, opened.pass, r.Passphrase, r.Identity.Name)

@@ -18,6 +18,7 @@ type recoverOptions struct {
 	renewOptions
 	next           nextRoots
 	fromRelay, kel string
+	id             string
 	rehearsal      bool
 }
 
@@ -47,6 +48,7 @@ the relay whether that next root was already used on another machine.`,
 	f := c.Flags()
 	f.StringVar(&o.fromRelay, "from-relay", "", "get the log from the relay at `URL` (default: the home relay)")
 	f.StringVar(&o.kel, "kel", "", "read the log from `FILE`: an exported log, descriptor or card")
+	f.StringVar(&o.id, "id", "", "the identity's handle or ACE `ID`, for a key from ace identity next-root")
 	f.BoolVar(&o.rehearsal, "rehearse", false, "only check that the next root is valid")
 	return a.Leaf(c, 0, 0, []any{renewedResult{}, rehearsalResult{}}, func(ctx context.Context, _ []string) error {
 		return runIdentityRecover(ctx, a, o)
@@ -143,6 +145,11 @@ func findRecovery(ctx context.Context, a *command.Invocation, o recoverOptions) 
 	}
 	if o.kel != "" {
 		if options.FileLog, err = a.ReadLog(o.kel); err != nil {
+			return nil, err
+		}
+	}
+	if options.ACEID == "" {
+		if options.ACEID, err = ownerOfOfflineKey(ctx, a, o.next.file, o.id, options.FileLog); err != nil {
 			return nil, err
 		}
 	}

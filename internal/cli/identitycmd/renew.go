@@ -91,6 +91,9 @@ func (r planView) Render(p *view.Page) {
 	if r.NextRoot != nil {
 		p.Row(label(p, "next root", "new next root"), *r.NextRoot)
 	}
+	if r.NextRootDigest != nil {
+		p.Row("offline next root", *r.NextRootDigest)
+	}
 	p.Row(label(p, "room left", "room left in log"), r.Budget.String())
 	if n := wire.MaxKELEvents - r.Budget.Events; n > wire.MaxStrangerKELEvents {
 		p.Row("strangers", fmt.Sprintf("will refuse your contact requests: the log has %d events, and their limit is %d", n, wire.MaxStrangerKELEvents))

@@ -11,6 +11,7 @@ import (
 type rotateOptions struct {
 	renewOptions
 	next      nextRoots
+	rootFile  string
 	emergency bool
 }
 
@@ -23,6 +24,10 @@ func newIdentityRotateCmd(a *command.Invocation) *cobra.Command {
 new signing key. The new next root is saved to a new file, and the old root is
 erased. Your ACE ID, handle, contacts and messages stay.
 
+To keep the new next root off this machine, create it elsewhere with
+ace identity next-root, and pass its digest with --new-next-root. The form
+--root-file FILE --next-root DIGEST of the official command line works too.
+
 Permits and credentials that you issued become invalid, as they do with
 ace identity delegate. If someone else may have the root, use
 ace identity recover instead.`,
@@ -32,11 +37,15 @@ ace identity recover instead.`,
 	}
 	o.renewOptions.add(c)
 	o.next.add(c)
+	c.Flags().StringVar(&o.rootFile, "root-file", "", "the same as --next-root `FILE`")
 	c.Flags().BoolVar(&o.emergency, "emergency", false, "use the room in the log that is reserved for emergencies")
 	return a.Leaf(c, 0, 0, []any{renewedResult{}}, func(ctx context.Context, _ []string) error { return runIdentityRotate(ctx, a, o) })
 }
 
 func runIdentityRotate(ctx context.Context, a *command.Invocation, o rotateOptions) error {
+	if err := o.next.acceptOfficialForm(o.rootFile); err != nil {
+		return err
+	}
 	r, err := beginRenewal(ctx, a, o.renewOptions)
 	if err != nil {
 		return err
