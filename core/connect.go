@@ -41,6 +41,12 @@ func (e *Endpoint) Accept(ctx context.Context, from string) (Contact, error) {
 //
 // Codes: as for [Endpoint.Accept].
 func (e *Endpoint) Reject(ctx context.Context, from string) error {
+	return e.RejectWithReason(ctx, from, "")
+}
+
+// RejectWithReason is [Endpoint.Reject] with a text of at most 512 bytes that the
+// requester sees.
+func (e *Endpoint) RejectWithReason(ctx context.Context, from, reason string) error {
 	now, err := e.now()
 	if err != nil {
 		return err
@@ -48,7 +54,7 @@ func (e *Endpoint) Reject(ctx context.Context, from string) error {
 	if err := e.ensureContactSource(ctx, from, now); err != nil {
 		return err
 	}
-	return e.node.RejectRequest(ctx, from, now)
+	return e.node.RejectRequestWithReason(ctx, from, reason, now)
 }
 
 // Connect sends a contact request for a profile, with an optional note (05#flow

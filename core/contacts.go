@@ -19,6 +19,8 @@ type Contact struct {
 	ExpiresAt    int64 // when a pending entry expires; otherwise 0
 	HeldPermit   int64 // expiry of the newest permit from the peer, or 0
 	IssuedPermit int64 // expiry of the newest permit issued to the peer, or 0
+	// Reason is why the peer declined, if State is "". The peer wrote it.
+	Reason string
 }
 
 // ContactRequest is an incoming request that awaits [Endpoint.Accept] or
@@ -79,6 +81,11 @@ func contactOf(tx *store.Tx, row store.Contact) (Contact, error) {
 	var err error
 	if c.Name, err = tx.Name(row.Peer); err != nil {
 		return c, err
+	}
+	if row.State == "" {
+		if c.Reason, err = tx.DeclineReason(row.Peer); err != nil {
+			return c, err
+		}
 	}
 	held, _, err := tx.Permit(row.Peer, store.PermitHeld)
 	if err != nil {

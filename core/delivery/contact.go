@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"unicode/utf8"
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/audit"
@@ -161,6 +162,9 @@ func (n *Node) recordPending(ctx context.Context, p peer, q ContactRequest, now 
 		row = store.Contact{
 			Peer: p.id, State: string(admission.Pending), Profile: q.Profile, Since: now, ExpiresAt: now + wire.OfflineWindowSeconds,
 		}
+		if err := tx.SetDeclineReason(p.id, ""); err != nil {
+			return err
+		}
 		if err := note(tx, audit.ContactRequested, p.id, now); err != nil {
 			return err
 		}
@@ -315,6 +319,14 @@ func (n *Node) admitRequester(ctx context.Context, from string, c *admission.Con
 //
 // Codes: invalid_argument if no request is held, and those of AcceptRequest.
 func (n *Node) RejectRequest(ctx context.Context, from string, now int64) error {
+	return n.RejectRequestWithReason(ctx, from, "", now)
+}
+
+// RejectRequestWithReason is [Node.RejectRequest] with a note in the reply.
+func (n *Node) RejectRequestWithReason(ctx context.Context, from, reason string, now int64) error {
+	if len(reason) > wire.MaxNoteBytes || !utf8.ValidString(reason) {
+		return fault.New(fault.InvalidArgument, "the reason must be UTF-8 text of at most %d bytes; it has %d", wire.MaxNoteBytes, len(reason))
+	}
 	c, permit, err := n.openRequest(ctx, from, now)
 	if err != nil {
 		return err
@@ -328,10 +340,10 @@ func (n *Node) RejectRequest(ctx context.Context, from string, now int64) error 
 	if err != nil {
 		return err
 	}
-	return noReply(n.sendRejection(ctx, from, c, permit, now))
+	return noReply(n.sendRejection(ctx, from, reason, c, permit, now))
 }
 
-func (n *Node) sendRejection(ctx context.Context, from string, c *admission.Contact, permit *admission.Permit, now int64) error {
+func (n *Node) sendRejection(ctx context.Context, from, reason string, c *admission.Contact, permit *admission.Permit, now int64) error {
 	p, err := n.viewPeer(ctx, from, now)
 	if err != nil {
 		return err
@@ -341,5 +353,5 @@ func (n *Node) sendRejection(ctx context.Context, from string, c *admission.Cont
 		return err
 	}
 	p.agent, p.pin = source, source.State()
-	return n.sendContact(ctx, contactPacket{to: p, permit: permit, kind: admission.Rejected, profile: c.Profile}, now)
+	return n.sendContact(ctx, contactPacket{to: p, permit: permit, kind: admission.Rejected, profile: c.Profile, note: reason}, now)
 }

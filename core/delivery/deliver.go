@@ -229,6 +229,9 @@ func (in *incoming) processContact(tx *store.Tx) error {
 		if err := note(tx, audit.ContactDeclined, in.packet.From, in.now); err != nil {
 			return err
 		}
+		if err := tx.SetDeclineReason(in.packet.From, in.contact.Note); err != nil {
+			return err
+		}
 		return tx.DeleteContact(in.packet.From)
 	}
 	return nil // any other reply is ignored

@@ -58,5 +58,5 @@ func (tx *Tx) ErasePeer(peer string, now int64) error {
 			return err
 		}
 	}
-	return nil
+	return tx.SetDeclineReason(peer, "")
 }

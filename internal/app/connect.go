@@ -89,7 +89,7 @@ func (s *Session) AwaitPermit(ctx context.Context, peer string, states ...string
 	err := s.Await(ctx, func(ctx context.Context) (done bool, err error) {
 		found, done, err = s.Permitted(ctx, peer)
 		if err == nil && found.State == "" {
-			err = fault.New(fault.DeliveryRejected, "the peer declined the contact request")
+			err = s.DeclinedError(ctx, peer)
 		}
 		return done && slices.Contains(states, found.State), err
 	})

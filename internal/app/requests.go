@@ -36,14 +36,37 @@ func (s *Session) AcceptRequest(ctx context.Context, from, name string) (core.Co
 
 // RejectRequest declines the contact request of a peer.
 func (s *Session) RejectRequest(ctx context.Context, from string) error {
+	return s.RejectRequestWithReason(ctx, from, "")
+}
+
+// RejectRequestWithReason is [Session.RejectRequest] with a text for the requester.
+func (s *Session) RejectRequestWithReason(ctx context.Context, from, reason string) error {
 	defer s.hold()()
-	switch err := s.Endpoint().Reject(ctx, from); {
+	if len(reason) > wire.MaxNoteBytes || userinput.CheckUTF8(reason) != nil {
+		return apperr.Usagef("the reason must be UTF-8 text of at most %d bytes; it has %d", wire.MaxNoteBytes, len(reason))
+	}
+	switch err := s.Endpoint().RejectWithReason(ctx, from, reason); {
 	case errors.Is(err, delivery.ErrNoReply): // the reply is optional (05#flow step 3)
 		s.app.Warn("%v", err)
 	case err != nil:
 		return noRequest(err)
 	}
 	return nil
+}
+
+// DeclinedError returns the error for a contact request that peer has declined, with the
+// peer's reason if it gave one.
+func (s *Session) DeclinedError(ctx context.Context, peer string) error {
+	defer s.hold()()
+	var reason string
+	err := s.Endpoint().Store().View(ctx, func(tx *store.Tx) (err error) {
+		reason, err = tx.DeclineReason(peer)
+		return err
+	})
+	if err != nil || reason == "" {
+		return fault.New(fault.DeliveryRejected, "the peer declined the contact request")
+	}
+	return fault.New(fault.DeliveryRejected, "the peer declined the contact request and wrote: %q", reason)
 }
 
 // acceptFailed adds a hint with the peer's state and the next step.

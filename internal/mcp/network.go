@@ -228,7 +228,7 @@ func (c *call) reject(ctx context.Context) (result, error) {
 	if err := c.resolveRequester(ctx); err != nil {
 		return result{}, err
 	}
-	return newResult(object{"aceId": c.peer, "state": view.StateRejected}), c.session.RejectRequest(ctx, c.peer)
+	return newResult(object{"aceId": c.peer, "state": view.StateRejected}), c.session.RejectRequestWithReason(ctx, c.peer, c.args.text("note"))
 }
 
 func (c *call) block(ctx context.Context) (result, error) {

@@ -54,7 +54,7 @@ func tools() []tool {
 			text("peer", maxTarget, "The peer: "+targetForms+"."),
 			text("tag", maxName, "For discover: only cards with this tag."),
 			text("profile", maxName, "A profile ID: a filter for discover, the purpose for connect (default ace:text:1)."),
-			text("note", wire.MaxNoteBytes, "For connect: a note that the peer sees with the request."),
+			text("note", wire.MaxNoteBytes, "For connect and reject: a note that the peer sees."),
 			document("source", "A peer's PublishedAgent document."),
 			document("invitation", "An invitation that a peer made for you."),
 			wait("requests has an entry, or for connect and peers until the peer answers"), cursor, limit, maxBytes,

@@ -45,6 +45,8 @@ type ContactResult struct {
 	ExpiresAt             *int64  `json:"expires_at"`
 	HeldPermitExpiresAt   *int64  `json:"held_permit_expires_at"`
 	IssuedPermitExpiresAt *int64  `json:"issued_permit_expires_at"`
+	// Untrusted has the reason of a peer that declined, if it gave one.
+	Untrusted *NoteUntrusted `json:"untrusted,omitempty"`
 }
 
 // NewContactResult converts a contact. One without a state has declined.
@@ -52,10 +54,14 @@ func NewContactResult(c core.Contact) ContactResult {
 	if c.State == "" {
 		c.State = StateRejected
 	}
+	var reason *NoteUntrusted
+	if c.Reason != "" {
+		reason = &NoteUntrusted{c.Reason}
+	}
 	return ContactResult{
 		ACEID: c.ACEID, PeerName: OrNull(c.Name), State: c.State, Profile: OrNull(c.Profile),
 		SinceAt: TimeOrNull(c.Since), ExpiresAt: TimeOrNull(c.ExpiresAt),
-		HeldPermitExpiresAt: TimeOrNull(c.HeldPermit), IssuedPermitExpiresAt: TimeOrNull(c.IssuedPermit),
+		HeldPermitExpiresAt: TimeOrNull(c.HeldPermit), IssuedPermitExpiresAt: TimeOrNull(c.IssuedPermit), Untrusted: reason,
 	}
 }
 
@@ -71,6 +77,8 @@ func (r ContactResult) Render(p *Page) {
 func (r ContactResult) News(p *Page) string {
 	peer := p.Peer(r.ACEID, r.PeerName)
 	switch {
+	case r.Untrusted != nil:
+		return peer + " declined the contact request: " + p.Quote(r.Untrusted.Note)
 	case r.State == StateRejected:
 		return peer + " declined the contact request"
 	case r.HeldPermitExpiresAt != nil:

@@ -166,7 +166,7 @@ func runWaitContact(ctx context.Context, a *command.Invocation, typed string) er
 			}
 			before := last
 			last = now
-			return may, contactFailure(s, before, now)
+			return may, contactFailure(ctx, s, before, now)
 		})
 		if err != nil {
 			return whenDeadline(err, "see what is missing: ace why %s", view.ShellQuote(userinput.Peer(typed)))
@@ -177,7 +177,7 @@ func runWaitContact(ctx context.Context, a *command.Invocation, typed string) er
 
 // contactFailure returns an error if the contact can no longer be established. Both
 // a refusal and an expired request remove the peer from the admission table.
-func contactFailure(s *app.Session, before, now core.Contact) error {
+func contactFailure(ctx context.Context, s *app.Session, before, now core.Contact) error {
 	switch {
 	case now.State == view.StateBlocked:
 		return apperr.Hintf(fault.New(fault.NotPermitted, "you have blocked the peer"), "to undo that: ace contact unblock %s", now.ACEID)
@@ -186,7 +186,7 @@ func contactFailure(s *app.Session, before, now core.Contact) error {
 	case before.ExpiresAt != 0 && before.ExpiresAt <= s.Now():
 		return apperr.Hintf(fault.New(fault.Expired, "the contact request expired without an answer"), "ask again: ace connect %s", before.ACEID)
 	}
-	return fault.New(fault.DeliveryRejected, "the peer declined the contact request")
+	return s.DeclinedError(ctx, before.ACEID)
 }
 
 func runWaitPeer(ctx context.Context, a *command.Invocation, typed string) error {

@@ -43,9 +43,11 @@ func newContactAcceptCmd(a *command.Invocation) *cobra.Command {
 }
 
 func newContactRejectCmd(a *command.Invocation) *cobra.Command {
-	c := &cobra.Command{Use: "reject PEER", Short: "Reject a contact request", ValidArgsFunction: a.Complete(1, command.PeerValues)}
+	var reason string
+	c := &cobra.Command{Use: "reject PEER [--reason TEXT]", Short: "Reject a contact request", ValidArgsFunction: a.Complete(1, command.PeerValues)}
+	c.Flags().StringVar(&reason, "reason", "", "tell the requester why, in a `TEXT` of at most 512 bytes")
 	return a.Leaf(c, 1, 1, []any{rejectedResult{}}, func(ctx context.Context, args []string) error {
-		return runContactReject(ctx, a, args[0])
+		return runContactReject(ctx, a, args[0], reason)
 	})
 }
 
@@ -161,9 +163,9 @@ func (r rejectedResult) Render(p *view.Page) {
 	}
 }
 
-func runContactReject(ctx context.Context, a *command.Invocation, typed string) error {
+func runContactReject(ctx context.Context, a *command.Invocation, typed, reason string) error {
 	return a.WithPeer(ctx, a.OpenOnline, (*app.Session).ResolveRequester, typed, func(ctx context.Context, s *app.Session, from string) error {
-		if err := s.RejectRequest(ctx, from); err != nil {
+		if err := s.RejectRequestWithReason(ctx, from, reason); err != nil {
 			return err
 		}
 		c, _, err := s.Endpoint().Contact(context.WithoutCancel(ctx), from)
