@@ -21,6 +21,7 @@ import (
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/relayclient"
+	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
@@ -32,6 +33,7 @@ type filePair struct {
 	relay      *relay
 	alice, bob *agent
 	network    *unreliablePosts
+	bobKey     *suite.EncapsulationKey // the published prekey, once inject has needed it
 }
 
 func newFilePair(t *testing.T) *filePair {

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding"
 	"encoding/hex"
@@ -65,6 +66,9 @@ func (in *incoming) incomingFile(tx *store.Tx, id string, size int64) (store.Fil
 	case err != nil:
 		return f, err
 	case !known:
+		if _, ours, err := tx.Outbox(id); err != nil || ours {
+			return f, cmp.Or(err, reject(fault.New(fault.InvalidBody, "the file has the ID of a message from its recipient")))
+		}
 		f = store.File{MessageID: id, Peer: from, State: store.FileOpen, Size: size, StartedAt: in.now, UpdatedAt: in.now}
 		// The name is the same after a rollback, so the copy is not left behind.
 		f.Blob, f.Key = suite.Hex256([]byte(from + id))[:32], suite.RandomBytes(32)
@@ -199,7 +203,7 @@ func (in *incoming) processSync(tx *store.Tx) error {
 		return err
 	case known && f.State != store.FileOpen && f.State != store.FileComplete:
 		return rejectFile(fault.Code(f.State))
-	case known && f.Parts < confirmed:
+	case known && f.State == store.FileOpen && f.Parts < confirmed:
 		return refuseFile(tx, f, file.PartsLost)
 	case known || confirmed == 0:
 		return nil
