@@ -85,7 +85,7 @@ func checkInboxAge(age int64) error {
 }
 
 // Prune deletes expired pending contacts and contact requests (05#flow), and returns
-// their number. It also deletes expired prekey seeds (04#prekey), old audit rows, old
+// their number. It also deletes expired prekey seeds (04#prekey), old audit rows and news, old
 // request IDs and the IDs of deleted messages, which it does not count.
 func (n *Node) Prune(ctx context.Context, now int64) (removed int64, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
@@ -111,6 +111,12 @@ func (n *Node) Prune(ctx context.Context, now int64) (removed int64, err error) 
 			return err
 		}
 		if err := tx.PruneAudit(now); err != nil {
+			return err
+		}
+		if err := tx.PruneNews(now); err != nil {
+			return err
+		}
+		if err := tx.PruneAutomatic(now); err != nil {
 			return err
 		}
 		return deleteEndedSeeds(tx, now)

@@ -31,6 +31,7 @@ var migrations = []string{
 	"migrations/14_ending.sql",
 	"migrations/15_history.sql",
 	"migrations/16_files.sql",
+	"migrations/17_news.sql",
 }
 
 // rewrites holds the migration steps that SQL cannot express, by file name.
