@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/presence"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile"
@@ -112,9 +113,9 @@ type Endpoint struct {
 	client   *relayclient.Client
 	net      *relayNet
 	node     *delivery.Node
+	presence *presence.Service
 
 	listens     atomic.Int64  // when this process started listening, or 0
-	forgotten   atomic.Bool   // the relay lost the registration, so Keep must publish again
 	reconnected chan struct{} // see [Endpoint.routeMayWork]
 	breaker     *breaker
 	stalled     chan struct{} // semaphore for peers that have freed their sending slot
@@ -156,7 +157,7 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 		e.urls = wire.Development
 	}
 	var err error
-	if e.relays, err = configuredRelays(c, e.urls); err != nil {
+	if e.relays, err = presence.CheckRelays(c.Relay, c.MoreRelays, e.urls); err != nil {
 		return nil, err
 	}
 	if err := c.Policy.Check(nil); err != nil {
@@ -177,7 +178,13 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 	}
 	e.store.BoundAudit(store.AuditBounds{Seconds: c.AuditSeconds, Rows: c.AuditRows})
 	e.client = c.Network.newClient(relayclient.Config{
-		Identity: c.Identity, URLs: e.urls, Configured: e.ownRelays(ctx, now), Transport: c.Transport, Trace: c.Trace, Heard: c.Heard,
+		Identity: c.Identity, URLs: e.urls, Configured: presence.OwnRelays(ctx, e.store, e.relays, now), Transport: c.Transport, Trace: c.Trace, Heard: c.Heard,
+	})
+	e.presence = presence.New(presence.Config{
+		Identity: c.Identity, Store: e.store, Client: e.client, Clock: c.Clock, URLs: e.urls,
+		Anonymous: func(relay string) *relayclient.Client { return c.Network.anonymousClient(relay, e.urls) },
+		Relay:     c.Relay, Relays: e.relays, TemporaryRelay: c.TemporaryRelay, MeshOnly: e.meshOnly(), Sequential: c.PeersAtOnce == 1,
+		Profiles: e.profiles, Card: c.Card, Ext: c.Ext,
 	})
 	e.net = &relayNet{client: e.client, home: c.Relay}
 	e.node, err = delivery.New(ctx, delivery.Config{
@@ -220,6 +227,10 @@ func (e *Endpoint) Close() error {
 
 // ACEID returns the identity's ACE ID.
 func (e *Endpoint) ACEID() string { return e.config.Identity.ACEID() }
+
+// StoreRecreated reports whether [Open] found that the store had been removed after
+// earlier use, and created an empty one. The audit log records that too.
+func (e *Endpoint) StoreRecreated() bool { return e.storeRecreated }
 
 // now reads the clock. Code: invalid_argument if the time is not a valid wire
 // integer (02#wire-integers).

@@ -67,7 +67,7 @@ func (l *inboxLoop) run(ctx context.Context, wait waiter) error {
 		if err == nil || isTransient(err) {
 			err = wait(ctx, l, err)
 		}
-		if l.registrations < maxRegistrations && l.isCurrent(l.relay) && l.needsRegistration(ctx, l.relay, err) {
+		if l.registrations < maxRegistrations && l.presence.IsCurrent(l.relay) && l.presence.NeedsRegistration(ctx, l.relay, err) {
 			l.registrations++
 			err = l.registerAgain(ctx)
 		}
@@ -103,7 +103,7 @@ func (l *inboxLoop) begin(ctx context.Context, entries int) {
 		l.onPage()
 	}
 	defer l.reporting.take()()
-	if l.began || l.oneShot || !l.isCurrent(l.relay) {
+	if l.began || l.oneShot || !l.presence.IsCurrent(l.relay) {
 		return
 	}
 	l.began = true
@@ -242,7 +242,7 @@ func (l *inboxLoop) registerAgain(ctx context.Context) error {
 	for backoff := newBackoff(); ; {
 		now, err := l.now()
 		if err == nil {
-			_, err = l.register(ctx, l.relay, now)
+			_, err = l.presence.Register(ctx, l.relay, now)
 		}
 		if l.oneShot || ctx.Err() != nil || !isTransient(err) {
 			return err

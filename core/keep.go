@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/presence"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 )
@@ -16,7 +17,7 @@ const (
 	// (05#delivery-permits, Upkeep). Each interval is shortened by a random amount
 	// between upkeepMargin and upkeepJitter. That spreads the load of endpoints
 	// started together, and allows for Keep's polling delay.
-	upkeepInterval = 3600
+	upkeepInterval = presence.UpkeepInterval
 	upkeepMargin   = 60
 	upkeepJitter   = 600
 	// upkeepRetry is the delay after an incomplete run or a retryable failure. It
@@ -102,7 +103,7 @@ func (k *maintenanceLoop) upkeepIsDue(ctx context.Context) bool {
 	now := k.e.config.Clock()
 	lost := k.descriptorIsLost(ctx)
 	// Setting the clock back must not delay upkeep.
-	k.upkeeping = now >= k.next || k.next > now+upkeepInterval || k.e.forgotten.Swap(false) || lost
+	k.upkeeping = now >= k.next || k.next > now+upkeepInterval || k.e.presence.TakeUpkeepRequest() || lost
 	return k.upkeeping
 }
 

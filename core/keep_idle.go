@@ -47,7 +47,7 @@ func (k *maintenanceLoop) isIdle(ctx context.Context) bool {
 	default:
 	}
 	k.mu.Lock()
-	due := k.next <= k.e.config.Clock() || k.e.forgotten.Load()
+	due := k.next <= k.e.config.Clock() || k.e.presence.UpkeepRequested()
 	busy := k.upkeeping || k.failed > 0 || due && !k.o.NoUpkeep
 	k.mu.Unlock()
 	if busy {

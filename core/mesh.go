@@ -138,76 +138,22 @@ func (e *Endpoint) ResumeLink(ctx context.Context, peer string) error {
 // Codes: identity_unavailable, invalid_argument for invalid document fields,
 // storage_failed.
 func (e *Endpoint) LocalAgent(ctx context.Context) (agent *descriptor.PublishedAgent, err error) {
-	now, err := e.now()
-	if err != nil {
-		return nil, err
-	}
-	hasCard := false
-	err = e.store.View(ctx, func(tx *store.Tx) error {
-		own, ok, err := tx.Own(store.OwnDescriptor)
-		if err != nil || !ok {
-			return err
-		}
-		if agent, err = descriptor.DecodeStored(own.Raw); err == nil {
-			_, hasCard, err = tx.Own(store.OwnCard)
-		}
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	// Other differences from the Config do not count: another process may have
-	// published newer settings.
-	current := agent != nil && agent.Usable(now, e.config.Identity.State()) && !tooFarAhead(agent.IssuedAt, now) &&
-		2*(agent.ExpiresAt-now) >= agent.ExpiresAt-agent.IssuedAt
-	unpublished := agent == nil || agent.Relays[0] == descriptor.NoRelay
-	follows := e.config.Relay == "" && unpublished
-	if current && hasCard && !follows {
-		return agent, nil
-	}
-	p := &publication{Endpoint: e, now: now}
-	err = e.store.Update(ctx, func(tx *store.Tx) (err error) {
-		if follows || !current {
-			agent, _, err = p.prepareDescriptor(tx, -1)
-		}
-		if err == nil && (follows || !hasCard) {
-			_, _, err = p.prepareCard(tx, -1)
-		}
-		return err
-	})
-	return agent, err
+	return e.presence.LocalAgent(ctx)
 }
 
 // meshOnly reports whether links are the endpoint's only route.
 func (e *Endpoint) meshOnly() bool { return e.config.Relay == "" && e.config.Mesh.Links.Send != nil }
 
-// signLocally is a publication without a relay. Neighbours get the descriptor from links.
-func (p *publication) signLocally(ctx context.Context) error {
-	err := p.store.Update(ctx, func(tx *store.Tx) error {
-		agent, _, err := p.prepareDescriptor(tx, -1)
-		if err != nil {
-			return err
-		}
-		p.done.DescriptorExpires = agent.ExpiresAt
-		_, _, err = p.prepareCard(tx, -1)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	return p.store.Scrub(ctx)
-}
-
 // ensureContactSource makes sure that there is a descriptor for a contact packet or an
 // invitation to carry. For a neighbour it need not be published.
 func (e *Endpoint) ensureContactSource(ctx context.Context, peer string, now int64) error {
 	if !e.meshOnly() && !e.node.Linked(ctx, peer) {
-		return e.ensurePublished(ctx, now)
+		return e.presence.EnsurePublished(ctx, now)
 	}
 	if _, err := e.LocalAgent(ctx); err != nil {
 		return err
 	}
-	return e.noteDisclosure(ctx)
+	return e.presence.NoteDisclosure(ctx)
 }
 
 // neighbourCard returns a neighbour's card record if its relays serve one soon, or nil.
@@ -238,7 +184,7 @@ func (e *Endpoint) neighbourHome(ctx context.Context, agent *descriptor.Publishe
 // checkClockForExpiry is checkClock, except that the mesh can confirm the clock in
 // place of an unreachable relay.
 func (e *Endpoint) checkClockForExpiry(ctx context.Context, now int64) error {
-	err := e.checkClock(ctx, now)
+	err := e.presence.CheckClock(ctx, now)
 	unreachable := fault.CodeOf(err).Category() == fault.Transient || errors.Is(err, context.DeadlineExceeded)
 	if confirms := e.config.Mesh.ConfirmsClock; unreachable && confirms != nil && confirms() {
 		return nil

@@ -3,7 +3,6 @@ package core
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -74,7 +73,7 @@ func (r *receiver) drainFormer(ctx context.Context, skipSeconds int64) error {
 		return err
 	}
 	var failures []error
-	for _, former := range e.formerRelays(m, now) {
+	for _, former := range e.presence.FormerRelays(m, now) {
 		skipped := former.FailedAt <= now && now < former.FailedAt+skipSeconds
 		if skipped || ctx.Err() != nil {
 			continue
@@ -89,41 +88,14 @@ func (r *receiver) drainFormer(ctx context.Context, skipSeconds int64) error {
 		case errors.Is(err, fault.NotRegistered): // the relay has no queue for this identity
 			updated.Until, err = 0, nil
 		case err == nil:
-			updated.FailedAt, updated.Card = 0, e.forwardCard(ctx, former, card)
+			updated.FailedAt, updated.Card = 0, e.presence.ForwardCard(ctx, former, card)
 		case !responded && !errors.Is(ctx.Err(), context.Canceled):
 			updated.FailedAt = now
 		}
 		failures = append(failures, err)
 		if updated != former {
-			failures = append(failures, e.saveFormer(context.WithoutCancel(ctx), former, updated))
+			failures = append(failures, e.presence.SaveFormer(context.WithoutCancel(ctx), former, updated))
 		}
 	}
 	return errors.Join(failures...)
-}
-
-// forwardCard uploads the card record that names the new home to a former relay. That
-// relay then stops listing the identity, and peers that look there find the new home
-// (04#card-record). It returns the issuedAt of the last record that the relay accepted
-// or permanently refused.
-func (e *Endpoint) forwardCard(ctx context.Context, former store.FormerRelay, card store.Document) int64 {
-	if card.Relay != e.config.Relay || card.IssuedAt == former.Card {
-		return former.Card
-	}
-	if err := e.client.PutCard(ctx, former.URL, card.Raw); ctx.Err() != nil || err != nil && fault.CodeOf(err).Retryable() {
-		return former.Card
-	}
-	return card.IssuedAt
-}
-
-// saveFormer updates the record of a former relay, unless another move has changed it.
-func (e *Endpoint) saveFormer(ctx context.Context, old, updated store.FormerRelay) error {
-	return e.store.Update(ctx, func(tx *store.Tx) error {
-		m, err := tx.Move()
-		i := slices.Index(m.Former, old)
-		if err != nil || i < 0 {
-			return err
-		}
-		m.Former[i] = updated
-		return tx.SetMove(m)
-	})
 }

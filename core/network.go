@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 
+	"github.com/ace-toolkit/ace/core/internal/relayerr"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -33,6 +34,11 @@ func (n Network) newClient(c relayclient.Config) *relayclient.Client {
 	return relayclient.New(c)
 }
 
+// anonymousClient returns a client without an identity, for a relay that the owner chose.
+func (n Network) anonymousClient(relay string, urls wire.URLPolicy) *relayclient.Client {
+	return n.newClient(relayclient.Config{URLs: urls, Configured: []string{relay}})
+}
+
 // RelayHealth is the result of a relay's public health check.
 type RelayHealth = relayclient.Health
 
@@ -46,7 +52,11 @@ func AskHealth(ctx context.Context, relay string, urls wire.URLPolicy) (RelayHea
 
 // AskHealth is the function [AskHealth] over this network.
 func (n Network) AskHealth(ctx context.Context, relay string, urls wire.URLPolicy) (RelayHealth, error) {
-	client := n.newClient(relayclient.Config{URLs: urls, Configured: []string{relay}})
+	client := n.anonymousClient(relay, urls)
 	defer client.Close()
 	return client.Health(ctx, relay)
 }
+
+func remoteError(err error) string { return relayerr.Remote(err) }
+
+func answered(err error) bool { return relayerr.Answered(err) }

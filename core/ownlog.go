@@ -2,14 +2,10 @@ package core
 
 import (
 	"context"
-	"errors"
-	"slices"
 
 	"github.com/ace-toolkit/ace/core/descriptor"
-	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/presence"
 	"github.com/ace-toolkit/ace/core/kel"
-	"github.com/ace-toolkit/ace/core/relayapi"
-	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
@@ -36,81 +32,17 @@ func LookupOwn(ctx context.Context, relay, aceID string, urls wire.URLPolicy, no
 
 // LookupOwn is the function [LookupOwn] over this network.
 func (n Network) LookupOwn(ctx context.Context, relay, aceID string, urls wire.URLPolicy, now int64) (OwnRecord, error) {
-	client := n.newClient(relayclient.Config{URLs: urls, Configured: []string{relay}})
+	client := n.anonymousClient(relay, urls)
 	defer client.Close()
-	o := descriptor.Options{URLs: urls}
-	var own OwnRecord
-	agent, err := client.Descriptor(ctx, relay, aceID)
-	if err == nil {
-		own.Descriptor, _ = descriptor.VerifyValue(agent, now, o)
-		err = own.take(agent, aceID, now)
-	}
-	if err != nil && !errors.Is(err, fault.UnknownPeer) {
-		return OwnRecord{}, err
-	}
-	card, err := client.Card(ctx, relay, aceID)
-	if err == nil {
-		own.Card, _ = descriptor.VerifyCardValue(card, now, o)
-		err = own.take(card, aceID, now)
-	}
-	if err != nil && !errors.Is(err, fault.UnknownPeer) {
-		return OwnRecord{}, err
-	}
-	return own, nil
+	own, err := presence.LookupOwn(ctx, client, relay, aceID, urls, now)
+	return OwnRecord(own), err
 }
 
-// take adopts a document's log if it supersedes r.Log. On a conflict, r.Log is
-// kept.
-func (r *OwnRecord) take(document wire.Value, aceID string, now int64) error {
-	log, _ := document.Get("kel")
-	state, err := kel.Verify(log, now)
-	if err != nil {
-		return err
-	}
-	if state.ACEID() != aceID {
-		return fault.New(fault.KELConflict, "the relay serves the log of %s", state.ACEID())
-	}
-	if _, after, err := kel.Reconcile(r.Log, state); err == nil {
-		r.Log = after
-	}
-	return nil
-}
-
-// KeyAtRelay checks that the identity's relays know no other current signing key for
-// it. One of several relays is enough. It requests one inbox entry, which the relay serves only to the
-// newest key. That works even between a registration and the next descriptor,
-// when the relay has the log but does not serve it.
-//
-// Codes: kel_conflict if the relay knows a different or later key;
-// identity_unavailable, with the remote code stale_timestamp, if the relay
-// refuses the local clock; and the relay codes (07#client-rules) if it does not
-// respond.
-func (e *Endpoint) KeyAtRelay(ctx context.Context) error {
-	now, err := e.now()
-	if err != nil {
-		return err
-	}
-	if !e.config.Identity.State().Usable(now) {
-		return nil // no request can be signed
-	}
-	relay, err := e.decisiveProbe(ctx, now)
-	switch remote := remoteError(err); {
-	case refusesKey(err):
-		return fault.New(fault.KELConflict, "the relay %s has a different signing key for %s", relay, e.ACEID())
-	case remote == string(fault.StaleTimestamp):
-		refused := fault.New(fault.IdentityUnavailable, "the relay %s refuses requests because the clock of this machine differs from its own", relay)
-		refused.Remote = remote
-		return refused
-	case err == nil || answered(err):
-		return nil
-	}
-	return err
-}
-
-// refusesKey reports whether a relay refused a request because it has another signing key.
-func refusesKey(err error) bool {
-	remote := remoteError(err)
-	return remote == string(relayapi.StaleSeq) || remote == string(fault.InvalidSignature)
+// LookupOwn calls [LookupOwn] with each of the endpoint's relays, and returns the record
+// whose log supersedes the others, with its relay. One relay that responds is enough.
+func (e *Endpoint) LookupOwn(ctx context.Context) (own OwnRecord, relay string, err error) {
+	found, relay, err := e.presence.LookupOwn(ctx)
+	return OwnRecord(found), relay, err
 }
 
 // LogAtRelay is the result of comparing a local log with a relay's copy.
@@ -118,9 +50,9 @@ type LogAtRelay string
 
 // Results of [CompareLog]. In each case the identity may continue to sign.
 const (
-	LogSame    LogAtRelay = "same"    // both end with the same event
-	LogBehind  LogAtRelay = "behind"  // the local log extends or supersedes the relay's
-	LogUnknown LogAtRelay = "unknown" // the relay has no documents for the identity
+	LogSame    = LogAtRelay(presence.LogSame)    // both end with the same event
+	LogBehind  = LogAtRelay(presence.LogBehind)  // the local log extends or supersedes the relay's
+	LogUnknown = LogAtRelay(presence.LogUnknown) // the relay has no documents for the identity
 )
 
 // CompareLog compares log with the copy that [LookupOwn] fetches from a relay.
@@ -135,75 +67,37 @@ func CompareLog(ctx context.Context, relay string, log *kel.State, urls wire.URL
 
 // CompareLog is the function [CompareLog] over this network.
 func (n Network) CompareLog(ctx context.Context, relay string, log *kel.State, urls wire.URLPolicy, now int64) (LogAtRelay, error) {
-	own, err := n.LookupOwn(ctx, relay, log.ACEID(), urls, now)
-	if err != nil || own.Log == nil {
-		return LogUnknown, err
-	}
-	// Reconcile as a peer would that has pinned the relay's log.
-	outcome, _, err := kel.Reconcile(own.Log, log)
-	switch {
-	case err != nil:
-		return "", err
-	case own.Log.LastHash() == log.LastHash():
-		return LogSame, nil
-	case outcome == kel.Unchanged:
-		return "", fault.New(fault.KELConflict, "the relay has key events for %s up to seq %d, but the local log ends at seq %d", log.ACEID(), own.Log.Seq(), log.Seq())
-	}
-	return LogBehind, nil
+	client := n.anonymousClient(relay, urls)
+	defer client.Close()
+	found, err := presence.CompareLog(ctx, client, relay, log, urls, now)
+	return LogAtRelay(found), err
 }
 
 // CompareLog calls [CompareLog] with the endpoint's log and each of its relays. A
 // conflict at any relay is reported. Otherwise the first relay that has a log decides,
 // and one that responds is enough.
 func (e *Endpoint) CompareLog(ctx context.Context) (LogAtRelay, error) {
-	now, err := e.now()
-	if err != nil {
-		return "", err
-	}
-	relays := e.askedRelays()
-	found := make([]LogAtRelay, len(relays))
-	errs := e.atRelays(ctx, relays, func(ctx context.Context, relay string, _ func()) (err error) {
-		found[slices.Index(relays, relay)], err = e.config.Network.CompareLog(ctx, relay, e.config.Identity.State(), e.urls, now)
-		return err
-	})
-	if i := slices.IndexFunc(errs, func(err error) bool { return errors.Is(err, fault.KELConflict) }); i >= 0 {
-		return found[i], errs[i]
-	}
-	if !slices.Contains(errs, nil) {
-		return found[0], e.joinRelayErrors(relays, errs)
-	}
-	for i, err := range errs {
-		if err == nil && found[i] != LogUnknown {
-			return found[i], nil
-		}
-	}
-	return LogUnknown, nil
+	found, err := e.presence.CompareLog(ctx)
+	return LogAtRelay(found), err
 }
 
-// LookupOwn calls [LookupOwn] with each of the endpoint's relays, and returns the record
-// whose log supersedes the others, with its relay. One relay that responds is enough.
-func (e *Endpoint) LookupOwn(ctx context.Context) (own OwnRecord, relay string, err error) {
-	now, err := e.now()
-	if err != nil {
-		return own, "", err
-	}
-	relays := e.askedRelays()
-	found := make([]OwnRecord, len(relays))
-	errs := e.atRelays(ctx, relays, func(ctx context.Context, relay string, _ func()) (err error) {
-		found[slices.Index(relays, relay)], err = e.config.Network.LookupOwn(ctx, relay, e.ACEID(), e.urls, now)
-		return err
-	})
-	if !slices.Contains(errs, nil) {
-		return own, relays[0], e.joinRelayErrors(relays, errs)
-	}
-	relay = relays[0]
-	for i, other := range found {
-		if other.Log == nil {
-			continue
-		}
-		if outcome, _, err := kel.Reconcile(own.Log, other.Log); err == nil && outcome != kel.Unchanged {
-			own, relay = other, relays[i]
-		}
-	}
-	return own, relay, nil
+// KeyAtRelay checks that the identity's relays know no other current signing key for
+// it. One of several relays is enough. It requests one inbox entry, which the relay serves only to the
+// newest key. That works even between a registration and the next descriptor,
+// when the relay has the log but does not serve it.
+//
+// Codes: kel_conflict if the relay knows a different or later key;
+// identity_unavailable, with the remote code stale_timestamp, if the relay
+// refuses the local clock; and the relay codes (07#client-rules) if it does not
+// respond.
+func (e *Endpoint) KeyAtRelay(ctx context.Context) error {
+	return e.presence.KeyAtRelay(ctx)
+}
+
+// KeysReplaced reports whether a relay knows newer keys for this identity,
+// because another installation has renewed or recovered it. It makes one request,
+// and two more if the relay refuses the signing key. If the relay gives no clear
+// answer, the result is false.
+func (e *Endpoint) KeysReplaced(ctx context.Context) bool {
+	return e.presence.KeysReplaced(ctx)
 }

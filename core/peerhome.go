@@ -22,7 +22,7 @@ func (e *Endpoint) limitHomeWait(ctx context.Context, aceID, home string, now in
 	switch {
 	case agent == nil || len(agent.Relays) == 1:
 		return ctx, func() {}
-	case e.failingRelays(ctx, now)[home] != 0:
+	case e.presence.FailingRelays(ctx, now)[home] != 0:
 		return context.WithTimeout(ctx, homeWait/10)
 	}
 	return context.WithTimeout(ctx, homeWait)

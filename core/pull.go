@@ -87,7 +87,7 @@ func (e *Endpoint) Pull(ctx context.Context, max int, on func(Event)) (PullRepor
 
 // drainAll drains the current relays, and updates one that has missed changes.
 func (r *receiver) drainAll(ctx context.Context) error {
-	errs := r.atRelays(ctx, r.relays, func(ctx context.Context, relay string, responded func()) error {
+	errs := r.presence.AtRelays(ctx, r.relays, func(ctx context.Context, relay string, responded func()) error {
 		l := r.loops[slices.Index(r.relays, relay)]
 		l.onPage = responded
 		return l.drain(ctx)
@@ -99,11 +99,11 @@ func (r *receiver) drainAll(ctx context.Context) error {
 		}
 		failures[r.relays[i]] = err
 	}
-	missed := r.joinRelayErrors(r.relays, errs)
+	missed := r.presence.JoinRelayErrors(r.relays, errs)
 	if !slices.Contains(errs, nil) || errors.Is(ctx.Err(), context.Canceled) {
 		return cmp.Or(missed, ctx.Err())
 	}
-	r.report.Missed = cmp.Or(missed, r.catchUp(ctx, failures))
+	r.report.Missed = cmp.Or(missed, r.presence.CatchUp(ctx, failures))
 	return nil
 }
 

@@ -44,8 +44,8 @@ func (e *Endpoint) retryRecovered(ctx context.Context) {
 			return
 		case <-ticker.C:
 		case <-e.reconnected:
-			if len(e.relaysBehind(ctx)) > 0 {
-				e.forgotten.Store(true)
+			if len(e.presence.RelaysBehind(ctx)) > 0 {
+				e.presence.RequestUpkeep()
 			}
 		}
 		if p.round(ctx) {

@@ -29,7 +29,7 @@ func (e *Endpoint) PruneInbox(ctx context.Context, age int64) (removed int64, er
 	if err != nil {
 		return 0, err
 	}
-	if err := e.clockIsRefused(ctx, now); err != nil {
+	if err := e.presence.ClockIsRefused(ctx, now); err != nil {
 		return 0, err
 	}
 	if removed, err = e.node.PruneHandled(ctx, age, now); err != nil {

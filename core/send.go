@@ -185,7 +185,7 @@ func (e *Endpoint) PruneOutbox(ctx context.Context, age int64) (removed int64, e
 	if err != nil {
 		return 0, err
 	}
-	if err := e.clockIsRefused(ctx, now); err != nil {
+	if err := e.presence.ClockIsRefused(ctx, now); err != nil {
 		return 0, err
 	}
 	if removed, err = e.node.PruneSettled(ctx, age, now); err != nil {

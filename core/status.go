@@ -10,6 +10,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/presence"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/core/store"
@@ -68,14 +69,14 @@ func (e *Endpoint) Status(ctx context.Context, o StatusOptions) (Status, error) 
 		return Status{}, err
 	}
 	state := e.config.Identity.State()
-	s := Status{ACEID: e.ACEID(), KELSeq: state.Seq(), Relay: e.config.Relay, Handle: e.handle(), Contact: e.config.Card.Contact}
+	s := Status{ACEID: e.ACEID(), KELSeq: state.Seq(), Relay: e.config.Relay, Handle: e.presence.Handle(), Contact: e.config.Card.Contact}
 	if d := state.Delegated(); d != nil {
 		s.UsableUntil = d.NotAfter
 	}
-	err = e.store.View(ctx, func(tx *store.Tx) error {
-		unsettled, err := e.blocksMissingAt(tx, e.askedRelays()...)
-		if s.UnconfirmedBlocks = len(unsettled); err == nil {
-			s.Relays, err = e.storedRelayStates(tx, now)
+	var relays []presence.RelayStatus
+	err = e.store.View(ctx, func(tx *store.Tx) (err error) {
+		if s.UnconfirmedBlocks, err = e.presence.UnconfirmedBlocks(tx); err == nil {
+			relays, err = e.presence.StoredRelayStates(tx, now)
 		}
 		return cmp.Or(err, s.count(tx, state, now))
 	})
@@ -88,9 +89,12 @@ func (e *Endpoint) Status(ctx context.Context, o StatusOptions) (Status, error) 
 	usable := state.Usable(e.config.Identity.SigningTime(now))
 	asked := !o.Offline && usable
 	if asked {
-		if err := e.askRelay(ctx, &s, now); err != nil {
+		if err := e.askRelay(ctx, &s, relays, now); err != nil {
 			return s, err
 		}
+	}
+	for _, r := range relays {
+		s.Relays = append(s.Relays, publicRelayStatus(r))
 	}
 	s.Reachable = slices.ContainsFunc(s.Relays, func(r RelayStatus) bool { return r.Registered && r.Published })
 	s.warnOfIdentity(now, usable)
@@ -151,27 +155,21 @@ func (s Status) PublishedElsewhere() bool {
 
 // askRelay asks each relay, and sums up the most telling answer. It fails only if ctx is
 // cancelled.
-func (e *Endpoint) askRelay(ctx context.Context, s *Status, now int64) error {
-	if err := e.askRelays(ctx, s.Relays, now); err != nil || len(s.Relays) == 0 {
+func (e *Endpoint) askRelay(ctx context.Context, s *Status, relays []presence.RelayStatus, now int64) error {
+	if err := e.presence.AskRelays(ctx, relays, now); err != nil || len(relays) == 0 {
 		return err
 	}
-	errs := make([]error, len(s.Relays))
-	for i, r := range s.Relays {
+	errs := make([]error, len(relays))
+	for i, r := range relays {
 		errs[i] = r.Err
 	}
-	err := errs[e.decisive(ctx, errs)]
+	err := errs[e.presence.Decisive(ctx, errs)]
 	s.Registered = err == nil
 	s.Answered = err == nil || answered(err)
 	s.ClockRefused = remoteError(err) == string(fault.StaleTimestamp)
-	s.KeysReplaced = e.meansReplaced(ctx, err)
+	s.KeysReplaced = e.presence.MeansReplaced(ctx, err)
 	s.Unclear = answered(err) && (s.ClockRefused || fault.CodeOf(err).Category() == fault.Transient)
 	return nil
-}
-
-// answered reports whether err came from a relay's HTTP response.
-func answered(err error) bool {
-	var f *fault.Error
-	return errors.As(err, &f) && f.Status != 0
 }
 
 func (s *Status) add(format string, args ...any) {
@@ -227,4 +225,49 @@ func (s *Status) warnOfRelay(asked bool) {
 	case s.Answered && !s.Registered && !s.Withdrawn:
 		s.add("the identity is not registered at its relay")
 	}
+}
+
+// warnOfRelays adds a warning for each of several relays that is not in order.
+func (s *Status) warnOfRelays() {
+	if len(s.Relays) <= 1 || s.Withdrawn {
+		return
+	}
+	for _, r := range s.Relays {
+		switch r.State() {
+		case RelayDown:
+			switch {
+			case errors.Is(r.Err, relayclient.ErrBanned):
+				s.add("the operator of your relay %s has banned your network: ask them to lift the ban", r.URL)
+			case r.Home:
+				s.add("your home relay %s does not answer: strangers cannot look up your handle or request contact", r.URL)
+			default:
+				s.add("your relay %s does not answer", r.URL)
+			}
+		case RelayRefused:
+			s.add("your relay %s refuses this identity: %v", r.URL, r.Err)
+		case RelayBehind:
+			s.add("your relay %s lacks your newest key, descriptor or blocks: run ace maintain", r.URL)
+		}
+	}
+}
+
+// readMove adds the unfinished parts of a move to a status.
+func (e *Endpoint) readMove(tx *store.Tx, s *Status, now int64) error {
+	m, err := e.presence.MoveStatus(tx, now)
+	if err != nil || s.Withdrawn {
+		return err
+	}
+	s.KnownAt, s.Undrained, s.Untold = m.KnownAt, m.Undrained, m.Untold
+	if s.KnownAt != "" {
+		s.add("%s is only a temporary relay, and your contacts know you at %s. To stay here, run ace identity move %[1]s", s.Relay, s.KnownAt)
+	}
+	for _, former := range s.Undrained {
+		s.add("could not fetch from your former relay %s, where packets may be waiting", former)
+	}
+	if s.Untold > 0 && m.Overlap {
+		s.add("your relays have changed, and %d of your contacts may not know yet: run ace maintain", s.Untold)
+	} else if s.Untold > 0 {
+		s.add("your relay has changed, and %d of your contacts may still send to the old one: run ace maintain", s.Untold)
+	}
+	return nil
 }

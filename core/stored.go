@@ -51,7 +51,7 @@ func (e *Endpoint) StandingExt(ctx context.Context) (wire.Value, error) {
 		own, _, err = tx.Own(store.OwnDescriptor)
 		return err
 	})
-	if err != nil || own.Raw == nil || !e.isCurrent(own.Relay) {
+	if err != nil || own.Raw == nil || !e.presence.IsCurrent(own.Relay) {
 		return wire.Value{}, err
 	}
 	agent, err := descriptor.DecodeStored(own.Raw)
@@ -64,16 +64,7 @@ func (e *Endpoint) StandingExt(ctx context.Context) (wire.Value, error) {
 // OwnCard returns this identity's most recently signed card record, or nil, and
 // the URL of the relay that accepted it, or "".
 func (e *Endpoint) OwnCard(ctx context.Context) (card *descriptor.CardBundle, relay string, err error) {
-	var own store.Document
-	err = e.store.View(ctx, func(tx *store.Tx) (err error) {
-		own, _, err = tx.Own(store.OwnCard)
-		return err
-	})
-	if err != nil || own.Raw == nil {
-		return nil, "", err
-	}
-	card, err = descriptor.DecodeStoredCard(own.Raw)
-	return card, own.Relay, err
+	return e.presence.OwnCard(ctx)
 }
 
 // Snapshot copies the store into the empty file at path, for a backup. The copy

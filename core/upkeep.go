@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/presence"
 	"github.com/ace-toolkit/ace/core/store"
 )
 
@@ -44,7 +45,10 @@ type UpkeepFailure struct {
 
 // upkeep is the state of one Upkeep run.
 type upkeep struct {
-	publication
+	*Endpoint
+	now         int64
+	publication *presence.Publication
+
 	mu     sync.Mutex // guards report while permit refreshes run
 	report UpkeepReport
 
@@ -71,7 +75,7 @@ func (e *Endpoint) Upkeep(ctx context.Context) (UpkeepReport, error) {
 	if err != nil {
 		return UpkeepReport{}, err
 	}
-	u := &upkeep{publication: publication{Endpoint: e, now: now, done: Published{Relay: e.config.Relay, Handle: e.handle()}}}
+	u := &upkeep{Endpoint: e, now: now, publication: e.presence.Begin(now)}
 	if u.report.Withdrawn, err = e.Withdrawn(ctx); err != nil {
 		return u.finish(), err
 	}
@@ -83,9 +87,9 @@ func (e *Endpoint) Upkeep(ctx context.Context) (UpkeepReport, error) {
 		atRelay    bool // the step needs a home relay
 		do         func(context.Context) error
 	}{
-		{UpkeepRegistration, true, true, u.registerOnDemand},
-		{UpkeepDescriptor, true, true, u.publishDescriptor},
-		{UpkeepCard, true, true, u.publishCard},
+		{UpkeepRegistration, true, true, u.publication.RegisterOnDemand},
+		{UpkeepDescriptor, true, true, u.publication.PublishDescriptor},
+		{UpkeepCard, true, true, u.publication.PublishCard},
 		{UpkeepBlock, true, true, u.registerBlocks},
 		{upkeepRecord, false, false, u.recordDone},   // before the steps that wait for peers
 		{UpkeepPermit, true, false, u.listRefreshes}, // after the descriptor, which the requests carry
@@ -103,7 +107,7 @@ func (e *Endpoint) Upkeep(ctx context.Context) (UpkeepReport, error) {
 }
 
 func (u *upkeep) finish() UpkeepReport {
-	u.report.Published = u.done
+	u.report.Published = Published(u.publication.Result())
 	if d := u.config.Identity.State().Delegated(); d != nil {
 		u.report.KeyEnds = d.NotAfter
 	}
@@ -120,9 +124,9 @@ func (u *upkeep) failed(step, peer string, err error) {
 }
 
 func (u *upkeep) registerBlocks(ctx context.Context) error {
-	due, err := u.unsettledBlocks(ctx)
+	due, err := u.publication.UnsettledBlocks(ctx)
 	for _, b := range due {
-		_, err := u.registerBlock(ctx, b, u.now)
+		_, err := u.publication.RegisterBlock(ctx, b)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -191,7 +195,7 @@ func (e *Endpoint) refreshIfDue(ctx context.Context, peer string) (due bool, err
 func (e *Endpoint) refreshPermit(ctx context.Context, aceID string, now int64) error {
 	request, err := e.contactRequest(ctx, aceID, now)
 	if err == nil {
-		err = e.noteDisclosure(ctx)
+		err = e.presence.NoteDisclosure(ctx)
 	}
 	if err != nil {
 		return err
@@ -228,7 +232,7 @@ func (u *upkeep) prune(ctx context.Context) (err error) {
 	if u.config.Identity.CheckSigning(u.config.Identity.SigningTime(u.now)) != nil {
 		return nil // the clock may be wrong, and no request can be signed to check it
 	}
-	switch err := u.checkClock(ctx, u.now); {
+	switch err := u.presence.CheckClock(ctx, u.now); {
 	case remoteError(err) == string(fault.StaleTimestamp):
 		return err
 	case err != nil: // the clock is unconfirmed; earlier steps have reported the error
@@ -249,4 +253,45 @@ func (u *upkeep) prune(ctx context.Context) (err error) {
 		return err
 	}
 	return u.store.Compact(ctx)
+}
+
+// UpkeepClaim is the result of [Endpoint.ClaimUpkeep].
+type UpkeepClaim struct {
+	Due  bool  // the caller should run upkeep now
+	Last int64 // when upkeep last brought the home relay up to date, in any process
+}
+
+// ClaimUpkeep schedules upkeep for programs that run too briefly for [Endpoint.Keep]. If
+// the result is Due, call [Endpoint.Pull] to fetch receipts and then [Endpoint.Upkeep].
+// Upkeep is due an hour after the last successful run, for one caller every ten minutes.
+// It is never due if it would publish the identity at a temporary relay.
+//
+// Codes: storage_failed, lock_busy.
+func (e *Endpoint) ClaimUpkeep(ctx context.Context) (c UpkeepClaim, err error) {
+	claim, err := e.presence.ClaimUpkeep(ctx)
+	return UpkeepClaim(claim), err
+}
+
+// recordDone records the run for [Endpoint.ClaimUpkeep] if its steps at the home relay
+// have succeeded. Failures of peers' relays do not count: they have their own schedule.
+func (u *upkeep) recordDone(ctx context.Context) error {
+	if u.report.HomeFailure() != nil {
+		return nil
+	}
+	return u.presence.UpkeepDone(ctx, u.now)
+}
+
+// HomeFailure returns the first failure that can make the identity unreachable: that of
+// its key, registration, descriptor or card. It returns nil if there is none, or if
+// one of several relays has worked.
+func (r UpkeepReport) HomeFailure() error {
+	for _, f := range r.Failures {
+		switch f.Step {
+		case UpkeepKey, UpkeepRegistration, UpkeepDescriptor, UpkeepCard:
+			if !presence.IsPartial(f.Err) {
+				return f.Err
+			}
+		}
+	}
+	return nil
 }

@@ -24,7 +24,7 @@ func (e *Endpoint) SetWake(ctx context.Context, gateway, token string) error {
 		return err
 	}
 	return e.atHome(ctx, func(now int64) error {
-		return e.onceRegistered(ctx, e.config.Relay, now, func() error { return e.client.SetWake(ctx, e.config.Relay, wake, now) })
+		return e.presence.OnceRegistered(ctx, e.config.Relay, now, func() error { return e.client.SetWake(ctx, e.config.Relay, wake, now) })
 	})
 }
 

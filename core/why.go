@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/presence"
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -154,7 +155,7 @@ type facts struct {
 
 	overlap               bool // the move kept a relay that the peer knows
 	blockLackedBy         []string
-	ownRelays, peerRelays []RelayStatus
+	ownRelays, peerRelays []presence.RelayStatus
 }
 
 func (f *facts) read(tx *store.Tx, id string) (err error) {
@@ -162,9 +163,6 @@ func (f *facts) read(tx *store.Tx, id string) (err error) {
 		return err
 	}
 	if f.lost, err = tx.PrekeyLost(id, f.now); err != nil {
-		return err
-	}
-	if f.moved, err = isAnnouncing(tx, f.now); err != nil {
 		return err
 	}
 	if f.block, _, err = tx.Block(id); err != nil {
@@ -207,7 +205,7 @@ func (f *facts) readOwn(tx *store.Tx) error {
 		if err != nil {
 			return err
 		}
-		f.published = f.endpoint.isCurrent(own.Relay) && agent.Usable(f.now, f.endpoint.config.Identity.State())
+		f.published = f.endpoint.presence.IsCurrent(own.Relay) && agent.Usable(f.now, f.endpoint.config.Identity.State())
 	}
 	own, ok, err = tx.Own(store.OwnCard)
 	if err != nil || !ok {

@@ -5,26 +5,27 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/ace-toolkit/ace/core/internal/presence"
 	"github.com/ace-toolkit/ace/core/store"
 )
 
 // readRelays reads what the store knows of both sides' relays.
 func (f *facts) readRelays(tx *store.Tx, id string) error {
-	m, err := tx.Move()
+	m, err := f.endpoint.presence.MoveStatus(tx, f.now)
 	if err != nil {
 		return err
 	}
-	f.overlap = m.Overlap
-	if f.blockLackedBy, err = f.endpoint.relaysLacking(tx, f.block); err != nil {
+	f.moved, f.overlap = m.Announcing, m.Overlap
+	if f.blockLackedBy, err = f.endpoint.presence.RelaysLacking(tx, f.block); err != nil {
 		return err
 	}
-	if f.ownRelays, err = f.endpoint.storedRelayStates(tx, f.now); err != nil {
+	if f.ownRelays, err = f.endpoint.presence.StoredRelayStates(tx, f.now); err != nil {
 		return err
 	}
 	agent, err := cachedAgent(tx, id)
 	if agent != nil {
 		for _, relay := range agent.Relays {
-			f.peerRelays = append(f.peerRelays, RelayStatus{URL: relay, Published: true})
+			f.peerRelays = append(f.peerRelays, presence.RelayStatus{URL: relay, Published: true})
 		}
 	}
 	return err
@@ -46,16 +47,16 @@ func (f *facts) askRelays(ctx context.Context) {
 		}
 	}
 	if len(f.ownRelays) > 1 && f.endpoint.config.Identity.State().Usable(f.now) {
-		_ = f.endpoint.askRelays(ctx, f.ownRelays, f.now) // the states stay unknown
+		_ = f.endpoint.presence.AskRelays(ctx, f.ownRelays, f.now) // the states stay unknown
 	}
 }
 
 // relayReasons describes each of several relays. They stop delivery if all have failed.
-func relayReasons(relays []RelayStatus) (reasons []Reason) {
+func relayReasons(relays []presence.RelayStatus) (reasons []Reason) {
 	if len(relays) <= 1 {
 		return nil
 	}
-	works := slices.ContainsFunc(relays, func(r RelayStatus) bool { return r.Err == nil })
+	works := slices.ContainsFunc(relays, func(r presence.RelayStatus) bool { return r.Err == nil })
 	for _, r := range relays {
 		reasons = append(reasons, Reason{Code: WhyRelayState, Relay: r.URL, Detail: r.State(), Stops: !works})
 	}

@@ -1,4 +1,4 @@
-package core
+package presence
 
 import (
 	"context"
@@ -7,19 +7,20 @@ import (
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/relayerr"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/store"
 )
 
 // relayHasLog reports whether, according to the store, the relay has accepted
 // the current log.
-func (e *Endpoint) relayHasLog(ctx context.Context, relay string) (bool, error) {
+func (s *Service) relayHasLog(ctx context.Context, relay string) (bool, error) {
 	var known store.Registration
-	err := e.store.View(ctx, func(tx *store.Tx) (err error) {
+	err := s.store.View(ctx, func(tx *store.Tx) (err error) {
 		known, _, err = tx.Registration(relay)
 		return err
 	})
-	return known.KELEnd == e.config.Identity.State().LastHash(), err
+	return known.KELEnd == s.config.Identity.State().LastHash(), err
 }
 
 // conflictSteps are the offsets, in seconds, tried for a registration's
@@ -27,58 +28,58 @@ func (e *Endpoint) relayHasLog(ctx context.Context, relay string) (bool, error) 
 // was lost. All are within TIMESTAMP_WINDOW_SECONDS.
 var conflictSteps = []int64{0, 2, 20, 120, 280}
 
-// needsRegistration reports whether err shows that the relay lacks the identity
+// NeedsRegistration reports whether err shows that the relay lacks the identity
 // or its current log, for example because registration failed after a key
 // change. Requests then fail with future_seq, and documents with kel_conflict. A
 // recovery replaces events, so requests may also fail with stale_seq, or with
 // invalid_signature if another key had the same seq (07#errors).
-func (e *Endpoint) needsRegistration(ctx context.Context, relay string, err error) bool {
+func (s *Service) NeedsRegistration(ctx context.Context, relay string, err error) bool {
 	if errors.Is(err, fault.NotRegistered) {
 		return true
 	}
-	switch remoteError(err) {
+	switch relayerr.Remote(err) {
 	case string(relayapi.FutureSeq), string(fault.KELConflict):
 		return true
 	case string(relayapi.StaleSeq), string(fault.InvalidSignature):
-		shown, err := e.relayHasLog(ctx, relay)
+		shown, err := s.relayHasLog(ctx, relay)
 		return err == nil && !shown
 	}
 	return false
 }
 
-// onceRegistered runs f. If the relay requires a registration, it registers and
+// OnceRegistered runs f. If the relay requires a registration, it registers and
 // retries once.
-func (e *Endpoint) onceRegistered(ctx context.Context, relay string, now int64, f func() error) error {
+func (s *Service) OnceRegistered(ctx context.Context, relay string, now int64, f func() error) error {
 	err := f()
-	if !e.needsRegistration(ctx, relay, err) {
+	if !s.NeedsRegistration(ctx, relay, err) {
 		return err
 	}
-	if _, err := e.register(ctx, relay, now); err != nil {
+	if _, err := s.Register(ctx, relay, now); err != nil {
 		return err
 	}
 	return f()
 }
 
-// register registers the identity at a relay. Timestamps increase
+// Register registers the identity at a relay. Timestamps increase
 // strictly, across processes (07#registration step 6). Code: not_registered if
 // the owner has unregistered the identity.
-func (e *Endpoint) register(ctx context.Context, relay string, now int64) (relayapi.Status, error) {
-	return e.registerWith(ctx, relay, now, false)
+func (s *Service) Register(ctx context.Context, relay string, now int64) (relayapi.Status, error) {
+	return s.registerWith(ctx, relay, now, false)
 }
 
-// registerWith implements register. unregistering allows a registration made only in
+// registerWith implements Register. unregistering allows a registration made only in
 // order to unregister.
-func (e *Endpoint) registerWith(ctx context.Context, relay string, now int64, unregistering bool) (status relayapi.Status, err error) {
+func (s *Service) registerWith(ctx context.Context, relay string, now int64, unregistering bool) (status relayapi.Status, err error) {
 	for _, ahead := range conflictSteps {
 		var at int64
-		if at, err = e.reserveTimestamp(ctx, relay, now+ahead, unregistering); err != nil {
+		if at, err = s.reserveTimestamp(ctx, relay, now+ahead, unregistering); err != nil {
 			return "", err
 		}
-		status, err = e.client.Register(ctx, relay, at)
+		status, err = s.client.Register(ctx, relay, at)
 		if err == nil {
-			return status, e.recordRegistration(ctx, relay, status, at, now)
+			return status, s.recordRegistration(ctx, relay, status, at, now)
 		}
-		if remoteError(err) != string(relayapi.IdentityConflict) {
+		if relayerr.Remote(err) != string(relayapi.IdentityConflict) {
 			return "", err
 		}
 	}
@@ -86,8 +87,8 @@ func (e *Endpoint) registerWith(ctx context.Context, relay string, now int64, un
 }
 
 // reserveTimestamp reserves a timestamp for registering or unregistering.
-func (e *Endpoint) reserveTimestamp(ctx context.Context, relay string, now int64, unregistering bool) (at int64, err error) {
-	err = e.store.Update(ctx, func(tx *store.Tx) error {
+func (s *Service) reserveTimestamp(ctx context.Context, relay string, now int64, unregistering bool) (at int64, err error) {
+	err = s.store.Update(ctx, func(tx *store.Tx) error {
 		withdrawn, err := tx.Withdrawn()
 		if err == nil && withdrawn && !unregistering {
 			err = errWithdrawn()
@@ -110,14 +111,14 @@ func (e *Endpoint) reserveTimestamp(ctx context.Context, relay string, now int64
 
 // recordRegistration records that the relay accepted the current log with
 // timestamp at.
-func (e *Endpoint) recordRegistration(ctx context.Context, relay string, status relayapi.Status, at, now int64) error {
-	log := e.config.Identity.State()
-	err := e.store.Update(ctx, func(tx *store.Tx) error {
+func (s *Service) recordRegistration(ctx context.Context, relay string, status relayapi.Status, at, now int64) error {
+	log := s.config.Identity.State()
+	err := s.store.Update(ctx, func(tx *store.Tx) error {
 		if err := tx.AddAudit(store.Audit{At: now, Event: audit.RelayRegistered, Relay: relay, KELSeq: log.Seq()}); err != nil {
 			return err
 		}
 		if status == relayapi.Registered {
-			if err := e.markRelayStateLost(tx, relay); err != nil {
+			if err := s.markRelayStateLost(tx, relay); err != nil {
 				return err
 			}
 		}
@@ -128,7 +129,7 @@ func (e *Endpoint) recordRegistration(ctx context.Context, relay string, status 
 		return tx.SetRegistration(relay, store.Registration{Timestamp: max(at, last.Timestamp), KELEnd: log.LastHash()})
 	})
 	if err == nil && status == relayapi.Registered {
-		e.forgotten.Store(true)
+		s.RequestUpkeep()
 	}
 	return err
 }
@@ -136,7 +137,7 @@ func (e *Endpoint) recordRegistration(ctx context.Context, relay string, status 
 // markRelayStateLost records that the relay has none of this identity's blocks and
 // no descriptor. The card record stays marked as published, because its handle
 // is fixed while the home relay is unchanged (04#card-record).
-func (e *Endpoint) markRelayStateLost(tx *store.Tx, relay string) error {
+func (s *Service) markRelayStateLost(tx *store.Tx, relay string) error {
 	if err := tx.ForgetSettledBlocks(relay); err != nil {
 		return err
 	}
@@ -148,7 +149,7 @@ func (e *Endpoint) markRelayStateLost(tx *store.Tx, relay string) error {
 		return err
 	}
 	own.Relay = ""
-	for _, other := range e.relays {
+	for _, other := range s.relays {
 		if at, err := tx.DescriptorAt(other); err != nil {
 			return err
 		} else if at == own.IssuedAt {
@@ -158,18 +159,14 @@ func (e *Endpoint) markRelayStateLost(tx *store.Tx, relay string) error {
 	return tx.SetOwn(store.OwnDescriptor, own)
 }
 
-// Registered asks the home relay whether the identity is registered with its
-// current log. It does not register it.
-//
-// Codes: a permanent code if the relay refuses the identity, and the other relay
-// codes (07#client-rules).
-func (e *Endpoint) Registered(ctx context.Context) (bool, error) {
-	now, err := e.now()
+// Registered asks the home relay whether the identity is registered with its current log.
+func (s *Service) Registered(ctx context.Context) (bool, error) {
+	now, err := s.now()
 	if err != nil {
 		return false, err
 	}
-	_, err = e.client.Inbox(ctx, e.config.Relay, delivery.InboxStart, 1, now)
-	if e.needsRegistration(ctx, e.config.Relay, err) {
+	_, err = s.client.Inbox(ctx, s.config.Relay, delivery.InboxStart, 1, now)
+	if s.NeedsRegistration(ctx, s.config.Relay, err) {
 		return false, nil
 	}
 	return err == nil, err

@@ -1,7 +1,6 @@
-package core
+package presence
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -30,29 +29,25 @@ const (
 	maxFormerRelays    = 3
 )
 
-// MovePlan describes what a move to Config.Relay involves.
+// MovePlan is the result of PlanMove. core.MovePlan documents the fields.
 type MovePlan struct {
-	From     string // the relay that the identity is leaving or has just left, or ""
-	Contacts int    // contacts that must still be told
+	From     string
+	Contacts int
 }
 
-// PlanMove checks that the identity can move to Config.Relay, and changes nothing. To
-// move, call [Endpoint.Publish], [Endpoint.Upkeep] and [Endpoint.PullFormer].
-//
-// Codes: relay_rejected with the remote code handle_taken, and the relay codes
-// (07#client-rules).
-func (e *Endpoint) PlanMove(ctx context.Context) (plan MovePlan, err error) {
-	now, err := e.now()
+// PlanMove checks that the identity can move to Config.Relay, and changes nothing.
+func (s *Service) PlanMove(ctx context.Context) (plan MovePlan, err error) {
+	now, err := s.now()
 	if err != nil {
 		return plan, err
 	}
-	if _, err := e.client.Health(ctx, e.config.Relay); err != nil {
+	if _, err := s.client.Health(ctx, s.config.Relay); err != nil {
 		return plan, err
 	}
-	if err := e.checkHandleFree(ctx); err != nil {
+	if err := s.checkHandleFree(ctx); err != nil {
 		return plan, err
 	}
-	err = e.store.View(ctx, func(tx *store.Tx) error {
+	err = s.store.View(ctx, func(tx *store.Tx) error {
 		m, err := tx.Move()
 		if err != nil {
 			return err
@@ -60,7 +55,7 @@ func (e *Endpoint) PlanMove(ctx context.Context) (plan MovePlan, err error) {
 		if plan.From, err = knownRelay(tx, m); err != nil {
 			return err
 		}
-		if plan.From != "" && plan.From != e.config.Relay {
+		if plan.From != "" && plan.From != s.config.Relay {
 			if plan.From == descriptor.NoRelay {
 				plan.From = ""
 			}
@@ -68,7 +63,7 @@ func (e *Endpoint) PlanMove(ctx context.Context) (plan MovePlan, err error) {
 			return err
 		}
 		plan.From = ""
-		for _, former := range e.formerRelays(m, now) {
+		for _, former := range s.FormerRelays(m, now) {
 			plan.From = former.URL
 		}
 		plan.Contacts, err = untoldContacts(tx, now)
@@ -79,19 +74,19 @@ func (e *Endpoint) PlanMove(ctx context.Context) (plan MovePlan, err error) {
 
 // checkHandleFree fails if the home relay has bound the card's handle to another
 // identity. A relay can still refuse a handle that passes, for example a reserved one.
-func (e *Endpoint) checkHandleFree(ctx context.Context) error {
-	if e.config.Card.Handle == "" {
+func (s *Service) checkHandleFree(ctx context.Context) error {
+	if s.config.Card.Handle == "" {
 		return nil
 	}
-	served, err := e.client.Handle(ctx, e.config.Relay, e.config.Card.Handle)
+	served, err := s.client.Handle(ctx, s.config.Relay, s.config.Card.Handle)
 	if errors.Is(err, fault.UnknownPeer) {
 		return nil
 	}
 	card, _ := served.Get("card")
-	if owner, _ := card.Get("aceId"); err != nil || owner.Equal(wire.NewString(e.ACEID())) {
+	if owner, _ := card.Get("aceId"); err != nil || owner.Equal(wire.NewString(s.aceID())) {
 		return err
 	}
-	taken := fault.New(fault.RelayRejected, "the handle %s belongs to another identity", e.handle())
+	taken := fault.New(fault.RelayRejected, "the handle %s belongs to another identity", s.Handle())
 	taken.Remote = string(relayapi.HandleTaken)
 	return taken
 }
@@ -114,7 +109,7 @@ func knownRelay(tx *store.Tx, m store.Move) (string, error) {
 // lists other relays, beginMove records them and dates the new documents after
 // both old ones. The date matters because peers follow the newer document when a
 // descriptor and a card record disagree.
-func (p *publication) beginMove(tx *store.Tx, old *descriptor.PublishedAgent) error {
+func (p *Publication) beginMove(tx *store.Tx, old *descriptor.PublishedAgent) error {
 	if old == nil || slices.Equal(old.Relays, p.listedRelays()) {
 		return nil
 	}
@@ -136,23 +131,23 @@ func (p *publication) beginMove(tx *store.Tx, old *descriptor.PublishedAgent) er
 // finishMove is called when a relay has accepted a descriptor. Contacts are told of a new
 // home relay only when that relay has, so that they never switch to one that has refused
 // the identity.
-func (p *publication) finishMove(tx *store.Tx, accepted string) error {
+func (p *Publication) finishMove(tx *store.Tx, accepted string) error {
 	m, err := tx.Move()
 	if err != nil || m.Leaving == "" || p.config.TemporaryRelay || accepted != p.config.Relay && m.Leaving != p.config.Relay {
 		return err
 	}
 	known, disclosed := slices.Concat([]string{m.Leaving}, m.Also), m.Disclosed
 	m.Leaving, m.Also, m.Disclosed = "", nil, ""
-	if disclosed != "" && !p.isCurrent(disclosed) {
+	if disclosed != "" && !p.IsCurrent(disclosed) {
 		known = slices.Insert(known, 0, disclosed)
 	}
 	if slices.Equal(known, p.relays) {
 		return tx.SetMove(m)
 	}
-	m.At, m.Former = p.now, p.formerRelays(m, p.now)
-	m.Overlap = disclosed == "" && slices.ContainsFunc(known, p.isCurrent)
+	m.At, m.Former = p.now, p.FormerRelays(m, p.now)
+	m.Overlap = disclosed == "" && slices.ContainsFunc(known, p.IsCurrent)
 	for _, url := range known {
-		if p.isCurrent(url) || url == descriptor.NoRelay {
+		if p.IsCurrent(url) || url == descriptor.NoRelay {
 			continue
 		}
 		if err := tx.ForgetRelay(url); err != nil {
@@ -168,25 +163,20 @@ func (p *publication) finishMove(tx *store.Tx, accepted string) error {
 	return tx.SetDescriptorDue(p.now + announceSeconds)
 }
 
-// noteDisclosure is called before the descriptor goes to a peer. A peer that learns a
+// NoteDisclosure is called before the descriptor goes to a peer. A peer that learns a
 // temporary relay in this way keeps using it, so the return must be announced.
-func (e *Endpoint) noteDisclosure(ctx context.Context) error {
-	if !e.config.TemporaryRelay {
+func (s *Service) NoteDisclosure(ctx context.Context) error {
+	if !s.config.TemporaryRelay {
 		return nil
 	}
-	return e.store.Update(ctx, func(tx *store.Tx) error {
+	return s.store.Update(ctx, func(tx *store.Tx) error {
 		m, err := tx.Move()
-		if err != nil || m.Leaving == "" || m.Disclosed == e.config.Relay {
+		if err != nil || m.Leaving == "" || m.Disclosed == s.config.Relay {
 			return err
 		}
-		m.Disclosed = e.config.Relay
+		m.Disclosed = s.config.Relay
 		return tx.SetMove(m)
 	})
-}
-
-// formerRelays returns the relays other than the current ones at which packets may wait.
-func (e *Endpoint) formerRelays(m store.Move, now int64) []store.FormerRelay {
-	return slices.DeleteFunc(slices.Clone(m.Former), func(f store.FormerRelay) bool { return f.Until <= now || e.isCurrent(f.URL) })
 }
 
 // isAnnouncing reports whether a move is being announced. If so, the move is why
@@ -204,55 +194,39 @@ func untoldContacts(tx *store.Tx, now int64) (int, error) {
 	return tx.CountDescriptorsDue(now)
 }
 
-// readMove adds the unfinished parts of a move to a status.
-func (e *Endpoint) readMove(tx *store.Tx, s *Status, now int64) error {
-	m, err := tx.Move()
-	if err != nil || s.Withdrawn {
-		return err
-	}
-	if e.config.TemporaryRelay {
-		known, err := knownRelay(tx, m)
-		if err != nil {
-			return err
-		}
-		if known != "" && known != s.Relay && known != descriptor.NoRelay {
-			s.KnownAt = known
-			s.add("%s is only a temporary relay, and your contacts know you at %s. To stay here, run ace identity move %[1]s", s.Relay, known)
-		}
-	}
-	for _, former := range e.formerRelays(m, now) {
-		if former.FailedAt != 0 {
-			s.Undrained = append(s.Undrained, former.URL)
-			s.add("could not fetch from your former relay %s, where packets may be waiting", former.URL)
-		}
-	}
-	if s.Untold, err = untoldContacts(tx, now); s.Untold > 0 && m.Overlap {
-		s.add("your relays have changed, and %d of your contacts may not know yet: run ace maintain", s.Untold)
-	} else if s.Untold > 0 {
-		s.add("your relay has changed, and %d of your contacts may still send to the old one: run ace maintain", s.Untold)
-	}
-	return err
+// MoveStatus describes the unfinished parts of a move.
+type MoveStatus struct {
+	KnownAt    string   // with Config.TemporaryRelay, the other relay at which contacts know the identity
+	Undrained  []string // former relays that may hold packets, but whose last fetch failed
+	Announcing bool     // contacts are being told of the move
+	Untold     int      // contacts that have not been told
+	Overlap    bool     // the move kept a relay that contacts know
 }
 
-// ownRelays returns the current relays and the recent former ones. The owner chose them
-// all, so they are exempt from the blocked-address policy.
-func (e *Endpoint) ownRelays(ctx context.Context, now int64) []string {
-	relays := e.Relays()
-	// An unreadable record exempts nothing. The operation that needs it reports it.
-	_ = e.store.View(ctx, func(tx *store.Tx) error {
-		m, err := tx.Move()
+// MoveStatus reads the state of the last move.
+func (s *Service) MoveStatus(tx *store.Tx, now int64) (status MoveStatus, err error) {
+	m, err := tx.Move()
+	if err != nil {
+		return status, err
+	}
+	status.Overlap = m.Overlap
+	if s.config.TemporaryRelay {
+		known, err := knownRelay(tx, m)
 		if err != nil {
-			return err
+			return status, err
 		}
-		for _, former := range e.formerRelays(m, now) {
-			relays = append(relays, former.URL)
+		if known != s.config.Relay && known != descriptor.NoRelay {
+			status.KnownAt = known
 		}
-		relays = append(relays, m.Also...)
-		own, _, err := tx.Own(store.OwnDescriptor)
-		if known := cmp.Or(m.Leaving, own.Relay); known != "" {
-			relays = append(relays, known)
+	}
+	for _, former := range s.FormerRelays(m, now) {
+		if former.FailedAt != 0 {
+			status.Undrained = append(status.Undrained, former.URL)
 		}
-		return err
-	})
-	return relays
+	}
+	if status.Announcing, err = isAnnouncing(tx, now); err != nil {
+		return status, err
+	}
+	status.Untold, err = untoldContacts(tx, now)
+	return status, err
 }

@@ -1,0 +1,133 @@
+package presence
+
+import (
+	"context"
+	"errors"
+
+	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/descriptor"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/relayerr"
+	"github.com/ace-toolkit/ace/core/store"
+)
+
+// RelayStatus is the state of the identity at one of its relays.
+type RelayStatus struct {
+	URL               string
+	Home              bool  // the card record and the handle are at this relay
+	Published         bool  // the relay has confirmed the current descriptor, which is usable
+	UnconfirmedBlocks int   // blocks and unblocks that the relay has not confirmed
+	Asked             bool  // the relay was contacted
+	Registered        bool  // it confirmed the registration with the current key
+	Err               error // why it did not, or nil
+	Outdated          bool  // Err means that it lacks the identity or its newest key
+}
+
+// Values of [RelayStatus.State].
+const (
+	RelayOK      = "ok"
+	RelayBehind  = "behind"  // it lacks the newest key, descriptor or block; upkeep sends them
+	RelayDown    = "down"    // it does not answer, or is busy
+	RelayRefused = "refused" // it refuses the identity's requests
+	RelayUnknown = "unknown" // it was not contacted, and was up to date at the last contact
+)
+
+// State summarizes the status in one word.
+func (r RelayStatus) State() string {
+	switch {
+	case r.Err != nil && (relayerr.Transient(r.Err) || !relayerr.Answered(r.Err)):
+		return RelayDown
+	case r.Err != nil && !r.Outdated:
+		return RelayRefused
+	case r.Outdated || !r.Published || r.UnconfirmedBlocks > 0:
+		return RelayBehind
+	case !r.Asked:
+		return RelayUnknown
+	}
+	return RelayOK
+}
+
+// StoredRelayStates returns what the store knows of each relay.
+func (s *Service) StoredRelayStates(tx *store.Tx, now int64) (states []RelayStatus, err error) {
+	own, ok, err := tx.Own(store.OwnDescriptor)
+	if err != nil {
+		return nil, err
+	}
+	usable := false
+	if ok {
+		agent, err := descriptor.DecodeStored(own.Raw)
+		if err != nil {
+			return nil, err
+		}
+		usable = agent.Usable(now, s.config.Identity.State())
+	}
+	for _, relay := range s.relays {
+		has, err := hasDescriptor(tx, own, relay)
+		if err != nil {
+			return nil, err
+		}
+		blocks, err := s.blocksMissingAt(tx, relay)
+		if err != nil {
+			return nil, err
+		}
+		states = append(states, RelayStatus{URL: relay, Home: relay == s.config.Relay, Published: has && usable, UnconfirmedBlocks: len(blocks)})
+	}
+	return states, nil
+}
+
+// AskRelays tests the registration at each relay by fetching one inbox entry. It fails
+// only if ctx is cancelled.
+func (s *Service) AskRelays(ctx context.Context, states []RelayStatus, now int64) error {
+	if len(states) == 0 {
+		return nil
+	}
+	errs := s.probeRelays(ctx, now)
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return ctx.Err()
+	}
+	for i, err := range errs {
+		r := &states[i]
+		r.Asked, r.Registered, r.Err, r.Outdated = true, err == nil, err, s.NeedsRegistration(ctx, r.URL, err)
+	}
+	return nil
+}
+
+// probeRelays makes a signed, read-only request to each of askedRelays.
+func (s *Service) probeRelays(ctx context.Context, now int64) []error {
+	return s.AtRelays(ctx, s.askedRelays(), func(ctx context.Context, relay string, _ func()) error {
+		_, err := s.client.Inbox(ctx, relay, delivery.InboxStart, 1, now)
+		return err
+	})
+}
+
+// decisiveProbe is probeRelays reduced to the answer that says most about the identity's
+// key: a refusal of the key by a relay that had accepted the current log, then a success,
+// then any other response. The home relay wins a tie.
+func (s *Service) decisiveProbe(ctx context.Context, now int64) (relay string, err error) {
+	errs := s.probeRelays(ctx, now)
+	i := s.Decisive(ctx, errs)
+	return s.askedRelays()[i], errs[i]
+}
+
+// Decisive returns the index of that answer among errs, which has one per relay.
+func (s *Service) Decisive(ctx context.Context, errs []error) (best int) {
+	rank := func(i int) int {
+		switch err := errs[i]; {
+		case refusesKey(err) && !s.NeedsRegistration(ctx, s.relays[i], err):
+			return 4
+		case err == nil:
+			return 3
+		case relayerr.Remote(err) == string(fault.StaleTimestamp):
+			return 2
+		case relayerr.Answered(err):
+			return 1
+		}
+		return 0
+	}
+	for i := 1; i < len(errs); i++ {
+		if rank(i) > rank(best) {
+			best = i
+		}
+	}
+	return best
+}
