@@ -90,6 +90,8 @@ var owners = map[string][]string{
 	"github.com/modelcontextprotocol/go-sdk": {"internal/mcp"},
 	"github.com/tailscale/hujson":            {"internal/mcp/clientconfig"},
 
+	"github.com/standard-webhooks/standard-webhooks/libraries": {"internal/handler"},
+
 	"github.com/fsnotify/fsnotify":  {"internal/filewatch"},
 	"github.com/godbus/dbus/v5":     {"internal/keyring"},
 	"github.com/zalando/go-keyring": {"internal/keyring"},

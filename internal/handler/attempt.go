@@ -40,6 +40,9 @@ func (q *Queue) handle(ctx context.Context, from, id string) ended {
 }
 
 func (q *Queue) attempt(ctx context.Context, m core.Message, h core.Handling) Result {
+	if q.Webhook != nil {
+		return q.attemptWebhook(ctx, m, h)
+	}
 	out := &output{}
 	if q.Line != nil {
 		out.line = func(line string) { q.Line(m.MessageID, line) }

@@ -5,7 +5,7 @@
 // Each sender's messages are handled in the order of arrival. A failing message
 // delays later ones from that sender only.
 //
-// Start with [Find] and [New].
+// A [Webhook] can take the place of the program. Start with [Find] and [New].
 package handler
 
 import (
@@ -36,7 +36,9 @@ type Config struct {
 	// context of Run is cancelled. If it is nil, only [Queue.Wake] finds new messages.
 	Changes <-chan struct{}
 	Command Command
-	// Input returns the standard input of a run.
+	// Webhook, if not nil, takes the place of Command.
+	Webhook *Webhook
+	// Input returns the standard input of a run, or the body of a webhook's request.
 	Input func(core.Message) []byte
 	// Environ is the environment of a run, in addition to [Variables]. Variables that
 	// lead to a passphrase are removed.

@@ -31,7 +31,11 @@ type handlerOptions struct {
 	concurrency    int
 	attempts       int
 	command        *handler.Command // nil for none
+	webhook        webhookOptions
 }
+
+// hasHandler reports whether a program or a webhook handles the messages.
+func (o handlerOptions) hasHandler() bool { return o.command != nil || o.webhook.url != "" }
 
 // The defaults of --exec-timeout and --exec-concurrency.
 const (
@@ -43,6 +47,7 @@ func (o *handlerOptions) addFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.BoolVar(&o.exec, "exec", false, "run the command after -- for each message, with its text or body on standard input")
 	f.BoolVar(&o.execJSON, "exec-json", false, "like --exec, but pass the message event as JSON")
+	o.webhook.addFlags(f)
 	command.DurationVar(f, &o.timeout, "exec-timeout", defaultExecTimeout, "stop a handler that runs longer than `DURATION`")
 	f.IntVar(&o.concurrency, "exec-concurrency", defaultExecConcurrency, fmt.Sprintf("handle messages from up to `N` senders concurrently, at most %d", handler.MaxConcurrency))
 	f.IntVar(&o.attempts, "exec-attempts", 0, "give up on a message after `N` failures; 0 means never")
@@ -52,7 +57,13 @@ func (o *handlerOptions) addFlags(c *cobra.Command) {
 func (o *handlerOptions) check(a *command.Invocation, args []string, dash int) (err error) {
 	const example = "for example: ace listen --exec -- ./answer"
 	given := o.exec || o.execJSON
+	if err := o.webhook.check(a); err != nil {
+		return err
+	}
+	posts := o.webhook.url != ""
 	switch {
+	case given && posts:
+		return apperr.Usagef("--exec and --webhook cannot be used together")
 	case o.exec && o.execJSON:
 		return apperr.Usagef("--exec and --exec-json cannot be used together")
 	case len(args) > 0 && dash != 0:
@@ -65,16 +76,16 @@ func (o *handlerOptions) check(a *command.Invocation, args []string, dash int) (
 		return apperr.Hintf(apperr.Usagef("a command was given without --exec"), "%s", example)
 	case len(args) == 0 && given:
 		return apperr.Hintf(apperr.Usagef("--exec needs a command"), "%s", example)
-	case len(args) == 0 && (o.timeout != defaultExecTimeout || o.concurrency != defaultExecConcurrency || o.attempts != 0):
-		return apperr.Hintf(apperr.Usagef("--exec-timeout, --exec-concurrency and --exec-attempts need --exec or --exec-json"), "%s", example)
-	case len(args) == 0:
-		return nil
+	case len(args) == 0 && !posts && (o.timeout != defaultExecTimeout || o.concurrency != defaultExecConcurrency || o.attempts != 0):
+		return apperr.Hintf(apperr.Usagef("--exec-timeout, --exec-concurrency and --exec-attempts need --exec or --exec-json, or --webhook"), "%s", example)
 	case o.timeout <= 0:
 		return apperr.Usagef("--exec-timeout must be greater than 0")
 	case o.attempts < 0:
 		return apperr.Usagef("--exec-attempts must not be negative")
 	case o.concurrency < 1 || o.concurrency > handler.MaxConcurrency:
 		return apperr.Usagef("--exec-concurrency must be from 1 to %d", handler.MaxConcurrency)
+	case len(args) == 0:
+		return nil
 	}
 	if args[0], err = a.Path(args[0]); err != nil {
 		return err
@@ -174,7 +185,7 @@ var errHandlerFailed = apperr.Hintf(&apperr.StatusError{Status: apperr.ExitLocal
 
 // handle runs the handler queue until ctx is cancelled. It waits for the ready event.
 func (l *listener) handle(ctx context.Context, s *app.Session) error {
-	if l.o.command == nil {
+	if !l.o.hasHandler() {
 		return nil
 	}
 	select {
@@ -221,9 +232,18 @@ func (l *listener) runQueue(ctx context.Context, s *app.Session) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	c := handler.Config{
-		Endpoint: s.Endpoint(), Changes: s.Changes(ctx), Command: *l.o.command, Input: l.o.input, Environ: handlerEnviron(l.app, s), Types: l.o.types,
+		Endpoint: s.Endpoint(), Changes: s.Changes(ctx), Input: l.o.input, Environ: handlerEnviron(l.app, s), Types: l.o.types,
 		Concurrency: l.o.concurrency, Timeout: l.o.timeout, Attempts: l.o.attempts, On: l.onHandled, Line: handlerLine(l.app),
 		FileDir: s.Identity().StorePath() + "-handling",
+	}
+	var err error
+	if c.Webhook, err = l.o.webhook.open(ctx, l.app, s.Identity()); err != nil {
+		return err
+	}
+	if c.Webhook != nil {
+		defer c.Webhook.Close()
+	} else {
+		c.Command = *l.o.command
 	}
 	if l.o.once {
 		c.Concurrency = 1
@@ -244,6 +264,8 @@ func (l *listener) kill() {
 // input returns the handler's standard input.
 func (o handlerOptions) input(m core.Message) []byte {
 	switch {
+	case o.webhook.url != "":
+		return webhookPayload(m)
 	case o.execJSON:
 		data, _ := json.Marshal(messageEvent{Event: "message", MessageResult: view.NewMessageResult(m)})
 		return append(termtext.JSON(data), '\n')

@@ -22,7 +22,7 @@ import (
 func NewListenCmd(a *command.Invocation) *cobra.Command {
 	var o listenOptions
 	c := &cobra.Command{
-		Use:   "listen [--once] [--exec -- COMMAND...]",
+		Use:   "listen [--once] [--webhook URL | --exec -- COMMAND...]",
 		Short: "Receive messages continuously",
 		Long: `Receive messages until you interrupt the command. The listener also retries your
 queued messages, and runs ace maintain at startup and at least once an hour.
@@ -58,6 +58,13 @@ omitted if the ID has characters other than letters, digits and "._:-".
 
 If the handler is missing at startup, ace exits with 2. With --forever it exits
 with 30, so that a service manager tries again.
+
+WEBHOOKS
+--webhook URL is a handler that posts each message as JSON, signed as the
+Standard Webhooks specification says. A 2xx status counts as exit status 0.
+Redirects are not followed. The --exec-timeout, -concurrency and -attempts flags
+apply. The secret is in webhook.secret in the identity's folder, unless you pass
+--webhook-secret-file.
 
 RETRIES
 A message is handled when its handler exits with 0. Otherwise ace retries after
@@ -147,7 +154,10 @@ func runListen(ctx context.Context, a *command.Invocation, o listenOptions) erro
 	listening, stop := context.WithCancel(ctx)
 	defer stop()
 	l.session, l.stop = s, stop
-	if o.command != nil {
+	if o.hasHandler() {
+		if _, err := o.webhook.open(ctx, a, s.Identity()); err != nil { // the secret must exist before the ready event
+			return a.StreamError(err)
+		}
 		if err := l.lockHandlers(ctx, handlersLockTimeout); err != nil {
 			return a.StreamError(err)
 		}

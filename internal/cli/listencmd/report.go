@@ -41,7 +41,7 @@ func (l *listener) on(e core.Event) {
 		l.resetIdle()
 	}
 	if e.Message != nil {
-		if l.processed++; l.o.once && l.o.command == nil {
+		if l.processed++; l.o.once && !l.o.hasHandler() {
 			l.stopFor("once")
 		}
 	}

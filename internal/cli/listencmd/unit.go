@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -15,7 +16,6 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
-	"github.com/ace-toolkit/ace/internal/span"
 	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
@@ -169,29 +169,31 @@ func (o unitOptions) words(a *command.Invocation, name string, handler []string)
 	if len(o.types) > 0 {
 		words = append(words, "--types", strings.Join(o.types, ","))
 	}
-	more, err := o.handlerWords(handler)
+	more, err := o.handlerWords(a, handler)
 	return append(words, more...), credential, err
 }
 
 // handlerWords returns the flags of the handler. It uses an absolute path, because
 // systemd gives units a different PATH.
-func (o handlerOptions) handlerWords(command []string) ([]string, error) {
-	if len(command) == 0 {
+func (o handlerOptions) handlerWords(a *command.Invocation, argv []string) ([]string, error) {
+	if o.webhook.url != "" {
+		return o.webhookWords(a)
+	}
+	if len(argv) == 0 {
 		return nil, nil
 	}
 	how := "--exec"
 	if o.execJSON {
 		how = "--exec-json"
 	}
-	path, err := exec.LookPath(command[0])
+	path, err := exec.LookPath(argv[0])
 	if err != nil {
 		return nil, err
 	}
 	if path, err = filepath.Abs(path); err != nil {
 		return nil, err
 	}
-	words := []string{how, "--exec-timeout", span.String(o.timeout), "--exec-concurrency", strconv.Itoa(o.concurrency), "--exec-attempts", strconv.Itoa(o.attempts), "--", path}
-	return append(words, command[1:]...), nil
+	return slices.Concat([]string{how}, o.limitWords(), []string{"--", path}, argv[1:]), nil
 }
 
 // credentialWord is the file in which systemd provides the passphrase. The NUL
