@@ -17,7 +17,7 @@ import (
 )
 
 // withoutJSON lists the commands whose answer is no JSON document.
-var withoutJSON = []string{"ace completion", "ace demo", "ace gen", "ace help", "ace listen unit", "ace man", "ace mcp", "ace mcp config", "ace relay unit", "ace skill", "ace tui"}
+var withoutJSON = []string{"ace api openapi", "ace api serve", "ace completion", "ace demo", "ace gen", "ace help", "ace listen unit", "ace man", "ace mcp", "ace mcp config", "ace relay unit", "ace skill", "ace tui"}
 
 // needPostgres lists the commands that cannot succeed without a PostgreSQL server.
 // TestPostgresOperation in relaycmd checks their output against the schema.

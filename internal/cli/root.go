@@ -78,6 +78,7 @@ func entries() []entry {
 		{groupMessages, []string{"mesh"}, newMeshCmd},
 		{groupMessages, []string{"custody"}, meshcmd.NewCustodyCmd},
 		{groupAgents, []string{"mcp"}, newMCPCmd},
+		{groupAgents, []string{"api"}, newAPICmd},
 		{groupAgents, []string{"token"}, mcpcmd.NewTokenCmd},
 		{groupAgents, []string{"skill"}, mcpcmd.NewSkillCmd},
 		{groupInspect, []string{"doctor"}, doctorcmd.NewDoctorCmd},
@@ -99,6 +100,8 @@ func entries() []entry {
 }
 
 func newMCPCmd(a *command.Invocation) *cobra.Command { return mcpcmd.NewMCPCmd(a, version().Version) }
+
+func newAPICmd(a *command.Invocation) *cobra.Command { return mcpcmd.NewAPICmd(a, version().Version) }
 
 func newMeshCmd(a *command.Invocation) *cobra.Command {
 	return meshcmd.NewMeshCmd(a, listencmd.NewMeshServeCmd(a))

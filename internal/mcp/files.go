@@ -118,7 +118,7 @@ func (c *call) receivedFile(ctx context.Context) (f core.File, err error) {
 // errFileAsMessage answers ace_send with the type of a file.
 func (c *call) errFileAsMessage() error {
 	if c.options.Files == "" {
-		return apperr.Hintf(fault.New(fault.NotPermitted, "sending files is turned off"), "ask the owner to start ace mcp with --files FOLDER")
+		return apperr.Hintf(fault.New(fault.NotPermitted, "sending files is turned off"), "ask the owner to start ace mcp with --files FOLDER; with ace api serve, POST the content to "+filesPath)
 	}
 	return badArgument("use the action send of ace_files", "ace_send cannot send a file")
 }

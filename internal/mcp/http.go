@@ -24,8 +24,17 @@ const shutdownGrace = 2 * time.Second
 
 // ServeListener serves streamable HTTP on l until ctx is cancelled, and closes l.
 func (s *Server) ServeListener(ctx context.Context, l net.Listener) error {
+	return serveHTTP(ctx, l, s.handler(ctx, nil))
+}
+
+// ServeAPI is [Server.ServeListener] with the routes of the HTTP API as well.
+func (s *Server) ServeAPI(ctx context.Context, l net.Listener) error {
+	return serveHTTP(ctx, l, s.handler(ctx, newAPI(s)))
+}
+
+func serveHTTP(ctx context.Context, l net.Listener, h http.Handler) error {
 	server := &http.Server{
-		Handler: s.handler(ctx), MaxHeaderBytes: 16 << 10,
+		Handler: h, MaxHeaderBytes: 16 << 10,
 		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, IdleTimeout: 2 * time.Minute,
 	}
 	ended := make(chan error, 1)
@@ -44,24 +53,26 @@ func (s *Server) ServeListener(ctx context.Context, l net.Listener) error {
 }
 
 // handler is stateless: each request carries its token, and no session outlives a
-// revocation.
-func (s *Server) handler(serving context.Context) http.Handler {
+// revocation. routes is nil to serve only MCP.
+func (s *Server) handler(serving context.Context, routes *api) http.Handler {
 	server := s.protocol(serving, func(r sdk.Request) authority { return s.bearer(r.GetExtra().Header) })
 	inner := sdk.NewStreamableHTTPHandler(func(*http.Request) *sdk.Server { return server }, &sdk.StreamableHTTPOptions{
 		Stateless: true, JSONResponse: true, MaxRequestBodyBytes: MaxRequestBytes, PropagateRequestCancellation: true,
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		status, err := s.admit(r)
-		if err == nil {
+		switch status, err := s.admit(r); {
+		case err != nil:
+			writeError(w, status, err)
+		case r.URL.Path == Path:
 			inner.ServeHTTP(w, r)
-			return
+		case routes != nil:
+			ctx, cancel := context.WithCancel(r.Context())
+			defer cancel()
+			defer context.AfterFunc(serving, cancel)()
+			routes.ServeHTTP(w, r.WithContext(ctx))
+		default:
+			writeError(w, http.StatusNotFound, badArgument("use the path "+Path+"; only ace api serve has other routes", "there is nothing at this path"))
 		}
-		if status == http.StatusUnauthorized {
-			w.Header().Set("WWW-Authenticate", `Bearer realm="ace"`)
-		}
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(status)
-		_, _ = w.Write(errorResult(err).json()) // the client may have gone
 	})
 }
 
@@ -79,9 +90,7 @@ func (s *Server) admit(r *http.Request) (status int, err error) {
 		return http.StatusUnauthorized, err
 	case err != nil:
 		return http.StatusInternalServerError, err
-	case r.URL.Path != Path:
-		return http.StatusNotFound, badArgument("use the path "+Path, "there is nothing at this path")
-	case r.ContentLength > MaxRequestBytes:
+	case r.ContentLength > MaxRequestBytes && r.URL.Path != filesPath:
 		return http.StatusRequestEntityTooLarge, badArgument("split the content into several messages", "the request has %d bytes, and the limit is %d", r.ContentLength, MaxRequestBytes)
 	}
 	return http.StatusOK, nil

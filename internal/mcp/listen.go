@@ -15,6 +15,9 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 )
 
+// DefaultAPIAddress is where ace api serve listens by default.
+const DefaultAPIAddress = "127.0.0.1:8765"
+
 // maxSocketPath is the longest socket path that every supported system accepts.
 const maxSocketPath = 103
 
@@ -66,6 +69,14 @@ func (a Address) URL() string {
 
 // String returns the URL, or unix:PATH.
 func (a Address) String() string { return cmp.Or(a.URL(), "unix:"+a.address) }
+
+// APILocation returns the URL of the HTTP API, or unix:PATH.
+func (a Address) APILocation() string {
+	if a.network != "unix" {
+		return "http://" + a.address
+	}
+	return a.String()
+}
 
 // Listen opens the address and returns it with the port that was chosen. Like a
 // loopback port, a socket is open to every account that can reach it; the token

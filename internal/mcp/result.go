@@ -31,17 +31,22 @@ func newResult(members object, untrusted ...string) result { return result{membe
 // answer runs a call and encodes its result or its error.
 func (s *Server) answer(ctx context.Context, t tool, raw []byte, authorize authority) *sdk.CallToolResult {
 	r, err := s.run(ctx, t, raw, authorize)
+	encoded := s.complete(ctx, r, err).encode()
+	encoded.IsError = err != nil
+	return encoded
+}
+
+// complete returns the result or the error of a call, with the members that all have.
+func (s *Server) complete(ctx context.Context, r result, err error) result {
 	if err != nil {
-		encoded := s.withRelayState(errorResult(err)).encode()
-		encoded.IsError = true
-		return encoded
+		return s.withRelayState(errorResult(err))
 	}
 	// The action has taken effect, so a failed count must not turn it into an error.
 	r.members["unread"] = nil
 	if unread, err := s.session.CountUnhandled(ctx); err == nil {
 		r.members["unread"] = unread
 	}
-	return s.withRelayState(r).encode()
+	return s.withRelayState(r)
 }
 
 // errorResult describes an error. Its message may quote a peer or a relay.

@@ -1,5 +1,5 @@
-// Package token stores the bearer tokens with which agents call ace mcp --http.
-// The file has only the hash of each secret.
+// Package token stores the bearer tokens with which programs call ace mcp --http and
+// ace api serve. The file has only the hash of each secret.
 package token
 
 import (

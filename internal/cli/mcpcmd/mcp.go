@@ -1,10 +1,11 @@
-// Package mcpcmd has the commands that connect an AI agent: ace mcp, ace token and
-// ace skill.
+// Package mcpcmd has the commands that connect an AI agent or another program: ace mcp,
+// ace api, ace token and ace skill.
 package mcpcmd
 
 import (
 	"context"
 	"fmt"
+	"net"
 	"sync"
 	"time"
 
@@ -65,7 +66,7 @@ reads what the listener stores. --timeout limits each call, apart from its wait.
 			return apperr.Hintf(apperr.Usagef("--channel cannot be combined with --http"), "a channel needs standard input and output; over HTTP, the agent waits with waitSeconds")
 		}
 		if c.Flags().Changed("http") {
-			return serveHTTP(ctx, a, address, o)
+			return serveHTTP(ctx, a, address, o, httpService{mcp.Address.String, (*mcp.Server).ServeListener})
 		}
 		return serveStdio(ctx, a, o)
 	})
@@ -80,7 +81,13 @@ func serveStdio(ctx context.Context, a *command.Invocation, o mcp.Options) error
 	})
 }
 
-func serveHTTP(ctx context.Context, a *command.Invocation, typed string, o mcp.Options) error {
+// httpService is MCP alone, or the API.
+type httpService struct {
+	location func(mcp.Address) string
+	serve    func(*mcp.Server, context.Context, net.Listener) error
+}
+
+func serveHTTP(ctx context.Context, a *command.Invocation, typed string, o mcp.Options, p httpService) error {
 	address, err := mcp.ParseAddress(typed)
 	if err != nil {
 		return err
@@ -98,10 +105,10 @@ func serveHTTP(ctx context.Context, a *command.Invocation, typed string, o mcp.O
 		if len(tokens) == 0 {
 			a.Warn("there is no token yet, so every request is refused; create one: ace --as %s token create NAME", s.Identity().Name)
 		}
-		if _, err := fmt.Fprintln(a.IO.Out, address); err != nil {
+		if _, err := fmt.Fprintln(a.IO.Out, p.location(address)); err != nil {
 			return err
 		}
-		return server.Receiving(ctx, reporter(a), func(ctx context.Context) error { return server.ServeListener(ctx, l) })
+		return server.Receiving(ctx, reporter(a), func(ctx context.Context) error { return p.serve(server, ctx, l) })
 	})
 }
 
