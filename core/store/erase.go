@@ -49,6 +49,8 @@ func (tx *Tx) ErasePeer(peer string, now int64) error {
 		"DELETE FROM withheld WHERE peer = ?",
 		"DELETE FROM quarantine WHERE instr(packet, CAST(? AS BLOB))",
 		"DELETE FROM draft WHERE peer = ?",
+		"DELETE FROM pairing WHERE peer = ?",
+		"DELETE FROM repeated_request WHERE peer = ?",
 		"DELETE FROM file WHERE outgoing = 0 AND peer = ?",
 		"DELETE FROM thread WHERE peer = ?",
 		"DELETE FROM audit WHERE peer = ?",

@@ -32,6 +32,7 @@ var migrations = []string{
 	"migrations/15_history.sql",
 	"migrations/16_files.sql",
 	"migrations/17_news.sql",
+	"migrations/18_pairing.sql",
 }
 
 // rewrites holds the migration steps that SQL cannot express, by file name.

@@ -28,6 +28,9 @@ var bounded = map[string]string{
 	"audit":        "AuditBounds",
 	"file_flight":  "one window for each peer with a transfer",
 	"file_garbage": "SweepFiles",
+
+	"pairing":          "the owner makes each, and PrunePairings removes it",
+	"repeated_request": "one row a peer that is being asked; PrunePairings",
 }
 
 // reads are the functions that read a table that grows from one end to the

@@ -21,6 +21,7 @@ const (
 
 	withheldTable = "withheld"
 	draftTable    = "draft"
+	pairingTable  = "pairing"
 )
 
 // bodyKeys holds the keys that seal message content, one subkey of the vault key
@@ -32,7 +33,7 @@ func newBodyKeys(vaultKey *suite.Seed) (bodyKeys, error) {
 	vault := vaultKey.Expose()
 	defer clear(vault)
 	keys := bodyKeys{}
-	for _, table := range []string{messageTable, outboxTable, requestTable, withheldTable, draftTable, fileTable} {
+	for _, table := range []string{messageTable, outboxTable, requestTable, withheldTable, draftTable, pairingTable, fileTable} {
 		subkey := suite.Subkey(vault, "ace/store/"+table+"/1")
 		key, err := suite.NewSealKey(subkey)
 		clear(subkey)
