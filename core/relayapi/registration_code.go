@@ -29,24 +29,34 @@ const (
 const MessageRestored = "the request was signed before the relay's store was last restored; sign a new one"
 
 const (
-	codePrefix      = "acereg1"
-	codeSecretBytes = 16
-	maxCodeBytes    = 4096
+	codePrefix   = "acereg1"
+	maxCodeBytes = 4096
 )
+
+// CodeSecretBytes is the length of the secret of a [RegistrationCode].
+const CodeSecretBytes = 16
 
 // RegistrationCode admits one identity to a private relay. Its text is
 // acereg1.SECRET.URL, with the secret in hex and the relay's URL in base64url, so
-// that a client sends it to no other relay. It is hidden when formatted or
-// encoded. The zero value is no code.
+// that a client sends it to no other relay. The code of a self-signed relay ends with
+// a dot and the [Fingerprint] of its key. A code is hidden when formatted or encoded.
+// The zero value is no code.
 type RegistrationCode struct {
 	text  *string // a pointer, because fmt shows the fields of unexported structs
 	relay string
+
+	fingerprint string
 }
 
 // NewRegistrationCode returns a random code for the relay with that canonical URL.
 func NewRegistrationCode(relay string) RegistrationCode {
-	text := codePrefix + "." + hex.EncodeToString(suite.RandomBytes(codeSecretBytes)) + "." + base64.RawURLEncoding.EncodeToString([]byte(relay))
-	return RegistrationCode{&text, relay}
+	return RegistrationCodeOf(relay, [CodeSecretBytes]byte(suite.RandomBytes(CodeSecretBytes)))
+}
+
+// RegistrationCodeOf returns the code with a given secret.
+func RegistrationCodeOf(relay string, secret [CodeSecretBytes]byte) RegistrationCode {
+	text := codePrefix + "." + hex.EncodeToString(secret[:]) + "." + base64.RawURLEncoding.EncodeToString([]byte(relay))
+	return RegistrationCode{text: &text, relay: relay}
 }
 
 // ParseRegistrationCode reads the text of a code. Its error does not quote the text.
@@ -55,19 +65,46 @@ func ParseRegistrationCode(text string) (RegistrationCode, error) {
 		return RegistrationCode{}, errors.New("not a registration code, which is one word that starts with " + codePrefix)
 	}
 	secretText, relayText, _ := strings.Cut(text[len(codePrefix)+1:], ".")
+	relayText, fingerprint, pinned := strings.Cut(relayText, ".")
 	secret, err := hex.DecodeString(secretText)
 	relay, _ := base64.RawURLEncoding.DecodeString(relayText)
-	if err != nil || len(secret) != codeSecretBytes || base64.RawURLEncoding.EncodeToString(relay) != relayText ||
-		wire.CheckRelayURL(string(relay), wire.Development) != nil {
+	if err != nil || len(secret) != CodeSecretBytes || base64.RawURLEncoding.EncodeToString(relay) != relayText ||
+		wire.CheckRelayURL(string(relay), wire.Development) != nil || pinned && !IsFingerprint(fingerprint) {
 		return RegistrationCode{}, errors.New("the registration code is incomplete or damaged")
 	}
-	return RegistrationCode{&text, string(relay)}, nil
+	text = strings.TrimSuffix(text, "."+fingerprint)
+	return RegistrationCode{&text, string(relay), fingerprint}, nil
+}
+
+// WithFingerprint returns the code with the fingerprint of its relay's key, or "".
+func (c RegistrationCode) WithFingerprint(fingerprint string) RegistrationCode {
+	c.fingerprint = fingerprint
+	return c
+}
+
+// Fingerprint returns the fingerprint of the relay's key, or "" if the code has none.
+func (c RegistrationCode) Fingerprint() string { return c.fingerprint }
+
+// Text returns the secret text for the code's holder. It is [RegistrationCode.Reveal]
+// followed by the fingerprint, if there is one.
+func (c RegistrationCode) Text() string {
+	if c.fingerprint == "" {
+		return c.Reveal()
+	}
+	return c.Reveal() + "." + c.fingerprint
+}
+
+// Secret returns the random part of the code, or nothing for the zero value.
+func (c RegistrationCode) Secret() []byte {
+	text, _, _ := strings.Cut(strings.TrimPrefix(c.Reveal(), codePrefix+"."), ".")
+	secret, _ := hex.DecodeString(text) // checked when the code was made
+	return secret
 }
 
 // Relay returns the canonical URL of the code's relay, or "" for the zero value.
 func (c RegistrationCode) Relay() string { return c.relay }
 
-// Reveal returns the secret text of the code, or "" for the zero value.
+// Reveal returns the secret text that the relay is shown, or "" for the zero value.
 func (c RegistrationCode) Reveal() string {
 	if c.text == nil {
 		return ""

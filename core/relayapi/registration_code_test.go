@@ -25,12 +25,12 @@ func FuzzRegistrationCode(f *testing.F) {
 	if code, err := relayapi.ParseRegistrationCode(valid); err != nil || code.Relay() != "https://relay.example/base" {
 		f.Fatal(code.Relay(), err)
 	}
-	for _, seed := range []string{valid, valid[:20], valid[:50] + "\n" + valid[50:], valid + ".", "acereg1..", ""} {
+	for _, seed := range []string{valid, valid[:20], valid[:50] + "\n" + valid[50:], valid + ".", valid + "." + relayapi.Fingerprint(nil), "acereg1..", ""} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		code, err := relayapi.ParseRegistrationCode(text)
-		if err == nil && (code.Reveal() != text || code.Relay() == "" || strings.ContainsAny(text, " \r\n\x00")) {
+		if err == nil && (code.Text() != text || code.Relay() == "" || strings.ContainsAny(text, " \r\n\x00")) {
 			t.Errorf("accepted %q", text)
 		}
 	})

@@ -1,0 +1,222 @@
+// Package pairing reads and writes the link with which two identities become contacts.
+// The endpoint makes a link with CreateLink and uses one with Join. docs/pairing.md
+// describes the format.
+//
+// Library API: call [Parse] on the text that a person has pasted.
+package pairing
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/base32"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"strings"
+	"unicode"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/relayapi"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/pasted"
+)
+
+// MaxTextBytes limits the text in which [Parse] looks for a link.
+const MaxTextBytes = 64 << 10
+
+// SecretBytes is the length of a link's secret.
+const SecretBytes = 16
+
+// The first byte of a token holds the version in its upper five bits, which are the
+// token's first character, and then the flags.
+const (
+	version        = 1
+	hasCode        = 1 << 0
+	hasFingerprint = 1 << 1
+	unknownFlag    = 1 << 2
+)
+
+const (
+	marker        = "/join#"
+	checksumBytes = 4
+	// maxLinks bounds the work of Parse.
+	maxLinks = 16
+	// maxRelayBytes is the longest relay URL (02#relay-urls).
+	maxRelayBytes = 2048
+	alphabet      = "abcdefghijklmnopqrstuvwxyz234567"
+)
+
+var encoding = base32.NewEncoding(alphabet).WithPadding(base32.NoPadding)
+
+// The causes of an error of [Parse]. They come with the code invalid_argument.
+var (
+	ErrNoLink   = errors.New("there is no link in the text")
+	ErrCutOff   = errors.New("the link is cut off")
+	ErrMistyped = errors.New("the link is mistyped or incomplete: its checksum is wrong")
+	ErrNewer    = errors.New("the link is mistyped, or a newer release of ace made it")
+	ErrSeveral  = errors.New("the text contains several different links")
+)
+
+// Link admits its first holder as a contact of the identity that made it. It is hidden
+// when formatted or encoded; [Link.Reveal] returns its text.
+type Link struct {
+	Relay     string // canonical URL of the inviter's home relay
+	Inviter   string // ACE ID
+	ExpiresAt int64  // Unix seconds
+	// Code, if not zero, lets the holder register at Relay.
+	Code relayapi.RegistrationCode
+	// Fingerprint, if not "", identifies the TLS key of Relay; see [relayapi.Fingerprint].
+	Fingerprint string
+
+	secret *[SecretBytes]byte // a pointer, because fmt shows the fields of unexported structs
+}
+
+// WithSecret returns l with a secret.
+func (l Link) WithSecret(secret [SecretBytes]byte) Link {
+	l.secret = &secret
+	return l
+}
+
+// Secret returns the secret, whose holder the inviter admits.
+func (l Link) Secret() (secret [SecretBytes]byte) {
+	if l.secret != nil {
+		secret = *l.secret
+	}
+	return secret
+}
+
+// Format implements [fmt.Formatter], so that no verb shows the secret.
+func (l Link) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, l.Relay+marker+"(hidden)") }
+
+// Reveal returns the text of the link.
+func (l Link) Reveal() string {
+	id, _ := hex.DecodeString(strings.TrimPrefix(l.Inviter, wire.ACEID("")))
+	fingerprint, _ := hex.DecodeString(l.Fingerprint)
+	secret, code := l.Secret(), l.Code.Secret()
+	token := []byte{version << 3}
+	if len(code) > 0 {
+		token[0] |= hasCode
+	}
+	if len(fingerprint) > 0 {
+		token[0] |= hasFingerprint
+	}
+	token = append(append(token, id...), secret[:]...)
+	token = binary.BigEndian.AppendUint32(token, uint32(min(max(l.ExpiresAt, 0), math.MaxUint32)))
+	token = append(append(token, code...), fingerprint...)
+	return l.Relay + marker + encoding.EncodeToString(append(token, checksum(l.Relay, token)...))
+}
+
+// checksum detects damage to the URL as well as to the token. It authenticates nothing.
+func checksum(relay string, token []byte) []byte {
+	sum := sha256.Sum256(wire.EncodePayload("ace/link/1", relay, hex.EncodeToString(token)))
+	return sum[:checksumBytes]
+}
+
+// Parse finds the link in a text. Mail or chat may have wrapped, quoted or fenced it,
+// and there may be words around it. Errors never quote the text.
+//
+// Code: invalid_argument, with one of the causes above.
+func Parse(text string) (Link, error) {
+	if len(text) > MaxTextBytes {
+		return Link{}, fault.New(fault.InvalidArgument, "the text with the link has more than %d bytes", MaxTextBytes)
+	}
+	// A text field turns line breaks into spaces, so spaces and quote marks can be anywhere.
+	joined := strings.Join(pasted.Lines(text), "")
+	squeezed := strings.Map(func(r rune) rune {
+		if unicode.IsSpace(r) || r == '>' {
+			return -1
+		}
+		return r
+	}, joined)
+	squeezed = strings.ReplaceAll(squeezed, "/join%23", marker)
+	lower := wire.LowerASCII(squeezed)
+
+	var found Link
+	failure := ErrNoLink
+	if strings.Contains(lower, "/join") {
+		failure = ErrCutOff
+	}
+	for at, n := 0, 0; n < maxLinks; n++ {
+		i := strings.Index(lower[at:], marker)
+		if i < 0 {
+			break
+		}
+		at += i + len(marker)
+		l, err := decode(squeezed[:at-len(marker)], lower[at:])
+		switch {
+		case err != nil:
+			failure = err
+		case found.secret != nil && found.Reveal() != l.Reveal():
+			return Link{}, fault.Wrap(fault.InvalidArgument, ErrSeveral)
+		default:
+			found = l
+		}
+	}
+	if found.secret == nil {
+		return Link{}, fault.Wrap(fault.InvalidArgument, failure)
+	}
+	return found, nil
+}
+
+// decode reads the link whose URL ends before and whose token starts after.
+func decode(before, after string) (Link, error) {
+	before = before[max(0, len(before)-maxRelayBytes):]
+	lower := wire.LowerASCII(before)
+	start := max(strings.LastIndex(lower, "https://"), strings.LastIndex(lower, "http://"))
+	if start < 0 {
+		return Link{}, ErrCutOff
+	}
+	token, err := readToken(after)
+	if err != nil {
+		return Link{}, err
+	}
+	token, sum := token[:len(token)-checksumBytes], token[len(token)-checksumBytes:]
+	relay, err := wire.NormalizeRelayURL(before[start:])
+	if err != nil || wire.CheckRelayURL(relay, wire.Development) != nil || !bytes.Equal(sum, checksum(relay, token)) {
+		return Link{}, ErrMistyped
+	}
+	fields := bytes.NewBuffer(token[1:])
+	l := Link{Relay: relay, Inviter: wire.ACEID(hex.EncodeToString(fields.Next(sha256.Size)))}
+	l = l.WithSecret([SecretBytes]byte(fields.Next(SecretBytes)))
+	l.ExpiresAt = int64(binary.BigEndian.Uint32(fields.Next(4)))
+	if token[0]&hasCode != 0 {
+		l.Code = relayapi.RegistrationCodeOf(relay, [relayapi.CodeSecretBytes]byte(fields.Next(relayapi.CodeSecretBytes)))
+	}
+	l.Fingerprint = hex.EncodeToString(fields.Bytes())
+	return l, nil
+}
+
+// readToken decodes the token at the start of text. Its first byte gives its length.
+func readToken(text string) ([]byte, error) {
+	// The alphabet lacks these digits, which people type for the letters that they resemble.
+	text = strings.NewReplacer("0", "o", "1", "l", "8", "b").Replace(text[:min(len(text), 256)])
+	text = text[:len(text)-len(strings.TrimLeft(text, alphabet+"9"))]
+	if len(text) < 2 {
+		return nil, ErrCutOff
+	}
+	head, err := encoding.DecodeString(text[:2])
+	if err != nil {
+		return nil, ErrMistyped
+	}
+	if head[0]>>3 != version || head[0]&unknownFlag != 0 {
+		return nil, ErrNewer
+	}
+	size := 1 + sha256.Size + SecretBytes + 4 + checksumBytes
+	if head[0]&hasCode != 0 {
+		size += relayapi.CodeSecretBytes
+	}
+	if head[0]&hasFingerprint != 0 {
+		size += sha256.Size
+	}
+	if len(text) < encoding.EncodedLen(size) {
+		return nil, ErrCutOff
+	}
+	token, err := encoding.DecodeString(text[:encoding.EncodedLen(size)])
+	if err != nil {
+		return nil, ErrMistyped
+	}
+	return token, nil
+}
