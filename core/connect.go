@@ -28,6 +28,7 @@ func (e *Endpoint) Accept(ctx context.Context, from string) (Contact, error) {
 	if row.Peer == "" {
 		return Contact{}, err
 	}
+	e.notePairing()
 	c, viewErr := e.viewContact(ctx, row)
 	if err == nil {
 		err = viewErr
@@ -54,6 +55,7 @@ func (e *Endpoint) RejectWithReason(ctx context.Context, from, reason string) er
 	if err := e.ensureContactSource(ctx, from, now); err != nil {
 		return err
 	}
+	defer e.notePairing()
 	return e.node.RejectRequestWithReason(ctx, from, reason, now)
 }
 
@@ -129,7 +131,7 @@ func (e *Endpoint) openHome(ctx context.Context, agent *descriptor.PublishedAgen
 
 func homeIfOpen(card *descriptor.CardBundle) (string, error) {
 	if card.Contact != admission.Open {
-		return "", fault.New(fault.NotPermitted, "%s does not accept contact requests: its card record is closed", card.ACEID)
+		return "", fault.Wrapf(fault.NotPermitted, errCardClosed, "%s does not accept contact requests", card.ACEID)
 	}
 	return card.Home, nil
 }

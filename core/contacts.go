@@ -137,7 +137,7 @@ func requestOf(q store.Request) (ContactRequest, error) {
 	}
 	c, err := delivery.DecodeRequest(q)
 	if err == nil {
-		r.Profile, r.Note = c.Profile, c.Note
+		r.Profile, r.Note = c.Profile, delivery.ReadableNote(c.Note)
 	}
 	return r, err
 }

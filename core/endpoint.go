@@ -120,6 +120,8 @@ type Endpoint struct {
 	breaker     *breaker
 	stalled     chan struct{} // semaphore for peers that have freed their sending slot
 
+	pairingChanged chan struct{} // see [Endpoint.followPairings]
+
 	storeRecreated bool
 
 	keepHandled atomic.Int64 // Config.KeepHandled, updated by [Endpoint.Follow]
@@ -150,6 +152,7 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 	if c.PeersAtOnce > 1 {
 		e.stalled = make(chan struct{}, maxStalledPeers)
 	}
+	e.pairingChanged = make(chan struct{}, 1)
 	e.keepHandled.Store(c.KeepHandled)
 	e.keepSent.Store(c.KeepSent)
 	e.listens.Store(c.ListensSince)
@@ -185,6 +188,9 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 		Anonymous: func(relay string) *relayclient.Client { return c.Network.anonymousClient(relay, e.urls) },
 		Relay:     c.Relay, Relays: e.relays, TemporaryRelay: c.TemporaryRelay, MeshOnly: e.meshOnly(), Sequential: c.PeersAtOnce == 1,
 		Profiles: e.profiles, Card: c.Card, Ext: c.Ext,
+		CardContact: func(tx *store.Tx, setting string, now int64) (string, error) {
+			return e.node.CardContact(tx, setting, now)
+		},
 	})
 	e.net = &relayNet{client: e.client, home: c.Relay}
 	e.node, err = delivery.New(ctx, delivery.Config{

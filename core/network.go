@@ -26,6 +26,9 @@ type Network struct {
 	// RegistrationCode admits a new identity to a private home relay. It is sent
 	// only to the relay that it names; see [relayapi.ParseRegistrationCode].
 	RegistrationCode relayapi.RegistrationCode
+	// RelayKeys maps the canonical URL of a self-signed relay to the fingerprint of its
+	// TLS key. That key is trusted for that relay alone, and any other is refused.
+	RelayKeys map[string]string
 }
 
 func (n Network) newClient(c relayclient.Config) *relayclient.Client {

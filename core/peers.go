@@ -231,20 +231,32 @@ func (e *Endpoint) SetName(ctx context.Context, aceID, name string) error {
 	if !wire.IsACEID(aceID) {
 		return fault.New(fault.InvalidArgument, "%.80q is not an ACE ID", aceID)
 	}
-	if name = store.NormalName(name); name != "" && !isPetname(name) {
-		return fault.New(fault.InvalidArgument, "petname %.80q is invalid: use at most %d bytes without spaces, control characters, @ or :, and not just %d or more hex digits",
-			name, maxNameLength, minPrefix)
+	name = store.NormalName(name)
+	if err := checkPetname(name); err != nil {
+		return err
 	}
 	return e.store.Update(ctx, func(tx *store.Tx) error {
-		holder, err := tx.PeerNamed(name)
-		if err != nil {
+		if err := nameIsFree(tx, aceID, name); err != nil {
 			return err
-		}
-		if name != "" && holder != "" && holder != aceID {
-			return fault.New(fault.InvalidArgument, "petname %q is already used for %s", name, holder)
 		}
 		return tx.SetName(aceID, name)
 	})
+}
+
+func checkPetname(name string) error {
+	if name == "" || isPetname(name) {
+		return nil
+	}
+	return fault.New(fault.InvalidArgument, "petname %.80q is invalid: use at most %d bytes without spaces, control characters, @ or :, and not just %d or more hex digits",
+		name, maxNameLength, minPrefix)
+}
+
+func nameIsFree(tx *store.Tx, aceID, name string) error {
+	holder, err := tx.PeerNamed(name)
+	if err == nil && name != "" && holder != "" && holder != aceID {
+		err = fault.New(fault.InvalidArgument, "petname %q is already used for %s", name, holder)
+	}
+	return err
 }
 
 func isPetname(s string) bool {

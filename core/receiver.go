@@ -57,6 +57,9 @@ func (r *receiver) startLoops(ctx context.Context) (stop func()) {
 		for _, l := range r.loops {
 			l.reading.Stop()
 		}
+		if r.oneShot { // after Stop, which waits for replies in flight
+			r.advanceAfterPull(ctx)
+		}
 	}
 }
 
@@ -76,6 +79,7 @@ func (e *Endpoint) follow(ctx context.Context, on func(Event), wait waiter) (err
 	defer others.Wait()
 	defer stop(nil)
 	others.Go(func() { r.followFormer(running) })
+	others.Go(func() { r.followPairings(running) })
 	if len(r.loops) > 0 {
 		for _, l := range r.loops[1:] {
 			others.Go(func() { stop(r.keepRunning(running, l, wait)) })
@@ -183,6 +187,9 @@ func (r *receiver) tell(e Event) {
 func (r *receiver) observer(ctx context.Context) func(delivery.Result) {
 	return func(result delivery.Result) {
 		defer r.reporting.take()()
+		if result.Pairing {
+			r.notePairing()
+		}
 		r.report.add(result)
 		r.emit(ctx, result, r.on)
 	}

@@ -94,6 +94,7 @@ func (e *Endpoint) Upkeep(ctx context.Context) (UpkeepReport, error) {
 		{upkeepRecord, false, false, u.recordDone},   // before the steps that wait for peers
 		{UpkeepPermit, true, false, u.listRefreshes}, // after the descriptor, which the requests carry
 		{UpkeepOutbox, false, false, u.sendDue},      // always runs, so that entries record why they wait
+		{UpkeepPermit, true, false, u.repeatRequests},
 		{UpkeepPrune, false, false, u.prune},
 	} {
 		if step.registered && (u.report.Withdrawn || unsigned != nil) || step.atRelay && e.config.Relay == "" {

@@ -26,6 +26,9 @@ func (n *Node) Block(ctx context.Context, id string, now int64) (decision store.
 		if err := tx.DeleteRequest(id); err != nil {
 			return err
 		}
+		if err := endPairings(tx, id); err != nil {
+			return err
+		}
 		if err := tx.DropHeldPrekey(id); err != nil {
 			return err
 		}

@@ -52,6 +52,11 @@ func (n *Node) sendContact(ctx context.Context, c contactPacket, now int64) erro
 			return err
 		}
 	}
+	if c.note == "" {
+		if c.note, err = n.noteFor(ctx, c.to.id, c.kind); err != nil {
+			return err
+		}
+	}
 	content := n.coreContent(profile.ContactType, admission.Body(c.kind, c.profile, c.note, source, reply))
 	sealed, err := n.seal(ctx, c.to.id, suite.NewMessageID(), content, c.to.agent.Prekey, now)
 	if err != nil {
@@ -68,6 +73,9 @@ func (n *Node) sendContact(ctx context.Context, c contactPacket, now int64) erro
 		if err := tx.ClearPrekeyLost(c.to.id); err != nil {
 			return err
 		}
+		if err := pairingAnswered(tx, c.to.id); err != nil {
+			return err
+		}
 		if c.kind == admission.Request && c.to.state() == admission.Admitted {
 			if err := tx.SetUnanswered(c.to.id); err != nil {
 				return err
@@ -81,6 +89,7 @@ func (n *Node) sendContact(ctx context.Context, c contactPacket, now int64) erro
 type ContactRequest struct {
 	To      string // ACE ID of a peer that was looked up
 	Profile string // "" means the recorded profile, or else any shared one
+	Prefer  string // the profile to use if Profile is "", none is recorded and this one is shared
 	Note    string // at most MAX_NOTE_BYTES
 	// Home is the home relay in the peer's card record, which must be open. It is used
 	// when no permit from the peer is held.
@@ -122,6 +131,9 @@ func (n *Node) SendRequest(ctx context.Context, q ContactRequest, now int64) (st
 	}
 	if p, err = n.ensureAgent(ctx, p, now); err != nil {
 		return store.Contact{}, err
+	}
+	if q.Profile == "" && p.row.Profile == "" && n.shares(q.Prefer, p.agent.Profiles) {
+		q.Profile = q.Prefer
 	}
 	if q.Profile, err = n.contactProfile(p, q.Profile); err != nil {
 		return store.Contact{}, err
@@ -288,6 +300,9 @@ func (n *Node) admitRequester(ctx context.Context, from string, c *admission.Con
 		if err := n.admit(tx, from, source, permit, now); err != nil {
 			return err
 		}
+		if err := decideLinks(tx, from, PairingAnswering); err != nil {
+			return err
+		}
 		if err := note(tx, audit.ContactRequestAccepted, from, now); err != nil {
 			return err
 		}
@@ -332,6 +347,9 @@ func (n *Node) RejectRequestWithReason(ctx context.Context, from, reason string,
 		return err
 	}
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
+		if err := decideLinks(tx, from, PairingDeclined); err != nil {
+			return err
+		}
 		if err := note(tx, audit.ContactRequestRejected, from, now); err != nil {
 			return err
 		}

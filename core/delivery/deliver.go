@@ -213,10 +213,14 @@ func (in *incoming) processContact(tx *store.Tx) error {
 		return err
 	}
 	state := admission.State(row.State)
+	if state == admission.Blocked {
+		return drop(fault.New(fault.NotPermitted, "sender is blocked"))
+	}
+	if handled, err := in.processPairing(tx, row); handled || err != nil {
+		return err
+	}
 	same := row.Profile == in.contact.Profile
 	switch kind := in.contact.Kind; {
-	case state == admission.Blocked:
-		return drop(fault.New(fault.NotPermitted, "sender is blocked"))
 	case kind == admission.Request && (state == admission.Admitted || !revoked && in.acceptedByRule()):
 		in.accept = true
 		return in.admit(tx, row)
@@ -229,7 +233,7 @@ func (in *incoming) processContact(tx *store.Tx) error {
 		if err := note(tx, audit.ContactDeclined, in.packet.From, in.now); err != nil {
 			return err
 		}
-		if err := tx.SetDeclineReason(in.packet.From, in.contact.Note); err != nil {
+		if err := tx.SetDeclineReason(in.packet.From, declineReason(in.contact.Note)); err != nil {
 			return err
 		}
 		return tx.DeleteContact(in.packet.From)

@@ -46,6 +46,7 @@ type Result struct {
 	Receipt  *ReceiptEvent  // a receipt settled a message
 	Request  *store.Request // a contact request is held
 	Contact  *store.Contact // the admission table changed; State "" means removed
+	Pairing  bool           // a pairing changed its state
 }
 
 // blocksInbox reports whether later entries must wait: after a hold or a local failure.

@@ -41,6 +41,9 @@ func removeContact(tx *store.Tx, id string) error {
 	if err := forgetPermits(tx, id); err != nil {
 		return err
 	}
+	if err := endPairings(tx, id); err != nil {
+		return err
+	}
 	for _, remove := range []func(string) error{tx.DeleteContact, tx.DeleteRequest, tx.DropHeldPrekey} {
 		if err := remove(id); err != nil {
 			return err

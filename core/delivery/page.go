@@ -98,6 +98,8 @@ func (b *batch) alone(ctx context.Context, f fetched) error {
 func (b *batch) answer(ctx context.Context, ce *chunkEntry) (err error) {
 	p := &processed{fetched: ce.fetched, now: ce.in.now, retried: ce.retried}
 	switch {
+	case ce.in.replyDue() && ce.in.refusal != "":
+		err = ce.in.replyRefused(ctx)
 	case ce.in.replyDue():
 		err = ce.in.replyAccepted(ctx)
 	case ce.answer || ce.receipt != nil:

@@ -41,6 +41,8 @@ type incoming struct {
 
 	result Result
 	accept bool // a contact request was accepted, now or earlier, and needs a reply
+
+	refusal string // why the link of a contact request no longer works, or ""
 }
 
 // view runs f in the chunk's transaction, or else in a new read transaction.
@@ -180,9 +182,10 @@ func (in *incoming) conclude(ctx context.Context, err error) error {
 	return nil
 }
 
-// replyDue reports whether the packet is a contact request that was accepted.
+// replyDue reports whether the packet is a contact request that was accepted, or that was
+// refused because of its link.
 func (in *incoming) replyDue() bool {
-	return in.accept && (in.result.Outcome == Delivered || in.result.Outcome == Duplicate)
+	return (in.accept || in.refusal != "") && (in.result.Outcome == Delivered || in.result.Outcome == Duplicate)
 }
 
 // receiptBody returns the receipt for the packet's outcome, and whether one is due.

@@ -252,7 +252,7 @@ func (in *incoming) receiptAsksForDescriptor(ctx context.Context) (asks bool, er
 func (in *incoming) authenticateContact(ctx context.Context) error {
 	var setting string
 	err := in.view(ctx, func(tx *store.Tx) (err error) {
-		setting, err = in.n.contactSetting(tx)
+		setting, err = in.strangerSetting(tx)
 		return err
 	})
 	if err != nil {

@@ -64,6 +64,9 @@ func (p *Publication) prepareCard(tx *store.Tx, served int64) (card *descriptor.
 		}
 	}
 	record := p.cardRecord()
+	if record.Contact, err = p.config.CardContact(tx, record.Contact, p.now); err != nil {
+		return nil, false, err
+	}
 	if own.Relay == record.Home && card.Handle != "" && card.Handle != record.Handle {
 		// 04#card-record: a handle cannot change while the home relay stays the same.
 		return nil, false, fault.New(fault.InvalidArgument, "the handle %q is permanent at this relay and cannot be changed to %q", card.Handle, record.Handle)
@@ -78,7 +81,25 @@ func (p *Publication) prepareCard(tx *store.Tx, served int64) (card *descriptor.
 	return card, true, tx.SetOwn(store.OwnCard, store.Document{IssuedAt: card.IssuedAt, Raw: card.Raw()})
 }
 
-// cardRecord returns the card record to sign.
+// cardAsSet returns the stored card record as the owner set it: closed, if it is open
+// only for expected requests. The relay is as for OwnCard.
+func (s *Service) cardAsSet(ctx context.Context) (record descriptor.CardRecord, relay string, err error) {
+	card, relay, err := s.OwnCard(ctx)
+	if err != nil || card == nil {
+		return record, relay, err
+	}
+	record = card.CardRecord
+	err = s.store.View(ctx, func(tx *store.Tx) error {
+		opened, _, err := tx.CardOpened()
+		if opened {
+			record.Contact = descriptor.ContactClosed
+		}
+		return err
+	})
+	return record, relay, err
+}
+
+// cardRecord returns the card record that the owner has set.
 func (s *Service) cardRecord() descriptor.CardRecord {
 	record := s.config.Card
 	record.Home = s.listedRelays()[0]

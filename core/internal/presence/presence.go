@@ -38,6 +38,8 @@ type Config struct {
 	Profiles *profile.Set
 	Card     descriptor.CardRecord
 	Ext      wire.Value
+	// CardContact returns the contact value to sign in tx, given the owner's setting.
+	CardContact func(tx *store.Tx, setting string, now int64) (string, error)
 }
 
 // Service maintains one identity at its relays. It is safe for concurrent use.

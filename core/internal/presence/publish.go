@@ -56,7 +56,7 @@ func (p *Publication) publish(ctx context.Context, o PublishOptions) error {
 	if p.config.MeshOnly {
 		return p.signLocally(ctx)
 	}
-	card, cardAt, err := p.OwnCard(ctx)
+	card, cardAt, err := p.cardAsSet(ctx)
 	if err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func (p *Publication) publish(ctx context.Context, o PublishOptions) error {
 	}
 	missed := p.failed()
 	if home := p.failures[p.config.Relay]; home != nil {
-		unchanged := cardAt == p.config.Relay && sameCard(card.CardRecord, p.cardRecord())
+		unchanged := cardAt == p.config.Relay && sameCard(card, p.cardRecord())
 		if !relayerr.Transient(home) || !o.Unasked && !unchanged {
 			return missed
 		}

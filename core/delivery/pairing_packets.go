@@ -1,0 +1,210 @@
+package delivery
+
+import (
+	"context"
+	"crypto/hmac"
+	"slices"
+	"strings"
+
+	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/core/store"
+)
+
+// A pairing uses ordinary contact packets (05#flow). Their note is
+//
+//	ace-pair/1 WORD NAME
+//
+// In the joiner's request, WORD is a MAC of both ACE IDs under the link's secret. It is of
+// no use to anybody else, so it is not a credential (05#contact-requests). In the
+// inviter's reply, WORD is "paired" or the state in which the join fails. NAME is the
+// sender's display name.
+const notePrefix = "ace-pair/1 "
+
+// MaxDisplayName is the length limit of a display name in bytes.
+const MaxDisplayName = 64
+
+func pairingNote(word, name string) string { return notePrefix + word + " " + name }
+
+// parseNote returns empty strings for a note that does not belong to a pairing.
+func parseNote(note string) (word, name string) {
+	rest, ok := strings.CutPrefix(note, notePrefix)
+	if !ok {
+		return "", ""
+	}
+	word, name, _ = strings.Cut(rest, " ")
+	return word, strings.ToValidUTF8(name[:min(len(name), MaxDisplayName)], "")
+}
+
+// ReadableNote returns a request's note without the part that only programs read.
+func ReadableNote(note string) string {
+	if word, name := parseNote(note); word != "" {
+		return name
+	}
+	return note
+}
+
+// declineReason returns the reason to show for the note of a rejection.
+func declineReason(note string) string {
+	if word, _ := parseNote(note); word == PairingUsed || word == PairingExpired || word == PairingCancelled {
+		return "the link is " + word
+	}
+	return note
+}
+
+func linkProof(secret []byte, inviter, joiner string) string {
+	return pairingMAC(secret, "ace/pair/proof/1", inviter, joiner)
+}
+
+// provenLink returns the link whose secret made the proof in a note, or nil, and the
+// display name in that note.
+func (n *Node) provenLink(tx *store.Tx, from, note string) (link *Pairing, name string, err error) {
+	proof, name := parseNote(note)
+	if proof == "" {
+		return nil, "", nil
+	}
+	list, err := decodePairings(tx.Pairings())
+	for _, p := range list {
+		if !p.Joining && hmac.Equal([]byte(proof), []byte(linkProof(p.Secret, n.id.ACEID(), from))) {
+			return &p, name, nil
+		}
+	}
+	return nil, "", err
+}
+
+// noteFor returns the note that an unfinished pairing adds to a contact packet, or "".
+func (n *Node) noteFor(ctx context.Context, peer, kind string) (note string, err error) {
+	err = n.store.View(ctx, func(tx *store.Tx) error {
+		list, err := decodePairings(tx.PairingsWith(peer))
+		for _, p := range list {
+			switch {
+			case p.Joining && p.State == PairingWaiting && kind == admission.Request:
+				note = pairingNote(linkProof(p.Secret, peer, n.id.ACEID()), p.OwnName)
+				return nil
+			case !p.Joining && (p.State == PairingAnswering || p.State == PairingPaired) && kind != admission.Rejected:
+				note = pairingNote(PairingPaired, p.OwnName)
+			}
+		}
+		return err
+	})
+	return note, err
+}
+
+// pairingAnswered records that a relay has accepted a permit for a peer.
+func pairingAnswered(tx *store.Tx, peer string) error {
+	return changePairings(tx, peer, func(p *Pairing) error {
+		if p.State != PairingAnswering {
+			return nil
+		}
+		p.State = PairingPaired
+		return tx.DeleteRequest(peer) // held while the reply was failing
+	})
+}
+
+// decideLinks applies the owner's decision about a request that a link has held.
+func decideLinks(tx *store.Tx, peer, state string) error {
+	return changePairings(tx, peer, func(p *Pairing) error {
+		if p.State != PairingConfirming {
+			return nil
+		}
+		if p.State = state; state == PairingAnswering {
+			return p.givePetname(tx)
+		}
+		return nil
+	})
+}
+
+// processPairing is the part of step 10 for the contact packets of a pairing. row is the
+// sender's, which is not blocked. If the packet is not handled, 05#flow applies to it.
+func (in *incoming) processPairing(tx *store.Tx, row store.Contact) (handled bool, err error) {
+	if in.contact.Kind == admission.Request {
+		link, name, err := in.n.provenLink(tx, in.packet.From, in.contact.Note)
+		if err != nil {
+			return false, err
+		}
+		if link != nil {
+			return true, in.redeem(tx, row, link.asOf(in.now), name)
+		}
+	}
+	return in.finishJoin(tx, row)
+}
+
+// redeem answers the holder of a link. Making the link was the owner's explicit decision
+// to admit its first holder (05#flow step 2). One transaction spends the link and admits
+// the peer.
+func (in *incoming) redeem(tx *store.Tx, row store.Contact, link Pairing, name string) error {
+	from, admitted := in.packet.From, row.State == string(admission.Admitted)
+	switch {
+	case link.State == PairingWaiting || link.State == PairingConfirming && link.Peer == from:
+		link.Peer, link.PeerName, link.State = from, name, PairingAnswering
+	case link.Peer == from && admitted: // a repeated request
+		in.accept = true
+		return in.admit(tx, row)
+	case link.State == PairingExpired || link.State == PairingCancelled || link.State == PairingDeclined && link.Peer == from:
+		in.refusal = link.State
+		return nil
+	default:
+		in.refusal = PairingUsed
+		return nil
+	}
+	in.result.Pairing = true
+	if link.Confirm && !admitted {
+		link.State = PairingConfirming
+		if err := link.save(tx); err != nil {
+			return err
+		}
+		return in.holdRequest(tx)
+	}
+	if err := link.save(tx); err != nil {
+		return err
+	}
+	if err := link.givePetname(tx); err != nil {
+		return err
+	}
+	if err := tx.SetRequestRepeated(from, 0); err != nil { // a lost reply is due at once
+		return err
+	}
+	in.accept = true
+	return in.admit(tx, row)
+}
+
+// finishJoin applies the inviter's reply to the newest join with it. A request from the
+// inviter counts as an acceptance, because an inviter whose reply was lost sends one
+// (05#delivery-permits).
+func (in *incoming) finishJoin(tx *store.Tx, row store.Contact) (handled bool, err error) {
+	list, err := decodePairings(tx.PairingsWith(in.packet.From))
+	list = slices.DeleteFunc(list, func(p Pairing) bool { return !p.Joining || p.State != PairingWaiting && p.State != PairingClosed })
+	if err != nil || len(list) == 0 || row.State == "" {
+		return false, err
+	}
+	join := list[len(list)-1]
+	word, name := parseNote(in.contact.Note)
+	in.result.Pairing = true
+	if in.contact.Kind == admission.Rejected {
+		join.State = PairingDeclined
+		if word == PairingUsed || word == PairingExpired || word == PairingCancelled {
+			join.State = word
+		}
+		return false, join.save(tx)
+	}
+	join.State, join.PeerName = PairingPaired, name
+	if err := join.save(tx); err != nil {
+		return false, err
+	}
+	if err := join.givePetname(tx); err != nil {
+		return false, err
+	}
+	in.accept = in.contact.Kind == admission.Request
+	return true, in.admit(tx, row)
+}
+
+// replyRefused makes one attempt to tell the holder of a link why it no longer works.
+func (in *incoming) replyRefused(ctx context.Context) error {
+	n, now := in.n, in.now
+	reply := contactPacket{
+		to:     peer{id: in.packet.From, agent: in.source, pin: in.state},
+		permit: in.permit, kind: admission.Rejected, profile: in.contact.Profile, note: pairingNote(in.refusal, ""),
+	}
+	// If this fails, the holder's next request gets the reply or finds the card closed.
+	_, _ = in.jobs.call(ctx, "reply "+reply.to.id, func(ctx context.Context) error { return n.sendContact(ctx, reply, now) })
+	return ctx.Err()
+}
