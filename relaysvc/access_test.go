@@ -47,7 +47,7 @@ func (r *relay) refuses(status int, message string, got answer) {
 func checkPrivateRelay(t *testing.T, r, admin *relay) {
 	operator := admin.server.Operator()
 	old := r.published()
-	r.server.SetClosed(true)
+	admin.server.SetClosed(true)
 
 	// An existing identity stays, rotates, and receives from unregistered peers.
 	old.delegate(epoch)
@@ -88,12 +88,22 @@ func checkPrivateRelay(t *testing.T, r, admin *relay) {
 	r.expect("ok", invited.registerWith(""))
 	must(t, operator.Purge(t.Context(), invited.aceID()))
 	r.refuses(http.StatusForbidden, relayapi.MessageClosed, invited.registerWith(""))
+
+	// The code with which it joined is not new consent.
+	r.refuses(http.StatusForbidden, relayapi.MessageCodeRefused, invited.registerWith(code))
+	r.expect("ok", invited.registerWith(admin.invite(60)))
 }
 
 func TestPrivateRelay(t *testing.T) {
 	t.Parallel()
 	r := start(t, nil)
 	checkPrivateRelay(t, r, r)
+	r.stop()
+	r.run(nil)
+	r.refuses(http.StatusForbidden, relayapi.MessageClosed, r.newAgent().registerWith(""))
+	r.stop()
+	r.run(func(c *relaysvc.Config) { c.Reopen = true })
+	r.expect("ok", r.newAgent().registerWith(""))
 }
 
 // checkBans bans through admin and expects the effect at r.

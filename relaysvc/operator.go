@@ -38,12 +38,16 @@ func (o Operator) Status(ctx context.Context) Status {
 	s := o.server
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
+	failure := s.Probe(ctx)
+	if failure == nil {
+		_, failure = s.readClosed(ctx)
+	}
 	return Status{
 		PublicURL: s.audience,
 		Data:      s.dataDir(),
 		Draining:  s.hub.isDraining(),
 		Streams:   s.hub.count(),
-		Failure:   s.Probe(ctx),
+		Failure:   failure,
 		Now:       o.Now(),
 		Full:      s.storeFull(),
 	}
@@ -152,12 +156,6 @@ func (o Operator) Release(ctx context.Context, handle string) error {
 		return fault.New(fault.UnknownPeer, "%s is not reserved", handle)
 	}
 	return operatorError(err)
-}
-
-// Backup copies the store into a new file and checks the copy.
-// Code: storage_failed.
-func (o Operator) Backup(ctx context.Context, path string) (relaydb.Backup, error) {
-	return o.server.db.Backup(ctx, path, o.Now())
 }
 
 // Verify checks the whole store. Code: storage_failed.

@@ -63,8 +63,11 @@ type Config struct {
 	// (07#descriptors-and-cards). Default: none.
 	ReservedHandles []string
 	// Closed makes the relay private: a new identity can register only through
-	// [Operator.Allow] or [Operator.Invite]. Default: anyone can register.
+	// [Operator.Allow] or [Operator.Invite]. The store remembers it. Default: as
+	// the store remembers; anyone can register in a new store.
 	Closed bool
+	// Reopen lets anyone register even if the store remembers Closed.
+	Reopen bool
 	// Limits restrict the resources that clients can use.
 	Limits Limits
 	// Timeouts restrict how long the relay waits for clients.
@@ -92,8 +95,8 @@ type Config struct {
 type Timeouts struct {
 	// Body and Write shrink to a twelfth while other requests wait for memory.
 	Header    time.Duration // for the header of a request; 10 s
-	Body      time.Duration // for the body of a request; 60 s
-	Write     time.Duration // for a response or one event of a stream; 60 s
+	Body      time.Duration // for each 64 KiB of the body of a request; 60 s
+	Write     time.Duration // for each 64 KiB of a response or stream event; 60 s
 	Idle      time.Duration // of a connection between requests; 120 s
 	Heartbeat time.Duration // between comment lines on a silent stream; 15 s
 	Drain     time.Duration // for a graceful shutdown; 30 s
@@ -229,7 +232,8 @@ type Server struct {
 	certificate *certificate           // nil without Config.TLSCert
 	issuer      *issuer                // nil without Config.ACME
 	ops         net.Listener           // see MoveOperations
-	closed      atomic.Bool            // see Config.Closed
+	closed      atomic.Bool            // by this instance's own setting
+	storeClosed atomic.Bool            // as last read from the store
 	bans        bans
 	prober      prober
 	forwarded   forwarded
@@ -276,7 +280,12 @@ func New(c Config) (*Server, error) {
 	if err := s.openStore(context.Background()); err != nil {
 		return nil, err
 	}
-	s.closed.Store(c.Closed)
+	if err := s.startRegistration(context.Background()); err != nil {
+		return nil, errors.Join(markUnavailable(err), s.Close())
+	}
+	if err := s.removeSnapshots(); err != nil {
+		s.log.Warn("cannot remove an unfinished backup", "error", err)
+	}
 	_ = s.loadBans(context.Background()) // it has been logged, and followBans retries
 	if c.offersWakes() {
 		s.waker = newWaker(c, s.db, s.hub.listening, s.log, &s.metrics.wakes)

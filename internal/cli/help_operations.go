@@ -36,7 +36,7 @@ EXIT STATUS
 
 ROUTINE TASKS
   ace relay status           check that the relay is serving
-  ace relay backup -o FILE   have the running relay write a verified backup
+  ace relay backup -o FILE   save a verified backup, also while the relay runs
   ace relay verify           check every packet's digest while the relay runs
   ace relay id list          list registered identities and their queue sizes
   ace relay invite           create a registration code for a private relay

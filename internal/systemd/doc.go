@@ -1,3 +1,3 @@
 // Package systemd implements readiness, watchdog and socket activation for a
-// process that systemd starts.
+// process that systemd starts. It also reads the settings of an installed service.
 package systemd

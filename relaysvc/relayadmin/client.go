@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"net"
@@ -19,6 +20,9 @@ import (
 
 // maxAnswer limits a response, in bytes.
 const maxAnswer = 16 << 20
+
+// ErrOutdated is part of the error if the relay does not know a request.
+var ErrOutdated = errors.New("the running relay is an older version that does not have this command")
 
 // Client calls a running relay over its admin socket.
 type Client struct {
@@ -94,7 +98,7 @@ func (c *Client) Release(ctx context.Context, handle string) error {
 }
 
 // Backup makes the relay write a checked copy of its store to path, which is
-// absolute.
+// absolute and as the relay sees it. [Client.Snapshot] lets the caller write it.
 func (c *Client) Backup(ctx context.Context, path string) (b Backup, err error) {
 	return b, c.call(ctx, http.MethodPost, "/backup?"+url.Values{"path": {path}}.Encode(), nil, &b)
 }
@@ -129,37 +133,55 @@ func list(after string, limit int) string {
 
 // call sends one request and decodes the response into into, unless that is nil.
 func (c *Client) call(ctx context.Context, method, path string, body, into any) error {
+	resp, err := c.send(ctx, method, path, body)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	answer, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	if err == nil && into != nil {
+		err = json.Unmarshal(answer, into)
+	}
+	return fault.Wrap(fault.RelayProtocolError, err)
+}
+
+// send returns a successful response, whose body the caller closes.
+func (c *Client) send(ctx context.Context, method, path string, body any) (*http.Response, error) {
 	var text []byte
 	if body != nil {
 		var err error
 		if text, err = json.Marshal(body); err != nil {
-			return fault.Wrap(fault.InvalidArgument, err)
+			return nil, fault.Wrap(fault.InvalidArgument, err)
 		}
 	}
 	q, err := http.NewRequestWithContext(ctx, method, "http://relay"+path, bytes.NewReader(text))
 	if err != nil {
-		return fault.Wrap(fault.InvalidArgument, err)
+		return nil, fault.Wrap(fault.InvalidArgument, err)
 	}
 	resp, err := c.http.Do(q)
 	if err != nil {
-		return c.unreachable(ctx, err)
-	}
-	defer resp.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
-	if err != nil {
-		return fault.Wrap(fault.RelayProtocolError, err)
+		return nil, c.unreachable(ctx, err)
 	}
 	if resp.StatusCode != http.StatusOK {
-		var f failure
-		if json.Unmarshal(answer, &f) != nil || f.Code == "" {
-			return fault.New(fault.RelayProtocolError, "the relay answered with status %d", resp.StatusCode)
-		}
-		return fault.New(f.Code, "%s", f.Message)
+		defer resp.Body.Close()
+		return nil, refusal(resp)
 	}
-	if into == nil {
-		return nil
+	return resp, nil
+}
+
+// refusal returns the error of a response.
+func refusal(resp *http.Response) error {
+	var f failure
+	err := json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(&f)
+	switch {
+	case resp.StatusCode == http.StatusNotFound || resp.StatusCode == http.StatusMethodNotAllowed:
+		return fault.Wrap(fault.RelayProtocolError, ErrOutdated)
+	case err != nil || f.Code == "":
+		return fault.New(fault.RelayProtocolError, "the relay answered with status %d", resp.StatusCode)
+	case resp.StatusCode == http.StatusServiceUnavailable:
+		return fault.Wrap(f.Code, fmt.Errorf("%w: %s", ErrStarting, f.Message))
 	}
-	return fault.Wrap(fault.RelayProtocolError, json.Unmarshal(answer, into))
+	return fault.New(f.Code, "%s", f.Message)
 }
 
 // unreachable explains a failed request. No relay can be listening on a path

@@ -43,16 +43,20 @@ const lastAnswers = 2 * time.Second
 // flight, closes ln and removes the socket. On Linux, it serves only the relay's
 // own user and root.
 func Serve(ctx context.Context, ln net.Listener, r Relay) error {
+	return serve(ctx, ln, r.handler(), r.Log)
+}
+
+func serve(ctx context.Context, ln net.Listener, h http.Handler, refusals slog.Handler) error {
 	server := &http.Server{
-		Handler:           r.handler(),
+		Handler:           h,
 		ReadHeaderTimeout: headerLimit,
 		ErrorLog:          log.New(io.Discard, "", 0),
 	}
-	if r.Log == nil {
-		r.Log = slog.DiscardHandler
+	if refusals == nil {
+		refusals = slog.DiscardHandler
 	}
 	ended := make(chan error, 1)
-	go func() { ended <- server.Serve(ownersListener{ln, slog.New(r.Log)}) }()
+	go func() { ended <- server.Serve(ownersListener{ln, slog.New(refusals)}) }()
 	select {
 	case err := <-ended:
 		return fault.Wrap(fault.StorageFailed, err)
@@ -70,10 +74,12 @@ func Serve(ctx context.Context, ln net.Listener, r Relay) error {
 // action handles a request and returns the value to write as JSON.
 type action func(Relay, *http.Request) (any, error)
 
-// reads lists the read-only routes. changes lists the audited ones, each with
-// its name in the audit log.
+// reads lists the routes that are not audited. changes lists the audited ones, each
+// with its name in the audit log.
 var (
 	reads = map[string]action{
+		"GET /ready":           func(Relay, *http.Request) (any, error) { return answerDone(nil) },
+		"POST /snapshot/saved": Relay.recordBackup,
 		"GET /status":          Relay.status,
 		"GET /identities":      Relay.identities,
 		"GET /identities/{id}": Relay.identity,
@@ -108,6 +114,7 @@ var (
 
 func (r Relay) handler() http.Handler {
 	mux := http.NewServeMux()
+	mux.HandleFunc("POST /snapshot", r.snapshot)
 	for pattern, do := range reads {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, q *http.Request) {
 			answer, err := do(r, q)
@@ -156,12 +163,17 @@ type failure struct {
 }
 
 func respond(w http.ResponseWriter, answer any, err error) {
-	w.Header().Set("Content-Type", "application/json")
 	if err != nil {
-		w.WriteHeader(http.StatusConflict)
-		answer = failure{fault.CodeOf(err), err.Error()}
+		writeJSON(w, http.StatusConflict, failure{fault.CodeOf(err), err.Error()})
+		return
 	}
-	_ = json.NewEncoder(w).Encode(answer)
+	writeJSON(w, http.StatusOK, answer)
+}
+
+func writeJSON(w http.ResponseWriter, status int, body any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(body)
 }
 
 // done is the response of an action without a result.

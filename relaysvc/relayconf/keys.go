@@ -40,7 +40,7 @@ func Keys() []Key {
 		{"trusted_proxies", "trusted-proxy", KindList, "`CIDR` networks of reverse proxies whose X-Forwarded-For header is trusted", false, func(s *Settings) any { return &s.TrustedProxies }},
 		{"ops_listen", "ops-listen", KindText, "serve /metrics and the routes under /health/ only on this `ADDRESS` and port", false, func(s *Settings) any { return &s.OpsListen }},
 		{"admin_socket", "admin-socket", KindText, "`PATH` of the admin socket; defaults to admin.sock in the data folder", false, func(s *Settings) any { return &s.AdminSocket }},
-		{"registration", "registration", KindText, "`MODE` of registration: open to anyone, or closed to all but allowed and invited identities", true, func(s *Settings) any { return &s.Registration }},
+		{"registration", "registration", KindText, "`MODE` of registration: open to anyone, or closed to all but allowed and invited identities; a closed relay stays closed until this is set to open", true, func(s *Settings) any { return &s.Registration }},
 		{"reserved_handles", "", KindList, "handles that cannot be claimed, including their look-alikes", false, func(s *Settings) any { return &s.ReservedHandles }},
 
 		{"database.url", "", KindSecret, "PostgreSQL URL of a store that several instances can share; without it, the store is SQLite in the data folder", false, func(s *Settings) any { return &s.Database.URL }},
@@ -79,8 +79,8 @@ func Keys() []Key {
 		{"limits.disk_floor", "", KindBytes, "free disk space below which the relay refuses new data", true, func(s *Settings) any { return &s.Limits.DiskFloor }},
 
 		{"timeouts.header", "", KindDuration, "time limit for reading a request's headers", false, func(s *Settings) any { return &s.Timeouts.Header }},
-		{"timeouts.body", "", KindDuration, "time limit for reading a request's body", false, func(s *Settings) any { return &s.Timeouts.Body }},
-		{"timeouts.write", "", KindDuration, "time limit for writing a response or one stream event", false, func(s *Settings) any { return &s.Timeouts.Write }},
+		{"timeouts.body", "", KindDuration, "time limit for reading each 64 KiB of a request's body", false, func(s *Settings) any { return &s.Timeouts.Body }},
+		{"timeouts.write", "", KindDuration, "time limit for writing each 64 KiB of a response or stream event", false, func(s *Settings) any { return &s.Timeouts.Write }},
 		{"timeouts.idle", "", KindDuration, "how long an idle connection stays open", false, func(s *Settings) any { return &s.Timeouts.Idle }},
 		{"timeouts.heartbeat", "", KindDuration, "interval between keep-alive comments on an idle stream", false, func(s *Settings) any { return &s.Timeouts.Heartbeat }},
 		{"timeouts.drain", "", KindDuration, "time limit for a graceful shutdown", false, func(s *Settings) any { return &s.Timeouts.Drain }},

@@ -36,8 +36,8 @@ func (l *Loaded) TOML() string {
 			}
 			name = last
 		}
-		if v.Value == `""` {
-			// An empty string would count as a value.
+		if v.Value == `""` || v.Key == "registration" && v.Origin == FromDefault {
+			// An empty string would count as a value, and "open" would reopen a private relay.
 			fmt.Fprintf(&b, "# %s is not set\n", name)
 			continue
 		}

@@ -129,6 +129,14 @@ func (s *Settings) Config() relaysvc.Config {
 	}
 }
 
+// Config is like [Settings.Config]. It also reopens a private relay, but only if
+// registration was set to open and is not just the default.
+func (l *Loaded) Config() relaysvc.Config {
+	c := l.Settings.Config()
+	c.Reopen = !c.Closed && l.Origin("registration") != FromDefault
+	return c
+}
+
 const envPrefix = "ACE_RELAY_"
 
 // EnvName returns the variable of a key: ACE_RELAY_LIMITS_QUEUE_BYTES for

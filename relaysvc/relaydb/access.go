@@ -3,7 +3,26 @@ package relaydb
 import (
 	"context"
 	"database/sql"
+
+	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
 )
+
+// RegistrationClosed reports whether the store belongs to a private relay.
+func (d *DB) RegistrationClosed(ctx context.Context) (bool, error) {
+	return d.read(ctx, storerule.SelectClosed, nil, new(int64))
+}
+
+// SetRegistrationClosed records whether the store belongs to a private relay.
+func (d *DB) SetRegistrationClosed(ctx context.Context, closed bool) error {
+	query := storerule.SetOpen
+	if closed {
+		query = storerule.SetClosed
+	}
+	return d.write(ctx, func(t *tx) error {
+		_, err := t.exec(query)
+		return err
+	})
+}
 
 // AccessList names a list that the operator maintains.
 type AccessList string

@@ -33,19 +33,30 @@ func (b Backup) Restorable() bool { return len(b.Problems) == 0 }
 // is named path.partial until it is complete, and never replaces a file. One
 // backup runs at a time. Code: storage_failed, also if path exists.
 func (d *DB) Backup(ctx context.Context, path string, now int64) (Backup, error) {
+	b, err := d.Snapshot(ctx, path, now)
+	if err == nil && b.Restorable() {
+		d.RecordBackup(ctx, now)
+	}
+	return b, err
+}
+
+// Snapshot is like [DB.Backup] but does not change [DB.LastBackup]. It is for a
+// copy that has yet to reach its destination.
+func (d *DB) Snapshot(ctx context.Context, path string, now int64) (Backup, error) {
 	d.copying.Lock()
 	defer d.copying.Unlock()
-	b, err := makeBackup(ctx, path, now, func(partial string) error {
+	return makeBackup(ctx, path, now, func(partial string) error {
 		defer d.grace.leave(d.grace.enter())
 		// This needs its own connection, because the pool's are read-only.
 		return copyStore(ctx, dsn(d.path), d.log, partial)
 	})
-	if err == nil && b.Restorable() {
-		d.lastBackup.Store(now)
-		// The backup is valid even if the store cannot record it, as on a full disk.
-		_ = d.setMarks(ctx, map[string]int64{markBackup: now})
-	}
-	return b, err
+}
+
+// RecordBackup sets [DB.LastBackup].
+func (d *DB) RecordBackup(ctx context.Context, now int64) {
+	d.lastBackup.Store(now)
+	// The backup is valid even if the store cannot record it, as on a full disk.
+	_ = d.setMarks(ctx, map[string]int64{markBackup: now})
 }
 
 // LastBackup returns the Unix time of the last intact backup by [DB.Backup], or 0
@@ -69,8 +80,10 @@ func BackupFile(ctx context.Context, path, target string, now int64) (Backup, er
 }
 
 func makeBackup(ctx context.Context, path string, now int64, copyInto func(partial string) error) (Backup, error) {
-	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Lstat(path); err == nil {
 		return Backup{}, fault.New(fault.StorageFailed, "%s already exists; choose a new file name for the backup", path)
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		return Backup{}, fault.Wrap(fault.StorageFailed, err)
 	}
 	partial := path + ".partial"
 	if err := makeEmpty(partial); err != nil {

@@ -100,6 +100,11 @@ func replace(ctx context.Context, path string, with replacement) (Restored, erro
 	if err := with.prepare(fresh, r.Generation); err != nil {
 		return Restored{}, err
 	}
+	if generation > 1 {
+		if err := keepClosed(ctx, path, fresh); err != nil {
+			return Restored{}, err
+		}
+	}
 	target := path + ".replaced-" + strconv.FormatInt(with.now, 10)
 	if generation > 0 {
 		r.Replaced = target
@@ -115,6 +120,25 @@ func replace(ctx context.Context, path string, with replacement) (Restored, erro
 		return r, fault.Wrap(fault.StorageFailed, err)
 	}
 	return r, ownerfile.SyncDir(filepath.Dir(path))
+}
+
+// keepClosed closes registration in the new database if it is closed in the old
+// one, so that neither an older backup nor a reset opens a private relay.
+func keepClosed(ctx context.Context, old, fresh string) error {
+	db, err := sql.Open("sqlite", dsn(old)+untouched)
+	if err != nil {
+		return storage(err)
+	}
+	defer db.Close()
+	if db.QueryRowContext(ctx, storerule.SelectClosed).Scan(new(int)) != nil {
+		return nil // it is open, from an earlier release, or damaged
+	}
+	c, err := openConn(fresh, "synchronous(FULL)")
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return c.Script(storerule.Settings().SQLite + ";\n" + storerule.SetClosed)
 }
 
 // CheckBackup verifies that path is an intact backup. It changes nothing. Code:

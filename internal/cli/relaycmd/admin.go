@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/systemd"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
 	"github.com/ace-toolkit/ace/relaysvc/relayadmin"
@@ -26,10 +28,13 @@ import (
 const adminSocket = "admin.sock"
 
 // adminTarget selects a relay on this machine.
-type adminTarget struct{ data, socket, config string }
+type adminTarget struct {
+	data, socket, config string
+	service              *systemd.Service // that runs the relay, or nil; set by complete
+}
 
 func (t *adminTarget) addTo(f *pflag.FlagSet) {
-	f.StringVar(&t.data, "data", "", "the relay's data folder `DIR` (default: relay in the ace data folder)")
+	f.StringVar(&t.data, "data", "", "the relay's data folder `DIR` (default: relay in the ace data folder, or else that of ace-relay.service)")
 	f.StringVar(&t.socket, "admin-socket", "", "`PATH` of the relay's admin socket (default: admin.sock in its data folder)")
 	f.StringVar(&t.config, "config", "", "relay configuration `FILE` (default "+relayConfigFile+", if it exists)")
 	command.OwnEnv(f, "config", relayconf.FileVariable)
@@ -38,16 +43,17 @@ func (t *adminTarget) addTo(f *pflag.FlagSet) {
 // settings loads the relay's configuration. Only problems with the given keys are
 // errors. So is a file that cannot be read, if --config names it.
 func (t *adminTarget) settings(a *command.Invocation, keys ...string) (*relayconf.Loaded, error) {
-	file := (&relaySettings{file: t.config}).path(a)
-	loaded, all := relayconf.Load(relayconf.Source{File: file, Env: a.IO.Getenv, Development: true, Listen: relayconf.DefaultListen})
+	file := (&relaySettings{file: t.config, service: t.service}).path(a)
+	loaded, all := relayconf.Load(relayconf.Source{File: file, Env: lookupEnv(a, t.service), Development: true, Listen: relayconf.DefaultListen})
 	return loaded, relayProblems(slices.DeleteFunc(all, func(p relayconf.Problem) bool {
 		return !slices.Contains(keys, p.Key) && (p.Key != "" || p.Where == "" || t.config == "")
 	}))
 }
 
 // complete sets the paths that no flag gave, as ace relay serve does: from the
-// environment, the configuration file or the defaults.
+// environment, the installed service, the configuration file or the defaults.
 func (t *adminTarget) complete(a *command.Invocation) (err error) {
+	t.service = installedService(a, t.data, t.socket, t.config)
 	file, err := t.settings(a)
 	if err != nil {
 		return err
@@ -63,7 +69,7 @@ func (t *adminTarget) complete(a *command.Invocation) (err error) {
 		}
 	}
 	// The file's socket may belong to another relay than the selected folder.
-	if t.data == "" || t.config != "" {
+	if t.data == "" || t.config != "" || t.service != nil {
 		t.socket = cmp.Or(t.socket, file.AdminSocket)
 	}
 	t.data = cmp.Or(t.data, file.Data, filepath.Join(a.DataDir(), "relay"))
@@ -89,18 +95,78 @@ func (t *adminTarget) admin(a *command.Invocation, do func(*relayadmin.Client) e
 	}
 	c := relayadmin.NewClient(t.socket)
 	defer c.Close()
-	err := do(c)
-	if fault.CodeOf(err) == fault.RelayUnavailable && !errors.Is(err, context.DeadlineExceeded) {
-		return apperr.WithHint(err, "start one with ace relay serve, or select a running one with --data DIR or --admin-socket PATH; its ready line shows both; the systemd unit uses --admin-socket /run/ace-relay/admin.sock")
-	}
-	if fault.CodeOf(err) == fault.StorageFailed {
+	return t.hint(do(c))
+}
+
+// hint adds the next step to an error of the admin socket.
+func (t *adminTarget) hint(err error) error {
+	unavailable := fault.CodeOf(err) == fault.RelayUnavailable
+	switch {
+	case errors.Is(err, relayadmin.ErrStarting):
+		return apperr.WithHint(err, "start the database server or correct database.url; the relay keeps trying, so run this command again then")
+	case errors.Is(err, relayadmin.ErrOutdated) && t.service != nil:
+		return apperr.WithHint(err, "restart the relay, so that it runs the installed version: systemctl restart ace-relay")
+	case errors.Is(err, relayadmin.ErrOutdated):
+		return apperr.WithHint(err, "restart the relay, so that it runs the installed version")
+	case unavailable && errors.Is(err, fs.ErrPermission):
+		return apperr.WithHint(err, "only root and the relay's user can administer it; run this command with sudo")
+	case isStopped(err) && t.service != nil:
+		return apperr.WithHint(err, "start it with systemctl start ace-relay; journalctl -u ace-relay shows why it is not running")
+	case isStopped(err):
+		return apperr.WithHint(err, "start one with ace relay serve, or select a running one with --data DIR or --admin-socket PATH; its ready line shows both; the systemd unit uses --data /var/lib/ace-relay")
+	case fault.CodeOf(err) == fault.StorageFailed:
 		return apperr.WithHint(err, "read the relay's log, and check its disk or its database server")
 	}
 	return err
 }
 
-// adminLeaf defines a command that needs a running relay.
+// isStopped reports whether an error of the admin socket means that no relay is running.
+func isStopped(err error) bool {
+	return fault.CodeOf(err) == fault.RelayUnavailable &&
+		!errors.Is(err, relayadmin.ErrStarting) && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, context.DeadlineExceeded)
+}
+
+// readyPoll is the interval at which a command checks on a relay that is starting.
+const readyPoll = 200 * time.Millisecond
+
+// awaitReady waits up to --timeout while the relay waits for its database.
+func awaitReady(ctx context.Context, a *command.Invocation, r *relayadmin.Client) error {
+	err := r.Ready(ctx)
+	if !errors.Is(err, relayadmin.ErrStarting) {
+		return err
+	}
+	a.Say("the relay is starting; waiting until it reaches its database")
+	ctx, cancel := a.Deadline(ctx)
+	defer cancel()
+	for {
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(readyPoll):
+		}
+		switch next := r.Ready(ctx); {
+		case errors.Is(next, relayadmin.ErrStarting):
+			err = next
+		case ctx.Err() == nil:
+			return next
+		}
+	}
+}
+
+// adminLeaf defines a command that needs a running relay. It waits for one that is
+// starting.
 func adminLeaf(a *command.Invocation, c *cobra.Command, least, most int, answers []any, do func(ctx context.Context, r *relayadmin.Client, args []string) error) *cobra.Command {
+	return immediateLeaf(a, c, least, most, answers, func(ctx context.Context, r *relayadmin.Client, args []string) error {
+		// The command checks its arguments first, and then meets any other error itself.
+		if err := awaitReady(ctx, a, r); errors.Is(err, relayadmin.ErrStarting) {
+			return err
+		}
+		return do(ctx, r, args)
+	})
+}
+
+// immediateLeaf is like adminLeaf but does not wait.
+func immediateLeaf(a *command.Invocation, c *cobra.Command, least, most int, answers []any, do func(ctx context.Context, r *relayadmin.Client, args []string) error) *cobra.Command {
 	var target adminTarget
 	target.addTo(c.Flags())
 	return a.Leaf(c, least, most, answers, func(ctx context.Context, args []string) error {
@@ -145,11 +211,12 @@ func newRelayStatusCmd(a *command.Invocation) *cobra.Command {
 		Short: "Show the state of the relay on this machine",
 		Long: `Show the state of the relay on this machine.
 
-Exits with 20 if no relay responds within 10 seconds (or --timeout), and with 33
-if the relay's store is not accepting writes. A full store is a warning: the
-relay refuses new data, but clients can still fetch and acknowledge.`,
+Exits with 20 if no relay responds within 10 seconds (or --timeout) or if it is
+waiting for its database, and with 33 if its store is not accepting writes. A
+full store is a warning: the relay refuses new data, but clients can still fetch
+and acknowledge.`,
 	}
-	return adminLeaf(a, c, 0, 0, []any{relayStatus{}}, func(ctx context.Context, r *relayadmin.Client, _ []string) error {
+	return immediateLeaf(a, c, 0, 0, []any{relayStatus{}}, func(ctx context.Context, r *relayadmin.Client, _ []string) error {
 		if !a.Flags.TimeoutGiven {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, statusTimeout)
@@ -200,7 +267,7 @@ func (s relayStatus) Render(p *view.Page) {
 	}
 	p.Row("store", store)
 	p.Row("streams", p.Number(int64(s.Streams)))
-	if s.Registration == relayadmin.RegistrationClosed {
+	if s.Registration != "" { // an older relay does not report it
 		p.Row("registration", s.Registration)
 	}
 	if c := s.Certificate; c != nil {
@@ -232,7 +299,7 @@ This command returns without waiting for the exit.`,
 	}
 	command.DurationVar(c.Flags(), &deadline, "deadline", 0, "maximum `TIME` for the shutdown (default: timeouts.drain)")
 	command.DurationVar(c.Flags(), &spread, "spread", 0, "`TIME` over which streams are asked to reconnect (default: timeouts.spread)")
-	return adminLeaf(a, c, 0, 0, []any{relayDone{}}, func(ctx context.Context, r *relayadmin.Client, _ []string) error {
+	return immediateLeaf(a, c, 0, 0, []any{relayDone{}}, func(ctx context.Context, r *relayadmin.Client, _ []string) error {
 		if deadline < 0 || spread < 0 {
 			return apperr.Usagef("--deadline and --spread must not be negative")
 		}
@@ -264,4 +331,15 @@ also does this periodically, as set by timeouts.sweep.`,
 		}
 		return a.Print(relayDone{"expired entries removed", "relay"})
 	})
+}
+
+// record runs an action while no relay is running and writes it to the audit
+// log.
+func (t *adminTarget) record(now int64, action, target string, act func() error) (err error) {
+	log, err := relayadmin.OpenAuditLog(filepath.Join(t.data, "audit.log"))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, log.Close()) }()
+	return log.Record(now, action, target, act)
 }

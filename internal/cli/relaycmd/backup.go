@@ -3,16 +3,20 @@ package relaycmd
 import (
 	"context"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
-	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
 	"github.com/ace-toolkit/ace/relaysvc"
 	"github.com/ace-toolkit/ace/relaysvc/relayadmin"
@@ -29,70 +33,195 @@ func (b relayBackup) Render(p *view.Page) {
 	storeReport(b.Report).Render(p)
 }
 
-// storeReport is the result of verifying a store.
-type storeReport relayadmin.Report
-
-func (r storeReport) Render(p *view.Page) {
-	verdict := "whole"
-	if !r.Whole {
-		verdict = "damaged"
-	}
-	p.Row("store", verdict)
-	p.Row("identities", p.Number(r.Identities))
-	p.Row("queued", packets(r.Entries, r.Bytes))
-	p.Row("quarantined", p.Number(r.Quarantined))
-	for _, problem := range r.Problems {
-		p.Row("problem", termtext.Line(problem))
-	}
+func newRelayBackup(b relaydb.Backup, path string) relayadmin.Backup {
+	return relayadmin.Backup{Report: relayadmin.NewReport(b.Report), Path: path, SHA256: b.SHA256, Size: b.Size}
 }
+
+// standardStream as a file name means standard input or output.
+const standardStream = "-"
+
+// backupName is the time layout of a backup's name in a folder.
+const backupName = "relay-20060102T150405Z.backup"
 
 func newRelayBackupCmd(a *command.Invocation) *cobra.Command {
 	var target adminTarget
 	var out string
+	var keep int
 	c := &cobra.Command{
-		Use:   "backup -o FILE",
+		Use:   "backup (-o FILE | -o DIR --keep N)",
 		Short: "Back up the relay's store to a file",
-		Long: `Copy the relay's store to a new file with mode 0600. The relay may be running or
-stopped. Every packet in the copy is verified before the file appears.
+		Long: `Copy the relay's store to a new file with mode 0600 that belongs to you. The
+relay may be running or stopped. Every packet in the copy is verified before the
+file appears. -o - writes the backup to standard output.
 
-The backup contains the encrypted packets and their recipients. A store on a
-read-only disk can be backed up if its relay shut down cleanly.`,
-		Example: "  ace relay backup -o relay.backup",
+With --keep, -o names a folder. The backup is saved there as relay-TIME.backup.
+If it is intact, all but the newest N files with such a name are deleted. For a
+daily backup, see ace relay unit --backup.
+
+The backup contains the encrypted packets and their recipients. A running relay
+needs room for a temporary copy. A store on a read-only disk can be backed up if
+its relay shut down cleanly.`,
+		Example: `  ace relay backup -o relay.backup
+  ace relay backup -o /var/backups/ace-relay --keep 14
+  ace relay backup -o - | ssh vault 'umask 077; cat > relay.backup'`,
 	}
 	target.addTo(c.Flags())
-	c.Flags().StringVarP(&out, "output", "o", "", "write the backup to `FILE`, which must not exist")
+	c.Flags().StringVarP(&out, "output", "o", "", "write the backup to `FILE`, which must not exist, or to standard output with -")
+	c.Flags().IntVar(&keep, "keep", 0, "save the backup in the folder of -o, and keep the newest `N` there")
 	return a.Leaf(c, 0, 0, []any{relayBackup{}}, func(ctx context.Context, _ []string) error {
-		if out == "" {
-			return apperr.Usagef("-o FILE is required")
-		}
-		path, err := filepath.Abs(out)
+		path, err := backupPath(a, out, given(c.Flags(), "keep", keep))
 		if err != nil {
-			return apperr.Usagef("-o: %v", err)
-		}
-		b, err := runRelayBackup(ctx, a, &target, path)
-		if err != nil {
-			return hintLost(err, target.data)
-		}
-		if err := a.Print(relayBackup(b)); err != nil {
 			return err
 		}
-		return checkIntact(b.Report, "the backup")
+		b, err := runRelayBackup(ctx, a, &target, path)
+		switch {
+		case err != nil:
+			return hintLost(err, target.data)
+		case path == standardStream:
+			a.Say("wrote a backup of %s with the SHA-256 %s", view.Count(b.Size, "byte"), b.SHA256)
+		default:
+			if err := a.Print(relayBackup(b)); err != nil {
+				return err
+			}
+		}
+		if err := checkIntact(b.Report, "the backup"); err != nil || keep == 0 {
+			return err
+		}
+		return pruneBackups(a, path, keep)
 	})
 }
 
-// runRelayBackup asks the running relay for a backup. If none is running, it
-// opens the store itself.
+// backupPath returns the absolute path of the new backup, or standardStream. With
+// keep, it creates the folder.
+func backupPath(a *command.Invocation, out string, keep *int) (string, error) {
+	switch {
+	case out == "":
+		return "", apperr.Usagef("-o FILE is required")
+	case keep != nil && (*keep < 1 || out == standardStream):
+		return "", apperr.Usagef("--keep needs a number from 1 and a folder in -o")
+	case out == standardStream && (a.IO.OutTTY || a.Flags.JSON):
+		return "", apperr.Hintf(apperr.Usagef("-o - writes a binary file, so it works neither with a terminal nor with --json"), "redirect standard output, or pass -o FILE")
+	case out == standardStream:
+		return out, nil
+	}
+	path, err := filepath.Abs(out)
+	if err != nil {
+		return "", apperr.Usagef("-o: %v", err)
+	}
+	if keep != nil {
+		if err := ownerfile.MakeDir(path); err != nil {
+			return "", err
+		}
+		path = filepath.Join(path, time.Unix(a.Now(), 0).UTC().Format(backupName))
+	}
+	if info, err := os.Lstat(path); err == nil {
+		exists := fault.New(fault.StorageFailed, "%s already exists", path)
+		if info.IsDir() {
+			return "", apperr.Hintf(exists, "name a new file in that folder, or add --keep N to have it named by the time")
+		}
+		return "", apperr.Hintf(exists, "choose a new file name for the backup")
+	}
+	const write = 2 // W_OK of access(2)
+	if err := syscall.Access(filepath.Dir(path), write); err != nil {
+		return "", apperr.Hintf(fault.Wrapf(fault.StorageFailed, err, "cannot write to %s", filepath.Dir(path)), "choose a folder that exists and that you can write to")
+	}
+	return path, nil
+}
+
+// pruneBackups keeps the backup at path and the keep-1 newest others in its folder.
+func pruneBackups(a *command.Invocation, path string, keep int) error {
+	entries, err := os.ReadDir(filepath.Dir(path)) // sorted by name, and so by time
+	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool {
+		_, err := time.Parse(backupName, e.Name())
+		return err != nil || !e.Type().IsRegular() || e.Name() == filepath.Base(path)
+	})
+	for _, e := range entries[:max(0, len(entries)-(keep-1))] {
+		a.Say("deleting the old backup %s", e.Name())
+		err = errors.Join(err, os.Remove(filepath.Join(filepath.Dir(path), e.Name())))
+	}
+	return fault.Wrap(fault.StorageFailed, err)
+}
+
+// saveBackup creates the file at path with the bytes that fill writes.
+func saveBackup(a *command.Invocation, path string, fill func(io.Writer) error) error {
+	if path == standardStream {
+		return fill(a.IO.Out)
+	}
+	return ownerfile.CreateWith(path, func(f *os.File) error { return fill(f) })
+}
+
+// runRelayBackup gets a backup from the running relay. If none is running, it opens
+// the store itself.
 func runRelayBackup(ctx context.Context, a *command.Invocation, t *adminTarget, path string) (b relayadmin.Backup, err error) {
 	defer a.StartProgress("backing up the store").Stop()
-	err = t.admin(a, func(r *relayadmin.Client) (err error) {
-		b, err = r.Backup(ctx, path)
+	stopped := false
+	err = t.admin(a, func(r *relayadmin.Client) error {
+		if err := awaitReady(ctx, a, r); err != nil {
+			stopped = isStopped(err)
+			return err
+		}
+		b, err = backupRunning(ctx, a, r, path)
 		return err
 	})
-	if fault.CodeOf(err) != fault.RelayUnavailable {
+	if !stopped {
 		return b, err
 	}
+	if _, _, other := otherOwner(t.data); !other && path != standardStream {
+		return backupStopped(ctx, a, t, path, path)
+	}
+	err = saveBackup(a, path, func(w io.Writer) error {
+		return asOwnerOf(t.data, func() error {
+			return withScratch(t.data, "relay.backup", func(scratch string) error {
+				if b, err = backupStopped(ctx, a, t, scratch, path); err != nil {
+					return err
+				}
+				return copyFile(w, scratch)
+			})
+		})
+	})
+	return b, err
+}
+
+func backupRunning(ctx context.Context, a *command.Invocation, r *relayadmin.Client, path string) (b relayadmin.Backup, err error) {
+	outdated := false
+	err = saveBackup(a, path, func(w io.Writer) error {
+		b, err = r.Snapshot(ctx, path, w)
+		if outdated = errors.Is(err, relayadmin.ErrOutdated); outdated {
+			b, err = backupOutdated(ctx, r, w)
+			b.Path = path
+		}
+		return apperr.WithHint(err, "read the relay's log, and check the free space for its data and for the backup")
+	})
+	if err == nil && b.Whole && !outdated {
+		if err := r.RecordBackup(ctx); err != nil {
+			a.Warn("the backup is saved, but the relay's metrics do not show it: %v", err)
+		}
+	}
+	return b, err
+}
+
+// backupOutdated backs up a relay that cannot stream, as before its restart in an
+// upgrade. That relay writes the file to its data folder.
+func backupOutdated(ctx context.Context, r *relayadmin.Client, w io.Writer) (b relayadmin.Backup, err error) {
+	status, err := r.Status(ctx)
+	if err != nil {
+		return b, err
+	}
+	err = asOwnerOf(status.Data, func() error {
+		return withScratch(status.Data, "relay.backup", func(scratch string) error {
+			if b, err = r.Backup(ctx, scratch); err != nil {
+				return err
+			}
+			return copyFile(w, scratch)
+		})
+	})
+	return b, err
+}
+
+// backupStopped opens the store and writes a backup to file. path is its final place.
+func backupStopped(ctx context.Context, a *command.Invocation, t *adminTarget, file, path string) (b relayadmin.Backup, err error) {
 	if configured, err := t.withDatabase(ctx, a, func(db *relaysvc.OfflineDatabase) error {
-		made, err := db.Backup(ctx, path)
+		made, err := db.Backup(ctx, file)
 		if b = newRelayBackup(made, path); err != nil {
 			return err
 		}
@@ -105,7 +234,7 @@ func runRelayBackup(ctx context.Context, a *command.Invocation, t *adminTarget, 
 	}
 	now := a.Now()
 	if relaydb.ReadOnly(t.db()) {
-		made, err := relaydb.BackupFile(ctx, t.db(), path, now)
+		made, err := relaydb.BackupFile(ctx, t.db(), file, now)
 		if err == nil {
 			a.Warn("%s is read-only, so this backup is not recorded in its audit.log", t.data)
 			warnUnguarded(a, made.Report)
@@ -118,257 +247,38 @@ func runRelayBackup(ctx context.Context, a *command.Invocation, t *adminTarget, 
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
 	err = t.record(now, "backup", path, func() error {
-		made, err := db.Backup(ctx, path, now)
+		made, err := db.Backup(ctx, file, now)
 		b = newRelayBackup(made, path)
 		return err
 	})
 	return b, err
 }
 
-func newRelayBackup(b relaydb.Backup, path string) relayadmin.Backup {
-	return relayadmin.Backup{Report: relayadmin.NewReport(b.Report), Path: path, SHA256: b.SHA256, Size: b.Size}
-}
-
-// warnUnguarded warns that the store was read without its lock.
-func warnUnguarded(a *command.Invocation, r relaydb.Report) {
-	if r.Unguarded {
-		a.Warn("the store could not be locked; if a relay is using it, recent writes may be reported as damage")
-	}
-}
-
-// hintUnfinished adds a hint for a read-only store that needs crash recovery.
-func hintUnfinished(err error, dir string) error {
-	if !errors.Is(err, relaydb.ErrUnfinished) {
-		return err
-	}
-	return apperr.Hintf(err, "copy the folder to a writable disk with cp -a %s COPY, then use --data COPY", view.ShellQuote(dir))
-}
-
-// record runs an action while no relay is running and writes it to the audit
-// log.
-func (t *adminTarget) record(now int64, action, target string, act func() error) (err error) {
-	log, err := relayadmin.OpenAuditLog(filepath.Join(t.data, "audit.log"))
+// withScratch calls use with the path of a new file, and then deletes it. The file is
+// in the data folder if that is writable, because /tmp may be small. If the command is
+// killed, the relay's next start deletes it.
+func withScratch(data, name string, use func(path string) error) error {
+	dir, err := os.MkdirTemp(data, ".ace-snapshot-")
 	if err != nil {
-		return err
+		if dir, err = os.MkdirTemp("", "ace-snapshot-"); err != nil {
+			return fault.Wrap(fault.StorageFailed, err)
+		}
 	}
-	defer func() { err = errors.Join(err, log.Close()) }()
-	return log.Record(now, action, target, act)
+	defer os.RemoveAll(dir)
+	return use(filepath.Join(dir, name))
 }
 
-func newRelayVerifyCmd(a *command.Invocation) *cobra.Command {
-	var target adminTarget
-	c := &cobra.Command{
-		Use:   "verify [FILE]",
-		Short: "Check the relay's store or a backup for damage",
-		Long: `Check the structure of the relay's store, its totals and the digest of every
-packet. With FILE, check that backup instead. Exits with 33 if there is damage.
-
-The relay may be running or stopped. A store on a read-only disk can be checked
-if its relay shut down cleanly.`,
-	}
-	target.addTo(c.Flags())
-	return a.Leaf(c, 0, 1, []any{storeReport{}}, func(ctx context.Context, args []string) error {
-		r, err := runRelayVerify(ctx, a, &target, args)
-		if err != nil {
-			return err
-		}
-		if err := a.Print(storeReport(r)); err != nil {
-			return err
-		}
-		return checkIntact(r, "the store")
-	})
-}
-
-func runRelayVerify(ctx context.Context, a *command.Invocation, t *adminTarget, args []string) (r relayadmin.Report, err error) {
-	defer a.StartProgress("checking the store").Stop()
-	if len(args) == 1 {
-		path, err := a.Path(args[0])
-		if err != nil {
-			return r, err
-		}
-		return verifyFile(ctx, a, path)
-	}
-	err = t.admin(a, func(c *relayadmin.Client) (err error) {
-		r, err = c.Verify(ctx)
-		return err
-	})
-	if fault.CodeOf(err) != fault.RelayUnavailable {
-		return r, err
-	}
-	if configured, err := t.withDatabase(ctx, a, func(db *relaysvc.OfflineDatabase) error {
-		report, err := db.Verify(ctx)
-		r = relayadmin.NewReport(report)
-		return err
-	}); configured {
-		return r, err
-	}
-	if err := t.needStore(); err != nil {
-		return r, err
-	}
-	r, err = verifyFile(ctx, a, t.db())
-	return r, hintDamaged(err, t.data)
-}
-
-func verifyFile(ctx context.Context, a *command.Invocation, path string) (relayadmin.Report, error) {
-	r, err := relaydb.VerifyFile(ctx, path, a.Now())
-	if err == nil {
-		warnUnguarded(a, r)
-	}
-	return relayadmin.NewReport(r), hintLost(hintUnfinished(err, filepath.Dir(path)), filepath.Dir(path))
-}
-
-func newRelayRestoreCmd(a *command.Invocation) *cobra.Command {
-	var target adminTarget
-	var force, dry, adopt bool
-	var confirmed string
-	c := &cobra.Command{
-		Use:   "restore (FILE | --adopt)",
-		Short: "Restore the relay's store from a backup",
-		Long: `Restore the relay's store from a backup. Stop the relay first. The backup is
-verified before anything changes.
-
-Clients miss no new packets after a restore. Packets that were acknowledged
-since the backup are served again, and receivers discard the duplicates.
-
-Replacing an existing store needs --force, which keeps the old files. To
-confirm, type the name of the data folder. Scripts pass --yes --confirm NAME.
-
-With database.url, the backup is restored into PostgreSQL. Stop all instances
-first. There, --force deletes the old data, and NAME is the database's name.
-
-After restoring the database or the data folder with other tools, run
-ace relay restore --adopt. It verifies the store and makes the relay refuse
-replays of earlier requests.`,
-	}
-	target.addTo(c.Flags())
-	c.Flags().BoolVar(&force, "force", false, "replace an existing store and keep its files")
-	c.Flags().StringVar(&confirmed, "confirm", "", "with --yes, confirm by repeating the data folder's `NAME`")
-	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
-	c.Flags().BoolVar(&adopt, "adopt", false, "continue with a store that was restored with other tools")
-	return a.Leaf(c, 0, 1, []any{relayRestored{}, relayPlan{}}, func(ctx context.Context, args []string) (err error) {
-		if adopt == (len(args) == 1) {
-			return apperr.Usagef("pass either the backup FILE or --adopt")
-		}
-		if err := target.complete(a); err != nil {
-			return err
-		}
-		var backup string
-		if !adopt {
-			if backup, err = a.Path(args[0]); err != nil {
-				return err
-			}
-		}
-		if configured, err := target.withDatabase(ctx, a, func(db *relaysvc.OfflineDatabase) error {
-			return target.restoreDatabase(ctx, a, db, restoreRequest{backup, adopt, force, dry, confirmed})
-		}); configured {
-			return err
-		}
-		if adopt {
-			return adoptFolder(ctx, a, &target, dry)
-		}
-		if dry {
-			return planRelayRestore(ctx, a, &target, backup, force)
-		}
-		if force {
-			name := filepath.Base(target.data)
-			if err := a.ConfirmName(ctx, "Replace the store in "+target.data+"?", name, confirmed); err != nil {
-				return err
-			}
-		}
-		r, err := runRelayRestore(ctx, a, &target, backup, force)
-		if err != nil {
-			return err
-		}
-		return a.Print(relayRestored{storeReport(relayadmin.NewReport(r.Report)), target.db(), view.OrNull(r.Replaced), view.OrNull(r.Packets)})
-	})
-}
-
-// runRelayRestore restores the store and then writes the audit log. A failed
-// restore changes nothing, so it is not recorded.
-func runRelayRestore(ctx context.Context, a *command.Invocation, t *adminTarget, backup string, force bool) (r relaydb.Restored, err error) {
-	defer a.StartProgress("restoring the store").Stop()
-	path, err := filepath.Abs(backup)
+// copyFile writes a file to w. It refuses another user's file, to which the service's
+// user could have linked.
+func copyFile(w io.Writer, path string) error {
+	f, err := os.Open(path)
 	if err != nil {
-		return r, apperr.Usagef("%v", err)
+		return fault.Wrap(fault.StorageFailed, err)
 	}
-	now := a.Now()
-	if r, err = relaydb.Restore(ctx, path, t.db(), force, now); err != nil {
-		return r, hintForce(err, force)
+	defer f.Close()
+	if info, err := f.Stat(); err != nil || int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid() {
+		return fault.New(fault.StorageFailed, "%s belongs to another user", path)
 	}
-	return r, t.record(now, "restore", path, func() error { return nil })
-}
-
-// adoptFolder is ace relay restore --adopt for SQLite.
-func adoptFolder(ctx context.Context, a *command.Invocation, t *adminTarget, dry bool) error {
-	if t.needStore() != nil {
-		return apperr.Hintf(apperr.Usagef("--adopt needs a PostgreSQL database or a store at %s", t.db()), "set database.url, or pass the relay's data folder with --data")
-	}
-	if err := storeHeld(t.data, a.Now()); err != nil {
-		return hintHolder(err)
-	}
-	if dry {
-		return a.PrintJSON(relayPlan{Action: "adopt", Target: t.db()})
-	}
-	report, err := relaydb.Adopt(ctx, t.db(), a.Now())
-	if err != nil {
-		return hintDamaged(hintLost(err, t.data), t.data)
-	}
-	if err := t.record(a.Now(), "adopt", t.db(), func() error { return nil }); err != nil {
-		return err
-	}
-	result := relayadmin.NewReport(report)
-	if err := a.Print(relayRestored{storeReport: storeReport(result), Path: t.db()}); err != nil {
-		return err
-	}
-	return checkIntact(result, "the store")
-}
-
-// hintForce suggests --force if a store already exists.
-func hintForce(err error, force bool) error {
-	if force || !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	return apperr.Hintf(err, "--force replaces that store and keeps its files")
-}
-
-// planRelayRestore implements --dry-run. It verifies the backup and checks that
-// no relay has the store open.
-func planRelayRestore(ctx context.Context, a *command.Invocation, t *adminTarget, backup string, force bool) error {
-	report, err := relaydb.CheckBackup(ctx, backup)
-	if err != nil {
-		return err
-	}
-	if err := storeHeld(t.data, a.Now()); err != nil {
-		return err
-	}
-	_, missing := os.Stat(t.db())
-	if missing == nil && !force {
-		return hintForce(fault.Wrapf(fault.StorageFailed, fs.ErrExist, "%s already holds a relay's store", t.db()), force)
-	}
-	return a.PrintJSON(relayPlan{"restore", t.db(), report.Entries, missing == nil})
-}
-
-// relayRestored is the result of ace relay restore.
-type relayRestored struct {
-	storeReport
-	Path     string  `json:"path"`
-	Replaced *string `json:"replaced"`
-	// ReplacedPackets is a glob pattern for the old store's packet log.
-	ReplacedPackets *string `json:"replaced_packets"`
-}
-
-func (r relayRestored) Render(p *view.Page) {
-	p.Row("restored", r.Path)
-	r.storeReport.Render(p)
-	p.Row("generation", p.Number(r.Generation))
-	p.Row("replaced", view.OrDash(r.Replaced))
-	p.Row("its packets", view.OrDash(r.ReplacedPackets))
-}
-
-// checkIntact returns an error if the report lists problems.
-func checkIntact(r relayadmin.Report, what string) error {
-	if r.Whole {
-		return nil
-	}
-	return apperr.Hintf(fault.New(fault.StorageFailed, "%s is damaged: %s", what, view.Count(len(r.Problems), "problem")), "check the disk, then restore an intact backup: ace relay restore FILE --force")
+	_, err = io.Copy(w, f)
+	return fault.Wrap(fault.StorageFailed, err)
 }

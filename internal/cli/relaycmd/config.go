@@ -12,6 +12,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/systemd"
 	"github.com/ace-toolkit/ace/internal/view"
 	"github.com/ace-toolkit/ace/relaysvc"
 	"github.com/ace-toolkit/ace/relaysvc/relayconf"
@@ -22,9 +23,10 @@ const relayConfigFile = "/etc/ace/relay.toml"
 
 // relaySettings holds the flags of a relay's settings, which relayconf defines.
 type relaySettings struct {
-	file  string
-	dev   bool
-	flags *pflag.FlagSet
+	file    string
+	dev     bool
+	flags   *pflag.FlagSet
+	service *systemd.Service // adds its settings, if not nil
 }
 
 func (o *relaySettings) addTo(f *pflag.FlagSet) {
@@ -51,7 +53,7 @@ func (o *relaySettings) addTo(f *pflag.FlagSet) {
 // load merges the file, the environment and the flags.
 func (o *relaySettings) load(a *command.Invocation) (*relayconf.Loaded, []relayconf.Problem) {
 	source := relayconf.Source{
-		File: o.path(a), Env: a.IO.Getenv, Environ: a.IO.Variables(), Flags: map[string]string{}, Development: o.dev,
+		File: o.path(a), Env: lookupEnv(a, o.service), Environ: a.IO.Variables(), Flags: map[string]string{}, Development: o.dev,
 		Listen: relayconf.DefaultListen, Data: filepath.Join(a.DataDir(), "relay"),
 	}
 	if o.dev {
@@ -77,13 +79,18 @@ func (o *relaySettings) path(a *command.Invocation) string {
 	if o.file != "" {
 		return o.file
 	}
-	if file := a.IO.Env(relayconf.FileVariable); file != "" {
+	if file, _ := lookupEnv(a, o.service)(relayconf.FileVariable); file != "" || o.dev {
 		return file
 	}
-	if _, err := os.Stat(relayConfigFile); err == nil && !o.dev {
-		return relayConfigFile
+	return defaultConfigFile()
+}
+
+// defaultConfigFile returns relayConfigFile, or "" if that does not exist.
+func defaultConfigFile() string {
+	if _, err := os.Stat(relayConfigFile); err != nil {
+		return ""
 	}
-	return ""
+	return relayConfigFile
 }
 
 // relayProblems combines all problems into one usage error.
@@ -116,7 +123,8 @@ func newRelayCheckConfigCmd(a *command.Invocation) *cobra.Command {
 		Use:   "check-config [--strict] [--print]",
 		Short: "Check the configuration of a relay without starting it",
 		Long: `Check the configuration that ace relay serve would use: the file, the
-environment and these flags. Each problem is listed with its source.
+environment and these flags. Each problem is listed with its source. If
+ace-relay.service is installed, its flags and variables are included.
 
 --strict also fails on warnings about likely mistakes, such as serving other
 machines over plain HTTP. --print shows the effective values as a TOML file,
@@ -155,7 +163,14 @@ type relayValue struct {
 }
 
 func runRelayCheckConfig(a *command.Invocation, o *relaySettings, strict, show bool) error {
+	o.service = installedService(a, o.flags.Lookup("data").Value.String(), o.flags.Lookup("admin-socket").Value.String(), o.file)
 	l, problems := o.load(a)
+	if s := o.service; s != nil {
+		a.Say("including the settings of %s", s.File)
+		if s.Unreadable != nil {
+			problems = append(problems, relayconf.Problem{Where: s.File, Text: s.Unreadable.Error()})
+		}
+	}
 	warnings := l.Strays() // a misspelt variable may explain a missing setting
 	if len(problems) == 0 {
 		problems, warnings = checkRelayFiles(a, l)

@@ -3,11 +3,9 @@ package relaycmd
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"os"
 	"path"
 	"path/filepath"
-	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/apperr"
@@ -22,38 +20,6 @@ import (
 func (t *adminTarget) database(a *command.Invocation) (relaysvc.Database, error) {
 	loaded, err := t.settings(a, "database.url")
 	return loaded.Database, err
-}
-
-// The pauses between attempts to reach the database at start, and between reports.
-const (
-	databaseRetry  = time.Second
-	databaseReport = 30 * time.Second
-)
-
-// openRelay opens the relay's store. While the database is unavailable, it retries
-// until ctx is cancelled or --timeout expires.
-func openRelay(ctx context.Context, a *command.Invocation, config relaysvc.Config) (*relaysvc.Server, error) {
-	ctx, cancel := a.GivenDeadline(ctx)
-	defer cancel()
-	var reported time.Time
-	for {
-		server, err := relaysvc.New(config)
-		if !errors.Is(err, relaysvc.ErrDatabaseUnavailable) {
-			return server, err
-		}
-		if time.Since(reported) >= databaseReport {
-			reported = time.Now()
-			slog.New(config.Log).Error("waiting for the database", "error", err)
-		}
-		select {
-		case <-time.After(databaseRetry):
-		case <-ctx.Done():
-			if errors.Is(ctx.Err(), context.Canceled) {
-				return nil, command.ErrDrained
-			}
-			return nil, err
-		}
-	}
 }
 
 // withDatabase is like openDatabase, but refuses while the relay's data is still in
@@ -117,13 +83,6 @@ func hintDatabase(err error, data string) error {
 	return err
 }
 
-// restoreRequest holds the arguments of ace relay restore.
-type restoreRequest struct {
-	backup            string // "" with adopt
-	adopt, force, dry bool
-	confirmed         string
-}
-
 // restoreDatabase is ace relay restore for PostgreSQL.
 func (t *adminTarget) restoreDatabase(ctx context.Context, a *command.Invocation, db *relaysvc.OfflineDatabase, q restoreRequest) error {
 	used, err := db.Used(ctx)
@@ -134,7 +93,7 @@ func (t *adminTarget) restoreDatabase(ctx context.Context, a *command.Invocation
 		return apperr.Hintf(fault.New(fault.StorageFailed, "%s already holds a relay's store", db.Name()), "--force deletes that data; save it first with ace relay backup")
 	}
 	var report relaydb.Report
-	action, target := "restore", q.backup
+	action, target := "restore", q.name
 	switch {
 	case q.dry && q.adopt:
 		return a.PrintJSON(relayPlan{Action: "adopt", Target: db.Name()})

@@ -276,21 +276,11 @@ func (d *devRun) prepareData() (remove func(), err error) {
 
 // withServer opens and seeds the store, then serves until the relay stops.
 func (d *devRun) withServer(ctx context.Context) (err error) {
-	server, err := openRelay(ctx, d.Invocation, d.config)
-	if fault.CodeOf(err) == fault.InvalidArgument {
-		err = apperr.Usagef("%v", err)
-	}
+	server, closeRelay, err := openRelay(ctx, d.Invocation, d.config, d.ready.Admin)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, server.Close()) }()
-	if d.ready.Admin != "" {
-		admin, failed := startAdmin(ctx, server, d.ready.Data, d.ready.Admin, d.config.Log)
-		if failed != nil {
-			return failed
-		}
-		defer func() { err = errors.Join(err, admin.stop()) }()
-	}
+	defer func() { err = errors.Join(err, closeRelay()) }()
 	if err := d.moveOperations(server); err != nil {
 		return err
 	}

@@ -40,11 +40,13 @@ ace relay backup and then ace relay restore without database.url.`,
 		if err := target.needStore(); err != nil {
 			return err
 		}
-		configured, err := target.openDatabase(ctx, a, func(db *relaysvc.OfflineDatabase) error { return runRelayMigrate(ctx, a, &target, db) })
-		if !configured {
-			return errNoDatabase("ace relay migrate")
-		}
-		return err
+		return asOwnerOf(target.data, func() error {
+			configured, err := target.openDatabase(ctx, a, func(db *relaysvc.OfflineDatabase) error { return runRelayMigrate(ctx, a, &target, db) })
+			if !configured {
+				return errNoDatabase("ace relay migrate")
+			}
+			return err
+		})
 	})
 }
 

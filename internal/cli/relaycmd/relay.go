@@ -52,7 +52,8 @@ Otherwise a public relay needs --public-url, the exact URL that clients use. It
 serves TLS with --tls-cert and --tls-key, or plain HTTP behind a reverse proxy.
 
 --registration closed makes the relay private. New identities then need ace
-relay allow or ace relay invite. Peers at other relays can still send.
+relay allow or ace relay invite. Peers at other relays can still send. The relay
+stays private until you start it with --registration open.
 
 Settings can also come from the --config file and from ACE_RELAY_* variables.
 List them with: ace relay check-config --print
@@ -126,24 +127,16 @@ func runRelayServe(ctx context.Context, a *command.Invocation, o *relayOptions) 
 		return err
 	}
 	a.IO.CatchSignals()
-	server, err := openRelay(ctx, a, config)
-	if fault.CodeOf(err) == fault.InvalidArgument {
-		err = apperr.Usagef("%v", err)
-	}
+	server, closeRelay, err := openRelay(ctx, a, config, socket)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, server.Close()) }()
-	admin, err := startAdmin(ctx, server, loaded.Data, socket, config.Log)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, admin.stop()) }()
+	defer func() { err = errors.Join(err, closeRelay()) }()
 	ln, err := relayListener(a, server, loaded)
 	if err != nil {
 		return err
 	}
-	ready := view.RelayReady{Event: "ready", URL: config.PublicURL, PID: os.Getpid(), Data: loaded.Data, Admin: admin.socket}
+	ready := view.RelayReady{Event: "ready", URL: config.PublicURL, PID: os.Getpid(), Data: loaded.Data, Admin: socket}
 	reload.server = server
 	return serve(ctx, a, server, ln, ready.Located(), reload)
 }

@@ -41,27 +41,31 @@ With database.url, the PostgreSQL database must be empty, and NAME is its name.`
 		if err := target.complete(a); err != nil {
 			return err
 		}
-		if configured, err := target.withDatabase(ctx, a, func(db *relaysvc.OfflineDatabase) error {
-			return target.resetDatabase(ctx, a, db, dry, confirmed)
-		}); configured {
-			return err
-		}
-		if _, err := os.Stat(target.data); err != nil {
-			return apperr.Hintf(fault.Wrap(fault.StorageFailed, err), "pass the relay's data folder with --data")
-		}
-		if err := storeHeld(target.data, a.Now()); err != nil {
-			return hintHolder(err)
-		}
-		if dry {
-			_, err := os.Stat(target.db())
-			return a.PrintJSON(relayPlan{Action: "reset", Target: target.db(), Replaces: err == nil})
-		}
-		question := "Empty the store in " + target.data + " and release all its handles?"
-		if err := a.ConfirmName(ctx, question, filepath.Base(target.data), confirmed); err != nil {
-			return err
-		}
-		return runRelayReset(ctx, a, &target)
+		return asOwnerOf(target.data, func() error { return target.reset(ctx, a, dry, confirmed) })
 	})
+}
+
+func (t *adminTarget) reset(ctx context.Context, a *command.Invocation, dry bool, confirmed string) error {
+	if configured, err := t.withDatabase(ctx, a, func(db *relaysvc.OfflineDatabase) error {
+		return t.resetDatabase(ctx, a, db, dry, confirmed)
+	}); configured {
+		return err
+	}
+	if _, err := os.Stat(t.data); err != nil {
+		return apperr.Hintf(fault.Wrap(fault.StorageFailed, err), "pass the relay's data folder with --data")
+	}
+	if err := storeHeld(t.data, a.Now()); err != nil {
+		return hintHolder(err)
+	}
+	if dry {
+		_, err := os.Stat(t.db())
+		return a.PrintJSON(relayPlan{Action: "reset", Target: t.db(), Replaces: err == nil})
+	}
+	question := "Empty the store in " + t.data + " and release all its handles?"
+	if err := a.ConfirmName(ctx, question, filepath.Base(t.data), confirmed); err != nil {
+		return err
+	}
+	return runRelayReset(ctx, a, t)
 }
 
 func runRelayReset(ctx context.Context, a *command.Invocation, t *adminTarget) error {

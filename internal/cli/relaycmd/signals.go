@@ -77,7 +77,9 @@ func (r *relayReload) reload() {
 		// The server has logged the cause and has applied the new limits.
 		r.log.Warn("the certificate was not reloaded")
 	}
-	r.server.SetClosed(next.Config().Closed)
+	if c := next.Config(); c.Closed || c.Reopen {
+		r.server.SetClosed(c.Closed)
+	}
 	live, _ := relayconf.Changes(r.current, next)
 	_, restart := relayconf.Changes(r.started, next)
 	if r.current.LogLevel != next.LogLevel {

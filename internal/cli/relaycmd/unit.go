@@ -16,15 +16,15 @@ import (
 
 // unitOptions holds the flags of ace relay unit.
 type unitOptions struct {
-	socket               bool
-	program, config      string
-	domain, registration string
+	socket, backup, timer bool
+	program, config       string
+	domain, registration  string
 }
 
 func newRelayUnitCmd(a *command.Invocation) *cobra.Command {
 	var o unitOptions
 	c := &cobra.Command{
-		Use:   "unit [--domain NAME] [--registration MODE] [--socket]",
+		Use:   "unit [--domain NAME] [--registration MODE] [--socket | --backup | --timer]",
 		Short: "Print a systemd unit for the relay",
 		Long: `Print a systemd service that runs the relay as a dedicated, restricted user.
 
@@ -33,13 +33,20 @@ relay needs no configuration file. With --domain or acme.domain in the file, the
 service may open port 443.
 
 --socket prints a socket unit instead. systemd then opens the port, so the relay
-can use a port below 1024 and restart without refusing connections.`,
+can use a port below 1024 and restart without refusing connections.
+
+--backup prints a service that saves a backup in /var/backups/ace-relay and keeps
+the newest 14. --timer prints the timer that starts it daily.`,
 		Example: `  ace relay unit --domain relay.example > /etc/systemd/system/ace-relay.service
   ace relay unit > /etc/systemd/system/ace-relay.service
-  ace relay unit --socket > /etc/systemd/system/ace-relay.socket`,
+  ace relay unit --socket > /etc/systemd/system/ace-relay.socket
+  ace relay unit --backup > /etc/systemd/system/ace-relay-backup.service
+  ace relay unit --timer > /etc/systemd/system/ace-relay-backup.timer`,
 	}
 	f := c.Flags()
 	f.BoolVar(&o.socket, "socket", false, "print the socket unit instead of the service")
+	f.BoolVar(&o.backup, "backup", false, "print the backup service instead")
+	f.BoolVar(&o.timer, "timer", false, "print the daily timer of the backup service instead")
 	f.StringVar(&o.program, "program", "", "`PATH` of the ace program (default: the running program)")
 	f.StringVar(&o.config, "config", relayConfigFile, "relay configuration `FILE`")
 	f.StringVar(&o.domain, "domain", "", "serve https://`NAME` with automatic TLS")
@@ -65,10 +72,23 @@ func (o unitOptions) text(a *command.Invocation) (unit string, err error) {
 	if o.domain != "" || o.fileHasDomain() {
 		address, sandbox = "443", privilegedPorts
 	}
-	if o.socket {
+	switch {
+	case o.socket && o.backup || o.socket && o.timer || o.backup && o.timer:
+		return "", apperr.Usagef("each unit is a file of its own: pass only one of --socket, --backup and --timer")
+	case o.socket:
 		return fmt.Sprintf(socketUnit, address), nil
+	case o.timer:
+		return backupTimer, nil
+	}
+	if o.program == "" {
+		if o.program, err = command.Program(); err != nil {
+			return "", err
+		}
 	}
 	start, err := o.commandLine()
+	if o.backup {
+		return fmt.Sprintf(backupUnit, o.program), err
+	}
 	return fmt.Sprintf(serviceUnit, start, sandbox), err
 }
 
@@ -83,11 +103,6 @@ func (o unitOptions) fileHasDomain() bool {
 
 // commandLine returns the service's ExecStart. No part of it needs quoting.
 func (o unitOptions) commandLine() (line string, err error) {
-	if o.program == "" {
-		if o.program, err = command.Program(); err != nil {
-			return "", err
-		}
-	}
 	for _, path := range []string{o.program, o.config} {
 		if !filepath.IsAbs(path) || strings.ContainsAny(path, " \t\n\"'\\%$") {
 			return "", apperr.Usagef("a unit needs an absolute path without spaces, quotes, backslashes, %% or $, not %q", path)
@@ -206,4 +221,34 @@ Backlog=4096
 
 [Install]
 WantedBy=sockets.target
+`
+
+// backupUnit is a format for the program. The service runs as root, so that the
+// relay's user can neither read nor delete the backups.
+const backupUnit = `[Unit]
+Description=Backup of the ACE relay
+After=ace-relay.service
+
+[Service]
+Type=oneshot
+ExecStart=%s relay backup --admin-socket %%t/ace-relay/admin.sock -o /var/backups/ace-relay --keep 14
+UMask=0077
+Nice=10
+NoNewPrivileges=yes
+ProtectSystem=full
+ProtectHome=read-only
+PrivateDevices=yes
+`
+
+const backupTimer = `[Unit]
+Description=Daily backup of the ACE relay
+
+[Timer]
+OnCalendar=daily
+RandomizedDelaySec=1h
+# Catch up on a backup that was due while the machine was off.
+Persistent=true
+
+[Install]
+WantedBy=timers.target
 `

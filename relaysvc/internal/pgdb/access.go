@@ -3,8 +3,26 @@ package pgdb
 import (
 	"context"
 
+	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
+
+// RegistrationClosed is [relaydb.DB.RegistrationClosed].
+func (d *DB) RegistrationClosed(ctx context.Context) (bool, error) {
+	return d.read(ctx, storerule.SelectClosed, nil, new(int64))
+}
+
+// SetRegistrationClosed is [relaydb.DB.SetRegistrationClosed].
+func (d *DB) SetRegistrationClosed(ctx context.Context, closed bool) error {
+	query := storerule.SetOpen
+	if closed {
+		query = storerule.SetClosed
+	}
+	return d.write(ctx, func(t *tx) error {
+		t.exec(query)
+		return nil
+	})
+}
 
 // AddAccess is [relaydb.DB.AddAccess].
 func (d *DB) AddAccess(ctx context.Context, list relaydb.AccessList, e relaydb.AccessEntry) error {

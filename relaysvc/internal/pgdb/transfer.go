@@ -15,8 +15,17 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// Backup writes one snapshot to a file in the format of [relaydb.DB.Backup].
-func (d *DB) Backup(ctx context.Context, path string, now int64) (b relaydb.Backup, err error) {
+// Backup is [relaydb.DB.Backup]. The file has the same format.
+func (d *DB) Backup(ctx context.Context, path string, now int64) (relaydb.Backup, error) {
+	b, err := d.Snapshot(ctx, path, now)
+	if err == nil && b.Restorable() {
+		d.RecordBackup(ctx, now)
+	}
+	return b, err
+}
+
+// Snapshot is [relaydb.DB.Snapshot].
+func (d *DB) Snapshot(ctx context.Context, path string, now int64) (b relaydb.Backup, err error) {
 	d.copying.Lock()
 	defer d.copying.Unlock()
 	err = d.pool.long(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(t pgx.Tx) error {
@@ -26,14 +35,16 @@ func (d *DB) Backup(ctx context.Context, path string, now int64) (b relaydb.Back
 		b, err = relaydb.WriteBackup(ctx, path, now, rowsOf(ctx, t))
 		return err
 	})
-	if err == nil && b.Restorable() {
-		ctx, cancel := context.WithTimeout(ctx, operationTimeout)
-		defer cancel()
-		// The backup is valid even if the store cannot record it.
-		_ = d.pool.exec(ctx, "UPDATE relay SET backup_at = $1", now)
-		d.lastBackup.Store(now)
-	}
 	return b, err
+}
+
+// RecordBackup is [relaydb.DB.RecordBackup].
+func (d *DB) RecordBackup(ctx context.Context, now int64) {
+	ctx, cancel := context.WithTimeout(ctx, operationTimeout)
+	defer cancel()
+	// The backup is valid even if the store cannot record it.
+	_ = d.pool.exec(ctx, "UPDATE relay SET backup_at = $1", now)
+	d.lastBackup.Store(now)
 }
 
 func rowsOf(ctx context.Context, db querier) storerule.Source {
@@ -131,10 +142,18 @@ func (d *DB) Restore(ctx context.Context, backup string, force bool) (r relaydb.
 		if c.used && !force {
 			return d.errUsed()
 		}
+		var closed bool
+		if err := t.QueryRow(ctx, "SELECT EXISTS ("+storerule.SelectClosed+")").Scan(&closed); err != nil {
+			return storage(err)
+		}
 		err := relaydb.ReadBackup(ctx, backup, func(source storerule.Source) error {
 			_, err := load(ctx, t, source, func(int) {})
 			return err
 		})
+		if err == nil && closed { // an older backup must not open a private relay
+			_, err = t.Exec(ctx, storerule.SetClosed)
+			err = storage(err)
+		}
 		if err == nil {
 			r.Generation, err = d.startOver(ctx, t, c)
 		}

@@ -21,6 +21,10 @@ const (
 	connectTimeout  = 5 * time.Second // for each host, unless the URL sets connect_timeout
 )
 
+// socketFolder removes the encoded slashes of a host that is the folder of a Unix
+// socket, which net/url refuses.
+var socketFolder = strings.NewReplacer("%2F", "", "%2f", "")
+
 // CheckURL validates the form of a connection URL without reading any file. Its
 // error never quotes the URL.
 func CheckURL(text string) error {
@@ -39,7 +43,7 @@ func CheckURL(text string) error {
 		user, hosts = authority[:at+1], authority[at+1:]
 	}
 	for host := range strings.SplitSeq(hosts, ",") {
-		if _, err := url.Parse("postgres://" + user + host + tail); err != nil || strings.Contains(host+tail, "@") {
+		if _, err := url.Parse("postgres://" + user + socketFolder.Replace(host) + tail); err != nil || strings.Contains(host+tail, "@") {
 			return errors.New("is not a valid URL; check the port, and percent-encode special characters in the password, such as %2F for / and %40 for @")
 		}
 	}
@@ -47,7 +51,10 @@ func CheckURL(text string) error {
 	if strings.Contains(location, "=") {
 		return errors.New("has a parameter in its host or database name; put ? before the first parameter and & between them")
 	}
-	return checkPasswordIsLast(query)
+	if err := checkPasswordIsLast(query); err != nil {
+		return err
+	}
+	return checkParameters(query)
 }
 
 // checkPasswordIsLast refuses a parameter after a password. It could be the rest of a
@@ -68,6 +75,20 @@ func checkPasswordIsLast(query string) error {
 	return nil
 }
 
+// invalidParameter names the parameter without which the driver accepts the URL.
+func invalidParameter(text string) string {
+	base, query, _ := strings.Cut(text, "?")
+	all := strings.Split(query, "&")
+	for i, parameter := range all {
+		rest := strings.Join(slices.Delete(slices.Clone(all), i, i+1), "&")
+		if _, err := pgxpool.ParseConfig(base + "?" + rest); err == nil {
+			name, _, _ := strings.Cut(parameter, "=")
+			return name
+		}
+	}
+	return "sslmode, the certificate files and any numbers"
+}
+
 func parseURL(text string) (*pgxpool.Config, error) {
 	if err := CheckURL(text); err != nil {
 		return nil, fault.Wrapf(fault.InvalidArgument, err, "the database URL")
@@ -77,14 +98,16 @@ func parseURL(text string) (*pgxpool.Config, error) {
 		return nil, fault.Wrapf(fault.InvalidArgument, file, "the database URL names a file that cannot be read")
 	}
 	if err != nil { // its text quotes the URL
-		return nil, fault.New(fault.InvalidArgument, "the database URL has an invalid port or parameter; check sslmode, the certificate files and any numbers")
+		return nil, fault.New(fault.InvalidArgument, "the database URL has an invalid port or parameter; check %s", invalidParameter(text))
+	}
+	if err := applyParameters(&c.ConnConfig.Config); err != nil {
+		return nil, fault.Wrapf(fault.InvalidArgument, err, "the database URL")
 	}
 	if !strings.Contains(text, "pool_max_conns=") {
 		c.MaxConns = poolConnections
 	}
 	conn := c.ConnConfig
 	conn.ConnectTimeout = cmp.Or(conn.ConnectTimeout, connectTimeout)
-	conn.RuntimeParams["application_name"] = cmp.Or(conn.RuntimeParams["application_name"], "ace relay")
 	// Named statements do not survive a transaction pooler, and their cached plans
 	// would outlive the table sizes that they were made for.
 	conn.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe

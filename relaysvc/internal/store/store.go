@@ -64,8 +64,11 @@ type Wakes interface {
 	ForgetWake(ctx context.Context, w relaydb.Wake) error
 }
 
-// Admission holds the allowed identities, the banned networks and the invitations.
+// Admission holds the mode of registration, the allowed identities, the banned
+// networks and the invitations.
 type Admission interface {
+	RegistrationClosed(ctx context.Context) (bool, error)
+	SetRegistrationClosed(ctx context.Context, closed bool) error
 	AddAccess(ctx context.Context, list relaydb.AccessList, e relaydb.AccessEntry) error
 	RemoveAccess(ctx context.Context, list relaydb.AccessList, value string) error
 	HasAccess(ctx context.Context, list relaydb.AccessList, value string) (bool, error)
@@ -87,6 +90,8 @@ type Admin interface {
 	Reserve(ctx context.Context, handle, skeleton string, now int64) error
 	Release(ctx context.Context, skeleton string) error
 	Backup(ctx context.Context, path string, now int64) (relaydb.Backup, error)
+	Snapshot(ctx context.Context, path string, now int64) (relaydb.Backup, error)
+	RecordBackup(ctx context.Context, now int64)
 	Verify(ctx context.Context) (relaydb.Report, error)
 }
 

@@ -20,6 +20,7 @@ func Additions() []Table {
 			Postgres: `CREATE TABLE invitations (
   digest text COLLATE "C" PRIMARY KEY, note text NOT NULL, created_at bigint NOT NULL, expires_at bigint NOT NULL, used_by text NOT NULL)`,
 		},
+		Settings(),
 	}
 }
 
@@ -32,3 +33,20 @@ func accessList(name string) Table {
 		Postgres: "CREATE TABLE " + name + ` (value text COLLATE "C" PRIMARY KEY, note text NOT NULL, added_at bigint NOT NULL)`,
 	}
 }
+
+// Settings returns the table of the settings that a store remembers.
+func Settings() Table {
+	return Table{
+		Name:     "settings",
+		Columns:  []string{"name", "value"},
+		SQLite:   "CREATE TABLE IF NOT EXISTS settings (name TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT",
+		Postgres: `CREATE TABLE settings (name text COLLATE "C" PRIMARY KEY, value text NOT NULL)`,
+	}
+}
+
+// The statements that read and change the mode of registration, in both stores.
+const (
+	SelectClosed = "SELECT 1 FROM settings WHERE name = 'registration' AND value = 'closed'"
+	SetClosed    = "INSERT INTO settings (name, value) VALUES ('registration', 'closed') ON CONFLICT DO NOTHING"
+	SetOpen      = "DELETE FROM settings WHERE name = 'registration'"
+)
