@@ -35,8 +35,8 @@ service may open port 443.
 --socket prints a socket unit instead. systemd then opens the port, so the relay
 can use a port below 1024 and restart without refusing connections.
 
---backup prints a service that saves a backup in /var/backups/ace-relay and keeps
-the newest 14. --timer prints the timer that starts it daily.`,
+--backup prints a service that saves a backup in /var/backups/ace-relay and
+keeps the newest 14. --timer prints the timer that starts it daily.`,
 		Example: `  ace relay unit --domain relay.example > /etc/systemd/system/ace-relay.service
   ace relay unit > /etc/systemd/system/ace-relay.service
   ace relay unit --socket > /etc/systemd/system/ace-relay.socket
