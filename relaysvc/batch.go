@@ -26,6 +26,7 @@ func (s *Server) serveBatch(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	b := &sendBatch{s: s, r: r, results: make([]relayapi.BatchResult, len(entries)), refused: map[string]bool{}, accepted: map[string]bool{}}
+	b.left = make([]relaydb.Left, len(entries))
 	for i, entry := range entries {
 		send, err := relayapi.DecodeSend(entry)
 		if err != nil {
@@ -51,6 +52,7 @@ type sendBatch struct {
 	s                 *Server
 	r                 *request
 	results           []relayapi.BatchResult // the zero value means skipped
+	left              []relaydb.Left         // by entry
 	refused, accepted map[string]bool        // by recipient
 
 	waiting []batchEntry // for the commit
@@ -68,6 +70,7 @@ func (b *sendBatch) add(index int, send relayapi.SendRequest) {
 	}
 	e := batchEntry{index, send}
 	if q, ok := b.permitted(send); ok {
+		q.Left = &b.left[index]
 		b.waiting, b.packets = append(b.waiting, e), append(b.packets, q)
 		return
 	}
@@ -114,13 +117,14 @@ func (b *sendBatch) commit() {
 
 func (b *sendBatch) alone(e batchEntry) {
 	if !b.refused[e.send.Packet.To] {
-		b.record(e, b.s.processSend(b.r, e.send))
+		b.record(e, b.s.processSend(b.r, e.send, &b.left[e.index]))
 	}
 }
 
 func (b *sendBatch) record(e batchEntry, err error) {
 	if to := e.send.Packet.To; err == nil {
-		b.results[e.index].Status, b.accepted[to] = http.StatusOK, true
+		b.results[e.index] = relayapi.BatchResult{Status: http.StatusOK, Room: b.s.roomLeft(b.left[e.index])}
+		b.accepted[to] = true
 	} else {
 		b.results[e.index], b.refused[to] = b.refusal(err), true
 	}

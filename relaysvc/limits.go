@@ -15,7 +15,8 @@ import (
 // (07#listen).
 type Limits struct {
 	// QueueEntries and QueueBytes bound a recipient's queue of packets sent
-	// with a permit. Default: 10,000 and 64 MiB.
+	// with a permit. Default: 10,000 and 512 MiB, so that one sender's share
+	// holds a file of 100 MiB.
 	QueueEntries, QueueBytes int64
 	// SenderEntries and SenderBytes bound one sender's share of a recipient's
 	// queue. Default: half of the queue's limits.
@@ -55,7 +56,7 @@ func (l *Limits) check() error {
 		return fault.New(fault.InvalidArgument, "the limit of %d blocked peers is below the minimum of %d", l.BlockPeers, wire.MinBlockCap)
 	}
 	setDefault(&l.QueueEntries, 10_000)
-	setDefault(&l.QueueBytes, 64<<20)
+	setDefault(&l.QueueBytes, 512<<20)
 	setDefault(&l.SenderEntries, max(1, l.QueueEntries/2))
 	setDefault(&l.SenderBytes, max(1, l.QueueBytes/2))
 	setDefault(&l.NetworkStored, 256<<20)

@@ -26,10 +26,11 @@ func (s *Server) serveSend(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	if err := s.processSend(r, send); err != nil {
+	var left relaydb.Left
+	if err := s.processSend(r, send, &left); err != nil {
 		return err
 	}
-	if err := s.accept(w, sendAccepted); err != nil {
+	if err := s.accept(w, relayapi.WithRoom(sendAccepted, s.roomLeft(left))); err != nil {
 		return err
 	}
 	s.wakeAfter(w, send.Packet.To)
@@ -37,13 +38,14 @@ func (s *Server) serveSend(w http.ResponseWriter, r *request) error {
 }
 
 // processSend runs the steps of 07#send. It returns nil if the packet is queued
-// durably, by this request or an earlier one.
-func (s *Server) processSend(r *request, send relayapi.SendRequest) error {
+// durably, by this request or an earlier one. It sets left if it queues a packet with a permit.
+func (s *Server) processSend(r *request, send relayapi.SendRequest, left *relaydb.Left) error {
 	// 07#send step 1
 	if err := send.Packet.CheckWindow(r.now); err != nil {
 		return err
 	}
 	q := queuedPacket(send, r.now)
+	q.Left = left
 	if send.HasPermit {
 		if err := s.sendWithKnownKEL(r.Context(), send.Permit, q); !errors.Is(err, relaydb.Changed) {
 			return err
@@ -144,6 +146,22 @@ func (s *Server) room() relaydb.Room {
 		PerNetwork:    wire.StrangerNetworkAllowance,
 		NetworkQueued: limits.NetworkQueued,
 	}
+}
+
+// roomLeft returns the room to report to a sender, or nil if there is no report. It
+// excludes as much of the disk again as Limits.DiskFloor, so that senders of files stop
+// before the relay has to refuse everything.
+func (s *Server) roomLeft(left relaydb.Left) *relayapi.Room {
+	if !left.Known {
+		return nil
+	}
+	room := &relayapi.Room{Entries: left.Entries, Bytes: left.Bytes}
+	if s.cluster == nil {
+		if free, err := s.disk.free(); err == nil {
+			room.Bytes = max(0, min(room.Bytes, int64(free)-2*max(0, s.limits().DiskFloor)))
+		}
+	}
+	return room
 }
 
 // enqueued reports the store's decision on a packet to the metrics and the streams.

@@ -527,9 +527,13 @@ func TestGatewayThatHangs(t *testing.T) {
 		from := strangerID()
 		got := r.send(x.packet(from), x.permit(from))
 		got.header.Del("Date")
+		got.header.Del("Content-Length")
+		body, err := wire.Parse(got.body, wire.MaxJSONDepth)
+		must(t, err)
+		got.body = body.Without("room").Canonical() // it depends on the queue alone
 		if text := fmt.Sprint(got.status, got.header, string(got.body)); text != fmt.Sprint(200, http.Header{
-			"Content-Type": {"application/json"}, "Content-Length": {"51"}, "Cache-Control": {"no-store"}, "X-Content-Type-Options": {"nosniff"},
-		}, `{"ok":true,"batch":{"bytes":2162688,"entries":128}}`) {
+			"Content-Type": {"application/json"}, "Cache-Control": {"no-store"}, "X-Content-Type-Options": {"nosniff"},
+		}, `{"batch":{"bytes":2162688,"entries":128},"ok":true}`) {
 			t.Fatal(text)
 		}
 	}

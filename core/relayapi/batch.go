@@ -172,6 +172,7 @@ type BatchResult struct {
 	Code       fault.Code
 	Message    string
 	RetryAfter int64 // seconds, or 0
+	Room       *Room // of an accepted entry; nil if the relay has not reported it
 }
 
 const statusOK = 200
@@ -185,7 +186,7 @@ func BatchResponse(results []BatchResult) []byte {
 		}
 		switch r.Status {
 		case statusOK:
-			body = append(body, `{"ok":true}`...)
+			body = closeWithRoom(append(body, `{"ok":true`...), r.Room)
 		case 0:
 			body = append(body, `{"skipped":true}`...)
 		default:
@@ -228,9 +229,9 @@ func ParseBatchResponse(body []byte, n int) ([]BatchResult, error) {
 		skipped, _ := item.Get("skipped")
 		switch status := intMember(item, "status"); {
 		case status >= 400 && status < 600:
-			results[i] = BatchResult{int(status), fault.Code(text("error")), text("message"), intMember(item, "retryAfter")}
+			results[i] = BatchResult{Status: int(status), Code: fault.Code(text("error")), Message: text("message"), RetryAfter: intMember(item, "retryAfter")}
 		case ok.Equal(wire.NewBool(true)):
-			results[i].Status = statusOK
+			results[i] = BatchResult{Status: statusOK, Room: roomOf(item)}
 		case !skipped.Equal(wire.NewBool(true)):
 			return nil, errResponse("results[%d] is not accepted, refused or skipped", i)
 		}

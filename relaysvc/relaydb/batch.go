@@ -25,6 +25,7 @@ func (d *DB) EnqueueAll(ctx context.Context, packets []Packet, room Room) []Outc
 	j := d.writes.job()
 	j.batch, j.outcomes, j.room = slices.Clone(packets), outcomes, room
 	for i := range j.batch {
+		d.checksums.remember(&packets[i])
 		j.batch[i].passed = d.clock.at(packets[i].Now)
 	}
 	if err := d.writes.join(ctx, j); err != nil {

@@ -94,6 +94,7 @@ type DB struct {
 	eraser       *eraser
 	log          *packetlog.Log
 	usage        *usage
+	checksums    checksums
 	grace        *grace
 	state        *breakage
 	options      Options

@@ -2,7 +2,6 @@ package relaydb
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"slices"
 
@@ -49,7 +48,7 @@ func (d *DB) Entries(ctx context.Context, span Span, yield func(Entry) bool) (mo
 	if err != nil {
 		return false, err
 	}
-	r := reading{conn: c, log: d.log, span: span, yield: yield}
+	r := reading{conn: c, log: d.log, sums: &d.checksums, span: span, yield: yield}
 	during := d.grace.enter()
 	err = r.run()
 	d.grace.leave(during)
@@ -64,6 +63,7 @@ func (d *DB) Entries(ctx context.Context, span Span, yield func(Entry) bool) (mo
 type reading struct {
 	conn  *conn
 	log   *packetlog.Log
+	sums  *checksums
 	span  Span
 	yield func(Entry) bool
 	more  bool
@@ -246,7 +246,7 @@ func (r *reading) logged(f *located, entries int, size int64) (goOn bool, err er
 }
 
 func (r *reading) give(f *located, packet []byte, entries int, size int64) (goOn bool, err error) {
-	if int64(len(packet)) != f.size || sha256.Sum256(packet) != f.digest {
+	if int64(len(packet)) != f.size || !r.sums.intact(packet, f.digest) {
 		return false, altered("the digest does not match")
 	}
 	return r.yield(Entry{StreamID: storerule.StreamID(f.generation, f.seq), Packet: packet, Entries: entries, Bytes: size}), nil

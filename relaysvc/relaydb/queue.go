@@ -20,9 +20,14 @@ type Packet struct {
 	Network string
 	Now     int64
 	Expires int64
+	// Left, if not nil, is set when a packet with a permit is queued.
+	Left *Left
 
 	passed int64 // entries that expired by this time may be removed to make room
 }
+
+// Left is what a sender can still queue for a recipient.
+type Left = storerule.Left
 
 // Room limits a recipient's queue. For a sender's share or a network, 0 means no
 // limit.
@@ -85,6 +90,7 @@ func (d *DB) Recipient(ctx context.Context, p Packet) (Recipient, error) {
 // Refusals, in the order of the checks: Unreachable, Changed (the recipient's
 // KEL is not the one that the permit was verified with), Full, OverBudget.
 func (d *DB) Enqueue(ctx context.Context, p Packet, room Room) (queued bool, err error) {
+	d.checksums.remember(&p)
 	j := d.writes.job()
 	j.packet, j.room = p, room
 	j.packet.passed = d.clock.at(p.Now)
@@ -150,7 +156,28 @@ func (t *tx) enqueue(p *Packet, room *Room) (queued bool, err error) {
 	if q, err = t.queue(p.To); err != nil {
 		return false, err
 	}
-	return t.insert(q, p)
+	if queued, err = t.insert(q, p); !queued || p.Left == nil || p.KELEnd == "" {
+		return queued, err
+	}
+	return true, t.reportLeft(p, room)
+}
+
+// reportLeft sets p.Left after p was queued.
+func (t *tx) reportLeft(p *Packet, room *Room) error {
+	q, err := t.queue(p.To)
+	if err != nil {
+		return err
+	}
+	share := q.used()
+	if storerule.CountShare(share, int64(len(p.Raw)), room.share()) {
+		_, err = t.row(selectShare, []any{q.id, senderKey(p.From)}, &share.Entries, &share.Bytes)
+	}
+	*p.Left = storerule.LeftIn(q.used(), q.limit(room), share, room.share(), q.network.queued, room.NetworkQueued)
+	return err
+}
+
+func (q *queueTotals) limit(room *Room) storerule.Usage {
+	return storerule.QueueLimit(storerule.Usage{Entries: room.Entries, Bytes: room.Bytes}, storerule.Usage{Entries: q.quotaEntries, Bytes: q.quotaBytes})
 }
 
 func orRefuse(err error, r Refusal) error {
@@ -187,7 +214,7 @@ func (t *tx) room(q *queueTotals, p *Packet, room *Room) error {
 }
 
 func (t *tx) roomWithPermit(q *queueTotals, p *Packet, room *Room) error {
-	limit := storerule.QueueLimit(storerule.Usage{Entries: room.Entries, Bytes: room.Bytes}, storerule.Usage{Entries: q.quotaEntries, Bytes: q.quotaBytes})
+	limit := q.limit(room)
 	size := int64(len(p.Raw))
 	if storerule.QueueFull(q.used(), size, limit) {
 		freed, err := t.expireQueue(q.id, p.passed)

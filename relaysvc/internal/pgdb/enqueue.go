@@ -167,8 +167,31 @@ func (b batch) decide(j *job) (err error) {
 	if j.KELEnd != "" {
 		q.used.Entries++
 		q.used.Bytes += size
+		return b.reportLeft(j)
 	}
 	return nil
+}
+
+// reportLeft sets j.Left after its packet was accepted.
+func (b batch) reportLeft(j *job) (err error) {
+	if j.Left == nil {
+		return nil
+	}
+	q := j.queue
+	share := q.used
+	if storerule.CountShare(share, int64(len(j.Raw)), j.shareLimit()) {
+		share, err = b.share(j)
+	}
+	*j.Left = storerule.LeftIn(q.used, j.queueLimit(), share, j.shareLimit(), b.networks[q.network]+b.queued[q.network], j.room.NetworkQueued)
+	return err
+}
+
+func (j *job) queueLimit() storerule.Usage {
+	return storerule.QueueLimit(storerule.Usage{Entries: j.room.Entries, Bytes: j.room.Bytes}, j.queue.quota)
+}
+
+func (j *job) shareLimit() storerule.Usage {
+	return storerule.Usage{Entries: j.room.SenderEntries, Bytes: j.room.SenderBytes}
 }
 
 func (j *job) isDuplicate() bool {
@@ -219,18 +242,24 @@ func (b batch) checkRoom(j *job) error {
 
 func (b batch) isFull(j *job) (bool, error) {
 	q, size := j.queue, int64(len(j.Raw))
-	if storerule.QueueFull(q.used, size, storerule.QueueLimit(storerule.Usage{Entries: j.room.Entries, Bytes: j.room.Bytes}, q.quota)) {
+	if storerule.QueueFull(q.used, size, j.queueLimit()) {
 		return true, nil
 	}
-	limit := storerule.Usage{Entries: j.room.SenderEntries, Bytes: j.room.SenderBytes}
-	if !storerule.ShareFull(q.used, size, limit) {
+	if !storerule.ShareFull(q.used, size, j.shareLimit()) {
 		return false, nil
 	}
+	share, err := b.share(j)
+	return storerule.ShareFull(share, size, j.shareLimit()), err
+}
+
+// share returns what the sender of j has in the queue, including this batch.
+func (b batch) share(j *job) (storerule.Usage, error) {
+	q := j.queue
 	share, known := q.shares[j.From]
 	if !known {
 		if _, err := b.row("SELECT count(*), coalesce(sum(size), 0)::bigint FROM entries WHERE identity = $1 AND sender = $2",
 			[]any{q.id, j.sender}, &share.Entries, &share.Bytes); err != nil {
-			return false, err
+			return share, err
 		}
 		if q.shares == nil {
 			q.shares = map[string]storerule.Usage{}
@@ -243,7 +272,7 @@ func (b batch) isFull(j *job) (bool, error) {
 			share.Bytes += int64(len(earlier.Raw))
 		}
 	}
-	return storerule.ShareFull(share, size, limit), nil
+	return share, nil
 }
 
 // evict removes stored entries during a batch and reports whether there were any.
