@@ -9,6 +9,7 @@ import (
 	"hash"
 	"io"
 	"io/fs"
+	"slices"
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
@@ -100,9 +101,7 @@ func (e *Endpoint) Files(ctx context.Context, prefix string) (list []File, err e
 
 func (e *Endpoint) describeFile(tx *store.Tx, row store.File) (f File, err error) {
 	f = File{MessageID: row.MessageID, Peer: row.Peer, Outgoing: row.Outgoing, StartedAt: row.StartedAt, UpdatedAt: row.UpdatedAt}
-	if f.Done = row.Parts * filepart.Size; row.Size > 0 && row.Has(filepart.Count(row.Size)-1) {
-		f.Done -= filepart.Count(row.Size)*filepart.Size - row.Size
-	}
+	f.Done = row.Done()
 	if f.PeerName, err = tx.Name(row.Peer); err != nil {
 		return f, err
 	}
@@ -129,14 +128,11 @@ func (e *Endpoint) describeSent(tx *store.Tx, row store.File, f *File) error {
 	if out.State == StateDelivered {
 		f.Done = row.Size
 	}
-	flights, err := tx.Flights(row.Peer)
-	sent := row.Parts
-	for _, flight := range flights {
-		if flight.FileID == row.MessageID && flight.Part != store.SyncPart {
-			sent++
-		}
+	if out.SettledAt != 0 || row.State != store.FileOpen {
+		return nil
 	}
-	f.Unsent = out.SettledAt == 0 && sent < filepart.Count(row.Size)
+	flights, err := tx.FileFlights(row.MessageID)
+	f.Unsent = len(row.Unsent(slices.DeleteFunc(flights, func(f store.Flight) bool { return f.Posting }))) > 0
 	return err
 }
 
@@ -147,8 +143,12 @@ func describeReceived(tx *store.Tx, row store.File, f *File) error {
 		f.State = StateReceiving
 	case store.FileComplete:
 		withheld, err := tx.HasWithheld(row.Peer, row.MessageID)
-		if f.State, f.Stored = StateReceived, !withheld; withheld {
+		f.State, f.Stored = StateReceived, !withheld && !row.Missing
+		if withheld {
 			f.State = StateQuarantined
+		}
+		if row.Missing {
+			f.Done = 0
 		}
 		return err
 	default:
@@ -180,7 +180,7 @@ func (e *Endpoint) OpenFile(ctx context.Context, peer, messageID string) (io.Rea
 	switch {
 	case err != nil:
 		return nil, err
-	case !f.Stored:
+	case !f.Stored && (f.State != StateReceived || !row.Missing): // a missing copy may have returned
 		return nil, fault.New(fault.InvalidArgument, "the content of file %s is not available in the state %s", messageID, f.State)
 	}
 	r := &fileReader{size: row.Size, digest: sha256.New(), want: f.SHA256}

@@ -87,9 +87,7 @@ func (in *incoming) processContent(tx *store.Tx) error {
 		return in.processReceipt(tx)
 	case profile.ContactType:
 		return in.processContact(tx)
-	case file.ID:
-		return in.processFile(tx)
-	case filepart.PartType, filepart.SyncType, filepart.CancelType:
+	case file.ID, filepart.PartType, filepart.SyncType, filepart.CancelType:
 		return in.processTransfer(tx)
 	}
 	return in.processMessage(tx)

@@ -2,15 +2,13 @@ package delivery
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding"
 	"encoding/hex"
 	"errors"
-	"hash"
 	"io/fs"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/filepart"
+	"github.com/ace-toolkit/ace/core/internal/transfer"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
@@ -20,36 +18,163 @@ import (
 // FileLimits protect the recipient's disk. Both are in bytes.
 type FileLimits struct{ Each, Total int64 }
 
-// maxUnfinishedFiles limits the files of one peer that are arriving or were refused.
-const maxUnfinishedFiles = 1000
-
 // LimitFiles sets the limits for files that start to arrive from now on.
 func (n *Node) LimitFiles(l FileLimits) { n.fileLimits.Store(&l) }
 
-// processTransfer is step 10 for a part, a sync or a cancellation. A part is on disk
-// before the transaction commits, and so before its receipt.
-func (in *incoming) processTransfer(tx *store.Tx) error {
-	switch in.content.Type {
+// filePacket is a decoded packet of the file profile.
+type filePacket struct {
+	transfer.Packet
+	fileID string
+	info   file.Info     // of a message
+	part   filepart.Part // of a part
+}
+
+func (in *incoming) decodeFilePacket() (p filePacket, err error) {
+	switch body := in.content.Body; in.content.Type {
+	case file.ID:
+		p.info, err = file.Decode(body)
+		p.Kind, p.fileID, p.Size = transfer.Message, in.packet.MessageID, p.info.Size
+	case filepart.PartType:
+		p.part, err = filepart.DecodePart(body)
+		p.Kind, p.fileID, p.Size = transfer.Part, p.part.FileID, p.part.FileSize
 	case filepart.SyncType:
-		return in.processSync(tx)
-	case filepart.CancelType:
-		return in.processCancel(tx)
+		p.Kind = transfer.Sync
+		p.fileID, p.Confirmed, err = filepart.DecodeSync(body)
+	default:
+		p.Kind = transfer.Cancel
+		p.fileID, err = filepart.DecodeCancel(body)
 	}
-	part, err := filepart.DecodePart(in.content.Body)
+	return p, err
+}
+
+// processTransfer is step 10 for a packet of the file profile. It performs the action
+// that [transfer.Receive] chooses. A part is on disk before the transaction commits, and
+// so before its receipt.
+func (in *incoming) processTransfer(tx *store.Tx) error {
+	p, err := in.decodeFilePacket()
 	if err != nil {
 		return reject(err)
 	}
-	if deleted, err := tx.WasDeleted(in.packet.From, part.FileID); err != nil || deleted {
-		return err // a late copy of a part whose file has arrived
-	}
-	f, err := in.incomingFile(tx, part.FileID, part.FileSize)
-	if err != nil || f.Has(part.Index) {
+	f, stage, err := findIncoming(tx, in.packet.From, p.fileID)
+	if err != nil {
 		return err
 	}
-	switch err := in.storePart(&f, part); {
+	p.Stored = f.Has(p.part.Index)
+	action := transfer.Receive(incomingState(f, stage), p.Packet)
+	if action == transfer.Admit {
+		if f, err = in.admitFile(tx, p); err != nil {
+			return err
+		}
+		action = transfer.Receive(incomingState(f, transfer.Arriving), p.Packet)
+	}
+	if f.Damaged != nil && action > transfer.Admit {
+		action = transfer.RefuseLost
+	}
+	switch action {
+	case transfer.Duplicate: // the seen store has evicted it
+		return &stop{Duplicate, errSeen}
+	case transfer.RejectInvalid:
+		return reject(fault.New(fault.InvalidBody, "the packet contradicts the file or message that has its ID"))
+	case transfer.RejectLost:
+		return rejectFile(file.PartsLost)
+	case transfer.RepeatRefusal:
+		return in.repeatRefusal(tx, f, p)
+	case transfer.StorePart:
+		return in.storePart(tx, f, p.part)
+	case transfer.Announce:
+		return in.announceFile(tx, f, p.info)
+	case transfer.Deliver:
+		return in.deliverFile(tx, f, p.info)
+	case transfer.RefuseLost:
+		return refuseFile(tx, f, file.PartsLost)
+	case transfer.Discard:
+		return discardFile(tx, f, file.Cancelled)
+	}
+	return nil
+}
+
+// findIncoming returns the stage of a file ID from a peer, and its row if there is one.
+func findIncoming(tx *store.Tx, peer, id string) (store.File, transfer.Stage, error) {
+	f, known, err := tx.ReceivedFile(peer, id)
+	switch {
+	case err != nil:
+		return f, transfer.Unknown, err
+	case f.State == store.FileOpen:
+		return f, transfer.Arriving, nil
+	case f.State == store.FileComplete:
+		return f, transfer.Complete, nil
+	case known:
+		return f, transfer.Refused, nil
+	}
+	if deleted, err := tx.WasDeleted(peer, id); err != nil || deleted {
+		return f, transfer.Deleted, err
+	}
+	if _, ours, err := tx.Outbox(id); err != nil || ours {
+		return f, transfer.Ours, err
+	}
+	return f, transfer.Unknown, nil
+}
+
+func incomingState(f store.File, stage transfer.Stage) transfer.Incoming {
+	return transfer.Incoming{Stage: stage, Size: f.Size, Parts: f.Parts, Total: filepart.Count(f.Size)}
+}
+
+// admitFile returns a new, unsaved file if the limits allow it. Otherwise it records the
+// refusal, so that the owner can see it.
+func (in *incoming) admitFile(tx *store.Tx, p filePacket) (store.File, error) {
+	from := in.packet.From
+	f := store.File{MessageID: p.fileID, Peer: from, State: store.FileOpen, Size: p.Size, StartedAt: in.now, UpdatedAt: in.now}
+	if p.Kind == transfer.Message {
+		f.Body = p.info.Body().Canonical()
+	}
+	quota, arriving, err := in.fileQuota(tx)
+	switch {
+	case err != nil:
+		return f, err
+	case p.Size > min(in.n.fileLimits.Load().Each, file.MaxSize):
+		return f, refuseFile(tx, f, file.TooLarge)
+	case p.Kind == transfer.Message && p.Size > 0 && arriving >= transfer.MaxAnnounced:
+		in.result.Transfer = true
+		return f, rejectFile(filepart.Incomplete)
+	case !quota.Admits(p.Size) || arriving >= transfer.MaxArriving || in.n.store.CheckDiskRoom(p.Size) != nil:
+		return f, refuseFile(tx, f, file.NoSpace)
+	}
+	// The name is the same after a rollback, so the copy is not left behind.
+	f.Blob, f.Key = suite.Hex256([]byte(from + p.fileID))[:32], suite.RandomBytes(32)
+	return f, nil
+}
+
+// fileQuota returns the quota for the packet's sender, and how many of its files are arriving.
+func (in *incoming) fileQuota(tx *store.Tx) (q transfer.Quota, arriving int64, err error) {
+	used, err := tx.FileUsage(in.packet.From)
+	if err != nil {
+		return q, 0, err
+	}
+	q = transfer.Quota{Total: in.n.fileLimits.Load().Total, Stored: used.Bytes, Declared: used.Declared}
+	denied, _, err := in.withholdsType(tx, file.ID)
+	if denied {
+		q.Total /= 2 // files for the quarantine must leave room for wanted ones
+	}
+	return q, used.Unfinished, err
+}
+
+// ensureFits refuses an admitted file if size more bytes of it exceed the quota.
+func (in *incoming) ensureFits(tx *store.Tx, f store.File, size int64) error {
+	quota, _, err := in.fileQuota(tx)
+	if err == nil && size > 0 && !quota.Fits(size) {
+		return refuseFile(tx, f, file.NoSpace)
+	}
+	return err
+}
+
+func (in *incoming) storePart(tx *store.Tx, f store.File, part filepart.Part) error {
+	if err := in.ensureFits(tx, f, int64(len(part.Data))); err != nil {
+		return err
+	}
+	switch err := in.writePart(&f, part); {
 	case errors.Is(err, store.ErrDiskFull):
 		return refuseFile(tx, f, file.NoSpace)
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, store.ErrDamaged):
+	case isLostCopy(err):
 		return refuseFile(tx, f, file.PartsLost)
 	case err != nil:
 		return err
@@ -57,125 +182,48 @@ func (in *incoming) processTransfer(tx *store.Tx) error {
 	return tx.SaveFile(f)
 }
 
-// incomingFile returns the file that a packet belongs to. It starts a new one, unsaved,
-// if the limits allow it.
-func (in *incoming) incomingFile(tx *store.Tx, id string, size int64) (store.File, error) {
-	from := in.packet.From
-	f, known, err := tx.ReceivedFile(from, id)
-	switch {
-	case err != nil:
-		return f, err
-	case !known:
-		if _, ours, err := tx.Outbox(id); err != nil || ours {
-			return f, cmp.Or(err, reject(fault.New(fault.InvalidBody, "the file has the ID of a message from its recipient")))
-		}
-		f = store.File{MessageID: id, Peer: from, State: store.FileOpen, Size: size, StartedAt: in.now, UpdatedAt: in.now}
-		// The name is the same after a rollback, so the copy is not left behind.
-		f.Blob, f.Key = suite.Hex256([]byte(from + id))[:32], suite.RandomBytes(32)
-		return f, in.admitFile(tx, size)
-	case f.Damaged != nil:
-		return f, rejectFile(file.PartsLost)
-	case f.State != store.FileOpen && f.State != store.FileComplete:
-		return f, rejectFile(fault.Code(f.State))
-	case f.Size != size:
-		return f, reject(fault.New(fault.InvalidBody, "body.size: differs from an earlier packet of this file"))
-	}
-	return f, nil
+func isLostCopy(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, store.ErrDamaged)
 }
 
-// admitFile checks the limits. A file counts with its declared size from its first packet.
-func (in *incoming) admitFile(tx *store.Tx, size int64) error {
-	limits := *in.n.fileLimits.Load()
-	if size > min(limits.Each, file.MaxSize) {
-		return rejectFile(file.TooLarge)
-	}
-	used, err := tx.FileUsage(in.packet.From)
-	if err != nil {
+func (in *incoming) writePart(f *store.File, part filepart.Part) error {
+	if err := in.n.store.CheckDiskRoom(int64(len(part.Data))); err != nil {
 		return err
 	}
-	denied, _, err := in.withholdsType(tx, file.ID)
-	if err != nil {
-		return err
-	}
-	if denied {
-		limits.Total /= 2 // files for the quarantine must leave room for wanted ones
-	}
-	if used.Bytes+size > limits.Total || used.Unfinished >= maxUnfinishedFiles || in.n.store.CheckDiskRoom(size) != nil {
-		return rejectFile(file.NoSpace)
-	}
-	return nil
-}
-
-func rejectFile(code fault.Code) error { return reject(fault.New(code, "the file is refused")) }
-
-// refuseFile deletes an incoming file's parts, and rejects this and all later packets
-// of it with code.
-func refuseFile(tx *store.Tx, f store.File, code fault.Code) error {
-	f.State, f.Blob, f.Key, f.Hash = string(code), "", nil, nil
-	if err := tx.SaveFile(f); err != nil {
-		return err
-	}
-	return rejectFile(code)
-}
-
-// storePart writes a part and extends the digest over the parts that now follow without
-// a gap, so that the last part does not have to read the whole file.
-func (in *incoming) storePart(f *store.File, part filepart.Part) error {
 	blob, err := in.n.store.OpenBlob(*f)
 	if err != nil {
 		return err
 	}
 	defer blob.Close()
-	if err := in.n.store.CheckDiskRoom(int64(len(part.Data))); err != nil {
-		return err
-	}
 	if err := errors.Join(blob.Write(part.Index, part.Data), blob.Sync()); err != nil {
 		return err
 	}
 	f.Add(part.Index, in.now)
-	digest, err := resumeDigest(f.Hash)
-	for ; err == nil && f.Has(f.Hashed); f.Hashed++ {
-		data := part.Data
-		if f.Hashed != part.Index {
-			data, err = blob.Read(f.Hashed, nil)
-		}
-		digest.Write(data)
-	}
-	if err != nil {
-		return err
-	}
-	f.Hash, err = digest.(encoding.BinaryMarshaler).MarshalBinary()
-	return err
+	return extendDigest(f, blob, part, maxHashedParts)
 }
 
-func resumeDigest(state []byte) (hash.Hash, error) {
-	digest := sha256.New()
-	if state == nil {
-		return digest, nil
-	}
-	return digest, fault.Wrap(fault.StorageFailed, digest.(encoding.BinaryUnmarshaler).UnmarshalBinary(state))
+// describe records the body of a file's message. Its caption counts towards the quota.
+func (in *incoming) describe(tx *store.Tx, f *store.File, info file.Info) error {
+	more := int64(len(info.Caption)) - f.CaptionBytes
+	f.Body, f.CaptionBytes = in.content.Body.Canonical(), int64(len(info.Caption))
+	return in.ensureFits(tx, *f, more)
 }
 
-// processFile is step 10 for a file's message. The message is delivered only when all
-// parts are stored and have its digest.
-func (in *incoming) processFile(tx *store.Tx) error {
-	info, err := file.Decode(in.content.Body)
-	if err != nil {
-		return reject(err)
-	}
-	f, err := in.incomingFile(tx, in.packet.MessageID, info.Size)
-	if err != nil {
+func (in *incoming) announceFile(tx *store.Tx, f store.File, info file.Info) error {
+	if err := in.describe(tx, &f, info); err != nil {
 		return err
 	}
-	if f.State == store.FileComplete { // the seen store has evicted it
-		return &stop{Duplicate, errSeen}
+	in.result.Transfer = true
+	return cmp.Or(tx.SaveFile(f), rejectFile(filepart.Incomplete))
+}
+
+// deliverFile delivers the message of a file that has all its parts, if they have its digest.
+func (in *incoming) deliverFile(tx *store.Tx, f store.File, info file.Info) error {
+	if err := in.describe(tx, &f, info); err != nil {
+		return err
 	}
-	if f.Body = in.content.Body.Canonical(); f.Parts < filepart.Count(f.Size) {
-		if err := tx.SaveFile(f); err != nil {
-			return err
-		}
-		in.result.Transfer = true
-		return rejectFile(filepart.Incomplete)
+	if f.Hashed < f.Parts { // finishDigest could not read the copy
+		return refuseFile(tx, f, file.PartsLost)
 	}
 	digest, err := resumeDigest(f.Hash)
 	if err != nil {
@@ -191,53 +239,46 @@ func (in *incoming) processFile(tx *store.Tx) error {
 	return tx.SaveFile(f)
 }
 
-// processSync accepts a sync if the parts that the sender counts as confirmed are here.
-func (in *incoming) processSync(tx *store.Tx) error {
-	id, confirmed, err := filepart.DecodeSync(in.content.Body)
-	if err != nil {
-		return reject(err)
-	}
-	f, known, err := tx.ReceivedFile(in.packet.From, id)
-	switch {
-	case err != nil:
-		return err
-	case known && f.State != store.FileOpen && f.State != store.FileComplete:
+// repeatRefusal rejects a packet of a refused file. A file that was refused at its first
+// part gets its name from its message.
+func (in *incoming) repeatRefusal(tx *store.Tx, f store.File, p filePacket) error {
+	if p.Kind != transfer.Message || f.Body != nil {
 		return rejectFile(fault.Code(f.State))
-	case known && f.State == store.FileOpen && f.Parts < confirmed:
-		return refuseFile(tx, f, file.PartsLost)
-	case known || confirmed == 0:
-		return nil
 	}
-	if deleted, err := tx.WasDeleted(in.packet.From, id); err != nil || deleted {
-		return err
-	}
-	return rejectFile(file.PartsLost)
+	f.Body = p.info.Body().Canonical()
+	return refuseFile(tx, f, fault.Code(f.State))
 }
 
-func (in *incoming) processCancel(tx *store.Tx) error {
-	id, err := filepart.DecodeCancel(in.content.Body)
-	if err != nil {
-		return reject(err)
+func rejectFile(code fault.Code) error { return reject(fault.New(code, "the file is refused")) }
+
+// refuseFile discards an incoming file and rejects the packet with code.
+func refuseFile(tx *store.Tx, f store.File, code fault.Code) error {
+	return cmp.Or(discardFile(tx, f, code), rejectFile(code))
+}
+
+// discardFile deletes an incoming file's parts and caption. Its later packets are
+// rejected with code.
+func discardFile(tx *store.Tx, f store.File, code fault.Code) error {
+	if body, err := wire.Parse(f.Body, wire.MaxJSONDepth); err == nil {
+		f.Body = body.Without("caption").Canonical()
 	}
-	_, err = CancelIncomingFile(tx, in.packet.From, id)
-	return err
+	f.State, f.Blob, f.Key, f.Hash, f.CaptionBytes = string(code), "", nil, nil, 0
+	return cmp.Or(tx.SaveFile(f), tx.LimitRefusals(f.Peer, transfer.MaxRefused))
 }
 
 // CancelIncomingFile deletes the parts of a file that is still arriving, and reports
 // whether it was. The sender learns of it from the receipt for its next packet.
 func CancelIncomingFile(tx *store.Tx, peer, id string) (cancelled bool, err error) {
-	f, known, err := tx.ReceivedFile(peer, id)
-	if err != nil || !known || f.State != store.FileOpen {
+	f, stage, err := findIncoming(tx, peer, id)
+	if err != nil || stage != transfer.Arriving {
 		return false, err
 	}
-	if err := refuseFile(tx, f, file.Cancelled); !errors.Is(err, file.Cancelled) {
-		return false, err
-	}
-	return true, nil
+	err = discardFile(tx, f, file.Cancelled)
+	return err == nil, err
 }
 
-// pruneFiles cancels the incoming files that have had no progress for as long as their
-// sender retries.
+// pruneFiles cancels the incoming files whose sender has made no progress for as long as
+// it retries.
 func pruneFiles(tx *store.Tx, now int64) error {
 	return tx.PruneFiles(now-wire.OfflineWindowSeconds, now-3*wire.OfflineWindowSeconds, string(file.Cancelled))
 }

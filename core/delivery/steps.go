@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/prekey"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -198,13 +199,16 @@ func (in *incoming) contentType() string {
 }
 
 // checkCore runs the core rules of step 10 that need the sender's log or the
-// network, for a receipt or contact packet.
+// network, for a receipt or contact packet. For a file it does what would take too long
+// in a transaction.
 func (in *incoming) checkCore(ctx context.Context) error {
 	switch in.content.Type {
 	case profile.ReceiptType:
 		return in.checkReceipt(ctx)
 	case profile.ContactType:
 		return in.checkContact()
+	case file.ID:
+		return in.finishDigest(ctx)
 	}
 	return nil
 }

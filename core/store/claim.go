@@ -1,9 +1,11 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
+	"strconv"
 	"sync"
 	"time"
 
@@ -77,9 +79,28 @@ func (tx *Tx) ClaimAbandoned(messageID string) (bool, error) {
 	if _, err := fmt.Sscanf(by, claimFormat, &named, &number, &name); err != nil || named != until {
 		return false, nil
 	}
+	return tx.senderGone(number, name), nil
+}
+
+// senderGone reports whether the holder of a sender lock has exited or is suspended.
+func (tx *Tx) senderGone(number int, name string) bool {
 	holder, held, err := ownerfile.Held(fmt.Sprintf(senderLockFormat, tx.store.path, number))
 	if err != nil {
-		return false, nil // the claim still expires
+		return false // the claim still expires
 	}
-	return !held || holder == nil || holder.Command != name || suspend.Stopped(holder.PID), nil
+	return !held || holder == nil || holder.Command != name || suspend.Stopped(holder.PID)
+}
+
+// claimName returns the text of a claim that expires at until, for [Tx.claimEnded].
+func (tx *Tx) claimName(until int64) string {
+	return cmp.Or(tx.store.sender.claimedBy(tx.store.path, until), strconv.FormatInt(until, 10))
+}
+
+// claimEnded reports whether a claim has expired or its process is gone.
+func (tx *Tx) claimEnded(by string, now int64) bool {
+	var until int64
+	var number int
+	var name string
+	_, err := fmt.Sscanf(by, claimFormat, &until, &number, &name)
+	return until <= now || err == nil && tx.senderGone(number, name)
 }

@@ -5,7 +5,7 @@ package store
 func (tx *Tx) DeleteMail(m Mail, now int64) error {
 	tx.scrub = true
 	if m.Outgoing() {
-		return tx.run("DELETE FROM outbox WHERE seq = ?", -m.source)
+		return tx.deleteOutgoing(-m.source)
 	}
 	err := tx.run("INSERT OR REPLACE INTO deleted SELECT message_id, peer, max(received_at, ?) FROM message WHERE seq = ?", now, m.source)
 	if err != nil {
@@ -45,13 +45,15 @@ func (tx *Tx) ErasePeer(peer string, now int64) error {
 	if err != nil {
 		return err
 	}
+	if err := tx.eraseFiles(peer); err != nil {
+		return err
+	}
 	for _, statement := range []string{
 		"DELETE FROM withheld WHERE peer = ?",
 		"DELETE FROM quarantine WHERE instr(packet, CAST(? AS BLOB))",
 		"DELETE FROM draft WHERE peer = ?",
 		"DELETE FROM pairing WHERE peer = ?",
 		"DELETE FROM repeated_request WHERE peer = ?",
-		"DELETE FROM file WHERE outgoing = 0 AND peer = ?",
 		"DELETE FROM thread WHERE peer = ?",
 		"DELETE FROM audit WHERE peer = ?",
 		"UPDATE card SET raw = x'' WHERE peer = ?",

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"syscall"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -46,10 +47,10 @@ func (s *Store) blobDir() string {
 // CheckDiskRoom fails with [ErrDiskFull] if size more bytes would use the reserve.
 func (s *Store) CheckDiskRoom(size int64) error {
 	var disk syscall.Statfs_t
-	if syscall.Statfs(filepath.Dir(s.blobDir()), &disk) == nil && fsinfo.FreeBytes(&disk) < uint64(size)+diskReserve {
+	if syscall.Statfs(filepath.Dir(s.blobDir()), &disk) == nil && disk.Blocks > 0 && fsinfo.FreeBytes(&disk) < uint64(size)+diskReserve {
 		return fault.Wrap(fault.StorageFailed, ErrDiskFull)
 	}
-	return nil // if the free space is unknown, the write reports a full disk
+	return nil // if the free space is unknown, as on ramfs, the write reports a full disk
 }
 
 // Blob is an open encrypted copy. It is not safe for concurrent use.
@@ -125,9 +126,25 @@ func (b *Blob) Read(part int64, buffer []byte) ([]byte, error) {
 	return data, nil
 }
 
+// partBuffers holds buffers for one sealed part.
+var partBuffers = sync.Pool{New: func() any { return new([sealedPartSize]byte) }}
+
+// Use decrypts one part and calls f with it. The data is valid only during the call.
+func (b *Blob) Use(part int64, f func(data []byte)) error {
+	buffer := partBuffers.Get().(*[sealedPartSize]byte)
+	defer partBuffers.Put(buffer)
+	data, err := b.Read(part, buffer[:])
+	if err == nil {
+		f(data)
+	}
+	return err
+}
+
 // Write encrypts one part. It is durable after [Blob.Sync].
 func (b *Blob) Write(part int64, data []byte) error {
-	_, err := b.file.WriteAt(b.key.Seal(data, partNumber(part)), part*sealedPartSize)
+	buffer := partBuffers.Get().(*[sealedPartSize]byte)
+	defer partBuffers.Put(buffer)
+	_, err := b.file.WriteAt(b.key.AppendSealed(buffer[:0], data, partNumber(part)), part*sealedPartSize)
 	return blobError(err)
 }
 
@@ -174,7 +191,8 @@ func (s *Store) Stage(ctx context.Context, r io.Reader, limit int64) (*Staged, e
 }
 
 func (s *Staged) fill(ctx context.Context, r io.Reader, limit int64) error {
-	digest, buffer := sha256.New(), make([]byte, filepart.Size)
+	pooled := partBuffers.Get().(*[sealedPartSize]byte)
+	digest, buffer := sha256.New(), pooled[:filepart.Size]
 	for part, end := int64(0), false; !end; part++ {
 		n, err := readFull(r, buffer)
 		if end = err == io.EOF; err != nil && !end {
@@ -197,6 +215,7 @@ func (s *Staged) fill(ctx context.Context, r io.Reader, limit int64) error {
 			return err
 		}
 	}
+	partBuffers.Put(pooled) // not after an error, when r may still be writing to it
 	s.SHA256 = hex.EncodeToString(digest.Sum(nil))
 	return s.blob.Sync()
 }

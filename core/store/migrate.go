@@ -33,6 +33,7 @@ var migrations = []string{
 	"migrations/16_files.sql",
 	"migrations/17_news.sql",
 	"migrations/18_pairing.sql",
+	"migrations/19_transfer.sql",
 }
 
 // rewrites holds the migration steps that SQL cannot express, by file name.

@@ -203,10 +203,14 @@ func (tx *Tx) CountHeld(now int64) (n int, err error) {
 
 // SaveOutbox writes an entry's mutable fields. The message itself is unchanged.
 func (tx *Tx) SaveOutbox(e OutboxEntry) error {
-	return tx.run(`UPDATE outbox SET state = ?, attempts = ?, first_attempt_at = ?, next_attempt_at = ?, claimed_until = ?, prekey = ?,
+	err := tx.run(`UPDATE outbox SET state = ?, attempts = ?, first_attempt_at = ?, next_attempt_at = ?, claimed_until = ?, prekey = ?,
 		prekey_is_peer = ?, relay = ?, settled_at = ?, abandoned = ?, remote_code = ?, last_error = ?, reason = ? WHERE message_id = ?`,
 		e.State, e.Attempts, e.FirstAttemptAt, e.NextAttemptAt, e.ClaimedUntil, e.Prekey,
 		e.PrekeyIsPeer, e.Relay, e.SettledAt, e.Abandoned, e.RemoteCode, e.LastError, e.Reason, e.MessageID)
+	if err != nil {
+		return err
+	}
+	return tx.settleFile(e)
 }
 
 // ReceiptApplied reports whether a receipt was applied to a message earlier.

@@ -512,7 +512,8 @@ CREATE TABLE outbox_custodians (
 
 -- The content of file messages, sent (outgoing = 1) and received. blob names the
 -- encrypted copy in the files folder, and is '' once that is deleted. parts counts
--- the parts that are confirmed or stored. sealed holds the copy's key.
+-- the parts that are confirmed or stored. sealed holds the copy's key. used is what
+-- a received file counts towards the quota: its stored parts and its caption.
 CREATE TABLE file (
   message_id TEXT NOT NULL,
   peer       TEXT NOT NULL,
@@ -524,18 +525,25 @@ CREATE TABLE file (
   started_at INTEGER NOT NULL,
   updated_at INTEGER NOT NULL,
   sealed     BLOB NOT NULL,
+  used       INTEGER NOT NULL DEFAULT 0,
   UNIQUE (message_id, peer, outgoing)
 ) STRICT;
 CREATE INDEX file_unfinished ON file (outgoing, state);
 CREATE INDEX file_blob ON file (blob);
 
 -- The parts that await a receipt, in the order they were sent. part is -1 for a sync.
+-- packets and bytes are what one occupies at a relay. relay is the one that accepted it,
+-- or '' for a link. claimed_by names the process that is still posting it.
 CREATE TABLE file_flight (
   seq        INTEGER PRIMARY KEY,
   message_id TEXT NOT NULL UNIQUE,
   file_id    TEXT NOT NULL,
   peer       TEXT NOT NULL,
-  part       INTEGER NOT NULL
+  part       INTEGER NOT NULL,
+  packets    INTEGER NOT NULL DEFAULT 1,
+  bytes      INTEGER NOT NULL DEFAULT 0,
+  relay      TEXT NOT NULL DEFAULT '',
+  claimed_by TEXT NOT NULL DEFAULT ''
 ) STRICT;
 
 -- Copies to remove from the files folder, unless a row of file names them.
@@ -547,22 +555,58 @@ END;
 CREATE TRIGGER file_removed AFTER DELETE ON file WHEN OLD.blob <> '' BEGIN
   INSERT INTO file_garbage VALUES (OLD.blob) ON CONFLICT DO NOTHING;
 END;
-CREATE TRIGGER file_of_settled AFTER UPDATE OF state ON outbox
-WHEN NEW.type = 'ace-toolkit:file:1' AND NEW.state <> OLD.state AND NEW.state <> 'pending' BEGIN
-  UPDATE file SET blob = '', state = iif(OLD.state = 'pending' AND NEW.state = 'expired', 'cancelling', 'ended')
-    WHERE message_id = NEW.message_id AND outgoing = 1;
-  DELETE FROM file_flight WHERE file_id = NEW.message_id;
-END;
-CREATE TRIGGER file_of_deleted_outbox AFTER DELETE ON outbox WHEN OLD.type = 'ace-toolkit:file:1' BEGIN
-  DELETE FROM file WHERE message_id = OLD.message_id AND outgoing = 1;
-  DELETE FROM file_flight WHERE file_id = OLD.message_id;
-END;
 CREATE TRIGGER file_of_deleted_message AFTER DELETE ON message WHEN OLD.type = 'ace-toolkit:file:1' BEGIN
   DELETE FROM file WHERE message_id = OLD.message_id AND peer = OLD.peer AND outgoing = 0;
 END;
 CREATE TRIGGER file_of_dropped AFTER DELETE ON withheld WHEN OLD.type = 'ace-toolkit:file:1'
 AND NOT EXISTS (SELECT 1 FROM message WHERE message_id = OLD.message_id AND peer = OLD.peer) BEGIN
   DELETE FROM file WHERE message_id = OLD.message_id AND peer = OLD.peer AND outgoing = 0;
+END;
+
+-- A deleted message leaves its file only while the recipient has to be told.
+CREATE TRIGGER file_of_deleted_outbox AFTER DELETE ON outbox WHEN OLD.type = 'ace-toolkit:file:1' BEGIN
+  DELETE FROM file WHERE message_id = OLD.message_id AND outgoing = 1 AND state <> 'cancelling';
+  DELETE FROM file_flight WHERE file_id = OLD.message_id;
+END;
+
+CREATE INDEX file_of_peer ON file (peer, outgoing, state, size > 786432);
+CREATE INDEX file_flight_peer ON file_flight (peer, packets, bytes);
+CREATE INDEX file_flight_file ON file_flight (file_id);
+CREATE INDEX file_flight_sync ON file_flight (peer) WHERE part < 0;
+CREATE INDEX file_flight_claimed ON file_flight (peer) WHERE claimed_by <> '';
+
+-- What the outgoing files to one peer share; see FileRoute.
+CREATE TABLE file_route (
+  peer           TEXT PRIMARY KEY,
+  posted_at      INTEGER NOT NULL,
+  heard_at       INTEGER NOT NULL,
+  sync_file      TEXT NOT NULL,
+  window_packets INTEGER NOT NULL,
+  window_bytes   INTEGER NOT NULL,
+  limited_relay  TEXT NOT NULL,
+  limited_bytes  INTEGER NOT NULL
+) STRICT, WITHOUT ROWID;
+
+-- The totals of the received files of each peer. declared is what its open files lack.
+CREATE TABLE file_usage (
+  peer     TEXT PRIMARY KEY,
+  used     INTEGER NOT NULL,
+  declared INTEGER NOT NULL,
+  arriving INTEGER NOT NULL
+) STRICT, WITHOUT ROWID;
+
+CREATE TRIGGER file_usage_insert AFTER INSERT ON file WHEN NEW.outgoing = 0 BEGIN
+  INSERT INTO file_usage VALUES (NEW.peer, NEW.used, (NEW.state = 'open') * max(0, NEW.size - NEW.used), NEW.state = 'open')
+    ON CONFLICT DO UPDATE SET used = used + excluded.used, declared = declared + excluded.declared, arriving = arriving + excluded.arriving;
+END;
+CREATE TRIGGER file_usage_update AFTER UPDATE ON file WHEN NEW.outgoing = 0 BEGIN
+  UPDATE file_usage SET used = used + NEW.used - OLD.used,
+    declared = declared + (NEW.state = 'open') * max(0, NEW.size - NEW.used) - (OLD.state = 'open') * max(0, OLD.size - OLD.used),
+    arriving = arriving + (NEW.state = 'open') - (OLD.state = 'open') WHERE peer = NEW.peer;
+END;
+CREATE TRIGGER file_usage_delete AFTER DELETE ON file WHEN OLD.outgoing = 0 BEGIN
+  UPDATE file_usage SET used = used - OLD.used, declared = declared - (OLD.state = 'open') * max(0, OLD.size - OLD.used),
+    arriving = arriving - (OLD.state = 'open') WHERE peer = OLD.peer;
 END;
 
 -- What has happened to messages and contacts, in commit order. news.go lists the

@@ -23,7 +23,8 @@ import (
 //   - The registration, documents and block decisions are submitted again. The
 //     relay reports which block revisions are outdated (05#blocks).
 //   - The retry counts of inbox entries restart.
-//   - Files that were still arriving are forgotten, because a copy has no blobs.
+//   - Files that were still arriving are forgotten and outgoing ones end, because a
+//     copy has no blobs.
 //
 // Everything else is kept. The seen store covers packets from before the copy.
 // Later ones may be delivered again, as 05#admission-recovery describes for a
@@ -36,6 +37,8 @@ var snapshotRules = [...]string{
 	"UPDATE block SET posted = '', settled = '', superseded = 0",
 	"DELETE FROM fetch",
 	"DELETE FROM file WHERE outgoing = 0 AND state = 'open'",
+	"UPDATE file SET state = 'ended', blob = '' WHERE outgoing = 1",
+	"DELETE FROM file_flight",
 }
 
 const expireInSnapshot = `UPDATE outbox SET state = 'expired', abandoned = 1, settled_at = ?, claimed_until = 0,

@@ -23,9 +23,15 @@ func NewSealKey(key []byte) (*SealKey, error) {
 
 // Seal returns nonce[12] ‖ ciphertext ‖ tag[16], as [Seal] does.
 func (k *SealKey) Seal(plaintext, aad []byte) []byte {
-	sealed := make([]byte, GCMNonceBytes, GCMNonceBytes+len(plaintext)+GCMTagBytes)
-	rand.Read(sealed)
-	return (*k.aead()).Seal(sealed, sealed, plaintext, aad)
+	return k.AppendSealed(make([]byte, 0, GCMNonceBytes+len(plaintext)+GCMTagBytes), plaintext, aad)
+}
+
+// AppendSealed appends the result of Seal to dst, which must not overlap plaintext.
+func (k *SealKey) AppendSealed(dst, plaintext, aad []byte) []byte {
+	dst = append(dst, make([]byte, GCMNonceBytes)...)
+	nonce := dst[len(dst)-GCMNonceBytes:]
+	rand.Read(nonce)
+	return (*k.aead()).Seal(dst, nonce, plaintext, aad)
 }
 
 // Open reverses Seal in place and returns a part of sealed. All failures give
