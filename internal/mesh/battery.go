@@ -1,10 +1,13 @@
 package mesh
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -23,6 +26,11 @@ const (
 const (
 	powerSupplyDir  = "/sys/class/power_supply"
 	batteryCacheAge = time.Second
+
+	// macOS reports the battery through a program, which is too slow to run every second.
+	pmsetPath     = "/usr/bin/pmset"
+	pmsetCacheAge = 30 * time.Second
+	pmsetTimeout  = 2 * time.Second
 )
 
 // Battery is a battery reading. Level and Charging are nil if there is no
@@ -30,7 +38,7 @@ const (
 type Battery struct {
 	Level    *int   `json:"level"` // percent
 	Charging *bool  `json:"charging"`
-	Error    string `json:"error,omitempty"` // why the configured file gave no level
+	Error    string `json:"error,omitempty"` // why the level is unknown
 }
 
 // low reports whether the level is too low to accept deposits (custody#quotas).
@@ -45,24 +53,58 @@ func (b Battery) allowsForwarding(c Config) bool {
 type batteryMonitor struct {
 	source string
 
-	mu     sync.Mutex
-	last   Battery
-	readAt time.Time
+	mu        sync.Mutex
+	last      Battery
+	expiresAt time.Time
 }
 
 func (m *batteryMonitor) read() Battery {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.source == batteryNone || time.Since(m.readAt) < batteryCacheAge {
+	if m.source == batteryNone || time.Now().Before(m.expiresAt) {
 		return m.last
 	}
-	if path, ok := strings.CutPrefix(m.source, batteryFile); ok {
+	age := batteryCacheAge
+	switch path, isFile := strings.CutPrefix(m.source, batteryFile); {
+	case isFile:
 		m.last = fileBattery(path)
-	} else {
+	case runtime.GOOS == "darwin":
+		m.last, age = pmsetBattery(pmsetPath), pmsetCacheAge
+	default:
 		m.last = systemBattery(powerSupplyDir)
 	}
-	m.readAt = time.Now()
+	m.expiresAt = time.Now().Add(age)
 	return m.last
+}
+
+// pmsetBattery reads the battery of a Mac with the given pmset program.
+func pmsetBattery(program string) Battery {
+	ctx, cancel := context.WithTimeout(context.Background(), pmsetTimeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, program, "-g", "batt")
+	cmd.Env = []string{}
+	out, err := cmd.Output()
+	if err != nil {
+		return Battery{Error: fmt.Sprintf("%s: %v", program, err)}
+	}
+	return parsePmset(string(out))
+}
+
+// parsePmset finds the built-in battery, whose line reads like
+// "-InternalBattery-0 (id=4653155) 85%; discharging; 4:12 remaining present: true".
+func parsePmset(text string) Battery {
+	for line := range strings.Lines(text) {
+		parts := strings.Split(line, ";")
+		if len(parts) < 2 || !strings.Contains(parts[0], "InternalBattery") {
+			continue
+		}
+		words, state := strings.Fields(parts[0]), strings.TrimSpace(parts[1])
+		if b, ok := parseBattery(words[len(words)-1]); ok {
+			*b.Charging = state == "charging" || state == "finishing charge"
+			return b
+		}
+	}
+	return Battery{}
 }
 
 func fileBattery(path string) Battery {

@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"net"
@@ -28,24 +29,26 @@ type discovered struct {
 // discoverLoop announces the node on the local networks and dials the nodes that it finds
 // there. A discovered neighbour proves its identity and is admitted like any other.
 func (n *Node) discoverLoop(ctx context.Context) {
-	a := &announcer{}
+	r := &responder{}
 	for _, listener := range n.listeners {
 		if tcp, ok := listener.Addr().(*net.TCPAddr); ok {
-			a.bound = append(a.bound, netip.AddrPortFrom(tcp.AddrPort().Addr().Unmap(), tcp.AddrPort().Port()))
+			r.bound = append(r.bound, netip.AddrPortFrom(tcp.AddrPort().Addr().Unmap(), tcp.AddrPort().Port()))
 		}
 	}
-	defer a.stop()
+	defer r.stop()
 	known := map[netip.AddrPort]*discovered{}
 	for ok := true; ok; ok = sleep(ctx, discoverInterval) {
 		lans := localNetworks()
 		status := Discovery{Networks: []string{}}
-		if err := a.follow(lans); err != nil {
-			status.Error = err.Error()
-		}
+		announceErr := r.follow(ctx, lans)
 		for _, l := range lans {
 			status.Networks = append(status.Networks, l.prefix.Masked().String())
 		}
-		found := slices.DeleteFunc(browse(ctx, lans), func(addr netip.AddrPort) bool { return slices.Contains(a.own, addr) })
+		found, searchErr := browse(ctx, r, lans)
+		if err := cmp.Or(searchErr, announceErr); err != nil {
+			status.Error = err.Error()
+		}
+		found = slices.DeleteFunc(found, r.announces)
 		status.Found = len(found)
 		n.mu.Lock()
 		n.status.Discovery = &status

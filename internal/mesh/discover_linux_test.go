@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -11,6 +12,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/miekg/dns"
+	"golang.org/x/net/ipv4"
 )
 
 // namespaceRole is set in the copies of the test binary that run in their own network
@@ -84,7 +88,10 @@ func discoverFromFirst(t *testing.T) {
 	defer second.Wait()
 	defer toSecond.Close()
 	ip(t, fmt.Sprint("link add first type veth peer name second netns ", second.Process.Pid),
-		"address add 192.0.2.1/24 dev first", "link set first up", "link set lo up")
+		"address add 192.0.2.1/24 dev first", "link set first up", "link set lo up",
+		"link add office type veth peer name office2", "address add 203.0.113.1/24 dev office", "link set office up", "link set office2 up",
+		"route add 198.51.100.9 via 192.0.2.2")
+	checkBindFailureIsReported(t)
 	fmt.Fprintln(toSecond)
 	var neighbour string
 	for neighbour == "" && fromSecond.Scan() {
@@ -106,7 +113,7 @@ func discoverFromFirst(t *testing.T) {
 
 	answers := map[netip.Addr]string{}
 	for len(answers) < 2 {
-		if err := query(t.Context(), localNetworks()[0], func(from netip.Addr, answer []byte) { answers[from] = string(answer) }); err != nil {
+		if err := query(t.Context(), lan{*must(net.InterfaceByName("first")), testNetwork}, func(from netip.Addr, answer []byte) { answers[from] = string(answer) }); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -117,6 +124,65 @@ func discoverFromFirst(t *testing.T) {
 			}
 		}
 	}
+
+	fmt.Fprintln(toSecond)
+	for fromSecond.Scan() {
+		t.Log(fromSecond.Text())
+	}
+	if err := second.Wait(); err != nil {
+		t.Errorf("the neighbour's checks failed: %v", err)
+	}
+}
+
+func checkBindFailureIsReported(t *testing.T) {
+	exclusive := must(net.ListenUDP("udp4", &net.UDPAddr{Port: mdnsPort}))
+	defer exclusive.Close()
+	var r responder
+	defer r.stop()
+	if err := r.follow(t.Context(), localNetworks()); !errors.Is(err, syscall.EADDRINUSE) {
+		t.Errorf("with the port taken: %v", err)
+	}
+}
+
+// checkAnswersOfFirst runs in the second namespace, which has no node on the mDNS port by now.
+func checkAnswersOfFirst(t *testing.T) {
+	first := netip.MustParseAddrPort("192.0.2.1:5353")
+	listen := func(ip string) *net.UDPConn {
+		conn := must(net.ListenUDP("udp4", &net.UDPAddr{IP: net.ParseIP(ip)}))
+		t.Cleanup(func() { conn.Close() })
+		must(conn.WriteToUDPAddrPort(must(question().Pack()), first))
+		return conn
+	}
+	routed, near := listen("198.51.100.9"), listen("192.0.2.2")
+	buffer := make([]byte, maxMDNSBytes)
+	var m dns.Msg
+	if err := m.Unpack(buffer[:must(near.Read(buffer))]); err != nil || strings.Contains(m.String(), "203.0.113.1") || !strings.Contains(m.String(), "192.0.2.1") {
+		t.Errorf("a neighbour was told %s: %v", &m, err)
+	}
+
+	// A desktop firewall lets in only what is sent to the group.
+	group := must(net.ListenMulticastUDP("udp4", must(net.InterfaceByName("second")), groupAddress()))
+	defer group.Close()
+	conn := ipv4.NewPacketConn(group)
+	if err := conn.SetControlMessage(ipv4.FlagDst, true); err != nil {
+		t.Fatal(err)
+	}
+	must(group.WriteToUDP(must(question().Pack()), groupAddress()))
+	for {
+		size, arrival, _, err := conn.ReadFrom(buffer)
+		if err != nil || !arrival.Dst.IsMulticast() {
+			t.Fatalf("a packet for %v: %v", arrival, err)
+		}
+		if _, ok := announcedAddress(testNetwork, first.Addr(), buffer[:size]); ok {
+			break
+		}
+	}
+
+	// Queries are answered in order, so an answer to the first would have arrived.
+	routed.SetReadDeadline(time.Now().Add(20 * time.Millisecond))
+	if size, err := routed.Read(buffer); err == nil {
+		t.Errorf("a routed host was told %q", buffer[:size])
+	}
 }
 
 func discoverFromSecond(t *testing.T) {
@@ -125,11 +191,14 @@ func discoverFromSecond(t *testing.T) {
 	if !input.Scan() {
 		return
 	}
-	ip(t, "address add 192.0.2.2/24 dev second", "link set second up", "link set lo up")
+	ip(t, "address add 192.0.2.2/24 dev second", "link set second up", "link set lo up", "address add 198.51.100.9/32 dev lo")
 	d := discoverer(t)
 	for len(d.node.Status().Discovery.Networks) == 0 {
 		time.Sleep(10 * time.Millisecond)
 	}
 	fmt.Println("running as", d.id)
-	input.Scan() // until the first has finished
+	if input.Scan() { // the first has linked
+		d.stop()
+		checkAnswersOfFirst(t)
+	}
 }

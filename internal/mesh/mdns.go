@@ -3,18 +3,17 @@ package mesh
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
+	"errors"
 	"fmt"
-	"io"
-	"log"
 	"net"
 	"net/netip"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
-	"github.com/hashicorp/mdns"
 	"github.com/miekg/dns"
 	"golang.org/x/net/ipv4"
 )
@@ -22,13 +21,16 @@ import (
 const (
 	// mdnsService is the DNS-SD service type of mesh nodes (RFC 6763).
 	mdnsService = "_ace-mesh._tcp"
-	// mdnsAnswerTime is how long a query collects answers.
+	mdnsName    = mdnsService + ".local."
+	// mdnsAnswerTime is how long a search collects answers.
 	mdnsAnswerTime = 500 * time.Millisecond
-	// maxMDNSAnswers limits the answers to one query.
+	// maxMDNSAnswers limits the nodes that one search finds on a network.
 	maxMDNSAnswers = 256
 
-	// RFC 6762 sections 3 and 17.
+	// RFC 6762 sections 3, 11 and 17.
 	mdnsGroup    = "224.0.0.251:5353"
+	mdnsPort     = 5353
+	mdnsHopLimit = 255
 	maxMDNSBytes = 9000
 )
 
@@ -60,81 +62,48 @@ func (l lan) equal(other lan) bool {
 	return l.iface.Index == other.iface.Index && l.prefix == other.prefix
 }
 
-// announcer answers mDNS queries for a node. An answer has an address, a port and a
-// random name. It has no ACE ID and no host name.
-type announcer struct {
-	bound   []netip.AddrPort // the node's TCP listeners
-	lans    []lan
-	servers []*mdns.Server
-	own     []netip.AddrPort // the announced addresses
+// question returns the query for mesh nodes.
+func question() *dns.Msg {
+	return &dns.Msg{Question: []dns.Question{{Name: mdnsName, Qtype: dns.TypePTR, Qclass: dns.ClassINET}}}
 }
 
-// follow announces the node on the given networks, if they have changed or the last try
-// has failed.
-func (a *announcer) follow(lans []lan) error {
-	if slices.EqualFunc(a.lans, lans, lan.equal) {
-		return nil
-	}
-	a.stop()
-	var failure error
-	for _, l := range lans {
-		i := slices.IndexFunc(a.bound, func(b netip.AddrPort) bool { return b.Addr().IsUnspecified() || b.Addr() == l.prefix.Addr() })
-		if i < 0 {
-			continue
-		}
-		if err := a.announce(l, a.bound[i].Port()); err != nil {
-			failure = fmt.Errorf("cannot announce this node on %s: %w", l.iface.Name, err)
-		}
-	}
-	if failure == nil {
-		a.lans = lans
-	}
-	return failure
-}
-
-func (a *announcer) announce(l lan, port uint16) error {
-	name := strings.ToLower(rand.Text())
-	a.own = append(a.own, netip.AddrPortFrom(l.prefix.Addr(), port))
-	zone, err := mdns.NewMDNSService(name, mdnsService, "", name+".local.", int(port), []net.IP{l.prefix.Addr().AsSlice()}, []string{"v=1"})
-	if err != nil {
-		return err
-	}
-	// The library logs other programs' malformed packets.
-	server, err := mdns.NewServer(&mdns.Config{Zone: zone, Iface: &l.iface, Logger: log.New(io.Discard, "", 0)})
-	if err == nil {
-		a.servers = append(a.servers, server)
-	}
-	return err
-}
-
-func (a *announcer) stop() {
-	for _, server := range a.servers {
-		_ = server.Shutdown() // it never fails
-	}
-	a.lans, a.servers, a.own = nil, nil, nil
-}
-
-// browse returns the distinct addresses of the nodes on the given networks.
-func browse(ctx context.Context, lans []lan) []netip.AddrPort {
-	found := make([][]netip.AddrPort, len(lans))
+// browse returns the distinct addresses of the nodes on the given networks. It asks
+// twice. The query of r is answered by multicast, which passes a desktop firewall. The
+// one-shot query works without port 5353, and older nodes answer only by unicast.
+func browse(ctx context.Context, r *responder, lans []lan) ([]netip.AddrPort, error) {
+	r.ask()
+	found, failures := make([][]netip.AddrPort, len(lans)), make([]error, len(lans))
 	var queries sync.WaitGroup
 	for i, l := range lans {
 		queries.Go(func() {
-			_ = query(ctx, l, func(from netip.Addr, answer []byte) { // the next round tries again
+			err := query(ctx, l, func(from netip.Addr, answer []byte) {
 				if addr, ok := announcedAddress(l.prefix, from, answer); ok && len(found[i]) < maxMDNSAnswers {
 					found[i] = append(found[i], addr)
 				}
 			})
+			failures[i] = searchError(runtime.GOOS, l, err)
 		})
 	}
 	queries.Wait()
-	all := slices.Concat(found...)
+	all := append(slices.Concat(found...), r.takeHeard()...)
 	slices.SortFunc(all, netip.AddrPort.Compare)
-	return slices.Compact(all)
+	return slices.Compact(all), cmp.Or(failures...)
 }
 
-// query sends a one-shot query (RFC 6762 section 5.1) and calls on with each answer. The
-// client of package mdns cannot do that on a network without a default route.
+// searchError explains why a query could not be sent.
+func searchError(goos string, l lan, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case goos == "darwin" && (errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.EPERM)):
+		return fmt.Errorf("cannot search on %s: %w; allow the program that starts ace in System Settings > Privacy & Security > Local Network", l.iface.Name, err)
+	case errors.Is(err, syscall.EPERM):
+		return fmt.Errorf("cannot search on %s: %w; allow outgoing UDP to %s in the firewall", l.iface.Name, err, mdnsGroup)
+	}
+	return fmt.Errorf("cannot search on %s: %w", l.iface.Name, err)
+}
+
+// query sends a one-shot query (RFC 6762 section 5.1) and calls on with each answer.
 func query(ctx context.Context, l lan, on func(from netip.Addr, answer []byte)) error {
 	conn, err := net.ListenUDP("udp4", &net.UDPAddr{IP: l.prefix.Addr().AsSlice()})
 	if err != nil {
@@ -142,8 +111,7 @@ func query(ctx context.Context, l lan, on func(from netip.Addr, answer []byte)) 
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	question := dns.Msg{Question: []dns.Question{{Name: mdnsService + ".local.", Qtype: dns.TypePTR, Qclass: dns.ClassINET}}}
-	data, err := question.Pack()
+	data, err := question().Pack()
 	if err := cmp.Or(err, ipv4.NewPacketConn(conn).SetMulticastInterface(&l.iface), conn.SetDeadline(time.Now().Add(mdnsAnswerTime))); err != nil {
 		return err
 	}
@@ -169,7 +137,7 @@ func announcedAddress(network netip.Prefix, from netip.Addr, answer []byte) (add
 	for _, record := range slices.Concat(m.Answer, m.Extra) {
 		switch r := record.(type) {
 		case *dns.SRV:
-			if strings.HasSuffix(r.Hdr.Name, "."+mdnsService+".local.") {
+			if strings.HasSuffix(r.Hdr.Name, "."+mdnsName) && r.Hdr.Ttl > 0 {
 				addr = netip.AddrPortFrom(from, r.Port)
 			}
 		case *dns.A:

@@ -1,19 +1,20 @@
 package mesh
 
 import (
-	"net"
 	"net/netip"
+	"strings"
+	"syscall"
 	"testing"
 
-	"github.com/hashicorp/mdns"
 	"github.com/miekg/dns"
 )
 
 var testNetwork = netip.MustParsePrefix("192.0.2.1/24")
 
 func mdnsAnswer(service, ip string) []byte {
-	zone := must(mdns.NewMDNSService("node", service, "", "node.local.", 7431, []net.IP{net.ParseIP(ip)}, []string{"v=1"}))
-	return must((&dns.Msg{Answer: zone.Records(dns.Question{Name: service + ".local.", Qtype: dns.TypePTR})}).Pack())
+	m := announcement{"node", netip.AddrPortFrom(netip.MustParseAddr(ip), 7431)}.response()
+	m.Answer[1].Header().Name = "node." + service + ".local."
+	return must(m.Pack())
 }
 
 func TestOnlyTheSenderOfAnAnnouncementIsDialled(t *testing.T) {
@@ -42,4 +43,44 @@ func FuzzAnnouncement(f *testing.F) {
 			t.Fatalf("would dial %s", addr)
 		}
 	})
+}
+
+var testAnnouncement = announcement{"node", netip.MustParseAddrPort("192.0.2.1:7431")}
+
+func TestWhichQueriesAreAnswered(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		change   func(*dns.Msg)
+		answered bool
+	}{
+		"browse":                 {func(*dns.Msg) {}, true},
+		"own host":               {func(q *dns.Msg) { q.SetQuestion("NODE.local.", dns.TypeA) }, true},
+		"another host":           {func(q *dns.Msg) { q.SetQuestion("printer.local.", dns.TypeANY) }, false},
+		"known answer":           {func(q *dns.Msg) { q.Answer = testAnnouncement.records(recordTTL, 0)[:1] }, false},
+		"answer about to expire": {func(q *dns.Msg) { q.Answer = testAnnouncement.records(10, 0)[:1] }, true},
+		"response":               {func(q *dns.Msg) { q.Response = true }, false},
+	} {
+		q := question()
+		c.change(q)
+		want(t, name, testAnnouncement.isAskedBy(q), c.answered)
+	}
+}
+
+func FuzzQuery(f *testing.F) {
+	f.Add(must(question().Pack()))
+	f.Fuzz(func(t *testing.T, packet []byte) {
+		var q dns.Msg
+		if q.Unpack(packet) != nil || !testAnnouncement.isAskedBy(&q) {
+			return
+		}
+		if m := testAnnouncement.oneShotResponse(&q); m.Id != q.Id || len(m.Question) == 0 || len(must(m.Pack())) > 512 {
+			t.Fatal(m)
+		}
+	})
+}
+
+func TestRefusedLocalNetworkIsExplained(t *testing.T) {
+	t.Parallel()
+	want(t, "macOS", strings.Contains(searchError("darwin", lan{}, syscall.EHOSTUNREACH).Error(), "Local Network"), true)
+	want(t, "Linux", strings.Contains(searchError("linux", lan{}, syscall.EPERM).Error(), "firewall"), true)
 }

@@ -56,7 +56,7 @@ type Status struct {
 type Discovery struct {
 	Networks []string `json:"networks"`        // those searched, such as 192.168.1.0/24
 	Found    int      `json:"found"`           // other nodes that answered
-	Error    string   `json:"error,omitempty"` // why this node cannot be found
+	Error    string   `json:"error,omitempty"` // why this node cannot search or be found
 }
 
 // LinkCounts counts the links that are up and the peers that have none.
