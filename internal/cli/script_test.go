@@ -56,6 +56,7 @@ func TestScripts(t *testing.T) {
 			home, runtime := filepath.Join(env.WorkDir, "home"), filepath.Join(env.WorkDir, "runtime")
 			env.Setenv("HOME", home)
 			env.Setenv("XDG_RUNTIME_DIR", runtime)
+			env.Setenv("SYSTEMD_UNIT_PATH", home) // hides a relay that is installed on this machine
 			env.Setenv("GORACE", os.Getenv("GORACE"))
 			// A script that uses its relay's URL after stopping it listens on $RESERVED,
 			// so that no other relay gets the port.

@@ -32,8 +32,9 @@ func NewStage(t *testing.T) *Stage {
 	t.Helper()
 	dir := t.TempDir()
 	return &Stage{T: t, Dir: dir, Env: map[string]string{
-		"HOME":            dir,
-		"XDG_RUNTIME_DIR": filepath.Join(dir, "runtime"),
+		"HOME":              dir,
+		"XDG_RUNTIME_DIR":   filepath.Join(dir, "runtime"),
+		"SYSTEMD_UNIT_PATH": dir, // hides a relay that is installed on this machine
 	}}
 }
 
