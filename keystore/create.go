@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/fsinfo"
 )
 
 // CreateOptions configures [Create].
@@ -111,8 +112,7 @@ func (o CreateOptions) check() error {
 
 // checkOutside refuses a next-root path inside the identity's folder.
 func checkOutside(dir, nextRootPath string) error {
-	rel, err := filepath.Rel(dir, nextRootPath)
-	if err == nil && filepath.IsLocal(rel) {
+	if fsinfo.Contains(dir, nextRootPath) {
 		return fault.New(fault.InvalidArgument, "the recovery key (next root) must be saved outside the identity folder %s", dir)
 	}
 	return nil

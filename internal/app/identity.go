@@ -41,6 +41,9 @@ func (a *App) FindIdentity(name string) (*Identity, error) {
 	if err := CheckName(name); err != nil {
 		return nil, err
 	}
+	if err := a.checkSpelling(name); err != nil {
+		return nil, err
+	}
 	store, err := keystore.Open(a.IdentityDir(name))
 	if errors.Is(err, keystore.ErrDestroyed) {
 		return nil, apperr.Hintf(err, "its public log is kept in %s; give a new identity a different name", a.IdentityDir(name))

@@ -43,7 +43,7 @@ func (a *App) addToKeyring(ctx context.Context, identity string, pass []byte, fi
 func (a *App) addEntry(ctx context.Context, identity string, pass []byte) (keyring.Entry, error) {
 	entry, err := keyring.Add(ctx, pass, a.ConfiguredSource(identity).KeyringTimeout())
 	return entry, apperr.Hintf(fault.Wrap(fault.IdentityUnavailable, err),
-		"nothing was changed; unlock or start the keyring and try again, or use a passphrase file instead of the keyring")
+		"nothing was changed; %s and try again, or use a passphrase file instead of the keyring", keyring.UnlockHint())
 }
 
 // DeleteKeyringEntry removes an entry that is no longer used. A failure is only a

@@ -86,7 +86,7 @@ func (s PassphraseSource) KeyringTimeout() time.Duration {
 	if s.Source == SourceKeyring && s.Timeout.Duration > 0 {
 		return s.Timeout.Duration
 	}
-	return keyring.DefaultTimeout
+	return keyring.DefaultTimeout()
 }
 
 // Read returns the first line of the source, or nil if there is no source. A byte
@@ -135,7 +135,7 @@ func (s PassphraseSource) readKeyring(ctx context.Context) ([]byte, error) {
 			"use the account and keyring that stored it, or pass it with --passphrase-file; if it is lost, move the identity's folder away and restore a backup, or run ace identity recover")
 	}
 	return nil, SourceError{apperr.Hintf(fault.Wrapf(fault.IdentityUnavailable, err, "passphrase"),
-		"unlock the keyring in your desktop session and try again, or pass the passphrase with --passphrase-file")}
+		"%s and try again, or pass the passphrase with --passphrase-file", keyring.UnlockHint())}
 }
 
 // SourceError is a failure that a retry may fix, such as a passphrase command

@@ -1,2 +1,3 @@
-// Package fsinfo reads the fields of statfs(2) that differ between systems.
+// Package fsinfo answers questions about file systems that differ between systems: the
+// fields of statfs(2), and whether one path lies inside another.
 package fsinfo

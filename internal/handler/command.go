@@ -81,6 +81,9 @@ func (r *run) do(ctx context.Context) outcome {
 	}
 	pid := r.cmd.Process.Pid
 	defer r.groups.remove(pid)
+	if needsGuard {
+		defer startGuard(pid).stop()
+	}
 	why, err := r.await(ctx, pid, ended)
 	// Kill leftover children, which would otherwise accumulate.
 	_ = syscall.Kill(-pid, syscall.SIGKILL)

@@ -7,6 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// needsGuard is false because processGroup has the kernel kill a handler.
+const needsGuard = false
+
 // processGroup gives a handler its own process group and kills it when this
 // process dies, so that a repeated run never overlaps the original.
 func processGroup() *syscall.SysProcAttr {

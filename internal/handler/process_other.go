@@ -4,6 +4,9 @@ package handler
 
 import "syscall"
 
+// needsGuard is true because this system has no parent-death signal.
+const needsGuard = true
+
 // processGroup gives a handler its own process group.
 func processGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 

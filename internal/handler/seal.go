@@ -9,9 +9,15 @@ import (
 // sealFiles keeps handlers from inheriting the descriptors that this process
 // inherited. Go already opens its own files with close-on-exec.
 func sealFiles() {
-	entries, _ := os.ReadDir("/dev/fd")
-	for _, e := range entries {
-		if fd, err := strconv.Atoi(e.Name()); err == nil && fd > 2 {
+	dir, err := os.Open("/dev/fd")
+	if err != nil {
+		return
+	}
+	defer dir.Close()
+	// On macOS, os.ReadDir also examines each entry, and stops at a kqueue descriptor.
+	names, _ := dir.Readdirnames(-1)
+	for _, name := range names {
+		if fd, err := strconv.Atoi(name); err == nil && fd > 2 {
 			syscall.CloseOnExec(fd)
 		}
 	}

@@ -21,10 +21,6 @@ import (
 // service is the name under which the keyring lists the entries of ace.
 const service = "ace"
 
-// DefaultTimeout limits a call to the keyring. A locked keyring shows a dialog and
-// would otherwise wait for as long as nobody answers it.
-const DefaultTimeout = 5 * time.Second
-
 // ErrNoEntry reports that the keyring works but has no such entry.
 var ErrNoEntry = errors.New("the keyring has no entry for this identity")
 

@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/fsinfo"
 	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
@@ -110,10 +111,7 @@ func checkOutsideData(a *command.Invocation, flag, what, folder string) error {
 	if err != nil {
 		return fault.Wrap(fault.StorageFailed, err)
 	}
-	if real, err := filepath.EvalSymlinks(data); err == nil {
-		data = real
-	}
-	if below, err := filepath.Rel(data, folder); err == nil && filepath.IsLocal(below) {
+	if fsinfo.Contains(data, folder) {
 		return apperr.Usagef("%s: the %s must be saved outside the ace data folder %s", flag, what, data)
 	}
 	return nil

@@ -2,10 +2,10 @@ package mcpcmd
 
 import (
 	"os"
-	"path/filepath"
 
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/fsinfo"
 )
 
 const filesUsage = "let the agent send files from `FOLDER`, and save received ones there"
@@ -28,22 +28,10 @@ func filesFolder(a *command.Invocation, typed string) (string, error) {
 		private = append(private, a.ConfiguredSource(id.Name).File)
 	}
 	for _, other := range private {
-		if other, err := a.Path(other); err == nil && other != "" && (contains(path, other) || contains(other, path)) {
+		if other, err := a.Path(other); err == nil && other != "" && (fsinfo.Contains(path, other) || fsinfo.Contains(other, path)) {
 			return "", apperr.Hintf(apperr.Usagef("--files: %s overlaps with %s, which holds keys or settings", absolute(path), absolute(other)),
 				"name a separate folder for the agent")
 		}
 	}
 	return absolute(path), nil
-}
-
-// contains reports whether path is dir or lies below it, after following links.
-func contains(dir, path string) bool {
-	resolved := func(path string) string {
-		if target, err := filepath.EvalSymlinks(absolute(path)); err == nil {
-			return target
-		}
-		return absolute(path)
-	}
-	relative, err := filepath.Rel(resolved(dir), resolved(path))
-	return err == nil && filepath.IsLocal(relative)
 }
