@@ -82,6 +82,12 @@ var errNoMemory = &fault.Error{Code: relayapi.RateLimited, Msg: "the relay is sh
 // data arrives, regardless of Content-Length.
 func (s *Server) fill(w http.ResponseWriter, r *request, limit int64) error {
 	b := &r.body.buffer
+	control, times := http.NewResponseController(w), &s.config.Timeouts
+	reading := &deadline{set: control.SetReadDeadline}
+	src := &pacedReader{src: r.Body, extend: func() {
+		reading.extend(times.Body)
+		_ = control.SetWriteDeadline(time.Now().Add(times.Body + times.Write)) // it runs from the header on
+	}}
 	done := func() {}
 	defer func() { done() }()
 	for size := 0; ; size++ {
@@ -92,10 +98,10 @@ func (s *Server) fill(w http.ResponseWriter, r *request, limit int64) error {
 		done()
 		done = s.bodies.track(b.held(), func() {
 			r.body.reclaimed = true
-			_ = http.NewResponseController(w).SetReadDeadline(longAgo)
+			reading.abort()
 		})
 		room := b.data[:min(int64(cap(b.data)), limit+1)]
-		n, err := readUntil(r.Body, room[len(b.data):])
+		n, err := readUntil(src, room[len(b.data):])
 		b.data = room[:len(b.data)+n]
 		switch {
 		case err == io.EOF || int64(len(b.data)) > limit:
@@ -125,7 +131,7 @@ func (s *Server) release(r *request) {
 	s.bodies.free(&r.body.buffer)
 }
 
-// setReadDeadline starts the timeout for the request body.
+// setReadDeadline starts the timeout for the first paceBytes of the request body.
 func (s *Server) setReadDeadline(w http.ResponseWriter) {
 	// A handler under test may have no connection, and then no deadline.
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(s.config.Timeouts.Body))

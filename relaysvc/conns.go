@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"sync"
 	"syscall"
+
+	"github.com/ace-toolkit/ace/internal/progress"
 )
 
 // connections limits the number of open connections to protect the process. The
@@ -161,6 +163,7 @@ func (l *boundedListener) Accept() (net.Conn, error) {
 		conn.Close()
 		return nil, net.ErrClosed
 	}
+	progress.LimitUnsent(conn)
 	return &boundedConn{Conn: conn, give: sync.OnceFunc(l.slots.give)}, nil
 }
 

@@ -109,10 +109,15 @@ var (
 )
 
 func (s *Server) write(w http.ResponseWriter, status int, body []byte) {
+	s.writeBefore(&deadline{set: http.NewResponseController(w).SetWriteDeadline}, w, status, body)
+}
+
+// writeBefore writes a response, and extends its deadline while the client reads.
+func (s *Server) writeBefore(writing *deadline, w http.ResponseWriter, status int, body []byte) {
 	h := w.Header()
 	h["Content-Type"] = valueJSON
 	h.Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(status)
 	// A failure means that the client has disconnected.
-	_, _ = w.Write(body)
+	_ = writing.write(w, body, s.config.Timeouts.Write)
 }

@@ -47,7 +47,7 @@ func TestFence(t *testing.T) {
 // takingSink is a connection that accepts every frame.
 type takingSink struct{ frames atomic.Int64 }
 
-func (s *takingSink) send([]byte) error              { s.frames.Add(1); return nil }
+func (s *takingSink) send(_ []byte, _ *deadline, _ time.Duration) error              { s.frames.Add(1); return nil }
 func (*takingSink) SetWriteDeadline(time.Time) error { return nil }
 func (*takingSink) finish()                          {}
 
@@ -137,7 +137,7 @@ type blockedSink struct {
 	written, late     atomic.Bool
 }
 
-func (b *blockedSink) send([]byte) error {
+func (b *blockedSink) send(_ []byte, _ *deadline, _ time.Duration) error {
 	close(b.started)
 	<-b.released
 	b.written.Store(true)

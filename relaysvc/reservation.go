@@ -51,12 +51,11 @@ func (m *memory) reclaim() {
 	}
 }
 
-// longAgo is a deadline that has passed.
-var longAgo = time.Unix(1, 0)
-
 // acceptReserved is accept for a body that holds size bytes of m. It returns
 // when the client has read the body or was aborted.
 func (s *Server) acceptReserved(w http.ResponseWriter, body []byte, m *memory, size int64) error {
-	defer m.track(size, func() { _ = http.NewResponseController(w).SetWriteDeadline(longAgo) })()
-	return s.accept(w, body)
+	writing := &deadline{set: http.NewResponseController(w).SetWriteDeadline}
+	defer m.track(size, writing.abort)()
+	s.writeBefore(writing, w, http.StatusOK, body)
+	return nil
 }

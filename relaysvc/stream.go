@@ -14,7 +14,7 @@ import (
 
 // stream is the sending half of one listen stream.
 type stream struct {
-	slow  time.Duration  // write timeout for one frame
+	slow  time.Duration  // write timeout for a frame, or each paceBytes of it
 	woken chan time.Time // holds the time of the first pending wake-up
 	ended chan struct{}  // closed when over is set
 
@@ -29,6 +29,7 @@ type stream struct {
 	mu    sync.Mutex
 	over  bool       // mu guards this and the fields below
 	out   sink       // while frames may be written
+	limit *deadline  // of out
 	holds int        // no frame starts while this is positive
 	moved *sync.Cond // over or holds has changed; its lock is mu
 }
@@ -37,8 +38,8 @@ type stream struct {
 // hijacked connection.
 type sink interface {
 	// send writes a frame. The slice has frameHead spare bytes at the start and
-	// frameTail at the end for the sink's use.
-	send(frame []byte) error
+	// frameTail at the end for the sink's use. It extends limit while the client reads.
+	send(frame []byte, limit *deadline, timeout time.Duration) error
 	SetWriteDeadline(time.Time) error
 	// finish ends the response cleanly.
 	finish()
@@ -67,7 +68,7 @@ func (st *stream) begin(out sink) bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if !st.over {
-		st.out = out
+		st.out, st.limit = out, &deadline{set: out.SetWriteDeadline}
 	}
 	return !st.over
 }
@@ -102,7 +103,7 @@ func (st *stream) resume() {
 func (st *stream) end() {
 	st.mu.Lock()
 	if st.out != nil {
-		_ = st.out.SetWriteDeadline(longAgo)
+		st.limit.abort()
 	}
 	st.leave()
 	st.mu.Unlock()
@@ -129,15 +130,15 @@ func (st *stream) send(frame []byte) bool {
 	for st.holds > 0 && !st.over {
 		st.moved.Wait()
 	}
-	out := st.out
+	out, limit := st.out, st.limit
 	if st.leased != nil && !st.leased() {
 		out = nil
 	}
 	if out != nil {
-		_ = out.SetWriteDeadline(time.Now().Add(st.slow))
+		limit.extend(st.slow)
 	}
 	st.mu.Unlock()
-	return out != nil && out.send(frame) == nil
+	return out != nil && out.send(frame, limit, st.slow) == nil
 }
 
 // abortWrite fails the frame in flight, which ends the stream.
@@ -145,7 +146,7 @@ func (st *stream) abortWrite() {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if st.out != nil {
-		_ = st.out.SetWriteDeadline(longAgo)
+		st.limit.abort()
 	}
 }
 
@@ -160,8 +161,8 @@ func newAnswerSink(w http.ResponseWriter) *answerSink {
 	return &answerSink{http.NewResponseController(w), w}
 }
 
-func (a *answerSink) send(frame []byte) error {
-	if _, err := a.w.Write(frame[frameHead : len(frame)-frameTail]); err != nil {
+func (a *answerSink) send(frame []byte, limit *deadline, timeout time.Duration) error {
+	if err := limit.write(a.w, frame[frameHead:len(frame)-frameTail], timeout); err != nil {
 		return err
 	}
 	return a.Flush()
@@ -176,14 +177,13 @@ type connSink struct {
 	chunked bool // false for HTTP/1.0
 }
 
-func (c *connSink) send(frame []byte) error {
+func (c *connSink) send(frame []byte, limit *deadline, timeout time.Duration) error {
 	if !c.chunked {
 		frame = frame[frameHead : len(frame)-frameTail]
 	} else {
 		setChunkSize(frame)
 	}
-	_, err := c.Write(frame)
-	return err
+	return limit.write(c.Conn, frame, timeout)
 }
 
 // setChunkSize turns a frame into an HTTP chunk, with a zero-padded size.
