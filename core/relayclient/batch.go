@@ -79,8 +79,8 @@ func (c *Client) BatchLimit(relay string) relayapi.BatchLimit {
 // [relayapi.ErrSkipped] for an entry that the caller must pass to Post instead.
 //
 // An entry is skipped after a refused one for the same recipient. All are skipped if the
-// request fails other than by a rate limit, because a proxy or a slow link may pass only
-// single posts. The relay may have queued them, and then recognises the duplicates.
+// request fails other than by a rate limit, because a proxy may pass only single
+// posts. The relay may have queued them, and then recognises the duplicates.
 func (c *Client) PostBatch(ctx context.Context, relay string, entries []relayapi.SendEntry) []error {
 	body := relayapi.BatchBody(entries)
 	results, err := c.exchangeBatch(ctx, relay, body, len(entries))
@@ -100,9 +100,10 @@ func (c *Client) PostBatch(ctx context.Context, relay string, entries []relayapi
 }
 
 func (c *Client) exchangeBatch(ctx context.Context, relay string, body []byte, n int) ([]relayapi.BatchResult, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.timeout/3) // single posts follow a timeout
-	defer cancel()
-	response, err := c.exchange(ctx, relay, request{method: http.MethodPost, path: relayapi.BatchPath, body: body, limit: maxBatchResponse}, 0)
+	response, err := c.exchange(ctx, relay, request{
+		method: http.MethodPost, path: relayapi.BatchPath, body: body, limit: maxBatchResponse,
+		timeout: c.timeout / 3, // single posts follow a timeout
+	}, 0)
 	if err != nil {
 		return nil, err
 	}

@@ -66,7 +66,9 @@ type Config struct {
 	// RegistrationCode is presented when registering at the relay that it names,
 	// and is never sent elsewhere.
 	RegistrationCode relayapi.RegistrationCode
-	// Timeout limits one request, including connecting; 0 means 30 seconds.
+	// Timeout limits how long a request may move no bytes in either direction, including
+	// while it connects; 0 means 30 seconds. A request that moves less than 1,000 bytes a
+	// second times out too, but later. There is no limit on the total time.
 	Timeout time.Duration
 	// Idle limits how long a stream may deliver nothing, not even a heartbeat. 0
 	// means 5 minutes; chapter 07 does not specify a heartbeat interval.

@@ -2,6 +2,7 @@ package relayclient
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,6 +36,8 @@ type request struct {
 	body   []byte // JSON, nil for none
 	limit  int64  // maximum size of a 200 response body
 
+	timeout time.Duration // 0 means the client's
+
 	action  string // signing action (02#signing-actions), or "" if anonymous
 	payload []byte // the action's signed payload
 
@@ -42,25 +45,37 @@ type request struct {
 }
 
 // exchange makes a request and returns the JSON body of the 200.
-func (c *Client) exchange(ctx context.Context, relay string, r request, now int64) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.timeout)
-	defer cancel()
-	res, err := c.send(ctx, relay, r, now)
+func (c *Client) exchange(ctx context.Context, relay string, r request, now int64) (body []byte, err error) {
+	w := startWatch(ctx, cmp.Or(r.timeout, c.timeout), len(r.body))
+	defer w.stop()
+	res, err := c.send(w.ctx, relay, r, now)
+	if err != nil {
+		return nil, w.explain(err)
+	}
+	err = readJSON(w, res, r.limit, func(src io.Reader) (_ int64, err error) {
+		body, err = io.ReadAll(src)
+		return int64(len(body)), err
+	})
 	if err != nil {
 		return nil, err
-	}
-	defer res.Body.Close()
-	if err := checkMedia(res, relayapi.MediaJSON); err != nil {
-		return nil, err
-	}
-	body, err := io.ReadAll(io.LimitReader(res.Body, r.limit+1))
-	if err != nil {
-		return nil, unavailable(err)
-	}
-	if int64(len(body)) > r.limit {
-		return nil, fault.New(fault.RelayProtocolError, "response is longer than %d bytes", r.limit)
 	}
 	return body, nil
+}
+
+// readJSON passes the JSON body of a 200 to read, which returns its size, and closes it.
+func readJSON(w *watch, res *http.Response, limit int64, read func(io.Reader) (int64, error)) error {
+	defer res.Body.Close()
+	if err := checkMedia(res, relayapi.MediaJSON); err != nil {
+		return err
+	}
+	size, err := read(io.LimitReader(w.body(res.Body), limit+1))
+	if err != nil {
+		return w.explain(unavailable(err))
+	}
+	if size > limit {
+		return fault.New(fault.RelayProtocolError, "response is longer than %d bytes", limit)
+	}
+	return nil
 }
 
 // send makes a request and returns the response when it is a 200. A 409 replay

@@ -23,14 +23,14 @@ type Health struct {
 // Codes: invalid_argument, blocked_address, and those of 07#client-rules,
 // including relay_unavailable while the relay shuts down.
 func (c *Client) Health(ctx context.Context, relay string) (Health, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.timeout)
-	defer cancel()
+	w := startWatch(ctx, c.timeout, 0)
+	defer w.stop()
 	pool, err := c.pool(relay)
 	if err != nil {
 		return Health{}, err
 	}
 	const path = "/health"
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, relay+path, nil)
+	req, err := http.NewRequestWithContext(w.ctx, http.MethodGet, relay+path, nil)
 	if err != nil {
 		return Health{}, fault.Wrap(fault.InvalidArgument, err)
 	}
@@ -38,6 +38,7 @@ func (c *Client) Health(ctx context.Context, relay string) (Health, error) {
 	begin := time.Now()
 	e := Exchange{Method: http.MethodGet, Relay: relay, Path: path}
 	h, status, err := readHealth(pool.Do(req))
+	err = w.explain(err)
 	if c.trace != nil {
 		e.Status, e.Err, e.Took = status, err, time.Since(begin)
 		c.trace(e)

@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/internal/progress"
 )
 
 // Listener configures [Client.Listen]. Only Retrying is optional.
@@ -128,46 +129,55 @@ type stream struct {
 // run opens the stream and reads it to its end. It returns nil for a clean end
 // and for drain, and otherwise why the connection failed.
 func (s *stream) run(ctx context.Context) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	timer := time.AfterFunc(s.client.timeout, func() { cancel(errSilent) })
-	defer timer.Stop()
+	w := startWatch(ctx, s.client.timeout, 0)
+	defer w.stop()
 	since := s.reconnect.Since()
 	query := url.Values{"since": {since}}
 	if _, err := relayapi.ParseListen(query); err != nil {
 		return err
 	}
-	res, err := s.client.send(ctx, s.relay, request{
+	res, err := s.client.send(w.ctx, s.relay, request{
 		method: http.MethodGet, path: "/v1/listen?" + query.Encode(),
 		action: kel.ActionListen, payload: relayapi.ListenPayload(since),
 	}, s.listener.Clock())
 	if err != nil {
-		return err
+		return w.explain(err)
 	}
 	defer res.Body.Close()
 	if err := checkMedia(res, relayapi.MediaStream); err != nil {
 		return err
 	}
-	return s.read(ctx, NewEventReader(&watched{src: res.Body, timer: timer, idle: s.client.idle, heard: s.client.heard}))
+	w.pause() // a stream may be idle for longer than a request
+	body := &streamBody{src: res.Body, ctx: ctx, client: s.client}
+	body.timer = time.AfterFunc(s.client.idle, func() { w.cancel(errSilent) })
+	defer body.timer.Stop()
+	body.events = NewEventReader(body)
+	return w.explain(s.read(w.ctx, body.events))
 }
 
-var errSilent = errors.New("timed out waiting for data from the relay")
-
-// watched applies the idle timeout to a stream. Time spent in the handler does
-// not count.
-type watched struct {
-	src   io.Reader
-	timer *time.Timer
-	idle  time.Duration
-	heard func() // may be nil
+// streamBody applies the idle timeout to a stream, and reports the progress of an event
+// that arrives slowly. Time spent in the handler does not count.
+type streamBody struct {
+	src    io.Reader
+	ctx    context.Context
+	client *Client
+	timer  *time.Timer
+	events *EventReader // reads from this body
 }
 
-func (w *watched) Read(p []byte) (int, error) {
-	w.timer.Reset(w.idle)
-	defer w.timer.Stop()
-	n, err := w.src.Read(p)
-	if n > 0 && w.heard != nil {
-		w.heard()
+func (b *streamBody) Read(p []byte) (int, error) {
+	b.timer.Reset(b.client.idle)
+	defer b.timer.Stop()
+	begin := time.Now()
+	n, err := b.src.Read(p)
+	if n == 0 {
+		return 0, err
+	}
+	if b.client.heard != nil {
+		b.client.heard()
+	}
+	if len(b.events.line) > 0 { // the wait was for the rest of an event
+		progress.Report(b.ctx, min(time.Since(begin), time.Duration(n)*timePerByte))
 	}
 	return n, err
 }

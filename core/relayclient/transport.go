@@ -4,12 +4,14 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"net"
 	"net/http"
 	"net/url"
 	"sync/atomic"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/dial"
+	"github.com/ace-toolkit/ace/internal/progress"
 )
 
 const (
@@ -34,12 +36,15 @@ func (c *Client) newHTTP(d *dial.Dialer, proxy func(*http.Request) (*url.URL, er
 				return proxy(req)
 			},
 			OnProxyConnectResponse: checkTunnel,
-			DialContext:            d.DialContext,
+			DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+				conn, err := d.DialContext(ctx, network, address)
+				progress.LimitUnsent(conn)
+				return conn, err
+			},
 			TLSClientConfig:        &tls.Config{RootCAs: config.RootCAs, MinVersion: tls.VersionTLS12},
 			ForceAttemptHTTP2:      true,
 			HTTP2:                  &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: pingTimeout},
 			TLSHandshakeTimeout:    c.timeout,
-			ResponseHeaderTimeout:  c.timeout,
 			IdleConnTimeout:        idleConnTimeout,
 			MaxResponseHeaderBytes: maxHeaderBytes,
 			DisableCompression:     true,
