@@ -32,7 +32,7 @@ type inboxLoop struct {
 	refetched bool          // there was a refetch since the last acknowledgement
 	resume    bool          // the next read continues behind the unfinished entries
 
-	onPage func() // if not nil, called when the relay has served a page
+	onPage func() // if not nil, called when the relay starts to serve a page
 
 	through, saved string // stream IDs of the last entry acknowledged, and the last one stored
 	registrations  int    // since the last connection or acknowledgement
@@ -87,8 +87,11 @@ func (l *inboxLoop) read(ctx context.Context) error {
 		l.window, l.refetch = delivery.Page{}, nil
 	}
 	l.resume = false
+	pages := l.client.ReadInbox(ctx, l.relay)
+	defer pages.Close()
+	pages.Responded = l.onPage
 	pulled, err := l.node.Pull(ctx, delivery.Pulling{
-		Net: l.inbox, Reading: l.reading, Clock: l.config.Clock, On: l.observer(ctx),
+		Net: pagedNet{l.inbox, pages}, Reading: l.reading, Clock: l.config.Clock, On: l.observer(ctx),
 		Page: func(entries int) { l.begin(ctx, entries) }, Allow: l.allow,
 	})
 	if err == nil || pulled.Fetched > 0 {
@@ -97,11 +100,19 @@ func (l *inboxLoop) read(ctx context.Context) error {
 	return err
 }
 
-// begin notes that the relay has served a page, and reports the backlog once.
+// pagedNet is a relay whose inbox pages are processed as they arrive.
+type pagedNet struct {
+	delivery.Net
+	pages *relayclient.InboxReader
+}
+
+func (n pagedNet) Inbox(ctx context.Context, since string, now int64) ([]delivery.Entry, error) {
+	page, err := n.pages.Next(ctx, since, now)
+	return deliveryEntries(page), err
+}
+
+// begin reports the backlog once.
 func (l *inboxLoop) begin(ctx context.Context, entries int) {
-	if l.onPage != nil {
-		l.onPage()
-	}
 	defer l.reporting.take()()
 	if l.began || l.oneShot || !l.presence.IsCurrent(l.relay) {
 		return

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/progress"
 )
 
 // PullReport counts the results of [Endpoint.Pull].
@@ -156,7 +157,7 @@ func waitForRequests(ctx context.Context, l *inboxLoop, failure error) error {
 func finish(ctx context.Context, r *delivery.Reading) bool {
 	if deadline, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-afterPull))
+		ctx, cancel = progress.WithTimeout(ctx, time.Until(deadline)-afterPull)
 		defer cancel()
 	}
 	return r.Finish(ctx) && ctx.Err() == nil
