@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/progress"
 	"github.com/ace-toolkit/ace/internal/suspend"
 	"github.com/ace-toolkit/ace/keystore"
 )
@@ -23,6 +24,7 @@ type Options struct {
 	ConfigFile    string                  // an additional configuration file, which must exist
 	Relay         string                  // overrides the home relay: a URL or "dev"
 	Timeout       time.Duration           // limit for network operations; 0 means none
+	TotalTimeout  bool                    // Timeout also counts the time in which a request moves bytes
 	Passphrase    config.PassphraseSource // overrides the configured source
 	AllowLoopback bool                    // allows http relays on this machine
 	Command       string                  // shown to other processes as the holder of locks
@@ -119,7 +121,7 @@ func (a *App) configFiles() []string {
 	return files
 }
 
-// Deadline bounds ctx by --timeout.
+// Deadline bounds ctx by --timeout. The default does not expire while a slow line moves bytes.
 func (a *App) Deadline(ctx context.Context) (context.Context, context.CancelFunc) {
 	if a.Options.Timeout == 0 {
 		return context.WithCancel(ctx)
@@ -127,7 +129,10 @@ func (a *App) Deadline(ctx context.Context) (context.Context, context.CancelFunc
 	if a.Options.WithTimeout != nil {
 		return a.Options.WithTimeout(ctx, a.Options.Timeout, apperr.ErrDeadline)
 	}
-	return context.WithTimeoutCause(ctx, a.Options.Timeout, apperr.ErrDeadline)
+	if a.Options.TotalTimeout {
+		return context.WithTimeoutCause(ctx, a.Options.Timeout, apperr.ErrDeadline)
+	}
+	return progress.WithTimeoutCause(ctx, a.Options.Timeout, apperr.ErrDeadline)
 }
 
 // TimeoutFunc is the type of [context.WithTimeoutCause].

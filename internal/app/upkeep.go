@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/progress"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -86,9 +87,11 @@ func (s *Session) upkeepAroundSend(ctx context.Context) (finish func()) {
 	}
 	catchUp := func(ctx context.Context) error {
 		s.publishIfOld(ctx)
+		ctx, cancel := context.WithTimeout(ctx, upkeepTimeout) // a send does not wait for a file to arrive
+		defer cancel()
 		return s.fetchReceipts(ctx)
 	}
-	before, cancel := shareOf(ctx, beforeSendTimeout)
+	before, cancel := context.WithTimeout(ctx, share(ctx, beforeSendTimeout))
 	defer cancel()
 	failed := catchUp(before)
 	return func() {
@@ -152,8 +155,8 @@ func (s *Session) UpkeepAroundPull(ctx context.Context) (finish func(error)) {
 	}
 }
 
-// PublishBeforeReceiving replaces a descriptor that is more than a day old. It takes a
-// few seconds at most, and leaves a failure to the next upkeep.
+// PublishBeforeReceiving replaces a descriptor that is more than a day old. It waits a
+// few seconds for an unresponsive relay, and leaves a failure to the next upkeep.
 func (s *Session) PublishBeforeReceiving(ctx context.Context) {
 	defer s.hold()()
 	ctx, cancel := shareOf(ctx, beforeSendTimeout)
@@ -193,12 +196,17 @@ func (s *Session) publishIfOld(ctx context.Context) (p core.Published) {
 	return p
 }
 
-// shareOf limits ctx to most, and to a quarter of the time that it has left.
+// shareOf limits ctx to its [share]. Time in which a slow line moves bytes does not count.
 func shareOf(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
+	return progress.WithTimeout(ctx, share(ctx, most))
+}
+
+// share returns most, or a quarter of the time that ctx has left if that is less.
+func share(ctx context.Context, most time.Duration) time.Duration {
 	if deadline, ok := ctx.Deadline(); ok {
-		most = min(most, time.Until(deadline)/4)
+		return min(most, time.Until(deadline)/4)
 	}
-	return context.WithTimeout(ctx, most)
+	return most
 }
 
 var errTriedRecently = errors.New("the last attempt failed")

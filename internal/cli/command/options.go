@@ -167,6 +167,7 @@ const ToleratesConfig = "tolerates_config"
 func (a *Invocation) applyConfig(cmd *cobra.Command) error {
 	c, given := a.Config(), cmd.Flags().Changed
 	a.Flags.TimeoutGiven = given("timeout")
+	a.Options.TotalTimeout = a.Flags.TimeoutGiven
 	if c.Timeout.Duration != 0 && !given("timeout") {
 		a.Options.Timeout = c.Timeout.Duration
 	}
