@@ -47,9 +47,9 @@ func TestFence(t *testing.T) {
 // takingSink is a connection that accepts every frame.
 type takingSink struct{ frames atomic.Int64 }
 
-func (s *takingSink) send(_ []byte, _ *deadline, _ time.Duration) error              { s.frames.Add(1); return nil }
-func (*takingSink) SetWriteDeadline(time.Time) error { return nil }
-func (*takingSink) finish()                          {}
+func (s *takingSink) send(_ []byte, _ *deadline, _ time.Duration) error { s.frames.Add(1); return nil }
+func (*takingSink) SetWriteDeadline(time.Time) error                    { return nil }
+func (*takingSink) finish()                                             {}
 
 // TestSupersede sends a frame while a registration is being decided. The frame
 // must wait for the outcome, and is sent only if the registration is rejected.
