@@ -7,10 +7,11 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/progress"
 )
 
 const (
-	// formerTimeout limits how long former relays delay the home relay.
+	// formerTimeout limits how long unresponsive former relays delay the home relay.
 	formerTimeout = 10 * time.Second
 	// formerRetrySeconds is how long a former relay is skipped after a failure. It
 	// may have shut down permanently.
@@ -35,7 +36,7 @@ func (r *receiver) checkFormer(ctx context.Context) {
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(deadline)/3)
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := progress.WithTimeout(ctx, timeout)
 	defer cancel()
 	_ = r.drainFormer(ctx, formerRetrySeconds) // Status reports a failure
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/progress"
 )
 
 // homeWait is how long a request waits for the home relay of a peer that has others.
@@ -23,9 +24,9 @@ func (e *Endpoint) limitHomeWait(ctx context.Context, aceID, home string, now in
 	case agent == nil || len(agent.Relays) == 1:
 		return ctx, func() {}
 	case e.presence.FailingRelays(ctx, now)[home] != 0:
-		return context.WithTimeout(ctx, homeWait/10)
+		return progress.WithTimeout(ctx, homeWait/10)
 	}
-	return context.WithTimeout(ctx, homeWait)
+	return progress.WithTimeout(ctx, homeWait)
 }
 
 // cachedAgent returns a peer's stored descriptor, or nil.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/progress"
 	"github.com/ace-toolkit/ace/internal/tui/theme"
 	"github.com/ace-toolkit/ace/internal/tui/widget"
 )
@@ -100,7 +101,7 @@ func (m *model) perform(op operation) {
 	m.operations++
 	m.say(theme.Muted, "Working…")
 	m.start(func(ctx context.Context, s *app.Session) error {
-		ctx, cancel := context.WithTimeout(ctx, operationTimeout)
+		ctx, cancel := progress.WithTimeout(ctx, operationTimeout)
 		defer cancel()
 		return op.run(ctx, s)
 	}, func(err error) {

@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/relayerr"
+	"github.com/ace-toolkit/ace/internal/progress"
 )
 
 // clockCheckTimeout limits the request that checks the clock against the home relay.
@@ -25,7 +26,7 @@ func (s *Service) CheckClock(ctx context.Context, now int64) error {
 	if err := s.config.Identity.CheckSigning(s.config.Identity.SigningTime(now)); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, clockCheckTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, clockCheckTimeout)
 	defer cancel()
 	if err := s.KeyAtRelay(ctx); !errors.Is(err, fault.KELConflict) {
 		return err

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/ace-toolkit/ace/core/audit"
-	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/relayerr"
 	"github.com/ace-toolkit/ace/core/relayapi"
@@ -165,7 +164,7 @@ func (s *Service) Registered(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	_, err = s.client.Inbox(ctx, s.config.Relay, delivery.InboxStart, 1, now)
+	err = s.client.CheckInbox(ctx, s.config.Relay, now)
 	if s.NeedsRegistration(ctx, s.config.Relay, err) {
 		return false, nil
 	}

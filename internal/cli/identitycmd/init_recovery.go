@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/progress"
 	"github.com/ace-toolkit/ace/internal/view"
 	"github.com/ace-toolkit/ace/keystore"
 )
@@ -91,7 +92,7 @@ func findOrphans(a *command.Invocation, dir string) (orphans []orphan) {
 
 // ownerOfHandle returns the orphan whose card at the relay has the handle of s.
 func ownerOfHandle(ctx context.Context, a *command.Invocation, orphans []orphan, s config.Settings) (orphan, bool) {
-	ctx, cancel := context.WithTimeout(ctx, orphanTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, orphanTimeout)
 	defer cancel()
 	for _, key := range orphans {
 		own, err := a.LookupOwn(ctx, s.Relay, key.aceID, a.URLPolicy(&app.Identity{Settings: s}), a.Now())
