@@ -7,7 +7,7 @@ import (
 )
 
 // NewNextRoot generates a next root that belongs to no identity yet, writes it to a
-// new file and returns its digest (01#identity). Run it on an offline machine, and
+// new file and returns its digest (01#rotation-and-recovery). Run it on an offline machine, and
 // pass only the digest to [Create] or [Store.Rotate]. A nil passphrase leaves the
 // file unencrypted.
 //
