@@ -29,6 +29,7 @@ var layers = [][]string{
 	{"core/admission", "core/relayapi", "relaysvc/internal/pgdb", "relaysvc/internal/store", "internal/custody", "internal/tui/deal", "internal/tui/draw"},
 	{"core/pairing", "core/relayclient", "core/delivery", "relaysvc", "internal/testing/pgtest", "internal/mesh", "internal/tui/widget", "internal/tui/markup"},
 	{"core/internal/presence"},
+	{"core/internal/diagnosis"},
 	{"core", "relaysvc/loadgen", "relaysvc/relayadmin", "relaysvc/relayconf"},
 	{"internal/interop", "internal/echo", "internal/handler", "internal/mailbox", "internal/mailbox/mailboxtest", "internal/meshctl", "internal/token"},
 	{"internal/apperr"},

@@ -185,8 +185,10 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 	})
 	e.presence = presence.New(presence.Config{
 		Identity: c.Identity, Store: e.store, Client: e.client, Clock: c.Clock, URLs: e.urls,
-		Anonymous: func(relay string) *relayclient.Client { return c.Network.anonymousClient(relay, e.urls) },
-		Relay:     c.Relay, Relays: e.relays, TemporaryRelay: c.TemporaryRelay, MeshOnly: e.meshOnly(), Sequential: c.PeersAtOnce == 1,
+		Anonymous: func(relay string) *relayclient.Client {
+			return c.Network.newClient(relayclient.Config{URLs: e.urls, Configured: []string{relay}, Transport: c.Transport})
+		},
+		Relay: c.Relay, Relays: e.relays, TemporaryRelay: c.TemporaryRelay, MeshOnly: e.meshOnly(), Sequential: c.PeersAtOnce == 1,
 		Profiles: e.profiles, Card: c.Card, Ext: c.Ext,
 		CardContact: func(tx *store.Tx, setting string, now int64) (string, error) {
 			return e.node.CardContact(tx, setting, now)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/diagnosis"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -56,7 +57,7 @@ func (k *KnownPeer) read(tx *store.Tx, id string, now int64) error {
 		return err
 	}
 	k.PinnedAt = pin.FetchedAt
-	if k.Outstanding, _, err = waitingFor(tx, id); err != nil {
+	if k.Outstanding, _, err = diagnosis.Waiting(tx, id); err != nil {
 		return err
 	}
 	return errors.Join(k.readDocuments(tx, id, now), k.readRequest(tx, id, now))

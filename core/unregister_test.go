@@ -94,7 +94,7 @@ func TestUnregisteredStaysSo(t *testing.T) {
 		t.Errorf("lookup: %v", err)
 	}
 	s, err := alice.Status(ctx, core.StatusOptions{})
-	if warned := strings.Join(s.Warnings, "\n"); err != nil || s.Registered || !strings.Contains(warned, "unregistered") || !strings.Contains(warned, "not confirmed 1 of") {
+	if warned := strings.Join(s.Warnings, "\n"); err != nil || s.Registered || !strings.Contains(warned, "unregistered") || s.UnconfirmedBlocks != 1 {
 		t.Errorf("status: %+v, %v", s, err)
 	}
 	alice.publish(false)

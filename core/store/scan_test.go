@@ -40,7 +40,7 @@ var reads = map[string]struct {
 	why   string
 	files []string
 }{
-	"Contacts":        {"the owner lists them; before a new key they are counted", []string{"core/contacts.go", "core/newkey.go"}},
+	"Contacts":        {"the owner lists them; before a new key they are counted", []string{"core/contacts.go", "core/newkey.go", "core/internal/diagnosis/permits.go"}},
 	"Permits":         {"the owner lists them", []string{"core/delivery/permits.go"}},
 	"BlocksMissingAt": {"only for an identity with several relays; a relay tracks 4,096 blocks", []string{"core/internal/presence/blocks.go"}},
 	"Pinned":          {"the owner lists them", []string{"core/peers.go"}},

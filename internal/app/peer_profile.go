@@ -109,10 +109,7 @@ type OwnProfile struct {
 // OwnProfile reads the store and does not ask the relay.
 func (s *Session) OwnProfile(ctx context.Context) (OwnProfile, error) {
 	defer s.hold()()
-	status, err := s.Endpoint().Status(ctx, core.StatusOptions{Offline: true})
+	status, err := s.Status(ctx, core.StatusOptions{Offline: true})
 	log := s.Keys().Identity.State()
-	if !log.Budget().Routine() {
-		status.Warnings = append(status.Warnings, "the key log is almost full: run ace doctor")
-	}
 	return OwnProfile{status, safety.Of(log.ACEID(), log.LastHash()).Words}, err
 }

@@ -3,8 +3,6 @@ package app
 import (
 	"context"
 	"errors"
-	"fmt"
-	"os"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
@@ -47,27 +45,4 @@ func (a *App) settleRestored(ctx context.Context, s *Session, unasked bool) erro
 	a.Say("%s was restored from a backup of %s; its relay's log: %s; a new descriptor is published",
 		s.Identity().Name, view.UTC(backupAt), found)
 	return nil
-}
-
-// Warnings lists problems with an identity's settings, policy and files. A next root
-// on the same machine can be stolen with the root that it should replace
-// (01#rotation-and-recovery).
-func (s *Session) Warnings(ctx context.Context) (all []string) {
-	if err := s.CheckPolicy(ctx); err != nil {
-		all = append(all, fmt.Sprintf("%v; sending and receiving are paused until you correct the rule", err))
-	}
-	if s.Relay() == "" && !s.MeshOnly() {
-		all = append(all, fmt.Sprintf("there is no relay yet: set one with ace --as %s publish --relay URL", s.Identity().Name))
-	}
-	if at, pending, err := s.Identity().Store.Restored(); err != nil || pending {
-		all = append(all, fmt.Sprintf("restored from a backup of %s and not yet checked against its relay: ace --as %s publish", view.UTC(at), s.Identity().Name))
-	}
-	path := s.Identity().Settings.NextRoot
-	if path == "" || s.Identity().Settings.Dev {
-		return all
-	}
-	if _, err := os.Stat(path); err == nil {
-		all = append(all, fmt.Sprintf("the next root is still on this machine: move %s to a safe place", path))
-	}
-	return all
 }

@@ -69,3 +69,25 @@ func String(d time.Duration) string {
 
 // UTC formats Unix seconds as an RFC 3339 time for error messages.
 func UTC(seconds int64) string { return time.Unix(seconds, 0).UTC().Format(time.RFC3339) }
+
+// Relative formats an offset from now, such as "in 2 h" or "90 s ago".
+func Relative(seconds int64) string {
+	d, format := seconds, "in %s"
+	if d < 0 {
+		d, format = -d, "%s ago"
+	}
+	var text string
+	switch {
+	case d < 5:
+		return "now"
+	case d < 120:
+		text = fmt.Sprintf("%d s", d)
+	case d < 2*3600:
+		text = fmt.Sprintf("%d min", d/60)
+	case d < 2*86400:
+		text = fmt.Sprintf("%d h", d/3600)
+	default:
+		text = fmt.Sprintf("%d d", d/86400)
+	}
+	return fmt.Sprintf(format, text)
+}

@@ -4,6 +4,10 @@ import (
 	"fmt"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/ace-toolkit/ace/internal/span"
 )
 
 // ShortID abbreviates an ACE ID to a prefix that commands accept for a known peer.
@@ -44,28 +48,6 @@ func formatTime(t, now int64, style TimeStyle, utc bool) string {
 
 // UTC is the form of a time in the sentences of warnings and errors.
 func UTC(t int64) string { return time.Unix(t, 0).UTC().Format(time.RFC3339) }
-
-// Relative formats an offset from now, such as "in 2 h" or "90 s ago".
-func Relative(seconds int64) string {
-	d, format := seconds, "in %s"
-	if d < 0 {
-		d, format = -d, "%s ago"
-	}
-	var text string
-	switch {
-	case d < 5:
-		return "now"
-	case d < 120:
-		text = fmt.Sprintf("%d s", d)
-	case d < 2*3600:
-		text = fmt.Sprintf("%d min", d/60)
-	case d < 2*86400:
-		text = fmt.Sprintf("%d h", d/3600)
-	default:
-		text = fmt.Sprintf("%d d", d/86400)
-	}
-	return fmt.Sprintf(format, text)
-}
 
 // OrNull returns nil, which encodes as JSON null, for "".
 func OrNull(s string) *string {
@@ -116,4 +98,16 @@ func ShellQuote(word string) string {
 		return word
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+// Relative is [span.Relative].
+func Relative(seconds int64) string { return span.Relative(seconds) }
+
+// Capitalize puts the first letter of a clause in upper case.
+func Capitalize(text string) string {
+	first, size := utf8.DecodeRuneInString(text)
+	if size == 0 {
+		return ""
+	}
+	return string(unicode.ToUpper(first)) + text[size:]
 }

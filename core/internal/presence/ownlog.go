@@ -189,13 +189,13 @@ func (s *Service) KeysReplaced(ctx context.Context) bool {
 		return false
 	}
 	_, err = s.decisiveProbe(ctx, now)
-	return s.MeansReplaced(ctx, err)
+	return s.meansReplaced(ctx, err)
 }
 
-// MeansReplaced interprets the error of a signed request to an own relay. A
+// meansReplaced interprets the error of a signed request to an own relay. A
 // recovered log can be as long as the local one, or shorter. The errors for that also
 // have harmless causes, so the relay's log decides.
-func (s *Service) MeansReplaced(ctx context.Context, err error) bool {
+func (s *Service) meansReplaced(ctx context.Context, err error) bool {
 	switch fault.Code(relayerr.Remote(err)) {
 	case relayapi.StaleSeq:
 		return true

@@ -75,21 +75,47 @@ func (s *Service) StoredRelayStates(tx *store.Tx, now int64) (states []RelayStat
 	return states, nil
 }
 
-// AskRelays tests the registration at each relay by fetching one inbox entry. It fails
-// only if ctx is cancelled.
-func (s *Service) AskRelays(ctx context.Context, states []RelayStatus, now int64) error {
+// Answer is what the relays' responses say about the identity. With several relays, it
+// is the most informative response.
+type Answer struct {
+	Answered     bool  // a relay responded
+	Registered   bool  // it confirmed the registration with the current key
+	Unclear      bool  // the registration is unknown: the relay is busy or refuses the local clock
+	ClockRefused bool  // it refuses the local clock
+	KeysReplaced bool  // it knows newer keys for the identity
+	Refusal      error // it refused the request for a reason that registering would not fix
+}
+
+// Ask tests the registration at each relay by fetching one inbox entry, and updates states,
+// which come from StoredRelayStates. Without a valid signing key it only compares the relays'
+// public logs. It fails only if ctx is cancelled.
+func (s *Service) Ask(ctx context.Context, states []RelayStatus, now int64) (a Answer, err error) {
 	if len(states) == 0 {
-		return nil
+		return a, nil
+	}
+	if id := s.config.Identity; !id.State().Usable(id.SigningTime(now)) {
+		_, err := s.CompareLog(ctx)
+		return Answer{KeysReplaced: errors.Is(err, fault.KELConflict)}, nil
 	}
 	errs := s.probeRelays(ctx, now)
 	if errors.Is(ctx.Err(), context.Canceled) {
-		return ctx.Err()
+		return a, ctx.Err()
 	}
 	for i, err := range errs {
 		r := &states[i]
-		r.Asked, r.Registered, r.Err, r.Outdated = true, err == nil, err, s.NeedsRegistration(ctx, r.URL, err)
+		r.Asked, r.Registered, r.Err = true, err == nil, err
+		r.Outdated = s.NeedsRegistration(ctx, r.URL, err)
 	}
-	return nil
+	best := states[s.decisive(ctx, errs)]
+	a.Registered = best.Err == nil
+	a.Answered = best.Err == nil || relayerr.Answered(best.Err)
+	a.ClockRefused = relayerr.Remote(best.Err) == string(fault.StaleTimestamp)
+	a.KeysReplaced = s.meansReplaced(ctx, best.Err)
+	a.Unclear = relayerr.Answered(best.Err) && (a.ClockRefused || relayerr.Transient(best.Err))
+	if best.State() == RelayRefused {
+		a.Refusal = best.Err
+	}
+	return a, nil
 }
 
 // probeRelays makes a signed, read-only request to each of askedRelays.
@@ -105,12 +131,12 @@ func (s *Service) probeRelays(ctx context.Context, now int64) []error {
 // then any other response. The home relay wins a tie.
 func (s *Service) decisiveProbe(ctx context.Context, now int64) (relay string, err error) {
 	errs := s.probeRelays(ctx, now)
-	i := s.Decisive(ctx, errs)
+	i := s.decisive(ctx, errs)
 	return s.askedRelays()[i], errs[i]
 }
 
-// Decisive returns the index of that answer among errs, which has one per relay.
-func (s *Service) Decisive(ctx context.Context, errs []error) (best int) {
+// decisive returns the index of that answer among errs, which has one per relay.
+func (s *Service) decisive(ctx context.Context, errs []error) (best int) {
 	rank := func(i int) int {
 		switch err := errs[i]; {
 		case refusesKey(err) && !s.NeedsRegistration(ctx, s.relays[i], err):

@@ -98,16 +98,3 @@ func (c *checkup) examineRule(known config.Vocabulary, id, digest string) {
 			command(c.ace("profile install %s", view.ShellQuote(id)))
 	}
 }
-
-// examinePolicy checks that every peer named in the policy is known. It needs the keys,
-// because petnames are in the store.
-func (c *checkup) examinePolicy(ctx context.Context) {
-	if c.session == nil || c.session.Policy.Load().Origin == "" {
-		return
-	}
-	if err := c.session.CheckPolicy(ctx); err != nil {
-		c.failed(severityProblem, "policy", err)
-		return
-	}
-	c.ok("policy", "The policy is valid.")
-}

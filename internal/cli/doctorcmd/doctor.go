@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/store"
@@ -43,10 +44,10 @@ processes.`,
 
 // The severities of a finding, from the best to the worst.
 const (
-	severityOK      = "ok"
-	severityNotice  = "notice"  // worth knowing
-	severityWarning = "warning" // something will fail later, or partly fails
-	severityProblem = "problem" // something fails now
+	severityOK      = core.SeverityOK
+	severityNotice  = core.SeverityNotice
+	severityWarning = core.SeverityWarning
+	severityProblem = core.SeverityProblem
 )
 
 // doctorResult is the result of ace doctor. ACEID is null if the identity is missing
@@ -128,16 +129,13 @@ func examinations() []func(*checkup, context.Context) {
 		(*checkup).examineDisk,
 		(*checkup).examineIdentity,
 		(*checkup).examineAccept,
-		(*checkup).examineKeys,
 		(*checkup).examineNextRoot,
 		(*checkup).examineStore,
 		(*checkup).examinePassphrase,
-		(*checkup).examinePolicy,
 		(*checkup).examineDamage,
 		(*checkup).examineHandler,
 		(*checkup).examineMesh,
-		(*checkup).examinePublished,
-		(*checkup).examinePermits,
+		(*checkup).examineStatus,
 		(*checkup).examineRelay,
 	}
 }
@@ -152,6 +150,7 @@ type checkup struct {
 	log       *kel.State       // nil if id is nil
 	condition *store.Condition // nil until the store is examined
 	session   *app.Session     // nil if the keys cannot be unlocked
+	status    core.Status      // zero without a session
 	found     []*finding
 	fixed     []appliedFix
 }
@@ -298,7 +297,4 @@ func (c *checkup) examineIdentity(context.Context) {
 	}
 	c.id = id
 	c.ok("identity", "%s is %s.", c.name, c.log.ACEID())
-	if _, pending, err := id.Store.Restored(); err != nil || pending {
-		c.add(severityWarning, "restored", "The identity was restored from a backup and has not been checked against its relay yet.").command(c.ace("publish"))
-	}
 }

@@ -212,3 +212,14 @@ func (c *checkup) examineUnfinished(path string) {
 		command("rm -r " + view.ShellQuote(path)).
 		safely(func() error { return keystore.RemoveUnfinished(c.IdentitiesDir(), c.Invocation.Options.Command, c.now) })
 }
+
+// examineNextRoot checks the mode of a next root that is still on this machine.
+func (c *checkup) examineNextRoot(context.Context) {
+	if c.id == nil || c.id.Settings.NextRoot == "" || c.id.Settings.Dev {
+		return
+	}
+	path := c.id.Settings.NextRoot
+	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) && ownerfile.CheckRead(path) != nil {
+		c.add(severityProblem, "file_mode", "The next root %s is open to other users.", path).mode(path, 0o600)
+	}
+}

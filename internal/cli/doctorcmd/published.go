@@ -4,64 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/view"
 )
-
-// staleDescriptor is the remaining lifetime, in seconds, below which a descriptor's
-// renewal is overdue. Upkeep renews it halfway to its expiry.
-const staleDescriptor = wire.MaxDescriptorLifetime/2 - overdueSeconds
-
-// examinePublished checks what the store records as published.
-func (c *checkup) examinePublished(ctx context.Context) {
-	if c.session == nil {
-		return
-	}
-	if c.session.MeshOnly() {
-		c.add(severityNotice, "no_relay", "The identity has no relay, so only the mesh can reach it.").
-			advise("to add one: %s", c.ace("publish --relay URL"))
-		return
-	}
-	if c.session.Relay() == "" {
-		c.add(severityWarning, "no_relay", "The identity has no relay, so nobody can reach it.").
-			advise("choose one: %s", c.ace("publish --relay URL"))
-		return
-	}
-	st, err := c.session.Endpoint().Status(ctx, core.StatusOptions{Offline: true})
-	if err != nil {
-		c.failed(severityProblem, "descriptor", err)
-		return
-	}
-	c.examineDescriptor(st)
-	c.examineMove(st)
-	if st.UnconfirmedBlocks > 0 && !st.Withdrawn {
-		c.add(severityWarning, "blocks", "The relay has not confirmed %s to block or unblock.", view.Count(st.UnconfirmedBlocks, "decision")).
-			command(c.ace("maintain"))
-	}
-}
-
-func (c *checkup) examineDescriptor(st core.Status) {
-	publish, left := c.ace("publish"), st.DescriptorExpires-c.now
-	switch {
-	case st.Withdrawn:
-		c.add(severityNotice, "withdrawn", "You have unregistered the identity, so nobody can reach it.").command(publish)
-	case st.DescriptorExpires == 0:
-		c.add(severityWarning, "descriptor", "Nothing is published yet, so peers cannot find this identity.").command(publish)
-	case left <= 0:
-		c.add(severityProblem, "descriptor", "The published descriptor expired %s, so peers cannot reach this identity.", ago(-left)).command(publish)
-	case st.DescriptorStale:
-		c.add(severityProblem, "descriptor", "The published descriptor was signed with an earlier key, so peers cannot look up this identity.").command(publish)
-	case left < staleDescriptor:
-		c.add(severityWarning, "descriptor", "The published descriptor expires %s and its renewal is overdue. Keep ace listen running, or run ace maintain regularly.", inSeconds(left)).
-			command(c.ace("maintain"))
-	default:
-		c.ok("descriptor", "The published descriptor expires %s.", inSeconds(left))
-	}
-}
-
-func ago(seconds int64) string { return view.Relative(-max(5, seconds)) }
 
 func inSeconds(seconds int64) string { return view.Relative(max(5, seconds)) }
 

@@ -4,19 +4,13 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// The differences from the relay's clock, in seconds, up to which doctor reports ok and
-// a notice. Beyond the timestamp window it reports a problem (07#authentication).
-const (
-	clockFine   = 5
-	clockNotice = 60
-)
-
-// examineRelay checks the relay's health, its clock and its copy of the identity.
+// examineRelay checks the home relay's clock and its copy of the documents. It also checks
+// the relay's health if examineStatus could not sign a request.
 func (c *checkup) examineRelay(ctx context.Context) {
 	if c.id == nil || c.o.offline {
 		return
@@ -27,11 +21,15 @@ func (c *checkup) examineRelay(ctx context.Context) {
 		return
 	}
 	if relay == "" {
-		return // examinePublished has reported this
+		return // examineStatus has reported this
 	}
 	c.examineLocalRelay(relay)
-	if !c.examineRelays(ctx) {
-		return
+	var home core.RelayStatus
+	if len(c.status.Relays) > 0 {
+		home = c.status.Relays[0]
+	}
+	if home.State() == core.RelayDown {
+		return // examineStatus has reported this
 	}
 	asking, cancel := c.Deadline(ctx)
 	defer cancel()
@@ -42,63 +40,13 @@ func (c *checkup) examineRelay(ctx context.Context) {
 		c.failed(severityProblem, "relay", fmt.Errorf("%s: %w", relay, err))
 		return
 	}
-	c.ok("relay", "%s is reachable.", relay)
-	if c.session != nil {
-		c.examineAtRelay(asking)
+	if !home.Asked {
+		c.ok("relay", "Your relay %s is reachable.", relay)
 	}
-}
-
-// examineClock compares a response's Date header, which has whole seconds, with the
-// clock readings before and after the request.
-func (c *checkup) examineClock(date, before, after int64) {
-	if date == 0 {
-		return
+	if home.Registered && !c.status.Withdrawn {
+		c.examineServed(asking)
+		c.examineHandle(asking)
 	}
-	off, way := int64(0), ""
-	switch {
-	case date > after:
-		off, way = date-after, "behind"
-	case date+1 < before:
-		off, way = before-date-1, "ahead of"
-	}
-	severity := severityOK
-	switch {
-	case off <= clockFine:
-		c.ok("clock", "The clock agrees with the relay's.")
-		return
-	case off <= clockNotice:
-		severity = severityNotice
-	case off <= wire.TimestampWindowSeconds:
-		severity = severityWarning
-	default:
-		severity = severityProblem
-	}
-	c.add(severity, "clock", "The clock of this machine is %d s %s the relay's. The relay refuses requests if they differ by more than %d s.", off, way, wire.TimestampWindowSeconds).
-		command("timedatectl set-ntp true").Advice = view.OrNull("if the relay's clock is the wrong one, tell its operator")
-}
-
-// examineAtRelay checks the registration and then the published documents.
-func (c *checkup) examineAtRelay(ctx context.Context) {
-	if c.keysReplaced(ctx) {
-		c.reportReplacedKeys()
-		return
-	}
-	withdrawn, err := c.session.Endpoint().Withdrawn(ctx)
-	if err != nil || withdrawn {
-		return // examinePublished has reported this
-	}
-	registered, err := c.session.Endpoint().Registered(ctx)
-	switch {
-	case err != nil:
-		c.failed(severityProblem, "registration", err)
-		return
-	case !registered:
-		c.add(severityProblem, "registration", "The identity is not registered at the relay with its current keys, so nobody can reach it.").command(c.ace("publish"))
-		return
-	}
-	c.ok("registration", "The identity is registered at the relay.")
-	c.examineServed(ctx)
-	c.examineHandle(ctx)
 }
 
 // examineLocalRelay checks the files and disk of development relays on this machine.

@@ -153,21 +153,3 @@ func (c *checkup) examineDamage(ctx context.Context) {
 		c.ok("damaged_rows", "All encrypted rows in the store can be decrypted.")
 	}
 }
-
-// examineClockSetBack compares the clock with the newest stored time.
-func (c *checkup) examineClockSetBack(newest int64) {
-	if c.log != nil {
-		events := c.log.Events()
-		newest = max(newest, events[len(events)-1].TS)
-	}
-	ahead := newest - c.now
-	if ahead <= clockSlack {
-		return
-	}
-	severity := severityWarning
-	if ahead > wire.TimestampWindowSeconds {
-		severity = severityProblem
-	}
-	c.add(severity, "clock_set_back", "The clock has been set back: stored times are up to %d s ahead of it.", ahead).
-		advise("set the clock; if it is correct now, run ace doctor while the relay is reachable to confirm that")
-}

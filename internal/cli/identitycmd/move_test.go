@@ -100,7 +100,7 @@ func TestRelayChangedInTheConfiguration(t *testing.T) {
 	doctor(`["problem"]`)
 	p.Must("--as", "bob", "publish")
 	doctor(`["warning"]`)
-	p.Says(apperr.ExitOK, "1 of your contacts may still send to the old one", "--as", "bob", "status")
+	p.Says(apperr.ExitOK, "1 contact may still send to the old one", "--as", "bob", "status")
 	p.Says(apperr.ExitOK, "has not been told that your relays have changed", "--as", "bob", "why", alice)
 	p.Must("--as", "bob", "maintain")
 	doctor(`[]`)

@@ -106,7 +106,7 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 	asking, cancel := a.Deadline(ctx) // the local checks below have no deadline
 	defer cancel()
 	offline = offline || s.Relay() == ""
-	st, err := s.Endpoint().Status(asking, core.StatusOptions{Offline: offline})
+	st, err := s.Status(asking, core.StatusOptions{Offline: offline, Contacts: true})
 	if err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 		DescriptorExpiresAt: view.TimeOrNull(st.DescriptorExpires), Handle: view.OrNull(config.HandleAddress(s.Identity().Settings.Handle, s.Relay())), Contact: st.Contact, Dev: s.Identity().Settings.Dev,
 		Unread: st.Unhandled, OutboxPending: st.OutboxPending, ContactRequests: st.Requests, ApprovalsPending: st.Held, Quarantined: st.Quarantined,
 		KeysReplaced: st.KeysReplaced, Relays: view.NewRelayStates(st.Relays),
-		Warnings: append(append([]string{}, st.Warnings...), s.Warnings(ctx)...),
+		Warnings: append([]string{}, st.Warnings...),
 	}
 	receiving := s.Receiver()
 	answer.Receiver = view.NewReceiverResult(receiving)

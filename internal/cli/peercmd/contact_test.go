@@ -51,7 +51,7 @@ func TestWhyAfterKeyExpiry(t *testing.T) {
 	p := clitest.NewPair(t)
 	p.Ahead.Store(400 * clitest.Day)
 	got := p.Must("--as", "alice", "why", p.Bob, "--offline")
-	if !strings.Contains(got, "ace identity delegate") || strings.Contains(got, "ace publish") || strings.Contains(got, "ace contact invite") {
+	if !strings.Contains(got, "ace --as alice identity delegate") || strings.Contains(got, "ace publish") || strings.Contains(got, "ace contact invite") {
 		t.Errorf("advised what needs a signature:\n%s", got)
 	}
 }

@@ -27,11 +27,12 @@ func NewWhyCmd(a *command.Invocation) *cobra.Command {
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
 		Short:             "Explain whether you and a peer can reach each other",
 		Long: `Explain whether messages can get from you to a peer and back, and what to do if
-not. The command looks the peer up, which pins it, and then checks your local
-records and policy. It cannot see whether the peer has blocked you or lost data.`,
+not. The command looks the peer up, which pins it, and then checks your own
+relays, records and policy. It cannot see whether the peer has blocked you or
+lost data.`,
 		Example: "  ace why bob",
 	}
-	c.Flags().BoolVar(&offline, "offline", false, "do not look the peer up")
+	c.Flags().BoolVar(&offline, "offline", false, "do not contact any relay")
 	return a.Leaf(c, 1, 1, []any{whyResult{}}, func(ctx context.Context, args []string) error {
 		return runWhy(ctx, a, args[0], offline)
 	})
@@ -61,6 +62,8 @@ type whyReason struct {
 	Types []string `json:"types"`
 	// Untrusted has the thread or relay that a reason is about, null for none.
 	Untrusted whyUntrusted `json:"untrusted"`
+
+	finding string // the text of the finding that causes it, as ace status prints it, or ""
 }
 
 type whyUntrusted struct {
@@ -68,23 +71,27 @@ type whyUntrusted struct {
 	Relay    *string `json:"relay"`
 }
 
-func newWhyResult(y core.Why) whyResult {
+func newWhyResult(s *app.Session, y core.Why) whyResult {
 	return whyResult{
 		ACEID: y.ACEID, PeerName: view.OrNull(y.Name), State: view.OrNull(y.State), CanSend: y.CanSend, CanReceive: y.CanReceive,
-		Send: newWhyReasons(y.Send), Receive: newWhyReasons(y.Receive),
+		Send: newWhyReasons(s, y.Send), Receive: newWhyReasons(s, y.Receive),
 	}
 }
 
-func newWhyReasons(reasons []core.Reason) []whyReason {
+func newWhyReasons(s *app.Session, reasons []core.Reason) []whyReason {
 	list := []whyReason{}
 	for _, r := range reasons {
 		w := whyReason{Code: string(r.Code), Stops: r.Stops, At: view.TimeOrNull(r.At), Detail: view.OrNull(r.Detail), Untrusted: whyUntrusted{view.OrNull(r.Thread), view.OrNull(r.Relay)}}
 		if r.Count > 0 {
 			w.Count = &r.Count
 		}
-		if w.Types = append([]string{}, r.Types...); r.Rule > 0 {
+		if r.Rule > 0 {
 			w.Rule = &r.Rule
 		}
+		if r.Finding != nil {
+			w.finding = s.FindingText(*r.Finding)
+		}
+		w.Types = append([]string{}, r.Types...)
 		list = append(list, w)
 	}
 	return list
@@ -139,14 +146,15 @@ func (r whyResult) argument(p *view.Page) string {
 
 // sentence describes a reason and its fix, for messages in one direction.
 func (r whyResult) sentence(p *view.Page, peer string, way policy.Direction, w whyReason) string {
+	if w.finding != "" {
+		return view.Capitalize(termtext.Line(w.finding))
+	}
 	at, detail := "-", termtext.Line(view.OrDash(w.Detail))
 	if w.At != nil {
 		at = p.At(*w.At)
 	}
 	run := func(command string) string { return "ace " + command + " " + r.argument(p) }
 	switch core.ReasonCode(w.Code) {
-	case core.WhyOwnKeyEnded:
-		return "Your signing key has expired. If the clock is correct, create a new one: ace identity delegate"
 	case core.WhyBlocked:
 		return fmt.Sprintf("You have blocked %s, so its messages and receipts are dropped. To undo that: %s", peer, run("contact unblock"))
 	case core.WhyLookupFailed:
@@ -199,8 +207,6 @@ func (r whyResult) sentence(p *view.Page, peer string, way policy.Direction, w w
 		return fmt.Sprintf("The last attempt failed with %s.", detail)
 	case core.WhyThreadBusy:
 		return fmt.Sprintf("The thread %s is busy until the receipt for your message arrives. Until then, neither side can add a message.", termtext.Line(view.OrDash(w.Untrusted.ThreadID)))
-	case core.WhyNotPublished:
-		return "Your relay has no valid descriptor for you. Publish one: ace publish"
 	case core.WhyBlockUnconfirmed:
 		return fmt.Sprintf("The relay has not confirmed your last block or unblock of %s. Retry it: ace maintain", peer)
 	case core.WhyBlockSuperseded:
@@ -245,7 +251,7 @@ func runWhy(ctx context.Context, a *command.Invocation, typed string, offline bo
 		if err != nil {
 			return err
 		}
-		return a.Print(newWhyResult(y))
+		return a.Print(newWhyResult(s, y))
 	})
 }
 

@@ -1,4 +1,4 @@
-package core
+package diagnosis
 
 import (
 	"github.com/ace-toolkit/ace/core/fault"
@@ -13,19 +13,19 @@ import (
 func (f *facts) policyReasons(tx *store.Tx, d policy.Direction, peer string) (reasons []Reason, err error) {
 	types, denied := f.endpoint.messageTypes(), 0
 	for _, messageType := range types {
-		decision, err := f.endpoint.node.Decide(tx, d, peer, messageType)
+		decision, err := f.endpoint.Node.Decide(tx, d, peer, messageType)
 		if fault.CodeOf(err) == fault.InvalidArgument {
-			return []Reason{{Code: WhyPolicyUnclear, Stops: true}}, nil
+			return []Reason{{Code: PolicyUnclear, Stops: true}}, nil
 		}
 		if err != nil {
 			return nil, err
 		}
-		code := WhyPolicyAsks
+		code := PolicyAsks
 		switch decision.Do {
 		case policy.Allow:
 			continue
 		case policy.Deny:
-			code = WhyPolicyDenies
+			code = PolicyDenies
 			denied++
 		}
 		reasons = addByRule(reasons, code, decision.Rule, messageType)
@@ -36,7 +36,7 @@ func (f *facts) policyReasons(tx *store.Tx, d policy.Direction, peer string) (re
 	return reasons, nil
 }
 
-func addByRule(reasons []Reason, code ReasonCode, rule int, messageType string) []Reason {
+func addByRule(reasons []Reason, code Code, rule int, messageType string) []Reason {
 	for i, r := range reasons {
 		if r.Rule == rule {
 			reasons[i].Types = append(r.Types, messageType)
@@ -47,8 +47,8 @@ func addByRule(reasons []Reason, code ReasonCode, rule int, messageType string) 
 }
 
 // messageTypes returns the enabled application message types, in profile order.
-func (e *Endpoint) messageTypes() (types []string) {
-	for _, m := range e.profiles.Manifests() {
+func (e Endpoint) messageTypes() (types []string) {
+	for _, m := range e.Profiles.Manifests() {
 		for _, msg := range m.Messages {
 			if m.ID != profile.CoreID && !filepart.Is(msg.Type) {
 				types = append(types, msg.Type)

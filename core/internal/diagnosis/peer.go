@@ -1,0 +1,336 @@
+package diagnosis
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/descriptor"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/presence"
+	"github.com/ace-toolkit/ace/core/policy"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/wire"
+)
+
+// askTimeout limits the requests that Why makes to the relays of both sides.
+const askTimeout = 10 * time.Second
+
+// Question configures [Why].
+type Question struct {
+	Peer      string
+	Offline   bool  // contact no relay
+	LookupErr error // the result of the caller's lookup of the peer
+}
+
+// Explanation is the result of [Why].
+type Explanation struct {
+	Name          string
+	State         admission.State
+	Send, Receive []Reason
+}
+
+// Why explains delivery to and from one peer. The findings of [Examine] come first, and
+// the state of the contact follows.
+func Why(ctx context.Context, e Endpoint, q Question, now int64) (y Explanation, err error) {
+	f := facts{endpoint: e, now: now, lookup: q.LookupErr}
+	if f.Standing, err = e.Node.Standing(ctx, q.Peer, now); err != nil {
+		return y, err
+	}
+	if err := e.Store.View(ctx, func(tx *store.Tx) error { return f.read(tx, q.Peer) }); err != nil {
+		return y, err
+	}
+	linked := e.Node.Linked(ctx, q.Peer) // a direct link needs no relay and carries the descriptor
+	if err := f.examine(ctx, q.Offline || linked); err != nil {
+		return y, err
+	}
+	y = Explanation{Name: f.name, State: f.State}
+	for _, finding := range f.own.Findings {
+		if finding.Peer == "" || finding.Peer == q.Peer {
+			y.Send, y.Receive = append(y.Send, finding.send...), append(y.Receive, finding.receive...)
+		}
+	}
+	// Several findings can hide the identity. The first is the cause.
+	hidden := linked
+	y.Receive = slices.DeleteFunc(y.Receive, func(r Reason) bool {
+		repeated := hidden && r.Code == NotPublished
+		hidden = hidden || r.Code == NotPublished
+		return repeated
+	})
+	y.Send = slices.Concat(y.Send, f.send(), relayReasons(f.peerRelays))
+	y.Receive = slices.Concat(y.Receive, f.receive(), relayReasons(f.own.Relays))
+	return y, nil
+}
+
+// examine examines the identity. If the peer has several relays, it checks their health
+// concurrently.
+func (f *facts) examine(ctx context.Context, offline bool) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	var probes sync.WaitGroup
+	defer probes.Wait()
+	if !offline && len(f.peerRelays) > 1 {
+		for i := range f.peerRelays {
+			r := &f.peerRelays[i]
+			r.Asked = true
+			probes.Go(func() { _, r.Err = f.endpoint.Client.Health(ctx, r.URL) })
+		}
+	}
+	f.own, err = Examine(ctx, f.endpoint, Options{Offline: offline}, f.now)
+	return err
+}
+
+// relayReasons describes each of several relays. They stop delivery if all have failed.
+func relayReasons(relays []presence.RelayStatus) (reasons []Reason) {
+	if len(relays) <= 1 {
+		return nil
+	}
+	for _, r := range relays {
+		reasons = append(reasons, Reason{Code: RelayState, Relay: r.URL, Detail: r.State(), Stops: !anyWorks(relays)})
+	}
+	return reasons
+}
+
+// facts holds what is known about one peer.
+type facts struct {
+	delivery.Standing
+	endpoint Endpoint
+	own      Report // of the identity itself
+	now      int64
+	lookup   error // error from looking up the peer
+	name     string
+	card     *descriptor.CardBundle // the peer's card, or nil
+	lost     bool                   // the peer may encrypt to a prekey that was lost here
+	block    store.Block
+	request  store.Request
+	open     bool // this identity's card record is open
+	waiting  int
+	failed   string   // code of the last attempt of a waiting message
+	busy     []string // thread IDs (08#sender-state-and-busy-threads)
+	out, in  []Reason // policy reasons
+
+	blockLackedBy []string
+	peerRelays    []presence.RelayStatus
+}
+
+func (f *facts) read(tx *store.Tx, id string) (err error) {
+	if f.name, err = tx.Name(id); err != nil {
+		return err
+	}
+	if f.lost, err = tx.PrekeyLost(id, f.now); err != nil {
+		return err
+	}
+	if f.block, _, err = tx.Block(id); err != nil {
+		return err
+	}
+	if err := f.readRelays(tx, id); err != nil {
+		return err
+	}
+	if f.request, _, err = tx.Request(id, f.now-wire.ContactRequestTTLSeconds); err != nil {
+		return err
+	}
+	card, ok, err := tx.Card(id)
+	if err != nil {
+		return err
+	}
+	if ok && card.Raw != nil {
+		if f.card, err = descriptor.DecodeStoredCard(card.Raw); err != nil {
+			return err
+		}
+	}
+	if err := f.readOwnCard(tx); err != nil {
+		return err
+	}
+	if f.out, err = f.policyReasons(tx, policy.Out, id); err != nil {
+		return err
+	}
+	if f.in, err = f.policyReasons(tx, policy.In, id); err != nil {
+		return err
+	}
+	return f.readOutbox(tx, id)
+}
+
+func (f *facts) readRelays(tx *store.Tx, id string) (err error) {
+	if f.blockLackedBy, err = f.endpoint.Presence.RelaysLacking(tx, f.block); err != nil {
+		return err
+	}
+	raw, err := tx.Descriptor(id)
+	if err != nil || raw == nil {
+		return err
+	}
+	agent, err := descriptor.DecodeStored(raw)
+	if err != nil {
+		return err
+	}
+	for _, relay := range agent.Relays {
+		f.peerRelays = append(f.peerRelays, presence.RelayStatus{URL: relay, Published: true})
+	}
+	return nil
+}
+
+func (f *facts) readOwnCard(tx *store.Tx) error {
+	own, ok, err := tx.Own(store.OwnCard)
+	if err != nil || !ok {
+		return err
+	}
+	card, err := descriptor.DecodeStoredCard(own.Raw)
+	f.open = err == nil && card.Contact == admission.Open
+	return err
+}
+
+func (f *facts) readOutbox(tx *store.Tx, id string) (err error) {
+	if f.waiting, f.failed, err = Waiting(tx, id); err != nil || f.waiting == 0 {
+		return err
+	}
+	return f.readBusy(tx, id)
+}
+
+// Waiting counts the messages to a peer that have no outcome. Among those that were
+// attempted, it takes the one due last and returns the error code of its last attempt.
+func Waiting(tx *store.Tx, id string) (n int, failed string, err error) {
+	pending, err := tx.OutboxPending(math.MaxInt64)
+	last := int64(-1)
+	for _, entry := range pending {
+		if entry.Peer != id {
+			continue
+		}
+		n++
+		if (entry.Attempts > 0 || entry.LastError != "") && entry.NextAttemptAt > last {
+			last, failed = entry.NextAttemptAt, entry.LastError
+		}
+	}
+	return n, failed, err
+}
+
+// readBusy collects the threads with a peer that are busy because of a pending message.
+func (f *facts) readBusy(tx *store.Tx, id string) error {
+	pending, err := tx.OutboxPending(math.MaxInt64)
+	if err != nil {
+		return err
+	}
+	for _, entry := range pending {
+		if entry.Peer != id || entry.ThreadID == "" || slices.Contains(f.busy, entry.ThreadID) {
+			continue
+		}
+		own, err := f.endpoint.Node.PendingOn(tx, id, entry.ThreadID, f.now)
+		if err != nil {
+			return err
+		}
+		if own != "" {
+			f.busy = append(f.busy, entry.ThreadID)
+		}
+	}
+	return nil
+}
+
+func (f *facts) busyReasons() (reasons []Reason) {
+	for _, id := range f.busy {
+		reasons = append(reasons, Reason{Code: ThreadBusy, Thread: id})
+	}
+	return reasons
+}
+
+func (f *facts) send() (reasons []Reason) {
+	add := func(r Reason) { reasons = append(reasons, r) }
+	if f.State == admission.Blocked {
+		add(Reason{Code: Blocked, Stops: true})
+	}
+	if f.lookup != nil {
+		add(Reason{Code: LookupFailed, Detail: string(fault.CodeOf(f.lookup))})
+	}
+	switch {
+	case !f.Described:
+		add(Reason{Code: NeverLookedUp, Stops: true})
+	case !f.PinUsable:
+		add(Reason{Code: PeerKeyEnded, Stops: true})
+	case !f.Usable:
+		// No attempt can succeed without a fresh descriptor (06#outbox-sender step 1),
+		// so this stops delivery if the lookup has just failed.
+		add(Reason{Code: DescriptorStale, Stops: f.lookup != nil})
+	}
+	reasons = append(reasons, f.out...)
+	reasons = append(reasons, f.sendPermit()...)
+	if f.lost && !f.own.Move.Announcing {
+		add(Reason{Code: DescriptorDue})
+	}
+	if f.waiting > 0 {
+		add(Reason{Code: MessagesWaiting, Count: f.waiting})
+	}
+	if f.failed != "" {
+		add(Reason{Code: AttemptFailed, Detail: f.failed})
+	}
+	return append(reasons, f.busyReasons()...)
+}
+
+// sendPermit describes the permit needed to send or, if there is none, how to
+// get one.
+func (f *facts) sendPermit() (reasons []Reason) {
+	r, held := permitReason(f.Held, f.now)
+	if held {
+		reasons = []Reason{{Code: PermitHeld, At: r.At}}
+		if f.State == admission.Stranger {
+			reasons = append(reasons, Reason{Code: ReceiptsDropped, Stops: true})
+		}
+		return reasons
+	}
+	reasons = append(reasons, r)
+	switch {
+	case f.State == admission.Blocked:
+	case f.State == admission.Pending && f.Issued.IssuedAt < f.ExpiresAt-wire.OfflineWindowSeconds:
+		// The permit in a request is recorded as issued only when a relay accepts it.
+		reasons = append(reasons, Reason{Code: RequestUnsent})
+	case f.State == admission.Pending:
+		reasons = append(reasons, Reason{Code: RequestSent, At: f.ExpiresAt})
+	case f.card == nil:
+		reasons = append(reasons, Reason{Code: CardUnknown})
+	case f.card.Contact == admission.Open:
+		reasons = append(reasons, Reason{Code: CardOpen})
+	default:
+		reasons = append(reasons, Reason{Code: CardClosed})
+	}
+	if n := len(f.endpoint.Identity.State().Events()); n > wire.MaxStrangerKELEvents && f.State != admission.Blocked {
+		reasons = append(reasons, Reason{Code: LogTooLong, Count: n})
+	}
+	return reasons
+}
+
+func (f *facts) receive() (reasons []Reason) {
+	add := func(r Reason) { reasons = append(reasons, r) }
+	if f.lost && f.own.Move.Announcing {
+		add(Reason{Code: MoveUntold, Stops: !f.own.Move.Overlap})
+	}
+	if f.block.Revision > 0 && len(f.blockLackedBy) > 0 {
+		// Until the relay learns of an unblock, it keeps enforcing the block.
+		add(Reason{Code: BlockUnconfirmed, Stops: !f.block.Blocked && len(f.blockLackedBy) >= len(f.own.Relays)})
+	}
+	if f.block.Superseded {
+		add(Reason{Code: BlockSuperseded})
+	}
+	reasons = append(reasons, f.in...)
+	reasons = append(reasons, f.receiveState())
+	if f.request.Peer != "" {
+		add(Reason{Code: RequestWaiting, At: f.request.ReceivedAt + wire.ContactRequestTTLSeconds})
+	}
+	return append(reasons, f.busyReasons()...)
+}
+
+func (f *facts) receiveState() Reason {
+	_, valid := permitReason(f.Issued, f.now)
+	switch {
+	case f.State == admission.Blocked:
+		return Reason{Code: Blocked, Stops: true}
+	case f.State != admission.Stranger && valid:
+		return Reason{Code: PermitIssued, At: f.Issued.ExpiresAt}
+	case f.State != admission.Stranger:
+		return Reason{Code: PermitDue, Stops: true}
+	case valid:
+		return Reason{Code: PermitOutstanding, At: f.Issued.ExpiresAt}
+	case f.open:
+		return Reason{Code: OpenToRequests, Stops: true}
+	}
+	return Reason{Code: ClosedToStrangers, Stops: true}
+}

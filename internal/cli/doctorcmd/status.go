@@ -1,0 +1,58 @@
+package doctorcmd
+
+import (
+	"context"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// examineStatus adds the findings that ace status and ace why show too. If the keys are
+// locked, it adds those that need none.
+func (c *checkup) examineStatus(ctx context.Context) {
+	if c.id == nil {
+		return
+	}
+	if c.session == nil {
+		c.addAll(app.LockedFindings(c.id, c.log, c.now))
+		return
+	}
+	ctx, cancel := c.Deadline(ctx)
+	defer cancel()
+	status, err := c.session.Status(ctx, core.StatusOptions{Offline: c.o.offline, Contacts: true})
+	if err != nil {
+		c.failed(severityProblem, "descriptor", err)
+		c.addAll(app.LockedFindings(c.id, c.log, c.now))
+		return
+	}
+	c.status = status
+	for _, f := range c.found {
+		if status.KeysReplaced && (f.Code == "outbox_overdue" || f.Code == "outbox_postponed") {
+			f.Fix = nil // it would sign with the replaced keys
+			f.advise("resolve the registration problem first; this copy's keys were replaced")
+		}
+	}
+	c.addAll(status.Findings)
+}
+
+func (c *checkup) addAll(findings []core.Finding) {
+	for _, shared := range findings {
+		var f *finding
+		if shared.Err == nil {
+			f = c.add(shared.Severity, shared.Code, "%s.", view.Capitalize(shared.Message))
+		} else {
+			f = c.failed(shared.Severity, shared.Code, shared.Err)
+			f.Message = termtext.Line(view.Capitalize(shared.Message)) + ": " + f.Message
+		}
+		if shared.Command != "" {
+			f.command(c.ace("%s", shared.Command))
+		}
+		if shared.AdviceCommand != "" {
+			f.advise("%s: %s", shared.Advice, c.ace("%s", shared.AdviceCommand))
+		} else if shared.Advice != "" {
+			f.advise("%s", shared.Advice)
+		}
+	}
+}
