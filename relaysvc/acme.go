@@ -287,6 +287,8 @@ func (acmeCache) Delete(context.Context, string) error { return nil }
 type CertificateState struct {
 	Expires int64  // Unix seconds; 0 while none has been issued
 	Failure string // why the latest order failed, or ""
+
+	Fingerprint string // of a self-signed relay's key, or ""
 }
 
 // Certificate returns the state of the relay's certificate. ok is false if the
@@ -295,7 +297,7 @@ func (o Operator) Certificate() (state CertificateState, ok bool) {
 	var leaf *x509.Certificate
 	switch s := o.server; {
 	case s.certificate != nil:
-		leaf = s.certificate.current(s.config.Clock()).Leaf
+		leaf, state.Fingerprint = s.certificate.current(s.config.Clock()).Leaf, s.Fingerprint()
 	case s.issuer != nil:
 		state.Failure, _ = s.issuer.lastFailure()
 		if pair, err := s.issuer.current(); err == nil {

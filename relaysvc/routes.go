@@ -32,7 +32,7 @@ type request struct {
 type route func(*Server, http.ResponseWriter, *request) error
 
 // routes lists the fixed paths of 07#endpoints, except those in wakeRoutes, and
-// the batch route.
+// the batch route and the page for pairing links.
 var routes = map[string]route{
 	"POST /v1/register":   storing((*Server).serveRegister),
 	"POST /v1/unregister": (*Server).serveUnregister,
@@ -45,6 +45,7 @@ var routes = map[string]route{
 	"GET /v1/inbox":       (*Server).serveInbox,
 	"POST /v1/inbox/ack":  (*Server).serveAck,
 	"GET /v1/listen":      (*Server).serveListen,
+	routeJoin:             (*Server).serveJoin,
 }
 
 const routeHealth = "GET /health"

@@ -55,6 +55,9 @@ type Config struct {
 	TLSKeyGuarded bool
 	// ACME obtains the certificate automatically, instead of TLSCert. Default: off.
 	ACME ACME
+	// SelfSigned serves TLS with a key that the relay keeps beside DBPath, instead of
+	// TLSCert. Clients trust it by [Server.Fingerprint]. Default: off.
+	SelfSigned bool
 	// WakeGateways are the canonical relay URLs to which wake hints may be
 	// sent, or AnyGateway or LoopbackGateways (07#wake-hints). Default: none,
 	// and wake hints are not offered.
@@ -171,7 +174,10 @@ func (c *Config) Check() error {
 	if err := c.checkACME(); err != nil {
 		return err
 	}
-	if (c.TLSCert != "" || c.ACME.Domain != "") && c.Timeouts.Heartbeat >= c.Timeouts.Write {
+	if err := c.checkSelfSigned(); err != nil {
+		return err
+	}
+	if (c.TLSCert != "" || c.ACME.Domain != "" || c.SelfSigned) && c.Timeouts.Heartbeat >= c.Timeouts.Write {
 		// HTTP/2 resets a stream that is silent for the write timeout.
 		return fault.New(fault.InvalidArgument, "with TLS, the heartbeat interval (%s) must be shorter than the write timeout (%s)", c.Timeouts.Heartbeat, c.Timeouts.Write)
 	}

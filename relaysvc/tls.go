@@ -200,6 +200,8 @@ func (s *Server) openTLS() (err error) {
 	switch {
 	case s.config.TLSCert != "":
 		s.certificate, err = openCertificate(s.config, s.log)
+	case s.config.SelfSigned:
+		s.certificate, err = s.openSelfSigned()
 	case s.config.ACME.Domain != "":
 		s.issuer, err = newIssuer(s.config, s.log)
 	}

@@ -14,6 +14,8 @@ type RelayReady struct {
 	Data  string `json:"data"`
 	Dev   bool   `json:"dev"`
 	Admin string `json:"admin"` // path of the admin socket, "" for none
+	// Fingerprint identifies the TLS key of a self-signed relay.
+	Fingerprint string `json:"fingerprint,omitempty"`
 	// What a development relay was asked for.
 	Echo   string        `json:"echo,omitempty"` // ACE ID
 	Seeded *SeededResult `json:"seeded,omitempty"`

@@ -25,6 +25,8 @@ type Status struct {
 type Certificate struct {
 	ExpiresAt *int64  `json:"expires_at"` // null while none has been issued
 	Failure   *string `json:"failure"`    // why the latest automatic order failed
+
+	Fingerprint string `json:"fingerprint,omitempty"` // of a self-signed relay's key
 }
 
 // Instance is one of the relay processes that share a database.

@@ -190,7 +190,7 @@ func (r Relay) status(q *http.Request) (any, error) {
 		status.Registration = RegistrationClosed
 	}
 	if c, ok := r.Certificate(); ok {
-		status.Certificate = &Certificate{Failure: optional(c.Failure)}
+		status.Certificate = &Certificate{Failure: optional(c.Failure), Fingerprint: c.Fingerprint}
 		if c.Expires != 0 {
 			status.Certificate.ExpiresAt = &c.Expires
 		}

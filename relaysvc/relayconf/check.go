@@ -28,6 +28,7 @@ func (l *loader) normalize() {
 	l.expandPath("tls.cert", &l.TLSCert)
 	l.expandPath("tls.key", &l.TLSKey)
 	l.normalizeACME()
+	l.normalizeSelfSigned()
 	l.readDatabaseURL()
 	var err error
 	l.LogFormat, err = userinput.Enum("", l.LogFormat, FormatText, FormatJSON)
@@ -216,7 +217,9 @@ func (l *Loaded) Warnings() []Problem {
 	return all
 }
 
-func (s *Settings) servesTLS() bool { return s.TLSCert != "" || s.ACME.Domain != "" }
+func (s *Settings) servesTLS() bool {
+	return s.TLSCert != "" || s.ACME.Domain != "" || s.SelfSigned != ""
+}
 
 func hasPassword(text relaysvc.DatabaseURL) bool {
 	u, err := url.Parse(string(text))

@@ -50,6 +50,7 @@ func Keys() []Key {
 
 		{"tls.cert", "tls-cert", KindText, "PEM `FILE` with the certificate chain; enables TLS and is reloaded when it changes", false, func(s *Settings) any { return &s.TLSCert }},
 		{"tls.key", "tls-key", KindText, "PEM `FILE` with the certificate's private key, owner-only or a mounted secret", false, func(s *Settings) any { return &s.TLSKey }},
+		{"tls.self_signed", "self-signed", KindText, "serve TLS at `HOST[:PORT]` with a key that the relay creates; codes and links carry its fingerprint. The default port is 8420", false, func(s *Settings) any { return &s.SelfSigned }},
 
 		{"acme.domain", "domain", KindText, "serve https://`NAME` on port 443 with a certificate that the relay obtains and renews; accepts the authority's terms of service", false, func(s *Settings) any { return &s.ACME.Domain }},
 		{"acme.email", "", KindText, "contact address for the certificate authority", false, func(s *Settings) any { return &s.ACME.Email }},

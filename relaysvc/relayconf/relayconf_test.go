@@ -108,7 +108,7 @@ func (s source) must(t testing.TB) *relayconf.Loaded {
 // exclusive reports whether a key conflicts with one in sample. These keys have
 // their own tests.
 func exclusive(k relayconf.Key) bool {
-	return strings.HasPrefix(k.Name, "acme.") || k.Name == "database.url_file"
+	return strings.HasPrefix(k.Name, "acme.") || k.Name == "database.url_file" || k.Name == "tls.self_signed"
 }
 
 // sampled returns the keys that can all be set at once.
@@ -138,7 +138,7 @@ func TestEveryFieldHasAKey(t *testing.T) {
 	for _, pair := range [][2]any{{all.Limits, plain.Limits}, {all.Timeouts, plain.Timeouts}, {all.Settings, plain.Settings}} {
 		set, unset := fields(pair[0]), fields(pair[1])
 		for name := range set {
-			if name != "ACME" && name != "DatabaseURLFile" && reflect.DeepEqual(set[name], unset[name]) {
+			if name != "ACME" && name != "SelfSigned" && name != "DatabaseURLFile" && reflect.DeepEqual(set[name], unset[name]) {
 				t.Errorf("no key sets %s of %T", name, pair[0])
 			}
 		}

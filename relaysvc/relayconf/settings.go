@@ -39,6 +39,7 @@ type Settings struct {
 	Database        relaysvc.Database
 	DatabaseURLFile string
 	ACME            relaysvc.ACME
+	SelfSigned      string // HOST[:PORT], or ""
 	Registration    string
 }
 
@@ -120,6 +121,7 @@ func (s *Settings) Config() relaysvc.Config {
 		TLSCert:         s.TLSCert,
 		TLSKey:          s.TLSKey,
 		ACME:            s.ACME,
+		SelfSigned:      s.SelfSigned != "",
 		Closed:          s.Registration == RegistrationClosed,
 		WakeGateways:    s.WakeGateways,
 		ReservedHandles: s.ReservedHandles,

@@ -279,6 +279,9 @@ func (s relayStatus) Render(p *view.Page) {
 			state += "; the latest order failed: " + termtext.Line(*c.Failure)
 		}
 		p.Row("certificate", state)
+		if c.Fingerprint != "" {
+			p.Row("self-signed", s.PublicURL+"#"+c.Fingerprint)
+		}
 	}
 	if s.Instances == nil {
 		return

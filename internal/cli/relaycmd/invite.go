@@ -22,6 +22,9 @@ import (
 // shortInvitation is the number of digits of an invitation's ID that tables show.
 const shortInvitation = 12
 
+// maxCodes limits ace relay invite --count.
+const maxCodes = 100
+
 // relayInvited is the result of ace relay invite.
 type relayInvited struct {
 	relayadmin.Invitation
@@ -48,18 +51,23 @@ func (l relayInvitationList) Render(p *view.Page) {
 func newRelayInviteCmd(a *command.Invocation) *cobra.Command {
 	var o listFlags
 	var life time.Duration
+	var count int
 	c := &cobra.Command{
-		Use:   "invite [--expires DURATION] [--list]",
+		Use:   "invite [--expires DURATION] [--count N] [--list]",
 		Short: "Create a registration code for a private relay",
 		Long: `Print a code with which one identity can register at a relay that runs with
 --registration closed. The code is a secret and is shown only once. Its holder
-passes it to ace init, ace publish or ace identity move with
---registration-code-file, and does not need it afterwards.`,
+pastes it into ace join, or passes it to another command with
+--registration-code-file, and does not need it afterwards.
+
+Two newcomers who want to pair need two codes. One of them gives both to ace
+pair, and the link carries the second.`,
 		Example: `  ace relay invite --note alice --expires 2d
   ace relay invite --list`,
 	}
 	o.addTo(c, "invitations")
 	command.DurationVar(c.Flags(), &life, "expires", 7*24*time.Hour, "the code expires after `DURATION`, at most 365d")
+	c.Flags().IntVar(&count, "count", 1, "print `N` codes, one to a line")
 	return adminLeaf(a, c, 0, 0, []any{relayInvited{}, relayInvitationList{}}, func(ctx context.Context, r *relayadmin.Client, _ []string) error {
 		if o.list {
 			all, err := r.Invitations(ctx)
@@ -68,21 +76,30 @@ passes it to ace init, ace publish or ace identity move with
 			}
 			return a.Print(relayInvitationList(all))
 		}
+		if count < 1 || count > maxCodes {
+			return apperr.Usagef("--count must be between 1 and %d", maxCodes)
+		}
 		status, err := statusOfPrivate(ctx, a, r)
 		if err != nil {
 			return err
 		}
-		code := relayapi.NewRegistrationCode(status.PublicURL)
-		i, err := r.Invite(ctx, code, o.note, life)
-		if err != nil {
-			return err
+		for range count {
+			code := relayapi.NewRegistrationCode(status.PublicURL)
+			if status.Certificate != nil {
+				code = code.WithFingerprint(status.Certificate.Fingerprint)
+			}
+			i, err := r.Invite(ctx, code, o.note, life)
+			if err != nil {
+				return err
+			}
+			if err := a.Print(relayInvited{i, code.Text(), code.Relay()}); err != nil {
+				return err
+			}
+			a.Say("Invitation %s expires at %s.", i.ID[:shortInvitation], time.Unix(i.ExpiresAt, 0).UTC().Format(time.RFC3339))
 		}
-		if err := a.Print(relayInvited{i, code.Reveal(), code.Relay()}); err != nil {
-			return err
-		}
-		a.Say("Invitation %s expires at %s. Its holder runs this command and pastes the code:",
-			i.ID[:shortInvitation], time.Unix(i.ExpiresAt, 0).UTC().Format(time.RFC3339))
-		a.Say("  ace init --relay %s --registration-code-file -", view.ShellQuote(code.Relay()))
+		a.Say("The holder of a code runs one of these commands and pastes it:")
+		a.Say("  ace pair NAME --relay %s", view.ShellQuote(status.PublicURL))
+		a.Say("  ace init --relay %s --registration-code-file -", view.ShellQuote(status.PublicURL))
 		return nil
 	})
 }

@@ -39,7 +39,7 @@ func NewRelayCmd(a *command.Invocation) *cobra.Command {
 func newRelayServeCmd(a *command.Invocation) *cobra.Command {
 	var o relayOptions
 	c := &cobra.Command{
-		Use:   "serve (--dev | --domain NAME | --public-url URL) [flags]",
+		Use:   "serve (--dev | --domain NAME | --self-signed HOST | --public-url URL) [flags]",
 		Short: "Run a relay in the foreground",
 		Long: `Run a relay in the foreground. The first start creates the store. When the relay
 is ready, it prints one JSON line with its URL, process ID and data folder.
@@ -47,6 +47,10 @@ is ready, it prints one JSON line with its URL, process ID and data folder.
 --domain NAME serves https://NAME on port 443. The relay obtains a certificate
 from Let's Encrypt, whose terms of service you thereby accept, and renews it.
 Metrics move to 127.0.0.1:9420.
+
+--self-signed HOST[:PORT] is for a LAN or VPN. It needs no DNS name and no
+certificate authority. The relay keeps its own TLS key in the data folder, and
+the codes of ace relay invite carry its fingerprint.
 
 Otherwise a public relay needs --public-url, the exact URL that clients use. It
 serves TLS with --tls-cert and --tls-key, or plain HTTP behind a reverse proxy.
@@ -72,6 +76,7 @@ Signals:
 		Example: `  ace relay serve --dev --echo
   ace relay serve --dev --exec -- npm test
   ace relay serve --domain relay.example
+  ace relay serve --self-signed 192.168.1.20 --registration closed
   ace relay serve --public-url https://relay.example --trusted-proxy 127.0.0.1 \
     --ops-listen 127.0.0.1:9420
   ace relay serve --config /etc/ace/relay.toml`,
@@ -96,7 +101,7 @@ func runRelayServe(ctx context.Context, a *command.Invocation, o *relayOptions) 
 	}
 	if err := relayProblems(problems); err != nil {
 		if !dev && loaded.PublicURL == "" && problems[0].Key == "public_url" {
-			err = apperr.WithHint(err, "add --public-url https://HOST, or --domain HOST for automatic TLS, or use --dev for a local development relay")
+			err = apperr.WithHint(err, "add --public-url https://HOST, or --domain HOST for automatic TLS, or --self-signed HOST on your own network, or use --dev for a local development relay")
 		}
 		return err
 	}
@@ -169,11 +174,15 @@ func serve(ctx context.Context, a *command.Invocation, server *relaysvc.Server, 
 	// Subscribe first: the reader of the ready line may send a signal at once.
 	signals, unsubscribe := reload.subscribe()
 	defer unsubscribe()
+	ready.Fingerprint = server.Fingerprint()
 	if err := a.PrintJSON(ready); err != nil {
 		ln.Close()
 		return err
 	}
 	a.Say("relay %s is ready; press Ctrl-C to stop it", ready.URL)
+	if ready.Fingerprint != "" {
+		a.Say("its address with the fingerprint is %s#%s; ace relay invite prints a code for a member", ready.URL, ready.Fingerprint)
+	}
 	if reload.started.Exposed() {
 		a.Warn("%s serves other machines over plain HTTP; set --domain, or --tls-cert and --tls-key, or --trusted-proxy if a proxy handles TLS", reload.started.Listen)
 	}

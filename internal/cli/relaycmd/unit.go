@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -19,18 +20,19 @@ type unitOptions struct {
 	socket, backup, timer bool
 	program, config       string
 	domain, registration  string
+	selfSigned            string
 }
 
 func newRelayUnitCmd(a *command.Invocation) *cobra.Command {
 	var o unitOptions
 	c := &cobra.Command{
-		Use:   "unit [--domain NAME] [--registration MODE] [--socket | --backup | --timer]",
+		Use:   "unit [--domain NAME | --self-signed HOST] [--registration MODE] [--socket | --backup | --timer]",
 		Short: "Print a systemd unit for the relay",
 		Long: `Print a systemd service that runs the relay as a dedicated, restricted user.
 
---domain and --registration are passed on to ace relay serve. With --domain, the
-relay needs no configuration file. With --domain or acme.domain in the file, the
-service may open port 443.
+--domain, --self-signed and --registration are passed on to ace relay serve. With
+one of the first two, the relay needs no configuration file. With --domain or
+acme.domain in the file, the service may open port 443.
 
 --socket prints a socket unit instead. systemd then opens the port, so the relay
 can use a port below 1024 and restart without refusing connections.
@@ -50,9 +52,11 @@ keeps the newest 14. --timer prints the timer that starts it daily.`,
 	f.StringVar(&o.program, "program", "", "`PATH` of the ace program (default: the running program)")
 	f.StringVar(&o.config, "config", relayConfigFile, "relay configuration `FILE`")
 	f.StringVar(&o.domain, "domain", "", "serve https://`NAME` with automatic TLS")
+	f.StringVar(&o.selfSigned, "self-signed", "", "serve TLS at `HOST[:PORT]` with the relay's own key")
 	f.StringVar(&o.registration, "registration", "", "`MODE` of registration: open or closed")
 	command.OwnEnv(f, "config", relayconf.FileVariable)
 	command.OwnEnv(f, "domain", relayconf.EnvName("acme.domain"))
+	command.OwnEnv(f, "self-signed", relayconf.EnvName("tls.self_signed"))
 	command.OwnEnv(f, "registration", relayconf.EnvName("registration"))
 	return a.Leaf(c, 0, 0, nil, func(context.Context, []string) error {
 		unit, err := o.text(a)
@@ -68,7 +72,15 @@ keeps the newest 14. --timer prints the timer that starts it daily.`,
 func (o unitOptions) text(a *command.Invocation) (unit string, err error) {
 	o.domain = cmp.Or(o.domain, a.IO.Env(relayconf.EnvName("acme.domain")))
 	o.registration = cmp.Or(o.registration, a.IO.Env(relayconf.EnvName("registration")))
+	o.selfSigned = cmp.Or(o.selfSigned, a.IO.Env(relayconf.EnvName("tls.self_signed")))
 	address, sandbox := relayconf.DefaultListen, unprivileged
+	if o.selfSigned != "" {
+		l, _ := o.settings() // commandLine reports the problems
+		address = strings.TrimPrefix(l.Listen, ":")
+		if port, err := strconv.Atoi(address); err == nil && port < 1024 {
+			sandbox = privilegedPorts
+		}
+	}
 	if o.domain != "" || o.fileHasDomain() {
 		address, sandbox = "443", privilegedPorts
 	}
@@ -101,6 +113,12 @@ func (o unitOptions) fileHasDomain() bool {
 	return l.ACME.Domain != ""
 }
 
+// settings returns the relay's settings as far as the flags decide them.
+func (o unitOptions) settings() (*relayconf.Loaded, []relayconf.Problem) {
+	flags := map[string]string{"registration": cmp.Or(o.registration, relayconf.RegistrationOpen), "acme.domain": o.domain, "tls.self_signed": o.selfSigned}
+	return relayconf.Load(relayconf.Source{Env: noEnv, Flags: flags, Development: o.domain+o.selfSigned == "", Listen: relayconf.DefaultListen, Data: "/"})
+}
+
 // commandLine returns the service's ExecStart. No part of it needs quoting.
 func (o unitOptions) commandLine() (line string, err error) {
 	for _, path := range []string{o.program, o.config} {
@@ -108,17 +126,19 @@ func (o unitOptions) commandLine() (line string, err error) {
 			return "", apperr.Usagef("a unit needs an absolute path without spaces, quotes, backslashes, %% or $, not %q", path)
 		}
 	}
-	flags := map[string]string{"registration": cmp.Or(o.registration, relayconf.RegistrationOpen), "acme.domain": o.domain}
-	l, problems := relayconf.Load(relayconf.Source{Env: noEnv, Flags: flags, Development: o.domain == "", Listen: relayconf.DefaultListen, Data: "/"})
+	l, problems := o.settings()
 	if err := relayProblems(problems); err != nil {
 		return "", err
 	}
 	line = o.program + " relay serve"
-	if o.domain == "" || o.config != relayConfigFile { // the default file is read if it exists
+	if o.domain+o.selfSigned == "" || o.config != relayConfigFile { // the default file is read if it exists
 		line += " --config " + o.config
 	}
 	if o.domain != "" {
 		line += " --domain " + l.ACME.Domain
+	}
+	if o.selfSigned != "" {
+		line += " --self-signed " + l.SelfSigned
 	}
 	if o.registration != "" {
 		line += " --registration " + l.Registration
