@@ -12,7 +12,6 @@ import (
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
-	"github.com/ace-toolkit/ace/internal/fsinfo"
 )
 
 // CreateOptions configures [Create].
@@ -112,7 +111,7 @@ func (o CreateOptions) check() error {
 
 // checkOutside refuses a next-root path inside the identity's folder.
 func checkOutside(dir, nextRootPath string) error {
-	if fsinfo.Contains(dir, nextRootPath) {
+	if ownerfile.Contains(dir, nextRootPath) {
 		return fault.New(fault.InvalidArgument, "the recovery key (next root) must be saved outside the identity folder %s", dir)
 	}
 	return nil

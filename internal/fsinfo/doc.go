@@ -1,3 +1,2 @@
-// Package fsinfo answers questions about file systems that differ between systems: the
-// fields of statfs(2), and whether one path lies inside another.
+// Package fsinfo reads the fields of statfs(2) that differ between systems.
 package fsinfo

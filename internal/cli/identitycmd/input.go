@@ -12,11 +12,11 @@ import (
 
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
-	"github.com/ace-toolkit/ace/internal/fsinfo"
 	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
@@ -111,7 +111,7 @@ func checkOutsideData(a *command.Invocation, flag, what, folder string) error {
 	if err != nil {
 		return fault.Wrap(fault.StorageFailed, err)
 	}
-	if fsinfo.Contains(data, folder) {
+	if ownerfile.Contains(data, folder) {
 		return apperr.Usagef("%s: the %s must be saved outside the ace data folder %s", flag, what, data)
 	}
 	return nil

@@ -3,9 +3,9 @@ package mcpcmd
 import (
 	"os"
 
+	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
-	"github.com/ace-toolkit/ace/internal/fsinfo"
 )
 
 const filesUsage = "let the agent send files from `FOLDER`, and save received ones there"
@@ -28,7 +28,7 @@ func filesFolder(a *command.Invocation, typed string) (string, error) {
 		private = append(private, a.ConfiguredSource(id.Name).File)
 	}
 	for _, other := range private {
-		if other, err := a.Path(other); err == nil && other != "" && (fsinfo.Contains(path, other) || fsinfo.Contains(other, path)) {
+		if other, err := a.Path(other); err == nil && other != "" && (ownerfile.Contains(path, other) || ownerfile.Contains(other, path)) {
 			return "", apperr.Hintf(apperr.Usagef("--files: %s overlaps with %s, which holds keys or settings", absolute(path), absolute(other)),
 				"name a separate folder for the agent")
 		}

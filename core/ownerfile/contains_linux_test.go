@@ -1,4 +1,4 @@
-package fsinfo
+package ownerfile
 
 import (
 	"errors"
