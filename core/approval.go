@@ -3,9 +3,11 @@ package core
 import (
 	"context"
 
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/wire"
 )
 
 // CheckPolicy checks that every peer named in p is known locally. A rule that
@@ -54,6 +56,15 @@ func (e *Endpoint) Requested(ctx context.Context, to, requestID string) (out Out
 // identity_unavailable or a transient code if it appears expired but the home
 // relay has not confirmed the local clock; and those of Enqueue.
 func (e *Endpoint) Approve(ctx context.Context, messageID string) (Outgoing, error) {
+	return e.ApproveEdited(ctx, messageID, wire.Value{})
+}
+
+// ApproveEdited is [Endpoint.Approve] that first replaces the message's body, unless
+// body is null. The message is changed only if it is approved.
+//
+// Codes: those of Approve; with a body, also invalid_body, and invalid_argument for a
+// file or a message that is already approved.
+func (e *Endpoint) ApproveEdited(ctx context.Context, messageID string, body wire.Value) (Outgoing, error) {
 	now, err := e.now()
 	if err != nil {
 		return Outgoing{}, err
@@ -61,22 +72,28 @@ func (e *Endpoint) Approve(ctx context.Context, messageID string) (Outgoing, err
 	if err := e.expireIfOverdue(ctx, messageID, now); err != nil {
 		return Outgoing{}, err
 	}
-	return e.decide(ctx, messageID, e.node.Approve)
+	return e.decide(ctx, func(now int64) (store.OutboxEntry, error) { return e.node.ApproveEdited(ctx, messageID, body, now) })
 }
 
 // Deny rejects a message that is awaiting approval. The message is never sent.
 //
 // Code: invalid_argument if the message is not awaiting approval.
 func (e *Endpoint) Deny(ctx context.Context, messageID string) (Outgoing, error) {
-	return e.decide(ctx, messageID, e.node.Deny)
+	return e.DenyWithNote(ctx, messageID, "")
 }
 
-func (e *Endpoint) decide(ctx context.Context, messageID string, decide func(context.Context, string, int64) (store.OutboxEntry, error)) (Outgoing, error) {
+// DenyWithNote is [Endpoint.Deny] with a reason of at most 1,000 characters for whoever
+// wrote the message. The peer never sees it.
+func (e *Endpoint) DenyWithNote(ctx context.Context, messageID, note string) (Outgoing, error) {
+	return e.decide(ctx, func(now int64) (store.OutboxEntry, error) { return e.node.DenyWithNote(ctx, messageID, note, now) })
+}
+
+func (e *Endpoint) decide(ctx context.Context, decide func(now int64) (store.OutboxEntry, error)) (Outgoing, error) {
 	now, err := e.now()
 	if err != nil {
 		return Outgoing{}, err
 	}
-	entry, err := decide(ctx, messageID, now)
+	entry, err := decide(now)
 	if err != nil {
 		return Outgoing{}, err
 	}
@@ -88,13 +105,35 @@ func (e *Endpoint) decide(ctx context.Context, messageID string, decide func(con
 //
 // Code: invalid_argument for an unknown message.
 func (e *Endpoint) AbandonAsAgent(ctx context.Context, messageID string) (Outgoing, error) {
-	now, err := e.now()
-	if err != nil {
-		return Outgoing{}, err
+	return e.decide(ctx, func(now int64) (store.OutboxEntry, error) { return e.node.AbandonAsAgent(ctx, messageID, now) })
+}
+
+// Review describes a message that was held for approval.
+type Review struct {
+	Sender   policy.Sender // who wrote it, or "" if that is unknown
+	Original wire.Value    // its body before the owner edited it; null if it is unedited
+	Note     string        // the owner's reason for denying it, or ""
+}
+
+// Edited reports whether the owner changed the message before approving it.
+func (r Review) Edited() bool { return r.Original.Kind() != wire.Null }
+
+// Review returns the review of an outgoing message. It is zero, and costs no read, if
+// the message was never held.
+func (e *Endpoint) Review(ctx context.Context, out Outgoing) (Review, error) {
+	if out.HeldAt == 0 {
+		return Review{}, nil
 	}
-	entry, err := e.node.AbandonAsAgent(ctx, messageID, now)
-	if err != nil {
-		return Outgoing{}, err
+	var stored store.Review
+	err := e.store.View(ctx, func(tx *store.Tx) (err error) {
+		stored, err = tx.Review(out.To, out.MessageID)
+		return err
+	})
+	review := Review{Sender: policy.Sender(stored.Sender), Note: stored.Note}
+	if err != nil || stored.Original == nil {
+		return review, err
 	}
-	return e.viewOutgoing(ctx, entry)
+	content, err := delivery.StoredContent(store.OutboxEntry{MessageID: out.MessageID, Content: stored.Original})
+	review.Original = content.Body
+	return review, err
 }

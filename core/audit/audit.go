@@ -35,6 +35,8 @@ const (
 
 	ApprovalHeld      Event = "approval.held"
 	ApprovalGranted   Event = "approval.granted"
+	ApprovalEdited    Event = "approval.edited"
+	ApprovalExplained Event = "approval.reason_given"
 	ApprovalDenied    Event = "approval.denied"
 	ApprovalExpired   Event = "approval.expired"
 	ApprovalWithdrawn Event = "approval.withdrawn"
@@ -109,8 +111,10 @@ func Events() []Described {
 		{MessageGivenUp, "A message is no longer passed to your handler, because it failed too often or cannot be decrypted (storage_failed). It stays in the inbox."},
 		{QuarantineReleased, "You released a message from quarantine into the inbox."},
 		{QuarantineDropped, "You removed a packet or a message from quarantine, or a message was removed because quarantine was full (receiver_capacity)."},
-		{ApprovalHeld, "Your policy held an outgoing message for your approval."},
+		{ApprovalHeld, "Your policy held an outgoing message for your approval; the code over_budget means that its budget was used up."},
 		{ApprovalGranted, "You approved a message that was held."},
+		{ApprovalEdited, "You changed a message that was held before you approved it; ace outbox show has the original."},
+		{ApprovalExplained, "You gave a reason for denying a message that was held; ace outbox show has the reason."},
 		{ApprovalDenied, "You denied or cancelled a message that was held."},
 		{ApprovalExpired, "A message that was held was rejected because you did not decide in time."},
 		{ApprovalWithdrawn, "An agent withdrew a message that was held, before you decided."},

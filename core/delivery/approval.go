@@ -1,11 +1,14 @@
 package delivery
 
 import (
+	"bytes"
 	"context"
+	"unicode/utf8"
 
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/wire"
 )
 
 // Approve queues a message that is awaiting the owner's approval. The message joins the
@@ -18,9 +21,19 @@ import (
 // Codes: invalid_argument if the message is unknown, is not awaiting approval or was
 // abandoned, as in a restored backup; and those of [Node.Enqueue], which leave it
 // awaiting approval.
-func (n *Node) Approve(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, err error) {
+func (n *Node) Approve(ctx context.Context, messageID string, now int64) (store.OutboxEntry, error) {
+	return n.ApproveEdited(ctx, messageID, wire.Value{}, now)
+}
+
+// ApproveEdited is [Node.Approve] that first replaces the message's body, unless body
+// is null. The message is changed only if it is approved.
+//
+// Codes: those of Approve; with a body, also invalid_body, and invalid_argument for a
+// file or a message that is already approved.
+func (n *Node) ApproveEdited(ctx context.Context, messageID string, body wire.Value, now int64) (entry store.OutboxEntry, err error) {
+	edited := body.Kind() != wire.Null
 	err = n.decide(ctx, messageID, func(tx *store.Tx, e *store.OutboxEntry) error {
-		if e.HeldAt > 0 && !e.Abandoned && e.Reason != ReasonDenied && e.Reason != ReasonApprovalExpired && e.Reason != ReasonWithdrawn && e.State != store.PendingApproval {
+		if !edited && e.HeldAt > 0 && !e.Abandoned && e.Reason != ReasonDenied && e.Reason != ReasonApprovalExpired && e.Reason != ReasonWithdrawn && e.State != store.PendingApproval {
 			entry = *e
 			return nil
 		}
@@ -30,15 +43,23 @@ func (n *Node) Approve(ctx context.Context, messageID string, now int64) (entry 
 		if now >= e.HeldUntil { // ExpireDue records the expiry
 			return fault.New(fault.InvalidArgument, "the approval period of message %s has expired", e.MessageID)
 		}
+		if edited {
+			if err := n.edit(tx, e, body, now); err != nil {
+				return err
+			}
+		}
 		content, err := StoredContent(*e)
 		if err != nil {
 			return err
 		}
-		e.State, e.CreatedAt, e.NextAttemptAt = store.Pending, now, now
+		e.State, e.Reason, e.CreatedAt, e.NextAttemptAt = store.Pending, "", now, now
 		if err := n.mayEnqueue(tx, *e, content.Body, now); err != nil {
 			return err
 		}
 		if err := noteMessage(tx, audit.ApprovalGranted, e.Peer, e.MessageID, now); err != nil {
+			return err
+		}
+		if err := tx.EndReplyChain(e.Peer); err != nil {
 			return err
 		}
 		entry = *e
@@ -47,17 +68,68 @@ func (n *Node) Approve(ctx context.Context, messageID string, now int64) (entry 
 	return entry, err
 }
 
+// edit replaces the body of a held entry, and keeps the original in its review.
+func (n *Node) edit(tx *store.Tx, e *store.OutboxEntry, body wire.Value, now int64) error {
+	if e.Damaged != nil {
+		return e.Damaged
+	}
+	content, err := n.content(Message{To: e.Peer, Type: e.Type, ThreadID: e.ThreadID, Body: body})
+	if err != nil || bytes.Equal(content, e.Content) {
+		return err
+	}
+	review, err := tx.Review(e.Peer, e.MessageID)
+	if err != nil {
+		return err
+	}
+	review.Original, e.Content = e.Content, content
+	if err := tx.SetReview(e.Peer, e.MessageID, review); err != nil {
+		return err
+	}
+	if err := tx.ReplaceHeld(e.Peer, e.MessageID, content); err != nil {
+		return err
+	}
+	return noteMessage(tx, audit.ApprovalEdited, e.Peer, e.MessageID, now)
+}
+
+// MaxNoteLength limits the reason for a denial, in characters.
+const MaxNoteLength = 1000
+
 // Deny rejects a message that is awaiting approval, with the reason denied_by_owner.
 // The message is never sent. A message that is already denied is returned unchanged.
 //
 // Code: invalid_argument if the message is unknown or is not awaiting approval.
-func (n *Node) Deny(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, err error) {
+func (n *Node) Deny(ctx context.Context, messageID string, now int64) (store.OutboxEntry, error) {
+	return n.DenyWithNote(ctx, messageID, "", now)
+}
+
+// DenyWithNote is [Node.Deny] with the owner's reason, which stays on this machine for
+// the agent that wrote the message.
+//
+// Code: as for Deny; also for a note that is longer than [MaxNoteLength] or not UTF-8,
+// and for a new note on a message that is already denied.
+func (n *Node) DenyWithNote(ctx context.Context, messageID, note string, now int64) (entry store.OutboxEntry, err error) {
+	if !utf8.ValidString(note) || utf8.RuneCountInString(note) > MaxNoteLength {
+		return entry, fault.New(fault.InvalidArgument, "the reason must be UTF-8 text of at most %d characters", MaxNoteLength)
+	}
 	err = n.decide(ctx, messageID, func(tx *store.Tx, e *store.OutboxEntry) error {
+		review, err := tx.Review(e.Peer, e.MessageID)
+		if err != nil {
+			return err
+		}
+		if note != "" && e.State == store.PendingApproval {
+			review.Note = note
+			if err := tx.SetReview(e.Peer, e.MessageID, review); err != nil {
+				return err
+			}
+			if err := noteMessage(tx, audit.ApprovalExplained, e.Peer, e.MessageID, now); err != nil {
+				return err
+			}
+		}
 		denied, err := deny(tx, e, now)
 		if err != nil {
 			return err
 		}
-		if !denied && e.Reason != ReasonDenied {
+		if !denied && (e.Reason != ReasonDenied || note != "" && note != review.Note) {
 			return fault.New(fault.InvalidArgument, "message %s is not waiting for approval", e.MessageID)
 		}
 		entry = *e

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/store"
@@ -57,12 +56,19 @@ func (n *Node) judgeEntry(tx *store.Tx, entry store.OutboxEntry, now int64) (_ s
 	case ok && earlier.Damaged != nil: // its content cannot be compared
 		return store.OutboxEntry{}, false, earlier.Damaged
 	case ok && !bytes.Equal(earlier.Content, entry.Content):
+		// The sender repeats what it wrote, which the owner may have edited since.
+		review, err := tx.Review(earlier.Peer, earlier.MessageID)
+		if err != nil || bytes.Equal(review.Original, entry.Content) {
+			return earlier, false, err
+		}
 		return store.OutboxEntry{}, false, fault.New(fault.InvalidArgument,
 			"the request ID %.80q was already used for message %s, which has different content", entry.RequestID, earlier.MessageID)
 	case ok:
 		return earlier, false, nil
 	}
-	entry, err = n.underPolicy(tx, entry, now)
+	if entry, err = n.underPolicy(tx, entry, now); err == nil {
+		err = n.underBudget(tx, &entry, now)
+	}
 	return entry, err == nil, err
 }
 
@@ -80,12 +86,10 @@ func (n *Node) enqueue(tx *store.Tx, entry store.OutboxEntry, body wire.Value, n
 	if err := n.mayEnqueue(tx, entry, body, now); err != nil {
 		return err
 	}
-	if entry.State == store.PendingApproval {
-		if err := noteMessage(tx, audit.ApprovalHeld, entry.Peer, entry.MessageID, now); err != nil {
-			return err
-		}
+	if err := tx.AddOutbox(entry); err != nil {
+		return err
 	}
-	return tx.AddOutbox(entry)
+	return n.recordSender(tx, entry, now)
 }
 
 // mayEnqueue runs the checks that 06#outbox-sender and 08#sender-state-and-busy-threads

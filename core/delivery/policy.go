@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -79,12 +80,49 @@ func (n *Node) underPolicy(tx *store.Tx, entry store.OutboxEntry, now int64) (st
 	case decision.Do == policy.Deny:
 		return store.OutboxEntry{}, fault.Wrap(fault.NotPermitted, &policy.Denied{Rule: decision.Rule, Type: entry.Type})
 	case decision.Do == policy.Ask:
-		entry.State, entry.HeldAt, entry.HeldUntil = store.PendingApproval, now, now+n.policy().TTL()
-		if entry.Deadline != 0 {
-			entry.HeldUntil = min(entry.HeldUntil, entry.Deadline)
-		}
+		n.holdForApproval(&entry, now)
 	}
 	return entry, nil
+}
+
+// holdForApproval makes a new entry await approval.
+func (n *Node) holdForApproval(entry *store.OutboxEntry, now int64) {
+	entry.State, entry.HeldAt, entry.HeldUntil = store.PendingApproval, now, now+n.policy().TTL()
+	if entry.Deadline != 0 {
+		entry.HeldUntil = min(entry.HeldUntil, entry.Deadline)
+	}
+}
+
+// underBudget holds a new entry of an agent or a handler if the budget is used up. It
+// runs in the transaction that stores the entry, so concurrent processes cannot exceed
+// a limit together.
+func (n *Node) underBudget(tx *store.Tx, entry *store.OutboxEntry, now int64) error {
+	p := n.policy()
+	if entry.State == store.PendingApproval || !p.Sender.IsAutomatic() {
+		return nil
+	}
+	ok, err := p.Budget.Allows(entry.Peer, func(peer string, seconds int64) (int64, error) { return tx.CountAutomatic(peer, seconds, now) })
+	if err == nil && !ok {
+		n.holdForApproval(entry, now)
+		entry.Reason = ReasonOverBudget
+	}
+	return err
+}
+
+// recordSender records who wrote an entry that has just been stored.
+func (n *Node) recordSender(tx *store.Tx, entry store.OutboxEntry, now int64) error {
+	sender := cmp.Or(n.policy().Sender, policy.Owner)
+	switch {
+	case entry.State == store.PendingApproval:
+		held := store.Audit{At: now, Event: audit.ApprovalHeld, Code: entry.Reason, Peer: entry.Peer, MessageID: entry.MessageID}
+		if err := tx.AddAudit(held); err != nil {
+			return err
+		}
+		return tx.SetReview(entry.Peer, entry.MessageID, store.Review{Sender: string(sender)})
+	case sender.IsAutomatic():
+		return tx.AddAutomatic(entry.Peer, now)
+	}
+	return tx.EndReplyChain(entry.Peer)
 }
 
 // withholdsType reports whether the policy quarantines an incoming message. A rule that

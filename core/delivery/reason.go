@@ -15,6 +15,7 @@ const (
 	ReasonBlocked         = "peer_blocked"       // the message waits until the owner unblocks the peer
 	ReasonNoPermit        = "permit_missing"     // the message waits for a valid permit
 	ReasonClock           = "clock_refused"      // the message waits: the peer's relay and ours refuse the local clock
+	ReasonOverBudget      = "over_budget"        // the message awaits approval because the policy's budget is used up
 	ReasonDenied          = "denied_by_owner"    // rejected: the owner denied it
 	ReasonApprovalExpired = "approval_expired"   // rejected: the owner did not decide in time
 	ReasonWithdrawn       = "withdrawn_by_agent" // rejected: withdrawn before the owner decided

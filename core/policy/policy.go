@@ -41,19 +41,24 @@ const (
 // seconds.
 const DefaultApprovalTTL = 86400
 
-// Rule applies an action to matching messages. An empty Type or Peer matches
+// Rule applies an action to matching messages. An empty Type, Peer or By matches
 // all.
 type Rule struct {
 	Direction Direction // "" means Out
 	Type      string    // a message type, or a prefix ending in ":*", such as ace:commerce:*
 	Peer      string    // an ACE ID, a petname or @name@host
 	Do        Action
+	By        Sender // who sends the message; outgoing messages only
 }
 
 // Policy holds an identity's rules. The zero value allows every message.
 type Policy struct {
 	Rules       []Rule
 	ApprovalTTL int64 // seconds that a message awaits approval; 0 means one day
+	Budget      Budget
+	// Sender is who writes the messages of the endpoint that follows this policy. ""
+	// means Owner.
+	Sender Sender
 }
 
 // Decision is the result of [Policy.Decide]. Rule is the number of the matching
@@ -74,7 +79,7 @@ type Names func(name string) (aceID string, err error)
 // Code: invalid_argument with an [*UnknownPeer].
 func (p Policy) Decide(d Direction, peer, messageType string, names Names) (Decision, error) {
 	for i, r := range p.Rules {
-		if r.direction() != d || !r.matchesType(messageType) {
+		if r.direction() != d || !r.matchesType(messageType) || !r.By.includes(p.Sender) {
 			continue
 		}
 		is, err := r.isAbout(peer, i+1, names)
@@ -155,7 +160,7 @@ func (e *UnknownPeer) Error() string {
 // BadRule is the error for an invalid rule.
 type BadRule struct {
 	Number int    // rule number, starting at 1
-	Key    string // the invalid setting: direction, type, peer or do
+	Key    string // the invalid setting: direction, type, peer, by or do
 	Value  string
 	Why    string
 	Known  []string // the allowed values, or nil if they cannot be listed
@@ -180,11 +185,15 @@ func (p Policy) Check(types []string) error {
 	if p.ApprovalTTL < 0 {
 		return fault.New(fault.InvalidArgument, "the approval timeout must not be negative")
 	}
-	return nil
+	if p.Sender != "" && !slices.Contains(Senders(), p.Sender) {
+		return fault.New(fault.InvalidArgument, "the sender must be owner, agent or handler, not %.80q", p.Sender)
+	}
+	return p.Budget.check()
 }
 
 func (r Rule) check(types []string) *BadRule {
 	directions, actions := []string{string(Out), string(In)}, []string{string(Allow), string(Ask), string(Deny)}
+	senders := []string{string(Owner), string(Agent), string(Handler), string(Automatic)}
 	switch {
 	case r.Direction != "" && !slices.Contains(directions, string(r.Direction)):
 		return &BadRule{Key: "direction", Value: string(r.Direction), Why: "must be out or in", Known: directions}
@@ -192,6 +201,10 @@ func (r Rule) check(types []string) *BadRule {
 		return &BadRule{Key: "do", Value: string(r.Do), Why: "must be allow, ask or deny", Known: actions}
 	case r.direction() == In && r.Do == Ask:
 		return &BadRule{Key: "do", Value: string(r.Do), Why: "a rule for incoming messages must be allow or deny"}
+	case r.By != "" && !slices.Contains(senders, string(r.By)):
+		return &BadRule{Key: "by", Value: string(r.By), Why: "must be owner, agent, handler or automatic", Known: senders}
+	case r.By != "" && r.direction() == In:
+		return &BadRule{Key: "by", Value: string(r.By), Why: "applies only to outgoing messages"}
 	case r.Type != "" && types != nil && !slices.ContainsFunc(types, r.matchesType):
 		return &BadRule{Key: "type", Value: r.Type, Why: "does not match any known message type", Known: append(prefixes(types), types...)}
 	}

@@ -92,9 +92,7 @@ func (tx *Tx) NewsCursor(name string) (seq int64, ok bool, err error) {
 
 // SetNewsCursor moves a reader's cursor forward to seq. It never moves it back.
 func (tx *Tx) SetNewsCursor(name string, seq int64) error {
-	return tx.unversioned(func() error {
-		return tx.run("INSERT INTO news_cursor VALUES (?, ?) ON CONFLICT DO UPDATE SET seq = max(seq, excluded.seq)", name, seq)
-	})
+	return tx.run("INSERT INTO news_cursor VALUES (?, ?) ON CONFLICT DO UPDATE SET seq = max(seq, excluded.seq)", name, seq)
 }
 
 // PruneNews removes the rows that are too old at now. It stops at the first row that

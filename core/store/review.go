@@ -1,5 +1,7 @@
 package store
 
+import "github.com/ace-toolkit/ace/core/fault"
+
 // Review is what is known about an Outbox message that was held for approval.
 type Review struct {
 	Sender   string // who wrote it, or "" if an earlier release held it
@@ -35,10 +37,13 @@ func (tx *Tx) SetReview(peer, messageID string, r Review) error {
 	return tx.run("INSERT OR REPLACE INTO review VALUES (?, ?, ?, ?)", messageID, r.Sender, seal("/original", r.Original), seal("/note", []byte(r.Note)))
 }
 
-// ReplaceHeld replaces the content of an entry that awaits approval, and reports
-// whether it did. No packet has been made of such an entry.
-func (tx *Tx) ReplaceHeld(peer, messageID string, content []byte) (bool, error) {
+// ReplaceHeld replaces the content of an entry that awaits approval. No packet has
+// been made of such an entry. Code: invalid_argument for any other entry.
+func (tx *Tx) ReplaceHeld(peer, messageID string, content []byte) error {
 	n, err := tx.exec("UPDATE outbox SET sealed = ? WHERE message_id = ? AND peer = ? AND state = 'pending_approval'",
 		tx.sealBody(outboxTable, peer, messageID, content), messageID, peer)
-	return n > 0, err
+	if err == nil && n == 0 {
+		err = fault.New(fault.InvalidArgument, "message %.80q is not waiting for approval", messageID)
+	}
+	return err
 }
