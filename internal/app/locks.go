@@ -30,6 +30,7 @@ func (a *App) Locks(name string) []LockFile {
 		LockFile{"receiving", in(StoreFile + receiver.ReceiveLock)},
 		LockFile{"the mesh node", in("mesh.lock")},
 		LockFile{"the audit journal", in(StoreFile + "-audit.lock")},
+		LockFile{"announcing news", in(StoreFile + NewsLock)},
 		LockFile{"tokens", in("tokens.lock")},
 	)
 }

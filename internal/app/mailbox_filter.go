@@ -75,7 +75,7 @@ func (s *Session) resolveOffline(ctx context.Context, typed string) (string, err
 
 func (s *Session) resolveKnown(ctx context.Context, typed string) (string, error) {
 	if !strings.Contains(typed, "@") {
-		return s.Resolve(ctx, typed)
+		return s.resolveName(ctx, typed)
 	}
 	id, err := s.mailbox().PeerWithHandle(ctx, typed)
 	if id == "" && err == nil {

@@ -167,6 +167,9 @@ func (s *Session) load(ctx context.Context, id *Identity, keys *keystore.Unlocke
 	if err != nil {
 		return err
 	}
+	if c.Policy.Sender, err = s.sender(); err != nil {
+		return err
+	}
 	if c.Network, err = a.Network(ctx); err != nil {
 		return err
 	}

@@ -8,8 +8,6 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/core/profile/commerce"
-	"github.com/ace-toolkit/ace/core/profile/task"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
@@ -72,39 +70,4 @@ func (s *Session) Unsettled(ctx context.Context) (list []core.Outgoing, err erro
 	defer s.hold()()
 	list, err = s.Endpoint().Unfinished(ctx)
 	return slices.DeleteFunc(list, func(o core.Outgoing) bool { return o.State == core.StatePendingApproval }), err
-}
-
-// Approve queues a message that waits for the owner's approval. The caller
-// usually continues with [Session.FirstAttempt].
-func (s *Session) Approve(ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
-	defer s.hold()()
-	if out.State == core.StatePendingApproval {
-		if err := s.ConfirmExpired(ctx, core.OutMessage{To: out.To, Type: out.Type, ThreadID: out.ThreadID, Body: out.Body}); err != nil {
-			return out, err
-		}
-	}
-	approved, err := s.Endpoint().Approve(ctx, out.MessageID)
-	if err != nil {
-		return out, decisionError(err, out)
-	}
-	return approved, nil
-}
-
-// Deny rejects a message that waits for the owner's approval.
-func (s *Session) Deny(ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
-	defer s.hold()()
-	denied, err := s.Endpoint().Deny(ctx, out.MessageID)
-	return denied, decisionError(err, out)
-}
-
-// decisionError adds a hint to a failed approval or denial. A message whose thread
-// has moved on must be written again, because its body contains the old reference.
-func decisionError(err error, out core.Outgoing) error {
-	switch {
-	case errors.Is(err, commerce.BadReference), errors.Is(err, task.StaleVersion):
-		return apperr.Hintf(err, "the thread has changed since you wrote this; run ace outbox deny %s, then send it again", out.MessageID)
-	case out.State == core.StatePendingApproval:
-		return err
-	}
-	return apperr.Hintf(err, "it is %s: ace outbox show %s", out.State, out.MessageID)
 }

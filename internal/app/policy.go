@@ -135,6 +135,7 @@ func (s *Session) follow(ctx context.Context, c *config.Config) error {
 	if err != nil {
 		return err
 	}
+	rules.Sender = s.Policy.Load().rules.Sender
 	r := c.OwnerRules(s.Identity().Settings)
 	r.Policy = rules
 	if err := s.Endpoint().Follow(r); err != nil {

@@ -13,10 +13,38 @@ import (
 
 // Resolve turns a typed ACE ID, ID prefix, handle or petname into an ACE ID. A
 // malformed address or an unknown prefix is a usage error.
+//
+// A handle without a host names the known peer that has it, or else its owner at the
+// identity's own relay.
 func (s *Session) Resolve(ctx context.Context, typed string) (string, error) {
 	defer s.hold()()
+	id, err := s.resolveName(ctx, typed)
+	address := s.atOwnRelay(typed)
+	switch {
+	case address == "" || !errors.Is(err, fault.UnknownPeer):
+		return id, err
+	case strings.Contains(typed, "@"):
+		return s.resolveName(ctx, address)
+	}
+	if id, failed := s.resolveName(ctx, address); failed == nil {
+		return id, nil
+	}
+	return "", err // the word is more likely a mistyped petname
+}
+
+// resolveName is [Session.Resolve], but uses the network only for a whole address.
+func (s *Session) resolveName(ctx context.Context, typed string) (string, error) {
 	id, err := s.resolveTyped(ctx, typed)
-	if strings.Contains(typed, "@") && (errors.Is(err, fault.UnknownPeer) || errors.Is(err, fault.StaleDescriptor)) {
+	_, isBare := bareHandle(typed)
+	if isBare && strings.Contains(typed, "@") {
+		err = fault.New(fault.UnknownPeer, "no peer with this handle is known; give it as @name@host")
+	}
+	if errors.Is(err, fault.UnknownPeer) {
+		if short, err := s.resolveShort(ctx, typed); short != "" || err != nil {
+			return short, err
+		}
+	}
+	if !isBare && strings.Contains(typed, "@") && (errors.Is(err, fault.UnknownPeer) || errors.Is(err, fault.StaleDescriptor)) {
 		if moved := s.movedContact(ctx, userinput.Peer(typed)); moved != "" {
 			return moved, nil
 		}
@@ -27,7 +55,7 @@ func (s *Session) Resolve(ctx context.Context, typed string) (string, error) {
 	case errors.Is(err, fault.UnknownPeer) && userinput.IsIDPrefix(typed):
 		return "", apperr.Hintf(apperr.Usagef("%q is not the start of a known peer's ID", typed), "give the full ACE ID, or @name@host")
 	case errors.Is(err, fault.UnknownPeer) && !strings.Contains(typed, "@"):
-		return "", apperr.Hintf(err, "a peer is an ACE ID, @name@host, or a name given with ace contact name")
+		return "", apperr.Hintf(err, "a peer is an ACE ID, @name@host, a handle at your relay, or a name given with ace contact name")
 	case errors.Is(err, fault.UnknownPeer):
 		return "", fmt.Errorf("cannot find %.80q: %w", userinput.Peer(typed), err)
 	case strings.Contains(typed, "@") && fault.CodeOf(err).Category() == fault.Transient:

@@ -82,7 +82,8 @@ type runner struct {
 	config  configFollower
 	mesh    meshRunner
 	role    *receiver.Role
-	hadRole bool // this listener has received; only the receiving goroutine uses it
+	chains  map[string]int64 // the length at which each peer's reply chain was last reported
+	hadRole bool             // this listener has received; only the receiving goroutine uses it
 }
 
 // Run receives messages, retries the Outbox and does upkeep until ctx is cancelled
@@ -146,7 +147,7 @@ func (s *Session) Run(ctx context.Context, o RunOptions, on func(Event)) error {
 func (r *runner) runEndpoint(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	tasks := []func(context.Context) error{r.suspendable(r.followSettings), r.suspendable(r.maintain)}
+	tasks := []func(context.Context) error{r.suspendable(r.followSettings), r.suspendable(r.maintain), r.suspendable(r.reportChains)}
 	if r.Worker != nil {
 		tasks = append(tasks, r.Worker)
 	}

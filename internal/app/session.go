@@ -21,6 +21,7 @@ type Session struct {
 	onAlive     atomic.Pointer[func()]        // RunOptions.OnAlive of the current Run
 	mesh        atomic.Pointer[mesh.Node]     // the node that Run has started, or nil
 	role        atomic.Pointer[receiver.Role] // the role under which the endpoint receives, or nil
+	forAgent    atomic.Bool                   // see ServeAgent
 	files       filewatch.Watcher
 	removePause func() // ends the pausing of the store before Ctrl-Z; may be nil
 	movingTo    string // the relay of [Session.PlanMove], which is not stored yet

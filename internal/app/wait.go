@@ -20,7 +20,7 @@ func (w *waiter) waitFor(ctx context.Context, out core.Outgoing, wanted string) 
 	s := w.session
 	defer s.hold()()
 	if wanted == core.StateRelayed && out.State != core.StateQueued && out.State != core.StatePendingApproval && !s.HasUnsentParts(ctx, out) {
-		return out, Outcome(out)
+		return out, s.Outcome(ctx, out)
 	}
 	if out.Type == file.ID {
 		defer s.transferFiles(ctx)()
@@ -46,7 +46,7 @@ func (w *waiter) waitFor(ctx context.Context, out core.Outgoing, wanted string) 
 	case err != nil:
 		return out, apperr.Hintf(err, "the message stays queued, and ace pull or ace listen retries it: ace outbox show %s", out.MessageID)
 	}
-	return out, Outcome(out)
+	return out, s.Outcome(ctx, out)
 }
 
 // retryWhenDue retries the message on schedule until stop is called. It checks every

@@ -57,8 +57,15 @@ unknown key is an error. To view or change settings, see ace config --help.
     { type = "ace:text:1", peer = "bob", do = "allow" },
     { type = "ace:commerce:*", do = "ask" },
     { peer = "@mallory@relay.example", do = "deny" },
+    { by = "automatic", do = "ask" },
     { direction = "in", peer = "@mallory@relay.example", do = "deny" },
   ]
+
+  [policy.budget]                    # limits for agents and handlers; 0 is none
+  per_hour = 60                      # messages to all peers together
+  per_day = 300
+  peer_per_hour = 30                 # messages to each peer
+  peer_per_day = 100
 
   [mesh]                             # direct links; see MESH below
   listen = ["0.0.0.0:7431"]          # HOST:PORT or unix:PATH
@@ -87,6 +94,11 @@ received.
   deny   Refuses to queue an outgoing message. An incoming message goes to the
          quarantine, and its sender still gets a receipt. Move it to the inbox
          with ace quarantine release.
+
+by names who sends: agent (ace mcp and ace api), handler (a program that ace
+listen runs), automatic (both) or owner (any other command). Set ACE_SENDER to
+agent or handler for a program that sends in another way. A message of an agent
+or handler that exceeds the budget is held, even if a rule allows it.
 
 A rule is invalid if it has an unknown key, action, type or peer, or an empty
 peer, type or direction. No message goes out or comes in until you correct it.

@@ -18,6 +18,8 @@ type policyConfig struct {
 	// Rules replace all rules of earlier files. Order matters, so two lists
 	// cannot be merged safely.
 	Rules []policyRule `toml:"rules"`
+	// Budget limits the messages that agents and handlers send without approval.
+	Budget budgetConfig `toml:"budget"`
 
 	Origin string `toml:"-"` // file and key of the rules
 }
@@ -30,6 +32,8 @@ type policyRule struct {
 	Type *string `toml:"type"`
 	// Peer is an ACE ID, a petname or @name@host.
 	Peer *string `toml:"peer"`
+	// By is owner, agent, handler or automatic.
+	By *string `toml:"by"`
 	// Do is allow, ask or deny.
 	Do string `toml:"do"`
 }
@@ -42,12 +46,13 @@ func (p policyConfig) override(by policyConfig) policyConfig {
 	if by.Rules != nil {
 		p.Rules, p.Origin = by.Rules, by.Origin
 	}
+	p.Budget = p.Budget.override(by.Budget)
 	return p
 }
 
 // compile converts the rules to a policy. Short type names resolve in known.
 func (p policyConfig) compile(known Vocabulary) policy.Policy {
-	compiled := policy.Policy{ApprovalTTL: int64(p.ApprovalTTL.Duration / time.Second)}
+	compiled := policy.Policy{ApprovalTTL: int64(p.ApprovalTTL.Duration / time.Second), Budget: p.Budget.compile()}
 	for _, r := range p.Rules {
 		compiled.Rules = append(compiled.Rules, r.compile(known))
 	}
@@ -60,6 +65,7 @@ func (r policyRule) compile(known Vocabulary) policy.Rule {
 		Type:      ruleValue(r.Type),
 		Peer:      userinput.Peer(ruleValue(r.Peer)),
 		Do:        policy.Action(userinput.Word(r.Do)),
+		By:        policy.Sender(userinput.Word(ruleValue(r.By))),
 	}
 	if msg, ok := known.MessageType(rule.Type); ok {
 		rule.Type = msg.Type
@@ -84,6 +90,8 @@ func (r policyRule) emptyKey() string {
 		return "type"
 	case r.Peer != nil && ruleValue(r.Peer) == "":
 		return "peer"
+	case r.By != nil && ruleValue(r.By) == "":
+		return "by"
 	}
 	return ""
 }

@@ -213,7 +213,7 @@ func (c *call) describeEvent(ctx context.Context, n store.News) (result, error) 
 	case store.NewsReceived:
 		m, err := c.findMessage(ctx, n.Peer)
 		if members["message"] = nil; err == nil && !m.Outgoing {
-			entry, body := c.describeMessage(m)
+			entry, body := c.describeMessage(ctx, m)
 			entry["body"], members["message"] = json.RawMessage(body), entry
 		}
 		if errors.Is(err, fault.InvalidArgument) || errors.Is(err, store.ErrDamaged) {

@@ -99,6 +99,10 @@ func (p parameter) accepts(v wire.Value) (ok bool, valid string) {
 // arguments is a checked JSON object.
 type arguments struct{ wire.Value }
 
+// clientArgument is an argument that Gemini CLI adds to every tool for its own
+// scheduling, and passes on.
+const clientArgument = "wait_for_previous"
+
 // parseArguments parses and checks the arguments of a call. Code: invalid_argument.
 func parseArguments(raw []byte, parameters []parameter) (arguments, error) {
 	if len(raw) > MaxRequestBytes {
@@ -110,6 +114,9 @@ func parseArguments(raw []byte, parameters []parameter) (arguments, error) {
 	v, err := wire.Parse(raw, wire.MaxJSONDepth+1) // a document is one level down
 	if err != nil {
 		return arguments{}, badArgument("give a JSON object without duplicate members", "the arguments are not valid: %v", err)
+	}
+	if v.Kind() == wire.Object {
+		v = v.Without(clientArgument)
 	}
 	v = unquoteMembers(v, parameters)
 	return arguments{v}, checkObject("", v, parameters)

@@ -28,7 +28,7 @@ func (c *call) read(ctx context.Context) (result, error) {
 		return result{}, badArgument("add the messageId of the long message", "offset needs the argument messageId")
 	}
 	return c.await(ctx, func(ctx context.Context) (result, bool, error) {
-		return c.scan(func(from mailbox.Position, hit func(mailbox.Message) error) error {
+		return c.scan(ctx, func(from mailbox.Position, hit func(mailbox.Message) error) error {
 			return c.walkInbox(ctx, f, from, hit)
 		})
 	})
@@ -92,7 +92,7 @@ func (c *call) readOne(ctx context.Context, peer string) (result, error) {
 		return result{}, err
 	}
 	page := c.newList(1)
-	entry, body := c.describeMessage(m)
+	entry, body := c.describeMessage(ctx, m)
 	switch offset := c.args.integer("offset", 0); {
 	case offset == 0:
 		page.addWithBody(entry, body)

@@ -13,14 +13,6 @@ import (
 // errPageFull stops a scan of the mailbox.
 var errPageFull = errors.New("the page is full")
 
-// withNames adds the petname and the pinned handle of a peer to an entry. They are null
-// if they cannot be read, because the action may have taken effect.
-func (c *call) withNames(ctx context.Context, entry object, peer string) object {
-	names, _ := c.session.PeerNames(ctx, peer)
-	entry["name"], entry["handle"] = view.OrNull(names.Petname), view.OrNull(names.Handle)
-	return entry
-}
-
 // describeBody adds the size of a body to an entry. It returns the body's JSON text, or
 // nil if the body is not stored or the caller wants no bodies.
 func (c *call) describeBody(entry object, body wire.Value) []byte {
@@ -37,11 +29,8 @@ func (c *call) describeBody(entry object, body wire.Value) []byte {
 
 // describeMessage converts a message of either direction, and returns the result of
 // [call.describeBody].
-func (c *call) describeMessage(m mailbox.Message) (entry object, body []byte) {
-	entry = object{
-		"messageId": m.MessageID, "name": view.OrNull(m.Peer.Petname), "handle": view.OrNull(m.Peer.Handle),
-		"type": m.Type, "threadId": view.OrNull(m.ThreadID),
-	}
+func (c *call) describeMessage(ctx context.Context, m mailbox.Message) (entry object, body []byte) {
+	entry = object{"messageId": m.MessageID, "type": m.Type, "threadId": view.OrNull(m.ThreadID)}
 	if m.Outgoing {
 		entry["direction"], entry["to"], entry["queuedAt"], entry["state"] = "out", m.Peer.ID, m.At, m.State
 	} else {
@@ -50,7 +39,7 @@ func (c *call) describeMessage(m mailbox.Message) (entry object, body []byte) {
 	if m.Damaged {
 		entry["damaged"] = true
 	}
-	return entry, c.describeBody(entry, m.Body)
+	return c.addNames(ctx, entry, m.Peer), c.describeBody(entry, m.Body)
 }
 
 func messagesResult(l *list, next int64) result {
@@ -58,14 +47,14 @@ func messagesResult(l *list, next int64) result {
 }
 
 // scan pages through the messages that walk reports from a position on.
-func (c *call) scan(walk func(from mailbox.Position, hit func(mailbox.Message) error) error) (r result, found bool, err error) {
+func (c *call) scan(ctx context.Context, walk func(from mailbox.Position, hit func(mailbox.Message) error) error) (r result, found bool, err error) {
 	position, err := c.position()
 	if err != nil {
 		return r, false, err
 	}
 	page, last := c.newList(defaultPage), mailbox.Position(0)
 	err = walk(mailbox.Position(position), func(m mailbox.Message) error {
-		if !page.addWithBody(c.describeMessage(m)) {
+		if !page.addWithBody(c.describeMessage(ctx, m)) {
 			return errPageFull
 		}
 		last = m.Position
@@ -112,7 +101,7 @@ func (c *call) find(ctx context.Context, walk func(context.Context, mailbox.Filt
 		return result{}, err
 	}
 	return c.await(ctx, func(ctx context.Context) (result, bool, error) {
-		r, found, err := c.scan(func(from mailbox.Position, hit func(mailbox.Message) error) error { return walk(ctx, f, from, hit) })
+		r, found, err := c.scan(ctx, func(from mailbox.Position, hit func(mailbox.Message) error) error { return walk(ctx, f, from, hit) })
 		if err == nil && len(warnings) > 0 {
 			r.members["warning"] = fittingPrefix(warnings[0], maxNoticeBytes)
 		}

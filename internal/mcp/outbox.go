@@ -23,11 +23,19 @@ func statusOf(state string) string {
 }
 
 func (c *call) describeOutgoing(ctx context.Context, o core.Outgoing) object {
-	return c.withNames(ctx, object{
+	entry := c.withNames(ctx, object{
 		"messageId": o.MessageID, "to": o.To, "type": o.Type, "threadId": view.OrNull(o.ThreadID),
 		"status": statusOf(o.State), "state": o.State, "attempts": o.Attempts, "queuedAt": o.QueuedAt, "nextAttemptAt": view.TimeOrNull(o.NextAttemptAt),
 		"reason": view.OrNull(o.Reason), "lastError": view.OrNull(o.LastError), "remoteCode": view.OrNull(o.RemoteCode),
 	}, o.To)
+	review, _ := c.endpoint.Review(ctx, o) // the action may have taken effect
+	if review.Edited() {
+		entry["editedByOwner"] = true
+	}
+	if review.Note != "" {
+		entry["ownerReason"] = review.Note
+	}
+	return entry
 }
 
 func (c *call) outgoingResult(ctx context.Context, o core.Outgoing) result {

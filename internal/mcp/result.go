@@ -80,7 +80,7 @@ func (r result) encode() *sdk.CallToolResult {
 }
 
 func (r result) json() []byte {
-	r.members["untrusted"] = append([]string{}, r.untrusted...)
+	r.members["untrusted"] = append(append([]string{}, r.untrusted...), displayNamePaths(r.members)...)
 	text, err := encode(r.members)
 	if err != nil {
 		return errorResult(err).json()

@@ -5,8 +5,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 
+	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/policy"
@@ -49,10 +51,19 @@ func (c *call) queue(ctx context.Context, request app.SendRequest) (r result, er
 	// Send's own attempt also asks the home relay about the keys. The server is already
 	// connected to that relay, and should not add a request to each message.
 	request.QueueOnly = true
+	answered, err := c.answered(ctx)
+	if err != nil {
+		return r, err
+	}
+	if request.ThreadID == "" {
+		request.ThreadID = answered.ThreadID
+	}
 	out, err := c.session.SendAsAgent(ctx, request)
 	if err != nil {
 		return r, c.sendError(ctx, err)
 	}
+	// The reply is queued, so a failure to mark must not turn it into an error.
+	acked := answered.MessageID != "" && c.endpoint.MarkHandled(ctx, c.peer, answered.MessageID) == nil
 	out = c.session.FirstAttempt(ctx, out)
 	r, err = c.await(ctx, func(ctx context.Context) (result, bool, error) {
 		if now, err := c.endpoint.OutboxEntry(ctx, out.MessageID); err == nil { // the message is queued even if this fails
@@ -61,7 +72,33 @@ func (c *call) queue(ctx context.Context, request app.SendRequest) (r result, er
 		return c.outgoingResult(ctx, out), statusOf(out.State) != statusPending, nil
 	})
 	c.channel.watchMessage(out)
+	if err == nil && answered.MessageID != "" {
+		r.members["acked"] = acked
+	}
 	return r, err
+}
+
+// answered returns the message that the argument replyTo names, or else a zero one.
+func (c *call) answered(ctx context.Context) (core.Message, error) {
+	if !c.args.has("replyTo") {
+		return core.Message{}, nil
+	}
+	m, err := c.endpoint.Message(ctx, c.args.text("replyTo"), c.peer)
+	if errors.Is(err, fault.InvalidArgument) {
+		err = apperr.Hintf(err, "nothing was queued; replyTo must be the messageId of a message from the recipient")
+	}
+	return m, err
+}
+
+// addChainWarning tells an agent that it may be in a loop. It names only the longest
+// chain, so that the result keeps its size limit.
+func (c *call) addChainWarning(ctx context.Context, r result) {
+	chains, _ := c.endpoint.ReplyChains(ctx) // the action has taken effect
+	if len(chains) == 0 || !slices.Contains(c.caller.Scopes, token.Read) && chains[0].Peer != c.peer {
+		return
+	}
+	r.members["loopWarning"] = fmt.Sprintf("%s has been answered %d times in a row without your owner. If the exchange has reached its goal, ack without replying.",
+		view.ShortID(chains[0].Peer), chains[0].Replies)
 }
 
 // sendError gives a failed send a next step that the agent can take. The hints of

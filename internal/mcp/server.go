@@ -10,6 +10,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"time"
 
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
@@ -51,12 +52,16 @@ type Server struct {
 	slots   chan struct{} // one value for each call in flight
 	channel *channel      // nil unless ServeStdio notifies its client
 
+	lookedUp sync.Map // the senders whose card has been looked up; see claimedHandle
+
 	mu       sync.Mutex
 	reloaded chan struct{} // closed and replaced when the session has applied a changed configuration
 }
 
-// New returns a server for a session of a.
+// New returns a server for a session of a. The policy treats every message of that
+// session as an agent's from then on.
 func New(a *app.App, s *app.Session, o Options) *Server {
+	s.ServeAgent()
 	offered := tools()
 	if o.Files != "" {
 		offered = append(offered, filesTool())
@@ -168,6 +173,9 @@ type call struct {
 	lifetime  context.Context // of the call, without --timeout
 
 	peer, messageID string // what the action worked on, for the audit log
+
+	names      map[string]string // the display names found so far, by peer
+	cardsUntil time.Time         // when to stop looking up cards; zero before the first
 }
 
 // run checks the caller and the arguments, and then runs the action.
@@ -195,7 +203,9 @@ func (s *Server) run(ctx context.Context, t tool, raw []byte, authorize authorit
 		ctx, cancel := s.app.Deadline(ctx)
 		defer cancel()
 		c.endpoint = e
-		r, err = a.run(c, ctx)
+		if r, err = a.run(c, ctx); err == nil {
+			c.addChainWarning(ctx, r)
+		}
 		return timedOut(ctx, err)
 	})
 	if a.scope != token.Read && !errors.Is(err, fault.InvalidArgument) {

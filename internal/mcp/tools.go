@@ -77,13 +77,14 @@ func tools() []tool {
 	}, {
 		name: "ace_send",
 		about: "Send a message to a contact. It is retried until the peer's receipt arrives, so do not repeat it. " +
-			"The state pending_approval waits for your owner. Only delivered means that the peer has it. " +
+			"The state pending_approval waits for your owner. Only the state delivered means that the peer has it. " +
 			"To answer an offer, invoice or proposal, name the one that you read in the body.",
 		parameters: []parameter{
 			required(text("to", maxTarget, "The recipient: "+targetForms+".")),
 			required(text("type", maxName, "The message type, such as ace:text:1. ace_identity lists the types.")),
 			required(document("body", `For ace:text:1 it is {"message": "..."}. ace_identity returns the schema of any type.`)),
 			text("threadId", maxName, "The thread to continue. Omit it to open a trade or task."),
+			text("replyTo", maxName, "The messageId that this answers: acks it and continues its thread."),
 			text("idempotencyKey", maxName, "A key of your choice. Repeating it returns the first message."),
 			wait("the message has an outcome"),
 		},

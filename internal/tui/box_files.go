@@ -113,6 +113,7 @@ func (f fileEntry) actions(m *model) []action {
 	actions := []action{{keymap.Save, "", func() { m.saveFile(f.File) }}}
 	if f.Stored && !f.Outgoing {
 		actions[0].label = "save"
+		actions = append(actions, action{keymap.View, "read", func() { m.viewFile(f.File) }})
 	}
 	if isInFlight(f.File) {
 		actions = append(actions, action{keymap.Abandon, "cancel", func() { m.cancelFile(f.File) }})
@@ -150,6 +151,7 @@ func (m *model) fileActions(msg mailbox.Message) []action {
 	actions := []action{{keymap.Save, "", func() { m.withFile(msg, m.saveFile) }}}
 	if !msg.Outgoing {
 		actions[0].label = "save"
+		actions = append(actions, action{keymap.View, "read", func() { m.withFile(msg, m.viewFile) }})
 	} else if msg.State == core.StateQueued || msg.State == core.StateRelayed {
 		actions = append(actions, action{keymap.Abandon, "cancel", func() { m.withFile(msg, m.cancelFile) }})
 	}

@@ -1,11 +1,9 @@
 package tui
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile/file"
@@ -16,33 +14,17 @@ import (
 	"github.com/ace-toolkit/ace/internal/tui/theme"
 )
 
-func approvalsBox() *box {
-	l := outgoingList{states: []string{core.StatePendingApproval}, count: func(t mailbox.Counts) int { return t.Approvals }}
-	return &box{name: "Approvals", empty: "No message waits for your approval.", filters: true, list: l.list, count: l.count, urgent: true}
-}
-
 func outboxBox() *box {
-	l := outgoingList{
-		states: []string{core.StatePendingApproval, core.StateQueued, core.StateRelayed}, rest: true,
-		count: func(t mailbox.Counts) int { return t.Approvals + t.Outbox },
-	}
 	unsettled := func(t mailbox.Counts) int { return t.Outbox }
-	return &box{name: "Outbox", empty: "No outgoing messages yet.", filters: true, list: l.list, count: unsettled}
-}
-
-// outgoingList lists the outgoing messages that are in some states.
-type outgoingList struct {
-	states []string
-	count  func(mailbox.Counts) int // of the messages in those states
-	rest   bool                     // the other outgoing messages follow
+	return &box{name: "Outbox", empty: "No outgoing messages yet.", filters: true, list: listOutbox, count: unsettled}
 }
 
 // errEnough ends a scan early.
 var errEnough = errors.New("enough messages")
 
-// list uses the count to stop the scan, which would otherwise decrypt every
-// outgoing message.
-func (l outgoingList) list(ctx context.Context, s *app.Session, q mailbox.Query) ([]entry, bool, error) {
+// listOutbox lists the messages without an outcome, and then the others. It uses their
+// count to stop the scan, which would otherwise decrypt every outgoing message.
+func listOutbox(ctx context.Context, s *app.Session, q mailbox.Query) ([]entry, bool, error) {
 	counts, err := s.Counts(ctx)
 	if err != nil {
 		return nil, false, err
@@ -50,12 +32,12 @@ func (l outgoingList) list(ctx context.Context, s *app.Session, q mailbox.Query)
 	var first, others []entry
 	q.Filter.Sent, q.Filter.Folder = true, mailbox.All
 	err = s.Search(ctx, mailbox.Query{Filter: q.Filter}, func(msg mailbox.Message) error {
-		if slices.Contains(l.states, msg.State) {
+		if isHeld(msg) || msg.State == core.StateQueued || msg.State == core.StateRelayed {
 			first = append(first, outgoing{msg})
-		} else if l.rest && len(others) <= q.Limit {
+		} else if len(others) <= q.Limit {
 			others = append(others, outgoing{msg})
 		}
-		if len(first) > q.Limit || len(first) >= l.count(counts) && (!l.rest || len(others) > q.Limit) {
+		if len(first) > q.Limit || len(first) >= counts.Approvals+counts.Outbox && len(others) > q.Limit {
 			return errEnough
 		}
 		return nil
@@ -77,7 +59,7 @@ func (o outgoing) id() string { return o.MessageID }
 func (o outgoing) row() row { return messageRow(o.Message) }
 
 func (o outgoing) read(ctx context.Context, s *app.Session, r readRequest) (page, error) {
-	doc, err := outgoingDoc(ctx, s, o.Message, r.now)
+	doc, err := outgoingDoc(ctx, s, o.Message, contextInReader, r.now)
 	if err != nil {
 		return page{}, err
 	}
@@ -86,35 +68,19 @@ func (o outgoing) read(ctx context.Context, s *app.Session, r readRequest) (page
 	return page{title: draw.Join(draw.Text(theme.Muted, "To "), peerTitle(o.Peer, o.ThreadID)), doc: doc}, err
 }
 
-// outgoingDoc shows an outgoing message. A thread message that needs approval is
-// followed by the terms it answers, because an accept states no terms of its own.
-func outgoingDoc(ctx context.Context, s *app.Session, msg mailbox.Message, now time.Time) (*draw.Doc, error) {
-	doc := messageDoc(msg, now)
-	if msg.State != core.StatePendingApproval || msg.Damaged || !app.NeedsThread(msg.Type) {
-		return doc, nil
-	}
-	if t, ok, err := s.CommerceThread(ctx, msg.Key()); !ok || t.Entries == 0 {
-		return doc, err
-	}
-	d, err := s.Deal(ctx, msg.Key())
-	switch {
-	case err != nil:
-		return nil, err
-	case !bytes.Equal(d.Refer(msg.Type, msg.Body).Canonical(), msg.Body.Canonical()):
-		return doc.Text(theme.Warn, "! The thread has changed, so this message can no longer be approved."), nil
-	}
-	return doc.Gap().Rule("in answer to").Append(answeredDoc(d, msg.Type, now)), nil
-}
-
 func (o outgoing) actions(m *model) []action {
-	return slices.Concat(m.fileActions(o.Message), m.messageActions(o.Message), conversationWith(o.Peer, o.ThreadID).writeActions(m), m.peerActions(o.Peer))
+	actions := slices.Concat(m.fileActions(o.Message), m.messageActions(o.Message), conversationWith(o.Peer, o.ThreadID).writeActions(m), m.peerActions(o.Peer))
+	if i := slices.IndexFunc(actions, func(a action) bool { return a.command == keymap.Details }); isHeld(o.Message) {
+		actions = slices.Insert(actions, i, action{keymap.Mark, "mark", m.toggleMark})
+	}
+	return actions
 }
 
 // messageActions returns the decisions that a message's state allows, and the ways to view it.
 func (m *model) messageActions(msg mailbox.Message) (actions []action) {
 	switch msg.State {
 	case core.StatePendingApproval:
-		actions = []action{{keymap.Accept, "approve", func() { m.approve(msg) }}, {keymap.Reject, "deny", func() { m.deny(msg) }}}
+		actions = m.decisionActions(msg)
 	case core.StateQueued, core.StateRelayed:
 		actions = []action{{keymap.Retry, "retry", func() { m.retry(msg) }}}
 		if msg.Type != file.ID { // see fileActions
@@ -122,31 +88,6 @@ func (m *model) messageActions(msg mailbox.Message) (actions []action) {
 		}
 	}
 	return slices.Concat(actions, []action{{keymap.Details, "details", func() { m.showDetails(msg) }}}, m.exportActions(msg))
-}
-
-func (m *model) approve(msg mailbox.Message) {
-	var (
-		doc *draw.Doc
-		out core.Outgoing
-	)
-	now := m.now()
-	m.await(func(ctx context.Context, s *app.Session) (err error) {
-		doc, err = outgoingDoc(ctx, s, msg, now)
-		return err
-	}, func() {
-		m.confirm("Send this to "+msg.Peer.Name()+"?", "approve", doc, operation{
-			success: "Approved.", cli: []string{"outbox approve", msg.MessageID},
-			run:  outboxJob((*app.Session).Approve, msg.MessageID, &out),
-			then: func() { m.attempt(out) },
-		})
-	})
-}
-
-func (m *model) deny(msg mailbox.Message) {
-	m.confirm("Deny this message to "+msg.Peer.Name()+"?", "deny", messageDoc(msg, m.now()), operation{
-		success: "Denied. The message did not leave this machine.", cli: []string{"outbox deny", msg.MessageID},
-		run: outboxJob((*app.Session).Deny, msg.MessageID, new(core.Outgoing)),
-	})
 }
 
 func (m *model) retry(msg mailbox.Message) {

@@ -65,7 +65,7 @@ func TestApprovalsAndQuarantine(t *testing.T) {
 	bob.pull()
 	d := w.openAlice().press("3", "a", "y").see("No message waits")
 	wantReceived(t, bob, "A new logo")
-	d.press("1", "Q", "A yacht", "ctrl+s").see("needs approval").press("3", "x", "y").see("No message waits")
+	d.press("1", "Q", "A yacht", "ctrl+s").see("needs approval").press("3", "x", "enter").see("No message waits")
 	wantReceived(t, bob)
 	d.press("2", "x", "y").see("No contact requests")
 	d.press("0", "a", "y", "x", "y").see("Nothing is in quarantine").press("1").see("Your customer list")

@@ -57,6 +57,9 @@ func (r OutgoingResult) Render(p *Page) {
 	}
 	switch r.State {
 	case core.StatePendingApproval:
+		if r.Reason != nil { // the only reason of a held message
+			p.Line("agents and handlers have used up the policy's budget")
+		}
 		p.Line("it stays on this machine until you approve it: ace outbox approve %s", id)
 		if r.ApprovalEnds != nil {
 			p.Line("the approval request expires %s", p.At(*r.ApprovalEnds))

@@ -2,12 +2,10 @@ package configcmd
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 
@@ -35,15 +33,15 @@ changes are not lost.`,
 }
 
 func runEdit(ctx context.Context, a *command.Invocation) error {
-	editor := cmp.Or(userinput.Trim(a.Options.Process.Env("VISUAL")), userinput.Trim(a.Options.Process.Env("EDITOR")))
-	if a.Flags.NoInput || editor == "" && !a.Interactive() {
+	editor, ok := a.Editor()
+	if !ok {
 		return apperr.Hintf(apperr.Usagef("cannot open an editor without interactive input"), "use ace config set KEY VALUE")
 	}
 	original, err := config.Content(targetFile(a))
 	if err != nil {
 		return err
 	}
-	d := draft{a: a, editor: cmp.Or(editor, "vi"), original: original}
+	d := draft{a: a, editor: editor, original: original}
 	if err := d.create(); err != nil {
 		return fault.Wrap(fault.StorageFailed, err)
 	}
@@ -101,7 +99,7 @@ func (d *draft) editAndSave(ctx context.Context) (changed bool, err error) {
 
 func (d *draft) editUntilValid(ctx context.Context) ([]byte, error) {
 	for {
-		if err := d.runEditor(); err != nil {
+		if err := d.a.RunEditor(d.editor, d.path); err != nil {
 			return nil, err
 		}
 		data, err := tomlfile.Read(d.path)
@@ -116,18 +114,6 @@ func (d *draft) editUntilValid(ctx context.Context) ([]byte, error) {
 			return nil, apperr.Usagef("%s", newProblem(problems[0]).text)
 		}
 	}
-}
-
-// runEditor runs the editor through the shell, as git does, because the variable
-// may include arguments. It takes no context: Ctrl+C belongs to the editor, and
-// killing it would lose unsaved text.
-func (d *draft) runEditor() error {
-	cmd := exec.Command("sh", "-c", d.editor+` "$1"`, "sh", d.path)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = d.a.IO.In, d.a.IO.Err, d.a.IO.Err // standard output is for the result
-	if err := cmd.Run(); err != nil {
-		return apperr.Hintf(apperr.Usagef("the editor %q failed: %v", d.editor, err), "set VISUAL or EDITOR to another editor")
-	}
-	return nil
 }
 
 func (d *draft) askAgain(ctx context.Context, problems []*config.Problem) bool {

@@ -18,6 +18,7 @@ import (
 
 type replyOptions struct {
 	from, wait, requestID string
+	ack                   bool
 	text                  command.TextOptions
 }
 
@@ -32,9 +33,9 @@ func NewReplyCmd(a *command.Invocation) *cobra.Command {
 Exit status 0 means that the reply is queued, or with --wait that it is
 delivered. The first 8 characters of the message ID are enough.
 
-Without TEXT, or with "-", the text is read from standard input. Replying does
-not mark the message as handled; ace ack does. To answer with another message
-type, such as an offer or a file, use ace send --thread.`,
+Without TEXT, or with "-", the text is read from standard input. The message stays
+unhandled unless you add --ack. To answer with another message type, such as an
+offer or a file, use ace send --thread.`,
 		Example: `  ace reply 3f2a9c1e "Yes, go ahead."
   uptime | ace reply "$id" --request-id "reply-$id" --wait`,
 	}
@@ -42,6 +43,7 @@ type, such as an offer or a file, use ace send --thread.`,
 	f := c.Flags()
 	f.StringVar(&o.wait, "wait", "", "wait until the reply reaches `STATE`: delivered (default) or relayed")
 	f.Lookup("wait").NoOptDefVal = core.StateDelivered
+	f.BoolVar(&o.ack, "ack", false, "mark the message as handled once the reply is queued")
 	f.StringVar(&o.requestID, "request-id", "", "queue at most one message for this `KEY`, so that a retry is safe")
 	o.text.AddTo(f)
 	c.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
@@ -84,6 +86,11 @@ func runReply(ctx context.Context, a *command.Invocation, id string, text []stri
 		out, err := s.Send(ctx, app.SendRequest{To: m.Peer.ID, ThreadID: m.ThreadID, Body: body, RequestID: o.requestID})
 		if err != nil {
 			return err
+		}
+		if o.ack && !m.Outgoing { // an error would suggest that nothing was queued
+			if err := s.MarkHandled(context.WithoutCancel(ctx), []app.Received{{From: m.Peer.ID, MessageID: m.MessageID}}); err != nil {
+				a.Warn("the message is not marked as handled: %v; run ace ack %s", err, m.MessageID)
+			}
 		}
 		if o.wait != "" {
 			out, err = s.Wait(ctx, out, o.wait)

@@ -122,6 +122,10 @@ type outgoingDetail struct {
 	view.OutgoingResult
 	Body    json.RawMessage        `json:"body"`
 	Custody []view.CustodianResult `json:"custody,omitempty"`
+	// The rest is only for a message that was held for approval.
+	Sender       string          `json:"sender,omitempty"`        // owner, agent or handler
+	OriginalBody json.RawMessage `json:"original_body,omitempty"` // before the owner edited it
+	OwnerReason  string          `json:"owner_reason,omitempty"`  // for denying it
 }
 
 func (r outgoingDetail) Render(p *view.Page) {
@@ -142,6 +146,12 @@ func (r outgoingDetail) Render(p *view.Page) {
 	}
 	if r.Reason != nil {
 		p.Row("reason", *r.Reason)
+	}
+	if r.OwnerReason != "" {
+		p.Row("owner's reason", termtext.Line(r.OwnerReason))
+	}
+	if r.Sender != "" {
+		p.Row("written by", r.Sender)
 	}
 	if r.HeldAt != nil {
 		p.Row("held", p.Time(*r.HeldAt))
@@ -172,6 +182,9 @@ func (r outgoingDetail) Render(p *view.Page) {
 		return
 	}
 	p.Row("body", string(termtext.JSON(r.Body)))
+	if r.OriginalBody != nil {
+		p.Row("before your edit", string(termtext.JSON(r.OriginalBody)))
+	}
 }
 
 func runOutboxShow(ctx context.Context, a *command.Invocation, id string) error {
@@ -188,7 +201,14 @@ func runOutboxShow(ctx context.Context, a *command.Invocation, id string) error 
 	if err != nil {
 		return err
 	}
-	result := outgoingDetail{OutgoingResult: view.NewOutgoingResult(entry), Body: entry.Body.Canonical()}
+	review, err := s.Review(ctx, entry)
+	if err != nil {
+		return err
+	}
+	result := outgoingDetail{OutgoingResult: view.NewOutgoingResult(entry), Body: entry.Body.Canonical(), Sender: string(review.Sender), OwnerReason: review.Note}
+	if review.Edited() {
+		result.OriginalBody = review.Original.Canonical()
+	}
 	for _, c := range custodians {
 		result.Custody = append(result.Custody, view.NewCustodianResult(c))
 	}

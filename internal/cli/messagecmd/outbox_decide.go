@@ -8,15 +8,21 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+type approveOptions struct {
+	all, noAttempt, edit bool
+	text                 string
+}
+
 func newOutboxApproveCmd(a *command.Invocation) *cobra.Command {
-	var all, noAttempt bool
+	var o approveOptions
 	c := &cobra.Command{
-		Use:               "approve MESSAGE_ID... | --all",
+		Use:               "approve MESSAGE_ID... | --all [--text TEXT | --edit]",
 		ValidArgsFunction: a.Complete(-1, command.SentValues),
 		Short:             "Approve messages that your policy holds",
 		Long: `Approve messages that your policy holds (see ace help config), and try once to
@@ -25,19 +31,27 @@ fit the current state of its thread. The first 8 characters of a message ID are
 enough.
 
 For a message that agrees to an offer, an invoice or a proposal, the command
-shows those terms, and asks on a terminal.`,
+shows those terms, and asks on a terminal.
+
+--text and --edit change the text of one message before it goes out. The audit
+log records the change, and ace outbox show keeps the original.`,
+		Example: `  ace outbox approve 3f2a9c1e --text "Tuesday suits me better."`,
 	}
-	c.Flags().BoolVar(&all, "all", false, "approve all messages that are waiting")
-	c.Flags().BoolVar(&noAttempt, "no-attempt", false, noAttemptUsage)
+	c.Flags().BoolVar(&o.all, "all", false, "approve all messages that are waiting, oldest first")
+	c.Flags().StringVar(&o.text, "text", "", "replace the message's text with `TEXT`")
+	c.Flags().BoolVar(&o.edit, "edit", false, "edit the message's text in $VISUAL or $EDITOR")
+	command.NoEnv(c.Flags(), "text")
+	c.Flags().BoolVar(&o.noAttempt, "no-attempt", false, noAttemptUsage)
 	return a.Leaf(c, 0, -1, []any{view.OutgoingResult{}, command.TargetError{}}, func(ctx context.Context, args []string) error {
-		return runOutboxApprove(ctx, a, args, all, noAttempt)
+		return runOutboxApprove(ctx, a, args, o)
 	})
 }
 
 func newOutboxDenyCmd(a *command.Invocation) *cobra.Command {
 	var all bool
+	var reason string
 	c := &cobra.Command{
-		Use:               "deny MESSAGE_ID... | --all",
+		Use:               "deny MESSAGE_ID... | --all [--reason TEXT]",
 		ValidArgsFunction: a.Complete(-1, command.SentValues),
 		Short:             "Deny messages that your policy holds",
 		Long: `Deny messages that are waiting for your approval. They never leave this machine,
@@ -45,14 +59,22 @@ and end as rejected with the reason denied_by_owner. A message that you do not
 decide on in time ends the same way, with the reason approval_expired.`,
 	}
 	c.Flags().BoolVar(&all, "all", false, "deny all messages that are waiting")
+	c.Flags().StringVar(&reason, "reason", "", "tell the agent why, in `TEXT`; the peer never sees it")
+	command.NoEnv(c.Flags(), "reason")
 	return a.Leaf(c, 0, -1, []any{view.OutgoingResult{}, command.TargetError{}}, func(ctx context.Context, args []string) error {
-		return runOutboxDeny(ctx, a, args, all)
+		return runOutboxDeny(ctx, a, args, all, reason)
 	})
 }
 
-func runOutboxApprove(ctx context.Context, a *command.Invocation, ids []string, all, noAttempt bool) error {
+func runOutboxApprove(ctx context.Context, a *command.Invocation, ids []string, o approveOptions) error {
+	switch {
+	case o.edit && o.text != "":
+		return apperr.Usagef("give --text or --edit, not both")
+	case (o.edit || o.text != "") && (o.all || len(ids) != 1):
+		return apperr.Usagef("--text and --edit need exactly one message ID")
+	}
 	open := a.OpenOnline
-	if noAttempt {
+	if o.noAttempt {
 		open = a.OpenLocal
 	}
 	s, err := open(ctx)
@@ -60,9 +82,14 @@ func runOutboxApprove(ctx context.Context, a *command.Invocation, ids []string, 
 		return err
 	}
 	defer s.Close()
+	if o.edit { // before the deadline starts
+		if o.text, err = editHeld(ctx, a, s, ids[0]); err != nil {
+			return err
+		}
+	}
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
-	if ids, err = selectHeld(ctx, a, s, ids, all, "Approve all of them?"); err != nil {
+	if ids, err = selectHeld(ctx, a, s, ids, o.all, "Approve all of them?"); err != nil {
 		return err
 	}
 	return a.ForEach(ctx, ids, func(id string) error {
@@ -73,10 +100,15 @@ func runOutboxApprove(ctx context.Context, a *command.Invocation, ids []string, 
 		if err := confirmTerms(ctx, a, s, out); err != nil {
 			return err
 		}
-		if out, err = s.Approve(ctx, out); err != nil {
+		if o.text != "" {
+			out, err = s.ApproveText(ctx, out, o.text)
+		} else {
+			out, err = s.Approve(ctx, out)
+		}
+		if err != nil {
 			return err
 		}
-		if !noAttempt {
+		if !o.noAttempt {
 			out = s.FirstAttempt(ctx, out)
 		}
 		return a.Print(view.NewOutgoingResult(out))
@@ -101,7 +133,7 @@ func confirmTerms(ctx context.Context, a *command.Invocation, s *app.Session, ou
 	return nil
 }
 
-func runOutboxDeny(ctx context.Context, a *command.Invocation, ids []string, all bool) error {
+func runOutboxDeny(ctx context.Context, a *command.Invocation, ids []string, all bool, reason string) error {
 	s, err := a.OpenLocal(ctx)
 	if err != nil {
 		return err
@@ -115,7 +147,7 @@ func runOutboxDeny(ctx context.Context, a *command.Invocation, ids []string, all
 		if err != nil {
 			return err
 		}
-		denied, err := s.Deny(ctx, out)
+		denied, err := s.Deny(ctx, out, reason)
 		if err != nil {
 			return err
 		}

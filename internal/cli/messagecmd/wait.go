@@ -33,8 +33,8 @@ The commands relay, registered and peer only query relays.`
 
 // NewWaitCmd returns ace wait and its subcommands.
 func NewWaitCmd(a *command.Invocation) *cobra.Command {
-	return a.Group(&cobra.Command{Use: "wait", Short: "Wait for a message, a receipt, a contact or a relay", Long: waitLong},
-		newWaitRelayCmd(a), newWaitRegisteredCmd(a), newWaitReceiptCmd(a), newWaitMessageCmd(a), newWaitContactCmd(a), newWaitPeerCmd(a))
+	return a.Group(&cobra.Command{Use: "wait", Short: "Wait for news, a message, a receipt, a contact or a relay", Long: waitLong},
+		newWaitRelayCmd(a), newWaitRegisteredCmd(a), newWaitReceiptCmd(a), newWaitMessageCmd(a), newWaitNewsCmd(a), newWaitContactCmd(a), newWaitPeerCmd(a))
 }
 
 func newWaitRegisteredCmd(a *command.Invocation) *cobra.Command {
@@ -134,7 +134,7 @@ func runWaitReceipt(ctx context.Context, a *command.Invocation, typed string) er
 	if err != nil {
 		return apperr.WithHint(err, "find the ID with ace outbox list")
 	}
-	err = app.Outcome(out)
+	err = s.Outcome(ctx, out)
 	if out.SettledAt == 0 {
 		out, err = awaitReceipt(ctx, a, s, out)
 	}

@@ -92,7 +92,22 @@ func (d *Doc) Lines(lines ...Line) *Doc {
 func (d *Doc) Flow(lines ...Line) *Doc {
 	return d.add(func(width int) (out []Line) {
 		for _, l := range lines {
-			out = append(out, l.wrap(max(1, width))...)
+			out = append(out, l.Wrap(max(1, width))...)
+		}
+		return out
+	})
+}
+
+// Fitted adds lines that layout makes for each width.
+func (d *Doc) Fitted(layout func(width int) []Line) *Doc { return d.add(layout) }
+
+// Wrapped returns the document with its wide lines wrapped, for a pane that cannot
+// scroll sideways.
+func (d *Doc) Wrapped() *Doc {
+	return new(Doc).add(func(width int) (out []Line) {
+		lines, _ := d.Layout(width)
+		for _, l := range lines {
+			out = append(out, l.Wrap(max(1, width))...)
 		}
 		return out
 	})

@@ -7,8 +7,8 @@ import (
 	"github.com/ace-toolkit/ace/internal/tui/theme"
 )
 
-// wrap breaks l into lines of at most width cells.
-func (l Line) wrap(width int) (out []Line) {
+// Wrap breaks l into lines of at most width cells.
+func (l Line) Wrap(width int) (out []Line) {
 	if l.Width() <= width {
 		return []Line{l}
 	}

@@ -29,6 +29,7 @@ const (
 	CopyText    Command = "copy-text"
 	Pipe        Command = "pipe"
 	Save        Command = "save"
+	View        Command = "view"
 	Page        Command = "pager"
 
 	Reply     Command = "reply"
@@ -40,6 +41,7 @@ const (
 
 	Accept  Command = "accept"
 	Reject  Command = "reject"
+	Edit    Command = "edit"
 	Retry   Command = "retry"
 	Abandon Command = "abandon"
 	Block   Command = "block"
@@ -124,6 +126,7 @@ var defaults = []Binding{
 	{"Read", CopyText, Browsing, keys{"C"}, "copy the message, code or a link"},
 	{"Read", Pipe, Browsing, keys{"|"}, "pipe the message to a command"},
 	{"Read", Save, Browsing, keys{"W"}, "save the message or its file"},
+	{"Read", View, Browsing, keys{"o"}, "read a received text file"},
 	{"Read", Page, Browsing, keys{"P"}, "open the message in $PAGER"},
 
 	{"Write", Reply, Browsing, keys{"r"}, "reply"},
@@ -139,6 +142,7 @@ var defaults = []Binding{
 
 	{"Decide", Accept, Browsing, keys{"a"}, "accept, approve or release"},
 	{"Decide", Reject, Browsing, keys{"x"}, "reject, deny or delete"},
+	{"Decide", Edit, Browsing, keys{"w"}, "rewrite and approve a held text"},
 	{"Decide", Retry, Browsing, keys{"y"}, "retry an outgoing message now"},
 	{"Decide", Abandon, Browsing, keys{"A"}, "stop retrying, or cancel a file"},
 	{"Decide", Block, Browsing, keys{"B"}, "block or unblock the peer"},
@@ -151,7 +155,7 @@ var defaults = []Binding{
 	{"Organise", NextMatch, Browsing, keys{"n"}, "next search result"},
 	{"Organise", PrevMatch, Browsing, keys{"N"}, "previous search result"},
 	{"Organise", Filter, Browsing, keys{`\`}, "filter this mailbox"},
-	{"Organise", Mark, Browsing, keys{"space", "v"}, "mark a conversation"},
+	{"Organise", Mark, Browsing, keys{"space", "v"}, "mark a row, to act on several"},
 	{"Organise", Archive, Browsing, keys{"e"}, "archive"},
 	{"Organise", Trash, Browsing, keys{"d"}, "move to the trash"},
 	{"Organise", Restore, Browsing, keys{"u"}, "move back to the inbox"},

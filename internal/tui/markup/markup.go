@@ -118,7 +118,7 @@ func (r *renderer) blocks(parent ast.Node, tight bool) *draw.Doc {
 		case *ast.CodeBlock:
 			r.code(doc, n, "")
 		case *table:
-			doc.Lines(r.table(n)...)
+			doc.Fitted(r.table(n).layout)
 		default:
 			doc.Flow(r.inlines(n, theme.Content)...)
 		}

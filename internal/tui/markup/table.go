@@ -2,6 +2,7 @@ package markup
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/yuin/goldmark/ast"
 	"github.com/yuin/goldmark/parser"
@@ -11,8 +12,14 @@ import (
 	"github.com/ace-toolkit/ace/internal/tui/theme"
 )
 
-// maxColumnWidth bounds the padding that one long cell adds to every other row.
-const maxColumnWidth = 160
+const (
+	// maxColumnWidth bounds the padding that one long cell adds to every other row.
+	maxColumnWidth = 160
+	// minColumnWidth is the narrowest column into which a cell is wrapped.
+	minColumnWidth = 10
+	// barWidth is the width of the line between two columns.
+	barWidth = 3
+)
 
 // table is a table of GitHub Flavored Markdown. Its children are its cells, row by row.
 type table struct {
@@ -112,44 +119,93 @@ func alignments(source []byte, line text.Segment) (shift []int) {
 	return shift
 }
 
-// table gives each row one line. Cells beyond the header's are shown too.
-func (r *renderer) table(t *table) (lines []draw.Line) {
-	var (
-		rows          [][]draw.Line
-		widths, shift [maxColumns]int
-	)
-	copy(shift[:], t.shift)
+// grid is the text of a table's cells. Cells beyond the header's are shown too.
+type grid struct {
+	rows   [][]draw.Line
+	widths []int // of the widest cell of each column
+	shift  [maxColumns]int
+}
+
+func (r *renderer) table(t *table) *grid {
+	g := new(grid)
+	copy(g.shift[:], t.shift)
 	for n := t.FirstChild(); n != nil; n = n.NextSibling() {
 		column, role := n.(*cell).column, theme.Content
 		if column == 0 {
-			rows = append(rows, nil)
+			g.rows = append(g.rows, nil)
 		}
-		if len(rows) == 1 {
+		if len(g.rows) == 1 {
 			role = theme.Bold
 		}
 		content := draw.Join(r.inlines(n, role)...)
-		rows[len(rows)-1] = append(rows[len(rows)-1], content)
-		widths[column] = max(widths[column], min(content.Width(), maxColumnWidth))
-	}
-	bar, cross := draw.Text(theme.Border, " │ "), draw.Text(theme.Border, "─┼─")
-	for i, row := range rows {
-		var line, rule draw.Line
-		for column, content := range row {
-			if column > 0 {
-				line = append(line, bar...)
-			}
-			padding := widths[column] - content.Width()
-			before := padding * shift[column] / 2
-			if line = append(append(line, draw.Space(before)...), content...); column < len(row)-1 {
-				line = append(line, draw.Space(padding-before)...)
-			}
-			if i == 0 {
-				rule = draw.Join(rule, cross[:min(column, 1)], draw.Stroke(widths[column]))
-			}
+		g.rows[len(g.rows)-1] = append(g.rows[len(g.rows)-1], content)
+		if column == len(g.widths) {
+			g.widths = append(g.widths, 0)
 		}
-		if lines = append(lines, line); i == 0 {
+		g.widths[column] = max(g.widths[column], min(content.Width(), maxColumnWidth))
+	}
+	return g
+}
+
+// layout wraps the cells of the widest columns until the table fits. A table with too
+// many columns for that gives each row one line, and scrolls sideways.
+func (g *grid) layout(width int) (lines []draw.Line) {
+	widths, fits := g.fit(width)
+	for i, row := range g.rows {
+		cells, height := make([][]draw.Line, len(row)), 1
+		for column, content := range row {
+			if cells[column] = row[column : column+1]; fits {
+				cells[column] = content.Wrap(widths[column])
+			}
+			height = max(height, len(cells[column]))
+		}
+		for n := range height {
+			lines = append(lines, g.line(cells, n, widths))
+		}
+		if i == 0 {
+			var rule draw.Line
+			for column := range row {
+				rule = draw.Join(rule, draw.Text(theme.Border, "─┼─")[:min(column, 1)], draw.Stroke(widths[column]))
+			}
 			lines = append(lines, rule)
 		}
 	}
 	return draw.Wide(lines)
+}
+
+// fit returns the widths of the columns in a pane, and whether they fit it.
+func (g *grid) fit(width int) (widths []int, fits bool) {
+	widths = slices.Clone(g.widths)
+	excess := barWidth*(len(widths)-1) - width
+	for _, w := range widths {
+		excess += w
+	}
+	for ; excess > 0; excess-- {
+		widest := slices.Index(widths, slices.Max(widths))
+		if widths[widest] <= minColumnWidth {
+			return g.widths, false
+		}
+		widths[widest]--
+	}
+	return widths, true
+}
+
+// line returns line n of a row whose cells are wrapped.
+func (g *grid) line(cells [][]draw.Line, n int, widths []int) (line draw.Line) {
+	bar := draw.Text(theme.Border, " │ ")
+	for column, cell := range cells {
+		if column > 0 {
+			line = append(line, bar...)
+		}
+		var content draw.Line
+		if n < len(cell) {
+			content = cell[n]
+		}
+		padding := widths[column] - content.Width()
+		before := padding * g.shift[column] / 2
+		if line = append(append(line, draw.Space(before)...), content...); column < len(cells)-1 {
+			line = append(line, draw.Space(padding-before)...)
+		}
+	}
+	return line
 }

@@ -22,9 +22,11 @@ type Form struct {
 	Busy   bool   // the submitted values are being processed
 	// AskToDiscard makes closing the form take a second key once a field was edited.
 	AskToDiscard bool
+	SendKey      string // the key that submits a form with AddText, for the footer
 
 	labels []string
 	inputs []*input
+	area   *TextArea // replaces the only input on the full screen; see AddText
 	focus  int
 	edited bool
 	scroll int // lines of Intro above the window
@@ -39,6 +41,13 @@ const discardPrompt = "Press esc again to discard what you typed."
 func (f *Form) Add(label, value, placeholder string) *Form {
 	f.labels, f.inputs = append(f.labels, label), append(f.inputs, newInput(value, placeholder))
 	return f
+}
+
+// AddText gives the form one field of several lines, and no other. Linear mode can only
+// keep its text or replace it with one line.
+func (f *Form) AddText(label, value string) *Form {
+	f.area = NewTextArea(value)
+	return f.Add(label, "", "or enter to keep it")
 }
 
 // AddSecret appends a field that hides what is typed.
@@ -66,6 +75,10 @@ func (f *Form) Key(key tea.KeyMsg, keys *keymap.Map) bool {
 	case name == "pgup":
 		f.scroll = max(0, f.scroll-scrollLines)
 	case f.Busy:
+	case f.area != nil && keys.Lookup(keymap.Typing, name) != keymap.Send:
+		before := f.area.Value()
+		f.area.Key(key)
+		f.edited = f.edited || f.area.Value() != before
 	case name == "enter" && f.focus == n-1, keys.Lookup(keymap.Typing, name) == keymap.Send:
 		return f.Submit(f.values())
 	case name == "enter", name == "tab", name == "down":
@@ -92,6 +105,9 @@ func (f *Form) values() []string {
 	for i, in := range f.inputs {
 		values[i] = in.value()
 	}
+	if f.area != nil && values[0] == "" {
+		values[0] = f.area.Value()
+	}
 	return values
 }
 
@@ -103,6 +119,9 @@ func (f *Form) Box(width, height int) draw.Box {
 		problem = draw.Wrap(theme.Bad, "✗ "+f.Error, width)
 	}
 	fields, room := f.fields(width), max(1, height-len(problem))
+	if f.area != nil {
+		fields = append([]draw.Line{draw.Stroke(width)}, f.area.Lines(width, max(1, room/2))...)
+	}
 	first := max(0, f.focus+1-room)
 	fields = fields[first:min(len(fields), first+room)]
 	intro, _ := f.Intro.Layout(width)
@@ -123,6 +142,8 @@ func (f *Form) Box(width, height int) draw.Box {
 	switch {
 	case f.Busy:
 		b.Footer = draw.Text(theme.Muted, "working…")
+	case f.area != nil:
+		b.Footer = footer(f.SendKey, f.Verb, "cancel")
 	case f.focus < len(f.inputs)-1:
 		b.Footer = footer("enter", "next", "cancel")
 	default:

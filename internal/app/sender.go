@@ -1,0 +1,91 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/policy"
+	"github.com/ace-toolkit/ace/internal/userinput"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// SenderVariable names who sends the messages of a command, for the policy.
+const SenderVariable = "ACE_SENDER"
+
+// sender returns who runs this process. Package handler sets ACE_ATTEMPT.
+func (a *App) sender() (policy.Sender, error) {
+	if given := a.Options.Process.Env(SenderVariable); userinput.Trim(given) != "" {
+		sender, err := userinput.Enum(SenderVariable, given, policy.Senders()...)
+		return sender, AsUsage(err)
+	}
+	if a.Options.Process.Env("ACE_ATTEMPT") != "" && a.Options.Process.Env("ACE_MESSAGE_ID") != "" {
+		return policy.Handler, nil
+	}
+	return policy.Owner, nil
+}
+
+// sender returns who writes the session's messages.
+func (s *Session) sender() (policy.Sender, error) {
+	if s.forAgent.Load() {
+		return policy.Agent, nil
+	}
+	return s.app.sender()
+}
+
+// ServeAgent makes the policy treat every message of the session as an agent's. Call it
+// before [Session.Run].
+func (s *Session) ServeAgent() {
+	s.forAgent.Store(true)
+	p := *s.Policy.Load()
+	p.rules.Sender = policy.Agent
+	rules := s.app.Config().OwnerRules(s.Identity().Settings)
+	rules.Policy = p.rules
+	_ = s.Endpoint().Follow(rules) // the endpoint has accepted this policy before
+	s.Policy.Store(&p)
+}
+
+// ReplyChains returns the long chains of automatic replies; see [core.ReplyChain].
+func (s *Session) ReplyChains(ctx context.Context) ([]core.ReplyChain, error) {
+	defer s.hold()()
+	return s.Endpoint().ReplyChains(ctx)
+}
+
+// DescribeChain states a chain for the owner.
+func DescribeChain(c core.ReplyChain) string {
+	return fmt.Sprintf("possible loop: your agent or handler has answered %s %d times in a row", cmp.Or(c.PeerName, view.ShortID(c.Peer)), c.Replies)
+}
+
+// ChainHint is the owner's next step about a chain.
+const ChainHint = "if the peer also answers automatically, set a limit: ace config set policy.budget.peer_per_hour 30"
+
+// chainInterval is the shortest time between two checks for reply chains.
+const chainInterval = time.Second
+
+// reportChains warns when a chain becomes long, and again at each tenfold length.
+func (r *runner) reportChains(ctx context.Context) error {
+	ctx, stop := context.WithCancel(ctx)
+	changes := r.session.watchStore(ctx)
+	defer finish(stop, changes)
+	for ctx.Err() == nil {
+		if chains, err := r.session.ReplyChains(ctx); err == nil { // receiving reports a failing store
+			reported := map[string]int64{}
+			for _, c := range chains {
+				last := r.chains[c.Peer]
+				if reported[c.Peer] = last; c.Replies < last || c.Replies >= 10*last {
+					reported[c.Peer] = c.Replies
+					r.session.app.Warn("%s; %s", DescribeChain(c), ChainHint)
+				}
+			}
+			r.chains = reported
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(chainInterval):
+			<-changes
+		}
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+package messagecmd
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/userinput"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+func newWaitNewsCmd(a *command.Invocation) *cobra.Command {
+	var cursor string
+	var failEmpty bool
+	c := &cobra.Command{
+		Use:   "news [--cursor NAME] [flags]",
+		Short: "Wait for anything that an agent should know",
+		Long: `Wait for new mail, a contact request, an answer to your own request, a decision
+on a held message or a failed message, and print one line that counts them. The
+line contains nothing that a peer wrote, so a client may show it to a model as
+the user's words. Nothing is marked as handled.
+
+Each event is announced once for each cursor name, also if it happened while
+nothing waited. A message that is already handled is not announced. A new name
+starts with what is unhandled, and with the outcomes of the last day.
+
+The command receives and does upkeep while it waits. It exits when nothing reads
+its output any more. ace mcp config --wake sets up a client for you.`,
+		Example: `  while line=$(ace wait news --cursor bot --timeout 0); do ./agent "$line"; done`,
+	}
+	c.Flags().StringVar(&cursor, "cursor", "default", "remember under `NAME` what has been announced")
+	c.Flags().BoolVar(&failEmpty, "fail-empty", false, "exit with 3 instead of 22 if there is no news in time")
+	return a.Leaf(c, 0, 0, []any{newsResult{}}, func(ctx context.Context, _ []string) error {
+		err := runWaitNews(ctx, a, userinput.Trim(cursor))
+		if failEmpty && errors.Is(err, apperr.ErrDeadline) {
+			return &apperr.StatusError{Status: apperr.ExitEmpty, Code: apperr.CodeEmpty, Err: errors.New("there is no news")}
+		}
+		return whenDeadline(err, "there is no news; wait longer with --timeout, or without a limit with --timeout 0")
+	})
+}
+
+// newsResult is a notice with its line.
+type newsResult struct {
+	Text string `json:"text"`
+	app.NewsSummary
+}
+
+func (r newsResult) Render(p *view.Page) { p.Line("%s", r.Text) }
+
+func runWaitNews(ctx context.Context, a *command.Invocation, cursor string) error {
+	id, err := a.CurrentIdentity()
+	if err != nil {
+		return err
+	}
+	watcher, err := a.NewWatcher(id, cursor)
+	if err != nil {
+		return err
+	}
+	s, err := a.OpenAs(ctx, id)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	deliver := func(n app.NewsSummary) error { return a.Print(newsResult{n.String(), n}) }
+	if done, _ := watcher.Announce(ctx, deliver); done { // Wait reports a lasting failure
+		return nil
+	}
+	ctx, cancel := a.Deadline(ctx)
+	defer cancel()
+	ctx, stop := command.While(ctx, func() bool { return command.HasReader(a.IO.Out) })
+	var receiving sync.WaitGroup
+	var failed error
+	receiving.Go(func() {
+		if err := s.Run(ctx, app.RunOptions{Forever: true, Follow: true}, func(app.Event) {}); ctx.Err() == nil {
+			failed = err
+			stop()
+		}
+	})
+	err = watcher.Wait(ctx, deliver)
+	stop()
+	if receiving.Wait(); err != nil && failed != nil {
+		return failed
+	}
+	return err
+}

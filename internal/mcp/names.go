@@ -1,0 +1,91 @@
+package mcp
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ace-toolkit/ace/core/descriptor"
+	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// displayName is the member that names a peer without a petname. The peer chose it.
+const displayName = "displayName"
+
+// cardTimeout limits the time that one call spends on looking up the cards of senders.
+const cardTimeout = time.Second
+
+// withNames adds the names of a peer to an entry. They are null if they cannot be read,
+// because the action may have taken effect.
+func (c *call) withNames(ctx context.Context, entry object, peer string) object {
+	names, _ := c.session.PeerNames(ctx, peer)
+	names.ID = peer
+	return c.addNames(ctx, entry, names)
+}
+
+// addNames adds the petname and the pinned handle. A peer without a petname also gets a
+// display name: its handle, the handle that its card claims, or the start of its ID.
+func (c *call) addNames(ctx context.Context, entry object, p mailbox.Peer) object {
+	entry["name"], entry["handle"] = view.OrNull(p.Petname), view.OrNull(p.Handle)
+	if p.Petname != "" {
+		return entry
+	}
+	if c.names == nil {
+		c.names = map[string]string{}
+	}
+	if _, ok := c.names[p.ID]; !ok {
+		if p.Handle == "" {
+			p.Handle = c.claimedHandle(ctx, p.ID, entry["direction"] == "in")
+		}
+		c.names[p.ID] = p.Name()
+	}
+	entry[displayName] = c.names[p.ID]
+	return entry
+}
+
+// claimedHandle returns the handle in a peer's card, or "". A peer that asked for
+// contact sent no card, so the server looks up that of a sender, once.
+func (c *call) claimedHandle(ctx context.Context, peer string, isSender bool) string {
+	known, err := c.endpoint.KnownPeer(ctx, peer)
+	if err != nil {
+		return ""
+	}
+	card := known.Card
+	if c.cardsUntil.IsZero() {
+		c.cardsUntil = time.Now().Add(cardTimeout)
+	}
+	if card == nil && isSender && known.State == view.StateAdmitted && time.Now().Before(c.cardsUntil) {
+		if _, tried := c.lookedUp.LoadOrStore(peer, true); !tried {
+			ctx, cancel := context.WithDeadline(ctx, c.cardsUntil)
+			defer cancel()
+			if found, err := c.endpoint.Lookup(ctx, peer); err == nil { // the name is optional
+				card = found.Card
+			}
+		}
+	}
+	if card == nil || card.Handle == "" {
+		return ""
+	}
+	_, host, _ := strings.Cut(card.Home, "://")
+	return descriptor.HandleAddress{Name: card.Handle, Host: host}.String()
+}
+
+// displayNamePaths returns the paths of the display names in a result.
+func displayNamePaths(members object) (paths []string) {
+	hasName := func(o object) bool { return o[displayName] != nil }
+	if hasName(members) {
+		paths = append(paths, displayName)
+	}
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		if entry, _ := members[name].(object); hasName(entry) {
+			paths = append(paths, name+"."+displayName)
+		}
+		if entries, _ := members[name].([]object); slices.ContainsFunc(entries, hasName) {
+			paths = append(paths, name+"[]."+displayName)
+		}
+	}
+	return paths
+}

@@ -1,0 +1,256 @@
+package tui
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/policy"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/tui/draw"
+	"github.com/ace-toolkit/ace/internal/tui/keymap"
+	"github.com/ace-toolkit/ace/internal/tui/theme"
+	"github.com/ace-toolkit/ace/internal/tui/widget"
+)
+
+// How many earlier messages of its conversation are shown with a held message.
+const (
+	contextInReader = 8
+	contextInDialog = 2
+)
+
+func approvalsBox() *box {
+	count := func(t mailbox.Counts) int { return t.Approvals }
+	return &box{name: "Approvals", empty: "No message waits for your approval.", filters: true, list: listApprovals, count: count, urgent: true}
+}
+
+// listApprovals lists all held messages, oldest first. Approving from the top then sends
+// them in the order in which they were written.
+func listApprovals(ctx context.Context, s *app.Session, q mailbox.Query) (entries []entry, more bool, err error) {
+	counts, err := s.Counts(ctx)
+	if err != nil || counts.Approvals == 0 {
+		return nil, false, err
+	}
+	q.Filter.Sent, q.Filter.Folder = true, mailbox.All
+	err = s.Search(ctx, mailbox.Query{Filter: q.Filter}, func(msg mailbox.Message) error {
+		if msg.State == core.StatePendingApproval {
+			entries = append(entries, outgoing{msg})
+		}
+		if len(entries) == counts.Approvals {
+			return errEnough
+		}
+		return nil
+	})
+	if errors.Is(err, errEnough) {
+		err = nil
+	}
+	slices.Reverse(entries)
+	return entries, false, err
+}
+
+// outgoingDoc shows an outgoing message. One that needs approval is followed by what it
+// answers: the terms of its thread, which an accept does not state itself, or else up
+// to the given number of earlier messages.
+func outgoingDoc(ctx context.Context, s *app.Session, msg mailbox.Message, earlier int, now time.Time) (*draw.Doc, error) {
+	doc, err := reviewedDoc(ctx, s, msg, now)
+	if err != nil || msg.State != core.StatePendingApproval || msg.Damaged {
+		return doc, err
+	}
+	if !app.NeedsThread(msg.Type) {
+		return doc, addEarlier(ctx, s, doc, msg, earlier, now)
+	}
+	if t, ok, err := s.CommerceThread(ctx, msg.Key()); !ok || t.Entries == 0 {
+		return doc, err
+	}
+	d, err := s.Deal(ctx, msg.Key())
+	switch {
+	case err != nil:
+		return nil, err
+	case !bytes.Equal(d.Refer(msg.Type, msg.Body).Canonical(), msg.Body.Canonical()):
+		return doc.Text(theme.Warn, "! The thread has changed, so this message can no longer be approved."), nil
+	}
+	return doc.Gap().Rule("in answer to").Append(answeredDoc(d, msg.Type, now)), nil
+}
+
+// reviewedDoc shows a message with who wrote it, and with the owner's edit or reason.
+func reviewedDoc(ctx context.Context, s *app.Session, msg mailbox.Message, now time.Time) (*draw.Doc, error) {
+	out, err := s.Outgoing(ctx, msg.MessageID)
+	if err != nil {
+		return nil, err
+	}
+	review, err := s.Review(ctx, out)
+	doc := messageDoc(msg, now)
+	if review.Sender != "" && review.Sender != policy.Owner {
+		doc.Text(theme.Muted, fmt.Sprintf("Your %s wrote this.", review.Sender))
+	}
+	if out.State == core.StatePendingApproval && out.Reason == delivery.ReasonOverBudget {
+		doc.Text(theme.Warn, "! Agents and handlers have used up the policy's budget.")
+	}
+	original, _ := app.HeldText(msg.Type, review.Original)
+	return doc.Field("Your reason", theme.Content, review.Note).Field("Before edit", theme.Content, original), err
+}
+
+// addEarlier adds the messages before msg in its conversation, newest first, so that
+// the one that it answers is next to it.
+func addEarlier(ctx context.Context, s *app.Session, doc *draw.Doc, msg mailbox.Message, most int, now time.Time) error {
+	if most == 0 {
+		return nil
+	}
+	w, err := s.Window(ctx, mailbox.WindowQuery{Conversation: msg.Key(), From: msg.Position, To: msg.Position, Before: most})
+	earlier := slices.DeleteFunc(w.Messages, func(other mailbox.Message) bool { return other.Position == msg.Position })
+	if slices.ContainsFunc(earlier, isHeld) {
+		doc.Text(theme.Warn, "! An earlier message also waits. If you approve this one first, it arrives first.")
+	}
+	if len(earlier) > 0 {
+		doc.Gap().Rule("before it, newest first")
+	}
+	for i, other := range slices.Backward(earlier) {
+		if doc.Append(messageDoc(other, now)); i > 0 {
+			doc.Gap()
+		}
+	}
+	return err
+}
+
+func isHeld(msg mailbox.Message) bool { return msg.State == core.StatePendingApproval }
+
+// decisionActions returns what the owner can do with a held message.
+func (m *model) decisionActions(msg mailbox.Message) []action {
+	actions := []action{
+		{keymap.Accept, "approve", func() { m.approve(m.toDecide(msg)) }},
+		{keymap.Reject, "deny", func() { m.deny(m.toDecide(msg)) }},
+	}
+	if _, ok := app.HeldText(msg.Type, msg.Body); ok {
+		actions = append(actions, action{keymap.Edit, "edit", func() { m.editHeld(msg) }})
+	}
+	return actions
+}
+
+// toDecide returns the marked held messages, oldest first, or else msg.
+func (m *model) toDecide(msg mailbox.Message) (list []mailbox.Message) {
+	for _, e := range m.list.entries {
+		if o, ok := e.(outgoing); ok && m.list.marked[o.id()] && isHeld(o.Message) {
+			list = append(list, o.Message)
+		}
+	}
+	if len(list) == 0 {
+		return []mailbox.Message{msg}
+	}
+	slices.SortFunc(list, func(a, b mailbox.Message) int { return int(a.Position - b.Position) })
+	return list
+}
+
+// heldDoc shows the messages of a decision. Each of several is shown with its recipient.
+func heldDoc(ctx context.Context, s *app.Session, list []mailbox.Message, now time.Time) (*draw.Doc, error) {
+	if len(list) == 1 {
+		return outgoingDoc(ctx, s, list[0], contextInDialog, now)
+	}
+	doc := new(draw.Doc)
+	for _, msg := range list {
+		one, err := outgoingDoc(ctx, s, msg, 0, now)
+		if err != nil {
+			return nil, err
+		}
+		doc.Gap().Rule("to " + msg.Peer.Name()).Append(one)
+	}
+	return doc, nil
+}
+
+// showHeld calls then with the document and a description of the messages.
+func (m *model) showHeld(list []mailbox.Message, then func(doc *draw.Doc, what string)) {
+	var doc *draw.Doc
+	now, what := m.now(), "these "+plural(len(list), "message")
+	if len(list) == 1 {
+		what = "this to " + list[0].Peer.Name()
+	}
+	m.await(func(ctx context.Context, s *app.Session) (err error) {
+		doc, err = heldDoc(ctx, s, list, now)
+		return err
+	}, func() { then(doc, what) })
+}
+
+// decision changes one held message.
+type decision = func(*app.Session, context.Context, core.Outgoing) (core.Outgoing, error)
+
+// decideAll returns an operation that decides the messages in order. It stops at the
+// first failure, so that no later message overtakes that one.
+func (m *model) decideAll(list []mailbox.Message, command, success string, decide decision) operation {
+	decided, arguments := make([]core.Outgoing, len(list)), []string{command}
+	for _, msg := range list {
+		arguments = append(arguments, msg.MessageID)
+	}
+	return operation{
+		success: success, cli: arguments,
+		run: func(ctx context.Context, s *app.Session) error {
+			for i, msg := range list {
+				if err := outboxJob(decide, msg.MessageID, &decided[i])(ctx, s); err != nil {
+					return err // the session sends what was approved before
+				}
+			}
+			return nil
+		},
+		then: func() {
+			clear(m.list.marked)
+			m.start(func(ctx context.Context, s *app.Session) error {
+				for _, out := range decided {
+					if out.State == core.StateQueued {
+						s.FirstAttempt(ctx, out)
+					}
+				}
+				return nil
+			}, func(error) { m.refresh() })
+		},
+	}
+}
+
+func (m *model) approve(list []mailbox.Message) {
+	m.showHeld(list, func(doc *draw.Doc, what string) {
+		m.confirm("Send "+what+"?", "approve", doc, m.decideAll(list, "outbox approve", "Approved.", (*app.Session).Approve))
+	})
+}
+
+func (m *model) deny(list []mailbox.Message) {
+	m.showHeld(list, func(doc *draw.Doc, what string) {
+		f := &widget.Form{Title: "Deny " + strings.Replace(what, "this", "this message", 1) + "?", Verb: "deny", Intro: doc}
+		f.Submit = func(values []string) bool {
+			op := m.decideAll(list, "outbox deny", "Denied. Nothing left this machine.",
+				func(s *app.Session, ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
+					return s.Deny(ctx, out, values[0])
+				})
+			op.form = f
+			m.perform(op)
+			return false
+		}
+		m.openDialog(f.Add("Reason", "", "optional; only your agent sees it"))
+	})
+}
+
+// editHeld lets the owner change the text of a held message, and approves the result.
+func (m *model) editHeld(msg mailbox.Message) {
+	before, _ := app.HeldText(msg.Type, msg.Body)
+	list := []mailbox.Message{msg}
+	m.showHeld(list, func(doc *draw.Doc, what string) {
+		f := &widget.Form{Title: "Edit and send " + what, Verb: "approve", Intro: doc, AskToDiscard: true, SendKey: m.keys.Key(keymap.Send)}
+		f.Submit = func(values []string) bool {
+			if strings.TrimSpace(values[0]) == "" {
+				f.Error = "The text is empty. To drop the message, cancel and deny it."
+				return false
+			}
+			op := m.decideAll(list, "outbox approve --text …", "Approved.",
+				func(s *app.Session, ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
+					return s.ApproveText(ctx, out, values[0])
+				})
+			op.form = f
+			m.perform(op)
+			return false
+		}
+		m.openDialog(f.AddText("Text", before))
+	})
+}
