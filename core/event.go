@@ -1,6 +1,8 @@
 package core
 
 import (
+	"context"
+
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/store"
 )
@@ -66,13 +68,6 @@ type ConnectionEvent struct {
 	Relay     string // URL of the relay that caused the event
 }
 
-// Values of ConnectionEvent.State.
-const (
-	stateConnected    = "connected"
-	stateReconnecting = "reconnecting"
-	stateRefetching   = "refetching"
-)
-
 // BacklogEvent reports how many entries were waiting at the relay. Listen and
 // Poll report it once, after reading the first page and before processing it.
 type BacklogEvent struct {
@@ -81,6 +76,25 @@ type BacklogEvent struct {
 	Cursor  string
 	Waiting int  // entries on the first page of the inbox
 	More    bool // the page is full, so more entries may be waiting
+}
+
+// emit reports the events of one result. It ignores store read errors, because
+// the result is already durable.
+func (e *Endpoint) emit(ctx context.Context, r delivery.Result, on func(Event)) {
+	if r.Pairing {
+		e.notePairing()
+	}
+	if on == nil {
+		return
+	}
+	var events []Event
+	_ = e.store.View(context.WithoutCancel(ctx), func(tx *store.Tx) (err error) {
+		events, err = eventsOf(tx, r)
+		return err
+	})
+	for _, event := range events {
+		on(event)
+	}
 }
 
 // eventsOf converts a delivery result to events. It skips records that do not

@@ -3,9 +3,10 @@ package core
 import (
 	"context"
 	"errors"
-	"time"
 
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/inboxloop"
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
@@ -21,24 +22,9 @@ import (
 // consecutive failures (07#client-rules); not_registered if registering again
 // does not help; storage_failed.
 func (e *Endpoint) Listen(ctx context.Context, on func(Event)) error {
-	return e.follow(ctx, on, waitOnStream)
-}
-
-// waitOnStream is the waiter of Listen. It ignores a failed read, because the stream
-// reconnects and replays the remaining entries.
-func waitOnStream(ctx context.Context, l *inboxLoop, _ error) error {
-	if !l.window.Ended {
-		stream, closeStream := l.openStream(ctx)
-		defer closeStream() // also when on panics
-		err := l.idle(ctx, time.Time{}, stream)
-		if ended := closeStream(); errors.Is(err, errStreamEnded) {
-			return ended
-		}
-		if err != nil || !l.window.Ended {
-			return err
-		}
-	}
-	return l.awaitUnblocked(ctx, 0)
+	return e.whileListening(func() error {
+		return inboxloop.Listen(ctx, e.inboxConfig(), e.observer(on), e.followPairings)
+	})
 }
 
 // Poll is like [Endpoint.Listen], for networks that block streaming. It drains
@@ -52,36 +38,34 @@ func (e *Endpoint) Poll(ctx context.Context, seconds int64, on func(Event)) erro
 	if seconds < 1 || seconds > wire.OfflineWindowSeconds {
 		return fault.New(fault.InvalidArgument, "the polling interval must be 1 to %d seconds, not %d", wire.OfflineWindowSeconds, seconds)
 	}
-	return e.follow(ctx, on, waitInterval(seconds))
+	return e.whileListening(func() error {
+		return inboxloop.Poll(ctx, e.inboxConfig(), seconds, e.observer(on), e.followPairings)
+	})
 }
 
-// waitInterval returns the waiter of Poll.
-func waitInterval(seconds int64) waiter {
-	return func(ctx context.Context, l *inboxLoop, failure error) error {
-		if err := l.saveCursor(ctx); err != nil {
-			return err
+// whileListening calls listen under the receive lock.
+func (e *Endpoint) whileListening(listen func() error) (err error) {
+	release, err := e.lockListening()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, release()) }() // also when a callback panics
+	return listen()
+}
+
+// observer turns what a listener observes into calls of on, which may be nil.
+func (e *Endpoint) observer(on func(Event)) inboxloop.Observer {
+	report := func(event Event) {
+		if on != nil {
+			on(event)
 		}
-		if l.config.Heard != nil {
-			l.config.Heard()
-		}
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if failure != nil {
-			delay, over := backOff(l.backoff, failure)
-			if over != nil {
-				return over
-			}
-			l.resume = !l.window.Last.Final() && !l.window.Ended
-			return l.pause(ctx, failure, max(delay, seconds))
-		}
-		if !l.window.Ended {
-			l.connect()
-			if err := l.idle(ctx, after(seconds), nil); err != nil || !l.window.Ended {
-				return err
-			}
-		}
-		l.resume = false
-		return l.awaitUnblocked(ctx, seconds)
+	}
+	return inboxloop.Observer{
+		Result:     func(ctx context.Context, r delivery.Result) { e.emit(ctx, r, on) },
+		Connected:  e.routeMayWork,
+		Connection: func(c inboxloop.Connection) { report(Event{Kind: EventConnection, Connection: (*ConnectionEvent)(&c)}) },
+		Relay:      func(c inboxloop.Connection) { report(Event{Kind: EventRelay, Relay: (*ConnectionEvent)(&c)}) },
+		Backlog:    func(b inboxloop.Backlog) { report(Event{Kind: EventBacklog, Backlog: (*BacklogEvent)(&b)}) },
+		Cursor:     func(id string) { report(Event{Kind: EventCursor, Cursor: id}) },
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/relayerr"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -157,7 +158,7 @@ func (e *Endpoint) Lookup(ctx context.Context, aceID string) (*Peer, error) {
 	asking, cancel := e.limitHomeWait(ctx, aceID, found.Agent.Relays[0], now)
 	defer cancel()
 	card, err := e.lookupCard(asking, found.Agent, now)
-	if err != nil && len(found.Agent.Relays) > 1 && ctx.Err() == nil && (isTransient(err) || asking.Err() != nil) {
+	if err != nil && len(found.Agent.Relays) > 1 && ctx.Err() == nil && (relayerr.Transient(err) || asking.Err() != nil) {
 		card, err = e.cachedCard(ctx, aceID)
 	}
 	if err != nil {

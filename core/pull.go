@@ -1,15 +1,12 @@
 package core
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"slices"
-	"time"
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/internal/progress"
+	"github.com/ace-toolkit/ace/core/internal/inboxloop"
 )
 
 // PullReport counts the results of [Endpoint.Pull].
@@ -74,94 +71,44 @@ func (r *PullReport) add(result delivery.Result) {
 // Codes: lock_busy, which names the holder, storage_failed, and those of
 // 07#client-rules.
 func (e *Endpoint) Pull(ctx context.Context, max int, on func(Event)) (PullReport, error) {
-	return e.pullWith(on, func(r *receiver) error {
-		if max > 0 {
-			r.quota = max
+	return e.pullWith(on, func(observer inboxloop.Observer) (inboxloop.Report, error) {
+		report, err := inboxloop.Pull(ctx, e.inboxConfig(), max, observer)
+		if len(e.relays) > 0 {
+			e.advanceAfterPull(ctx)
 		}
-		if r.checkFormer(ctx); r.quota == 0 || len(r.relays) == 0 {
-			return nil
-		}
-		defer r.startLoops(ctx)()
-		return r.drainAll(ctx)
+		return report, err
 	})
 }
 
-// drainAll drains the current relays, and updates one that has missed changes.
-func (r *receiver) drainAll(ctx context.Context) error {
-	errs := r.presence.AtRelays(ctx, r.relays, func(ctx context.Context, relay string, responded func()) error {
-		l := r.loops[slices.Index(r.relays, relay)]
-		l.onPage = responded
-		return l.drain(ctx)
+// PullFormer is like [Endpoint.Pull] for the relays that the identity has left in the
+// last 14 days. Pull, Listen and Poll check those relays too, before the current ones,
+// but they ignore failures and then skip the relay for an hour.
+//
+// Codes: those of Pull.
+func (e *Endpoint) PullFormer(ctx context.Context, on func(Event)) (PullReport, error) {
+	return e.pullWith(on, func(observer inboxloop.Observer) (inboxloop.Report, error) {
+		return inboxloop.PullFormer(ctx, e.inboxConfig(), observer)
 	})
-	failures := map[string]error{}
-	for i, err := range errs {
-		if err != nil && !isRelayFailure(err) {
-			return err
-		}
-		failures[r.relays[i]] = err
-	}
-	missed := r.presence.JoinRelayErrors(r.relays, errs)
-	if !slices.Contains(errs, nil) || errors.Is(ctx.Err(), context.Canceled) {
-		return cmp.Or(missed, ctx.Err())
-	}
-	r.report.Missed = cmp.Or(missed, r.presence.CatchUp(ctx, failures))
-	return nil
 }
 
 // pullWith runs a pull under the receive lock.
-func (e *Endpoint) pullWith(on func(Event), pull func(*receiver) error) (_ PullReport, err error) {
+func (e *Endpoint) pullWith(on func(Event), pull func(inboxloop.Observer) (inboxloop.Report, error)) (report PullReport, err error) {
 	release, err := e.lockReceive()
 	if err != nil {
 		return PullReport{}, err
 	}
 	defer func() { err = errors.Join(err, release()) }() // also when on panics
-	r := e.newReceiver(on)
-	r.oneShot = true
-	err = pull(r)
-	return r.report, err
+	r, err := pull(inboxloop.Observer{Result: func(ctx context.Context, result delivery.Result) {
+		report.add(result)
+		e.emit(ctx, result, on)
+	}})
+	report.Fetched, report.Held, report.Retrying, report.Stopped, report.Missed = r.Fetched, r.Held, r.Retrying, r.Stopped, r.Missed
+	return report, err
 }
 
-// drain runs the loop until its inbox is empty, and reports what remains unfinished.
-func (l *inboxLoop) drain(ctx context.Context) error {
-	err := l.run(ctx, waitForRequests)
-	if err == nil && errors.Is(ctx.Err(), context.Canceled) {
-		err = ctx.Err()
+func (e *Endpoint) inboxConfig() inboxloop.Config {
+	return inboxloop.Config{
+		Relays: e.relays, Store: e.store, Client: e.client, Node: e.node, Presence: e.presence,
+		Clock: e.config.Clock, Heard: e.config.Heard, Sequential: e.config.PeersAtOnce == 1,
 	}
-	err = cmp.Or(err, l.saveCursor(ctx))
-	defer l.reporting.take()()
-	l.report.Held = l.report.Held || l.window.Last == delivery.Hold
-	if l.window.Last == delivery.Retry {
-		l.report.Retrying = true
-		if l.window.Code.Category() == fault.Local {
-			l.report.Stopped = l.window.Code
-		}
-	}
-	return err
 }
-
-// waitForRequests is the waiter of Pull. It waits only for the background requests of
-// unfinished entries, and has the inbox read again if one of them succeeded.
-func waitForRequests(ctx context.Context, l *inboxLoop, failure error) error {
-	if failure != nil || l.window.Last != delivery.Retry {
-		return cmp.Or(failure, errDrained)
-	}
-	progressed := !l.window.Ended && (l.window.Ready || finish(ctx, l.reading))
-	if err := l.advance(ctx); err != nil || !progressed || l.window.Last.Final() {
-		return cmp.Or(err, errDrained)
-	}
-	return nil
-}
-
-// finish waits for a pull's background requests, but stops afterPull before ctx's
-// deadline. It reports whether one succeeded and there is time to read the inbox again.
-func finish(ctx context.Context, r *delivery.Reading) bool {
-	if deadline, ok := ctx.Deadline(); ok {
-		var cancel context.CancelFunc
-		ctx, cancel = progress.WithTimeout(ctx, time.Until(deadline)-afterPull)
-		defer cancel()
-	}
-	return r.Finish(ctx) && ctx.Err() == nil
-}
-
-// afterPull is the time that a pull reserves for the caller's remaining work.
-const afterPull = 2 * time.Second

@@ -2,7 +2,6 @@ package core
 
 import (
 	"context"
-	"time"
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
@@ -33,33 +32,15 @@ func (n *relayNet) PostBatch(ctx context.Context, relay string, entries []relaya
 
 func (n *relayNet) Inbox(ctx context.Context, since string, now int64) ([]delivery.Entry, error) {
 	page, err := n.client.Inbox(ctx, n.home, since, wire.MaxInboxPage, now)
-	return deliveryEntries(page), err
-}
-
-func deliveryEntries(page []relayapi.Entry) []delivery.Entry {
 	entries := make([]delivery.Entry, len(page))
 	for i, e := range page {
 		entries[i] = delivery.Entry(e)
 	}
-	return entries
+	return entries, err
 }
 
-// ackGrace is how long an acknowledgement delays a cancelled caller.
-const ackGrace = 5 * time.Second
-
-// Ack is sent even if ctx is done. The entries are already processed and would
-// otherwise return as duplicates.
 func (n *relayNet) Ack(ctx context.Context, through string, now int64) error {
-	acking, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	defer cancel()
-	defer context.AfterFunc(ctx, func() {
-		select {
-		case <-time.After(ackGrace):
-			cancel()
-		case <-acking.Done():
-		}
-	})()
-	return n.client.Ack(acking, n.home, through, now)
+	return n.client.Ack(ctx, n.home, through, now)
 }
 
 // ClockRefused reports whether the relay refuses the local clock, using a

@@ -1,4 +1,4 @@
-package core
+package inboxloop
 
 import (
 	"context"
@@ -20,13 +20,13 @@ const (
 	formerInterval = 10 * time.Minute
 )
 
-// PullFormer is like [Endpoint.Pull] for the relays that the identity has left in the
-// last 14 days. Pull, Listen and Poll check those relays too, before the current ones,
-// but they ignore failures and then skip the relay for an hour.
-//
-// Codes: those of Pull.
-func (e *Endpoint) PullFormer(ctx context.Context, on func(Event)) (PullReport, error) {
-	return e.pullWith(on, func(r *receiver) error { return r.drainFormer(ctx, 0) })
+// PullFormer is [Pull] for the former relays alone. It skips none, and reports their
+// failures.
+func PullFormer(ctx context.Context, c Config, on Observer) (Report, error) {
+	r := newReceiver(c, on)
+	r.oneShot = true
+	err := r.drainFormer(ctx, 0)
+	return r.report, err
 }
 
 // checkFormer drains the former relays. It runs before the current relays are read, so
@@ -57,14 +57,13 @@ func (r *receiver) followFormer(ctx context.Context) {
 
 // drainFormer drains the former relays that have not failed in the last skipSeconds.
 func (r *receiver) drainFormer(ctx context.Context, skipSeconds int64) error {
-	e := r.Endpoint
-	now, err := e.now()
+	now, err := r.now()
 	if err != nil {
 		return err
 	}
 	var m store.Move
 	var card store.Document
-	err = e.store.View(ctx, func(tx *store.Tx) (err error) {
+	err = r.Store.View(ctx, func(tx *store.Tx) (err error) {
 		if m, err = tx.Move(); err == nil && len(m.Former) > 0 {
 			card, _, err = tx.Own(store.OwnCard)
 		}
@@ -74,7 +73,7 @@ func (r *receiver) drainFormer(ctx context.Context, skipSeconds int64) error {
 		return err
 	}
 	var failures []error
-	for _, former := range e.presence.FormerRelays(m, now) {
+	for _, former := range r.Presence.FormerRelays(m, now) {
 		skipped := former.FailedAt <= now && now < former.FailedAt+skipSeconds
 		if skipped || ctx.Err() != nil {
 			continue
@@ -89,13 +88,13 @@ func (r *receiver) drainFormer(ctx context.Context, skipSeconds int64) error {
 		case errors.Is(err, fault.NotRegistered): // the relay has no queue for this identity
 			updated.Until, err = 0, nil
 		case err == nil:
-			updated.FailedAt, updated.Card = 0, e.presence.ForwardCard(ctx, former, card)
+			updated.FailedAt, updated.Card = 0, r.Presence.ForwardCard(ctx, former, card)
 		case !responded && !errors.Is(ctx.Err(), context.Canceled):
 			updated.FailedAt = now
 		}
 		failures = append(failures, err)
 		if updated != former {
-			failures = append(failures, e.presence.SaveFormer(context.WithoutCancel(ctx), former, updated))
+			failures = append(failures, r.Presence.SaveFormer(context.WithoutCancel(ctx), former, updated))
 		}
 	}
 	return errors.Join(failures...)

@@ -1,4 +1,4 @@
-package core
+package inboxloop
 
 import (
 	"context"
@@ -42,7 +42,7 @@ func (r *refetch) time() time.Time {
 // scheduleRefetch schedules a refetch of the unfinished entries, unless they only wait
 // for pending receipts. They share the first entry's delay, which is shortened when an
 // awaited pin arrives.
-func (l *inboxLoop) scheduleRefetch() {
+func (l *loop) scheduleRefetch() {
 	w := l.window
 	if w.Last.Final() || w.Pending || l.refetch != nil && l.refetch.ready == w.Ready {
 		return
@@ -54,14 +54,14 @@ func (l *inboxLoop) scheduleRefetch() {
 	l.refetched = l.refetched || first
 	delay := refetchDelay(w, first)
 	l.refetch = &refetch{at: after(delay), ready: w.Ready, first: first}
-	l.progress(Event{Kind: EventConnection, Connection: &ConnectionEvent{
-		State: stateRefetching, InSeconds: delay, Reason: refetchReason(w).Error(), Relay: l.relay,
-	}})
+	l.notify(func() {
+		l.on.Connection(Connection{State: stateRefetching, InSeconds: delay, Reason: refetchReason(w).Error(), Relay: l.relay})
+	})
 }
 
 // awaitUnblocked pauses a loop whose window blocks all later entries, for at least the
 // given seconds.
-func (l *inboxLoop) awaitUnblocked(ctx context.Context, seconds int64) error {
+func (l *loop) awaitUnblocked(ctx context.Context, seconds int64) error {
 	first := !l.refetched
 	l.refetched = true
 	return l.pause(ctx, refetchReason(l.window), max(seconds, refetchDelay(l.window, first)))

@@ -1,4 +1,4 @@
-package core
+package inboxloop
 
 import (
 	"cmp"
@@ -8,9 +8,11 @@ import (
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/relayerr"
 	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/failpoint"
 )
 
@@ -19,12 +21,11 @@ import (
 // it from one that lost its store again.
 const maxRegistrations = 3
 
-// inboxLoop receives from one relay. It reads the inbox to its end, waits, and reads
+// loop receives from one relay. It reads the inbox to its end, waits, and reads
 // again. Pull, Listen and Poll differ only in their [waiter].
-type inboxLoop struct {
+type loop struct {
 	*receiver
 	relay   string
-	inbox   *relayNet
 	reading *delivery.Reading
 
 	window    delivery.Page // the unfinished entries
@@ -46,28 +47,28 @@ type inboxLoop struct {
 
 // waiter is called after each read of the inbox, with its transient failure or nil. It
 // returns nil when the inbox is to be read again.
-type waiter func(ctx context.Context, l *inboxLoop, failure error) error
+type waiter func(ctx context.Context, l *loop, failure error) error
 
 // errDrained is how a waiter ends its loop without a failure.
 var errDrained = errors.New("the inbox is drained")
 
 // newLoop returns a loop whose reading the caller must stop.
-func (r *receiver) newLoop(ctx context.Context, relay string) *inboxLoop {
-	return &inboxLoop{
-		receiver: r, relay: relay, inbox: &relayNet{client: r.client, home: relay},
-		reading: r.pipeline.StartReading(ctx, relay, r.config.Clock), backoff: newBackoff(),
+func (r *receiver) newLoop(ctx context.Context, relay string) *loop {
+	return &loop{
+		receiver: r, relay: relay,
+		reading: r.pipeline.StartReading(ctx, relay, r.Clock), backoff: newBackoff(),
 	}
 }
 
 // run receives until the waiter or a permanent failure ends the loop. It registers
 // again if a current relay has lost the identity or lacks its newest key.
-func (l *inboxLoop) run(ctx context.Context, wait waiter) error {
+func (l *loop) run(ctx context.Context, wait waiter) error {
 	for {
 		err := l.read(ctx)
-		if err == nil || isTransient(err) {
+		if err == nil || relayerr.Transient(err) {
 			err = wait(ctx, l, err)
 		}
-		if l.registrations < maxRegistrations && l.presence.IsCurrent(l.relay) && l.presence.NeedsRegistration(ctx, l.relay, err) {
+		if l.registrations < maxRegistrations && l.Presence.IsCurrent(l.relay) && l.Presence.NeedsRegistration(ctx, l.relay, err) {
 			l.registrations++
 			err = l.registerAgain(ctx)
 		}
@@ -81,17 +82,17 @@ func (l *inboxLoop) run(ctx context.Context, wait waiter) error {
 
 // read processes the inbox page by page, to its end or to an entry that blocks all later
 // ones.
-func (l *inboxLoop) read(ctx context.Context) error {
+func (l *loop) read(ctx context.Context) error {
 	if !l.resume {
 		l.reading.Restart()
 		l.window, l.refetch = delivery.Page{}, nil
 	}
 	l.resume = false
-	pages := l.client.ReadInbox(ctx, l.relay)
+	pages := l.Client.ReadInbox(ctx, l.relay)
 	defer pages.Close()
 	pages.Responded = l.onPage
-	pulled, err := l.node.Pull(ctx, delivery.Pulling{
-		Net: pagedNet{l.inbox, pages}, Reading: l.reading, Clock: l.config.Clock, On: l.observer(ctx),
+	pulled, err := l.Node.Pull(ctx, delivery.Pulling{
+		Net: inbox{loop: l, pages: pages}, Reading: l.reading, Clock: l.Clock, On: l.observer(ctx),
 		Page: func(entries int) { l.begin(ctx, entries) }, Allow: l.allow,
 	})
 	if err == nil || pulled.Fetched > 0 {
@@ -100,35 +101,24 @@ func (l *inboxLoop) read(ctx context.Context) error {
 	return err
 }
 
-// pagedNet is a relay whose inbox pages are processed as they arrive.
-type pagedNet struct {
-	delivery.Net
-	pages *relayclient.InboxReader
-}
-
-func (n pagedNet) Inbox(ctx context.Context, since string, now int64) ([]delivery.Entry, error) {
-	page, err := n.pages.Next(ctx, since, now)
-	return deliveryEntries(page), err
-}
-
 // begin reports the backlog once.
-func (l *inboxLoop) begin(ctx context.Context, entries int) {
+func (l *loop) begin(ctx context.Context, entries int) {
 	defer l.reporting.take()()
-	if l.began || l.oneShot || !l.presence.IsCurrent(l.relay) {
+	if l.began || l.oneShot || !l.Presence.IsCurrent(l.relay) {
 		return
 	}
 	l.began = true
 	var at string
-	_ = l.store.View(ctx, func(tx *store.Tx) (err error) { // informational only
-		at, err = tx.InboxCursor(l.config.Relay)
+	_ = l.Store.View(ctx, func(tx *store.Tx) (err error) { // informational only
+		at, err = tx.InboxCursor(l.Relays[0])
 		return err
 	})
-	l.tell(Event{Kind: EventBacklog, Backlog: &BacklogEvent{Cursor: at, Waiting: entries, More: entries == wire.MaxInboxPage}})
+	l.on.Backlog(Backlog{Cursor: at, Waiting: entries, More: entries == wire.MaxInboxPage})
 }
 
 // allow returns how many entries, counted from the start of a read, the loop may
 // process if it wants that many. Entries that are fetched again count once.
-func (l *inboxLoop) allow(wanted int) int {
+func (l *loop) allow(wanted int) int {
 	defer l.reporting.take()()
 	more := max(0, wanted-l.granted)
 	if l.quota >= 0 {
@@ -141,40 +131,40 @@ func (l *inboxLoop) allow(wanted int) int {
 }
 
 // receive processes entries of the stream.
-func (l *inboxLoop) receive(ctx context.Context, entries []delivery.Entry) error {
+func (l *loop) receive(ctx context.Context, entries []delivery.Entry) error {
 	if len(entries) == 0 {
 		return nil
 	}
-	page, err := l.reading.Receive(ctx, entries, l.config.Clock, l.observer(ctx))
+	page, err := l.reading.Receive(ctx, entries, l.Clock, l.observer(ctx))
 	return cmp.Or(err, l.acknowledge(ctx, page))
 }
 
 // advance applies the results of background requests.
-func (l *inboxLoop) advance(ctx context.Context) error {
+func (l *loop) advance(ctx context.Context) error {
 	page, err := l.reading.Advance(ctx, l.observer(ctx))
 	return cmp.Or(err, l.acknowledge(ctx, page))
 }
 
 // acknowledge acknowledges a page's final prefix. A transient failure is no error: the
 // next acknowledgement covers the same entries.
-func (l *inboxLoop) acknowledge(ctx context.Context, page delivery.Page) (err error) {
+func (l *loop) acknowledge(ctx context.Context, page delivery.Page) (err error) {
 	if page.Through != "" {
-		if err = l.inbox.Ack(ctx, page.Through, l.config.Clock()); err != nil {
+		if err = l.ack(ctx, page.Through, l.Clock()); err != nil {
 			page.Through = ""
 		}
 	}
-	if l.update(page); isTransient(err) {
+	if l.update(page); relayerr.Transient(err) {
 		return nil
 	}
 	return err
 }
 
 // update records the state of the acknowledgement window.
-func (l *inboxLoop) update(page delivery.Page) {
+func (l *loop) update(page delivery.Page) {
 	if page.Through != "" {
 		l.through, l.refetched, l.registrations = page.Through, false, 0
-		if l.relay == l.config.Relay {
-			l.progress(Event{Kind: EventCursor, Cursor: page.Through})
+		if len(l.Relays) > 0 && l.relay == l.Relays[0] {
+			l.notify(func() { l.on.Cursor(page.Through) })
 		}
 	}
 	l.window = page
@@ -182,19 +172,19 @@ func (l *inboxLoop) update(page delivery.Page) {
 
 // saveCursor stores the last acknowledged stream ID. The value is informational,
 // because the relay tracks acknowledgements itself.
-func (l *inboxLoop) saveCursor(ctx context.Context) error {
+func (l *loop) saveCursor(ctx context.Context) error {
 	if l.through == l.saved {
 		return nil
 	}
 	l.saved = l.through
-	return l.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) error { return tx.SetInboxCursor(l.relay, l.through) })
+	return l.Store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) error { return tx.SetInboxCursor(l.relay, l.through) })
 }
 
 // idle waits until the given time, which may be zero, or until the inbox must be read
 // from its start. Meanwhile it processes the events of a stream, which may be nil, and
 // applies the results of background requests every second. It returns errStreamEnded
 // when the stream is closed.
-func (l *inboxLoop) idle(ctx context.Context, until time.Time, stream <-chan streamEvent) error {
+func (l *loop) idle(ctx context.Context, until time.Time, stream <-chan streamEvent) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	var check time.Time
@@ -231,34 +221,34 @@ func (l *inboxLoop) idle(ctx context.Context, until time.Time, stream <-chan str
 }
 
 // connect reports that the relay works.
-func (l *inboxLoop) connect() {
+func (l *loop) connect() {
 	l.registrations, l.backoff = 0, newBackoff()
-	l.setConnection(l, ConnectionEvent{State: stateConnected})
+	l.setConnection(l, Connection{State: stateConnected})
 }
 
 // disconnect reports why nothing arrives for some seconds.
-func (l *inboxLoop) disconnect(why error, seconds int64) {
-	l.setConnection(l, ConnectionEvent{State: stateReconnecting, InSeconds: seconds, Reason: why.Error()})
+func (l *loop) disconnect(why error, seconds int64) {
+	l.setConnection(l, Connection{State: stateReconnecting, InSeconds: seconds, Reason: why.Error()})
 }
 
 // pause is disconnect followed by the wait.
-func (l *inboxLoop) pause(ctx context.Context, why error, seconds int64) error {
+func (l *loop) pause(ctx context.Context, why error, seconds int64) error {
 	l.disconnect(why, seconds)
 	return sleep(ctx, seconds)
 }
 
 // registerAgain registers at the relay. A listener retries transient failures: a relay
 // that has just lost its store is likely to restart or be overloaded.
-func (l *inboxLoop) registerAgain(ctx context.Context) error {
-	for backoff := newBackoff(); ; {
+func (l *loop) registerAgain(ctx context.Context) error {
+	for retries := newBackoff(); ; {
 		now, err := l.now()
 		if err == nil {
-			_, err = l.presence.Register(ctx, l.relay, now)
+			_, err = l.Presence.Register(ctx, l.relay, now)
 		}
-		if l.oneShot || ctx.Err() != nil || !isTransient(err) {
+		if l.oneShot || ctx.Err() != nil || !relayerr.Transient(err) {
 			return err
 		}
-		delay, over := backOff(backoff, err)
+		delay, over := backOff(retries, err)
 		if over != nil {
 			return over
 		}
@@ -293,12 +283,15 @@ func after(seconds int64) time.Time {
 func hasPassed(t time.Time) bool { return !t.IsZero() && !time.Now().Before(t) }
 
 func sleep(ctx context.Context, seconds int64) error {
-	timer := time.NewTimer(time.Duration(seconds) * failpoint.Second())
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
+	return backoff.Sleep(ctx, time.Duration(seconds)*failpoint.Second())
+}
+
+// earliest returns the earliest of some times, ignoring zero ones.
+func earliest(times ...time.Time) (first time.Time) {
+	for _, t := range times {
+		if first.IsZero() || !t.IsZero() && t.Before(first) {
+			first = t
+		}
 	}
+	return first
 }

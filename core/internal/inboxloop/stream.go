@@ -1,4 +1,4 @@
-package core
+package inboxloop
 
 import (
 	"context"
@@ -21,9 +21,9 @@ var errStreamEnded = errors.New("the stream has ended")
 
 // openStream reads the relay's stream in a goroutine, at most one page ahead. The channel
 // is closed when the stream ends. closeStream stops the goroutine and returns its error.
-func (l *inboxLoop) openStream(ctx context.Context) (_ <-chan streamEvent, closeStream func() error) {
+func (l *loop) openStream(ctx context.Context) (_ <-chan streamEvent, closeStream func() error) {
 	ctx, cancel := context.WithCancel(ctx)
-	sequential := l.config.PeersAtOnce == 1
+	sequential := l.Sequential
 	events := make(chan streamEvent, wire.MaxInboxPage-1)
 	if sequential {
 		events = make(chan streamEvent)
@@ -34,7 +34,7 @@ func (l *inboxLoop) openStream(ctx context.Context) (_ <-chan streamEvent, close
 		}
 	}
 	listener := relayclient.Listener{
-		Since: l.reading.At(), Clock: l.config.Clock,
+		Since: l.reading.At(), Clock: l.Clock,
 		Retrying: func(err error, delay int64) { send(streamEvent{report: func() { l.disconnect(err, delay) }}) },
 		Handle: func(_ context.Context, e relayclient.Event) (processed bool, err error) {
 			switch e.Type {
@@ -51,7 +51,7 @@ func (l *inboxLoop) openStream(ctx context.Context) (_ <-chan streamEvent, close
 	var ended error
 	go func() {
 		defer close(events)
-		ended = l.client.Listen(ctx, l.relay, listener)
+		ended = l.Client.Listen(ctx, l.relay, listener)
 	}()
 	return events, func() error {
 		cancel()
@@ -62,7 +62,7 @@ func (l *inboxLoop) openStream(ctx context.Context) (_ <-chan streamEvent, close
 }
 
 // handle handles an event and those that are already buffered behind it, in order.
-func (l *inboxLoop) handle(ctx context.Context, first streamEvent, buffered <-chan streamEvent) error {
+func (l *loop) handle(ctx context.Context, first streamEvent, buffered <-chan streamEvent) error {
 	events := []streamEvent{first}
 	for range len(buffered) {
 		events = append(events, <-buffered)

@@ -1,4 +1,4 @@
-package core
+package inboxloop
 
 import (
 	"testing"
