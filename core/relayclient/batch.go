@@ -89,6 +89,7 @@ func (c *Client) PostBatch(ctx context.Context, relay string, entries []relayapi
 	}
 	errs := make([]error, len(entries))
 	for i, r := range results {
+		c.rooms.note(entries[i].Packet, r.Room)
 		if r.Status == 0 {
 			errs[i] = relayapi.ErrSkipped
 		} else if r.Status != http.StatusOK {

@@ -109,6 +109,7 @@ type Client struct {
 	heard      func()         // may be nil
 
 	batches *batchRoutes
+	rooms   *rooms
 
 	// Two pools, so that a connection made without the address policy never
 	// carries a request that needs it.
@@ -127,6 +128,7 @@ func New(c Config) *Client {
 		wait:       wait,
 		trace:      c.Trace,
 		heard:      c.Heard,
+		rooms:      &rooms{},
 		batches:    &batchRoutes{relays: map[string]batchRoute{}},
 	}
 	if c.testOnlyWait != nil {

@@ -26,6 +26,7 @@ func (c *Client) Post(ctx context.Context, relay string, packet, permit []byte) 
 	limit, err := relayapi.ParseOKBatch(response)
 	if err == nil {
 		c.batches.announce(relay, limit)
+		c.rooms.note(packet, relayapi.ParseRoom(response))
 	}
 	return err
 }

@@ -28,6 +28,8 @@ var bounded = map[string]string{
 	"audit":        "AuditBounds",
 	"file_flight":  "one window for each peer with a transfer",
 	"file_garbage": "SweepFiles",
+	"file_route":   "one row for each peer that was sent a file",
+	"file_usage":   "one row for each peer that has sent a file",
 
 	"pairing":          "the owner makes each, and PrunePairings removes it",
 	"repeated_request": "one row a peer that is being asked; PrunePairings",
