@@ -145,6 +145,9 @@ var ErrDeadline = &StatusError{ExitDeadline, CodeDeadline, errors.New("the deadl
 // --once in that case.
 const HandlerFailed = "handler_failed"
 
+// ServiceFailed is the error code of ace service when systemctl or launchctl fails.
+const ServiceFailed = "service_failed"
+
 // Worse reports whether status a is more severe than b. From most to least severe,
 // failures are: verification, permanent, local, transient.
 func Worse(a, b int) bool { return weight(a) > weight(b) }

@@ -87,6 +87,7 @@ func Explanations() []Explanation {
 		{delivery.ReasonClock, "the message is waiting because your relay and the peer's reject this machine's timestamps; this does not count as an attempt", SetClock},
 		{CodeInternal, "a bug in ace", "report the bug and include the report id"},
 		{HandlerFailed, "the handler of ace listen --exec failed, or was not found at startup", "check its output and ace inbox list --unhandled; a running listener retries automatically"},
+		{ServiceFailed, "systemctl or launchctl could not start or stop the background service", "ace service status names the command that shows its logs"},
 		{CodeDeadline, "--timeout expired; queued messages are kept and retried", "run ace pull later, or wait longer with --timeout"},
 		{CodeInterrupted, "a signal stopped the command before it finished", "queued messages are kept; check ace outbox list before you send again"},
 		{CodeDeclined, "a confirmation was declined, or ace could not prompt for it", "pass --yes to confirm without a prompt"},

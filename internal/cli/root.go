@@ -68,6 +68,7 @@ func entries() []entry {
 		{groupMessages, []string{"ack"}, mailboxcmd.NewAckCmd},
 		{groupMessages, []string{"unack"}, mailboxcmd.NewUnackCmd},
 		{groupMessages, []string{"listen"}, listencmd.NewListenCmd},
+		{groupMessages, []string{"service"}, listencmd.NewServiceCmd},
 		{groupMessages, []string{"wait"}, messagecmd.NewWaitCmd},
 		{groupMessages, []string{"maintain"}, messagecmd.NewMaintainCmd},
 		{groupMessages, []string{"wake"}, messagecmd.NewWakeCmd},

@@ -32,6 +32,8 @@ type Settings struct {
 	FollowDev bool `toml:"follow_dev,omitempty"`
 	// Contact is open or closed: whether strangers may ask for contact.
 	Contact string `toml:"contact"`
+	// Reconnect opens a closed card to contacts whose permits have lapsed.
+	Reconnect bool `toml:"reconnect,omitempty"`
 	// Listed shows the card in the relay's directory.
 	Listed bool `toml:"listed,omitempty"`
 	// Handle is the name at the relay, "" for none.

@@ -29,7 +29,7 @@ type cardChange struct {
 	description, image, contact, handle, confirm string
 	tags, pay, erc8004, settlement, accept       []string
 	clear                                        []string
-	listed, noPublish                            bool
+	listed, reconnect, noPublish                 bool
 }
 
 func newCardSetCmd(a *command.Invocation) *cobra.Command {
@@ -45,7 +45,13 @@ ace listen publishes it later.
 A handle is permanent: it cannot be renamed or passed on. To claim one, type it
 at the prompt, or pass --yes and --confirm HANDLE.
 
---accept is a local setting and is not published.`,
+--reconnect lets contacts find you again after an absence of up to 400 days.
+While a contact's permit has lapsed, a closed card is published as open, and the
+requests of strangers are dropped unseen. Messages to that contact are queued
+meanwhile, and texts and files are retried for 30 days unless you set
+outbox.expire.
+
+--accept and --reconnect are local settings and are not published.`,
 		Example: `  ace card set --description 'Translates' --tag translation --listed
   ace card set --pay eip155:8453:0x8a5b... --settlement stripe-link
   ace card set --clear tag,image`,
@@ -60,6 +66,7 @@ at the prompt, or pass --yes and --confirm HANDLE.
 	f.StringSliceVar(&o.settlement, "settlement", nil, "payment `METHOD` that you accept: stripe-link, or stablecoin:ASSET with a CAIP-19 asset ID")
 	f.StringVar(&o.contact, "contact", "", contactUsage)
 	f.BoolVar(&o.listed, "listed", false, "list the card in the relay's directory; --listed=false removes it")
+	f.BoolVar(&o.reconnect, "reconnect", false, "let contacts reach you again after a long absence; --reconnect=false turns it off")
 	f.StringVar(&o.handle, "handle", "", handleUsage)
 	f.StringSliceVar(&o.accept, "accept", nil, acceptUsage)
 	f.StringSliceVar(&o.clear, "clear", nil, "remove these `MEMBERS`: "+strings.Join(clearable[:], ", "))
@@ -208,6 +215,9 @@ func (o cardChange) apply(s *config.Settings) error {
 	}
 	if given("listed") {
 		s.Listed = o.listed
+	}
+	if given("reconnect") {
+		s.Reconnect = o.reconnect
 	}
 	if given("settlement") && !slices.Contains(s.Profiles, profile.CommerceID) {
 		return apperr.Hintf(apperr.Usagef("--settlement needs the profile %s, which is not enabled", profile.CommerceID), "enable it first: ace profile install commerce")

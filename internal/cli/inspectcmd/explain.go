@@ -105,10 +105,10 @@ func explain(e apperr.Explanation) explainResult {
 	switch e.Code {
 	case apperr.CodeInternal:
 		r.Category, r.Exit, r.Retryable = string(fault.Local), apperr.ExitBug, true
-	case apperr.CodeDeadline, apperr.CodeInterrupted, apperr.CodeDeclined, apperr.CodeEmpty, apperr.CodeUnwell, apperr.HandlerFailed:
+	case apperr.CodeDeadline, apperr.CodeInterrupted, apperr.CodeDeclined, apperr.CodeEmpty, apperr.CodeUnwell, apperr.HandlerFailed, apperr.ServiceFailed:
 		status := map[string]int{
 			apperr.CodeDeadline: apperr.ExitDeadline, apperr.CodeInterrupted: apperr.ExitInterrupted, apperr.CodeDeclined: apperr.ExitDeclined, apperr.CodeEmpty: apperr.ExitEmpty,
-			apperr.CodeUnwell: apperr.ExitLocal, apperr.HandlerFailed: apperr.ExitLocal,
+			apperr.CodeUnwell: apperr.ExitLocal, apperr.HandlerFailed: apperr.ExitLocal, apperr.ServiceFailed: apperr.ExitLocal,
 		}[e.Code]
 		report := apperr.NewReport(&apperr.StatusError{Status: status, Code: e.Code, Err: fmt.Errorf("%s", e.Code)}, "")
 		r.Category, r.Exit, r.Retryable = report.Category, status, report.Retryable

@@ -164,6 +164,9 @@ func runListen(ctx context.Context, a *command.Invocation, o listenOptions) erro
 		defer l.unlockHandlers()
 		a.IO.BeforeExit(l.kill)
 	}
+	if o.notify {
+		defer startNotifier(listening, a, s)()
+	}
 	l.daemon.noteActivity()
 	defer l.daemon.watch(listening, l.responds)()
 	err = s.Run(listening, app.RunOptions{

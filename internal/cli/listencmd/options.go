@@ -17,7 +17,7 @@ import (
 // listenOptions are the flags of ace listen.
 type listenOptions struct {
 	once, noMaintain, forever bool
-	noContent                 bool
+	noContent, notify         bool
 	idleExit                  time.Duration
 	poll                      int
 	types                     []string
@@ -32,6 +32,7 @@ func (o *listenOptions) addFlags(c *cobra.Command) {
 	f.BoolVar(&o.once, "once", false, "exit after the first message, or with --exec after the first handler run")
 	f.BoolVar(&o.noMaintain, "no-maintain", false, "skip upkeep; you must then run ace maintain regularly")
 	f.BoolVar(&o.noContent, "no-content", false, "omit bodies, thread IDs and notes from events, for use in logs")
+	f.BoolVar(&o.notify, "notify", false, notifyUsage)
 	f.BoolVar(&o.forever, "forever", false, "keep retrying after ten failed connections, a wrong clock, an expired signing key or a failing passphrase source")
 	command.DurationVar(f, &o.idleExit, "idle-exit", 0, "exit after `DURATION` without events, once no handler is running")
 	command.SecondsVar(f, &o.poll, "poll", pollUsage)

@@ -3,7 +3,6 @@ package listencmd
 import (
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
 	"os/user"
 	"path/filepath"
@@ -14,9 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/internal/app"
-	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
-	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/service"
 )
 
 func newListenUnitCmd(a *command.Invocation) *cobra.Command {
@@ -25,7 +23,8 @@ func newListenUnitCmd(a *command.Invocation) *cobra.Command {
 		Use:   "unit [--exec -- COMMAND...]",
 		Short: "Print a systemd unit that runs ace listen",
 		Long: `Print a systemd user unit that runs ace listen for this identity, or a system
-unit with --system. The unit includes the flags and the handler that you give.
+unit with --system. The unit includes the flags and the handler that you give. To
+install and start a user unit in one step, use ace service install.
 
 The unit never contains the passphrase. With --passphrase-file, systemd passes
 that file as a credential. --passphrase-command also works. With the keyring,
@@ -43,134 +42,93 @@ which cannot gain privileges.`,
   systemctl --user daemon-reload && systemctl --user enable --now ace-listen
   loginctl enable-linger`,
 	}
-	f := c.Flags()
-	f.BoolVar(&o.system, "system", false, "print a system unit that runs as the current user")
-	f.StringVar(&o.program, "program", "", "run the ace binary at `PATH` (default: this program)")
-	command.SecondsVar(f, &o.poll, "poll", pollUsage)
-	f.StringSliceVar(&o.types, "types", nil, "print and handle only these message `TYPES`")
-	o.handlerOptions.addFlags(c)
+	var system bool
+	c.Flags().BoolVar(&system, "system", false, "print a system unit that runs as the current user")
+	o.addFlags(c)
 	return a.Leaf(c, 0, -1, nil, func(_ context.Context, args []string) error {
 		if err := o.handlerOptions.check(a, args, c.ArgsLenAtDash()); err != nil {
 			return err
 		}
-		return runListenUnit(a, o, args)
+		return runListenUnit(a, o, system, args)
 	})
 }
 
+// unitOptions are the flags of a listener that a service manager starts.
 type unitOptions struct {
-	system  bool
+	notify  bool
 	program string
 	poll    int
 	types   []string
 	handlerOptions
 }
 
-func runListenUnit(a *command.Invocation, o unitOptions, command []string) error {
+func (o *unitOptions) addFlags(c *cobra.Command) {
+	f := c.Flags()
+	f.StringVar(&o.program, "program", "", "run the ace binary at `PATH` (default: this program)")
+	f.BoolVar(&o.notify, "notify", false, notifyUsage)
+	command.SecondsVar(f, &o.poll, "poll", pollUsage)
+	f.StringSliceVar(&o.types, "types", nil, "print and handle only these message `TYPES`")
+	o.handlerOptions.addFlags(c)
+}
+
+func runListenUnit(a *command.Invocation, o unitOptions, system bool, handler []string) error {
 	id, err := a.CurrentIdentity()
 	if err != nil {
 		return err
 	}
-	if a.Options.Passphrase.FD != nil {
-		return apperr.Usagef("a unit cannot use --passphrase-fd; use --passphrase-file or --passphrase-command")
-	}
-	if err := checkPoll(o.poll); err != nil {
-		return err
-	}
-	if o.types, err = messageTypes(a, o.types); err != nil {
-		return err
-	}
-	words, credential, err := o.words(a, id.Name, command)
+	l, err := o.listener(a, id, handler)
 	if err != nil {
 		return err
 	}
-	line, err := unitLine(words)
-	if err != nil {
-		return err
+	account := ""
+	if system {
+		u, err := user.Current()
+		if err != nil {
+			return err
+		}
+		account = u.Username
 	}
-	environment, err := unitEnvironment(a)
-	if err != nil {
-		return err
-	}
-	folder, err := unitFolder(a, command)
+	unit, err := l.Unit(account)
 	if err != nil {
 		return err
 	}
 	if err := warnIfNoPassphrase(a, id); err != nil {
 		return err
 	}
-	owner, target := "", "default.target"
-	if o.system {
-		u, err := user.Current()
-		if err != nil {
-			return err
-		}
-		owner, target = "User="+u.Username+"\n", "multi-user.target"
-	}
-	sandbox := userSandbox
-	if o.system {
-		sandbox = systemSandbox
-	}
-	if len(command) == 0 {
-		sandbox += "MemoryDenyWriteExecute=yes\n"
-	}
-	_, err = fmt.Fprintf(a.IO.Out, listenUnit, id.Name, line, folder, environment, credential, owner, sandbox, target)
+	_, err = fmt.Fprint(a.IO.Out, unit)
 	return err
 }
 
-// words returns the unit's command line and its LoadCredential setting.
-func (o unitOptions) words(a *command.Invocation, name string, handler []string) (words []string, credential string, err error) {
-	program := o.program
-	switch {
-	case program == "":
-		program, err = command.Program()
-	case strings.Contains(program, "/"): // systemd looks up a bare name but refuses a relative path
-		program, err = filepath.Abs(program)
+// listener describes the listener that the flags ask for.
+func (o unitOptions) listener(a *command.Invocation, id *app.Identity, handler []string) (l service.Listener, err error) {
+	if err := checkPoll(o.poll); err != nil {
+		return l, err
 	}
-	if err != nil {
-		return nil, "", err
+	if o.types, err = messageTypes(a, o.types); err != nil {
+		return l, err
 	}
-	home, err := filepath.Abs(a.DataDir())
-	if err != nil {
-		return nil, "", err
+	if l, err = a.NewListener(id, handler); err != nil {
+		return l, err
 	}
-	words = []string{program, "--home", home, "--as", name}
-	if a.Options.ConfigFile != "" {
-		path, err := filepath.Abs(a.Options.ConfigFile)
-		if err != nil {
-			return nil, "", err
+	if o.program != "" {
+		l.Program = o.program
+	}
+	if strings.Contains(o.program, "/") { // systemd looks up a bare name but refuses a relative path
+		if l.Program, err = filepath.Abs(o.program); err != nil {
+			return l, err
 		}
-		words = append(words, "--config", path)
 	}
-	if a.Options.Relay != "" {
-		words = append(words, "--relay", a.Options.Relay)
+	if o.notify {
+		l.Options = append(l.Options, "--notify")
 	}
-	if a.Options.AllowLoopback {
-		words = append(words, "--allow-loopback")
-	}
-	switch p := a.Options.Passphrase; {
-	case p.File != "":
-		path, err := filepath.Abs(p.File)
-		if err != nil {
-			return nil, "", err
-		}
-		source, err := unitPath(path)
-		if err != nil {
-			return nil, "", err
-		}
-		credential = "LoadCredential=passphrase:" + source + "\n"
-		words = append(words, "--passphrase-file", credentialWord)
-	case p.Shell != "":
-		words = append(words, "--passphrase-command", p.Shell)
-	}
-	words = append(words, "listen", "--json", "--no-content", "--forever")
 	if o.poll > 0 {
-		words = append(words, "--poll", strconv.Itoa(o.poll))
+		l.Options = append(l.Options, "--poll", strconv.Itoa(o.poll))
 	}
 	if len(o.types) > 0 {
-		words = append(words, "--types", strings.Join(o.types, ","))
+		l.Options = append(l.Options, "--types", strings.Join(o.types, ","))
 	}
-	more, err := o.handlerWords(a, handler)
-	return append(words, more...), credential, err
+	l.Handler, err = o.handlerWords(a, handler)
+	return l, err
 }
 
 // handlerWords returns the flags of the handler. It uses an absolute path, because
@@ -196,56 +154,6 @@ func (o handlerOptions) handlerWords(a *command.Invocation, argv []string) ([]st
 	return slices.Concat([]string{how}, o.limitWords(), []string{"--", path}, argv[1:]), nil
 }
 
-// credentialWord is the file in which systemd provides the passphrase. The NUL
-// byte tells unitLine not to escape it.
-const credentialWord = "\x00%d/passphrase"
-
-// unitLine quotes a command line so that systemd expands nothing in it.
-func unitLine(words []string) (string, error) {
-	var quoted []string
-	for _, w := range words {
-		if w == credentialWord {
-			quoted = append(quoted, w[1:])
-			continue
-		}
-		if w != termtext.Line(w) {
-			return "", apperr.Usagef("%q contains characters that a systemd unit cannot represent", w)
-		}
-		plain := w != "" && !strings.ContainsFunc(w, func(r rune) bool { return r > 0x7e || strings.ContainsRune(" \t\"'\\;$%", r) })
-		if !plain {
-			w = `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, `$`, `$$`, `%`, `%%`).Replace(w) + `"`
-		}
-		quoted = append(quoted, w)
-	}
-	return strings.Join(quoted, " "), nil
-}
-
-// unitPath escapes a path for a setting that does not support quotes. systemd
-// would drop a trailing space and treat a trailing backslash as a line
-// continuation.
-func unitPath(path string) (string, error) {
-	if path != termtext.Line(path) || path != strings.TrimRight(path, " \t\\") {
-		return "", apperr.Usagef("%q contains characters that a systemd unit cannot represent", path)
-	}
-	return strings.ReplaceAll(path, "%", "%%"), nil
-}
-
-// unitFolder makes the unit's commands run in the current folder, because their
-// arguments may be relative paths.
-func unitFolder(a *command.Invocation, command []string) (string, error) {
-	if len(command) == 0 && a.Options.Passphrase.Shell == "" {
-		return "", nil
-	}
-	dir, err := os.Getwd()
-	if err != nil {
-		return "", apperr.Usagef("the current folder: %v", err)
-	}
-	if dir, err = unitPath(dir); err != nil {
-		return "", err
-	}
-	return "WorkingDirectory=" + dir + "\n", nil
-}
-
 // warnIfNoPassphrase warns if the unit cannot unlock the keys, or cannot at boot. The
 // unit is still printed, because a source may be configured later.
 func warnIfNoPassphrase(a *command.Invocation, id *app.Identity) error {
@@ -266,65 +174,3 @@ func warnIfNoPassphrase(a *command.Invocation, id *app.Identity) error {
 	}
 	return err
 }
-
-// listenUnit is formatted with the identity's name, the command line, the working
-// folder, the environment, the credential, the user, the sandbox and the target.
-const listenUnit = `[Unit]
-Description=ACE messages of %s
-Documentation=man:ace-listen(1)
-Wants=network-online.target
-After=network-online.target
-
-[Service]
-Type=notify
-NotifyAccess=main
-ExecStart=%s
-%s%s%s%sWatchdogSec=60
-# A running handler gets 10 seconds to finish, then SIGTERM and 5 more seconds.
-KillMode=mixed
-TimeoutStopSec=30
-# ace exits with 0 if the journal closes its output, so restart then too.
-Restart=always
-RestartSec=10
-# A restart cannot fix invalid usage (2), a refused identity (12), a failed
-# verification (13) or missing keys (32).
-RestartPreventExitStatus=2 12 13 32
-# Go also exits with 2 on a panic or the watchdog's SIGABRT. This makes it die
-# by signal instead, so that it is restarted. A core dump would contain keys.
-Environment=GOTRACEBACK=crash
-LimitCORE=0
-
-%s
-[Install]
-WantedBy=%s
-`
-
-// userSandbox has the restrictions that a user's service manager can apply without
-// user namespaces, which some systems disable.
-const userSandbox = `UMask=0077
-NoNewPrivileges=yes
-RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX AF_NETLINK
-RestrictNamespaces=yes
-RestrictRealtime=yes
-RestrictSUIDSGID=yes
-LockPersonality=yes
-SystemCallArchitectures=native
-SystemCallFilter=@system-service
-SystemCallErrorNumber=EPERM
-`
-
-// systemSandbox has the restrictions of a system unit. The unit runs under a
-// person's account, so it leaves home folders accessible and omits RemoveIPC,
-// which would delete the shared memory of that person's other programs.
-const systemSandbox = userSandbox + `CapabilityBoundingSet=
-ProtectSystem=full
-PrivateTmp=yes
-PrivateDevices=yes
-ProtectClock=yes
-ProtectControlGroups=yes
-ProtectHostname=yes
-ProtectKernelLogs=yes
-ProtectKernelModules=yes
-ProtectKernelTunables=yes
-ProtectProc=invisible
-`

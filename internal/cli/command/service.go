@@ -1,0 +1,191 @@
+package command
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/service"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// NewListener describes a listener that uses the identity, configuration, network and
+// passphrase source of this command. handler is the program that it will run, or nil.
+func (a *Invocation) NewListener(id *app.Identity, handler []string) (l service.Listener, err error) {
+	if a.Options.Passphrase.FD != nil {
+		return l, apperr.Usagef("a unit cannot use --passphrase-fd; use --passphrase-file or --passphrase-command")
+	}
+	absolute := func(path string) string {
+		abs, failed := filepath.Abs(path)
+		if failed != nil {
+			err = apperr.Usagef("the current folder: %v", failed)
+		}
+		return abs
+	}
+	l = service.Listener{Identity: id.Name, RunsProgram: len(handler) > 0}
+	if l.Program, err = Program(); err != nil {
+		return l, err
+	}
+	if l.Env, err = a.NetworkVariables("the unit omits"); err != nil {
+		return l, err
+	}
+	if dir := a.ConfigDir(); dir != filepath.Join(app.AccountHome(), ".config") {
+		l.Env = append(l.Env, "XDG_CONFIG_HOME="+dir)
+	}
+	l.Global = []string{"--home", absolute(a.DataDir()), "--as", id.Name}
+	if a.Options.ConfigFile != "" {
+		l.Global = append(l.Global, "--config", absolute(a.Options.ConfigFile))
+	}
+	if a.Options.Relay != "" {
+		l.Global = append(l.Global, "--relay", a.Options.Relay)
+	}
+	if a.Options.AllowLoopback {
+		l.Global = append(l.Global, "--allow-loopback")
+	}
+	switch p := a.Options.Passphrase; {
+	case p.File != "":
+		l.PassphraseFile = absolute(p.File)
+	case p.Shell != "":
+		l.Global = append(l.Global, "--passphrase-command", p.Shell)
+	}
+	if l.RunsProgram || a.Options.Passphrase.Shell != "" { // their arguments may be relative paths
+		l.Dir = absolute(".")
+	}
+	return l, err
+}
+
+// ServiceManager returns the manager of an identity's service. The service's name has a
+// digest of the data folder, because each folder can have an identity of the same name.
+func (a *Invocation) ServiceManager(identity string) service.Manager {
+	dir, _ := filepath.Abs(a.DataDir()) // NewListener reports a failure
+	if resolved, err := filepath.EvalSymlinks(dir); err == nil {
+		dir = resolved
+	}
+	digest := sha256.Sum256([]byte(dir))
+	home := a.IO.Env("HOME")
+	if !filepath.IsAbs(home) {
+		home = app.AccountHome()
+	}
+	return service.Find(service.User{Home: home, ConfigDir: a.ConfigDir(), Env: a.IO.Variables()}, fmt.Sprintf("ace-%s-%x", identity, digest[:3]))
+}
+
+// ServiceResult is the state of an identity's background service.
+type ServiceResult struct {
+	Identity  string  `json:"identity"`
+	Manager   *string `json:"manager"` // systemd or launchd; null if neither is running for this user
+	Installed bool    `json:"installed"`
+	Running   bool    `json:"running"`
+	Path      *string `json:"path"` // the file that defines the service; null if it is not installed
+	Logs      *string `json:"logs"` // a command that shows its output; likewise
+	Cron      *string `json:"cron"` // a crontab line to use instead; null if there is a manager
+}
+
+// Render writes the state, or the line for cron.
+func (r ServiceResult) Render(p *view.Page) {
+	if r.Cron != nil {
+		p.Say("neither systemd nor launchd runs services for you here; instead, add this line with crontab -e:")
+		fmt.Fprintln(p.W, *r.Cron)
+		return
+	}
+	p.Row("identity", r.Identity)
+	p.Row("manager", view.OrDash(r.Manager))
+	p.Row("installed", view.YesNo(r.Installed))
+	p.Row("running", view.YesNo(r.Running))
+	if r.Installed {
+		p.Row("file", *r.Path)
+		p.Row("logs", *r.Logs)
+	}
+}
+
+// ServiceState returns the state of an identity's service, without a line for cron.
+func (a *Invocation) ServiceState(ctx context.Context, identity string) ServiceResult {
+	m := a.ServiceManager(identity)
+	r := ServiceResult{Identity: identity, Installed: service.Installed(m)}
+	if r.Installed {
+		r.Path, r.Logs = new(m.Path()), new(m.Logs())
+	}
+	if m.Available(ctx) {
+		r.Manager, r.Running = new(m.Kind()), m.Running(ctx)
+	}
+	return r
+}
+
+// InstallService installs and starts a listener. Without a service manager it changes
+// nothing, and the result has a line for cron.
+func (a *Invocation) InstallService(ctx context.Context, id *app.Identity, l service.Listener) (ServiceResult, error) {
+	if err := a.checkUnattended(id); err != nil {
+		return ServiceResult{}, err
+	}
+	// A handler or a passphrase command needs the programs that it finds now.
+	if path := a.IO.Env("PATH"); path != "" && (l.Dir != "" || len(a.ConfiguredSource(id.Name).Command) > 0) {
+		l.Env = append(l.Env, "PATH="+path)
+	}
+	ctx, cancel := a.Deadline(ctx)
+	defer cancel()
+	m := a.ServiceManager(id.Name)
+	if !m.Available(ctx) {
+		line, err := l.CronLine()
+		return ServiceResult{Identity: id.Name, Cron: &line}, err
+	}
+	if err := m.Install(ctx, l); err != nil {
+		return ServiceResult{}, ServiceError(err, "see why: "+m.Logs())
+	}
+	return a.ServiceState(ctx, id.Name), nil
+}
+
+// ServiceError gives a failure of the service manager's program a status and a hint.
+func ServiceError(err error, hint string) error {
+	if apperr.ExitOf(err) != apperr.ExitBug {
+		return err
+	}
+	return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitLocal, Code: apperr.ServiceFailed, Err: err}, "%s", hint)
+}
+
+// checkUnattended fails if a service could not receive for the identity.
+func (a *Invocation) checkUnattended(id *app.Identity) error {
+	if relay, err := a.HomeRelay(id); err != nil {
+		return err
+	} else if relay == "" && !a.UsesMesh(id) {
+		return app.ErrNoRelay(id)
+	}
+	sealed, err := id.Store.Encrypted()
+	if file := a.Options.Passphrase.File; err == nil && file != "" {
+		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+			return apperr.Usagef("--passphrase-file must be a regular file that the service can read at each start: %s", file)
+		}
+	}
+	s := a.ConfiguredSource(id.Name)
+	if err != nil || !sealed || a.Options.Passphrase.Given() || s.Entry != "" || s.Given() || len(s.Command) > 0 {
+		return err
+	}
+	return apperr.Hintf(apperr.Usagef("the keys of %s need a passphrase, and a service cannot ask for it", id.Name),
+		"store it in your keyring with %s, or pass --passphrase-file or --passphrase-command", a.CommandLine(id.Name, "identity passphrase --keyring"))
+}
+
+// OfferService asks a person whether to receive in the background, and installs the
+// service with notifications. It does nothing without a terminal, with --yes or --json, or
+// if the service is installed. A failure is a warning. The caller must not be receiving as
+// a listener.
+func (a *Invocation) OfferService(ctx context.Context, id *app.Identity) {
+	m := a.ServiceManager(id.Name)
+	if !a.Interactive() || a.Flags.Yes || a.Flags.JSON || service.Installed(m) {
+		return
+	}
+	later := "to receive in the background later: " + a.CommandLine(id.Name, "service install --notify")
+	l, err := a.NewListener(id, nil)
+	if err != nil || a.checkUnattended(id) != nil || !m.Available(ctx) ||
+		a.Confirm(ctx, "Receive messages in the background, with desktop notifications?") != nil {
+		a.Say("%s", later)
+		return
+	}
+	l.Options = []string{"--notify"}
+	if _, err := a.InstallService(ctx, id, l); err != nil {
+		a.Warn("the background service did not start: %v; see %s", err, m.Logs())
+		return
+	}
+	a.Say("receiving in the background; to stop: %s", a.CommandLine(id.Name, "service uninstall"))
+}

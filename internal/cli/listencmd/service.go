@@ -1,0 +1,115 @@
+package listencmd
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/service"
+)
+
+// NewServiceCmd returns ace service.
+func NewServiceCmd(a *command.Invocation) *cobra.Command {
+	return a.Group(&cobra.Command{Use: "service", Short: "Receive messages in the background"},
+		newServiceInstallCmd(a), newServiceStatusCmd(a), newServiceUninstallCmd(a))
+}
+
+func newServiceInstallCmd(a *command.Invocation) *cobra.Command {
+	var o unitOptions
+	c := &cobra.Command{
+		Use:   "install [--notify] [--exec -- COMMAND...]",
+		Short: "Run the listener now and at every login",
+		Long: `Run ace listen for this identity now and at every login, as a systemd user
+service or a launchd agent. Run the command again to change its flags. Without
+either service manager, it installs nothing and prints a line for cron.
+
+The service cannot ask for a passphrase. It uses the keyring, a configured
+source, or the --passphrase-file or --passphrase-command that you give here.
+Handlers and passphrase commands run in the current folder, with your PATH.
+
+systemd stops the service when you log out, unless you run
+loginctl enable-linger. For a system service, see ace listen unit.`,
+		Example: `  ace service install --notify
+  ace service install --passphrase-file ~/.ace-pass --exec -- ./answer`,
+	}
+	o.addFlags(c)
+	return a.Leaf(c, 0, -1, []any{command.ServiceResult{}}, func(ctx context.Context, args []string) error {
+		if err := o.handlerOptions.check(a, args, c.ArgsLenAtDash()); err != nil {
+			return err
+		}
+		id, err := a.CurrentIdentity()
+		if err != nil {
+			return err
+		}
+		l, err := o.listener(a, id, args)
+		if err != nil {
+			return err
+		}
+		r, err := a.InstallService(ctx, id, l)
+		if err != nil {
+			return err
+		}
+		return a.Print(r)
+	})
+}
+
+func newServiceStatusCmd(a *command.Invocation) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "status",
+		Short: "Show whether the service is installed and running",
+		Long: `Show whether this identity's service is installed and running, and where its
+logs are. For the state of its connection, see ace status.`,
+	}
+	return a.Leaf(c, 0, 0, []any{command.ServiceResult{}}, func(ctx context.Context, _ []string) error {
+		id, err := a.CurrentIdentity()
+		if err != nil {
+			return err
+		}
+		ctx, cancel := a.Deadline(ctx)
+		defer cancel()
+		r := a.ServiceState(ctx, id.Name)
+		if r.Manager == nil && !r.Installed {
+			if r.Cron, err = cronLine(a, id); err != nil {
+				return err
+			}
+		}
+		return a.Print(r)
+	})
+}
+
+func cronLine(a *command.Invocation, id *app.Identity) (*string, error) {
+	l, err := a.NewListener(id, nil)
+	if err != nil {
+		return nil, err
+	}
+	line, err := l.CronLine()
+	return &line, err
+}
+
+func newServiceUninstallCmd(a *command.Invocation) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "uninstall",
+		Short: "Stop and remove the service",
+		Long: `Stop and remove this identity's service. Keys and messages are kept. For an
+identity that you have renamed or destroyed, give its former name with --as.`,
+	}
+	return a.Leaf(c, 0, 0, []any{command.ServiceResult{}}, func(ctx context.Context, _ []string) error {
+		name, err := a.IdentityName()
+		if err != nil {
+			return err
+		}
+		if err := app.CheckName(name); err != nil {
+			return err
+		}
+		ctx, cancel := a.Deadline(ctx)
+		defer cancel()
+		if m := a.ServiceManager(name); service.Installed(m) {
+			if err := m.Uninstall(ctx); err != nil {
+				return command.ServiceError(err, "run the command again")
+			}
+		}
+		return a.Print(a.ServiceState(ctx, name))
+	})
+}

@@ -1,0 +1,189 @@
+package listencmd_test
+
+import (
+	"bufio"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/godbus/dbus/v5"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+)
+
+// socketDir returns a folder whose path is short enough for a socket.
+func socketDir(t *testing.T) string {
+	dir, err := os.MkdirTemp("", "ace")
+	clitest.Must(t, err)
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return dir
+}
+
+// startDesktop starts a private session bus with a notification service. It returns the
+// bus's address and the notifications, one on each line.
+func startDesktop(t *testing.T) (string, *clitest.LockedBuffer) {
+	if _, err := exec.LookPath("dbus-daemon"); err != nil || runtime.GOOS != "linux" {
+		t.Skip("needs dbus-daemon on Linux; .ci/run keyring installs it")
+	}
+	dir := socketDir(t)
+	address := "unix:path=" + filepath.Join(dir, "bus")
+	clitest.MustWrite(t, filepath.Join(dir, "bus.conf"), `<busconfig><type>session</type><listen>`+address+`</listen>
+<policy context="default"><allow send_destination="*" eavesdrop="true"/><allow eavesdrop="true"/><allow own="*"/></policy></busconfig>`)
+	daemon := exec.Command("dbus-daemon", "--config-file", filepath.Join(dir, "bus.conf"), "--nofork", "--print-address")
+	ready, err := daemon.StdoutPipe()
+	clitest.Must(t, err)
+	clitest.Must(t, daemon.Start())
+	t.Cleanup(func() {
+		daemon.Process.Kill()
+		daemon.Wait()
+	})
+	_, err = bufio.NewReader(ready).ReadString('\n')
+	clitest.Must(t, err)
+	bus, err := dbus.Connect(address)
+	clitest.Must(t, err)
+	t.Cleanup(func() { bus.Close() })
+	shown := &clitest.LockedBuffer{}
+	notify := func(app string, _ uint32, _, summary, body string, _ []string, _ map[string]dbus.Variant, _ int32) (uint32, *dbus.Error) {
+		fmt.Fprintf(shown, "%s|%s|%s\n", app, summary, body)
+		return 1, nil
+	}
+	clitest.Must(t, bus.ExportMethodTable(map[string]any{"Notify": notify}, "/org/freedesktop/Notifications", "org.freedesktop.Notifications"))
+	_, err = bus.RequestName("org.freedesktop.Notifications", 0)
+	clitest.Must(t, err)
+	return address, shown
+}
+
+func nameAlice(p *clitest.Pair) {
+	p.Must("--as", "bob", "contact", "name", p.Must("--as", "alice", "identity", "show", "--jq", ".ace_id"), "ally")
+}
+
+func TestNotifyNamesTheSenderAndNoContent(t *testing.T) {
+	t.Parallel()
+	address, shown := startDesktop(t)
+	p := clitest.NewPair(t)
+	nameAlice(p)
+	p.Listen([]string{"DBUS_SESSION_BUS_ADDRESS=" + address}, "--notify")
+	p.Send("secret")
+	p.Eventually("a notification is shown", func() bool { return shown.String() != "" })
+	if got := shown.String(); got != "ace|1 message from ally|\n" {
+		t.Errorf("shown: %q", got)
+	}
+}
+
+func TestNotifyWithoutDesktopWarnsAndKeepsReceiving(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("needs Linux")
+	}
+	p := clitest.NewPair(t)
+	l := p.Listen([]string{"DBUS_SESSION_BUS_ADDRESS=unix:path=" + p.Path("none")}, "--notify")
+	p.Send("one")
+	l.EventuallyLogs("it warns", func() bool { return strings.Contains(l.Log.String(), "cannot show desktop notifications") })
+	p.Send("two")
+	l.Prints(`"two"`)
+}
+
+func TestServiceWithoutManagerOffersCron(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("launchd needs no environment, so the test would install an agent")
+	}
+	p := clitest.NewPair(t)
+	line := p.Must("--as", "bob", "service", "install")
+	if got := p.Must("--as", "bob", "service", "status", "--jq", `"\(.installed) \(.cron)"`); got != "false "+line {
+		t.Errorf("status: %s", got)
+	}
+	p.Send("by cron")
+	cron := exec.Command("sh", "-c", strings.TrimPrefix(line, "*/15 * * * * "))
+	cron.Env = append(os.Environ(), "HOME="+p.Dir, "XDG_RUNTIME_DIR="+p.Env["XDG_RUNTIME_DIR"])
+	if out, err := cron.CombinedOutput(); err != nil || len(out) > 0 || p.Unhandled() != "by cron" {
+		t.Errorf("%s: %v: %s", line, err, out)
+	}
+	p.Must("--as", "bob", "service", "uninstall")
+
+	p.Must("--as", "bob", "identity", "passphrase", "--new-passphrase-command", "echo the passphrase")
+	p.Says(apperr.ExitUsage, "a service cannot ask for it", "--as", "bob", "service", "install")
+}
+
+// privateSystemd runs a user manager in its own control group and in namespaces that hide
+// the machine's managers. Its argument is the group's name. It stops at the end of its input.
+const privateSystemd = `set -e
+mount -t tmpfs tmpfs /sys/fs/cgroup
+mount -t cgroup2 cgroup2 /sys/fs/cgroup
+group=/sys/fs/cgroup$(sed -n 's/^0:://p' /proc/self/cgroup)/$1
+mkdir "$group"
+trap 'echo 1 >"$group/cgroup.kill"; wait; until find "$group" -depth -type d -exec rmdir {} +; do sleep 0.1; done' EXIT
+sh -ec 'echo $$ >"$1/cgroup.procs"; exec unshare --cgroup --mount sh -ec "
+  mount -t tmpfs tmpfs /sys/fs/cgroup; mount -t cgroup2 cgroup2 /sys/fs/cgroup
+  mount -t tmpfs tmpfs /run; mkdir -p /run/systemd/system
+  mount --make-rshared / # for credentials; the outer namespace has cut the propagation to the machine
+  exec /usr/lib/systemd/systemd --user --log-target=console"' sh "$group" &
+read -r _ || true`
+
+func TestServiceUnderSystemd(t *testing.T) {
+	if os.Getenv("ACE_TEST_SYSTEMD") == "" {
+		t.Skip("needs root and systemd; set ACE_TEST_SYSTEMD=1")
+	}
+	t.Setenv("TMPDIR", "/tmp") // systemd hides /dev/shm while it prepares credentials
+	t.Setenv("GOTMPDIR", "")
+	address, shown := startDesktop(t)
+	p, run := clitest.NewPair(t), socketDir(t)
+	nameAlice(p)
+	p.Must("--as", "bob", "publish", "--relay", p.Must("--as", "bob", "card", "show", "--jq", ".home"))
+	env := []string{"HOME=" + p.Dir, "XDG_RUNTIME_DIR=" + run, "DBUS_SESSION_BUS_ADDRESS=" + address, "PATH=" + os.Getenv("PATH")}
+	units := p.Path("units") // replaces the machine's user units
+	clitest.Must(t, os.Mkdir(units, 0o700))
+	for _, target := range []string{"default", "basic", "shutdown", "exit"} {
+		clitest.MustWrite(t, filepath.Join(units, target+".target"), "[Unit]\nDefaultDependencies=no\nAllowIsolate=yes\n")
+	}
+	clitest.Must(t, os.Mkdir(filepath.Join(units, "service.d"), 0o700))
+	clitest.MustWrite(t, filepath.Join(units, "service.d", "log.conf"), "[Service]\nStandardOutput=append:"+p.Path("log")+"\n") // there is no journal
+	manager := exec.Command("unshare", "--mount", "sh", "-c", privateSystemd, "sh", filepath.Base(run))
+	log := &clitest.LockedBuffer{}
+	manager.Env, manager.Stdout, manager.Stderr = append(env, "SYSTEMD_UNIT_PATH="+p.Path(".config/systemd/user")+":"+units), log, log
+	input, err := manager.StdinPipe()
+	clitest.Must(t, err)
+	clitest.Must(t, manager.Start())
+	try := func(program string, args ...string) (string, error) {
+		cmd := exec.Command(program, args...)
+		cmd.Env, cmd.Dir = env, p.Dir
+		out, err := cmd.CombinedOutput()
+		return strings.TrimSpace(string(out)), err
+	}
+	t.Cleanup(func() {
+		units, _ := try("systemctl", "--user", "status", "ace-*")
+		input.Close()
+		manager.Wait()
+		t.Log(log, units, p.File("log"))
+	})
+	service := func(want string, args ...string) {
+		t.Helper()
+		out, err := try("ace", append([]string{"--as", "bob", "--jq", `"\(.manager) \(.installed) \(.running)"`, "service"}, args...)...)
+		if err != nil || out != want {
+			t.Fatalf("service %v: %v: %s", args, err, out)
+		}
+	}
+	p.Eventually("systemd starts", func() bool {
+		_, err := try("systemctl", "--user", "show", "--property=Version")
+		return err == nil
+	})
+	clitest.MustWrite(t, p.Path("pass"), "the passphrase")
+	p.Must("--as", "bob", "identity", "passphrase", "--new-passphrase-file", p.Path("pass"))
+
+	service("systemd false false", "status")
+	service("systemd true true", "install", "--passphrase-file", "pass")
+	service("systemd true true", "install", "--passphrase-file", "pass", "--notify", "--exec", "--", "sh", "-c", "cat >'100% done'")
+	p.Send("hello")
+	p.Eventually("the handler runs", func() bool { return strings.TrimSpace(p.File("100% done")) == "hello" })
+	p.Eventually("a notification is shown", func() bool { return strings.Contains(shown.String(), "1 message from ally") })
+	if links, _ := filepath.Glob(p.Path(".config/systemd/user/default.target.wants/ace-bob-*")); len(links) != 1 {
+		t.Errorf("the service does not start at login: %v", links)
+	}
+	service("systemd false false", "uninstall")
+	p.Must("--as", "bob", "--passphrase-file", p.Path("pass"), "pull") // a listener would refuse it
+}

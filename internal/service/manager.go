@@ -1,0 +1,88 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/termtext"
+)
+
+// Manager is the service manager of the current user, for one service.
+type Manager interface {
+	// Kind returns "systemd" or "launchd".
+	Kind() string
+	// Path returns the file that defines the service.
+	Path() string
+	// Logs returns a command that shows the service's output.
+	Logs() string
+	// Available reports whether the manager is running for this user.
+	Available(context.Context) bool
+	// Install defines the service, or replaces its definition, and starts it now and at
+	// every login.
+	Install(context.Context, Listener) error
+	// Running reports whether the service's process is running.
+	Running(context.Context) bool
+	// Uninstall stops the service and removes its definition. It also works while the
+	// manager is not available.
+	Uninstall(context.Context) error
+}
+
+// User describes the account that owns a service.
+type User struct {
+	Home, ConfigDir string
+	Env             []string // the environment of systemctl and launchctl
+}
+
+// Find returns this platform's manager for the service with the given name. The name must
+// be safe as a file name.
+func Find(u User, name string) Manager {
+	if runtime.GOOS == "darwin" {
+		return launchd{u, name}
+	}
+	return systemd{u, name + ".service"}
+}
+
+// Installed reports whether the service is defined.
+func Installed(m Manager) bool {
+	_, err := os.Stat(m.Path())
+	return err == nil
+}
+
+// run runs a program of the service manager and returns its output.
+func (u User) run(ctx context.Context, program string, args ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Env = append([]string{}, u.Env...) // nil would inherit this process's environment
+	out, err := cmd.CombinedOutput()
+	if ctx.Err() != nil {
+		return "", fmt.Errorf("%s %s did not finish in time", program, strings.Join(args, " "))
+	}
+	if err != nil {
+		return "", fmt.Errorf("%s %s: %w: %s", program, strings.Join(args, " "), err, termtext.Line(strings.Join(strings.Fields(string(out)), " ")))
+	}
+	return string(out), nil
+}
+
+// writeDefinition writes a file that only its owner can read, because a passphrase
+// command or a webhook URL may be private.
+func writeDefinition(path, text string) error {
+	err := os.MkdirAll(filepath.Dir(path), 0o700)
+	if err == nil {
+		err = os.WriteFile(path, []byte(text), 0o600)
+	}
+	return fault.Wrap(fault.StorageFailed, err)
+}
+
+func remove(path string) error {
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return fault.Wrap(fault.StorageFailed, err)
+	}
+	return nil
+}

@@ -1,0 +1,78 @@
+package service
+
+import (
+	"encoding/xml"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var awkward = []string{"a b", "it's", `"$HOME"`, "100%", "<&>", `back\slash`, "é;`id`"}
+
+func TestCronLinePassesArgumentsUnchanged(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "my folder")
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	l := Listener{Program: "sh", Global: append([]string{"-c", `printf '%s\n' "$V" "$@" >out`, "sh"}, awkward...), Dir: dir, Env: []string{"V=x y"}}
+	line, err := l.CronLine()
+	if err != nil {
+		t.Fatal(err)
+	}
+	command, ok := strings.CutPrefix(line, "*/15 * * * * ")
+	if !ok || strings.Count(command, "%") != strings.Count(command, `\%`) {
+		t.Fatalf("cron would cut %s", line)
+	}
+	if out, err := exec.Command("sh", "-c", strings.ReplaceAll(command, `\%`, "%")).CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v: %s", command, err, out)
+	}
+	got, _ := os.ReadFile(filepath.Join(dir, "out"))
+	if want := "x y\n" + strings.Join(awkward, "\n") + "\n--quiet\nmaintain\n"; string(got) != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	for _, word := range []string{"two\nlines", `\%`} {
+		if _, err := (Listener{Program: "ace", Global: []string{word}}).CronLine(); err == nil {
+			t.Errorf("%q is accepted", word)
+		}
+	}
+}
+
+// launchd runs only on macOS, so a script stands in for launchctl.
+func TestLaunchdAgent(t *testing.T) {
+	home := t.TempDir()
+	script := `#!/bin/sh
+case $1:$2 in
+bootstrap:*) test ! -e "$HOME/loaded" && test -s "$3" && touch "$HOME/loaded";;
+bootout:*) rm "$HOME/loaded";;
+print:*/ace-x) test -e "$HOME/loaded" && echo 'state = running';;
+esac`
+	if err := os.WriteFile(filepath.Join(home, "launchctl"), []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", home+":"+os.Getenv("PATH"))
+	d := launchd{User{Home: home, Env: []string{"HOME=" + home}}, "ace-x"}
+	l := Listener{Program: "/bin/ace", PassphraseFile: "/p w", Handler: awkward, Dir: "/w", Env: []string{"A=b=c"}}
+	for range 2 { // the second replaces the first
+		if err := d.Install(t.Context(), l); err != nil || !d.Running(t.Context()) {
+			t.Fatalf("the agent is not running: %v", err)
+		}
+	}
+	text, _ := os.ReadFile(d.Path())
+	var plist struct {
+		Args []string `xml:"dict>array>string"`
+		Env  []string `xml:"dict>dict>string"`
+	}
+	if err := xml.Unmarshal(text, &plist); err != nil {
+		t.Fatal(err)
+	}
+	want := append([]string{"/bin/ace", "--passphrase-file", "/p w", "listen", "--json", "--no-content", "--forever"}, awkward...)
+	if !slices.Equal(plist.Args, want) || !slices.Equal(plist.Env, []string{"b=c"}) {
+		t.Errorf("the agent is %q", plist)
+	}
+	if err := d.Uninstall(t.Context()); err != nil || d.Running(t.Context()) || Installed(d) {
+		t.Errorf("the agent is left: %v", err)
+	}
+}

@@ -1,0 +1,66 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+)
+
+// systemd manages a user unit.
+type systemd struct {
+	User
+	unit string
+}
+
+func (s systemd) Kind() string { return "systemd" }
+
+func (s systemd) Path() string { return filepath.Join(s.ConfigDir, "systemd", "user", s.unit) }
+
+func (s systemd) Logs() string { return "journalctl --user -u " + s.unit }
+
+func (s systemd) systemctl(ctx context.Context, args ...string) error {
+	_, err := s.run(ctx, "systemctl", append([]string{"--user"}, args...)...)
+	return err
+}
+
+func (s systemd) Available(ctx context.Context) bool {
+	return s.systemctl(ctx, "show", "--property=Version") == nil
+}
+
+func (s systemd) Install(ctx context.Context, l Listener) error {
+	unit, err := l.Unit("")
+	if err != nil {
+		return err
+	}
+	if err := writeDefinition(s.Path(), unit); err != nil {
+		return err
+	}
+	// The path also works if the manager has another XDG_CONFIG_HOME.
+	if err := s.systemctl(ctx, "enable", "--no-reload", s.Path()); err != nil {
+		return err
+	}
+	if err := s.systemctl(ctx, "daemon-reload"); err != nil {
+		return err
+	}
+	return s.systemctl(ctx, "restart", s.unit)
+}
+
+func (s systemd) Running(ctx context.Context) bool {
+	return s.systemctl(ctx, "is-active", s.unit) == nil
+}
+
+func (s systemd) Uninstall(ctx context.Context) error {
+	if !s.Available(ctx) {
+		return errors.Join(remove(filepath.Join(filepath.Dir(s.Path()), "default.target.wants", s.unit)), remove(s.Path()))
+	}
+	// Stopping fails for a unit that was never loaded.
+	if err := s.systemctl(ctx, "stop", s.unit); err != nil && s.Running(ctx) {
+		return err
+	}
+	_ = s.systemctl(ctx, "disable", s.unit) // fails likewise, and a link without its unit starts nothing
+	if err := remove(s.Path()); err != nil {
+		return err
+	}
+	_ = s.systemctl(ctx, "reset-failed", s.unit) // fails unless the unit has failed
+	return s.systemctl(ctx, "daemon-reload")
+}
