@@ -46,7 +46,8 @@
 // # Backups
 //
 // [Store.Backup] writes an encrypted binary file, [ReadBackup] verifies one, and
-// [Restore] recreates the identity from it.
+// [Restore] recreates the identity from it. [Store.Export], [DecodeExport] and [Import]
+// exchange an identity with the official ACE SDKs.
 //
 // # Common parameters
 //

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -59,7 +60,7 @@ func Restore(backup io.Reader, o RestoreOptions, now int64) (*Store, *BackupCont
 		return nil, nil, err
 	}
 	defer c.Destroy()
-	if err := refuseDuplicate(parent, c, now); err != nil {
+	if err := refuseDuplicate(parent, "backup", c.log, now); err != nil {
 		return nil, nil, err
 	}
 	unsettled, err := o.Check(c, store)
@@ -112,8 +113,8 @@ func (o RestoreOptions) unpack(backup io.Reader, dir string, now int64) (c *Back
 }
 
 // refuseDuplicate fails if parent contains the same identity, or a destroyed copy
-// with events that the backup lacks.
-func refuseDuplicate(parent string, c *BackupContents, now int64) error {
+// with events that arriving lacks. source names where arriving comes from.
+func refuseDuplicate(parent, source string, arriving *kel.State, now int64) error {
 	entries, err := os.ReadDir(parent)
 	if err != nil {
 		return fault.Wrap(fault.StorageFailed, err)
@@ -130,7 +131,7 @@ func refuseDuplicate(parent string, c *BackupContents, now int64) error {
 		if err != nil {
 			return err
 		}
-		if log.ACEID() != c.ACEID {
+		if log.ACEID() != arriving.ACEID() {
 			continue
 		}
 		_, destroyed, err := ReadTombstone(dir)
@@ -138,19 +139,18 @@ func refuseDuplicate(parent string, c *BackupContents, now int64) error {
 			return err
 		}
 		if !destroyed {
-			return fault.New(fault.InvalidArgument, "the identity in the backup already exists as %s: two copies could sign conflicting key events", e.Name())
+			return fault.New(fault.InvalidArgument, "the identity in the %s already exists as %s: two copies could sign conflicting key events", source, e.Name())
 		}
-		if !c.extends(log.Seq(), log.LastHash()) {
-			return fault.New(fault.KELConflict, "the identity %s, which was destroyed, had signed events that the backup lacks (up to seq %d)", e.Name(), log.Seq())
+		if !extends(arriving, log) {
+			return fault.New(fault.KELConflict, "the identity %s, which was destroyed, had signed events that the %s lacks (up to seq %d)", e.Name(), source, log.Seq())
 		}
 	}
 	return nil
 }
 
-// extends reports whether the log of the backup has the event.
-func (c *BackupContents) extends(seq int64, hash string) bool {
-	events := c.log.Events()
-	return seq < int64(len(events)) && events[seq].Hash == hash
+// extends reports whether log has the last event of earlier.
+func extends(log, earlier *kel.State) bool {
+	return earlier.Seq() <= log.Seq() && log.Events()[earlier.Seq()].Hash == earlier.LastHash()
 }
 
 const restoredFile = "restored.json"

@@ -70,6 +70,8 @@ const (
 	KeyDelegated Event = "key.delegated"
 	KeyRotated   Event = "key.rotated"
 	KeyRecovered Event = "key.recovered"
+	KeyExported  Event = "key.exported"
+	KeyImported  Event = "key.imported"
 
 	RelayRegistered   Event = "relay.registered"
 	RelayUnregistered Event = "relay.unregistered"
@@ -143,6 +145,8 @@ func Events() []Described {
 		{KeyDelegated, "You replaced the signing key."},
 		{KeyRotated, "You replaced the root, the next root and the signing key."},
 		{KeyRecovered, "You recovered the identity with its next root."},
+		{KeyExported, "You wrote the keys to a file, unencrypted."},
+		{KeyImported, "The identity was imported from an export."},
 		{RelayRegistered, "A relay registered the identity."},
 		{RelayUnregistered, "You unregistered the identity from its relay."},
 		{DescriptorPublished, "A relay accepted a new descriptor, or one that it had lost."},

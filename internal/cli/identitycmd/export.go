@@ -25,25 +25,33 @@ type exportOptions struct {
 	descriptor bool
 	card       bool
 	out        string
+	secret     bool
+	next       nextRoots // the one to include with secret
 }
 
 func newIdentityExportCmd(a *command.Invocation) *cobra.Command {
 	var o exportOptions
 	c := &cobra.Command{
-		Use:   "export [NAME] --public [--descriptor|--card] [-o FILE]",
-		Short: "Export an identity's public log, descriptor or card",
+		Use:   "export [NAME] --public|--secret [-o FILE] [flags]",
+		Short: "Export an identity's log, descriptor, card or keys",
 		Long: `Export an identity's public key event log, which others can check offline with
 ace kel verify.
 
 --descriptor exports the last published descriptor, and --card the last
 published card. Both contain the log, and both need the identity's passphrase.
 
-Secrets are never exported. To copy them, use ace identity backup create.`,
+--secret writes the root and the signing key, unencrypted, in the form that the
+official ACE SDKs import. It asks first, and only you can read the file. Add
+--next-root for the official command line, which refuses an export without it.
+To move to another machine with ace, use ace identity backup create instead.`,
 		Example:           "  ace identity export --public -o alice.kel.json",
 		ValidArgsFunction: a.Complete(1, command.IdentityValues),
 	}
 	f := c.Flags()
-	f.BoolVar(&o.public, "public", false, "confirm that you want only public data (required)")
+	f.BoolVar(&o.public, "public", false, "export only public data")
+	f.BoolVar(&o.secret, "secret", false, "export the keys for an official ACE SDK")
+	f.StringVar(&o.next.file, "next-root", "", "with --secret, include the recovery key from `FILE`")
+	command.AddOptions(&o.next.pass, f, "next-root-passphrase", "the next root's passphrase")
 	f.BoolVar(&o.descriptor, "descriptor", false, "export the published descriptor")
 	f.BoolVar(&o.card, "card", false, "export the published card")
 	f.StringVarP(&o.out, "output", "o", "", "write to `FILE`, which must not exist (default standard output)")
@@ -54,7 +62,7 @@ Secrets are never exported. To copy them, use ace identity backup create.`,
 type exportResult struct {
 	Name   string `json:"name"`
 	ACEID  string `json:"ace_id"`
-	Kind   string `json:"kind"` // kel, descriptor or card
+	Kind   string `json:"kind"` // kel, descriptor, card or keys
 	KELSeq int64  `json:"kel_seq"`
 	SHA256 string `json:"sha256"` // of the file
 	// ExpiresAt is when a descriptor expires, and null for other documents.
@@ -72,8 +80,14 @@ func (r exportResult) Render(p *view.Page) {
 }
 
 func runIdentityExport(ctx context.Context, a *command.Invocation, args []string, o exportOptions) error {
+	if o.secret {
+		return exportSecret(ctx, a, args, o)
+	}
+	if o.next.file != "" {
+		return apperr.Usagef("--next-root needs --secret")
+	}
 	if !o.public {
-		return apperr.Hintf(apperr.Usagef("--public is required, because only public data can be exported"), "to copy the secret keys, create a backup: ace identity backup create -o FILE")
+		return apperr.Hintf(apperr.Usagef("--public is required, or --secret for the keys"), "to copy the secret keys, create a backup: ace identity backup create -o FILE")
 	}
 	if o.card && o.descriptor {
 		return apperr.Usagef("--descriptor and --card cannot be used together")

@@ -16,7 +16,7 @@ import (
 func NewIdentityCmd(a *command.Invocation) *cobra.Command {
 	return a.Group(&cobra.Command{Use: "identity", Aliases: []string{"id"}, Short: "Manage identities, keys and backups"},
 		newIdentityNewCmd(a), newIdentityShowCmd(a), newIdentityListCmd(a), newIdentityLogCmd(a), newIdentitySafetyCmd(a),
-		newIdentityUseCmd(a), newIdentityRenameCmd(a), newIdentityMoveCmd(a), newIdentityRelayCmd(a), newIdentityExportCmd(a), newIdentityBackupCmd(a), newIdentityPassphraseCmd(a),
+		newIdentityUseCmd(a), newIdentityRenameCmd(a), newIdentityMoveCmd(a), newIdentityRelayCmd(a), newIdentityExportCmd(a), newIdentityImportCmd(a), newIdentityBackupCmd(a), newIdentityPassphraseCmd(a),
 		newIdentityNextRootCmd(a), newIdentityDelegateCmd(a), newIdentityRotateCmd(a), newIdentityRecoverCmd(a), newIdentityDestroyCmd(a))
 }
 
