@@ -1,10 +1,10 @@
 package relaysvc
 
 import (
-	"container/list"
 	"sync"
 
 	"github.com/ace-toolkit/ace/core/kel"
+	"github.com/ace-toolkit/ace/internal/lru"
 )
 
 // maxStateEvents limits the events of the cached KELs, each about 16 KB.
@@ -14,69 +14,55 @@ const maxStateEvents = 4096
 // event. Events are hash-chained, so that hash identifies the whole log. The
 // store gives each identity's current hash, so a hit is never stale.
 type states struct {
-	mu     sync.Mutex
-	recent *list.List               // of *kel.State, most recently used first; mu guards this and the fields below
-	byEnd  map[string]*list.Element // by the hash of the last event
-	latest map[string]*list.Element // by ACE ID: the one used last
-	events int                      // total of all cached logs
+	mu     sync.Mutex                    // guards the fields below
+	byEnd  lru.Cache[string, *kel.State] // by the hash of the last event, weighed in events
+	latest map[string]*kel.State         // by ACE ID: the one used last
 }
 
 func newStates() *states {
-	return &states{recent: list.New(), byEnd: map[string]*list.Element{}, latest: map[string]*list.Element{}}
+	s := &states{latest: map[string]*kel.State{}}
+	s.byEnd.Limit = maxStateEvents
+	s.byEnd.Weight = func(state *kel.State) int { return len(state.Events()) }
+	s.byEnd.OnRemove = func(state *kel.State) {
+		if s.latest[state.ACEID()] == state {
+			delete(s.latest, state.ACEID())
+		}
+	}
+	return s
 }
 
 // get returns the state of the KEL that ends in kelEnd, or nil.
 func (s *states) get(kelEnd string) *kel.State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e := s.byEnd[kelEnd]
-	if e == nil {
-		return nil
-	}
-	return s.use(e)
+	return s.use(kelEnd)
 }
 
 // of returns an identity's most recently used state, or nil. It may be stale.
 func (s *states) of(aceID string) *kel.State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e := s.latest[aceID]
-	if e == nil {
+	state := s.latest[aceID]
+	if state == nil {
 		return nil
 	}
-	return s.use(e)
+	return s.use(state.LastHash())
 }
 
 func (s *states) put(state *kel.State) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e := s.byEnd[state.LastHash()]; e != nil {
-		s.use(e)
-		return
-	}
-	e := s.recent.PushFront(state)
-	s.byEnd[state.LastHash()] = e
-	s.use(e)
-	// Always keep the newest log, even if it exceeds the limit.
-	for s.events += len(state.Events()); s.events > maxStateEvents && s.recent.Len() > 1; {
-		s.forget(s.recent.Back())
+	if s.use(state.LastHash()) == nil {
+		s.byEnd.Put(state.LastHash(), state)
+		s.latest[state.ACEID()] = state
 	}
 }
 
-// use marks a state as used. The caller holds mu.
-func (s *states) use(e *list.Element) *kel.State {
-	state := e.Value.(*kel.State)
-	s.recent.MoveToFront(e)
-	s.latest[state.ACEID()] = e
+// use returns a state and marks it as used, or returns nil. The caller holds mu.
+func (s *states) use(kelEnd string) *kel.State {
+	state, ok := s.byEnd.Get(kelEnd)
+	if ok {
+		s.latest[state.ACEID()] = state
+	}
 	return state
-}
-
-// forget drops a state. The caller holds mu.
-func (s *states) forget(e *list.Element) {
-	state := s.recent.Remove(e).(*kel.State)
-	s.events -= len(state.Events())
-	delete(s.byEnd, state.LastHash())
-	if s.latest[state.ACEID()] == e {
-		delete(s.latest, state.ACEID())
-	}
 }

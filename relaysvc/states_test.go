@@ -29,8 +29,8 @@ func TestStates(t *testing.T) {
 	s, short := newStates(), log(1)
 	s.put(short)
 	s.put(short)
-	if s.events != 2 || s.get(short.LastHash()) != short || s.of(short.ACEID()) != short {
-		t.Fatalf("%d events", s.events)
+	if s.byEnd.TotalWeight() != 2 || s.get(short.LastHash()) != short || s.of(short.ACEID()) != short {
+		t.Fatalf("%d events", s.byEnd.TotalWeight())
 	}
 	if s.get(log(1).LastHash()) != nil || s.of("nobody") != nil {
 		t.Fatal("a log that was never seen")
@@ -38,17 +38,17 @@ func TestStates(t *testing.T) {
 	next := log(1)
 	s.put(next)
 	s.get(short.LastHash())
-	s.events += maxStateEvents - 4 // fake a full cache, which is slow to build
+	s.byEnd.Limit = 4 // the cache is now full
 	last := log(1)
 	s.put(last)
-	if s.get(last.LastHash()) != last || s.get(short.LastHash()) != short || s.events > maxStateEvents {
-		t.Fatalf("%d events", s.events)
+	if s.get(last.LastHash()) != last || s.get(short.LastHash()) != short || s.byEnd.TotalWeight() > 4 {
+		t.Fatalf("%d events", s.byEnd.TotalWeight())
 	}
 	if s.get(next.LastHash()) != nil || s.of(next.ACEID()) != nil {
 		t.Fatal("the unused log was not evicted")
 	}
-	if len(s.byEnd) != s.recent.Len() || len(s.latest) != s.recent.Len() {
-		t.Fatalf("%d by end, %d by identity, %d in order", len(s.byEnd), len(s.latest), s.recent.Len())
+	if len(s.latest) != s.byEnd.Len() {
+		t.Fatalf("%d by end, %d by identity", s.byEnd.Len(), len(s.latest))
 	}
 }
 
@@ -75,13 +75,13 @@ func TestStatesLatest(t *testing.T) {
 		t.Fatal("not the log used last")
 	}
 	s.put(long) // as a concurrent verification would
-	if s.of(short.ACEID()) != long || s.events != 3 {
+	if s.of(short.ACEID()) != long || s.byEnd.TotalWeight() != 3 {
 		t.Fatal("not the log used last")
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.forget(s.byEnd[short.LastHash()])
-	if e := s.latest[short.ACEID()]; e == nil || e.Value != long {
+	s.byEnd.Remove(short.LastHash())
+	if s.latest[short.ACEID()] != long {
 		t.Fatal("the log used last went with another")
 	}
 }

@@ -11,16 +11,12 @@ import (
 func (c *PermitCache) Holds(raw []byte, state *kel.State) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	_, ok := c.byKey[permitKey{permit: sha256.Sum256(raw), log: state.LastHash()}]
-	return ok
+	return c.permits.Contains(permitKey{permit: sha256.Sum256(raw), log: state.LastHash()})
 }
 
 // Len returns the number of permits remembered.
 func (c *PermitCache) Len() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.byKey) != c.recent.Len() {
-		panic("the index and the list differ")
-	}
-	return len(c.byKey)
+	return c.permits.Len()
 }

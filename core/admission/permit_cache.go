@@ -2,7 +2,6 @@ package admission
 
 import (
 	"bytes"
-	"container/list"
 	"crypto/sha256"
 	"strings"
 	"sync"
@@ -10,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/lru"
 )
 
 // PermitCache is an LRU cache of permits whose signature has been verified. A
@@ -24,11 +24,8 @@ import (
 //
 // A nil *PermitCache caches nothing. A PermitCache is safe for concurrent use.
 type PermitCache struct {
-	bound int // entries
-
-	mu     sync.Mutex // guards the fields below; not held during verification
-	recent *list.List // of *heldPermit, most recently used first
-	byKey  map[permitKey]*list.Element
+	mu      sync.Mutex // guards permits; not held during verification
+	permits lru.Cache[permitKey, terms]
 }
 
 // permitKey identifies a permit and the log that it was verified under. The hash
@@ -39,16 +36,10 @@ type permitKey struct {
 	log    string // kel.State.LastHash
 }
 
-// heldPermit is immutable.
-type heldPermit struct {
-	key   permitKey
-	terms terms
-}
-
 // NewPermitCache returns a cache for the given number of permits, each of less
 // than 1 KiB of memory.
 func NewPermitCache(entries int) *PermitCache {
-	return &PermitCache{bound: entries, recent: list.New(), byKey: map[permitKey]*list.Element{}}
+	return &PermitCache{permits: lru.Cache[permitKey, terms]{Limit: entries}}
 }
 
 // Verify is [VerifyPermit] for JSON text, whose size the caller must limit. It
@@ -91,29 +82,17 @@ func (c *PermitCache) find(key permitKey) (terms, bool) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e, ok := c.byKey[key]
-	if !ok {
-		return terms{}, false
-	}
-	c.recent.MoveToFront(e)
-	return e.Value.(*heldPermit).terms, true
+	return c.permits.Get(key)
 }
 
 // add remembers a permit whose signature verified under state.
 func (c *PermitCache) add(key permitKey, t terms, state *kel.State) {
-	if c == nil {
+	if c == nil || c.permits.Limit <= 0 {
 		return
 	}
 	// Copy the strings, so that the cache does not retain the request.
 	t.issuer, t.subject = state.ACEID(), strings.Clone(t.subject)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if _, ok := c.byKey[key]; ok {
-		return // another goroutine added it
-	}
-	c.byKey[key] = c.recent.PushFront(&heldPermit{key: key, terms: t})
-	for c.recent.Len() > c.bound {
-		oldest := c.recent.Remove(c.recent.Back()).(*heldPermit)
-		delete(c.byKey, oldest.key)
-	}
+	c.permits.Put(key, t)
 }

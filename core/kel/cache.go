@@ -1,12 +1,12 @@
 package kel
 
 import (
-	"container/list"
 	"strings"
 	"sync"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/lru"
 )
 
 // Cache weights, in events. An event takes about 16 KiB, and the delegation's
@@ -25,19 +25,15 @@ const (
 //
 // A nil *Cache caches nothing. A Cache is safe for concurrent use.
 type Cache struct {
-	bound int // in events
-
-	mu     sync.Mutex // guards the fields below; not held during verification
-	weight int        // of all entries together, in events
-	recent *list.List // of *State, most recently used first
-	byTail map[string]*list.Element
+	mu   sync.Mutex                // guards logs; not held during verification
+	logs lru.Cache[string, *State] // by tail
 }
 
 // NewCache returns a cache for about the given number of logs of ordinary
 // length, at most 128 KiB of memory for each. Longer logs count for more; at
 // least one log is kept whatever its length.
 func NewCache(entries int) *Cache {
-	return &Cache{bound: entries * averageWeight, recent: list.New(), byTail: map[string]*list.Element{}}
+	return &Cache{logs: lru.Cache[string, *State]{Limit: entries * averageWeight, Weight: (*State).weight}}
 }
 
 // Verify is like the function [Verify], but for a cached log it checks only the
@@ -66,17 +62,10 @@ func (c *Cache) Verify(log wire.Value, now int64) (*State, error) {
 
 func (c *Cache) find(log wire.Value) *State {
 	c.mu.Lock()
-	e, ok := c.byTail[tail(log)]
-	if ok {
-		c.recent.MoveToFront(e)
-	}
+	s, ok := c.logs.Get(tail(log))
 	c.mu.Unlock()
-	if !ok {
-		return nil
-	}
 	// States are immutable, so the slow comparison needs no lock.
-	s := e.Value.(*State)
-	if !s.log.Equal(log) {
+	if !ok || !s.log.Equal(log) {
 		return nil
 	}
 	return s
@@ -85,20 +74,7 @@ func (c *Cache) find(log wire.Value) *State {
 func (c *Cache) add(s *State) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if e, ok := c.byTail[tail(s.log)]; ok {
-		c.remove(e)
-	}
-	c.byTail[tail(s.log)] = c.recent.PushFront(s)
-	c.weight += s.weight()
-	for c.weight > c.bound && c.recent.Len() > 1 {
-		c.remove(c.recent.Back())
-	}
-}
-
-func (c *Cache) remove(e *list.Element) {
-	s := c.recent.Remove(e).(*State)
-	delete(c.byTail, tail(s.log))
-	c.weight -= s.weight()
+	c.logs.Put(tail(s.log), s)
 }
 
 // detached returns s with its own copy of the log, so that the cache does not

@@ -44,7 +44,7 @@ type Store struct {
 	scrub   atomic.Bool // deleted rows still have to be removed from the files
 	held    atomic.Bool // the receive role is taken, if there is no file lock to take
 	closed  atomic.Bool
-	keys    keyring
+	keys    prekeyCache
 
 	memoryID string // names the blobs' folder of an in-memory store
 

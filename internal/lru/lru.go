@@ -77,3 +77,6 @@ func (c *Cache[K, V]) remove(e *list.Element) {
 		c.OnRemove(removed.value)
 	}
 }
+
+// Contains reports whether the cache has a key, without marking it as used.
+func (c *Cache[K, V]) Contains(key K) bool { return c.byKey[key] != nil }

@@ -1,36 +1,31 @@
 package store
 
 import (
-	"slices"
 	"sync"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/lru"
 )
 
-// keyringSize limits the cached private keys. It covers the descriptor's and a
+// prekeyCacheSize limits the cached private keys. It covers the descriptor's and a
 // few peer prekeys in concurrent use.
-const keyringSize = 16
+const prekeyCacheSize = 16
 
-// keyring is an LRU cache of expanded private keys, because expanding one costs
+// prekeyCache is an LRU cache of expanded private keys, because expanding one costs
 // as much as using it. A key is also destroyed when this process deletes its row
 // or closes the store. Callers read the row first, so a key that another process
 // deleted is not used.
-type keyring struct {
+type prekeyCache struct {
 	mu   sync.Mutex // held while a key is in use, so that it is not destroyed
-	keys []ringKey  // most recently used last
-}
-
-type ringKey struct {
-	id  string
-	key *suite.DecapsulationKey
+	keys lru.Cache[string, *suite.DecapsulationKey]
 }
 
 // UsePrekey calls use with a prekey's private key, which is valid only during
 // the call. It returns use's error unchanged. Code: storage_failed if the key is
 // missing or its seed cannot be decrypted.
 func (tx *Tx) UsePrekey(id string, use func(*suite.DecapsulationKey) error) error {
-	ring := &tx.store.keys
+	cache := &tx.store.keys
 	if !tx.writes {
 		// The key may have been deleted since this snapshot, so do not cache it.
 		key, err := tx.expandPrekey(id)
@@ -40,16 +35,16 @@ func (tx *Tx) UsePrekey(id string, use func(*suite.DecapsulationKey) error) erro
 		defer key.Destroy()
 		return use(key)
 	}
-	ring.mu.Lock()
-	defer ring.mu.Unlock()
-	key := ring.take(id)
-	if key == nil {
+	cache.mu.Lock()
+	defer cache.mu.Unlock()
+	key, ok := cache.keys.Get(id)
+	if !ok {
 		var err error
 		if key, err = tx.expandPrekey(id); err != nil {
 			return err
 		}
+		cache.put(id, key)
 	}
-	ring.put(id, key)
 	return use(key)
 }
 
@@ -65,45 +60,23 @@ func (tx *Tx) expandPrekey(id string) (*suite.DecapsulationKey, error) {
 	return suite.NewDecapsulationKey(found[0].Seed), nil
 }
 
-func (r *keyring) find(id string) int {
-	return slices.IndexFunc(r.keys, func(k ringKey) bool { return k.id == id })
-}
-
-// take removes and returns a key, or returns nil.
-func (r *keyring) take(id string) *suite.DecapsulationKey {
-	i := r.find(id)
-	if i < 0 {
-		return nil
-	}
-	key := r.keys[i].key
-	r.keys = slices.Delete(r.keys, i, i+1)
-	return key
-}
-
-func (r *keyring) put(id string, key *suite.DecapsulationKey) {
-	r.keys = append(r.keys, ringKey{id, key})
-	if len(r.keys) > keyringSize {
-		r.keys[0].key.Destroy()
-		r.keys = slices.Delete(r.keys, 0, 1)
-	}
+// put adds a key. The caller holds mu.
+func (c *prekeyCache) put(id string, key *suite.DecapsulationKey) {
+	c.keys.Limit, c.keys.OnRemove = prekeyCacheSize, (*suite.DecapsulationKey).Destroy // so that the zero value works
+	c.keys.Put(id, key)
 }
 
 // forget destroys the keys whose rows are gone.
-func (r *keyring) forget(ids []string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (c *prekeyCache) forget(ids []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	for _, id := range ids {
-		if key := r.take(id); key != nil {
-			key.Destroy()
-		}
+		c.keys.Remove(id)
 	}
 }
 
-func (r *keyring) clear() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, k := range r.keys {
-		k.key.Destroy()
-	}
-	r.keys = nil
+func (c *prekeyCache) clear() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.keys.Clear()
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/ace-toolkit/ace/core/suite"
 )
 
-// ringStore is a store with prekeys in it.
-func ringStore(t *testing.T, keys int) (s *Store, ids []string) {
+// storeWithPrekeys is a store with prekeys in it.
+func storeWithPrekeys(t *testing.T, keys int) (s *Store, ids []string) {
 	t.Helper()
 	s, err := Open(t.Context(), filepath.Join(t.TempDir(), "ace", "store.db"), suite.NewSeed())
 	if err != nil {
@@ -51,9 +51,9 @@ func destroyed(k *suite.DecapsulationKey) bool {
 }
 
 // An expanded key stays while its row does, and no longer.
-func TestKeyringFollowsTheRows(t *testing.T) {
+func TestPrekeyCacheFollowsTheRows(t *testing.T) {
 	t.Parallel()
-	s, ids := ringStore(t, 3)
+	s, ids := storeWithPrekeys(t, 3)
 	used := make([]*suite.DecapsulationKey, 3)
 	for range 2 {
 		mustUpdate(t, s, func(tx *Tx) error {
@@ -96,9 +96,9 @@ func TestKeyringFollowsTheRows(t *testing.T) {
 
 // A reader, whose row may be gone meanwhile, leaves no key behind, and a writer
 // a bounded number, those it used last.
-func TestKeyringIsBounded(t *testing.T) {
+func TestPrekeyCacheIsBounded(t *testing.T) {
 	t.Parallel()
-	s, ids := ringStore(t, keyringSize+1)
+	s, ids := storeWithPrekeys(t, prekeyCacheSize+1)
 	err := s.View(t.Context(), func(tx *Tx) error {
 		k, err := usePrekey(tx, ids[0])
 		if err == nil && !destroyed(k) {
@@ -106,8 +106,8 @@ func TestKeyringIsBounded(t *testing.T) {
 		}
 		return err
 	})
-	if err != nil || len(s.keys.keys) != 0 {
-		t.Errorf("%d keys kept, %v", len(s.keys.keys), err)
+	if err != nil || s.keys.keys.Len() != 0 {
+		t.Errorf("%d keys kept, %v", s.keys.keys.Len(), err)
 	}
 	mustUpdate(t, s, func(tx *Tx) error {
 		first, err := usePrekey(tx, ids[0])
@@ -120,8 +120,8 @@ func TestKeyringIsBounded(t *testing.T) {
 				return err
 			}
 		}
-		if destroyed(first) || !destroyed(second) || len(s.keys.keys) != keyringSize {
-			t.Errorf("of %d keys the wrong one went", len(s.keys.keys))
+		if destroyed(first) || !destroyed(second) || s.keys.keys.Len() != prekeyCacheSize {
+			t.Errorf("of %d keys the wrong one went", s.keys.keys.Len())
 		}
 		return err
 	})
