@@ -6,6 +6,7 @@ import (
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
 // Handling records the attempts to process a received message with a handler,
@@ -215,7 +216,7 @@ const maxHandlerDelay = 300
 
 // handlerDelay returns the retry delay in seconds for a failure count.
 func handlerDelay(failures int) int64 {
-	return min(int64(1)<<min(max(failures-1, 0), 16), maxHandlerDelay)
+	return backoff.Delay[int64](failures, 1, maxHandlerDelay)
 }
 
 // UnmarkHandled marks a received message as unhandled and clears its handler

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
 const (
@@ -54,7 +55,7 @@ func (e *Endpoint) SendAndWait(ctx context.Context, m OutMessage) (Outgoing, err
 		default:
 			_, _ = e.AttemptDue(ctx, out.MessageID)
 		}
-		if !waitFor(ctx, min(max(time.Since(began)/4, minReceiptDelay), maxReceiptDelay)) {
+		if backoff.Sleep(ctx, min(max(time.Since(began)/4, minReceiptDelay), maxReceiptDelay)) != nil {
 			err = context.Cause(ctx)
 		} else if _, err = e.Pull(ctx, 0, nil); canRetryReceiving(err) || ctx.Err() != nil {
 			err = nil
@@ -90,16 +91,6 @@ func outcomeOf(out Outgoing) (done bool, err error) {
 // canRetryReceiving reports whether the relay is unavailable or another call is receiving.
 func canRetryReceiving(err error) bool {
 	return errors.Is(err, fault.LockBusy) || err != nil && fault.CodeOf(err).Category() == fault.Transient
-}
-
-// waitFor reports whether d has passed before ctx is done.
-func waitFor(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // RunOptions configures [Endpoint.Run]. Each field may be nil.
@@ -152,7 +143,7 @@ func (e *Endpoint) listenPersistently(ctx context.Context, on func(Event)) error
 		if ctx.Err() == nil && !canRetryReceiving(err) {
 			return err
 		}
-		if !waitFor(ctx, runPollInterval) {
+		if backoff.Sleep(ctx, runPollInterval) != nil {
 			return nil
 		}
 	}

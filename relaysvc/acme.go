@@ -24,6 +24,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
 // ACME makes a relay obtain and renew its own certificate (RFC 8555). The
@@ -141,7 +142,8 @@ func (i *issuer) run(ctx context.Context) {
 
 // obtain returns when the manager has a certificate or ctx is cancelled.
 func (i *issuer) obtain(ctx context.Context) {
-	for delay := firstIssueRetry; ; delay = min(2*delay, lastIssueRetry) {
+	for attempt := 1; ; attempt++ {
+		delay := backoff.Delay(attempt, firstIssueRetry, lastIssueRetry)
 		start := time.Now()
 		pair, err := i.managed()
 		if err == nil {
@@ -156,10 +158,8 @@ func (i *issuer) obtain(ctx context.Context) {
 			i.fail(err.Error())
 		}
 		i.log.Warn("clients cannot connect until the relay has a certificate; restart it to retry at once", "retry_in", delay.String())
-		select {
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, delay) != nil {
 			return
-		case <-time.After(delay):
 		}
 	}
 }

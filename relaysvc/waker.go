@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/relaysvc/internal/pgdb"
 	"github.com/ace-toolkit/ace/relaysvc/internal/store"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
@@ -178,7 +179,7 @@ func (w *waker) watch(ctx context.Context) {
 		if err := w.disarm(ctx); err != nil {
 			w.failed(ctx, err)
 		}
-		if !sleep(ctx, noteRest) {
+		if backoff.Sleep(ctx, noteRest) != nil {
 			return
 		}
 		timer := time.NewTimer(wakeMaxSleep)
@@ -268,7 +269,7 @@ func (w *waker) send(ctx context.Context, wake relaydb.Wake) {
 	}
 	at := w.clock()
 	status, err := w.post(ctx, wake)
-	if again(status, err) && sleep(ctx, wakeRetry) {
+	if again(status, err) && backoff.Sleep(ctx, wakeRetry) == nil {
 		status, err = w.post(ctx, wake)
 	}
 	if err != nil && ctx.Err() != nil {
@@ -277,7 +278,7 @@ func (w *waker) send(ctx context.Context, wake relaydb.Wake) {
 	}
 	if err := w.settle(context.WithoutCancel(ctx), wake, status, at); err != nil {
 		w.failed(ctx, err)
-		sleep(ctx, wakeMaxSleep) // or it would be sent again at once
+		_ = backoff.Sleep(ctx, wakeMaxSleep) // or it would be sent again at once
 	}
 	result := outcomeFailed
 	if err == nil && status/100 == 2 {
@@ -294,7 +295,7 @@ func (w *waker) claim(ctx context.Context, wake relaydb.Wake) bool {
 	claimed, err := w.cluster.ClaimWake(ctx, wake, int64((2*w.timeout+wakeClaimMargin)/time.Second))
 	if err != nil {
 		w.failed(ctx, err)
-		sleep(ctx, wakeRetry)
+		_ = backoff.Sleep(ctx, wakeRetry)
 	}
 	return claimed
 }
@@ -309,17 +310,6 @@ func (w *waker) release(ctx context.Context, wake relaydb.Wake) {
 // again reports whether a failed attempt is worth retrying.
 func again(status int, err error) bool {
 	return err != nil && fault.CodeOf(err) != fault.BlockedAddress || status >= http.StatusInternalServerError
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // settle records the status and time of a wake.

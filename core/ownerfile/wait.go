@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
 // The delay between two tries of Wait doubles within these limits. A blocking
@@ -20,15 +21,14 @@ const (
 // returns the last lock_busy error, which names the holder.
 func Wait(ctx context.Context, timeout time.Duration, acquire func() (*Lock, error)) (*Lock, error) {
 	end := time.Now().Add(timeout)
-	for delay := minLockDelay; ; delay = min(2*delay, maxLockDelay) {
+	for attempt := 1; ; attempt++ {
+		delay := backoff.Delay(attempt, minLockDelay, maxLockDelay)
 		lock, err := acquire()
 		if !errors.Is(err, fault.LockBusy) || !time.Now().Before(end) {
 			return lock, err
 		}
-		select {
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, delay) != nil {
 			return nil, err
-		case <-time.After(delay):
 		}
 	}
 }

@@ -1,6 +1,9 @@
 package relayclient
 
-import "github.com/ace-toolkit/ace/core/fault"
+import (
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/backoff"
+)
 
 const (
 	maxBackoffSeconds = 30
@@ -49,6 +52,6 @@ func (r *Reconnect) Next(e Ending) (delay int64, err error) {
 	if r.failures >= maxFailures {
 		return 0, fault.New(fault.RelayUnavailable, "%d connections in a row failed", r.failures)
 	}
-	delay = min(int64(1)<<(r.failures-1), maxBackoffSeconds)
+	delay = backoff.Delay[int64](r.failures, 1, maxBackoffSeconds)
 	return max(delay, e.RetryAfter), nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/receiver"
 	"github.com/ace-toolkit/ace/internal/termtext"
 )
@@ -155,7 +156,8 @@ const (
 // cancelled. After a timeout, the hint contains the last transient error.
 func KeepAsking(ctx context.Context, ask func(context.Context) (bool, error)) error {
 	var last error
-	for delay := minAskDelay; ; delay = min(2*delay, maxAskDelay) {
+	for attempt := 1; ; attempt++ {
+		delay := backoff.Delay(attempt, minAskDelay, maxAskDelay)
 		done, err := ask(ctx)
 		switch {
 		case ctx.Err() != nil:
@@ -166,13 +168,11 @@ func KeepAsking(ctx context.Context, ask func(context.Context) (bool, error)) er
 		default:
 			last = err
 		}
-		select {
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, delay) != nil {
 			if cause := context.Cause(ctx); last == nil || !errors.Is(cause, apperr.ErrDeadline) {
 				return cause
 			}
 			return apperr.Hintf(apperr.ErrDeadline, "last error: %s", termtext.Line(last.Error()))
-		case <-time.After(delay):
 		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
 // Prefix starts every reply. A text that starts with it gets no reply, so that
@@ -95,10 +96,8 @@ func (a *Agent) Close() error {
 func (a *Agent) listen(ctx context.Context) {
 	for {
 		_ = a.endpoint.Listen(ctx, func(e core.Event) { a.on(ctx, e) })
-		select {
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, retryDelay) != nil {
 			return
-		case <-time.After(retryDelay):
 		}
 	}
 }

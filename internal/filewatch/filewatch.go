@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/fsnotify/fsnotify"
+
+	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
 const (
@@ -63,7 +65,7 @@ func (w *Watcher) Subscribe(ctx context.Context, interval time.Duration, paths .
 	go func() {
 		defer close(changes)
 		for start := time.Now(); time.Since(start) < warmUp; signal(changes) {
-			if !sleep(ctx, min(max(time.Since(start)/10, interval/100), interval/10)) {
+			if backoff.Sleep(ctx, min(max(time.Since(start)/10, interval/100), interval/10)) != nil {
 				return
 			}
 		}
@@ -94,7 +96,7 @@ func (w *Watcher) follow(ctx context.Context, s *subscription, interval time.Dur
 			watched, notified = w.add(s), false
 		}
 		if notified {
-			sleep(ctx, interval/50) // combines the writes of one change, and limits the rate
+			_ = backoff.Sleep(ctx, interval/50) // combines the writes of one change, and limits the rate
 		}
 	}
 }
@@ -204,15 +206,5 @@ func signal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:
-	}
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

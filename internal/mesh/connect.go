@@ -9,6 +9,8 @@ import (
 	"os"
 	"syscall"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
 const (
@@ -47,7 +49,7 @@ func (n *Node) acceptLoop(ctx context.Context, listener net.Listener) {
 		raw, err := listener.Accept()
 		if err != nil {
 			// Accept also fails while the process is out of file descriptors.
-			if errors.Is(err, net.ErrClosed) || !sleep(ctx, flushInterval) {
+			if errors.Is(err, net.ErrClosed) || backoff.Sleep(ctx, flushInterval) != nil {
 				return
 			}
 			continue
@@ -85,7 +87,7 @@ func (n *Node) establish(ctx, handshaking context.Context, l *link, want string)
 	if !errors.Is(err, errDuplicate) && !errors.Is(err, errStopped) {
 		n.reportRefusal(l, err)
 		if !l.refuseAt.IsZero() {
-			sleep(handshaking, time.Until(l.refuseAt))
+			_ = backoff.Sleep(handshaking, time.Until(l.refuseAt))
 		}
 	}
 	l.raw.Close()
@@ -113,8 +115,7 @@ type dialler struct {
 }
 
 func (n *Node) dialLoop(ctx context.Context, d *dialler) {
-	delay := firstDialDelay
-	for {
+	for failures := 1; ; failures++ {
 		start := time.Now()
 		peer, err := n.dialOnce(ctx, d)
 		status := Dialling{Addr: d.address.String(), LastReason: reasonOf(err)}
@@ -124,17 +125,17 @@ func (n *Node) dialLoop(ctx context.Context, d *dialler) {
 		if peer != "" {
 			n.waitWhileLinked(ctx, d, peer)
 			if time.Since(start) >= stableLinkAge {
-				delay = firstDialDelay
+				failures = 1
 			}
 		}
+		delay := backoff.Delay(failures, firstDialDelay, lastDialDelay)
 		status.NextTryAt = n.now().Add(delay).Unix()
 		n.mu.Lock()
 		d.linked, d.status = false, status
 		n.mu.Unlock()
-		if !sleep(ctx, delay) {
+		if backoff.Sleep(ctx, delay) != nil {
 			return
 		}
-		delay = min(2*delay, lastDialDelay)
 	}
 }
 

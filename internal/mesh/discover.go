@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
 const (
@@ -37,7 +39,7 @@ func (n *Node) discoverLoop(ctx context.Context) {
 	}
 	defer r.stop()
 	known := map[netip.AddrPort]*discovered{}
-	for ok := true; ok; ok = sleep(ctx, discoverInterval) {
+	for ok := true; ok; ok = backoff.Sleep(ctx, discoverInterval) == nil {
 		lans := localNetworks()
 		status := Discovery{Networks: []string{}}
 		announceErr := r.follow(ctx, lans)

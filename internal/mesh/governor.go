@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/custody"
 )
 
@@ -239,7 +240,7 @@ func (fw *forward) finish(n *Node, _ *link, written bool) {
 // flushLoop retries frames that wait for a link or a token. It sleeps while
 // there are none.
 func (n *Node) flushLoop(ctx context.Context) {
-	for n.wakeFlusher.wait(ctx) && sleep(ctx, flushInterval) {
+	for n.wakeFlusher.wait(ctx) && backoff.Sleep(ctx, flushInterval) == nil {
 		n.mu.Lock()
 		n.flush()
 		n.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/packet"
+	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
 const (
@@ -74,7 +75,7 @@ func (n *Node) takeStrangerToken(l *link, now time.Time) bool {
 // form the next batch.
 func (n *Node) deliverLoop(ctx context.Context) {
 	for n.wakeDeliverer.wait(ctx) {
-		if !n.deliver(ctx) && sleep(ctx, noRoomDelay) {
+		if !n.deliver(ctx) && backoff.Sleep(ctx, noRoomDelay) == nil {
 			n.wakeDeliverer.notify()
 		}
 	}

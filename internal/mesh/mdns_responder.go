@@ -16,6 +16,8 @@ import (
 
 	"github.com/miekg/dns"
 	"golang.org/x/net/ipv4"
+
+	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
 // The pauses of multicast responses (RFC 6762 section 6).
@@ -158,9 +160,9 @@ func (r *responder) multicastResponses(ctx context.Context, n *lanState) {
 			return
 		case <-n.due:
 		}
-		if sleep(ctx, minResponseDelay+mathrand.N(responseDelaySpread)) {
+		if backoff.Sleep(ctx, minResponseDelay+mathrand.N(responseDelaySpread)) == nil {
 			r.send(n, n.own.response(), groupAddress())
-			sleep(ctx, multicastInterval)
+			_ = backoff.Sleep(ctx, multicastInterval)
 		}
 	}
 }

@@ -331,16 +331,6 @@ func (s signal) wait(ctx context.Context) bool {
 	}
 }
 
-// sleep returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // unique removes repeated addresses and keeps the order.
 func unique(texts []string) []string {
 	var kept []string

@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 )
 
@@ -101,20 +102,10 @@ func (m *model) watch(a *account, changes <-chan struct{}) {
 				return
 			}
 			m.postFor(a, m.refresh)
-			a.pause(refreshInterval)
+			_ = backoff.Sleep(a.ctx, refreshInterval)
 		case <-ticks:
 			m.postFor(a, m.loadStatus)
 		}
-	}
-}
-
-// pause waits, and returns false if the account is closed first.
-func (a *account) pause(d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-a.ctx.Done():
-		return false
 	}
 }
 
@@ -131,7 +122,7 @@ func (m *model) receive(a *account) {
 			return
 		}
 		m.postFor(a, func() { m.link = linkAfter(err, m.now()) })
-		if errors.As(err, new(app.ReopenError)) || !a.pause(restartDelay) {
+		if errors.As(err, new(app.ReopenError)) || backoff.Sleep(a.ctx, restartDelay) != nil {
 			return
 		}
 	}

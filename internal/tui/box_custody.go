@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/custody"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/meshctl"
@@ -24,7 +25,7 @@ const custodyInterval = time.Second
 func (m *model) watchCustody(a *account) {
 	var b *box // only the posted functions use it
 	var shown string
-	for ok := true; ok; ok = a.pause(custodyInterval) {
+	for ok := true; ok; ok = backoff.Sleep(a.ctx, custodyInterval) == nil {
 		state, err := a.session.Custody().State(a.ctx)
 		used := state.Node != nil || state.Config.On() || state.Usage.Entries > 0
 		current := fmt.Sprint(summarize(state), err)

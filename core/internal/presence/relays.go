@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/internal/relayerr"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
 // MaxRelays is the number of relays that a descriptor can list (04#fields).
@@ -126,12 +127,7 @@ func awaitGrace(ctx context.Context, start <-chan struct{}, grace time.Duration)
 	if deadline, ok := ctx.Deadline(); ok {
 		grace = min(grace, time.Until(deadline)/3)
 	}
-	select {
-	case <-time.After(grace):
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return backoff.Sleep(ctx, grace) == nil
 }
 
 // FailingRelays is [store.Tx.FailingRelays]. An unreadable record lists none.

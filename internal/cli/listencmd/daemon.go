@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/handler"
 	"github.com/ace-toolkit/ace/internal/receiver"
@@ -107,10 +108,8 @@ func (d *daemon) feedWatchdog(ctx context.Context, responds func(context.Context
 // expires.
 func (l *listener) responds(ctx context.Context) bool {
 	for !l.mu.TryLock() {
-		select {
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, time.Millisecond) != nil {
 			return false
-		case <-time.After(time.Millisecond):
 		}
 	}
 	l.mu.Unlock()

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/systemd"
 	"github.com/ace-toolkit/ace/internal/termtext"
@@ -139,10 +140,8 @@ func awaitReady(ctx context.Context, a *command.Invocation, r *relayadmin.Client
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
 	for {
-		select {
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, readyPoll) != nil {
 			return err
-		case <-time.After(readyPoll):
 		}
 		switch next := r.Ready(ctx); {
 		case errors.Is(next, relayadmin.ErrStarting):

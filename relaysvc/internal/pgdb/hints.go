@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
 // Instances notify each other of new entries and of revocations. A notification is
@@ -62,7 +64,7 @@ func (d *DB) hintPrefix() string { return strconv.FormatInt(d.id, 10) }
 // sendHints notifies other instances until the store closes. NOTIFY holds a global
 // lock through its commit, so it is not part of the transaction that it reports.
 func (d *DB) sendHints() {
-	for running := true; running; running = sleep(d.running, CoalesceDelay) {
+	for running := true; running; running = backoff.Sleep(d.running, CoalesceDelay) == nil {
 		select {
 		case <-d.hints.added:
 		case <-d.running.Done():
@@ -96,7 +98,7 @@ func (d *DB) receiveHints() {
 		if worked := d.hints.arriving.Swap(false); worked || !warned {
 			d.log.Warn("database notifications do not arrive; polling for new packets instead", "error", err)
 		}
-		if errors.Is(err, errPooled) || !sleep(d.running, renewEvery) {
+		if errors.Is(err, errPooled) || backoff.Sleep(d.running, renewEvery) != nil {
 			return
 		}
 	}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
 const (
@@ -73,7 +75,7 @@ func (p *pool) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 		if p.withhold() {
 			continue
 		}
-		retry := sleep(ctx, pollFast)
+		retry := backoff.Sleep(ctx, pollFast) == nil
 		<-p.slots
 		if !retry {
 			return nil, err

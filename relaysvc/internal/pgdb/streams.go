@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
@@ -111,23 +112,14 @@ func (d *DB) supersede(ctx context.Context, aceID string, fn func(*tx) error) er
 func (d *DB) AwaitRevocation(ctx context.Context, aceID string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), revokeWait)
 	defer cancel()
-	for pause := 2 * time.Millisecond; ; pause = min(2*pause, pollFast) {
+	for attempt := 1; ; attempt++ {
+		pause := backoff.Delay(attempt, 2*time.Millisecond, pollFast)
 		var open bool
 		err := d.pool.with(ctx, func(conn *pgx.Conn) error {
 			return conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM streams WHERE revoked AND identity = (SELECT id FROM identities WHERE ace_id = $1))", aceID).Scan(&open)
 		})
-		if err == nil && !open || !sleep(ctx, pause) {
+		if err == nil && !open || backoff.Sleep(ctx, pause) != nil {
 			return
 		}
-	}
-}
-
-// sleep reports whether the time passed before ctx was cancelled.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
