@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/progress"
 )
 
 // askTimeout limits the requests that Why makes to the relays of both sides.
@@ -69,7 +70,7 @@ func Why(ctx context.Context, e Endpoint, q Question, now int64) (y Explanation,
 // examine examines the identity. If the peer has several relays, it checks their health
 // concurrently.
 func (f *facts) examine(ctx context.Context, offline bool) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	var probes sync.WaitGroup
 	defer probes.Wait()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/relayerr"
@@ -121,8 +120,7 @@ func (s *Service) Ask(ctx context.Context, states []RelayStatus, now int64) (a A
 // probeRelays makes a signed, read-only request to each of askedRelays.
 func (s *Service) probeRelays(ctx context.Context, now int64) []error {
 	return s.AtRelays(ctx, s.askedRelays(), func(ctx context.Context, relay string, _ func()) error {
-		_, err := s.client.Inbox(ctx, relay, delivery.InboxStart, 1, now)
-		return err
+		return s.client.CheckInbox(ctx, relay, now)
 	})
 }
 
