@@ -1,6 +1,7 @@
 package ace_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"go/scanner"
@@ -16,8 +17,8 @@ import (
 	"github.com/ace-toolkit/ace/internal/testing/sentences"
 )
 
-// specDir is the optional specification folder next to a checkout.
-const specDir = "../shared/spec"
+// specDir is the optional specification folder, by default next to a checkout.
+var specDir = filepath.Join(cmp.Or(os.Getenv("ACE_SHARED"), "../shared"), "spec")
 
 // slugList names every section that a comment may cite, one chapter#slug a line.
 const slugList = "testdata/spec-slugs.txt"

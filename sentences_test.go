@@ -62,15 +62,11 @@ func TestSentencesHaveTests(t *testing.T) {
 // of the specification, in order. ACE_SHARED overrides the specification's
 // location.
 func TestSentencesAreThoseOfTheChapters(t *testing.T) {
-	dir := specDir
-	if shared := os.Getenv("ACE_SHARED"); shared != "" {
-		dir = filepath.Join(shared, "spec")
-	}
-	if _, err := os.Stat(dir); err != nil {
-		t.Skipf("no specification at %s", dir)
+	if _, err := os.Stat(specDir); err != nil {
+		t.Skipf("no specification at %s", specDir)
 	}
 	for page, file := range chapterPages {
-		text, err := os.ReadFile(filepath.Join(dir, file))
+		text, err := os.ReadFile(filepath.Join(specDir, file))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -191,3 +191,10 @@ same_tree() {
   now=$(tree_state)
   [ -z "$now" ] || fail "the run changed the tree: $now"
 }
+
+# spec_tests runs the tests that compare the repository with the specification. go test
+# runs them too, but does not show that it skips them.
+spec_tests() {
+  [ -d "$SHARED/spec" ] || skip "no specification in $SHARED: set ACE_SHARED"
+  ACE_SHARED=$(cd "$SHARED" && pwd) record_failures go test -run '^Test(SlugList|SentencesAreThoseOfTheChapters|Chapter)$' . ./relaysvc
+}

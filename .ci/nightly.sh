@@ -1,0 +1,14 @@
+# The steps that the default run leaves out, because they take long or need a service.
+
+GOVULNCHECK=golang.org/x/vuln/cmd/govulncheck@v1.10.0
+ACTIONLINT=github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+
+# check_vulnerabilities downloads the Go vulnerability database.
+check_vulnerabilities() { go run "$GOVULNCHECK" ./...; }
+
+check_workflows() { go run "$ACTIONLINT" .github/workflows/*.yml; }
+
+# nightly_sim starts at another seed each day.
+nightly_sim() { make sim SEEDS=10000 SEED=$(($(date +%s) / 86400 * 10000)); }
+
+nightly_fuzz() { FUZZ_SECONDS=60 fuzz_all; }
