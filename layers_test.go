@@ -21,15 +21,17 @@ const module = "github.com/ace-toolkit/ace"
 // import only packages of a lower layer, and a package listed nowhere fails
 // the test. The programs of bench/ measure the product and are no part of it.
 var layers = [][]string{
-	{"core/fault", "internal/pasted", "internal/backoff", "internal/lru", "core/internal/sched", "core/audit", "internal/testing/faultdisk", "internal/fsinfo", "internal/testing/proxytest", "internal/testing/sentences", "internal/span", "internal/spelling", "internal/testing/testnet", "internal/testing/testsize", "internal/termtext", "internal/suspend", "internal/filewatch"},
+	{"core/fault", "internal/progress", "internal/testing/slownet", "internal/pasted", "internal/backoff", "internal/lru", "core/internal/sched", "core/audit", "internal/testing/faultdisk", "internal/fsinfo", "internal/testing/proxytest", "internal/testing/sentences", "internal/span", "internal/spelling", "internal/testing/testnet", "internal/testing/testsize", "internal/termtext", "internal/suspend", "internal/filewatch"},
 	{"core/wire", "core/suite", "core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint", "internal/tui/keymap", "internal/tui/theme"},
 	{"core/internal/filepart", "core/internal/relayerr"},
+	{"core/internal/transfer"},
 	{"core/kel", "internal/receiver", "core/policy", "core/profile", "core/prekey", "core/safety", "internal/testing/overrides", "core/store", "relaysvc/packetlog", "relaysvc/internal/storerule", "internal/userinput"},
 	{"core/packet", "core/descriptor", "core/profile/delegation", "core/profile/commerce", "core/profile/task", "core/profile/revoke", "core/profile/file", "keystore", "internal/keyring", "relaysvc/relaydb", "internal/tomlfile"},
 	{"core/admission", "core/relayapi", "relaysvc/internal/pgdb", "relaysvc/internal/store", "internal/custody", "internal/tui/deal", "internal/tui/draw"},
+	{"core/internal/route"},
 	{"core/pairing", "core/relayclient", "core/delivery", "relaysvc", "internal/testing/pgtest", "internal/mesh", "internal/tui/widget", "internal/tui/markup"},
-	{"core/internal/presence"},
-	{"core/internal/diagnosis"},
+	{"core/internal/presence", "core/internal/sender"},
+	{"core/internal/diagnosis", "core/internal/inboxloop"},
 	{"core", "relaysvc/loadgen", "relaysvc/relayadmin", "relaysvc/relayconf"},
 	{"internal/interop", "internal/echo", "internal/handler", "internal/mailbox", "internal/mailbox/mailboxtest", "internal/meshctl", "internal/token"},
 	{"internal/apperr"},
@@ -78,7 +80,7 @@ var owners = map[string][]string{
 	"github.com/jackc/pgx/v5":     {"relaysvc/internal/pgdb", "internal/testing/pgtest"},
 	"github.com/rivo/uniseg":      {"internal/termtext", "internal/tui/draw", "internal/tui/widget"},
 	"golang.org/x/crypto":         {"core/suite", "keystore", "relaysvc"},
-	"golang.org/x/sys":            {"core/suite", "keystore", "internal/cli/...", "internal/handler", "internal/suspend", "relaysvc/relaydb"},
+	"golang.org/x/sys":            {"core/suite", "keystore", "internal/cli/...", "internal/progress", "internal/handler", "internal/suspend", "relaysvc/relaydb"},
 	"golang.org/x/term":           {"internal/cli/..."},
 	"golang.org/x/text":           {"internal/mailbox", "core/store"},
 	"modernc.org/libc":            {"core/sqlconn", "internal/testing/faultdisk"},
@@ -110,10 +112,10 @@ var owners = map[string][]string{
 // Packages of the layers below pureBelow reach no file, socket, log or random
 // source: they get bytes, state and a clock reading as arguments. Those in
 // impure are the exceptions, each for the one thing it is there to reach.
-const pureBelow = 6
+const pureBelow = 7
 
 var (
-	impure  = []string{"core/ownerfile", "internal/filewatch", "internal/keyring", "internal/receiver", "internal/suspend", "internal/custody", "core/dial", "core/sqlconn", "internal/failpoint", "internal/testing/proxytest", "internal/testing/testnet", "internal/testing/testsize", "core/store", "relaysvc/packetlog", "relaysvc/relaydb", "relaysvc/internal/pgdb", "keystore", "internal/userinput", "internal/tomlfile"}
+	impure  = []string{"internal/progress", "internal/testing/slownet", "internal/fsinfo", "core/ownerfile", "internal/filewatch", "internal/keyring", "internal/receiver", "internal/suspend", "internal/custody", "core/dial", "core/sqlconn", "internal/failpoint", "internal/testing/proxytest", "internal/testing/testnet", "internal/testing/testsize", "core/store", "relaysvc/packetlog", "relaysvc/relaydb", "relaysvc/internal/pgdb", "keystore", "internal/userinput", "internal/tomlfile"}
 	effects = []string{"os", "os/exec", "os/signal", "net", "net/http", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "database/sql"}
 )
 

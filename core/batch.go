@@ -6,7 +6,6 @@ import (
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/profile"
-	"github.com/ace-toolkit/ace/core/store"
 )
 
 // Enqueued is the result for one message of [Endpoint.EnqueueAll]: its outbox entry,
@@ -44,18 +43,4 @@ func (e *Endpoint) EnqueueAll(ctx context.Context, messages []OutMessage) []Enqu
 		}
 	}
 	return results
-}
-
-// AttemptAll is [Endpoint.RetryDue] for the listed messages, which must be in outbox
-// order. It attempts those that are due or newly queued, and returns how many a relay
-// accepted. Read each result with [Endpoint.OutboxEntry].
-//
-// A message is left for a later call if another call or process is sending to its peer,
-// or if the peer's relay is slow or rate-limits this sender.
-func (e *Endpoint) AttemptAll(ctx context.Context, list []Outgoing) (accepted int, err error) {
-	due := make([]store.Due, len(list))
-	for i, o := range list {
-		due[i] = store.Due{MessageID: o.MessageID, Peer: o.To}
-	}
-	return e.newPass().run(ctx, due)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/presence"
+	"github.com/ace-toolkit/ace/core/internal/sender"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile"
@@ -58,8 +59,8 @@ type Config struct {
 	// relays named in peers' descriptors. Use it only for development.
 	Loopback bool
 	Clock    func() int64 // returns Unix seconds; nil means the system clock
-	// PeersAtOnce is the number of peers to send to concurrently; 0 means 8. Up to
-	// 128 peers whose relays take over a second do not count toward the limit,
+	// PeersAtOnce is the number of concurrent requests for messages; 0 means 8. Up to
+	// 128 requests whose relays are silent for a second do not count toward the limit,
 	// except that 1 makes sending strictly sequential, receipts included.
 	// Messages to one peer are always sent in order.
 	PeersAtOnce int
@@ -113,12 +114,11 @@ type Endpoint struct {
 	client   *relayclient.Client
 	net      *relayNet
 	node     *delivery.Node
+	sender   *sender.Sender
 	presence *presence.Service
 
 	listens     atomic.Int64  // when this process started listening, or 0
 	reconnected chan struct{} // see [Endpoint.routeMayWork]
-	breaker     *breaker
-	stalled     chan struct{} // semaphore for peers that have freed their sending slot
 
 	pairingChanged chan struct{} // see [Endpoint.followPairings]
 
@@ -148,10 +148,7 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 	if c.Card.Contact == "" {
 		c.Card.Contact = descriptor.ContactClosed
 	}
-	e := &Endpoint{config: c, reconnected: make(chan struct{}, 1), breaker: newBreaker(c.Clock, c.PeersAtOnce)}
-	if c.PeersAtOnce > 1 {
-		e.stalled = make(chan struct{}, maxStalledPeers)
-	}
+	e := &Endpoint{config: c, reconnected: make(chan struct{}, 1)}
 	e.pairingChanged = make(chan struct{}, 1)
 	e.keepHandled.Store(c.KeepHandled)
 	e.keepSent.Store(c.KeepSent)
@@ -198,9 +195,10 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 	e.node, err = delivery.New(ctx, delivery.Config{
 		Identity: c.Identity, Store: e.store, Net: e.net, Profiles: e.profiles,
 		Accept: c.Accept, Home: c.Relay, MoreRelays: c.MoreRelays, URLs: e.urls, Policy: c.Policy, Capacity: c.Capacity,
-		Sequential: c.PeersAtOnce == 1, Unposted: c.Mesh.Offer, Links: c.Mesh.Links,
+		Sequential: c.PeersAtOnce == 1, Unposted: c.Mesh.Offer, Links: c.Mesh.Links, Clock: c.Clock,
 	}, now)
 	if err == nil {
+		e.sender = sender.New(e.node, c.Clock, c.PeersAtOnce)
 		e.limitFiles(c.MaxFileBytes, c.MaxFilesBytes)
 		e.storeRecreated, err = e.store.AuditLoss(ctx, now)
 	}

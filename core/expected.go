@@ -81,13 +81,13 @@ func (u *upkeep) repeatRequests(ctx context.Context) error {
 	if err != nil || len(due) == 0 {
 		return err
 	}
-	err = u.eachPeer(ctx, due, func(ctx context.Context, peer string, _ func()) error {
+	err = u.sender.Do(ctx, peerJobs(due, func(ctx context.Context, peer string) error {
 		err := u.repeatRequest(ctx, peer)
 		if ctx.Err() == nil && !errors.Is(err, fault.NotPermitted) && !errors.Is(err, fault.UnknownPeer) {
 			u.failed(UpkeepPermit, peer, err)
 		}
-		return nil
-	})
+		return err
+	}), nil)
 	return cmp.Or(err, u.publishIfCardIsStale(ctx))
 }
 

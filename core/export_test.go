@@ -14,9 +14,6 @@ var TestOnlyJitter = jitter
 // TestOnlyKeepInterval is how often Keep looks at what is due, in seconds.
 const TestOnlyKeepInterval = int64(keepInterval / time.Second)
 
-// TestOnlyServe marks a peer as being sent to by another pass.
-func (e *Endpoint) TestOnlyServe(peer string) { e.breaker.acquire(peer, "", map[string]bool{}) }
-
 // TestOnlySoon reports whether another pass of upkeep comes soon.
 func (r UpkeepReport) TestOnlySoon() bool { return r.needsRetry() }
 

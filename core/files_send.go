@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/sender"
 	"github.com/ace-toolkit/ace/core/store"
 )
 
@@ -30,14 +31,14 @@ func (e *Endpoint) SendFiles(ctx context.Context, only ...string) error {
 	if err != nil || len(peers) == 0 {
 		return err
 	}
-	var first sync.Once
+	jobs := make([]sender.Job, len(peers))
+	for i, peer := range peers {
+		jobs[i] = sender.Job{Peer: peer, File: true, Run: func(ctx context.Context) (bool, error) {
+			return false, e.sendFilesTo(ctx, files[peer], func() {})
+		}}
+	}
 	var failure error
-	err = e.eachPeer(ctx, peers, func(ctx context.Context, peer string, progress func()) error {
-		if err := e.sendFilesTo(ctx, files[peer], progress); err != nil {
-			first.Do(func() { failure = err })
-		}
-		return nil
-	})
+	err = e.sender.Do(ctx, jobs, func(r sender.Result) { failure = cmp.Or(failure, r.Err) })
 	return cmp.Or(err, failure)
 }
 

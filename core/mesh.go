@@ -114,7 +114,7 @@ func (e *Endpoint) ReceiveDirectAll(ctx context.Context, packets []*packet.Packe
 //
 // Codes: storage_failed, lock_busy.
 func (e *Endpoint) ResumeLink(ctx context.Context, peer string) error {
-	e.refreshBefore(ctx, peer)
+	_ = e.refreshBefore(ctx, peer)
 	if err := e.node.SendPending(ctx, peer, e.config.Clock); err != nil {
 		return err
 	}
@@ -123,8 +123,8 @@ func (e *Endpoint) ResumeLink(ctx context.Context, peer string) error {
 		due, err = tx.OutboxUnattempted(peer, math.MaxInt32)
 		return err
 	})
-	if err == nil && len(due) > 0 {
-		_, err = e.newPass().run(ctx, due)
+	if err == nil {
+		_, err = e.sendIfIdle(ctx, nil, due)
 	}
 	return err
 }

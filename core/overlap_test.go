@@ -161,13 +161,22 @@ func TestUpkeepLeavesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		bob, _, behind, way := withSilentRelay(t)
 		bob.delegate(way.clock)
+		stalled := &stalledRelay{host: way.host, asked: make(chan string, 100), waiting: make(chan struct{}, 100)}
+		bob.reopen(func(c *core.Config) { c.Transport, c.PeersAtOnce = stalled, 0 })
+		bob.publish(false)
 		for _, peer := range behind {
-			bob.TestOnlyServe(peer.ACEID())
+			bob.mustEnqueue(peer, "x")
 		}
+		ctx, stop := context.WithCancel(t.Context())
+		var other sync.WaitGroup
+		other.Go(func() { bob.RetryDue(ctx) })
+		synctest.Wait()
 		if report := bob.upkeep(); report.Permits != 1 || len(report.Failures) > 0 || !report.TestOnlySoon() {
 			t.Errorf("beside another pass: %+v", report)
 		}
-		bob.reopen(func(*core.Config) {})
+		stop()
+		other.Wait()
+		bob.reopen(func(c *core.Config) { c.Transport = way })
 		if report := bob.upkeep(); report.Permits != len(behind) || report.TestOnlySoon() {
 			t.Errorf("alone: %+v", report)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/progress"
 )
 
 const (
@@ -123,7 +124,7 @@ func (p *prober) unreached(ctx context.Context, now int64) map[string][]string {
 // isHealthy reports whether one of the relays answers a health check.
 func (e *Endpoint) isHealthy(ctx context.Context, relays []string) bool {
 	return slices.ContainsFunc(relays, func(relay string) bool {
-		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+		ctx, cancel := progress.WithTimeout(ctx, probeTimeout)
 		defer cancel()
 		_, err := e.client.Health(ctx, relay)
 		return err == nil

@@ -2,7 +2,8 @@ package core
 
 import (
 	"context"
-	"sync/atomic"
+
+	"github.com/ace-toolkit/ace/core/internal/sender"
 )
 
 // RefreshPermits sends the permit refreshes that are due, which is one step of
@@ -24,12 +25,11 @@ func (e *Endpoint) RefreshPermits(ctx context.Context) (left int, err error) {
 	for i, row := range due {
 		peers[i] = row.Peer
 	}
-	var done atomic.Int64
-	_ = e.eachPeer(ctx, peers, func(ctx context.Context, peer string, _ func()) error { // fails only if ctx is done
-		if _, err := e.refreshIfDue(ctx, peer); err == nil {
-			done.Add(1)
+	left = len(peers)
+	_ = e.sender.Do(ctx, peerJobs(peers, e.refreshBefore), func(r sender.Result) { // fails only if ctx is done
+		if r.Err == nil {
+			left--
 		}
-		return nil
 	})
-	return len(peers) - int(done.Load()), nil
+	return left, nil
 }

@@ -69,7 +69,7 @@ type Outgoing struct {
 }
 
 // Enqueue validates a message and stores it durably in the outbox
-// (06#outbox-sender). It does not send it: call [Endpoint.Attempt] or run
+// (06#outbox-sender). It does not send it: call [Endpoint.Transmit] or run
 // [Endpoint.Keep]. The message is due immediately, unless the policy requires
 // [Endpoint.Approve] first.
 //
@@ -97,7 +97,7 @@ func (e *Endpoint) Attempt(ctx context.Context, messageID string) (Outgoing, err
 	if err := e.expireIfOverdue(ctx, messageID, now); err != nil {
 		return Outgoing{}, err
 	}
-	if err := e.refreshBeforeMessage(ctx, messageID); err != nil {
+	if now, err = e.refreshBeforeMessage(ctx, messageID); err != nil {
 		return Outgoing{}, err
 	}
 	entry, failure := e.node.Attempt(ctx, messageID, now)
@@ -108,11 +108,8 @@ func (e *Endpoint) Attempt(ctx context.Context, messageID string) (Outgoing, err
 // newly queued. Otherwise another process has made the attempt, and the entry is
 // returned unchanged.
 func (e *Endpoint) AttemptDue(ctx context.Context, messageID string) (Outgoing, error) {
-	now, err := e.now()
+	now, err := e.refreshBeforeMessage(ctx, messageID)
 	if err != nil {
-		return Outgoing{}, err
-	}
-	if err := e.refreshBeforeMessage(ctx, messageID); err != nil {
 		return Outgoing{}, err
 	}
 	entry, _, failure := e.node.AttemptDue(ctx, messageID, now)
@@ -145,34 +142,6 @@ func (e *Endpoint) Abandon(ctx context.Context, messageID string) (Outgoing, err
 		return Outgoing{}, err
 	}
 	return e.viewOutgoing(ctx, entry)
-}
-
-// RetryDue expires overdue messages, attempts those that are due, and returns
-// how many were accepted by a relay. A failed attempt is recorded in its entry's
-// LastError.
-func (e *Endpoint) RetryDue(ctx context.Context) (accepted int, err error) {
-	now, err := e.now()
-	if err != nil {
-		return 0, err
-	}
-	return e.newPass().runDue(ctx, now)
-}
-
-// SideBySide calls do for each message: sequentially, in list order, for one
-// peer, and concurrently for different peers. An unresponsive relay therefore
-// does not delay other recipients. It stops at the first error from do or ctx
-// and returns it.
-func (e *Endpoint) SideBySide(ctx context.Context, list []Outgoing, do func(ctx context.Context, o Outgoing) error) error {
-	peers, to := groupByPeer(list, func(o Outgoing) string { return o.To })
-	return e.eachPeer(ctx, peers, func(ctx context.Context, peer string, progress func()) error {
-		for _, o := range to[peer] {
-			if err := do(ctx, o); err != nil {
-				return err
-			}
-			progress()
-		}
-		return nil
-	})
 }
 
 // PruneOutbox deletes the messages whose outcome is at least age seconds old and

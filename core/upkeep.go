@@ -154,28 +154,29 @@ func (u *upkeep) listRefreshes(ctx context.Context) error {
 	return nil
 }
 
-// sendDue runs an outbox pass that also sends and reports the due permit refreshes.
-func (u *upkeep) sendDue(ctx context.Context) (err error) {
-	listed := map[string]bool{}
-	for _, peer := range u.refreshes {
-		listed[peer] = true
+// sendDue sends and reports the due permit refreshes, and attempts the due messages.
+func (u *upkeep) sendDue(ctx context.Context) error {
+	u.report.left = len(u.refreshes)
+	due, err := u.dueMessages(ctx, u.now)
+	if err != nil {
+		return err
 	}
-	u.report.left = len(listed)
-	p := u.newPass()
-	p.refreshes, p.refresh = u.refreshes, func(ctx context.Context, peer string) bool {
-		due, err := u.refreshIfDue(ctx, peer)
-		if !listed[peer] || ctx.Err() != nil {
-			return due
-		}
-		u.failed(UpkeepPermit, peer, err)
-		u.mu.Lock()
-		defer u.mu.Unlock()
-		if u.report.left--; due && err == nil {
-			u.report.Permits++
-		}
-		return due
+	u.report.Relayed, err = u.sendIfIdle(ctx, peerJobs(u.refreshes, u.refresh), due)
+	return err
+}
+
+func (u *upkeep) refresh(ctx context.Context, peer string) error {
+	due, err := u.refreshIfDue(ctx, peer)
+	if ctx.Err() != nil {
+		return err
 	}
-	u.report.Relayed, err = p.runDue(ctx, u.now)
+	u.failed(UpkeepPermit, peer, err)
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.report.left--
+	if due && err == nil {
+		u.report.Permits++
+	}
 	return err
 }
 
@@ -210,21 +211,25 @@ func (e *Endpoint) refreshPermit(ctx context.Context, aceID string, now int64) e
 // permit is void, and without one a closed relay queue accepts no packets and an
 // open one only a few. After a loss of prekeys, receipts would arrive but could
 // not be decrypted. The next upkeep retries a failed refresh.
-func (e *Endpoint) refreshBefore(ctx context.Context, peer string) (tried bool) {
-	tried, _ = e.refreshIfDue(ctx, peer)
-	return tried
+func (e *Endpoint) refreshBefore(ctx context.Context, peer string) error {
+	_, err := e.refreshIfDue(ctx, peer)
+	return err
 }
 
-func (e *Endpoint) refreshBeforeMessage(ctx context.Context, messageID string) error {
+// refreshBeforeMessage is refreshBefore for a message's peer. It returns the time afterwards.
+func (e *Endpoint) refreshBeforeMessage(ctx context.Context, messageID string) (now int64, err error) {
 	var entry store.OutboxEntry
-	err := e.store.View(ctx, func(tx *store.Tx) (err error) {
+	err = e.store.View(ctx, func(tx *store.Tx) (err error) {
 		entry, _, err = tx.Outbox(messageID)
 		return err
 	})
-	if err == nil && entry.State == store.Pending {
-		e.refreshBefore(ctx, entry.Peer)
+	if err != nil {
+		return 0, err
 	}
-	return err
+	if entry.State == store.Pending {
+		_ = e.refreshBefore(ctx, entry.Peer)
+	}
+	return e.now()
 }
 
 // prune deletes expired data after checking the clock against the relay. A clock

@@ -66,7 +66,7 @@ func (n *Node) sendContact(ctx context.Context, c contactPacket, now int64) erro
 	if relays == nil {
 		relays = c.to.agent.Relays
 	}
-	if _, err := n.postCore(ctx, c.to.id, relays, sealed, c.permit); err != nil || reply == nil {
+	if err := n.postCore(ctx, relays, sealed, c.permit); err != nil || reply == nil {
 		return err
 	}
 	return n.store.Update(ctx, func(tx *store.Tx) error {

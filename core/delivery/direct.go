@@ -3,6 +3,7 @@ package delivery
 import (
 	"context"
 
+	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -33,6 +34,11 @@ func (n *Node) ReceiveDirectAll(ctx context.Context, packets []wire.Value, clock
 	}
 	for len(due) > 0 {
 		c := n.processChunk(ctx, due[:min(chunkSize, len(due))], clock, jobs)
+		onAllCores(n, c.entries, func(ce *chunkEntry) {
+			if ce.receipt != nil {
+				_ = n.sealReceipt(ce.receipt) // returnReceipt meets an error again
+			}
+		})
 		for _, ce := range c.entries {
 			results = append(results, ce.answerDirect(ctx))
 		}
@@ -82,15 +88,15 @@ func (in *incoming) returnReceipt(ctx context.Context, r *outgoingReceipt) {
 	if n.sealReceipt(r) != nil {
 		return
 	}
-	if n.links.send(ctx, r.sealed) {
+	if n.links.send(ctx, []*packet.Packet{r.Packet}) == 1 {
 		_ = n.recordIssued(ctx, r.to.id, r.renewal, r.now) // the next receipt renews the permit again
 		return
 	}
-	if n.unposted != nil {
-		n.unposted(ctx, Unposted{Packet: r.sealed, Receipt: true})
+	if r.Offer != nil {
+		r.Offer(ctx)
 	}
-	in.jobs.submit(ctx, "receipt "+r.to.id, func(ctx context.Context) error {
-		if _, err := n.postCore(ctx, r.to.id, r.to.agent.Relays, r.sealed, r.permit); err != nil {
+	in.jobs.submit(ctx, receiptKey(r.to.id), func(ctx context.Context) error {
+		if err := n.postCore(ctx, r.to.agent.Relays, r.Packet, r.permit); err != nil {
 			return receiptFailure(ctx, err)
 		}
 		return n.recordIssued(ctx, r.to.id, r.renewal, r.now)

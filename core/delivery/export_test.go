@@ -64,7 +64,7 @@ func (n *Node) TestOnlyReceiveCandidate(ctx context.Context, raw wire.Value, now
 
 // TestOnlyAttemptAhead makes the first attempt of a message for another one.
 func (n *Node) TestOnlyAttemptAhead(ctx context.Context, messageID string, now int64) error {
-	return n.attemptAhead(ctx, messageID, now)
+	return n.attemptOne(ctx, messageID, now, isFirst).Err
 }
 
 // TestOnlyKELs is the node's memory of verified logs.

@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/filepart"
+	"github.com/ace-toolkit/ace/core/internal/route"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
@@ -209,22 +210,17 @@ func (n *Node) postTransfer(ctx context.Context, to, messageID, messageType stri
 	if !ok {
 		return fault.New(fault.UnsupportedSchema, "the profile %s is no longer enabled", file.ID)
 	}
-	a := &attempt{entry: store.OutboxEntry{Peer: to, MessageID: messageID}, number: 1, now: now}
-	for _, step := range []func(context.Context, *attempt) error{n.checkSender, n.findDescriptor, n.findPermit} {
-		if err := step(ctx, a); err != nil {
-			return err
-		}
-	}
-	if a.sealed, err = n.sealAttempt(ctx, a, packet.Content{Type: messageType, SchemaDigest: message.Digest, Body: body}); err != nil {
-		return err
-	}
 	// A relay gets no copy of a part that a link has taken. The copies would fill the
 	// recipient's queue at the speed of the link, and a sync finds what the link loses.
-	if messageType == filepart.PartType && n.links.send(ctx, a.sealed) {
-		return nil
+	link := route.LinkAndRelays
+	if messageType == filepart.PartType {
+		link = route.LinkAlone
 	}
-	_, err = n.postCore(ctx, to, a.peer.agent.Relays, a.sealed, a.permit)
-	return err
+	results, err := n.postUnqueued(ctx, to, link, now, unqueued{messageID, packet.Content{Type: messageType, SchemaDigest: message.Digest, Body: body}})
+	if err != nil {
+		return err
+	}
+	return results[0].Err
 }
 
 // recordFlight frees a packet that no relay accepted. After the last part, it makes the

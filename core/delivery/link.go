@@ -2,30 +2,18 @@ package delivery
 
 import (
 	"context"
-	"iter"
 	"time"
 
-	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/core/internal/route"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// A direct link is the first route of every packet. A link confirms nothing, so only
-// the recipient's receipt lets an attempt end without the post of 06#outbox-sender step 3.
-const (
-	// linkHeadStart is how long an attempt waits for the receipt before it posts too.
-	linkHeadStart = time.Second
-	// SlowRelay is how long a relay may take before the mesh is used without it.
-	SlowRelay = 2 * time.Second
+// SlowRelay is how long a relay may take before the mesh is used without it.
+const SlowRelay = route.SlowRelay
 
-	// The outbox is polled for a receipt after a tenth of the time waited, within these
-	// limits. Another process usually stores the receipt.
-	minReceiptPoll = time.Millisecond
-	maxReceiptPoll = 100 * time.Millisecond
-)
-
-// Links are direct connections to peers. Set both functions or neither. They are called
+// Links are direct connections to peers. Set Neighbour and Send, or neither. They are called
 // concurrently and must return promptly.
 type Links struct {
 	// Neighbour returns the PublishedAgent that a peer presented on its link, as JSON,
@@ -33,6 +21,9 @@ type Links struct {
 	Neighbour func(ctx context.Context, aceID string) []byte
 	// Send queues a packet on the link to its recipient and reports whether it did.
 	Send func(context.Context, *packet.Packet) bool
+	// SendAll, if not nil, is Send for several packets to one recipient. It returns how
+	// many of the first ones it has queued.
+	SendAll func(context.Context, []*packet.Packet) int
 }
 
 func (l Links) neighbour(ctx context.Context, aceID string) []byte {
@@ -42,8 +33,15 @@ func (l Links) neighbour(ctx context.Context, aceID string) []byte {
 	return l.Neighbour(ctx, aceID)
 }
 
-func (l Links) send(ctx context.Context, p *packet.Packet) bool {
-	return l.Send != nil && l.Send(ctx, p)
+// send queues packets for one recipient, and returns how many of the first ones it has queued.
+func (l Links) send(ctx context.Context, packets []*packet.Packet) (queued int) {
+	if l.SendAll != nil {
+		return l.SendAll(ctx, packets)
+	}
+	for l.Send != nil && queued < len(packets) && l.Send(ctx, packets[queued]) {
+		queued++
+	}
+	return queued
 }
 
 // Linked reports whether there is a direct link to a peer.
@@ -60,82 +58,6 @@ func (n *Node) Find(ctx context.Context, id string, now int64) (found Found, lin
 	}
 	found, err = n.Lookup(ctx, id, now)
 	return found, false, err
-}
-
-// postCoreOverLink sends a receipt or contact packet over a link, and reports whether
-// there is one. The link may be dead and these packets have no retry, so the relays get
-// a copy if they respond soon.
-func (n *Node) postCoreOverLink(ctx context.Context, relays []string, p *packet.Packet, permit *admission.Permit) bool {
-	if !n.links.send(ctx, p) {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, SlowRelay)
-	defer cancel()
-	_, _ = n.post(ctx, relays, p, permit) // the packet has a route either way
-	return true
-}
-
-// sendOverLink passes a prepared attempt to the link to its peer, if there is one.
-func (n *Node) sendOverLink(ctx context.Context, a *attempt) {
-	a.linked = a.failure == nil && n.links.send(ctx, a.sealed)
-}
-
-// linkGroup makes first attempts to a neighbour. It queues all packets before it waits
-// for their receipts, so that the two endpoints work concurrently.
-func (n *Node) linkGroup(ctx context.Context, prepared iter.Seq[*attempt]) (attempts []*attempt) {
-	for a := range prepared {
-		// A packet that the link has no room for starts the next group.
-		if n.sendOverLink(ctx, a); a.linked || len(attempts) == 0 {
-			attempts = append(attempts, a)
-		}
-		if !a.linked {
-			break
-		}
-	}
-	n.awaitLinked(ctx, attempts...)
-	for i, a := range attempts {
-		if n.postAttempt(ctx, a); a.failure != nil {
-			return attempts[:i+1]
-		}
-	}
-	return attempts
-}
-
-// awaitLinked waits for the receipts of the attempts that a link has taken, for as long
-// as they keep arriving.
-func (n *Node) awaitLinked(ctx context.Context, attempts ...*attempt) {
-	timeout := linkHeadStart
-	for _, a := range attempts {
-		if !a.linked {
-			continue
-		}
-		if a.answered = n.awaitReceipt(ctx, a.entry.MessageID, timeout); !a.answered {
-			timeout = 0
-		}
-	}
-}
-
-// awaitReceipt reports whether a receipt settles a message within a timeout.
-func (n *Node) awaitReceipt(ctx context.Context, messageID string, timeout time.Duration) bool {
-	for start := time.Now(); ; {
-		var e store.OutboxEntry
-		err := n.store.View(ctx, func(tx *store.Tx) (err error) {
-			e, _, err = tx.Outbox(messageID)
-			return err
-		})
-		if err == nil && (e.State == store.Delivered || e.State == store.Rejected) {
-			return true
-		}
-		waited := time.Since(start)
-		if waited >= timeout {
-			return false
-		}
-		select {
-		case <-time.After(min(max(waited/10, minReceiptPoll), maxReceiptPoll)):
-		case <-ctx.Done():
-			return false
-		}
-	}
 }
 
 // SendPending sends a neighbour new packets of the pending messages to it that have had
@@ -157,12 +79,12 @@ func (n *Node) SendPending(ctx context.Context, peer string, clock func() int64)
 			continue // the message's next attempt records the reason
 		}
 		// Receipts pace the sending, so that the link keeps room for other packets.
-		if len(sent) == maxGroup {
-			n.awaitReceipt(ctx, sent[0], linkHeadStart)
+		if len(sent) == sendPendingWindow {
+			route.Await(ctx, route.LinkHeadStart, n.isSettled(sent[0]))
 			sent = sent[1:]
 		}
-		for ; !n.links.send(ctx, u.Packet); sent = sent[1:] {
-			if len(sent) == 0 || !n.awaitReceipt(ctx, sent[0], sendPendingTimeout) {
+		for ; n.links.send(ctx, []*packet.Packet{u.Packet}) == 0; sent = sent[1:] {
+			if len(sent) == 0 || !route.Await(ctx, sendPendingTimeout, n.isSettled(sent[0])) {
 				return nil
 			}
 		}
@@ -171,5 +93,9 @@ func (n *Node) SendPending(ctx context.Context, peer string, clock func() int64)
 	return err
 }
 
-// sendPendingTimeout is how long SendPending waits for a full link to make progress.
-const sendPendingTimeout = 30 * time.Second
+const (
+	// sendPendingWindow limits the packets of SendPending that await their receipt.
+	sendPendingWindow = 64
+	// sendPendingTimeout is how long SendPending waits for a full link to make progress.
+	sendPendingTimeout = 30 * time.Second
+)

@@ -48,7 +48,7 @@ func (n *Node) lookup(ctx context.Context, id string, seq, now int64) (Found, er
 	found := map[string]Found{} // by relay
 	several := p.agent != nil && len(p.agent.Relays) > 1
 	for _, relays := range groups {
-		by, failures := n.tryRelays(ctx, relays, now, func(ctx context.Context, relay string) error {
+		by, failures := n.router.Try(ctx, relays, now, func(ctx context.Context, relay string) error {
 			f, err := n.lookupAt(ctx, relay, p, now)
 			if err != nil {
 				return err
@@ -65,10 +65,10 @@ func (n *Node) lookup(ctx context.Context, id string, seq, now int64) (Found, er
 		}
 		older := ""
 		for _, f := range failures {
-			if errors.Is(f.err, errOlderLog) {
-				older = f.relay
-			} else if weight(f.err) > weight(failure) {
-				failure = f.err
+			if errors.Is(f.Err, errOlderLog) {
+				older = f.Relay
+			} else if weight(f.Err) > weight(failure) {
+				failure = f.Err
 			}
 		}
 		if by == "" && !isTransient(failure) {

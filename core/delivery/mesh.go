@@ -2,10 +2,6 @@ package delivery
 
 import (
 	"context"
-	"errors"
-	"math"
-	"sync"
-	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/packet"
@@ -28,49 +24,10 @@ type Unposted struct {
 	DescriptorIssuedAt int64  // of the recipient's descriptor that was used
 }
 
-// unreachableError marks a post in which every relay failed with a transient error.
-type unreachableError struct{ error }
-
-func (e unreachableError) Unwrap() error { return e.error }
-
-// markUnreachable marks the failure of a post to relays that were all unreachable.
-func (n *Node) markUnreachable(failure error) error {
-	if n.unposted == nil || failure == nil {
-		return failure
-	}
-	return unreachableError{failure}
-}
-
-// postOrOffer posts an attempt's packet, and passes it to Config.Unposted if the relays
-// are unreachable or slow. Once the mesh has the packet, its receipt ends the post.
-// Otherwise the attempt is recorded as if there were no mesh (06#outbox-sender).
-func (n *Node) postOrOffer(ctx context.Context, a *attempt) {
-	if n.unposted == nil {
-		a.asked, a.failure = n.post(ctx, a.peer.agent.Relays, a.sealed, a.permit)
-		return
-	}
-	posting, cancel := context.WithCancel(ctx)
-	offered, answered := false, make(chan bool, 1)
-	slow := time.AfterFunc(SlowRelay, func() {
-		defer cancel()
-		offered = true
-		n.unposted(ctx, n.unpostedOf(a))
-		answered <- n.awaitReceipt(posting, a.entry.MessageID, math.MaxInt64)
-	})
-	a.asked, a.failure = n.post(posting, a.peer.agent.Relays, a.sealed, a.permit)
-	cancel()
-	switch {
-	case !slow.Stop() && <-answered && a.failure != nil:
-		a.asked, a.failure, a.answered = "", nil, true
-	case !offered && errors.As(a.failure, new(unreachableError)):
-		n.unposted(ctx, n.unpostedOf(a))
-	}
-}
-
 func (n *Node) unpostedOf(a *attempt) Unposted {
 	_, governed := n.profiles.Rule(a.content.Type)
 	return Unposted{
-		Packet:             a.sealed,
+		Packet:             a.Packet,
 		Governed:           governed,
 		Type:               a.content.Type,
 		PeerPrekey:         a.isPeer,
@@ -99,34 +56,16 @@ func (n *Node) Reseal(ctx context.Context, messageID string, now int64) (Unposte
 		return Unposted{}, fault.New(fault.InvalidArgument, "message %s is not waiting for a retry", messageID)
 	}
 	a.number = a.entry.Attempts + 1
-	if err := n.prepareWith(ctx, a, n.cachedDescriptor); err != nil {
+	if a.content, err = StoredContent(a.entry); err != nil {
+		return Unposted{}, err
+	}
+	if err := n.prepare(ctx, a, n.cachedDescriptor); err != nil {
+		return Unposted{}, err
+	}
+	if err := n.sealAttempt(a); err != nil {
 		return Unposted{}, err
 	}
 	return n.unpostedOf(a), nil
-}
-
-// cachedDescriptor is step 1 of 06#outbox-sender when no relay can be asked.
-func (n *Node) cachedDescriptor(ctx context.Context, a *attempt) (err error) {
-	if a.peer, err = n.viewPeer(ctx, a.entry.Peer, a.now); err == nil && !a.peer.usable(a.now) {
-		err = fault.New(fault.StaleDescriptor, "no valid descriptor of %s is cached", a.entry.Peer)
-	}
-	return err
-}
-
-// postOrOfferReceipt posts a sealed receipt, and passes it to Config.Unposted if the
-// relays are unreachable or slow.
-func (n *Node) postOrOfferReceipt(ctx context.Context, r *outgoingReceipt) error {
-	offer := sync.OnceFunc(func() {
-		if n.unposted != nil {
-			n.unposted(ctx, Unposted{Packet: r.sealed, Receipt: true})
-		}
-	})
-	slow := time.AfterFunc(SlowRelay, offer)
-	_, err := n.postCore(ctx, r.to.id, r.to.agent.Relays, r.sealed, r.permit)
-	if !slow.Stop() || errors.As(err, new(unreachableError)) {
-		offer() // also waits for the timer's call
-	}
-	return err
 }
 
 // ReceiveDirect runs steps 1 to 10 of 06#receive-pipeline for a packet that did not

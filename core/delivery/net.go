@@ -3,6 +3,8 @@ package delivery
 import (
 	"context"
 
+	"github.com/ace-toolkit/ace/core/internal/route"
+	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
@@ -28,4 +30,26 @@ type Net interface {
 	// ClockRefused reports whether the home relay refuses a request signed at now
 	// because of its timestamp. It returns false if the relay does not respond.
 	ClockRefused(ctx context.Context, now int64) bool
+}
+
+// BatchNet is an optional interface of a [Net] that can post many packets in one request.
+type BatchNet interface {
+	// BatchLimit returns the size of the batches that a relay is known to accept. It makes
+	// no request.
+	BatchLimit(relay string) relayapi.BatchLimit
+	// PostBatch returns one result per entry: that of [Net.Post], or [relayapi.ErrSkipped]
+	// for an entry that is still to be posted. No entry is queued after a refused or
+	// skipped one for the same recipient.
+	PostBatch(ctx context.Context, relay string, entries []relayapi.SendEntry) []error
+}
+
+func newRouter(c Config) *route.Router {
+	config := route.Config{Link: c.Links.send, Store: c.Store, Sequential: c.Sequential}
+	if c.Net != nil {
+		config.Post = c.Net.Post
+	}
+	if net, ok := c.Net.(BatchNet); ok {
+		config.BatchLimit, config.PostBatch = net.BatchLimit, net.PostBatch
+	}
+	return route.New(config)
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/route"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile"
@@ -60,6 +61,8 @@ type Config struct {
 	// mesh; see [Unposted].
 	Unposted func(context.Context, Unposted)
 	Links    Links // the zero value means none
+	// Clock, if not nil, dates the later attempts of a call that makes several.
+	Clock func() int64
 }
 
 // Node sends and receives for one identity. It is safe for concurrent use,
@@ -79,6 +82,8 @@ type Node struct {
 	waitLimit  time.Duration
 	unposted   func(context.Context, Unposted)
 	links      Links
+	router     *route.Router
+	clock      func() int64
 
 	sequential bool
 
@@ -117,6 +122,8 @@ func New(ctx context.Context, c Config, now int64) (*Node, error) {
 		waitLimit: cmp.Or(c.Patience, defaultWaitLimit),
 		unposted:  c.Unposted,
 		links:     c.Links,
+		router:    newRouter(c),
+		clock:     c.Clock,
 		checked:   admission.NewPermitCache(2 * cachedLogs),
 
 		sequential: c.Sequential,

@@ -76,7 +76,7 @@ func (b *batch) answerAll(ctx context.Context, entries []*chunkEntry) (err error
 		}
 	}
 	if len(receipts) > 1 {
-		b.r.n.batchReceipts(receipts)
+		b.r.n.groupReceipts(receipts)
 	}
 	for _, ce := range entries {
 		err = cmp.Or(err, b.answer(ctx, ce))

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/core/internal/route"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
@@ -32,7 +33,7 @@ func (in *incoming) submitReceipt(ctx context.Context, prepared *outgoingReceipt
 	n, to, now, clock, queued := in.n, in.packet.From, in.now, in.jobs.clock, time.Now()
 	return in.jobs.submit(ctx, receiptKey(to), func(ctx context.Context) error {
 		switch {
-		case clock != nil && time.Since(queued) >= maxPreparedAge && !prepared.carried():
+		case clock != nil && time.Since(queued) >= maxPreparedAge && prepared.withdraw():
 			now = clock()
 			p, err := n.viewPeer(ctx, to, now)
 			if state := p.state(); err != nil || state != admission.Admitted && state != admission.Pending {
@@ -46,21 +47,6 @@ func (in *incoming) submitReceipt(ctx context.Context, prepared *outgoingReceipt
 }
 
 func receiptKey(peer string) string { return "receipt " + peer }
-
-// batchReceipts seals receipts on all cores and lets them share requests.
-func (n *Node) batchReceipts(receipts []*outgoingReceipt) {
-	onAllCores(n, receipts, func(r *outgoingReceipt) { _ = n.sealReceipt(r) }) // postReceipt meets an error again
-	b := &postBatch{}
-	for _, r := range receipts {
-		if r.sealed != nil {
-			b.add(r.sealed, r.permit, r.to.agent.Relays)
-			r.batch = b
-		}
-	}
-}
-
-// carried reports whether another receipt's request has taken r along. r may be nil.
-func (r *outgoingReceipt) carried() bool { return r != nil && r.batch.carried(r.sealed) }
 
 // sendReceipt makes the single attempt of 06#receipts. It encrypts to the sender's
 // published prekey and presents the sender's permit, if one is held. It returns only
@@ -108,15 +94,17 @@ func (n *Node) makeReceipt(ctx context.Context, to string, body ReceiptBody, now
 // outgoingReceipt is a receipt that can be posted once the transaction that prepared it
 // has committed.
 type outgoingReceipt struct {
-	to      peer   // includes the descriptor to encrypt to
-	answers string // message ID
-	content packet.Content
-	key     *suite.EncapsulationKey
-	now, t  int64             // when it was prepared, and the packet's timestamp
-	permit  *admission.Permit // the peer's permit, or nil
-	renewal *admission.Permit // the renewed permit that it carries, or nil
-	sealed  *packet.Packet    // nil before sealReceipt
-	batch   *postBatch        // nil if it is posted alone
+	to           peer   // includes the descriptor to encrypt to
+	answers      string // message ID
+	content      packet.Content
+	key          *suite.EncapsulationKey
+	now, t       int64             // when it was prepared, and the packet's timestamp
+	permit       *admission.Permit // the peer's permit, or nil
+	renewal      *admission.Permit // the renewed permit that it carries, or nil
+	route.Parcel                   // empty before sealReceipt
+
+	group  *receiptGroup // nil if it is posted alone
+	posted chan struct{} // closed when the request that took it has ended; guarded by group.mu
 }
 
 // prepareReceipt builds a receipt and stores the peer prekey that it offers. The peer's
@@ -141,14 +129,18 @@ func (n *Node) prepareReceipt(tx *store.Tx, cache *peerCache, p peer, body Recei
 
 // sealReceipt makes the packet of a receipt, unless it has one.
 func (n *Node) sealReceipt(r *outgoingReceipt) error {
-	if r.sealed != nil {
+	if r.Packet != nil {
 		return nil
 	}
 	plaintext, err := r.content.Canonical()
 	if err != nil {
 		return err
 	}
-	r.sealed, err = packet.Seal(n.id, r.to.id, suite.NewMessageID(), r.t, plaintext, r.key)
+	r.Packet, err = packet.Seal(n.id, r.to.id, suite.NewMessageID(), r.t, plaintext, r.key)
+	r.Permit = rawPermit(r.permit)
+	if n.unposted != nil {
+		r.Offer = func(ctx context.Context) { n.unposted(ctx, Unposted{Packet: r.Packet, Receipt: true}) }
+	}
 	return err
 }
 
@@ -160,8 +152,12 @@ func (n *Node) postReceipt(ctx context.Context, r *outgoingReceipt) error {
 	if err := n.findReceiptPermit(ctx, r); err != nil {
 		return err
 	}
-	if err := n.postOrOfferReceipt(r.batch.in(ctx), r); err != nil {
-		return n.unsent(ctx, r.to.id, r.answers, err, r.now)
+	if r.group != nil {
+		n.postWithGroup(ctx, r)
+	}
+	n.router.Post(ctx, route.Route{Relays: r.to.agent.Relays}, &r.Parcel) // unless the group has
+	if r.Err != nil {
+		return n.unsent(ctx, r.to.id, r.answers, r.Err, r.now)
 	}
 	return n.recordIssued(ctx, r.to.id, r.renewal, r.now)
 }
@@ -174,6 +170,7 @@ func (n *Node) findReceiptPermit(ctx context.Context, r *outgoingReceipt) error 
 	}
 	return n.store.View(ctx, func(tx *store.Tx) (err error) {
 		r.permit, err = n.heldPermit(tx, r.to, r.t)
+		r.Permit = rawPermit(r.permit)
 		return err
 	})
 }

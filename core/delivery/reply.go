@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/progress"
 )
 
 // repeatReceipt sends the receipt for the message that a prepared attempt replies to, if
@@ -13,12 +14,8 @@ import (
 // (06#outbox-sender).
 //
 // A failure is not reported, because the attempt takes the same route next.
-func (n *Node) repeatReceipt(ctx context.Context, a *attempt) {
-	answered := n.repliesTo(ctx, a)
-	if answered == "" {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, SlowRelay)
+func (n *Node) repeatReceipt(ctx context.Context, a *attempt, answered string) {
+	ctx, cancel := progress.WithTimeout(ctx, SlowRelay)
 	defer cancel()
 	_ = n.tryReceipt(ctx, a.entry.Peer, ReceiptBody{MessageID: answered, Outcome: OutcomeDelivered}, a.now)
 }
@@ -26,7 +23,7 @@ func (n *Node) repeatReceipt(ctx context.Context, a *attempt) {
 // repliesTo returns the message whose receipt must precede a prepared attempt, or "".
 func (n *Node) repliesTo(ctx context.Context, a *attempt) (messageID string) {
 	_, profileID, governed := n.profiles.CommitRule(a.entry.Type)
-	if !governed || a.failure != nil || a.entry.ThreadID == "" || a.entry.Relay != "" {
+	if !governed || a.entry.ThreadID == "" || a.entry.Relay != "" {
 		return ""
 	}
 	_ = n.store.View(ctx, func(tx *store.Tx) error { // the attempt does not depend on it

@@ -182,7 +182,7 @@ func (n *Node) postNotice(ctx context.Context, p peer, permit *admission.Permit,
 	content := packet.Content{Type: m.Type, SchemaDigest: m.Digest, Body: wire.NewObject()}
 	sealed, err := n.seal(ctx, p.id, suite.NewMessageID(), content, p.agent.Prekey, now)
 	if err == nil {
-		_, err = n.postCore(ctx, p.id, p.agent.Relays, sealed, permit)
+		err = n.postCore(ctx, p.agent.Relays, sealed, permit)
 	}
 	return err
 }

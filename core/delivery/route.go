@@ -24,3 +24,8 @@ func (n *Node) Route(ctx context.Context, aceID string) (route string, err error
 	})
 	return route, err
 }
+
+// Batches reports whether a relay of a [Node.Route] is known to accept batches.
+func (n *Node) Batches(route string) bool {
+	return n.router.Capacity(strings.Fields(route)).Entries > 0
+}

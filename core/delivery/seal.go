@@ -2,10 +2,10 @@ package delivery
 
 import (
 	"context"
-	"errors"
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/route"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
@@ -57,68 +57,52 @@ func encapsulationKey(peer string, prekey []byte) (*suite.EncapsulationKey, erro
 	return key, fault.Wrapf(fault.InvalidArgument, err, "prekey of %s", peer)
 }
 
-// post tries relays with [Node.tryRelays] and returns the first that accepts the packet
-// (06#outbox-sender step 3). If all fail, it returns the failure that postWeight ranks
-// highest, and that relay.
-func (n *Node) post(ctx context.Context, relays []string, p *packet.Packet, permit *admission.Permit) (asked string, err error) {
-	var raw []byte
-	if permit != nil {
-		raw = permit.Raw()
+// postCore posts a packet of the core profile, which bypasses the outbox. permit may be nil.
+func (n *Node) postCore(ctx context.Context, relays []string, p *packet.Packet, permit *admission.Permit) error {
+	parcel := &route.Parcel{Packet: p, Permit: rawPermit(permit)}
+	n.router.Post(ctx, route.Route{Relays: relays}, parcel)
+	return parcel.Err
+}
+
+func rawPermit(permit *admission.Permit) []byte {
+	if permit == nil {
+		return nil
 	}
-	by, failures := n.tryRelays(ctx, relays, p.Timestamp, func(ctx context.Context, relay string) error {
-		return n.postTo(ctx, relay, p, raw)
-	})
-	if by != "" {
-		return by, nil
+	return permit.Raw()
+}
+
+// unqueued is an application packet that bypasses the outbox.
+type unqueued struct {
+	messageID string
+	content   packet.Content
+}
+
+// postUnqueued seals and posts packets like the first attempts of messages
+// (06#outbox-sender steps 1 to 3), in order and until one fails. It returns one result per
+// packet, or an error if none was posted.
+func (n *Node) postUnqueued(ctx context.Context, to string, link route.LinkRule, now int64, packets ...unqueued) ([]route.Result, error) {
+	shared := attempt{entry: store.OutboxEntry{Peer: to}, number: 1, now: now}
+	if err := n.prepare(ctx, &shared, n.findDescriptor); err != nil {
+		return nil, err
 	}
-	if ctx.Err() != nil {
-		return "", ctx.Err()
+	attempts, parcels := make([]*attempt, len(packets)), make([]*route.Parcel, len(packets))
+	for i, p := range packets {
+		a := shared
+		a.entry.MessageID, a.content = p.messageID, p.content
+		attempts[i], parcels[i] = &a, &a.Parcel
 	}
-	reached := false
-	for _, f := range failures {
-		if postWeight(f.err) > postWeight(err) {
-			asked, err = f.relay, f.err
+	onAllCores(n, attempts, func(a *attempt) { a.Err = n.sealAttempt(a) })
+	for _, a := range attempts {
+		if a.Err != nil {
+			return nil, a.Err
 		}
-		reached = reached || !isTransient(f.err) || clockRefused(f.err)
 	}
-	if !reached {
-		err = n.markUnreachable(err)
+	n.router.Post(ctx, route.Route{Relays: shared.peer.agent.Relays, Link: link}, parcels...)
+	results := make([]route.Result, len(parcels))
+	for i, p := range parcels {
+		results[i] = p.Result
 	}
-	return asked, err
-}
-
-// postWeight ranks the failures of a peer's relays. A transient failure ranks highest,
-// because that relay may accept the packet later. A refused clock ranks lowest, because
-// another kind of failure suggests that the clock is right.
-func postWeight(failure error) int {
-	switch {
-	case failure == nil:
-		return 0
-	case clockRefused(failure):
-		return 1
-	case isTransient(failure):
-		return 3
-	}
-	return 2
-}
-
-// clockRefused reports whether a relay refused a request because of its timestamp.
-func clockRefused(failure error) bool {
-	var f *fault.Error
-	return errors.As(failure, &f) && f.Remote == string(fault.StaleTimestamp)
-}
-
-// postCore posts a packet that bypasses the outbox. relay is "" if a direct link took
-// the packet.
-func (n *Node) postCore(ctx context.Context, _ string, relays []string, p *packet.Packet, permit *admission.Permit) (relay string, err error) {
-	if n.postCoreOverLink(ctx, relays, p, permit) {
-		return "", nil
-	}
-	relay, err = n.post(ctx, relays, p, permit)
-	if err != nil {
-		return "", err
-	}
-	return relay, nil
+	return results, nil
 }
 
 // coreContent returns the content of a core profile packet.

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,22 +20,42 @@ import (
 // and returns its state afterwards. A listener may start the attempt first, and
 // FirstAttempt then waits for its result. A failure is reported as a warning.
 func (s *Session) FirstAttempt(ctx context.Context, out core.Outgoing) core.Outgoing {
-	return s.firstAttempt(ctx, out, fault.LockBusy)
+	s.transmit(ctx, []core.Outgoing{out}, func(_ int, o core.Outgoing, cause string) {
+		out = o
+		if cause != "" {
+			s.app.Warn("not relayed yet: %s", cause)
+		}
+	})
+	return out
 }
 
-func (s *Session) firstAttempt(ctx context.Context, out core.Outgoing, busy error) core.Outgoing {
+// transmit makes the first attempts of messages, and then starts the files among them. It
+// calls done once for each, with the reason why it stays queued, or "".
+func (s *Session) transmit(ctx context.Context, list []core.Outgoing, done func(i int, o core.Outgoing, cause string)) {
 	defer s.hold()()
-	if out.Type == file.ID {
-		return s.startFile(ctx, out)
+	var messages []core.Outgoing
+	var indexes, files []int
+	for i, o := range list {
+		switch {
+		case o.Type == file.ID:
+			files = append(files, i)
+		case o.State == core.StateQueued && o.Attempts == 0:
+			messages, indexes = append(messages, o), append(indexes, i)
+		default:
+			done(i, o, "")
+		}
 	}
-	if !unattempted(out) {
-		return out
-	}
-	out, err := s.attempt(ctx, out, s.Endpoint().AttemptDue, busy)
-	if err != nil {
-		s.app.Warn("not relayed yet: %s", s.describeFailure(ctx, out.To, err))
-	}
-	return out
+	s.Endpoint().Transmit(ctx, messages, func(i int, o core.Outgoing, err error) {
+		switch {
+		case o.State != core.StateQueued:
+			done(indexes[i], o, "")
+		case err != nil:
+			done(indexes[i], o, s.describeFailure(ctx, o.To, err))
+		default: // another process has made the attempt
+			done(indexes[i], o, cmp.Or(o.Reason, o.LastError))
+		}
+	})
+	s.startFiles(ctx, list, files, done)
 }
 
 // describeFailure explains why an attempt to send to a peer failed.
@@ -50,8 +71,8 @@ func (s *Session) describeFailure(ctx context.Context, peer string, failed error
 	return termtext.Line(text + "; the peer's relays: " + strings.Join(known.Descriptor.Relays, " "))
 }
 
-// attempt makes one attempt, and waits for its turn while try fails with busy. It
-// returns the updated entry even if the attempt failed.
+// attempt makes one attempt whether or not it is due, and waits for its turn while it fails
+// with busy. It returns the updated entry even if the attempt failed.
 func (s *Session) attempt(ctx context.Context, out core.Outgoing, try func(context.Context, string) (core.Outgoing, error), busy error) (core.Outgoing, error) {
 	var failed error
 	_, _ = ownerfile.Wait(ctx, turnTimeout, func() (*ownerfile.Lock, error) { // a claim is a lock in the store

@@ -58,16 +58,15 @@ type Batch struct {
 // SendBatch is [Session.Send] for a stream of messages, which may be endless. A failed
 // line does not stop it. The timeout applies to each network operation and each wait.
 //
-// Three stages run concurrently: one queues the lines in groups, one per peer attempts
+// Three stages run concurrently: one queues the lines in groups, the endpoint attempts
 // them, and one waits for each result and reports it. Every queued line is reported,
 // even after ctx is cancelled. SendBatch returns the number of the last line that it
 // took, and an error if it stopped before the end of the input.
 func (s *Session) SendBatch(ctx context.Context, b Batch) (last int, err error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	r := &batchRun{Batch: b, session: s, window: make(chan *batchEntry, batchWindow), handles: map[string]string{}}
-	r.attempts = newBatchAttempts(s)
 	var background sync.WaitGroup
-	defer func() { stop(nil); background.Wait(); r.attempts.workers.Wait() }()
+	defer func() { stop(nil); background.Wait(); r.attempts.Wait() }()
 	background.Go(func() { r.followConfig(ctx) })
 	if !b.QueueOnly {
 		defer s.upkeepAroundSend(ctx)()
@@ -88,8 +87,9 @@ type batchRun struct {
 	Batch
 	session  *Session
 	window   chan *batchEntry
-	attempts *batchAttempts
+	attempts sync.WaitGroup
 	handles  map[string]string // ACE IDs by handle; a binding is permanent (04#card-record)
+	failing  sync.Map          // peers whose latest attempt has failed
 }
 
 // batchEntry is a line on its way from the commit to the report.
@@ -117,11 +117,7 @@ func (r *batchRun) queueLines(ctx context.Context) (last int, err error) {
 		for ctx.Err() != nil && len(entries) > 0 && entries[len(entries)-1].Outgoing.MessageID == "" {
 			entries = entries[:len(entries)-1] // cancelled before the commit, like unread input
 		}
-		if r.QueueOnly {
-			r.attempts.finish(ctx, entries...)
-		} else {
-			r.attempts.start(ctx, entries)
-		}
+		r.attempt(ctx, entries)
 		for _, e := range entries {
 			r.window <- e // reportLines drains the window, even after cancellation
 			last = e.Number
@@ -168,6 +164,46 @@ func (r *batchRun) queueGroup(ctx context.Context, lines []BatchLine) []*batchEn
 		}
 	}
 	return entries
+}
+
+// attempt makes the first attempts of entries in the background, and passes each on to the
+// reporting stage.
+func (r *batchRun) attempt(ctx context.Context, entries []*batchEntry) {
+	finish := func(e *batchEntry) {
+		e.waitCtx, e.cancel = r.session.app.Deadline(ctx)
+		close(e.attempted)
+	}
+	var queued []*batchEntry
+	var list []core.Outgoing
+	for _, e := range entries {
+		if r.QueueOnly || e.Err != nil {
+			finish(e)
+		} else {
+			queued, list = append(queued, e), append(list, e.Outgoing)
+		}
+	}
+	r.attempts.Go(func() {
+		limited, cancel := r.session.app.Deadline(ctx)
+		defer cancel()
+		r.session.transmit(limited, list, func(i int, o core.Outgoing, cause string) {
+			o.Body = wire.Value{}
+			queued[i].Outgoing = o
+			if r.startsFailing(o.To, cause != "") && ctx.Err() == nil {
+				r.session.app.Warn("messages to %s are not relayed yet: %s; see ace why %[1]s", o.To, cause)
+			}
+			finish(queued[i])
+		})
+	})
+}
+
+// startsFailing records whether a peer's messages stay queued, and reports whether that is new.
+func (r *batchRun) startsFailing(peer string, fails bool) bool {
+	if !fails {
+		r.failing.Delete(peer)
+		return false
+	}
+	_, known := r.failing.Swap(peer, true)
+	return !known
 }
 
 type destination struct{ peer, thread string }

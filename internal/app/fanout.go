@@ -35,7 +35,7 @@ type Delivery struct {
 	Err       error
 }
 
-// maxFanOut limits the recipients that are served concurrently.
+// maxFanOut limits the recipients that are looked up concurrently.
 const maxFanOut = 32
 
 // SendToAll is [Session.Send] for several recipients and messages. One recipient's
@@ -56,12 +56,17 @@ func (s *Session) SendToAll(ctx context.Context, f FanOut) ([]Delivery, error) {
 	}
 	ids, failures := make([]string, len(recipients)), make([]error, len(recipients))
 	s.concurrently(ctx, len(recipients), func(ctx context.Context, i int) { ids[i], failures[i] = s.ResolveOther(ctx, recipients[i]) })
-	results := make([][]Delivery, len(recipients))
+	results, queued := make([][]Delivery, len(recipients)), make(chan []Delivery, len(recipients))
+	var sending sync.WaitGroup
+	sending.Go(func() { s.transmitTogether(ctx, queued, f.Requests) })
 	s.concurrently(ctx, len(recipients), func(ctx context.Context, i int) {
 		if failures[i] != nil || slices.Index(ids, ids[i]) == i {
-			results[i] = s.sendEach(ctx, recipients[i], ids[i], failures[i], f.Requests)
+			results[i] = s.enqueueEach(ctx, recipients[i], ids[i], failures[i], f.Requests)
+			queued <- results[i]
 		}
 	})
+	close(queued)
+	sending.Wait()
 	all := slices.Concat(results...)
 	if f.Wait != "" {
 		s.waitForAll(ctx, all, f)
@@ -115,9 +120,8 @@ func (s *Session) concurrently(ctx context.Context, n int, do func(ctx context.C
 	calls.Wait()
 }
 
-// sendEach queues the requests for one peer and then attempts them. failure is the error
-// of resolving the peer.
-func (s *Session) sendEach(ctx context.Context, recipient, id string, failure error, templates []SendRequest) []Delivery {
+// enqueueEach queues the requests for one peer. failure is the error of resolving the peer.
+func (s *Session) enqueueEach(ctx context.Context, recipient, id string, failure error, templates []SendRequest) []Delivery {
 	requests := slices.Clone(templates)
 	for i := 0; failure == nil && i < len(requests); i++ {
 		requests[i].To = id
@@ -131,11 +135,47 @@ func (s *Session) sendEach(ctx context.Context, recipient, id string, failure er
 		return results
 	}
 	for i, q := range s.enqueueAll(ctx, requests, context.WithCancel) {
-		if results[i].Outgoing, results[i].Err = q.Outgoing, q.Err; q.Err == nil && !requests[i].QueueOnly {
-			results[i].Outgoing = s.FirstAttempt(ctx, q.Outgoing)
-		}
+		results[i].Outgoing, results[i].Err = q.Outgoing, q.Err
 	}
 	return results
+}
+
+// gatherTimeout is how long queued messages wait for the next recipient's, which may need a
+// lookup or a contact request.
+const gatherTimeout = time.Second
+
+// transmitTogether attempts the deliveries from a channel, and updates them. It gathers
+// them first, so that peers with the same relay share requests.
+func (s *Session) transmitTogether(ctx context.Context, queued <-chan []Delivery, requests []SendRequest) {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	for open := true; open; {
+		var targets []*Delivery
+		var list []core.Outgoing
+		for gathering := true; gathering && open; {
+			var next []Delivery
+			select {
+			case next, open = <-queued:
+			case <-time.After(gatherTimeout):
+				gathering = false
+			}
+			for i, d := range next {
+				if d.Err == nil && !requests[d.Request].QueueOnly {
+					targets, list = append(targets, &next[i]), append(list, d.Outgoing)
+				}
+			}
+		}
+		calls.Go(func() {
+			ctx, cancel := s.app.Deadline(ctx)
+			defer cancel()
+			s.transmit(ctx, list, func(i int, o core.Outgoing, cause string) {
+				targets[i].Outgoing = o
+				if cause != "" {
+					s.app.Warn("not relayed yet: %s", cause)
+				}
+			})
+		})
+	}
 }
 
 func (s *Session) waitForAll(ctx context.Context, all []Delivery, f FanOut) {

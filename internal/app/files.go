@@ -9,7 +9,9 @@ import (
 	"mime"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/ace-toolkit/ace/core"
@@ -78,19 +80,35 @@ func (s *Session) StageFile(ctx context.Context, name, caption string, content i
 	return staged, nil
 }
 
-// startFile sends the parts of a queued file that the recipient may have unconfirmed. A
-// failure is a warning, because the file stays queued.
-func (s *Session) startFile(ctx context.Context, out core.Outgoing) core.Outgoing {
-	if out.SettledAt != 0 || out.State == core.StatePendingApproval {
-		return out
+// startFiles is the part of [Session.transmit] for the files at some indexes of a list. It
+// sends the parts that their recipients may have unconfirmed.
+func (s *Session) startFiles(ctx context.Context, list []core.Outgoing, files []int, done func(i int, o core.Outgoing, cause string)) {
+	var peers []string
+	for _, i := range files {
+		if o := list[i]; o.SettledAt == 0 && o.State != core.StatePendingApproval && !slices.Contains(peers, o.To) {
+			peers = append(peers, o.To)
+		}
 	}
-	if err := s.Endpoint().SendFiles(ctx, out.To); err != nil {
-		s.app.Warn("not relayed yet: %s", s.describeFailure(ctx, out.To, err))
+	causes := make([]string, len(peers))
+	var calls sync.WaitGroup
+	for i, peer := range peers {
+		calls.Go(func() {
+			if err := s.Endpoint().SendFiles(ctx, peer); err != nil {
+				causes[i] = s.describeFailure(ctx, peer, err)
+			}
+		})
 	}
-	if now, err := s.Endpoint().OutboxEntry(context.WithoutCancel(ctx), out.MessageID); err == nil {
-		return now
+	calls.Wait()
+	for _, i := range files {
+		out, cause := list[i], ""
+		if at := slices.Index(peers, out.To); at >= 0 {
+			cause, causes[at] = causes[at], "" // one warning per peer
+			if now, err := s.Endpoint().OutboxEntry(context.WithoutCancel(ctx), out.MessageID); err == nil {
+				out = now
+			}
+		}
+		done(i, out, cause)
 	}
-	return out
 }
 
 // sendFileParts continues the queued files as far as their recipients have room. A

@@ -27,7 +27,7 @@ func (s *Session) meshHooks() core.Mesh {
 		}
 	}
 	links := &meshLinks{session: s}
-	return core.Mesh{Links: delivery.Links{Neighbour: links.neighbour, Send: links.send}, Offer: offer, ConfirmsClock: func() bool {
+	return core.Mesh{Links: delivery.Links{Neighbour: links.neighbour, Send: links.send, SendAll: links.sendAll}, Offer: offer, ConfirmsClock: func() bool {
 		// A neighbour refuses the proof of a clock that is ahead of its own.
 		node := s.mesh.Load()
 		return node != nil && len(node.Peers().Peers) > 0
@@ -52,10 +52,21 @@ func (l *meshLinks) neighbour(ctx context.Context, aceID string) []byte {
 }
 
 func (l *meshLinks) send(ctx context.Context, p *packet.Packet) bool {
+	return l.sendAll(ctx, []*packet.Packet{p}) == 1
+}
+
+func (l *meshLinks) sendAll(ctx context.Context, packets []*packet.Packet) int {
 	if node := l.session.mesh.Load(); node != nil {
-		return node.Send(p)
+		return meshctl.SendOn(node, packets)
 	}
-	return l.call(ctx, meshctl.Request{Op: meshctl.Send, Packet: p.Raw()}).Sent
+	if l.neighbour(ctx, packets[0].To) == nil {
+		return 0
+	}
+	q := meshctl.Request{Op: meshctl.Send}
+	for _, p := range packets {
+		q.Packets = append(q.Packets, p.Raw())
+	}
+	return l.call(ctx, q).Queued
 }
 
 // call asks the node of another process. A failure means that there is no link.

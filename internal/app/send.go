@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -69,11 +68,7 @@ func (s *Session) Send(ctx context.Context, r SendRequest) (core.Outgoing, error
 	}
 	if !r.QueueOnly {
 		defer s.checkKeys(ctx)()
-		if q.repeated { // a command that was killed may still hold the message's claim
-			out = s.firstAttempt(ctx, out, delivery.ErrNotItsTurn)
-		} else {
-			out = s.FirstAttempt(ctx, out)
-		}
+		out = s.FirstAttempt(ctx, out)
 	}
 	if out.State == core.StateQueued && s.Blocks(ctx, r.To) {
 		s.app.Warn("you have blocked this peer, so the message stays queued; to undo that: ace contact unblock %s", r.To)

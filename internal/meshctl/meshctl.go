@@ -2,8 +2,8 @@
 // running mesh node, over a Unix socket in the identity's folder.
 //
 // A connection carries one exchange. The node writes a newline to show that it is
-// responsive, the client writes a [Request] as JSON, and the node writes a
-// [Response]. Both ends are the same program, so the format is not stable.
+// responsive, the client writes a [Request] as JSON followed by its packets, and the
+// node writes a [Response]. Both ends are the same program, so the format is not stable.
 package meshctl
 
 import (
@@ -24,7 +24,7 @@ const (
 	Status    Op = "status"    // returns State
 	Offer     Op = "offer"     // passes Packet to the neighbours
 	Neighbour Op = "neighbour" // returns the Agent of the neighbour Peer, or none
-	Send      Op = "send"      // queues Packet on the link to its recipient and returns Sent
+	Send      Op = "send"      // queues Packets on the link to their recipient and returns Queued
 	List      Op = "list"      // returns the Records that match Selection
 	Show      Op = "show"      // returns one record and its Frame
 	Verify    Op = "verify"    // returns Verified
@@ -39,6 +39,7 @@ type Request struct {
 	Peer      string           `json:",omitempty"` // an older node refuses members that it does not know
 	Record    string           // a record ID or a unique prefix
 	Selection custody.Selection
+	Packets   [][]byte `json:"-"` // canonical JSON
 }
 
 // Response has the members that its operation names. Erased is set even if the
@@ -46,7 +47,7 @@ type Request struct {
 type Response struct {
 	State    State
 	Agent    []byte // a PublishedAgent
-	Sent     bool
+	Queued   int    // how many of the first packets
 	Records  []Record
 	Frame    []byte
 	Verified custody.Verified
@@ -83,8 +84,14 @@ func OnNode(n *mesh.Node, q Request, nowMS int64) (Response, error) {
 	case Neighbour:
 		return Response{Agent: n.Neighbour(q.Peer)}, nil
 	case Send:
-		p, err := packet.Decode(q.Packet)
-		return Response{Sent: err == nil && n.Send(p)}, err
+		packets := make([]*packet.Packet, len(q.Packets))
+		for i, raw := range q.Packets {
+			var err error
+			if packets[i], err = packet.Decode(raw); err != nil {
+				return Response{}, err
+			}
+		}
+		return Response{Queued: SendOn(n, packets)}, nil
 	case Offer:
 		p, err := packet.Decode(q.Packet)
 		if err == nil {
@@ -97,6 +104,14 @@ func OnNode(n *mesh.Node, q Request, nowMS int64) (Response, error) {
 		r.Records[i].Queued = n.Queued(r.Records[i].ID)
 	}
 	return r, err
+}
+
+// SendOn queues packets on a node's links, and returns how many of the first ones it has queued.
+func SendOn(n *mesh.Node, packets []*packet.Packet) (queued int) {
+	for queued < len(packets) && n.Send(packets[queued]) {
+		queued++
+	}
+	return queued
 }
 
 // OfferTo passes a packet to a node's neighbours. m is nil for a receipt.

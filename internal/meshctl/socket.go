@@ -25,8 +25,8 @@ const SocketFile = "mesh.sock"
 const (
 	// greetingTimeout is how long a node has to show that it is responsive.
 	greetingTimeout = 5 * time.Second
-	// maxRequest fits the largest packet in Base64.
-	maxRequest = 2 * wire.MaxPacketBytes
+	// maxRequest fits as many packets as a link queues.
+	maxRequest = 16 << 20
 	// exchangeTimeout limits how long a client can occupy the server.
 	exchangeTimeout = time.Minute
 	// maxPath is the longest socket path that every supported system accepts.
@@ -95,10 +95,41 @@ func answer(ctx context.Context, conn net.Conn, handle func(Request) (Response, 
 	_ = json.NewEncoder(conn).Encode(newReply(r, err))
 }
 
-func readRequest(r io.Reader) (q Request, err error) {
-	decoder := json.NewDecoder(io.LimitReader(r, maxRequest))
+// header is a request as it crosses the socket. Its packets follow unencoded, because
+// Base64 in JSON would take longer than sealing them.
+type header struct {
+	Request
+	Sizes []int `json:",omitempty"`
+}
+
+func readRequest(r io.Reader) (Request, error) {
+	r = io.LimitReader(r, maxRequest)
+	decoder := json.NewDecoder(r)
 	decoder.DisallowUnknownFields() // an ignored member could widen an erase
-	return q, fault.Wrapf(fault.InvalidArgument, decoder.Decode(&q), "request to the mesh node")
+	var h header
+	err := decoder.Decode(&h)
+	packets := io.MultiReader(decoder.Buffered(), r)
+	for i := 0; err == nil && i < len(h.Sizes); i++ {
+		if size := h.Sizes[i]; size < 1 || size > wire.MaxPacketBytes {
+			return Request{}, fault.New(fault.InvalidArgument, "request to the mesh node: a packet has %d bytes", size)
+		}
+		h.Packets = append(h.Packets, make([]byte, h.Sizes[i]))
+		_, err = io.ReadFull(packets, h.Packets[i])
+	}
+	return h.Request, fault.Wrapf(fault.InvalidArgument, err, "request to the mesh node")
+}
+
+func writeRequest(w io.Writer, q Request) error {
+	h := header{Request: q}
+	for _, p := range q.Packets {
+		h.Sizes = append(h.Sizes, len(p))
+	}
+	text, err := json.Marshal(h)
+	if err == nil {
+		buffers := append(net.Buffers{text}, q.Packets...)
+		_, err = buffers.WriteTo(w)
+	}
+	return err
 }
 
 // Call sends a request to the node that runs for the identity in dir. It fails with
@@ -137,11 +168,7 @@ func exchange(conn net.Conn, q Request) (r reply, err error) {
 		return r, err
 	}
 	_ = conn.SetDeadline(time.Now().Add(exchangeTimeout))
-	request, err := json.Marshal(q)
-	if err == nil {
-		_, err = conn.Write(request)
-	}
-	if err != nil {
+	if err := writeRequest(conn, q); err != nil {
 		return r, err
 	}
 	return r, json.NewDecoder(conn).Decode(&r)

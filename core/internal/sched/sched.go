@@ -1,20 +1,9 @@
-// Package sched is a keyed work queue. Jobs with the same key start in the order they
+// Package sched is the work queue of receiving. Jobs with the same key start in the order they
 // were submitted, and different keys run concurrently. The queue never retries,
 // cancels or stores a job: each submitted job runs exactly once.
 package sched
 
-import (
-	"sync"
-	"time"
-)
-
-const (
-	// StallTimeout is how long a key may make no progress before it frees its slot.
-	StallTimeout = time.Second
-	// shortStallTimeout applies while another key of the queue is stalled, so that
-	// many unresponsive relays do not cost a second each.
-	shortStallTimeout = StallTimeout / 8
-)
+import "sync"
 
 // Config sets the limits of a [Queue].
 type Config struct {
@@ -26,9 +15,6 @@ type Config struct {
 	Width int
 	// Backlog is the number of jobs that may wait per key; 0 means no limit.
 	Backlog int
-	// Overflow, if not nil, is a semaphore for stalled keys. A stalled key that can
-	// acquire it frees its slot and continues. Queues may share it.
-	Overflow chan struct{}
 }
 
 // Queue runs jobs. It is safe for concurrent use. Its owner must call [Queue.Wait].
@@ -40,7 +26,6 @@ type Queue struct {
 	keys    map[string]*fifo
 	waiting []*fifo // for a slot
 	active  int     // keys that hold a slot
-	stalled int     // keys that hold the overflow semaphore
 }
 
 // fifo is the jobs of one key.
@@ -49,8 +34,6 @@ type fifo struct {
 	jobs    []func() error
 	running int
 	width   int // 0 while it waits for a slot
-	stall   *time.Timer
-	stalled bool
 }
 
 // New returns an empty queue.
@@ -75,15 +58,6 @@ func (q *Queue) Submit(key string, job func() error) bool {
 	return true
 }
 
-// Progress restarts the stall timeout of a running key.
-func (q *Queue) Progress(key string) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if f := q.keys[key]; f != nil && f.stall != nil && !f.stalled {
-		f.stall.Reset(q.stallTimeout())
-	}
-}
-
 // Wait returns when all submitted jobs have finished.
 func (q *Queue) Wait() { q.workers.Wait() }
 
@@ -94,34 +68,7 @@ func (q *Queue) fillSlots() {
 		q.waiting = q.waiting[1:]
 		q.active++
 		f.width = 1
-		if q.config.Overflow != nil {
-			f.stall = time.AfterFunc(q.stallTimeout(), func() { q.freeSlot(f) })
-		}
 		q.start(f)
-	}
-}
-
-func (q *Queue) stallTimeout() time.Duration {
-	if q.stalled > 0 {
-		return shortStallTimeout
-	}
-	return StallTimeout
-}
-
-// freeSlot moves a stalled key from its slot to the overflow, if there is room.
-func (q *Queue) freeSlot(f *fifo) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if f.running == 0 || f.stalled {
-		return
-	}
-	select {
-	case q.config.Overflow <- struct{}{}:
-		f.stalled = true
-		q.active--
-		q.stalled++
-		q.fillSlots()
-	default:
 	}
 }
 
@@ -141,23 +88,17 @@ func (q *Queue) finish(f *fifo, err error) (next func() error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	f.running--
-	if f.width = 1; err == nil {
+	f.width = 1
+	if err == nil {
 		f.width = max(1, q.config.Width)
 	}
 	next = f.next()
-	if q.start(f); f.running > 0 {
+	q.start(f)
+	if f.running > 0 {
 		return next
 	}
 	delete(q.keys, f.key)
-	if f.stall != nil {
-		f.stall.Stop()
-	}
-	if f.stalled {
-		<-q.config.Overflow
-		q.stalled--
-	} else {
-		q.active--
-	}
+	q.active--
 	q.fillSlots()
 	return nil
 }

@@ -11,46 +11,6 @@ import (
 	"time"
 )
 
-// A key keeps its slot while it makes progress. A stalled key frees it if the overflow
-// has room, and later keys then get the short timeout.
-func TestStalledKeysFreeTheirSlots(t *testing.T) {
-	t.Parallel()
-	const s = StallTimeout
-	for name, c := range map[string]struct {
-		steps    int
-		each     time.Duration
-		overflow int
-		want     []time.Duration // when each key starts
-	}{
-		"quick steps":     {20, s / 2, 8, []time.Duration{0, 10 * s, 20 * s}},
-		"one slow step":   {1, 30 * s, 8, []time.Duration{0, s, s + s/8}},
-		"two slow steps":  {2, 10 * s, 8, []time.Duration{0, s, s + s/8}},
-		"a full overflow": {1, 30 * s, 1, []time.Duration{0, s, 31 * s}},
-		"no overflow":     {1, 30 * s, 0, []time.Duration{0, 30 * s, 60 * s}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				overflow := make(chan struct{}, c.overflow)
-				q := New(Config{Slots: 1, Overflow: overflow})
-				start, began := time.Now(), make([]time.Duration, len(c.want))
-				for i := range began {
-					q.Submit(fmt.Sprint(i), func() error {
-						began[i] = time.Since(start)
-						for range c.steps {
-							time.Sleep(c.each)
-							q.Progress(fmt.Sprint(i))
-						}
-						return nil
-					})
-				}
-				if q.Wait(); !slices.Equal(began, c.want) || len(overflow) != 0 {
-					t.Errorf("keys started at %v, want %v; %d left in the overflow", began, c.want, len(overflow))
-				}
-			})
-		})
-	}
-}
-
 // A key runs one job at first and after a failure, and Width jobs after a success.
 func TestWidthAndBacklog(t *testing.T) {
 	t.Parallel()
@@ -81,8 +41,8 @@ func TestRandomLoad(t *testing.T) {
 	for seed := range uint64(20) {
 		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
-			slots, overflow := 1+random.IntN(3), random.IntN(3)
-			q := New(Config{Slots: slots, Overflow: make(chan struct{}, overflow)})
+			slots := 1 + random.IntN(3)
+			q := New(Config{Slots: slots})
 			var mu sync.Mutex
 			running, ran, submitted := map[string]bool{}, map[string]int{}, map[string]int{}
 			for range 100 {
@@ -91,7 +51,7 @@ func TestRandomLoad(t *testing.T) {
 				submitted[key]++
 				q.Submit(key, func() error {
 					mu.Lock()
-					if running[key] || ran[key] != n || len(running) >= slots+overflow {
+					if running[key] || ran[key] != n || len(running) >= slots {
 						t.Errorf("seed %d: job %d of key %s starts after %d, beside %v", seed, n, key, ran[key], running)
 					}
 					running[key] = true
@@ -105,7 +65,7 @@ func TestRandomLoad(t *testing.T) {
 				})
 				time.Sleep(time.Duration(random.IntN(1000)) * time.Millisecond)
 			}
-			if q.Wait(); fmt.Sprint(ran) != fmt.Sprint(submitted) || len(q.keys)+q.active+q.stalled != 0 {
+			if q.Wait(); fmt.Sprint(ran) != fmt.Sprint(submitted) || len(q.keys)+q.active != 0 {
 				t.Errorf("seed %d: ran %v of %v", seed, ran, submitted)
 			}
 		})

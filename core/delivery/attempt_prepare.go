@@ -1,0 +1,183 @@
+package delivery
+
+import (
+	"context"
+
+	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/core/descriptor"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/route"
+	"github.com/ace-toolkit/ace/core/packet"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/core/wire"
+)
+
+// attempt is the state and result of one attempt (06#outbox-sender).
+type attempt struct {
+	entry   store.OutboxEntry
+	number  int
+	now     int64
+	content packet.Content
+	recipient
+	route.Parcel
+
+	prekey  string            // ID of the prekey that the packet is encrypted to, or ""
+	issued  *admission.Permit // new permit in the content, recorded as issued once it is on its way
+	reason  string            // local reason for the failure, or ""
+	stopped bool              // cancelled before the post completed, so the attempt does not count
+	result  *Attempted
+}
+
+// recipient is what the packets of a round to one peer share.
+type recipient struct {
+	peer   peer
+	permit *admission.Permit // the peer's permit, presented to the relay
+	keys   sealingKeys
+	isPeer bool // they encrypt to a peer prekey
+
+	recovery *packet.Admission // for a retry, or nil
+	renewal  *admission.Permit // the permit in recovery, if it is new
+}
+
+func (a *attempt) isRelayed() bool { return a.Err == nil && a.Relay != "" }
+
+// prepare fills in the recipient of an attempt.
+func (n *Node) prepare(ctx context.Context, a *attempt, findDescriptor func(context.Context, *attempt) error) error {
+	for _, step := range []func(context.Context, *attempt) error{n.checkSender, findDescriptor, n.findPermit, n.findRecoveryData, n.findKeys} {
+		if err := step(ctx, a); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// findDescriptor is step 1. It refreshes the peer's descriptor if the cached one is
+// unusable, and on every attempt after the first. A link keeps a neighbour's current.
+func (n *Node) findDescriptor(ctx context.Context, a *attempt) error {
+	p, err := n.viewPeer(ctx, a.entry.Peer, a.now)
+	if err != nil {
+		return err
+	}
+	usable := p.usable(a.now)
+	a.peer = p
+	if usable && (a.number == 1 || n.Linked(ctx, p.id)) {
+		return nil
+	}
+	refreshed, err := n.refreshed(ctx, p, a.now)
+	switch {
+	case err == nil:
+		a.peer = refreshed
+	case !usable:
+		return err
+	default:
+		// The pin may have moved although no relay served a usable descriptor.
+		a.peer, err = n.viewPeer(ctx, p.id, a.now)
+		if err == nil && !a.peer.usable(a.now) {
+			err = fault.New(fault.StalePeerBinding, "the descriptor of %s has an older key event log than the pinned one", p.id)
+		}
+		return err
+	}
+	return nil
+}
+
+// findPermit checks the condition of step 3: the newest permit from the peer must be
+// valid under the peer's current pin. There is no fallback to the stranger path.
+func (n *Node) findPermit(ctx context.Context, a *attempt) error {
+	return n.store.View(ctx, func(tx *store.Tx) (err error) {
+		a.permit, err = n.heldPermit(tx, a.peer, a.now)
+		if err == nil && a.permit == nil {
+			a.reason = ReasonNoPermit
+			err = n.noPermit(tx, a.peer.id, a.now)
+		}
+		return err
+	})
+}
+
+// cachedDescriptor is step 1 when no relay is to be asked.
+func (n *Node) cachedDescriptor(ctx context.Context, a *attempt) (err error) {
+	if a.peer, err = n.viewPeer(ctx, a.entry.Peer, a.now); err == nil && !a.peer.usable(a.now) {
+		err = fault.New(fault.StaleDescriptor, "no valid descriptor of %s is cached", a.entry.Peer)
+	}
+	return err
+}
+
+// findKeys chooses the keys of step 2. The first attempt encrypts to the held peer prekey
+// if it is usable. All other attempts encrypt to the published prekey.
+func (n *Node) findKeys(ctx context.Context, a *attempt) error {
+	key, err := n.chooseKey(ctx, a)
+	if err == nil {
+		a.keys, err = n.sealingKeys(ctx, a.peer.id, key, a.now)
+	}
+	return err
+}
+
+func (n *Node) chooseKey(ctx context.Context, a *attempt) ([]byte, error) {
+	if a.number > 1 {
+		return a.peer.agent.Prekey, nil
+	}
+	var key []byte
+	err := n.store.Update(ctx, func(tx *store.Tx) error {
+		held, err := loadHeld(tx, a.peer.id)
+		if err != nil || !held.Usable(a.now, a.peer.pin.LastHash()) {
+			return err
+		}
+		if _, err := suite.ParseEncapsulationKey(held.PublicKey); err != nil {
+			// 04#peer-prekeys: a key that cannot be encapsulated to is dropped.
+			_, err := dropHeld(tx, a.peer.id, held.ID)
+			return err
+		}
+		key, a.isPeer = held.PublicKey, true
+		return nil
+	})
+	if err != nil || key != nil {
+		return key, err
+	}
+	return a.peer.agent.Prekey, nil
+}
+
+// findRecoveryData is 05#admission-recovery step 1. Every retry to an admitted peer carries
+// recovery data, in case the peer has lost its state. There is none while this identity
+// has no unexpired PublishedAgent.
+func (n *Node) findRecoveryData(ctx context.Context, a *attempt) error {
+	if a.number == 1 || a.peer.state() != admission.Admitted {
+		return nil
+	}
+	var source *descriptor.PublishedAgent
+	var reply *admission.Permit
+	var due bool
+	err := n.store.View(ctx, func(tx *store.Tx) (err error) {
+		if source, err = n.ownAgent(tx, a.now); err != nil {
+			return err
+		}
+		reply, due, err = n.issuedPermit(tx, a.peer.id, a.now)
+		return err
+	})
+	if err != nil || source == nil {
+		return err
+	}
+	if due {
+		if reply, err = n.issue(a.peer.id, a.now); err != nil {
+			return err
+		}
+		a.renewal = reply
+	}
+	a.recovery = &packet.Admission{Proof: a.permit.Value(), Permit: reply.Value(), Source: source.Value()}
+	return nil
+}
+
+// sealAttempt is step 2 for a prepared attempt. It omits recovery data that does not fit.
+func (n *Node) sealAttempt(a *attempt) (err error) {
+	c := a.content
+	if a.recovery != nil {
+		with := c
+		with.Admission, with.Prekey = a.recovery, make([]byte, wire.PrekeyBytes) // only the key's size matters here
+		if _, err := with.Canonical(); err == nil {
+			c.Admission, a.issued = a.recovery, a.renewal
+		}
+	}
+	if a.Packet, err = n.sealWith(a.keys, a.peer.id, a.entry.MessageID, c); err == nil {
+		a.prekey, a.Permit = a.Packet.Prekey, a.permit.Raw()
+	}
+	return err
+}

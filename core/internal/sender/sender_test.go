@@ -1,0 +1,228 @@
+package sender
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/kel"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/backoff"
+	"github.com/ace-toolkit/ace/internal/progress"
+)
+
+// newSender returns a sender that knows no descriptors, so each peer is its own route.
+func newSender(t *testing.T, slots int) *Sender {
+	clock := func() int64 { return time.Now().Unix() }
+	id, err := kel.Ephemeral(clock())
+	if err != nil {
+		t.Fatal(err)
+	}
+	db, err := store.Open(t.Context(), "", suite.NewSeed())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { db.Close() })
+	node, err := delivery.New(t.Context(), delivery.Config{Identity: id, Store: db}, clock())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return New(node, clock, slots)
+}
+
+func once(peer any, run func(context.Context) error) Job {
+	return Job{Peer: fmt.Sprint(peer), Run: func(ctx context.Context) (bool, error) { return false, run(ctx) }}
+}
+
+// A round keeps its slot while bytes move. A stalled round of messages frees it, and later
+// rounds then get the short timeout.
+func TestStalledRoundsFreeTheirSlots(t *testing.T) {
+	t.Parallel()
+	const s = stallTimeout
+	for name, c := range map[string]struct {
+		slots        int
+		file, moving bool
+		want         []time.Duration // when each job starts
+	}{
+		"a slow line":   {2, false, true, []time.Duration{0, 0, 8 * s, 8 * s, 16 * s}},
+		"silent relays": {2, false, false, []time.Duration{0, 0, s, s, s + s/8}},
+		"files":         {2, true, false, []time.Duration{0, 0, 8 * s, 8 * s, 16 * s}},
+		"one slot":      {1, false, false, []time.Duration{0, 8 * s, 16 * s}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				start, began := time.Now(), make([]time.Duration, len(c.want))
+				var jobs []Job
+				for i := range began {
+					jobs = append(jobs, once(i, func(ctx context.Context) error {
+						began[i] = time.Since(start)
+						for range 8 * s / progress.Interval {
+							time.Sleep(progress.Interval)
+							if c.moving {
+								progress.Report(ctx, progress.Interval)
+							}
+						}
+						return nil
+					}))
+					jobs[i].File = c.file
+				}
+				if err := newSender(t, c.slots).Do(t.Context(), jobs, nil); err != nil || !slices.Equal(began, c.want) {
+					t.Errorf("jobs started at %v, want %v: %v", began, c.want, err)
+				}
+			})
+		})
+	}
+}
+
+// Files take turns, and a message to one of their peers starts at once.
+func TestMessagesPassFiles(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, start := newSender(t, 2), time.Now()
+		var jobs []Job
+		first := make([]time.Duration, 4)
+		for i := range first {
+			parts := 0
+			jobs = append(jobs, Job{Peer: fmt.Sprint(i), File: true, Run: func(context.Context) (bool, error) {
+				if parts++; parts == 1 {
+					first[i] = time.Since(start)
+				}
+				time.Sleep(time.Minute)
+				return parts < 5, nil
+			}})
+		}
+		var files sync.WaitGroup
+		files.Go(func() { s.Do(t.Context(), jobs, nil) })
+		synctest.Wait()
+		if err := s.Do(t.Context(), []Job{once(0, func(context.Context) error { return nil })}, nil); err != nil || time.Since(start) != 0 {
+			t.Errorf("the message waited %s: %v", time.Since(start), err)
+		}
+		files.Wait()
+		if want := []time.Duration{0, 0, time.Minute, time.Minute}; !slices.Equal(first, want) {
+			t.Errorf("the files started at %v, want %v", first, want)
+		}
+	})
+}
+
+// An unresponsive route costs one wait per call, at most as many are probed as there are
+// slots, and a response ends the special treatment.
+func TestUnresponsiveRoutes(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, down := newSender(t, 2), true
+		run := func() (asked []int, failures int) {
+			var jobs []Job
+			asked = make([]int, 3)
+			for i := range 3 * len(asked) {
+				jobs = append(jobs, once(i%3, func(context.Context) error {
+					if asked[i%3]++; down {
+						time.Sleep(time.Duration(30+i) * time.Second)
+						return fault.New(fault.RelayUnavailable, "silent")
+					}
+					time.Sleep(time.Millisecond)
+					return nil
+				}))
+			}
+			s.Do(t.Context(), jobs, func(r Result) {
+				if errors.Is(r.Err, fault.RelayUnavailable) {
+					failures++
+				}
+			})
+			return asked, failures
+		}
+		for i, c := range []struct {
+			down     bool
+			asked    []int
+			failures int
+		}{{true, []int{1, 1, 1}, 9}, {true, []int{1, 1, 0}, 9}, {false, []int{3, 0, 3}, 3}, {false, []int{3, 3, 3}, 0}} {
+			down = c.down
+			if asked, failures := run(); !slices.Equal(asked, c.asked) || failures != c.failures {
+				t.Errorf("call %d: the routes were asked %v times, with %d failures", i, asked, failures)
+			}
+		}
+	})
+}
+
+// A call that waits behind a slow upload does not time out while bytes move.
+func TestWaitingCallSeesProgress(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newSender(t, 2)
+		go s.Do(t.Context(), []Job{once(0, func(ctx context.Context) error {
+			for range time.Minute / progress.Interval {
+				time.Sleep(progress.Interval)
+				progress.Report(ctx, progress.Interval)
+			}
+			return nil
+		})}, nil)
+		synctest.Wait()
+		ctx, cancel := progress.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := s.Do(ctx, []Job{once(0, func(context.Context) error { return nil })}, nil); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// Under a random load with timeouts, each peer's jobs run one at a time and in order. A job
+// runs and is reported at most once, and nothing is left afterwards.
+func TestRandomLoad(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(10) {
+		synctest.Test(t, func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			s := newSender(t, 1+random.IntN(3))
+			var mu sync.Mutex
+			running, last := map[int]bool{}, map[int]int{}
+			var calls sync.WaitGroup
+			for n := range 50 {
+				var jobs []Job
+				for i := range 1 + random.IntN(4) {
+					peer, number, takes := random.IntN(6), 1+4*n+i, time.Duration(random.IntN(3000))*time.Millisecond
+					jobs = append(jobs, once(peer, func(ctx context.Context) error {
+						mu.Lock()
+						if running[peer] || last[peer] >= number {
+							t.Errorf("seed %d: job %d starts after %d, running %t", seed, number, last[peer], running[peer])
+						}
+						running[peer], last[peer] = true, number
+						mu.Unlock()
+						err := backoff.Sleep(ctx, takes)
+						mu.Lock()
+						defer mu.Unlock()
+						running[peer] = false
+						return err
+					}))
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), time.Duration(1+random.IntN(20))*time.Second)
+				calls.Go(func() {
+					defer cancel()
+					reported := map[int]bool{}
+					err := s.Do(ctx, jobs, func(r Result) {
+						if reported[r.Index] || r.Err != nil && !errors.Is(r.Err, context.DeadlineExceeded) {
+							t.Errorf("seed %d: result %+v", seed, r)
+						}
+						reported[r.Index] = true
+					})
+					if err == nil && len(reported) != len(jobs) {
+						t.Errorf("seed %d: %d of %d jobs were reported", seed, len(reported), len(jobs))
+					}
+				})
+				time.Sleep(time.Duration(1+random.IntN(1000)) * time.Millisecond)
+			}
+			calls.Wait()
+			synctest.Wait()
+			if left := len(s.queues) + len(s.routes) + len(s.rounds) + len(s.calls); left != 0 {
+				t.Errorf("seed %d: %d objects are left", seed, left)
+			}
+		})
+	}
+}
