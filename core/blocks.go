@@ -52,9 +52,11 @@ func (e *Endpoint) registerDecision(ctx context.Context, b store.Block, now int6
 	d := BlockDecision{ACEID: b.Peer, Blocked: b.Blocked, Revision: b.Revision, Superseded: b.Superseded}
 	err := e.store.View(context.WithoutCancel(ctx), func(tx *store.Tx) error {
 		lacking, err := e.presence.RelaysLacking(tx, b)
-		if d.Confirmed = err == nil && len(lacking) == 0 && !b.Superseded; err == nil {
-			d.Name, err = tx.Name(b.Peer)
+		if err != nil {
+			return err
 		}
+		d.Confirmed = len(lacking) == 0 && !b.Superseded
+		d.Name, err = tx.Name(b.Peer)
 		return err
 	})
 	return d, cmp.Or(failure, err)

@@ -82,7 +82,8 @@ func (f *finding) page(ctx context.Context, most int, on func(FoundPage) error) 
 	if err != nil {
 		return 0, err
 	}
-	if f.empty++; len(served.Cards) > 0 || served.Cursor == "" {
+	f.empty++
+	if len(served.Cards) > 0 || served.Cursor == "" {
 		f.empty = 0
 	}
 	switch n := len(served.Cards); {

@@ -192,7 +192,8 @@ func (e *Endpoint) endHandling(ctx context.Context, from, messageID string, chan
 		}
 		row.Running = false
 		change(&row, now)
-		if h = handlingOf(row); row.GivenUp {
+		h = handlingOf(row)
+		if row.GivenUp {
 			return giveUp(tx, row, "", now)
 		}
 		return tx.SetHandling(row)

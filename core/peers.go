@@ -169,7 +169,8 @@ func (e *Endpoint) Lookup(ctx context.Context, aceID string) (*Peer, error) {
 		if err != nil {
 			return nil, err
 		}
-		if found.Agent = moved.Agent; moved.Outcome != kel.Unchanged {
+		found.Agent = moved.Agent
+		if moved.Outcome != kel.Unchanged {
 			found.Outcome = moved.Outcome
 		}
 	}

@@ -122,7 +122,8 @@ func (s *Store) Export(passphrase []byte, now int64) (*Export, error) {
 	e := &Export{Signing: agent[0], Log: log}
 	root, err := s.seeds(rootFile, kindRoot, log, passphrase, 1)
 	if err == nil {
-		if e.Root = root[0]; e.verify() != nil {
+		e.Root = root[0]
+		if e.verify() != nil {
 			err = fault.New(fault.IdentityUnavailable, "the key files do not match the key event log")
 		}
 	}
@@ -143,7 +144,8 @@ func Import(o CreateOptions, e *Export, now int64) (*Store, error) {
 	if err := e.verify(); err != nil {
 		return nil, err
 	}
-	if o.Lifetime, o.NextRootDigest = wire.MaxSigningKeyLifetime, ""; e.NextRoot == nil {
+	o.Lifetime, o.NextRootDigest = wire.MaxSigningKeyLifetime, ""
+	if e.NextRoot == nil {
 		o.NextRootPath, o.NextRootDigest = "", e.Log.Next()
 	}
 	files := map[string][]byte{restoredFile: encodeRestored(now, now)}

@@ -76,7 +76,8 @@ func checkNextRootTarget(dir, path, digest string) error {
 
 // chooseNext generates the next root, unless digest names one that is held elsewhere.
 func (k *newKeys) chooseNext(digest string) {
-	if k.nextDigest = digest; digest == "" {
+	k.nextDigest = digest
+	if digest == "" {
 		k.next = suite.NewSeed()
 		k.nextDigest = commitment(k.next)
 	}

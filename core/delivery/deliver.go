@@ -340,7 +340,8 @@ func (in *incoming) replyAccepted(ctx context.Context) error {
 	err = n.store.Update(ctx, func(tx *store.Tx) error { return n.holdRequest(tx, in.request()) })
 	if reply != nil {
 		in.jobs.submit(ctx, reply.key, func(ctx context.Context) error {
-			if <-reply.done; reply.err != nil {
+			<-reply.done
+			if reply.err != nil {
 				return reply.err
 			}
 			return n.store.Update(ctx, func(tx *store.Tx) error { return tx.DeleteRequest(p.id) })

@@ -38,7 +38,8 @@ func (p *pager) fetch(ctx context.Context, since string, now int64) ([]Entry, er
 	if wanted {
 		<-next.done
 	}
-	if p.discard(); wanted && ctx.Err() == nil && (next.err != nil || len(next.entries) > 0) {
+	p.discard()
+	if wanted && ctx.Err() == nil && (next.err != nil || len(next.entries) > 0) {
 		return next.entries, next.err
 	}
 	return p.net.Inbox(ctx, since, now)

@@ -114,7 +114,8 @@ func (r *Reading) receive(ctx context.Context, entries []Entry, on func(Result),
 	var all, due []fetched
 	for _, e := range entries {
 		f := fetched{Entry: Entry{r.prefix + e.StreamID, e.Packet}, slot: r.window.slotOf(e)}
-		if all = append(all, f); r.isDue(f.slot) {
+		all = append(all, f)
+		if r.isDue(f.slot) {
 			f.slot.state = unprocessed
 			due = append(due, f)
 		}
@@ -125,7 +126,8 @@ func (r *Reading) receive(ctx context.Context, entries []Entry, on func(Result),
 		if f.slot.state == unprocessed {
 			break
 		}
-		if r.window.push(f.slot, f.Entry); f.slot.result.blocksInbox() {
+		r.window.push(f.slot, f.Entry)
+		if f.slot.result.blocksInbox() {
 			break
 		}
 		r.at = f.slot.streamID

@@ -15,7 +15,8 @@ func (n *Node) NewPipeline() *Pipeline { return &Pipeline{n: n, busy: make(chan 
 // StartReading is [Node.StartReading] for the inbox at one relay.
 func (p *Pipeline) StartReading(ctx context.Context, relay string, clock func() int64) *Reading {
 	r := p.n.StartReading(ctx, clock)
-	if r.pipeline = p; relay != p.n.home {
+	r.pipeline = p
+	if relay != p.n.home {
 		r.prefix = relay + " " // stream IDs are unique only within one relay
 	}
 	return r

@@ -104,7 +104,8 @@ func (h *meshHost) Linked(aceID string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	_, active := h.resuming[aceID]
-	if h.resuming[aceID] = true; !active && h.running.Err() == nil {
+	h.resuming[aceID] = true
+	if !active && h.running.Err() == nil {
 		h.inFlight.Go(func() { h.resume(aceID) })
 	}
 }
@@ -114,7 +115,8 @@ func (h *meshHost) resume(aceID string) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		wanted := h.resuming[aceID]
-		if h.resuming[aceID] = false; !wanted {
+		h.resuming[aceID] = false
+		if !wanted {
 			delete(h.resuming, aceID)
 		}
 		return wanted

@@ -83,7 +83,8 @@ func (r *runner) mayRunMesh() bool {
 func (r *runner) startMesh(ctx context.Context) error {
 	m, s := &r.mesh, r.session
 	first := !m.began
-	if m.began = true; r.Follow || !first || !r.role.Receiving() {
+	m.began = true
+	if r.Follow || !first || !r.role.Receiving() {
 		m.follow(ctx)
 		return nil
 	}

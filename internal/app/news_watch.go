@@ -76,7 +76,8 @@ func summarize(news []store.News, since int64) NewsSummary {
 		case e.Kind == store.NewsDenied:
 			count = &n.Denied
 		}
-		if *count++; !slices.Contains(n.MessageIDs, e.MessageID) {
+		*count++
+		if !slices.Contains(n.MessageIDs, e.MessageID) {
 			n.MessageIDs = append(n.MessageIDs[max(0, len(n.MessageIDs)+1-maxNoticeIDs):], e.MessageID)
 		}
 	}

@@ -114,7 +114,8 @@ func (s *Session) WithRetries(ctx context.Context, do func()) (relayed int) {
 		n, _ := s.Endpoint().RetryDue(ctx) // the caller's own retries report the error
 		taken <- n
 	})
-	if do(); timer.Stop() {
+	do()
+	if timer.Stop() {
 		return 0
 	}
 	return <-taken

@@ -130,7 +130,8 @@ func (r *runner) followSettings(ctx context.Context) error {
 	}()
 	for awaitSettings(ctx, changes, !changedAt.IsZero() || r.config.pending() || r.mesh.pending()) {
 		if info, err := os.Stat(s.settingsPath()); err == nil && changedAt.IsZero() && !sameFile(info, seen) {
-			if seen = info; s.settingsChanged() {
+			seen = info
+			if s.settingsChanged() {
 				changedAt = time.Now()
 			}
 		}

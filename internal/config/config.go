@@ -130,7 +130,8 @@ type identityConfig struct {
 }
 
 func (i *identityConfig) check(c checker) {
-	if c.relay("relay", &i.Relay); i.Relay == "" {
+	c.relay("relay", &i.Relay)
+	if i.Relay == "" {
 		delete(c.table, "relay") // an empty value does not override an earlier file
 	}
 }

@@ -59,7 +59,8 @@ func (s *PassphraseSource) check(c checker) {
 	case hasCommand:
 		s.Source = "command"
 	}
-	if c.enum("source", &s.Source, "prompt", "file", "command", SourceKeyring, SourceNone); s.Source == "" {
+	c.enum("source", &s.Source, "prompt", "file", "command", SourceKeyring, SourceNone)
+	if s.Source == "" {
 		delete(c.table, "source")
 		return
 	}

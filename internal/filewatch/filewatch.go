@@ -138,7 +138,8 @@ func (w *Watcher) join(s *subscription) *fsnotify.Watcher {
 func (w *Watcher) remove(s *subscription) {
 	w.mu.Lock()
 	var unused *fsnotify.Watcher
-	if delete(w.subscribers, s); len(w.subscribers) == 0 {
+	delete(w.subscribers, s)
+	if len(w.subscribers) == 0 {
 		unused, w.notifier = w.notifier, nil
 	}
 	w.mu.Unlock()

@@ -118,7 +118,8 @@ func applyBatch(tx *store.Tx, positions []Position, act action) (edits []edit, e
 		row := rows[0]
 		before := marks{row.Seen, place{Folder(row.Folder), row.TrashedAt}}
 		after := before
-		if act(row, &after); after == before {
+		act(row, &after)
+		if after == before {
 			continue
 		}
 		row.Seen, row.Folder, row.TrashedAt = after.seen, string(after.place.folder), after.place.trashedAt

@@ -223,7 +223,8 @@ func (d *redelivery) finish(n *Node, l *link, written bool) {
 	case written:
 		n.reportStoreError(n.store.Sent(d.record.ID, l.peer))
 		e := recordEvent(EventReoriginated, d.record)
-		if e.To = l.peer; l.peer == d.record.Recipient {
+		e.To = l.peer
+		if l.peer == d.record.Recipient {
 			e.Kind = EventDelivered
 		}
 		n.emit(e)

@@ -119,7 +119,8 @@ func (n *Node) nextBatch() []inbound {
 	now, queued := time.Now(), map[frameKey]bool{}
 	n.inbox = slices.DeleteFunc(n.inbox, func(in inbound) bool {
 		echo := queued[in.key] || n.handled.has(in.key, now)
-		if queued[in.key] = true; echo {
+		queued[in.key] = true
+		if echo {
 			n.inboxBytes -= len(in.packet.Raw())
 			n.status.Frames.Dropped[string(dropEcho)]++
 		}

@@ -56,7 +56,8 @@ func (r *responder) follow(ctx context.Context, lans []lan) (failure error) {
 	if slices.EqualFunc(r.lans, lans, lan.equal) {
 		return nil
 	}
-	if r.stop(); len(lans) == 0 {
+	r.stop()
+	if len(lans) == 0 {
 		return nil
 	}
 	if err := r.listen(); err != nil {

@@ -46,7 +46,8 @@ func Words(text, prefix, more string, valid func(string) bool) (words []string) 
 	joined := strings.Join(lines, "")
 	var breaks []int // offsets in joined
 	for i, at := 0, 0; i < len(lines); i++ {
-		if at += len(lines[i]); lines[i] != "" {
+		at += len(lines[i])
+		if lines[i] != "" {
 			breaks = append(breaks, at)
 		}
 	}

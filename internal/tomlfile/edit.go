@@ -95,7 +95,8 @@ func (d *document) extent(e entry) (start, end int, comments string) {
 		}
 		return len(strings.TrimRight(d.text[:e.start], " \t,")), e.end, ""
 	}
-	if s.skip(" \t"); s.accept("\n") || s.accept("\r\n") {
+	s.skip(" \t")
+	if s.accept("\n") || s.accept("\r\n") {
 		return len(strings.TrimRight(d.text[:e.start], " \t")), s.pos, ""
 	}
 	return e.start, s.pos, ""

@@ -150,7 +150,8 @@ func (s *scanner) items(closing string, item func(i int)) {
 	s.skipBlank()
 	for i := 0; s.more() && !s.accept(closing); i++ {
 		start := s.pos
-		if item(i); s.pos == start {
+		item(i)
+		if s.pos == start {
 			s.pos++ // a stray delimiter
 		}
 		s.skipBlank()

@@ -193,7 +193,8 @@ func (m *model) loadCounts() {
 		c, err = s.Counts(ctx)
 		return err
 	}, func(err error) {
-		if m.readErr = err; err != nil {
+		m.readErr = err
+		if err != nil {
 			return
 		}
 		if m.options.Bell && m.counted && arrivals(c) > arrivals(m.counts) {
@@ -214,7 +215,8 @@ func (m *model) loadStatus() {
 		p, err = s.OwnProfile(ctx)
 		return err
 	}, func(err error) {
-		if m.readErr = err; err == nil {
+		m.readErr = err
+		if err == nil {
 			m.status = p
 		}
 	})

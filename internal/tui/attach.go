@@ -44,7 +44,8 @@ func (m *model) attach() {
 			f.Error = explain(err)
 			return false
 		}
-		if m.attachments[key] = a; m.options.Linear {
+		m.attachments[key] = a
+		if m.options.Linear {
 			m.say(theme.Good, "Attached "+fileLabel(a.name(), a.size)+".")
 		}
 		return true
@@ -134,7 +135,8 @@ func (m *model) stage(c *composer, a attachment, caption string) {
 			return
 		}
 		delete(m.attachments, to.Key)
-		if m.writeErr = clearErr; stayed {
+		m.writeErr = clearErr
+		if stayed {
 			m.queued(to, out)
 			return
 		}

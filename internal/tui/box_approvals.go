@@ -112,7 +112,8 @@ func addEarlier(ctx context.Context, s *app.Session, doc *draw.Doc, msg mailbox.
 		doc.Gap().Rule("before it, newest first")
 	}
 	for i, other := range slices.Backward(earlier) {
-		if doc.Append(messageDoc(other, now)); i > 0 {
+		doc.Append(messageDoc(other, now))
+		if i > 0 {
 			doc.Gap()
 		}
 	}

@@ -98,7 +98,8 @@ func (f fileEntry) read(_ context.Context, _ *app.Session, r readRequest) (page,
 		doc.Gap().Text(theme.Muted, note)
 	}
 	title, bar := draw.Text(theme.Muted, "To "), theme.Title
-	if doc.Gap(); !f.Outgoing {
+	doc.Gap()
+	if !f.Outgoing {
 		title, bar = draw.Text(theme.Muted, "From "), theme.Peer
 		doc.Rule(untrusted)
 	}

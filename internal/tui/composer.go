@@ -129,7 +129,8 @@ func (m *model) closeComposer(then func()) {
 		err = c.draft.save(ctx, s)
 		return nil
 	}, func() {
-		if c.saveErr, m.writeErr = err, err; err == nil {
+		c.saveErr, m.writeErr = err, err
+		if err == nil {
 			finish()
 			return
 		}

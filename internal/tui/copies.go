@@ -56,7 +56,8 @@ func (m *model) offerToStop(id string) bool {
 	c := m.copies[id]
 	if c != nil {
 		m.ask("Stop "+c.verb+" this file?", "stop", draw.Paragraph(theme.Content, fileLabel(c.name, c.size)), func() {
-			if c.cancel(); m.copies[id] != c {
+			c.cancel()
+			if m.copies[id] != c {
 				m.say(theme.Warn, "The copy had already ended.")
 			}
 		})

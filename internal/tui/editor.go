@@ -65,7 +65,8 @@ func (m *model) startEditor(parent string) (err error) {
 	cmd := m.terminalCommand(cmp.Or(m.options.Getenv("VISUAL"), m.options.Getenv("EDITOR"), "vi")+` "$1"`, e.path)
 	m.handOver(func() error { return e.watch(m.lifetime, cmd.Run) }, func(err error) {
 		m.removeEditorFile()
-		if m.findUnsaved(); m.composer == c { // else the user quit before the editor started
+		m.findUnsaved()
+		if m.composer == c { // else the user quit before the editor started
 			m.editorClosed(before, e.text, err)
 		}
 	})

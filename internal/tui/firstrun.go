@@ -36,7 +36,8 @@ func (m *model) askForIdentity() {
 	}
 	f.Submit = func(values []string) bool {
 		id, problem := m.newIdentity(name, values)
-		if f.Error = problem; problem != "" {
+		f.Error = problem
+		if problem != "" {
 			return false
 		}
 		if doc := identityWarnings(id, asks); doc != nil {
@@ -118,7 +119,8 @@ func (m *model) createIdentity(f *widget.Form, id NewIdentity) {
 			f.Busy, m.startup.opening = false, false
 			// The identity also exists if only publishing it has failed.
 			if names, _ := m.app.Identities(); len(names) == 0 {
-				if f.Error = explain(cmp.Or(err, errCancelled)); m.dialog() != f {
+				f.Error = explain(cmp.Or(err, errCancelled))
+				if m.dialog() != f {
 					m.openDialog(f)
 				}
 				return

@@ -106,7 +106,8 @@ func (m *model) perform(op operation) {
 		return op.run(ctx, s)
 	}, func(err error) {
 		m.operations--
-		if form.Busy = false; m.toast.role != theme.Warn { // keep a warning of the session
+		form.Busy = false
+		if m.toast.role != theme.Warn { // keep a warning of the session
 			m.toast = toast{}
 		}
 		m.record(op.cli, err)

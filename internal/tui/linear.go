@@ -117,7 +117,8 @@ func (l *linear) readLine(asked widget.Dialog) (string, error) {
 	for {
 		select {
 		case line := <-typed:
-			if l.prompted = false; secret {
+			l.prompted = false
+			if secret {
 				l.print("")
 			}
 			return line.text, line.err
@@ -126,7 +127,8 @@ func (l *linear) readLine(asked widget.Dialog) (string, error) {
 			if asked != nil || l.account != nil && l.composer != nil {
 				continue // do not interrupt the user's writing
 			}
-			if l.announce(); l.dialog() != nil {
+			l.announce()
+			if l.dialog() != nil {
 				l.update("question", "A question is waiting. Press enter.")
 			} else if l.account != nil && l.reading {
 				l.describe()
@@ -225,7 +227,8 @@ func (l *linear) more() {
 	switch r := &l.reader; {
 	case l.reading && (r.page.newer || r.page.older):
 		q := l.wanted()
-		if q.After = linearPageSize; !r.page.newer {
+		q.After = linearPageSize
+		if !r.page.newer {
 			q.Before = linearPageSize
 		}
 		r.loader.reset()

@@ -93,7 +93,8 @@ func (m *model) moveCursor(distance int) {
 // moveToEnd selects the last entry of the mailbox, which may have to be loaded.
 func (m *model) moveToEnd() {
 	l := &m.list
-	if l.cursor = max(0, len(l.entries)-1); l.more && !l.searching {
+	l.cursor = max(0, len(l.entries)-1)
+	if l.more && !l.searching {
 		l.loader.reset()
 		l.stale, l.toEnd = true, true
 		m.loadList()
@@ -109,7 +110,8 @@ func (m *model) loadList() {
 	}
 	snapshot := *l
 	m.load(&l.loader, m.loadList, snapshot.fetch, func(err error) {
-		if l.stale, l.err = false, err; err == nil {
+		l.stale, l.err = false, err
+		if err == nil {
 			l.more = snapshot.more
 			m.reading = l.replace(snapshot.entries) && m.reading
 			if l.toEnd {

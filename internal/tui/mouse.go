@@ -71,7 +71,8 @@ func (m *model) click(x, y int) {
 		m.showBoxAt(box)
 	case row < 0 || x < panes.sidebar:
 	case x >= panes.sidebar+panes.list:
-		if m.focusReader(true); len(r.page.messages) > 0 && row > 0 { // row 0 is the untrusted-content rule
+		m.focusReader(true)
+		if len(r.page.messages) > 0 && row > 0 { // row 0 is the untrusted-content rule
 			_, last := r.visible()
 			r.visited, r.selecting = r.visited || !r.stale, true
 			r.cursor, r.picked = r.page.messages[min(last, r.pager.SectionAt(r.pager.Scroll().Offset+row-1))].Position, true

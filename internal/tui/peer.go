@@ -61,7 +61,8 @@ func (m *model) showProfile(peer mailbox.Peer, open func(*draw.Doc) *widget.Noti
 			fetched, err = s.FetchPeerProfile(ctx, peer.ID)
 			return err
 		}, func(err error) {
-			if n.Loading = false; err != nil {
+			n.Loading = false
+			if err != nil {
 				n.SetDoc(doc.Gap().Text(theme.Warn, "! The card could not be fetched: "+err.Error()))
 				return
 			}

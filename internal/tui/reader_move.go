@@ -38,7 +38,8 @@ func (r *reader) rows(i int) (from, to int) {
 func (r *reader) resize(width, height int) {
 	r.pager.Resize(width, height)
 	messages, following := r.page.messages, r.pager.Tail && r.pager.AtEnd()
-	if r.pager.Tail = len(messages) > 0 && !r.page.newer; len(messages) == 0 {
+	r.pager.Tail = len(messages) > 0 && !r.page.newer
+	if len(messages) == 0 {
 		return
 	}
 	// Following the end stops where an arrival would scroll out unread.
@@ -46,7 +47,8 @@ func (r *reader) resize(width, height int) {
 		from, _ := r.rows(i)
 		r.pager.MoveTo(min(from, r.pager.Scroll().Offset))
 	}
-	if r.arrival = 0; r.goal != 0 && !r.stale {
+	r.arrival = 0
+	if r.goal != 0 && !r.stale {
 		r.reachGoal()
 	}
 	first, last := r.visible()
@@ -64,7 +66,8 @@ func (r *reader) reachGoal() {
 	}
 	r.pager.MoveTo(row)
 	r.cursor, r.picked = r.page.messages[i].Position, r.goal == r.page.hit
-	if r.goal = 0; r.picked {
+	r.goal = 0
+	if r.picked {
 		r.showMatch(row, 1)
 	}
 }
@@ -85,7 +88,8 @@ func (r *reader) showMatch(start, step int) bool {
 		if s := r.pager.Scroll(); row < s.Offset || row >= s.Offset+s.Visible-1 {
 			r.pager.MoveTo(row - s.Visible/3)
 		}
-		if r.pan = 0; column > r.pager.Width()*2/3 {
+		r.pan = 0
+		if column > r.pager.Width()*2/3 {
 			r.pan = column - r.pager.Width()/3
 		}
 		return true

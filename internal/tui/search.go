@@ -139,11 +139,13 @@ func (h hit) row() row {
 // read shows the conversation around the hit.
 func (h hit) read(ctx context.Context, s *app.Session, r readRequest) (page, error) {
 	c, opening := conversationWith(h.Peer, h.ThreadID), r.window.From == 0
-	if c.Folder = h.Folder; opening {
+	c.Folder = h.Folder
+	if opening {
 		r.window.From, r.window.To = h.Position, h.Position
 	}
 	p, err := c.readWindow(ctx, s, r, 0)
-	if p.hit = h.Position; opening {
+	p.hit = h.Position
+	if opening {
 		p.start = h.Position
 	}
 	return p, err

@@ -60,7 +60,8 @@ func (m *model) opened(s *app.Session, err error) {
 	case m.account != nil:
 		m.fail(err)
 	}
-	if m.startup.err = err; err != nil {
+	m.startup.err = err
+	if err != nil {
 		m.typeAhead = nil // those keys were meant for the identity that did not open
 	}
 }
@@ -90,7 +91,8 @@ func (m *model) chooseIdentity(name string) {
 func (m *model) startupKey(c keymap.Command) {
 	switch c {
 	case keymap.Open:
-		if m.openIdentity(m.startup.name); m.startup.firstRun() {
+		m.openIdentity(m.startup.name)
+		if m.startup.firstRun() {
 			m.askForIdentity()
 		}
 	case keymap.Identity:

@@ -148,7 +148,8 @@ func (m *model) showStatus() {
 	}
 	for _, url := range slices.Sorted(maps.Keys(m.relayLinks)) {
 		l := m.relayLinks[url]
-		if doc.Row(draw.Text(theme.Plain, url), l.label(m.now())); l.reason != "" {
+		doc.Row(draw.Text(theme.Plain, url), l.label(m.now()))
+		if l.reason != "" {
 			doc.Indent(draw.Space(2), draw.Space(2), draw.Paragraph(theme.Muted, l.reason))
 		}
 	}

@@ -53,7 +53,8 @@ func (c conversation) read(ctx context.Context, s *app.Session, r readRequest) (
 }
 
 func (c conversation) readWindow(ctx context.Context, s *app.Session, r readRequest, divider mailbox.Position) (page, error) {
-	if r.window.Conversation = c.Key; c.Folder == mailbox.Trash {
+	r.window.Conversation = c.Key
+	if c.Folder == mailbox.Trash {
 		r.window.Folder = mailbox.Trash
 	}
 	w, err := s.Window(ctx, r.window)
@@ -105,7 +106,8 @@ func transcript(w mailbox.Window, r readRequest, divider mailbox.Position, custo
 	for _, msg := range w.Messages {
 		shown := shownMessage{msg, r.content(msg)}
 		p.messages = append(p.messages, shown)
-		if p.doc.Gap().Anchor(fmt.Sprint(msg.Position)); msg.Position == divider {
+		p.doc.Gap().Anchor(fmt.Sprint(msg.Position))
+		if msg.Position == divider {
 			p.doc.Divider("new messages")
 		}
 		p.doc.Append(frameMessage(msg, shown.content, r.now)).Append(r.transfers.progressOf(msg.Peer.ID, msg.MessageID))

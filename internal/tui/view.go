@@ -189,7 +189,8 @@ func (m *model) tabs() (line draw.Line, boxes []int) {
 		if badge := m.badge(b); badge != nil {
 			tab = draw.Join(tab.Add(theme.Muted, ":"), badge)
 		}
-		if tab = draw.Join(tab, draw.Space(1)); m.isCurrent(b) {
+		tab = draw.Join(tab, draw.Space(1))
+		if m.isCurrent(b) {
 			tab = tab.Raised()
 		}
 		if line.Width()+tab.Width() >= m.width {
@@ -269,7 +270,8 @@ func (m *model) hints() []action {
 		if m.reading && len(m.reader.page.messages) > 1 {
 			first = append(first, hint(keymap.NextMessage, "select"))
 		}
-		if first = append(first, m.actions()...); m.reading && len(m.reader.page.messages) > 0 {
+		first = append(first, m.actions()...)
+		if m.reading && len(m.reader.page.messages) > 0 {
 			first = append(first, hint(keymap.Raw, "raw"), hint(keymap.MarkUnread, "unread"))
 		}
 		return first

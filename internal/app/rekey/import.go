@@ -35,10 +35,12 @@ type Import struct {
 // Unlike a restore it needs an answer, because publishing would replace those documents.
 func (i *Import) Check(ctx context.Context, a *app.App, offline bool) error {
 	s, log := &i.Settings, i.Export.Log
-	if i.RelayCheck = CheckNone; s.Relay == "" {
+	i.RelayCheck = CheckNone
+	if s.Relay == "" {
 		return nil
 	}
-	if i.RelayCheck = checkOffline; offline {
+	i.RelayCheck = checkOffline
+	if offline {
 		return nil
 	}
 	ctx, cancel := a.Deadline(ctx)

@@ -166,7 +166,8 @@ func mismatchType(want, doc any, at string) string {
 	case map[string]any:
 		got = "object"
 	case float64:
-		if got = "number"; v == float64(int64(v)) {
+		got = "number"
+		if v == float64(int64(v)) {
 			got = "integer"
 		}
 	}

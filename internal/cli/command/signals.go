@@ -62,7 +62,8 @@ const (
 func repeatIfBlocked(s os.Signal, signals chan<- os.Signal) {
 	for blocked := 0; blocked < blockedChecks; {
 		time.Sleep(blockedInterval)
-		if blocked++; writable(syscall.Stdout) && writable(syscall.Stderr) {
+		blocked++
+		if writable(syscall.Stdout) && writable(syscall.Stderr) {
 			blocked = 0
 		}
 	}

@@ -62,7 +62,8 @@ func (d *daemon) ready(e readyEvent) {
 
 // handled reports the number of handler runs and failures.
 func (d *daemon) handled(r handler.Result) {
-	if d.runs++; !r.Handled && !r.Interrupted {
+	d.runs++
+	if !r.Handled && !r.Interrupted {
 		d.failures++
 	}
 	d.manager.Notify(fmt.Sprintf("STATUS=%s, %d failed", view.Count(d.runs, "handler run"), d.failures))

@@ -142,7 +142,8 @@ func runInboxList(ctx context.Context, a *command.Invocation, o inboxOptions) er
 		return app.AsUsage(err)
 	}
 	warn(a, warnings)
-	if f.Peer = from; o.follow {
+	f.Peer = from
+	if o.follow {
 		return follow(ctx, a, s, f, o)
 	}
 	messages, err := stored(ctx, s, f, o.limit)

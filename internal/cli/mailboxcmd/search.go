@@ -66,7 +66,8 @@ func runSearch(ctx context.Context, a *command.Invocation, query string, limit i
 	warn(a, warnings)
 	unprinted, found := searchHits{}, 0
 	err = s.Search(ctx, mailbox.Query{Filter: f, Limit: limit}, func(m mailbox.Message) error {
-		if found++; !a.Flags.JSON {
+		found++
+		if !a.Flags.JSON {
 			return a.Print(searchHits{newSearchHit(m)})
 		}
 		unprinted = append(unprinted, newSearchHit(m))

@@ -52,7 +52,8 @@ func streamRow(p *view.Page, widths []int, columns ...string) {
 	for i, width := range widths {
 		line += termtext.Pad(columns[i], width) + "  "
 	}
-	if line += columns[len(widths)]; p.Columns > 0 {
+	line += columns[len(widths)]
+	if p.Columns > 0 {
 		line = termtext.Truncate(line, p.Columns)
 	}
 	p.Line("%s", line)

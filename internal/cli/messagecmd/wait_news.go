@@ -83,7 +83,8 @@ func runWaitNews(ctx context.Context, a *command.Invocation, cursor string) erro
 	})
 	err = watcher.Wait(ctx, deliver)
 	stop()
-	if receiving.Wait(); err != nil && failed != nil {
+	receiving.Wait()
+	if err != nil && failed != nil {
 		return failed
 	}
 	return err

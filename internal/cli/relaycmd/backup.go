@@ -222,7 +222,8 @@ func backupOutdated(ctx context.Context, r *relayadmin.Client, w io.Writer) (b r
 func backupStopped(ctx context.Context, a *command.Invocation, t *adminTarget, file, path string) (b relayadmin.Backup, err error) {
 	if configured, err := t.withDatabase(ctx, a, func(db *relaysvc.OfflineDatabase) error {
 		made, err := db.Backup(ctx, file)
-		if b = newRelayBackup(made, path); err != nil {
+		b = newRelayBackup(made, path)
+		if err != nil {
 			return err
 		}
 		return t.recordShared(a.Now(), "backup", path)

@@ -41,7 +41,8 @@ func newRelayHandleListCmd(a *command.Invocation) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if all = append(all, page...); len(page) < listPage {
+			all = append(all, page...)
+			if len(page) < listPage {
 				return a.Print(all)
 			}
 			after = page[len(page)-1].Handle

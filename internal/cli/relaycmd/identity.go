@@ -113,7 +113,8 @@ func newRelayIdentityListCmd(a *command.Invocation) *cobra.Command {
 				return err
 			}
 			for _, i := range page {
-				if after = i.ACEID; state == "" || i.State == state {
+				after = i.ACEID
+				if state == "" || i.State == state {
 					all = append(all, i)
 				}
 			}

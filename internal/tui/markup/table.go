@@ -53,7 +53,8 @@ func (tableFinder) Transform(p *ast.Paragraph, r text.Reader, _ parser.Context) 
 		}
 		parent := p.Parent()
 		parent.InsertAfter(parent, p, t)
-		if lines.SetSliced(0, i-1); i == 1 {
+		lines.SetSliced(0, i-1)
+		if i == 1 {
 			parent.RemoveChild(parent, p)
 		}
 		return
@@ -154,7 +155,8 @@ func (g *grid) layout(width int) (lines []draw.Line) {
 	for i, row := range g.rows {
 		cells, height := make([][]draw.Line, len(row)), 1
 		for column, content := range row {
-			if cells[column] = row[column : column+1]; fits {
+			cells[column] = row[column : column+1]
+			if fits {
 				cells[column] = content.Wrap(widths[column])
 			}
 			height = max(height, len(cells[column]))
@@ -203,7 +205,8 @@ func (g *grid) line(cells [][]draw.Line, n int, widths []int) (line draw.Line) {
 		}
 		padding := widths[column] - content.Width()
 		before := padding * g.shift[column] / 2
-		if line = append(append(line, draw.Space(before)...), content...); column < len(cells)-1 {
+		line = append(append(line, draw.Space(before)...), content...)
+		if column < len(cells)-1 {
 			line = append(line, draw.Space(padding-before)...)
 		}
 	}
