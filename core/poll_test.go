@@ -61,8 +61,8 @@ func TestPoll(t *testing.T) {
 	}
 }
 
-// TestHeard: a listener hears each heartbeat of the stream.
-func TestHeard(t *testing.T) {
+// Listen calls Config.Heard for each heartbeat of the stream.
+func TestHeartbeatCallsHeard(t *testing.T) {
 	t.Parallel()
 	r := newRelay(t)
 	alice := newAgent(t, r, open())

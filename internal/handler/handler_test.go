@@ -381,8 +381,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// TestStrays checks that a handler's process group is killed when it exits.
-func TestStrays(t *testing.T) {
+// TestExitKillsProcessGroup checks that a handler's process group is killed when it exits.
+func TestExitKillsProcessGroup(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	p.receive("a", "", "x")

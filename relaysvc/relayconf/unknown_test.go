@@ -7,8 +7,8 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relayconf"
 )
 
-// TestStrays checks that unknown variables are reported with a suggestion.
-func TestStrays(t *testing.T) {
+// TestUnknownVariablesAreReported checks that unknown variables are reported with a suggestion.
+func TestUnknownVariablesAreReported(t *testing.T) {
 	const no = ": unknown variable"
 	for _, c := range []struct {
 		name    string
