@@ -53,6 +53,9 @@ func (n *Node) record(tx *store.Tx, a *attempt) (store.OutboxEntry, error) {
 	if err := tx.AddAttempt(a.row(entry)); err != nil {
 		return entry, err
 	}
+	if err := a.recordFailures(tx); err != nil {
+		return entry, err
+	}
 	return entry, tx.SaveOutbox(entry)
 }
 
@@ -91,14 +94,34 @@ func (a *attempt) row(e store.OutboxEntry) store.Attempt {
 	if a.permit != nil {
 		row.PermitExpiresAt = a.permit.ExpiresAt
 	}
-	var f *fault.Error
-	if a.Relay != "" && errors.As(a.Err, &f) {
-		row.Status = f.Status
-		if isCode(f.Remote) {
-			row.RemoteCode = f.Remote
-		}
+	if a.Relay != "" {
+		f := storedFailure(a.Relay, a.Err)
+		row.Status, row.RemoteCode = f.Status, f.RemoteCode
 	}
 	return row
+}
+
+// recordFailures keeps the failure of each relay, because the row names only one.
+func (a *attempt) recordFailures(tx *store.Tx) error {
+	if len(a.Failures) < 2 {
+		return nil
+	}
+	var failures []store.RelayFailure
+	for _, f := range a.Failures {
+		failures = append(failures, storedFailure(f.Relay, f.Err))
+	}
+	return tx.SetRelayFailures(a.entry.MessageID, a.number, failures)
+}
+
+func storedFailure(relay string, err error) store.RelayFailure {
+	stored := store.RelayFailure{Relay: relay, Code: string(fault.CodeOf(err))}
+	if f, ok := errors.AsType[*fault.Error](err); ok {
+		stored.Status = f.Status
+		if isCode(f.Remote) {
+			stored.RemoteCode = f.Remote
+		}
+	}
+	return stored
 }
 
 // isCode reports whether text from a relay has the form of an error code. No other text

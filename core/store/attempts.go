@@ -1,5 +1,11 @@
 package store
 
+import (
+	"encoding/json"
+
+	"github.com/ace-toolkit/ace/core/fault"
+)
+
 // The store keeps this many of a message's first and latest attempts.
 const (
 	firstAttempts = 3
@@ -42,4 +48,34 @@ func (tx *Tx) AddAttempt(a Attempt) error {
 func (tx *Tx) Attempts(messageID string) ([]Attempt, error) {
 	return rows(tx, func(r scanner) (a Attempt, err error) { return a, r.Scan(a.fields()...) },
 		"SELECT "+attemptColumns+" FROM attempt WHERE message_id = ? ORDER BY number", messageID)
+}
+
+// RelayFailure is how one of a peer's relays failed in an attempt. The fields are those of
+// [Attempt].
+type RelayFailure struct {
+	Relay      string `json:"relay"`
+	Status     int    `json:"status"`
+	Code       string `json:"code"`
+	RemoteCode string `json:"remoteCode"`
+}
+
+// SetRelayFailures adds the failures of several relays to a recorded attempt.
+func (tx *Tx) SetRelayFailures(messageID string, number int, failures []RelayFailure) error {
+	text, err := json.Marshal(failures)
+	if err != nil {
+		return fault.Wrap(fault.StorageFailed, err)
+	}
+	return tx.run("UPDATE attempt SET failures = ? WHERE message_id = ? AND number = ?", string(text), messageID, number)
+}
+
+// RelayFailures returns those of the latest attempt of any pending message to a peer.
+func (tx *Tx) RelayFailures(peer string) (failures []RelayFailure, err error) {
+	var text string
+	_, err = tx.get(`SELECT failures FROM outbox JOIN attempt USING (message_id)
+		WHERE state = 'pending' AND peer = ? ORDER BY at DESC, seq DESC, number DESC LIMIT 1`, []any{peer}, &text)
+	if err != nil || text == "" {
+		return nil, err
+	}
+	err = json.Unmarshal([]byte(text), &failures)
+	return failures, fault.Wrapf(fault.StorageFailed, err, "record of an attempt")
 }

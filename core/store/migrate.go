@@ -34,6 +34,7 @@ var migrations = []string{
 	"migrations/17_news.sql",
 	"migrations/18_pairing.sql",
 	"migrations/19_transfer.sql",
+	"migrations/20_failures.sql",
 }
 
 // rewrites holds the migration steps that SQL cannot express, by file name.

@@ -214,6 +214,7 @@ CREATE TABLE attempt (
   prekey_is_peer    INTEGER NOT NULL,
   permit_expires_at INTEGER NOT NULL,
   next_attempt_at   INTEGER NOT NULL,
+  failures          TEXT NOT NULL DEFAULT '',
   PRIMARY KEY (message_id, number)
 ) STRICT, WITHOUT ROWID;
 

@@ -78,7 +78,9 @@ func (f *facts) examine(ctx context.Context, offline bool) (err error) {
 		for i := range f.peerRelays {
 			r := &f.peerRelays[i]
 			r.Asked = true
-			probes.Go(func() { _, r.Err = f.endpoint.Client.Health(ctx, r.URL) })
+			if r.Err == nil { // a relay that refuses packets passes a health check
+				probes.Go(func() { _, r.Err = f.endpoint.Client.Health(ctx, r.URL) })
+			}
 		}
 	}
 	f.own, err = Examine(ctx, f.endpoint, Options{Offline: offline}, f.now)
@@ -167,8 +169,19 @@ func (f *facts) readRelays(tx *store.Tx, id string) (err error) {
 	if err != nil {
 		return err
 	}
+	failures, err := tx.RelayFailures(id)
 	for _, relay := range agent.Relays {
-		f.peerRelays = append(f.peerRelays, presence.RelayStatus{URL: relay, Published: true})
+		f.peerRelays = append(f.peerRelays, presence.RelayStatus{URL: relay, Published: true, Err: refusalBy(relay, failures)})
+	}
+	return err
+}
+
+// refusalBy returns a relay's failure if it is a lasting refusal, or else nil.
+func refusalBy(relay string, failures []store.RelayFailure) error {
+	for _, f := range failures {
+		if code := fault.Code(f.Code); f.Relay == relay && f.Status != 0 && code.Category() != fault.Transient {
+			return &fault.Error{Code: code, Status: f.Status, Remote: f.RemoteCode}
+		}
 	}
 	return nil
 }

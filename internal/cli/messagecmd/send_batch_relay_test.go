@@ -18,36 +18,75 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // faultyRelay returns alice, her contacts bob and carol, and a relay whose handling of
 // packets for bob the test can replace.
 func faultyRelay(t *testing.T) (p *clitest.Pair, forBob *atomic.Pointer[http.HandlerFunc]) {
 	p, forBob = &clitest.Pair{Stage: clitest.NewStage(t)}, new(atomic.Pointer[http.HandlerFunc])
+	proxiedRelay(t, p, func(w http.ResponseWriter, r *http.Request, body []byte) bool {
+		fail := forBob.Load()
+		if fail == nil || r.URL.Path != "/v1/send" || !bytes.Contains(body, []byte(p.Bob)) {
+			return false
+		}
+		(*fail)(w, r)
+		return true
+	})
+	for _, name := range []string{"carol", "bob"} {
+		p.Bob = addContact(p, name)
+	}
+	return p, forBob
+}
+
+// proxiedRelay creates alice at a relay whose requests answer may handle instead.
+func proxiedRelay(t *testing.T, p *clitest.Pair, answer func(w http.ResponseWriter, r *http.Request, body []byte) bool) {
 	address := clitest.FreeAddress(t)
 	pass, transport := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address}), &http.Transport{}
 	pass.Transport = transport
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		r.Body = io.NopCloser(bytes.NewReader(body))
-		if fail := forBob.Load(); fail != nil && r.URL.Path == "/v1/send" && bytes.Contains(body, []byte(p.Bob)) {
-			(*fail)(w, r)
-			return
+		if !answer(w, r, body) {
+			pass.ServeHTTP(w, r)
 		}
-		pass.ServeHTTP(w, r)
 	}))
 	t.Cleanup(func() { proxy.Close(); transport.CloseIdleConnections() })
 	p.Relay("--public-url", proxy.URL, "--listen", address)
 	p.Must("init", "--yes", "--name", "alice", "--relay", "dev")
-	for _, name := range []string{"carol", "bob"} {
-		p.Must("init", "--yes", "--name", name, "--relay", "dev", "--contact", "open", "--accept", "text")
-		p.Bob = p.Must("--as", name, "identity", "show", "--jq", ".ace_id")
-		p.Must("--as", "alice", "connect", p.Bob)
-		p.Must("--as", name, "pull")
-		p.Must("--as", "alice", "pull")
-		p.Must("--as", "alice", "contact", "name", p.Bob, name)
+}
+
+func addContact(p *clitest.Pair, name string) (id string) {
+	id = p.Must("init", "--yes", "--name", name, "--relay", "dev", "--contact", "open", "--accept", "text", "--jq", ".ace_id")
+	p.Must("--as", "alice", "connect", id)
+	p.Must("--as", name, "pull")
+	p.Must("--as", "alice", "pull")
+	p.Must("--as", "alice", "contact", "name", id, name)
+	return id
+}
+
+// The first post learns of the batch route, and the others share a request. A pause of a
+// second on a busy machine costs one more.
+func TestRecipientsAtOneRelayShareRequests(t *testing.T) {
+	t.Parallel()
+	p := &clitest.Pair{Stage: clitest.NewStage(t)}
+	var posts atomic.Int64
+	proxiedRelay(t, p, func(_ http.ResponseWriter, r *http.Request, _ []byte) bool {
+		if strings.HasPrefix(r.URL.Path, "/v1/send") {
+			posts.Add(1)
+		}
+		return false
+	})
+	peers, args := testsize.Pick(7, 20), []string{"--as", "alice", "send", "hello"}
+	for i := range peers {
+		args = append(args, "--to", addContact(p, fmt.Sprint("peer", i)))
 	}
-	return p, forBob
+	posts.Store(0)
+	out := p.Must(args...)
+	t.Logf("%d posts for %d peers", posts.Load(), peers)
+	if strings.Count(out, "\trelayed\t") != peers || posts.Load() > 3 {
+		t.Errorf("%d posts:\n%s", posts.Load(), out)
+	}
 }
 
 func TestUnresponsiveRelayDoesNotBlockOtherLines(t *testing.T) {

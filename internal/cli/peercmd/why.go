@@ -267,6 +267,9 @@ func relaySentence(peer string, way policy.Direction, relay, state string) strin
 	case core.RelayDown:
 		return subject + " does not answer."
 	case core.RelayRefused:
+		if way == policy.Out {
+			return fmt.Sprintf("%s refused your last message. %s may have blocked you, or left that relay.", subject, peer)
+		}
 		return subject + " refuses your requests."
 	case core.RelayBehind:
 		return subject + " lacks your newest key, descriptor or blocks. Send them: ace maintain"
