@@ -79,14 +79,13 @@ cross_build() {
 # full_round ARGUMENT... is go test with the full sizes; see internal/testing/testsize.
 full_round() { ACE_TEST_FULL=1 record_failures go test -vet=off -timeout 15m "$@"; }
 
-# other_full_rounds runs the tests of each file that chooses a size with testsize.
-# The crash tests and the simulation have their own steps.
-other_full_rounds() {
-  local files names
-  mapfile -t files < <(grep -rlE --include='*_test.go' --exclude-dir=crash --exclude-dir=sim 'testsize\.(Full|Pick)' .)
-  names=$(sed -nE 's/^func (Test[A-Za-z0-9_]+)\(t .*/\1/p' "${files[@]}" | paste -s -d '|' -)
-  [ -n "$names" ] || fail 'no test uses internal/testing/testsize'
-  full_round -run "^($names)\$" "${files[@]%/*}"
+# all_full_rounds runs every test except the simulation, which has its own step. The
+# crash tests take longest, so they start first.
+all_full_rounds() {
+  local packages
+  packages=$(go list ./... | grep -vE '/internal/testing/(crash|sim)$') || return
+  # shellcheck disable=SC2086 # one argument per package
+  full_round ./internal/testing/crash $packages
 }
 
 # Some dependencies are compiled without the race detector, to save time:
@@ -131,11 +130,12 @@ race_compile() {
   race_go list -test -export >/dev/null
 }
 
-# race_tests uses -short to omit tests without concurrency. GORACE removes the
-# detector's one-second pause at the exit of each process that a test starts.
+# race_tests uses -short to omit tests without concurrency, and -run to include the long
+# ones. GORACE removes the detector's one-second pause at the exit of each process that
+# a test starts.
 race_tests() {
   need_c_compiler
-  GORACE=atexit_sleep_ms=0 record_failures race_go test -p 2 -short -shuffle=on -vet=off -timeout 15m
+  GORACE=atexit_sleep_ms=0 record_failures race_go test -p 2 -short -run . -shuffle=on -vet=off -timeout 15m
 }
 
 # fuzz_all runs every fuzz target for FUZZ_SECONDS.

@@ -27,6 +27,7 @@ import (
 
 func TestMain(m *testing.M) {
 	testnet.DisableDNS()
+	testsize.Tune()
 	testsize.MinParallel(4)
 	goleak.VerifyTestMain(m)
 }

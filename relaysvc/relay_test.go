@@ -33,6 +33,7 @@ func TestMain(m *testing.M) {
 		return
 	}
 	testnet.DisableDNS()
+	testsize.Tune()
 	testsize.MinParallel(4)
 	goleak.VerifyTestMain(m)
 }

@@ -18,7 +18,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version: stable
-      - run: .ci/run test vulncheck
+      - run: .ci/run full vulncheck
 
   publish:
     needs: check

@@ -43,7 +43,7 @@ jobs:
         with:
           go-version: stable
       - run: brew install bash # macOS has 3.2
-      - run: .ci/run test demo
+      - run: .ci/run full demo
         env:
           TMPDIR: /tmp # the default is too long for the path of a socket
 

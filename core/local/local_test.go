@@ -15,11 +15,13 @@ import (
 	"github.com/ace-toolkit/ace/core/local"
 	"github.com/ace-toolkit/ace/internal/cli"
 	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
 // The tests are not parallel, because Open reads the environment of the process.
 func TestMain(m *testing.M) {
+	testsize.Tune()
 	failpoint.CheapKeys()
 	for _, variable := range os.Environ() {
 		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "ACE_") || strings.HasPrefix(name, "XDG_") {

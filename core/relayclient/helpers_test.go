@@ -19,11 +19,13 @@ import (
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 const now = 1760140800
 
 func TestMain(m *testing.M) {
+	testsize.Tune()
 	testnet.DisableDNS()
 	goleak.VerifyTestMain(m)
 }

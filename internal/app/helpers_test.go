@@ -20,10 +20,12 @@ import (
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/failpoint"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
 func TestMain(m *testing.M) {
+	testsize.Tune()
 	testnet.DisableDNS()
 	failpoint.CheapKeys()
 	os.Exit(m.Run())

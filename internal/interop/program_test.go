@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // TestMain makes the test binary the program ace when ACE_TEST_PROGRAM is set,
@@ -13,5 +14,6 @@ func TestMain(m *testing.M) {
 	if os.Getenv("ACE_TEST_PROGRAM") != "" {
 		os.Exit(cli.Main(os.Args[1:], cli.System()))
 	}
+	testsize.Tune()
 	os.Exit(m.Run())
 }

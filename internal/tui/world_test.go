@@ -24,11 +24,13 @@ import (
 	"github.com/ace-toolkit/ace/internal/failpoint"
 	"github.com/ace-toolkit/ace/internal/mailbox/mailboxtest"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/keystore"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
 func TestMain(m *testing.M) {
+	testsize.Tune()
 	failpoint.CheapKeys()
 	testnet.DisableDNS()
 	goleak.VerifyTestMain(m)

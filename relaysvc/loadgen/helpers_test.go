@@ -10,10 +10,12 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
 func TestMain(m *testing.M) {
+	testsize.Tune()
 	testnet.DisableDNS()
 	goleak.VerifyTestMain(m)
 }

@@ -22,6 +22,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testsize.Tune()
 	testsize.MinParallel(6)
 	goleak.VerifyTestMain(m)
 }

@@ -35,6 +35,7 @@ func Main(m *testing.M, main func([]string, command.IO) int, run func(context.Co
 // scriptedAce is the program. With RECEIVER=NAME its --timeout does not pass before
 // that identity receives, as a command does that has nothing left but to wait.
 func scriptedAce(main func([]string, command.IO) int) {
+	testsize.CollectLess()
 	o := command.System()
 	if name := os.Getenv("RECEIVER"); name != "" {
 		o.WithTimeout = TimeoutBehind(func() bool {
@@ -49,6 +50,7 @@ func scriptedAce(main func([]string, command.IO) int) {
 type leakChecked struct{ *testing.M }
 
 func (m leakChecked) Run() int {
+	testsize.Tune()
 	status := m.M.Run()
 	if err := goleak.Find(); err != nil && status == 0 {
 		fmt.Fprintln(os.Stderr, err)

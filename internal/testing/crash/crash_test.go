@@ -55,6 +55,7 @@ var (
 func killCount() int { return cmp.Or(*kills, testsize.Pick(4, 60)) }
 
 func TestMain(m *testing.M) {
+	testsize.Tune()
 	testsize.MinParallel(4)
 	failpoint.CheapKeys() // for the commands that run in this process
 	flag.Parse()

@@ -18,6 +18,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // place is a relay's data folder and address, which outlive its process.
@@ -185,8 +187,11 @@ func lookAtSource() error {
 	})
 }
 
+// program returns the program with failpoints. Building it compiles most packages a
+// second time, so a test that needs it is a long one.
 func program(t *testing.T) string {
 	t.Helper()
+	testsize.Long(t)
 	binary, err := build()
 	if err != nil {
 		t.Fatal(err)

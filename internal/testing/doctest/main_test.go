@@ -11,7 +11,9 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli"
+	"github.com/ace-toolkit/ace/internal/failpoint"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // repository is the root of the checkout. Page names are relative to it.
@@ -20,9 +22,12 @@ var repository = os.DirFS("../../..")
 // TestMain turns the test binary into the program when it is called as "ace".
 func TestMain(m *testing.M) {
 	testnet.DisableDNS()
+	failpoint.CheapKeys()
+	testsize.CollectLess()
 	if filepath.Base(os.Args[0]) == "ace" {
 		os.Exit(cli.Main(os.Args[1:], cli.System()))
 	}
+	testsize.Tune()
 	os.Exit(m.Run())
 }
 

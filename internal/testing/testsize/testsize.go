@@ -2,14 +2,17 @@
 // loops over many seeds, crash points or offsets.
 //
 // "go test ./..." runs the quick rounds. With ACE_TEST_FULL=1 in the environment
-// it runs the full ones. .ci/run sets the variable for the tests of every file
-// that calls Full or Pick, and for all of internal/testing/crash and internal/testing/sim.
+// it runs the full ones, as .ci/run does.
 //
 // Call Full and Pick inside a test, not in a package-level initializer: the go
 // command's test cache only tracks variables that are read while tests run.
 package testsize
 
-import "os"
+import (
+	"flag"
+	"os"
+	"testing"
+)
 
 // Full reports whether ACE_TEST_FULL asks for the full rounds. Any value other
 // than "" and "0" does.
@@ -24,4 +27,12 @@ func Pick[T any](quick, full T) T {
 		return full
 	}
 	return quick
+}
+
+// Long skips a slow test in a quick round, unless -run selects it.
+func Long(t testing.TB) {
+	t.Helper()
+	if !Full() && flag.Lookup("test.run").Value.String() == "" {
+		t.Skip("skipped a long test: set ACE_TEST_FULL=1 or select it with -run")
+	}
 }

@@ -1,0 +1,12 @@
+package keystore_test
+
+import (
+	"testing"
+
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
+)
+
+func TestMain(m *testing.M) {
+	testsize.Tune()
+	m.Run()
+}
