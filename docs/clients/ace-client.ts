@@ -72,6 +72,11 @@ export class Ace {
     return this.call("ace_send", { to, type: "ace:text:1", body: { message: text }, idempotencyKey: key, waitSeconds: wait });
   }
 
+  /** Answers a message in its thread, at most once, and marks it as handled. */
+  reply({ from, messageId }: Message, text: string): Promise<Outgoing> {
+    return this.call("ace_send", { to: from, type: "ace:text:1", body: { message: text }, replyTo: messageId, idempotencyKey: messageId });
+  }
+
   /** Marks a message as handled. */
   async ack({ from, messageId }: Message): Promise<void> {
     await this.call("ace_inbox", { action: "ack", messages: [{ from, messageId }] });
@@ -88,7 +93,7 @@ export class Ace {
     return this.#request(`/v1/files/${encodeURIComponent(messageId)}?${new URLSearchParams({ peer: from })}`);
   }
 
-  /** Yields the unhandled messages, and then each new one. Call `ack` for each. */
+  /** Yields the unhandled messages, and then each new one. Ack or answer each. */
   async *messages(): AsyncGenerator<Message> {
     for await (const { message } of this.events()) {
       if (message && !message.read) yield message;

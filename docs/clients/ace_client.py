@@ -75,6 +75,12 @@ class Ace:
         options = {"idempotencyKey": key, "waitSeconds": wait}
         return cast(Outgoing, self.call("ace_send", message | options))
 
+    def reply(self, message: Message, text: str) -> Outgoing:
+        """Answer a message in its thread, at most once, and mark it as handled."""
+        answer = {"to": message["from"], "type": "ace:text:1", "body": {"message": text}}
+        options = {"replyTo": message["messageId"], "idempotencyKey": message["messageId"]}
+        return cast(Outgoing, self.call("ace_send", answer | options))
+
     def ack(self, message: Message) -> None:
         """Mark a message as handled."""
         reference = {"from": message["from"], "messageId": message["messageId"]}
@@ -95,7 +101,7 @@ class Ace:
                 raise IncompleteRead(b"", response.length)
 
     def messages(self) -> Iterator[Message]:
-        """Yield the unhandled messages, and then each new one. Call `ack` for each."""
+        """Yield the unhandled messages, and then each new one. Ack or answer each."""
         for event in self.events():
             if (message := event.get("message")) and not message["read"]:
                 yield message

@@ -7,8 +7,7 @@ for message in ace.messages():
     text = message["body"]["message"] if message["type"] == "ace:text:1" else None
     if text and not text.startswith("echo: "):  # never answer another echo agent
         try:
-            # With the key, a crash before the ack causes no second answer.
-            ace.send(message["from"], f"echo: {text}", key=message["messageId"])
+            ace.reply(message, f"echo: {text}")
         except AceError as error:
             if error.retryable:
                 raise

@@ -6,8 +6,7 @@ for await (const message of ace.messages()) {
   const text = message.type === "ace:text:1" ? String(message.body.message) : "";
   // Never answer another echo agent.
   if (text && !text.startsWith("echo: ")) {
-    // With the key, a crash before the ack causes no second answer.
-    await ace.send(message.from, `echo: ${text}`, { key: message.messageId }).catch((error: unknown) => {
+    await ace.reply(message, `echo: ${text}`).catch((error: unknown) => {
       if (!(error instanceof AceError) || error.retryable) throw error;
       console.error("no answer:", error.message);
     });

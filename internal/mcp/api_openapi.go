@@ -156,7 +156,7 @@ func orNull(schema object) object { return object{"anyOf": []object{schema, {"ty
 func resultSchemas() object {
 	const (
 		common   = "untrusted:strings unread?:integer? relayState?:string timedOut?:boolean "
-		names    = "name:string? handle:string? "
+		names    = "name:string? handle:string? displayName?:string? "
 		outgoing = names + "messageId:string to:string type:string threadId:string? status:string state:string attempts:integer " +
 			"queuedAt:integer nextAttemptAt:integer? reason:string? lastError:string? remoteCode:string? "
 	)
@@ -175,7 +175,7 @@ func resultSchemas() object {
 		"Failure":  failed,
 		"Event":    event,
 		"Identity": record(common+"aceId:string handle:string? relay:string contact:string pendingMessages:integer awaitingApproval:integer contactRequests:integer keyExpiresAt:integer?", nil),
-		"Outgoing": record(common+outgoing, nil),
+		"Outgoing": record(common+outgoing+"acked?:boolean", nil),
 		"Message": record(names+"messageId:string direction:string type:string threadId:string? body:object? "+
 			"from?:string sentAt?:integer receivedAt?:integer read?:boolean to?:string queuedAt?:integer state?:string", nil),
 		"Inbox":  record(common+"cursor?:string? acked?:integer", object{"messages": arrayOf(reference("Message"))}),

@@ -149,7 +149,7 @@ func protectImport(ctx context.Context, a *command.Invocation, o importOptions, 
 		return n, err
 	}
 	if i.Export.NextRoot == nil {
-		a.Warn("the export has no next root; a rotation or recovery needs the file from ace key next-root or ace identity next-root")
+		a.Warn("the export has no next root; a rotation or recovery needs the file in which you keep it")
 		return n, nil
 	}
 	if n.NextRootPath, err = nextRootPath(ctx, a, o.initOptions, &i.Settings); err != nil {
