@@ -316,8 +316,8 @@ func TestAnnouncedProfiles(t *testing.T) {
 	}
 }
 
-// TestPublishAfter: whoever lost its store publishes later than what others have
-// seen, also where the relay has forgotten it.
+// After losing its store, an identity dates new documents later than those that peers have
+// seen, even if the relay has forgotten them.
 func TestPublishAfter(t *testing.T) {
 	t.Parallel()
 	r := newRelay(t)

@@ -5,20 +5,20 @@ import (
 	"time"
 )
 
-// TestOnlyUpkeepDelay is the time between two passes of upkeep, for tests alone.
+// TestOnlyUpkeepDelay returns the seconds between two upkeep runs.
 var TestOnlyUpkeepDelay = upkeepDelay
 
-// TestOnlyJitter is by how much it is shortened.
+// TestOnlyJitter returns the seconds by which that delay is shortened.
 var TestOnlyJitter = jitter
 
-// TestOnlyKeepInterval is how often Keep looks at what is due, in seconds.
+// TestOnlyKeepInterval is how often Keep checks what is due, in seconds.
 const TestOnlyKeepInterval = int64(keepInterval / time.Second)
 
-// TestOnlySoon reports whether another pass of upkeep comes soon.
+// TestOnlySoon reports whether upkeep is retried early.
 func (r UpkeepReport) TestOnlySoon() bool { return r.needsRetry() }
 
-// TestOnlyLooks returns one look of a Keep, which waits for the pass that it begins.
-func (e *Endpoint) TestOnlyLooks(ctx context.Context, o KeepOptions) (look func()) {
+// TestOnlyTick returns a function that runs one tick of Keep and waits for the work it starts.
+func (e *Endpoint) TestOnlyTick(ctx context.Context, o KeepOptions) (tick func()) {
 	k := &maintenanceLoop{e: e, o: o, free: make(chan struct{}, maxConcurrentPasses)}
 	return func() {
 		k.startDue(ctx)

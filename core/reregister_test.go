@@ -89,8 +89,8 @@ func TestLostRegistrationFoundByAnotherProcess(t *testing.T) {
 			alice.publish(false)
 			alice.reopen(func(*core.Config) {})
 			var passes []core.Published
-			look := alice.TestOnlyLooks(t.Context(), core.KeepOptions{OnUpkeep: func(u core.UpkeepReport) { passes = append(passes, u.Published) }})
-			look()
+			tick := alice.TestOnlyTick(t.Context(), core.KeepOptions{OnUpkeep: func(u core.UpkeepReport) { passes = append(passes, u.Published) }})
+			tick()
 			other, err := core.Open(t.Context(), alice.config)
 			if err != nil {
 				t.Fatal(err)
@@ -109,7 +109,7 @@ func TestLostRegistrationFoundByAnotherProcess(t *testing.T) {
 				r.stop()
 			}
 			for range 4 {
-				look()
+				tick()
 			}
 			if want := !c.away && !c.withdrawn; len(passes) != 2 || passes[1].Descriptor != want || passes[1].Card != want {
 				t.Errorf("passes %+v", passes)

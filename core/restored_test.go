@@ -95,8 +95,8 @@ func TestUpkeepAfterARestore(t *testing.T) {
 	alice.settles(bob, "after")
 }
 
-// Two that have lost their prekeys at once find each other: whoever asks looks up
-// what the other has published.
+// Two peers that lose their prekeys at the same time reconnect, because each request looks
+// up the other's published descriptor.
 func TestBothRestored(t *testing.T) {
 	t.Parallel()
 	r := newRelay(t)

@@ -169,8 +169,8 @@ func TestRotate(t *testing.T) {
 	}
 }
 
-// The holder of the next root takes the identity back from whoever has the
-// root, in its folder and on a machine that has nothing else.
+// The next root recovers an identity whose root was stolen, both in its folder and on a new
+// machine.
 func TestRecover(t *testing.T) {
 	t.Parallel()
 	o := options(t)

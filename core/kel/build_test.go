@@ -78,8 +78,7 @@ func TestBuilderRefusals(t *testing.T) {
 	}
 }
 
-// TestDroppedKeyStaysRevealed: a recovery drops a dlg, yet its key is known to
-// whoever saw the log and cannot become a root.
+// A recovery drops a dlg event. Its key was published in the log, so it cannot become a root.
 func TestDroppedKeyStaysRevealed(t *testing.T) {
 	p := newPen(t)
 	s := p.draw("icp -> dlg'")

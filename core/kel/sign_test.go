@@ -58,7 +58,7 @@ func TestVerifySignature(t *testing.T) {
 			if c.now < 0 {
 				return
 			}
-			// In parts, for whoever remembers what the first one said.
+			// The same check in two steps, as a caller does that caches the first.
 			err = c.state.CheckSignature(kel.ActionPacket, c.sig, c.ts, payload, fault.InvalidAuthorization)
 			if err == nil {
 				err = c.state.CheckUsable(c.now)

@@ -8,8 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/ownerfile"
 )
 
-// Who only looks sees who holds a lock, also one that nobody gave back, and leaves
-// it as it is.
+// Held reports the holder, even of an abandoned lock, without changing the file.
 func TestHeld(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "lock")
 	look := func() (command string, held bool) {

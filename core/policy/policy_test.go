@@ -66,8 +66,7 @@ func TestDecide(t *testing.T) {
 	}
 }
 
-// A rule about somebody whom nobody knows is none that does not match: what it is
-// to stop would pass. Behind a rule that decides, it does not come up.
+// A rule that names an unknown peer fails closed. It is not evaluated if an earlier rule matches.
 func TestUnknownPeers(t *testing.T) {
 	for _, name := range []string{"bbo", "@nobody@relay.example", "@@"} {
 		p := policy.Policy{Rules: []policy.Rule{{Type: "ace:text:1", Peer: "bob", Do: policy.Allow}, {Peer: name, Do: policy.Deny}}}

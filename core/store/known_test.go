@@ -8,8 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/suite"
 )
 
-// TestReadKnownChangesNothing: whoever only looks makes no file, and takes nothing
-// from a store of another version or of others.
+// ReadKnown creates no file, and reads nothing from a store of another version or owner.
 func TestReadKnownChangesNothing(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

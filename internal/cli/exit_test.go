@@ -195,8 +195,8 @@ func TestPanic(t *testing.T) {
 	}
 }
 
-// TestSignalKeepsTheNextStep: somebody who interrupts ace send --wait must not
-// be told to run it again, which would queue a second message.
+// An interrupted ace send --wait must not advise running it again, which would queue a
+// second message.
 func TestSignalKeepsTheNextStep(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancelCause(context.Background())

@@ -44,7 +44,7 @@ func TestStoreLostUnderAListener(t *testing.T) {
 	}
 }
 
-// A pull that its own store stopped blamed somebody's relay, and ended well.
+// A pull that fails on its own store reports that, not a failure of a peer's relay.
 func TestPullWithADamagedPin(t *testing.T) {
 	t.Parallel()
 	clitest.SkipUnderRace(t)

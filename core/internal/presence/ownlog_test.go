@@ -9,8 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// Of the logs that a relay serves with two documents the one that supersedes the
-// other counts, whichever comes first.
+// If a relay's two documents carry different logs, the superseding one is used, in either order.
 func TestOwnRecordUsesTheNewerLog(t *testing.T) {
 	t.Parallel()
 	const now = 1760140800
@@ -35,12 +34,12 @@ func TestOwnRecordUsesTheNewerLog(t *testing.T) {
 		want   *kel.State
 		code   fault.Code
 	}{
-		"longer second":      {[]*kel.State{old, longer}, longer, ""},
-		"longer first":       {[]*kel.State{longer, old}, longer, ""},
-		"recovered second":   {[]*kel.State{longer, recovered}, recovered, ""},
-		"recovered first":    {[]*kel.State{recovered, longer}, recovered, ""},
-		"of somebody else":   {[]*kel.State{old, other}, old, fault.KELConflict},
-		"of somebody's only": {[]*kel.State{other}, nil, fault.KELConflict},
+		"longer second":             {[]*kel.State{old, longer}, longer, ""},
+		"longer first":              {[]*kel.State{longer, old}, longer, ""},
+		"recovered second":          {[]*kel.State{longer, recovered}, recovered, ""},
+		"recovered first":           {[]*kel.State{recovered, longer}, recovered, ""},
+		"another identity's second": {[]*kel.State{old, other}, old, fault.KELConflict},
+		"another identity's only":   {[]*kel.State{other}, nil, fault.KELConflict},
 	} {
 		var r OwnRecord
 		var err error

@@ -74,8 +74,8 @@ func TestParseChaos(t *testing.T) {
 	}
 }
 
-// What a killed relay left goes; what somebody uses, or what is not this
-// user's alone, stays.
+// The data of a killed relay is removed. Data that is in use, or that other users can
+// access, is kept.
 func TestRemoveStaleData(t *testing.T) {
 	dir := t.TempDir()
 	old := time.Now().Add(-time.Hour)
@@ -281,8 +281,8 @@ func TestActivityLine(t *testing.T) {
 	if got, want := stderr.String(), line+"\n\r"+line+"\x1b[K\r"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	// Whoever asked for quiet, or has a command that uses standard error, gets
-	// none: this returns though nothing ends it.
+	// With --quiet, or a command that uses standard error, no activity is shown, so
+	// this call returns without being cancelled.
 	d.Flags.Quiet = true
 	d.showActivity(context.Background(), nil)
 	d.Flags.Quiet, d.o.exec = false, true
