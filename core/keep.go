@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/internal/presence"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
 const (
@@ -161,7 +162,7 @@ func upkeepDelay(failed int, jitter int64) int64 {
 	if failed == 0 {
 		return most
 	}
-	return min(upkeepRetry<<min(failed-1, 6), most)
+	return backoff.Delay(failed, upkeepRetry, most)
 }
 
 // jitter returns a number in [upkeepMargin, upkeepJitter).

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/relayerr"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -46,5 +47,5 @@ func (n *relayNet) Ack(ctx context.Context, through string, now int64) error {
 // ClockRefused reports whether the relay refuses the local clock, using a
 // read-only request.
 func (n *relayNet) ClockRefused(ctx context.Context, now int64) bool {
-	return remoteError(n.client.CheckInbox(ctx, n.home, now)) == string(fault.StaleTimestamp)
+	return relayerr.Remote(n.client.CheckInbox(ctx, n.home, now)) == string(fault.StaleTimestamp)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
 // The retry schedule of 06#outbox-sender, in seconds.
@@ -161,11 +162,7 @@ func StoredContent(e store.OutboxEntry) (packet.Content, error) {
 
 // retryDelay is the delay after attempt n, min(60 · 2^(n-1), 3600) seconds.
 func retryDelay(n int) int64 {
-	delay := int64(firstDelay)
-	for ; n > 1 && delay < maxDelay; n-- {
-		delay *= 2
-	}
-	return min(delay, maxDelay)
+	return backoff.Delay[int64](n, firstDelay, maxDelay)
 }
 
 // nextDelay returns the delay after attempt n. After a transient failure, it is at

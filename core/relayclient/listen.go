@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/relayapi"
+	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/failpoint"
 	"github.com/ace-toolkit/ace/internal/progress"
 )
@@ -104,14 +105,7 @@ func retryAfter(err error) int64 {
 // wait sleeps for the given seconds, or returns ctx's error if it is done first.
 func wait(ctx context.Context, seconds int64) error {
 	const longest = 1 << 32 // seconds; more would overflow a Duration
-	t := time.NewTimer(time.Duration(min(seconds, longest)) * failpoint.Second())
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-t.C:
-		return nil
-	}
+	return backoff.Sleep(ctx, time.Duration(min(seconds, longest))*failpoint.Second())
 }
 
 // stream is one connection of Listen.

@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/failpoint"
 	"github.com/ace-toolkit/ace/internal/mesh"
 	"github.com/ace-toolkit/ace/internal/receiver"
@@ -294,12 +295,7 @@ func (r *runner) reconnecting(seconds int64, cause error) {
 
 // sleep waits for some seconds. It returns false if ctx is cancelled first.
 func sleep(ctx context.Context, seconds int64) bool {
-	select {
-	case <-time.After(time.Duration(seconds) * failpoint.Second()):
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return backoff.Sleep(ctx, time.Duration(seconds)*failpoint.Second()) == nil
 }
 
 // recoverable reports whether an error can clear without a restart: a transient
