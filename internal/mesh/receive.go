@@ -61,7 +61,7 @@ func (n *Node) route(ctx context.Context, l *link, data []byte) dropReason {
 	if f.sender == n.id {
 		return dropOwnEcho
 	}
-	standing, err := n.host.Standing(ctx, f.sender)
+	standing, err := n.senderStanding(ctx, l, f)
 	switch {
 	case err != nil:
 		return dropStorageFailed
@@ -86,6 +86,18 @@ func (n *Node) route(ctx context.Context, l *link, data []byte) dropReason {
 		return dropReceiverBusy
 	}
 	return ""
+}
+
+// senderStanding saves the lookup for an admitted neighbour's own packet to this device,
+// because the host checks its sender again (06#receive-pipeline step 2).
+func (n *Node) senderStanding(ctx context.Context, l *link, f *frame) (Standing, error) {
+	n.mu.Lock()
+	direct := l.standing == Admitted && f.sender == l.peer && f.recipient == n.id && f.isPacket()
+	n.mu.Unlock()
+	if direct {
+		return Admitted, nil
+	}
+	return n.host.Standing(ctx, f.sender)
 }
 
 // receiveControl handles a custody receipt (custody#authentication,

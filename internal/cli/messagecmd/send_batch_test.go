@@ -6,11 +6,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
@@ -200,8 +203,21 @@ func TestEndlessPipeWithWait(t *testing.T) {
 
 func TestBatchWaitTimesOut(t *testing.T) {
 	t.Parallel()
-	p := batchPair(t)
-	p.Timeout = clitest.TimeoutBehind(func() bool { return p.File(".local/share/ace/identities/alice/store.db-receive.lock") != "" })
+	p := &clitest.Pair{Stage: clitest.NewStage(t)}
+	var posted atomic.Bool
+	proxiedRelay(t, p, func(_ http.ResponseWriter, r *http.Request, _ []byte) bool {
+		posted.Store(posted.Load() || r.URL.Path == "/v1/send")
+		return false
+	})
+	addContact(p, "bob")
+	posted.Store(false)
+	// Only the waits time out. They start after the first post.
+	p.Timeout = func(ctx context.Context, d time.Duration, cause error) (context.Context, context.CancelFunc) {
+		if !posted.Load() {
+			return context.WithCancel(ctx)
+		}
+		return context.WithTimeoutCause(ctx, d, cause)
+	}
 	r := sendInput(p, "a\nb\n", "bob", "--lines", "--wait", "--timeout", "1ms", "--json")
 	if got := summary(t, r.Out); r.Status != apperr.ExitDeadline || !slices.Equal(got, []string{"1 relayed " + apperr.CodeDeadline, "2 relayed " + apperr.CodeDeadline}) {
 		t.Errorf("status %d: %q", r.Status, got)
