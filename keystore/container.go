@@ -181,7 +181,7 @@ func openContainer(r io.Reader, kind string, passphrase []byte) (*containerReade
 		return nil, err
 	}
 	c.rest, c.key, err = c.head.cost.decrypt(passphrase, c.head.salt, sealed, authenticated)
-	if errors.Is(err, errPassphrase) {
+	if errors.Is(err, ErrPassphrase) {
 		err = errors.New("the passphrase is wrong or the backup is damaged")
 	}
 	if err != nil {

@@ -47,11 +47,18 @@ func (c cost) derive(passphrase, salt []byte) ([]byte, error) {
 	return scrypt.Key(passphrase, salt, c.n, c.r, c.p, 32)
 }
 
-// errPassphrase covers both a wrong passphrase and a damaged file, because
+// ErrPassphrase covers both a wrong passphrase and a damaged file, because
 // authenticated decryption cannot distinguish them.
-var errPassphrase = errors.New("the passphrase is wrong or the key file is damaged")
+var ErrPassphrase = errors.New("the passphrase is wrong or the key file is damaged")
 
-// decrypt opens sealed and returns the key that worked, or errPassphrase. A
+// noPassphrase is the [ErrPassphrase] of a caller that gave none.
+type noPassphrase struct{}
+
+func (noPassphrase) Error() string { return "the key is protected by a passphrase and none was given" }
+
+func (noPassphrase) Unwrap() error { return ErrPassphrase }
+
+// decrypt opens sealed and returns the key that worked, or ErrPassphrase. A
 // passphrase with a byte order mark is tried without and then with the mark, because
 // earlier releases encrypted with it.
 func (c cost) decrypt(passphrase, salt, sealed, authenticated []byte) (plain, key []byte, err error) {
@@ -64,7 +71,7 @@ func (c cost) decrypt(passphrase, salt, sealed, authenticated []byte) (plain, ke
 		}
 		clear(key)
 	}
-	return nil, nil, errPassphrase
+	return nil, nil, ErrPassphrase
 }
 
 func (c cost) object(salt []byte) wire.Value {
@@ -214,7 +221,7 @@ func (k *keyFile) open(passphrase []byte, count int) ([]*suite.Seed, error) {
 	secret := k.plain
 	if k.encrypted() {
 		if passphrase == nil {
-			return nil, fault.New(fault.IdentityUnavailable, "the key is protected by a passphrase and none was given")
+			return nil, fault.Wrap(fault.IdentityUnavailable, noPassphrase{})
 		}
 		plain, key, err := k.cost.decrypt(passphrase, k.salt, k.sealed, k.head)
 		if err != nil {

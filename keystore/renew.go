@@ -27,6 +27,8 @@ type Renewal struct {
 	Files func() (map[string][]byte, error)
 	// Command describes the caller to processes that find the lock busy.
 	Command string
+
+	newVault bool // see [Store.RecoverLocked]
 }
 
 // Rotation is a Renewal that replaces the root as well.
@@ -180,7 +182,7 @@ func (r Renewal) files(keys *newKeys) (map[string][]byte, error) {
 // Renewal.After because another process has changed it.
 var ErrLogChanged = errors.New("another process has changed the identity's keys")
 
-// renew replaces the signing key under the lock and keeps the vault key. sign
+// renew replaces the signing key under the lock. sign
 // must set the new log in the keys it is given, and may set a new root.
 func (s *Store) renew(r Renewal, now int64, sign func(*kel.State, *newKeys, *change) error) (*kel.State, error) {
 	lock, err := s.Lock(r.Command, now)
@@ -195,12 +197,11 @@ func (s *Store) renew(r Renewal, now int64, sign func(*kel.State, *newKeys, *cha
 	if log.LastHash() != r.After {
 		return nil, fault.Wrap(fault.LockBusy, fmt.Errorf("%w: the log now ends at seq %d", ErrLogChanged, log.Seq()))
 	}
-	old, err := s.seeds(agentFile, kindAgent, log, r.Passphrase, 2)
+	vault, err := s.nextVault(r, log)
 	if err != nil {
 		return nil, err
 	}
-	old[0].Destroy()
-	keys := &newKeys{signing: suite.NewSeed(), vault: old[1]}
+	keys := &newKeys{signing: suite.NewSeed(), vault: vault}
 	defer keys.destroy()
 	c, err := s.beginChange()
 	if err != nil {
@@ -219,6 +220,19 @@ func (s *Store) renew(r Renewal, now int64, sign func(*kel.State, *newKeys, *cha
 		return nil, s.abandoned(err)
 	}
 	return keys.log, nil
+}
+
+// nextVault returns the vault key after a renewal.
+func (s *Store) nextVault(r Renewal, log *kel.State) (*suite.Seed, error) {
+	if r.newVault {
+		return suite.NewSeed(), nil
+	}
+	old, err := s.seeds(agentFile, kindAgent, log, r.Passphrase, 2)
+	if err != nil {
+		return nil, err
+	}
+	old[0].Destroy()
+	return old[1], nil
 }
 
 // abandoned rolls back an uncommitted change and returns err. The next lock

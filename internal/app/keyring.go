@@ -40,6 +40,20 @@ func (a *App) addToKeyring(ctx context.Context, identity string, pass []byte, fi
 	return func() { a.DeleteKeyringEntry(ctx, identity, entry) }, nil
 }
 
+// NewKeyringFile stores the passphrase of keys that replace an identity's, and returns the
+// file that names the entry. Without a passphrase, the file names none. undo removes the
+// entry again.
+func (a *App) NewKeyringFile(ctx context.Context, identity string, pass []byte) (files map[string][]byte, undo func(), err error) {
+	files, undo = map[string][]byte{}, func() {}
+	switch {
+	case pass != nil:
+		undo, err = a.addToKeyring(ctx, identity, pass, files)
+	case a.KeyringEntry(identity) != "":
+		files[keyringFile] = []byte("\n")
+	}
+	return files, undo, err
+}
+
 func (a *App) addEntry(ctx context.Context, identity string, pass []byte) (keyring.Entry, error) {
 	entry, err := keyring.Add(ctx, pass, a.ConfiguredSource(identity).KeyringTimeout())
 	return entry, apperr.Hintf(fault.Wrap(fault.IdentityUnavailable, err),

@@ -133,7 +133,7 @@ func (s PassphraseSource) readKeyring(ctx context.Context) ([]byte, error) {
 		return pass, nil
 	case errors.Is(err, keyring.ErrNoEntry):
 		return nil, apperr.Hintf(fault.Wrapf(fault.IdentityUnavailable, err, "passphrase"),
-			"use the account and keyring that stored it, or pass it with --passphrase-file; if it is lost, move the identity's folder away and restore a backup, or run ace identity recover")
+			"use the account and keyring that stored it, or pass it with --passphrase-file; if it is lost, run ace identity recover --next-root FILE")
 	}
 	return nil, SourceError{apperr.Hintf(fault.Wrapf(fault.IdentityUnavailable, err, "passphrase"),
 		"%s and try again, or pass the passphrase with --passphrase-file", keyring.UnlockHint())}

@@ -35,29 +35,40 @@ type Change struct {
 	Identity *app.Identity
 	// Passphrase is the identity's, or nil for keys that are not encrypted.
 	Passphrase []byte
+	// Keyring stores Passphrase in the keyring; see [Change.PassphraseLost].
+	Keyring bool
 
-	app       *app.App
-	options   Options
-	log       *kel.State          // the log that the new events continue
-	event     audit.Event         // set once the change is saved
-	publish   core.PublishOptions // how Finish publishes it
-	newFolder bool                // a recovery creates the folder, so no peers are known
+	app        *app.App
+	options    Options
+	log        *kel.State          // the log that the new events continue
+	event      audit.Event         // set once the change is saved
+	publish    core.PublishOptions // how Finish publishes it
+	newFolder  bool                // a recovery creates the folder, so no peers are known
+	lockedHome string              // where a recovery without the passphrase puts the old data, or ""
 }
 
 // Begin unlocks an identity and checks that its log is the newest.
 func Begin(ctx context.Context, a *app.App, id *app.Identity, o Options) (*Change, error) {
-	return begin(ctx, a, id, o, func(s *app.Session) error { return checkNewest(ctx, a, s) })
+	c := newChange(a, id, o)
+	if err := c.unlock(ctx, func(s *app.Session) error { return checkNewest(ctx, a, s) }); err != nil {
+		return nil, err
+	}
+	return c, nil
 }
 
-func begin(ctx context.Context, a *app.App, id *app.Identity, o Options, checkRelay func(*app.Session) error) (*Change, error) {
-	c := &Change{app: a, Identity: id, options: o, Plan: Plan{Name: id.Name, KeyExpiresAt: o.NotAfter, NotTakenOver: []Omitted{}}}
-	var err error
+func newChange(a *app.App, id *app.Identity, o Options) *Change {
+	return &Change{app: a, Identity: id, options: o, Plan: Plan{Name: id.Name, KeyExpiresAt: o.NotAfter, NotTakenOver: []Omitted{}}}
+}
+
+// unlock opens the identity and adds what it knows to the plan.
+func (c *Change) unlock(ctx context.Context, checkRelay func(*app.Session) error) (err error) {
+	a, id, o := c.app, c.Identity, c.options
 	if c.Passphrase, err = a.PassphraseIfEncrypted(ctx, id); err != nil {
-		return nil, err
+		return err
 	}
 	s, err := a.OpenSession(ctx, id, c.Passphrase)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer s.Close()
 	c.log = s.Keys().Identity.State()
@@ -67,11 +78,11 @@ func begin(ctx context.Context, a *app.App, id *app.Identity, o Options, checkRe
 	}
 	if !o.Offline && s.Relay() != "" {
 		if err := checkRelay(s); err != nil {
-			return nil, err
+			return err
 		}
 		c.Plan.RelayChecked = true
 	}
-	return c, c.addEffects(ctx, s)
+	return c.addEffects(ctx, s)
 }
 
 // Close erases the passphrase.

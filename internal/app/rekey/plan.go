@@ -65,7 +65,7 @@ type ClosedPeer struct {
 	Lost  bool    `json:"lost"`  // we hold no valid permit with which to send it a new one
 }
 
-// Omitted is something that a recovery on a new machine does not restore, with
+// Omitted is something that a recovery does not restore, with
 // the command that sets it again. The command contains no value from the relay, because
 // a thief may have chosen it.
 type Omitted struct {

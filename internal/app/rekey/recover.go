@@ -17,13 +17,14 @@ import (
 
 // RecoveryOptions say which identity to recover and where to find its log.
 type RecoveryOptions struct {
-	ACEID        string     // of the next root
-	NextRootFile string     // for messages
-	FromRelay    string     // a relay to ask instead of the home relay, or ""
-	FileLog      *kel.State // a log that the user supplied, or nil
-	LogFile      string     // where FileLog came from
-	Offline      bool       // do not ask the home relay
-	Rehearsal    bool       // nothing will be changed, so an unreachable relay is tolerated
+	ACEID          string     // of the next root
+	NextRootFile   string     // for messages
+	FromRelay      string     // a relay to ask instead of the home relay, or ""
+	FileLog        *kel.State // a log that the user supplied, or nil
+	LogFile        string     // where FileLog came from
+	PassphraseLost bool       // do not try to unlock the keys on this machine
+	Offline        bool       // do not ask the home relay
+	Rehearsal      bool       // nothing will be changed, so an unreachable relay is tolerated
 }
 
 // Recovery is what is known about an identity that is to be recovered.
@@ -212,9 +213,17 @@ func (r *Recovery) Begin(ctx context.Context, o Options) (*Change, error) {
 	if r.Identity == nil {
 		return r.beginNew(ctx, o)
 	}
-	c, err := begin(ctx, r.app, r.Identity, o, func(*app.Session) error { return nil }) // gather has asked the relay
-	if errors.Is(err, fault.IdentityUnavailable) {
-		return nil, apperr.WithHint(err, "to recover with only the next root, first move the folder %s out of the ace data folder", r.Identity.Store.Dir())
+	c := newChange(r.app, r.Identity, o)
+	var err error
+	if !r.PassphraseLost {
+		err = c.unlock(ctx, func(*app.Session) error { return nil }) // gather has asked the relay
+	}
+	switch {
+	case r.PassphraseLost || isLost(err):
+		r.app.Warn("without the passphrase of %s, the recovery keeps its settings, contacts and blocks, but sets its messages aside", r.Identity.Name)
+		err = c.planLocked()
+	case errors.Is(err, fault.IdentityUnavailable):
+		err = apperr.Hintf(err, "pass the passphrase with --passphrase-file, or unlock the keyring; if it is lost, add --passphrase-lost")
 	}
 	if err != nil {
 		return nil, err
@@ -249,6 +258,9 @@ func (r *Recovery) Apply(ctx context.Context, c *Change, next NextRoots) (err er
 	c.event, c.Identity.Settings.NextRoot = audit.KeyRecovered, next.Remembered
 	if !c.newFolder {
 		c.publish = core.PublishOptions{Force: true, Prekey: true}
+		if c.PassphraseLost() {
+			return r.recoverLocked(ctx, c, next)
+		}
 		_, err := c.Identity.Store.Recover(c.rotation(next), r.Log, c.options.Now)
 		return err
 	}

@@ -185,3 +185,17 @@ func TestKeyringFailuresChangeNothing(t *testing.T) {
 	clitest.Must(t, daemon.Signal(syscall.SIGSTOP))
 	d.says(exitNoIdentityKey, "did not answer within 1s", "contact", "list")
 }
+
+func TestKeyringResetIsRecoveredInPlace(t *testing.T) {
+	d := newDesktop(t)
+	d.startKeyring()
+	d.extendTimeout()
+	d.says(apperr.ExitOK, "", "init", "--yes", "--keyring", "--next-root-out", "next")
+	clitest.MustWrite(t, d.path(filepath.Dir(defaultKeys)+"/keyring-entry"), "an entry that the keyring has lost\n")
+	d.says(exitNoIdentityKey, "ace identity recover", "contact", "list")
+	d.says(apperr.ExitOK, "sets its messages aside", "identity", "recover", "--yes", "--next-root", "next", "--new-next-root-out", "next2")
+	d.says(apperr.ExitOK, "", "contact", "list")
+	if !d.encrypted(defaultKeys) || d.encrypted("next2") {
+		t.Error("the keys must be encrypted, and the next root must not need the keyring")
+	}
+}

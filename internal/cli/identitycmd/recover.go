@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/rekey"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/keyring"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -16,10 +17,10 @@ import (
 
 type recoverOptions struct {
 	renewOptions
-	next           nextRoots
-	fromRelay, kel string
-	id             string
-	rehearsal      bool
+	next                      nextRoots
+	fromRelay, kel            string
+	id                        string
+	rehearsal, passphraseLost bool
 }
 
 func newIdentityRecoverCmd(a *command.Invocation) *cobra.Command {
@@ -37,6 +38,11 @@ under the name given with --as. Messages, contacts and permits are then lost.
 Payment details are not copied from the relay, because a thief may have changed
 them. The plan lists what you need to set again.
 
+If the passphrase is wrong, or the keyring no longer has it, the settings,
+contacts and blocks stay. Stored messages cannot be decrypted, so they move to a
+folder where the old passphrase still opens them. The new keys get the
+passphrase that you pass, or a new one. --passphrase-lost skips the attempt.
+
 --rehearse checks that the next root is valid and changes nothing. It also asks
 the relay whether that next root was already used on another machine.`,
 		Example: `  ace identity recover --rehearse --next-root /media/usb/alice.next-root
@@ -49,6 +55,7 @@ the relay whether that next root was already used on another machine.`,
 	f.StringVar(&o.fromRelay, "from-relay", "", "get the log from the relay at `URL` (default: the home relay)")
 	f.StringVar(&o.kel, "kel", "", "read the log from `FILE`: an exported log, descriptor or card")
 	f.StringVar(&o.id, "id", "", "the identity's handle or ACE `ID`, for a key from ace identity next-root")
+	f.BoolVar(&o.passphraseLost, "passphrase-lost", false, "do not unlock the current keys, and set the stored messages aside")
 	f.BoolVar(&o.rehearsal, "rehearse", false, "only check that the next root is valid")
 	return a.Leaf(c, 0, 0, []any{renewedResult{}, rehearsalResult{}}, func(ctx context.Context, _ []string) error {
 		return runIdentityRecover(ctx, a, o)
@@ -96,12 +103,23 @@ func runIdentityRecover(ctx context.Context, a *command.Invocation, o recoverOpt
 	if err != nil {
 		return err
 	}
+	typed := r.Identity != nil && a.Interactive() && !hasPassphraseSource(a, r.Identity.Name)
+	if typed && !o.passphraseLost {
+		if encrypted, _ := r.Identity.Store.Encrypted(); encrypted { // Begin reports a failure
+			a.Say("if the passphrase is lost, leave it empty")
+		}
+	}
 	change, err := r.Begin(ctx, options)
 	if err != nil {
 		return err
 	}
 	defer change.Close()
 	n := &renewal{Change: change, a: a}
+	if change.PassphraseLost() && !o.dryRun {
+		if err := chooseNewPassphrase(ctx, a, change, typed); err != nil {
+			return err
+		}
+	}
 	next, err := n.nextRoots(ctx, &o.next, r.Log, o.dryRun)
 	if err != nil {
 		return err
@@ -130,9 +148,31 @@ func runIdentityRecover(ctx context.Context, a *command.Invocation, o recoverOpt
 	return n.finish(ctx)
 }
 
+func hasPassphraseSource(a *command.Invocation, name string) bool {
+	s := a.ConfiguredSource(name)
+	return a.Options.Passphrase.Given() || a.IO.Env("ACE_PASSPHRASE") != "" || s.Given() || s.Entry != "" || len(s.Command) > 0
+}
+
+// chooseNewPassphrase sets the passphrase of the keys that replace locked ones. A source's
+// passphrase is kept, so that the source works afterwards. A typed one was a guess.
+func chooseNewPassphrase(ctx context.Context, a *command.Invocation, c *rekey.Change, typed bool) (err error) {
+	name, given := c.Identity.Name, a.Options.Passphrase.Given() || a.IO.Env("ACE_PASSPHRASE") != ""
+	c.Keyring = a.WantsKeyring(name) && !given
+	switch {
+	case c.Passphrase != nil && !typed:
+	case c.Keyring:
+		c.Passphrase = keyring.Generate()
+	default:
+		clear(c.Passphrase)
+		c.Passphrase, err = newPassphrase(ctx, a, name, false)
+	}
+	return err
+}
+
 func findRecovery(ctx context.Context, a *command.Invocation, o recoverOptions) (r *rekey.Recovery, err error) {
 	options := rekey.RecoveryOptions{
 		NextRootFile: o.next.file, FromRelay: userinput.Trim(o.fromRelay), LogFile: o.kel, Offline: o.noPublish, Rehearsal: o.rehearsal,
+		PassphraseLost: o.passphraseLost,
 	}
 	switch {
 	case o.next.file == "":
