@@ -277,13 +277,13 @@ func (h *host) sendFor(peer *host, lifetime int64) {
 	h.expect("enqueue", h.enqueue(core.OutMessage{To: peer.id.ACEID(), Type: profile.TextType, Body: body, Lifetime: lifetime}), ofSend...)
 }
 
-// enqueue enqueues m and records it in the ledger. It returns Enqueue's error.
-func (h *host) enqueue(m core.OutMessage) error {
+// queue enqueues m and records it in the ledger.
+func (h *host) queue(m core.OutMessage) (core.Outgoing, error) {
 	began := h.clock()
 	out, err := h.endpoint.Enqueue(h.w.ctx, m)
 	h.checkPolicy(m.Type, out, err)
 	if err != nil {
-		return err
+		return out, err
 	}
 	h.read(func(tx *store.Tx) error { return h.checkPermitted(tx, out.To) })
 	sent := h.w.sent.add(out.MessageID, h, out.To)
@@ -292,6 +292,15 @@ func (h *host) enqueue(m core.OutMessage) error {
 		sent.deadline = began + m.Lifetime
 	}
 	h.w.count("accepted")
+	return out, nil
+}
+
+// enqueue queues m and usually attempts it. It returns Enqueue's error.
+func (h *host) enqueue(m core.OutMessage) error {
+	out, err := h.queue(m)
+	if err != nil {
+		return err
+	}
 	if out.State != core.StatePendingApproval && h.w.chance(0.8) {
 		_, err = h.endpoint.AttemptDue(h.w.ctx, out.MessageID)
 		if errors.Is(err, delivery.ErrNotItsTurn) {

@@ -21,6 +21,7 @@ import (
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/testing/faultdisk"
+	"github.com/ace-toolkit/ace/internal/testing/slownet"
 )
 
 // host is a machine with one endpoint. Its process may die, and its files may
@@ -48,6 +49,8 @@ type host struct {
 	endpoint *core.Endpoint
 	files    *store.Store // the test's own connection to the store
 
+	line                *slownet.Line
+	inRequest           int // requests in flight in a concurrent world
 	skew                int64
 	requests            int // in this step
 	dieBefore, dieAfter int // the request at which the host dies, 0: none
@@ -108,8 +111,9 @@ func (w *world) addHost(n int, s stageHost) {
 		dir: filepath.Join(w.dir, names[n]), disk: &disk{},
 		shown: map[entryID]wire.Value{}, fetches: map[entryID]int{}, asked: map[string]bool{}, blocked: map[string]bool{},
 		unregistered: map[*relay]bool{}, awaited: map[*relay]bool{}, revoked: map[string]bool{}, posts: map[nthAttempt]*post{}, posted: map[[sha256.Size]byte]*post{},
-		handlers: newHandlers(), owner: newOwner(),
+		handlers: newHandlers(), owner: newOwner(), line: slownet.NewLine(),
 	}
+	h.line.SetRates(w.plan.mode.rate, w.plan.mode.rate)
 	if n < len(w.plan.policies) {
 		h.policy = policies[w.plan.policies[n]]
 	}
@@ -166,7 +170,9 @@ func (h *host) config() core.Config {
 	c := core.Config{
 		Identity: h.id, StorePath: h.path(), VaultKey: h.vault, Relay: h.relay.url(), MoreRelays: urlsOf(h.more), Card: card, Clock: h.clock, Transport: h,
 		ReceiveBy: "sim", Capacity: h.shape.capacity, KeepHandled: h.keep, Policy: h.policy,
-		PeersAtOnce: 1, // one thing at a time
+	}
+	if !h.w.plan.mode.concurrent {
+		c.PeersAtOnce = 1
 	}
 	for _, id := range []string{profile.TextID, profile.CommerceID, profile.DelegationID} {
 		c.Profiles = append(c.Profiles, profile.OfficialByID(id))

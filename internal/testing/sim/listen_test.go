@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"runtime/debug"
 	"slices"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
@@ -17,7 +16,7 @@ import (
 // and restarts.
 func (h *host) listen() {
 	w := h.w
-	if h.changedRelays { // the seed cannot order the loops of several relays
+	if h.changedRelays && !w.plan.mode.concurrent { // the seed cannot order the loops of several relays
 		h.expect("pull", h.pull(0))
 		return
 	}
@@ -34,7 +33,7 @@ func (h *host) listen() {
 		}()
 		ended <- h.endpoint.Listen(ctx, h.hear)
 	}()
-	synctest.Wait()
+	w.rest()
 	for range 2 + w.rand.IntN(8) {
 		if len(ended) > 0 || h.disk.dead || w.broken != nil {
 			break
@@ -68,10 +67,10 @@ func (h *host) goOn(seconds int64) {
 
 // sleep advances both the world's clock and the timers.
 func (w *world) sleep(seconds int64) {
-	synctest.Wait()
+	w.rest()
 	w.now += seconds
 	time.Sleep(time.Duration(seconds) * time.Second)
-	synctest.Wait()
+	w.rest()
 }
 
 // turn runs one random event while a host listens.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -35,6 +36,8 @@ type call struct {
 	again   bool    // another relay has had the packet
 	answers string  // for a receipt, the ID of the message it answers
 	entries []*call // of a batch
+
+	near, far net.Conn // its connection over a limited line, or nil
 }
 
 func (c *call) String() string {
@@ -59,21 +62,26 @@ var errNetwork = errors.New("the simulated network lost it")
 // RoundTrip is the network between a host and the relays.
 func (h *host) RoundTrip(req *http.Request) (*http.Response, error) {
 	c := &call{ctx: req.Context(), from: h, method: req.Method, url: req.URL, header: req.Header}
-	for _, r := range h.w.relays {
-		if r.host() == req.URL.Host {
-			c.to = r
-		}
-	}
 	if req.Body != nil {
 		var err error
 		if c.body, err = io.ReadAll(req.Body); err != nil {
 			return nil, err
 		}
 	}
-	if c.to == nil {
-		return nil, fmt.Errorf("no relay at %s", req.URL.Host)
+	if h.w.plan.mode.concurrent {
+		h.w.turnstile.add(1)
+		defer h.w.turnstile.add(-1)
+		if err := h.w.turnstile.wait(c.ctx, 0); err != nil {
+			return nil, err
+		}
 	}
-	return h.w.carry(c)
+	for _, r := range h.w.relays {
+		if r.host() == req.URL.Host {
+			c.to = r
+			return h.w.carry(c)
+		}
+	}
+	return nil, fmt.Errorf("no relay at %s", req.URL.Host)
 }
 
 // carry checks a request and applies the step's faults to it.
@@ -85,28 +93,39 @@ func (w *world) carry(c *call) (*http.Response, error) {
 	w.checkCall(c)
 	h.setPosting(c, true)
 	h.requests++
+	nth := h.requests
 	if !w.calm && w.chance(w.plan.weather.rival) {
 		h.rival()
 	}
-	if h.requests == h.dieBefore {
+	if nth == h.dieBefore {
 		w.note("   %s: the host dies first", c)
 		h.die()
 		h.setPosting(c, false)
 		return nil, errNetwork
 	}
-	res, err := w.pass(c)
-	if h.requests == h.dieAfter {
+	pass := w.pass
+	if w.plan.mode.concurrent {
+		pass = w.overlap
+	}
+	res, err := pass(c)
+	if nth == h.dieAfter {
 		w.note("   %s: the host dies before the answer", c)
 		h.die()
 		h.setPosting(c, false)
 		return nil, errNetwork
 	}
 	h.answered(c, res, err)
-	if c.url.Path == "/v1/inbox" && h.asleep > 0 && !h.rivalry && err == nil && res.StatusCode == http.StatusOK {
+	if c.url.Path != "/v1/inbox" || err != nil || res.StatusCode != http.StatusOK {
+		return res, err
+	}
+	if h.asleep > 0 && !h.rivalry {
 		w.now += h.asleep
 		h.asleep = 0
 	}
-	return res, err
+	if w.plan.mode.concurrent {
+		w.download(c, res)
+	}
+	return res, nil
 }
 
 // answered records what a host learned from a response.
@@ -301,6 +320,9 @@ func (w *world) served(c *call, body []byte) {
 			}
 		}
 		h.awaited[c.to] = len(entries) > 0
+		if len(entries) == wire.MaxInboxPage {
+			w.count("full page")
+		}
 		for _, e := range entries {
 			h.show(c.to, e)
 		}

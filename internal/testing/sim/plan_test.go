@@ -14,6 +14,7 @@ import (
 type plan struct {
 	seed     uint64
 	shape    int
+	mode     mode
 	weather  weather
 	policies []int // index into policies for each host; nil if none has one
 	steps    []step
@@ -54,7 +55,23 @@ const minSteps, maxSteps = 20, 60
 // mostLaterSteps limits the steps of laterActions in a plan.
 const mostLaterSteps = 10
 
+// mostConcurrentSteps limits the steps of concurrentActions in a plan.
+const mostConcurrentSteps = 3
+
 func drawPlan(seed uint64) plan {
+	p, r := drawSequentialPlan(seed), rand.New(rand.NewPCG(seed, 3))
+	if p.mode = modes[seed%uint64(len(modes))]; !p.mode.concurrent {
+		return p
+	}
+	p.steps = p.steps[:len(p.steps)*4/5] // the steps below cost more than others
+	for range 1 + r.IntN(mostConcurrentSteps) {
+		p.steps[r.IntN(len(p.steps))] = drawStep(concurrentActions, len(p.policies), r)
+	}
+	return p
+}
+
+// drawSequentialPlan is drawPlan in the first mode.
+func drawSequentialPlan(seed uint64) plan {
 	p, r := drawBasePlan(seed), rand.New(rand.NewPCG(seed, 2))
 	for range r.IntN(mostLaterSteps + 1) {
 		p.steps = slices.Insert(p.steps, r.IntN(len(p.steps)), drawStep(laterActions, len(p.policies), r))
@@ -62,10 +79,10 @@ func drawPlan(seed uint64) plan {
 	return p
 }
 
-// drawBasePlan is drawPlan without laterActions.
+// drawBasePlan is drawSequentialPlan without laterActions.
 func drawBasePlan(seed uint64) plan {
 	r := rand.New(rand.NewPCG(seed, 0))
-	p := plan{seed: seed, shape: r.IntN(len(shapes)), weather: weathers[r.IntN(len(weathers))]}
+	p := plan{seed: seed, mode: modes[0], shape: r.IntN(len(shapes)), weather: weathers[r.IntN(len(weathers))]}
 	hosts := len(shapes[p.shape].hosts)
 	setBesides()
 	for range hosts {

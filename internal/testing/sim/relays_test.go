@@ -97,10 +97,14 @@ func triesEveryRelay(h *host, before, after *view) string {
 		if p == nil || was != nil && was.Attempts == e.Attempts || h.raced || h.unsure {
 			continue
 		}
-		if e.LastError == "" && len(p.tried) > 1 {
+		tried := p.relays()
+		if e.LastError == "" && len(tried) > 1 {
 			h.w.count("accepted by a later relay")
 		}
-		if e.LastError != "" && !slices.Equal(p.tried, p.listed) {
+		if h.w.plan.mode.concurrent { // a relay that was slow goes last for a while
+			slices.SortFunc(tried, func(a, b string) int { return slices.Index(p.listed, a) - slices.Index(p.listed, b) })
+		}
+		if e.LastError != "" && !slices.Equal(tried, p.listed) {
 			return fmt.Sprintf("%s failed after %s of %s", e.MessageID, p.tried, p.listed)
 		}
 	}
@@ -111,6 +115,17 @@ func triesEveryRelay(h *host, before, after *view) string {
 type post struct {
 	first         *call
 	listed, tried []string
+}
+
+// relays returns the relays that have had the packet, in the order of their first request.
+// A relay gets it twice when a failed batch is repeated as single posts.
+func (p *post) relays() (relays []string) {
+	for _, relay := range p.tried {
+		if !slices.Contains(relays, relay) {
+			relays = append(relays, relay)
+		}
+	}
+	return relays
 }
 
 // checkRelays checks that, after an upkeep without failures, every relay serves the one

@@ -6,8 +6,10 @@
 // specification's rules from outside (rules_*_test.go). At the end the faults
 // stop, and every message must reach a final state.
 //
-// One thing happens at a time and the seed makes every choice, so a failure is
-// reproducible:
+// The seed also selects the world's mode (overlap_test.go). In a third of the worlds one
+// thing happens at a time, and the seed makes every choice. The others run the endpoints'
+// default configuration, in which requests overlap, half of them over slow lines. There the
+// order of an endpoint's goroutines can vary, so a failure may need a few runs:
 //
 //	go test ./internal/testing/sim -run 'TestSim$' -seed 42 -v
 //
@@ -30,7 +32,7 @@ import (
 )
 
 var (
-	seedCount = flag.Int("seeds", 0, "how many worlds TestSim plays; 0 means 10, or 160 in a full round")
+	seedCount = flag.Int("seeds", 0, "how many worlds TestSim plays; 0 means 9, or 160 in a full round")
 	firstSeed = flag.Uint64("seed", 0, "the first world; alone when -seeds is 0")
 	kept      = flag.String("keep", "", "the steps of the world to play, such as 3,7,12: what a failure was reduced to")
 	failures  = flag.Int("failures", 1, "how many worlds may break a rule before the test stops")
@@ -39,7 +41,7 @@ var (
 
 // Numbers of worlds. Each takes about 0.3 seconds of CPU time.
 const (
-	quickSeeds = 10
+	quickSeeds = 9
 	fullSeeds  = coveringSeeds
 	// From this many worlds on, every kind of event must have occurred.
 	coveringSeeds = 160
@@ -130,13 +132,19 @@ func TestWorldsThatBrokeARule(t *testing.T) {
 			t.Errorf("seed %d broke %s", seed, w.broken)
 		}
 	}
+	const repeatedBatch = 20572044 // a failed batch is repeated as single posts
+	if testsize.Full() {
+		if w := play(t, stages, drawSequentialPlan(repeatedBatch)); w.broken != nil {
+			t.Errorf("seed %d broke %s", repeatedBatch, w.broken)
+		}
+	}
 }
 
-// TestSimIsDeterministic checks that a seed always produces the same trace.
+// TestSimIsDeterministic checks that a sequential world always produces the same trace.
 func TestSimIsDeterministic(t *testing.T) {
 	stages := newStages(t)
 	for seed := uint64(1); seed <= testsize.Pick[uint64](1, 6); seed++ {
-		first, second := play(t, stages, drawPlan(seed)), play(t, stages, drawPlan(seed))
+		first, second := play(t, stages, drawSequentialPlan(seed)), play(t, stages, drawSequentialPlan(seed))
 		if slices.Equal(first.trace, second.trace) {
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"strconv"
+	"sync"
 	"testing"
 	"testing/cryptotest"
 	"testing/synctest"
@@ -38,9 +39,12 @@ type world struct {
 	invitations []invitation
 	packets     map[string][]passage // by message ID
 	streams     []*stream            // open streams
-	trace       []string
-	broken      *violation
-	counted     map[string]int
+	turnstile   turnstile
+
+	mu      sync.Mutex // guards the fields below, which callbacks reach outside the turnstile
+	trace   []string
+	broken  *violation
+	counted map[string]int
 }
 
 // violation is a rule that was broken.
@@ -50,18 +54,29 @@ func (v *violation) String() string { return fmt.Sprintf("%q (%s): %s", v.rule, 
 
 // violate records the first violation. The run stops after the current step.
 func (w *world) violate(rule, cite, format string, args ...any) {
-	if w.broken == nil {
+	w.mu.Lock()
+	first := w.broken == nil
+	if first {
 		w.broken = &violation{rule, cite, fmt.Sprintf(format, args...)}
+	}
+	w.mu.Unlock()
+	if first {
 		w.note("BROKEN %s", w.broken)
 	}
 }
 
 func (w *world) note(format string, args ...any) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	w.trace = append(w.trace, fmt.Sprintf("%8d  ", w.now-dawn)+fmt.Sprintf(format, args...))
 }
 
 // count records an event, so that the test can check its own coverage.
-func (w *world) count(what string) { w.counted[what]++ }
+func (w *world) count(what string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.counted[what]++
+}
 
 // play runs a plan to its end. It uses a subtest, whose cleanup restores the
 // global random source.
@@ -82,6 +97,8 @@ func play(t *testing.T, stages *stages, p plan) (w *world) {
 }
 
 func (w *world) playAll() {
+	w.note("%s", w.plan.mode.name)
+	w.count("world: " + w.plan.mode.name)
 	for n, s := range w.plan.steps {
 		if w.broken != nil {
 			return

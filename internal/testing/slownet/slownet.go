@@ -101,17 +101,25 @@ func (l *Line) DialContext(ctx context.Context, _, address string) (net.Conn, er
 		if server.address.String() != address {
 			continue
 		}
-		up, down := newPipe(l, &l.up), newPipe(l, &l.down)
-		up.proxied = l.Proxied
+		near, far := l.connect(server.address)
 		select {
-		case server.conns <- &conn{in: up, out: down, address: server.address}:
-			return &conn{in: down, out: up, address: server.address}, nil
+		case server.conns <- far:
+			return near, nil
 		case <-server.closed:
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
 	}
 	return nil, &net.OpError{Op: "dial", Net: "tcp", Err: net.ErrClosed}
+}
+
+// Connect returns the machine's end and the other end of a connection that needs no server.
+func (l *Line) Connect() (near, far net.Conn) { return l.connect(&net.TCPAddr{}) }
+
+func (l *Line) connect(address net.Addr) (near, far net.Conn) {
+	up, down := newPipe(l, &l.up), newPipe(l, &l.down)
+	up.proxied = l.Proxied
+	return &conn{in: down, out: up, address: address}, &conn{in: up, out: down, address: address}
 }
 
 // Transport returns an HTTP transport over the line. It keeps no idle connections, so it
