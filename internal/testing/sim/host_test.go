@@ -65,7 +65,7 @@ type host struct {
 	shown        map[entryID]wire.Value // fetched relay entries not yet acknowledged
 	fetches      map[entryID]int        // how often each entry was fetched
 	blocked      map[string]bool        // ACE IDs it has ever blocked
-	asked        map[string]bool        // ACE IDs looked up since the last send to them
+	asked        map[string]bool        // by message ID: its recipient was looked up while it was claimed
 	gate         *gate                  // holds back its streams
 	listening    bool
 	asleep       int64 // seconds to sleep after receiving the next page

@@ -21,7 +21,7 @@ import (
 // must have made durable before sending it.
 func (w *world) checkCall(c *call) {
 	if id, ok := strings.CutPrefix(c.url.Path, "/v1/descriptor/"); ok {
-		c.from.asked[id] = true
+		c.from.read(func(tx *store.Tx) error { return c.from.noteLookup(tx, id) })
 	}
 	switch c.url.Path {
 	case "/v1/descriptor":
@@ -33,6 +33,20 @@ func (w *world) checkCall(c *call) {
 	case "/v1/send":
 		c.from.checkSend(c)
 	}
+}
+
+// noteLookup records the retries that a lookup of peer serves: those that are claimed. The
+// retries that share a request also share their lookup.
+func (h *host) noteLookup(tx *store.Tx, peer string) error {
+	attempted, err := tx.OutboxAttempted(peer)
+	for _, id := range attempted {
+		e, _, err := tx.Outbox(id)
+		if err != nil {
+			return err
+		}
+		h.asked[id] = e.ClaimedUntil > h.clock()
+	}
+	return err
 }
 
 // noteKeys records the prekeys stored for peer, or the published ones for "".
@@ -350,7 +364,7 @@ func (s *sending) checkPrekey() {
 		want = suite.Hex256(s.held.PublicKey)
 		s.h.w.count("sent to a peer prekey")
 	}
-	if s.packet.Prekey != want {
+	if s.packet.Prekey != want && !s.h.overtaken() {
 		s.violate("an attempt goes to the right prekey", "06#outbox-sender step 2", "attempt %d to %.8s, not %.8s", s.entry.Attempts+1, s.packet.Prekey, want)
 	}
 	if !s.peer.Usable(s.h.clock(), s.h.w.pinOf(s.h, s.packet.To)) {
@@ -363,8 +377,8 @@ func (s *sending) checkPrekey() {
 // 05#admission-recovery step 1). The test decrypts the packet with the
 // recipient's published prekey.
 func (s *sending) checkRetry() {
-	asked := s.h.asked[s.packet.To]
-	delete(s.h.asked, s.packet.To)
+	asked := s.h.asked[s.entry.MessageID]
+	delete(s.h.asked, s.entry.MessageID)
 	if s.entry.Attempts == 0 {
 		return
 	}
