@@ -33,7 +33,7 @@ type Network struct {
 
 func (n Network) newClient(c relayclient.Config) *relayclient.Client {
 	c.RootCAs, c.Proxy, c.PeerProxy = n.RootCAs, n.Proxy, n.PeerProxy
-	c.RegistrationCode = n.RegistrationCode
+	c.RegistrationCode, c.RelayKeys = n.RegistrationCode, n.RelayKeys
 	return relayclient.New(c)
 }
 

@@ -55,6 +55,9 @@ type Config struct {
 	Configured []string
 	// RootCAs are the trusted certificate authorities; nil means the system's.
 	RootCAs *x509.CertPool
+	// RelayKeys maps the canonical URL of a self-signed relay to the [relayapi.Fingerprint]
+	// of its TLS key. For that host and port, the key replaces RootCAs.
+	RelayKeys map[string]string
 	// Proxy, if not nil, selects the proxy for the relays in Configured, as
 	// [http.Transport.Proxy] does. It is never used for other relays, because
 	// such a proxy resolves the host beyond the blocked-address policy.

@@ -28,7 +28,7 @@ const (
 func (c *Client) newHTTP(d *dial.Dialer, proxy func(*http.Request) (*url.URL, error), config Config) *http.Client {
 	transport := config.Transport
 	if transport == nil {
-		transport = &http.Transport{
+		transport = withRelayKeys(&http.Transport{
 			Proxy: func(req *http.Request) (*url.URL, error) {
 				if err := refuseResend(req); err != nil || proxy == nil {
 					return nil, err
@@ -49,7 +49,7 @@ func (c *Client) newHTTP(d *dial.Dialer, proxy func(*http.Request) (*url.URL, er
 			MaxResponseHeaderBytes: maxHeaderBytes,
 			DisableCompression:     true,
 			WriteBufferSize:        32 << 10, // a typical packet and its permit in one write
-		}
+		}, config)
 	}
 	return &http.Client{
 		Transport: transport,
