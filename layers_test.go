@@ -21,7 +21,7 @@ const module = "github.com/ace-toolkit/ace"
 // import only packages of a lower layer, and a package listed nowhere fails
 // the test. The programs of bench/ measure the product and are no part of it.
 var layers = [][]string{
-	{"core/fault", "internal/progress", "internal/testing/slownet", "internal/pasted", "internal/backoff", "internal/lru", "core/internal/sched", "core/audit", "internal/testing/faultdisk", "internal/fsinfo", "internal/testing/proxytest", "internal/testing/sentences", "internal/span", "internal/spelling", "internal/testing/testnet", "internal/testing/testsize", "internal/termtext", "internal/suspend", "internal/filewatch"},
+	{"core/fault", "internal/progress", "internal/testing/slownet", "internal/pasted", "internal/qrtext", "internal/backoff", "internal/lru", "core/internal/sched", "core/audit", "internal/testing/faultdisk", "internal/fsinfo", "internal/testing/proxytest", "internal/testing/sentences", "internal/span", "internal/spelling", "internal/testing/testnet", "internal/testing/testsize", "internal/termtext", "internal/suspend", "internal/filewatch"},
 	{"core/wire", "core/suite", "core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint", "internal/tui/keymap", "internal/tui/theme"},
 	{"core/internal/filepart", "core/internal/relayerr"},
 	{"core/internal/transfer"},
@@ -102,6 +102,8 @@ var owners = map[string][]string{
 	"github.com/hashicorp/mdns": {"internal/mesh"},
 	"github.com/miekg/dns":      {"internal/mesh"},
 	"golang.org/x/net":          {"internal/mesh"},
+
+	"github.com/piglig/go-qr": {"internal/qrtext"},
 
 	"github.com/yuin/goldmark":           {"internal/tui/markup"},
 	"github.com/charmbracelet/bubbletea": {"internal/tui", "internal/tui/widget"},

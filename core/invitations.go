@@ -12,7 +12,8 @@ import (
 type Invitation struct {
 	Text      []byte // canonical JSON; a bearer credential, so share it privately
 	Contact   Contact
-	ExpiresAt int64
+	ExpiresAt int64          // of the permit
+	ImportBy  int64          // when the descriptor in it or the permit expires, whichever is first
 	Unblocked *BlockDecision // set if the invitation removed a block
 }
 
@@ -39,6 +40,7 @@ func (e *Endpoint) Invite(ctx context.Context, aceID string, o InviteOptions) (I
 	if err := e.ensureContactSource(ctx, aceID, now); err != nil {
 		return Invitation{}, err
 	}
+	e.freshenDescriptor(ctx, now)
 	if o.Agent.Kind() == wire.Null {
 		if _, err := e.Lookup(ctx, aceID); err != nil {
 			return Invitation{}, err
@@ -49,12 +51,28 @@ func (e *Endpoint) Invite(ctx context.Context, aceID string, o InviteOptions) (I
 		return Invitation{}, err
 	}
 	i := Invitation{Text: made.Invitation.Text(), ExpiresAt: made.Invitation.Permit.ExpiresAt}
+	i.ImportBy = min(i.ExpiresAt, made.AgentExpiresAt)
 	if made.Unblocked != nil {
 		d, _ := e.registerDecision(ctx, *made.Unblocked, now) // d says whether the relay confirmed
 		i.Unblocked = &d
 	}
 	i.Contact, err = e.viewContact(context.WithoutCancel(ctx), made.Contact)
 	return i, err
+}
+
+// freshenDescriptor replaces a descriptor that is more than an hour old, because an
+// invitation can be imported only until the descriptor in it expires. After a failure,
+// Invitation.ImportBy is earlier.
+func (e *Endpoint) freshenDescriptor(ctx context.Context, now int64) {
+	const freshSeconds = 3600
+	var own store.Document
+	err := e.store.View(ctx, func(tx *store.Tx) (err error) {
+		own, _, err = tx.Own(store.OwnDescriptor)
+		return err
+	})
+	if err == nil && now-own.IssuedAt > freshSeconds {
+		_, _ = e.Publish(ctx, PublishOptions{Force: true, Unasked: true})
+	}
 }
 
 // ImportInvitation pins the inviter and stores the invitation's permit, so that

@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/pairing"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testnet"
 )
 
 func (a *agent) createLink(o core.LinkOptions) core.CreatedLink {
@@ -243,4 +244,15 @@ func TestLinkLeavesAnOpenCardAlone(t *testing.T) {
 	}
 	wantKinds(t, ann.pull(), core.EventContact, core.EventContactRequest)
 	ann.wantCard("open")
+}
+
+func TestLinkDoesNotReachAPrivateAddress(t *testing.T) {
+	t.Parallel()
+	r := newRelay(t)
+	link, bob := newAgent(t, r, closed()).createLink(core.LinkOptions{}).Link, newAgent(t, r, closed())
+	link.Relay = strings.Replace(r.url, "http:", "https:", 1)
+	bob.reopen(func(c *core.Config) { c.Loopback, c.Relay = false, "https://"+testnet.Reserve(t).String() })
+	if p, err := bob.Join(t.Context(), link, core.PairingNames{}); !errors.Is(err, fault.BlockedAddress) || p.Unfinished() {
+		t.Errorf("joined %+v: %v", p, err)
+	}
 }

@@ -67,6 +67,9 @@ const (
 	ContactBlocked         Event = "contact.blocked"
 	ContactUnblocked       Event = "contact.unblocked"
 
+	LinkCreated   Event = "link.created"
+	LinkCancelled Event = "link.cancelled"
+
 	KeyDelegated Event = "key.delegated"
 	KeyRotated   Event = "key.rotated"
 	KeyRecovered Event = "key.recovered"
@@ -142,6 +145,8 @@ func Events() []Described {
 		{ContactRevokedByPeer, "The peer ended the contact."},
 		{ContactBlocked, "You blocked a peer."},
 		{ContactUnblocked, "You unblocked a peer."},
+		{LinkCreated, "You made or extended a pairing link, which admits its first holder."},
+		{LinkCancelled, "You cancelled a pairing link, or stopped joining with one."},
 		{KeyDelegated, "You replaced the signing key."},
 		{KeyRotated, "You replaced the root, the next root and the signing key."},
 		{KeyRecovered, "You recovered the identity with its next root."},

@@ -14,6 +14,8 @@ import (
 type Invited struct {
 	Invitation *admission.Invitation
 	Contact    store.Contact
+	// AgentExpiresAt is when the descriptor in the invitation expires.
+	AgentExpiresAt int64
 	// Unblocked, if not nil, is the decision that removed a block. The caller registers
 	// it at the relay.
 	Unblocked *store.Block
@@ -38,7 +40,7 @@ func (n *Node) Invite(ctx context.Context, id string, agent wire.Value, lifetime
 		return i, err
 	}
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		i = Invited{Invitation: admission.NewInvitation(own, permit)}
+		i = Invited{Invitation: admission.NewInvitation(own, permit), AgentExpiresAt: own.ExpiresAt}
 		if err := n.pinInvitee(tx, id, agent, now); err != nil {
 			return err
 		}

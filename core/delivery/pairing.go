@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
@@ -168,6 +169,9 @@ func (n *Node) AddLink(ctx context.Context, t PairingTerms, secretBytes int, exp
 			link.Secret = suite.RandomBytes(secretBytes)
 		}
 		link.ID = pairingID(link.Secret)
+		if err := tx.AddAudit(store.Audit{At: now, Event: audit.LinkCreated, ExpiresAt: expiresAt}); err != nil {
+			return err
+		}
 		return link.save(tx)
 	})
 	return link, renewed, err
@@ -243,6 +247,9 @@ func (n *Node) CancelPairing(ctx context.Context, id string, now int64) (p Pairi
 		}
 		p.State = PairingCancelled
 		if err := p.withdraw(tx, now); err != nil {
+			return err
+		}
+		if err := note(tx, audit.LinkCancelled, p.Peer, now); err != nil {
 			return err
 		}
 		return p.save(tx)

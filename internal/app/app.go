@@ -58,6 +58,8 @@ type App struct {
 	ui     UI
 	loaded atomic.Pointer[config.Config]
 
+	given givenKeys
+
 	proxyWarned atomic.Bool // an invalid proxy variable was reported
 }
 

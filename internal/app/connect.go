@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/pasted"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -53,9 +54,9 @@ func (s *Session) connectError(ctx context.Context, peer, profile string, failed
 		return failed
 	}
 	if s.Blocks(ctx, peer) {
-		return apperr.Hintf(failed, "you have blocked this peer; to undo that: ace contact unblock %s", peer)
+		return apperr.Hintf(failed, "you have blocked this peer; to undo that: ace contact unblock %s", s.PeerArgument(ctx, peer))
 	}
-	return apperr.Hintf(failed, "ask the peer to accept contact requests, or for an invitation to use with ace contact import")
+	return apperr.Hintf(failed, "ask the peer to run ace pair and give you the link for ace join; an invitation for ace contact import works too")
 }
 
 // Blocks reports whether the identity itself has blocked a peer.
@@ -107,3 +108,38 @@ func (s *Session) Permitted(ctx context.Context, peer string) (core.Contact, boo
 	c, _, err := s.Endpoint().Contact(ctx, peer)
 	return c, may, err
 }
+
+// fetchIfAwaited fetches before a message to a peer whose first permit may be waiting at
+// the relay: in the request of an invitee, or in the answer to a request.
+func (s *Session) fetchIfAwaited(ctx context.Context, peer string) {
+	c, _, err := s.Endpoint().Contact(ctx, peer)
+	if err == nil && c.HeldPermit == 0 && (c.State == view.StatePending || c.State == view.StateAdmitted) {
+		s.fetchAwaited(ctx)
+	}
+}
+
+// ImportInvitation imports the invitation in a text that mail or chat may have wrapped,
+// quoted or put words around.
+func (s *Session) ImportInvitation(ctx context.Context, text []byte) (from core.Contact, err error) {
+	defer s.hold()()
+	readings := FindInvitation(text)
+	if len(readings) == 0 {
+		readings = [][]byte{text} // the strict parser says what is wrong
+	}
+	for _, text = range readings {
+		if from, err = s.Endpoint().ImportInvitation(ctx, text); err == nil {
+			return from, nil
+		}
+	}
+	switch i, malformed := admission.DecodeInvitation(text); {
+	case malformed == nil && i.Permit.Subject != s.ACEID():
+		wrong := fault.New(fault.InvalidAuthorization, "this invitation was made for someone else, not for %s", s.Identity().Name)
+		return from, apperr.Hintf(wrong, "select the invited identity with --as, or ask the peer for a new invitation")
+	case fault.CodeOf(err).Category() == fault.Local:
+		return from, err
+	}
+	return from, apperr.Hintf(err, "ask the peer for a new invitation, which lasts seven days, or for a short link from ace pair")
+}
+
+// FindInvitation returns the possible readings of the invitation in a pasted text.
+func FindInvitation(text []byte) [][]byte { return pasted.Objects(string(text), `{"agent":`) }

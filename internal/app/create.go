@@ -47,11 +47,13 @@ func (a *App) CreateRecovered(ctx context.Context, n NewIdentity, k RecoveredKey
 }
 
 func (a *App) createFolder(ctx context.Context, n NewIdentity, create func(keystore.CreateOptions) (*keystore.Store, error)) (*Identity, error) {
-	text, err := n.Settings.Encode()
-	if err != nil {
+	files, undo := map[string][]byte{}, func() {}
+	a.keepRelayKeys(&n.Settings, nil)
+	a.keepCode(&n.Settings, files)
+	var err error
+	if files[config.SettingsFile], err = n.Settings.Encode(); err != nil {
 		return nil, err
 	}
-	files, undo := map[string][]byte{config.SettingsFile: text}, func() {}
 	if n.Keyring {
 		if undo, err = a.addToKeyring(ctx, n.Name, n.Passphrase, files); err != nil {
 			return nil, err

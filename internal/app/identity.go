@@ -135,9 +135,11 @@ func (a *App) ChangeSettings(id *Identity, change func(*config.Settings) error) 
 	if err != nil {
 		return err
 	}
+	before := append([]string{s.Relay}, s.MoreRelays...)
 	if err := change(&s); err != nil {
 		return err
 	}
+	a.keepRelayKeys(&s, before)
 	if err := s.Write(id.Store.Dir()); err != nil {
 		return err
 	}

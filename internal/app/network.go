@@ -6,16 +6,22 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/config"
 )
 
 // Network returns the configured proxies and certificate authorities. Every
 // request to a relay must use them.
 func (a *App) Network(ctx context.Context) (core.Network, error) {
+	return a.networkFor(ctx, a.currentSettings())
+}
+
+// networkFor is Network with the relay keys in an identity's settings.
+func (a *App) networkFor(ctx context.Context, s config.Settings) (core.Network, error) {
 	if err := a.Config().Network.CheckEnvironment(a.Options.Process); err != nil && !a.proxyWarned.Swap(true) {
 		a.Warn("%v", err)
 	}
 	n, err := a.Config().Network.Resolve(ctx, a.Options.Process.Env("HOME"))
-	n.RegistrationCode = a.Options.RegistrationCode
+	n.RegistrationCode, n.RelayKeys = a.Options.RegistrationCode, a.relayKeys(s)
 	return n, err
 }
 

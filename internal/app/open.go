@@ -170,9 +170,10 @@ func (s *Session) load(ctx context.Context, id *Identity, keys *keystore.Unlocke
 	if c.Policy.Sender, err = s.sender(); err != nil {
 		return err
 	}
-	if c.Network, err = a.Network(ctx); err != nil {
+	if c.Network, err = a.networkFor(ctx, id.Settings); err != nil {
 		return err
 	}
+	c.Network.RegistrationCode = a.registrationCode(id)
 	fresh := keys == nil
 	if fresh {
 		if keys, err = id.Store.Unlock(pass, a.Now()); err != nil {

@@ -23,6 +23,8 @@ type PeerProfile struct {
 	Names mailbox.Peer
 	// SafetyWords are those of the newest verified key log, or nil without one.
 	SafetyWords []string
+	// DisplayName is what the peer called itself when it paired. It is untrusted.
+	DisplayName string
 	// KeyChange is the most serious pin event of the last week, or zero.
 	KeyChange core.AuditEntry
 }
@@ -46,6 +48,15 @@ func (s *Session) PeerProfile(ctx context.Context, aceID string) (p PeerProfile,
 	}
 	if log != nil {
 		p.SafetyWords = safety.Of(aceID, log.LastHash()).Words
+	}
+	pairings, err := s.Endpoint().Pairings(ctx)
+	if err != nil {
+		return p, err
+	}
+	for _, pairing := range pairings {
+		if pairing.Peer == aceID && pairing.DisplayName != "" {
+			p.DisplayName = pairing.DisplayName
+		}
 	}
 	p.KeyChange, err = s.recentKeyChange(ctx, aceID)
 	return p, err

@@ -120,6 +120,9 @@ func (s *Session) fetch(ctx context.Context, most int, on func(core.Event)) (cor
 		return core.PullReport{}, err
 	}
 	report, err := s.Endpoint().Pull(ctx, most, on)
+	if err == nil && most == 0 {
+		s.noteFetched()
+	}
 	if report.Missed != nil {
 		s.app.Warn("not every relay could be read or updated: %v", report.Missed)
 	}

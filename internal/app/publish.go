@@ -23,6 +23,9 @@ func (s *Session) publish(ctx context.Context, o core.PublishOptions) (core.Publ
 	ctx, cancel := s.app.Deadline(ctx)
 	defer cancel()
 	p, err := s.Endpoint().Publish(ctx, o)
+	if err == nil && p.Missed == nil {
+		s.dropCode()
+	}
 	if HandleTaken(err) {
 		err = apperr.Hintf(err, "choose another handle: ace --as %s publish --handle NAME", s.Identity().Name)
 	}

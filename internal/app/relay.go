@@ -57,7 +57,8 @@ func (a *App) relayFor(id *Identity, given string) (string, error) {
 	return url, err
 }
 
-// RelayURL returns the canonical URL of what was given as --relay.
+// RelayURL returns the canonical URL of what was given as --relay. For the address
+// URL#FINGERPRINT of a self-signed relay, it also calls [App.TrustRelays].
 func (a *App) RelayURL(given string, loopback bool) (string, error) {
 	given = userinput.Trim(given)
 	if given == RelayDev {
@@ -67,12 +68,19 @@ func (a *App) RelayURL(given string, loopback bool) (string, error) {
 	if loopback {
 		policy = wire.Development
 	}
+	given, fingerprint, err := cutFingerprint(given)
+	if err != nil {
+		return "", err
+	}
 	url, err := wire.NormalizeRelayURL(given)
 	if err == nil {
 		err = wire.CheckRelayURL(url, policy)
 	}
 	if err != nil {
 		return "", apperr.Hintf(apperr.Usagef("relay %q: %v", given, err), "use https://HOST, or for development --relay dev or --allow-loopback with http://127.0.0.1:PORT")
+	}
+	if fingerprint != "" {
+		a.TrustRelays(map[string]string{url: fingerprint})
 	}
 	return url, nil
 }

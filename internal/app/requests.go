@@ -31,6 +31,7 @@ func (s *Session) AcceptRequest(ctx context.Context, from, name string) (core.Co
 	if err != nil {
 		return core.Contact{}, acceptFailed(err)
 	}
+	s.advancePairings(ctx) // the request may have come with a link
 	return c, nil
 }
 
@@ -51,6 +52,7 @@ func (s *Session) RejectRequestWithReason(ctx context.Context, from, reason stri
 	case err != nil:
 		return noRequest(err)
 	}
+	s.advancePairings(ctx) // the request may have come with a link
 	return nil
 }
 

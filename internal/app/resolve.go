@@ -35,6 +35,11 @@ func (s *Session) Resolve(ctx context.Context, typed string) (string, error) {
 // resolveName is [Session.Resolve], but uses the network only for a whole address.
 func (s *Session) resolveName(ctx context.Context, typed string) (string, error) {
 	id, err := s.resolveTyped(ctx, typed)
+	if errors.Is(err, fault.UnknownPeer) {
+		if peer, err := s.resolvePairing(ctx, typed); peer != "" || err != nil {
+			return peer, err
+		}
+	}
 	_, isBare := bareHandle(typed)
 	if isBare && strings.Contains(typed, "@") {
 		err = fault.New(fault.UnknownPeer, "no peer with this handle is known; give it as @name@host")

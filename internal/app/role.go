@@ -135,7 +135,19 @@ func (s *Session) useRole(role *receiver.Role) (done func()) {
 // receive lock. It publishes the state of the connections.
 func (s *Session) listenAs(ctx context.Context, role *receiver.Role, pollSeconds int64, on func(core.Event)) error {
 	defer s.useRole(role)()
+	connected := false
+	defer func() {
+		if connected {
+			s.noteFetched()
+		}
+	}()
 	report := func(e core.Event) {
+		if e.Connection != nil { // the relay was read until the connection ended
+			was := connected
+			if connected = e.Connection.State != receiver.Reconnecting; was || connected {
+				s.noteFetched()
+			}
+		}
 		if c := cmp.Or(e.Relay, e.Connection); c != nil {
 			s.publishConnection(role, *c)
 		}

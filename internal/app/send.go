@@ -154,6 +154,10 @@ func (s *Session) readyToSend(ctx context.Context, r SendRequest, unconnected ma
 	if err := s.Endpoint().MaySend(ctx, r.To, r.Type); err != nil {
 		return r.Body, err
 	}
+	if _, seen := unconnected[r.To]; !seen && !r.QueueOnly { // once for a group
+		unconnected[r.To] = nil
+		s.fetchIfAwaited(ctx, r.To)
+	}
 	if r.Connect {
 		if unconnected[r.To] == nil {
 			unconnected[r.To] = s.connectFirst(ctx, r)

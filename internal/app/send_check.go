@@ -62,15 +62,18 @@ func (s *Session) permitError(ctx context.Context, err error, peer string) error
 		return err
 	}
 	contact, permitted, failed := s.Permitted(ctx, peer)
+	name := s.PeerArgument(ctx, peer)
 	switch {
 	case failed != nil || permitted:
 		return err
 	case contact.State == "":
-		return apperr.Hintf(err, "ask for contact first: add --connect to ace send, or run ace connect %s", peer)
+		return apperr.Hintf(err, "ask for contact first: add --connect to ace send, or run ace connect %s", name)
 	case contact.State == view.StatePending:
-		return apperr.Hintf(err, "the contact request has no answer yet; wait for it: ace wait contact %s", peer)
+		return apperr.Hintf(err, "the contact request has no answer yet; the peer must run ace pull, and perhaps ace contact accept; wait for it: ace wait contact %s", name)
+	case contact.State == view.StateAdmitted && contact.HeldPermit == 0:
+		return apperr.Hintf(err, "the peer has not used your invitation yet, and must run ace contact import FILE --connect; wait for that: ace wait contact %s", name)
 	}
-	return apperr.Hintf(err, "see what is missing: ace why %s", peer)
+	return apperr.Hintf(err, "see what is missing: ace why %s", name)
 }
 
 // threadError adds a hint if the message does not fit its commerce thread.

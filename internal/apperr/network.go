@@ -16,7 +16,10 @@ import (
 func NetworkHint(err error) string {
 	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
 	proxy, isProxy := errors.AsType[*dial.ProxyError](err)
+	mismatch, isMismatch := errors.AsType[*relayclient.KeyMismatchError](err)
 	switch {
+	case isMismatch:
+		return "if the operator has replaced the key, get the new address from the operator and run: ace identity relay trust " + mismatch.Relay + "#FINGERPRINT; otherwise another machine is answering, so check your network"
 	case errors.Is(err, relayclient.ErrPrivateRelay):
 		return "ask the relay's operator to allow this ACE ID (ace relay allow), or for a registration code (ace relay invite), which you pass with --registration-code-file"
 	case errors.Is(err, relayclient.ErrCodeRefused):
@@ -28,7 +31,7 @@ func NetworkHint(err error) string {
 	case isInvalid && invalid.Reason == x509.Expired:
 		return "check the clock of this machine; if it is correct, the server's operator must renew the certificate"
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return "if your organisation has its own certificate authority, trust it: ace config set network.ca_file FILE"
+		return "for a self-signed relay, use a code from ace relay invite or the address URL#FINGERPRINT; if your organisation has its own certificate authority, trust it: ace config set network.ca_file FILE"
 	case isProxy && proxy.Status == http.StatusProxyAuthRequired:
 		return "the proxy needs valid credentials in its URL; see ace help network"
 	case isProxy:

@@ -49,6 +49,8 @@ func entries() []entry {
 		{groupIdentity, []string{"publish"}, identitycmd.NewPublishCmd},
 		{groupIdentity, []string{"unpublish"}, identitycmd.NewUnpublishCmd},
 		{groupIdentity, []string{"card"}, identitycmd.NewCardCmd},
+		{groupPeople, []string{"pair"}, peercmd.PairCmd(identitycmd.SetUp)},
+		{groupPeople, []string{"join"}, peercmd.JoinCmd(identitycmd.SetUp)},
 		{groupPeople, []string{"find"}, peercmd.NewFindCmd},
 		{groupPeople, []string{"lookup"}, peercmd.NewLookupCmd},
 		{groupPeople, []string{"connect"}, peercmd.NewConnectCmd},
@@ -168,7 +170,8 @@ func bareRoot(a *command.Invocation) *cobra.Command {
 		Short: "Post-quantum agent identities and private messages",
 		Long: `ace gives agents and people a cryptographic identity and end-to-end encrypted
 messaging with signed delivery receipts. It uses post-quantum cryptography.`,
-		Example: `  ace demo                                 # watch a complete exchange
+		Example: `  ace pair bob --relay URL                 # get a link; Bob runs ace join
+  ace demo                                 # watch a complete exchange
   ace relay serve --dev --echo &           # start a local relay and echo agent
   ace init --yes --relay dev               # create your identity
   ace send --connect echo "hello" --wait   # send and wait for the receipt

@@ -25,6 +25,10 @@ type Settings struct {
 	Relay string `toml:"relay"`
 	// MoreRelays are up to three other relays, canonical URLs.
 	MoreRelays []string `toml:"more_relays,omitempty"`
+	// RelayKeys are the trusted keys of self-signed relays: canonical URL to fingerprint.
+	RelayKeys map[string]string `toml:"relay_keys,omitempty"`
+	// RegisteredWith is the digest of the identity's own registration code, if it had one.
+	RegisteredWith string `toml:"registered_with,omitempty"`
 	// Dev marks an identity made for development: it may use relays on
 	// loopback and no others.
 	Dev bool `toml:"dev,omitempty"`

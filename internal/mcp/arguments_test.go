@@ -18,8 +18,8 @@ func TestScopesOfActions(t *testing.T) {
 	want := map[token.Scope][]string{
 		token.Read:      {"identity", "discover", "lookup", "requests", "peers", "read", "conversation", "search", "list", "threads"},
 		token.Send:      {"send", "ack", "retry", "abandon"},
-		token.Connect:   {"import", "import_invitation", "publish", "connect", "reject", "block"},
-		token.Admission: {"invite", "accept", "unblock"},
+		token.Connect:   {"import", "import_invitation", "publish", "connect", "join", "reject", "block"},
+		token.Admission: {"invite", "pair", "accept", "unblock"},
 	}
 	got := map[token.Scope][]string{}
 	for _, tool := range tools() {

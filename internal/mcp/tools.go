@@ -32,6 +32,7 @@ const (
 	maxName   = 256
 	maxPage   = 100
 	maxQuery  = 1000
+	maxLink   = 4096
 
 	targetForms = "an ACE ID, @name@host or its name"
 )
@@ -56,6 +57,7 @@ func tools() []tool {
 			text("profile", maxName, "A profile ID: a filter for discover, the purpose for connect (default ace:text:1)."),
 			text("note", wire.MaxNoteBytes, "For connect and reject: a note that the peer sees."),
 			document("source", "A peer's PublishedAgent document."),
+			text("link", maxLink, "A link from ace pair."),
 			document("invitation", "An invitation that a peer made for you."),
 			wait("requests has an entry, or for connect and peers until the peer answers"), cursor, limit, maxBytes,
 		},
@@ -68,9 +70,11 @@ func tools() []tool {
 			{"import_invitation", token.Connect, (*call).importInvitation, []string{"invitation"}, "store invitation; then connect to its author, who cannot accept your messages until you do"},
 			{"publish", token.Connect, (*call).publish, nil, "publish your descriptor and card if out of date"},
 			{"connect", token.Connect, (*call).connect, nil, "ask peer or source for contact"},
+			{"join", token.Connect, (*call).join, []string{"link"}, "ask the maker of link for contact"},
 			{"reject", token.Connect, (*call).reject, []string{"peer"}, "decline the contact request of peer"},
 			{"block", token.Connect, (*call).block, []string{"peer"}, "refuse everything from peer"},
 			{"invite", token.Admission, (*call).invite, nil, "admit peer or source, and get an invitation to give it privately"},
+			{"pair", token.Admission, (*call).pair, nil, "make a link that admits its first user; share it privately"},
 			{"accept", token.Admission, (*call).accept, []string{"peer"}, "accept the contact request of peer"},
 			{"unblock", token.Admission, (*call).unblock, []string{"peer"}, "remove the block of peer"},
 		},

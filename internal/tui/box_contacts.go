@@ -23,7 +23,7 @@ const (
 )
 
 func contactsBox() *box {
-	return &box{name: contactsName, empty: "No contacts yet.", list: listContacts}
+	return &box{name: contactsName, empty: "No contacts yet. Type :pair to make a link, or :join to use one.", list: listContacts}
 }
 
 func listContacts(ctx context.Context, s *app.Session, _ mailbox.Query) ([]entry, bool, error) {

@@ -89,6 +89,8 @@ func (m *model) globalCommand(c keymap.Command, argument string) func() {
 		keymap.Files:       func() { m.showBox(m.addFilesBox()) },
 		keymap.Zoom:        m.toggleZoom,
 		keymap.Compose:     func() { m.chooseRecipient(argument) },
+		keymap.Pair:        func() { m.askForLink(argument) },
+		keymap.Join:        func() { m.askToJoin(argument) },
 		keymap.Search:      func() { m.askQuery("Search all messages", argument, m.search) },
 		keymap.Filter:      func() { m.askQuery("Filter "+m.list.box.name, argument, m.filter) },
 		keymap.NextMatch:   func() { m.nextMatch(1) },
@@ -197,4 +199,4 @@ func (m *model) showCommandLine() {
 	m.openDialog(p)
 }
 
-var takesArgument = []keymap.Command{keymap.Mailbox, keymap.Compose, keymap.Search, keymap.Filter, keymap.Identity}
+var takesArgument = []keymap.Command{keymap.Mailbox, keymap.Compose, keymap.Pair, keymap.Join, keymap.Search, keymap.Filter, keymap.Identity}

@@ -2,9 +2,12 @@ package tui
 
 import (
 	"cmp"
+	"errors"
 	"strings"
 
+	"github.com/ace-toolkit/ace/core/pairing"
 	"github.com/ace-toolkit/ace/core/relayapi"
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/theme"
@@ -18,15 +21,17 @@ type NewIdentity struct {
 	RecoveryFile        string // "" for the default place
 	Passphrase          []byte
 	Code                relayapi.RegistrationCode // for a private relay
+
+	link string // the pairing link that named the relay, or ""
 }
 
 // askForIdentity opens the form of the first run.
 func (m *model) askForIdentity() {
 	name := cmp.Or(m.startup.name, m.app.Options.Identity, "default")
-	intro := draw.Paragraph(theme.Plain, "Peers leave messages for you at your relay. A handle is your permanent name there.").Gap().
+	intro := draw.Paragraph(theme.Plain, "Peers leave messages for you at your relay. If you were given a link, paste it as the relay. A handle is your permanent name there.").Gap().
 		Text(theme.Plain, "The recovery key gets the identity back after theft or loss. Save it on removable storage if you can.")
 	f := &widget.Form{Title: "Create your identity", Verb: "create", Intro: intro, AskToDiscard: true}
-	f.Add("Relay", cmp.Or(m.app.Options.Relay, m.app.Config().Identities[name].Relay, m.app.Config().Relay, m.app.Options.RegistrationCode.Relay()), "https://relay.example").
+	f.Add("Relay", cmp.Or(m.app.Options.Relay, m.app.Config().Identities[name].Relay, m.app.Config().Relay, m.app.Options.RegistrationCode.Relay()), "https://relay.example, or a link").
 		AddOptionalSecret("Registration code", "only for a private relay").
 		Add("Handle", "", "such as alice (optional)").
 		Add("Recovery key", m.app.RecoveryPath(name), "")
@@ -56,8 +61,23 @@ func (m *model) newIdentity(name string, values []string) (id NewIdentity, probl
 	id = NewIdentity{Name: name, Code: m.app.Options.RegistrationCode}
 	var err error
 	if code != "" {
-		if id.Code, err = relayapi.ParseRegistrationCode(code); err != nil {
+		codes, err := app.ParseCodes(strings.ReplaceAll(code, " ", "\n")) // the field shows a line break as a space
+		if err != nil {
 			return id, explain(err) + " Paste the whole code, or leave the field empty."
+		}
+		id.Code = codes[0]
+	}
+	switch link, err := app.ParseLink(relay); {
+	case errors.Is(err, pairing.ErrNoLink):
+	case err != nil:
+		return id, explain(err)
+	default:
+		relay, id.link = app.RelayAddress(link.Relay, link.Fingerprint), link.Reveal()
+		if dev, _ := m.app.FindDevRelay(); dev == link.Relay {
+			relay = app.RelayDev
+		}
+		if id.Code.Relay() == "" {
+			id.Code = link.Code
 		}
 	}
 	if id.Relay = cmp.Or(relay, id.Code.Relay()); id.Relay == "" {
@@ -87,8 +107,8 @@ func identityWarnings(id NewIdentity, askedForPassphrase bool) *draw.Doc {
 	var warnings []string
 	if id.Handle != "" {
 		address := "@" + id.Handle
-		if strings.Contains(id.Relay, "://") {
-			address = config.HandleAddress(id.Handle, strings.TrimSuffix(id.Relay, "/"))
+		if url, _, _ := strings.Cut(id.Relay, "#"); strings.Contains(url, "://") {
+			address = config.HandleAddress(id.Handle, strings.TrimSuffix(url, "/"))
 		}
 		warnings = append(warnings, "The handle "+address+" is permanent.") // 04#card-record
 	}
@@ -104,6 +124,7 @@ func identityWarnings(id NewIdentity, askedForPassphrase bool) *draw.Doc {
 // createIdentity creates the identity, opens it and shows where its recovery key is.
 func (m *model) createIdentity(f *widget.Form, id NewIdentity) {
 	f.Busy, m.startup.opening = true, true
+	recoveryFile := cmp.Or(id.RecoveryFile, m.app.RecoveryPath(id.Name)) // afterwards, RecoveryPath is the next unused one
 	m.background.Go(func() {
 		var (
 			report string
@@ -126,14 +147,14 @@ func (m *model) createIdentity(f *widget.Form, id NewIdentity) {
 				return
 			}
 			m.closeDialog(f)
-			m.showCreated(id, report, err)
+			m.showCreated(id, recoveryFile, report, err)
 		})
 	})
 }
 
-func (m *model) showCreated(id NewIdentity, report string, publishErr error) {
+func (m *model) showCreated(id NewIdentity, recoveryFile, report string, publishErr error) {
 	doc := draw.Paragraph(theme.Plain, strings.TrimSpace(report)).Gap().Rule("recovery key").
-		Text(theme.Strong, cmp.Or(id.RecoveryFile, m.app.RecoveryPath(id.Name))).
+		Text(theme.Strong, recoveryFile).
 		Text(theme.Warn, "Move this file to a safe place away from this machine. Without it, a stolen or lost identity cannot be recovered.")
 	if publishErr != nil {
 		doc.Gap().Text(theme.Bad, "✗ "+explain(publishErr))
@@ -141,5 +162,6 @@ func (m *model) showCreated(id NewIdentity, report string, publishErr error) {
 	m.inform("Your identity is created", doc).Closed = func() {
 		m.newPassphrase = id.Passphrase
 		m.openIdentity(id.Name)
+		m.startup.link = id.link
 	}
 }

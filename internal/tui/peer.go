@@ -106,13 +106,16 @@ func profileDoc(p app.PeerProfile, now time.Time) *draw.Doc {
 	if hasNote {
 		claims.Field("Note", theme.Claim, p.Request.Note)
 	}
+	if p.DisplayName != "" && !hasNote {
+		claims.Field("Name", theme.Claim, p.DisplayName)
+	}
 	hasCard := p.Card != nil && len(p.Card.Card.Description)+len(p.Card.Card.Tags)+len(p.Card.Pay) > 0
 	if hasCard {
 		claims.Field("About", theme.Claim, p.Card.Card.Description).
 			Field("Tags", theme.Claim, strings.Join(p.Card.Card.Tags, ", ")).
 			Field("Accounts", theme.Claim, strings.Join(p.Card.Pay, "\n"))
 	}
-	if hasNote || hasCard {
+	if hasNote || hasCard || p.DisplayName != "" {
 		doc.Gap().Rule(untrusted).Quote(theme.Peer, claims)
 	}
 	return doc

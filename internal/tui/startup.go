@@ -16,8 +16,9 @@ type startup struct {
 	identities []string
 	name       string // as requested; "" for the default
 	opening    bool
-	typed      bool  // the user typed a passphrase for this attempt
-	err        error // of the last attempt
+	typed      bool   // the user typed a passphrase for this attempt
+	link       string // to join once the identity is open, or ""
+	err        error  // of the last attempt
 }
 
 // firstRun reports whether there is no identity to open.
@@ -53,6 +54,9 @@ func (m *model) opened(s *app.Session, err error) {
 		}
 	case err == nil:
 		m.useSession(s)
+		if m.startup.link != "" {
+			m.askToJoin(m.startup.link)
+		}
 	case errors.Is(err, errCancelled):
 		err = nil
 	case m.startup.typed && errors.Is(err, fault.IdentityUnavailable):

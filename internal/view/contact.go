@@ -68,8 +68,17 @@ func NewContactResult(c core.Contact) ContactResult {
 // Render writes the peer and its state.
 func (r ContactResult) Render(p *Page) {
 	p.Line("%s: %s", p.Peer(r.ACEID, r.PeerName), r.State)
-	if r.State == StatePending {
-		p.Line("the peer has not answered yet; wait for the answer: ace wait contact %s", p.ID(r.ACEID))
+	peer := p.ID(r.ACEID)
+	if r.PeerName != nil {
+		peer = ShellQuote(p.PeerName(r.ACEID, r.PeerName))
+	}
+	switch held := r.HeldPermitExpiresAt; {
+	case r.State != StatePending:
+	case held != nil && *held > p.Now():
+		p.Line("the peer answers at its next ace pull, and you can already write: ace send %s hello", peer)
+	default:
+		p.Line("the peer has not answered yet; wait for the answer: ace wait contact %s", peer)
+		p.Line("the peer answers with ace pull and ace contact accept")
 	}
 }
 

@@ -94,6 +94,7 @@ func (r *Restore) check(ctx context.Context, c *keystore.BackupContents, path st
 	if r.settings, err = config.ParseSettings(config.SettingsFile, c.Settings()); err != nil {
 		return false, apperr.Hintf(fault.Wrapf(fault.StorageFailed, err, "cannot read the settings in the backup"), "the backup may come from a newer release; update ace")
 	}
+	r.app.TrustRelays(r.settings.RelayKeys)
 	if r.Contents, err = CheckCopy(ctx, c, path); err != nil {
 		return false, err
 	}

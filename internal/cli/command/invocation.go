@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
@@ -22,6 +23,8 @@ type Invocation struct {
 	Flags flags
 	// Args is the command line without the program name.
 	Args []string
+	// Codes are the registration codes that the user gave. Options has the first.
+	Codes []relayapi.RegistrationCode
 	// ConfFaults are the configuration errors that the command tolerates.
 	ConfFaults []error
 	// Answers has, for each command, a value of each type that it prints.

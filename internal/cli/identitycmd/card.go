@@ -43,19 +43,20 @@ claims: nobody has checked, for example, who owns a payment account.`,
 // ownCardResult is the identity's card according to its settings. Profiles and Ext
 // are published in the descriptor.
 type ownCardResult struct {
-	Name      string               `json:"name"`
-	ACEID     string               `json:"ace_id"`
-	IssuedAt  *int64               `json:"issued_at"` // of the card last signed, null for none
-	Relay     *string              `json:"relay"`     // that accepted the card, null for none
-	Home      string               `json:"home"`      // "" without a relay
-	Handle    *string              `json:"handle"`
-	Contact   string               `json:"contact"`
-	Reconnect bool                 `json:"reconnect"`
-	Listed    bool                 `json:"listed"`
-	Card      view.CardUntrusted   `json:"card"`
-	Profiles  []view.ProfileDigest `json:"profiles"`
-	Ext       json.RawMessage      `json:"ext"`
-	Accept    []string             `json:"accept"` // profiles whose requests are accepted automatically
+	Name      string                `json:"name"`
+	ACEID     string                `json:"ace_id"`
+	IssuedAt  *int64                `json:"issued_at"` // of the card last signed, null for none
+	Relay     *string               `json:"relay"`     // that accepted the card, null for none
+	Home      string                `json:"home"`      // "" without a relay
+	Handle    *string               `json:"handle"`
+	Contact   string                `json:"contact"`
+	OpenFor   view.ExpectedRequests `json:"open_for"`
+	Reconnect bool                  `json:"reconnect"`
+	Listed    bool                  `json:"listed"`
+	Card      view.CardUntrusted    `json:"card"`
+	Profiles  []view.ProfileDigest  `json:"profiles"`
+	Ext       json.RawMessage       `json:"ext"`
+	Accept    []string              `json:"accept"` // profiles whose requests are accepted automatically
 }
 
 func (r ownCardResult) Render(p *view.Page) {
@@ -64,6 +65,7 @@ func (r ownCardResult) Render(p *view.Page) {
 	p.Row("home", view.OrDash(view.OrNull(r.Home)))
 	p.Row("handle", view.OrDash(r.Handle))
 	p.Row("contact", r.Contact)
+	r.OpenFor.Render(p)
 	if r.Reconnect {
 		p.Row("reconnect", "yes")
 	}
@@ -116,7 +118,7 @@ func newOwnCardResult(ctx context.Context, s *app.Session) (ownCardResult, error
 	r := ownCardResult{
 		Name: s.Identity().Name, ACEID: s.ACEID(), Relay: view.OrNull(at), Home: s.Relay(), Handle: view.OrNull(config.HandleAddress(d.Card.Handle, s.Relay())),
 		Contact: d.Card.Contact, Listed: d.Card.Listed, Card: view.DescribeClaims(*d.Card), Profiles: view.DescribeProfiles(d.Profiles), Ext: view.RawExt(d.Ext),
-		Accept: []string{}, Reconnect: s.Identity().Settings.Reconnect,
+		Accept: []string{}, OpenFor: s.ExpectedRequests(ctx), Reconnect: s.Identity().Settings.Reconnect,
 	}
 	if signed != nil {
 		r.IssuedAt = &signed.IssuedAt

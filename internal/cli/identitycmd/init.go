@@ -24,11 +24,13 @@ type initOptions struct {
 	name, contact, handle string
 	profiles, accept      []string
 	listed, keyring       bool
+	reconnect             bool
 	noPublish, ifMissing  bool
 	given                 func(flag string) bool
 	nextRootOut           string
 	nextRootDigest        string
 	nextPass              config.PassphraseSource
+	forPairing            bool // ask as little as possible
 }
 
 // NewInitCmd returns ace init.
@@ -44,6 +46,8 @@ This also creates a recovery key, called the next root. You need it to get the
 identity back after theft or loss, so keep it offline. --next-root-out chooses
 its file. The default is in ~/.config/ace-recovery, and ace status reminds you
 until you move it. With --next-root, the key never touches this machine.
+
+To set up and connect with somebody in one step, use ace pair or ace join.
 
 --keyring encrypts the keys with a passphrase that the operating system's
 keyring holds, so that agents and services start without a prompt. The
@@ -63,6 +67,7 @@ passphrase is random unless you pass one.`,
 func (o *initOptions) addTo(f *pflag.FlagSet) {
 	f.StringVar(&o.contact, "contact", descriptor.ContactClosed, contactUsage)
 	f.BoolVar(&o.listed, "listed", false, "list the card in the relay's directory")
+	f.BoolVar(&o.reconnect, "reconnect", false, "find contacts again after a long absence (default on a terminal without --yes)")
 	f.StringVar(&o.handle, "handle", "", handleUsage)
 	f.StringSliceVar(&o.profiles, "profiles", []string{"text"}, "message `PROFILES` to enable; without this flag, file is enabled too")
 	o.given = f.Changed
@@ -107,8 +112,8 @@ func runInit(ctx context.Context, a *command.Invocation, o initOptions) error {
 	if done, err := initExists(a, o); done || err != nil {
 		return err
 	}
-	if err := checkCreatable(a.IdentitiesDir()); err != nil {
-		return apperr.Hintf(fault.Wrap(fault.StorageFailed, err), "choose a writable data folder with --home DIR or ACE_HOME")
+	if err := checkDataFolder(a); err != nil {
+		return err
 	}
 	s, err := newSettings(ctx, a, &o)
 	if err != nil {
@@ -165,7 +170,10 @@ func initExists(a *command.Invocation, o initOptions) (done bool, err error) {
 
 // newSettings validates the flags and prompts for missing values. It creates nothing.
 func newSettings(ctx context.Context, a *command.Invocation, o *initOptions) (s config.Settings, err error) {
-	s.Listed = o.listed
+	s.Listed, s.Reconnect = o.listed, o.reconnect
+	if !o.given("reconnect") {
+		s.Reconnect = o.forPairing || a.Interactive() && !a.Flags.Yes
+	}
 	if o.given("next-root") {
 		if o.nextRootDigest, err = parseDigest("next-root", o.nextRootDigest, o.nextRootOut, o.nextPass); err != nil {
 			return s, err
@@ -287,7 +295,7 @@ func nextPassphrase(ctx context.Context, a *command.Invocation, o initOptions, p
 	if o.nextPass.Given() {
 		return o.nextPass.Read(ctx, a.Options.Process)
 	}
-	if a.Interactive() && !a.Flags.Yes && !a.Options.Passphrase.Given() && a.ConfiguredSource(o.name).Source != config.SourceNone {
+	if a.Interactive() && !a.Flags.Yes && !o.forPairing && !a.Options.Passphrase.Given() && a.ConfiguredSource(o.name).Source != config.SourceNone {
 		return a.AskNewPassphrase(ctx, "the next root")
 	}
 	return defaultNextPassphrase(a, pass, "--next-root-passphrase-file"), nil

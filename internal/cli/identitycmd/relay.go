@@ -25,7 +25,7 @@ works.
 
 Your card and handle stay at the home relay. To change that one, use
 ace identity move.`,
-	}, newRelayAddCmd(a), newRelayRemoveCmd(a), newRelayListCmd(a))
+	}, newRelayAddCmd(a), newRelayRemoveCmd(a), newRelayListCmd(a), newRelayTrustCmd(a))
 }
 
 func newRelayAddCmd(a *command.Invocation) *cobra.Command {

@@ -36,24 +36,25 @@ relay. A warning says if it is suspended, blocked on its output or stalled.`,
 // statusResult is the result of ace status. Reachable and Registered are null if the
 // relay was not contacted. Registered is also null if the relay gave no clear answer.
 type statusResult struct {
-	Name                string   `json:"name"`
-	ACEID               string   `json:"ace_id"`
-	KELSeq              int64    `json:"kel_seq"`
-	KeyExpiresAt        *int64   `json:"key_expires_at"`
-	Relay               *string  `json:"relay"`
-	Reachable           *bool    `json:"reachable"`
-	Registered          *bool    `json:"registered"`
-	KeysReplaced        bool     `json:"keys_replaced"` // the relay knows newer keys from another machine
-	DescriptorExpiresAt *int64   `json:"descriptor_expires_at"`
-	Handle              *string  `json:"handle"`
-	Contact             string   `json:"contact"`
-	Dev                 bool     `json:"dev"`
-	Unread              int      `json:"unread"`
-	OutboxPending       int      `json:"outbox_pending"`
-	ContactRequests     int      `json:"contact_requests"`
-	ApprovalsPending    int      `json:"approvals_pending"`
-	Quarantined         int      `json:"quarantined"`
-	Warnings            []string `json:"warnings"`
+	Name                string                `json:"name"`
+	ACEID               string                `json:"ace_id"`
+	KELSeq              int64                 `json:"kel_seq"`
+	KeyExpiresAt        *int64                `json:"key_expires_at"`
+	Relay               *string               `json:"relay"`
+	Reachable           *bool                 `json:"reachable"`
+	Registered          *bool                 `json:"registered"`
+	KeysReplaced        bool                  `json:"keys_replaced"` // the relay knows newer keys from another machine
+	DescriptorExpiresAt *int64                `json:"descriptor_expires_at"`
+	Handle              *string               `json:"handle"`
+	Contact             string                `json:"contact"`
+	OpenFor             view.ExpectedRequests `json:"open_for"`
+	Dev                 bool                  `json:"dev"`
+	Unread              int                   `json:"unread"`
+	OutboxPending       int                   `json:"outbox_pending"`
+	ContactRequests     int                   `json:"contact_requests"`
+	ApprovalsPending    int                   `json:"approvals_pending"`
+	Quarantined         int                   `json:"quarantined"`
+	Warnings            []string              `json:"warnings"`
 
 	Relays   view.RelayStates     `json:"relays"`   // the home relay first
 	Receiver *view.ReceiverResult `json:"receiver"` // null if no process receives
@@ -73,6 +74,7 @@ func (r statusResult) Render(p *view.Page) {
 		p.Row("registered", view.YesNo(*r.Registered))
 	}
 	p.Row("contact", r.Contact)
+	r.OpenFor.Render(p)
 	if r.DescriptorExpiresAt != nil {
 		p.Row(label(p, "descriptor until", "descriptor expires"), p.Time(*r.DescriptorExpiresAt))
 	} else {
@@ -112,7 +114,7 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 	}
 	answer := statusResult{
 		Name: s.Identity().Name, ACEID: st.ACEID, KELSeq: st.KELSeq, KeyExpiresAt: view.TimeOrNull(st.UsableUntil), Relay: view.OrNull(st.Relay),
-		DescriptorExpiresAt: view.TimeOrNull(st.DescriptorExpires), Handle: view.OrNull(config.HandleAddress(s.Identity().Settings.Handle, s.Relay())), Contact: st.Contact, Dev: s.Identity().Settings.Dev,
+		DescriptorExpiresAt: view.TimeOrNull(st.DescriptorExpires), Handle: view.OrNull(config.HandleAddress(s.Identity().Settings.Handle, s.Relay())), Contact: st.Contact, OpenFor: s.ExpectedRequests(ctx), Dev: s.Identity().Settings.Dev,
 		Unread: st.Unhandled, OutboxPending: st.OutboxPending, ContactRequests: st.Requests, ApprovalsPending: st.Held, Quarantined: st.Quarantined,
 		KeysReplaced: st.KeysReplaced, Relays: view.NewRelayStates(st.Relays),
 		Warnings: append([]string{}, st.Warnings...),

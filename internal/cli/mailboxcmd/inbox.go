@@ -127,6 +127,19 @@ func (o inboxOptions) filter(a *command.Invocation) (f mailbox.Filter, err error
 	return f, err
 }
 
+// sayLastFetched explains an empty list, because listing does not contact the relay.
+func sayLastFetched(a *command.Invocation, s *app.Session) {
+	switch at, live := s.LastFetched(); {
+	case s.Relay() == "":
+	case live:
+		a.Say("No messages. New ones are being received as they arrive.")
+	case at == 0:
+		a.Say("No messages. To fetch new ones: %s", s.Command("pull"))
+	default:
+		a.Say("No messages. They were last fetched %s; to fetch again: %s", a.NewPage(nil).At(at), s.Command("pull"))
+	}
+}
+
 func runInboxList(ctx context.Context, a *command.Invocation, o inboxOptions) error {
 	typed, err := o.filter(a)
 	if err != nil {
@@ -153,6 +166,9 @@ func runInboxList(ctx context.Context, a *command.Invocation, o inboxOptions) er
 	list, err := withHandling(ctx, s, messages)
 	if err != nil {
 		return err
+	}
+	if len(list) == 0 {
+		sayLastFetched(a, s)
 	}
 	var result view.Result = list
 	if o.unhandled {

@@ -30,8 +30,7 @@ func NewConnectCmd(a *command.Invocation) *cobra.Command {
 		Long: `Send a contact request to a peer. Once the peer accepts, you can send messages
 to each other. Fetch the answer with ace pull, or use --wait.
 
-A peer that is closed to strangers must invite you first; see
-ace contact import.`,
+A peer that is closed to strangers must give you a link first; see ace join.`,
 		Example: "  ace connect @bob@relay.example --note \"it is Alice\" --wait",
 	}
 	f := c.Flags()
@@ -71,7 +70,7 @@ func runConnect(ctx context.Context, a *command.Invocation, typed string, o conn
 		}
 		if o.wait {
 			if c, err = s.AwaitPermit(ctx, peer, view.StateAdmitted); err != nil {
-				return explainUnanswered(err)
+				return explainUnanswered(err, s.PeerArgument(ctx, peer))
 			}
 		}
 		return a.Print(view.NewContactResult(c))
@@ -79,9 +78,9 @@ func runConnect(ctx context.Context, a *command.Invocation, typed string, o conn
 }
 
 // explainUnanswered adds a hint if --timeout expired before the peer answered.
-func explainUnanswered(err error) error {
+func explainUnanswered(err error, peer string) error {
 	if errors.Is(err, apperr.ErrDeadline) {
-		return apperr.Hintf(err, "the peer has not answered yet; wait for the answer with ace wait contact PEER")
+		return apperr.Hintf(err, "the peer has not answered yet, which it does with ace pull and ace contact accept; wait for the answer with ace wait contact %s", peer)
 	}
 	return err
 }

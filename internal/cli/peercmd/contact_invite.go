@@ -39,8 +39,9 @@ func newContactInviteCmd(a *command.Invocation) *cobra.Command {
 request contact even if you are closed to strangers. Inviting removes any block.
 
 The file is a credential, so give it to the peer over a private channel. The
-peer runs ace contact import and then ace connect. It must import the file
-before your current descriptor expires, which takes at most seven days.`,
+peer runs ace contact import --connect within seven days.
+
+ace pair is simpler: its link is short, and you need not know the peer's ID.`,
 		Example: "  ace contact invite @bob@relay.example -o bob.invitation",
 	}
 	f := c.Flags()
@@ -56,15 +57,20 @@ before your current descriptor expires, which takes at most seven days.`,
 
 func newContactImportCmd(a *command.Invocation) *cobra.Command {
 	var name string
+	var connect bool
 	c := &cobra.Command{
-		Use:   "import FILE|- [--name NAME]",
+		Use:   "import FILE|- [--name NAME] [--connect]",
 		Short: "Import an invitation",
-		Long: `Verify an invitation that a peer made for you, and store its permit. Then run
-ace connect to request contact with that peer.`,
+		Long: `Verify an invitation that a peer made for you, and store its permit. With
+--connect, also request contact with that peer, as ace connect does.
+
+The file may be a whole mail or chat message. On a terminal, - asks you to paste
+the invitation.`,
 	}
 	c.Flags().StringVar(&name, "name", "", nameUsage)
+	c.Flags().BoolVar(&connect, "connect", false, "request contact with the peer too")
 	return a.Leaf(c, 1, 1, []any{importResult{}}, func(ctx context.Context, args []string) error {
-		return runContactImport(ctx, a, args[0], name)
+		return runContactImport(ctx, a, args[0], name, connect)
 	})
 }
 
@@ -73,6 +79,7 @@ type inviteResult struct {
 	view.ContactResult
 	File            *string      `json:"file"` // null: standard output
 	PermitExpiresAt int64        `json:"permit_expires_at"`
+	ImportBy        int64        `json:"import_by_at"`
 	Block           *blockResult `json:"block"`
 }
 
@@ -81,6 +88,7 @@ func (r inviteResult) Render(p *view.Page) {
 	if r.File != nil {
 		p.Line("wrote %s; give it only to the peer, over a private channel", *r.File)
 	}
+	p.Line("the peer must import it before it expires %s: ace contact import FILE --connect", p.At(r.ImportBy))
 	p.Line("its permit expires %s", p.At(r.PermitExpiresAt))
 	if r.Block != nil {
 		r.Block.Render(p)
@@ -183,17 +191,21 @@ func runContactInvite(ctx context.Context, a *command.Invocation, typed string, 
 			}
 		}
 		made, err := s.Endpoint().Invite(ctx, peer, core.InviteOptions{Agent: agent, Lifetime: lifetime})
+		if errors.Is(err, fault.UnknownPeer) {
+			return apperr.Hintf(err, "a peer at another relay cannot be found by its ID. Make a link instead with ace pair NAME, give the peer's handle, or pass --agent with the file that the peer writes with ace identity export --public --descriptor")
+		}
 		if err != nil {
 			return err
 		}
 		if o.out == "-" {
+			a.Say("the peer must import it before it expires %s: ace contact import - --connect", a.NewPage(nil).At(made.ImportBy))
 			_, err := a.IO.Out.Write(append(made.Text, '\n'))
 			return inviteFailed(err, peer, before.State)
 		}
 		if err := ownerfile.Create(o.out, append(made.Text, '\n')); err != nil {
 			return inviteFailed(err, peer, before.State)
 		}
-		result := inviteResult{ContactResult: view.NewContactResult(made.Contact), File: &o.out, PermitExpiresAt: made.ExpiresAt}
+		result := inviteResult{ContactResult: view.NewContactResult(made.Contact), File: &o.out, PermitExpiresAt: made.ExpiresAt, ImportBy: made.ImportBy}
 		if made.Unblocked != nil {
 			block := newBlockResult(*made.Unblocked, nil)
 			result.Block = &block
@@ -223,38 +235,48 @@ type importResult struct {
 	PeerName            *string `json:"peer_name"`
 	State               *string `json:"state"`
 	HeldPermitExpiresAt *int64  `json:"held_permit_expires_at"`
+
+	next string // the command to suggest
 }
 
 func (r importResult) Render(p *view.Page) {
 	p.Line("%s invited you; the permit expires %s", p.Peer(r.ACEID, r.PeerName), p.TimeOr(r.HeldPermitExpiresAt))
-	p.Line("request contact: ace connect %s", r.ACEID)
+	p.Line("%s", r.next)
 }
 
-// importError explains why the session's identity cannot import an invitation.
-func importError(s *app.Session, invitation []byte, err error) error {
-	switch i, malformed := admission.DecodeInvitation(invitation); {
-	case malformed == nil && i.Permit.Subject != s.ACEID():
-		wrong := fault.New(fault.InvalidAuthorization, "this invitation was made for someone else, not for %s", s.Identity().Name)
-		return apperr.Hintf(wrong, "select the invited identity with --as, or ask the peer for a new invitation")
-	case fault.CodeOf(err).Category() == fault.Local:
-		return err
+// maxInvitationText allows for the line breaks and quote marks of mail.
+const maxInvitationText = 2 * admission.MaxInvitationBytes
+
+func readInvitation(ctx context.Context, a *command.Invocation, file string) ([]byte, error) {
+	if file != "-" || !a.IO.InTTY || !a.IO.ErrTTY {
+		return a.ReadArg(file, maxInvitationText, fault.InvalidAuthorization)
 	}
-	return apperr.Hintf(err, "ask the peer for a new invitation; each one can be imported for at most seven days")
+	text, err := a.AskPasted(ctx, "Paste the invitation (it is not shown) and press Enter", maxInvitationText, func(text string) bool {
+		return len(app.FindInvitation([]byte(text))) > 0
+	})
+	return []byte(text), err
 }
 
-func runContactImport(ctx context.Context, a *command.Invocation, file, name string) error {
-	text, err := a.ReadArg(file, admission.MaxInvitationBytes, fault.InvalidAuthorization)
+func runContactImport(ctx context.Context, a *command.Invocation, file, name string, connect bool) error {
+	text, err := readInvitation(ctx, a, file)
 	if err != nil {
 		return err
 	}
-	s, err := a.OpenLocal(ctx)
+	if _, err := app.ParseLink(string(text)); err == nil {
+		return apperr.Hintf(apperr.Usagef("that is a link, not an invitation"), "use it with ace join")
+	}
+	open := a.OpenLocal
+	if connect {
+		open = a.OpenOnline
+	}
+	s, err := open(ctx)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	from, err := s.Endpoint().ImportInvitation(ctx, text)
+	from, err := s.ImportInvitation(ctx, text)
 	if err != nil {
-		return importError(s, text, userinput.JSONError(file, text, err))
+		return userinput.JSONError(file, text, err)
 	}
 	if name = userinput.Trim(name); name != "" {
 		if err := s.Endpoint().SetName(ctx, from.ACEID, name); err != nil {
@@ -262,5 +284,15 @@ func runContactImport(ctx context.Context, a *command.Invocation, file, name str
 		}
 		from.Name = name
 	}
-	return a.Print(importResult{from.ACEID, view.OrNull(from.Name), view.OrNull(from.State), view.TimeOrNull(from.HeldPermit)})
+	peer := s.PeerArgument(ctx, from.ACEID)
+	next := "request contact: ace connect " + peer
+	if connect {
+		ctx, cancel := a.Deadline(ctx)
+		defer cancel()
+		if from, err = s.Connect(ctx, app.ConnectRequest{Peer: from.ACEID}); err != nil {
+			return fmt.Errorf("the invitation is imported, but ace connect %s failed: %w", peer, err)
+		}
+		next = "contact is requested, and you can already write: ace send " + peer + " hello"
+	}
+	return a.Print(importResult{from.ACEID, view.OrNull(from.Name), view.OrNull(from.State), view.TimeOrNull(from.HeldPermit), next})
 }

@@ -23,7 +23,7 @@ func createIdentity(ctx context.Context, o app.Options, id tui.NewIdentity) (str
 	if err != nil {
 		return "", err
 	}
-	arguments := []string{"init", "--yes", "--no-input"}
+	arguments := []string{"init", "--yes", "--no-input", "--reconnect"}
 	for flag, value := range map[string]string{
 		"home": o.Home, "config": o.ConfigFile, "name": id.Name, "relay": id.Relay, "handle": id.Handle, "next-root-out": id.RecoveryFile,
 	} {
@@ -43,7 +43,7 @@ func createIdentity(ctx context.Context, o app.Options, id tui.NewIdentity) (str
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(variable string) bool { // the TUI has read those sources
 		return strings.HasPrefix(variable, "ACE_PASSPHRASE_") || strings.HasPrefix(variable, "ACE_REGISTRATION_CODE")
 	})
-	if code := id.Code.Reveal(); code != "" {
+	if code := id.Code.Text(); code != "" {
 		cmd.Env = append(cmd.Env, "ACE_REGISTRATION_CODE="+code)
 	}
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // it cleans up first

@@ -38,6 +38,8 @@ const (
 	Quote     Command = "quote"
 	Task      Command = "task"
 	Deal      Command = "deal"
+	Pair      Command = "pair"
+	Join      Command = "join"
 
 	Accept  Command = "accept"
 	Reject  Command = "reject"
@@ -135,6 +137,8 @@ var defaults = []Binding{
 	{"Write", Quote, Browsing, keys{"Q"}, "ask the peer for a quote"},
 	{"Write", Task, Browsing, keys{"T"}, "invite the peer to a task"},
 	{"Write", Deal, Browsing, keys{"m"}, "next message of a trade or task"},
+	{"Write", Pair, Browsing, nil, "make a link for a new contact"},
+	{"Write", Join, Browsing, nil, "use a link that you were given"},
 	{"Write", Send, Typing, keys{"ctrl+s"}, "send the draft or form"},
 	{"Write", Editor, Typing, keys{"ctrl+e"}, "edit the draft in $EDITOR"},
 	{"Write", Attach, Typing, keys{"ctrl+o"}, "attach a file to the draft"},

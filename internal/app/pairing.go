@@ -1,0 +1,309 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/descriptor"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/safety"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/userinput"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+const (
+	// awaitedFetchTimeout limits the fetch of a reply or request that a command needs.
+	awaitedFetchTimeout = 10 * time.Second
+	// pairingRetrySeconds is how often a waiting command retries the work of a pairing.
+	pairingRetrySeconds = 30
+)
+
+// DisplayName returns the name that a pairing shows by default: the identity's handle,
+// its local name if the user chose one, or the user's login name.
+func (s *Session) DisplayName() string {
+	id := s.Identity()
+	for _, name := range []string{id.Settings.Handle, id.Name, s.app.Options.Process.Env("USER")} {
+		if name != "" && name != "default" && (core.PairingNames{DisplayName: name}).Check() == nil {
+			return name
+		}
+	}
+	return ""
+}
+
+// CreateLink makes a pairing link. It refuses the petname of a contact that works.
+func (s *Session) CreateLink(ctx context.Context, o core.LinkOptions) (core.CreatedLink, error) {
+	defer s.hold()()
+	o.Petname, o.DisplayName = userinput.Trim(o.Petname), cmp.Or(userinput.Trim(o.DisplayName), s.DisplayName())
+	if s.Relay() == "" {
+		return core.CreatedLink{}, ErrNoRelay(s.Identity())
+	}
+	if s.app.isTemporary(s.Identity(), s.Relay()) {
+		return core.CreatedLink{}, apperr.Hintf(apperr.Usagef("%s is not the home relay of %s", s.Relay(), s.Identity().Name),
+			"leave out --relay, or move there first: %s", s.Command("identity move "+s.Relay()))
+	}
+	if err := o.Check(); err != nil {
+		return core.CreatedLink{}, AsUsage(err)
+	}
+	if _, works, err := s.contactNamed(ctx, o.Petname); err != nil || works {
+		return core.CreatedLink{}, cmp.Or(err, apperr.Hintf(apperr.Usagef("%s is already your contact", o.Petname),
+			"choose another name, or forget that contact first: %s", s.Command("contact forget "+view.ShellQuote(o.Petname))))
+	}
+	ctx, cancel := s.app.Deadline(ctx)
+	defer cancel()
+	made, err := s.Endpoint().CreateLink(ctx, o)
+	if errors.Is(err, fault.InvalidArgument) {
+		err = AsUsage(err)
+	}
+	return made, err
+}
+
+// contactNamed returns the peer with a petname, and whether messages can be sent to it.
+func (s *Session) contactNamed(ctx context.Context, petname string) (peer string, works bool, err error) {
+	err = s.Endpoint().Store().View(ctx, func(tx *store.Tx) error {
+		peer, err = tx.PeerNamed(petname)
+		return err
+	})
+	if err != nil || peer == "" {
+		return "", false, err
+	}
+	c, permitted, err := s.Permitted(ctx, peer)
+	return peer, permitted && c.State == view.StateAdmitted, err
+}
+
+// UsedLink returns the link for a petname if somebody has used it and the pairing is
+// complete or under way. A repeated command continues with that link.
+func (s *Session) UsedLink(ctx context.Context, petname string) (link core.Pairing, found bool, err error) {
+	defer s.hold()()
+	peer, works, err := s.contactNamed(ctx, petname)
+	if err != nil || petname == "" {
+		return link, false, err
+	}
+	list, err := s.Endpoint().Pairings(ctx)
+	for _, p := range slices.Backward(list) {
+		if !p.Joining && p.Petname == store.NormalName(petname) && (p.State == core.PairingConfirming || works && p.Peer == peer) {
+			return p, true, err
+		}
+	}
+	return link, false, err
+}
+
+// CancelPairing cancels the pairing with an ID, or the unfinished one for a petname, and
+// closes the card if nothing else keeps it open.
+func (s *Session) CancelPairing(ctx context.Context, typed string) (core.Pairing, error) {
+	defer s.hold()()
+	list, err := s.Endpoint().Pairings(ctx)
+	if err != nil {
+		return core.Pairing{}, err
+	}
+	id := userinput.Word(typed)
+	if p, ok := unfinishedNamed(list, userinput.Trim(typed)); ok {
+		id = p.ID
+	}
+	if !slices.ContainsFunc(list, func(p core.Pairing) bool { return p.ID == id }) { // typed may be a link, so do not quote it
+		return core.Pairing{}, apperr.Hintf(apperr.Usagef("no link has that ID, and no unused one has that name"), "list them: %s", s.Command("pair --list"))
+	}
+	p, err := s.Endpoint().CancelPairing(ctx, id)
+	if errors.Is(err, fault.InvalidArgument) {
+		return p, apperr.Hintf(AsUsage(err), "to end the contact: %s", s.Command("contact revoke "+p.Peer))
+	}
+	if err == nil {
+		s.advancePairings(ctx)
+	}
+	return p, err
+}
+
+func unfinishedNamed(list []core.Pairing, petname string) (core.Pairing, bool) {
+	for _, p := range slices.Backward(list) {
+		if p.Unfinished() && p.Petname != "" && p.Petname == store.NormalName(petname) {
+			return p, true
+		}
+	}
+	return core.Pairing{}, false
+}
+
+// advancePairings does the work that a change of a pairing has made due.
+func (s *Session) advancePairings(ctx context.Context) {
+	ctx, cancel := s.app.Deadline(ctx)
+	defer cancel()
+	if err := s.Endpoint().AdvancePairings(ctx); err != nil && !errors.Is(err, context.Canceled) {
+		s.app.Warn("a step of pairing failed, and the next ace pull or listener repeats it: %v", err)
+	}
+}
+
+// AwaitPairing receives until a pairing is finished. If confirm is not nil, it is called
+// once when the joiner's request needs a decision. The error names the cause of a failed
+// pairing.
+func (s *Session) AwaitPairing(ctx context.Context, id string, confirm func(core.Pairing) error) (p core.Pairing, err error) {
+	defer s.hold()()
+	var reported string
+	next, last := s.Now()+pairingRetrySeconds, ""
+	err = s.Await(ctx, func(checking context.Context) (done bool, err error) {
+		if p, _, err = s.Endpoint().Pairing(checking, id); err != nil || !p.Unfinished() {
+			return true, err
+		}
+		if ask := confirm; p.State == core.PairingConfirming && ask != nil {
+			confirm = nil
+			return false, ask(p)
+		}
+		if p.State != last && p.State == core.PairingAnswering { // the reply is in flight
+			next = s.Now() + 3
+		}
+		if last = p.State; s.Now() < next {
+			return false, nil
+		}
+		next = s.Now() + pairingRetrySeconds
+		if err := s.keepPairing(ctx); err != nil && err.Error() != reported && ctx.Err() == nil {
+			reported = err.Error()
+			s.app.Warn("%s", strings.TrimSuffix(fmt.Sprintf("still trying: %v; %s", err, apperr.NetworkHint(err)), "; "))
+		}
+		return false, nil
+	})
+	if err != nil {
+		return p, err
+	}
+	s.advancePairings(ctx)
+	return p, s.PairingError(p)
+}
+
+// keepPairing is the periodic work of a command that may wait for days.
+func (s *Session) keepPairing(ctx context.Context) error {
+	ctx, cancel := s.app.Deadline(ctx)
+	defer cancel()
+	if claim, _ := s.Endpoint().ClaimUpkeep(ctx); claim.Due {
+		_, _ = s.Endpoint().Upkeep(ctx) // the next run repeats what fails
+	}
+	return s.Endpoint().AdvancePairings(ctx)
+}
+
+// PairingError returns the error for a pairing that has failed, and otherwise nil.
+func (s *Session) PairingError(p core.Pairing) error {
+	if p.Unfinished() || p.State == core.PairingPaired {
+		return nil
+	}
+	if p.Joining {
+		return LinkError(p.State, p.ExpiresAt)
+	}
+	again := s.Command(strings.TrimSpace("pair " + quoteName(p.Petname)))
+	if p.State == core.PairingExpired {
+		return apperr.Hintf(fault.New(fault.Expired, "the link expired unused"), "make a new one: %s", again)
+	}
+	return apperr.Hintf(fault.New(fault.NotPermitted, "the link was %s, and no longer works", p.State), "to make a new one: %s", again)
+}
+
+// LinkError tells a joiner why a link does not work. state is that of the failed pairing.
+func LinkError(state string, expiresAt int64) error {
+	var err error
+	switch state {
+	case core.PairingExpired:
+		err = fault.New(fault.Expired, "the link has expired; it was valid until %s at the latest", view.UTC(expiresAt))
+	case core.PairingDeclined:
+		err = fault.New(fault.DeliveryRejected, "the person who made the link declined")
+	case core.PairingUsed:
+		err = fault.New(fault.NotPermitted, "the link was already used")
+	case core.PairingClosed:
+		err = fault.New(fault.NotPermitted, "the link was already used or cancelled")
+	default:
+		err = fault.New(fault.NotPermitted, "the link was cancelled")
+	}
+	return apperr.Hintf(err, "ask for a new link, which the other person makes with ace pair")
+}
+
+// DescribePairing returns a pairing with the peer's current petname and the safety words.
+func (s *Session) DescribePairing(ctx context.Context, p core.Pairing) (view.PairingResult, error) {
+	defer s.hold()()
+	r := view.NewPairingResult(p)
+	if p.Peer == "" {
+		return r, nil
+	}
+	peer, err := s.PeerProfile(ctx, p.Peer)
+	if !p.Unfinished() {
+		r.PeerName = view.OrNull(peer.Names.Petname)
+	}
+	if r.SafetyWords = peer.SafetyWords; r.SafetyWords != nil {
+		r.OwnSafetyWords = safety.Of(s.ACEID(), s.Keys().Identity.State().LastHash()).Words
+	}
+	return r, err
+}
+
+// Command returns a command line for this identity. It has --as only where that is needed.
+func (s *Session) Command(args string) string {
+	name := s.Identity().Name
+	if all, _ := s.app.Identities(); name == s.app.Config().DefaultIdentity || len(all) == 1 && s.app.Config().DefaultIdentity == "" {
+		name = ""
+	}
+	return s.app.CommandLine(name, args)
+}
+
+// PeerArgument returns how a hint names a peer: by its petname, or else by its ACE ID.
+func (s *Session) PeerArgument(ctx context.Context, aceID string) string {
+	names, _ := s.PeerNames(context.WithoutCancel(ctx), aceID) // the ID works too
+	return cmp.Or(quoteName(names.Petname), aceID)
+}
+
+func quoteName(petname string) string {
+	if petname == "" {
+		return ""
+	}
+	return view.ShellQuote(petname)
+}
+
+// fetchAwaited fetches from the relay because a command needs a contact packet that may be
+// waiting there. It does nothing if another process receives.
+func (s *Session) fetchAwaited(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, awaitedFetchTimeout)
+	defer cancel()
+	if s.Relay() == "" {
+		return
+	}
+	// The caller's own error explains what is still missing.
+	if r, _ := s.fetch(ctx, 0, nil); r.Delivered > 0 {
+		s.app.Say("fetched %s; see ace inbox", view.Count(r.Delivered, "message"))
+	}
+}
+
+// resolvePairing resolves a petname that an unfinished pairing will give. It returns ""
+// and no error for any other name.
+func (s *Session) resolvePairing(ctx context.Context, typed string) (string, error) {
+	list, err := s.Endpoint().Pairings(ctx)
+	p, ok := unfinishedNamed(list, userinput.Trim(typed))
+	if err != nil || !ok {
+		return "", err
+	}
+	if p.State == core.PairingWaiting {
+		s.fetchAwaited(ctx)
+		if p, _, err = s.Endpoint().Pairing(ctx, p.ID); err != nil {
+			return "", err
+		}
+	}
+	if p.Peer != "" || !p.Unfinished() {
+		return p.Peer, s.PairingError(p)
+	}
+	return "", apperr.Hintf(fault.New(fault.UnknownPeer, "%s has not used your link yet", p.Petname),
+		"%s must run ace join with it; to see the link again and wait: %s", p.Petname, s.Command("pair "+quoteName(p.Petname)))
+}
+
+// HasLink reports whether a pairing for a petname is unfinished.
+func (s *Session) HasLink(ctx context.Context, petname string) bool {
+	defer s.hold()()
+	list, _ := s.Endpoint().Pairings(ctx) // the caller's next step reports a broken store
+	_, ok := unfinishedNamed(list, petname)
+	return ok
+}
+
+// ExpectedRequests returns why the card is open although the owner's setting is closed.
+func (s *Session) ExpectedRequests(ctx context.Context) view.ExpectedRequests {
+	defer s.hold()()
+	counts, err := s.Endpoint().ExpectedRequests(context.WithoutCancel(ctx))
+	if err != nil || s.Identity().Settings.Contact == descriptor.ContactOpen { // the caller's other reads report a broken store
+		return view.ExpectedRequests{}
+	}
+	return counts
+}

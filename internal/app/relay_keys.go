@@ -1,0 +1,113 @@
+package app
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/ace-toolkit/ace/core/relayapi"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/userinput"
+)
+
+// givenKeys holds the fingerprints of self-signed relays that the user has given to this
+// process. An identity's settings keep those of the relays that it then uses.
+type givenKeys struct {
+	mu      sync.Mutex
+	byRelay map[string]string
+}
+
+// TrustRelays trusts the given keys of self-signed relays in this process, unless the
+// identity already has a key for the relay. They must come from the user.
+func (a *App) TrustRelays(fingerprints map[string]string) {
+	a.given.mu.Lock()
+	defer a.given.mu.Unlock()
+	if a.given.byRelay == nil {
+		a.given.byRelay = map[string]string{}
+	}
+	maps.Copy(a.given.byRelay, fingerprints)
+}
+
+// relayKeys returns the keys that an identity with the given settings trusts.
+func (a *App) relayKeys(s config.Settings) map[string]string {
+	keys := map[string]string{}
+	if code := a.Options.RegistrationCode; code.Fingerprint() != "" {
+		keys[code.Relay()] = code.Fingerprint()
+	}
+	a.given.mu.Lock()
+	defer a.given.mu.Unlock()
+	maps.Copy(keys, a.given.byRelay)
+	maps.Copy(keys, s.RelayKeys)
+	return keys
+}
+
+// currentSettings returns the settings of the identity to act as, or none.
+func (a *App) currentSettings() (s config.Settings) {
+	if name, err := a.IdentityName(); err == nil && CheckName(name) == nil {
+		s, _ = config.ReadSettings(a.IdentityDir(name)) // opening the identity reports a failure
+	}
+	return s
+}
+
+// keepRelayKeys adds the given keys of an identity's own relays to its settings, except
+// for the relays that it used before.
+func (a *App) keepRelayKeys(s *config.Settings, before []string) {
+	for relay, fingerprint := range a.relayKeys(*s) {
+		if (relay == s.Relay || slices.Contains(s.MoreRelays, relay)) && !slices.Contains(before, relay) {
+			setRelayKey(s, relay, fingerprint)
+		}
+	}
+}
+
+// setRelayKey changes a copy of the map, which other copies of the settings share. An
+// empty fingerprint removes the key.
+func setRelayKey(s *config.Settings, relay, fingerprint string) {
+	keys := map[string]string{relay: fingerprint}
+	for other, key := range s.RelayKeys {
+		if other != relay {
+			keys[other] = key
+		}
+	}
+	if fingerprint == "" {
+		delete(keys, relay)
+	}
+	s.RelayKeys = keys
+}
+
+// SetRelayKey replaces the key that an identity trusts for the relay at URL#FINGERPRINT.
+// A URL alone removes the key, so that a certificate authority must vouch for the relay.
+func (a *App) SetRelayKey(id *Identity, address string) (relay, fingerprint string, err error) {
+	if address, fingerprint, err = cutFingerprint(address); err != nil {
+		return "", "", err
+	}
+	if relay, err = a.RelayURL(address, a.Loopback(id)); err != nil {
+		return "", "", err
+	}
+	return relay, fingerprint, a.ChangeSettings(id, func(s *config.Settings) error {
+		setRelayKey(s, relay, fingerprint)
+		return nil
+	})
+}
+
+// cutFingerprint splits the address URL#FINGERPRINT of a self-signed relay.
+func cutFingerprint(address string) (url, fingerprint string, err error) {
+	url, typed, found := strings.Cut(address, "#")
+	fingerprint = strings.ReplaceAll(userinput.Word(typed), ":", "")
+	switch {
+	case found && strings.HasSuffix(url, "/join"):
+		return "", "", apperr.Hintf(apperr.Usagef("that is a link, not the URL of a relay"), "use it with ace join")
+	case found && !relayapi.IsFingerprint(fingerprint):
+		return "", "", apperr.Hintf(apperr.Usagef("relay %q: the fingerprint after # must have 64 hex digits", url), "copy the whole address that ace relay status shows")
+	}
+	return url, fingerprint, nil
+}
+
+// RelayAddress returns a relay's URL with its fingerprint, if that is not "".
+func RelayAddress(url, fingerprint string) string {
+	if fingerprint == "" {
+		return url
+	}
+	return url + "#" + fingerprint
+}

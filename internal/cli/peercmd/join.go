@@ -1,0 +1,131 @@
+package peercmd
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/pairing"
+	"github.com/ace-toolkit/ace/core/relayapi"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// JoinCmd returns the constructor of ace join.
+func JoinCmd(setUp SetUp) func(*command.Invocation) *cobra.Command {
+	return func(a *command.Invocation) *cobra.Command {
+		o := pairingOptions{setUp: setUp}
+		c := &cobra.Command{
+			Use:               "join [LINK] [--petname NAME] [flags]",
+			ValidArgsFunction: cobra.NoFileCompletions,
+			Short:             "Become the contact of the person who gave you a link",
+			Long: `Use a link from ace pair, and wait until the person who made it has answered.
+Without an identity, this command creates one at the link's relay.
+
+Without LINK, it asks for the link or reads standard input. That keeps the link
+out of the process list. You can paste the whole message around it.
+
+The output of ace relay invite works too. It registers you at that relay.`,
+			Example: "  ace join --petname ann\n  ace join --petname ann --no-wait < message.txt",
+		}
+		c.Flags().StringVar(&o.Petname, "petname", "", "give the other person this local `NAME`")
+		o.addTo(c.Flags())
+		// A link that was wrapped arrives as several arguments.
+		return a.Leaf(c, 0, -1, []any{view.PairingResult{}, view.PublishedResult{}}, func(ctx context.Context, args []string) error {
+			return runJoin(ctx, a, args, o)
+		})
+	}
+}
+
+func runJoin(ctx context.Context, a *command.Invocation, args []string, o pairingOptions) error {
+	if err := o.check(); err != nil {
+		return err
+	}
+	text, err := readLinkText(ctx, a, args)
+	if err != nil {
+		return err
+	}
+	link, err := app.ParseLink(text)
+	codes, codeErr := app.ParseCodes(text)
+	switch noLink := errors.Is(err, pairing.ErrNoLink); {
+	case noLink && codeErr == nil:
+		return joinRelay(ctx, a, codes[0], o)
+	case noLink && !errors.Is(codeErr, app.ErrNoCode):
+		return apperr.Hintf(apperr.Usagef("%v", codeErr), "copy the whole code that ace relay invite printed")
+	case err != nil:
+		return err
+	case codeErr == nil && link.Code.Relay() == "" && a.Options.RegistrationCode.Relay() == "":
+		a.Options.RegistrationCode = codes[0]
+	}
+	if a.Options.RegistrationCode.Relay() == "" { // without the fingerprint, which only a new home relay gets
+		a.Options.RegistrationCode = link.Code
+	}
+	var adopt func() error
+	if chosen, _ := a.RelayURL(a.Options.Relay, true); a.Options.Relay == "" || chosen == link.Relay {
+		adopt = func() error { return a.AdoptLink(ctx, link) }
+	}
+	s, err := o.setUp(ctx, a, o.nextRootOut, adopt)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	p, err := s.Join(ctx, app.JoinRequest{Link: link, PairingNames: o.PairingNames, Alone: true})
+	if err != nil {
+		return err
+	}
+	if waiting, _ := s.DescribePairing(ctx, p); p.Unfinished() && !o.noWait && waiting.OwnSafetyWords != nil {
+		a.Say("If they ask, your safety words are: %s", strings.Join(waiting.OwnSafetyWords, " "))
+	}
+	return finishPairing(ctx, a, s, p, o.noWait)
+}
+
+// readLinkText returns the arguments, or else what the user pastes or pipes.
+func readLinkText(ctx context.Context, a *command.Invocation, args []string) (string, error) {
+	switch {
+	case len(args) > 1 || len(args) == 1 && args[0] != "-":
+		return strings.Join(args, "\n"), nil
+	case !a.IO.InTTY:
+		text, err := a.ReadArg("-", pairing.MaxTextBytes, fault.InvalidArgument)
+		return string(text), err
+	case a.Flags.NoInput || !a.IO.ErrTTY:
+		return "", apperr.Hintf(apperr.Usagef("the link is missing"), "pass it as an argument or on standard input")
+	}
+	return a.AskPasted(ctx, "Paste the link (it is not shown) and press Enter", pairing.MaxTextBytes, func(text string) bool {
+		_, linkErr := pairing.Parse(text)
+		_, codeErr := app.ParseCodes(text)
+		return linkErr == nil || codeErr == nil
+	})
+}
+
+// joinRelay registers with a code from ace relay invite.
+func joinRelay(ctx context.Context, a *command.Invocation, code relayapi.RegistrationCode, o pairingOptions) error {
+	a.Options.RegistrationCode = code
+	s, err := o.setUp(ctx, a, o.nextRootOut, func() error {
+		a.Options.Relay = code.Relay()
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	if s.Relay() != code.Relay() {
+		return apperr.Hintf(apperr.Usagef("the code is for %s, but your home relay is %s", code.Relay(), s.Relay()),
+			"to use both: %s", s.Command("identity relay add "+code.Relay()+" --registration-code-file -"))
+	}
+	published, err := a.PublishWith(ctx, s, core.PublishOptions{})
+	if err != nil {
+		return err
+	}
+	if err := a.Print(published); err != nil {
+		return err
+	}
+	a.OfferService(ctx, s.Identity())
+	a.Say("You are registered at %s. Next: %s", s.Relay(), s.Command("pair NAME"))
+	return nil
+}

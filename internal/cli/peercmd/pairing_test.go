@@ -1,0 +1,181 @@
+package peercmd_test
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+)
+
+// people returns a stage with a development relay and identities that are closed.
+func people(t *testing.T, names ...string) *clitest.Stage {
+	s := clitest.NewStage(t)
+	s.Relay()
+	for _, name := range names {
+		s.Must("init", "--yes", "--relay", "dev", "--name", name)
+	}
+	return s
+}
+
+func idOf(s *clitest.Stage, name string) string {
+	return s.Must("identity", "show", name, "--jq", ".ace_id")
+}
+
+// serve runs a relay for an operator until stop is called or the test ends.
+func serve(operator *clitest.Stage, args ...string) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	o, out, ended := operator.IO(""), &clitest.LockedBuffer{}, make(chan int, 1)
+	o.Out = out
+	go func() { ended <- clitest.Run(ctx, append([]string{"relay", "serve"}, args...), o) }()
+	stop = sync.OnceFunc(func() { cancel(); <-ended })
+	operator.T.Cleanup(stop)
+	clitest.Eventually(operator.T, "the relay is ready", func() bool { return strings.Contains(out.String(), "ready") })
+	return stop
+}
+
+func TestPairWithoutWaiting(t *testing.T) {
+	t.Parallel()
+	s := people(t, "ann", "bob")
+	made := s.Must("--as", "ann", "pair", "bob", "--no-wait", "--json")
+	r := s.Try("--as", "ann", "pair", "bob", "--no-wait", "--qr")
+	link := strings.TrimSpace(r.Out)
+	if !strings.Contains(r.Err, "earlier link for bob still works") || !strings.Contains(r.Err, "█▀") || !strings.Contains(made, link[:70]) {
+		t.Errorf("%s\n%+v", made, r)
+	}
+	s.Says(0, "1 unused link", "--as", "ann", "status")
+	s.Says(11, "bob must run ace join", "--as", "ann", "send", "bob", "hello")
+	s.Says(apperr.ExitUsage, "your own link", "--as", "ann", "join", link)
+
+	in := s.IO("Ann wrote:\n> " + link[:50] + "\n> " + link[50:] + "\n")
+	if status := clitest.Run(t.Context(), []string{"--as", "bob", "join", "--petname", "ann", "--no-wait"}, in); status != 0 {
+		t.Fatalf("status %d", status)
+	}
+	s.Says(12, "must run ace pull", "--as", "bob", "send", "ann", "hello")
+	s.Says(0, "relayed", "--as", "ann", "send", "bob", "hello") // fetches the request
+	s.Says(0, "relayed", "--as", "bob", "send", "ann", "hello") // fetches the answer
+	s.Says(0, `"bob" (unverified)`, "--as", "ann", "pair", "bob")
+	s.Says(0, `"ann" (unverified)`, "--as", "bob", "join", link)
+	s.Says(apperr.ExitUsage, "already your contact", "--as", "bob", "pair", "ann")
+	s.Says(0, "closed", "--as", "bob", "lookup", "ann", "--jq", ".card.contact")
+}
+
+func TestBadLinkNamesItsCauseAndCreatesNothing(t *testing.T) {
+	t.Parallel()
+	s := people(t, "ann")
+	link := s.Must("--as", "ann", "pair", "bob", "--no-wait", "--expires", "1h")
+	newcomer := func(status int, cause, link string) {
+		t.Helper()
+		s.Says(status, cause, "--as", "bob", "join", "--yes", link)
+	}
+	newcomer(apperr.ExitUsage, "cut off", link[:len(link)-5])
+	newcomer(apperr.ExitUsage, "mistyped", strings.Replace(link, "127.0.0.1", "127.0.0.2", 1))
+	newcomer(apperr.ExitUsage, "no link", "hello")
+	s.Says(0, "cancelled", "--as", "ann", "pair", "--cancel", "bob")
+	newcomer(12, "used or cancelled", link)
+	s.Says(0, "inviter\tcancelled", "--as", "ann", "pair", "--list")
+	s.Ahead.Store(3601)
+	newcomer(15, "expired", link)
+	if names := s.Must("identity", "list", "--jq", "length"); names != "1" {
+		t.Errorf("%s identities", names)
+	}
+}
+
+func TestSelfSignedRelayIsTrustedByItsKeyAlone(t *testing.T) {
+	t.Parallel()
+	operator, ann, bob, address := clitest.NewStage(t), clitest.NewStage(t), clitest.NewStage(t), clitest.FreeAddress(t)
+	url := "https://" + address
+	stop := serve(operator, "--self-signed", address)
+	pinned := func() string { return url + "#" + operator.Must("relay", "status", "--jq", ".certificate.fingerprint") }
+	ann.Says(20, "URL#FINGERPRINT", "pair", "--yes", "--relay", url)
+	link := ann.Must("pair", "bob", "--yes", "--no-wait", "--relay", pinned())
+
+	// An identity at another relay learns the key from the link.
+	bob.Relay()
+	bob.Must("init", "--yes", "--relay", "dev")
+	bob.Must("join", link, "--petname", "ann", "--no-wait")
+	ann.Says(0, "relayed", "send", "bob", "hello")
+	backup := filepath.Join(t.TempDir(), "backup")
+	ann.Must("identity", "backup", "create", "-o", backup, "--backup-passphrase-file", ann.Write("pass", "secret"))
+	restored := clitest.NewStage(t)
+	restored.Must("identity", "backup", "restore", backup, "--backup-passphrase-file", ann.Write("pass", "secret"), "--yes")
+	restored.Says(0, "behind", "identity", "relay", "list")
+
+	stop()
+	clitest.Must(t, os.Remove(filepath.Join(operator.Dir, ".local/share/ace/relay/self-signed.key")))
+	serve(operator, "--self-signed", address)
+	ann.Says(20, "but you trust", "pull")
+
+	// A link with the new key changes nothing for an identity that uses the relay.
+	link = clitest.NewStage(t).Must("pair", "--yes", "--no-wait", "--relay", pinned())
+	ann.Says(20, "ace identity relay trust", "join", link, "--no-wait")
+	bob.Says(20, "ace identity relay trust", "join", link, "--no-wait")
+	ann.Must("identity", "relay", "trust", pinned())
+	ann.Must("pull")
+}
+
+func TestFailedInitKeepsItsRegistrationCode(t *testing.T) {
+	t.Parallel()
+	operator, s, address := clitest.NewStage(t), clitest.NewStage(t), clitest.FreeAddress(t)
+	flags := []string{"--self-signed", address, "--registration", "closed"}
+	stop := serve(operator, flags...)
+	code := operator.Must("relay", "invite")
+	stop()
+	s.Says(20, "publish", "init", "--yes", "--registration-code-file", s.Write("mail", "Your code is\n"+code[:60]+"\n"+code[60:]+"\nRegards"))
+	serve(operator, flags...)
+	s.Says(0, "registered", "publish")
+	if kept, _ := filepath.Glob(filepath.Join(s.Dir, ".local/share/ace/identities/default/regis*")); kept != nil {
+		t.Errorf("%v remains", kept)
+	}
+}
+
+func TestInvitationAfterMail(t *testing.T) {
+	t.Parallel()
+	s := people(t, "ann", "bob")
+	s.Ahead.Store(6 * 86400) // the published descriptor has one day left
+	s.Must("--as", "bob", "publish")
+	file := filepath.Join(s.Dir, "invitation")
+	s.Says(0, "must import it before", "--as", "ann", "contact", "invite", idOf(s, "bob"), "--name", "bob", "-o", file)
+	s.Says(12, "must run ace contact import", "--as", "ann", "send", "bob", "hello")
+	text, err := os.ReadFile(file)
+	clitest.Must(t, err)
+	wrap := func(width int, before, after string) (wrapped string) {
+		for rest := strings.TrimSpace(string(text)); rest != ""; rest = rest[min(width, len(rest)):] {
+			wrapped += before + rest[:min(width, len(rest))] + after
+		}
+		return wrapped
+	}
+	s.Ahead.Store(8 * 86400)
+	for _, pasted := range []string{wrap(998, "", "\r\n"), "Ann wrote {today}:\n" + wrap(72, "> ", "\n") + "Bye", "```json\n" + string(text) + "```"} {
+		s.Says(0, "ace connect ann", "--as", "bob", "contact", "import", s.Write("pasted", pasted), "--name", "ann")
+	}
+	if r := s.Try("--as", "bob", "contact", "import", s.Write("pasted", strings.Replace(wrap(72, "", "\n"), `"expiresAt":1`, `"expiresAt":2`, 1))); r.Status != 13 {
+		t.Errorf("an altered invitation: %+v", r)
+	}
+	s.Says(0, "you can already write", "--as", "bob", "contact", "import", file, "--connect")
+	if out := s.Must("--as", "bob", "wait", "contact", "ann"); strings.Contains(out, "wait contact") || !strings.Contains(out, "ace send ann") {
+		t.Error(out)
+	}
+	s.Says(0, "relayed", "--as", "ann", "send", "bob", "hello") // fetches the request
+}
+
+func TestInviteAtAnotherRelayNamesAWay(t *testing.T) {
+	t.Parallel()
+	here, there := people(t, "ann"), people(t, "bob")
+	here.Says(11, "ace identity export --public", "contact", "invite", idOf(there, "bob"), "-o", "-")
+	agent := here.Write("agent", there.Must("identity", "export", "--public", "--descriptor"))
+	here.Must("contact", "invite", idOf(there, "bob"), "-o", "-", "--agent", agent)
+}
+
+func TestEmptyInboxSaysWhenItFetched(t *testing.T) {
+	t.Parallel()
+	s := people(t, "ann")
+	s.Says(0, "To fetch new ones: ace pull", "inbox")
+	s.Must("pull")
+	s.Ahead.Store(3*3600 + 60)
+	s.Says(0, "last fetched 3 h ago", "inbox", "--time", "relative")
+}

@@ -1,0 +1,54 @@
+package mcp
+
+import (
+	"context"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+func (c *call) pair(ctx context.Context) (result, error) {
+	made, err := c.session.CreateLink(ctx, core.LinkOptions{})
+	if err != nil {
+		return result{}, err
+	}
+	return newResult(object{"link": made.Link.Reveal(), "linkId": made.ID, "expiresAt": made.ExpiresAt}), nil
+}
+
+// join gives the peer no petname, because the owner's policy may grant rights to a name.
+// It never adopts the link's relay, so the blocked-address policy applies.
+func (c *call) join(ctx context.Context) (result, error) {
+	link, err := app.ParseLink(c.args.text("link"))
+	if err != nil {
+		return result{}, err
+	}
+	c.peer = link.Inviter
+	if err := c.respectOwner(ctx, c.peer); err != nil {
+		return result{}, err
+	}
+	p, err := c.session.Join(ctx, app.JoinRequest{Link: link})
+	if err != nil {
+		return result{}, err
+	}
+	id := p.ID
+	r, err := c.await(ctx, func(ctx context.Context) (_ result, done bool, err error) {
+		if p, _, err = c.endpoint.Pairing(ctx, id); err != nil {
+			return result{}, false, err
+		}
+		described, err := c.session.DescribePairing(ctx, p)
+		if err != nil {
+			return result{}, false, err
+		}
+		state := view.StatePending
+		if p.State == core.PairingPaired {
+			state = view.StateAdmitted
+		}
+		members := object{"aceId": p.Peer, "state": state, "statedName": described.Untrusted.DisplayName, "safetyWords": described.SafetyWords}
+		return newResult(c.withNames(ctx, members, p.Peer), "statedName"), !p.Unfinished(), c.session.PairingError(p)
+	})
+	if p.Unfinished() {
+		c.channel.watchContact(c.peer)
+	}
+	return r, err
+}

@@ -1,0 +1,70 @@
+package crash
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
+)
+
+// TestPairingKilled kills each command of a pairing between two empty homes at each of its
+// writes and requests. A killed pair or join is repeated. A killed pull is not, because the
+// later ones must finish the pairing and close the card.
+func TestPairingKilled(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t, program(t))
+	defer p.serve(t)()
+	const steps = 4
+	kills := 0
+	for at := range steps {
+		for _, place := range ioFailpoints {
+			// A quick round takes a sample of the passes that follow the first.
+			for pass := 1; ; pass += testsize.Pick(max(2, pass*2), 1) {
+				if !pairKilledAt(t, p, at, fmt.Sprintf("ACE_FAILPOINT=%s:%d", place, pass)) {
+					break
+				}
+				if kills++; t.Failed() {
+					t.Fatalf("step %d, killed at %s, pass %d", at, place, pass)
+				}
+				if place == failpoint.Saved && testsize.Pick(true, false) {
+					break
+				}
+			}
+		}
+	}
+	enough(t, kills, 8)
+}
+
+func pairKilledAt(t *testing.T, p place, at int, env string) (killed bool) {
+	ann, bob := newHome(t, p), newHome(t, p)
+	run := func(step int, who *home, args ...string) (out string) {
+		if step != at {
+			return who.must(args...)
+		}
+		if out, killed = who.run(env, args...); killed && args[0] != "pull" {
+			return who.must(args...)
+		}
+		return out
+	}
+	link := run(0, ann, "pair", "bob", "--relay", "dev", "--yes", "--no-wait")
+	run(1, bob, "join", link, "--petname", "ann", "--yes", "--no-wait")
+	run(2, ann, "pull")
+	run(3, bob, "pull")
+	if at >= 2 {
+		ann.must("pull")
+		bob.must("pull")
+	}
+	for name, c := range map[string][2]*home{"bob": {ann, bob}, "ann": {bob, ann}} {
+		if got := c[0].must("send", name, "hello", "--jq", ".state"); got != "relayed" {
+			t.Errorf("the message to %s is %s", name, got)
+		}
+		if got := c[0].must("pair", "--list", "--jq", `map(.state) | join(" ")`); got != "paired" {
+			t.Errorf("the pairings with %s are %q", name, got)
+		}
+	}
+	if got := bob.must("lookup", "ann", "--jq", ".card.contact"); got != "closed" {
+		t.Errorf("the inviter's card is %s", got)
+	}
+	return killed
+}

@@ -1,0 +1,118 @@
+package tui
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/tui/draw"
+	"github.com/ace-toolkit/ace/internal/tui/theme"
+	"github.com/ace-toolkit/ace/internal/tui/widget"
+	"github.com/ace-toolkit/ace/internal/userinput"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// askForLink opens the form that makes a pairing link.
+func (m *model) askForLink(petname string) {
+	f := &widget.Form{
+		Title: "Make a link", Verb: "make",
+		Intro: draw.Paragraph(theme.Plain, "The first person who uses the link becomes your contact. It expires after seven days."),
+	}
+	f.Submit = func(values []string) bool {
+		o := core.LinkOptions{PairingNames: core.PairingNames{Petname: userinput.Trim(values[0]), DisplayName: values[1]}}
+		if userinput.Trim(values[2]) != "" {
+			codes, err := app.ParseCodes(strings.ReplaceAll(values[2], " ", "\n")) // the field shows a line break as a space
+			if err != nil {
+				f.Error = explain(err) + " Paste the whole code, or leave the field empty."
+				return false
+			}
+			o.Code = codes[0]
+		}
+		var made core.CreatedLink
+		m.perform(operation{
+			form: f, success: "Made the link.", cli: []string{"pair", o.Petname, "--no-wait"}, then: func() { m.showLink(made) },
+			run: func(ctx context.Context, s *app.Session) (err error) {
+				made, err = s.CreateLink(ctx, o)
+				return err
+			},
+		})
+		return false
+	}
+	m.openDialog(f.Add("Their name", petname, "only you see it").
+		Add("Your name", m.session.DisplayName(), "they see it").
+		AddOptionalSecret("Registration code", "for a newcomer to a private relay"))
+}
+
+func (m *model) showLink(made core.CreatedLink) {
+	link := made.Link.Reveal()
+	doc := draw.Paragraph(theme.Plain, "Give this link to "+cmp.Or(made.Petname, "the other person")+" privately. They run ace join with it.").
+		Gap().Text(theme.Strong, link).Gap().
+		Field("Expires", theme.Plain, time.Unix(made.ExpiresAt, 0).In(m.now().Location()).Format(time.DateTime)).
+		Field("To cancel", theme.Plain, "ace pair --cancel "+made.ID).Gap().
+		Text(theme.Muted, "They appear in Contacts once they have joined.")
+	m.ask("Your link", "copy", doc, func() { m.copyText("link", link) })
+}
+
+// askToJoin opens the form that uses a pairing link. text may already hold the link.
+func (m *model) askToJoin(text string) {
+	f := &widget.Form{
+		Title: "Use a link", Verb: "join",
+		Intro: draw.Paragraph(theme.Plain, "Paste the link that you were given. The person who made it becomes your contact."),
+	}
+	f.Submit = func(values []string) bool {
+		link, err := app.ParseLink(values[0])
+		if err != nil {
+			f.Error = explain(err)
+			return false
+		}
+		request := app.JoinRequest{Link: link, PairingNames: core.PairingNames{Petname: values[1], DisplayName: values[2]}}
+		var joined core.Pairing
+		m.perform(operation{
+			form: f, success: "Asked for contact. The answer appears in Contacts.", cli: []string{"join", "--no-wait"}, then: func() { m.followJoin(joined) },
+			run: func(ctx context.Context, s *app.Session) (err error) {
+				joined, err = s.Join(ctx, request)
+				return err
+			},
+		})
+		return false
+	}
+	m.openDialog(f.Add("Link", text, "https://relay.example/join#…").
+		Add("Their name", "", "only you see it").
+		Add("Your name", m.session.DisplayName(), "they see it"))
+}
+
+// followJoin reports the outcome of a join. It takes no focus, because the answer may come
+// while the user is typing.
+func (m *model) followJoin(p core.Pairing) {
+	a := m.account
+	a.workers.Go(func() {
+		ctx, stop := context.WithCancel(a.ctx)
+		changes := a.session.Changes(ctx)
+		for open := true; open && p.Unfinished(); {
+			_ = a.session.Use(func(e *core.Endpoint) error {
+				now, found, err := e.Pairing(ctx, p.ID)
+				if found { // otherwise the next change tries again
+					p = now
+				}
+				return err
+			})
+			if p.Unfinished() {
+				_, open = <-changes
+			}
+		}
+		stop()
+		for range changes { // wait for the watcher
+		}
+		failed := a.session.PairingError(p)
+		m.postFor(a, func() {
+			if failed != nil {
+				m.fail(failed)
+			} else if !p.Unfinished() {
+				m.say(theme.Good, "✓ "+cmp.Or(p.Petname, view.ShortID(p.Peer))+" is now your contact. Contacts shows the safety words.")
+			}
+		})
+	})
+}
