@@ -27,18 +27,13 @@ func (e *Endpoint) ReplyChains(ctx context.Context) (chains []ReplyChain, err er
 		return nil, err
 	}
 	err = e.store.View(ctx, func(tx *store.Tx) error {
-		chains, err = replyChains(tx, now)
+		stored, err := tx.ReplyChains(longChain, now)
+		for i := 0; err == nil && i < len(stored); i++ {
+			c := ReplyChain{Peer: stored[i].Peer, Replies: stored[i].Replies, StartedAt: stored[i].StartedAt, LastAt: stored[i].LastAt}
+			c.PeerName, err = tx.Name(c.Peer)
+			chains = append(chains, c)
+		}
 		return err
 	})
-	return chains, err
-}
-
-func replyChains(tx *store.Tx, now int64) (chains []ReplyChain, err error) {
-	stored, err := tx.ReplyChains(longChain, now)
-	for i := 0; err == nil && i < len(stored); i++ {
-		c := ReplyChain{Peer: stored[i].Peer, Replies: stored[i].Replies, StartedAt: stored[i].StartedAt, LastAt: stored[i].LastAt}
-		c.PeerName, err = tx.Name(c.Peer)
-		chains = append(chains, c)
-	}
 	return chains, err
 }

@@ -103,9 +103,6 @@ func eraseContact(tx *store.Tx, id string, now int64) error {
 	if err != nil {
 		return err
 	}
-	if err := tx.EraseNews(id); err != nil {
-		return err
-	}
 	if err := tx.ErasePeer(id, now); err != nil {
 		return err
 	}

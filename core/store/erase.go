@@ -56,6 +56,9 @@ func (tx *Tx) ErasePeer(peer string, now int64) error {
 		"DELETE FROM repeated_request WHERE peer = ?",
 		"DELETE FROM thread WHERE peer = ?",
 		"DELETE FROM audit WHERE peer = ?",
+		"DELETE FROM news WHERE peer = ?",
+		"DELETE FROM automatic WHERE peer = ?",
+		"DELETE FROM reply_chain WHERE peer = ?",
 		"UPDATE card SET raw = x'' WHERE peer = ?",
 	} {
 		if err := tx.run(statement, peer); err != nil {

@@ -101,15 +101,3 @@ func (tx *Tx) PruneNews(now int64) error {
 	return tx.run(`DELETE FROM news WHERE seq <= (SELECT max(seq) FROM news) - ?1
 		AND seq < coalesce((SELECT seq FROM news WHERE seq > 0 AND at > ?2 AND at <= ?3 ORDER BY seq LIMIT 1), 1 << 62)`, newsRows, now-newsSeconds, now)
 }
-
-// EraseNews deletes the news about a peer, and its automatic messages from the budget.
-func (tx *Tx) EraseNews(peer string) error {
-	tx.scrub = true
-	if err := tx.run("DELETE FROM news WHERE seq > 0 AND peer = ?", peer); err != nil {
-		return err
-	}
-	if err := tx.run("DELETE FROM automatic WHERE at >= 0 AND peer = ?", peer); err != nil {
-		return err
-	}
-	return tx.EndReplyChain(peer)
-}

@@ -73,7 +73,7 @@ func TestPruneNewsKeepsTheNewestRows(t *testing.T) {
 			left := len(newsOf(t, tx, store.NewsFilter{}))
 			check(t, err, int64(left) == c.left, "%d rows at %d, want %d", left, c.now, c.left)
 		}
-		err := errors.Join(tx.EraseNews(bob), tx.AddNews(store.News{Kind: store.NewsEnded, Peer: alice}))
+		err := errors.Join(tx.ErasePeer(bob, 1), tx.AddNews(store.News{Kind: store.NewsEnded, Peer: alice}))
 		end, failed := tx.NewsEnd()
 		check(t, errors.Join(err, failed), end == 1011 && len(newsOf(t, tx, store.NewsFilter{})) == 1, "after erasing, the end is %d", end)
 		return nil

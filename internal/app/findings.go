@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/ace-toolkit/ace/core"
@@ -37,6 +38,13 @@ func (s *Session) Status(ctx context.Context, o core.StatusOptions) (core.Status
 	}
 	// An unresponsive relay may have used up the deadline.
 	status.Findings = append(status.Findings, s.policyFindings(context.WithoutCancel(ctx))...)
+	chains, err := s.replyChains(context.WithoutCancel(ctx))
+	if err != nil {
+		return status, err
+	}
+	for _, c := range slices.Backward(chains) { // first, because they cost more with every minute
+		status.Findings = slices.Insert(status.Findings, 0, chainFinding(c))
+	}
 	for _, f := range fileFindings(s.Identity()) {
 		if status.KeysReplaced {
 			f.Command = "" // it would sign with the replaced keys

@@ -28,7 +28,7 @@ func (s *Session) FollowNews(ctx context.Context, after int64, on func(store.New
 	defer stop()
 	changes := s.Changes(ctx)
 	for {
-		page, err := s.readNews(ctx, store.NewsFilter{After: after, Limit: newsPage})
+		page, err := s.ReadNews(ctx, store.NewsFilter{After: after, Limit: newsPage})
 		for i := 0; err == nil && i < len(page); i++ {
 			after, err = page[i].Seq, on(page[i])
 		}
@@ -41,7 +41,8 @@ func (s *Session) FollowNews(ctx context.Context, after int64, on func(store.New
 	}
 }
 
-func (s *Session) readNews(ctx context.Context, f store.NewsFilter) (page []store.News, err error) {
+// ReadNews returns the stored events that f selects, oldest first.
+func (s *Session) ReadNews(ctx context.Context, f store.NewsFilter) (page []store.News, err error) {
 	defer s.hold()()
 	err = s.Endpoint().Store().View(ctx, func(tx *store.Tx) error {
 		page, err = tx.News(f)

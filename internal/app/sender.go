@@ -47,19 +47,20 @@ func (s *Session) ServeAgent() {
 	s.Policy.Store(&p)
 }
 
-// ReplyChains returns the long chains of automatic replies; see [core.ReplyChain].
-func (s *Session) ReplyChains(ctx context.Context) ([]core.ReplyChain, error) {
+// replyChains returns the long chains of automatic replies; see [core.ReplyChain].
+func (s *Session) replyChains(ctx context.Context) ([]core.ReplyChain, error) {
 	defer s.hold()()
 	return s.Endpoint().ReplyChains(ctx)
 }
 
-// DescribeChain states a chain for the owner.
-func DescribeChain(c core.ReplyChain) string {
-	return fmt.Sprintf("possible loop: your agent or handler has answered %s %d times in a row", cmp.Or(c.PeerName, view.ShortID(c.Peer)), c.Replies)
+// chainFinding states a chain for the owner.
+func chainFinding(c core.ReplyChain) core.Finding {
+	return core.Finding{
+		Code: "reply_chain", Severity: core.SeverityWarning, Peer: c.Peer,
+		Message: fmt.Sprintf("possible loop: your agent or handler has answered %s %d times in a row", cmp.Or(c.PeerName, view.ShortID(c.Peer)), c.Replies),
+		Advice:  "if the peer also answers automatically, limit the replies", AdviceCommand: "config set policy.budget.peer_per_hour 10",
+	}
 }
-
-// ChainHint is the owner's next step about a chain.
-const ChainHint = "if the peer also answers automatically, set a limit: ace config set policy.budget.peer_per_hour 30"
 
 // chainInterval is the shortest time between two checks for reply chains.
 const chainInterval = time.Second
@@ -70,13 +71,13 @@ func (r *runner) reportChains(ctx context.Context) error {
 	changes := r.session.watchStore(ctx)
 	defer finish(stop, changes)
 	for ctx.Err() == nil {
-		if chains, err := r.session.ReplyChains(ctx); err == nil { // receiving reports a failing store
+		if chains, err := r.session.replyChains(ctx); err == nil { // receiving reports a failing store
 			reported := map[string]int64{}
 			for _, c := range chains {
 				last := r.chains[c.Peer]
 				if reported[c.Peer] = last; c.Replies < last || c.Replies >= 10*last {
 					reported[c.Peer] = c.Replies
-					r.session.app.Warn("%s; %s", DescribeChain(c), ChainHint)
+					r.session.app.Warn("%s", r.session.FindingText(chainFinding(c)))
 				}
 			}
 			r.chains = reported

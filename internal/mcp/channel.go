@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,8 +13,8 @@ import (
 
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
-	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -56,28 +55,20 @@ func (n notice) with(key, value string) notice {
 }
 
 // channel wakes an idle client when the store has news. A notice goes straight into the
-// model's context, so it contains only IDs, message types and the owner's own names. A
-// nil channel watches nothing.
+// model's context, so it contains only IDs and message types. It has no petname, because
+// pairing derives that from what the peer calls itself.
 type channel struct {
 	server *Server
 	out    io.Writer
 	ready  chan struct{} // closed once the client is initialized
-	added  chan struct{} // signals something new to watch
 
 	// Only the goroutine of start uses these.
-	position   mailbox.Position // of the newest message that was considered
-	requesters []string         // whose contact requests were reported
-
-	mu       sync.Mutex
-	messages map[string]string // the agent's unfinished messages, with their last known state
-	contacts map[string]bool   // the peers that have not answered the agent's request
+	position mailbox.Position // of the newest message that was considered
+	seq      int64            // of the newest event that was considered
 }
 
 func newChannel(s *Server, out io.Writer) *channel {
-	return &channel{
-		server: s, out: out, ready: make(chan struct{}), added: make(chan struct{}, 1),
-		messages: map[string]string{}, contacts: map[string]bool{},
-	}
+	return &channel{server: s, out: out, ready: make(chan struct{})}
 }
 
 // declare announces the channel to the client.
@@ -105,7 +96,7 @@ func (ch *channel) start(ctx context.Context) (stop func()) {
 
 func (ch *channel) run(ctx context.Context) {
 	changes := ch.server.session.Changes(ctx)
-	checks := []func(context.Context) error{ch.checkBacklog, ch.checkRequests}
+	checks := []func(context.Context) error{ch.checkBacklog}
 	for reported := ""; ctx.Err() == nil; {
 		for _, check := range checks {
 			if err := check(ctx); err != nil && ctx.Err() == nil && err.Error() != reported {
@@ -113,11 +104,8 @@ func (ch *channel) run(ctx context.Context) {
 				ch.server.app.Warn("cannot notify the agent: %v", err)
 			}
 		}
-		checks = []func(context.Context) error{ch.checkContacts, ch.checkOutgoing, ch.checkRequests, ch.checkInbox}
-		select {
-		case <-changes:
-		case <-ch.added:
-		}
+		checks = []func(context.Context) error{ch.checkNews, ch.checkInbox}
+		<-changes // closed when ctx is cancelled
 	}
 }
 
@@ -129,10 +117,12 @@ func (ch *channel) notify(n notice) error {
 	return err
 }
 
-// checkBacklog reports what has arrived before the client started, and resumes watching
-// what an earlier client left unanswered.
+// checkBacklog reports what has arrived before the client started.
 func (ch *channel) checkBacklog(ctx context.Context) (err error) {
 	s := ch.server.session
+	if ch.seq, err = s.NewsEnd(ctx); err != nil {
+		return err
+	}
 	if ch.position, err = s.MailboxEnd(ctx); err != nil {
 		return err
 	}
@@ -140,19 +130,8 @@ func (ch *channel) checkBacklog(ctx context.Context) (err error) {
 	if err == nil && unread > 0 {
 		err = ch.notify(newNotice("message", "You have %s. Read with ace_inbox.", view.Count(int(unread), "unhandled message")).with("count", fmt.Sprint(unread)))
 	}
-	return errors.Join(err, s.Use(func(e *core.Endpoint) error {
-		unfinished, err := e.Unfinished(ctx)
-		for _, out := range unfinished {
-			ch.watchMessage(out)
-		}
-		contacts, failed := e.Contacts(ctx)
-		for _, contact := range contacts {
-			if contact.State == view.StatePending {
-				ch.watchContact(contact.ACEID)
-			}
-		}
-		return errors.Join(err, failed)
-	}))
+	requests, failed := s.RequestHeads(ctx)
+	return errors.Join(err, failed, ch.notifyRequests(len(requests)))
 }
 
 // checkInbox sends one notice for all messages that have arrived since the last call.
@@ -181,9 +160,6 @@ func (ch *channel) checkInbox(ctx context.Context) error {
 
 func (ch *channel) describe(m mailbox.Message) string {
 	line := fmt.Sprintf("- %s from %s", m.Type, m.Peer.ID)
-	if m.Peer.Petname != "" {
-		line += " (" + m.Peer.Petname + ")"
-	}
 	if !ch.server.options.ChannelText {
 		return line
 	}
@@ -192,18 +168,7 @@ func (ch *channel) describe(m mailbox.Message) string {
 	return line + ", untrusted text: " + strings.ReplaceAll(string(quoted), "<", `\u003c`)
 }
 
-func (ch *channel) checkRequests(ctx context.Context) error {
-	heads, err := ch.server.session.RequestHeads(ctx)
-	if err != nil {
-		return err
-	}
-	known, count := ch.requesters, 0
-	ch.requesters = nil
-	for _, h := range heads {
-		if ch.requesters = append(ch.requesters, h.Peer); !slices.Contains(known, h.Peer) {
-			count++
-		}
-	}
+func (ch *channel) notifyRequests(count int) error {
 	if count == 0 {
 		return nil
 	}
@@ -211,79 +176,37 @@ func (ch *channel) checkRequests(ctx context.Context) error {
 	return ch.notify(n.with("count", strconv.Itoa(count)))
 }
 
-// watchMessage reports a later decision of the owner about a message, or its failure.
-func (ch *channel) watchMessage(out core.Outgoing) {
-	if ch != nil && statusOf(out.State) == statusPending {
-		ch.watch(func() { ch.messages[out.MessageID] = out.State })
-	}
-}
-
-// watchContact reports the peer's answer to a contact request.
-func (ch *channel) watchContact(peer string) {
-	if ch != nil {
-		ch.watch(func() { ch.contacts[peer] = true })
-	}
-}
-
-func (ch *channel) watch(add func()) {
-	ch.locked(add)
-	select {
-	case ch.added <- struct{}{}:
-	default:
-	}
-}
-
-func (ch *channel) locked(f func()) {
-	ch.mu.Lock()
-	defer ch.mu.Unlock()
-	f()
-}
-
-// checkOutgoing does not report an ordinary receipt, which asks nothing of the agent.
-func (ch *channel) checkOutgoing(ctx context.Context) error {
-	var watched map[string]string
-	ch.locked(func() { watched = maps.Clone(ch.messages) })
-	for id, before := range watched {
-		out, err := ch.server.session.Outgoing(ctx, id)
-		if err != nil && !errors.Is(err, fault.InvalidArgument) { // the owner may delete a message
-			return err
-		}
-		ch.locked(func() {
-			if ch.messages[id] = out.State; statusOf(out.State) != statusPending {
-				delete(ch.messages, id)
-			}
-		})
-		failed := statusOf(out.State) != statusPending && out.State != core.StateDelivered
-		if err != nil || out.State == before || !failed && before != core.StatePendingApproval {
-			continue
-		}
-		n := newNotice("outgoing", "Your message %s is now %s. See ace_outbox.", id, out.State)
-		if err := ch.notify(n.with("message_id", id).with("state", out.State)); err != nil {
-			return err
+// checkNews reports contact requests, their answers, the owner's decisions and failures.
+// It does not report an ordinary receipt, which asks nothing of the agent.
+func (ch *channel) checkNews(ctx context.Context) error {
+	news, err := ch.server.session.ReadNews(ctx, store.NewsFilter{After: ch.seq})
+	requesters := map[string]bool{}
+	for _, e := range news {
+		switch ch.seq = e.Seq; e.Kind {
+		case store.NewsRequested:
+			requesters[e.Peer] = true
+		case store.NewsAccepted:
+			err = errors.Join(err, ch.notifyContact(e.Peer, "was accepted"))
+		case store.NewsDeclined, store.NewsUnanswered:
+			err = errors.Join(err, ch.notifyContact(e.Peer, "ended without a contact"))
+		case store.NewsApproved, store.NewsDenied, store.NewsRejected, store.NewsExpired, store.NewsAbandoned:
+			err = errors.Join(err, ch.notifyOutgoing(ctx, e.MessageID))
 		}
 	}
-	return nil
+	return errors.Join(err, ch.notifyRequests(len(requesters)))
 }
 
-func (ch *channel) checkContacts(ctx context.Context) error {
-	var peers []string
-	ch.locked(func() { peers = slices.Collect(maps.Keys(ch.contacts)) })
-	for _, peer := range peers {
-		contact, _, err := ch.server.session.Permitted(ctx, peer)
-		if err != nil {
-			return err
-		}
-		if contact.State == view.StatePending {
-			continue
-		}
-		ch.locked(func() { delete(ch.contacts, peer) })
-		outcome := "ended without a contact"
-		if contact.State == view.StateAdmitted {
-			outcome = "was accepted"
-		}
-		if err := ch.notify(newNotice("contact", "Your contact request to %s %s. See the action peers of ace_network.", peer, outcome).with("peer", peer)); err != nil {
-			return err
-		}
+func (ch *channel) notifyContact(peer, outcome string) error {
+	return ch.notify(newNotice("contact", "Your contact request to %s %s. See the action peers of ace_network.", peer, outcome).with("peer", peer))
+}
+
+func (ch *channel) notifyOutgoing(ctx context.Context, id string) error {
+	out, err := ch.server.session.Outgoing(ctx, id)
+	if errors.Is(err, fault.InvalidArgument) { // the owner may delete a message
+		return nil
 	}
-	return nil
+	if err != nil {
+		return err
+	}
+	return ch.notify(newNotice("outgoing", "Your message %s is now %s. See ace_outbox.", id, out.State).with("message_id", id).with("state", out.State))
 }

@@ -188,16 +188,11 @@ func (c *call) connect(ctx context.Context) (result, error) {
 	if _, err := c.session.Connect(ctx, app.ConnectRequest{Peer: c.peer, Profile: c.profileID(), Note: c.args.text("note")}); err != nil {
 		return result{}, err
 	}
-	var contact core.Contact
-	r, err := c.await(ctx, func(ctx context.Context) (_ result, done bool, err error) {
-		contact, _, err = c.endpoint.Contact(ctx, c.peer)
+	return c.await(ctx, func(ctx context.Context) (result, bool, error) {
+		contact, _, err := c.endpoint.Contact(ctx, c.peer)
 		contact.ACEID = c.peer // a peer that declines has no entry
 		return newResult(c.describeContact(ctx, contact)), contact.State != view.StatePending, err
 	})
-	if contact.State == view.StatePending {
-		c.channel.watchContact(c.peer)
-	}
-	return r, err
 }
 
 func (c *call) invite(ctx context.Context) (result, error) {

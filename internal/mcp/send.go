@@ -71,7 +71,6 @@ func (c *call) queue(ctx context.Context, request app.SendRequest) (r result, er
 		}
 		return c.outgoingResult(ctx, out), statusOf(out.State) != statusPending, nil
 	})
-	c.channel.watchMessage(out)
 	if err == nil && answered.MessageID != "" {
 		r.members["acked"] = acked
 	}

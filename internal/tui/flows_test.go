@@ -71,6 +71,37 @@ func TestApprovalsAndQuarantine(t *testing.T) {
 	d.press("0", "a", "y", "x", "y").see("Nothing is in quarantine").press("1").see("Your customer list")
 }
 
+func TestSteeringHeldTexts(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.configure(`policy.rules = [{ peer = "bob", do = "ask" }]`)
+	alice, bob := w.pair()
+	bob.deliver(alice, "", "", `{"message":"When do we meet?"}`)
+	var held []core.Outgoing
+	for _, text := range []string{"first", "second", "third", "fourth"} {
+		held = append(held, alice.say(bob, "", text))
+	}
+	d := w.openAlice().press("3").see("When do we meet?").lacks("An earlier message")
+	d.press("j").see("An earlier message also waits").press("space", "g", "space", "a").see("Send these 2 messages?").press("y").see("1 of 2")
+	d.press("g", "w").see("Edit and send this to bob").press("enter", "line", "ctrl+s").see("1 of 1")
+	d.press("x", "too early", "enter").see("No message waits")
+	wantReceived(t, bob, "first", "second", `third\nline`)
+	if review := must(alice.Review(w.ctx, held[3])); review.Note != "too early" {
+		t.Errorf("the review is %+v", review)
+	}
+}
+
+func TestReadingAReceivedFile(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	alice, bob := w.pair()
+	bob.sendFile(alice, "notes.MD", []byte("# Plan\r\n\r\n**bold** \x1b[2J\r\n\r\n```\n"+strings.Repeat("code ", 40)+"END\n```\n"))
+	d := w.openAlice().see("notes.MD").press("enter", "o").see(untrusted, "# Plan", "END").lacks("**")
+	checkFrame(t, d.model)
+	bob.sendFile(alice, "image.txt", []byte("\x89PNG\x00"))
+	d.press("esc", "f").see("image.txt").press("g", "o").see("The file is not text")
+}
+
 func TestApprovalShowsTheOffer(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

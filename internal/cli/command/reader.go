@@ -36,6 +36,9 @@ func While(ctx context.Context, wanted func() bool) (_ context.Context, stop fun
 
 // HasReader returns false if w is a pipe, socket or terminal whose other end is closed.
 func HasReader(w io.Writer) bool {
+	if watched, ok := w.(*WatchedWriter); ok {
+		w = watched.W
+	}
 	f, ok := w.(*os.File)
 	if !ok {
 		return true
