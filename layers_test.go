@@ -101,7 +101,7 @@ var owners = map[string][]string{
 
 	"github.com/hashicorp/mdns": {"internal/mesh"},
 	"github.com/miekg/dns":      {"internal/mesh"},
-	"golang.org/x/net":          {"internal/mesh"},
+	"golang.org/x/net":          {"internal/mesh", "internal/cli/mcpcmd"},
 
 	"github.com/piglig/go-qr": {"internal/qrtext"},
 

@@ -1,6 +1,7 @@
 package mcpcmd
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -9,15 +10,15 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
-	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/mcp"
 	"github.com/ace-toolkit/ace/internal/mcp/clientconfig"
 	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 type configOptions struct {
-	address, file string
-	write         bool
+	address, file    string
+	write, remove    bool
+	wake, unattended bool
 	serverFlags
 }
 
@@ -46,25 +47,37 @@ func (f serverFlags) words() (words []string) {
 func newConfigCmd(a *command.Invocation) *cobra.Command {
 	var o configOptions
 	c := &cobra.Command{
-		Use:               "config [CLIENT] [--write] [--http ADDR] [flags]",
+		Use:               "config [CLIENT] [--write | --remove] [--wake] [--unattended] [flags]",
 		ValidArgsFunction: a.Complete(1, command.Fixed(clientconfig.Names()...)),
 		Short:             "Print or install the settings for an MCP client",
 		Long: `Print the settings with which an MCP client starts ace mcp for this identity.
-CLIENT is claude-code (the default), claude-desktop, codex, cursor, gemini or
-vscode. Many other clients read the same format as claude-code.
+CLIENT is claude-code (the default), claude-desktop, codex, cursor, gemini,
+opencode or vscode. Many other clients read the same format as claude-code.
 
 --write adds the settings to the client's file instead. Other servers, other
 settings and comments stay. The server gets the data folder, configuration,
 passphrase source, proxy and certificates that this command has.
 
+--wake adds hooks to claude-code, codex, gemini or opencode, so that news starts
+a turn in an idle session and reaches a busy one. If your policy has no budget,
+it sets one, so that two agents cannot answer each other forever.
+
+--unattended lets the client call the tools without asking. The agent can then
+read all your mail and write to any contact, within your policy.
+
+--remove takes the server, the hooks and the approvals out of the client's files.
+
 With --http, the settings point to a running ace mcp --http instead. The client
 then reads its token from the variable ` + clientconfig.TokenVariable + `.`,
-		Example: `  ace mcp config claude-code --write
+		Example: `  ace mcp config claude-code --wake --write
   ace mcp config codex --http 127.0.0.1:8765`,
 	}
 	f := c.Flags()
 	f.BoolVar(&o.write, "write", false, "add the settings to the client's file")
-	f.StringVar(&o.file, "settings-file", "", "with --write, change `FILE` instead of the client's usual file")
+	f.BoolVar(&o.remove, "remove", false, "remove what this command has added to the client's files")
+	f.BoolVar(&o.wake, "wake", false, "wake the client when there is news")
+	f.BoolVar(&o.unattended, "unattended", false, "let the client call the tools without asking")
+	f.StringVar(&o.file, "settings-file", "", "with --write or --remove, change `FILE` instead of the client's usual file")
 	f.StringVar(&o.address, "http", "", "connect to the server at `ADDR`")
 	f.BoolVar(&o.admission, "allow-admission", false, admissionUsage)
 	f.StringVar(&o.files, "files", "", filesUsage)
@@ -80,29 +93,51 @@ func runConfig(a *command.Invocation, typed string, o configOptions) error {
 	switch {
 	case err != nil:
 		return app.AsUsage(err)
-	case o.file != "" && !o.write:
-		return apperr.Usagef("--settings-file needs --write")
+	case o.file != "" && !o.write && !o.remove:
+		return apperr.Usagef("--settings-file needs --write or --remove")
+	case o.wake && (o.channel || o.channelText):
+		return apperr.Usagef("give --wake or --channel, not both; each would announce the same news")
 	case (o.channel || o.channelText) && name != clientconfig.ClaudeCode:
 		return apperr.Usagef("--channel works only with claude-code")
+	}
+	client := clientconfig.Named(name, a.ConfigDir(), a.IO.Env)
+	client.File = cmp.Or(o.file, client.File)
+	if o.remove {
+		return removeSettings(a, client)
+	}
+	if err := client.Check(o.wake, o.unattended); err != nil {
+		return err
 	}
 	if o.files, err = filesFolder(a, o.files); err != nil {
 		return err
 	}
-	client := clientconfig.Named(name, a.ConfigDir(), a.IO.Env)
-	server, err := serverFor(a, client, o)
-	if err != nil {
+	setup := clientconfig.Setup{Unattended: o.unattended}
+	if setup.Server, err = serverFor(a, client, o); err != nil {
 		return err
+	}
+	// Earlier hooks must follow the server to another identity or program.
+	if o.wake || o.write && o.address == "" && client.HasHook(hookSettings(a, client)) {
+		if setup.Hook, err = hookOf(a, name); err != nil {
+			return err
+		}
+		if err := client.CheckText(setup.Hook.Args); err != nil {
+			return err
+		}
 	}
 	if o.write {
-		return writeSettings(a, client, server, o.file)
+		return writeSettings(a, client, setup, o.wake)
 	}
-	text, err := client.Merge(nil, server)
-	if err != nil {
-		return err
+	for _, edit := range client.Install(setup) {
+		text, err := edit.Apply(nil)
+		if err != nil {
+			return err
+		}
+		a.Say("add this to %s, or run the command again with --write:", edit.File)
+		if _, err := a.IO.Out.Write(text); err != nil {
+			return err
+		}
 	}
-	a.Say("add this to %s, or run the command again with --write:", client.File)
-	_, err = a.IO.Out.Write(text)
-	return err
+	return nil
 }
 
 func serverFor(a *command.Invocation, client clientconfig.Client, o configOptions) (clientconfig.Server, error) {
@@ -121,24 +156,4 @@ func serverFor(a *command.Invocation, client clientconfig.Client, o configOption
 		return nil, err
 	}
 	return client.HTTP(address.URL())
-}
-
-func writeSettings(a *command.Invocation, client clientconfig.Client, server clientconfig.Server, file string) error {
-	if file != "" {
-		client.File = file
-	}
-	path, err := a.Path(client.File)
-	if err != nil {
-		return err
-	}
-	changed, err := config.Update(path, func(old []byte) ([]byte, error) { return client.Merge(old, server) })
-	switch {
-	case err != nil:
-		return err
-	case changed:
-		a.Say("wrote the server ace to %s; restart the client to use it", absolute(path))
-	default:
-		a.Say("%s already has these settings", absolute(path))
-	}
-	return nil
 }

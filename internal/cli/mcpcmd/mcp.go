@@ -56,7 +56,7 @@ reads what the listener stores. --timeout limits each call, apart from its wait.
 	c.Flags().BoolVar(&o.Channel, "channel", false, "wake Claude Code with a channel notification when there is news")
 	c.Flags().BoolVar(&o.ChannelText, "channel-text", false, "like --channel, and quote the start of each message")
 	c.Flags().StringVar(&o.Files, "files", "", filesUsage)
-	c.AddCommand(newConfigCmd(a))
+	c.AddCommand(newConfigCmd(a), newHookCmd(a))
 	return a.Leaf(c, 0, 0, nil, func(ctx context.Context, _ []string) (err error) {
 		if o.Files, err = filesFolder(a, o.Files); err != nil {
 			return err

@@ -1,5 +1,5 @@
 // Package clientconfig knows the settings files of MCP clients, and adds the ace
-// server to them without touching anything else.
+// server and its hooks to them without touching anything else.
 package clientconfig
 
 import (
@@ -16,13 +16,15 @@ import (
 const (
 	// ClaudeCode is the client whose format most others read too.
 	ClaudeCode = "claude-code"
+	// Codex, Gemini and OpenCode are the other clients that ace can wake.
+	Codex, Gemini, OpenCode = "codex", "gemini", "opencode"
 	// TokenVariable is the variable from which a client reads its token.
 	TokenVariable = "ACE_MCP_TOKEN"
 )
 
 // Names lists the known clients.
 func Names() []string {
-	return []string{ClaudeCode, "claude-desktop", "codex", "cursor", "gemini", "vscode"}
+	return []string{ClaudeCode, "claude-desktop", Codex, "cursor", Gemini, OpenCode, "vscode"}
 }
 
 // Client is the settings format of an MCP client.
@@ -54,13 +56,16 @@ func Named(name, configDir string, env func(string) string) Client {
 			configDir = "~/Library/Application Support"
 		}
 		c.File, c.expands, c.urlMember = filepath.Join(configDir, "Claude", "claude_desktop_config.json"), "", ""
-	case "codex":
+	case Codex:
 		c.File, c.toml, c.table = filepath.Join(cmp.Or(env("CODEX_HOME"), "~/.codex"), "config.toml"), true, "mcp_servers"
 		c.expands, c.auth = "", Server{"bearer_token_env_var": TokenVariable}
 	case "cursor":
 		c.File, c.typed, c.auth = "~/.cursor/mcp.json", true, bearer("env:"+TokenVariable)
-	case "gemini": // its member "url" means the older SSE transport
+	case Gemini: // its member "url" means the older SSE transport
 		c.File, c.expands, c.urlMember, c.auth = "~/.gemini/settings.json", "$", "httpUrl", bearer(TokenVariable)
+	case OpenCode:
+		c.File, c.table, c.expands = filepath.Join(configDir, "opencode", "opencode.json"), "mcp", "{env:"
+		c.auth = Server{"type": "remote", "headers": map[string]string{"Authorization": "Bearer {env:" + TokenVariable + "}"}}
 	case "vscode":
 		c.File, c.table, c.typed, c.auth = ".vscode/mcp.json", "servers", true, bearer("env:"+TokenVariable)
 	default:
@@ -76,20 +81,32 @@ type Launch struct {
 	Env     map[string]string
 }
 
-// Stdio returns a server that the client starts itself. It refuses text that the client
-// would take for a variable, because the clients have no way to escape it.
+// Stdio returns a server that the client starts itself.
 func (c Client) Stdio(l Launch) (Server, error) {
-	for _, text := range slices.AppendSeq(append([]string{l.Command}, l.Args...), maps.Values(l.Env)) {
-		if c.expands != "" && strings.Contains(text, c.expands) {
-			return nil, apperr.Hintf(apperr.Usagef("%s would replace the %s in %q with a variable", c.name, c.expands, text),
-				"use a path without it, or move the passphrase command into the configuration: ace help config")
-		}
+	words := append([]string{l.Command}, l.Args...)
+	if err := c.CheckText(slices.AppendSeq(slices.Clone(words), maps.Values(l.Env))); err != nil {
+		return nil, err
+	}
+	if c.name == OpenCode {
+		return Server{"type": "local", "command": words, "environment": l.Env}, nil
 	}
 	server := Server{"command": l.Command, "args": l.Args, "env": l.Env}
 	if c.typed {
 		server["type"] = "stdio"
 	}
 	return server, nil
+}
+
+// CheckText refuses text that the client would take for a variable, because the clients
+// have no way to escape it.
+func (c Client) CheckText(texts []string) error {
+	for _, text := range texts {
+		if c.expands != "" && strings.Contains(text, c.expands) {
+			return apperr.Hintf(apperr.Usagef("%s would replace the %s in %q with a variable", c.name, c.expands, text),
+				"use a path without it, or move the passphrase command into the configuration: ace help config")
+		}
+	}
+	return nil
 }
 
 // HTTP returns a server that runs at url, which is "" for a Unix socket.

@@ -1,0 +1,31 @@
+# The steps that run real agent clients against a scripted model. The harness is in the
+# shared folder: it starts each scenario of .ci/wake in namespaces of its own, with no
+# network, an empty environment and dummy keys.
+
+CLIENT_PACKAGES=(@anthropic-ai/claude-code@2.1.358 @openai/codex@0.177.3 @google/gemini-cli@0.72.0 opencode-ai@1.19.5)
+CLIENTS_DIR=${CLIENTS_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/ace-ci/clients}
+
+# install_agent_clients runs no install script, so it links the two native programs itself.
+install_agent_clients() {
+  local bin=$CLIENTS_DIR/node_modules/.bin cpu
+  cpu=$(node -p process.arch)
+  npm ls --prefix "$CLIENTS_DIR" "${CLIENT_PACKAGES[@]}" --depth 0 --parseable 2>/dev/null | grep -c node_modules | grep -qx 4 ||
+    npm install --prefix "$CLIENTS_DIR" --ignore-scripts --no-audit --no-fund "${CLIENT_PACKAGES[@]}"
+  ln -sf "../@anthropic-ai/claude-code-linux-$cpu/claude" "$bin/claude"
+  ln -sf "../opencode-linux-$cpu/bin/opencode" "$bin/opencode"
+}
+
+# client_scenario CLIENT sets up one client with ace mcp config and sends it mail.
+client_scenario() {
+  local harness=$SHARED/clients/run.sh program
+  [ -f "$harness" ] || skip "no harness at $harness (set ACE_SHARED)"
+  [ "$(uname)" = Linux ] || skip 'the clients run only in Linux namespaces'
+  need_node
+  for program in tmux jq unshare ip ps; do
+    have "$program" || apt_install tmux jq util-linux iproute2 procps || skip "$program is missing"
+  done
+  install_agent_clients
+  [ -x "$ACE" ] || go build -o "$ACE" ./cmd/ace
+  ACE=$ACE CLIENTS=$CLIENTS_DIR KEEP=$WORK/client-$1 bash "$harness" "$PWD/.ci/wake/scenario.sh" "$PWD/.ci/wake/$1.sh" ||
+    fail "the scenario of $1" "$WORK/client-$1/screen"
+}

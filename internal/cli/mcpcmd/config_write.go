@@ -1,0 +1,140 @@
+package mcpcmd
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/policy"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/mcp/clientconfig"
+)
+
+func writeSettings(a *command.Invocation, client clientconfig.Client, setup clientconfig.Setup, needsBudget bool) error {
+	edits, err := pendingEdits(a, client.Install(setup))
+	if err != nil {
+		return err
+	}
+	if needsBudget { // first, so that no agent is woken without one
+		if err := ensureBudget(a); err != nil {
+			return err
+		}
+	}
+	for _, edit := range edits {
+		if _, err := config.Update(edit.File, edit.Apply); err != nil {
+			return err
+		}
+		a.Say("wrote the settings for ace to %s", edit.File)
+	}
+	if len(edits) == 0 {
+		a.Say("%s already has these settings", client.File)
+	}
+	if setup.Hook != nil {
+		for _, key := range client.Obstacles(hookSettings(a, client)) {
+			a.Warn("your setting %s in %s keeps news from waking the client; remove it and run this command again", key, client.HookFile())
+		}
+	}
+	for _, note := range client.Notes(setup) {
+		a.Say("%s", note)
+	}
+	return nil
+}
+
+func removeSettings(a *command.Invocation, client clientconfig.Client) error {
+	hadHook := client.HasHook(hookSettings(a, client))
+	edits, err := pendingEdits(a, client.Remove())
+	if err != nil {
+		return err
+	}
+	for _, edit := range edits {
+		if _, err := config.Update(edit.File, edit.Apply); err != nil {
+			return err
+		}
+		if err := removeIfEmpty(edit.File); err != nil {
+			return err
+		}
+		a.Say("removed the settings for ace from %s", edit.File)
+	}
+	if len(edits) == 0 {
+		a.Say("%s has no settings for ace", client.File)
+	}
+	if id, err := a.CurrentIdentity(); err == nil && hadHook { // the identity may be gone
+		if _, set := a.Config().BudgetOf(id.Name); set {
+			a.Say("your policy keeps its budget, which also limits other agents and handlers; ace config show lists it")
+		}
+	}
+	return nil
+}
+
+// removeIfEmpty deletes a file that had only our settings. A linked file belongs to the
+// user's own arrangement, and stays valid.
+func removeIfEmpty(path string) error {
+	if target, err := os.Stat(path); err != nil || target.Size() > 0 {
+		return fault.Wrap(fault.StorageFailed, err)
+	}
+	if _, err := os.Readlink(path); err != nil {
+		return fault.Wrap(fault.StorageFailed, os.Remove(path))
+	}
+	if filepath.Ext(path) != ".json" {
+		return nil
+	}
+	_, err := config.Update(path, func([]byte) ([]byte, error) { return []byte("{}\n"), nil })
+	return err
+}
+
+// pendingEdits returns the edits that change their file, with absolute paths. It tries
+// all of them, so that one invalid file leaves the others unchanged too.
+func pendingEdits(a *command.Invocation, edits []clientconfig.Edit) (pending []clientconfig.Edit, err error) {
+	for _, edit := range edits {
+		if edit.File, err = a.Path(edit.File); err != nil {
+			return nil, err
+		}
+		old, err := config.Content(edit.File)
+		if err != nil {
+			return nil, err
+		}
+		text, err := edit.Apply(old)
+		if err != nil {
+			return nil, err
+		}
+		if edit.File = absolute(edit.File); !bytes.Equal(text, old) {
+			pending = append(pending, edit)
+		}
+	}
+	return pending, nil
+}
+
+// hookSettings returns the content of the client's file of hooks, or nil. An edit of
+// that file reports why it cannot be read.
+func hookSettings(a *command.Invocation, client clientconfig.Client) []byte {
+	path, err := a.Path(client.HookFile())
+	if err != nil || client.HookFile() == "" {
+		return nil
+	}
+	content, _ := config.Content(path)
+	return content
+}
+
+// ensureBudget gives the identity a budget unless the owner has chosen one, and prints
+// the budget that applies.
+func ensureBudget(a *command.Invocation) error {
+	id, err := a.CurrentIdentity()
+	if err != nil {
+		return err
+	}
+	budget, set := a.Config().BudgetOf(id.Name)
+	if set {
+		a.Say("your policy's budget applies: %s", config.DescribeBudget(budget))
+		return nil
+	}
+	budget = policy.Budget{PerHour: 60, PerDay: 300, PeerPerHour: 30, PeerPerDay: 100}
+	files := config.Files(a.ConfigDir(), a.Options.ConfigFile)
+	file := files[len(files)-1]
+	if err := config.SetBudget(file, id.Name, budget); err != nil {
+		return err
+	}
+	a.Say("set a budget for the agents and handlers of %s in %s: %s; further messages wait for your approval", id.Name, file, config.DescribeBudget(budget))
+	return nil
+}

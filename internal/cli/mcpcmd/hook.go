@@ -1,0 +1,195 @@
+package mcpcmd
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"os"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/mcp/clientconfig"
+	"github.com/ace-toolkit/ace/internal/userinput"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// maxEventBytes limits the event that a client passes to a hook. It may include the
+// whole result of a tool.
+const maxEventBytes = 64 << 20
+
+func hookClients() []string {
+	return []string{clientconfig.ClaudeCode, clientconfig.Codex, clientconfig.Gemini, clientconfig.OpenCode}
+}
+
+func newHookCmd(a *command.Invocation) *cobra.Command {
+	var wait bool
+	c := &cobra.Command{
+		Use:               "hook CLIENT [--wait]",
+		ValidArgsFunction: a.Complete(1, command.Fixed(hookClients()...)),
+		Annotations:       map[string]string{command.ToleratesConfig: "yes"},
+		Short:             "Tell a client about news; ace mcp config --wake installs this",
+		Long: `Pass the notice of ace wait news to a client, in the form that its hooks expect.
+The client runs this command; ace mcp config --wake installs it. The cursor has
+the client's name.
+
+The command needs no passphrase and does not receive. It reports what the
+client's ace mcp has stored. With --wait, it waits for news until the client
+exits, and ignores --timeout.`,
+	}
+	c.Flags().BoolVar(&wait, "wait", false, "wait for news")
+	return a.Leaf(c, 1, 1, nil, func(ctx context.Context, args []string) error {
+		client, err := userinput.Enum("CLIENT", args[0], hookClients()...)
+		if err != nil {
+			return app.AsUsage(err)
+		}
+		h := hook{a: a, client: client}
+		if h.identity, err = a.CurrentIdentity(); err != nil {
+			return err
+		}
+		if h.watcher, err = a.NewWatcher(h.identity, client); err != nil {
+			return err
+		}
+		if !wait {
+			return h.addContext(ctx)
+		}
+		parent := os.Getppid()
+		ctx, stop := command.While(ctx, func() bool { return os.Getppid() == parent && command.HasReader(a.IO.Out) })
+		defer stop()
+		return h.wake(ctx)
+	})
+}
+
+// hookOf returns the command line of the hook for the current identity.
+func hookOf(a *command.Invocation, client string) (*clientconfig.Hook, error) {
+	id, err := a.CurrentIdentity()
+	if err != nil {
+		return nil, err
+	}
+	program, err := command.Program()
+	args := []string{program, "mcp", "hook", client, "--as", id.Name, "--home", absolute(a.DataDir())}
+	quoted := make([]string, len(args))
+	for i, arg := range args {
+		quoted[i] = view.ShellQuote(arg)
+	}
+	return &clientconfig.Hook{Args: args, Shell: strings.Join(quoted, " ")}, err
+}
+
+// hook is one run of ace mcp hook.
+type hook struct {
+	a        *command.Invocation
+	client   string
+	identity *app.Identity
+	watcher  *app.Watcher
+}
+
+// hookEvent is what Claude Code, Codex and Gemini CLI write to a hook's standard input.
+type hookEvent struct {
+	Name    string `json:"hook_event_name"`
+	Session string `json:"session_id"`
+}
+
+// readEvent returns the zero event if there is none.
+func (h hook) readEvent() (e hookEvent, err error) {
+	if h.a.IO.InTTY {
+		return e, nil
+	}
+	if err := json.NewDecoder(io.LimitReader(h.a.IO.In, maxEventBytes)).Decode(&e); err != nil && !errors.Is(err, io.EOF) {
+		return e, apperr.Usagef("standard input is not the event of a hook: %v", err)
+	}
+	return e, nil
+}
+
+// addContext adds any news to the turn that is running.
+func (h hook) addContext(ctx context.Context) error {
+	event, err := h.readEvent()
+	if err != nil {
+		return err
+	}
+	add := func(text string) error {
+		return json.NewEncoder(h.a.IO.Out).Encode(map[string]any{"hookSpecificOutput": map[string]string{"hookEventName": event.Name, "additionalContext": text}})
+	}
+	if h.client == clientconfig.Gemini && event.Name == "SessionStart" {
+		watcher, err := hookOf(h.a, h.client)
+		if err != nil {
+			return err
+		}
+		return add("To be told when your ACE mailbox has news, call run_shell_command with is_background true and exactly this command: " + watcher.Waiting())
+	}
+	_, err = h.watcher.Announce(ctx, func(n app.NewsSummary) error { return add(n.String()) })
+	return err
+}
+
+// wake waits for news, and passes it to an idle or busy client.
+func (h hook) wake(ctx context.Context) error {
+	printLine := func(suffix string) error {
+		return h.watcher.Wait(ctx, func(n app.NewsSummary) error {
+			_, err := fmt.Fprintln(h.a.IO.Out, n.String()+suffix)
+			return err
+		})
+	}
+	switch h.client {
+	case clientconfig.OpenCode:
+		return printLine("")
+	case clientconfig.Gemini:
+		return printLine(" Then start the same command in the background again, to be told of later news.")
+	}
+	event, err := h.readEvent()
+	if err != nil {
+		return err
+	}
+	if h.client == clientconfig.Codex {
+		release, first, err := h.claim(event.Session)
+		if !first {
+			return err
+		}
+		defer release()
+		return wakeCodex(ctx, h.watcher, cmp.Or(h.a.IO.Env("CODEX_HOME"), h.a.IO.Env("HOME")+"/.codex"), event.Session)
+	}
+	notNeeded := &command.Reported{Status: apperr.ExitEmpty}
+	if isOneShotClaude(h.a.IO.Env) {
+		return notNeeded
+	}
+	release, first, err := h.claim(cmp.Or(h.a.IO.Env("CLAUDE_PID"), event.Session))
+	if !first {
+		return cmp.Or[error](err, notNeeded)
+	}
+	defer release()
+	return printLine("")
+}
+
+// isOneShotClaude reports whether Claude Code runs as claude -p or under its SDK. It then
+// does not exit while a hook waits.
+func isOneShotClaude(env func(string) string) bool {
+	if attended := env("CLAUDE_CODE_SESSION_ATTENDED"); attended != "" {
+		return attended == "0"
+	}
+	return strings.HasPrefix(env("CLAUDE_CODE_ENTRYPOINT"), "sdk-")
+}
+
+// claim reports whether this is the only watcher of a session. Clients start the hook
+// again and again. Each session locks one byte of a shared file, so no file is left over.
+func (h hook) claim(session string) (release func(), first bool, err error) {
+	f, err := os.OpenFile(h.identity.StorePath()+"-watchers.lock", os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, false, fault.Wrap(fault.StorageFailed, err)
+	}
+	at := int64(crc32.ChecksumIEEE([]byte(h.client + " " + session)))
+	err = syscall.FcntlFlock(f.Fd(), syscall.F_SETLK, &syscall.Flock_t{Type: syscall.F_WRLCK, Start: at, Len: 1})
+	if err == nil {
+		return func() { f.Close() }, true, nil
+	}
+	if f.Close(); errors.Is(err, syscall.EAGAIN) || errors.Is(err, syscall.EACCES) {
+		return nil, false, nil
+	}
+	return nil, false, fault.Wrap(fault.StorageFailed, err)
+}
