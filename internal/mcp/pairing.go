@@ -32,7 +32,7 @@ func (c *call) join(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	id := p.ID
-	r, err := c.await(ctx, func(ctx context.Context) (_ result, done bool, err error) {
+	return c.await(ctx, func(ctx context.Context) (_ result, done bool, err error) {
 		if p, _, err = c.endpoint.Pairing(ctx, id); err != nil {
 			return result{}, false, err
 		}
@@ -47,8 +47,4 @@ func (c *call) join(ctx context.Context) (result, error) {
 		members := object{"aceId": p.Peer, "state": state, "statedName": described.Untrusted.DisplayName, "safetyWords": described.SafetyWords}
 		return newResult(c.withNames(ctx, members, p.Peer), "statedName"), !p.Unfinished(), c.session.PairingError(p)
 	})
-	if p.Unfinished() {
-		c.channel.watchContact(c.peer)
-	}
-	return r, err
 }
