@@ -13,7 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/internal/relayerr"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
-	"github.com/ace-toolkit/ace/internal/backoff"
+	"github.com/ace-toolkit/ace/internal/progress"
 )
 
 // MaxRelays is the number of relays that a descriptor can list (04#fields).
@@ -75,7 +75,7 @@ var errRelaySilent = fault.New(fault.RelayUnavailable, "the relay does not answe
 
 // AtRelays calls do for each of the given relays concurrently, and returns the errors in
 // the same order. Once a call has succeeded, the others are cancelled after a grace
-// period, unless they have called responded.
+// period of silence, unless they have called responded.
 func (s *Service) AtRelays(ctx context.Context, relays []string, do func(ctx context.Context, relay string, responded func()) error) []error {
 	errs := make([]error, len(relays))
 	if len(relays) == 1 || s.config.Sequential {
@@ -96,8 +96,15 @@ func (s *Service) AtRelays(ctx context.Context, relays []string, do func(ctx con
 		}
 		calling, cancel := context.WithCancelCause(ctx)
 		watching, responded := context.WithCancel(calling)
+		moved := make(chan struct{}, 1)
+		calling = progress.Notify(calling, func() {
+			select {
+			case moved <- struct{}{}:
+			default:
+			}
+		})
 		calls.Go(func() {
-			if awaitGrace(watching, succeeded, grace) {
+			if awaitGrace(watching, succeeded, moved, grace) {
 				cancel(errRelaySilent)
 			}
 		})
@@ -117,8 +124,9 @@ func (s *Service) AtRelays(ctx context.Context, relays []string, do func(ctx con
 }
 
 // awaitGrace reports whether grace passes after start is closed, before ctx is done. The
-// grace period is at most a third of the time left until ctx's deadline.
-func awaitGrace(ctx context.Context, start <-chan struct{}, grace time.Duration) bool {
+// grace period starts again at each value from moved, and is at most a third of the time
+// left until ctx's deadline.
+func awaitGrace(ctx context.Context, start, moved <-chan struct{}, grace time.Duration) bool {
 	select {
 	case <-start:
 	case <-ctx.Done():
@@ -127,7 +135,15 @@ func awaitGrace(ctx context.Context, start <-chan struct{}, grace time.Duration)
 	if deadline, ok := ctx.Deadline(); ok {
 		grace = min(grace, time.Until(deadline)/3)
 	}
-	return backoff.Sleep(ctx, grace) == nil
+	for {
+		select {
+		case <-time.After(grace):
+			return true
+		case <-ctx.Done():
+			return false
+		case <-moved:
+		}
+	}
 }
 
 // FailingRelays is [store.Tx.FailingRelays]. An unreadable record lists none.

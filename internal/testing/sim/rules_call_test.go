@@ -321,7 +321,7 @@ func (s *sending) checkPermit() {
 	case s.entry.MessageID == "":
 	case s.permit == nil:
 		s.violate("no attempt is a stranger's", "06#outbox-sender step 3", "no permit")
-	case string(s.permit.Raw()) != string(s.newest):
+	case string(s.permit.Raw()) != string(s.newest) && !s.h.overtaken():
 		s.violate("the newest permit is presented", "06#outbox-sender step 3", "that of %d", s.permit.IssuedAt)
 	}
 }

@@ -132,10 +132,12 @@ func TestWorldsThatBrokeARule(t *testing.T) {
 			t.Errorf("seed %d broke %s", seed, w.broken)
 		}
 	}
-	const repeatedBatch = 20572044 // a failed batch is repeated as single posts
-	if testsize.Full() {
-		if w := play(t, stages, drawSequentialPlan(repeatedBatch)); w.broken != nil {
-			t.Errorf("seed %d broke %s", repeatedBatch, w.broken)
+	for _, p := range testsize.Pick(nil, []plan{
+		drawSequentialPlan(20572044), // a failed batch is repeated as single posts
+		drawPlan(31000076),           // a second relay on a slow line was taken for silent
+	}) {
+		if w := play(t, stages, p); w.broken != nil {
+			t.Errorf("seed %d broke %s", p.seed, w.broken)
 		}
 	}
 }
