@@ -14,8 +14,8 @@ import (
 // Resolve turns a typed ACE ID, ID prefix, handle or petname into an ACE ID. A
 // malformed address or an unknown prefix is a usage error.
 //
-// A handle without a host names the known peer that has it, or else its owner at the
-// identity's own relay.
+// A handle without a host is one at the identity's own relay. It never names a peer at
+// another relay, where anyone could have taken the same handle.
 func (s *Session) Resolve(ctx context.Context, typed string) (string, error) {
 	defer s.hold()()
 	id, err := s.resolveName(ctx, typed)
@@ -42,7 +42,7 @@ func (s *Session) resolveName(ctx context.Context, typed string) (string, error)
 	}
 	_, isBare := bareHandle(typed)
 	if isBare && strings.Contains(typed, "@") {
-		err = fault.New(fault.UnknownPeer, "no peer with this handle is known; give it as @name@host")
+		err = fault.New(fault.UnknownPeer, "a handle needs its host here: @name@host")
 	}
 	if errors.Is(err, fault.UnknownPeer) {
 		if short, err := s.resolveShort(ctx, typed); short != "" || err != nil {

@@ -15,29 +15,28 @@ import (
 // make an ID that starts with so few digits, so a stranger's needs more.
 const minContactPrefix = 4
 
-// resolveShort returns the known peer that a short ID prefix or a handle without a host
-// names, or "" if there is none. It refuses a word that fits several peers.
+// resolveShort returns the contact whose ID starts with typed, or the peer for which
+// that handle at the own relay is pinned, or "". It refuses a word that fits several.
 func (s *Session) resolveShort(ctx context.Context, typed string) (string, error) {
 	var ids []string
-	if digits := strings.TrimPrefix(userinput.MessageID(typed), wire.ACEID("")); len(digits) >= minContactPrefix && strings.Trim(digits, "0123456789abcdef") == "" {
+	if address := s.atOwnRelay(typed); address != "" {
+		id, err := s.mailbox().PeerWithHandle(ctx, address)
+		if err != nil {
+			return "", err
+		}
+		if id != "" {
+			ids = append(ids, id)
+		}
+	}
+	digits := strings.TrimPrefix(userinput.MessageID(typed), wire.ACEID(""))
+	if len(digits) >= minContactPrefix && strings.Trim(digits, "0123456789abcdef") == "" {
 		contacts, err := s.Endpoint().Contacts(ctx)
 		if err != nil {
 			return "", err
 		}
 		for _, c := range contacts {
-			if strings.HasPrefix(c.ACEID, wire.ACEID(digits)) {
+			if strings.HasPrefix(c.ACEID, wire.ACEID(digits)) && !slices.Contains(ids, c.ACEID) {
 				ids = append(ids, c.ACEID)
-			}
-		}
-	}
-	if handle, ok := bareHandle(typed); ok {
-		peers, err := s.mailbox().PeersWithShortHandle(ctx, handle)
-		if err != nil {
-			return "", err
-		}
-		for _, p := range peers {
-			if !slices.Contains(ids, p.ID) {
-				ids = append(ids, p.ID)
 			}
 		}
 	}
@@ -48,15 +47,7 @@ func (s *Session) resolveShort(ctx context.Context, typed string) (string, error
 		return ids[0], nil
 	}
 	return "", apperr.Hintf(apperr.Usagef("%.80q names %d peers", typed, len(ids)),
-		"give the whole handle or more of the ID, such as %s or %s", s.addressOf(ctx, ids[0]), s.addressOf(ctx, ids[1]))
-}
-
-// addressOf returns the pinned handle of a peer, or else the start of its ID.
-func (s *Session) addressOf(ctx context.Context, id string) string {
-	if p, err := s.mailbox().PeerNames(ctx, id); err == nil && p.Handle != "" {
-		return p.Handle
-	}
-	return view.ShortID(id)
+		"give more of the ID, such as %s or %s", view.ShortID(ids[0]), view.ShortID(ids[1]))
 }
 
 // bareHandle returns the handle in "bob" or "@bob".

@@ -74,7 +74,7 @@ func TestApprovalsAndQuarantine(t *testing.T) {
 func TestSteeringHeldTexts(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	w.configure(`policy.rules = [{ peer = "bob", do = "ask" }]`)
+	w.configure(`identities.alice.policy.rules = [{ do = "ask" }]`)
 	alice, bob := w.pair()
 	bob.deliver(alice, "", "", `{"message":"When do we meet?"}`)
 	var held []core.Outgoing
