@@ -13,7 +13,7 @@ build:
 dist:
 	.ci/dist
 
-# Runs the tests, with a quick round of each exhaustive loop.
+# Runs the quick tests, with a short round of each exhaustive loop.
 test:
 	go test ./...
 

@@ -99,9 +99,8 @@ var owners = map[string][]string{
 	"github.com/godbus/dbus/v5":     {"internal/keyring"},
 	"github.com/zalando/go-keyring": {"internal/keyring"},
 
-	"github.com/hashicorp/mdns": {"internal/mesh"},
-	"github.com/miekg/dns":      {"internal/mesh"},
-	"golang.org/x/net":          {"internal/mesh", "internal/cli/mcpcmd"},
+	"github.com/miekg/dns": {"internal/mesh"},
+	"golang.org/x/net":     {"internal/mesh", "internal/cli/mcpcmd"},
 
 	"github.com/piglig/go-qr": {"internal/qrtext"},
 

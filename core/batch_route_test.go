@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/relayapi"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // batchProxy counts posts, and lets a test answer for the relay.
@@ -56,6 +57,7 @@ func afterForwarding(answer func(*http.Request) (*http.Response, error)) func(*h
 
 // Whatever happens to batches, each message and each receipt arrives once and in order.
 func TestBatchesFallBackToSinglePosts(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	const n = 12
 	for name, c := range map[string]struct {

@@ -112,6 +112,7 @@ func (n *flakyNetwork) begin(sends []flakySend) (fate int, end func()) {
 // and every message is received once and receipted. The seed fixes the workload, but not
 // the interleaving of goroutines.
 func TestConcurrentSending(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for seed := range testsize.Pick[uint64](2, 20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -386,6 +386,7 @@ func TestRegisterUnderANewSigningKeyWhenAsked(t *testing.T) {
 // publication. Where the relay has as many events as the recovered log it says
 // invalid_signature, and where it has more, stale_seq.
 func TestAskAfterARecovery(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, keys := range map[string]int{"as many events": 1, "more events": 2} {
 		t.Run(name, func(t *testing.T) {

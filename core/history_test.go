@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // The sender has not fetched the receipt and retries after the seen store has evicted
@@ -67,6 +68,7 @@ func TestDeleteKeepsAThreadMessageUntilItsReceipt(t *testing.T) {
 
 // Two identities that exchange nothing stay in contact through Keep alone.
 func TestKeepHoldsAContactForAYear(t *testing.T) {
+	testsize.Long(t)
 	if testing.Short() {
 		t.Skip("shorter tests run the same code under the race detector")
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // intercepted is a network in which a function may delay or fail each request.
@@ -28,6 +29,7 @@ func (f intercepted) RoundTrip(q *http.Request) (*http.Response, error) {
 // A message that waited for the new key of its sender comes before that sender's next one, and
 // that does not wait for the half minute of the first.
 func TestOrderBehindANewKey(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, receive := range map[string]func(*core.Endpoint, context.Context, func(core.Event)) error{
 		"stream": (*core.Endpoint).Listen,

@@ -129,6 +129,7 @@ func (p *proxy) see(to, id string) (before, after bool) {
 // and all of them arrive (agentlink: jobs to one recipient leave in the order they
 // were created).
 func TestOutboxKeepsOrder(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	seeds := testsize.Pick[uint64](1, 3)
 	for seed := range seeds {

@@ -213,6 +213,7 @@ func windowsFor(n int) time.Duration {
 
 // A burst of messages is delivered at about the rate that the official relay allows.
 func TestBurstThroughOfficialRateLimits(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		full            int // messages in the full round
@@ -247,6 +248,7 @@ func TestBurstThroughOfficialRateLimits(t *testing.T) {
 // A receiver that was offline receipts its whole backlog, although that takes more
 // than MAX_FETCH_ATTEMPTS fetches. The sender does not help with retries.
 func TestBacklogThroughOfficialRateLimits(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		quick, full int
@@ -280,6 +282,7 @@ func TestBacklogThroughOfficialRateLimits(t *testing.T) {
 
 // A relay that refuses all receipts delays the acknowledgement by an hour, not forever.
 func TestRateLimitedReceiptIsGivenUpAfterAnHour(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p := newLimitedPair(t, 0, "receiver")

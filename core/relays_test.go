@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // twoRelayPair is two contacts that both use two relays, over one network.
@@ -78,6 +79,7 @@ func (a *agent) replaceSigningKey() {
 
 // Each round is a new process on both sides. Only the first may wait for a silent relay.
 func TestPullAndSendWhileOneRelayIsDown(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, name := range []string{"home refuses", "home is silent", "second is silent"} {
 		t.Run(name, func(t *testing.T) {
@@ -208,6 +210,7 @@ func TestPacketAtTwoRelaysIsOneMessage(t *testing.T) {
 
 // A relay that missed a key change and a block gets both when it returns.
 func TestRelayCatchesUp(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, name := range []string{"home, pull", "second, listen"} {
 		t.Run(name, func(t *testing.T) {

@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // Permits were renewed by receipts alone, so that peers who had nothing to say for thirty
 // days lost each other. The upkeep of one side is enough: the other only answers.
 func TestQuietPeersKeepTheirPermits(t *testing.T) {
+	testsize.Long(t)
 	if testing.Short() {
 		t.Skip("shorter tests run the same code under the race detector")
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // outage is a network in which the requests whose URL has a given prefix fail.
@@ -61,6 +62,7 @@ func (a *agent) sendAndFail(to *agent) {
 }
 
 func TestQueuedMessageIsRetriedWhenItsRouteRecovers(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		failing   func(own, peers string) string

@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/core/profile/task"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func versionMember(n int64) wire.Member { return wire.M("version", wire.NewInt(n)) }
@@ -28,6 +29,7 @@ func proposedTask(t *testing.T) (r *relay, inviter, invitee *agent) {
 }
 
 func TestExpiredTaskAcceptanceDoesNotBind(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name   string
@@ -67,6 +69,7 @@ func TestExpiredTaskAcceptanceDoesNotBind(t *testing.T) {
 }
 
 func TestLateAcceptanceIsRetractedDespiteObstacles(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		do      policy.Action // what the invitee's policy says about the retraction

@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // codes returns the codes of reasons, those that stop messages with a ! before.
@@ -29,6 +30,7 @@ func codes(reasons []core.Reason) (list []string) {
 
 // TestWhy goes through what can be the matter between two agents.
 func TestWhy(t *testing.T) {
+	testsize.Long(t)
 	for _, c := range []struct {
 		name          string
 		between       func(t *testing.T, r *relay, alice, bob *agent)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // Who accepted a stranger by itself was once told that the stranger had admitted it.
@@ -71,6 +72,7 @@ func TestPermitsAheadOfTheClock(t *testing.T) {
 
 // A new key leaves each backup behind the log. What it holds is not lost by that.
 func TestAdviceAboutABackupOfAnOlderKey(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)

@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 const bobsStore = ".local/share/ace/identities/bob/store.db"
@@ -22,6 +23,7 @@ func loseStore(p *clitest.Pair, endings ...string) {
 // A listener went on with the files that were removed under it, and receipted messages
 // that nobody could ever read.
 func TestStoreLostUnderAListener(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, endings := range map[string][]string{"all": {"", "-wal", "-shm"}, "its log": {"-wal"}} {
 		t.Run(name, func(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 const scriptDir = "../../testdata/script"
@@ -31,25 +32,31 @@ var busyScripts = []string{
 	"relay_admin", "send", "wait", "wake",
 }
 
-// scripts returns the files to run, nil for all.
-func scripts() (files []string) {
-	if testing.Short() {
-		for _, name := range busyScripts {
-			files = append(files, filepath.Join(scriptDir, name+".txtar"))
-		}
+// quickScripts cover the everyday commands. A quick round runs no others.
+var quickScripts = []string{"config", "contact", "identity", "inbox", "init", "listen", "relay", "send", "tour", "wait"}
+
+// scripts returns the files to run, or else the folder with all of them.
+func scripts() (files []string, dir string) {
+	names := busyScripts
+	switch {
+	case testing.Short():
+	case testsize.Quick():
+		names = quickScripts
+	default:
+		return nil, scriptDir
 	}
-	return files
+	for _, name := range names {
+		files = append(files, filepath.Join(scriptDir, name+".txtar"))
+	}
+	return files, ""
 }
 
 // TestScripts runs the program against a real relay, without a terminal.
 func TestScripts(t *testing.T) {
-	dir := scriptDir
-	if testing.Short() {
-		dir = ""
-	}
+	files, dir := scripts()
 	testscript.Run(t, testscript.Params{
 		Dir:                 dir,
-		Files:               scripts(),
+		Files:               files,
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
 		Setup: func(env *testscript.Env) error {

@@ -7,11 +7,13 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
 // A wrong clock is named as the cause, instead of advice about peers or permits.
 func TestWrongClockIsNamed(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name  string

@@ -190,8 +190,10 @@ func (c *Client) unreachable(ctx context.Context, err error) error {
 	if CheckPath(c.path) != nil || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED) {
 		return fault.New(fault.RelayUnavailable, "no relay is running at the admin socket %s", c.path)
 	}
-	var dialed *net.OpError
-	if failed := errors.As(err, &dialed) && dialed.Op == "dial"; !failed && ctx.Err() == nil {
+	if dialed, ok := errors.AsType[*net.OpError](err); ok && dialed.Op == "dial" {
+		return fault.Wrapf(fault.RelayUnavailable, dialed.Err, "cannot open the admin socket %s", c.path)
+	}
+	if ctx.Err() == nil {
 		return fault.Wrapf(fault.RelayUnavailable, err, "the relay at %s closed the connection: it has just exited or runs as another user", c.path)
 	}
 	return fault.Wrap(fault.RelayUnavailable, err)

@@ -29,10 +29,13 @@ func Pick[T any](quick, full T) T {
 	return quick
 }
 
-// Long skips a slow test in a quick round, unless -run selects it.
+// Quick reports whether this is a quick round in which -run selects no tests.
+func Quick() bool { return !Full() && flag.Lookup("test.run").Value.String() == "" }
+
+// Long skips a slow test if [Quick] reports true.
 func Long(t testing.TB) {
 	t.Helper()
-	if !Full() && flag.Lookup("test.run").Value.String() == "" {
+	if Quick() {
 		t.Skip("skipped a long test: set ACE_TEST_FULL=1 or select it with -run")
 	}
 }
