@@ -107,9 +107,11 @@ func (r *EventReader) next() ([]byte, error) {
 				continue
 			}
 		}
-		end := bytes.IndexAny(chunk, "\r\n")
-		if end < 0 {
-			end = len(chunk)
+		end := len(chunk)
+		for _, c := range []byte("\n\r") { // bytes.IndexAny is many times slower
+			if i := bytes.IndexByte(chunk[:end], c); i >= 0 {
+				end = i
+			}
 		}
 		if len(r.line)+end > maxEventBytes+len("data: ") {
 			return nil, errEventTooLong

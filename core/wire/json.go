@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strconv"
@@ -282,10 +283,7 @@ func (p *parser) digits() {
 // string reads a string. Without escapes, the result shares the text's memory.
 func (p *parser) string() string {
 	start := p.at + 1
-	end := start
-	for end < len(p.text) && isPlain(p.text[end]) {
-		end++
-	}
+	end := start + plainPrefix(p.text[start:])
 	p.at = end
 	switch {
 	case end == len(p.text):
@@ -303,6 +301,24 @@ func (p *parser) string() string {
 
 // isPlain reports whether a byte of a string stands for itself.
 func isPlain(c byte) bool { return c >= 0x20 && c != '"' && c != '\\' }
+
+// plainPrefix returns how many of the first bytes of s are plain. It checks eight at a
+// time, because most of a large packet is one string.
+func plainPrefix(s string) int {
+	const ones, highs = 0x0101010101010101, 0x8080808080808080
+	n := 0
+	for ; n+8 <= len(s); n += 8 {
+		w := binary.LittleEndian.Uint64([]byte(s[n : n+8]))
+		// Subtracting sets the high bit of an ASCII byte only if some byte is too small.
+		if ((w-0x20*ones)|((w^'"'*ones)-ones)|((w^'\\'*ones)-ones))&^w&highs != 0 {
+			break
+		}
+	}
+	for n < len(s) && isPlain(s[n]) {
+		n++
+	}
+	return n
+}
 
 func (p *parser) escaped(start int) string {
 	var b strings.Builder
