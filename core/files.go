@@ -3,10 +3,7 @@ package core
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
-	"hash"
 	"io"
 	"io/fs"
 	"slices"
@@ -16,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/internal/filepart"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
@@ -81,6 +79,8 @@ type File struct {
 	StartedAt, UpdatedAt int64 // UpdatedAt is the time of the last progress, or 0
 	// Unsent means that parts still have to be sent, which needs a running endpoint.
 	Unsent bool
+	// TooLargeFor is the relay whose proxy refuses the unsent parts as too large, or "".
+	TooLargeFor string
 	// Stored means that [Endpoint.OpenFile] can read it. The sender's copy is deleted
 	// when the message has an outcome.
 	Stored bool
@@ -130,6 +130,13 @@ func (e *Endpoint) describeSent(tx *store.Tx, row store.File, f *File) error {
 	}
 	if out.SettledAt != 0 || row.State != store.FileOpen {
 		return nil
+	}
+	route, err := tx.FileRoute(row.Peer)
+	if err != nil {
+		return err
+	}
+	if row.Size >= route.LimitedBytes {
+		f.TooLargeFor = route.LimitedRelay
 	}
 	flights, err := tx.FileFlights(row.MessageID)
 	f.Unsent = len(row.Unsent(slices.DeleteFunc(flights, func(f store.Flight) bool { return f.Posting }))) > 0
@@ -183,11 +190,10 @@ func (e *Endpoint) OpenFile(ctx context.Context, peer, messageID string) (io.Rea
 	case !f.Stored && (f.State != StateReceived || !row.Missing): // a missing copy may have returned
 		return nil, fault.New(fault.InvalidArgument, "the content of file %s is not available in the state %s", messageID, f.State)
 	}
-	r := &fileReader{size: row.Size, digest: sha256.New(), want: f.SHA256}
+	r := &fileReader{size: row.Size, digest: filepart.NewDigest(), want: f.SHA256}
 	if row.Size == 0 {
 		return r, nil
 	}
-	r.buffer = make([]byte, 2*filepart.Size)
 	if r.blob, err = e.store.OpenBlob(row); errors.Is(err, fs.ErrNotExist) {
 		return nil, fault.Wrapf(fault.StorageFailed, fs.ErrNotExist, "the content of file %s is missing from the store's folder", messageID)
 	} else if err != nil {
@@ -207,25 +213,30 @@ func findFile(tx *store.Tx, peer, messageID string) (store.File, error) {
 
 // fileReader decrypts a stored file part by part.
 type fileReader struct {
-	blob         *store.Blob // nil for an empty file
-	size, next   int64       // next is the number of the next part
-	buffer, rest []byte
-	digest       hash.Hash
-	want         string
+	blob       *store.Blob // nil for an empty file
+	size, next int64       // next is the number of the next part
+	buffers    [2][]byte   // one is hashed while the other is filled
+	rest       []byte
+	digest     *filepart.Digest
+	want       string
 }
 
 func (r *fileReader) Read(p []byte) (n int, err error) {
 	if len(r.rest) == 0 && r.next == filepart.Count(r.size) {
-		if hex.EncodeToString(r.digest.Sum(nil)) != r.want {
+		if r.digest.Sum() != r.want {
 			return 0, fault.New(fault.StorageFailed, "the stored file does not have its digest")
 		}
 		return 0, io.EOF
 	}
 	if len(r.rest) == 0 {
-		if r.rest, err = r.blob.Read(r.next, r.buffer); err != nil {
+		buffer := &r.buffers[r.next%2]
+		if *buffer == nil {
+			*buffer = make([]byte, min(r.size, filepart.Size)+suite.GCMNonceBytes+suite.GCMTagBytes)
+		}
+		if r.rest, err = r.blob.Read(r.next, *buffer); err != nil {
 			return 0, err
 		}
-		r.digest.Write(r.rest)
+		r.digest.Add(r.rest)
 		r.next++
 	}
 	n = copy(p, r.rest)
@@ -237,6 +248,7 @@ func (r *fileReader) Close() error {
 	if r.blob == nil {
 		return nil
 	}
+	r.digest.Sum()
 	return r.blob.Close()
 }
 
@@ -253,7 +265,7 @@ func (e *Endpoint) CancelFile(ctx context.Context, peer, messageID string) error
 	})
 	if err == nil && row.Outgoing {
 		if _, err = e.Abandon(ctx, messageID); err == nil {
-			_, _ = e.node.SendFile(ctx, peer, messageID, e.config.Clock()) // a failed notice stays due
+			_ = e.node.CancelFile(ctx, peer, messageID, e.config.Clock()) // a failed notice stays due
 		}
 	}
 	return cmp.Or(err, e.store.SweepFiles(context.WithoutCancel(ctx)))

@@ -4,112 +4,114 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/sender"
+	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
 const (
-	// filePause is how often a transfer that waits for receipts checks whether its window
-	// has widened or its message is due. It is also the first delay after a failure.
-	filePause = 2 * time.Second
-	// maxFileDelay limits the delay after repeated failures.
-	maxFileDelay = 30 * time.Second
+	// fileTick is how often a transfer that waits for receipts checks its timeouts.
+	fileTick = 2 * time.Second
+	// The bounds of the delay after failures.
+	minFileDelay, maxFileDelay = time.Second, 30 * time.Second
 )
 
-// SendFiles sends as much of the queued files as their recipients may have unconfirmed,
-// about 9 MiB each. If peers are given, it sends only to them.
-// It returns the first failure of a peer; the others are still served.
+// TakeRoom passes the relays' reports to the senders of files.
+func (n *relayNet) TakeRoom(recipient string) (relayapi.Room, bool) { return n.client.TakeRoom(recipient) }
+
+// SendFiles hands over as much of the queued files as their recipients' relays have room
+// for, and leaves some room for other messages. A relay that does not report its room gets
+// about 9 MiB per recipient. If peers are given, SendFiles sends only to them.
+// It returns the first failure; other peers and files are still served.
 func (e *Endpoint) SendFiles(ctx context.Context, only ...string) error {
-	peers, files, err := e.filesByPeer(ctx)
-	if len(only) > 0 {
-		peers = only
+	return e.sendFiles(ctx, delivery.HandOver, only)
+}
+
+// StartFiles is [Endpoint.SendFiles] for a caller that goes on to run
+// [Endpoint.TransferFiles]. It sends only the first few parts, so that other messages do
+// not wait behind the rest.
+func (e *Endpoint) StartFiles(ctx context.Context, only ...string) error {
+	return e.sendFiles(ctx, delivery.Paced, only)
+}
+
+func (e *Endpoint) sendFiles(ctx context.Context, mode delivery.FileMode, peers []string) (err error) {
+	if len(peers) == 0 {
+		if peers, err = e.filePeers(ctx); err != nil || len(peers) == 0 {
+			return err
+		}
 	}
-	if err != nil || len(peers) == 0 {
-		return err
-	}
-	jobs := make([]sender.Job, len(peers))
+	senders, jobs := make([]*delivery.FileSender, len(peers)), make([]sender.Job, len(peers))
 	for i, peer := range peers {
-		jobs[i] = sender.Job{Peer: peer, File: true, Run: func(ctx context.Context) (bool, error) {
-			return false, e.sendFilesTo(ctx, files[peer], func() {})
-		}}
+		senders[i] = e.node.NewFileSender(peer, mode, e.config.Clock())
+		jobs[i] = e.fileJob(peer, senders[i])
 	}
 	var failure error
-	err = e.sender.Do(ctx, jobs, func(r sender.Result) { failure = cmp.Or(failure, r.Err) })
+	err = e.sender.Do(ctx, jobs, func(r sender.Result) { failure = cmp.Or(failure, r.Err, senders[r.Index].Skipped()) })
 	return cmp.Or(err, failure)
 }
 
-func (e *Endpoint) filesByPeer(ctx context.Context) (peers []string, files map[string][]store.File, err error) {
+func (e *Endpoint) filePeers(ctx context.Context) (peers []string, err error) {
 	err = e.store.View(ctx, func(tx *store.Tx) error {
-		list, err := tx.FilesToSend()
-		peers, files = groupByPeer(list, func(f store.File) string { return f.Peer })
+		peers, err = tx.FilePeers()
 		return err
 	})
-	return peers, files, err
+	return peers, err
 }
 
-// sendFilesTo sends one peer's files in order, until the window is full. A file that
-// fails for a local reason does not block the later ones.
-func (e *Endpoint) sendFilesTo(ctx context.Context, files []store.File, progress func()) (failure error) {
-	for _, f := range files {
-		for sent := true; sent; progress() {
-			now, err := e.now()
-			if err == nil {
-				sent, err = e.node.SendFile(ctx, f.Peer, f.MessageID, now)
-			}
-			switch {
-			case err == nil:
-			case errors.Is(err, fault.LockBusy): // another process is attempting the message
-				sent = false
-			case errors.Is(err, fault.StorageFailed):
-				sent, failure = false, err
-			default:
-				return err
-			}
+// fileJob returns the job that runs rounds until the window is full.
+func (e *Endpoint) fileJob(peer string, s *delivery.FileSender) sender.Job {
+	return sender.Job{Peer: peer, File: true, Run: func(ctx context.Context) (bool, error) {
+		now, err := e.now()
+		if err != nil {
+			return false, err
 		}
-	}
-	return failure
+		return s.Round(ctx, now)
+	}}
 }
+
+// WakeTransfers tells [Endpoint.TransferFiles] that another process may have queued a file
+// or received a receipt. Without it, a transfer notices that within two seconds.
+func (e *Endpoint) WakeTransfers() { e.node.AnnounceFileWork() }
 
 // TransferFiles sends the parts of queued files as receipts arrive, and blocks until ctx
 // is done. This or another process must receive meanwhile. [Endpoint.Keep] includes it.
 func (e *Endpoint) TransferFiles(ctx context.Context) {
-	var workers sync.WaitGroup
-	defer workers.Wait()
-	wake := map[string]chan struct{}{} // of each peer's worker
+	var waiting sync.WaitGroup
+	defer waiting.Wait()
+	wake := map[string]chan struct{}{} // by peer
 	defer func() {
 		for _, c := range wake {
 			close(c)
 		}
 	}()
 	for ctx.Err() == nil {
-		peers, files, _ := e.filesByPeer(ctx) // after a failure, the next round reads again
+		peers, _ := e.filePeers(ctx) // after a failure, the next tick reads again
 		for peer, c := range wake {
-			if files[peer] == nil {
+			if !slices.Contains(peers, peer) {
 				close(c)
 				delete(wake, peer)
 			}
 		}
+		pause := keepInterval
 		for _, peer := range peers {
-			c := wake[peer]
-			if c == nil {
-				c = make(chan struct{}, 1)
+			if wake[peer] == nil {
+				c := make(chan struct{}, 1)
 				wake[peer] = c
-				workers.Go(func() { e.transferTo(ctx, peer, c) })
+				waiting.Go(func() { e.transferTo(ctx, peer, c) })
 			}
-			select {
-			case c <- struct{}{}:
-			default:
+			if len(wake[peer]) == 0 { // there is no other sender
+				wake[peer] <- struct{}{}
 			}
+			pause = fileTick
 		}
 		_ = e.store.SweepFiles(ctx) // the garbage stays listed
-		pause := keepInterval
-		if len(peers) > 0 {
-			pause = filePause
-		}
 		select {
 		case <-ctx.Done():
 		case <-e.node.FileWork():
@@ -118,24 +120,23 @@ func (e *Endpoint) TransferFiles(ctx context.Context) {
 	}
 }
 
-// transferTo sends to one peer at each wake, so that a slow peer does not delay others.
+// transferTo gives the sender a job for one peer's files at each wake, and waits for it.
 func (e *Endpoint) transferTo(ctx context.Context, peer string, wake <-chan struct{}) {
-	var delay time.Duration
+	job := e.fileJob(peer, e.node.NewFileSender(peer, delivery.Paced, e.config.Clock()))
+	failures := 0
 	var notBefore time.Time
 	for range wake {
 		if time.Now().Before(notBefore) {
 			continue
 		}
-		_, files, err := e.filesByPeer(ctx)
-		if err == nil {
-			err = e.sendFilesTo(ctx, files[peer], func() {})
-		}
-		if err == nil {
-			delay = 0
+		var failure error
+		if e.sender.Do(ctx, []sender.Job{job}, func(r sender.Result) { failure = r.Err }) != nil || failure == nil {
+			failures = 0
 			continue
 		}
-		delay = min(max(2*delay, filePause/2), maxFileDelay)
-		if f, ok := errors.AsType[*fault.Error](err); ok {
+		failures++
+		delay := backoff.Delay(failures, minFileDelay, maxFileDelay)
+		if f, ok := errors.AsType[*fault.Error](failure); ok {
 			delay = max(delay, time.Duration(min(f.RetryAfter, store.LongestDelay))*time.Second)
 		}
 		notBefore = time.Now().Add(delay)

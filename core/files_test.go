@@ -24,6 +24,7 @@ import (
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
+	"github.com/ace-toolkit/ace/relaysvc"
 )
 
 // filePair is two contacts with the file profile, whose posts pass through a network
@@ -36,9 +37,9 @@ type filePair struct {
 	bobKey     *suite.EncapsulationKey // the published prekey, once inject has needed it
 }
 
-func newFilePair(t *testing.T) *filePair {
+func newFilePair(t *testing.T, changes ...func(*relaysvc.Config)) *filePair {
 	t.Parallel()
-	r := newRelay(t)
+	r := newRelay(t, changes...)
 	p := &filePair{t: t, relay: r, alice: newAgent(t, r, open()), bob: newAgent(t, r, open()), network: &unreliablePosts{}}
 	for _, a := range []*agent{p.alice, p.bob} {
 		a.reopen(func(c *core.Config) { c.Profiles, c.Transport = append(c.Profiles, file.Manifest()), p.network })
@@ -55,9 +56,15 @@ type unreliablePosts struct {
 	dice    *rand.Rand
 	parts   int
 	delayed []*http.Request
+
+	noRoom  bool // the relay seems not to report its room
+	maxBody int  // larger requests get a proxy's 413; 0 for no limit
 }
 
 func (u *unreliablePosts) RoundTrip(r *http.Request) (*http.Response, error) {
+	if u.maxBody > 0 && r.ContentLength > int64(u.maxBody) {
+		return &http.Response{StatusCode: http.StatusRequestEntityTooLarge, Body: io.NopCloser(strings.NewReader("<h1>413</h1>"))}, r.Body.Close()
+	}
 	if r.URL.Path != "/v1/send" {
 		return loopbackTransport.RoundTrip(r)
 	}
@@ -98,7 +105,11 @@ func (u *unreliablePosts) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		u.delayed = nil
 	}
-	return loopbackTransport.RoundTrip(again())
+	response, err := loopbackTransport.RoundTrip(again())
+	if err == nil && response.StatusCode == http.StatusOK && (u.noRoom || u.dice != nil) { // and no batches
+		return accepted, response.Body.Close()
+	}
+	return response, err
 }
 
 func randomContent(size int) []byte {
@@ -196,13 +207,14 @@ func TestFileIsOneMessage(t *testing.T) {
 
 func TestOfflineRecipientGetsOneWindowOnce(t *testing.T) {
 	p := newFilePair(t)
+	p.network.noRoom = true
 	content := randomContent(14 * filepart.Size)
 	id := p.queue(content)
 	for range 3 { // the message is retried, and its parts are not
 		p.must(p.alice.SendFiles(t.Context()))
 		p.relay.ahead.Add(3600)
 	}
-	if f := p.file(p.alice, id); p.network.parts != 12 || !f.Unsent {
+	if f := p.file(p.alice, id); p.network.parts != 12 || !f.Unsent || f.State != core.StateQueued {
 		t.Fatalf("%d parts were posted, and alice sees %+v", p.network.parts, f)
 	}
 	if text := p.alice.send(p.bob, "hello"); text.State != core.StateRelayed {

@@ -22,29 +22,32 @@ func (k *maintenanceLoop) runUntilIdle(ctx context.Context) {
 	workers.Go(func() { k.e.TransferFiles(working) })
 	ticker := time.NewTicker(keepInterval)
 	defer ticker.Stop()
-	for {
+	for changes, changed := k.o.Changes, false; ; {
 		select {
 		case <-ctx.Done():
 			return
+		case _, open := <-changes:
+			if !open {
+				changes = nil
+			}
+			changed = true
+			k.e.WakeTransfers()
+			continue
 		case <-ticker.C:
 		}
-		if k.isIdle(ctx) {
+		if !changed && k.isIdle(ctx) {
 			return
 		}
+		changed = false
 		k.startDue(ctx)
 	}
 }
 
-// isIdle reports whether the store is unchanged since the last call and has nothing to
-// send. Without KeepOptions.Changes, only polling finds new work, so Keep is never idle.
+// isIdle reports whether the store has nothing to send.
+// Without KeepOptions.Changes, only polling finds new work, so Keep is never idle.
 func (k *maintenanceLoop) isIdle(ctx context.Context) bool {
 	if k.o.Changes == nil {
 		return false
-	}
-	select {
-	case <-k.o.Changes:
-		return false
-	default:
 	}
 	k.mu.Lock()
 	due := k.next <= k.e.config.Clock() || k.e.presence.UpkeepRequested()
@@ -55,7 +58,7 @@ func (k *maintenanceLoop) isIdle(ctx context.Context) bool {
 	}
 	var held int
 	var pending []store.Due
-	var files []store.File
+	var files []string
 	err := k.e.store.View(ctx, func(tx *store.Tx) (err error) {
 		if pending, err = tx.OutboxDue(math.MaxInt64); err != nil {
 			return err
@@ -63,7 +66,7 @@ func (k *maintenanceLoop) isIdle(ctx context.Context) bool {
 		if held, err = tx.CountHeld(0); err != nil {
 			return err
 		}
-		files, err = tx.FilesToSend()
+		files, err = tx.FilePeers()
 		return err
 	})
 	return err == nil && len(pending)+held+len(files) == 0

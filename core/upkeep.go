@@ -258,6 +258,9 @@ func (u *upkeep) prune(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := u.store.ReconcileFiles(ctx, nil); err != nil {
+		return err
+	}
 	return u.store.Compact(ctx)
 }
 

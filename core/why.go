@@ -75,6 +75,8 @@ const (
 	WhyOpenToRequests    = ReasonCode(diagnosis.OpenToRequests)    // the peer is a stranger and may request contact
 	WhyClosedToStrangers = ReasonCode(diagnosis.ClosedToStrangers) // the peer is a stranger and may not request contact
 	WhyRelayState        = ReasonCode(diagnosis.RelayState)        // Relay, of the receiving side, is in the state Detail; see [RelayStatus.State]
+	WhyFilesRefused      = ReasonCode(diagnosis.FilesRefused)      // files were refused for a limit that still applies
+	WhyBodyLimit         = ReasonCode(diagnosis.BodyLimit)         // a proxy at Relay refuses the parts of files as too large
 	WhyPolicyAsks        = ReasonCode(diagnosis.PolicyAsks)        // Rule requires approval to send Types
 	WhyPolicyDenies      = ReasonCode(diagnosis.PolicyDenies)      // Rule refuses to send Types, or quarantines them on arrival
 	WhyPolicyUnclear     = ReasonCode(diagnosis.PolicyUnclear)     // the policy names an unknown peer and cannot be applied

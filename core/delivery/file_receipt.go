@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ace-toolkit/ace/core/internal/filepart"
+	"github.com/ace-toolkit/ace/core/internal/transfer"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 )
@@ -23,93 +24,152 @@ func isIncomplete(e store.OutboxEntry, b *ReceiptBody) bool {
 // attempt that was made before them.
 func (in *incoming) processIncomplete(tx *store.Tx, e store.OutboxEntry) error {
 	in.result.Transfer = true
-	defer in.n.announceFileWork()
-	f, found, err := tx.SentFile(e.Peer, e.MessageID)
-	if err != nil || !found || f.Damaged != nil || f.State != store.FileOpen || f.SyncedAt > e.Attempts {
+	defer in.n.AnnounceFileWork()
+	f, _, err := tx.SentFile(e.Peer, e.MessageID)
+	if err != nil || f.Damaged != nil || !transfer.Active(f.State) || f.SyncedAt > e.Attempts {
 		return err
 	}
-	f.SyncDue, f.SyncedAt = true, e.Attempts+1
-	return tx.SaveFile(f)
+	r, err := tx.FileRoute(e.Peer)
+	if err != nil {
+		return err
+	}
+	if isAnnouncement := e.Attempts <= 1 && f.State == store.FileOpen; !isAnnouncement {
+		r.SyncFile, f.SyncedAt = f.MessageID, e.Attempts+1
+	}
+	return cmp.Or(tx.SaveFile(f), in.noteHeard(tx, r))
+}
+
+// noteHeard saves a route whose peer has answered.
+func (in *incoming) noteHeard(tx *store.Tx, r store.FileRoute) error {
+	r.HeardAt = in.now
+	return tx.SaveFileRoute(r)
 }
 
 // processFlightReceipt applies the receipt for a part or a sync. Any other is ignored.
 func (in *incoming) processFlightReceipt(tx *store.Tx) error {
-	flights, err := tx.Flights(in.packet.From)
-	i := slices.IndexFunc(flights, func(f store.Flight) bool { return f.MessageID == in.receipt.MessageID })
-	if err != nil || i < 0 {
+	answered, found, err := tx.Flight(in.packet.From, in.receipt.MessageID)
+	if err != nil || !found {
 		return err
 	}
 	in.result.Transfer = true
-	defer in.n.announceFileWork()
-	answered := flights[i]
-	entry, err := findEntry(tx, answered.FileID)
+	defer in.n.AnnounceFileWork()
+	r, err := tx.FileRoute(answered.Peer)
 	if err != nil {
-		return err
-	}
-	f, _, err := tx.SentFile(answered.Peer, answered.FileID)
-	if err != nil || f.Damaged != nil {
 		return err
 	}
 	switch {
 	case isPrekeyMiss(in.receipt):
-		// The packet stays in flight. The next attempt of the message refreshes the
-		// descriptor and leads to a sync, which finds the packet lost.
-		retryNow(&entry, in.now)
-		_, err = dropHeld(tx, answered.Peer, in.receipt.Prekey)
+		err = in.applyPrekeyMiss(tx, answered)
 	case in.receipt.Outcome == OutcomeRejected:
-		return in.endTransfer(tx, entry, in.receipt.Code)
+		err = in.endTransfer(tx, answered.FileID, in.receipt.Code)
 	case answered.Part == store.SyncPart:
-		err = in.applySync(tx, &f, &entry, flights[:i+1])
+		err = in.applySync(tx, answered)
 	default:
-		in.applyConfirmation(&f, &entry, answered.Part, flights)
-		err = tx.DeleteFlight(answered.MessageID)
+		err = in.applyConfirmation(tx, answered)
 	}
-	if err == nil && f.Setbacks > maxSetbacks {
-		return in.endTransfer(tx, entry, string(file.PartsLost))
-	}
-	return cmp.Or(err, tx.SaveFile(f), tx.SaveOutbox(entry))
+	return cmp.Or(err, in.noteHeard(tx, r))
 }
 
-// applyConfirmation counts a part. The message's seven days start again, and it needs no
-// retry while parts are flowing.
-func (in *incoming) applyConfirmation(f *store.File, e *store.OutboxEntry, part int64, flights []store.Flight) {
-	f.Add(part, in.now)
+// applyPrekeyMiss leaves the packet in flight. The next attempt of the message refreshes the
+// descriptor and leads to a sync, which finds the packet lost.
+func (in *incoming) applyPrekeyMiss(tx *store.Tx, answered store.Flight) error {
+	entry, err := findEntry(tx, answered.FileID)
+	if err != nil {
+		return err
+	}
+	retryNow(&entry, in.now)
+	_, err = dropHeld(tx, answered.Peer, in.receipt.Prekey)
+	return cmp.Or(err, tx.SaveOutbox(entry))
+}
+
+// applyConfirmation counts a part. The message needs no retry while its parts are flowing.
+// Progress starts the lifetime of all files to the peer again, so that none expires while
+// it waits its turn.
+func (in *incoming) applyConfirmation(tx *store.Tx, answered store.Flight) error {
+	f, _, err := tx.SentFile(answered.Peer, answered.FileID)
+	if err != nil || f.Damaged != nil {
+		return cmp.Or(err, tx.DeleteFlight(answered.MessageID))
+	}
+	f.Add(answered.Part, in.now)
 	f.Setbacks = 0
-	if e.Attempts == 0 {
-		return
+	entry, err := findEntry(tx, f.MessageID)
+	if err != nil {
+		return err
 	}
-	e.FirstAttemptAt, e.LastError = max(e.FirstAttemptAt, in.now), ""
-	if len(unsentParts(*f, flights, 1)) > 0 {
-		e.NextAttemptAt = in.now + firstDelay
+	if entry.Attempts > 0 && f.State == store.FileOpen {
+		entry.NextAttemptAt, entry.LastError = in.now+firstDelay, ""
 	}
+	return cmp.Or(tx.DeleteFlight(answered.MessageID), tx.SaveFile(f), tx.SaveOutbox(entry), tx.RenewFileMessages(f.Peer, in.now))
 }
 
-// applySync handles the receipt for the last of flights. A relay delivers in order, so
-// the earlier packets of the file that are still unconfirmed were lost, or their
-// receipts were. They become unsent again.
-func (in *incoming) applySync(tx *store.Tx, f *store.File, e *store.OutboxEntry, flights []store.Flight) error {
-	lost := false
-	for _, flight := range flights {
-		if flight.FileID != f.MessageID {
-			continue
-		}
-		lost = lost || flight.Part != store.SyncPart
-		if err := tx.DeleteFlight(flight.MessageID); err != nil {
+// applySync handles the receipt for a sync. A relay delivers in order, so the earlier
+// packets to the peer that are still unconfirmed were lost, or their receipts were.
+func (in *incoming) applySync(tx *store.Tx, sync store.Flight) error {
+	flights, err := tx.Flights(sync.Peer)
+	if err != nil {
+		return err
+	}
+	hopeless, err := loseFlights(tx, slices.DeleteFunc(flights, func(f store.Flight) bool { return f.Seq > sync.Seq }))
+	if err != nil {
+		return err
+	}
+	f, _, err := tx.SentFile(sync.Peer, sync.FileID)
+	if err != nil {
+		return err
+	}
+	if f.Damaged == nil && f.State == store.FilePosted && f.Parts == filepart.Count(f.Size) {
+		// The message is lost, or it has overtaken a part. It follows the parts again.
+		if err := setBack(tx, f, &hopeless); err != nil {
 			return err
 		}
 	}
-	complete := f.Parts == filepart.Count(f.Size)
-	if complete { // the message had overtaken a part
-		e.NextAttemptAt = min(e.NextAttemptAt, in.now)
-	}
-	if lost || complete {
-		f.Setbacks++
+	for _, id := range hopeless {
+		if err := in.endTransfer(tx, id, string(file.PartsLost)); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
+// loseFlights makes the parts of flights unsent again. It returns the files that have had
+// too many setbacks.
+func loseFlights(tx *store.Tx, flights []store.Flight) (hopeless []string, err error) {
+	seen := map[string]bool{}
+	for _, flight := range flights {
+		if err := tx.DeleteFlight(flight.MessageID); err != nil {
+			return nil, err
+		}
+		if flight.Part == store.SyncPart || seen[flight.FileID] {
+			continue
+		}
+		seen[flight.FileID] = true
+		f, found, err := tx.SentFile(flight.Peer, flight.FileID)
+		if err == nil && found && f.Damaged == nil {
+			err = setBack(tx, f, &hopeless)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return hopeless, nil
+}
+
+// setBack reopens a file, and adds it to hopeless if that has happened too often.
+func setBack(tx *store.Tx, f store.File, hopeless *[]string) error {
+	f.State = transfer.Next(f.State, transfer.PartsLost)
+	f.Setbacks++
+	if f.Setbacks > maxSetbacks {
+		*hopeless = append(*hopeless, f.MessageID)
+	}
+	return tx.SaveFile(f)
+}
+
 // endTransfer rejects a file's message with the code that the peer gave for one part.
-func (in *incoming) endTransfer(tx *store.Tx, e store.OutboxEntry, code string) error {
+func (in *incoming) endTransfer(tx *store.Tx, id, code string) error {
+	e, err := findEntry(tx, id)
+	if err != nil {
+		return err
+	}
 	body := &ReceiptBody{MessageID: e.MessageID, Outcome: OutcomeRejected, Code: code}
 	e.State, e.SettledAt, e.RemoteCode = store.Rejected, in.now, code
 	in.result.Transfer, in.result.Receipt = false, &ReceiptEvent{From: e.Peer, Body: body, At: in.now, Entry: e}

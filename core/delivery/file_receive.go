@@ -21,6 +21,9 @@ type FileLimits struct{ Each, Total int64 }
 // LimitFiles sets the limits for files that start to arrive from now on.
 func (n *Node) LimitFiles(l FileLimits) { n.fileLimits.Store(&l) }
 
+// FileLimits returns the current limits.
+func (n *Node) FileLimits() FileLimits { return *n.fileLimits.Load() }
+
 // filePacket is a decoded packet of the file profile.
 type filePacket struct {
 	transfer.Packet
@@ -131,7 +134,7 @@ func (in *incoming) admitFile(tx *store.Tx, p filePacket) (store.File, error) {
 	switch {
 	case err != nil:
 		return f, err
-	case p.Size > min(in.n.fileLimits.Load().Each, file.MaxSize):
+	case p.Size > min(in.n.FileLimits().Each, file.MaxSize):
 		return f, refuseFile(tx, f, file.TooLarge)
 	case p.Kind == transfer.Message && p.Size > 0 && arriving >= transfer.MaxAnnounced:
 		in.result.Transfer = true
@@ -150,7 +153,7 @@ func (in *incoming) fileQuota(tx *store.Tx) (q transfer.Quota, arriving int64, e
 	if err != nil {
 		return q, 0, err
 	}
-	q = transfer.Quota{Total: in.n.fileLimits.Load().Total, Stored: used.Bytes, Declared: used.Declared}
+	q = transfer.Quota{Total: in.n.FileLimits().Total, Stored: used.Bytes, Declared: used.Declared}
 	denied, _, err := in.withholdsType(tx, file.ID)
 	if denied {
 		q.Total /= 2 // files for the quarantine must leave room for wanted ones

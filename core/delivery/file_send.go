@@ -4,32 +4,27 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
+	"time"
 
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/filepart"
 	"github.com/ace-toolkit/ace/core/internal/route"
+	"github.com/ace-toolkit/ace/core/internal/transfer"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
 // A file is one ordinary outbox message, which the recipient accepts once it has all
 // parts. The parts bypass the outbox. Each is sent once, and again only after a sync
-// has shown that it was lost, so retries never fill the recipient's relay queue.
-
-const (
-	// offlineWindow limits the unconfirmed parts per peer. Twelve parts are about half
-	// of what our relay queues for one sender by default.
-	offlineWindow = 12
-	// liveWindow applies while receipts have arrived within liveSeconds. A recipient
-	// that is reading needs no more, and its other messages wait behind the parts.
-	liveWindow  = 4
-	liveSeconds = 3
-)
+// has shown that it was lost or its relay is gone, so retries never fill the
+// recipient's relay queue.
 
 // ErrPeerLacksFiles means that the recipient has not enabled the file profile. Its code
 // is unsupported_schema.
@@ -70,197 +65,213 @@ func (n *Node) ensureTakesFiles(ctx context.Context, id string, now int64) error
 func addFile(tx *store.Tx, e store.OutboxEntry, staged *store.Staged) error {
 	f := staged.File
 	f.MessageID, f.Peer, f.StartedAt = e.MessageID, e.Peer, e.CreatedAt
-	return tx.SaveFile(f)
+	r, err := tx.FileRoute(e.Peer)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(tx.SaveFileRoute(r), tx.SaveFile(f))
 }
 
-// FileWork receives a value when [Node.SendFile] may have something new to send.
+// FileWork receives a value when a [FileSender] may have something new to send.
 func (n *Node) FileWork() <-chan struct{} { return n.fileWork }
 
-func (n *Node) announceFileWork() {
+// AnnounceFileWork signals [Node.FileWork]. It does not block.
+func (n *Node) AnnounceFileWork() {
 	select {
 	case n.fileWork <- struct{}{}:
 	default:
 	}
 }
 
-// SendFile sends the next packet of an outgoing file, and reports whether there was one.
-// Several processes may call it for the same file. After an error the packet is sent by
-// a later call.
-func (n *Node) SendFile(ctx context.Context, peer, id string, now int64) (sent bool, err error) {
-	var next fileStep
-	err = n.store.Update(ctx, func(tx *store.Tx) (err error) {
-		next, err = reserveFileStep(tx, peer, id, now)
+// SendFile runs one round of a new [FileSender] for the peer of an outgoing file, and
+// reports whether another round has work.
+func (n *Node) SendFile(ctx context.Context, peer, _ string, now int64) (sent bool, err error) {
+	s := n.NewFileSender(peer, HandOver, now)
+	sent, err = s.Round(ctx, now)
+	return sent, cmp.Or(err, s.Skipped())
+}
+
+// FileMode is how much a [FileSender] leaves unconfirmed.
+type FileMode int
+
+const (
+	// HandOver posts all that the relay has room for, because the sender is about to exit.
+	HandOver FileMode = iota
+	// Paced posts only what the recipient reads in about a second, so that other messages
+	// do not wait behind the parts. It hands over the rest when the recipient is silent.
+	Paced
+)
+
+const (
+	// maxRoundFiles limits the files and the messages of one round.
+	maxRoundFiles = 64
+	// skipSeconds is how long a file that fails on its own is left out.
+	skipSeconds = 60
+	// busyDelay is the pause while another process posts to the same peer.
+	busyDelay = 25 * time.Millisecond
+)
+
+// FileSender sends the files to one peer in rounds. All progress is in the store, so
+// several processes may have one for the same peer. It is not safe for concurrent use.
+type FileSender struct {
+	n       *Node
+	peer    string
+	mode    FileMode
+	started int64
+
+	pace        transfer.Pace
+	unconfirmed int64           // bytes after the last round
+	announced   map[string]bool // files whose message it has attempted ahead of their parts
+	checkAfter  int64           // when to check again that the parts' relay is still there
+	skip        skippedFiles
+}
+
+// skippedFiles are the files that fail for a reason of their own, and must not block the
+// others.
+type skippedFiles struct {
+	ids   map[string]bool
+	from  int64 // files of this size are too large for the route; 0 for none
+	until int64
+	err   error
+}
+
+// NewFileSender returns a sender for the files to a peer.
+func (n *Node) NewFileSender(peer string, mode FileMode, now int64) *FileSender {
+	return &FileSender{n: n, peer: peer, mode: mode, started: now, announced: map[string]bool{}}
+}
+
+// Skipped returns why a file is being left out, or nil.
+func (s *FileSender) Skipped() error { return s.skip.err }
+
+func (s *FileSender) skipFile(id string, err error, now int64) {
+	if s.skip.ids == nil {
+		s.skip = skippedFiles{ids: map[string]bool{}, until: now + skipSeconds}
+	}
+	s.skip.ids[id], s.skip.err = true, cmp.Or(s.skip.err, err)
+}
+
+func (s *FileSender) sizeLimit() int64 { return cmp.Or(s.skip.from, math.MaxInt64) }
+
+// Round does the next piece of work, and reports whether more may follow at once. After
+// an error, a later round repeats what has failed.
+func (s *FileSender) Round(ctx context.Context, now int64) (more bool, err error) {
+	if s.mode == Paced && now >= s.skip.until {
+		s.skip = skippedFiles{}
+	}
+	var cancelled []store.File
+	var due []string
+	err = s.n.store.View(ctx, func(tx *store.Tx) (err error) {
+		if cancelled, err = tx.FilesInState(s.peer, store.FileCancelling, maxRoundFiles); err != nil {
+			return err
+		}
+		due, err = tx.DueFileMessages(s.peer, now, maxRoundFiles)
 		return err
 	})
 	switch {
 	case err != nil:
 		return false, err
-	case next.file.State == store.FileCancelling:
-		return false, n.sendCancellation(ctx, next.file, now)
-	case next.attempt:
-		_, sent, err = n.AttemptDue(ctx, id, now)
-		return sent, err
-	case next.flight.MessageID == "":
-		return false, nil
+	case len(cancelled) > 0:
+		return true, s.n.sendCancellations(ctx, cancelled, now)
 	}
-	failure := n.postFlight(ctx, next, now)
-	if failure == nil && !next.last {
-		return true, nil
+	attempted, busy, err := s.attemptMessages(ctx, due, now)
+	if err != nil || attempted {
+		return true, err
 	}
-	err = n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) error { return recordFlight(tx, next, failure, now) })
-	return failure == nil, cmp.Or(err, failure)
+	if err := s.checkRelay(ctx, now); err != nil {
+		return false, err
+	}
+	p, err := s.plan(ctx, now)
+	switch {
+	case err != nil:
+		return false, err
+	case p.announce != "":
+		s.announced[p.announce] = true
+		_, _, err = s.attemptMessages(ctx, []string{p.announce}, now)
+		return true, err
+	case len(p.flights) > 0:
+		return true, s.post(ctx, p.flights, now)
+	case !p.changed && (busy || p.busy) && s.mode == HandOver: // its caller needs the result
+		return true, backoff.Sleep(ctx, busyDelay)
+	}
+	return p.changed, nil
 }
 
-// fileStep is what to do next for an outgoing file.
-type fileStep struct {
-	file    store.File
-	attempt bool         // attempt the file's message
-	flight  store.Flight // the reserved part or sync; zero if there is none
-	last    bool         // no other part is unsent
-}
-
-// reserveFileStep chooses the next step. It records a part as in flight before it is
-// sent, so that other processes do not send it too.
-func reserveFileStep(tx *store.Tx, peer, id string, now int64) (next fileStep, err error) {
-	f, _, err := tx.SentFile(peer, id)
-	if next.file = f; err != nil || f.State != store.FileOpen || f.Damaged != nil {
-		return next, cmp.Or(err, f.Damaged)
-	}
-	entry, err := findEntry(tx, id)
-	if err != nil || AsOf(entry, now).State != store.Pending {
-		return next, err
-	}
-	flights, err := tx.Flights(peer)
-	if err != nil {
-		return next, err
-	}
-	unsent := unsentParts(f, flights, 2)
-	window := offlineWindow
-	if now-f.UpdatedAt < liveSeconds {
-		window = liveWindow
-	}
-	part := int64(store.SyncPart)
-	switch due := entry.NextAttemptAt <= now; {
-	case f.SyncDue:
-		f.SyncDue = false
-		if err := tx.SaveFile(f); err != nil {
-			return next, err
-		}
-	case entry.Attempts == 0 && filepart.Count(f.Size) > offlineWindow && due:
-		// The message goes first, so that the recipient can show or refuse the file.
-		next.attempt = true
-		return next, nil
-	case len(unsent) > 0 && len(flights) < window:
-		part, next.last = unsent[0], len(unsent) == 1
-	case due || !isStalled(f, flights, now):
-		next.attempt = due
-		return next, nil
-	}
-	next.flight = store.Flight{MessageID: suite.NewMessageID(), FileID: id, Peer: peer, Part: part}
-	return next, tx.AddFlight(next.flight)
-}
-
-// isStalled reports whether a file waits in vain for receipts, so that a sync should find
-// out what a crash or an outage has lost. An offline recipient gets only one such sync.
-func isStalled(f store.File, flights []store.Flight, now int64) bool {
-	waiting := f.Parts == filepart.Count(f.Size) // for the receipt of its message
-	for _, flight := range flights {
-		if flight.FileID == f.MessageID {
-			if flight.Part == store.SyncPart {
-				return false
-			}
-			waiting = true
+// attemptMessages attempts the messages of files. It reports whether it has attempted any,
+// and whether another process is attempting one.
+func (s *FileSender) attemptMessages(ctx context.Context, ids []string, now int64) (attempted, busy bool, err error) {
+	var due []store.Due
+	for _, id := range ids {
+		if !s.skip.ids[id] {
+			due = append(due, store.Due{MessageID: id, Peer: s.peer})
 		}
 	}
-	return waiting && now-max(f.StartedAt, f.UpdatedAt) >= liveSeconds
-}
-
-// unsentParts returns up to limit parts that are neither confirmed nor in flight.
-func unsentParts(f store.File, flights []store.Flight, limit int) (parts []int64) {
-	for part := int64(0); part < filepart.Count(f.Size) && len(parts) < limit; part++ {
-		if !f.Has(part) && !slices.ContainsFunc(flights, func(g store.Flight) bool { return g.FileID == f.MessageID && g.Part == part }) {
-			parts = append(parts, part)
+	if len(due) == 0 {
+		return false, false, nil
+	}
+	for i, r := range s.n.AttemptRound(ctx, due, now) {
+		switch {
+		case errors.Is(r.Err, fault.LockBusy):
+			busy = true
+		case errors.Is(r.Err, store.ErrDamaged), errors.Is(r.Err, fault.InvalidArgument): // deleted meanwhile
+			s.skipFile(due[i].MessageID, r.Err, now)
+		case r.Err != nil:
+			return true, busy, r.Err
+		case !r.Done || r.Entry.NextAttemptAt > now: // an overdue entry stays due until upkeep expires it
+			attempted = true
 		}
 	}
-	return parts
+	return attempted && !busy, busy, nil
 }
 
-func (n *Node) postFlight(ctx context.Context, next fileStep, now int64) error {
-	f, flight := next.file, next.flight
-	if flight.Part == store.SyncPart {
-		return n.postTransfer(ctx, f.Peer, flight.MessageID, filepart.SyncType, filepart.SyncBody(f.MessageID, f.Parts), now)
-	}
-	blob, err := n.store.OpenBlob(f)
-	if err != nil {
-		return err
-	}
-	defer blob.Close()
-	data, err := blob.Read(flight.Part, nil)
-	if err != nil {
-		return err
-	}
-	part := filepart.Part{FileID: f.MessageID, FileSize: f.Size, Index: flight.Part, Data: data}
-	return n.postTransfer(ctx, f.Peer, flight.MessageID, filepart.PartType, part.Body(), now)
-}
-
-// postTransfer seals and posts a packet like the first attempt of a message
-// (06#outbox-sender steps 1 to 3).
-func (n *Node) postTransfer(ctx context.Context, to, messageID, messageType string, body wire.Value, now int64) (err error) {
+// fileContent returns the content of a packet that bypasses the outbox.
+func (n *Node) fileContent(messageType string, body wire.Value) (packet.Content, error) {
 	message, ok := n.profiles.Type(messageType)
 	if !ok {
-		return fault.New(fault.UnsupportedSchema, "the profile %s is no longer enabled", file.ID)
+		return packet.Content{}, fault.New(fault.UnsupportedSchema, "the profile %s is no longer enabled", file.ID)
 	}
-	// A relay gets no copy of a part that a link has taken. The copies would fill the
-	// recipient's queue at the speed of the link, and a sync finds what the link loses.
-	link := route.LinkAndRelays
-	if messageType == filepart.PartType {
-		link = route.LinkAlone
-	}
-	results, err := n.postUnqueued(ctx, to, link, now, unqueued{messageID, packet.Content{Type: messageType, SchemaDigest: message.Digest, Body: body}})
-	if err != nil {
-		return err
-	}
-	return results[0].Err
+	return packet.Content{Type: messageType, SchemaDigest: message.Digest, Body: body}, nil
 }
 
-// recordFlight frees a packet that no relay accepted. After the last part, it makes the
-// file's message due, so that it follows the parts.
-func recordFlight(tx *store.Tx, sent fileStep, failure error, now int64) error {
-	entry, found, err := tx.Outbox(sent.flight.FileID)
-	if err != nil || !found || entry.State != store.Pending {
+// CancelFile tells a peer to delete the parts of a file that was abandoned, if that is
+// still due.
+func (n *Node) CancelFile(ctx context.Context, peer, id string, now int64) error {
+	var f store.File
+	err := n.store.View(ctx, func(tx *store.Tx) (err error) {
+		f, _, err = tx.SentFile(peer, id)
 		return err
-	}
-	if failure == nil {
-		entry.NextAttemptAt = now
-		return tx.SaveOutbox(entry)
-	}
-	if code := fault.CodeOf(failure); code != "" {
-		entry.LastError = string(code)
-	}
-	if sent.flight.Part == store.SyncPart {
-		f, _, err := tx.SentFile(entry.Peer, entry.MessageID)
-		if f.SyncDue = true; err != nil {
-			return err
-		}
-		if err := tx.SaveFile(f); err != nil {
-			return err
-		}
-	}
-	return cmp.Or(tx.DeleteFlight(sent.flight.MessageID), tx.SaveOutbox(entry))
-}
-
-// sendCancellation tells the recipient to delete the parts of an abandoned file. After
-// seven days the recipient has done that by itself.
-func (n *Node) sendCancellation(ctx context.Context, f store.File, now int64) error {
-	err := n.postTransfer(ctx, f.Peer, suite.NewMessageID(), filepart.CancelType, filepart.CancelBody(f.MessageID), now)
-	if ctx.Err() != nil || isTransient(err) && now < max(f.StartedAt, f.UpdatedAt)+wire.OfflineWindowSeconds {
-		return err
-	}
-	return n.store.Update(ctx, func(tx *store.Tx) error {
-		f, found, err := tx.SentFile(f.Peer, f.MessageID)
-		if f.State = store.FileEnded; err != nil || !found {
-			return err
-		}
-		return tx.SaveFile(f)
 	})
+	if err != nil || f.State != store.FileCancelling {
+		return err
+	}
+	return n.sendCancellations(ctx, []store.File{f}, now)
+}
+
+// sendCancellations tells the recipient to delete the parts of abandoned files. It gives
+// up after seven days, or after a permanent failure.
+func (n *Node) sendCancellations(ctx context.Context, files []store.File, now int64) error {
+	var failure error
+	packets := make([]unqueued, len(files))
+	for i, f := range files {
+		packets[i].messageID = suite.NewMessageID()
+		packets[i].content, failure = n.fileContent(filepart.CancelType, filepart.CancelBody(f.MessageID))
+	}
+	var results []route.Result
+	if failure == nil {
+		results, failure = n.postUnqueued(ctx, files[0].Peer, route.LinkAndRelays, now, packets...)
+	}
+	var pending error
+	err := n.store.Update(ctx, func(tx *store.Tx) error {
+		for i, f := range files {
+			if i < len(results) && results[i].Done { // later packets share the first failure
+				failure = results[i].Err
+			}
+			if isTransient(failure) && now < max(f.StartedAt, f.UpdatedAt)+wire.OfflineWindowSeconds {
+				pending = failure
+			} else if err := tx.FileNotified(f.MessageID); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return cmp.Or(err, pending)
 }

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
@@ -47,10 +46,15 @@ func (s *Store) blobDir() string {
 // CheckDiskRoom fails with [ErrDiskFull] if size more bytes would use the reserve.
 func (s *Store) CheckDiskRoom(size int64) error {
 	var disk syscall.Statfs_t
-	if syscall.Statfs(filepath.Dir(s.blobDir()), &disk) == nil && disk.Blocks > 0 && fsinfo.FreeBytes(&disk) < uint64(size)+diskReserve {
+	if syscall.Statfs(filepath.Dir(s.blobDir()), &disk) == nil && !hasRoom(&disk, size) {
 		return fault.Wrap(fault.StorageFailed, ErrDiskFull)
 	}
-	return nil // if the free space is unknown, as on ramfs, the write reports a full disk
+	return nil // if the free space is unknown, the write reports a full disk
+}
+
+// hasRoom is true for a file system that reports no sizes, such as ramfs.
+func hasRoom(disk *syscall.Statfs_t, size int64) bool {
+	return disk.Blocks == 0 || fsinfo.FreeBytes(disk) >= uint64(size)+diskReserve
 }
 
 // Blob is an open encrypted copy. It is not safe for concurrent use.
@@ -191,9 +195,11 @@ func (s *Store) Stage(ctx context.Context, r io.Reader, limit int64) (*Staged, e
 }
 
 func (s *Staged) fill(ctx context.Context, r io.Reader, limit int64) error {
-	pooled := partBuffers.Get().(*[sealedPartSize]byte)
-	digest, buffer := sha256.New(), pooled[:filepart.Size]
+	buffers := [2]*[sealedPartSize]byte{partBuffers.Get().(*[sealedPartSize]byte), partBuffers.Get().(*[sealedPartSize]byte)}
+	digest := filepart.NewDigest()
+	defer digest.Sum()
 	for part, end := int64(0), false; !end; part++ {
+		buffer := buffers[part%2][:filepart.Size]
 		n, err := readFull(r, buffer)
 		if end = err == io.EOF; err != nil && !end {
 			return err
@@ -207,7 +213,7 @@ func (s *Staged) fill(ctx context.Context, r io.Reader, limit int64) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		digest.Write(buffer[:n])
+		digest.Add(buffer[:n])
 		if err := s.store.CheckDiskRoom(int64(n)); err != nil {
 			return err
 		}
@@ -215,8 +221,10 @@ func (s *Staged) fill(ctx context.Context, r io.Reader, limit int64) error {
 			return err
 		}
 	}
-	partBuffers.Put(pooled) // not after an error, when r may still be writing to it
-	s.SHA256 = hex.EncodeToString(digest.Sum(nil))
+	s.SHA256 = digest.Sum()
+	for _, buffer := range buffers { // not after an error, when r may still be writing to one
+		partBuffers.Put(buffer)
+	}
 	return s.blob.Sync()
 }
 

@@ -58,17 +58,22 @@ func (tx *Tx) DueFileMessages(peer string, now int64, limit int) ([]string, erro
 const awaitsParts = `(attempts = 0 AND type = '` + fileType + `' AND EXISTS
 	(SELECT 1 FROM file WHERE file.message_id = outbox.message_id AND file.peer = outbox.peer AND outgoing = 1 AND file.state = 'open'))`
 
-// RenewFileMessages starts the lifetime of the attempted files to a peer again at now.
+// RenewFileMessages starts the lifetime of the attempted files to a peer again at now,
+// unless it has started within the last hour.
 func (tx *Tx) RenewFileMessages(peer string, now int64) error {
-	return tx.run(`UPDATE outbox SET first_attempt_at = ?2 WHERE +state = 'pending' AND attempts > 0 AND +first_attempt_at < ?2 AND message_id IN
-		(SELECT message_id FROM file WHERE peer = ?1 AND outgoing = 1 AND state IN ('open', 'posted'))`, peer, now)
+	return tx.run(`UPDATE outbox SET first_attempt_at = ?2 WHERE state = 'pending' AND attempts > 0 AND first_attempt_at <= ?2 - 3600
+		AND +peer = ?1 AND type = '`+fileType+"'", peer, now)
 }
 
-// settleFile ends the transfer of a file whose message has an outcome.
-func (tx *Tx) settleFile(e OutboxEntry) error {
+// syncFile keeps a saved outbox entry and its file consistent. The message counts as
+// relayed only once all parts are, and its outcome ends the transfer.
+func (tx *Tx) syncFile(e OutboxEntry) error {
 	switch {
-	case e.Type != fileType || e.State == Pending || e.State == PendingApproval:
+	case e.Type != fileType || e.State == PendingApproval:
 		return nil
+	case e.State == Pending:
+		return tx.run(`UPDATE outbox SET relay = '' WHERE message_id = ?1 AND relay <> '' AND EXISTS
+			(SELECT 1 FROM file WHERE message_id = ?1 AND outgoing = 1 AND +state = 'open')`, e.MessageID)
 	case e.State == Expired:
 		return tx.stopFile(e.MessageID)
 	}
@@ -126,7 +131,7 @@ type FileRoute struct {
 	// WindowPackets and WindowBytes limit the unconfirmed parts. They are 0 unless the
 	// relay reports its room.
 	WindowPackets, WindowBytes int64
-	// LimitedRelay is a relay at which a request of about LimitedBytes was too large, or "".
+	// LimitedRelay is a relay at which a part of LimitedBytes was too large, or "".
 	LimitedRelay string
 	LimitedBytes int64
 }
@@ -141,6 +146,14 @@ func (tx *Tx) FileRoute(peer string) (FileRoute, error) {
 	_, err := tx.get(`SELECT posted_at, heard_at, sync_file, window_packets, window_bytes, limited_relay, limited_bytes
 		FROM file_route WHERE peer = ?`, []any{peer}, r.fields()...)
 	return r, err
+}
+
+// LimitedFileRoutes returns the routes on which a file waits because its parts are too
+// large. Only Peer and the limit are set.
+func (tx *Tx) LimitedFileRoutes() ([]FileRoute, error) {
+	return rows(tx, func(s scanner) (r FileRoute, err error) { return r, s.Scan(&r.Peer, &r.LimitedRelay, &r.LimitedBytes) },
+		`SELECT peer, limited_relay, limited_bytes FROM file_route WHERE limited_relay <> '' AND EXISTS
+		(SELECT 1 FROM file WHERE peer = file_route.peer AND outgoing = 1 AND state = 'open' AND size >= limited_bytes)`)
 }
 
 // SaveFileRoute adds or updates a route.
@@ -199,6 +212,17 @@ func firstRow[T any](found []T, err error) (first T, ok bool, _ error) {
 func (tx *Tx) FlightLoad(peer string) (packets, bytes int64, err error) {
 	_, err = tx.get("SELECT coalesce(sum(packets), 0), coalesce(sum(bytes), 0) FROM file_flight WHERE peer = ?", []any{peer}, &packets, &bytes)
 	return packets, bytes, err
+}
+
+// PostedLoad is [Tx.FlightLoad] without the packets that are still being posted.
+func (tx *Tx) PostedLoad(peer string) (packets, bytes int64, err error) {
+	_, err = tx.get("SELECT coalesce(sum(packets), 0), coalesce(sum(bytes), 0) FROM file_flight WHERE peer = ? AND claimed_by = ''", []any{peer}, &packets, &bytes)
+	return packets, bytes, err
+}
+
+// FlightRelays returns the relays that have accepted unconfirmed packets to a peer.
+func (tx *Tx) FlightRelays(peer string) ([]string, error) {
+	return rows(tx, scanText, "SELECT DISTINCT relay FROM file_flight WHERE peer = ? AND relay <> ''", peer)
 }
 
 // SyncInFlight reports whether a sync to a peer awaits its receipt.

@@ -39,6 +39,14 @@ func (tx *Tx) PruneFiles(idleSince, forgetSince int64, refusal string) error {
 		tx.run("DELETE FROM file WHERE outgoing = 0 AND "+isRefusal+" AND updated_at <= ?", forgetSince))
 }
 
+// RefusedFiles counts the files larger than above that were refused with code after
+// since, and returns the size of the largest.
+func (tx *Tx) RefusedFiles(code string, above, since int64) (n, largest int64, err error) {
+	_, err = tx.get("SELECT count(*), coalesce(max(size), 0) FROM file WHERE outgoing = 0 AND state = ? AND size > ? AND updated_at > ?",
+		[]any{code, above, since}, &n, &largest)
+	return n, largest, err
+}
+
 // LimitRefusals forgets all but the newest refused files of a peer.
 func (tx *Tx) LimitRefusals(peer string, keep int) error {
 	return tx.run("DELETE FROM file WHERE rowid IN (SELECT rowid FROM file INDEXED BY file_of_peer WHERE peer = ? AND outgoing = 0 AND "+isRefusal+

@@ -54,7 +54,7 @@ const postponed = `state = 'pending' AND next_attempt_at > ?1 + ?2 AND NOT EXIST
 
 const (
 	selectPending = "SELECT " + outboxColumns + " FROM outbox WHERE state = 'pending' AND next_attempt_at <= ? ORDER BY +seq"
-	selectDue     = "SELECT message_id, peer, claimed_until FROM outbox WHERE state = 'pending' AND next_attempt_at <= ? ORDER BY +seq"
+	selectDue     = "SELECT message_id, peer, claimed_until FROM outbox WHERE state = 'pending' AND next_attempt_at <= ? AND NOT " + awaitsParts + " ORDER BY +seq"
 	selectStarted = "SELECT " + outboxColumns + " FROM outbox WHERE state = 'pending' AND attempts > 0 AND first_attempt_at <= ? ORDER BY first_attempt_at, seq"
 	selectHeld    = "SELECT " + outboxColumns + " FROM outbox WHERE state = 'pending_approval' AND held_until <= ? ORDER BY +seq"
 )
@@ -122,7 +122,8 @@ type Due struct {
 	ClaimedUntil    int64 // see [OutboxEntry]
 }
 
-// OutboxDue is [Tx.OutboxPending] without the content.
+// OutboxDue is [Tx.OutboxPending] without the content. Like the other queries for the
+// order of attempts, it leaves out a file that waits for its turn.
 func (tx *Tx) OutboxDue(until int64) ([]Due, error) {
 	return rows(tx, scanDue, selectDue, until)
 }
@@ -131,7 +132,7 @@ func (tx *Tx) OutboxDue(until int64) ([]Due, error) {
 // attempt, in the order they were queued.
 func (tx *Tx) OutboxUnattempted(peer string, limit int) ([]Due, error) {
 	return rows(tx, scanDue, `SELECT message_id, peer, claimed_until FROM outbox
-		WHERE peer = ? AND state = 'pending' AND attempts = 0 ORDER BY seq LIMIT ?`, peer, limit)
+		WHERE peer = ? AND state = 'pending' AND attempts = 0 AND NOT `+awaitsParts+` ORDER BY seq LIMIT ?`, peer, limit)
 }
 
 func scanDue(r scanner) (d Due, err error) { return d, r.Scan(&d.MessageID, &d.Peer, &d.ClaimedUntil) }
@@ -171,7 +172,7 @@ func (tx *Tx) OutboxPostponed(now int64) ([]string, error) {
 // OutboxAhead returns the oldest unattempted message to peer that was queued
 // before messageID, or "".
 func (tx *Tx) OutboxAhead(peer, messageID string) (ahead string, err error) {
-	_, err = tx.get(`SELECT message_id FROM outbox WHERE peer = ? AND state = 'pending' AND attempts = 0
+	_, err = tx.get(`SELECT message_id FROM outbox WHERE peer = ? AND state = 'pending' AND attempts = 0 AND NOT `+awaitsParts+`
 		AND seq < (SELECT seq FROM outbox WHERE message_id = ?) ORDER BY seq LIMIT 1`, []any{peer, messageID}, &ahead)
 	return ahead, err
 }
@@ -210,7 +211,7 @@ func (tx *Tx) SaveOutbox(e OutboxEntry) error {
 	if err != nil {
 		return err
 	}
-	return tx.settleFile(e)
+	return tx.syncFile(e)
 }
 
 // ReceiptApplied reports whether a receipt was applied to a message earlier.

@@ -20,7 +20,17 @@ import (
 // and returns its state afterwards. A listener may start the attempt first, and
 // FirstAttempt then waits for its result. A failure is reported as a warning.
 func (s *Session) FirstAttempt(ctx context.Context, out core.Outgoing) core.Outgoing {
-	s.transmit(ctx, []core.Outgoing{out}, func(_ int, o core.Outgoing, cause string) {
+	return s.firstAttempt(ctx, out, (*core.Endpoint).SendFiles)
+}
+
+// StartSending is [Session.FirstAttempt] for a caller that keeps the session running. Of a
+// file it sends only the first parts, so that later messages do not wait behind the rest.
+func (s *Session) StartSending(ctx context.Context, out core.Outgoing) core.Outgoing {
+	return s.firstAttempt(ctx, out, (*core.Endpoint).StartFiles)
+}
+
+func (s *Session) firstAttempt(ctx context.Context, out core.Outgoing, send fileSender) core.Outgoing {
+	s.transmit(ctx, []core.Outgoing{out}, send, func(_ int, o core.Outgoing, cause string) {
 		out = o
 		if cause != "" {
 			s.app.Warn("not relayed yet: %s", cause)
@@ -31,7 +41,7 @@ func (s *Session) FirstAttempt(ctx context.Context, out core.Outgoing) core.Outg
 
 // transmit makes the first attempts of messages, and then starts the files among them. It
 // calls done once for each, with the reason why it stays queued, or "".
-func (s *Session) transmit(ctx context.Context, list []core.Outgoing, done func(i int, o core.Outgoing, cause string)) {
+func (s *Session) transmit(ctx context.Context, list []core.Outgoing, send fileSender, done func(i int, o core.Outgoing, cause string)) {
 	defer s.hold()()
 	var messages []core.Outgoing
 	var indexes, files []int
@@ -55,7 +65,7 @@ func (s *Session) transmit(ctx context.Context, list []core.Outgoing, done func(
 			done(indexes[i], o, cmp.Or(o.Reason, o.LastError))
 		}
 	})
-	s.startFiles(ctx, list, files, done)
+	s.startFiles(ctx, list, files, send, done)
 }
 
 // describeFailure explains why an attempt to send to a peer failed.

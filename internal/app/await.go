@@ -33,6 +33,8 @@ type waiter struct {
 	session  *Session
 	lifetime context.Context
 	news     chan struct{}
+	// transferring means that the caller sends files for as long as it uses the waiter.
+	transferring bool
 
 	endpoint *core.Endpoint // the one that is receiving, or nil
 	stop     context.CancelFunc

@@ -185,7 +185,7 @@ func (r *batchRun) attempt(ctx context.Context, entries []*batchEntry) {
 	r.attempts.Go(func() {
 		limited, cancel := r.session.app.Deadline(ctx)
 		defer cancel()
-		r.session.transmit(limited, list, func(i int, o core.Outgoing, cause string) {
+		r.session.transmit(limited, list, (*core.Endpoint).SendFiles, func(i int, o core.Outgoing, cause string) {
 			o.Body = wire.Value{}
 			queued[i].Outgoing = o
 			if r.startsFailing(o.To, cause != "") && ctx.Err() == nil {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/userinput"
@@ -58,7 +57,7 @@ func (s *Session) SendToAll(ctx context.Context, f FanOut) ([]Delivery, error) {
 	s.concurrently(ctx, len(recipients), func(ctx context.Context, i int) { ids[i], failures[i] = s.ResolveOther(ctx, recipients[i]) })
 	results, queued := make([][]Delivery, len(recipients)), make(chan []Delivery, len(recipients))
 	var sending sync.WaitGroup
-	sending.Go(func() { s.transmitTogether(ctx, queued, f.Requests) })
+	sending.Go(func() { s.transmitTogether(ctx, queued, f) })
 	s.concurrently(ctx, len(recipients), func(ctx context.Context, i int) {
 		if failures[i] != nil || slices.Index(ids, ids[i]) == i {
 			results[i] = s.enqueueEach(ctx, recipients[i], ids[i], failures[i], f.Requests)
@@ -146,7 +145,11 @@ const gatherTimeout = time.Second
 
 // transmitTogether attempts the deliveries from a channel, and updates them. It gathers
 // them first, so that peers with the same relay share requests.
-func (s *Session) transmitTogether(ctx context.Context, queued <-chan []Delivery, requests []SendRequest) {
+func (s *Session) transmitTogether(ctx context.Context, queued <-chan []Delivery, f FanOut) {
+	send := (*core.Endpoint).SendFiles
+	if f.Wait == core.StateDelivered {
+		send = (*core.Endpoint).StartFiles
+	}
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	for open := true; open; {
@@ -160,7 +163,7 @@ func (s *Session) transmitTogether(ctx context.Context, queued <-chan []Delivery
 				gathering = false
 			}
 			for i, d := range next {
-				if d.Err == nil && !requests[d.Request].QueueOnly {
+				if d.Err == nil && !f.Requests[d.Request].QueueOnly {
 					targets, list = append(targets, &next[i]), append(list, d.Outgoing)
 				}
 			}
@@ -168,7 +171,7 @@ func (s *Session) transmitTogether(ctx context.Context, queued <-chan []Delivery
 		calls.Go(func() {
 			ctx, cancel := s.app.Deadline(ctx)
 			defer cancel()
-			s.transmit(ctx, list, func(i int, o core.Outgoing, cause string) {
+			s.transmit(ctx, list, send, func(i int, o core.Outgoing, cause string) {
 				targets[i].Outgoing = o
 				if cause != "" {
 					s.app.Warn("not relayed yet: %s", cause)
@@ -189,60 +192,13 @@ func (s *Session) waitForAll(ctx context.Context, all []Delivery, f FanOut) {
 	defer stop()
 	w := s.newWaiter(ctx)
 	defer w.close()
+	if f.Requests[0].File != nil {
+		w.transferring = true
+		defer s.transferFiles(ctx)()
+	}
 	for i, d := range all {
 		if d.Err == nil {
 			all[i].Outgoing, all[i].Err = w.waitFor(ctx, d.Outgoing, f.Wait)
 		}
 	}
-}
-
-// progressInterval is how often a wait for files reads their progress.
-const progressInterval = 250 * time.Millisecond
-
-// WaitDeadline limits a wait for messages to the timeout. If there are files among them,
-// the timeout starts again whenever one makes progress, and report, if not nil, is called
-// with their confirmed and total bytes.
-func (s *Session) WaitDeadline(ctx context.Context, report func(done, total int64), messages ...core.Outgoing) (context.Context, context.CancelFunc) {
-	var ids []string
-	for _, m := range messages {
-		if m.Type == file.ID {
-			ids = append(ids, m.MessageID)
-		}
-	}
-	if len(ids) == 0 {
-		return s.app.Deadline(ctx)
-	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	var watcher sync.WaitGroup
-	watcher.Go(func() {
-		tick := time.NewTicker(progressInterval)
-		defer tick.Stop()
-		for most, since := int64(0), time.Now(); ctx.Err() == nil; {
-			done, total := s.fileProgress(ctx, ids)
-			if done > most {
-				most, since = done, time.Now()
-			}
-			if limit := s.app.Options.Timeout; limit > 0 && time.Since(since) > limit {
-				cancel(apperr.ErrDeadline)
-			}
-			if report != nil && ctx.Err() == nil {
-				report(done, total)
-			}
-			select {
-			case <-ctx.Done():
-			case <-tick.C:
-			}
-		}
-	})
-	return ctx, func() { cancel(nil); watcher.Wait() }
-}
-
-func (s *Session) fileProgress(ctx context.Context, ids []string) (done, total int64) {
-	for _, id := range ids {
-		list, _ := s.Files(ctx, id) // the wait reports a broken store
-		for _, f := range list {
-			done, total = done+f.Done, total+f.Size
-		}
-	}
-	return done, total
 }

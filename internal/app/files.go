@@ -49,7 +49,7 @@ func OpenToSend(ctx context.Context, path string) (*os.File, error) {
 	switch info, _ := f.Stat(); {
 	case info == nil:
 	case info.IsDir():
-		err = apperr.Hintf(apperr.Usagef("%s is a folder", path), "send an archive of it: tar c FOLDER | ace send PEER --file - --name FOLDER.tar")
+		err = apperr.Hintf(apperr.Usagef("%s is a folder", path), "send it as a tar archive: ace send PEER --file FOLDER")
 	case info.Size() > file.MaxSize:
 		err = apperr.Hintf(apperr.Usagef("%s is larger than %d GiB", path, file.MaxSize>>30), "compress or split it")
 	}
@@ -80,9 +80,13 @@ func (s *Session) StageFile(ctx context.Context, name, caption string, content i
 	return staged, nil
 }
 
+// fileSender is [core.Endpoint.SendFiles], or [core.Endpoint.StartFiles] for a caller that
+// keeps running.
+type fileSender func(*core.Endpoint, context.Context, ...string) error
+
 // startFiles is the part of [Session.transmit] for the files at some indexes of a list. It
-// sends the parts that their recipients may have unconfirmed.
-func (s *Session) startFiles(ctx context.Context, list []core.Outgoing, files []int, done func(i int, o core.Outgoing, cause string)) {
+// calls send for each recipient.
+func (s *Session) startFiles(ctx context.Context, list []core.Outgoing, files []int, send fileSender, done func(i int, o core.Outgoing, cause string)) {
 	var peers []string
 	for _, i := range files {
 		if o := list[i]; o.SettledAt == 0 && o.State != core.StatePendingApproval && !slices.Contains(peers, o.To) {
@@ -93,7 +97,7 @@ func (s *Session) startFiles(ctx context.Context, list []core.Outgoing, files []
 	var calls sync.WaitGroup
 	for i, peer := range peers {
 		calls.Go(func() {
-			if err := s.Endpoint().SendFiles(ctx, peer); err != nil {
+			if err := send(s.Endpoint(), ctx, peer); err != nil {
 				causes[i] = s.describeFailure(ctx, peer, err)
 			}
 		})
@@ -134,12 +138,16 @@ func (s *Session) HasUnsentParts(ctx context.Context, out core.Outgoing) bool {
 // transferFiles sends the parts of queued files until stop is called.
 func (s *Session) transferFiles(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	stopped := make(chan struct{})
-	go func() {
-		defer close(stopped)
-		s.Endpoint().TransferFiles(ctx)
-	}()
-	return func() { cancel(); <-stopped }
+	release, changes := s.hold(), s.Changes(ctx)
+	endpoint := s.Endpoint()
+	var running sync.WaitGroup
+	running.Go(func() { endpoint.TransferFiles(ctx) })
+	running.Go(func() {
+		for range changes { // another process may receive the receipts
+			endpoint.WakeTransfers()
+		}
+	})
+	return func() { cancel(); running.Wait(); release() }
 }
 
 // fileError adds the next step to the error for a peer that does not take files.
@@ -159,6 +167,22 @@ func fileRefusalHint(code string) string {
 		file.DigestMismatch: "the content did not have its digest; send the file again",
 		file.PartsLost:      "the peer has lost parts that it had confirmed; send the file again",
 	}[fault.Code(code)]
+}
+
+// RefusedFileHint returns how the owner makes room after refusing a file with code, or "".
+func RefusedFileHint(code string) string {
+	return map[fault.Code]string{
+		file.TooLarge: "to accept larger files: ace config set files.max_size SIZE",
+		file.NoSpace:  "to make room, delete files (see ace file list), free disk space or raise files.max_total",
+	}[fault.Code(code)]
+}
+
+// unfinishedFileHint returns the next step when a wait for a file has ended early.
+func (s *Session) unfinishedFileHint(ctx context.Context, id string) string {
+	if list, _ := s.Files(context.WithoutCancel(ctx), id); len(list) > 0 && list[0].TooLargeFor != "" {
+		return termtext.Line("the file stays queued, because at " + list[0].TooLargeFor + " " + delivery.ErrBodyLimit.Error())
+	}
+	return "the file stays queued; ace listen continues the transfer, and so does: ace wait receipt " + id
 }
 
 // Files returns the sent and received files whose ID starts with prefix, oldest first.

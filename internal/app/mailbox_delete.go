@@ -30,6 +30,7 @@ func (s *Session) DeleteMessages(ctx context.Context, sel mailbox.Selection) (De
 	for i, p := range selected {
 		positions[i] = int64(p)
 	}
+	s.removeHandlerCopies()
 	return s.Endpoint().DeleteMessages(ctx, positions)
 }
 
@@ -51,5 +52,6 @@ func (s *Session) CountMessagesWith(ctx context.Context, aceID string) (int, err
 // the number of messages. A blocked peer stays blocked. It cannot be undone.
 func (s *Session) EraseContact(ctx context.Context, aceID string) (int, error) {
 	defer s.hold()()
+	s.removeHandlerCopies()
 	return s.Endpoint().EraseContact(ctx, aceID)
 }

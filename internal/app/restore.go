@@ -25,6 +25,9 @@ func (a *App) settleRestored(ctx context.Context, s *Session, unasked bool) erro
 	if err != nil || !pending {
 		return err
 	}
+	if err := s.reconcileRestoredFiles(ctx); err != nil {
+		return err
+	}
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
 	found, err := s.Endpoint().CompareLog(ctx)

@@ -32,6 +32,7 @@ const (
 // that confirmed messages are not retried. Fetched messages stay unhandled.
 func (s *Session) Upkeep(ctx context.Context) (u core.UpkeepReport, err error) {
 	defer s.hold()()
+	s.removeHandlerCopies()
 	var unfetched error
 	retried := s.WithRetries(ctx, func() {
 		first := s.publishIfOld(ctx)
@@ -175,6 +176,7 @@ func (s *Session) RefreshPermits(ctx context.Context) (left int, err error) {
 // maintain runs upkeep and returns the failure that can make the identity unreachable.
 // Running out of time at a peer's relay is not such a failure.
 func (s *Session) maintain(ctx context.Context) error {
+	s.removeHandlerCopies()
 	u, _ := s.Endpoint().Upkeep(ctx)
 	return u.HomeFailure()
 }

@@ -22,7 +22,7 @@ func (w *waiter) waitFor(ctx context.Context, out core.Outgoing, wanted string) 
 	if wanted == core.StateRelayed && out.State != core.StateQueued && out.State != core.StatePendingApproval && !s.HasUnsentParts(ctx, out) {
 		return out, s.Outcome(ctx, out)
 	}
-	if out.Type == file.ID {
+	if out.Type == file.ID && !w.transferring {
 		defer s.transferFiles(ctx)()
 	}
 	defer s.retryWhenDue(ctx, out.MessageID)()
@@ -42,7 +42,7 @@ func (w *waiter) waitFor(ctx context.Context, out core.Outgoing, wanted string) 
 	case err != nil && out.State == core.StatePendingApproval:
 		return out, apperr.Hintf(err, "the message needs your approval: ace outbox approve %s", out.MessageID)
 	case err != nil && out.Type == file.ID:
-		return out, apperr.Hintf(err, "the file stays queued; ace listen continues the transfer, and so does: ace wait receipt %s", out.MessageID)
+		return out, apperr.Hintf(err, "%s", s.unfinishedFileHint(ctx, out.MessageID))
 	case err != nil:
 		return out, apperr.Hintf(err, "the message stays queued, and ace pull or ace listen retries it: ace outbox show %s", out.MessageID)
 	}

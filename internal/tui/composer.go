@@ -201,7 +201,7 @@ func (m *model) attempt(out core.Outgoing) {
 		return
 	}
 	m.start(func(ctx context.Context, s *app.Session) error {
-		s.FirstAttempt(ctx, out)
+		s.StartSending(ctx, out)
 		return nil
 	}, func(error) { m.refresh() })
 }

@@ -27,6 +27,8 @@ var checks = []func(*exam, *store.Tx) error{
 	(*exam).checkMove,
 	(*exam).checkBlocks,
 	(*exam).checkPermits,
+	(*exam).checkRefusedFiles,
+	(*exam).checkBodyLimits,
 	(*exam).checkRelays,
 	(*exam).checkRegistration,
 }

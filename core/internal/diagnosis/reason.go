@@ -56,6 +56,8 @@ const (
 	OpenToRequests    Code = "open_to_requests"
 	ClosedToStrangers Code = "closed_to_strangers"
 	RelayState        Code = "relay_state"
+	FilesRefused      Code = "files_refused"
+	BodyLimit         Code = "body_limit"
 	PolicyAsks        Code = "policy_asks"
 	PolicyDenies      Code = "policy_denies"
 	PolicyUnclear     Code = "policy_unclear"

@@ -92,6 +92,17 @@ func TestWindowCountsBytes(t *testing.T) {
 	}
 }
 
+func TestSlowRecipientIsNotTakenForOffline(t *testing.T) {
+	var p Pace
+	if !p.Reading(100, 0, 104) || p.Reading(100, 0, 105) || !p.Reading(100, 101, 190) || p.Reading(100, 101, 230) {
+		t.Error("before any confirmation, the timeouts are wrong")
+	}
+	p.Confirmed(3*FullPart, time.Unix(102, 0))
+	if !p.Reading(100, 102, 106) || p.Reading(100, 102, 107) {
+		t.Error("a fast recipient is not offline after five seconds")
+	}
+}
+
 func TestPaceFollowsTheLine(t *testing.T) {
 	var p Pace
 	now := time.Unix(0, 0)

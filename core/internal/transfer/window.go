@@ -19,6 +19,9 @@ const (
 	FullPart = filepart.Size*16/9 + packetOverhead
 )
 
+// BodyLimitAdvice is the next step when a proxy refuses parts as too large.
+const BodyLimitAdvice = "ask the relay's operator to raise the proxy's body limit to 3 MiB (nginx: client_max_body_size 3m)"
+
 // Cost returns the load of a part. The last part also pays for the file's message.
 func Cost(fileSize, index int64) Load {
 	cost := Load{1, filepart.Length(fileSize, index)*16/9 + packetOverhead}
@@ -27,6 +30,9 @@ func Cost(fileSize, index int64) Load {
 	}
 	return cost
 }
+
+// SyncCost returns the load of a sync.
+func SyncCost() Load { return Load{1, packetOverhead} }
 
 // The part of a relay's room that files leave to other messages: an eighth, up to these.
 const (
@@ -79,12 +85,20 @@ const (
 	sampleInterval = 200 * time.Millisecond
 )
 
+// The seconds of silence after which a recipient counts as offline. One that has answered
+// but never confirmed two parts in quick succession may be on a slow line.
+const (
+	offlineSeconds     = 5
+	slowOfflineSeconds = 120
+)
+
 // Pace adapts a running transfer to the speed of the uplink and of the recipient. The
 // zero value starts slowly.
 type Pace struct {
 	round, live int64
 	confirmed   int64 // bytes since the start of the sample
 	sampled     time.Time
+	fast        bool // the recipient has confirmed more than a part per second
 }
 
 // Round returns how many bytes to post before recording the results: about one second
@@ -114,4 +128,14 @@ func (p *Pace) Confirmed(bytes int64, now time.Time) {
 		p.live = int64(float64(p.confirmed) / took.Seconds())
 		p.confirmed, p.sampled = 0, now
 	}
+	p.fast = p.fast || p.live > FullPart || bytes > 2*FullPart
+}
+
+// Reading reports whether the recipient counts as online, given when the transfer started
+// and when the recipient last answered, in Unix seconds.
+func (p *Pace) Reading(started, heard, now int64) bool {
+	if heard >= started && !p.fast {
+		return now-heard < slowOfflineSeconds
+	}
+	return now-max(started, heard) < offlineSeconds
 }

@@ -63,7 +63,6 @@ func TestBadInputQueuesNothing(t *testing.T) {
 	clitest.Must(t, os.Truncate(huge, 4<<30+1))
 	for want, args := range map[string][]string{
 		"cannot read":         {"--file", good, "--file", p.Path("missing")},
-		"is a folder":         {"--file", p.Dir},
 		"larger than 4 GiB":   {"--file", huge},
 		"exactly one --file":  {"--file", good, "--file", good, "--name", "a"},
 		"without a slash":     {"--file", good, "--name", "a/b"},
@@ -73,7 +72,7 @@ func TestBadInputQueuesNothing(t *testing.T) {
 	} {
 		p.Says(apperr.ExitUsage, want, alice(append([]string{"send", p.Bob}, args...)...)...)
 	}
-	p.Says(apperr.ExitUsage, "ace send PEER --file", alice("reply", "3f2a9c1e", "--file", good)...)
+	p.Says(apperr.ExitUsage, "one file or folder", alice("reply", "3f2a9c1e", "--file", good, "--file", good)...)
 	p.Must(bob("profile", "remove", "file", "--yes")...)
 	p.Must(bob("publish")...)
 	p.Must(alice("lookup", p.Bob)...)
@@ -91,16 +90,16 @@ func TestLimitAndCancel(t *testing.T) {
 	large := p.Write("large", "")
 	clitest.Must(t, os.Truncate(large, 11<<20))
 	r := p.Try(alice("send", p.Bob, "--file", large)...)
-	if !strings.Contains(r.Err, "the rest needs a running ace") {
-		t.Errorf("no word of the rest: %s", r.Err)
-	}
 	p.Must(bob("pull")...)
+	p.Says(apperr.ExitOK, "files.max_size", bob("status")...)
 	p.Says(apperr.ExitOf(app.Outcome(core.Outgoing{State: core.StateRejected})), "files.max_size", alice("wait", "receipt", strings.Fields(r.Out)[2])...)
 
 	id := p.Must(alice("send", p.Bob, "--file", p.Write("small", "x"), "--no-attempt", "--jq", ".message_id")...)
 	p.Says(apperr.ExitOK, "abandoned", alice("file", "cancel", id)...)
 	p.Must(bob("pull")...)
-	p.Says(apperr.ExitEmpty, "", bob("file", "list", "--fail-empty")...)
+	if list := p.Must(bob("file", "list", "--jq", `map(.code) | join(",")`)...); list != "file_too_large" {
+		t.Errorf("bob lists %q", list)
+	}
 }
 
 func TestHandlerGetsPrivateCopy(t *testing.T) {

@@ -21,6 +21,7 @@ type fileResult struct {
 	Done      int64   `json:"done"`   // bytes confirmed or received
 	SHA256    *string `json:"sha256"` // verified once the state is received or delivered
 	StartedAt int64   `json:"started_at"`
+	Stored    bool    `json:"stored"` // its content is on this machine
 	// Untrusted is what the sender wrote. Its members are null until that has arrived.
 	Untrusted fileTexts `json:"untrusted"`
 }
@@ -34,7 +35,7 @@ type fileTexts struct {
 func newFileResult(f core.File) fileResult {
 	r := fileResult{
 		MessageID: f.MessageID, Direction: "in", Peer: f.Peer, PeerName: view.OrNull(f.PeerName), State: f.State, Code: view.OrNull(f.Code),
-		Size: f.Size, Done: f.Done, SHA256: view.OrNull(f.SHA256), StartedAt: f.StartedAt,
+		Size: f.Size, Done: f.Done, SHA256: view.OrNull(f.SHA256), StartedAt: f.StartedAt, Stored: f.Stored,
 		Untrusted: fileTexts{view.OrNull(f.Name), view.OrNull(f.MediaType), view.OrNull(f.Caption)},
 	}
 	if f.Outgoing {
@@ -48,6 +49,8 @@ func (r fileResult) progress() string {
 	switch {
 	case r.Code != nil:
 		return r.State + ": " + termtext.Line(*r.Code)
+	case r.State == core.StateReceived && !r.Stored:
+		return r.State + ", content missing"
 	case r.Size > 0 && (r.State == core.StateReceiving || r.State == core.StateQueued || r.State == core.StateRelayed):
 		return fmt.Sprintf("%s, %d%% confirmed", r.State, 100*r.Done/r.Size)
 	}

@@ -17,9 +17,9 @@ import (
 
 func newSaveCmd(a *command.Invocation) *cobra.Command {
 	var output string
-	var force bool
+	var force, all bool
 	c := &cobra.Command{
-		Use:   "save ID [-o PATH|-] [--force]",
+		Use:   "save ID|--all [-o PATH|-] [--force]",
 		Short: "Save a received file",
 		Long: `Decrypt a file into the current folder, or to the file or folder given with -o.
 The file appears only after its digest is checked, and only you can read it.
@@ -27,51 +27,67 @@ An existing file is replaced only with --force, or if you agree at the prompt.
 
 The name comes from the sender. ace removes any folder, leading dots and dashes,
 and control characters from it, and never unpacks the file or marks it as a
-program. With -o -, trust the output only if the exit status is 0.`,
+program. -o also writes to a pipe or a device, and -o - to standard output; trust
+that output only if the exit status is 0.
+
+--all saves every received file into the folder and replaces nothing. A file
+that is already there is skipped. If another file has its name, the start of
+its ID is added to the name.`,
 		Example: `  ace file save 3f1c2a90
-  ace file save 3f1c2a90 -o - | tar x`,
+  ace file save 3f1c2a90 -o - | tar x
+  ace file save --all -o ~/Downloads`,
 	}
 	c.Flags().StringVarP(&output, "output", "o", "", "save to `PATH`, a file or folder, or - for standard output")
 	c.Flags().BoolVar(&force, "force", false, "replace an existing file")
-	return a.Leaf(c, 1, 1, []any{savedResult{}}, withFile(a, func(ctx context.Context, s *app.Session, f core.File) error {
-		if output == "-" {
-			return copyToOutput(ctx, a, s, f)
-		}
+	c.Flags().BoolVar(&all, "all", false, "save all received files")
+	command.NoEnv(c.Flags(), "all")
+	a.Leaf(c, 1, 1, []any{savedResult{}}, withFile(a, func(ctx context.Context, s *app.Session, f core.File) error {
 		return save(ctx, a, s, f, output, force)
 	}))
-}
-
-func copyToOutput(ctx context.Context, a *command.Invocation, s *app.Session, f core.File) error {
-	switch {
-	case a.IO.OutTTY:
-		return apperr.Hintf(apperr.Usagef("a file from a peer could control your terminal"), "pipe it into a program such as less, or save it without -o")
-	case a.Flags.JSON:
-		return apperr.Usagef("-o - writes the file itself, so it cannot be combined with JSON output")
-	}
-	return s.CopyFile(ctx, f, a.IO.Out)
+	return a.Variant(c, []string{"all"}, 0, 0, []any{savedResult{}}, func(ctx context.Context, _ []string) error {
+		switch {
+		case !all:
+			return apperr.Usagef("give the ID of a file, or --all")
+		case force:
+			return apperr.Hintf(apperr.Usagef("--all replaces no file, so it cannot be combined with --force"), "choose an empty folder with -o")
+		}
+		return saveAll(ctx, a, output)
+	})
 }
 
 func save(ctx context.Context, a *command.Invocation, s *app.Session, f core.File, output string, force bool) (err error) {
-	a.IO.CatchSignals()
-	if output != "" {
+	if output != "" && output != "-" {
 		if output, err = a.Path(output); err != nil {
 			return err
 		}
 	}
-	path := app.SavePath(f, output)
-	if !force {
-		err = s.SaveFile(ctx, f, path)
-		if errors.Is(err, fs.ErrExist) && a.Interactive() && !a.Flags.Yes {
-			err, force = a.Confirm(ctx, "Replace "+termtext.Line(path)+"?"), true
-		}
+	if output == "-" || descriptorOf(output) == "1" {
+		return copyToOutput(ctx, a, s, f)
 	}
-	if force && err == nil {
-		err = s.ReplaceFile(ctx, f, path)
+	path := app.SavePath(f, output)
+	if isStream(output) { // not path, which a sender's name may have completed
+		err = copyToStream(ctx, s, f, output)
+	} else {
+		err = saveAs(ctx, a, s, f, path, force)
 	}
 	if err != nil {
 		return err
 	}
-	return a.Print(savedResult{MessageID: f.MessageID, Path: path, Size: f.Size, SHA256: f.SHA256})
+	return a.Print(newSavedResult(f, path))
+}
+
+func saveAs(ctx context.Context, a *command.Invocation, s *app.Session, f core.File, path string, force bool) error {
+	a.IO.CatchSignals()
+	if !force {
+		err := s.SaveFile(ctx, f, path)
+		if !errors.Is(err, fs.ErrExist) || !a.Interactive() || a.Flags.Yes {
+			return err
+		}
+		if err := a.Confirm(ctx, "Replace "+termtext.Line(path)+"?"); err != nil {
+			return err
+		}
+	}
+	return s.ReplaceFile(ctx, f, path)
 }
 
 // savedResult is the result of ace file save.
@@ -80,6 +96,10 @@ type savedResult struct {
 	Path      string `json:"path"`
 	Size      int64  `json:"size"`
 	SHA256    string `json:"sha256"`
+}
+
+func newSavedResult(f core.File, path string) savedResult {
+	return savedResult{MessageID: f.MessageID, Path: path, Size: f.Size, SHA256: f.SHA256}
 }
 
 func (r savedResult) Render(p *view.Page) {

@@ -234,7 +234,7 @@ func (l *listener) runQueue(ctx context.Context, s *app.Session) error {
 	c := handler.Config{
 		Endpoint: s.Endpoint(), Changes: s.Changes(ctx), Input: l.o.input, Environ: handlerEnviron(l.app, s), Types: l.o.types,
 		Concurrency: l.o.concurrency, Timeout: l.o.timeout, Attempts: l.o.attempts, On: l.onHandled, Line: handlerLine(l.app),
-		FileDir: s.Identity().StorePath() + "-handling",
+		FileDir: s.Identity().StorePath() + app.HandlerFiles,
 	}
 	var err error
 	if c.Webhook, err = l.o.webhook.open(ctx, l.app, s.Identity()); err != nil {

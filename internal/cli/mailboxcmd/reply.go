@@ -3,14 +3,11 @@ package mailboxcmd
 import (
 	"cmp"
 	"context"
-	"errors"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
-	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -19,6 +16,7 @@ import (
 type replyOptions struct {
 	from, wait, requestID string
 	ack                   bool
+	file, name            string
 	text                  command.TextOptions
 }
 
@@ -28,15 +26,17 @@ func NewReplyCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "reply MESSAGE_ID [TEXT] [flags]",
 		ValidArgsFunction: a.Complete(1, command.ReceivedValues),
-		Short:             "Answer a message with a text in the same thread",
+		Short:             "Answer a message with a text or a file in the same thread",
 		Long: `Queue a text for the peer and thread of a message, and try once to relay it.
 Exit status 0 means that the reply is queued, or with --wait that it is
 delivered. The first 8 characters of the message ID are enough.
 
-Without TEXT, or with "-", the text is read from standard input. The message stays
+Without TEXT, or with "-", the text is read from standard input. With --file,
+the reply is a file or a folder, and TEXT is its caption. The message stays
 unhandled unless you add --ack. To answer with another message type, such as an
-offer or a file, use ace send --thread.`,
+offer, use ace send --thread.`,
 		Example: `  ace reply 3f2a9c1e "Yes, go ahead."
+  ace reply 3f2a9c1e --file report.pdf "Here it is."
   uptime | ace reply "$id" --request-id "reply-$id" --wait`,
 	}
 	addFromFlag(a, c, &o.from)
@@ -46,13 +46,7 @@ offer or a file, use ace send --thread.`,
 	f.BoolVar(&o.ack, "ack", false, "mark the message as handled once the reply is queued")
 	f.StringVar(&o.requestID, "request-id", "", "queue at most one message for this `KEY`, so that a retry is safe")
 	o.text.AddTo(f)
-	c.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
-		usage := a.FlagError(c, err)
-		if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && unknown.GetSpecifiedName() == "file" {
-			return apperr.Hintf(apperr.Usagef("ace reply sends only text"), "to answer with a file: ace send PEER --file FILE [--thread THREAD]")
-		}
-		return usage
-	})
+	o.addFileFlags(f)
 	return a.Leaf(c, 1, 2, []any{view.OutgoingResult{}}, func(ctx context.Context, args []string) error {
 		return runReply(ctx, a, args[0], args[1:], o)
 	})
@@ -67,7 +61,7 @@ func runReply(ctx context.Context, a *command.Invocation, id string, text []stri
 	if err := a.RefuseValueAsText(text, "--wait", core.StateRelayed, core.StateDelivered); err != nil {
 		return err
 	}
-	body, err := a.TextBody(text, o.text)
+	body, sources, err := o.content(ctx, a, text)
 	if err != nil {
 		return err
 	}
@@ -83,15 +77,24 @@ func runReply(ctx context.Context, a *command.Invocation, id string, text []stri
 			return err
 		}
 		a.WarnOfKey(s.KeyEnds())
-		out, err := s.Send(ctx, app.SendRequest{To: m.Peer.ID, ThreadID: m.ThreadID, Body: body, RequestID: o.requestID})
-		if err != nil {
-			return err
-		}
-		if o.ack && !m.Outgoing { // an error would suggest that nothing was queued
+		request := app.SendRequest{To: m.Peer.ID, ThreadID: m.ThreadID, Body: body, RequestID: o.requestID}
+		ack := func() {
+			if !o.ack || m.Outgoing {
+				return
+			}
+			// An error would suggest that nothing was queued.
 			if err := s.MarkHandled(context.WithoutCancel(ctx), []app.Received{{From: m.Peer.ID, MessageID: m.MessageID}}); err != nil {
 				a.Warn("the message is not marked as handled: %v; run ace ack %s", err, m.MessageID)
 			}
 		}
+		if len(sources) > 0 {
+			return replyWithFile(ctx, a, s, request, sources[0], o.wait, ack)
+		}
+		out, err := s.Send(ctx, request)
+		if err != nil {
+			return err
+		}
+		ack()
 		if o.wait != "" {
 			out, err = s.Wait(ctx, out, o.wait)
 		}

@@ -68,9 +68,10 @@ this machine until you run ace outbox approve.
 With --request-id, repeating the command does not queue a second message. It
 prints the current state of the first one.
 
---file sends a file of up to 4 GiB, as one message. The recipient's relay takes
-about 9 MiB at once. The rest follows as the recipient confirms parts, while
---wait, ace listen or ace tui runs. --timeout then limits the time without
+--file sends a file of up to 4 GiB as one message, or a folder as a tar archive.
+The command hands over all that the recipient's relay has room for, by default
+about 140 MiB. If more is left, the state stays queued, and the rest follows
+with --wait, ace listen, ace tui or ace pull. --timeout limits the time without
 progress. See ace file.
 
 --to replaces PEER and can be repeated. Each recipient gets its own message and
@@ -113,7 +114,7 @@ the command, and the most severe failure sets the exit status.`,
 	f.StringVar(&o.batch, "batch", "", "send one message per JSON line of `FILE`, or - for standard input")
 	f.BoolVar(&o.lines, "lines", false, "send each line of standard input as a text message")
 	f.StringSliceVar(&o.to, "to", nil, "send to `PEER`, or to a configured list (repeatable)")
-	f.StringArrayVar(&o.files, "file", nil, "send `FILE`, or - for standard input (repeatable); TEXT is the caption")
+	f.StringArrayVar(&o.files, "file", nil, "send `FILE`, a folder, or - for standard input (repeatable); TEXT is the caption")
 	f.StringVar(&o.name, "name", "", "the `NAME` that the recipient sees for --file")
 	command.NoEnv(f, "to", "file", "name")
 	a.CompleteOption(c, "to", command.PeerValues)

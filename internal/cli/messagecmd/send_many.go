@@ -1,24 +1,17 @@
 package messagecmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
-	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -73,8 +66,7 @@ func runSendMany(ctx context.Context, a *command.Invocation, args []string, o se
 	if err != nil {
 		return err
 	}
-	sources, err := openSources(ctx, a, o, args)
-	defer closeSources(sources)
+	sources, err := a.Sources(ctx, o.files, o.name, args, o.text)
 	if err != nil {
 		return err
 	}
@@ -94,7 +86,7 @@ func runSendMany(ctx context.Context, a *command.Invocation, args []string, o se
 		if len(sources) > 1 && r.RequestID != "" {
 			r.RequestID += ":" + strconv.Itoa(i+1)
 		}
-		if r.File, err = s.StageFile(ctx, source.name, source.caption, progress.Reader("encrypting "+termtext.Line(source.name), source.content)); err != nil {
+		if r.File, err = a.Stage(ctx, s, source, progress); err != nil {
 			return err
 		}
 		defer r.File.Close()
@@ -104,7 +96,7 @@ func runSendMany(ctx context.Context, a *command.Invocation, args []string, o se
 		fan.Requests = []app.SendRequest{request}
 	}
 	progress.Set("sending")
-	fan.Wait, fan.OnProgress = o.wait, transferProgress(progress)
+	fan.Wait, fan.OnProgress = o.wait, progress.Transfer()
 	deliveries, err := s.SendToAll(ctx, fan)
 	if progress.Stop(); err != nil {
 		return err
@@ -127,8 +119,6 @@ func (o *sendOptions) checkMany(a *command.Invocation, recipients, text []string
 		return apperr.Usagef("--file cannot be combined with --type, --set, --body or --body-file; TEXT is its caption")
 	case stdin >= 0 && (slices.Contains(o.files[stdin+1:], "-") || slices.Contains(text, "-") || a.Options.Passphrase.UsesStdin()):
 		return apperr.Usagef("standard input can supply only one of a file, the caption and the passphrase")
-	case stdin >= 0 && a.IO.InTTY:
-		return apperr.Hintf(apperr.Usagef("--file - reads standard input, which is a terminal"), "pipe the content in, or name a file")
 	}
 	if len(o.files) > 0 {
 		o.messageType = file.ID
@@ -136,86 +126,8 @@ func (o *sendOptions) checkMany(a *command.Invocation, recipients, text []string
 	return nil
 }
 
-// source is a file to send.
-type source struct {
-	name, caption string
-	content       io.Reader
-	opened        *os.File // nil for standard input
-}
-
-// openSources opens all files before anything is queued. The caller closes the result,
-// even after an error.
-func openSources(ctx context.Context, a *command.Invocation, o sendOptions, text []string) (sources []source, err error) {
-	caption := ""
-	if len(o.files) > 0 && len(text) > 0 && text[0] != "" {
-		body, err := a.TextBody(text, o.text)
-		if err != nil {
-			return nil, err
-		}
-		caption = profile.TextOf(body)
-		if info, err := os.Stat(caption); err == nil && info.Mode().IsRegular() {
-			a.Warn("%q is the caption; to send that file too, repeat --file", caption)
-		}
-	}
-	for _, typed := range o.files {
-		s := source{name: cmp.Or(o.name, "stdin"), caption: caption, content: a.IO.In}
-		if typed != "-" {
-			path, err := a.Path(typed)
-			if err == nil {
-				s.opened, err = app.OpenToSend(ctx, path)
-			}
-			if err != nil {
-				return sources, err
-			}
-			s.name, s.content = cmp.Or(o.name, filepath.Base(path)), s.opened
-		}
-		s.content = interruptible{ctx, s.content}
-		sources = append(sources, s)
-		if err := app.CheckFileInfo(s.name, caption); err != nil {
-			return sources, err
-		}
-	}
-	return sources, nil
-}
-
-func closeSources(sources []source) {
-	for _, s := range sources {
-		if s.opened != nil {
-			s.opened.Close()
-		}
-	}
-}
-
-// interruptible is a reader that returns when ctx ends, even from a silent pipe. The
-// caller must not reuse its buffer after that.
-type interruptible struct {
-	ctx context.Context
-	r   io.Reader
-}
-
-func (i interruptible) Read(p []byte) (int, error) {
-	return userinput.Interruptible(i.ctx, func() (int, error) { return i.r.Read(p) })
-}
-
-// transferProgress returns a function that shows the progress, rate and time left.
-func transferProgress(line *command.Progress) func(done, total int64) {
-	var start time.Time
-	var before int64 // confirmed by an earlier run
-	return func(done, total int64) {
-		if start.IsZero() {
-			start, before = time.Now(), done
-		}
-		text := fmt.Sprintf("%s of %s", view.Size(done), view.Size(total))
-		if rate := float64(done-before) / time.Since(start).Seconds(); done > before {
-			left := time.Duration(float64(total-done) / rate * float64(time.Second))
-			text += fmt.Sprintf(", %s/s, %s left", view.Size(int64(rate)), left.Round(time.Second))
-		}
-		line.Set("sending: %s", text)
-	}
-}
-
 // printDeliveries prints one result for each delivery. A single one fails like a text.
-func printDeliveries(ctx context.Context, a *command.Invocation, s *app.Session, all []app.Delivery, sources []source, single bool) error {
+func printDeliveries(ctx context.Context, a *command.Invocation, s *app.Session, all []app.Delivery, sources []command.Source, single bool) error {
 	failures := command.Batch{Invocation: a}
 	unsent := false
 	for _, d := range all {
@@ -225,7 +137,7 @@ func printDeliveries(ctx context.Context, a *command.Invocation, s *app.Session,
 		head := deliveryError{Recipient: d.Recipient}
 		subject := d.Recipient
 		if len(sources) > 0 {
-			head.File = &sources[d.Request].name
+			head.File = &sources[d.Request].Name
 			subject += ", " + *head.File
 		}
 		switch {
@@ -244,7 +156,7 @@ func printDeliveries(ctx context.Context, a *command.Invocation, s *app.Session,
 		}
 	}
 	if unsent {
-		a.Say("the rest needs a running ace: ace listen, ace tui or ace wait receipt ID sends it, and each ace pull sends some; see ace file list")
+		a.SayUnsent()
 	}
 	if single {
 		return all[0].Err

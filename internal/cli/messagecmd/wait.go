@@ -149,7 +149,7 @@ func awaitReceipt(ctx context.Context, a *command.Invocation, s *app.Session, ou
 	if out.Type == file.ID {
 		progress := a.StartProgress("sending")
 		defer progress.Stop()
-		report = transferProgress(progress)
+		report = progress.Transfer()
 	}
 	ctx, cancel := s.WaitDeadline(ctx, report, out)
 	defer cancel()
