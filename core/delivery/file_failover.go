@@ -47,6 +47,21 @@ func (s *FileSender) checkRelay(ctx context.Context, now int64) error {
 	})
 }
 
+// refreshAfterSetback looks the peer up before packets are repeated, as a retry does
+// (06#outbox-sender step 1), because the peer may have another prekey or relay.
+func (s *FileSender) refreshAfterSetback(ctx context.Context, next plannedFlight, now int64) {
+	repeated := next.file.Setbacks > 0 || next.Part == store.SyncPart
+	if !repeated || s.refreshedAt == now || s.n.Linked(ctx, s.peer) {
+		return
+	}
+	s.refreshedAt = now
+	ctx, cancel := context.WithTimeout(ctx, relayCheckTimeout)
+	defer cancel()
+	if p, err := s.n.viewPeer(ctx, s.peer, now); err == nil {
+		_, _ = s.n.refreshed(ctx, p, now) // the cached descriptor may still work
+	}
+}
+
 // goneRelays returns the holders that a peer no longer lists or that do not answer. It
 // returns none unless another relay of the peer answers.
 func (n *Node) goneRelays(ctx context.Context, id string, holders []string, now int64) []string {

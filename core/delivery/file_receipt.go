@@ -70,16 +70,19 @@ func (in *incoming) processFlightReceipt(tx *store.Tx) error {
 	return cmp.Or(err, in.noteHeard(tx, r))
 }
 
-// applyPrekeyMiss leaves the packet in flight. The next attempt of the message refreshes the
-// descriptor and leads to a sync, which finds the packet lost.
-func (in *incoming) applyPrekeyMiss(tx *store.Tx, answered store.Flight) error {
-	entry, err := findEntry(tx, answered.FileID)
+// applyPrekeyMiss makes a packet unsent again, and those after it, which were probably
+// encrypted to the same prekey. The sender looks the peer up before it repeats them.
+func (in *incoming) applyPrekeyMiss(tx *store.Tx, missed store.Flight) error {
+	flights, err := tx.Flights(missed.Peer)
 	if err != nil {
 		return err
 	}
-	retryNow(&entry, in.now)
-	_, err = dropHeld(tx, answered.Peer, in.receipt.Prekey)
-	return cmp.Or(err, tx.SaveOutbox(entry))
+	hopeless, err := loseFlights(tx, slices.DeleteFunc(flights, func(f store.Flight) bool { return f.Seq < missed.Seq }))
+	if err != nil {
+		return err
+	}
+	_, err = dropHeld(tx, missed.Peer, in.receipt.Prekey)
+	return cmp.Or(err, in.giveUp(tx, hopeless))
 }
 
 // applyConfirmation counts a part. The message needs no retry while its parts are flowing.
@@ -123,6 +126,11 @@ func (in *incoming) applySync(tx *store.Tx, sync store.Flight) error {
 			return err
 		}
 	}
+	return in.giveUp(tx, hopeless)
+}
+
+// giveUp ends the files that have had too many setbacks.
+func (in *incoming) giveUp(tx *store.Tx, hopeless []string) error {
 	for _, id := range hopeless {
 		if err := in.endTransfer(tx, id, string(file.PartsLost)); err != nil {
 			return err

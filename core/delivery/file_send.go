@@ -123,6 +123,7 @@ type FileSender struct {
 	unconfirmed int64           // bytes after the last round
 	announced   map[string]bool // files whose message it has attempted ahead of their parts
 	checkAfter  int64           // when to check again that the parts' relay is still there
+	refreshedAt int64           // when it last looked the peer up after a setback
 	skip        skippedFiles
 }
 
@@ -189,6 +190,7 @@ func (s *FileSender) Round(ctx context.Context, now int64) (more bool, err error
 		_, _, err = s.attemptMessages(ctx, []string{p.announce}, now)
 		return true, err
 	case len(p.flights) > 0:
+		s.refreshAfterSetback(ctx, p.flights[0], now)
 		return true, s.post(ctx, p.flights, now)
 	case !p.changed && (busy || p.busy) && s.mode == HandOver: // its caller needs the result
 		return true, backoff.Sleep(ctx, busyDelay)

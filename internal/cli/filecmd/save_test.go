@@ -104,9 +104,10 @@ func TestRestoreFreesTheQuota(t *testing.T) {
 	clitest.Must(t, os.RemoveAll(p.Path(".local/share/ace/identities/bob")))
 	p.Must("identity", "backup", "restore", p.Path("backup"), "--yes", "--backup-passphrase-file", passphrase)
 	p.Must(bob("publish")...)
-	p.Must(alice("lookup", p.Bob)...)
-	p.Must(send...)
-	p.Must(bob("pull")...)
+	p.Must(send...) // to a prekey that bob has lost
+	for _, pull := range [][]string{bob("pull"), alice("pull"), bob("pull"), alice("pull"), bob("pull")} {
+		p.Must(pull...)
+	}
 	if got := p.Must(bob("file", "list", "--jq", `map("\(.state) \(.stored)") | join(", ")`)...); got != "received false, received true" {
 		t.Errorf("bob has: %s", got)
 	}
