@@ -24,7 +24,9 @@ const (
 )
 
 // TakeRoom passes the relays' reports to the senders of files.
-func (n *relayNet) TakeRoom(recipient string) (relayapi.Room, bool) { return n.client.TakeRoom(recipient) }
+func (n *relayNet) TakeRoom(recipient string) (relayapi.Room, bool) {
+	return n.client.TakeRoom(recipient)
+}
 
 // SendFiles hands over as much of the queued files as their recipients' relays have room
 // for, and leaves some room for other messages. A relay that does not report its room gets
