@@ -102,7 +102,7 @@ var owners = map[string][]string{
 	"github.com/miekg/dns": {"internal/mesh"},
 	"golang.org/x/net":     {"internal/mesh", "internal/cli/mcpcmd"},
 
-	"github.com/piglig/go-qr": {"internal/qrtext"},
+	"rsc.io/qr": {"internal/qrtext"},
 
 	"github.com/yuin/goldmark":           {"internal/tui/markup"},
 	"github.com/charmbracelet/bubbletea": {"internal/tui", "internal/tui/widget"},

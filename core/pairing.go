@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/pairing"
 	"github.com/ace-toolkit/ace/core/relayapi"
+	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -177,6 +178,18 @@ func (e *Endpoint) Join(ctx context.Context, link pairing.Link, names PairingNam
 	}
 	p, _, readErr := e.Pairing(ending, join.ID)
 	return p, cmp.Or(err, readErr)
+}
+
+// CheckLinkRelay checks anonymously that a link's relay presents the key in the link and
+// serves the inviter's card. The blocked-address policy applies.
+//
+// Codes: those of 07#client-rules.
+func (n Network) CheckLinkRelay(ctx context.Context, link pairing.Link, urls wire.URLPolicy) error {
+	n.RelayKeys = map[string]string{link.Relay: link.Fingerprint}
+	client := n.newClient(relayclient.Config{URLs: urls})
+	defer client.Close()
+	_, err := client.Card(ctx, link.Relay, link.Inviter)
+	return err
 }
 
 func (e *Endpoint) checkNameIsFree(ctx context.Context, aceID, name string) error {

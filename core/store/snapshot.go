@@ -22,6 +22,7 @@ import (
 //     receipt arrives (06#outbox-sender).
 //   - The registration, documents and block decisions are submitted again. The
 //     relay reports which block revisions are outdated (05#blocks).
+//   - Unused pairing links are cancelled, because somebody may since have used them.
 //   - The retry counts of inbox entries restart.
 //   - Files that were still arriving are forgotten and outgoing ones end, because a
 //     copy has no blobs.
@@ -35,6 +36,7 @@ var snapshotRules = [...]string{
 	"UPDATE own SET relay = ''",
 	"UPDATE registration SET kel_end = ''",
 	"UPDATE block SET posted = '', settled = '', superseded = 0",
+	"UPDATE pairing SET state = 'cancelled' WHERE joining = 0 AND state IN ('waiting', 'confirming')",
 	"DELETE FROM fetch",
 	"DELETE FROM file WHERE outgoing = 0 AND state = 'open'",
 	"UPDATE file SET state = 'ended', blob = '' WHERE outgoing = 1",

@@ -50,9 +50,7 @@ func (a *App) AdoptLink(ctx context.Context, link pairing.Link) error {
 	if _, err := a.RelayURL(address, a.Options.AllowLoopback); err != nil {
 		return err
 	}
-	if a.Options.Relay = address; a.Options.RegistrationCode.Relay() == "" {
-		a.Options.RegistrationCode = link.Code.WithFingerprint(link.Fingerprint)
-	}
+	a.Options.Relay = address
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
 	served, err := a.LookupOwn(ctx, link.Relay, link.Inviter, wire.Development, a.Now())
@@ -112,7 +110,7 @@ func (s *Session) Join(ctx context.Context, r JoinRequest) (core.Pairing, error)
 	case !p.Unfinished() || apperr.NetworkHint(err) != "" || errors.Is(context.Cause(ctx), context.Canceled):
 		return p, err
 	case errors.Is(err, fault.UnknownPeer):
-		s.app.Warn("the person who made the link has not run ace for a week; your request follows once they have")
+		s.app.Warn("the person who made the link has been offline for a week; your request follows when they are back")
 	default:
 		s.app.Warn("your request has not reached the relay yet, and is repeated: %v", err)
 	}
@@ -128,20 +126,14 @@ func (s *Session) trustLinkRelay(ctx context.Context, link pairing.Link) bool {
 		return false
 	}
 	n, err := s.app.Network(ctx)
-	if err != nil {
+	if err != nil || n.CheckLinkRelay(ctx, link, s.app.URLPolicy(&id)) != nil {
 		return false
 	}
-	client := relayclient.New(relayclient.Config{
-		URLs: s.app.URLPolicy(&id), RootCAs: n.RootCAs, PeerProxy: n.PeerProxy, RelayKeys: map[string]string{link.Relay: link.Fingerprint},
-	})
-	defer client.Close()
-	if _, err := client.Card(ctx, link.Relay, link.Inviter); err != nil {
-		return false
-	}
-	return nil == s.app.ChangeSettings(&id, func(settings *config.Settings) error {
+	err = s.app.ChangeSettings(&id, func(settings *config.Settings) error {
 		setRelayKey(settings, link.Relay, cmp.Or(settings.RelayKeys[link.Relay], link.Fingerprint))
 		return nil
 	})
+	return err == nil
 }
 
 // usesRelay reports whether the identity or a contact uses a relay, or that is unknown.

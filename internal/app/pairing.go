@@ -227,7 +227,8 @@ func (s *Session) DescribePairing(ctx context.Context, p core.Pairing) (view.Pai
 	if !p.Unfinished() {
 		r.PeerName = view.OrNull(peer.Names.Petname)
 	}
-	if r.SafetyWords = peer.SafetyWords; r.SafetyWords != nil {
+	if peer.SafetyWords != nil {
+		r.SafetyWords = peer.SafetyWords
 		r.OwnSafetyWords = safety.Of(s.ACEID(), s.Keys().Identity.State().LastHash()).Words
 	}
 	return r, err
@@ -306,4 +307,15 @@ func (s *Session) ExpectedRequests(ctx context.Context) view.ExpectedRequests {
 		return view.ExpectedRequests{}
 	}
 	return counts
+}
+
+// DraftToPublish is [core.Endpoint.Draft] with a card that is open while requests are
+// expected. Use it for a comparison with what the relay serves.
+func (s *Session) DraftToPublish(ctx context.Context) (core.Draft, error) {
+	defer s.hold()()
+	d, err := s.Endpoint().Draft()
+	if err == nil && len(s.ExpectedRequests(ctx)) > 0 {
+		d.Card.Contact = descriptor.ContactOpen
+	}
+	return d, err
 }

@@ -140,6 +140,7 @@ func TestJSONContract(t *testing.T) {
 	do("relay", "check-config", "--public-url", "https://relay.example", "--print")
 	inspect(s, do, alice)
 	keep(s, do, alice)
+	pairingCommands(s, do)
 	operate(s, do, alice)
 
 	for command, answers := range leaves(t) {

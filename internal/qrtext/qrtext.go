@@ -1,9 +1,7 @@
 // Package qrtext draws a QR code with the block characters of a terminal.
 package qrtext
 
-import (
-	qr "github.com/piglig/go-qr"
-)
+import "rsc.io/qr"
 
 // quietZone is the light margin in modules that ISO/IEC 18004 requires.
 const quietZone = 4
@@ -11,18 +9,18 @@ const quietZone = 4
 // Lines returns the code of text, two rows of modules to a line. The characters fill the
 // light modules, so the lines need light text on a dark background.
 func Lines(text string) ([]string, error) {
-	code, err := qr.EncodeText(text, qr.Low)
+	code, err := qr.Encode(text, qr.L)
 	if err != nil {
 		return nil, err
 	}
 	blocks := []rune("█▄▀ ") // indexed by the dark modules: 1 for the upper, 2 for the lower
 	var lines []string
-	for y := -quietZone; y < code.Size()+quietZone; y += 2 {
+	for y := -quietZone; y < code.Size+quietZone; y += 2 {
 		var line []rune
-		for x := -quietZone; x < code.Size()+quietZone; x++ {
+		for x := -quietZone; x < code.Size+quietZone; x++ {
 			dark := 0
 			for row := range 2 {
-				if code.Module(x, y+row) { // false outside the code
+				if code.Black(x, y+row) { // false outside the code
 					dark |= 1 << row
 				}
 			}

@@ -9,6 +9,7 @@ import (
 	qr "github.com/piglig/go-qr"
 )
 
+// The scanner is another library than the encoder.
 func TestLongestLinkScansAndFitsATerminal(t *testing.T) {
 	link := "https://relay.example:8420/join#" + strings.Repeat("bcv2xk5l", 21)
 	lines, err := Lines(link)

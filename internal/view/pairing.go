@@ -19,7 +19,7 @@ type PairingResult struct {
 	ExpiresAt int64   `json:"expires_at"`
 	ACEID     *string `json:"ace_id"` // the peer; null while nobody has used the link
 	PeerName  *string `json:"peer_name"`
-	// The safety words are null until the peer is known, and in a list.
+	// The safety words are empty until the peer is known, and in a list.
 	SafetyWords    []string         `json:"safety_words"`
 	OwnSafetyWords []string         `json:"own_safety_words"`
 	Untrusted      PairingUntrusted `json:"untrusted"`
@@ -38,7 +38,7 @@ func NewPairingResult(p core.Pairing) PairingResult {
 	}
 	return PairingResult{
 		ID: p.ID, Role: role, State: p.State, ExpiresAt: p.ExpiresAt, ACEID: OrNull(p.Peer), PeerName: OrNull(p.Petname),
-		Untrusted: PairingUntrusted{OrNull(p.DisplayName)},
+		SafetyWords: []string{}, OwnSafetyWords: []string{}, Untrusted: PairingUntrusted{OrNull(p.DisplayName)},
 	}
 }
 
@@ -52,7 +52,7 @@ func (r PairingResult) Render(p *Page) {
 	if name := r.Untrusted.DisplayName; name != nil {
 		p.Row("calls itself", `"`+termtext.Line(*name)+`" (unverified)`)
 	}
-	if r.SafetyWords != nil {
+	if len(r.SafetyWords) > 0 {
 		p.Row("their safety words", strings.Join(r.SafetyWords, " "))
 		p.Row("your safety words", strings.Join(r.OwnSafetyWords, " "))
 	}

@@ -12,7 +12,7 @@ func inSeconds(seconds int64) string { return view.Relative(max(5, seconds)) }
 
 // examineServed compares what the relay serves with what would be published now.
 func (c *checkup) examineServed(ctx context.Context) {
-	wanted, err := c.session.Endpoint().Draft()
+	wanted, err := c.session.DraftToPublish(ctx)
 	if err != nil {
 		c.failed(severityProblem, "card", err)
 		return

@@ -69,7 +69,7 @@ func runCardDiff(ctx context.Context, a *command.Invocation) error {
 	}
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
-	now, err := s.Endpoint().Draft()
+	now, err := s.DraftToPublish(ctx)
 	if err != nil {
 		return err
 	}

@@ -17,9 +17,9 @@ func newRelayTrustCmd(a *command.Invocation) *cobra.Command {
 		Use:               "trust (URL#FINGERPRINT | --remove URL)",
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Short:             "Trust the TLS key of a self-signed relay",
-		Long: `Trust one TLS key for a self-signed relay, and refuse any other. Use it after the
-operator has replaced the key. Get the address from the operator, who sees it in
-ace relay status.
+		Long: `Trust one TLS key for a self-signed relay, and refuse any other. Use it after
+the operator has replaced the key. Get the address from the operator, who sees
+it in ace relay status.
 
 A registration code or a link sets the first key without this command.`,
 	}

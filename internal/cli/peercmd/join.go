@@ -63,12 +63,12 @@ func runJoin(ctx context.Context, a *command.Invocation, args []string, o pairin
 	case codeErr == nil && link.Code.Relay() == "" && a.Options.RegistrationCode.Relay() == "":
 		a.Options.RegistrationCode = codes[0]
 	}
-	if a.Options.RegistrationCode.Relay() == "" { // without the fingerprint, which only a new home relay gets
-		a.Options.RegistrationCode = link.Code
-	}
 	var adopt func() error
 	if chosen, _ := a.RelayURL(a.Options.Relay, true); a.Options.Relay == "" || chosen == link.Relay {
 		adopt = func() error { return a.AdoptLink(ctx, link) }
+		if a.Options.RegistrationCode.Relay() == "" { // without the fingerprint, which only a new home relay gets
+			a.Options.RegistrationCode = link.Code
+		}
 	}
 	s, err := o.setUp(ctx, a, o.nextRootOut, adopt)
 	if err != nil {
@@ -79,7 +79,7 @@ func runJoin(ctx context.Context, a *command.Invocation, args []string, o pairin
 	if err != nil {
 		return err
 	}
-	if waiting, _ := s.DescribePairing(ctx, p); p.Unfinished() && !o.noWait && waiting.OwnSafetyWords != nil {
+	if waiting, _ := s.DescribePairing(ctx, p); p.Unfinished() && !o.noWait && len(waiting.OwnSafetyWords) > 0 {
 		a.Say("If they ask, your safety words are: %s", strings.Join(waiting.OwnSafetyWords, " "))
 	}
 	return finishPairing(ctx, a, s, p, o.noWait)

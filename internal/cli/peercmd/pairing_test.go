@@ -48,6 +48,9 @@ func TestPairWithoutWaiting(t *testing.T) {
 		t.Errorf("%s\n%+v", made, r)
 	}
 	s.Says(0, "1 unused link", "--as", "ann", "status")
+	if diff := s.Must("--as", "ann", "card", "diff") + s.Try("--as", "ann", "doctor").Out; strings.Contains(diff, "card.contact") {
+		t.Errorf("the open card is taken for a fault: %s", diff)
+	}
 	s.Says(11, "bob must run ace join", "--as", "ann", "send", "bob", "hello")
 	s.Says(apperr.ExitUsage, "your own link", "--as", "ann", "join", link)
 
@@ -100,10 +103,12 @@ func TestSelfSignedRelayIsTrustedByItsKeyAlone(t *testing.T) {
 	bob.Must("join", link, "--petname", "ann", "--no-wait")
 	ann.Says(0, "relayed", "send", "bob", "hello")
 	backup := filepath.Join(t.TempDir(), "backup")
-	ann.Must("identity", "backup", "create", "-o", backup, "--backup-passphrase-file", ann.Write("pass", "secret"))
+	ann.Must("pair", "carol", "--no-wait")
+	ann.Must("identity", "backup", "create", "--include", "store", "-o", backup, "--backup-passphrase-file", ann.Write("pass", "secret"))
 	restored := clitest.NewStage(t)
 	restored.Must("identity", "backup", "restore", backup, "--backup-passphrase-file", ann.Write("pass", "secret"), "--yes")
 	restored.Says(0, "behind", "identity", "relay", "list")
+	restored.Says(0, "inviter\tcancelled", "pair", "--list")
 
 	stop()
 	clitest.Must(t, os.Remove(filepath.Join(operator.Dir, ".local/share/ace/relay/self-signed.key")))

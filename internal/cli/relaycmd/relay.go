@@ -39,7 +39,7 @@ func NewRelayCmd(a *command.Invocation) *cobra.Command {
 func newRelayServeCmd(a *command.Invocation) *cobra.Command {
 	var o relayOptions
 	c := &cobra.Command{
-		Use:   "serve (--dev | --domain NAME | --self-signed HOST | --public-url URL) [flags]",
+		Use:   "serve (--dev|--domain NAME|--self-signed HOST|--public-url URL) [flags]",
 		Short: "Run a relay in the foreground",
 		Long: `Run a relay in the foreground. The first start creates the store. When the relay
 is ready, it prints one JSON line with its URL, process ID and data folder.

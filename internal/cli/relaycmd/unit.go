@@ -30,9 +30,9 @@ func newRelayUnitCmd(a *command.Invocation) *cobra.Command {
 		Short: "Print a systemd unit for the relay",
 		Long: `Print a systemd service that runs the relay as a dedicated, restricted user.
 
---domain, --self-signed and --registration are passed on to ace relay serve. With
-one of the first two, the relay needs no configuration file. With --domain or
-acme.domain in the file, the service may open port 443.
+--domain, --self-signed and --registration are passed on to ace relay serve.
+With one of the first two, the relay needs no configuration file. With --domain
+or acme.domain in the file, the service may open port 443.
 
 --socket prints a socket unit instead. systemd then opens the port, so the relay
 can use a port below 1024 and restart without refusing connections.

@@ -57,7 +57,11 @@ func TestManualListsEveryBinding(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, b := range defaults {
-		if row := fmt.Sprintf("| `%s` | `%s` | %s |", b.Command, strings.ReplaceAll(strings.Join(b.Keys, "` `"), "|", `\|`), b.Help); !strings.Contains(string(manual), row) {
+		keys := "none"
+		if len(b.Keys) > 0 {
+			keys = "`" + strings.ReplaceAll(strings.Join(b.Keys, "` `"), "|", `\|`) + "`"
+		}
+		if row := fmt.Sprintf("| `%s` | %s | %s |", b.Command, keys, b.Help); !strings.Contains(string(manual), row) {
 			t.Errorf("docs/tui.md lacks the row %s", row)
 		}
 	}
