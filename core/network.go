@@ -61,5 +61,3 @@ func (n Network) AskHealth(ctx context.Context, relay string, urls wire.URLPolic
 }
 
 func remoteError(err error) string { return relayerr.Remote(err) }
-
-func answered(err error) bool { return relayerr.Answered(err) }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/kel"
@@ -84,9 +83,9 @@ func (s *Session) warnings(findings []core.Finding) (list []string) {
 func (s *Session) FindingText(f core.Finding) string {
 	name := s.Identity().Name
 	if chosen, _ := s.app.IdentityName(); chosen == name && s.app.Options.Identity == "" {
-		name = "" // it is the default
+		return f.Text("ace") // it is the default
 	}
-	return f.Text(strings.TrimSpace(s.app.CommandLine(name, "")))
+	return f.Text("ace --as " + view.ShellQuote(name))
 }
 
 // policyFindings checks that every peer named in the policy is known.
