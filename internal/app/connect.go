@@ -62,8 +62,8 @@ func (s *Session) connectError(ctx context.Context, peer, profile string, failed
 // Blocks reports whether the identity itself has blocked a peer.
 func (s *Session) Blocks(ctx context.Context, peer string) bool {
 	defer s.hold()()
-	k, err := s.Endpoint().KnownPeer(ctx, peer)
-	return err == nil && k.State == view.StateBlocked
+	c, _, err := s.Endpoint().Contact(ctx, peer)
+	return err == nil && c.State == view.StateBlocked
 }
 
 // EndedByOwner reports whether the owner has blocked a peer, or has revoked the contact

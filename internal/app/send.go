@@ -61,7 +61,7 @@ func (s *Session) Send(ctx context.Context, r SendRequest) (core.Outgoing, error
 	if !r.QueueOnly {
 		defer s.upkeepAroundSend(ctx)()
 	}
-	q := s.enqueueAll(ctx, []SendRequest{r}, context.WithCancel)[0]
+	q := s.enqueueOne(ctx, r)
 	out := q.Outgoing
 	if q.Err != nil {
 		return out, q.Err

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/filewatch"
 	"github.com/ace-toolkit/ace/internal/mesh"
 	"github.com/ace-toolkit/ace/internal/receiver"
@@ -22,6 +23,8 @@ type Session struct {
 	mesh        atomic.Pointer[mesh.Node]     // the node that Run has started, or nil
 	role        atomic.Pointer[receiver.Role] // the role under which the endpoint receives, or nil
 	forAgent    atomic.Bool                   // see ServeAgent
+	enqueues    combiner[SendRequest, enqueued]
+	audits      combiner[store.Audit, error]
 	files       filewatch.Watcher
 	removePause func() // ends the pausing of the store before Ctrl-Z; may be nil
 	movingTo    string // the relay of [Session.PlanMove], which is not stored yet

@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"slices"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/audit"
@@ -44,7 +45,15 @@ func (s *Session) AuditTokenCall(ctx context.Context, c TokenCall) {
 	if c.Refused {
 		row.Event = audit.TokenRefused
 	}
-	s.app.warnUnaudited(s.Endpoint().Store().Update(context.WithoutCancel(ctx), func(tx *store.Tx) error { return tx.AddAudit(row) }))
+	s.app.warnUnaudited(s.audits.do("", row, func(rows []store.Audit) []error {
+		err := s.Endpoint().Store().Update(context.WithoutCancel(ctx), func(tx *store.Tx) (err error) {
+			for i := 0; err == nil && i < len(rows); i++ {
+				err = tx.AddAudit(rows[i])
+			}
+			return err
+		})
+		return slices.Repeat([]error{err}, len(rows))
+	}))
 }
 
 func (a *App) warnUnaudited(err error) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/descriptor"
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -46,18 +47,36 @@ func (c *call) addNames(ctx context.Context, entry object, p mailbox.Peer) objec
 	return entry
 }
 
+// storedCard returns a peer's card, or nil. Unlike [core.Endpoint.KnownPeer], it does not
+// read the descriptor and the outbox, which would take longer than a send.
+func (c *call) storedCard(ctx context.Context, peer string) (card *descriptor.CardBundle, admitted bool, err error) {
+	err = c.endpoint.Store().View(ctx, func(tx *store.Tx) error {
+		kept, _, err := tx.Card(peer)
+		if err != nil {
+			return err
+		}
+		if len(kept.Raw) > 0 {
+			card, err = descriptor.DecodeStoredCard(kept.Raw)
+			return err
+		}
+		contact, _, err := tx.Contact(peer, c.session.Now())
+		admitted = contact.State == view.StateAdmitted
+		return err
+	})
+	return card, admitted, err
+}
+
 // claimedHandle returns the handle in a peer's card, or "". A peer that asked for
 // contact sent no card, so the server looks up that of a sender, once.
 func (c *call) claimedHandle(ctx context.Context, peer string, isSender bool) string {
-	known, err := c.endpoint.KnownPeer(ctx, peer)
+	card, admitted, err := c.storedCard(ctx, peer)
 	if err != nil {
 		return ""
 	}
-	card := known.Card
 	if c.cardsUntil.IsZero() {
 		c.cardsUntil = time.Now().Add(cardTimeout)
 	}
-	if card == nil && isSender && known.State == view.StateAdmitted && time.Now().Before(c.cardsUntil) {
+	if card == nil && isSender && admitted && time.Now().Before(c.cardsUntil) {
 		if _, tried := c.lookedUp.LoadOrStore(peer, true); !tried {
 			ctx, cancel := context.WithDeadline(ctx, c.cardsUntil)
 			defer cancel()

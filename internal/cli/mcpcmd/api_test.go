@@ -184,6 +184,28 @@ func TestAPITools(t *testing.T) {
 	}
 }
 
+// Concurrent sends share commits, but each keeps its own result.
+func TestAPIConcurrentSends(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewPair(t)
+	alice := serveAPI(p, "alice")
+	var clients sync.WaitGroup
+	ids := make([]any, 16)
+	for i := range ids {
+		clients.Go(func() {
+			key := fmt.Sprint(i / 2)
+			alice.expect(422, "Failure", "POST", "/v1/tools/ace_send", `{"to":"`+p.Bob+`","type":"text","body":{}}`)
+			ids[i] = alice.tool("ace_send", "Outgoing", object{"to": p.Bob, "type": "text", "body": object{"message": key}, "idempotencyKey": key})["messageId"]
+		})
+	}
+	clients.Wait()
+	queued := p.Must("--as", "alice", "outbox", "list", "--jq", "length")
+	audited := p.Must("--as", "alice", "audit", "--event", "token.used", "--jq", "length")
+	if len(slices.Compact(ids)) != 8 || queued != "8" || audited != "32" {
+		t.Errorf("%s messages and %s audit rows for the IDs %v", queued, audited, ids)
+	}
+}
+
 func TestAPIEvents(t *testing.T) {
 	t.Parallel()
 	const received = "message.received"
