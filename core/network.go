@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/ace-toolkit/ace/core/internal/relayerr"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -59,5 +58,3 @@ func (n Network) AskHealth(ctx context.Context, relay string, urls wire.URLPolic
 	defer client.Close()
 	return client.Health(ctx, relay)
 }
-
-func remoteError(err error) string { return relayerr.Remote(err) }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/presence"
+	"github.com/ace-toolkit/ace/core/internal/relayerr"
 	"github.com/ace-toolkit/ace/core/store"
 )
 
@@ -239,7 +240,7 @@ func (u *upkeep) prune(ctx context.Context) (err error) {
 		return nil // the clock may be wrong, and no request can be signed to check it
 	}
 	switch err := u.presence.CheckClock(ctx, u.now); {
-	case remoteError(err) == string(fault.StaleTimestamp):
+	case relayerr.Remote(err) == string(fault.StaleTimestamp):
 		return err
 	case err != nil: // the clock is unconfirmed; earlier steps have reported the error
 		if err := u.node.DeleteEndedSeeds(ctx, u.now); err != nil {
