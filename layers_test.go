@@ -35,9 +35,9 @@ var layers = [][]string{
 	{"core", "relaysvc/loadgen", "relaysvc/relayadmin", "relaysvc/relayconf"},
 	{"internal/interop", "internal/echo", "internal/handler", "internal/mailbox", "internal/mailbox/mailboxtest", "internal/meshctl", "internal/token"},
 	{"internal/apperr"},
-	{"internal/config", "internal/systemd", "internal/mcp/clientconfig"},
+	{"internal/config", "internal/systemd", "internal/desktop", "internal/mcp/clientconfig"},
 	{"internal/view"},
-	{"internal/app"},
+	{"internal/app", "internal/service"},
 	{"core/local", "internal/app/rekey", "internal/tui", "internal/mcp", "internal/cli/command"},
 	{ // one layer, so that command packages cannot import each other
 		"internal/cli/clitest",
@@ -96,7 +96,7 @@ var owners = map[string][]string{
 	"github.com/standard-webhooks/standard-webhooks/libraries": {"internal/handler"},
 
 	"github.com/fsnotify/fsnotify":  {"internal/filewatch"},
-	"github.com/godbus/dbus/v5":     {"internal/keyring"},
+	"github.com/godbus/dbus/v5":     {"internal/keyring", "internal/desktop"},
 	"github.com/zalando/go-keyring": {"internal/keyring"},
 
 	"github.com/miekg/dns": {"internal/mesh"},

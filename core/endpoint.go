@@ -93,6 +93,13 @@ type Config struct {
 	// outgoing message; less than 7 days counts as 7 days. 0 means the same as
 	// KeepHandled, and [KeepForever] means never.
 	KeepSent int64
+	// Lifetime is the default of OutMessage.Lifetime for texts and files, at most
+	// [MaxLifetime]. 0 means seven days from the first attempt.
+	Lifetime int64
+	// Reconnect lets contacts reach the identity again after their permits have lapsed. A
+	// closed card is then published as open for up to 400 days, and the requests of
+	// strangers are dropped. Messages to such a contact are queued.
+	Reconnect bool
 	// MaxFileBytes and MaxFilesBytes limit each received file and all of them together.
 	// 0 means 1 GiB and 8 GiB.
 	MaxFileBytes, MaxFilesBytes int64
@@ -195,10 +202,11 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 	e.node, err = delivery.New(ctx, delivery.Config{
 		Identity: c.Identity, Store: e.store, Net: e.net, Profiles: e.profiles,
 		Accept: c.Accept, Home: c.Relay, MoreRelays: c.MoreRelays, URLs: e.urls, Policy: c.Policy, Capacity: c.Capacity,
-		Sequential: c.PeersAtOnce == 1, Unposted: c.Mesh.Offer, Links: c.Mesh.Links, Clock: c.Clock,
+		Reconnect: c.Reconnect, Sequential: c.PeersAtOnce == 1, Unposted: c.Mesh.Offer, Links: c.Mesh.Links, Clock: c.Clock,
 	}, now)
 	if err == nil {
 		e.sender = sender.New(e.node, c.Clock, c.PeersAtOnce)
+		e.node.SetLifetime(c.Lifetime)
 		e.limitFiles(c.MaxFileBytes, c.MaxFilesBytes)
 		e.storeRecreated, err = e.store.AuditLoss(ctx, now)
 	}

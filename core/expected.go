@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/delivery"
-	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/internal/progress"
 )
 
 const (
@@ -83,7 +83,7 @@ func (u *upkeep) repeatRequests(ctx context.Context) error {
 	}
 	err = u.sender.Do(ctx, peerJobs(due, func(ctx context.Context, peer string) error {
 		err := u.repeatRequest(ctx, peer)
-		if ctx.Err() == nil && !errors.Is(err, fault.NotPermitted) && !errors.Is(err, fault.UnknownPeer) {
+		if ctx.Err() == nil && !isAway(err) {
 			u.failed(UpkeepPermit, peer, err)
 		}
 		return err
@@ -137,7 +137,7 @@ func (e *Endpoint) findInviter(ctx context.Context, peer string, now int64) erro
 // advanceAfterPull is AdvancePairings for the end of a pull. The next pull or upkeep
 // retries what fails.
 func (e *Endpoint) advanceAfterPull(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, pairingTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, pairingTimeout)
 	defer cancel()
 	_ = e.AdvancePairings(ctx)
 }

@@ -13,6 +13,7 @@ type OwnerRules struct {
 	AuditSeconds, AuditRows     int64
 	KeepHandled, KeepSent       int64
 	MaxFileBytes, MaxFilesBytes int64
+	Lifetime                    int64
 }
 
 // Follow replaces the endpoint's rules. It may be called while other operations
@@ -27,6 +28,7 @@ func (e *Endpoint) Follow(r OwnerRules) error {
 	e.store.BoundAudit(store.AuditBounds{Seconds: r.AuditSeconds, Rows: r.AuditRows})
 	e.keepHandled.Store(r.KeepHandled)
 	e.keepSent.Store(r.KeepSent)
+	e.node.SetLifetime(r.Lifetime)
 	e.limitFiles(r.MaxFileBytes, r.MaxFilesBytes)
 	return nil
 }

@@ -114,7 +114,7 @@ func (e *Endpoint) ReceiveDirectAll(ctx context.Context, packets []*packet.Packe
 //
 // Codes: storage_failed, lock_busy.
 func (e *Endpoint) ResumeLink(ctx context.Context, peer string) error {
-	_ = e.refreshBefore(ctx, peer)
+	e.renewOverLink(ctx, peer)
 	if err := e.node.SendPending(ctx, peer, e.config.Clock); err != nil {
 		return err
 	}

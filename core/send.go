@@ -20,8 +20,8 @@ type OutMessage struct {
 	// and peer returns the first entry; the content must match.
 	RequestID string
 	// Lifetime, if not 0, is the number of seconds from now after which the message
-	// expires without further attempts, at most 7 days. A packet that a relay has
-	// already accepted may still be delivered.
+	// expires without further attempts, at most 7 days, or [MaxLifetime] for a text or
+	// file. A packet that a relay has already accepted may still be delivered.
 	Lifetime int64
 	// File is the content of a file's message; see [StagedFile.Message].
 	File *StagedFile

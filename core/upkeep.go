@@ -61,8 +61,9 @@ type upkeep struct {
 // [Endpoint.ClaimUpkeep] schedule it.
 //
 // It registers and publishes if necessary, and resends unconfirmed blocks. It
-// refreshes permits after a key change, after prekeys are lost, and before the
-// permits expire. It then attempts due messages and deletes expired data.
+// refreshes permits after a key change, after prekeys are lost, and when they are
+// two days old. It then attempts due messages, asks lapsed contacts to reconnect and
+// deletes expired data. A contact who is away is not a failure.
 //
 // Steps that need a registration are skipped if the identity is unregistered or
 // its signing key has expired. An expired key is always reported as a failure,
@@ -90,6 +91,7 @@ func (e *Endpoint) Upkeep(ctx context.Context) (UpkeepReport, error) {
 	}{
 		{UpkeepRegistration, true, true, u.publication.RegisterOnDemand},
 		{UpkeepDescriptor, true, true, u.publication.PublishDescriptor},
+		{UpkeepPermit, true, false, u.markLapses},
 		{UpkeepCard, true, true, u.publication.PublishCard},
 		{UpkeepBlock, true, true, u.registerBlocks},
 		{upkeepRecord, false, false, u.recordDone},   // before the steps that wait for peers
@@ -171,7 +173,9 @@ func (u *upkeep) refresh(ctx context.Context, peer string) error {
 	if ctx.Err() != nil {
 		return err
 	}
-	u.failed(UpkeepPermit, peer, err)
+	if !isAway(err) {
+		u.failed(UpkeepPermit, peer, err)
+	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.report.left--
@@ -191,7 +195,9 @@ func (e *Endpoint) refreshIfDue(ctx context.Context, peer string) (due bool, err
 	if due, err = e.node.RefreshDue(ctx, peer, now); err != nil || !due {
 		return due, err
 	}
-	return true, e.refreshPermit(ctx, peer, now)
+	err = e.refreshPermit(ctx, peer, now)
+	e.afterRefresh(ctx, peer, err, now)
+	return true, err
 }
 
 // refreshPermit sends an admitted peer a request with a fresh permit.

@@ -61,24 +61,27 @@ func (n *Node) findDescriptor(ctx context.Context, a *attempt) error {
 	}
 	usable := p.usable(a.now)
 	a.peer = p
-	if usable && (a.number == 1 || n.Linked(ctx, p.id)) {
-		return nil
-	}
-	refreshed, err := n.refreshed(ctx, p, a.now)
 	switch {
-	case err == nil:
-		a.peer = refreshed
-	case !usable:
-		return err
-	default:
-		// The pin may have moved although no relay served a usable descriptor.
-		a.peer, err = n.viewPeer(ctx, p.id, a.now)
-		if err == nil && !a.peer.usable(a.now) {
-			err = fault.New(fault.StalePeerBinding, "the descriptor of %s has an older key event log than the pinned one", p.id)
-		}
+	case usable && a.number == 1 && a.now-p.agent.IssuedAt < youngSeconds, usable && n.Linked(ctx, p.id):
+		return nil
+	case usable && a.number == 1:
+		a.peer, err = n.withYoungPrekey(ctx, p, a.now)
 		return err
 	}
-	return nil
+	if a.peer, err = n.refreshed(ctx, p, a.now); err != nil && usable {
+		a.peer, err = n.stillUsable(ctx, p.id, a.now)
+	}
+	return err
+}
+
+// stillUsable returns a peer after a failed refresh of its usable descriptor. The pin may
+// have moved although no relay served a usable descriptor.
+func (n *Node) stillUsable(ctx context.Context, id string, now int64) (peer, error) {
+	p, err := n.viewPeer(ctx, id, now)
+	if err == nil && !p.usable(now) {
+		err = fault.New(fault.StalePeerBinding, "the descriptor of %s has an older key event log than the pinned one", id)
+	}
+	return p, err
 }
 
 // findPermit checks the condition of step 3: the newest permit from the peer must be
@@ -103,7 +106,7 @@ func (n *Node) cachedDescriptor(ctx context.Context, a *attempt) (err error) {
 }
 
 // findKeys chooses the keys of step 2. The first attempt encrypts to the held peer prekey
-// if it is usable. All other attempts encrypt to the published prekey.
+// if it is young. All other attempts encrypt to the published prekey.
 func (n *Node) findKeys(ctx context.Context, a *attempt) error {
 	key, err := n.chooseKey(ctx, a)
 	if err == nil {
@@ -119,7 +122,7 @@ func (n *Node) chooseKey(ctx context.Context, a *attempt) ([]byte, error) {
 	var key []byte
 	err := n.store.Update(ctx, func(tx *store.Tx) error {
 		held, err := loadHeld(tx, a.peer.id)
-		if err != nil || !held.Usable(a.now, a.peer.pin.LastHash()) {
+		if err != nil || !isYoung(held, a.peer, a.now) {
 			return err
 		}
 		if _, err := suite.ParseEncapsulationKey(held.PublicKey); err != nil {

@@ -97,6 +97,9 @@ func (in *incoming) processContent(tx *store.Tx) error {
 // the application reads the stored inbox. The profile rule commits in the same
 // transaction, so a crash leaves nothing to complete.
 func (in *incoming) processMessage(tx *store.Tx) error {
+	if err := in.checkRepeated(tx); err != nil {
+		return err
+	}
 	if err := in.checkRule(tx); err != nil {
 		return err
 	}
@@ -117,6 +120,27 @@ func (in *incoming) processMessage(tx *store.Tx) error {
 		return err
 	}
 	return in.commitRule(tx)
+}
+
+// checkRepeated recognises a stored text that is retried for longer than the seen store
+// remembers it. A retry never encrypts to a peer prekey.
+func (in *incoming) checkRepeated(tx *store.Tx) error {
+	if in.peerKey || in.content.Type != profile.TextType {
+		return nil
+	}
+	stored, err := in.isStored(tx)
+	if stored {
+		return &stop{Duplicate, errSeen}
+	}
+	return err
+}
+
+// isStored reports whether the message is in the inbox or in quarantine.
+func (in *incoming) isStored(tx *store.Tx) (bool, error) {
+	if has, err := tx.HasMessage(in.packet.From, in.packet.MessageID); err != nil || has {
+		return has, err
+	}
+	return tx.HasWithheld(in.packet.From, in.packet.MessageID)
 }
 
 // handOver adds a message to the inbox, or returns a hold if the inbox is full.
@@ -235,6 +259,8 @@ func (in *incoming) processContact(tx *store.Tx) error {
 			return err
 		}
 		return tx.DeleteContact(in.packet.From)
+	case kind == admission.Rejected && state == admission.Admitted: // it has forgotten this identity
+		return tx.StopReconnecting(in.packet.From, in.now)
 	}
 	return nil // any other reply is ignored
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
@@ -42,7 +43,7 @@ func (n *Node) lookup(ctx context.Context, id string, seq, now int64) (Found, er
 	}
 	failure := error(fault.New(fault.UnknownPeer, "no relay knows %s", id))
 	if p.agent != nil && p.agent.ExpiresAt <= now {
-		failure = fault.New(fault.UnknownPeer, "%s has probably been offline for more than a week: its descriptor has expired, and no relay has a new one", id)
+		failure = errOffline(id)
 	}
 	var mu sync.Mutex
 	found := map[string]Found{} // by relay
@@ -155,7 +156,11 @@ func (n *Node) lookupAt(ctx context.Context, relay string, p peer, now int64) (F
 	if err != nil {
 		return Found{}, err
 	}
-	return n.adoptFound(ctx, p, published, now)
+	found, err := n.adoptFound(ctx, p, published, now)
+	if err != nil && p.state() == admission.Admitted {
+		err = n.explainAbsence(p.id, published, err, now)
+	}
+	return found, err
 }
 
 // ImportAgent adopts a PublishedAgent that was shared out of band, as if a relay had

@@ -57,6 +57,8 @@ type Config struct {
 	// Sequential disables overlapping work: the node waits for each request before it
 	// prepares the next, unless the request exceeds Patience.
 	Sequential bool
+	// Reconnect expects the requests of lapsed contacts, and queues messages to them.
+	Reconnect bool
 	// Unposted, if not nil, is called with each packet that needs a way through the
 	// mesh; see [Unposted].
 	Unposted func(context.Context, Unposted)
@@ -86,6 +88,9 @@ type Node struct {
 	clock      func() int64
 
 	sequential bool
+	reconnect  bool
+	lifetime   atomic.Int64 // see SetLifetime
+	rechecks   rechecks
 
 	// Caches of parsed and verified rows.
 	logs      parseCache[wire.Value]
@@ -127,6 +132,7 @@ func New(ctx context.Context, c Config, now int64) (*Node, error) {
 		checked:   admission.NewPermitCache(2 * cachedLogs),
 
 		sequential: c.Sequential,
+		reconnect:  c.Reconnect,
 	}
 	n.Follow(c.Policy, c.Accept)
 	n.LimitFiles(FileLimits{})

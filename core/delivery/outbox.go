@@ -28,7 +28,7 @@ type Message struct {
 	ThreadID  string // "" for none
 	Body      wire.Value
 	RequestID string        // local idempotency key, "" for none
-	Lifetime  int64         // seconds from now until the retries stop, 0 for the protocol's limit
+	Lifetime  int64         // seconds from now until the retries stop, 0 for the default; see [LongestLifetime]
 	File      *store.Staged // the content, if Type is that of a file
 }
 
@@ -66,6 +66,11 @@ func (n *Node) judgeEntry(tx *store.Tx, entry store.OutboxEntry, now int64) (_ s
 			"the request ID %.80q was already used for message %s, which has different content", entry.RequestID, earlier.MessageID)
 	case ok:
 		return earlier, false, nil
+	}
+	if entry.Deadline == 0 {
+		if entry.Deadline, err = n.defaultDeadline(tx, entry.Type, now); err != nil {
+			return store.OutboxEntry{}, false, err
+		}
 	}
 	if entry, err = n.underPolicy(tx, entry, now); err == nil {
 		err = n.underBudget(tx, &entry, now)
@@ -105,7 +110,9 @@ func (n *Node) mayEnqueue(tx *store.Tx, entry store.OutboxEntry, body wire.Value
 		return err
 	}
 	if permit == nil {
-		return n.noPermit(tx, entry.Peer, now)
+		if err := n.checkMayWait(tx, p, now); err != nil {
+			return err
+		}
 	}
 	return n.checkSend(tx, entry, body, now)
 }
@@ -116,8 +123,8 @@ func (n *Node) content(m Message) ([]byte, error) {
 	if !wire.IsACEID(m.To) || m.To == n.id.ACEID() {
 		return nil, fault.New(fault.InvalidArgument, "recipient %.80q is not the ACE ID of another agent", m.To)
 	}
-	if m.Lifetime < 0 || m.Lifetime > wire.OfflineWindowSeconds {
-		return nil, fault.New(fault.InvalidArgument, "the lifetime must be 0 to %d seconds, not %d", wire.OfflineWindowSeconds, m.Lifetime)
+	if longest := LongestLifetime(m.Type); m.Lifetime < 0 || m.Lifetime > longest {
+		return nil, fault.New(fault.InvalidArgument, "the lifetime must be 0 to %d seconds, not %d", longest, m.Lifetime)
 	}
 	message, ok := n.profiles.Type(m.Type)
 	if !ok {
@@ -175,15 +182,14 @@ func nextDelay(n int, failure error) int64 {
 	return retryDelay(n)
 }
 
-// ExpiresAt is when retries of an entry end: at its deadline, or
-// OFFLINE_WINDOW_SECONDS after its first attempt if that is earlier. It is 0 while
+// ExpiresAt is when retries of an entry end: at its deadline, or else
+// OFFLINE_WINDOW_SECONDS after its first attempt. It is 0 while
 // the entry has neither.
 func ExpiresAt(e store.OutboxEntry) int64 {
-	end := e.FirstAttemptAt + wire.OfflineWindowSeconds
-	if e.Attempts == 0 || e.Deadline != 0 && e.Deadline < end {
+	if e.Attempts == 0 || e.Deadline != 0 {
 		return e.Deadline
 	}
-	return end
+	return e.FirstAttemptAt + wire.OfflineWindowSeconds
 }
 
 // expire marks a pending entry as expired if its retries have ended, and reports
@@ -290,8 +296,7 @@ func (n *Node) EndsByNow(ctx context.Context, now int64) (ends bool, err error) 
 	return ends, err
 }
 
-// overdue returns the pending entries whose retries have ended. An entry may be listed
-// twice.
+// overdue returns the pending entries whose retries have ended.
 func overdue(tx *store.Tx, now int64) ([]store.OutboxEntry, error) {
 	started, err := tx.OutboxStarted(now - wire.OfflineWindowSeconds)
 	if err != nil {

@@ -183,6 +183,9 @@ func (n *Node) hold(tx *store.Tx, id string, pin *kel.State, permit *admission.P
 	if err == nil {
 		err = noteHeld(tx, id, before, permit, now)
 	}
+	if err == nil && held == nil {
+		err = resumeIfLapsed(tx, id, now)
+	}
 	if err != nil {
 		return err
 	}

@@ -100,7 +100,7 @@ func (n *Node) Prune(ctx context.Context, now int64) (removed int64, err error) 
 		if err := tx.ReleaseRequestIDs(now - requestIDRetention); err != nil {
 			return err
 		}
-		if err := tx.PruneDeleted(now - MinInboxAge); err != nil {
+		if err := tx.PruneDeleted(now - deletedRetention); err != nil {
 			return err
 		}
 		if err := tx.PrunePairings(now - pairingRetention); err != nil {

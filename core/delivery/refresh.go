@@ -13,9 +13,9 @@ import (
 // MAX_PERMIT_LIFETIME would lose contact. A contact request renews both permits,
 // because an admitted peer accepts it automatically (05#receiver-admission).
 const (
-	// renewAhead is how many seconds before a permit expires a request is due. It is
-	// below PERMIT_RENEWAL_SECONDS, so that receipts renew the permit first.
-	renewAhead = 10 * 86400
+	// renewAhead is how many seconds before a permit expires a request is due: when it
+	// is two days old. A contact who runs every six days can then leave for three weeks.
+	renewAhead = 28 * 86400
 	// renewEvery is the minimum time from issuing a permit to the next such request.
 	renewEvery = 86400
 )
@@ -39,7 +39,7 @@ func (n *Node) delegation() string {
 // RefreshesDue returns the admitted peers that should be sent a contact request. A peer
 // is due one if it has no permit under the current delegation (05#delivery-permits), or
 // if it may still encrypt to a lost prekey (see [RotatePublished]). It is due one daily
-// if a permit is about to expire or it has not answered the last request.
+// if a permit is two days old or it has not answered the last request.
 //
 // The cost is proportional to the number of results. There are none while the identity
 // is unusable.

@@ -35,6 +35,7 @@ var migrations = []string{
 	"migrations/18_pairing.sql",
 	"migrations/19_transfer.sql",
 	"migrations/20_failures.sql",
+	"migrations/21_lapse.sql",
 }
 
 // rewrites holds the migration steps that SQL cannot express, by file name.

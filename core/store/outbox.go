@@ -55,7 +55,7 @@ const postponed = `state = 'pending' AND next_attempt_at > ?1 + ?2 AND NOT EXIST
 const (
 	selectPending = "SELECT " + outboxColumns + " FROM outbox WHERE state = 'pending' AND next_attempt_at <= ? ORDER BY +seq"
 	selectDue     = "SELECT message_id, peer, claimed_until FROM outbox WHERE state = 'pending' AND next_attempt_at <= ? AND NOT " + awaitsParts + " ORDER BY +seq"
-	selectStarted = "SELECT " + outboxColumns + " FROM outbox WHERE state = 'pending' AND attempts > 0 AND first_attempt_at <= ? ORDER BY first_attempt_at, seq"
+	selectStarted = "SELECT " + outboxColumns + " FROM outbox WHERE state = 'pending' AND attempts > 0 AND +deadline = 0 AND first_attempt_at <= ? ORDER BY first_attempt_at, seq"
 	selectHeld    = "SELECT " + outboxColumns + " FROM outbox WHERE state = 'pending_approval' AND held_until <= ? ORDER BY +seq"
 )
 
@@ -142,8 +142,8 @@ func (tx *Tx) SetClaim(messageID string, until int64) error {
 	return tx.run("UPDATE outbox SET claimed_until = ? WHERE message_id = ?", until, messageID)
 }
 
-// OutboxStarted returns the pending entries first attempted at or before the
-// given time.
+// OutboxStarted returns the pending entries without a Deadline that were first attempted
+// at or before the given time.
 func (tx *Tx) OutboxStarted(until int64) ([]OutboxEntry, error) {
 	return rows(tx, tx.scanOutbox, selectStarted, until)
 }

@@ -46,6 +46,9 @@ func (tx *Tx) DeleteHandled(until int64, at *HandledPlace) (removed int64, more 
 		if m.history {
 			continue
 		}
+		if err := tx.run("INSERT OR REPLACE INTO deleted SELECT message_id, peer, received_at FROM message WHERE seq = ?", m.place.seq); err != nil {
+			return removed, false, err
+		}
 		if err := tx.run("DELETE FROM message WHERE seq = ?", m.place.seq); err != nil {
 			return removed, false, err
 		}

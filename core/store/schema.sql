@@ -94,6 +94,8 @@ CREATE TABLE request (
 ) STRICT;
 
 -- The newest permit issued to and held from each peer (05#delivery-permits).
+-- reconnect_until is nonzero in a held permit that was found invalid: when the
+-- attempts to reconnect end.
 CREATE TABLE permit (
   peer       TEXT NOT NULL,
   direction  TEXT NOT NULL CHECK (direction IN ('issued', 'held')),
@@ -101,9 +103,11 @@ CREATE TABLE permit (
   issued_at  INTEGER NOT NULL,
   expires_at INTEGER NOT NULL,
   delegation TEXT NOT NULL DEFAULT '',
+  reconnect_until INTEGER NOT NULL DEFAULT 0,
   PRIMARY KEY (peer, direction)
 ) STRICT;
 CREATE INDEX permit_ending ON permit (expires_at);
+CREATE INDEX permit_lapsed ON permit (reconnect_until) WHERE reconnect_until <> 0;
 
 -- Block decisions (05#blocks) to register at the identity's relay. posted is the
 -- relay that the decision was last submitted to, and settled the one that gave a

@@ -46,6 +46,9 @@ type Options struct {
 	BeforeUnlock func()
 	// OnOpen, if not nil, is called after an identity has been opened.
 	OnOpen func(s *Session, relay string)
+	// OnClose, if not nil, is called before a session is closed, unless [Session.Run] has
+	// used it.
+	OnClose func(s *Session)
 	// OnRequest, if not nil, is called after each request to a relay.
 	OnRequest func(relayclient.Exchange)
 }

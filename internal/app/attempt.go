@@ -102,8 +102,24 @@ func (s *Session) attempt(ctx context.Context, out core.Outgoing, try func(conte
 // usually takes one request.
 const turnTimeout = 10 * time.Second
 
-// Outcome is the error of a message that did not arrive.
+// OutcomeError is the error of a message that did not arrive.
+type OutcomeError struct {
+	error
+	MessageID string
+}
+
+// Unwrap returns the cause.
+func (e OutcomeError) Unwrap() error { return e.error }
+
+// Outcome returns an [OutcomeError] if a message did not arrive.
 func Outcome(out core.Outgoing) error {
+	if err := outcome(out); err != nil {
+		return OutcomeError{err, out.MessageID}
+	}
+	return nil
+}
+
+func outcome(out core.Outgoing) error {
 	switch out.State {
 	case core.StatePendingApproval, core.StateQueued, core.StateRelayed, core.StateDelivered:
 		return nil

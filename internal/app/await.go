@@ -36,11 +36,12 @@ type waiter struct {
 	// transferring means that the caller sends files for as long as it uses the waiter.
 	transferring bool
 
-	endpoint *core.Endpoint // the one that is receiving, or nil
-	stop     context.CancelFunc
-	changes  <-chan struct{}
-	ended    chan struct{}
-	err      error // why receiving stopped; valid once ended is closed
+	endpoint   *core.Endpoint // the one that is receiving, or nil
+	stop       context.CancelFunc
+	stopUpkeep func()
+	changes    <-chan struct{}
+	ended      chan struct{}
+	err        error // why receiving stopped; valid once ended is closed
 }
 
 // newWaiter returns a waiter that receives until ctx is cancelled or close is called.
@@ -58,6 +59,7 @@ func (w *waiter) receive() {
 	ctx, w.stop = context.WithCancel(w.lifetime)
 	w.endpoint, w.ended = w.session.Endpoint(), make(chan struct{})
 	w.changes = w.session.watchStore(ctx)
+	w.stopUpkeep = w.session.startUpkeep(w.lifetime)
 	release := w.session.hold()
 	go func() {
 		defer close(w.ended)
@@ -69,6 +71,7 @@ func (w *waiter) receive() {
 // close stops receiving. The next wait starts it again.
 func (w *waiter) close() {
 	if w.endpoint != nil {
+		w.stopUpkeep()
 		finish(w.stop, w.changes)
 		<-w.ended
 		w.endpoint = nil

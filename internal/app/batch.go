@@ -69,7 +69,7 @@ func (s *Session) SendBatch(ctx context.Context, b Batch) (last int, err error) 
 	defer func() { stop(nil); background.Wait(); r.attempts.Wait() }()
 	background.Go(func() { r.followConfig(ctx) })
 	if !b.QueueOnly {
-		defer s.upkeepAroundSend(ctx)()
+		defer s.UpkeepAroundSend(ctx)()
 		background.Go(func() { r.retryDue(ctx) })
 		defer s.checkKeys(ctx)()
 	}

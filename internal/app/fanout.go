@@ -48,7 +48,7 @@ func (s *Session) SendToAll(ctx context.Context, f FanOut) ([]Delivery, error) {
 	if !f.Requests[0].QueueOnly {
 		limited, cancel := s.app.Deadline(ctx)
 		defer cancel()
-		finish := s.upkeepAroundSend(limited)
+		finish := s.UpkeepAroundSend(limited)
 		keysChecked := s.checkKeys(limited)
 		defer keysChecked()
 		defer finish()

@@ -216,6 +216,8 @@ func (a *App) endpointConfig(id *Identity) (c core.Config, origin string, err er
 		Trace:         a.Options.OnRequest,
 		KeepHandled:   own.KeepHandled,
 		KeepSent:      own.KeepSent,
+		Lifetime:      own.Lifetime,
+		Reconnect:     id.Settings.Reconnect,
 		MaxFileBytes:  own.MaxFileBytes,
 		MaxFilesBytes: own.MaxFilesBytes,
 		AuditSeconds:  own.AuditSeconds,

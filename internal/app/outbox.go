@@ -48,17 +48,31 @@ func (s *Session) completeOutgoingID(ctx context.Context, prefix string) (string
 	return entries[0].MessageID, nil
 }
 
-// Retry attempts a message now, unless it has an outcome, and returns its new state.
+// Retry attempts a message now and returns its new state. An expired message is queued
+// again. One with any other outcome is returned unchanged.
 func (s *Session) Retry(ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
 	defer s.hold()()
 	if out.State == core.StatePendingApproval {
 		return out, apperr.Hintf(fault.New(fault.NotPermitted, "message %s needs your approval", out.MessageID), "run ace outbox approve %s", out.MessageID)
 	}
-	if out.SettledAt != 0 && out.State != core.StateExpired { // a wrong clock may have caused the expiry
+	if out.State == core.StateExpired {
+		revived, err := s.Endpoint().Revive(ctx, out.MessageID)
+		if errors.Is(err, fault.InvalidArgument) {
+			return out, apperr.Hintf(err, "send it again as a new message")
+		}
+		if err != nil {
+			return out, s.permitError(ctx, err, out.To)
+		}
+		out = revived
+	}
+	if out.SettledAt != 0 {
 		return out, nil
 	}
 	out, err := s.attempt(ctx, out, s.Endpoint().Attempt, delivery.ErrNotItsTurn)
 	switch {
+	case errors.Is(err, fault.UnknownPeer), out.Reason == delivery.ReasonNoPermit && s.Identity().Settings.Reconnect && errors.Is(err, fault.NotPermitted):
+		s.app.Warn("not relayed yet: %v", err) // the contact is away
+		return out, nil
 	case err == nil, apperr.RemoteIs(err, fault.StaleTimestamp), errors.Is(err, delivery.ErrClockBehind): // keep the hint about the clock
 		return out, err
 	}

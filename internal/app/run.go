@@ -42,6 +42,8 @@ type RunOptions struct {
 	// CanReopen, if not nil, can postpone changed settings. It is called at least every
 	// second, with the seconds since the change, until it returns true.
 	CanReopen func(seconds int) bool
+	// Audience, if not "", is told of failures; see Event.Failures.
+	Audience Audience
 	// Mesh, if not nil, runs the mesh node even if the configuration does not.
 	// With a node, Run behaves as with Forever.
 	Mesh *MeshOptions
@@ -53,6 +55,8 @@ type Event struct {
 	core.Event
 	// Upkeep is the report of an upkeep run.
 	Upkeep *core.UpkeepReport
+	// Failures describes messages that expired or were rejected, and lapsed contacts.
+	Failures []string
 	// ConfigReloaded reports that changed rules of the configuration are in force.
 	ConfigReloaded bool
 	// Following is the other process that receives; see RunOptions.Follow. It is
@@ -93,6 +97,7 @@ type runner struct {
 // If on blocks, receiving continues and the events are queued.
 func (s *Session) Run(ctx context.Context, o RunOptions, on func(Event)) error {
 	a := s.app
+	s.ran.Store(true)
 	if s.Relay() == "" && o.Mesh == nil && !a.UsesMesh(s.Identity()) {
 		return ErrNoRelay(s.Identity())
 	}
@@ -149,6 +154,9 @@ func (r *runner) runEndpoint(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	tasks := []func(context.Context) error{r.suspendable(r.followSettings), r.suspendable(r.maintain), r.suspendable(r.reportChains)}
+	if r.Audience != "" {
+		tasks = append(tasks, r.reportFailures)
+	}
 	if r.Worker != nil {
 		tasks = append(tasks, r.Worker)
 	}

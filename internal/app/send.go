@@ -59,7 +59,7 @@ func (r *SendRequest) Complete(id *Identity, known config.Vocabulary) error {
 func (s *Session) Send(ctx context.Context, r SendRequest) (core.Outgoing, error) {
 	defer s.hold()()
 	if !r.QueueOnly {
-		defer s.upkeepAroundSend(ctx)()
+		defer s.UpkeepAroundSend(ctx)()
 	}
 	q := s.enqueueOne(ctx, r)
 	out := q.Outgoing

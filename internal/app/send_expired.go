@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
-	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -49,8 +49,8 @@ func (s *Session) expired(ctx context.Context, m core.OutMessage) (string, error
 
 // checkExpire refuses a lifetime that the outbox cannot keep (06#outbox-sender).
 func (r *SendRequest) checkExpire() error {
-	if r.Expire != 0 && (r.Expire < time.Second || r.Expire > wire.OfflineWindowSeconds*time.Second) {
-		return apperr.Usagef("--expire must be from 1s to %dd", wire.OfflineWindowSeconds/86400)
+	if longest := delivery.LongestLifetime(r.Type); r.Expire != 0 && (r.Expire < time.Second || r.Expire > time.Duration(longest)*time.Second) {
+		return apperr.Usagef("--expire must be from 1s to %dd for a message of type %s", longest/86400, config.ShortType(r.Type))
 	}
 	return nil
 }

@@ -25,6 +25,7 @@ type Session struct {
 	forAgent    atomic.Bool                   // see ServeAgent
 	enqueues    combiner[SendRequest, enqueued]
 	audits      combiner[store.Audit, error]
+	ran         atomic.Bool // Run has been called
 	files       filewatch.Watcher
 	removePause func() // ends the pausing of the store before Ctrl-Z; may be nil
 	movingTo    string // the relay of [Session.PlanMove], which is not stored yet
@@ -120,6 +121,9 @@ func (s *Session) retire(keep *keystore.Unlocked) {
 // Close closes the endpoint and clears the keys, as soon as no operation is in
 // progress. [Session.Run] must have returned.
 func (s *Session) Close() {
+	if on := s.app.Options.OnClose; on != nil && s.Endpoint() != nil && !s.ran.Load() {
+		on(s)
+	}
 	if s.removePause != nil {
 		defer s.removePause()
 	}

@@ -70,10 +70,10 @@ func (s *Session) fetchReceipts(ctx context.Context) error {
 	return err
 }
 
-// upkeepAroundSend runs the upkeep that is due, in two parts. It does at once what the
+// UpkeepAroundSend runs the upkeep that is due, in two parts. It does at once what the
 // message depends on: it replaces an old descriptor and fetches new permits. The
 // caller sends and then calls finish, which does the rest.
-func (s *Session) upkeepAroundSend(ctx context.Context) (finish func()) {
+func (s *Session) UpkeepAroundSend(ctx context.Context) (finish func()) {
 	defer s.hold()()
 	claim, err := s.Endpoint().ClaimUpkeep(ctx)
 	if err != nil { // the send reports a broken store

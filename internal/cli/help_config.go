@@ -32,7 +32,8 @@ unknown key is an error. To view or change settings, see ace config --help.
   [inbox]                            # how long to keep handled messages
   keep = "365d"                      # at least 14d; the default is forever
 
-  [outbox]                           # how long to keep outgoing messages
+  [outbox]                           # how long to retry and keep messages
+  expire = "30d"                     # texts and files; at most 90d
   keep = "365d"                      # at least 7d; the default is inbox.keep
 
   [files]                            # what peers can store here

@@ -61,6 +61,7 @@ func (c *Config) OwnerRules(own Settings) core.OwnerRules {
 		AuditRows:     c.Audit.Rows,
 		KeepHandled:   int64(c.Inbox.Keep.Duration / time.Second),
 		KeepSent:      c.Outbox.seconds(),
+		Lifetime:      c.Outbox.lifetime(own),
 		MaxFileBytes:  c.Files.MaxSize.orZero(),
 		MaxFilesBytes: c.Files.MaxTotal.orZero(),
 	}

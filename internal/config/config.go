@@ -42,7 +42,7 @@ type Config struct {
 	Audit auditConfig `toml:"audit"`
 	// Inbox says how long received messages are kept.
 	Inbox inboxConfig `toml:"inbox"`
-	// Outbox says how long outgoing messages are kept.
+	// Outbox says how long outgoing messages are retried and kept.
 	Outbox outboxConfig `toml:"outbox"`
 	// Files limits the files that peers can store here.
 	Files filesConfig `toml:"files"`
@@ -101,9 +101,32 @@ type outboxConfig struct {
 	// Keep is how long a message is kept after its outcome; 0 is forever. If it is
 	// unset, inbox.keep applies.
 	Keep *duration `toml:"keep"`
+	// Expire is how long a text or file is retried. If it is unset, an identity that
+	// reconnects uses reconnectLifetime.
+	Expire *duration `toml:"expire" default:"7d"`
+}
+
+// MaxExpire is the maximum of outbox.expire and --expire.
+const MaxExpire = core.MaxLifetime * time.Second
+
+// reconnectLifetime is the default of outbox.expire with Settings.Reconnect, in seconds.
+const reconnectLifetime = 30 * 86400
+
+// lifetime returns the value for core.Config.Lifetime.
+func (o outboxConfig) lifetime(own Settings) int64 {
+	switch {
+	case o.Expire != nil:
+		return int64(o.Expire.Duration / time.Second)
+	case own.Reconnect:
+		return reconnectLifetime
+	}
+	return 0
 }
 
 func (o *outboxConfig) check(c checker) {
+	if o.Expire != nil && (o.Expire.Duration < time.Second || o.Expire.Duration > MaxExpire) {
+		c.fail("expire", fmt.Errorf("must be from 1s to %s", span.String(MaxExpire)))
+	}
 	if o.Keep != nil && o.Keep.Duration != 0 && o.Keep.Duration < minOutboxAge {
 		c.fail("keep", fmt.Errorf("must be at least %s, or 0 to keep messages forever", span.String(minOutboxAge)))
 	}

@@ -205,6 +205,9 @@ func (s *Server) run(ctx context.Context, t tool, raw []byte, authorize authorit
 		c.endpoint = e
 		if r, err = a.run(c, ctx); err == nil {
 			c.addChainWarning(ctx, r)
+			if slices.Contains(caller.Scopes, token.Read) {
+				c.addFailures(ctx, r)
+			}
 		}
 		return timedOut(ctx, err)
 	})

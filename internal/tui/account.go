@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/tui/theme"
 )
 
 const (
@@ -113,7 +114,10 @@ func (m *model) watch(a *account, changes <-chan struct{}) {
 // has to be opened again.
 func (m *model) receive(a *account) {
 	for {
-		err := a.session.Run(a.ctx, app.RunOptions{Follow: true}, func(e app.Event) {
+		err := a.session.Run(a.ctx, app.RunOptions{Follow: true, Audience: app.Screen}, func(e app.Event) {
+			if e.Failures != nil {
+				m.postFor(a, func() { m.showFailures(e.Failures) })
+			}
 			if e.Connection != nil || e.Relay != nil || e.Following != nil || e.Upkeep != nil {
 				m.postFor(a, func() { m.sessionEvent(e) })
 			}
@@ -125,6 +129,14 @@ func (m *model) receive(a *account) {
 		if errors.As(err, new(app.ReopenError)) || backoff.Sleep(a.ctx, restartDelay) != nil {
 			return
 		}
+	}
+}
+
+// showFailures shows the last failure until a key is pressed, and puts all in the log.
+func (m *model) showFailures(lines []string) {
+	for _, line := range lines {
+		m.say(theme.Bad, sentence(line))
+		m.addLog(m.toast)
 	}
 }
 

@@ -32,9 +32,10 @@ type Invocation struct {
 	// WholeTree builds all commands, for suggestions. It leaves the flags of this run alone.
 	WholeTree func() *cobra.Command
 
-	ctx     context.Context             // of the running command; cancels ReadArg
-	session atomic.Pointer[app.Session] // provides peer names for output
-	tracer  *tracer                     // nil without --trace
+	ctx      context.Context               // of the running command; cancels ReadArg
+	session  atomic.Pointer[app.Session]   // provides peer names for output
+	failures atomic.Pointer[takenFailures] // printed when the command ends
+	tracer   *tracer                       // nil without --trace
 }
 
 // NewInvocation prepares a run of the program on the given streams.
@@ -47,6 +48,7 @@ func NewInvocation(o IO) *Invocation {
 		Suspend:      o.Suspend,
 		BeforeUnlock: o.CatchSignals,
 		OnOpen:       a.opened,
+		OnClose:      a.takeFailures,
 	}, app.UI{Passphrase: a.promptPassphrase, Confirm: a.promptUnusual, Notify: a.printNotice})
 	return a
 }

@@ -108,6 +108,7 @@ func runPermitList(ctx context.Context, a *command.Invocation, listed func(core.
 
 func runPermitRenew(ctx context.Context, a *command.Invocation, typed string) error {
 	return a.WithPeer(ctx, a.OpenOnline, (*app.Session).ResolveOther, typed, func(ctx context.Context, s *app.Session, peer string) error {
+		defer s.UpkeepAroundSend(ctx)()
 		c, err := s.Endpoint().RenewPermit(ctx, peer)
 		if errors.Is(err, fault.NotPermitted) && s.Blocks(ctx, peer) {
 			return apperr.Hintf(err, "you blocked this peer; run ace contact unblock %s, then ace connect %[1]s", view.ShellQuote(typed))

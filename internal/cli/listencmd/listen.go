@@ -169,7 +169,12 @@ func runListen(ctx context.Context, a *command.Invocation, o listenOptions) erro
 	}
 	l.daemon.noteActivity()
 	defer l.daemon.watch(listening, l.responds)()
+	var audience app.Audience
+	if !a.Flags.JSON { // the events of a service go to a log
+		audience = a.Audience()
+	}
 	err = s.Run(listening, app.RunOptions{
+		Audience:    audience,
 		PollSeconds: int64(o.poll), NoUpkeep: o.noMaintain, Forever: o.forever, Mesh: o.mesh,
 		OnAlive: l.daemon.noteActivity, CanReopen: l.drained,
 		Worker: func(ctx context.Context) error { return l.handle(ctx, s) },
@@ -184,6 +189,10 @@ func (l *listener) dispatch(e app.Event) {
 	switch {
 	case e.Upkeep != nil:
 		l.onUpkeep(*e.Upkeep)
+	case e.Failures != nil:
+		for _, line := range e.Failures {
+			l.app.Warn("%s", line)
+		}
 	case e.Mesh != nil:
 		l.onMesh(*e.Mesh)
 	case e.MeshStarted != nil:

@@ -21,18 +21,21 @@ func NewMaintainCmd(a *command.Invocation) *cobra.Command {
   - fetches receipts; messages that arrive with them stay unhandled in the inbox
   - publishes your descriptor and card if they changed or expire soon
   - registers blocks that the relay has not confirmed
-  - renews permits after a key change and ten days before they expire
+  - renews permits after a key change and when they are two days old
+  - asks lapsed contacts to reconnect
   - tells your contacts if you have moved to another relay
   - retries queued messages
   - deletes expired data
 
-If a step fails, the others still run, and the next upkeep retries it. The
-command warns when your signing key expires soon, and exits with 32 once it has
-expired. Create a new key with ace identity delegate.
+If a step fails, the others still run, and the next upkeep retries it. A
+contact who is away is no failure. The command warns when your signing key
+expires soon, and exits with 32 once it has expired. Create a new key with
+ace identity delegate.
 
-You rarely need this command. ace listen runs upkeep every hour, and ace send
-and ace pull run it when the last one is an hour old. An identity stays
-reachable if one of them runs at least every six days.`,
+You rarely need this command. ace listen runs upkeep every hour, and every
+other command that sends or receives runs it when the last one is an hour old.
+An identity stays reachable if one of them runs at least every six days; see
+also ace service.`,
 	}
 	return a.Leaf(c, 0, 0, []any{view.MaintainResult{}}, func(ctx context.Context, _ []string) error { return runMaintain(ctx, a) })
 }

@@ -24,7 +24,11 @@ func newOutboxRetryCmd(a *command.Invocation) *cobra.Command {
 		Short:             "Retry messages now",
 		Long: `Retry messages now instead of at their scheduled time. The first 8 characters of
 a message ID are enough. Delivered, rejected and abandoned messages are left
-unchanged.`,
+unchanged.
+
+An expired message is queued again under the same ID, so a recipient who has it
+already does not see it twice. An expired file, or message of a deal or task,
+must be sent as a new message.`,
 	}
 	c.Flags().BoolVar(&all, "all", false, "retry all queued and relayed messages")
 	return a.Leaf(c, 0, -1, []any{view.OutgoingResult{}, command.TargetError{}}, func(ctx context.Context, args []string) error {
@@ -109,6 +113,7 @@ func runOutboxRetry(ctx context.Context, a *command.Invocation, ids []string, al
 	defer s.Close()
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
+	defer s.UpkeepAroundSend(ctx)()
 	if all {
 		return explainRetryTimeout(ctx, retryAll(ctx, a, s))
 	}

@@ -89,6 +89,9 @@ func runOutboxApprove(ctx context.Context, a *command.Invocation, ids []string, 
 	}
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
+	if !o.noAttempt {
+		defer s.UpkeepAroundSend(ctx)()
+	}
 	if ids, err = selectHeld(ctx, a, s, ids, o.all, "Approve all of them?"); err != nil {
 		return err
 	}

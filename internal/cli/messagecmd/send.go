@@ -108,7 +108,7 @@ the command, and the most severe failure sets the exit status.`,
 	f.StringVar(&o.bodyFile, "body-file", "", "read the JSON body from `FILE`, or - for standard input")
 	f.StringVar(&o.thread, "thread", "", "ID of the `THREAD` to send in")
 	a.CompleteOption(c, "thread", command.ThreadValues)
-	command.DurationVar(f, &o.expire, "expire", 0, "stop retrying after this `DURATION` (default 7d); a relayed message may still arrive")
+	command.DurationVar(f, &o.expire, "expire", 0, "stop retrying after this `DURATION`, at most 90d for texts and files and 7d for other types (default: outbox.expire or 7d); a relayed message may still arrive")
 	o.given = f.Changed
 	f.StringVar(&o.requestID, "request-id", "", "idempotency `KEY`: the same key never queues a second message")
 	f.StringVar(&o.batch, "batch", "", "send one message per JSON line of `FILE`, or - for standard input")

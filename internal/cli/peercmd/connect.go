@@ -64,6 +64,7 @@ func runConnect(ctx context.Context, a *command.Invocation, typed string, o conn
 		return err
 	}
 	return a.WithPeer(ctx, a.OpenOnline, (*app.Session).ResolveOther, typed, func(ctx context.Context, s *app.Session, peer string) error {
+		defer s.UpkeepAroundSend(ctx)()
 		c, err := s.Connect(ctx, app.ConnectRequest{Peer: peer, Profile: o.profile, Note: o.note})
 		if err != nil {
 			return err

@@ -139,6 +139,7 @@ func runContactList(ctx context.Context, a *command.Invocation, state string) (e
 
 func runContactAccept(ctx context.Context, a *command.Invocation, typed, name string) error {
 	return a.WithPeer(ctx, a.OpenOnline, (*app.Session).ResolveRequester, typed, func(ctx context.Context, s *app.Session, from string) error {
+		defer s.UpkeepAroundSend(ctx)()
 		c, err := s.AcceptRequest(ctx, from, name)
 		if err != nil {
 			return err
@@ -165,6 +166,7 @@ func (r rejectedResult) Render(p *view.Page) {
 
 func runContactReject(ctx context.Context, a *command.Invocation, typed, reason string) error {
 	return a.WithPeer(ctx, a.OpenOnline, (*app.Session).ResolveRequester, typed, func(ctx context.Context, s *app.Session, from string) error {
+		defer s.UpkeepAroundSend(ctx)()
 		if err := s.RejectRequestWithReason(ctx, from, reason); err != nil {
 			return err
 		}

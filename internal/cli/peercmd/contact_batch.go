@@ -60,6 +60,7 @@ func runAcceptBatch(ctx context.Context, a *command.Invocation, file string) err
 		return err
 	}
 	defer s.Close()
+	defer s.UpkeepAroundSend(ctx)()
 	progress := input.StartProgress("accepting")
 	defer progress.Stop()
 	for done := 0; ; {

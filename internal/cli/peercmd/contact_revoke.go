@@ -83,6 +83,7 @@ func runContactRevoke(ctx context.Context, a *command.Invocation, typed string, 
 	}
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
+	defer s.UpkeepAroundSend(ctx)()
 	r, err := s.Endpoint().Revoke(ctx, peer)
 	if err != nil {
 		return err

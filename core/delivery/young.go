@@ -1,0 +1,73 @@
+package delivery
+
+import (
+	"context"
+	"sync"
+
+	"github.com/ace-toolkit/ace/core/prekey"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/lru"
+	"github.com/ace-toolkit/ace/internal/progress"
+)
+
+// A peer deletes a prekey seven days after it last offered or published it (04#prekey,
+// 04#peer-prekeys). A first attempt therefore uses only a prekey that the peer still offered
+// within the last day. The packet then opens for six days, even if the sender never runs
+// again.
+
+const (
+	youngSeconds = 86400
+	// recheckSeconds is the time between lookups of a peer whose descriptor stays old.
+	recheckSeconds = 3600
+	maxRechecks    = 4096
+)
+
+// isYoung reports whether a first attempt may encrypt to the prekey held from a peer.
+func isYoung(held prekey.Held, p peer, now int64) bool {
+	return held.Usable(now, p.pin.LastHash()) && now-held.Timestamp < youngSeconds
+}
+
+// withYoungPrekey returns the peer of a first attempt, whose descriptor is usable but old.
+// It looks the peer up unless the held prekey is young. If no relay responds soon, the cached
+// descriptor serves.
+func (n *Node) withYoungPrekey(ctx context.Context, p peer, now int64) (peer, error) {
+	if n.rechecks.isRecent(p.id, now) {
+		return p, nil
+	}
+	var held prekey.Held
+	err := n.store.View(ctx, func(tx *store.Tx) (err error) {
+		held, err = loadHeld(tx, p.id)
+		return err
+	})
+	if err != nil || isYoung(held, p, now) {
+		return p, err
+	}
+	limited, cancel := progress.WithTimeout(ctx, SlowRelay)
+	defer cancel()
+	refreshed, err := n.refreshed(limited, p, now)
+	if err != nil {
+		return n.stillUsable(ctx, p.id, now)
+	}
+	n.rechecks.add(p.id, now)
+	return refreshed, nil
+}
+
+// rechecks remembers when withYoungPrekey looked up each peer.
+type rechecks struct {
+	mu sync.Mutex
+	at lru.Cache[string, int64]
+}
+
+func (r *rechecks) isRecent(peer string, now int64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	at, ok := r.at.Get(peer)
+	return ok && at <= now && now-at < recheckSeconds
+}
+
+func (r *rechecks) add(peer string, now int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.at.Limit = maxRechecks
+	r.at.Put(peer, now)
+}

@@ -1,0 +1,108 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// Audience is who is told of failures. Each audience is told of each failure once, so a
+// script or an agent does not use up the notice of a person.
+type Audience string
+
+// The audiences. The values name cursors in the news.
+const (
+	Person Audience = "ace:person" // commands on a terminal
+	Script Audience = "ace:script" // other commands
+	Screen Audience = "ace:tui"
+	Agent  Audience = "ace:agent"
+)
+
+// maxFailureLines is how many failures are described before the rest are counted.
+const maxFailureLines = 3
+
+// Failure is a message that expired or was rejected, or a contact that has lapsed.
+type Failure struct {
+	store.News
+	PeerName string // "" for none
+}
+
+// TakeFailures returns the failures that an audience has not been told of. It omits those
+// that are over: a message that has been delivered or queued again, and a contact that
+// works again. If the store cannot be written, a later call returns them.
+func (s *Session) TakeFailures(ctx context.Context, to Audience) (failures []Failure) {
+	defer s.hold()()
+	news, err := s.TakeNews(ctx, string(to), store.NewsExpired, store.NewsRejected, store.NewsLapsed)
+	if err != nil || len(news) == 0 {
+		return nil
+	}
+	// The news is taken, so a failed lookup must not hide it.
+	for _, n := range news {
+		f, over := Failure{News: n}, false
+		_ = s.Endpoint().Store().View(context.WithoutCancel(ctx), func(tx *store.Tx) (err error) {
+			if f.PeerName, err = tx.Name(n.Peer); err == nil {
+				over, err = isOver(tx, n)
+			}
+			return err
+		})
+		if !over {
+			failures = append(failures, f)
+		}
+	}
+	return failures
+}
+
+func isOver(tx *store.Tx, n store.News) (bool, error) {
+	if n.Kind == store.NewsLapsed {
+		until, err := tx.ReconnectUntil(n.Peer)
+		return err == nil && until == 0, err
+	}
+	e, ok, err := tx.Outbox(n.MessageID)
+	return ok && n.Kind == store.NewsExpired && (e.State != store.Expired || e.SettledAt != n.At), err
+}
+
+// DescribeFailures returns one sentence for each of the first failures, and one for the rest.
+func (s *Session) DescribeFailures(failures []Failure) (lines []string) {
+	for _, f := range failures[:min(len(failures), maxFailureLines)] {
+		lines = append(lines, termtext.Line(s.describeNews(f)))
+	}
+	if rest := failures[len(lines):]; len(rest) > 0 {
+		where := "ace outbox list"
+		if slices.ContainsFunc(rest, func(f Failure) bool { return f.Kind == store.NewsLapsed }) {
+			where += " and ace status"
+		}
+		lines = append(lines, fmt.Sprintf("%d more messages or contacts have failed; see %s", len(rest), where))
+	}
+	return lines
+}
+
+func (s *Session) describeNews(f Failure) string {
+	peer, id := cmp.Or(f.PeerName, view.ShortID(f.Peer)), f.MessageID[:min(len(f.MessageID), view.MessageIDShown)]
+	ace := func(args string) string { return s.app.CommandLine(s.app.Options.Identity, args) }
+	switch {
+	case f.Kind == store.NewsExpired:
+		return fmt.Sprintf("message %s to %s expired without a receipt; to send it again: %s", id, peer, ace("outbox retry "+id))
+	case f.Kind == store.NewsRejected:
+		return fmt.Sprintf("message %s to %s was rejected (%.64s); see %s", id, peer, f.Code, ace("outbox show "+id))
+	case s.Identity().Settings.Reconnect:
+		return fmt.Sprintf("your contact with %s has lapsed; it reconnects when you both run ace within a day, and messages are queued until then", peer)
+	}
+	return fmt.Sprintf("your contact with %s has lapsed, so you cannot write to it; to let it reconnect: %s", peer, ace("card set --reconnect"))
+}
+
+// reportFailures is the task of [Session.Run] for RunOptions.Audience.
+func (r *runner) reportFailures(ctx context.Context) error {
+	s := r.session
+	changes := s.Changes(ctx) // closed when ctx ends
+	for ok := true; ok; _, ok = <-changes {
+		if lines := s.DescribeFailures(s.TakeFailures(ctx, r.Audience)); len(lines) > 0 {
+			r.on(Event{Failures: lines})
+		}
+	}
+	return nil
+}
