@@ -76,7 +76,8 @@ func TestSteeringHeldTexts(t *testing.T) {
 	w := newWorld(t)
 	w.configure(`identities.alice.policy.rules = [{ do = "ask" }]`)
 	alice, bob := w.pair()
-	bob.deliver(alice, "", "", `{"message":"When do we meet?"}`)
+	bob.say(alice, "", "When do we meet?")
+	alice.pull()
 	var held []core.Outgoing
 	for _, text := range []string{"first", "second", "third", "fourth"} {
 		held = append(held, alice.say(bob, "", text))
