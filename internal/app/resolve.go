@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
@@ -20,16 +21,36 @@ func (s *Session) Resolve(ctx context.Context, typed string) (string, error) {
 	defer s.hold()()
 	id, err := s.resolveName(ctx, typed)
 	address := s.atOwnRelay(typed)
-	switch {
-	case address == "" || !errors.Is(err, fault.UnknownPeer):
+	if address == "" || !errors.Is(err, fault.UnknownPeer) {
 		return id, err
-	case strings.Contains(typed, "@"):
-		return s.resolveName(ctx, address)
 	}
-	if id, failed := s.resolveName(ctx, address); failed == nil {
+	if elsewhere, _ := s.mailbox().PeersWithShortHandle(ctx, typed); len(elsewhere) > 0 { // a failing store has been reported above
+		return "", apperr.Hintf(err, "you know that handle only at another relay; give %s, or %s for your own relay", elsewhere[0].Handle, address)
+	}
+	id, failed := s.resolveName(ctx, address)
+	switch {
+	case failed == nil:
+		s.app.Say("%s is %s, at your own relay", termtext.Line(typed), address)
 		return id, nil
+	case strings.Contains(typed, "@"):
+		return "", failed
 	}
 	return "", err // the word is more likely a mistyped petname
+}
+
+// IsNameOrID reports whether typed is the petname of a peer, or its ACE ID or the start
+// of that. It does not use the network.
+func (s *Session) IsNameOrID(ctx context.Context, typed string) bool {
+	defer s.hold()()
+	if strings.Contains(typed, "@") {
+		return false
+	}
+	id, err := s.resolveName(ctx, typed)
+	if err != nil {
+		return false
+	}
+	p, err := s.mailbox().PeerNames(ctx, id)
+	return err == nil && (p.Petname == userinput.Trim(typed) || p.Handle == "" || p.Handle != s.atOwnRelay(typed))
 }
 
 // resolveName is [Session.Resolve], but uses the network only for a whole address.

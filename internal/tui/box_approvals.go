@@ -198,7 +198,9 @@ func (m *model) decideAll(list []mailbox.Message, command, success string, decid
 			return nil
 		},
 		then: func() {
-			clear(m.list.marked)
+			if clear(m.list.marked); len(list) > 1 {
+				m.list.cursor = 0 // the oldest that still waits
+			}
 			m.start(func(ctx context.Context, s *app.Session) error {
 				for _, out := range decided {
 					if out.State == core.StateQueued {

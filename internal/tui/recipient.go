@@ -50,10 +50,8 @@ func (m *model) writeTo(typed string) {
 		contacts []string
 	)
 	m.await(func(ctx context.Context, s *app.Session) (err error) {
-		if !strings.Contains(typed, "@") { // a petname or an ID; resolving it needs no relay
-			if exact = errOf(s.Resolve(ctx, typed)) == nil; exact {
-				return nil
-			}
+		if exact = s.IsNameOrID(ctx, typed); exact {
+			return nil
 		}
 		known, err = s.PeersWithShortHandle(ctx, typed)
 		for _, peer := range known {

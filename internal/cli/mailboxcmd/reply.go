@@ -31,10 +31,9 @@ func NewReplyCmd(a *command.Invocation) *cobra.Command {
 Exit status 0 means that the reply is queued, or with --wait that it is
 delivered. The first 8 characters of the message ID are enough.
 
-Without TEXT, or with "-", the text is read from standard input. With --file,
-the reply is a file or a folder, and TEXT is its caption. The message stays
-unhandled unless you add --ack. To answer with another message type, such as an
-offer, use ace send --thread.`,
+Without TEXT, or with "-", the text is read from standard input. The message
+stays unhandled unless you add --ack. To answer with another message type, such
+as an offer or a file, use ace send --thread.`,
 		Example: `  ace reply 3f2a9c1e "Yes, go ahead."
   ace reply 3f2a9c1e --file report.pdf "Here it is."
   uptime | ace reply "$id" --request-id "reply-$id" --wait`,

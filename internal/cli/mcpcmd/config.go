@@ -65,7 +65,7 @@ it sets one, so that two agents cannot answer each other forever.
 --unattended lets the client call the tools without asking. The agent can then
 read all your mail and write to any contact, within your policy.
 
---remove takes the server, the hooks and the approvals out of the client's files.
+--remove deletes the server, its hooks and its approvals from those settings.
 
 With --http, the settings point to a running ace mcp --http instead. The client
 then reads its token from the variable ` + clientconfig.TokenVariable + `.`,
