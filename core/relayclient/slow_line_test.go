@@ -90,6 +90,26 @@ func TestUploadsShareASlowLine(t *testing.T) {
 	})
 }
 
+// On a lossy line, a few bytes trickle in while TCP recovers, and then many at once.
+func TestUnevenProgressStopsTheCallersTimeout(t *testing.T) {
+	t.Parallel()
+	overSlowLine(t, []http.HandlerFunc{status(200, okBody)}, func(t *testing.T, c *Client, line *slownet.Line, _ *testRelay) {
+		ctx, cancel := progress.WithTimeout(t.Context(), 10*time.Second)
+		var losses sync.WaitGroup
+		losses.Go(func() {
+			for ctx.Err() == nil {
+				line.SetRates(4*slownet.Kbit, slownet.Unlimited)
+				time.Sleep(4 * time.Second)
+				line.SetRates(128*slownet.Kbit, slownet.Unlimited)
+				time.Sleep(3 * time.Second)
+			}
+		})
+		defer losses.Wait()
+		defer cancel()
+		must(t, c.Post(ctx, slowRelay, padding(500<<10), nil))
+	})
+}
+
 func TestUploadThroughAProxyThatBuffersIt(t *testing.T) {
 	t.Parallel()
 	overSlowLine(t, []http.HandlerFunc{status(200, okBody)}, func(t *testing.T, c *Client, line *slownet.Line, _ *testRelay) {

@@ -46,7 +46,7 @@ type watch struct {
 	mu       sync.Mutex
 	timer    *time.Timer // nil once the watch is paused
 	deadline time.Time
-	movedAt  time.Time // when a poll last saw progress
+	reported time.Time // the start, plus the time reported as moving
 	read     int64     // bytes of the response body since the last poll
 	credit   int64     // bytes of the connection that may still count; HTTP/2 adds those of other requests
 
@@ -60,7 +60,7 @@ type watch struct {
 func startWatch(ctx context.Context, timeout time.Duration, upload int) *watch {
 	now := time.Now()
 	w := &watch{
-		timeout: timeout, upload: int64(upload), deadline: now.Add(timeout), movedAt: now,
+		timeout: timeout, upload: int64(upload), deadline: now.Add(timeout), reported: now,
 		credit: maxSharing * int64(upload+maxShortBody), uploadedBy: now.Add(time.Duration(upload) * slowUpload),
 	}
 	ctx, w.cancel = context.WithCancelCause(ctx)
@@ -115,7 +115,9 @@ func (w *watch) measure(now time.Time) (moving time.Duration, silent bool) {
 	if n := w.takeBytes(); n > 0 {
 		earned := time.Duration(n) * timePerByte
 		w.deadline = w.deadline.Add(min(earned, w.timeout-w.deadline.Sub(now)))
-		moving, w.movedAt = min(earned, now.Sub(w.movedAt)), now
+		// After a packet loss, TCP acknowledges the bytes of several seconds at once.
+		moving = min(earned, now.Sub(w.reported))
+		w.reported = w.reported.Add(moving)
 	}
 	left := w.deadline.Sub(now)
 	if w.sent >= w.uploadedAt {

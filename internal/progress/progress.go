@@ -32,7 +32,7 @@ func Notify(ctx context.Context, moved func()) context.Context {
 	return observe(ctx, func(time.Duration) { moved() })
 }
 
-// Report tells the observers of ctx that a request has spent the last d moving bytes.
+// Report tells the observers of ctx that a request has spent another d moving bytes.
 func Report(ctx context.Context, d time.Duration) {
 	for o, _ := ctx.Value(observerKey{}).(*observer); o != nil; o = o.outer {
 		o.moved(d)
@@ -50,7 +50,7 @@ func WithTimeoutCause(ctx context.Context, timeout time.Duration, cause error) (
 	if timeout <= 0 {
 		return context.WithTimeoutCause(ctx, timeout, cause)
 	}
-	c := &timeoutContext{deadline: time.Now().Add(timeout)}
+	c := &timeoutContext{timeout: timeout, deadline: time.Now().Add(timeout)}
 	ctx, cancel := context.WithCancelCause(observe(ctx, c.postpone))
 	done, release := context.WithCancel(ctx)
 	c.Context, c.done = ctx, done
@@ -73,22 +73,22 @@ type timeoutContext struct {
 	context.Context // holds the values and the cause
 	// done ends with Context. Because its channel is another one, derived contexts ask Err
 	// for their error instead of copying context.Canceled from Context.
-	done context.Context
+	done    context.Context
+	timeout time.Duration
 
 	mu       sync.Mutex
 	timer    *time.Timer
 	deadline time.Time
-	reported time.Time
 	expired  bool
 }
 
-// postpone adds d to the deadline. Time that concurrent requests report counts once.
+// postpone adds d to the deadline. It leaves at most the whole timeout, although
+// concurrent requests report the same time.
 func (c *timeoutContext) postpone(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now := time.Now()
 	if !c.expired {
-		c.deadline, c.reported = c.deadline.Add(min(d, now.Sub(c.reported))), now
+		c.deadline = c.deadline.Add(min(d, c.timeout-time.Until(c.deadline)))
 	}
 }
 
