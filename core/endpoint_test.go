@@ -18,6 +18,7 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/relayclient"
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
@@ -134,7 +135,7 @@ func newAgent(t *testing.T, r *relay, card descriptor.CardRecord) *agent {
 		t.Fatal(err)
 	}
 	a := &agent{t: t, root: root, next: next, config: core.Config{
-		Identity: kel.NewIdentity(state, key), StorePath: filepath.Join(t.TempDir(), "ace", "store.db"), VaultKey: suite.NewSeed(),
+		Identity: kel.NewIdentity(state, key), StorePath: emptyStore(t), VaultKey: suite.NewSeed(),
 		Relay: r.url, Profiles: []*profile.Manifest{profile.OfficialByID(profile.TextID)}, Card: card, Loopback: true, Clock: r.clock, ReceiveBy: "test",
 		Transport: r.transport,
 	}}
@@ -490,3 +491,12 @@ func TestPublishAfterAClockAhead(t *testing.T) {
 		t.Errorf("published %+v", p)
 	}
 }
+
+// emptyStore returns the path of a new store. Copying one is faster than creating its tables.
+var emptyStore = testsize.SharedFile("ace/store.db", func(path string) error {
+	s, err := store.Open(context.Background(), path, suite.NewSeed())
+	if err != nil {
+		return err
+	}
+	return s.Close()
+})

@@ -206,6 +206,7 @@ func TestFileIsOneMessage(t *testing.T) {
 }
 
 func TestOfflineRecipientGetsOneWindowOnce(t *testing.T) {
+	testsize.Long(t)
 	p := newFilePair(t)
 	p.network.noRoom = true
 	content := randomContent(14 * filepart.Size)
@@ -235,6 +236,7 @@ func TestOfflineRecipientGetsOneWindowOnce(t *testing.T) {
 // TestFileSurvivesUnreliableNetwork loses, repeats and reorders parts and receipts, and
 // restarts both sides. The file is absent until it is identical.
 func TestFileSurvivesUnreliableNetwork(t *testing.T) {
+	testsize.Long(t)
 	content := randomContent(4*filepart.Size + 77)
 	for seed := range uint64(testsize.Pick(2, 16)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -283,6 +285,7 @@ func TestFileLimitsEndTheTransfer(t *testing.T) {
 }
 
 func TestEitherSideCancelsAFile(t *testing.T) {
+	testsize.Long(t)
 	for _, canceller := range []string{"sender", "recipient", "time"} {
 		t.Run(canceller, func(t *testing.T) {
 			p := newFilePair(t)

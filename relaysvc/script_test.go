@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
@@ -108,6 +109,7 @@ var busyScripts = []string{"listen", "wake-hints"}
 // TestScripts runs the conformance scripts, each case against a relay of its
 // own.
 func TestScripts(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, cases := range readScripts(t) {
 		if testing.Short() && !slices.Contains(busyScripts, name) {

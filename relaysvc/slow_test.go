@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
@@ -139,6 +140,7 @@ func TestSilentConnections(t *testing.T) {
 // TestUnreadPages requests large pages and never reads them. The relay must
 // time them out and serve other clients meanwhile.
 func TestUnreadPages(t *testing.T) {
+	testsize.Long(t)
 	write := 4 * time.Second // long enough to serve the other client
 	if testing.Short() {     // the race detector's runs are short mode, and slower
 		write = 10 * time.Second
@@ -196,6 +198,7 @@ func (r *relay) connections() int {
 // -streams=10000 is the relay's default limit, and needs twice as many file
 // descriptors.
 func TestManyStreams(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	const perIdentity = 16
 	n := *manyStreams

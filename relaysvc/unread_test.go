@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
@@ -118,6 +119,7 @@ func TestPagesWaitForMemory(t *testing.T) {
 // and unread streams. A client that needs a large buffer must get it long
 // before those time out.
 func TestSlowClientsMakeRoom(t *testing.T) {
+	testsize.Long(t)
 	r := start(t, func(c *relaysvc.Config) {
 		c.Limits.BodyMemory = 24 << 20
 		c.Timeouts.Body, c.Timeouts.Write = 12*time.Second, 12*time.Second

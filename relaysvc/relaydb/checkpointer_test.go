@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // fill writes a text into the database.
@@ -26,6 +28,7 @@ func fill(t *testing.T, d *DB, id int, text string) {
 // TestLogStaysShort continuously writes many times the write-ahead log's limit,
 // with concurrent reads.
 func TestLogStaysShort(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	ctx := context.Background()
 	d := newStore(t)

@@ -45,6 +45,7 @@ func TestCloseDuringABackup(t *testing.T) {
 // packet log change. Rejected calls get a storage failure, and confirmed writes
 // persist.
 func TestCloseAndOpenUnderTraffic(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	rounds := testsize.Pick(3, 15)
 	path := filepath.Join(dataDir(t), "relay.db")

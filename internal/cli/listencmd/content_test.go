@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // --no-content keeps message text out of the journal.
 func TestListenWithoutContent(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, format := range []string{"--json", "--json=false"} {
 		t.Run(format, func(t *testing.T) {

@@ -44,6 +44,7 @@ var (
 // Any two receiving commands work together, in either order and after each restarts.
 // The quick round pairs each command with the next one in the table.
 func TestEveryPairOfReceivers(t *testing.T) {
+	testsize.Long(t)
 	for i, first := range receivingCommands {
 		t.Run(first.name, func(t *testing.T) {
 			t.Parallel()

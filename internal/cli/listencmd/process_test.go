@@ -25,6 +25,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/systemd"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // A second receiver fails and names the first. Other commands work concurrently.
@@ -181,6 +182,7 @@ func TestBadCommands(t *testing.T) {
 // On a full disk the listener exits with storage_failed or waits to fetch again.
 // Everything it printed is stored, and the next listener misses nothing.
 func TestListenOnAFullDisk(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	handle := p.Script(`cat >>log; echo >>log`)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // absent is a recipient that no test runs.
@@ -381,6 +382,7 @@ func TestNewSigningKeyReachesNeighbourWithoutRelay(t *testing.T) {
 }
 
 func TestDemo(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	out := clitest.NewStage(t).Must("demo", "--mesh")
 	rest := out

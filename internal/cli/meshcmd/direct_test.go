@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // newMeshDevice returns a device that has never reached a relay.
@@ -58,6 +59,7 @@ func TestRelinkedRecipientGetsPendingMessages(t *testing.T) {
 
 // Receipts that wait for a silent relay must not delay the packets behind them.
 func TestSilentRelayDoesNotSlowDownABatch(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	n := newNetwork(t)
 	alice, bob := n.device(), n.device()

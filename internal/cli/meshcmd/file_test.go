@@ -3,9 +3,12 @@ package meshcmd_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestFileOverALink(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	alice, bob := newMeshDevice(t), newMeshDevice(t, "--contact", "open", "--accept", "text")
 	bob.serve()

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func (d *device) linkUps() int { return strings.Count(d.node.out.String(), `"event":"link.up"`) }
 
 func TestIdentitiesWithoutARelay(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	alice, bob := newMeshDevice(t), newMeshDevice(t, "--contact", "open")
 	bob.serve()

@@ -114,6 +114,7 @@ func addressesOf(devices map[string]*device) (addresses []string) {
 // silent, with no link, a direct link or a custodian. Wherever a path exists, the message
 // arrives once and settles.
 func TestRoutes(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	t.Run("no link", func(t *testing.T) {
 		t.Parallel()

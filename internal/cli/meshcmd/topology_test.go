@@ -46,6 +46,7 @@ func onlyInFullRound(t *testing.T) {
 }
 
 func TestLineForwardsMessageAndReceipt(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	l := newLine(t)
 	l.heal()

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 const (
@@ -127,6 +128,7 @@ func TestPassphraseCommandCanPrompt(t *testing.T) {
 }
 
 func TestLinearModeOnATerminal(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewPair(t)
 	s.Send("hello")
@@ -146,6 +148,7 @@ func TestLinearModeOnATerminal(t *testing.T) {
 }
 
 func TestDemo(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	home := t.TempDir()
 	p := startInPTY(t, environment(home, "TMPDIR="+home, "ACE_RELAY=invalid", "ACE_AS=nobody"), "ace", "demo", "--tui")
