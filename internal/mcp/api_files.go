@@ -79,6 +79,9 @@ func (a *api) serveUpload(w http.ResponseWriter, r *http.Request) {
 }
 
 func (c *call) upload(ctx context.Context, content io.Reader) (r result, err error) {
+	if err := app.CheckFileInfo(c.args.text("name"), ""); err != nil {
+		return r, apperr.Hintf(err, "correct the parameter name")
+	}
 	if err := c.prepareSend(ctx, c.args.text("to")); err != nil {
 		return r, err
 	}
