@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -35,6 +36,9 @@ const domain = "ace.v1"
 func Message(aceID string, timestamp int64, seqOrEmpty string, payload []byte) []byte {
 	return appendMessage(nil, aceID, timestamp, seqOrEmpty, payload)
 }
+
+// messages holds buffers for the signed message, which for a packet may be a mebibyte.
+var messages = sync.Pool{New: func() any { return new([]byte) }}
 
 func appendMessage(m []byte, aceID string, timestamp int64, seqOrEmpty string, payload []byte) []byte {
 	ts := wire.Decimal(timestamp)
@@ -84,8 +88,10 @@ func (s *State) CheckSignature(action string, sig wire.Signature, timestamp int6
 		return fault.New(fault.StalePeerBinding, "signed at %d, outside the life of the delegation at seq %d", timestamp, d.Seq)
 	}
 	// Step 4: the signature itself.
-	m := Message(s.aceID, timestamp, wire.Decimal(d.Seq), payload)
-	if !s.key().Verify(m, sig.Value, action) {
+	m := messages.Get().(*[]byte)
+	defer messages.Put(m)
+	*m = appendMessage((*m)[:0], s.aceID, timestamp, wire.Decimal(d.Seq), payload)
+	if !s.key().Verify(*m, sig.Value, action) {
 		return fault.New(code, "%.80q signature does not verify", action)
 	}
 	return nil

@@ -48,7 +48,9 @@ func Seal(id *kel.Identity, to, messageID string, t int64, plaintext []byte, pre
 	if p.Payload, err = suite.Seal(key, plaintext, header); err != nil {
 		return nil, fault.Wrapf(fault.InvalidArgument, err, "packet: encrypt")
 	}
-	if p.Signature, err = id.Sign(kel.ActionPacket, t, p.signaturePayload()); err != nil {
+	payload := p.signaturePayload()
+	defer signaturePayloads.Put(payload)
+	if p.Signature, err = id.Sign(kel.ActionPacket, t, *payload); err != nil {
 		return nil, err
 	}
 	p.raw = p.canonical()

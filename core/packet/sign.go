@@ -1,6 +1,9 @@
 package packet
 
 import (
+	"slices"
+	"sync"
+
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -10,16 +13,26 @@ import (
 // commits to the ciphertext, so that it is verified before anything is
 // decrypted (03#signature).
 func SignaturePayload(to, messageID, prekeyID string, kemCiphertext, payload []byte) []byte {
+	return appendSignaturePayload(nil, to, messageID, prekeyID, kemCiphertext, payload)
+}
+
+func appendSignaturePayload(b []byte, to, messageID, prekeyID string, kemCiphertext, payload []byte) []byte {
 	size := 5*4 + len(to) + len(messageID) + len(prekeyID) + len(kemCiphertext) + len(payload)
-	b := wire.AppendField(make([]byte, 0, size), to)
+	b = wire.AppendField(slices.Grow(b, size), to)
 	b = wire.AppendField(b, messageID)
 	b = wire.AppendField(b, prekeyID)
 	b = wire.AppendField(b, kemCiphertext)
 	return wire.AppendField(b, payload)
 }
 
-func (p *Packet) signaturePayload() []byte {
-	return SignaturePayload(p.To, p.MessageID, p.Prekey, p.KEMCiphertext, p.Payload)
+// signaturePayloads holds buffers that are as large as a packet's ciphertext.
+var signaturePayloads = sync.Pool{New: func() any { return new([]byte) }}
+
+// signaturePayload returns a buffer for the caller to put back into signaturePayloads.
+func (p *Packet) signaturePayload() *[]byte {
+	b := signaturePayloads.Get().(*[]byte)
+	*b = appendSignaturePayload((*b)[:0], p.To, p.MessageID, p.Prekey, p.KEMCiphertext, p.Payload)
+	return b
 }
 
 // VerifySignature verifies the packet signature as an operational signature of
@@ -30,7 +43,9 @@ func (p *Packet) VerifySignature(sender *kel.State, now int64) error {
 	if sender.ACEID() != p.From {
 		return fault.New(fault.InvalidSignature, "packet: key event log of %s, not of the sender", sender.ACEID())
 	}
-	return sender.VerifySignature(kel.ActionPacket, p.Signature, p.Timestamp, now, p.signaturePayload(), fault.InvalidSignature)
+	payload := p.signaturePayload()
+	defer signaturePayloads.Put(payload)
+	return sender.VerifySignature(kel.ActionPacket, p.Signature, p.Timestamp, now, *payload, fault.InvalidSignature)
 }
 
 // CheckWindow checks that the timestamp is neither older than

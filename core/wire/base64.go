@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"slices"
+	"strings"
 )
 
 // strict refuses trailing bits that encoding would not set.
@@ -12,7 +13,18 @@ var strict = base64.StdEncoding.Strict()
 var errBase64 = errors.New("not canonical base64")
 
 // EncodeBase64 returns the padded standard Base64 of b (02#base64).
-func EncodeBase64(b []byte) string { return base64.StdEncoding.EncodeToString(b) }
+func EncodeBase64(b []byte) string {
+	var text strings.Builder // EncodeToString would allocate a large result twice
+	text.Grow(Base64Len(len(b)))
+	var block [base64Block]byte
+	for chunk := range slices.Chunk(b, base64Block/base64Quantum*3) {
+		text.Write(AppendBase64(block[:0], chunk))
+	}
+	return text.String()
+}
+
+// base64Block is the number of characters that are converted at a time, on the stack.
+const base64Block = 2048
 
 // AppendBase64 appends the padded standard Base64 of b to dst (02#base64).
 func AppendBase64(dst, b []byte) []byte { return base64.StdEncoding.AppendEncode(dst, b) }
@@ -20,7 +32,17 @@ func AppendBase64(dst, b []byte) []byte { return base64.StdEncoding.AppendEncode
 // DecodeBase64 decodes canonical Base64: padded, standard alphabet, no
 // whitespace, and such that encoding the result gives s again (02#base64).
 func DecodeBase64(s string) ([]byte, error) {
-	return AppendDecodedBase64(make([]byte, 0, strict.DecodedLen(len(s))), []byte(s))
+	decoded := make([]byte, 0, strict.DecodedLen(len(s)))
+	var block [base64Block]byte // converting all of s would copy it to the heap
+	for len(s) > 0 {
+		n := copy(block[:], s)
+		s = s[n:]
+		var err error
+		if decoded, err = AppendDecodedBase64(decoded, block[:n]); err != nil || len(s) > 0 && block[n-1] == '=' {
+			return nil, errBase64
+		}
+	}
+	return decoded, nil
 }
 
 // AppendDecodedBase64 appends to dst what [DecodeBase64] decodes.

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"math"
+	"slices"
 	"strconv"
 )
 
@@ -74,6 +75,9 @@ func appendNumber(dst []byte, f float64) []byte {
 const lowerHex = "0123456789abcdef"
 
 func appendString(dst []byte, s string) []byte {
+	if len(s) > 1<<16 { // leave room for what follows, so that s is not copied again
+		dst = slices.Grow(dst, len(s)+len(s)/64)
+	}
 	dst = append(dst, '"')
 	for {
 		n := plainPrefix(s)
