@@ -9,15 +9,16 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 	"text/tabwriter"
 )
 
 // options are the binaries and sizes of a run. Sizes are in MiB.
 type options struct {
-	ace, baseline            string
-	size, small, large, text int64
-	rounds                   int
+	ace, baseline, croc, rows string
+	size, small, large, text  int64
+	rounds                    int
 }
 
 // row is one line of the report.
@@ -31,6 +32,8 @@ func main() {
 	var o options
 	flag.StringVar(&o.ace, "ace", "./ace", "the binary to measure")
 	flag.StringVar(&o.baseline, "baseline", "", "an earlier binary; without it, the row that compares with it is omitted")
+	flag.StringVar(&o.croc, "croc", "", "a croc binary; without it, the row croc is omitted. It needs Linux, unshare and ip")
+	flag.StringVar(&o.rows, "rows", "speed,croc,delay,memory,text", "the rows to measure")
 	flag.Int64Var(&o.size, "size", 256, "MiB of the timed file")
 	flag.Int64Var(&o.small, "small", 100, "MiB of the smaller file whose peak memory is measured")
 	flag.Int64Var(&o.large, "large", 1024, "MiB of the larger one")
@@ -50,10 +53,23 @@ func run(ctx context.Context, o options) error {
 	if min(o.size, o.small, o.large, o.text, int64(o.rounds)) < 1 {
 		return errors.New("every size must be at least 1")
 	}
+	if args := flag.Args(); len(args) == 4 && args[0] == crocChild {
+		return runCroc(ctx, args[1], args[2], args[3])
+	}
+	measures := map[string]func(context.Context, options) ([]row, error){
+		"speed": speedRows, "croc": crocRows, "delay": delayRows, "memory": memoryRows, "text": textRows,
+	}
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	defer w.Flush()
 	fmt.Fprintln(w, "BENCHMARK\tRATIO\tGOAL\tMEASURED")
-	for _, measure := range []func(context.Context, options) ([]row, error){speedRows, memoryRows, textRows} {
+	for name := range strings.SplitSeq(o.rows, ",") {
+		measure := measures[name]
+		switch {
+		case measure == nil:
+			return fmt.Errorf("there is no row %q; see -help", name)
+		case name == "croc" && o.croc == "":
+			continue
+		}
 		rows, err := measure(ctx, o)
 		if err != nil {
 			return err

@@ -18,7 +18,7 @@ var roles = []string{"send", "relay", "listen", "save"}
 func speedRows(ctx context.Context, o options) ([]row, error) {
 	var took, cpu, floors, texts []time.Duration
 	for range o.rounds {
-		s := newStage(ctx, o.ace)
+		s := newStage(ctx, o.ace, 0)
 		took = append(took, s.transfer(o.size))
 		floor, err := measureFloor(o.size)
 		if err := cmp.Or(s.close(), err); err != nil {
@@ -52,7 +52,7 @@ func speedRows(ctx context.Context, o options) ([]row, error) {
 // that it fits the relay's queue.
 func sendAsText(ctx context.Context, ace string, mebibytes int64) (time.Duration, error) {
 	const chunkBytes, batchMebibytes = 32 << 10, 12 // a text has at most 65,536 characters
-	s := newStage(ctx, ace)
+	s := newStage(ctx, ace, 0)
 	content, chunk := random(), make([]byte, chunkBytes)
 	var took time.Duration
 	for left := mebibytes; left > 0; left -= batchMebibytes {
@@ -74,7 +74,7 @@ func sendAsText(ctx context.Context, ace string, mebibytes int64) (time.Duration
 func memoryRows(ctx context.Context, o options) (rows []row, err error) {
 	var used []map[string]usage
 	for _, size := range []int64{o.large, o.small} {
-		s := newStage(ctx, o.ace)
+		s := newStage(ctx, o.ace, 0)
 		s.transfer(size)
 		if err := s.close(); err != nil {
 			return nil, err
@@ -93,7 +93,7 @@ func memoryRows(ctx context.Context, o options) (rows []row, err error) {
 
 // textRows times texts alone, and while a file's parts are flowing to the same peer.
 func textRows(ctx context.Context, o options) ([]row, error) {
-	s := newStage(ctx, o.ace)
+	s := newStage(ctx, o.ace, 0)
 	text := func() time.Duration {
 		start := time.Now()
 		s.run("", s.send("hello")...)

@@ -34,12 +34,17 @@ type stage struct {
 	err           error
 }
 
-func newStage(ctx context.Context, ace string) *stage {
+// newStage sets the stage up. If roundTrip is not 0, the relay is that far from both sides.
+func newStage(ctx context.Context, ace string, roundTrip time.Duration) *stage {
 	s := &stage{ctx: ctx, used: map[string]usage{}}
 	if s.ace, s.err = filepath.Abs(ace); s.err == nil {
 		s.dir, s.err = os.MkdirTemp("", "ace-files-")
 	}
-	s.start("relay", "relay", "serve", "--dev", "--data", s.path("relay"))
+	serve := []string{"relay", "serve", "--dev", "--data", s.path("relay")}
+	if roundTrip != 0 {
+		serve = append(serve, s.delayedRelay(roundTrip)...)
+	}
+	s.start("relay", serve...)
 	for _, name := range []string{"alice", "bob"} {
 		s.run("", "init", "--yes", "--name", name, "--relay", "dev", "--contact", "open", "--accept", "text")
 	}
