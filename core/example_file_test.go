@@ -43,7 +43,7 @@ func ExampleEndpoint_StageFile() {
 	defer staged.Close()
 	out := check(alice.Enqueue(ctx, staged.Message(bob.ACEID())))
 
-	// Each round moves up to 9 MiB. A long-running program runs Keep and Listen instead.
+	// Each round moves what the relay has room for. A long-running program runs Keep and Listen instead.
 	for out.SettledAt == 0 {
 		check(out, alice.SendFiles(ctx))
 		check(bob.Pull(ctx, 0, nil))
