@@ -28,6 +28,7 @@ func idOf(s *clitest.Stage, name string) string {
 
 // serve runs a relay for an operator until stop is called or the test ends.
 func serve(operator *clitest.Stage, args ...string) (stop func()) {
+	operator.Env["ACE_RELAY_TIMEOUTS_SPREAD"] = "1ms" // stop at once
 	ctx, cancel := context.WithCancel(context.Background())
 	o, out, ended := operator.IO(""), &clitest.LockedBuffer{}, make(chan int, 1)
 	o.Out = out

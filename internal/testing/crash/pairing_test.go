@@ -3,9 +3,6 @@ package crash
 import (
 	"fmt"
 	"testing"
-
-	"github.com/ace-toolkit/ace/internal/failpoint"
-	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // TestPairingKilled kills each command of a pairing between two empty homes at each of its
@@ -19,18 +16,15 @@ func TestPairingKilled(t *testing.T) {
 	kills := 0
 	for at := range steps {
 		for _, place := range ioFailpoints {
-			// A quick round takes a sample of the passes that follow the first.
-			for pass := 1; ; pass += testsize.Pick(max(2, pass*2), 1) {
+			for pass := 1; pass <= lastPass(); pass++ {
 				if !pairKilledAt(t, p, at, fmt.Sprintf("ACE_FAILPOINT=%s:%d", place, pass)) {
 					break
 				}
 				if kills++; t.Failed() {
 					t.Fatalf("step %d, killed at %s, pass %d", at, place, pass)
 				}
-				if place == failpoint.Saved && testsize.Pick(true, false) {
-					break
-				}
 			}
+			t.Logf("step %d, %s: %d kills so far", at, place, kills)
 		}
 	}
 	enough(t, kills, 8)
