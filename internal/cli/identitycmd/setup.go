@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"runtime"
 	"slices"
 
 	"github.com/ace-toolkit/ace/core"
@@ -100,6 +101,14 @@ func checkDataFolder(a *command.Invocation) error {
 // source of the passphrase.
 func hasKeyring(ctx context.Context, a *command.Invocation, name string) bool {
 	if a.Options.Passphrase.Given() || a.ConfiguredSource(name).Source != "" || a.IO.Env("ACE_PASSPHRASE") != "" {
+		return false
+	}
+	// A command that runs outside the user's session must not write to that session's keyring.
+	inSession := a.IO.Env("DBUS_SESSION_BUS_ADDRESS") != ""
+	if runtime.GOOS == "darwin" {
+		inSession = a.IO.Env("HOME") == app.AccountHome()
+	}
+	if !inSession {
 		return false
 	}
 	probe, err := keyring.Add(ctx, keyring.Generate(), a.ConfiguredSource(name).KeyringTimeout())

@@ -180,11 +180,11 @@ func runWaitContact(ctx context.Context, a *command.Invocation, typed string) er
 func contactFailure(ctx context.Context, s *app.Session, before, now core.Contact) error {
 	switch {
 	case now.State == view.StateBlocked:
-		return apperr.Hintf(fault.New(fault.NotPermitted, "you have blocked the peer"), "to undo that: ace contact unblock %s", now.ACEID)
+		return apperr.Hintf(fault.New(fault.NotPermitted, "you have blocked the peer"), "to undo that: ace contact unblock %s", s.PeerArgument(ctx, now.ACEID))
 	case before.State != string(admission.Pending) || now.State != "":
 		return nil
 	case before.ExpiresAt != 0 && before.ExpiresAt <= s.Now():
-		return apperr.Hintf(fault.New(fault.Expired, "the contact request expired without an answer"), "ask again: ace connect %s", before.ACEID)
+		return apperr.Hintf(fault.New(fault.Expired, "the contact request expired without an answer"), "ask again: ace connect %s", s.PeerArgument(ctx, before.ACEID))
 	}
 	return s.DeclinedError(ctx, before.ACEID)
 }
