@@ -144,9 +144,15 @@ func missingCase(t *testing.T, folder, name string) string {
 	return fmt.Sprintf("no such case in %s", path)
 }
 
+// vectorFiles caches vectorNames by path, because the files are large.
+var vectorFiles = map[string][]string{}
+
 // vectorNames returns the names of the cases in a file of vectors.
 func vectorNames(t *testing.T, path string) []string {
 	t.Helper()
+	if names, ok := vectorFiles[path]; ok {
+		return names
+	}
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil
@@ -160,6 +166,7 @@ func vectorNames(t *testing.T, path string) []string {
 	for _, c := range append(file.Cases, file.Traces...) {
 		names = append(names, c.Name)
 	}
+	vectorFiles[path] = names
 	return names
 }
 
