@@ -16,11 +16,13 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // TestLogicAdmission covers chapter 05: each step of a trace is a real packet or
 // a call of a real node. The traces of a relay run in relaysvc.
 func TestLogicAdmission(t *testing.T) {
+	testsize.Long(t)
 	if testing.Short() {
 		t.Skip("the test has no concurrency for the race detector to check")
 	}

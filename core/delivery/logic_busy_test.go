@@ -12,11 +12,13 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // TestLogicBusyThread covers 08#sender-state-and-busy-threads with real packets,
 // a real store and the whole pipeline.
 func TestLogicBusyThread(t *testing.T) {
+	testsize.Long(t)
 	if testing.Short() {
 		t.Skip("the test has no concurrency for the race detector to check")
 	}

@@ -15,12 +15,14 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // TestLogicOutbox covers 06#outbox-sender, the reply permit of
 // 05#admission-recovery and the renewal of 05#delivery-permits, on real keys, a
 // real store and the receive pipeline.
 func TestLogicOutbox(t *testing.T) {
+	testsize.Long(t)
 	if testing.Short() {
 		t.Skip("the test has no concurrency for the race detector to check")
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // draft is a packet before it is sealed, so that it can be spoilt.
@@ -229,6 +230,7 @@ var stepFaults = []stepFault{
 // the prekey rules take effect exactly once the packet has opened, and nothing
 // else is kept of a packet that was not delivered.
 func TestOrderOfSteps(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for i, c := range stepFaults {
 		t.Run(c.name, func(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // batchPair is a pair in which alice calls her peer bob.
@@ -118,6 +119,7 @@ func TestBatchUsage(t *testing.T) {
 }
 
 func TestLinesKeepOrderAndRepeatSafely(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	p := batchPair(t)

@@ -7,11 +7,13 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // Concurrent commands with one request ID each generate a thread ID, but must agree on
 // one message (agentlink: idempotency key).
 func TestRequestIDOfAnRFQAtOnce(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)

@@ -15,6 +15,7 @@ import (
 const day = 86400
 
 func TestUpkeepFetchesReceiptsBeforeItRetries(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, command := range []string{"send", "maintain"} {
 		p := clitest.NewPair(t)
@@ -62,6 +63,7 @@ func TestSendWarnsOfOverdueUpkeepAtASilentHomeRelay(t *testing.T) {
 // renews its key when its command says so. Every message must arrive once. The quick
 // round ends after the first renewal.
 func TestFourHundredDaysWithoutADaemon(t *testing.T) {
+	testsize.Long(t)
 	if testing.Short() {
 		t.Skip("shorter tests run the same code under the race detector")
 	}
