@@ -88,7 +88,7 @@ func TestLifetimeBoundsTheApproval(t *testing.T) {
 	if _, err := alice.Approve(t.Context(), held.MessageID); !errors.Is(err, fault.InvalidArgument) {
 		t.Errorf("approving an expired message: %v", err)
 	}
-	for _, lifetime := range []int64{-1, wire.OfflineWindowSeconds + 1} {
+	for _, lifetime := range []int64{-1, core.MaxLifetime + 1} {
 		_, err := alice.Enqueue(t.Context(), core.OutMessage{To: bob.ACEID(), Body: profile.TextBody("x"), Lifetime: lifetime})
 		if !errors.Is(err, fault.InvalidArgument) {
 			t.Errorf("lifetime %d: %v", lifetime, err)

@@ -90,7 +90,7 @@ func (s *Session) describeNews(f Failure) string {
 	case f.Kind == store.NewsRejected:
 		return fmt.Sprintf("message %s to %s was rejected (%.64s); see %s", id, peer, f.Code, ace("outbox show "+id))
 	case s.Identity().Settings.Reconnect:
-		return fmt.Sprintf("your contact with %s has lapsed; it reconnects when you both run ace within a day, and messages are queued until then", peer)
+		return fmt.Sprintf("your contact with %s has lapsed; it reconnects when you both reach your relays within a day, and messages are queued until then", peer)
 	}
 	return fmt.Sprintf("your contact with %s has lapsed, so you cannot write to it; to let it reconnect: %s", peer, ace("card set --reconnect"))
 }

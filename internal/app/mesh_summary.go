@@ -3,7 +3,6 @@ package app
 import (
 	"context"
 	"os"
-	"path/filepath"
 
 	"github.com/ace-toolkit/ace/internal/meshctl"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -31,7 +30,7 @@ func (s *Session) MeshSummary(ctx context.Context) (summary *view.MeshSummary, w
 // UsesMesh reports whether an identity has the mesh configured or has started a node. Such
 // an identity can send and receive without a relay.
 func (a *App) UsesMesh(id *Identity) bool {
-	_, err := os.Lstat(filepath.Join(id.Store.Dir(), meshctl.SocketFile))
+	_, err := os.Lstat(id.MeshLockPath()) // it outlasts the node
 	return err == nil || a.Config().MeshOf(id.Name).On()
 }
 

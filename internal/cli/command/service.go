@@ -149,7 +149,7 @@ func ServiceError(err error, hint string) error {
 func (a *Invocation) checkUnattended(id *app.Identity) error {
 	if relay, err := a.HomeRelay(id); err != nil {
 		return err
-	} else if relay == "" && !a.UsesMesh(id) {
+	} else if relay == "" && !a.Config().MeshOf(id.Name).On() {
 		return app.ErrNoRelay(id)
 	}
 	sealed, err := id.Store.Encrypted()

@@ -28,7 +28,7 @@ unchanged.
 
 An expired message is queued again under the same ID, so a recipient who has it
 already does not see it twice. An expired file, or message of a deal or task,
-must be sent as a new message.`,
+needs a new message.`,
 	}
 	c.Flags().BoolVar(&all, "all", false, "retry all queued and relayed messages")
 	return a.Leaf(c, 0, -1, []any{view.OutgoingResult{}, command.TargetError{}}, func(ctx context.Context, args []string) error {

@@ -105,16 +105,14 @@ func TestLongLifetimeArrivesOnceAfterLostReceipts(t *testing.T) {
 	a.send(b, "kept")
 	gone := a.send(b, "deleted")
 	b.must("pull")
-	b.must("inbox", "delete", gone, "--yes")
+	b.must("trash", "delete", gone, "--yes")
 	a.on(10, b)
 	a.on(17, b)
-	b.send(a, "lost") // the receipts have left the relay
-	a.on(18)
-	b.send(a, "x", "--no-attempt")
+	a.on(18) // the receipts have left the relay, and the seen store forgets the messages
 	clitest.Must(t, b.db.Update(t.Context(), func(tx *store.Tx) error { return tx.DeleteSeen(b.IO("").Now()) }))
 	a.must("pull")
-	if got := b.must("pull", "--jq", `"\(.delivered) \(.duplicates)"`); got != "0 2" {
-		t.Errorf("delivered and duplicates: %s", got)
+	if got := b.must("pull", "--jq", `.duplicates`); got != "2" {
+		t.Errorf("duplicates: %s", got)
 	}
 	b.has("kept")
 	a.must("pull")

@@ -137,6 +137,7 @@ func (c *calendar) longAbsence() {
 			switch {
 			case p.canWriteTo(other) && other.canWriteTo(p):
 			case other.old && p.reconnect: // that release asks only on request
+				p.must("pull") // the relay keeps two requests from one network
 				other.must("connect", p.id)
 			case !p.reconnect && !other.reconnect:
 				p.invite(other)

@@ -165,7 +165,7 @@ func (p *person) inbox() []string {
 }
 
 func (p *person) canWriteTo(other *person) bool {
-	return slices.Contains(strings.Fields(p.look("permit", "list", "--held", "--jq", `.[] | select(.state == "valid") | .ace_id`)), other.id)
+	return slices.Contains(strings.Fields(p.look("permit", "list", "--held", "--jq", `.[] | select(.valid) | .ace_id`)), other.id)
 }
 
 // imitateRelease edits the store so that the next command renews a permit only in its last

@@ -1,0 +1,18 @@
+package tui
+
+import (
+	"testing"
+
+	"github.com/ace-toolkit/ace/core/store"
+)
+
+func TestRejectionIsShown(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	alice, bob := w.pair()
+	d := w.openAlice()
+	alice.update(func(tx *store.Tx) error {
+		return tx.AddNews(store.News{Kind: store.NewsRejected, Peer: bob.ACEID(), MessageID: "1a2b3c4d", Code: "invalid_body"})
+	})
+	d.see("1a2b3c4d to bob was rejected")
+}
