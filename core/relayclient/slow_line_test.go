@@ -31,8 +31,8 @@ const (
 	partBytes = 1400 << 10
 )
 
-// overSlowLine runs a test with a client behind a line of 128 kbit/s, once with each
-// version of HTTP.
+// overSlowLine runs a test with a client behind a line of 128 kbit/s, once with a
+// relay that offers HTTP/2 and once without.
 func overSlowLine(t *testing.T, answers []http.HandlerFunc, test func(*testing.T, *Client, *slownet.Line, *testRelay)) {
 	certified := httptest.NewTLSServer(nil) // only for its certificate
 	certified.Close()
@@ -45,14 +45,14 @@ func overSlowLine(t *testing.T, answers []http.HandlerFunc, test func(*testing.T
 				relay := &testRelay{answers: answers}
 				server := &http.Server{TLSConfig: &tls.Config{Certificates: certified.TLS.Certificates}, Protocols: new(http.Protocols)}
 				server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					if r.ContentLength > largeUpload && r.ProtoMajor != 1 {
+						t.Errorf("%d bytes are uploaded over %s", r.ContentLength, r.Proto)
+					}
 					if _, err := io.Copy(io.Discard, r.Body); err == nil {
 						relay.ServeHTTP(w, r)
 					}
 				})
-				// The window keeps HTTP/2 from blocking in a write. It would hold a mutex there,
-				// and synctest's clock stands still while a goroutine waits for one.
-				server.HTTP2 = &http.HTTP2Config{MaxReceiveBufferPerConnection: 192 << 10}
-				server.Protocols.SetHTTP1(version == "http1")
+				server.Protocols.SetHTTP1(true)
 				server.Protocols.SetHTTP2(version == "http2")
 				go func() { _ = server.ServeTLS(listener, "", "") }()
 				defer time.Sleep(time.Second) // net/http lingers on a connection with an unread body

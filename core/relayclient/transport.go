@@ -22,40 +22,72 @@ const (
 	// a dead one would be reused until TCP gives up.
 	pingAfter   = 30 * time.Second
 	pingTimeout = 15 * time.Second
+
+	// largeUpload is four seconds of a line of 128 kbit/s, in bytes.
+	largeUpload = 64 << 10
 )
 
 // newHTTP returns a connection pool. proxy may be nil.
 func (c *Client) newHTTP(d *dial.Dialer, proxy func(*http.Request) (*url.URL, error), config Config) *http.Client {
 	transport := config.Transport
 	if transport == nil {
-		transport = withRelayKeys(&http.Transport{
-			Proxy: func(req *http.Request) (*url.URL, error) {
-				if err := refuseResend(req); err != nil || proxy == nil {
-					return nil, err
-				}
-				return proxy(req)
-			},
-			OnProxyConnectResponse: checkTunnel,
-			DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-				conn, err := d.DialContext(ctx, network, address)
-				progress.LimitUnsent(conn)
-				return conn, err
-			},
-			TLSClientConfig:        &tls.Config{RootCAs: config.RootCAs, MinVersion: tls.VersionTLS12},
-			ForceAttemptHTTP2:      true,
-			HTTP2:                  &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: pingTimeout},
-			TLSHandshakeTimeout:    c.timeout,
-			IdleConnTimeout:        idleConnTimeout,
-			MaxResponseHeaderBytes: maxHeaderBytes,
-			DisableCompression:     true,
-			WriteBufferSize:        32 << 10, // a typical packet and its permit in one write
-		}, config)
+		transport = c.newSplitTransport(d, proxy, config)
 	}
 	return &http.Client{
 		Transport: transport,
 		// 07#client-rules: never follow redirects. The 3xx response becomes an
 		// error.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+}
+
+// splitTransport sends large uploads over HTTP/1.1, each on its own connection. Over HTTP/2,
+// small requests would wait behind an upload on a slow line. So would a ping, whose timeout
+// then closes the connection although its bytes move.
+type splitTransport struct{ small, large http.RoundTripper }
+
+func (c *Client) newSplitTransport(d *dial.Dialer, proxy func(*http.Request) (*url.URL, error), config Config) splitTransport {
+	small, large := c.newTransport(d, proxy, config), c.newTransport(d, proxy, config)
+	small.ForceAttemptHTTP2 = true
+	small.HTTP2 = &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: pingTimeout}
+	large.MaxIdleConnsPerHost = maxSharing
+	return splitTransport{withRelayKeys(small, config), withRelayKeys(large, config)}
+}
+
+func (t splitTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	if req.ContentLength > largeUpload {
+		return t.large.RoundTrip(req)
+	}
+	return t.small.RoundTrip(req)
+}
+
+// CloseIdleConnections is what [http.Client.CloseIdleConnections] calls.
+func (t splitTransport) CloseIdleConnections() {
+	(&http.Client{Transport: t.small}).CloseIdleConnections()
+	(&http.Client{Transport: t.large}).CloseIdleConnections()
+}
+
+// newTransport returns a transport that speaks HTTP/1.1.
+func (c *Client) newTransport(d *dial.Dialer, proxy func(*http.Request) (*url.URL, error), config Config) *http.Transport {
+	return &http.Transport{
+		Proxy: func(req *http.Request) (*url.URL, error) {
+			if err := refuseResend(req); err != nil || proxy == nil {
+				return nil, err
+			}
+			return proxy(req)
+		},
+		OnProxyConnectResponse: checkTunnel,
+		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := d.DialContext(ctx, network, address)
+			progress.LimitUnsent(conn)
+			return conn, err
+		},
+		TLSClientConfig:        &tls.Config{RootCAs: config.RootCAs, MinVersion: tls.VersionTLS12},
+		TLSHandshakeTimeout:    c.timeout,
+		IdleConnTimeout:        idleConnTimeout,
+		MaxResponseHeaderBytes: maxHeaderBytes,
+		DisableCompression:     true,
+		WriteBufferSize:        32 << 10, // a typical packet and its permit in one write
 	}
 }
 

@@ -29,8 +29,8 @@ func Transferred(conn net.Conn) (sent, received int64, ok bool) {
 const maxUnsent = 32 << 10
 
 // LimitUnsent keeps the kernel from buffering megabytes that a TCP connection cannot send
-// yet. A write then returns at the pace of the line, and over HTTP/2 a small request or a
-// ping does not wait behind a large one. Bytes in transit are not limited.
+// yet. A write then returns at the pace of the line, and over HTTP/2 a small message
+// does not wait behind a large one. Bytes in transit are not limited.
 func LimitUnsent(conn net.Conn) {
 	control(conn, func(fd int) {
 		_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsent) // the connection works without it
