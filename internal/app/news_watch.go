@@ -50,7 +50,7 @@ type NewsSummary struct {
 func noticeKinds() []store.NewsKind {
 	return []store.NewsKind{
 		store.NewsReceived, store.NewsApproved, store.NewsDenied, store.NewsRejected, store.NewsExpired, store.NewsAbandoned,
-		store.NewsRequested, store.NewsAccepted, store.NewsDeclined, store.NewsUnanswered, store.NewsEnded, "contact.lapsed",
+		store.NewsRequested, store.NewsAccepted, store.NewsDeclined, store.NewsUnanswered, store.NewsEnded, store.NewsLapsed,
 	}
 }
 
