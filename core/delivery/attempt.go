@@ -65,8 +65,9 @@ func (n *Node) AttemptGroup(ctx context.Context, peer string, messageIDs []strin
 		messages[i] = store.Due{MessageID: id, Peer: peer}
 	}
 	for done < len(messages) && done == accepted && (done == 0 || clock() == now) {
-		for _, r := range n.AttemptRound(ctx, messages[done:], now) {
-			if !r.Done || done > accepted {
+		end := min(len(messages), done+max(1, n.roundSize(ctx, peer).Entries))
+		for _, r := range n.AttemptRound(ctx, messages[done:end], now) {
+			if !r.Done {
 				break
 			}
 			done, err = done+1, r.Err
