@@ -62,11 +62,11 @@ func (n *Node) findDescriptor(ctx context.Context, a *attempt) error {
 	usable := p.usable(a.now)
 	a.peer = p
 	switch {
-	case usable && a.number == 1 && a.now-p.agent.IssuedAt < youngSeconds, usable && n.Linked(ctx, p.id):
-		return nil
 	case usable && a.number == 1:
 		a.peer, err = n.withYoungPrekey(ctx, p, a.now)
 		return err
+	case usable && n.Linked(ctx, p.id):
+		return nil
 	}
 	if a.peer, err = n.refreshed(ctx, p, a.now); err != nil && usable {
 		a.peer, err = n.stillUsable(ctx, p.id, a.now)
@@ -101,6 +101,19 @@ func (n *Node) findPermit(ctx context.Context, a *attempt) error {
 func (n *Node) cachedDescriptor(ctx context.Context, a *attempt) (err error) {
 	if a.peer, err = n.viewPeer(ctx, a.entry.Peer, a.now); err == nil && !a.peer.usable(a.now) {
 		err = fault.New(fault.StaleDescriptor, "no valid descriptor of %s is cached", a.entry.Peer)
+	}
+	return err
+}
+
+// youngDescriptor is step 1 for a first attempt that joins another peer's round. It fails
+// where findDescriptor would look the peer up.
+func (n *Node) youngDescriptor(ctx context.Context, a *attempt) error {
+	if err := n.cachedDescriptor(ctx, a); err != nil {
+		return err
+	}
+	needed, err := n.needsYoungPrekey(ctx, a.peer, a.now)
+	if needed {
+		return fault.New(fault.StaleDescriptor, "the cached prekey of %s is old", a.entry.Peer)
 	}
 	return err
 }

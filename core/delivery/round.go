@@ -244,7 +244,7 @@ func (r *round) seal(ctx context.Context) (sealed []*attempt) {
 			a.recipient = prepared[peer].recipient
 		case peer == head.entry.Peer:
 			err = r.n.prepare(ctx, a, r.n.findDescriptor)
-		case head.Err != nil || r.n.prepare(ctx, a, r.n.cachedDescriptor) != nil || !slices.Equal(a.peer.agent.Relays, head.peer.agent.Relays):
+		case head.Err != nil || r.n.prepare(ctx, a, r.n.youngDescriptor) != nil || !slices.Equal(a.peer.agent.Relays, head.peer.agent.Relays):
 			ended[peer], a.result.Alone = true, true
 			continue
 		}

@@ -27,19 +27,24 @@ func isYoung(held prekey.Held, p peer, now int64) bool {
 	return held.Usable(now, p.pin.LastHash()) && now-held.Timestamp < youngSeconds
 }
 
-// withYoungPrekey returns the peer of a first attempt, whose descriptor is usable but old.
-// It looks the peer up unless the held prekey is young. If no relay responds soon, the cached
-// descriptor serves.
-func (n *Node) withYoungPrekey(ctx context.Context, p peer, now int64) (peer, error) {
-	if n.rechecks.isRecent(p.id, now) {
-		return p, nil
+// needsYoungPrekey reports whether a first attempt should look up a peer whose descriptor is
+// usable, because neither the descriptor nor the held prekey is young.
+func (n *Node) needsYoungPrekey(ctx context.Context, p peer, now int64) (bool, error) {
+	if now-p.agent.IssuedAt < youngSeconds || n.rechecks.isRecent(p.id, now) || n.Linked(ctx, p.id) {
+		return false, nil
 	}
 	var held prekey.Held
 	err := n.store.View(ctx, func(tx *store.Tx) (err error) {
 		held, err = loadHeld(tx, p.id)
 		return err
 	})
-	if err != nil || isYoung(held, p, now) {
+	return err == nil && !isYoung(held, p, now), err
+}
+
+// withYoungPrekey returns the peer of a first attempt, after a lookup if it needs one. If no
+// relay responds soon, the cached descriptor serves.
+func (n *Node) withYoungPrekey(ctx context.Context, p peer, now int64) (peer, error) {
+	if needed, err := n.needsYoungPrekey(ctx, p, now); !needed {
 		return p, err
 	}
 	limited, cancel := progress.WithTimeout(ctx, SlowRelay)
