@@ -80,6 +80,8 @@ func (r *Router) Post(ctx context.Context, to Route, parcels ...*Parcel) {
 		case p.Done:
 		case p.Linked && to.Link == LinkAndRelays:
 			r.copyToRelays(ctx, to.Relays, parcels[i:])
+		case p.Linked && p.Settled(ctx): // the receipt came while an earlier parcel was posted
+			p.Done, p.Answered = true, true
 		default:
 			r.postOrOffer(ctx, to.Relays, parcels[i:])
 		}

@@ -1,0 +1,43 @@
+package route
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ace-toolkit/ace/core/packet"
+)
+
+// Receipts that come late over a link cost one wait for a silent relay, not one per packet.
+func TestLateReceiptsSpareSilentRelay(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		start, posts := time.Now(), 0
+		router := New(Config{
+			Link: func(_ context.Context, packets []*packet.Packet) int { return len(packets) },
+			Post: func(ctx context.Context, _ string, _, _ []byte) error {
+				posts++
+				<-ctx.Done()
+				return ctx.Err()
+			},
+		})
+		parcels := make([]*Parcel, 20)
+		for i := range parcels {
+			parcels[i] = &Parcel{
+				Packet:  &packet.Packet{},
+				Settled: func(context.Context) bool { return time.Since(start) > 2*LinkHeadStart },
+				Offer:   func(context.Context) {},
+			}
+		}
+		router.Post(t.Context(), Route{Relays: []string{"silent"}, Link: LinkUntilSilent}, parcels...)
+		for i, p := range parcels {
+			if !p.Done || !p.Answered || p.Err != nil {
+				t.Errorf("parcel %d: %+v", i, p.Result)
+			}
+		}
+		if posts != 1 {
+			t.Errorf("%d posts in %s", posts, time.Since(start))
+		}
+	})
+}
