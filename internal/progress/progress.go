@@ -21,7 +21,8 @@ type observer struct {
 
 type observerKey struct{}
 
-func observe(ctx context.Context, moved func(time.Duration)) context.Context {
+// Observe is [Notify] for a callback that needs the time that was reported.
+func Observe(ctx context.Context, moved func(time.Duration)) context.Context {
 	outer, _ := ctx.Value(observerKey{}).(*observer)
 	return context.WithValue(ctx, observerKey{}, &observer{moved, outer})
 }
@@ -29,7 +30,7 @@ func observe(ctx context.Context, moved func(time.Duration)) context.Context {
 // Notify returns a context whose requests call moved while their bytes cross the line, in
 // either direction. moved must not block, and may be called from several goroutines.
 func Notify(ctx context.Context, moved func()) context.Context {
-	return observe(ctx, func(time.Duration) { moved() })
+	return Observe(ctx, func(time.Duration) { moved() })
 }
 
 // Report tells the observers of ctx that a request has spent another d moving bytes.
@@ -51,7 +52,7 @@ func WithTimeoutCause(ctx context.Context, timeout time.Duration, cause error) (
 		return context.WithTimeoutCause(ctx, timeout, cause)
 	}
 	c := &timeoutContext{timeout: timeout, deadline: time.Now().Add(timeout)}
-	ctx, cancel := context.WithCancelCause(observe(ctx, c.postpone))
+	ctx, cancel := context.WithCancelCause(Observe(ctx, c.postpone))
 	done, release := context.WithCancel(ctx)
 	c.Context, c.done = ctx, done
 	c.mu.Lock()

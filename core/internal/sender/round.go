@@ -33,6 +33,7 @@ type round struct {
 	jobs   []*job
 	shared bool // other peers of the route wait for it
 
+	started time.Time
 	cancel  context.CancelFunc
 	stall   *time.Timer
 	stalled bool
@@ -41,7 +42,7 @@ type round struct {
 
 // start starts a round with the next jobs of a queue. The caller holds mu.
 func (s *Sender) start(q *queue) {
-	r := &round{route: q.route, shared: q.shares(), ended: make(chan struct{})}
+	r := &round{route: q.route, shared: q.shares(), started: time.Now(), ended: make(chan struct{})}
 	r.jobs, r.queues = s.gather(q)
 	for _, q := range r.queues {
 		q.running = true
@@ -59,7 +60,7 @@ func (s *Sender) start(q *queue) {
 		defer close(r.ended)
 		defer r.cancel()
 		began := s.clock()
-		results := s.run(progress.Notify(ctx, func() { s.moved(r) }), r.jobs, began)
+		results := s.run(progress.Observe(ctx, func(d time.Duration) { s.moved(r, d) }), r.jobs, began)
 		s.finish(r, results, ctx.Err() != nil, s.clock()-began)
 	}()
 }
@@ -81,16 +82,16 @@ func (s *Sender) run(ctx context.Context, jobs []*job, now int64) []delivery.Att
 
 func failed(err error) delivery.Attempted { return delivery.Attempted{Done: true, Err: err} }
 
-// moved notes that a round's bytes are crossing the line. Every call may be waiting behind
-// them, so their timeouts stand still.
-func (s *Sender) moved(r *round) {
+// moved notes that a round's bytes have been crossing the line for d. Every call may be
+// waiting behind them, so their timeouts stand still.
+func (s *Sender) moved(r *round, d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.rounds[r] {
 		r.stall.Reset(stallTimeout)
 	}
 	for c := range s.calls {
-		progress.Report(c.ctx, progress.Interval)
+		progress.Report(c.ctx, d)
 	}
 }
 
@@ -136,12 +137,30 @@ func (s *Sender) finish(r *round, results []delivery.Attempted, cancelled bool, 
 			s.queues[queueKey{j.Peer, j.File}].skip(err, nil)
 		}
 	}
+	if !r.queues[0].file && slices.ContainsFunc(results, func(a delivery.Attempted) bool { return a.Done && a.Err == nil }) {
+		r.route.advanced(time.Since(r.started))
+	}
 	switch {
 	case cancelled:
 	case unanswered != nil && seconds >= silentSeconds:
 		s.noteSilent(r, unanswered)
 	default:
 		delete(s.silent, r.route.name)
+	}
+}
+
+// advanced postpones the timeouts of the calls that still have jobs on a route, by the time
+// of a round that succeeded. The round may have reported no progress, because buffers or a
+// proxy can take a whole request at once.
+func (r *route) advanced(took time.Duration) {
+	waiting := map[*call]bool{}
+	for _, q := range r.queues {
+		for _, j := range q.jobs {
+			waiting[j.call] = true
+		}
+	}
+	for c := range waiting {
+		progress.Report(c.ctx, took)
 	}
 }
 

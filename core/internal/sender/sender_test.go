@@ -158,19 +158,38 @@ func TestWaitingCallSeesProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSender(t, 2)
 		go s.Do(t.Context(), []Job{once(0, func(ctx context.Context) error {
-			for range time.Minute / progress.Interval {
-				time.Sleep(progress.Interval)
-				progress.Report(ctx, progress.Interval)
+			for range 60 { // a slow line acknowledges in bursts
+				time.Sleep(time.Second)
+				progress.Report(ctx, time.Second)
 			}
 			return nil
 		})}, nil)
 		synctest.Wait()
-		ctx, cancel := progress.WithTimeout(t.Context(), time.Second)
+		ctx, cancel := progress.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		if err := s.Do(ctx, []Job{once(0, func(context.Context) error { return nil })}, nil); err != nil {
 			t.Error(err)
 		}
 	})
+}
+
+// A backlog does not time out while its rounds succeed, even if they report no progress. It
+// does when they fail.
+func TestBacklogOutlastsTimeout(t *testing.T) {
+	t.Parallel()
+	for failure, want := range map[error]error{nil: nil, errUnresponsive: context.DeadlineExceeded} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := progress.WithTimeout(t.Context(), 30*time.Second)
+			defer cancel()
+			job := once(0, func(context.Context) error {
+				time.Sleep(4 * time.Second)
+				return failure
+			})
+			if err := newSender(t, 2).Do(ctx, slices.Repeat([]Job{job}, 20), nil); !errors.Is(err, want) {
+				t.Errorf("rounds that end with %v: got %v, want %v", failure, err, want)
+			}
+		})
+	}
 }
 
 // Under a random load with timeouts, each peer's jobs run one at a time and in order. A job
