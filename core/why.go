@@ -6,6 +6,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/diagnosis"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/progress"
 )
 
 // Why explains whether messages to and from a peer can be delivered. It reflects
@@ -102,7 +103,7 @@ func (e *Endpoint) Why(ctx context.Context, aceID string, o WhyOptions) (Why, er
 	}
 	question := diagnosis.Question{Peer: aceID, Offline: o.Offline}
 	if !o.Offline {
-		_, question.LookupErr = e.Lookup(ctx, aceID)
+		question.LookupErr = e.lookupBriefly(ctx, aceID)
 		if ctx.Err() != nil {
 			return Why{}, ctx.Err()
 		}
@@ -115,6 +116,17 @@ func (e *Endpoint) Why(ctx context.Context, aceID string, o WhyOptions) (Why, er
 		ACEID: aceID, Name: y.Name, State: string(y.State), CanSend: diagnosis.Passes(y.Send), CanReceive: diagnosis.Passes(y.Receive),
 		Send: publicReasons(y.Send), Receive: publicReasons(y.Receive),
 	}, nil
+}
+
+// lookupBriefly gives up on a silent relay soon enough to leave time for the explanation.
+func (e *Endpoint) lookupBriefly(ctx context.Context, aceID string) error {
+	ctx, cancel := progress.WithTimeout(ctx, diagnosis.AskTimeout)
+	defer cancel()
+	_, err := e.Lookup(ctx, aceID)
+	if err != nil && ctx.Err() != nil {
+		return fault.New(fault.RelayUnavailable, "the peer's relay does not respond")
+	}
+	return err
 }
 
 func publicReasons(reasons []diagnosis.Reason) (list []Reason) {

@@ -18,8 +18,9 @@ import (
 	"github.com/ace-toolkit/ace/internal/progress"
 )
 
-// askTimeout limits the requests that Why makes to the relays of both sides.
-const askTimeout = 10 * time.Second
+// AskTimeout limits the lookup of the peer, and then the requests that Why makes to the
+// relays of both sides.
+const AskTimeout = 10 * time.Second
 
 // Question configures [Why].
 type Question struct {
@@ -70,7 +71,7 @@ func Why(ctx context.Context, e Endpoint, q Question, now int64) (y Explanation,
 // examine examines the identity. If the peer has several relays, it checks their health
 // concurrently.
 func (f *facts) examine(ctx context.Context, offline bool) (err error) {
-	ctx, cancel := progress.WithTimeout(ctx, askTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, AskTimeout)
 	defer cancel()
 	var probes sync.WaitGroup
 	defer probes.Wait()
