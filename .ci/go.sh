@@ -79,14 +79,9 @@ cross_build() {
 # full_round ARGUMENT... is go test with the full sizes; see internal/testing/testsize.
 full_round() { ACE_TEST_FULL=1 record_failures go test -vet=off -timeout 15m "$@"; }
 
-# all_full_rounds runs every test except the simulation, which has its own step. The
-# crash tests take longest, so they start first.
-all_full_rounds() {
-  local packages
-  packages=$(go list ./... | grep -vE '/internal/testing/(crash|sim)$') || return
-  # shellcheck disable=SC2086 # one argument per package
-  full_round ./internal/testing/crash $packages
-}
+# all_full_rounds is the README's go test ./... with the full sizes. The simulated worlds
+# have their own step. The crash tests take longest, so they start first.
+all_full_rounds() { full_round -skip '^TestSim$' ./internal/testing/crash ./...; }
 
 # Some dependencies are compiled without the race detector, to save time:
 # - SQLite uses no Go memory, and instrumenting it makes it five times slower. The
