@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"testing"
@@ -175,4 +176,28 @@ func TestDeletingAnUnfinishedFileCancelsIt(t *testing.T) {
 	}
 	p.wantBlobs(p.alice, 0)
 	p.wantBlobs(p.bob, 0)
+}
+
+func TestProgressExtendsOnlyTheDefaultLifetime(t *testing.T) {
+	const day = 86400
+	p := newFilePair(t, senderBytes(2<<20))
+	p.alice.reopen(func(c *core.Config) { c.Lifetime = 30 * day })
+	start := p.relay.clock()
+	moving := p.queue(randomContent(2 * filepart.Size))
+	staged, err := p.alice.StageFile(t.Context(), "urgent", bytes.NewReader(randomContent(2*filepart.Size)))
+	p.must(err)
+	defer staged.Close()
+	m := staged.Message(p.bob.ACEID())
+	m.Lifetime = 5 * day
+	urgent, err := p.alice.Enqueue(t.Context(), m)
+	p.must(err)
+	p.must(p.alice.SendFiles(t.Context()))
+	p.relay.ahead.Add(2 * day)
+	p.round()
+	for id, days := range map[string]int64{moving: 32, urgent.MessageID: 5} {
+		out, err := p.alice.OutboxEntry(t.Context(), id)
+		if got := (out.ExpiresAt - start) / day; err != nil || got != days {
+			t.Errorf("a file lives %d days, want %d: %v", got, days, err)
+		}
+	}
 }

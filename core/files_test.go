@@ -307,7 +307,7 @@ func TestEitherSideCancelsAFile(t *testing.T) {
 				p.skipInbox(2) // the rest of the file is lost
 				p.bob.pull()
 			case "time":
-				p.relay.ahead.Add(8 * 86400)
+				p.relay.ahead.Add(delivery.MaxLifetime + 86400)
 				_, err := p.bob.Upkeep(t.Context())
 				p.must(err)
 				p.must(p.alice.CancelFile(t.Context(), p.bob.ACEID(), id))

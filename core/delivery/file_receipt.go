@@ -93,6 +93,11 @@ func (in *incoming) applyConfirmation(tx *store.Tx, answered store.Flight) error
 	if err != nil || f.Damaged != nil {
 		return cmp.Or(err, tx.DeleteFlight(answered.MessageID))
 	}
+	if lifetime := in.n.lifetime.Load(); lifetime > 0 && in.now/3600 != max(f.StartedAt, f.UpdatedAt)/3600 {
+		if err := tx.ExtendFileDeadlines(f.Peer, lifetime, MaxLifetime, in.now); err != nil {
+			return err
+		}
+	}
 	f.Add(answered.Part, in.now)
 	f.Setbacks = 0
 	entry, err := findEntry(tx, f.MessageID)

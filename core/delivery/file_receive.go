@@ -281,7 +281,7 @@ func CancelIncomingFile(tx *store.Tx, peer, id string) (cancelled bool, err erro
 }
 
 // pruneFiles cancels the incoming files whose sender has made no progress for as long as
-// it retries.
+// it may retry.
 func pruneFiles(tx *store.Tx, now int64) error {
-	return tx.PruneFiles(now-wire.OfflineWindowSeconds, now-3*wire.OfflineWindowSeconds, string(file.Cancelled))
+	return tx.PruneFiles(now-MaxLifetime, now-deletedRetention, string(file.Cancelled))
 }

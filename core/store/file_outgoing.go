@@ -65,6 +65,15 @@ func (tx *Tx) RenewFileMessages(peer string, now int64) error {
 		AND +peer = ?1 AND type = '`+fileType+"'", peer, now)
 }
 
+// ExtendFileDeadlines moves the deadlines of the files to a peer to lifetime from now, but
+// no further than longest from their creation. It leaves a file that was given less than
+// lifetime.
+func (tx *Tx) ExtendFileDeadlines(peer string, lifetime, longest, now int64) error {
+	return tx.run(`UPDATE outbox SET deadline = min(?4 + ?2, created_at + ?3) WHERE state = 'pending' AND deadline <> 0
+		AND deadline <= ?4 + ?2 - 3600 AND deadline > ?4 AND deadline - created_at >= ?2 AND deadline < created_at + ?3
+		AND +peer = ?1 AND type = '`+fileType+"'", peer, lifetime, longest, now)
+}
+
 // syncFile keeps a saved outbox entry and its file consistent. The message counts as
 // relayed only once all parts are, and its outcome ends the transfer.
 func (tx *Tx) syncFile(e OutboxEntry) error {

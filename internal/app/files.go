@@ -163,7 +163,7 @@ func fileRefusalHint(code string) string {
 	return map[fault.Code]string{
 		file.TooLarge:       "send a smaller file, or ask the peer to raise its limit: ace config set files.max_size SIZE",
 		file.NoSpace:        "ask the peer to delete files, free disk space or raise files.max_total; then send it again",
-		file.Cancelled:      "the peer cancelled the transfer, or it made no progress for seven days",
+		file.Cancelled:      "the peer cancelled the transfer, or it made no progress for 90 days",
 		file.DigestMismatch: "the content did not have its digest; send the file again",
 		file.PartsLost:      "the peer has lost parts that it had confirmed; send the file again",
 	}[fault.Code(code)]

@@ -13,11 +13,11 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 )
 
-// sendFile sends as much of a file as its recipient may have unconfirmed.
+// sendFile sends the first three parts of a file.
 func (a agent) sendFile(to agent, name string, content []byte) {
 	staged := must(a.StageFile(a.ctx, name, "the **caption**", bytes.NewReader(content)))
 	defer staged.Close()
-	must(a.Send(a.ctx, app.SendRequest{To: to.ACEID(), File: staged}))
+	a.StartSending(a.ctx, must(a.Send(a.ctx, app.SendRequest{To: to.ACEID(), File: staged, QueueOnly: true})))
 }
 
 // sparseFile creates a file of zeros that takes no room.
@@ -77,7 +77,7 @@ func TestTransfersShowProgressAndCanBeCancelled(t *testing.T) {
 	bob.say(alice, "", "hello")
 	bob.sendFile(alice, "in.bin", make([]byte, 10<<20)) // bob does not continue it
 	w.sparseFile("out.bin", 1<<10)
-	d := w.openAlice().see("arriving file", "in.bin (10 MiB)", "↓ 1 file 90%", "90% of 10 MiB")
+	d := w.openAlice().see("arriving file", "in.bin (10 MiB)", "↓ 1 file 22%", "22% of 10 MiB")
 	d.press("f", "W").see("nothing to save").press("A").see("Stop receiving").press("y").see("Cancelled the transfer", "refused").lacks("↓ 1 file")
 	d.press("1", "r", "ctrl+o", "~/out.bin", "enter", "ctrl+s").see("↑ 1 file 0%", "0% of 1 KiB", "A cancel")
 	d.press("A").see("Stop sending").press("y").see("abandoned").lacks("↑ 1 file")

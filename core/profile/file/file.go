@@ -31,7 +31,7 @@ const (
 const (
 	TooLarge       fault.Code = "file_too_large"       // above the recipient's limit per file
 	NoSpace        fault.Code = "file_no_space"        // above its total limit, or its disk is full
-	Cancelled      fault.Code = "file_cancelled"       // it cancelled, or saw no progress for seven days
+	Cancelled      fault.Code = "file_cancelled"       // it cancelled, or saw no progress for 90 days
 	DigestMismatch fault.Code = "file_digest_mismatch" // the parts do not have the announced digest
 	PartsLost      fault.Code = "file_parts_lost"      // it no longer has parts that it had confirmed
 )

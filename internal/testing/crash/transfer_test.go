@@ -17,7 +17,7 @@ import (
 )
 
 // TestFileTransferKilled kills the sender, the relay and the recipient during one
-// transfer. The relay has its default limits, which hold only a fraction of a large file.
+// transfer.
 func TestFileTransferKilled(t *testing.T) {
 	t.Parallel()
 	size := testsize.Pick[int64](24<<20, 200_000_000)
