@@ -27,8 +27,8 @@ An existing file is replaced only with --force, or if you agree at the prompt.
 
 The name comes from the sender. ace removes any folder, leading dots and dashes,
 and control characters from it, and never unpacks the file or marks it as a
-program. -o also writes to a pipe or a device, and -o - to standard output; trust
-that output only if the exit status is 0.
+program. -o also writes to a pipe or a device, and -o - to standard output;
+trust that output only if the exit status is 0.
 
 --all saves every received file into the folder and replaces nothing. A file
 that is already there is skipped. If another file has its name, the start of
