@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -17,7 +18,7 @@ import (
 )
 
 // withoutJSON lists the commands whose answer is no JSON document.
-var withoutJSON = []string{"ace api openapi", "ace api serve", "ace completion", "ace demo", "ace gen", "ace help", "ace listen unit", "ace man", "ace mcp", "ace mcp config", "ace relay unit", "ace skill", "ace tui"}
+var withoutJSON = []string{"ace api openapi", "ace api serve", "ace completion", "ace demo", "ace gen", "ace help", "ace listen unit", "ace man", "ace mcp", "ace mcp config", "ace mcp hook", "ace relay unit", "ace skill", "ace tui"}
 
 // needPostgres lists the commands that cannot succeed without a PostgreSQL server.
 // TestPostgresOperation in relaycmd checks their output against the schema.
@@ -98,6 +99,13 @@ func TestJSONContract(t *testing.T) {
 	do("--as", "alice", "outbox", "show", message)
 	do("--as", "alice", "wait", "receipt", message)
 	do("--as", "bob", "wait", "message")
+	do("--as", "bob", "wait", "news", "--cursor", "test")
+	for _, command := range []string{"install", "status", "uninstall"} {
+		if runtime.GOOS == "linux" { // the stage hides systemd, but launchd would get a real agent
+			do("--as", "bob", "service", command)
+		}
+		seen["ace service "+command] = true
+	}
 	do("--as", "alice", "inspect", message, "--as-relay")
 	do("--as", "alice", "outbox", "retry", message)
 	do("--as", "alice", "outbox", "abandon", message)

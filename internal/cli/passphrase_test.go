@@ -25,7 +25,7 @@ func TestNoSecretOnTheCommandLine(t *testing.T) {
 	var walk func(c *cobra.Command)
 	walk = func(c *cobra.Command) {
 		check := func(f *pflag.Flag) {
-			if !strings.Contains(f.Name, "pass") && !strings.Contains(f.Name, "secret") {
+			if f.Value.Type() == "bool" || !strings.Contains(f.Name, "pass") && !strings.Contains(f.Name, "secret") {
 				return
 			}
 			found++

@@ -23,8 +23,8 @@ func newListenUnitCmd(a *command.Invocation) *cobra.Command {
 		Use:   "unit [--exec -- COMMAND...]",
 		Short: "Print a systemd unit that runs ace listen",
 		Long: `Print a systemd user unit that runs ace listen for this identity, or a system
-unit with --system. The unit includes the flags and the handler that you give. To
-install and start a user unit in one step, use ace service install.
+unit with --system. The unit includes the flags and the handler that you give.
+To install and start a user unit in one step, use ace service install.
 
 The unit never contains the passphrase. With --passphrase-file, systemd passes
 that file as a credential. --passphrase-command also works. With the keyring,
