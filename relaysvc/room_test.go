@@ -4,14 +4,25 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/core/relayapi"
+	"github.com/ace-toolkit/ace/internal/testing/pgtest"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
 func TestSendReportsRoom(t *testing.T) {
 	t.Parallel()
-	r := start(t, func(c *relaysvc.Config) {
-		c.Limits.QueueEntries, c.Limits.SenderEntries, c.Limits.SenderBytes = 4, 3, 1<<20
-	})
+	checkRoom(t, start(t, smallQueue))
+}
+
+func TestPostgresSendReportsRoom(t *testing.T) {
+	t.Parallel()
+	checkRoom(t, startInstances(t, 1, pgtest.Start(t).Schema(t), smallQueue)[0])
+}
+
+func smallQueue(c *relaysvc.Config) {
+	c.Limits.QueueEntries, c.Limits.SenderEntries, c.Limits.SenderBytes = 4, 3, 1<<20
+}
+
+func checkRoom(t *testing.T, r *relay) {
 	a, from := r.published(), strangerID()
 	first, second := a.entry(from), a.entry(from)
 	size := int64(len(first.Packet))
