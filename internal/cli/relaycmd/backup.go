@@ -145,9 +145,29 @@ func pruneBackups(a *command.Invocation, path string, keep int) error {
 // saveBackup creates the file at path with the bytes that fill writes.
 func saveBackup(a *command.Invocation, path string, fill func(io.Writer) error) error {
 	if path == standardStream {
+		protectOutput(a)
 		return fill(a.IO.Out)
 	}
 	return ownerfile.CreateWith(path, func(f *os.File) error { return fill(f) })
+}
+
+// protectOutput sets mode 0600 if standard output is a file. The shell usually creates
+// one that everyone can read, which verify and restore refuse.
+func protectOutput(a *command.Invocation) {
+	out := a.IO.Out
+	if watched, ok := out.(*command.WatchedWriter); ok {
+		out = watched.W
+	}
+	f, ok := out.(*os.File)
+	if !ok {
+		return
+	}
+	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() || info.Mode().Perm()&0o077 == 0 {
+		return
+	}
+	if err := f.Chmod(0o600); err != nil {
+		a.Warn("other users may be able to read the backup; run chmod 600 on it: %v", err)
+	}
 }
 
 // runRelayBackup gets a backup from the running relay. If none is running, it opens

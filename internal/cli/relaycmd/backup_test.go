@@ -57,6 +57,22 @@ func TestBackupThroughPipes(t *testing.T) {
 	s.Says(apperr.ExitUsage, "binary", "relay", "backup", "-o", "-", "--json")
 }
 
+func TestRedirectedBackupIsPrivate(t *testing.T) {
+	t.Parallel()
+	s, _ := stageWithRelay(t)
+	f, err := os.Create(filepath.Join(s.Dir, "copy"))
+	clitest.Must(t, err)
+	defer f.Close()
+	clitest.Must(t, f.Chmod(0o644))
+	status := pipe(t, s, "", f, "relay", "backup", "-o", "-")
+	info, err := f.Stat()
+	clitest.Must(t, err)
+	if status != 0 || info.Mode().Perm() != 0o600 {
+		t.Errorf("status %d, mode %v", status, info.Mode())
+	}
+	s.Must("relay", "verify", f.Name())
+}
+
 func TestBackupKeepsTheNewest(t *testing.T) {
 	t.Parallel()
 	s, _ := stageWithRelay(t)
