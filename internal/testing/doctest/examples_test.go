@@ -15,12 +15,12 @@ import (
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
 )
 
-const startRelay = "docs/tutorial.md#1-start-a-relay"
+const startRelay = "docs/contacts.md#a-practice-relay"
 
 // walkthroughs lists the pages whose sh blocks are run. Each line is one shell
 // session in an empty home directory, made of whole pages or page#section.
 var walkthroughs = [][]string{
-	{"README.md", "docs/tutorial.md"},
+	{"docs/contacts.md"},
 	{"docs/scripting.md"},
 	{"docs/mesh.md"},
 	{startRelay, "docs/identity.md"},
@@ -51,15 +51,21 @@ func TestExamples(t *testing.T) {
 				// The page stops its relay, and no other test may then answer at that port.
 				env = append(env, "ACE_RELAY_LISTEN="+testnet.Reserve(t).String())
 			}
-			for i, output := range runSession(t, blocks, env...) {
-				t.Logf("%s printed:\n%s", blocks[i].position, output)
-				for _, want := range blocks[i].expect {
-					if !strings.Contains(output, want) {
-						t.Errorf("%s: the output lacks %q", blocks[i].position, want)
-					}
-				}
-			}
+			checkSession(t, blocks, env...)
 		})
+	}
+}
+
+// checkSession runs blocks in one shell and checks what each prints.
+func checkSession(t *testing.T, blocks []block, env ...string) {
+	t.Helper()
+	for i, output := range runSession(t, blocks, env...) {
+		t.Logf("%s printed:\n%s", blocks[i].position, output)
+		for _, want := range blocks[i].expect {
+			if !strings.Contains(output, want) {
+				t.Errorf("%s: the output lacks %q", blocks[i].position, want)
+			}
+		}
 	}
 }
 

@@ -40,7 +40,7 @@ func TestLinks(t *testing.T) {
 	}
 	for _, name := range pages {
 		if strings.HasPrefix(name, "docs/") && !linked[name] {
-			t.Errorf("no page links to %s; add it to the table in README.md", name)
+			t.Errorf("no page links to %s; add it to docs/README.md", name)
 		}
 	}
 }
