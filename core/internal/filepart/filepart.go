@@ -1,4 +1,4 @@
-// Package filepart encodes the packets that carry a file's content. docs/files.md
+// Package filepart encodes the packets that carry a file's content. docs/file-profile.md
 // specifies them.
 package filepart
 
