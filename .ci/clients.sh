@@ -3,18 +3,29 @@
 
 CLIENTS=$WORK/clients
 CLIENT_PACKAGES=(typescript@5.9.3 @types/node@20.19.25 oxlint@1.99.0 openapi-typescript@7.13.0 openapi-fetch@0.17.0 standardwebhooks@1.4.2)
+RUFF_VERSION=0.16 MYPY_VERSION=2.3
 
 need_python() {
   python3 -c 'import sys; sys.exit(sys.version_info < (3, 10))' || skip 'needs Python 3.10 or newer'
 }
 
+# need_python_linters skips the step unless ruff and mypy are there. With CI=true it
+# installs them in $WORK, from conda-forge or else from PyPI.
+need_python_linters() {
+  PATH=$WORK/conda/bin:$WORK/venv/bin:$PATH
+  if have ruff && have mypy; then return; fi
+  [ "${CI:-}" = true ] || skip 'needs ruff and mypy; install them, or set CI=true'
+  if have micromamba && micromamba create -q -y -p "$WORK/conda" -c conda-forge "ruff=$RUFF_VERSION" "mypy=$MYPY_VERSION"; then
+    return
+  fi
+  python3 -m venv "$WORK/venv" &&
+    "$WORK/venv/bin/pip" install -q --retries 1 "ruff==$RUFF_VERSION.*" "mypy==$MYPY_VERSION.*" ||
+    skip 'needs ruff and mypy, which neither micromamba nor pip could install'
+}
+
 clients_lint_python() {
   need_python
-  PATH=$WORK/python/bin:$PATH
-  if ! { have ruff && have mypy; } && [ "${CI:-}" = true ] && have micromamba; then
-    micromamba create -q -y -p "$WORK/python" -c conda-forge 'ruff=0.16' 'mypy=2.3'
-  fi
-  have ruff && have mypy || skip 'needs ruff and mypy'
+  need_python_linters
   local files=(docs/clients/*.py .ci/clients/*.py) style=(--no-cache --isolated --target-version py310 --line-length 100)
   ruff check "${style[@]}" --select E,F,W,B,UP "${files[@]}"
   ruff format "${style[@]}" --diff "${files[@]}"
