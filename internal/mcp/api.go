@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/token"
+	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 // The paths of the HTTP API.
@@ -84,7 +85,7 @@ func (a *api) serveTool(w http.ResponseWriter, r *http.Request) {
 		writeError(w, http.StatusBadRequest, badArgument("send the request again", "the request is incomplete: %v", err))
 		return
 	}
-	a.respond(w, r, withoutSizeLimit(a.tools[i]), raw)
+	a.respond(w, r, withoutSizeLimit(a.tools[i]), userinput.UTF8(raw))
 }
 
 // withoutSizeLimit returns t with results of any size, unless the caller gives maxBytes.

@@ -159,6 +159,7 @@ func TestAPITools(t *testing.T) {
 	}
 	bob.tool("ace_inbox", "Inbox", object{"action": "ack", "messages": []object{{"from": m["from"], "messageId": m["messageId"]}}})
 	bob.tool("ace_identity", "Identity", nil)
+	bob.expect(http.StatusOK, "Identity", "POST", "/v1/tools/ace_identity", "\ufeff{}\r\n") // as some editors save it
 	alice.tool("ace_outbox", "Outbox", object{"action": "list"})
 	if paths := bob.open("GET", "/v1/openapi.json", nil); paths.StatusCode != http.StatusOK {
 		t.Errorf("openapi.json: %s", paths.Status)
