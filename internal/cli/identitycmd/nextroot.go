@@ -115,10 +115,18 @@ func (r *renewal) nextRoots(ctx context.Context, flags *nextRoots, log *kel.Stat
 		if next.Digest, err = parseDigest("new-next-root", flags.digest, flags.out, flags.outPass); err != nil {
 			return next, err
 		}
+		if next.Digest == log.Next() {
+			return next, apperr.Hintf(apperr.Usagef("this is the digest of the current recovery key, which can be used only once"),
+				"create another key with ace identity next-root, and pass its digest with --new-next-root")
+		}
 	}
 	s := r.Identity.Settings
 	if flags.file == "" {
 		flags.file = s.NextRoot
+	}
+	if flags.file == "" && next.Digest != "" {
+		return next, apperr.Hintf(apperr.Usagef("the digest names the new recovery key, but the file of the current one is needed too"),
+			"pass --next-root FILE --new-next-root %s", next.Digest)
 	}
 	if flags.file == "" {
 		return next, apperr.Usagef("--next-root FILE is required: ace does not know where you keep the recovery key of %s", r.Identity.Name)

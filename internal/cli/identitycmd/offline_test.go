@@ -31,9 +31,8 @@ func TestOfflineNextRoot(t *testing.T) {
 
 	second, digest2 := newKey("2")
 	s.Says(apperr.ExitNoIdentity, "not the current recovery key", "identity", "rotate", "--yes", "--next-root", second)
-	if r := s.Try("identity", "rotate", "--yes", "--next-root", first, "--new-next-root", digest); r.Status == 0 {
-		t.Fatal("the log commits to a key that it reveals")
-	}
+	s.Says(apperr.ExitUsage, "only once", "identity", "rotate", "--yes", "--next-root", first, "--new-next-root", digest)
+	s.Says(apperr.ExitUsage, "--new-next-root "+digest2, "identity", "rotate", "--yes", "--next-root", digest2)
 	s.Must("identity", "rotate", "--yes", "--next-root", first, "--new-next-root", digest2)
 	third, digest3 := newKey("3")
 	s.Must("identity", "rotate", "--yes", "--root-file", second, "--next-root", digest3)
