@@ -5,7 +5,7 @@ import os
 
 from ace_client import Ace, AceError
 
-alice = Ace(os.environ["ALICE_URL"], os.environ["ALICE_TOKEN"])
+alice = Ace(os.environ["ALICE_URL"].removeprefix("http://"), os.environ["ALICE_TOKEN"])
 inbox = alice.messages()
 for name in ("python", "typescript"):
     out = alice.send(f"@{name}@{os.environ['RELAY_HOST']}", f"again {name} ☃", wait=30)

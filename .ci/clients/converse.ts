@@ -15,7 +15,7 @@ import type { paths } from "./openapi.ts";
 
 const env = process.env;
 const handle = (name: string): string => `@${name}@${env.RELAY_HOST}`;
-const alice = new Ace(env.ALICE_URL, env.ALICE_TOKEN);
+const alice = new Ace(env.ALICE_URL?.replace("http://", ""), env.ALICE_TOKEN);
 const generated = createClient<paths>({ baseUrl: env.ALICE_URL, headers: { Authorization: `Bearer ${env.ALICE_TOKEN}` } });
 
 async function connect(name: string): Promise<void> {

@@ -57,7 +57,7 @@ export class Ace {
 
   constructor(url = process.env.ACE_API_URL ?? "http://127.0.0.1:8765", token = process.env.ACE_API_TOKEN) {
     if (!token) throw new Error("set ACE_API_TOKEN to a token from ace token create");
-    this.#url = url;
+    this.#url = url.includes("://") ? url : `http://${url}`;
     this.#token = token.trim();
   }
 

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from http.client import HTTPConnection, HTTPException, HTTPResponse, IncompleteRead
 from typing import Any, BinaryIO, TypedDict, cast
-from urllib.parse import quote, urlencode, urlsplit
+from urllib.parse import quote, urlencode
 
 Json = dict[str, Any]
 
@@ -57,7 +57,7 @@ class AceError(Exception):
 
 
 class Ace:
-    """One identity's API at `url`, which is http://HOST:PORT or unix:PATH. Thread-safe."""
+    """One identity's API at `url`, which is [http://]HOST:PORT or unix:PATH. Thread-safe."""
 
     def __init__(self, url: str | None = None, token: str | None = None) -> None:
         self._url = url or os.environ.get("ACE_API_URL", "http://127.0.0.1:8765")
@@ -131,7 +131,7 @@ class Ace:
         self, method: str, path: str, body: bytes | BinaryIO | None = None, after: str | None = None
     ) -> Iterator[HTTPResponse]:
         unix = self._url.startswith("unix:")
-        host = "localhost" if unix else urlsplit(self._url).netloc
+        host = "localhost" if unix else self._url.removeprefix("http://").rstrip("/")
         headers = {"Authorization": f"Bearer {self._token}"}
         if after:
             headers["Last-Event-ID"] = after
