@@ -138,7 +138,9 @@ func (c *calendar) longAbsence() {
 			case p.canWriteTo(other) && other.canWriteTo(p):
 			case other.old && p.reconnect: // that release asks only on request
 				p.must("pull") // the relay keeps two requests from one network
-				other.must("connect", p.id)
+				if other.must("pull"); !other.canWriteTo(p) {
+					other.must("connect", p.id)
+				}
 			case !p.reconnect && !other.reconnect:
 				p.invite(other)
 			}
