@@ -27,6 +27,8 @@ const (
 // world is a relay in memory and the clock of everybody on it. It checks no
 // permit: what a relay refuses is tested with the real one.
 type world struct {
+	extraDays int64 // that new descriptors are valid beyond the first
+
 	mu     sync.Mutex
 	now    int64
 	stream int
@@ -157,7 +159,7 @@ func (e *endpoint) publish(contact string) {
 			return err
 		}
 		agent, err := descriptor.Build(e.id, descriptor.Fields{
-			ExpiresAt: e.world.now + 86400, Relays: []string{relay}, Prekey: key, Profiles: listed,
+			ExpiresAt: e.world.now + 86400*(1+e.world.extraDays), Relays: []string{relay}, Prekey: key, Profiles: listed,
 		}, e.world.now, previous, descriptor.Options{})
 		if err != nil {
 			return err
