@@ -27,6 +27,9 @@ func (s *Session) Resolve(ctx context.Context, typed string) (string, error) {
 	if elsewhere, _ := s.mailbox().PeersWithShortHandle(ctx, typed); len(elsewhere) > 0 { // a failing store has been reported above
 		return "", apperr.Hintf(err, "you know that handle only at another relay; give %s, or %s for your own relay", elsewhere[0].Handle, address)
 	}
+	if other, _ := s.namesake(ctx, typed, ""); other != "" {
+		return "", apperr.Hintf(err, namesakeHint, other, address)
+	}
 	id, failed := s.resolveName(ctx, address)
 	switch {
 	case failed == nil:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -25,6 +26,13 @@ func (s *Session) resolveShort(ctx context.Context, typed string) (string, error
 			return "", err
 		}
 		if id != "" {
+			other, err := s.namesake(ctx, typed, id)
+			if err != nil {
+				return "", err
+			}
+			if other != "" {
+				return "", apperr.Hintf(apperr.Usagef("%.80q could mean two peers", typed), namesakeHint, other, address)
+			}
 			ids = append(ids, id)
 		}
 	}
@@ -49,6 +57,35 @@ func (s *Session) resolveShort(ctx context.Context, typed string) (string, error
 	return "", apperr.Hintf(apperr.Usagef("%.80q names %d peers", typed, len(ids)),
 		"give more of the ID, such as %s or %s", view.ShortID(ids[0]), view.ShortID(ids[1]))
 }
+
+// namesake returns the name or address of a contact other than holder that a bare handle
+// could also mean, or "". That contact has the handle at another relay, or as its petname
+// in another case. Anyone can take a free handle at the own relay, so its holder must
+// not receive what the user meant for that contact.
+func (s *Session) namesake(ctx context.Context, typed, holder string) (string, error) {
+	handle, _ := bareHandle(typed)
+	contacts, err := s.Endpoint().Contacts(ctx)
+	if err != nil {
+		return "", err
+	}
+	sameHandle, err := s.mailbox().PeersWithShortHandle(ctx, handle)
+	if err != nil {
+		return "", err
+	}
+	for _, c := range contacts {
+		switch i := slices.IndexFunc(sameHandle, func(p mailbox.Peer) bool { return p.ID == c.ACEID }); {
+		case c.ACEID == holder || c.State == view.StateBlocked:
+		case strings.EqualFold(c.Name, handle):
+			return c.Name, nil
+		case i >= 0:
+			return sameHandle[i].Handle, nil
+		}
+	}
+	return "", nil
+}
+
+// namesakeHint says how to name either meaning of a bare handle.
+const namesakeHint = "give %s for your contact, or %s for the handle at your own relay"
 
 // bareHandle returns the handle in "bob" or "@bob".
 func bareHandle(typed string) (handle string, ok bool) {

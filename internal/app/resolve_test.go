@@ -32,6 +32,30 @@ func TestResolveAcceptsEveryFormOfAPeer(t *testing.T) {
 	}
 }
 
+func TestAHandleAtTheOwnRelayDoesNotCaptureAContactsName(t *testing.T) {
+	t.Parallel()
+	home, _ := startRelay(t)
+	other, _ := startRelay(t)
+	alice, bob := newUser(t, home, "alice"), newUser(t, other, "bob")
+	alice.connect(bob)
+	// The first word is the contact's handle, and the second is its petname in lower case.
+	must(t, alice.Endpoint().SetName(t.Context(), bob.ACEID(), "Robert"))
+	for _, word := range []string{"bob", "robert"} {
+		stranger := newUser(t, home, word)
+		for _, when := range []string{"before", "after"} {
+			if got, err := alice.Resolve(t.Context(), word); err == nil {
+				t.Errorf("%s the stranger is looked up, %q is %s; want a refusal", when, word, got)
+			}
+			if got, err := alice.Resolve(t.Context(), stranger.handle()); got != stranger.ACEID() || err != nil {
+				t.Errorf("Resolve(%q) = %q, %v; want the stranger's ID", stranger.handle(), got, err)
+			}
+		}
+	}
+	if got, err := alice.Resolve(t.Context(), "Robert"); got != bob.ACEID() || err != nil {
+		t.Errorf("Resolve(Robert) = %q, %v; want the contact's ID", got, err)
+	}
+}
+
 func TestResolveRequesterMatchesAPendingRequest(t *testing.T) {
 	t.Parallel()
 	relay, _ := startRelay(t)
