@@ -124,9 +124,10 @@ func Parse(text string) (Link, error) {
 		return Link{}, fault.New(fault.InvalidArgument, "the text with the link has more than %d bytes", MaxTextBytes)
 	}
 	// A text field turns line breaks into spaces, so spaces and quote marks can be anywhere.
+	// Text that is selected in a dialog of the TUI includes the dialog's borders.
 	joined := strings.Join(pasted.Lines(text), "")
 	squeezed := strings.Map(func(r rune) rune {
-		if unicode.IsSpace(r) || r == '>' {
+		if unicode.IsSpace(r) || r == '>' || r == '│' {
 			return -1
 		}
 		return r

@@ -56,6 +56,7 @@ func TestParseFindsAPastedLink(t *testing.T) {
 			"full stop":        "Use " + link + ".",
 			"wrapped":          wrap(link, 20, "", "\r\n") + "Thanks",
 			"quoted":           wrap("ace join "+link, 37, "> > ", "\n"),
+			"in a box":         wrap(link, 60, "│  │  ", "  │  │\n"),
 			"fenced":           "```sh\n" + link + "\n```",
 			"markdown":         "[" + link + "](" + link + ")",
 			"angle brackets":   "<" + link + ">",
