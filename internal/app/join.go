@@ -91,6 +91,7 @@ func (s *Session) Join(ctx context.Context, r JoinRequest) (core.Pairing, error)
 	p, err := s.Endpoint().Join(ctx, r.Link, r.PairingNames)
 	if relayclient.IsUntrusted(err) && s.trustLinkRelay(ctx, r.Link) {
 		if !r.Alone { // Run follows the settings, and then sends the request
+			s.warnIfUnreachable(r.Link)
 			return p, nil
 		}
 		if err := s.reloadSettings(ctx); err != nil {
@@ -100,6 +101,9 @@ func (s *Session) Join(ctx context.Context, r JoinRequest) (core.Pairing, error)
 	}
 	switch {
 	case err == nil:
+		if p.Unfinished() {
+			s.warnIfUnreachable(r.Link)
+		}
 		return p, s.PairingError(p)
 	case errors.Is(err, fault.BlockedAddress):
 		return p, apperr.Hintf(err, "the link's relay has a private address and is not yours; a person can join it with a new identity: ace --as NAME join")
@@ -115,6 +119,18 @@ func (s *Session) Join(ctx context.Context, r JoinRequest) (core.Pairing, error)
 		s.app.Warn("your request has not reached the relay yet, and is repeated: %v", err)
 	}
 	return p, nil
+}
+
+// warnIfUnreachable names the step that lets the maker of a link answer an identity whose
+// relays are all self-signed. Only the members of such a relay know its key, and its
+// address is often private. The step also completes a pairing that has already begun.
+func (s *Session) warnIfUnreachable(link pairing.Link) {
+	keys := s.Identity().Settings.RelayKeys
+	if slices.ContainsFunc(s.Relays(), func(own string) bool { return own == link.Relay || keys[own] == "" }) {
+		return
+	}
+	s.app.Warn("your relay is self-signed, so the person who made the link can answer only if they use or trust it; otherwise receive at their relay too: %s",
+		s.Command("identity relay add "+link.Relay))
 }
 
 // trustLinkRelay saves the key in a link for a relay that no authority vouches for, and

@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/pairing"
 	"github.com/ace-toolkit/ace/core/relayapi"
+	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
@@ -71,6 +72,10 @@ func runJoin(ctx context.Context, a *command.Invocation, args []string, o pairin
 		}
 	}
 	s, err := o.setUp(ctx, a, o.nextRootOut, adopt)
+	if errors.Is(err, relayclient.ErrCodeRefused) && link.Code.Relay() != "" && a.Options.RegistrationCode.Digest() == link.Code.Digest() {
+		return apperr.Hintf(fault.New(fault.NotPermitted, "the link was already used, or its registration code has expired"),
+			"ask for a new link with a new code, which the other person makes with ace pair")
+	}
 	if err != nil {
 		return err
 	}

@@ -124,6 +124,34 @@ func TestSelfSignedRelayIsTrustedByItsKeyAlone(t *testing.T) {
 	ann.Must("pull")
 }
 
+func TestLinkWithSpentCode(t *testing.T) {
+	t.Parallel()
+	operator, ann := clitest.NewStage(t), clitest.NewStage(t)
+	serve(operator, "--self-signed", clitest.FreeAddress(t), "--registration", "closed")
+	link := ann.Must("pair", "bob", "--yes", "--no-wait", "--registration-code-file", ann.Write("codes", operator.Must("relay", "invite", "--count", "2")))
+	clitest.NewStage(t).Must("join", link, "--yes", "--no-wait")
+	clitest.NewStage(t).Says(12, "link was already used", "join", link, "--yes", "--no-wait") // the card is still open
+}
+
+func TestJoinFromSelfSignedRelay(t *testing.T) {
+	t.Parallel()
+	member := func() (s *clitest.Stage, url string) {
+		operator, address := clitest.NewStage(t), clitest.FreeAddress(t)
+		serve(operator, "--self-signed", address)
+		s, url = clitest.NewStage(t), "https://"+address
+		s.Must("init", "--yes", "--allow-loopback", "--relay", url+"#"+operator.Must("relay", "status", "--jq", ".certificate.fingerprint"))
+		s.Env["ACE_ALLOW_LOOPBACK"] = "1"
+		return s, url
+	}
+	ann, annRelay := member()
+	bob, _ := member()
+	bob.Says(0, "ace identity relay add "+annRelay, "join", ann.Must("pair", "bob", "--no-wait"), "--petname", "ann", "--no-wait")
+	bob.Must("identity", "relay", "add", annRelay)
+	ann.Must("pull")
+	bob.Must("pull")
+	bob.Says(0, "joiner\tpaired", "pair", "--list")
+}
+
 func TestFailedInitKeepsItsRegistrationCode(t *testing.T) {
 	t.Parallel()
 	operator, s, address := clitest.NewStage(t), clitest.NewStage(t), clitest.FreeAddress(t)
