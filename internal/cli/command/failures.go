@@ -19,6 +19,8 @@ func (a *Invocation) Audience() app.Audience {
 	switch {
 	case a.Flags.Quiet, inHandler, a.Options.Command == "", strings.Contains(a.Options.Command, "__complete"):
 		return ""
+	case strings.HasSuffix(a.Options.Command, "wait news"):
+		return "" // a model may get its output as the user's words, and a peer chooses the code of a rejection
 	case a.IO.ErrTTY:
 		return app.Person
 	}

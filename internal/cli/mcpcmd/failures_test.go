@@ -22,3 +22,18 @@ func TestNextResultReportsAnExpiryOnce(t *testing.T) {
 		t.Errorf("it is reported again: %s", again)
 	}
 }
+
+// A warning about a failure can quote the peer, which a notice must not.
+func TestWaitNewsOnlyCountsFailures(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewPair(t)
+	p.Must("--as", "alice", "send", p.Bob, "late", "--expire", "1m")
+	p.Ahead.Store(120)
+	p.Try("--as", "alice", "pull", "--quiet")
+	if r := p.Try("--as", "alice", "wait", "news"); !strings.Contains(r.Out, "1 outgoing message failed") || strings.Contains(r.Err, "expired") {
+		t.Errorf("wait news: %+v", r)
+	}
+	if r := p.Try("--as", "alice", "pull"); !strings.Contains(r.Err, "expired") {
+		t.Errorf("the next command is not told: %+v", r)
+	}
+}
