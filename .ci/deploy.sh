@@ -32,6 +32,23 @@ keyring_tests() {
   ACE_TEST_KEYRING=1 record_failures go test -vet=off -run Keyring ./internal/cli/identitycmd
 }
 
+# can_run_private_systemd checks for what the test needs: a mount namespace, and a control
+# group of its own that it can kill.
+can_run_private_systemd() {
+  [ $EUID -eq 0 ] && [ -x /usr/lib/systemd/systemd ] && have systemctl && have dbus-daemon && have unshare || return 1
+  unshare --mount --cgroup sh -ec '
+    mount -t tmpfs tmpfs /sys/fs/cgroup
+    mount -t cgroup2 cgroup2 /sys/fs/cgroup
+    group=$(mktemp -d /sys/fs/cgroup/ace-ci.XXXXXX)
+    trap "rmdir $group" EXIT
+    test -w "$group/cgroup.kill"' 2>/dev/null
+}
+
+systemd_tests() {
+  can_run_private_systemd || skip 'the systemd test needs root, systemd, D-Bus, mount namespaces and cgroup v2'
+  ACE_TEST_SYSTEMD=1 record_failures go test -vet=off -timeout 3m -run Systemd ./internal/cli/listencmd
+}
+
 # install_for_background_steps runs first, because apt cannot run concurrently.
 install_for_background_steps() {
   need_image_tools

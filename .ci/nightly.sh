@@ -11,4 +11,6 @@ check_workflows() { go run "$ACTIONLINT" .github/workflows/*.yml; }
 # nightly_sim starts at another seed each day.
 nightly_sim() { make sim SEEDS=10000 SEED=$(($(date +%s) / 86400 * 10000)); }
 
+nightly_calendars() { record_failures go test -vet=off -timeout 0 ./internal/testing/calendar -run TestCalendars -seeds 40; }
+
 nightly_fuzz() { FUZZ_SECONDS=60 fuzz_all; }

@@ -1,6 +1,8 @@
 package calendar_test
 
 import (
+	"cmp"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -32,8 +34,10 @@ type message struct {
 	mustOpen bool
 }
 
+var seeds = flag.Int("seeds", 0, "how many calendars TestCalendars runs; 0 means 1, or 2 in a full round")
+
 func TestCalendars(t *testing.T) {
-	for seed := range uint64(testsize.Pick(1, 8)) {
+	for seed := range uint64(cmp.Or(*seeds, testsize.Pick(1, 2))) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			c := &calendar{world: newWorld(t), Rand: rand.New(rand.NewPCG(seed, 36))}
