@@ -80,7 +80,7 @@ func (s *Session) UpkeepAroundSend(ctx context.Context) (finish func()) {
 		return func() {}
 	}
 	if !claim.Due {
-		s.warnIfOverdue(ctx, claim, errTriedRecently)
+		s.handleOverdue(ctx, claim, errTriedRecently)
 		return func() {}
 	}
 	if len(s.neighbours(ctx)) > 0 { // the mesh node runs upkeep, and a silent relay must not delay a link
@@ -108,7 +108,7 @@ func (s *Session) UpkeepAroundSend(ctx context.Context) (finish func()) {
 		case fault.CodeOf(failed).Category() == fault.Transient:
 			s.Endpoint().RetryDue(limited) // peers' relays may be up; failures are recorded in the entries
 		}
-		s.warnIfOverdue(ctx, claim, failed)
+		s.handleOverdue(ctx, claim, failed)
 	}
 }
 
@@ -117,7 +117,7 @@ func (s *Session) UpkeepAroundSend(ctx context.Context) (finish func()) {
 func (s *Session) upkeepOrRetry(ctx context.Context) {
 	if claim, _ := s.Endpoint().ClaimUpkeep(ctx); claim.Due {
 		u, _ := s.Upkeep(ctx) // fails only if ctx is done or the store is broken
-		s.warnIfOverdue(ctx, claim, u.HomeFailure())
+		s.handleOverdue(ctx, claim, u.HomeFailure())
 		return
 	}
 	var due []store.OutboxEntry
@@ -152,7 +152,7 @@ func (s *Session) UpkeepAroundPull(ctx context.Context) (finish func(error)) {
 			defer cancel()
 			failed = s.maintain(limited)
 		}
-		s.warnIfOverdue(ctx, claim, failed)
+		s.handleOverdue(ctx, claim, failed)
 	}
 }
 
@@ -213,14 +213,25 @@ func share(ctx context.Context, most time.Duration) time.Duration {
 
 var errTriedRecently = errors.New("the last attempt failed")
 
-func (s *Session) warnIfOverdue(ctx context.Context, claim core.UpkeepClaim, failed error) {
+// handleOverdue warns if overdue upkeep has failed. Unless it timed out, the next command
+// tries again without the usual pause: after an absence, that is often the last command
+// for days, run just after the owner has connected to a network or replaced an expired key.
+func (s *Session) handleOverdue(ctx context.Context, claim core.UpkeepClaim, failed error) {
 	age := s.Now() - claim.Last
+	if failed == nil || age < overdueSeconds {
+		return
+	}
+	timedOut := errors.Is(failed, context.DeadlineExceeded)
+	if claim.Due && !timedOut {
+		// If the store fails, the pause applies.
+		_ = s.Endpoint().Store().Update(ctx, func(tx *store.Tx) error { return tx.SetUpkeepTried(0) })
+	}
 	// An expired key has its own warning, and an interrupted command needs none.
-	if failed == nil || age < overdueSeconds || s.keyHasExpired() || errors.Is(context.Cause(ctx), context.Canceled) {
+	if s.keyHasExpired() || errors.Is(context.Cause(ctx), context.Canceled) {
 		return
 	}
 	cause := failed.Error()
-	if errors.Is(failed, context.DeadlineExceeded) {
+	if timedOut {
 		cause = s.Relay() + " did not respond in time"
 	}
 	s.app.Warn("upkeep is overdue by %s: %s. After 7 days without it, peers cannot reach you. To try again, run %s",

@@ -22,7 +22,7 @@ func (s *Session) startUpkeep(ctx context.Context) (stop func()) {
 			if claim, _ := s.Endpoint().ClaimUpkeep(ctx); claim.Due && len(s.neighbours(ctx)) == 0 { // the wait reports a broken store
 				limited, cancel := progress.WithTimeout(ctx, upkeepTimeout)
 				s.publishIfOld(limited)
-				s.warnIfOverdue(ctx, claim, s.maintain(limited))
+				s.handleOverdue(ctx, claim, s.maintain(limited))
 				cancel()
 			}
 			select {
