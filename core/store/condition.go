@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/sqlconn"
+	"github.com/ace-toolkit/ace/core/wire"
 )
 
 // ManyFailures is the number of handler failures for one message that counts as
@@ -52,7 +53,8 @@ type Condition struct {
 // now. It needs no vault key and changes nothing. Corruption is reported in
 // Damage and other read failures in Unread. Attempts due at or before overdue
 // count as Overdue. Messages first attempted at or before ending count as
-// Ending. Code: storage_failed.
+// Ending, as do those whose deadline is no later than the expiry of such a message.
+// Code: storage_failed.
 func Examine(ctx context.Context, path string, now, overdue, ending int64) (c Condition, err error) {
 	c.OurVersion = len(migrations)
 	found, err := checkPresence(path)
@@ -125,7 +127,8 @@ func (c *Condition) read(tx *Tx, now, overdue, ending int64) error {
 		{"SELECT count(*) FROM outbox WHERE state = 'pending'", nil, &c.Pending},
 		{"SELECT count(*) FROM outbox WHERE state = 'pending' AND next_attempt_at <= ?", []any{overdue}, &c.Overdue},
 		{"SELECT count(*) FROM outbox WHERE " + postponed, []any{now, LongestDelay}, &c.Postponed},
-		{"SELECT count(*) FROM outbox WHERE state = 'pending' AND attempts > 0 AND first_attempt_at <= ?", []any{ending}, &c.Ending},
+		{"SELECT count(*) FROM outbox WHERE state = 'pending' AND iif(deadline <> 0, deadline <= ?1 + ?2, attempts > 0 AND first_attempt_at <= ?1)",
+			[]any{ending, int64(wire.OfflineWindowSeconds)}, &c.Ending},
 		{"SELECT count(*) FROM quarantine", nil, &c.Quarantined},
 		{"SELECT max(coalesce((SELECT max(received_at) FROM message), 0), coalesce((SELECT max(created_at) FROM outbox), 0))", nil, &c.NewestAt},
 	} {

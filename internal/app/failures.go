@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -30,6 +31,8 @@ const maxFailureLines = 3
 type Failure struct {
 	store.News
 	PeerName string // "" for none
+	// Retryable is set for an expired message that [Session.Retry] can queue again.
+	Retryable bool
 }
 
 // TakeFailures returns the failures that an audience has not been told of. It omits those
@@ -46,7 +49,7 @@ func (s *Session) TakeFailures(ctx context.Context, to Audience) (failures []Fai
 		f, over := Failure{News: n}, false
 		_ = s.Endpoint().Store().View(context.WithoutCancel(ctx), func(tx *store.Tx) (err error) {
 			if f.PeerName, err = tx.Name(n.Peer); err == nil {
-				over, err = isOver(tx, n)
+				over, err = f.examine(tx)
 			}
 			return err
 		})
@@ -57,13 +60,18 @@ func (s *Session) TakeFailures(ctx context.Context, to Audience) (failures []Fai
 	return failures
 }
 
-func isOver(tx *store.Tx, n store.News) (bool, error) {
-	if n.Kind == store.NewsLapsed {
-		until, err := tx.ReconnectUntil(n.Peer)
+// examine sets f.Retryable, and reports whether the failure is over.
+func (f *Failure) examine(tx *store.Tx) (over bool, err error) {
+	if f.Kind == store.NewsLapsed {
+		until, err := tx.ReconnectUntil(f.Peer)
 		return err == nil && until == 0, err
 	}
-	e, ok, err := tx.Outbox(n.MessageID)
-	return ok && n.Kind == store.NewsExpired && (e.State != store.Expired || e.SettledAt != n.At), err
+	e, ok, err := tx.Outbox(f.MessageID)
+	if !ok || f.Kind != store.NewsExpired {
+		return false, err
+	}
+	f.Retryable = e.Type != file.ID && !NeedsThread(e.Type)
+	return e.State != store.Expired || e.SettledAt != f.At, err
 }
 
 // DescribeFailures returns one sentence for each of the first failures, and one for the rest.
@@ -85,6 +93,8 @@ func (s *Session) describeNews(f Failure) string {
 	peer, id := cmp.Or(f.PeerName, view.ShortID(f.Peer)), f.MessageID[:min(len(f.MessageID), view.MessageIDShown)]
 	ace := func(args string) string { return s.app.CommandLine(s.app.Options.Identity, args) }
 	switch {
+	case f.Kind == store.NewsExpired && !f.Retryable:
+		return fmt.Sprintf("message %s to %s expired without a receipt; send it again as a new message; to see what it was: %s", id, peer, ace("outbox show "+id))
 	case f.Kind == store.NewsExpired:
 		return fmt.Sprintf("message %s to %s expired without a receipt; to send it again: %s", id, peer, ace("outbox retry "+id))
 	case f.Kind == store.NewsRejected:

@@ -26,7 +26,11 @@ func (c *call) addFailures(ctx context.Context, r result) {
 	}
 	var list []object
 	for _, f := range failures[:min(len(failures), maxFailures)] {
-		list = append(list, object{"event": string(f.Kind), "aceId": f.Peer, "messageId": view.OrNull(f.MessageID), "hint": failureHints[f.Kind]})
+		hint := failureHints[f.Kind]
+		if f.Kind == store.NewsExpired && !f.Retryable {
+			hint = "no receipt came in time; send it again as a new message if it still matters"
+		}
+		list = append(list, object{"event": string(f.Kind), "aceId": f.Peer, "messageId": view.OrNull(f.MessageID), "hint": hint})
 	}
 	r.members["failures"] = list
 	if more := len(failures) - len(list); more > 0 {

@@ -43,6 +43,8 @@ type Endpoint struct {
 	Profiles *profile.Set
 	Relay    string // the home relay, or ""
 	MeshOnly bool   // links are the only route
+	// Reconnect is set if a closed card opens for lapsed contacts.
+	Reconnect bool
 }
 
 // Options configures [Examine]. core.StatusOptions documents the fields.

@@ -72,6 +72,10 @@ func (x *exam) reportPermit(p delivery.KeptPermit, name string, permitted bool) 
 	}
 	f.about(p.Peer).run("permit renew %s", p.Peer)
 	switch {
+	case held && !p.Valid && x.Reconnect:
+		f.advise("if the peer is closed or away, the contact reconnects when you both reach your relays within a day", "pull")
+	case held && !p.Valid:
+		f.advise("then run ace pull; if the peer is closed or away, let the contact reconnect", "card set --reconnect")
 	case held:
 		f.advise("then fetch the peer's new permit", "pull")
 	case !permitted:

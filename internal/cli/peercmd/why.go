@@ -48,6 +48,8 @@ type whyResult struct {
 	CanReceive bool        `json:"can_receive"`
 	Send       []whyReason `json:"send"`
 	Receive    []whyReason `json:"receive"`
+
+	reconnect bool // the identity's setting
 }
 
 // whyReason is one relevant fact. Stops reports that it prevents delivery.
@@ -74,7 +76,7 @@ type whyUntrusted struct {
 func newWhyResult(s *app.Session, y core.Why) whyResult {
 	return whyResult{
 		ACEID: y.ACEID, PeerName: view.OrNull(y.Name), State: view.OrNull(y.State), CanSend: y.CanSend, CanReceive: y.CanReceive,
-		Send: newWhyReasons(s, y.Send), Receive: newWhyReasons(s, y.Receive),
+		Send: newWhyReasons(s, y.Send), Receive: newWhyReasons(s, y.Receive), reconnect: s.Identity().Settings.Reconnect,
 	}
 }
 
@@ -127,6 +129,18 @@ func (r whyResult) mayAsk() bool {
 	return !r.has(core.WhyCardClosed) && !r.has(core.WhyCardUnknown)
 }
 
+// closedPeerAdvice says how to get a permit from a peer that no request can reach.
+func (r whyResult) closedPeerAdvice() string {
+	lapsed := r.State != nil && *r.State == string(admission.Admitted) && (r.has(core.WhyPermitEnded) || r.has(core.WhyPermitVoid))
+	switch {
+	case !lapsed:
+		return "Ask it for an invitation."
+	case r.reconnect:
+		return "The contact reconnects when you both reach your relays within a day."
+	}
+	return "Ask it for an invitation, or let the contact reconnect: ace card set --reconnect"
+}
+
 // has reports whether code is one of the reasons about sending.
 func (r whyResult) has(code core.ReasonCode) bool {
 	return slices.ContainsFunc(r.Send, func(w whyReason) bool { return w.Code == string(code) })
@@ -159,7 +173,7 @@ func (r whyResult) sentence(p *view.Page, peer string, way policy.Direction, w w
 		return fmt.Sprintf("You have blocked %s, so its messages and receipts are dropped. To undo that: %s", peer, run("contact unblock"))
 	case core.WhyLookupFailed:
 		if detail == string(fault.UnknownPeer) && r.has(core.WhyDescriptorStale) {
-			return fmt.Sprintf("%s has probably been offline for more than a week, so its descriptor has expired. It is reachable again once it runs ace pull or ace listen. Queued messages are retried for 7 days.", peer)
+			return fmt.Sprintf("%s has probably been offline for more than a week, so its descriptor has expired. It is reachable again once it runs ace pull or ace listen. Queued messages are retried until they expire.", peer)
 		}
 		return fmt.Sprintf("The lookup of %s failed (%s).", peer, detail)
 	case core.WhyNeverLookedUp:
@@ -195,9 +209,9 @@ func (r whyResult) sentence(p *view.Page, peer string, way policy.Direction, w w
 	case core.WhyCardOpen:
 		return fmt.Sprintf("%s accepts contact requests. Send one: %s", peer, run("connect"))
 	case core.WhyCardClosed:
-		return fmt.Sprintf("%s accepts no contact requests from strangers. Ask it for an invitation.", peer)
+		return fmt.Sprintf("%s accepts no contact requests from strangers. %s", peer, r.closedPeerAdvice())
 	case core.WhyCardUnknown:
-		return fmt.Sprintf("No card is known for %s, and a peer without a card accepts no contact requests. Ask it for an invitation.", peer)
+		return fmt.Sprintf("No card is known for %s, and a peer without a card accepts no contact requests. %s", peer, r.closedPeerAdvice())
 	case core.WhyMessagesWaiting:
 		return fmt.Sprintf("You have %s for %s: ace outbox list", view.Count(*w.Count, "unfinished message"), peer)
 	case core.WhyAttemptFailed:

@@ -1,6 +1,7 @@
 package calendar_test
 
 import (
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -155,6 +156,11 @@ func TestWithoutReconnectClosedStaysClosed(t *testing.T) {
 			t.Errorf("%s: %+v", args[0], r)
 		}
 	}
+	for _, args := range [][]string{{"status"}, {"doctor"}, {"why", b.id}} {
+		if r := a.run(args...); !strings.Contains(r.Out, "card set --reconnect") {
+			t.Errorf("%s does not suggest reconnecting: %s", args[0], r.Out)
+		}
+	}
 	a.must("card", "set", "--reconnect") // the advice works
 	a.on(42, b, a, b)
 	b.send(a, "back")
@@ -182,5 +188,52 @@ func TestCommandsRunDueUpkeep(t *testing.T) {
 		}
 		a.must(args...)
 		c.checkUpkeep(a)
+	}
+}
+
+func TestUpkeepRunsRightAfterAnExpiredKeyIsReplaced(t *testing.T) {
+	a, _ := contacts(t)
+	a.on(200)
+	if r := a.run("pull"); r.Status == apperr.ExitOK {
+		t.Fatalf("the key has not expired: %+v", r)
+	}
+	a.delegate()
+	a.must("pull")
+	(&calendar{world: a.world}).checkUpkeep(a)
+	a.wasTold("overdue", 0)
+}
+
+func TestUpkeepRunsRightAfterTheNetworkIsBack(t *testing.T) {
+	a, b := contacts(t)
+	closed, err := net.Listen("tcp", "127.0.0.1:0")
+	clitest.Must(t, err)
+	clitest.Must(t, closed.Close())
+	for i, args := range [][]string{{"pull"}, {"send", b.id, "hello"}} {
+		a.on(int64(3*i+3), b)
+		a.must("config", "set", "identities.ann.relay", "http://"+closed.Addr().String())
+		a.run(args...)
+		a.must("config", "set", "identities.ann.relay", a.relay)
+		a.must(args...)
+		(&calendar{world: a.world}).checkUpkeep(a)
+	}
+}
+
+func TestExpiredFileIsNotOfferedForRetry(t *testing.T) {
+	a, b := contacts(t)
+	clitest.MustWrite(t, a.Dir+"/report", "content")
+	a.must("send", b.id, "--file", a.Dir+"/report")
+	a.on(9, a)
+	a.wasTold("send it again as a new message", 1)
+	a.wasTold("outbox retry", 0)
+}
+
+func TestDoctorWarnsOnlyOnTheLastDayOfALongLifetime(t *testing.T) {
+	a, b := contacts(t)
+	a.send(b, "patient", "--expire", "10d")
+	for _, hours := range []int64{8 * 24, 9*24 + 12} {
+		a.Ahead.Store(hours * hour)
+		if out := a.run("doctor", "--offline").Out; strings.Contains(out, "outbox_ending") != (hours > 9*24) {
+			t.Errorf("after %d hours: %s", hours, out)
+		}
 	}
 }
