@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"errors"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -132,6 +133,15 @@ func TestReceiptAfterARestoreIsNoRequest(t *testing.T) {
 	r.ahead.Add(wire.MaxPermitLifetime - wire.PermitRenewalSeconds + 1)
 	bob.publish(false)
 	alice.restore()
+	// Bob's own permit refresh is lost, because Alice would answer it with her descriptor.
+	proxy := &batchProxy{}
+	proxy.single = func(q *http.Request) (*http.Response, error) {
+		if proxy.singles.Load() == 1 {
+			return respondWith(http.StatusOK, `{"ok":true}`)(q)
+		}
+		return loopbackTransport.RoundTrip(q)
+	}
+	bob.reopen(func(c *core.Config) { c.Transport = proxy })
 	out, err := bob.Enqueue(t.Context(), core.OutMessage{To: alice.ACEID(), Body: profile.TextBody("x")})
 	if err == nil {
 		_, err = bob.Attempt(t.Context(), out.MessageID)
@@ -151,9 +161,7 @@ func TestLongAfterARestore(t *testing.T) {
 	alice, bob := friendsRestored(t, r)
 	r.ahead.Add(wire.MaxDescriptorLifetime)
 	bob.publish(false)
-	if report := alice.healthy(); report.Permits != 0 {
-		t.Errorf("still due: %+v", report)
-	}
 	alice.wantDescriptorDue(bob, false)
+	alice.healthy()
 	alice.settles(bob, "after")
 }

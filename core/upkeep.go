@@ -33,6 +33,7 @@ type UpkeepReport struct {
 	KeyEnds   int64 // when the signing key expires, or 0 for never; upkeep cannot replace it
 	Withdrawn bool  // the owner has unregistered the identity: nothing was published
 	Failures  []UpkeepFailure
+	Away      []string // contacts that could not be sent a due permit refresh because they are away
 
 	left int // peers whose permit refresh was left to a later run
 }
@@ -179,7 +180,10 @@ func (u *upkeep) refresh(ctx context.Context, peer string) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.report.left--
-	if due && err == nil {
+	switch {
+	case isAway(err):
+		u.report.Away = append(u.report.Away, peer)
+	case due && err == nil:
 		u.report.Permits++
 	}
 	return err

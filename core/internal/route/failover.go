@@ -102,7 +102,7 @@ func (r *Router) race(ctx context.Context, relays []string, isFailing func(strin
 			if slices.ContainsFunc(waiting, func(relay string) bool { return !isFailing(relay) }) {
 				grace = refusalGrace
 			}
-			giveUp = time.After(grace)
+			silence, giveUp = nil, time.After(grace)
 		}
 		select {
 		case <-moved: // restarts the timeouts, so that a slow line carries one copy
@@ -110,6 +110,7 @@ func (r *Router) race(ctx context.Context, relays []string, isFailing func(strin
 			for _, relay := range waiting {
 				errs[relay] = errUnresponsive
 			}
+			slow = append(slow, waiting...)
 		case <-silence:
 			slow = append(slow, relays[started-1])
 			startNext()

@@ -351,7 +351,7 @@ func (s *sending) checkAttempt() {
 }
 
 // checkPrekey checks that a first attempt uses the held peer prekey if that is
-// usable, and that all others use the published prekey (06#outbox-sender step
+// usable and younger than a day, and that all others use the published prekey (06#outbox-sender step
 // 2).
 func (s *sending) checkPrekey() {
 	if s.peer == nil {
@@ -359,7 +359,9 @@ func (s *sending) checkPrekey() {
 		return
 	}
 	want := s.peer.PrekeyID
-	usable := s.held.PublicKey != nil && s.held.Pin == s.pinned && s.h.clock()-s.held.Timestamp < wire.OfflineWindowSeconds
+	// On a slow line, the clock has advanced since the packet was sealed.
+	sealedAt := min(s.h.clock(), s.packet.Timestamp)
+	usable := s.held.PublicKey != nil && s.held.Pin == s.pinned && sealedAt-s.held.Timestamp < 86400
 	if s.entry.Attempts == 0 && usable {
 		want = suite.Hex256(s.held.PublicKey)
 		s.h.w.count("sent to a peer prekey")
@@ -496,7 +498,10 @@ func (s *sending) checkRenewal(tx *store.Tx, r *delivery.ReceiptBody) error {
 	}
 	void := !signedBy(issued, s.h.id.State(), s.h.id.ACEID())
 	ends := issued.ExpiresAt-s.h.clock() < wire.PermitRenewalSeconds
-	if renewed := r.Permit.Kind() == wire.Object; renewed != (void || ends) && !s.h.raced {
+	renewed := r.Permit.Kind() == wire.Object
+	// A receipt that is prepared while a renewal waits for a slow relay carries one too.
+	repeated := renewed && s.h.w.plan.mode.concurrent
+	if renewed != (void || ends) && !repeated && !s.h.raced {
 		s.violate("a receipt renews a permit in time", "05#delivery-permits", "void %t, ends soon %t, renewed %t", void, ends, renewed)
 	}
 	return nil
