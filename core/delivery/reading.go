@@ -210,5 +210,5 @@ func (r Result) withReceipt(j *job, err error) Result {
 // afterReceipt returns the result of an entry whose pending receipt has finished.
 func (r Result) afterReceipt() Result {
 	p := r.pending
-	return Result{Outcome: p.outcome, Code: p.code, MessageID: r.MessageID, From: r.From}.withReceipt(p.job, p.err)
+	return Result{Outcome: p.outcome, Code: p.code, MessageID: r.MessageID, From: r.From, Transfer: r.Transfer}.withReceipt(p.job, p.err)
 }
