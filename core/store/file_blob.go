@@ -241,7 +241,16 @@ func readFull(r io.Reader, buffer []byte) (n int, err error) {
 
 // Close removes the copy, unless a message refers to it.
 func (s *Staged) Close() error {
-	return errors.Join(s.blob.Close(), s.store.SweepFiles(context.Background()))
+	closeErr := s.blob.Close()
+	var used bool
+	err := s.store.View(context.Background(), func(tx *Tx) (err error) {
+		used, err = tx.get("SELECT 1 FROM file WHERE blob = ?", []any{s.File.Blob}, new(int))
+		return err
+	})
+	if err == nil && !used {
+		removeUnlocked(filepath.Join(s.store.blobDir(), s.File.Blob)) // it stays listed for the next sweep
+	}
+	return errors.Join(closeErr, err)
 }
 
 // SweepFiles removes the blobs of deleted messages and finished transfers.

@@ -82,7 +82,7 @@ func (tx *Tx) syncFile(e OutboxEntry) error {
 		return nil
 	case e.State == Pending:
 		return tx.run(`UPDATE outbox SET relay = '' WHERE message_id = ?1 AND relay <> '' AND EXISTS
-			(SELECT 1 FROM file WHERE message_id = ?1 AND outgoing = 1 AND +state = 'open')`, e.MessageID)
+			(SELECT 1 FROM file WHERE message_id = ?1 AND +outgoing = 1 AND +state = 'open')`, e.MessageID)
 	case e.State == Expired:
 		return tx.stopFile(e.MessageID)
 	}
@@ -93,7 +93,7 @@ func (tx *Tx) syncFile(e OutboxEntry) error {
 // file is not told.
 func (tx *Tx) stopFile(id string) error {
 	seen, err := tx.get(`SELECT 1 FROM outbox WHERE message_id = ?1 AND attempts > 0
-		UNION ALL SELECT 1 FROM file WHERE message_id = ?1 AND outgoing = 1 AND (parts > 0 OR state = 'cancelling')
+		UNION ALL SELECT 1 FROM file WHERE message_id = ?1 AND +outgoing = 1 AND (parts > 0 OR state = 'cancelling')
 		UNION ALL SELECT 1 FROM file_flight WHERE file_id = ?1`, []any{id}, new(int))
 	switch {
 	case err != nil:
@@ -107,15 +107,15 @@ func (tx *Tx) stopFile(id string) error {
 // FileNotified ends a cancelled file, after its recipient was told or need not be.
 func (tx *Tx) FileNotified(id string) error {
 	return cmp.Or(tx.endFile(id, transfer.Notified),
-		tx.run("DELETE FROM file WHERE message_id = ?1 AND outgoing = 1 AND NOT EXISTS (SELECT 1 FROM outbox WHERE message_id = ?1)", id))
+		tx.run("DELETE FROM file WHERE message_id = ?1 AND +outgoing = 1 AND NOT EXISTS (SELECT 1 FROM outbox WHERE message_id = ?1)", id))
 }
 
 // endFile applies an event, and releases the content if the file no longer needs it.
 func (tx *Tx) endFile(id string, event transfer.Event) error {
 	var state string
-	found, err := tx.get("SELECT state FROM file WHERE message_id = ? AND outgoing = 1", []any{id}, &state)
+	found, err := tx.get("SELECT state FROM file WHERE message_id = ? AND +outgoing = 1", []any{id}, &state)
 	if next := transfer.Next(state, event); err == nil && found && next != state {
-		return cmp.Or(tx.run("UPDATE file SET state = ?, blob = '' WHERE message_id = ? AND outgoing = 1", next, id),
+		return cmp.Or(tx.run("UPDATE file SET state = ?, blob = '' WHERE message_id = ? AND +outgoing = 1", next, id),
 			tx.run("DELETE FROM file_flight WHERE file_id = ?", id))
 	}
 	return err

@@ -159,6 +159,9 @@ var scan = regexp.MustCompile(`^SCAN (\S+)`)
 // scansWhatGrows reports whether a step of a plan goes through a table that is
 // not bounded.
 func scansWhatGrows(step string) bool {
+	if strings.HasSuffix(step, "file_unfinished (outgoing=?)") { // all files of one direction
+		return true
+	}
 	m := scan.FindStringSubmatch(step)
 	return m != nil && m[1] != "CONSTANT" && !strings.HasPrefix(m[1], "(") && bounded[m[1]] == ""
 }

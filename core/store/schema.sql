@@ -570,7 +570,7 @@ END;
 
 -- A deleted message leaves its file only while the recipient has to be told.
 CREATE TRIGGER file_of_deleted_outbox AFTER DELETE ON outbox WHEN OLD.type = 'ace-toolkit:file:1' BEGIN
-  DELETE FROM file WHERE message_id = OLD.message_id AND outgoing = 1 AND state <> 'cancelling';
+  DELETE FROM file WHERE message_id = OLD.message_id AND +outgoing = 1 AND state <> 'cancelling';
   DELETE FROM file_flight WHERE file_id = OLD.message_id;
 END;
 

@@ -9,7 +9,7 @@ ALTER TABLE file_flight ADD COLUMN bytes INTEGER NOT NULL DEFAULT 0;
 ALTER TABLE file_flight ADD COLUMN relay TEXT NOT NULL DEFAULT '';
 ALTER TABLE file_flight ADD COLUMN claimed_by TEXT NOT NULL DEFAULT '';
 UPDATE file_flight SET bytes = 9216 + iif(part < 0, 0, 16 * coalesce((SELECT min(786432, size - part * 786432)
-  FROM file WHERE message_id = file_id AND outgoing = 1), 0) / 9);
+  FROM file WHERE message_id = file_id AND +outgoing = 1), 0) / 9);
 
 -- The store ends an outgoing file when it saves the outcome of its message.
 DROP TRIGGER file_of_settled;
@@ -17,7 +17,7 @@ DROP TRIGGER file_of_deleted_outbox;
 
 -- A deleted message leaves its file only while the recipient has to be told.
 CREATE TRIGGER file_of_deleted_outbox AFTER DELETE ON outbox WHEN OLD.type = 'ace-toolkit:file:1' BEGIN
-  DELETE FROM file WHERE message_id = OLD.message_id AND outgoing = 1 AND state <> 'cancelling';
+  DELETE FROM file WHERE message_id = OLD.message_id AND +outgoing = 1 AND state <> 'cancelling';
   DELETE FROM file_flight WHERE file_id = OLD.message_id;
 END;
 
