@@ -4,13 +4,16 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/internal/filepart"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/progress"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
@@ -35,6 +38,18 @@ func TestFileIsHandedOverAtOnce(t *testing.T) {
 	p.wantState(p.alice, id, core.StateRelayed)
 	p.bob.pull()
 	p.wantReceived(id, content)
+}
+
+// A caller's timeout stands still while a slow relay keeps accepting packets.
+func TestAcceptedRoundsCountAsProgress(t *testing.T) {
+	p := newFilePair(t)
+	p.queue([]byte("note"))
+	p.network.delay = 2 * progress.Interval
+	var reported atomic.Int64
+	p.must(p.alice.SendFiles(progress.Observe(t.Context(), func(d time.Duration) { reported.Add(int64(d)) })))
+	if got, want := time.Duration(reported.Load()), 2*p.network.delay; got < want {
+		t.Errorf("the part and the message count as %v of progress, want at least %v", got, want)
+	}
 }
 
 func TestFilesLeaveRoomForTextsAndEachRunFillsIt(t *testing.T) {

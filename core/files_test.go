@@ -59,9 +59,12 @@ type unreliablePosts struct {
 
 	noRoom  bool // the relay seems not to report its room
 	maxBody int  // larger requests get a proxy's 413; 0 for no limit
+
+	delay time.Duration // before each request
 }
 
 func (u *unreliablePosts) RoundTrip(r *http.Request) (*http.Response, error) {
+	time.Sleep(u.delay)
 	if u.maxBody > 0 && r.ContentLength > int64(u.maxBody) {
 		return &http.Response{StatusCode: http.StatusRequestEntityTooLarge, Body: io.NopCloser(strings.NewReader("<h1>413</h1>"))}, r.Body.Close()
 	}

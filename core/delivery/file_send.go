@@ -19,6 +19,7 @@ import (
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/backoff"
+	"github.com/ace-toolkit/ace/internal/progress"
 )
 
 // A file is one ordinary outbox message, which the recipient accepts once it has all
@@ -159,6 +160,7 @@ func (s *FileSender) Round(ctx context.Context, now int64) (more bool, err error
 	if s.mode == Paced && now >= s.skip.until {
 		s.skip = skippedFiles{}
 	}
+	start := time.Now()
 	var cancelled []store.File
 	var due []string
 	err = s.n.store.View(ctx, func(tx *store.Tx) (err error) {
@@ -176,7 +178,7 @@ func (s *FileSender) Round(ctx context.Context, now int64) (more bool, err error
 	}
 	attempted, busy, err := s.attemptMessages(ctx, due, now)
 	if err != nil || attempted {
-		return true, err
+		return true, reportRound(ctx, start, err)
 	}
 	if err := s.checkRelay(ctx, now); err != nil {
 		return false, err
@@ -191,11 +193,20 @@ func (s *FileSender) Round(ctx context.Context, now int64) (more bool, err error
 		return true, err
 	case len(p.flights) > 0:
 		s.refreshAfterSetback(ctx, p.flights[0], now)
-		return true, s.post(ctx, p.flights, now)
+		return true, reportRound(ctx, start, s.post(ctx, p.flights, now))
 	case !p.changed && (busy || p.busy) && s.mode == HandOver: // its caller needs the result
 		return true, backoff.Sleep(ctx, busyDelay)
 	}
 	return p.changed, nil
+}
+
+// reportRound counts the time of a round as progress unless it has failed, and returns its
+// error. A timeout then limits a silent relay, not the size or number of the files.
+func reportRound(ctx context.Context, start time.Time, err error) error {
+	if err == nil {
+		progress.Report(ctx, time.Since(start))
+	}
+	return err
 }
 
 // attemptMessages attempts the messages of files. It reports whether it has attempted any,

@@ -2,13 +2,16 @@ package app
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/progress"
 	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
@@ -133,11 +136,23 @@ func (s *Session) enqueueEach(ctx context.Context, recipient, id string, failure
 	if failure != nil {
 		return results
 	}
-	for i, q := range s.enqueueAll(ctx, requests, context.WithCancel) {
-		results[i].Outgoing, results[i].Err = q.Outgoing, q.Err
+	for first := 0; first < len(requests); first += maxQueuedAtOnce {
+		start := time.Now()
+		for i, q := range s.enqueueAll(ctx, requests[first:min(first+maxQueuedAtOnce, len(requests))], context.WithCancel) {
+			if errors.Is(q.Err, context.DeadlineExceeded) && fault.CodeOf(q.Err) == "" {
+				q.Err = apperr.Hintf(apperr.ErrDeadline, "this was not queued; send it again with a longer --timeout")
+			}
+			results[first+i].Outgoing, results[first+i].Err = q.Outgoing, q.Err
+		}
+		if results[first].Err == nil { // the timeout does not limit the number of files
+			progress.Report(ctx, time.Since(start))
+		}
 	}
 	return results
 }
+
+// maxQueuedAtOnce limits the messages that one transaction queues for a recipient.
+const maxQueuedAtOnce = 100
 
 // gatherTimeout is how long queued messages wait for the next recipient's, which may need a
 // lookup or a contact request.
