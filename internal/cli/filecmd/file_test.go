@@ -3,6 +3,7 @@ package filecmd_test
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -83,6 +84,17 @@ func TestBadInputQueuesNothing(t *testing.T) {
 	p.Must(alice("send", p.Bob, "--file", good)...)
 }
 
+// More files than one transaction queues.
+func TestManyFilesInOneCommand(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewPair(t)
+	args := append(alice("send", p.Bob, "--no-attempt"), slices.Repeat([]string{"--file", p.Write("note", "x")}, 101)...)
+	ids := strings.Fields(p.Must(append(args, "--jq", ".message_id")...))
+	if slices.Sort(ids); len(slices.Compact(ids)) != 101 {
+		t.Errorf("the results are %v", ids)
+	}
+}
+
 func TestLimitAndCancel(t *testing.T) {
 	t.Parallel()
 	p := clitest.NewPair(t)
@@ -90,7 +102,7 @@ func TestLimitAndCancel(t *testing.T) {
 	large := p.Write("large", "")
 	clitest.Must(t, os.Truncate(large, 11<<20))
 	r := p.Try(alice("send", p.Bob, "--file", large)...)
-	p.Must(bob("pull")...)
+	p.Says(apperr.ExitOK, "refused 1 file (file_too_large); to accept larger files", bob("pull")...)
 	p.Says(apperr.ExitOK, "files.max_size", bob("status")...)
 	p.Says(apperr.ExitOf(app.Outcome(core.Outgoing{State: core.StateRejected})), "files.max_size", alice("wait", "receipt", strings.Fields(r.Out)[2])...)
 

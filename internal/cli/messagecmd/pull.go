@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -110,9 +111,13 @@ func runPull(ctx context.Context, a *command.Invocation, most int) error {
 	defer cancel()
 	progress := a.StartProgress("fetching")
 	var received atomic.Int64
+	refusals := map[string]int{} // of files, by code
 	finishUpkeep := s.UpkeepAroundPull(ctx)
 	r, err := s.Pull(ctx, most, func(e core.Event) {
 		a.LogEvent(e)
+		if d := e.Dropped; d != nil && app.RefusedFileHint(d.Code) != "" {
+			refusals[d.Code]++
+		}
 		if e.Message != nil || e.Receipt != nil {
 			progress.Set("fetching: %d messages and receipts", received.Add(1))
 		}
@@ -120,6 +125,9 @@ func runPull(ctx context.Context, a *command.Invocation, most int) error {
 	progress.Stop()
 	finishUpkeep(err)
 	a.WarnOfKey(s.KeyEnds())
+	for code, n := range refusals {
+		a.Warn("refused %s (%s); %s", view.Count(n, "file"), code, app.RefusedFileHint(code))
+	}
 	if err != nil {
 		return err
 	}
