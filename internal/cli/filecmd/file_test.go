@@ -102,7 +102,7 @@ func TestLimitAndCancel(t *testing.T) {
 	large := p.Write("large", "")
 	clitest.Must(t, os.Truncate(large, 11<<20))
 	r := p.Try(alice("send", p.Bob, "--file", large)...)
-	p.Says(apperr.ExitOK, "refused 1 file (file_too_large); to accept larger files", bob("pull")...)
+	p.Says(apperr.ExitOK, "refused one or more files (file_too_large); to accept larger files", bob("pull")...)
 	p.Says(apperr.ExitOK, "files.max_size", bob("status")...)
 	p.Says(apperr.ExitOf(app.Outcome(core.Outgoing{State: core.StateRejected})), "files.max_size", alice("wait", "receipt", strings.Fields(r.Out)[2])...)
 

@@ -111,12 +111,12 @@ func runPull(ctx context.Context, a *command.Invocation, most int) error {
 	defer cancel()
 	progress := a.StartProgress("fetching")
 	var received atomic.Int64
-	refusals := map[string]int{} // of files, by code
+	refusals := map[string]bool{} // the codes of refused files
 	finishUpkeep := s.UpkeepAroundPull(ctx)
 	r, err := s.Pull(ctx, most, func(e core.Event) {
 		a.LogEvent(e)
 		if d := e.Dropped; d != nil && app.RefusedFileHint(d.Code) != "" {
-			refusals[d.Code]++
+			refusals[d.Code] = true
 		}
 		if e.Message != nil || e.Receipt != nil {
 			progress.Set("fetching: %d messages and receipts", received.Add(1))
@@ -125,8 +125,8 @@ func runPull(ctx context.Context, a *command.Invocation, most int) error {
 	progress.Stop()
 	finishUpkeep(err)
 	a.WarnOfKey(s.KeyEnds())
-	for code, n := range refusals {
-		a.Warn("refused %s (%s); %s", view.Count(n, "file"), code, app.RefusedFileHint(code))
+	for code := range refusals {
+		a.Warn("refused one or more files (%s); %s", code, app.RefusedFileHint(code))
 	}
 	if err != nil {
 		return err
