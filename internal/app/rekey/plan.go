@@ -63,6 +63,8 @@ type ClosedPeer struct {
 	Name  *string `json:"name"`
 	Known bool    `json:"known"` // its card says closed; false if no card is stored
 	Lost  bool    `json:"lost"`  // we hold no valid permit with which to send it a new one
+
+	Reconnects bool `json:"-"` // the identity has enabled reconnecting, so the contact comes back
 }
 
 // Omitted is something that a recovery does not restore, with

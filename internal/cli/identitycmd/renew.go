@@ -36,6 +36,12 @@ func (o *renewOptions) add(c *cobra.Command) {
 
 // renderClosedPeer writes the peer's row of a plan.
 func renderClosedPeer(p *view.Page, c rekey.ClosedPeer) {
+	if c.Reconnects {
+		if c.Lost {
+			planRow(p, "lapsed", p.Peer(c.ACEID, c.Name), "reconnects when you both reach your relays within a day")
+		}
+		return
+	}
 	why := "is closed"
 	if !c.Known {
 		why = "has no known card and may be closed"

@@ -126,7 +126,10 @@ func TestReconnectAfter400DaysWithNewKeys(t *testing.T) {
 	a, b := contacts(t)
 	a.must("card", "set", "--reconnect")
 	a.on(400)
-	a.delegate()
+	if plan := a.must("identity", "delegate", "--yes", "--no-publish"); !strings.Contains(plan, "reconnects when") || strings.Contains(plan, "invite") {
+		t.Errorf("the plan gives the contact up: %s", plan)
+	}
+	a.must("publish")
 	a.send(b, "queued")
 	a.wasTold("has lapsed", 1)
 	a.on(403)
