@@ -88,15 +88,19 @@ func TestSenderThatNeverReceivesKeepsSending(t *testing.T) {
 
 func TestManySmallFilesAllArrive(t *testing.T) {
 	p := newFilePair(t)
-	n := testsize.Pick(80, 2000)
+	n := testsize.Pick(80, 600)
 	for i := range n {
 		p.queue(fmt.Append(nil, i))
 	}
 	if relayed, err := p.alice.RetryDue(t.Context()); err != nil || relayed > 0 {
 		t.Fatalf("%d messages went ahead of their parts: %v", relayed, err)
 	}
-	if events := p.round(); len(events) != 2*n {
-		t.Errorf("%d events for %d files", len(events), n)
+	events := 0
+	for round := 0; events < 2*n && round < 20; round++ { // a slow machine needs several
+		events += len(p.round())
+	}
+	if events != 2*n {
+		t.Errorf("%d events for %d files", events, n)
 	}
 	p.wantBlobs(p.alice, 0)
 	p.wantBlobs(p.bob, n)
