@@ -252,6 +252,3 @@ func (e *Endpoint) now() (int64, error) {
 	now := e.config.Clock()
 	return now, fault.Wrap(fault.InvalidArgument, wire.CheckTime(now))
 }
-
-// options returns the options for verifying this identity's own documents.
-func (e *Endpoint) options() descriptor.Options { return descriptor.Options{URLs: e.urls} }

@@ -52,7 +52,12 @@ func TestRemovedBytesAreGone(t *testing.T) {
 				if moved {
 					must(t, d.MoveAll(ctx))
 				}
-				if !inFiles(t, dir, sized(1, 5000)) || !inFiles(t, dir, string(gone.Digest)) {
+				// A scan misses bytes that a checkpoint moves between two files meanwhile.
+				stored := func(text string) bool {
+					first := inFiles(t, dir, text)
+					return first || inFiles(t, dir, text)
+				}
+				if !stored(sized(1, 5000)) || !stored(string(gone.Digest)) {
 					t.Fatal("the packet is in no file: the test looks in the wrong place")
 				}
 				must(t, d.Sweep(ctx, remove(t, d, alice)))

@@ -60,6 +60,18 @@ func (s surface) covers(line string) error {
 	return nil
 }
 
+// withRaisedLimit updates a recorded line whose default limit has been raised on purpose. A
+// higher limit refuses nothing that the release accepted. docs/compatibility.md lists these.
+func withRaisedLimit(line string) string {
+	switch {
+	case strings.Contains(line, "limits.queue_bytes"):
+		return strings.Replace(line, `default="64MiB"`, `default="512MiB"`, 1)
+	case strings.Contains(line, "limits.sender_bytes"):
+		return strings.Replace(line, `default="32MiB"`, `default="256MiB"`, 1)
+	}
+	return line
+}
+
 func TestSurface(t *testing.T) {
 	box, current := newSandbox(t), surface{}
 	current.addCommand(box, commandTree(box))
@@ -74,7 +86,7 @@ func TestSurface(t *testing.T) {
 	}
 	eachRelease(t, func(t *testing.T, r release) {
 		for _, line := range lines(r.read(t, "surface.tsv")) {
-			if err := current.covers(line); err != nil {
+			if err := current.covers(withRaisedLimit(line)); err != nil {
 				t.Error(err)
 			}
 		}
@@ -227,7 +239,7 @@ func TestSurfaceAllowsOnlyAdditions(t *testing.T) {
 		"json x\ta=string\tc=string?": false,
 		"json y":                      false,
 	} {
-		if err := current.covers(line); (err == nil) != want {
+		if err := current.covers(withRaisedLimit(line)); (err == nil) != want {
 			t.Errorf("covers(%q) = %v, want covered = %v", line, err, want)
 		}
 	}
