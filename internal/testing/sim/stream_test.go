@@ -72,7 +72,7 @@ func (w *world) listen(c *call) *http.Response {
 	if s.status == http.StatusOK {
 		w.streams = append(w.streams, s)
 		w.count("stream")
-		context.AfterFunc(c.ctx, func() { s.finish(errNetwork) }) // the client cancelled
+		context.AfterFunc(c.ctx, s.abort)
 	}
 	return &http.Response{StatusCode: s.status, Header: s.header, Body: s}
 }
@@ -155,6 +155,15 @@ func (s *stream) finish(end error) {
 	if s.end == nil {
 		s.end = end
 	}
+	s.gate.moved.Broadcast()
+}
+
+// abort ends the stream for a client that has cancelled its request. It replaces
+// a clean end, for which Read would wait until the gate lets the last bytes through.
+func (s *stream) abort() {
+	s.gate.mu.Lock()
+	defer s.gate.mu.Unlock()
+	s.end = errNetwork
 	s.gate.moved.Broadcast()
 }
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"testing/cryptotest"
 	"testing/synctest"
+	"time"
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/kel"
@@ -78,10 +79,19 @@ func (w *world) count(what string) {
 	w.counted[what]++
 }
 
+// worldTimeout limits the real time of one world, which normally takes a second.
+const worldTimeout = 3 * time.Minute
+
 // play runs a plan to its end. It uses a subtest, whose cleanup restores the
 // global random source.
 func play(t *testing.T, stages *stages, p plan) (w *world) {
 	t.Helper()
+	// The relays' timers keep virtual time running, so synctest reports no deadlock.
+	watchdog := time.AfterFunc(worldTimeout, func() {
+		debug.SetTraceback("all")
+		panic(fmt.Sprintf("seed %d has not ended after %v", p.seed, worldTimeout))
+	})
+	defer watchdog.Stop()
 	played := t.Run(strconv.FormatUint(p.seed, 10), func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w = newWorld(t, p)
