@@ -105,6 +105,13 @@ var laterActions = []action{
 	{"send with a lifetime", 5, false, func(w *world, h, peer *host) { h.sendFor(peer, int64(w.some(1, 30, 100, 4000, day))) }},
 }
 
+// rareActions cause events that random steps reach too seldom for the coverage
+// check. They are a plan's last step, so that every seed keeps its other steps.
+var rareActions = []action{
+	{"invite and import", 1, true, func(_ *world, h, peer *host) { h.handInvitation(peer) }},
+	{"exhaust the prekeys", 1, true, func(_ *world, h, _ *host) { h.newPrekeys(wire.MaxRetainedPrekeys + 2) }},
+}
+
 // maxSkew bounds a clock's error, so that any two clocks are within
 // TIMESTAMP_WINDOW_SECONDS of each other.
 const maxSkew = 140

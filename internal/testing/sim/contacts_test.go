@@ -48,10 +48,24 @@ func (h *host) invite(peer *host) {
 // (05#invitations step 2).
 func (h *host) importInvitation() {
 	i := slices.IndexFunc(h.w.invitations, func(i invitation) bool { return i.from != h && h.w.chance(0.6) })
-	if i < 0 {
-		return
+	if i >= 0 {
+		h.takeInvitation(h.w.invitations[i])
 	}
-	taken := h.w.invitations[i]
+}
+
+// handInvitation invites a peer, which imports the invitation at once.
+func (h *host) handInvitation(peer *host) {
+	n := len(h.w.invitations)
+	h.invite(peer)
+	if len(h.w.invitations) > n {
+		h.settleStep()
+		peer.takeInvitation(h.w.invitations[n])
+		peer.settleStep()
+	}
+}
+
+// takeInvitation imports one invitation and checks the result.
+func (h *host) takeInvitation(taken invitation) {
 	_, err := h.endpoint.ImportInvitation(h.w.ctx, taken.text)
 	switch {
 	case err == nil && taken.to != h:

@@ -58,7 +58,19 @@ const mostLaterSteps = 10
 // mostConcurrentSteps limits the steps of concurrentActions in a plan.
 const mostConcurrentSteps = 3
 
+// rareEvery is the number of seeds for each plan that ends with one of rareActions.
+const rareEvery = 5
+
 func drawPlan(seed uint64) plan {
+	p := drawModePlan(seed)
+	if seed%rareEvery == 0 {
+		p.steps = append(p.steps, drawStep(rareActions, len(p.policies), rand.New(rand.NewPCG(seed, 4))))
+	}
+	return p
+}
+
+// drawModePlan is drawPlan without rareActions.
+func drawModePlan(seed uint64) plan {
 	p, r := drawSequentialPlan(seed), rand.New(rand.NewPCG(seed, 3))
 	if p.mode = modes[seed%uint64(len(modes))]; !p.mode.concurrent {
 		return p
