@@ -19,7 +19,7 @@ func (h *host) checkBatch(c *call) {
 	single := *c.url
 	single.Path = "/v1/send"
 	for _, body := range bodies {
-		entry := &call{from: h, to: c.to, method: c.method, url: &single, body: body}
+		entry := &call{from: h, to: c.to, method: c.method, url: &single, body: body, before: c.entries}
 		h.checkSend(entry)
 		c.entries = append(c.entries, entry)
 	}

@@ -36,6 +36,7 @@ type call struct {
 	again   bool    // another relay has had the packet
 	answers string  // for a receipt, the ID of the message it answers
 	entries []*call // of a batch
+	before  []*call // for an entry, the earlier ones of its batch
 
 	near, far net.Conn // its connection over a limited line, or nil
 }

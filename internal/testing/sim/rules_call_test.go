@@ -2,6 +2,7 @@ package sim
 
 import (
 	"crypto/sha256"
+	"slices"
 	"strings"
 
 	"github.com/ace-toolkit/ace/core/admission"
@@ -156,6 +157,7 @@ type sending struct {
 	packet  *packet.Packet
 	permit  *admission.Permit // nil if there is none
 	entry   store.OutboxEntry // zero for receipts and contact packets
+	before  []*call           // the earlier entries of its batch
 	ahead   string            // ID of an earlier message that must be attempted first, or ""
 	peer    *descriptor.PublishedAgent
 	held    store.HeldPrekey
@@ -176,7 +178,7 @@ func (h *host) checkSend(c *call) {
 	}
 	p := &post{first: c, tried: []string{c.to.url()}}
 	h.posted[digest] = p
-	s, err := h.readSend(c.body)
+	s, err := h.readSend(c)
 	if err != nil {
 		h.w.violate("a send can be read", "07#send", "%s: %v", h.name, err)
 		return
@@ -201,8 +203,8 @@ func (h *host) checkSend(c *call) {
 	s.checkCore()
 }
 
-func (h *host) readSend(body []byte) (*sending, error) {
-	v, err := relayapi.ParseBody(body)
+func (h *host) readSend(c *call) (*sending, error) {
+	v, err := relayapi.ParseBody(c.body)
 	if err != nil {
 		return nil, err
 	}
@@ -210,7 +212,7 @@ func (h *host) readSend(body []byte) (*sending, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &sending{h: h}
+	s := &sending{h: h, before: c.before}
 	if s.packet, err = packet.DecodeValue(parsed.Packet); err != nil {
 		return nil, err
 	}
@@ -253,7 +255,9 @@ func (s *sending) load(tx *store.Tx) error {
 			break
 		}
 		// An earlier message of the same group is posted and claimed, but not yet recorded.
-		if len(s.h.w.packets[d.MessageID]) == 0 || s.h.posting[d.MessageID] || d.ClaimedUntil != s.entry.ClaimedUntil {
+		// It may still be in flight to another relay only if this batch carries it too.
+		carried := slices.ContainsFunc(s.before, func(c *call) bool { return c.message == d.MessageID })
+		if len(s.h.w.packets[d.MessageID]) == 0 || s.h.posting[d.MessageID] && !carried || d.ClaimedUntil != s.entry.ClaimedUntil {
 			s.ahead = d.MessageID
 		}
 	}

@@ -135,6 +135,8 @@ func TestWorldsThatBrokeARule(t *testing.T) {
 	for _, p := range testsize.Pick(nil, []plan{
 		drawSequentialPlan(20572044), // a failed batch is repeated as single posts
 		drawPlan(31000076),           // a second relay on a slow line was taken for silent
+		drawPlan(95),                 // a batch repeats a packet that is in flight to another relay
+		drawPlan(61226255),           // a listener stops while an ended stream has unread bytes
 	}) {
 		if w := play(t, stages, p); w.broken != nil {
 			t.Errorf("seed %d broke %s", p.seed, w.broken)
