@@ -17,7 +17,7 @@ import (
 
 // notOfMessages matches uses of "sent" that do not describe the state of a
 // message.
-var notOfMessages = regexp.MustCompile(`^sent$|[Ss]erver-sent events|contact request is never sent again|` +
+var notOfMessages = regexp.MustCompile(`^sent$|[Ss]erver\\?-sent events|contact request is never sent again|` +
 	`admitted peers are sent fresh ones|contact request was taken by no relay and is not sent again|` +
 	`no permit of yours that is valid, and none can be sent|not renewing it\. Nothing is sent|Nothing is published, received or sent|receipt (can|could not) be sent|messages cannot be sent or received|contact request to a peer was recorded as pending, to be sent`)
 

@@ -27,7 +27,7 @@ func faultyRelay(t *testing.T) (p *clitest.Pair, forBob *atomic.Pointer[http.Han
 	p, forBob = &clitest.Pair{Stage: clitest.NewStage(t)}, new(atomic.Pointer[http.HandlerFunc])
 	proxiedRelay(t, p, func(w http.ResponseWriter, r *http.Request, body []byte) bool {
 		fail := forBob.Load()
-		if fail == nil || r.URL.Path != "/v1/send" || !bytes.Contains(body, []byte(p.Bob)) {
+		if fail == nil || !strings.HasPrefix(r.URL.Path, "/v1/send") || !bytes.Contains(body, []byte(p.Bob)) {
 			return false
 		}
 		(*fail)(w, r)
