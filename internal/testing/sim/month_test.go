@@ -23,7 +23,7 @@ func TestMonthIsFlat(t *testing.T) {
 		defer w.close()
 		w.calm = true
 		stages.set(w)
-		// The longest retention is 30 days.
+		// Apart from news and deleted IDs, the longest retention is 30 days.
 		w.live(35)
 		before := w.hosts[0].weigh()
 		w.live(30)
@@ -58,7 +58,9 @@ func TestMonthIsFlat(t *testing.T) {
 		if w.broken != nil {
 			t.Fatal(w.broken)
 		}
-		if most := 2 * perRound * 22; max(before.messages, after.messages, before.outbox, after.outbox) > most || after.bytes > before.bytes+slack {
+		// News and the IDs of deleted messages are kept for about three months.
+		const most, records = 2 * perRound * 22, 2 * 2 * perRound * 20 * mostPerRecord
+		if max(before.messages, after.messages, before.outbox, after.outbox) > most || after.bytes > before.bytes+records+slack {
 			t.Errorf("what is kept for 20 days grows: %+v, and then %+v", before, after)
 		}
 	})
@@ -68,6 +70,7 @@ const (
 	perRound       = 4    // messages, in each direction
 	mostPerMessage = 750  // bytes: the message row and the mailbox row, with two indexes each
 	mostPerSent    = 1200 // bytes: the Outbox row with its content and outcome, and the mailbox row
+	mostPerRecord  = 200  // bytes: the news of a message, and its ID after deletion
 	slack          = 64 << 10
 )
 
