@@ -125,12 +125,12 @@ race_compile() {
   race_go list -test -export >/dev/null
 }
 
-# race_tests uses -short to omit tests without concurrency, and -run to include the long
-# ones. GORACE removes the detector's one-second pause at the exit of each process that
+# race_tests FLAG... uses -short to omit tests without concurrency. The flag -run includes
+# the long ones. GORACE removes the detector's one-second pause at the exit of each process that
 # a test starts.
 race_tests() {
   need_c_compiler
-  GORACE=atexit_sleep_ms=0 record_failures race_go test -p 2 -short -run . -shuffle=on -vet=off -timeout 15m
+  GORACE=atexit_sleep_ms=0 record_failures race_go test -p 2 -short -shuffle=on -vet=off -timeout 15m "$@"
 }
 
 # fuzz_all runs every fuzz target for FUZZ_SECONDS.

@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"net/url"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -44,10 +45,9 @@ func newNamedRelay(t *testing.T) *namedRelay {
 
 // answering resolves every name to the next of the answers, and then repeats the last.
 func answering(answers ...[]string) dial.Resolver {
-	n := 0
+	var calls atomic.Int64
 	return func(context.Context, string) ([]netip.Addr, error) {
-		answer := answers[min(n, len(answers)-1)]
-		n++
+		answer := answers[min(int(calls.Add(1)), len(answers))-1]
 		var addrs []netip.Addr
 		for _, s := range answer {
 			addrs = append(addrs, netip.MustParseAddr(s))
