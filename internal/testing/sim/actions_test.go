@@ -112,6 +112,11 @@ var rareActions = []action{
 	{"exhaust the prekeys", 1, true, func(_ *world, h, _ *host) { h.newPrekeys(wire.MaxRetainedPrekeys + 2) }},
 }
 
+// taskEnding is like rareActions, for other seeds.
+var taskEnding = []action{
+	{"complete a task", 1, false, func(w *world, h, peer *host) { w.completeTask(h, peer) }},
+}
+
 // maxSkew bounds a clock's error, so that any two clocks are within
 // TIMESTAMP_WINDOW_SECONDS of each other.
 const maxSkew = 140

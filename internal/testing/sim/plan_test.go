@@ -66,6 +66,9 @@ func drawPlan(seed uint64) plan {
 	if seed%rareEvery == 0 {
 		p.steps = append(p.steps, drawStep(rareActions, len(p.policies), rand.New(rand.NewPCG(seed, 4))))
 	}
+	if seed%rareEvery == 1 && !p.mode.concurrent {
+		p.steps = append(p.steps, drawStep(taskEnding, len(p.policies), rand.New(rand.NewPCG(seed, 4))))
+	}
 	return p
 }
 

@@ -81,7 +81,7 @@ func replayTask(entries []store.ThreadEntry) (s taskState) {
 func (w *world) negotiate(h, peer *host) {
 	thread := fmt.Sprintf("task %d", w.rand.IntN(2))
 	for range 2 + w.rand.IntN(6) {
-		w.nested(h, "task", func() { h.sendTask(peer, thread) })
+		w.nested(h, "task", func() { h.sendTask(peer, thread, taskTypes) })
 		if w.chance(0.85) {
 			w.nestedPull(peer)
 			w.nestedPull(h)
@@ -93,8 +93,21 @@ func (w *world) negotiate(h, peer *host) {
 	}
 }
 
-// sendTask sends a task message, usually one that the table allows.
-func (h *host) sendTask(peer *host, thread string) {
+// completeTask takes a new task to its confirmation, which random steps seldom do.
+func (w *world) completeTask(h, peer *host) {
+	for _, messageType := range []string{task.Invite, task.Proposal, task.Accept, task.Confirm} {
+		w.nested(h, "task", func() { h.sendTask(peer, "last task", []string{messageType}) })
+		w.nestedPull(peer)
+		w.nestedPull(h)
+		if w.broken != nil {
+			return
+		}
+		h, peer = peer, h
+	}
+}
+
+// sendTask sends a task message of one of the types, usually one that the table allows.
+func (h *host) sendTask(peer *host, thread string, types []string) {
 	w, key := h.w, threadKey{peer.id.ACEID(), thread}
 	v := h.load()
 	now := replayTask(v.tasks[key].entries)
@@ -102,9 +115,9 @@ func (h *host) sendTask(peer *host, thread string) {
 		_, ok := now.next(messageType, h.id.ACEID())
 		return ok
 	}
-	choices := slices.DeleteFunc(slices.Clone(taskTypes), func(t string) bool { return !allowed(t) })
+	choices := slices.DeleteFunc(slices.Clone(types), func(t string) bool { return !allowed(t) })
 	if len(choices) == 0 || w.chance(0.1) {
-		choices = taskTypes
+		choices = types
 	}
 	m := core.OutMessage{To: key.peer, ThreadID: thread, Type: choices[w.rand.IntN(len(choices))], Body: wire.NewObject()}
 	if version := now.versionOf(m.Type); version > 0 {
