@@ -2,15 +2,15 @@
 # shared folder: it starts each scenario of .ci/wake in namespaces of its own, with no
 # network, an empty environment and dummy keys.
 
-CLIENT_PACKAGES=(@anthropic-ai/claude-code@2.1.358 @openai/codex@0.177.3 @google/gemini-cli@0.72.0 opencode-ai@1.19.5)
+AGENT_PACKAGES=(@anthropic-ai/claude-code@2.1.358 @openai/codex@0.177.3 @google/gemini-cli@0.72.0 opencode-ai@1.19.5)
 CLIENTS_DIR=${CLIENTS_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/ace-ci/clients}
 
 # install_agent_clients runs no install script, so it links the two native programs itself.
 install_agent_clients() {
   local bin=$CLIENTS_DIR/node_modules/.bin cpu
   cpu=$(node -p process.arch)
-  npm ls --prefix "$CLIENTS_DIR" "${CLIENT_PACKAGES[@]}" --depth 0 --parseable 2>/dev/null | grep -c node_modules | grep -qx 4 ||
-    npm install --prefix "$CLIENTS_DIR" --ignore-scripts --no-audit --no-fund "${CLIENT_PACKAGES[@]}"
+  npm ls --prefix "$CLIENTS_DIR" "${AGENT_PACKAGES[@]}" --depth 0 --parseable 2>/dev/null | grep -c node_modules | grep -qx 4 ||
+    npm install --prefix "$CLIENTS_DIR" --ignore-scripts --no-audit --no-fund "${AGENT_PACKAGES[@]}"
   ln -sf "../@anthropic-ai/claude-code-linux-$cpu/claude" "$bin/claude"
   ln -sf "../opencode-linux-$cpu/bin/opencode" "$bin/opencode"
 }
