@@ -16,6 +16,10 @@ type PullReport struct {
 	// FilePackets counts the parts of files, and the receipts for them.
 	FilePackets int
 
+	// AskedAgain counts those of Rejected that were encrypted to a prekey that the identity
+	// does not have, as after a restore. Their receipts make the senders repeat them.
+	AskedAgain int
+
 	// ReceiptsGivenUp counts packets that were processed, for example stored as
 	// messages, but whose receipts could not be sent. Quarantined excludes them.
 	ReceiptsGivenUp int
@@ -42,6 +46,9 @@ func (r *PullReport) add(result delivery.Result) {
 		r.Dropped++
 	case delivery.Rejected:
 		r.Rejected++
+		if result.Code == fault.UnknownPrekey {
+			r.AskedAgain++
+		}
 	case delivery.Quarantined:
 		if result.Unreceipted {
 			r.ReceiptsGivenUp++

@@ -26,6 +26,10 @@ import (
 	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
+// FileName returns the name under which a file is sent. Each run of bytes that is not UTF-8,
+// as in a name from an old archive, becomes an underscore.
+func FileName(local string) string { return strings.ToValidUTF8(local, "_") }
+
 // CheckFileInfo checks the name and caption of a file to send.
 func CheckFileInfo(name, caption string) error {
 	switch {

@@ -84,6 +84,8 @@ func addCounts(r, earlier core.PullReport) core.PullReport {
 	r.ContactRequests += earlier.ContactRequests
 	r.Dropped += earlier.Dropped
 	r.Rejected += earlier.Rejected
+	r.AskedAgain += earlier.AskedAgain
+	r.FilePackets += earlier.FilePackets
 	r.Quarantined += earlier.Quarantined
 	r.ReceiptsGivenUp += earlier.ReceiptsGivenUp
 	return r

@@ -27,7 +27,7 @@ type attachment struct {
 	size int64 // when it was attached
 }
 
-func (a attachment) name() string { return filepath.Base(a.path) }
+func (a attachment) name() string { return app.FileName(filepath.Base(a.path)) }
 
 // attach asks which file to send with the open draft.
 func (m *model) attach() {
@@ -72,8 +72,6 @@ func (m *model) findAttachment(typed string) (attachment, error) {
 		return attachment{}, fmt.Errorf("the path %s is a pipe or a device. Send its content with ace send PEER --file", path)
 	case info.Size() > file.MaxSize:
 		return attachment{}, fmt.Errorf("the file %s is larger than %d GiB. Compress or split it", path, file.MaxSize>>30)
-	case app.CheckFileInfo(filepath.Base(path), "") != nil:
-		return attachment{}, errors.New("the name of the file is not UTF-8 text. Rename it")
 	default:
 		return attachment{path, info.Size()}, nil
 	}

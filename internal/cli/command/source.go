@@ -45,7 +45,7 @@ func (a *Invocation) Sources(ctx context.Context, files []string, name string, t
 		if err != nil {
 			return nil, err
 		}
-		s.Name, s.Caption = cmp.Or(name, s.Name), caption
+		s.Name, s.Caption = app.FileName(cmp.Or(name, s.Name)), caption
 		if err := app.CheckFileInfo(s.Name, caption); err != nil {
 			return nil, err
 		}

@@ -57,6 +57,20 @@ func TestSendAndSave(t *testing.T) {
 	p.Must("identity", "destroy", "bob", "--yes", "--confirm", "bob")
 }
 
+func TestNameThatIsNotUTF8IsCleaned(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewPair(t)
+	source := p.Path("caf\xe9.txt")
+	if err := os.WriteFile(source, []byte("menu"), 0o600); err != nil {
+		t.Skipf("the file system refuses the name: %v", err)
+	}
+	p.Must(alice("send", p.Bob, "--file", source)...)
+	p.Must(bob("pull")...)
+	if name := p.Must(bob("file", "list", "--jq", ".[0].name")...); name != "caf_.txt" {
+		t.Errorf("bob sees the name %q", name)
+	}
+}
+
 func TestBadInputQueuesNothing(t *testing.T) {
 	t.Parallel()
 	p := clitest.NewPair(t)

@@ -105,8 +105,12 @@ func TestRestoreFreesTheQuota(t *testing.T) {
 	p.Must("identity", "backup", "restore", p.Path("backup"), "--yes", "--backup-passphrase-file", passphrase)
 	p.Must(bob("publish")...)
 	p.Must(send...) // to a prekey that bob has lost
+	said := ""
 	for _, pull := range [][]string{bob("pull"), alice("pull"), bob("pull"), alice("pull"), bob("pull")} {
-		p.Must(pull...)
+		said += p.Must(pull...) + "\n"
+	}
+	if strings.Contains(said, "not accepted") || !strings.Contains(said, "no action is needed") {
+		t.Errorf("the pulls said:\n%s", said)
 	}
 	if got := p.Must(bob("file", "list", "--jq", `map("\(.state) \(.stored)") | join(", ")`)...); got != "received false, received true" {
 		t.Errorf("bob has: %s", got)

@@ -52,6 +52,8 @@ type pullResult struct {
 	Retrying        bool `json:"retrying"`
 	// FilePackets counts the parts of files, and the receipts for them.
 	FilePackets int `json:"file_packets"`
+	// AskedAgain counts the rejected packets that their senders repeat with a current key.
+	AskedAgain int `json:"asked_again"`
 }
 
 func (r pullResult) Render(p *view.Page) {
@@ -78,8 +80,12 @@ func (r pullResult) Render(p *view.Page) {
 	if r.ContactRequests > 0 {
 		p.Line("see who is asking: ace contact requests")
 	}
-	if refused := r.Rejected + r.Dropped + r.Quarantined; refused > 0 {
-		p.Line("%s not accepted: %d rejected, %d dropped, %d quarantined", view.Count(refused, "packet"), r.Rejected, r.Dropped, r.Quarantined)
+	if r.AskedAgain > 0 {
+		p.Line("asked for %s again, because this device does not have the key that was used, as after a restore; no action is needed", view.Count(r.AskedAgain, "packet"))
+	}
+	rejected := r.Rejected - r.AskedAgain
+	if refused := rejected + r.Dropped + r.Quarantined; refused > 0 {
+		p.Line("%s not accepted: %d rejected, %d dropped, %d quarantined", view.Count(refused, "packet"), rejected, r.Dropped, r.Quarantined)
 	}
 	if r.ReceiptsGivenUp > 0 {
 		p.Line("%s did not reach the sender's relay: ace quarantine list", view.Count(r.ReceiptsGivenUp, "receipt"))
@@ -139,5 +145,6 @@ func runPull(ctx context.Context, a *command.Invocation, most int) error {
 		Fetched: r.Fetched, Messages: r.Delivered, Duplicates: r.Duplicates, Receipts: r.Receipts,
 		ContactRequests: r.ContactRequests, Contacts: contacts, Dropped: r.Dropped, Rejected: r.Rejected, Quarantined: r.Quarantined, Withheld: r.Withheld,
 		ReceiptsGivenUp: r.ReceiptsGivenUp, Relayed: r.Relayed, Held: r.Held, Retrying: r.Retrying, FilePackets: r.FilePackets,
+		AskedAgain: r.AskedAgain,
 	})
 }
