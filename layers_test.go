@@ -80,6 +80,7 @@ var owners = map[string][]string{
 	"github.com/jackc/pgx/v5":     {"relaysvc/internal/pgdb", "internal/testing/pgtest"},
 	"github.com/rivo/uniseg":      {"internal/termtext", "internal/tui/draw", "internal/tui/widget"},
 	"golang.org/x/crypto":         {"core/suite", "keystore", "relaysvc"},
+	"golang.org/x/sync":           {"core/internal/inboxloop"},
 	"golang.org/x/sys":            {"core/suite", "keystore", "internal/cli/...", "internal/progress", "internal/handler", "internal/suspend", "relaysvc/relaydb"},
 	"golang.org/x/term":           {"internal/cli/..."},
 	"golang.org/x/text":           {"internal/mailbox", "core/store"},

@@ -35,6 +35,7 @@ type Listener struct {
 type Event struct {
 	Type  string
 	Entry relayapi.Entry
+	Size  int // of the event's data, in bytes
 }
 
 // maxIdleDrains is how many consecutive connections may end with drain and no
@@ -197,7 +198,7 @@ func (s *stream) read(ctx context.Context, events *EventReader) error {
 // dispatch passes one event to the handler. It ignores types not defined in
 // 07#listen.
 func (s *stream) dispatch(ctx context.Context, raw StreamEvent) error {
-	e := Event{Type: raw.Type}
+	e := Event{Type: raw.Type, Size: len(raw.Data)}
 	switch raw.Type {
 	case relayapi.EventConnected:
 	case relayapi.EventDrain:

@@ -132,7 +132,7 @@ func waitInterval(seconds int64) waiter {
 		}
 		if !l.window.Ended {
 			l.connect()
-			if err := l.idle(ctx, after(seconds), nil); err != nil || !l.window.Ended {
+			if err := l.idle(ctx, after(seconds), streamBuffer{}); err != nil || !l.window.Ended {
 				return err
 			}
 		}

@@ -181,10 +181,10 @@ func (l *loop) saveCursor(ctx context.Context) error {
 }
 
 // idle waits until the given time, which may be zero, or until the inbox must be read
-// from its start. Meanwhile it processes the events of a stream, which may be nil, and
+// from its start. Meanwhile it processes the events of a stream, which may be zero, and
 // applies the results of background requests every second. It returns errStreamEnded
 // when the stream is closed.
-func (l *loop) idle(ctx context.Context, until time.Time, stream <-chan streamEvent) error {
+func (l *loop) idle(ctx context.Context, until time.Time, stream streamBuffer) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	var check time.Time
@@ -199,11 +199,11 @@ func (l *loop) idle(ctx context.Context, until time.Time, stream <-chan streamEv
 		}
 		select {
 		case <-ctx.Done():
-		case first, open := <-stream:
+		case first, open := <-stream.events:
 			if !open {
 				return errStreamEnded
 			}
-			if err := l.handle(ctx, first, stream); err != nil {
+			if err := l.handle(ctx, stream.take(first)); err != nil {
 				return err
 			}
 		case <-timer.C:

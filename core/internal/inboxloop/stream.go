@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/relayclient"
@@ -14,23 +16,53 @@ import (
 // goroutine to the listener's.
 type streamEvent struct {
 	entry  delivery.Entry
+	size   int64  // of the entry, in bytes
 	report func() // nil for an entry
+}
+
+// streamBuffer holds the events that a stream has read ahead: at most one page, in entries
+// and in bytes.
+type streamBuffer struct {
+	events chan streamEvent // closed when the stream ends
+	room   *semaphore.Weighted
+}
+
+func newStreamBuffer(events int) streamBuffer {
+	return streamBuffer{make(chan streamEvent, events), semaphore.NewWeighted(wire.MaxPageBytes)}
+}
+
+// put waits for room and adds an event. It drops an entry once ctx is done.
+func (b streamBuffer) put(ctx context.Context, e streamEvent) {
+	if e.size == 0 || b.room.Acquire(ctx, e.size) == nil {
+		b.events <- e
+	}
+}
+
+// take returns an event that was received from b.events, and those that are buffered behind it.
+func (b streamBuffer) take(first streamEvent) []streamEvent {
+	events, size := []streamEvent{first}, first.size
+	for range len(b.events) {
+		e := <-b.events
+		events, size = append(events, e), size+e.size
+	}
+	b.room.Release(size)
+	return events
 }
 
 var errStreamEnded = errors.New("the stream has ended")
 
-// openStream reads the relay's stream in a goroutine, at most one page ahead. The channel
-// is closed when the stream ends. closeStream stops the goroutine and returns its error.
-func (l *loop) openStream(ctx context.Context) (_ <-chan streamEvent, closeStream func() error) {
+// openStream reads the relay's stream into a buffer, in a goroutine. closeStream stops the
+// goroutine and returns its error.
+func (l *loop) openStream(ctx context.Context) (_ streamBuffer, closeStream func() error) {
 	ctx, cancel := context.WithCancel(ctx)
 	sequential := l.Sequential
-	events := make(chan streamEvent, wire.MaxInboxPage-1)
+	buffer := newStreamBuffer(wire.MaxInboxPage - 1)
 	if sequential {
-		events = make(chan streamEvent)
+		buffer = newStreamBuffer(0)
 	}
 	send := func(e streamEvent) {
-		if events <- e; sequential {
-			events <- streamEvent{report: func() {}} // received once e has been handled
+		if buffer.put(ctx, e); sequential {
+			buffer.put(ctx, streamEvent{report: func() {}}) // received once e has been handled
 		}
 	}
 	listener := relayclient.Listener{
@@ -42,7 +74,7 @@ func (l *loop) openStream(ctx context.Context) (_ <-chan streamEvent, closeStrea
 				send(streamEvent{report: l.connect})
 			case relayapi.EventCatchup, relayapi.EventMessage:
 				// If processing fails, the listener closes the stream and starts over.
-				send(streamEvent{entry: delivery.Entry(e.Entry)})
+				send(streamEvent{entry: delivery.Entry(e.Entry), size: int64(e.Size)})
 				processed = true
 			}
 			return processed, ctx.Err()
@@ -50,23 +82,19 @@ func (l *loop) openStream(ctx context.Context) (_ <-chan streamEvent, closeStrea
 	}
 	var ended error
 	go func() {
-		defer close(events)
+		defer close(buffer.events)
 		ended = l.Client.Listen(ctx, l.relay, listener)
 	}()
-	return events, func() error {
+	return buffer, func() error {
 		cancel()
-		for range events {
+		for range buffer.events {
 		}
 		return ended
 	}
 }
 
-// handle handles an event and those that are already buffered behind it, in order.
-func (l *loop) handle(ctx context.Context, first streamEvent, buffered <-chan streamEvent) error {
-	events := []streamEvent{first}
-	for range len(buffered) {
-		events = append(events, <-buffered)
-	}
+// handle handles events in order.
+func (l *loop) handle(ctx context.Context, events []streamEvent) error {
 	var entries []delivery.Entry
 	for _, e := range events {
 		if e.report == nil {
