@@ -79,6 +79,7 @@ var owners = map[string][]string{
 	"github.com/cloudflare/circl": {"core/suite"},
 	"github.com/jackc/pgx/v5":     {"relaysvc/internal/pgdb", "internal/testing/pgtest"},
 	"github.com/rivo/uniseg":      {"internal/termtext", "internal/tui/draw", "internal/tui/widget"},
+	"github.com/segmentio/asm":    {"core/wire"},
 	"golang.org/x/crypto":         {"core/suite", "keystore", "relaysvc"},
 	"golang.org/x/sync":           {"core/internal/inboxloop"},
 	"golang.org/x/sys":            {"core/suite", "keystore", "internal/cli/...", "internal/progress", "internal/handler", "internal/suspend", "relaysvc/relaydb"},

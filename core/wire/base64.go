@@ -4,51 +4,44 @@ import (
 	"encoding/base64"
 	"errors"
 	"slices"
-	"strings"
+	"unsafe"
+
+	vector "github.com/segmentio/asm/base64"
 )
 
 // strict refuses trailing bits that encoding would not set.
 var strict = base64.StdEncoding.Strict()
 
+// fast is strict with vector instructions. It leaves the last characters, and any outside
+// the alphabet, to the standard library. Its arguments escape to the heap.
+var fast = vector.StdEncoding.Strict()
+
 var errBase64 = errors.New("not canonical base64")
 
 // EncodeBase64 returns the padded standard Base64 of b (02#base64).
 func EncodeBase64(b []byte) string {
-	var text strings.Builder // EncodeToString would allocate a large result twice
-	text.Grow(Base64Len(len(b)))
-	var block [base64Block]byte
-	for chunk := range slices.Chunk(b, base64Block/base64Quantum*3) {
-		text.Write(AppendBase64(block[:0], chunk))
-	}
-	return text.String()
+	text := AppendBase64(nil, b)
+	return unsafe.String(unsafe.SliceData(text), len(text)) // nothing else refers to text
 }
 
-// base64Block is the number of characters that are converted at a time, on the stack.
-const base64Block = 2048
-
 // AppendBase64 appends the padded standard Base64 of b to dst (02#base64).
-func AppendBase64(dst, b []byte) []byte { return base64.StdEncoding.AppendEncode(dst, b) }
+func AppendBase64(dst, b []byte) []byte {
+	start, n := len(dst), Base64Len(len(b))
+	dst = slices.Grow(dst, n)[:start+n]
+	fast.Encode(dst[start:], b)
+	return dst
+}
 
 // DecodeBase64 decodes canonical Base64: padded, standard alphabet, no
 // whitespace, and such that encoding the result gives s again (02#base64).
 func DecodeBase64(s string) ([]byte, error) {
-	decoded := make([]byte, 0, strict.DecodedLen(len(s)))
-	var block [base64Block]byte // converting all of s would copy it to the heap
-	for len(s) > 0 {
-		n := copy(block[:], s)
-		s = s[n:]
-		var err error
-		if decoded, err = AppendDecodedBase64(decoded, block[:n]); err != nil || len(s) > 0 && block[n-1] == '=' {
-			return nil, errBase64
-		}
-	}
-	return decoded, nil
+	return AppendDecodedBase64([]byte{}, unsafe.Slice(unsafe.StringData(s), len(s))) // it only reads the text
 }
 
 // AppendDecodedBase64 appends to dst what [DecodeBase64] decodes.
 func AppendDecodedBase64(dst, text []byte) ([]byte, error) {
 	dst = slices.Grow(dst, strict.DecodedLen(len(text)))
-	n, err := strict.Decode(dst[len(dst):cap(dst)], text)
+	n, err := fast.Decode(dst[len(dst):cap(dst)], text)
 	// The strict decoder checks trailing bits but skips line breaks. The length
 	// reveals any that it skipped.
 	if err != nil || Base64Len(n) != len(text) {

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"strconv"
@@ -297,27 +296,6 @@ func (p *parser) string() string {
 		p.fail("control character in a string")
 	}
 	return ""
-}
-
-// isPlain reports whether a byte of a string stands for itself.
-func isPlain(c byte) bool { return c >= 0x20 && c != '"' && c != '\\' }
-
-// plainPrefix returns how many of the first bytes of s are plain. It checks eight at a
-// time, because most of a large packet is one string.
-func plainPrefix(s string) int {
-	const ones, highs = 0x0101010101010101, 0x8080808080808080
-	n := 0
-	for ; n+8 <= len(s); n += 8 {
-		w := binary.LittleEndian.Uint64([]byte(s[n : n+8]))
-		// Subtracting sets the high bit of an ASCII byte only if some byte is too small.
-		if ((w-0x20*ones)|((w^'"'*ones)-ones)|((w^'\\'*ones)-ones))&^w&highs != 0 {
-			break
-		}
-	}
-	for n < len(s) && isPlain(s[n]) {
-		n++
-	}
-	return n
 }
 
 func (p *parser) escaped(start int) string {

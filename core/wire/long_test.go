@@ -2,37 +2,60 @@ package wire
 
 import (
 	"bytes"
+	"encoding/base64"
+	"math/rand/v2"
 	"testing"
 )
 
 func TestPlainPrefixAgreesWithIsPlain(t *testing.T) {
 	for _, filler := range []byte{'a', ' ', '#', 0xff, 0xa2} {
-		for at := range 17 {
+		for i := range 6 * 40 {
+			at := i/40*plainBlock*2/3 + i%40 // in each kind of block
+			if i/40 == 1 {
+				at = plainBlock - 20 + i%40
+			}
 			for c := range 256 {
-				text := bytes.Repeat([]byte{filler}, 20)
+				text := bytes.Repeat([]byte{filler}, 3*plainBlock+plainBlock/2)
 				text[at] = byte(c)
 				want := at
 				if isPlain(byte(c)) {
 					want = len(text)
 				}
 				if got := plainPrefix(string(text)); got != want {
-					t.Fatalf("%q: %d, want %d", text, got, want)
+					t.Fatalf("%#x at %d among %#x: %d, want %d", c, at, filler, got, want)
 				}
 			}
 		}
 	}
 }
 
-func TestBase64AcrossBlocks(t *testing.T) {
-	const size = base64Block / base64Quantum * 3
-	for n := size - 3; n <= size+3; n++ {
-		data := bytes.Repeat([]byte{0xfb, 0x01}, n)[:n]
-		text := EncodeBase64(data)
-		if back, err := DecodeBase64(text); text != string(AppendBase64(nil, data)) || err != nil || !bytes.Equal(back, data) {
-			t.Errorf("%d bytes do not survive: %v", n, err)
+// The vector code accepts and produces what the standard library does, for every length and
+// for every byte at every place.
+func TestBase64AgreesWithTheStandardLibrary(t *testing.T) {
+	data := make([]byte, 200)
+	rand.NewChaCha8([32]byte{}).Read(data)
+	decode := func(text []byte) {
+		want, err := base64.StdEncoding.DecodeString(string(text))
+		valid := err == nil && base64.StdEncoding.EncodeToString(want) == string(text)
+		if got, err := DecodeBase64(string(text)); (err == nil) != valid || valid && !bytes.Equal(got, want) {
+			t.Fatalf("%q decodes to %x, %v", text, got, err)
 		}
-		if _, err := DecodeBase64(text + "AAAA"); (err == nil) != (n%3 == 0) {
-			t.Errorf("%d bytes, and more after the padding: %v", n, err)
+	}
+	for n := range len(data) {
+		text := base64.StdEncoding.EncodeToString(data[:n])
+		if EncodeBase64(data[:n]) != text || string(AppendBase64([]byte("x"), data[:n])) != "x"+text {
+			t.Fatalf("%d bytes encode to %s", n, EncodeBase64(data[:n]))
+		}
+		for end := range len(text) + 1 {
+			decode([]byte(text[:end]))
+		}
+		decode([]byte(text + text))
+	}
+	for at := range Base64Len(100) {
+		for c := range 256 {
+			text := base64.StdEncoding.AppendEncode(nil, data[:100])
+			text[at] = byte(c)
+			decode(text)
 		}
 	}
 }
