@@ -21,7 +21,7 @@ import (
 )
 
 // maxFileRequests limits the concurrent requests of a round. Each holds about 5 MiB.
-const maxFileRequests = 6
+const maxFileRequests = 4
 
 // roomNet is a [Net] that knows the room that relays report.
 type roomNet interface {

@@ -114,7 +114,7 @@ func (s *State) CheckUsable(now int64) error {
 type Signer interface {
 	// PublicKey returns the 1952 bytes of the public key.
 	PublicKey() []byte
-	// Sign signs message with the ML-DSA context string.
+	// Sign signs message with the ML-DSA context string. It must not keep message.
 	Sign(message []byte, context string) ([]byte, error)
 }
 
@@ -178,7 +178,10 @@ func (i *Identity) Sign(action string, t int64, payload []byte) (wire.Signature,
 	if !bytes.Equal(i.signer.PublicKey(), d.Key) {
 		return wire.Signature{}, fault.New(fault.IdentityUnavailable, "signing key is not that of the delegation at seq %d", d.Seq)
 	}
-	value, err := i.signer.Sign(Message(i.state.aceID, t, wire.Decimal(d.Seq), payload), action)
+	m := messages.Get().(*[]byte)
+	defer messages.Put(m)
+	*m = appendMessage((*m)[:0], i.state.aceID, t, wire.Decimal(d.Seq), payload)
+	value, err := i.signer.Sign(*m, action)
 	if err != nil {
 		return wire.Signature{}, fault.Wrapf(fault.IdentityUnavailable, err, "signer")
 	}

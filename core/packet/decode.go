@@ -1,6 +1,8 @@
 package packet
 
 import (
+	"strings"
+
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -68,5 +70,7 @@ func DecodeValue(v wire.Value) (*Packet, error) {
 	if err := r.Close(); err != nil {
 		return nil, fault.Wrap(fault.InvalidPacket, err)
 	}
+	// These outlive the packet, and must not keep its whole text in memory.
+	p.MessageID, p.From, p.To, p.Prekey = strings.Clone(p.MessageID), strings.Clone(p.From), strings.Clone(p.To), strings.Clone(p.Prekey)
 	return p, nil
 }

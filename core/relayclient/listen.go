@@ -179,7 +179,7 @@ func (b *streamBody) Read(p []byte) (int, error) {
 
 func (s *stream) read(ctx context.Context, events *EventReader) error {
 	for {
-		e, err := events.Next()
+		e, err := events.borrow()
 		switch {
 		case errors.Is(err, io.EOF):
 			s.ending.Clean = true

@@ -33,6 +33,7 @@ type StreamEvent struct {
 type EventReader struct {
 	src     *bufio.Reader
 	line    []byte
+	data    []byte // holds the data of the last event; it takes turns with line
 	started bool // the first line is read
 	afterCR bool // an LF that comes next belongs to the line end before
 }
@@ -46,6 +47,13 @@ func NewEventReader(src io.Reader) *EventReader {
 // incomplete event and returns io.EOF. It fails on a read error, or if an event
 // or line exceeds 2162688 bytes.
 func (r *EventReader) Next() (StreamEvent, error) {
+	e, err := r.borrow()
+	e.Data = append([]byte(nil), e.Data...)
+	return e, err
+}
+
+// borrow is Next with data that is valid only until the next call.
+func (r *EventReader) borrow() (StreamEvent, error) {
 	var e StreamEvent
 	dispatch := false
 	for {
@@ -69,10 +77,11 @@ func (r *EventReader) Next() (StreamEvent, error) {
 			e.setID(string(value))
 		case "data":
 			if dispatch {
-				e.Data = append(e.Data, '\n')
+				e.Data = append(append(e.Data, '\n'), value...)
+			} else {
+				e.Data, r.data, r.line = value, r.line, r.data
 			}
-			dispatch = true
-			if e.Data = append(e.Data, value...); len(e.Data) > maxEventBytes {
+			if dispatch = true; len(e.Data) > maxEventBytes {
 				return StreamEvent{}, errEventTooLong
 			}
 		}

@@ -6,8 +6,7 @@ import "github.com/ace-toolkit/ace/core/sqlconn"
 // for reading a queue.
 type conn struct {
 	*sqlconn.Conn
-	found  []located // entries of the current read
-	packet []byte    // read from the packet log
+	found []located // entries of the current read
 }
 
 // openConn opens a connection to the file at path and runs the pragmas.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
 	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
 	"github.com/ace-toolkit/ace/relaysvc/packetlog"
@@ -226,15 +227,15 @@ func (r *reading) packet(f *located, entries int, size int64) (goOn bool, err er
 	return r.give(f, s.Bytes(0), entries, size)
 }
 
-// keptPacket limits the packet buffer that a connection keeps for reuse.
-const keptPacket = 64 << 10
+// packetBuffers holds buffers for reading from the packet log.
+var packetBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // logged is like packet, for a packet in the packet log.
 func (r *reading) logged(f *located, entries int, size int64) (goOn bool, err error) {
-	packet := slices.Grow(r.conn.packet[:0], int(f.size))[:f.size]
-	if f.size <= keptPacket {
-		r.conn.packet = packet
-	}
+	buffer := packetBuffers.Get().(*[]byte)
+	defer packetBuffers.Put(buffer)
+	*buffer = slices.Grow((*buffer)[:0], int(f.size))
+	packet := (*buffer)[:f.size]
 	err = r.log.ReadAt(packet, f.place)
 	if errors.Is(err, packetlog.ErrMissing) {
 		return false, altered("the packet is missing")
