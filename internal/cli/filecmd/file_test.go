@@ -66,7 +66,7 @@ func TestNameThatIsNotUTF8IsCleaned(t *testing.T) {
 	}
 	p.Must(alice("send", p.Bob, "--file", source)...)
 	p.Must(bob("pull")...)
-	if name := p.Must(bob("file", "list", "--jq", ".[0].name")...); name != "caf_.txt" {
+	if name := p.Must(bob("file", "list", "--jq", ".[0].untrusted.name")...); name != "caf_.txt" {
 		t.Errorf("bob sees the name %q", name)
 	}
 }
