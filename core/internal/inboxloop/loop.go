@@ -33,6 +33,8 @@ type loop struct {
 	refetched bool          // there was a refetch since the last acknowledgement
 	resume    bool          // the next read continues behind the unfinished entries
 
+	acking *ackInFlight // or nil
+
 	onPage func() // if not nil, called when the relay starts to serve a page
 
 	through, saved string // stream IDs of the last entry acknowledged, and the last one stored
@@ -96,7 +98,8 @@ func (l *loop) read(ctx context.Context) error {
 		Page: func(entries int) { l.begin(ctx, entries) }, Allow: l.allow,
 	})
 	if err == nil || pulled.Fetched > 0 {
-		l.update(pulled.Page)
+		l.acknowledged(pulled.Page.Through)
+		l.window = pulled.Page
 	}
 	return err
 }
@@ -130,12 +133,16 @@ func (l *loop) allow(wanted int) int {
 	return l.granted
 }
 
-// receive processes entries of the stream.
-func (l *loop) receive(ctx context.Context, entries []delivery.Entry) error {
+// receive processes entries of a stream. While more are buffered, it acknowledges in the
+// background, which saves a round trip per page.
+func (l *loop) receive(ctx context.Context, entries []delivery.Entry, stream streamBuffer) error {
 	if len(entries) == 0 {
 		return nil
 	}
 	page, err := l.reading.Receive(ctx, entries, l.Clock, l.observer(ctx))
+	if err == nil && len(stream.events) > 0 && page.Through != "" && page.Last.Final() {
+		return l.startAck(ctx, page)
+	}
 	return cmp.Or(err, l.acknowledge(ctx, page))
 }
 
@@ -143,31 +150,6 @@ func (l *loop) receive(ctx context.Context, entries []delivery.Entry) error {
 func (l *loop) advance(ctx context.Context) error {
 	page, err := l.reading.Advance(ctx, l.observer(ctx))
 	return cmp.Or(err, l.acknowledge(ctx, page))
-}
-
-// acknowledge acknowledges a page's final prefix. A transient failure is no error: the
-// next acknowledgement covers the same entries.
-func (l *loop) acknowledge(ctx context.Context, page delivery.Page) (err error) {
-	if page.Through != "" {
-		if err = l.ack(ctx, page.Through, l.Clock()); err != nil {
-			page.Through = ""
-		}
-	}
-	if l.update(page); relayerr.Transient(err) {
-		return nil
-	}
-	return err
-}
-
-// update records the state of the acknowledgement window.
-func (l *loop) update(page delivery.Page) {
-	if page.Through != "" {
-		l.through, l.refetched, l.registrations = page.Through, false, 0
-		if len(l.Relays) > 0 && l.relay == l.Relays[0] {
-			l.notify(func() { l.on.Cursor(page.Through) })
-		}
-	}
-	l.window = page
 }
 
 // saveCursor stores the last acknowledged stream ID. The value is informational,
@@ -184,7 +166,8 @@ func (l *loop) saveCursor(ctx context.Context) error {
 // from its start. Meanwhile it processes the events of a stream, which may be zero, and
 // applies the results of background requests every second. It returns errStreamEnded
 // when the stream is closed.
-func (l *loop) idle(ctx context.Context, until time.Time, stream streamBuffer) error {
+func (l *loop) idle(ctx context.Context, until time.Time, stream streamBuffer) (err error) {
+	defer func() { err = cmp.Or(l.awaitAck(), err) }()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	var check time.Time
@@ -203,7 +186,7 @@ func (l *loop) idle(ctx context.Context, until time.Time, stream streamBuffer) e
 			if !open {
 				return errStreamEnded
 			}
-			if err := l.handle(ctx, stream.take(first)); err != nil {
+			if err := l.handle(ctx, first, stream); err != nil {
 				return err
 			}
 		case <-timer.C:

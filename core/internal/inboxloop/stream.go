@@ -1,6 +1,7 @@
 package inboxloop
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -93,19 +94,19 @@ func (l *loop) openStream(ctx context.Context) (_ streamBuffer, closeStream func
 	}
 }
 
-// handle handles events in order.
-func (l *loop) handle(ctx context.Context, events []streamEvent) error {
+// handle handles an event and those that are already buffered behind it, in order.
+func (l *loop) handle(ctx context.Context, first streamEvent, stream streamBuffer) error {
 	var entries []delivery.Entry
-	for _, e := range events {
+	for _, e := range stream.take(first) {
 		if e.report == nil {
 			entries = append(entries, e.entry)
 			continue
 		}
-		if err := l.receive(ctx, entries); err != nil || l.window.Ended {
+		if err := cmp.Or(l.receive(ctx, entries, stream), l.awaitAck()); err != nil || l.window.Ended {
 			return err
 		}
 		entries = nil
 		e.report()
 	}
-	return l.receive(ctx, entries)
+	return l.receive(ctx, entries, stream)
 }
