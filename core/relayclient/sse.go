@@ -34,8 +34,8 @@ type EventReader struct {
 	src     *bufio.Reader
 	line    []byte
 	data    []byte // holds the data of the last event; it takes turns with line
-	started bool // the first line is read
-	afterCR bool // an LF that comes next belongs to the line end before
+	started bool   // the first line is read
+	afterCR bool   // an LF that comes next belongs to the line end before
 }
 
 // NewEventReader returns a reader of the stream src.
