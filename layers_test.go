@@ -21,16 +21,16 @@ const module = "github.com/ace-toolkit/ace"
 // import only packages of a lower layer, and a package listed nowhere fails
 // the test. The programs of bench/ measure the product and are no part of it.
 var layers = [][]string{
-	{"core/fault", "internal/progress", "internal/testing/slownet", "internal/pasted", "internal/qrtext", "internal/backoff", "internal/lru", "core/internal/sched", "core/audit", "internal/testing/faultdisk", "internal/fsinfo", "internal/testing/proxytest", "internal/testing/sentences", "internal/span", "internal/spelling", "internal/testing/testnet", "internal/testing/testsize", "internal/termtext", "internal/suspend"},
+	{"core/fault", "internal/progress", "internal/testing/slownet", "internal/pasted", "internal/qrtext", "internal/backoff", "internal/lru", "core/audit", "internal/testing/faultdisk", "internal/fsinfo", "internal/testing/proxytest", "internal/testing/sentences", "internal/span", "internal/spelling", "internal/testing/testnet", "internal/testing/testsize", "internal/termtext", "internal/suspend"},
 	{"core/wire", "core/suite", "core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint", "internal/filewatch", "internal/tui/keymap", "internal/tui/theme"},
 	{"core/internal/filepart", "core/internal/relayerr"},
 	{"core/internal/transfer"},
 	{"core/kel", "internal/receiver", "core/policy", "core/profile", "core/prekey", "core/safety", "internal/testing/overrides", "core/store", "relaysvc/packetlog", "relaysvc/internal/storerule", "internal/userinput"},
 	{"core/packet", "core/descriptor", "core/profile/delegation", "core/profile/commerce", "core/profile/task", "core/profile/revoke", "core/profile/file", "keystore", "internal/keyring", "relaysvc/relaydb", "internal/tomlfile"},
 	{"core/admission", "core/relayapi", "relaysvc/internal/pgdb", "relaysvc/internal/store", "internal/custody", "internal/tui/deal", "internal/tui/draw"},
-	{"core/internal/route"},
+	{"core/internal/route", "core/internal/sender"},
 	{"core/pairing", "core/relayclient", "core/delivery", "relaysvc", "internal/testing/pgtest", "internal/mesh", "internal/tui/widget", "internal/tui/markup"},
-	{"core/internal/presence", "core/internal/sender"},
+	{"core/internal/presence"},
 	{"core/internal/diagnosis", "core/internal/inboxloop"},
 	{"core", "relaysvc/loadgen", "relaysvc/relayadmin", "relaysvc/relayconf"},
 	{"internal/interop", "internal/echo", "internal/handler", "internal/mailbox", "internal/mailbox/mailboxtest", "internal/meshctl", "internal/token"},

@@ -205,7 +205,7 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 		Reconnect: c.Reconnect, Sequential: c.PeersAtOnce == 1, Unposted: c.Mesh.Offer, Links: c.Mesh.Links, Clock: c.Clock,
 	}, now)
 	if err == nil {
-		e.sender = sender.New(e.node, c.Clock, c.PeersAtOnce)
+		e.sender = sender.New(sender.Config{Outbox: e.node, Clock: c.Clock, Slots: c.PeersAtOnce})
 		e.node.SetLifetime(c.Lifetime)
 		e.limitFiles(c.MaxFileBytes, c.MaxFilesBytes)
 		e.storeRecreated, err = e.store.AuditLoss(ctx, now)

@@ -87,7 +87,7 @@ func (u *upkeep) repeatRequests(ctx context.Context) error {
 			u.failed(UpkeepPermit, peer, err)
 		}
 		return err
-	}), nil)
+	})...)
 	return cmp.Or(err, u.publishIfCardIsStale(ctx))
 }
 

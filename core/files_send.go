@@ -49,13 +49,14 @@ func (e *Endpoint) sendFiles(ctx context.Context, mode delivery.FileMode, peers 
 			return err
 		}
 	}
-	senders, jobs := make([]*delivery.FileSender, len(peers)), make([]sender.Job, len(peers))
-	for i, peer := range peers {
-		senders[i] = e.node.NewFileSender(peer, mode, e.config.Clock())
-		jobs[i] = e.fileJob(peer, senders[i])
-	}
 	var failure error
-	err = e.sender.Do(ctx, jobs, func(r sender.Result) { failure = cmp.Or(failure, r.Err, senders[r.Index].Skipped()) })
+	jobs := make([]sender.Job, len(peers))
+	for i, peer := range peers {
+		s := e.node.NewFileSender(peer, mode, e.config.Clock())
+		jobs[i] = e.fileJob(peer, s)
+		jobs[i].Report = func(r sender.Result) { failure = cmp.Or(failure, r.Err, s.Skipped()) }
+	}
+	err = e.sender.Do(ctx, jobs...)
 	return cmp.Or(err, failure)
 }
 
@@ -132,7 +133,8 @@ func (e *Endpoint) transferTo(ctx context.Context, peer string, wake <-chan stru
 			continue
 		}
 		var failure error
-		if e.sender.Do(ctx, []sender.Job{job}, func(r sender.Result) { failure = r.Err }) != nil || failure == nil {
+		job.Report = func(r sender.Result) { failure = r.Err }
+		if e.sender.Do(ctx, job) != nil || failure == nil {
 			failures = 0
 			continue
 		}

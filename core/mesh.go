@@ -124,7 +124,7 @@ func (e *Endpoint) ResumeLink(ctx context.Context, peer string) error {
 		return err
 	})
 	if err == nil {
-		_, err = e.sendIfIdle(ctx, nil, due)
+		_, err = e.sendIfIdle(ctx, nil, dueJobs(due))
 	}
 	return err
 }

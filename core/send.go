@@ -1,11 +1,13 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -80,6 +82,43 @@ func (e *Endpoint) Enqueue(ctx context.Context, m OutMessage) (Outgoing, error) 
 	return r.Outgoing, r.Err
 }
 
+// Enqueued is the result for one message of [Endpoint.EnqueueAll]: its outbox entry,
+// or the error that [Endpoint.Enqueue] would have returned.
+type Enqueued struct {
+	Outgoing Outgoing
+	Err      error
+}
+
+// EnqueueAll is [Endpoint.Enqueue] for several messages, with one commit. It returns
+// one result per message, in order, after the commit. A refused message does not affect
+// the others. Other writers wait during the call, so pass a few hundred messages at most.
+func (e *Endpoint) EnqueueAll(ctx context.Context, messages []OutMessage) []Enqueued {
+	results := make([]Enqueued, len(messages))
+	now, err := e.now()
+	if err != nil {
+		for i := range results {
+			results[i].Err = err
+		}
+		return results
+	}
+	list := make([]delivery.Message, len(messages))
+	for i, m := range messages {
+		list[i] = delivery.Message{
+			To: m.To, Type: cmp.Or(m.Type, profile.TextType), ThreadID: m.ThreadID, Body: m.Body, RequestID: m.RequestID, Lifetime: m.Lifetime,
+		}
+		if m.File != nil {
+			list[i].File = m.File.staged
+		}
+	}
+	for i, q := range e.node.EnqueueAll(ctx, list, now) {
+		if results[i].Err = q.Err; q.Err == nil {
+			// The message is stored, so cancellation must not hide it.
+			results[i].Outgoing, results[i].Err = e.viewOutgoing(context.WithoutCancel(ctx), q.Entry)
+		}
+	}
+	return results
+}
+
 // Attempt tries once to send a message to the peer's relay, whether or not it is
 // due. If the attempt fails, Attempt returns its error and the message stays
 // queued.
@@ -101,7 +140,7 @@ func (e *Endpoint) Attempt(ctx context.Context, messageID string) (Outgoing, err
 		return Outgoing{}, err
 	}
 	entry, failure := e.node.Attempt(ctx, messageID, now)
-	return e.attempted(ctx, entry, failure)
+	return e.attempted(ctx, Outgoing{}, entry, failure)
 }
 
 // AttemptDue is like [Endpoint.Attempt], but sends only a message that is due or
@@ -113,18 +152,20 @@ func (e *Endpoint) AttemptDue(ctx context.Context, messageID string) (Outgoing, 
 		return Outgoing{}, err
 	}
 	entry, _, failure := e.node.AttemptDue(ctx, messageID, now)
-	return e.attempted(ctx, entry, failure)
+	return e.attempted(ctx, Outgoing{}, entry, failure)
 }
 
-func (e *Endpoint) attempted(ctx context.Context, entry store.OutboxEntry, failure error) (Outgoing, error) {
+// attempted returns a message's state after an attempt. If the attempt did not read the entry,
+// that is its earlier state.
+func (e *Endpoint) attempted(ctx context.Context, earlier Outgoing, entry store.OutboxEntry, failure error) (Outgoing, error) {
 	if entry.MessageID == "" {
-		return Outgoing{}, failure
+		return earlier, failure
 	}
 	out, err := e.viewOutgoing(context.WithoutCancel(ctx), entry)
-	if failure == nil {
-		failure = err
+	if err != nil {
+		out = earlier
 	}
-	return out, failure
+	return out, cmp.Or(failure, err)
 }
 
 // Abandon stops retrying a message. The peer may still have received it
@@ -208,20 +249,19 @@ func (e *Endpoint) OutboxEntry(ctx context.Context, messageID string) (Outgoing,
 	if err != nil {
 		return Outgoing{}, err
 	}
-	var entry store.OutboxEntry
+	var out Outgoing
 	err = e.store.View(ctx, func(tx *store.Tx) error {
-		found, err := findOutgoing(tx, messageID)
+		entry, err := findOutgoing(tx, messageID)
 		if err != nil {
 			return err
 		}
 		postponed, err := tx.OutboxPostponed(now)
-		entry = asOf(found, postponed, now)
+		if err == nil {
+			out, err = namedOutgoing(tx, asOf(entry, postponed, now))
+		}
 		return err
 	})
-	if err != nil {
-		return Outgoing{}, err
-	}
-	return e.viewOutgoing(ctx, entry)
+	return out, err
 }
 
 // ViewOutgoing is like [Endpoint.OutboxEntry] but returns the stored state, so

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -27,57 +28,26 @@ const (
 // Concurrent calls share requests, and an unresponsive relay does not delay messages to
 // other relays. If another process is sending to a peer, Transmit waits for its turn.
 func (e *Endpoint) Transmit(ctx context.Context, list []Outgoing, done func(i int, o Outgoing, err error)) {
-	waiting := make(map[int]error, len(list)) // by index, why the message has had no attempt
-	for i := range list {
-		waiting[i] = nil
-	}
-	finish := func(i int, entry store.OutboxEntry, failure error) {
-		delete(waiting, i)
-		out, err := e.viewAttempted(context.WithoutCancel(ctx), list[i], entry)
-		done(i, out, cmp.Or(failure, err))
-	}
-	for tries, since := 1, time.Now(); ; tries++ {
-		var due []store.Due
-		var indexes []int
-		for i, o := range list {
-			if _, ok := waiting[i]; ok {
-				due, indexes = append(due, store.Due{MessageID: o.MessageID, Peer: o.To}), append(indexes, i)
+	jobs, progressed := messageJobs(list), time.Now()
+	var busy []sender.Job
+	for i := range jobs {
+		jobs[i].Report = func(r sender.Result) {
+			if !errors.Is(r.Err, fault.LockBusy) {
+				progressed = time.Now()
+			} else if time.Since(progressed) < turnTimeout {
+				busy = append(busy, jobs[i])
+				return
 			}
-		}
-		refreshes := e.refreshJobs(ctx, due)
-		_ = e.sender.Do(ctx, append(refreshes, messageJobs(due)...), func(r sender.Result) { // fails only if ctx is done
-			switch i := r.Index - len(refreshes); {
-			case i < 0:
-			case errors.Is(r.Err, fault.LockBusy):
-				waiting[indexes[i]] = r.Err
-			default:
-				finish(indexes[i], r.Entry, r.Err)
-				tries, since = 1, time.Now()
-			}
-		})
-		if len(waiting) == 0 || time.Since(since) >= turnTimeout || backoff.Sleep(ctx, backoff.Delay(tries, time.Millisecond, 50*time.Millisecond)) != nil {
-			break
+			out, err := e.attempted(ctx, list[i], r.Entry, r.Err)
+			done(i, out, err)
 		}
 	}
-	for i := range list {
-		if busy, ok := waiting[i]; ok {
-			finish(i, store.OutboxEntry{}, cmp.Or(busy, ctx.Err()))
+	for next := jobs; len(next) > 0; next, busy = busy, nil {
+		_ = e.sender.Do(ctx, append(e.refreshJobs(ctx, next), next...)...) // each job reports a done ctx
+		if len(busy) > 0 {
+			_ = backoff.Sleep(ctx, min(time.Millisecond+time.Since(progressed), 50*time.Millisecond))
 		}
 	}
-}
-
-// viewAttempted returns a message's state from its entry, which is zero if it is unknown.
-// After an error it returns the earlier state.
-func (e *Endpoint) viewAttempted(ctx context.Context, earlier Outgoing, entry store.OutboxEntry) (out Outgoing, err error) {
-	if entry.MessageID == "" {
-		out, err = e.OutboxEntry(ctx, earlier.MessageID)
-	} else {
-		out, err = e.viewOutgoing(ctx, entry)
-	}
-	if err != nil {
-		return earlier, err
-	}
-	return out, nil
 }
 
 // RetryDue expires overdue messages, attempts those that are due, and returns
@@ -102,21 +72,19 @@ func (e *Endpoint) RetryDue(ctx context.Context) (accepted int, err error) {
 // A message is left for a later call if another call or process is sending to its peer,
 // or if the peer's relay is unresponsive or rate-limits this sender.
 func (e *Endpoint) AttemptAll(ctx context.Context, list []Outgoing) (accepted int, err error) {
-	due := make([]store.Due, len(list))
-	for i, o := range list {
-		due[i] = store.Due{MessageID: o.MessageID, Peer: o.To}
-	}
-	return e.sendIfIdle(ctx, e.refreshJobs(ctx, due), due)
+	jobs := messageJobs(list)
+	return e.sendIfIdle(ctx, e.refreshJobs(ctx, jobs), jobs)
 }
 
-// dueMessages expires overdue messages and returns those that are due. Peers whose attempts
+// dueMessages expires overdue messages and returns jobs for the due ones. Peers whose attempts
 // were never interrupted, or were interrupted longest ago, come first, so that short-lived
 // processes reach every peer eventually.
-func (e *Endpoint) dueMessages(ctx context.Context, now int64) (due []store.Due, err error) {
+func (e *Endpoint) dueMessages(ctx context.Context, now int64) ([]sender.Job, error) {
 	if err := e.expireDue(ctx, now); err != nil {
 		return nil, err
 	}
-	err = e.store.View(ctx, func(tx *store.Tx) (err error) {
+	var due []store.Due
+	err := e.store.View(ctx, func(tx *store.Tx) (err error) {
 		due, err = tx.OutboxDue(now)
 		return err
 	})
@@ -124,32 +92,40 @@ func (e *Endpoint) dueMessages(ctx context.Context, now int64) (due []store.Due,
 	slices.SortStableFunc(due, func(a, b store.Due) int {
 		return cmp.Compare(byPeer[a.Peer][0].ClaimedUntil, byPeer[b.Peer][0].ClaimedUntil)
 	})
-	return due, err
+	return dueJobs(due), err
 }
 
 // sendIfIdle runs permit refreshes and then attempts messages, except for peers that another
 // call is sending to. It returns how many messages a relay accepted. Only a broken store is
 // an error, because other failures are recorded in the entries.
-func (e *Endpoint) sendIfIdle(ctx context.Context, refreshes []sender.Job, due []store.Due) (accepted int, err error) {
+func (e *Endpoint) sendIfIdle(ctx context.Context, refreshes, messages []sender.Job) (accepted int, err error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var broken error
-	err = e.sender.DoIfIdle(ctx, append(refreshes, messageJobs(due)...), func(r sender.Result) {
-		if r.Accepted {
-			accepted++
+	for i := range messages {
+		messages[i].Report = func(r sender.Result) {
+			if r.Accepted {
+				accepted++
+			} else if errors.Is(r.Err, fault.StorageFailed) && !errors.Is(r.Err, store.ErrDamaged) {
+				broken = r.Err
+				stop(broken)
+			}
 		}
-		if r.Index >= len(refreshes) && errors.Is(r.Err, fault.StorageFailed) && !errors.Is(r.Err, store.ErrDamaged) {
-			broken = r.Err
-			stop(broken)
-		}
-	})
+	}
+	err = e.sender.Do(ctx, slices.DeleteFunc(append(refreshes, messages...), func(j sender.Job) bool { return e.sender.Load(j.Peer) > 0 })...)
 	return accepted, cmp.Or(broken, err)
 }
 
-func messageJobs(due []store.Due) []sender.Job {
-	jobs := make([]sender.Job, len(due))
-	for i, d := range due {
-		jobs[i] = sender.Job{Peer: d.Peer, MessageID: d.MessageID}
+func messageJobs(list []Outgoing) (jobs []sender.Job) {
+	for _, o := range list {
+		jobs = append(jobs, sender.Job{Peer: o.To, MessageID: o.MessageID})
+	}
+	return jobs
+}
+
+func dueJobs(due []store.Due) (jobs []sender.Job) {
+	for _, d := range due {
+		jobs = append(jobs, sender.Job{Peer: d.Peer, MessageID: d.MessageID})
 	}
 	return jobs
 }
@@ -165,12 +141,39 @@ func peerJobs(peers []string, run func(ctx context.Context, peer string) error) 
 
 // refreshJobs returns the due permit refreshes of the messages' peers; see
 // [Endpoint.refreshBefore].
-func (e *Endpoint) refreshJobs(ctx context.Context, due []store.Due) []sender.Job {
-	peers, _ := groupByPeer(due, func(d store.Due) string { return d.Peer })
+func (e *Endpoint) refreshJobs(ctx context.Context, messages []sender.Job) []sender.Job {
+	peers, _ := groupByPeer(messages, func(j sender.Job) string { return j.Peer })
 	return peerJobs(slices.DeleteFunc(peers, func(peer string) bool {
 		isDue, _ := e.node.RefreshDue(ctx, peer, e.config.Clock()) // the attempt reports a broken store
 		return !isDue
 	}), e.refreshBefore)
+}
+
+// RefreshPermits sends the permit refreshes that are due, which is one step of
+// [Endpoint.Upkeep]. Call it after publishing a new signing key: a contact cannot send
+// until it has a new permit (05#delivery-permits). It returns how many refreshes are
+// still due, also when ctx is done first. The next upkeep sends those.
+//
+// Codes: storage_failed, lock_busy.
+func (e *Endpoint) RefreshPermits(ctx context.Context) (left int, err error) {
+	now, err := e.now()
+	if err != nil {
+		return 0, err
+	}
+	due, err := e.node.RefreshesDue(context.WithoutCancel(ctx), now)
+	if err != nil {
+		return 0, err
+	}
+	peers, _ := groupByPeer(due, func(c store.Contact) string { return c.Peer })
+	var sent atomic.Int64
+	_ = e.sender.Do(ctx, peerJobs(peers, func(ctx context.Context, peer string) error { // fails only if ctx is done
+		err := e.refreshBefore(ctx, peer)
+		if err == nil {
+			sent.Add(1)
+		}
+		return err
+	})...)
+	return len(peers) - int(sent.Load()), nil
 }
 
 // SideBySide calls do for each message: sequentially, in list order, for one
@@ -192,7 +195,7 @@ func (e *Endpoint) SideBySide(ctx context.Context, list []Outgoing, do func(ctx 
 		}}
 	}
 	// do may itself wait for the endpoint's sender.
-	_ = sender.New(e.node, e.config.Clock, e.config.PeersAtOnce).Do(working, jobs, nil)
+	_ = sender.New(sender.Config{Clock: e.config.Clock, Slots: e.config.PeersAtOnce}).Do(working, jobs...)
 	return cmp.Or(ctx.Err(), context.Cause(working))
 }
 

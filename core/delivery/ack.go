@@ -96,7 +96,7 @@ func (n *Node) Pull(ctx context.Context, p Pulling) (report Report, err error) {
 	if reading == nil {
 		reading = n.NewReading()
 	}
-	pages, overlap := &pager{net: net}, reading.jobs.queue != nil && !n.sequential
+	pages, overlap := &pager{net: net}, reading.jobs.ctx != nil && !n.sequential
 	defer pages.discard()
 	defer func() { err = cmp.Or(err, pages.awaitAck()) }()
 	for max == 0 || report.Fetched < max {

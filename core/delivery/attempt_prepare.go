@@ -121,35 +121,21 @@ func (n *Node) youngDescriptor(ctx context.Context, a *attempt) error {
 // findKeys chooses the keys of step 2. The first attempt encrypts to the held peer prekey
 // if it is young. All other attempts encrypt to the published prekey.
 func (n *Node) findKeys(ctx context.Context, a *attempt) error {
-	key, err := n.chooseKey(ctx, a)
-	if err == nil {
-		a.keys, err = n.sealingKeys(ctx, a.peer.id, key, a.now)
-	}
-	return err
-}
-
-func (n *Node) chooseKey(ctx context.Context, a *attempt) ([]byte, error) {
-	if a.number > 1 {
-		return a.peer.agent.Prekey, nil
-	}
-	var key []byte
-	err := n.store.Update(ctx, func(tx *store.Tx) error {
+	return n.store.Update(ctx, func(tx *store.Tx) error {
+		key := a.peer.agent.Prekey
 		held, err := loadHeld(tx, a.peer.id)
-		if err != nil || !isYoung(held, a.peer, a.now) {
-			return err
+		if err == nil && a.number == 1 && isYoung(held, a.peer, a.now) {
+			if _, invalid := suite.ParseEncapsulationKey(held.PublicKey); invalid == nil {
+				key, a.isPeer = held.PublicKey, true
+			} else { // 04#peer-prekeys: a key that cannot be encapsulated to is dropped.
+				_, err = dropHeld(tx, a.peer.id, held.ID)
+			}
 		}
-		if _, err := suite.ParseEncapsulationKey(held.PublicKey); err != nil {
-			// 04#peer-prekeys: a key that cannot be encapsulated to is dropped.
-			_, err := dropHeld(tx, a.peer.id, held.ID)
-			return err
+		if err == nil {
+			a.keys, err = n.sealingKeys(tx, &peerCache{}, a.peer.id, key, a.now)
 		}
-		key, a.isPeer = held.PublicKey, true
-		return nil
+		return err
 	})
-	if err != nil || key != nil {
-		return key, err
-	}
-	return a.peer.agent.Prekey, nil
 }
 
 // findRecoveryData is 05#admission-recovery step 1. Every retry to an admitted peer carries

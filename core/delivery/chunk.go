@@ -34,6 +34,7 @@ type chunkEntry struct {
 	in *incoming
 	fetched
 	receipt *outgoingReceipt // the receipt to send, or nil
+	job     *job             // of the receipt, once it is queued
 	answer  bool             // step 11 is not prepared: it needs a lookup or is a contact reply
 	retried bool             // an earlier fetch ended in retry
 }
@@ -115,8 +116,8 @@ func (c *chunk) prepareAnswer(tx *store.Tx, ce *chunkEntry) error {
 		ce.answer, c.barrier = true, true
 		return nil
 	}
-	body, due := in.receiptBody()
-	if !due {
+	r := in.newReceipt()
+	if r == nil {
 		return nil
 	}
 	p, err := in.loadPeer(tx)
@@ -127,15 +128,14 @@ func (c *chunk) prepareAnswer(tx *store.Tx, ce *chunkEntry) error {
 		ce.answer, c.barrier = true, true
 		return nil
 	}
-	ce.receipt, err = c.n.prepareReceipt(tx, c.cache.of(p.id), p, body, in.now)
-	switch {
+	switch err = c.n.prepareReceipt(tx, c.cache.of(p.id), p, r); {
 	case isTransient(err):
 		return err
-	case err != nil:
-		ce.receipt = nil // there is no route: no receipt is sent
-		return noteUnsent(tx, p.id, body.MessageID, err, in.now)
-	case ce.receipt.renewal != nil:
+	case err != nil: // there is no route: no receipt is sent
+		return noteUnsent(tx, p.id, r.body.MessageID, err, in.now)
+	case r.renewal != nil:
 		c.barrier = true // the renewal is recorded only after it is sent
 	}
+	ce.receipt = r
 	return nil
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
-	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
@@ -58,15 +57,11 @@ func (n *Node) sendContact(ctx context.Context, c contactPacket, now int64) erro
 		}
 	}
 	content := n.coreContent(profile.ContactType, admission.Body(c.kind, c.profile, c.note, source, reply))
-	sealed, err := n.seal(ctx, c.to.id, suite.NewMessageID(), content, c.to.agent.Prekey, now)
-	if err != nil {
-		return err
-	}
 	relays := c.relays
 	if relays == nil {
 		relays = c.to.agent.Relays
 	}
-	if err := n.postCore(ctx, relays, sealed, c.permit); err != nil || reply == nil {
+	if err := n.postCore(ctx, c.to, relays, content, c.permit, now); err != nil || reply == nil {
 		return err
 	}
 	return n.store.Update(ctx, func(tx *store.Tx) error {

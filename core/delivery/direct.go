@@ -3,6 +3,7 @@ package delivery
 import (
 	"context"
 
+	"github.com/ace-toolkit/ace/core/internal/route"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -36,7 +37,7 @@ func (n *Node) ReceiveDirectAll(ctx context.Context, packets []wire.Value, clock
 		c := n.processChunk(ctx, due[:min(chunkSize, len(due))], clock, jobs)
 		onAllCores(n, c.entries, func(ce *chunkEntry) {
 			if ce.receipt != nil {
-				_ = n.sealReceipt(ce.receipt) // returnReceipt meets an error again
+				n.sealReceipt(ctx, ce.receipt)
 			}
 		})
 		for _, ce := range c.entries {
@@ -63,18 +64,16 @@ func (n *Node) ReceiveDirectAll(ctx context.Context, packets []wire.Value, clock
 // copy is a duplicate and gets a new receipt.
 func (ce *chunkEntry) answerDirect(ctx context.Context) DirectResult {
 	in := ce.in
-	switch body, due := in.receiptBody(); {
+	switch r := in.newReceipt(); {
 	case in.replyDue():
 		_ = in.replyAccepted(ctx) // the request stays held after a failure
 	case ce.receipt != nil:
 		in.returnReceipt(ctx, ce.receipt)
-	case !ce.answer || !due:
+	case !ce.answer || r == nil:
 	case in.sender.usable(in.now):
-		if r, err := in.n.makeReceipt(ctx, in.packet.From, body, in.now); err == nil {
-			in.returnReceipt(ctx, r)
-		}
+		in.returnReceipt(ctx, r)
 	default: // the receipt needs a lookup
-		in.submitReceipt(ctx, nil)
+		in.submitReceipt(ctx)
 	}
 	return DirectResult{
 		Result: in.result, NoRoom: in.result.Outcome == Hold,
@@ -85,7 +84,8 @@ func (ce *chunkEntry) answerDirect(ctx context.Context) DirectResult {
 // returnReceipt sends the receipt for a packet that came through the mesh.
 func (in *incoming) returnReceipt(ctx context.Context, r *outgoingReceipt) {
 	n := in.n
-	if n.sealReceipt(r) != nil {
+	n.sealReceipt(ctx, r)
+	if r.Done {
 		return
 	}
 	if n.links.send(ctx, []*packet.Packet{r.Packet}) == 1 {
@@ -95,9 +95,11 @@ func (in *incoming) returnReceipt(ctx context.Context, r *outgoingReceipt) {
 	if r.Offer != nil {
 		r.Offer(ctx)
 	}
+	r.Offer = nil
 	in.jobs.submit(ctx, receiptKey(r.to.id), func(ctx context.Context) error {
-		if err := n.postCore(ctx, r.to.agent.Relays, r.Packet, r.permit); err != nil {
-			return receiptFailure(ctx, err)
+		n.router.Post(ctx, route.Route{Relays: r.to.agent.Relays}, &r.Parcel)
+		if r.Err != nil {
+			return receiptFailure(ctx, r.Err)
 		}
 		return n.recordIssued(ctx, r.to.id, r.renewal, r.now)
 	})

@@ -1,13 +1,15 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/core/internal/sched"
+	"github.com/ace-toolkit/ace/core/internal/sender"
 )
 
 const (
@@ -24,7 +26,7 @@ const (
 	// with a slow relay can delay the acknowledgement.
 	maxQueueWait = 90 * time.Second
 
-	maxActiveQueues       = 64
+	maxConcurrentJobs     = 64
 	maxConcurrentReceipts = 8 // per peer
 	maxQueuedReceipts     = maxWindow / 2
 )
@@ -39,10 +41,13 @@ var (
 type job struct {
 	key       string // kind and peer
 	submitted time.Time
+	receipt   *outgoingReceipt // what a receipt's job sends; nil once the job is finished
 	done      chan struct{}
 	err       error // valid once done is closed
 	late      bool  // the reader has stopped waiting; guarded by dispatcher.mu
 }
+
+func newJob(key string) *job { return &job{key: key, submitted: time.Now(), done: make(chan struct{})} }
 
 func (j *job) finished() bool {
 	select {
@@ -55,8 +60,9 @@ func (j *job) finished() bool {
 
 // dispatcher runs the jobs of one Reading. Only the reader's goroutine calls it.
 type dispatcher struct {
-	queue     *sched.Queue // nil: jobs run in the reader's goroutine
-	ctx       context.Context
+	sender    *sender.Sender
+	running   sync.WaitGroup
+	ctx       context.Context // nil: the reader waits for each job
 	cancel    context.CancelFunc
 	clock     func() int64
 	waitLimit time.Duration
@@ -78,14 +84,17 @@ type pause struct {
 }
 
 func newDispatcher() *dispatcher {
-	return &dispatcher{overdue: map[string]*job{}, unpinned: map[string]int64{}, paused: map[string]pause{}, repinned: map[string]bool{}}
+	return &dispatcher{
+		// The reader has its own sender, so that a backlog of messages cannot delay receiving.
+		sender:  sender.New(sender.Config{Clock: func() int64 { return time.Now().Unix() }, Slots: maxConcurrentJobs, Width: maxConcurrentReceipts}),
+		overdue: map[string]*job{}, unpinned: map[string]int64{}, paused: map[string]pause{}, repinned: map[string]bool{},
+	}
 }
 
 // startDispatcher returns a dispatcher whose jobs run in the background. They outlast
 // ctx, so the caller must call stop.
 func startDispatcher(ctx context.Context, waitLimit time.Duration, clock func() int64) *dispatcher {
 	d := newDispatcher()
-	d.queue = sched.New(sched.Config{Slots: maxActiveQueues, Width: maxConcurrentReceipts, Backlog: maxQueuedReceipts})
 	d.ctx, d.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	d.waitLimit, d.clock = waitLimit, clock
 	return d
@@ -93,43 +102,92 @@ func startDispatcher(ctx context.Context, waitLimit time.Duration, clock func() 
 
 // submit queues a job behind the others with its key.
 func (d *dispatcher) submit(ctx context.Context, key string, run func(context.Context) error) *job {
-	j := &job{key: key, submitted: time.Now(), done: make(chan struct{})}
-	if d.queue == nil {
-		_ = d.run(ctx, j, run) // the error is in j
-	} else if !d.queue.Submit(key, func() error { return d.run(d.ctx, j, run) }) {
-		j.err = errBacklog
-		close(j.done)
-	}
+	j := newJob(key)
+	d.submitAll(ctx, key, []*job{j}, func() int { return 1 }, func(ctx context.Context, _ []*job) { d.complete(ctx, j, run(ctx)) })
 	return j
 }
 
-func (d *dispatcher) run(ctx context.Context, j *job, run func(context.Context) error) error {
-	d.mu.Lock()
-	p := d.paused[j.key]
-	d.mu.Unlock()
-	var next time.Duration
-	switch {
-	case ctx.Err() != nil:
-		j.err = ctx.Err()
-	case time.Now().Before(p.until):
-		j.err = p.err
-	case time.Since(j.submitted) >= maxQueueWait:
-		j.err = errBacklog
-	default:
-		if j.err = run(ctx); IsRateLimit(j.err) {
-			next = rateLimitPause
-		} else if isTransient(j.err) && ctx.Err() == nil {
-			next = failPause
+// submitAll queues jobs that may share requests. Each turn in the queue takes up to room
+// waiting jobs, and calls run with the unfinished ones until it has completed them all.
+func (d *dispatcher) submitAll(ctx context.Context, queue string, jobs []*job, room func() int, run func(context.Context, []*job)) {
+	waiting := slices.Clone(jobs)
+	take := func(most int) (taken []*job) {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		most = min(max(most, 1), len(waiting))
+		taken, waiting = waiting[:most], waiting[most:]
+		return taken
+	}
+	for range jobs {
+		var taken []*job
+		turn := sender.Job{Peer: queue, Run: func(ctx context.Context) (more bool, err error) {
+			taken = take(room())
+			for due := d.runnable(ctx, taken); len(due) > 0; due = d.runnable(ctx, due) {
+				run(ctx, due)
+			}
+			for _, j := range taken {
+				err = cmp.Or(err, j.err)
+			}
+			return false, err
+		}}
+		turn.Report = func(r sender.Result) {
+			defer d.running.Done()
+			if taken == nil { // the turn was skipped
+				for _, j := range take(1) {
+					d.finish(j, r.Err)
+				}
+			}
+		}
+		d.running.Add(1)
+		switch {
+		case d.ctx == nil:
+			_ = d.sender.Do(ctx, turn) // the errors are in the jobs
+		case d.sender.Load(queue) >= maxQueuedReceipts:
+			turn.Report(sender.Result{Err: errBacklog})
+		default:
+			d.sender.Start(d.ctx, turn)
 		}
 	}
+}
+
+// runnable returns the unfinished jobs that may run, and finishes the others.
+func (d *dispatcher) runnable(ctx context.Context, jobs []*job) (due []*job) {
+	for _, j := range jobs {
+		d.mu.Lock()
+		p := d.paused[j.key]
+		d.mu.Unlock()
+		switch {
+		case j.finished():
+		case ctx.Err() != nil:
+			d.finish(j, ctx.Err())
+		case time.Now().Before(p.until):
+			d.finish(j, p.err)
+		case time.Since(j.submitted) >= maxQueueWait:
+			d.finish(j, errBacklog)
+		default:
+			due = append(due, j)
+		}
+	}
+	return due
+}
+
+// complete finishes a job that has run. A transient failure pauses its key.
+func (d *dispatcher) complete(ctx context.Context, j *job, err error) {
+	d.mu.Lock()
+	if IsRateLimit(err) {
+		d.paused[j.key] = pause{err, time.Now().Add(rateLimitPause)}
+	} else if isTransient(err) && ctx.Err() == nil {
+		d.paused[j.key] = pause{err, time.Now().Add(failPause)}
+	}
+	d.mu.Unlock()
+	d.finish(j, err)
+}
+
+func (d *dispatcher) finish(j *job, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if next > 0 {
-		d.paused[j.key] = pause{j.err, time.Now().Add(next)}
-	}
-	d.succeeded = d.succeeded || j.late && j.err == nil
+	j.err, j.receipt, d.succeeded = err, nil, d.succeeded || j.late && err == nil
 	close(j.done)
-	return j.err
 }
 
 // await returns a job's result, or errPending if the job continues in the background.
@@ -170,13 +228,6 @@ func (d *dispatcher) isOverdue(key string) bool {
 	return j != nil && !j.finished()
 }
 
-// isDelayed reports whether a key's next job would wait behind an overdue one or fail.
-func (d *dispatcher) isDelayed(key string) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.isOverdue(key) || time.Now().Before(d.paused[key].until)
-}
-
 // noteRepinned is called by a lookup job that has found a sender's new signing key.
 func (d *dispatcher) noteRepinned(sender string) {
 	d.mu.Lock()
@@ -205,11 +256,11 @@ func (d *dispatcher) resume() {
 // drain waits for all jobs, and cancels them when ctx is done. It reports whether a
 // late job has succeeded since the last call.
 func (d *dispatcher) drain(ctx context.Context) (succeeded bool) {
-	if d.queue == nil {
+	if d.ctx == nil {
 		return false
 	}
 	defer context.AfterFunc(ctx, d.cancel)()
-	d.queue.Wait()
+	d.running.Wait()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	succeeded, d.succeeded = d.succeeded, false
@@ -218,10 +269,10 @@ func (d *dispatcher) drain(ctx context.Context) (succeeded bool) {
 
 // stop is drain with a timeout of shutdownGrace. Later jobs fail.
 func (d *dispatcher) stop() {
-	if d.queue == nil {
+	if d.ctx == nil {
 		return
 	}
 	defer d.cancel()
 	defer time.AfterFunc(shutdownGrace, d.cancel).Stop()
-	d.queue.Wait()
+	d.running.Wait()
 }

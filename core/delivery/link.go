@@ -10,8 +10,14 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// SlowRelay is how long a relay may take before the mesh is used without it.
-const SlowRelay = route.SlowRelay
+const (
+	// SlowRelay is how long a relay may take before the mesh is used without it.
+	SlowRelay = route.SlowRelay
+	// sendPendingWindow limits the packets of SendPending that await their receipt.
+	sendPendingWindow = 64
+	// sendPendingTimeout is how long SendPending waits for a full link to make progress.
+	sendPendingTimeout = 30 * time.Second
+)
 
 // Links are direct connections to peers. Set Neighbour and Send, or neither. They are called
 // concurrently and must return promptly.
@@ -92,10 +98,3 @@ func (n *Node) SendPending(ctx context.Context, peer string, clock func() int64)
 	}
 	return err
 }
-
-const (
-	// sendPendingWindow limits the packets of SendPending that await their receipt.
-	sendPendingWindow = 64
-	// sendPendingTimeout is how long SendPending waits for a full link to make progress.
-	sendPendingTimeout = 30 * time.Second
-)

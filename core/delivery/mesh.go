@@ -87,7 +87,7 @@ func (n *Node) ReceiveDirect(ctx context.Context, p wire.Value, now int64) (r Re
 		if in.replyDue() {
 			_ = in.replyAccepted(ctx)
 		} else {
-			in.submitReceipt(ctx, nil) // runs in this goroutine
+			in.submitReceipt(ctx) // waits for it
 		}
 	}, nil
 }

@@ -3,7 +3,6 @@ package delivery
 import (
 	"context"
 
-	"github.com/ace-toolkit/ace/core/internal/route"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -41,15 +40,4 @@ type BatchNet interface {
 	// for an entry that is still to be posted. No entry is queued after a refused or
 	// skipped one for the same recipient.
 	PostBatch(ctx context.Context, relay string, entries []relayapi.SendEntry) []error
-}
-
-func newRouter(c Config) *route.Router {
-	config := route.Config{Link: c.Links.send, Store: c.Store, Sequential: c.Sequential}
-	if c.Net != nil {
-		config.Post = c.Net.Post
-	}
-	if net, ok := c.Net.(BatchNet); ok {
-		config.BatchLimit, config.PostBatch = net.BatchLimit, net.PostBatch
-	}
-	return route.New(config)
 }

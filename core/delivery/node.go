@@ -127,7 +127,7 @@ func New(ctx context.Context, c Config, now int64) (*Node, error) {
 		waitLimit: cmp.Or(c.Patience, defaultWaitLimit),
 		unposted:  c.Unposted,
 		links:     c.Links,
-		router:    newRouter(c),
+		router:    route.New(route.Config{Net: c.Net, Link: c.Links.send, Store: c.Store, Sequential: c.Sequential}),
 		clock:     c.Clock,
 		checked:   admission.NewPermitCache(2 * cachedLogs),
 

@@ -3,6 +3,8 @@ package delivery
 import (
 	"cmp"
 	"context"
+	"slices"
+	"strings"
 
 	"github.com/ace-toolkit/ace/core/store"
 )
@@ -69,19 +71,32 @@ func (b *batch) process(ctx context.Context, due []fetched) error {
 
 // answerAll starts step 11 for committed entries.
 func (b *batch) answerAll(ctx context.Context, entries []*chunkEntry) (err error) {
-	var receipts []*outgoingReceipt
-	for _, ce := range entries {
-		if r := ce.receipt; r != nil && r.permit != nil && !b.r.jobs.isDelayed(receiptKey(r.to.id)) {
-			receipts = append(receipts, r)
+	for i, ce := range entries {
+		if ce.receipt != nil && ce.job == nil {
+			b.submitReceipts(ctx, entries[i:])
 		}
-	}
-	if len(receipts) > 1 {
-		b.r.n.groupReceipts(receipts)
-	}
-	for _, ce := range entries {
 		err = cmp.Or(err, b.answer(ctx, ce))
 	}
 	return err
+}
+
+// submitReceipts queues the prepared receipt of the first entry. Those for the same relays
+// join it if these are known to take batches. Otherwise each peer has its own queue.
+func (b *batch) submitReceipts(ctx context.Context, entries []*chunkEntry) {
+	to := entries[0].receipt.to
+	queue := strings.Join(to.agent.Relays, " ")
+	joins := func(other peer) bool { return slices.Equal(other.agent.Relays, to.agent.Relays) }
+	if !b.r.n.Batches(queue) {
+		queue, joins = receiptKey(to.id), func(other peer) bool { return other.id == to.id && !b.ordered }
+	}
+	var jobs []*job
+	for i, ce := range entries {
+		if i == 0 || ce.receipt != nil && ce.job == nil && joins(ce.receipt.to) {
+			ce.job = ce.receipt.job()
+			jobs = append(jobs, ce.job)
+		}
+	}
+	b.r.n.submitReceipts(ctx, b.r.jobs, queue, to.agent.Relays, jobs...)
 }
 
 // alone processes an entry in its own transactions.
@@ -96,14 +111,14 @@ func (b *batch) alone(ctx context.Context, f fetched) error {
 
 // answer starts step 11 for a committed entry. The entry stays unfinished on an error.
 func (b *batch) answer(ctx context.Context, ce *chunkEntry) (err error) {
-	p := &processed{fetched: ce.fetched, now: ce.in.now, retried: ce.retried}
+	p := &processed{fetched: ce.fetched, now: ce.in.now, receipt: ce.job, retried: ce.retried}
 	switch {
 	case ce.in.replyDue() && ce.in.refusal != "":
 		err = ce.in.replyRefused(ctx)
 	case ce.in.replyDue():
 		err = ce.in.replyAccepted(ctx)
-	case ce.answer || ce.receipt != nil:
-		p.receipt = ce.in.submitReceipt(ctx, ce.receipt)
+	case ce.answer:
+		p.receipt = ce.in.submitReceipt(ctx)
 	}
 	if p.result = ce.in.result; err != nil {
 		p.slot = nil

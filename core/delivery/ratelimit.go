@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/relayerr"
 	"github.com/ace-toolkit/ace/core/store"
 )
 
@@ -22,10 +23,7 @@ const (
 
 // IsRateLimit reports whether a relay, or a proxy in front of it, rate-limited a
 // request (07#errors). Further packets to the same peer would be refused too.
-func IsRateLimit(err error) bool {
-	var f *fault.Error
-	return errors.As(err, &f) && f.Status == 429 && f.Remote != "recipient_inbox_full"
-}
+func IsRateLimit(err error) bool { return relayerr.RateLimited(err) }
 
 // postponeIfRateLimited makes a peer's other messages wait for Retry-After, up to an
 // hour. Attempting them would lengthen their retry delays and use up the relay's

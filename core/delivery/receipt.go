@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/admission"
@@ -21,43 +22,94 @@ func isCore(messageType string) bool {
 // maxPreparedAge is how long a receipt may wait in the queue before it is prepared again.
 const maxPreparedAge = time.Second
 
-// submitReceipt queues the receipt that the outcome calls for and returns its job, or nil
-// if none is due. prepared may be nil. A receipt that has waited in the queue is dated
-// when it is sent, and is dropped if the peer was blocked or removed meanwhile.
-func (in *incoming) submitReceipt(ctx context.Context, prepared *outgoingReceipt) *job {
-	body, due := in.receiptBody()
-	if !due {
-		return nil
+// outgoingReceipt is a receipt on its way. It does not refer to the packet that it answers.
+type outgoingReceipt struct {
+	to     peer // only its ID until the receipt is prepared
+	body   ReceiptBody
+	now    int64
+	waited bool // in the queue, so the peer may have been blocked or removed
+
+	content packet.Content
+	keys    sealingKeys       // zero until the receipt is prepared
+	permit  *admission.Permit // the peer's permit, or nil
+	renewal *admission.Permit // the renewed permit that it carries, or nil
+	route.Parcel
+}
+
+// newReceipt returns the unprepared receipt that the outcome calls for, or nil.
+func (in *incoming) newReceipt() *outgoingReceipt {
+	if body, due := in.receiptBody(); due {
+		return &outgoingReceipt{to: peer{id: in.packet.From}, body: body, now: in.now}
 	}
-	// The job must not refer to in, which holds the packet.
-	n, to, now, clock, queued := in.n, in.packet.From, in.now, in.jobs.clock, time.Now()
-	return in.jobs.submit(ctx, receiptKey(to), func(ctx context.Context) error {
-		switch {
-		case clock != nil && time.Since(queued) >= maxPreparedAge && prepared.withdraw():
-			now = clock()
-			p, err := n.viewPeer(ctx, to, now)
-			if state := p.state(); err != nil || state != admission.Admitted && state != admission.Pending {
-				return err
-			}
-		case prepared != nil:
-			return receiptFailure(ctx, n.postReceipt(ctx, prepared))
-		}
-		return n.sendReceipt(ctx, to, body, now)
-	})
+	return nil
 }
 
 func receiptKey(peer string) string { return "receipt " + peer }
 
-// sendReceipt makes the single attempt of 06#receipts. It encrypts to the sender's
-// published prekey and presents the sender's permit, if one is held. It returns only
-// transient errors, after which the packet is processed again. If there is no route, it
-// sends nothing and returns nil.
-func (n *Node) sendReceipt(ctx context.Context, to string, body ReceiptBody, now int64) error {
-	return receiptFailure(ctx, n.tryReceipt(ctx, to, body, now))
+// job returns a new job for a receipt.
+func (r *outgoingReceipt) job() *job {
+	j := newJob(receiptKey(r.to.id))
+	j.receipt = r
+	return j
 }
 
-// receiptFailure returns an error if the receipt failed transiently or was cancelled. A
-// permanent failure returns nil, because fetching the packet again would not help.
+// submitReceipts queues the jobs of receipts. They share requests if the relays, which must
+// be those of each recipient, take batches. One that has waited is dated when it is sent.
+func (n *Node) submitReceipts(ctx context.Context, d *dispatcher, queue string, relays []string, jobs ...*job) {
+	room := func() int {
+		room := n.router.Capacity(relays)
+		return min(room.Entries, room.Bytes/packetOverhead)
+	}
+	d.submitAll(ctx, queue, jobs, room, func(ctx context.Context, jobs []*job) {
+		receipts := make([]*outgoingReceipt, len(jobs))
+		for i, j := range jobs {
+			if r := j.receipt; d.clock != nil && time.Since(j.submitted) >= maxPreparedAge {
+				j.receipt = &outgoingReceipt{to: r.to, body: r.body, now: d.clock(), waited: true}
+			}
+			receipts[i] = j.receipt
+		}
+		n.sendReceipts(ctx, receipts...)
+		for _, j := range jobs {
+			if j.receipt.Done {
+				d.complete(ctx, j, receiptFailure(ctx, j.receipt.Err))
+			}
+		}
+	})
+}
+
+// submitReceipt queues the receipt that the outcome calls for and returns its job, or nil.
+func (in *incoming) submitReceipt(ctx context.Context) (j *job) {
+	if r := in.newReceipt(); r != nil {
+		j = r.job()
+		in.n.submitReceipts(ctx, in.jobs, j.key, nil, j)
+	}
+	return j
+}
+
+// sendReceipts makes the single attempt of 06#receipts, until one fails at the relays. It
+// encrypts to the sender's published prekey and presents the sender's permit, if one is
+// held. The first receipt is done afterwards.
+func (n *Node) sendReceipts(ctx context.Context, receipts ...*outgoingReceipt) {
+	onAllCores(n, receipts, func(r *outgoingReceipt) { n.sealReceipt(ctx, r) })
+	var to route.Route
+	var parcels []*route.Parcel
+	for _, r := range receipts {
+		if !r.Done && (parcels == nil || slices.Equal(to.Relays, r.to.agent.Relays)) {
+			to.Relays, parcels = r.to.agent.Relays, append(parcels, &r.Parcel)
+		}
+	}
+	n.router.Post(ctx, to, parcels...)
+	for _, r := range receipts {
+		if r.Err != nil {
+			r.Err = n.unsent(ctx, r.to.id, r.body.MessageID, r.Err, r.now)
+		} else if r.Done {
+			r.Err = n.recordIssued(ctx, r.to.id, r.renewal, r.now)
+		}
+	}
+}
+
+// receiptFailure returns an error if the receipt failed transiently or was cancelled, so that
+// the packet is processed again. A permanent failure, such as no route, returns nil.
 func receiptFailure(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() != nil {
 		return ctx.Err()
@@ -68,111 +120,55 @@ func receiptFailure(ctx context.Context, err error) error {
 	return nil
 }
 
-func (n *Node) tryReceipt(ctx context.Context, to string, body ReceiptBody, now int64) error {
-	r, err := n.makeReceipt(ctx, to, body, now)
-	if err != nil {
-		return n.unsent(ctx, to, body.MessageID, err, now)
+// sealReceipt makes the packet of a receipt, unless it has one. The receipt is done if that
+// fails, or if it is no longer wanted.
+func (n *Node) sealReceipt(ctx context.Context, r *outgoingReceipt) {
+	switch {
+	case r.Packet != nil:
+		return
+	case r.keys.to == nil:
+		r.Err = n.prepareLate(ctx, r)
+	case r.permit == nil: // a peer with a new signing key sends one, possibly after the packet being answered
+		r.Err = n.store.View(ctx, func(tx *store.Tx) (err error) {
+			r.permit, err = n.heldPermit(tx, r.to, r.keys.t)
+			return err
+		})
 	}
-	return n.postReceipt(ctx, r)
+	if r.Err == nil && r.keys.to != nil {
+		r.Packet, r.Err = n.sealWith(r.keys, r.to.id, suite.NewMessageID(), r.content)
+	}
+	r.Done, r.Permit = r.Packet == nil, rawPermit(r.permit)
+	if n.unposted != nil {
+		r.Offer = func(ctx context.Context) { n.unposted(ctx, Unposted{Packet: r.Packet, Receipt: true}) }
+	}
 }
 
-func (n *Node) makeReceipt(ctx context.Context, to string, body ReceiptBody, now int64) (r *outgoingReceipt, err error) {
-	p, err := n.viewPeer(ctx, to, now)
-	if err != nil {
-		return nil, err
-	}
-	if p, err = n.ensureAgent(ctx, p, now); err != nil {
-		return nil, err
-	}
-	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		r, err = n.prepareReceipt(tx, &peerCache{}, p, body, now)
+// prepareLate prepares a receipt outside the transaction of its packet. It may look the
+// peer up.
+func (n *Node) prepareLate(ctx context.Context, r *outgoingReceipt) error {
+	p, err := n.viewPeer(ctx, r.to.id, r.now)
+	if state := p.state(); err != nil || r.waited && state != admission.Admitted && state != admission.Pending {
 		return err
-	})
-	return r, err
-}
-
-// outgoingReceipt is a receipt that can be posted once the transaction that prepared it
-// has committed.
-type outgoingReceipt struct {
-	to           peer   // includes the descriptor to encrypt to
-	answers      string // message ID
-	content      packet.Content
-	key          *suite.EncapsulationKey
-	now, t       int64             // when it was prepared, and the packet's timestamp
-	permit       *admission.Permit // the peer's permit, or nil
-	renewal      *admission.Permit // the renewed permit that it carries, or nil
-	route.Parcel                   // empty before sealReceipt
-
-	group  *receiptGroup // nil if it is posted alone
-	posted chan struct{} // closed when the request that took it has ended; guarded by group.mu
-}
-
-// prepareReceipt builds a receipt and stores the peer prekey that it offers. The peer's
-// descriptor must be usable.
-func (n *Node) prepareReceipt(tx *store.Tx, cache *peerCache, p peer, body ReceiptBody, now int64) (*outgoingReceipt, error) {
-	r := &outgoingReceipt{to: p, answers: body.MessageID, now: now, t: n.id.SigningTime(now)}
-	var err error
-	if r.permit, r.renewal, err = n.receiptPermits(tx, cache, p, now); err != nil {
-		return nil, err
 	}
+	if p, err = n.ensureAgent(ctx, p, r.now); err != nil {
+		return err
+	}
+	return n.store.Update(ctx, func(tx *store.Tx) error { return n.prepareReceipt(tx, &peerCache{}, p, r) })
+}
+
+// prepareReceipt builds a receipt for a peer with a usable descriptor.
+func (n *Node) prepareReceipt(tx *store.Tx, cache *peerCache, p peer, r *outgoingReceipt) (err error) {
+	r.to = p
+	if r.permit, r.renewal, err = n.receiptPermits(tx, cache, p, r.now); err != nil {
+		return err
+	}
+	body := r.body
 	if r.renewal != nil {
 		body.Permit = r.renewal.Value()
 	}
 	r.content = n.coreContent(profile.ReceiptType, body.Value())
-	r.key, err = once(&cache.key, func() (*suite.EncapsulationKey, error) { return encapsulationKey(p.id, p.agent.Prekey) })
-	if err != nil {
-		return nil, err
-	}
-	r.content.Prekey, err = cache.offer(tx, p.id, r.t, now)
-	return r, err
-}
-
-// sealReceipt makes the packet of a receipt, unless it has one.
-func (n *Node) sealReceipt(r *outgoingReceipt) error {
-	if r.Packet != nil {
-		return nil
-	}
-	plaintext, err := r.content.Canonical()
-	if err != nil {
-		return err
-	}
-	r.Packet, err = packet.Seal(n.id, r.to.id, suite.NewMessageID(), r.t, plaintext, r.key)
-	r.Permit = rawPermit(r.permit)
-	if n.unposted != nil {
-		r.Offer = func(ctx context.Context) { n.unposted(ctx, Unposted{Packet: r.Packet, Receipt: true}) }
-	}
+	r.keys, err = n.sealingKeys(tx, cache, p.id, p.agent.Prekey, r.now)
 	return err
-}
-
-// postReceipt seals and posts a receipt, and records the permit it carries as issued.
-func (n *Node) postReceipt(ctx context.Context, r *outgoingReceipt) error {
-	if err := n.sealReceipt(r); err != nil {
-		return err
-	}
-	if err := n.findReceiptPermit(ctx, r); err != nil {
-		return err
-	}
-	if r.group != nil {
-		n.postWithGroup(ctx, r)
-	}
-	n.router.Post(ctx, route.Route{Relays: r.to.agent.Relays}, &r.Parcel) // unless the group has
-	if r.Err != nil {
-		return n.unsent(ctx, r.to.id, r.answers, r.Err, r.now)
-	}
-	return n.recordIssued(ctx, r.to.id, r.renewal, r.now)
-}
-
-// findReceiptPermit picks up a permit that has arrived since the receipt was prepared.
-// A peer with a new signing key sends one, possibly after the packet being answered.
-func (n *Node) findReceiptPermit(ctx context.Context, r *outgoingReceipt) error {
-	if r.permit != nil {
-		return nil
-	}
-	return n.store.View(ctx, func(tx *store.Tx) (err error) {
-		r.permit, err = n.heldPermit(tx, r.to, r.t)
-		r.Permit = rawPermit(r.permit)
-		return err
-	})
 }
 
 // receiptPermits returns the permit to present and the renewal to include; either may

@@ -17,7 +17,7 @@ import (
 func (n *Node) repeatReceipt(ctx context.Context, a *attempt, answered string) {
 	ctx, cancel := progress.WithTimeout(ctx, SlowRelay)
 	defer cancel()
-	_ = n.tryReceipt(ctx, a.entry.Peer, ReceiptBody{MessageID: answered, Outcome: OutcomeDelivered}, a.now)
+	n.sendReceipts(ctx, &outgoingReceipt{to: a.peer, body: ReceiptBody{MessageID: answered, Outcome: OutcomeDelivered}, now: a.now})
 }
 
 // repliesTo returns the message whose receipt must precede a prepared attempt, or "".

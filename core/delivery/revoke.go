@@ -13,7 +13,6 @@ import (
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
-	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
@@ -180,9 +179,5 @@ func (n *Node) NotifyRevoked(ctx context.Context, id string, notice *profile.Man
 
 func (n *Node) postNotice(ctx context.Context, p peer, permit *admission.Permit, m *profile.Message, now int64) error {
 	content := packet.Content{Type: m.Type, SchemaDigest: m.Digest, Body: wire.NewObject()}
-	sealed, err := n.seal(ctx, p.id, suite.NewMessageID(), content, p.agent.Prekey, now)
-	if err == nil {
-		err = n.postCore(ctx, p.agent.Relays, sealed, permit)
-	}
-	return err
+	return n.postCore(ctx, p, p.agent.Relays, content, permit, now)
 }

@@ -6,8 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/relayerr"
 	"github.com/ace-toolkit/ace/core/internal/route"
+	"github.com/ace-toolkit/ace/core/internal/sender"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/store"
 )
@@ -25,17 +28,7 @@ const (
 )
 
 // Attempted is the result of [Node.AttemptRound] for one message.
-type Attempted struct {
-	// Done means that the message has had its attempt, needs none, or cannot have one now.
-	// Otherwise it is left for the next round.
-	Done     bool
-	Accepted bool              // this round has put the message on its way
-	Entry    store.OutboxEntry // the message afterwards; zero if it could not be read
-	Err      error
-	// Alone means that the peer's next message should have a round of its own, because it
-	// needs a lookup or this round has failed.
-	Alone bool
-}
+type Attempted = sender.Result
 
 // round makes the attempts (06#outbox-sender) that one request can carry, in four steps:
 // plan, seal, post and record. One message is a round of one.
@@ -47,7 +40,8 @@ type round struct {
 
 	room     relayapi.BatchLimit
 	attempts []*attempt             // claimed, in the order in which they must arrive
-	first    map[string][]store.Due // by peer, the unclaimed messages that await a first attempt
+	seen     map[string]bool        // the messages that are claimed or need no attempt
+	first    map[string][]store.Due // by peer, the next messages that await a first attempt
 }
 
 // attemptFilter reports whether a pending message should be attempted.
@@ -73,13 +67,17 @@ func (n *Node) AttemptRound(ctx context.Context, messages []store.Due, now int64
 func (n *Node) round(ctx context.Context, messages []store.Due, now int64, wanted attemptFilter) []Attempted {
 	r := &round{
 		n: n, now: now, wanted: wanted, results: make([]Attempted, len(messages)),
-		room: n.roundSize(ctx, messages[0].Peer), first: map[string][]store.Due{},
+		room: n.roundSize(ctx, messages[0].Peer), seen: map[string]bool{}, first: map[string][]store.Due{},
 	}
 	// A claim ends with its process, so it need not outlast a power failure.
 	err := n.store.UpdateUnsynced(ctx, func(tx *store.Tx) error { return r.plan(tx, messages) })
 	if err == nil && len(r.attempts) > 0 {
 		r.post(ctx, r.seal(ctx))
-		r.noteStopped(ctx)
+		for _, a := range r.attempts {
+			if a.Err != nil && ctx.Err() != nil {
+				a.stopped, a.Err = true, ctx.Err()
+			}
+		}
 		// The attempts are recorded even if the caller has stopped waiting.
 		err = n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) error { return r.record(tx, messages) })
 	}
@@ -98,26 +96,41 @@ func (n *Node) roundSize(ctx context.Context, peer string) relayapi.BatchLimit {
 	return n.router.Capacity(strings.Fields(relays))
 }
 
+// Route returns the relays of a peer's cached descriptor as one string, or "" if none
+// is cached. Peers with the same route are affected by the same relay failures.
+func (n *Node) Route(ctx context.Context, aceID string) (route string, err error) {
+	err = n.store.View(ctx, func(tx *store.Tx) error {
+		raw, err := tx.Descriptor(aceID)
+		if err != nil || raw == nil {
+			return err
+		}
+		agent, err := n.agents.read(aceID, raw, descriptor.DecodeStored)
+		if err == nil {
+			route = strings.Join(agent.Relays, " ")
+		}
+		return err
+	})
+	return route, err
+}
+
+// Batches reports whether a relay of a [Node.Route] is known to accept batches.
+func (n *Node) Batches(route string) bool {
+	return n.router.Capacity(strings.Fields(route)).Entries > 0
+}
+
 // plan claims the messages of the round.
 func (r *round) plan(tx *store.Tx, messages []store.Due) error {
 	waiting := map[string]bool{} // peers with a message that is left
 	for i, m := range messages {
-		if waiting[m.Peer] || r.isFull() || r.holds(m) {
+		if waiting[m.Peer] || r.isFull() || r.seen[m.MessageID] {
 			continue
 		}
-		entry, err := findEntry(tx, m.MessageID)
-		r.results[i].Entry = entry
-		claimed := false
-		if err == nil {
-			claimed, err = r.claimInOrder(tx, entry, &r.results[i])
-		}
-		switch {
-		case errors.Is(err, fault.LockBusy) || errors.Is(err, fault.InvalidArgument):
+		switch err := r.add(tx, m.MessageID, &r.results[i]); {
+		case errors.Is(err, fault.LockBusy), errors.Is(err, fault.InvalidArgument):
 			r.results[i].Done, r.results[i].Err = true, err
-			delete(r.first, m.Peer) // it lacks the message that could not be claimed
 		case err != nil:
 			return err
-		case !claimed && !r.results[i].Done:
+		case !r.seen[m.MessageID]:
 			waiting[m.Peer] = true
 		}
 	}
@@ -128,91 +141,60 @@ func (r *round) isFull() bool {
 	return len(r.attempts) > 0 && (len(r.attempts) >= r.room.Entries || r.room.Bytes < packetOverhead)
 }
 
-// claimInOrder claims a message after the earlier ones that await their first attempt, so
-// that a peer's messages reach the relay in order. Retries do not block later messages.
-func (r *round) claimInOrder(tx *store.Tx, e store.OutboxEntry, result *Attempted) (claimed bool, err error) {
-	if skip, err := r.skips(tx, &e); skip || err != nil {
-		result.Done, result.Entry = true, e
-		return false, err
+// add claims a message if it needs an attempt and can join the round.
+func (r *round) add(tx *store.Tx, messageID string, result *Attempted) error {
+	e, err := findEntry(tx, messageID)
+	if err == nil && isFirst(e) && expire(&e, r.now) { // later messages wait for it; ExpireDue records other expiries
+		err = tx.SaveOutbox(e)
+	}
+	result.Entry = e
+	if err != nil || AsOf(e, r.now).State != store.Pending || !r.wanted(e) {
+		result.Done, r.seen[messageID] = true, true
+		return err
 	}
 	// Retries look the peer up and add recovery data, so they share a round only with
 	// each other.
 	if len(r.attempts) > 0 {
-		head := r.attempts[0].entry
-		if isFirst(e) != isFirst(head) || !isFirst(e) && e.Peer != head.Peer {
-			result.Alone = e.Peer != head.Peer
-			return false, nil
+		if head := r.attempts[0].entry; isFirst(e) != isFirst(head) || !isFirst(e) && e.Peer != head.Peer {
+			return nil
 		}
 	}
 	if isFirst(e) {
-		if next, err := r.claimEarlier(tx, e); err != nil || !next {
+		if next, err := r.addEarlier(tx, e); err != nil || !next {
+			return err
+		}
+	}
+	return r.claim(tx, e, result)
+}
+
+// addEarlier claims the first attempts that precede that of e, so that a peer's messages reach
+// the relay in order. Retries do not block later messages. It reports whether e is next and fits.
+func (r *round) addEarlier(tx *store.Tx, e store.OutboxEntry) (next bool, err error) {
+	limit := r.room.Entries + 1
+	if r.first[e.Peer] == nil {
+		if r.first[e.Peer], err = tx.OutboxUnattempted(e.Peer, limit); err != nil {
 			return false, err
 		}
 	}
-	if err := r.claim(tx, e); err != nil {
-		return false, err
-	}
-	r.attempts[len(r.attempts)-1].result = result
-	return true, nil
-}
-
-// claimEarlier claims the first attempts that precede that of e. It reports whether e is
-// next and fits.
-func (r *round) claimEarlier(tx *store.Tx, e store.OutboxEntry) (next bool, err error) {
-	for !r.isFull() {
-		if len(r.first[e.Peer]) == 0 {
-			if r.first[e.Peer], err = r.unattempted(tx, e.Peer); err != nil {
+	for _, m := range r.first[e.Peer] {
+		switch {
+		case m.MessageID == e.MessageID || r.isFull():
+			return !r.isFull(), nil
+		case r.seen[m.MessageID]:
+		default:
+			if err := r.add(tx, m.MessageID, &Attempted{}); errors.Is(err, fault.LockBusy) {
+				return false, fault.Wrapf(fault.LockBusy, ErrNotItsTurn, "message %s", m.MessageID)
+			} else if err != nil {
 				return false, err
 			}
 		}
-		queue := r.first[e.Peer]
-		if len(queue) == 0 {
-			return true, nil
-		}
-		r.first[e.Peer] = queue[1:]
-		if queue[0].MessageID == e.MessageID {
-			return true, nil
-		}
-		earlier, err := findEntry(tx, queue[0].MessageID)
-		if err != nil {
-			return false, err
-		}
-		skip, err := r.skips(tx, &earlier)
-		if err == nil && !skip {
-			err = r.claim(tx, earlier)
-		}
-		if errors.Is(err, fault.LockBusy) {
-			return false, fault.Wrapf(fault.LockBusy, ErrNotItsTurn, "message %s", earlier.MessageID)
-		}
-		if err != nil {
-			return false, err
-		}
 	}
-	return false, nil
-}
-
-// unattempted returns a peer's next messages that have had no attempt and are not in the
-// round.
-func (r *round) unattempted(tx *store.Tx, peer string) ([]store.Due, error) {
-	list, err := tx.OutboxUnattempted(peer, len(r.attempts)+max(r.room.Entries, 1))
-	return slices.DeleteFunc(list, r.holds), err
-}
-
-func (r *round) holds(m store.Due) bool {
-	return slices.ContainsFunc(r.attempts, func(a *attempt) bool { return a.entry.MessageID == m.MessageID })
-}
-
-// skips reports whether a message is to have no attempt in this round.
-func (r *round) skips(tx *store.Tx, e *store.OutboxEntry) (bool, error) {
-	if isFirst(*e) && expire(e, r.now) { // later messages wait for it; ExpireDue records other expiries
-		return true, tx.SaveOutbox(*e)
-	}
-	return AsOf(*e, r.now).State != store.Pending || !r.wanted(*e), nil
+	return len(r.first[e.Peer]) < limit && !r.isFull(), nil
 }
 
 // claim reserves a message for one attempt. A claim ends with its process. One that was
 // made before the clock was set back is ignored.
-func (r *round) claim(tx *store.Tx, e store.OutboxEntry) error {
+func (r *round) claim(tx *store.Tx, e store.OutboxEntry, result *Attempted) error {
 	if left := e.ClaimedUntil - r.now; left > 0 && left <= claimSeconds {
 		abandoned, err := tx.ClaimAbandoned(e.MessageID)
 		if err != nil {
@@ -222,7 +204,8 @@ func (r *round) claim(tx *store.Tx, e store.OutboxEntry) error {
 			return fault.New(fault.LockBusy, "another process is attempting to deliver %s; its claim expires in %d s", e.MessageID, left)
 		}
 	}
-	r.attempts = append(r.attempts, &attempt{entry: e, number: e.Attempts + 1, now: r.now, result: &Attempted{}})
+	r.attempts = append(r.attempts, &attempt{entry: e, number: e.Attempts + 1, now: r.now, result: result})
+	r.seen[e.MessageID] = true
 	r.room.Bytes -= packetOverhead + len(e.Content)*4/3
 	return tx.Claim(e.MessageID, r.now+claimSeconds)
 }
@@ -245,7 +228,7 @@ func (r *round) seal(ctx context.Context) (sealed []*attempt) {
 		case peer == head.entry.Peer:
 			err = r.n.prepare(ctx, a, r.n.findDescriptor)
 		case head.Err != nil || r.n.prepare(ctx, a, r.n.youngDescriptor) != nil || !slices.Equal(a.peer.agent.Relays, head.peer.agent.Relays):
-			ended[peer], a.result.Alone = true, true
+			ended[peer] = true
 			continue
 		}
 		if err != nil {
@@ -278,17 +261,8 @@ func (r *round) post(ctx context.Context, sealed []*attempt) {
 	}
 	n.router.Post(ctx, route.Route{Relays: sealed[0].peer.agent.Relays, Link: route.LinkUntilSilent}, parcels...)
 	for _, a := range sealed {
-		if route.ClockRefused(a.Err) && n.net.ClockRefused(ctx, r.now) {
+		if relayerr.ClockRefused(a.Err) && n.net.ClockRefused(ctx, r.now) {
 			a.reason = ReasonClock
-		}
-	}
-}
-
-// noteStopped marks the attempts that a cancellation has cut short.
-func (r *round) noteStopped(ctx context.Context) {
-	for _, a := range r.attempts {
-		if a.Err != nil && ctx.Err() != nil {
-			a.stopped, a.Err = true, ctx.Err()
 		}
 	}
 }
@@ -307,22 +281,20 @@ func (n *Node) isSettled(messageID string) func(context.Context) bool {
 
 // record stores the attempts, releases the claims and completes the results.
 func (r *round) record(tx *store.Tx, messages []store.Due) error {
-	failed, blocking := false, map[string]error{} // by peer, a failure that its other messages would meet too
+	blocking := map[string]error{} // by peer, a failure that its other messages would meet too
 	for _, a := range r.attempts {
 		if !a.Done {
 			// The previous claim may be an abandoned one that has not expired.
 			if err := tx.SetClaim(a.entry.MessageID, min(a.entry.ClaimedUntil, r.now)); err != nil {
 				return err
 			}
-			a.result.Alone = a.result.Alone || failed
 			continue
 		}
 		entry, err := r.n.record(tx, a)
 		if err != nil {
 			return err
 		}
-		*a.result = Attempted{Done: true, Accepted: a.Err == nil, Entry: entry, Err: a.Err, Alone: a.Err != nil}
-		failed = failed || a.Err != nil
+		*a.result = Attempted{Done: true, Accepted: a.Err == nil, Entry: entry, Err: a.Err}
 		if a.stopped || a.reason == ReasonClock || IsRateLimit(a.Err) {
 			blocking[entry.Peer] = a.Err
 		}

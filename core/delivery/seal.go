@@ -12,16 +12,23 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// seal adds the offered peer prekey to the content, encrypts it to a prekey of
-// the peer and signs it (06#outbox-sender step 2). Codes: invalid_body (too
-// large), invalid_argument (the prekey cannot be encapsulated to),
-// identity_unavailable, storage_failed, lock_busy.
-func (n *Node) seal(ctx context.Context, to, messageID string, c packet.Content, prekey []byte, now int64) (*packet.Packet, error) {
-	keys, err := n.sealingKeys(ctx, to, prekey, now)
+// postCore seals a packet of the core profile, which bypasses the outbox, to the peer's
+// published prekey, and posts it. permit may be nil.
+func (n *Node) postCore(ctx context.Context, to peer, relays []string, c packet.Content, permit *admission.Permit, now int64) error {
+	var keys sealingKeys
+	err := n.store.Update(ctx, func(tx *store.Tx) (err error) {
+		keys, err = n.sealingKeys(tx, &peerCache{}, to.id, to.agent.Prekey, now)
+		return err
+	})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return n.sealWith(keys, to, messageID, c)
+	parcel := &route.Parcel{Permit: rawPermit(permit)}
+	if parcel.Packet, err = n.sealWith(keys, to.id, suite.NewMessageID(), c); err != nil {
+		return err
+	}
+	n.router.Post(ctx, route.Route{Relays: relays}, parcel)
+	return parcel.Err
 }
 
 // sealingKeys is what packets to one peer with the same timestamp can share.
@@ -31,18 +38,19 @@ type sealingKeys struct {
 	t       int64  // the packet's timestamp
 }
 
-func (n *Node) sealingKeys(ctx context.Context, to string, prekey []byte, now int64) (keys sealingKeys, err error) {
-	if keys.to, err = encapsulationKey(to, prekey); err != nil {
-		return keys, err
-	}
+// sealingKeys stores the peer prekey that the packets offer, so tx must commit before they
+// are posted. Code: invalid_argument if prekey cannot be encapsulated to.
+func (n *Node) sealingKeys(tx *store.Tx, cache *peerCache, to string, prekey []byte, now int64) (keys sealingKeys, err error) {
 	keys.t = n.id.SigningTime(now)
-	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		keys.offered, err = (&peerCache{}).offer(tx, to, keys.t, now)
-		return err
-	})
+	if keys.to, err = once(&cache.key, func() (*suite.EncapsulationKey, error) { return suite.ParseEncapsulationKey(prekey) }); err != nil {
+		return keys, fault.Wrapf(fault.InvalidArgument, err, "prekey of %s", to)
+	}
+	keys.offered, err = cache.offer(tx, to, keys.t, now)
 	return keys, err
 }
 
+// sealWith adds the offered peer prekey to the content, encrypts it and signs it
+// (06#outbox-sender step 2).
 func (n *Node) sealWith(keys sealingKeys, to, messageID string, c packet.Content) (*packet.Packet, error) {
 	c.Prekey = keys.offered
 	plaintext, err := c.Canonical()
@@ -50,18 +58,6 @@ func (n *Node) sealWith(keys sealingKeys, to, messageID string, c packet.Content
 		return nil, err
 	}
 	return packet.Seal(n.id, to, messageID, keys.t, plaintext, keys.to)
-}
-
-func encapsulationKey(peer string, prekey []byte) (*suite.EncapsulationKey, error) {
-	key, err := suite.ParseEncapsulationKey(prekey)
-	return key, fault.Wrapf(fault.InvalidArgument, err, "prekey of %s", peer)
-}
-
-// postCore posts a packet of the core profile, which bypasses the outbox. permit may be nil.
-func (n *Node) postCore(ctx context.Context, relays []string, p *packet.Packet, permit *admission.Permit) error {
-	parcel := &route.Parcel{Packet: p, Permit: rawPermit(permit)}
-	n.router.Post(ctx, route.Route{Relays: relays}, parcel)
-	return parcel.Err
 }
 
 func rawPermit(permit *admission.Permit) []byte {

@@ -38,8 +38,8 @@ func TestOnlyPeerWithYoungPrekeySharesRound(t *testing.T) {
 			messages = append(messages, store.Due{MessageID: bob.enqueue(to, "x").MessageID, Peer: to.id.ACEID()})
 		}
 		r := bob.node.AttemptRound(t.Context(), messages, w.now)
-		if !r[0].Accepted || r[1].Accepted != shares || r[1].Alone == shares {
-			t.Errorf("after %d s: accepted %t and %t, alone %t: %v", age, r[0].Accepted, r[1].Accepted, r[1].Alone, r[0].Err)
+		if !r[0].Accepted || r[1].Accepted != shares || r[1].Done != shares {
+			t.Errorf("after %d s: accepted %t and %t, done %t: %v", age, r[0].Accepted, r[1].Accepted, r[1].Done, r[0].Err)
 		}
 	}
 }

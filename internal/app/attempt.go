@@ -9,10 +9,11 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
@@ -29,43 +30,54 @@ func (s *Session) StartSending(ctx context.Context, out core.Outgoing) core.Outg
 	return s.firstAttempt(ctx, out, (*core.Endpoint).StartFiles)
 }
 
-func (s *Session) firstAttempt(ctx context.Context, out core.Outgoing, send fileSender) core.Outgoing {
-	s.transmit(ctx, []core.Outgoing{out}, send, func(_ int, o core.Outgoing, cause string) {
-		out = o
+func (s *Session) firstAttempt(ctx context.Context, out core.Outgoing, files fileSender) core.Outgoing {
+	item := &groupItem{request: SendRequest{To: out.To}, Enqueued: core.Enqueued{Outgoing: out}}
+	s.transmit(ctx, []*groupItem{item}, files, func(_ *groupItem, cause string) {
 		if cause != "" {
 			s.app.Warn("not relayed yet: %s", cause)
 		}
 	})
-	return out
+	return item.Outgoing
 }
 
-// transmit makes the first attempts of messages, and then starts the files among them. It
-// calls done once for each, with the reason why it stays queued, or "".
-func (s *Session) transmit(ctx context.Context, list []core.Outgoing, send fileSender, done func(i int, o core.Outgoing, cause string)) {
+// transmit makes the first attempts of the queued items, and then starts the files among them.
+// It updates each item and calls done once for it, with the reason why it stays queued, or "".
+func (s *Session) transmit(ctx context.Context, items []*groupItem, send fileSender, done func(item *groupItem, cause string)) {
 	defer s.hold()()
-	var messages []core.Outgoing
-	var indexes, files []int
-	for i, o := range list {
-		switch {
+	var messages, files []*groupItem
+	var list []core.Outgoing
+	for _, item := range items {
+		switch o := item.Outgoing; {
+		case item.Err != nil, item.request.QueueOnly, o.SettledAt != 0, o.State == core.StatePendingApproval, o.Attempts > 0 && o.Type != file.ID:
+			done(item, "")
 		case o.Type == file.ID:
-			files = append(files, i)
-		case o.State == core.StateQueued && o.Attempts == 0:
-			messages, indexes = append(messages, o), append(indexes, i)
+			files = append(files, item)
 		default:
-			done(i, o, "")
+			messages, list = append(messages, item), append(list, o)
 		}
 	}
-	s.Endpoint().Transmit(ctx, messages, func(i int, o core.Outgoing, err error) {
-		switch {
-		case o.State != core.StateQueued:
-			done(indexes[i], o, "")
-		case err != nil:
-			done(indexes[i], o, s.describeFailure(ctx, o.To, err))
-		default: // another process has made the attempt
-			done(indexes[i], o, cmp.Or(o.Reason, o.LastError))
+	s.Endpoint().Transmit(ctx, list, func(i int, o core.Outgoing, err error) {
+		cause := cmp.Or(o.Reason, o.LastError) // of an attempt by another process
+		if o.State != core.StateQueued {
+			cause = ""
+		} else if err != nil {
+			cause = s.describeFailure(ctx, o.To, err)
+		}
+		messages[i].Outgoing = o
+		done(messages[i], cause)
+	})
+	forEachRecipient(files, func(peer string, own []*groupItem) {
+		cause := ""
+		if err := send(s.Endpoint(), ctx, peer); err != nil {
+			cause = s.describeFailure(ctx, peer, err)
+		}
+		for _, item := range own {
+			if now, err := s.Endpoint().OutboxEntry(context.WithoutCancel(ctx), item.Outgoing.MessageID); err == nil {
+				item.Outgoing = now
+			}
+			done(item, cause)
 		}
 	})
-	s.startFiles(ctx, list, files, send, done)
 }
 
 // describeFailure explains why an attempt to send to a peer failed.
@@ -81,26 +93,24 @@ func (s *Session) describeFailure(ctx context.Context, peer string, failed error
 	return termtext.Line(text + "; the peer's relays: " + strings.Join(known.Descriptor.Relays, " "))
 }
 
-// attempt makes one attempt whether or not it is due, and waits for its turn while it fails
-// with busy. It returns the updated entry even if the attempt failed.
-func (s *Session) attempt(ctx context.Context, out core.Outgoing, try func(context.Context, string) (core.Outgoing, error), busy error) (core.Outgoing, error) {
-	var failed error
-	_, _ = ownerfile.Wait(ctx, turnTimeout, func() (*ownerfile.Lock, error) { // a claim is a lock in the store
-		if _, failed = try(ctx, out.MessageID); errors.Is(failed, busy) {
-			return nil, failed
-		}
-		return nil, nil
-	})
-	now, err := s.Endpoint().OutboxEntry(context.WithoutCancel(ctx), out.MessageID)
-	if err != nil {
-		return out, errors.Join(failed, err)
-	}
-	return now, failed
-}
-
 // turnTimeout limits the wait for another process that is sending to the peer, which
 // usually takes one request.
 const turnTimeout = 10 * time.Second
+
+// attemptNow makes one attempt whether or not it is due. It returns the updated entry even
+// if the attempt failed.
+func (s *Session) attemptNow(ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
+	for start := time.Now(); ; {
+		_, failed := s.Endpoint().Attempt(ctx, out.MessageID)
+		if !errors.Is(failed, delivery.ErrNotItsTurn) || time.Since(start) >= turnTimeout || backoff.Sleep(ctx, 20*time.Millisecond) != nil {
+			now, err := s.Endpoint().OutboxEntry(context.WithoutCancel(ctx), out.MessageID)
+			if err != nil {
+				return out, errors.Join(failed, err)
+			}
+			return now, failed
+		}
+	}
+}
 
 // OutcomeError is the error of a message that did not arrive.
 type OutcomeError struct {

@@ -5,14 +5,12 @@ import (
 	"context"
 	"errors"
 	"io"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
-	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -64,7 +62,7 @@ type Batch struct {
 // took, and an error if it stopped before the end of the input.
 func (s *Session) SendBatch(ctx context.Context, b Batch) (last int, err error) {
 	ctx, stop := context.WithCancelCause(ctx)
-	r := &batchRun{Batch: b, session: s, window: make(chan *batchEntry, batchWindow), handles: map[string]string{}}
+	r := &batchRun{b, groupSender{session: s, files: (*core.Endpoint).SendFiles}, make(chan *batchEntry, batchWindow)}
 	var background sync.WaitGroup
 	defer func() { stop(nil); background.Wait(); r.attempts.Wait() }()
 	background.Go(func() { r.followConfig(ctx) })
@@ -85,20 +83,24 @@ func (s *Session) SendBatch(ctx context.Context, b Batch) (last int, err error) 
 // batchRun is one call of [Session.SendBatch].
 type batchRun struct {
 	Batch
-	session  *Session
-	window   chan *batchEntry
-	attempts sync.WaitGroup
-	handles  map[string]string // ACE IDs by handle; a binding is permanent (04#card-record)
-	failing  sync.Map          // peers whose latest attempt has failed
+	groupSender
+	window chan *batchEntry
 }
 
 // batchEntry is a line on its way from the commit to the report.
 type batchEntry struct {
-	BatchResult
-	attempted chan struct{} // closed after the first attempt, or at once if none is due
+	groupItem
+	number int
+	ready  chan struct{} // closed after the first attempt, or when none is to be made
 	// waitCtx expires at the timeout, which starts after the first attempt.
 	waitCtx context.Context
 	cancel  context.CancelFunc
+}
+
+// isQueued waits for the first attempt, and reports whether the line is in the outbox.
+func (e *batchEntry) isQueued() bool {
+	<-e.ready
+	return e.Outgoing.MessageID != ""
 }
 
 func (r *batchRun) queueLines(ctx context.Context) (last int, err error) {
@@ -114,118 +116,34 @@ func (r *batchRun) queueLines(ctx context.Context) (last int, err error) {
 			return last, err
 		}
 		entries := r.queueGroup(ctx, lines)
-		for ctx.Err() != nil && len(entries) > 0 && entries[len(entries)-1].Outgoing.MessageID == "" {
+		for ctx.Err() != nil && len(entries) > 0 && !entries[len(entries)-1].isQueued() {
 			entries = entries[:len(entries)-1] // cancelled before the commit, like unread input
 		}
-		r.attempt(ctx, entries)
 		for _, e := range entries {
 			r.window <- e // reportLines drains the window, even after cancellation
-			last = e.Number
+			last = e.number
 		}
 	}
 }
 
-// queueGroup queues the valid lines of a group. Each peer's lines have their own commit
-// and timeout, so that a failed lookup affects no other peer.
-func (r *batchRun) queueGroup(ctx context.Context, lines []BatchLine) []*batchEntry {
-	s := r.session
-	defer s.hold()()
-	var entries []*batchEntry
-	var peers []string
-	valid, requests := map[string][]*batchEntry{}, map[string][]SendRequest{}
-	resolved := map[destination]resolution{}
+// queueGroup queues the valid lines of a group and starts their attempts.
+func (r *batchRun) queueGroup(ctx context.Context, lines []BatchLine) (entries []*batchEntry) {
+	defer r.session.hold()()
+	var items []*groupItem
 	for _, line := range lines {
-		e := &batchEntry{BatchResult: BatchResult{Number: line.Number, Err: line.Err}, attempted: make(chan struct{})}
-		entries = append(entries, e)
-		if e.Err != nil {
-			continue
+		e := &batchEntry{number: line.Number, ready: make(chan struct{})}
+		e.request, e.Err = line.Request, line.Err
+		e.request.QueueOnly = r.QueueOnly
+		e.attempted = func() {
+			e.request.Body, e.Outgoing.Body = wire.Value{}, wire.Value{}
+			e.waitCtx, e.cancel = r.session.app.Deadline(ctx)
+			close(e.ready)
 		}
-		request := line.Request
-		typed := destination{request.To, request.ThreadID}
-		found, ok := resolved[typed]
-		if !ok {
-			found = r.resolve(ctx, typed)
-			resolved[typed] = found
-		}
-		request.To, request.ThreadID = found.peer, found.thread
-		if e.Err = found.err; e.Err != nil {
-			continue
-		}
-		peer := found.peer
-		if valid[peer] == nil {
-			peers = append(peers, peer)
-		}
-		valid[peer], requests[peer] = append(valid[peer], e), append(requests[peer], request)
+		entries, items = append(entries, e), append(items, &e.groupItem)
 	}
-	for _, peer := range peers {
-		for i, q := range s.enqueueAll(ctx, requests[peer], s.app.Deadline) {
-			q.Outgoing.Body = wire.Value{}
-			valid[peer][i].Outgoing, valid[peer][i].Err = q.Outgoing, q.Err
-		}
-	}
+	r.resolve(ctx, items)
+	r.send(ctx, items)
 	return entries
-}
-
-// attempt makes the first attempts of entries in the background, and passes each on to the
-// reporting stage.
-func (r *batchRun) attempt(ctx context.Context, entries []*batchEntry) {
-	finish := func(e *batchEntry) {
-		e.waitCtx, e.cancel = r.session.app.Deadline(ctx)
-		close(e.attempted)
-	}
-	var queued []*batchEntry
-	var list []core.Outgoing
-	for _, e := range entries {
-		if r.QueueOnly || e.Err != nil {
-			finish(e)
-		} else {
-			queued, list = append(queued, e), append(list, e.Outgoing)
-		}
-	}
-	r.attempts.Go(func() {
-		limited, cancel := r.session.app.Deadline(ctx)
-		defer cancel()
-		r.session.transmit(limited, list, (*core.Endpoint).SendFiles, func(i int, o core.Outgoing, cause string) {
-			o.Body = wire.Value{}
-			queued[i].Outgoing = o
-			if r.startsFailing(o.To, cause != "") && ctx.Err() == nil {
-				r.session.app.Warn("messages to %s are not relayed yet: %s; see ace why %[1]s", o.To, cause)
-			}
-			finish(queued[i])
-		})
-	})
-}
-
-// startsFailing records whether a peer's messages stay queued, and reports whether that is new.
-func (r *batchRun) startsFailing(peer string, fails bool) bool {
-	if !fails {
-		r.failing.Delete(peer)
-		return false
-	}
-	_, known := r.failing.Swap(peer, true)
-	return !known
-}
-
-type destination struct{ peer, thread string }
-
-type resolution struct {
-	destination
-	err error
-}
-
-func (r *batchRun) resolve(ctx context.Context, typed destination) (found resolution) {
-	ctx, cancel := r.session.app.Deadline(ctx)
-	defer cancel()
-	if found.peer = r.handles[typed.peer]; found.peer == "" {
-		if found.peer, found.err = r.session.ResolveOther(ctx, typed.peer); found.err != nil {
-			return found
-		}
-		if strings.Contains(typed.peer, "@") {
-			r.handles[typed.peer] = found.peer
-		}
-	}
-	found.thread, found.err = r.session.ResolveThread(ctx, found.peer, typed.thread)
-	return found
 }
 
 // reportLines reports the entries of the window until it is closed.
@@ -234,23 +152,16 @@ func (r *batchRun) reportLines(ctx context.Context, stop context.CancelCauseFunc
 	defer w.close()
 	var failed error
 	for e := range r.window {
-		<-e.attempted
+		<-e.ready
 		if e.Err == nil && r.Wait != "" {
 			e.Outgoing, e.Err = w.waitFor(e.waitCtx, e.Outgoing, r.Wait)
 			e.Outgoing.Body = wire.Value{}
 		}
 		e.cancel()
-		switch {
-		case e.Outgoing.MessageID != "":
-		case errors.Is(e.Err, context.Canceled):
-			e.Err = apperr.Hintf(context.Cause(ctx), "this line was not queued")
-		case errors.Is(e.Err, context.DeadlineExceeded) && fault.CodeOf(e.Err) == "":
-			e.Err = apperr.Hintf(apperr.ErrDeadline, "this line was not queued")
-		}
 		if failed != nil {
 			continue
 		}
-		if failed = r.Report(e.BatchResult); failed != nil {
+		if failed = r.Report(BatchResult{e.number, e.Outgoing, e.failure(ctx)}); failed != nil {
 			stop(failed)
 		}
 	}
@@ -268,26 +179,9 @@ func (r *batchRun) followConfig(ctx context.Context) {
 }
 
 func (r *batchRun) retryDue(ctx context.Context) {
-	s := r.session
-	every(ctx, batchRetryInterval, func() {
-		defer s.hold()()
-		s.upkeepOrRetry(ctx)
-	})
-}
-
-// every calls f after each interval until ctx is cancelled.
-func every(ctx context.Context, interval time.Duration, f func()) {
-	for pause(ctx, interval) {
-		f()
-	}
-}
-
-// pause waits for d. It returns false if ctx is cancelled first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
+	for backoff.Sleep(ctx, batchRetryInterval) == nil {
+		release := r.session.hold()
+		r.session.upkeepOrRetry(ctx)
+		release()
 	}
 }

@@ -2,16 +2,10 @@ package app
 
 import (
 	"context"
-	"errors"
-	"slices"
-	"sync"
-	"time"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/apperr"
-	"github.com/ace-toolkit/ace/internal/progress"
 	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
@@ -37,9 +31,6 @@ type Delivery struct {
 	Err       error
 }
 
-// maxFanOut limits the recipients that are looked up concurrently.
-const maxFanOut = 32
-
 // SendToAll is [Session.Send] for several recipients and messages. One recipient's
 // failure or slow relay does not affect the others. A peer named twice gets one copy.
 func (s *Session) SendToAll(ctx context.Context, f FanOut) ([]Delivery, error) {
@@ -52,24 +43,36 @@ func (s *Session) SendToAll(ctx context.Context, f FanOut) ([]Delivery, error) {
 		limited, cancel := s.app.Deadline(ctx)
 		defer cancel()
 		finish := s.UpkeepAroundSend(limited)
-		keysChecked := s.checkKeys(limited)
-		defer keysChecked()
+		defer s.checkKeys(limited)()
 		defer finish()
 	}
-	ids, failures := make([]string, len(recipients)), make([]error, len(recipients))
-	s.concurrently(ctx, len(recipients), func(ctx context.Context, i int) { ids[i], failures[i] = s.ResolveOther(ctx, recipients[i]) })
-	results, queued := make([][]Delivery, len(recipients)), make(chan []Delivery, len(recipients))
-	var sending sync.WaitGroup
-	sending.Go(func() { s.transmitTogether(ctx, queued, f) })
-	s.concurrently(ctx, len(recipients), func(ctx context.Context, i int) {
-		if failures[i] != nil || slices.Index(ids, ids[i]) == i {
-			results[i] = s.enqueueEach(ctx, recipients[i], ids[i], failures[i], f.Requests)
-			queued <- results[i]
+	var items []*groupItem
+	for _, to := range recipients {
+		for _, r := range f.Requests {
+			r.To = to
+			items = append(items, &groupItem{request: r})
 		}
-	})
-	close(queued)
-	sending.Wait()
-	all := slices.Concat(results...)
+	}
+	g := &groupSender{session: s, files: (*core.Endpoint).SendFiles}
+	if f.Wait == core.StateDelivered {
+		g.files = (*core.Endpoint).StartFiles
+	}
+	g.resolve(ctx, items)
+	var all []Delivery
+	var distinct []*groupItem
+	firstNamed := map[string]int{} // by peer, its index in recipients
+	for i, item := range items {
+		recipient := i / len(f.Requests)
+		if first, named := firstNamed[item.request.To]; !named || first == recipient || item.Err != nil {
+			firstNamed[item.request.To] = recipient
+			all, distinct = append(all, Delivery{Recipient: recipients[recipient], Request: i % len(f.Requests)}), append(distinct, item)
+		}
+	}
+	g.send(ctx, distinct)
+	g.attempts.Wait()
+	for i, item := range distinct {
+		all[i].Outgoing, all[i].Err = item.Outgoing, item.failure(ctx)
+	}
 	if f.Wait != "" {
 		s.waitForAll(ctx, all, f)
 	}
@@ -104,96 +107,6 @@ func (s *Session) NamesContact(ctx context.Context, text string) bool {
 		return err
 	})
 	return named
-}
-
-// concurrently calls do for 0 to n-1. Each call has its own timeout.
-func (s *Session) concurrently(ctx context.Context, n int, do func(ctx context.Context, i int)) {
-	var calls sync.WaitGroup
-	slots := make(chan struct{}, maxFanOut)
-	for i := range n {
-		slots <- struct{}{}
-		calls.Go(func() {
-			defer func() { <-slots }()
-			limited, cancel := s.app.Deadline(ctx)
-			defer cancel()
-			do(limited, i)
-		})
-	}
-	calls.Wait()
-}
-
-// enqueueEach queues the requests for one peer. failure is the error of resolving the peer.
-func (s *Session) enqueueEach(ctx context.Context, recipient, id string, failure error, templates []SendRequest) []Delivery {
-	requests := slices.Clone(templates)
-	for i := 0; failure == nil && i < len(requests); i++ {
-		requests[i].To = id
-		requests[i].ThreadID, failure = s.ResolveThread(ctx, id, requests[i].ThreadID)
-	}
-	results := make([]Delivery, len(requests))
-	for i := range results {
-		results[i] = Delivery{Recipient: recipient, Request: i, Err: failure}
-	}
-	if failure != nil {
-		return results
-	}
-	for first := 0; first < len(requests); first += maxQueuedAtOnce {
-		start := time.Now()
-		for i, q := range s.enqueueAll(ctx, requests[first:min(first+maxQueuedAtOnce, len(requests))], context.WithCancel) {
-			if errors.Is(q.Err, context.DeadlineExceeded) && fault.CodeOf(q.Err) == "" {
-				q.Err = apperr.Hintf(apperr.ErrDeadline, "this was not queued; send it again with a longer --timeout")
-			}
-			results[first+i].Outgoing, results[first+i].Err = q.Outgoing, q.Err
-		}
-		if results[first].Err == nil { // the timeout does not limit the number of files
-			progress.Report(ctx, time.Since(start))
-		}
-	}
-	return results
-}
-
-// maxQueuedAtOnce limits the messages that one transaction queues for a recipient.
-const maxQueuedAtOnce = 100
-
-// gatherTimeout is how long queued messages wait for the next recipient's, which may need a
-// lookup or a contact request.
-const gatherTimeout = time.Second
-
-// transmitTogether attempts the deliveries from a channel, and updates them. It gathers
-// them first, so that peers with the same relay share requests.
-func (s *Session) transmitTogether(ctx context.Context, queued <-chan []Delivery, f FanOut) {
-	send := (*core.Endpoint).SendFiles
-	if f.Wait == core.StateDelivered {
-		send = (*core.Endpoint).StartFiles
-	}
-	var calls sync.WaitGroup
-	defer calls.Wait()
-	for open := true; open; {
-		var targets []*Delivery
-		var list []core.Outgoing
-		for gathering := true; gathering && open; {
-			var next []Delivery
-			select {
-			case next, open = <-queued:
-			case <-time.After(gatherTimeout):
-				gathering = false
-			}
-			for i, d := range next {
-				if d.Err == nil && !f.Requests[d.Request].QueueOnly {
-					targets, list = append(targets, &next[i]), append(list, d.Outgoing)
-				}
-			}
-		}
-		calls.Go(func() {
-			ctx, cancel := s.app.Deadline(ctx)
-			defer cancel()
-			s.transmit(ctx, list, send, func(i int, o core.Outgoing, cause string) {
-				targets[i].Outgoing = o
-				if cause != "" {
-					s.app.Warn("not relayed yet: %s", cause)
-				}
-			})
-		})
-	}
 }
 
 func (s *Session) waitForAll(ctx context.Context, all []Delivery, f FanOut) {

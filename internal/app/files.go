@@ -9,7 +9,6 @@ import (
 	"mime"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"unicode/utf8"
@@ -87,37 +86,6 @@ func (s *Session) StageFile(ctx context.Context, name, caption string, content i
 // fileSender is [core.Endpoint.SendFiles], or [core.Endpoint.StartFiles] for a caller that
 // keeps running.
 type fileSender func(*core.Endpoint, context.Context, ...string) error
-
-// startFiles is the part of [Session.transmit] for the files at some indexes of a list. It
-// calls send for each recipient.
-func (s *Session) startFiles(ctx context.Context, list []core.Outgoing, files []int, send fileSender, done func(i int, o core.Outgoing, cause string)) {
-	var peers []string
-	for _, i := range files {
-		if o := list[i]; o.SettledAt == 0 && o.State != core.StatePendingApproval && !slices.Contains(peers, o.To) {
-			peers = append(peers, o.To)
-		}
-	}
-	causes := make([]string, len(peers))
-	var calls sync.WaitGroup
-	for i, peer := range peers {
-		calls.Go(func() {
-			if err := send(s.Endpoint(), ctx, peer); err != nil {
-				causes[i] = s.describeFailure(ctx, peer, err)
-			}
-		})
-	}
-	calls.Wait()
-	for _, i := range files {
-		out, cause := list[i], ""
-		if at := slices.Index(peers, out.To); at >= 0 {
-			cause, causes[at] = causes[at], "" // one warning per peer
-			if now, err := s.Endpoint().OutboxEntry(context.WithoutCancel(ctx), out.MessageID); err == nil {
-				out = now
-			}
-		}
-		done(i, out, cause)
-	}
-}
 
 // sendFileParts continues the queued files as far as their recipients have room. A
 // failure is a warning, because the files stay queued.

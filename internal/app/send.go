@@ -81,7 +81,10 @@ type enqueued struct {
 	repeated bool // an earlier command has used the request ID
 }
 
-// enqueueAll queues messages with one commit and returns one result for each. A
+// maxQueuedAtOnce limits the messages that share a commit, because other writers wait for it.
+const maxQueuedAtOnce = 128
+
+// enqueueAll queues messages with few commits and returns one result for each. A
 // repeated request ID returns the earlier message. limit bounds each step that may use
 // the network.
 func (s *Session) enqueueAll(ctx context.Context, requests []SendRequest, limit func(context.Context) (context.Context, context.CancelFunc)) []enqueued {
@@ -108,9 +111,13 @@ func (s *Session) enqueueAll(ctx context.Context, requests []SendRequest, limit 
 			messages, indexes = append(messages, r.message(body)), append(indexes, i)
 		}
 	}
-	limited, cancel := limit(ctx)
-	defer cancel()
-	for j, q := range s.Endpoint().EnqueueAll(limited, messages) {
+	var queued []core.Enqueued
+	for part := range slices.Chunk(messages, maxQueuedAtOnce) {
+		limited, cancel := limit(ctx)
+		queued = append(queued, s.Endpoint().EnqueueAll(limited, part)...)
+		cancel()
+	}
+	for j, q := range queued {
 		if errors.Is(q.Err, fault.InvalidArgument) { // another process or line may have been first
 			if out, again, err := s.enqueueAgain(ctx, requests[indexes[j]]); again {
 				q = core.Enqueued{Outgoing: out, Err: err}

@@ -7,6 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
 // Wait receives until the message reaches the wanted state, and retries it when due.
@@ -56,12 +57,12 @@ func (s *Session) retryWhenDue(ctx context.Context, messageID string) (stop func
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
-		every(ctx, time.Second, func() {
+		for backoff.Sleep(ctx, time.Second) == nil {
 			entry, err := s.Endpoint().OutboxEntry(ctx, messageID)
 			if err == nil && entry.SettledAt == 0 && entry.NextAttemptAt <= s.Now() {
 				s.Endpoint().AttemptDue(ctx, messageID) // a failure is recorded in the entry
 			}
-		})
+		}
 	}()
 	return func() { cancel(); <-stopped }
 }

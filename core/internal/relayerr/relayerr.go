@@ -24,6 +24,16 @@ func Answered(err error) bool {
 // Transient reports whether the same request may succeed later.
 func Transient(err error) bool { return fault.CodeOf(err).Category() == fault.Transient }
 
+// RateLimited reports whether a relay, or a proxy in front of it, rate-limited a request
+// (07#errors).
+func RateLimited(err error) bool {
+	f, ok := errors.AsType[*fault.Error](err)
+	return ok && f.Status == 429 && f.Remote != "recipient_inbox_full"
+}
+
+// ClockRefused reports whether a relay refused a request because of its timestamp.
+func ClockRefused(err error) bool { return Remote(err) == string(fault.StaleTimestamp) }
+
 // OfOneRelay reports whether err concerns one relay, so that another may work.
 func OfOneRelay(err error) bool {
 	return Transient(err) || Answered(err) || errors.Is(err, fault.BlockedAddress)

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/relayerr"
 	"github.com/ace-toolkit/ace/core/relayapi"
 )
 
@@ -45,9 +46,9 @@ func (r *Router) postToRelays(ctx context.Context, relays []string, parcels []*P
 // postTo returns a relay's answer to the first parcel. A packet joins one batch per relay
 // at most. If that gives no answer, it is posted alone.
 func (q *request) postTo(ctx context.Context, relay string) error {
-	p, net := q.parcels[0], q.router.config
+	p, net := q.parcels[0], q.router.config.Net
 	if batch, _ := q.batch(relay, q.router.batchLimit(relay)); len(batch) > 1 {
-		q.note(relay, batch, net.PostBatch(ctx, relay, entriesOf(batch)))
+		q.note(relay, batch, net.(batchNet).PostBatch(ctx, relay, entriesOf(batch)))
 	}
 	q.mu.Lock()
 	err, asked := p.answers[relay]
@@ -124,7 +125,7 @@ func summarize(failures []Failure) (relay string, err error) {
 // that the clock is right.
 func weight(failure error) int {
 	switch {
-	case ClockRefused(failure):
+	case relayerr.ClockRefused(failure):
 		return 1
 	case isTransient(failure):
 		return 3
@@ -134,13 +135,7 @@ func weight(failure error) int {
 
 // Unreachable reports whether every relay failed with a transient error.
 func (r Result) Unreachable() bool {
-	return len(r.Failures) > 0 && !slices.ContainsFunc(r.Failures, func(f Failure) bool { return !isTransient(f.Err) || ClockRefused(f.Err) })
-}
-
-// ClockRefused reports whether a relay refused a request because of its timestamp.
-func ClockRefused(failure error) bool {
-	f, ok := errors.AsType[*fault.Error](failure)
-	return ok && f.Remote == string(fault.StaleTimestamp)
+	return len(r.Failures) > 0 && !slices.ContainsFunc(r.Failures, func(f Failure) bool { return !isTransient(f.Err) || relayerr.ClockRefused(f.Err) })
 }
 
 func isTransient(err error) bool {

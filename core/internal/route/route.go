@@ -11,20 +11,25 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
+// Net sends packets to relays.
+type Net interface {
+	Post(ctx context.Context, relay string, packet, permit []byte) error
+}
+
+// batchNet is a [Net] that can use the batch route; see delivery.BatchNet.
+type batchNet interface {
+	BatchLimit(relay string) relayapi.BatchLimit
+	PostBatch(ctx context.Context, relay string, entries []relayapi.SendEntry) []error
+}
+
 // Config configures a [Router].
 type Config struct {
-	// Post sends one packet to a relay. BatchLimit and PostBatch are its optional
-	// counterparts for the batch route; set both or neither.
-	Post       func(ctx context.Context, relay string, packet, permit []byte) error
-	BatchLimit func(relay string) relayapi.BatchLimit
-	PostBatch  func(ctx context.Context, relay string, entries []relayapi.SendEntry) []error
+	Net Net
 	// Link queues packets on the link to their common recipient, and returns how many of
 	// the first ones it has queued.
-	Link func(context.Context, []*packet.Packet) int
-	// Store remembers unresponsive relays for other processes.
-	Store *store.Store
-	// Sequential makes failover wait for each relay.
-	Sequential bool
+	Link       func(context.Context, []*packet.Packet) int
+	Store      *store.Store // remembers unresponsive relays for other processes
+	Sequential bool         // failover waits for each relay
 }
 
 // Router posts packets. It is safe for concurrent use.
@@ -103,10 +108,11 @@ func (r *Router) Capacity(relays []string) relayapi.BatchLimit {
 }
 
 func (r *Router) batchLimit(relay string) relayapi.BatchLimit {
-	if r.config.BatchLimit == nil {
+	net, ok := r.config.Net.(batchNet)
+	if !ok {
 		return relayapi.BatchLimit{}
 	}
-	limit := r.config.BatchLimit(relay)
+	limit := net.BatchLimit(relay)
 	limit.Bytes = min(limit.Bytes, r.line.size())
 	return limit
 }

@@ -9,6 +9,15 @@ import (
 	"github.com/ace-toolkit/ace/core/packet"
 )
 
+// silentNet counts posts and answers none.
+type silentNet struct{ posts *int }
+
+func (n silentNet) Post(ctx context.Context, _ string, _, _ []byte) error {
+	*n.posts++
+	<-ctx.Done()
+	return ctx.Err()
+}
+
 // Receipts that come late over a link cost one wait for a silent relay, not one per packet.
 func TestLateReceiptsSpareSilentRelay(t *testing.T) {
 	t.Parallel()
@@ -16,11 +25,7 @@ func TestLateReceiptsSpareSilentRelay(t *testing.T) {
 		start, posts := time.Now(), 0
 		router := New(Config{
 			Link: func(_ context.Context, packets []*packet.Packet) int { return len(packets) },
-			Post: func(ctx context.Context, _ string, _, _ []byte) error {
-				posts++
-				<-ctx.Done()
-				return ctx.Err()
-			},
+			Net:  silentNet{&posts},
 		})
 		parcels := make([]*Parcel, 20)
 		for i := range parcels {

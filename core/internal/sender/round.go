@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/relayerr"
+	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/progress"
@@ -19,6 +19,9 @@ const (
 	// of it applies while another round is stalled, so that many unresponsive relays do not
 	// cost a second each.
 	stallTimeout = time.Second
+	// maxRounds limits the rounds up to which stalled ones free their slots. Each holds a
+	// connection and its packets.
+	maxRounds = 128
 	// silentSeconds is how long a round must have waited in vain for its route to count as
 	// unresponsive.
 	silentSeconds = 10
@@ -28,7 +31,7 @@ const (
 
 // round is jobs that are running.
 type round struct {
-	route  *route
+	route  string
 	queues []*queue
 	jobs   []*job
 	shared bool // other peers of the route wait for it
@@ -37,18 +40,21 @@ type round struct {
 	cancel  context.CancelFunc
 	stall   *time.Timer
 	stalled bool
-	ended   chan struct{}
 }
 
 // start starts a round with the next jobs of a queue. The caller holds mu.
 func (s *Sender) start(q *queue) {
-	r := &round{route: q.route, shared: q.shares(), started: time.Now(), ended: make(chan struct{})}
-	r.jobs, r.queues = s.gather(q)
-	for _, q := range r.queues {
-		q.running = true
+	r := &round{route: q.route, shared: q.shares(), started: time.Now()}
+	r.take(q)
+	if r.shared && s.config.Outbox.Batches(r.route) {
+		for _, other := range s.idleOn(r.route) {
+			if other.shares() && len(r.jobs) < relayapi.MaxBatchEntries {
+				r.take(other)
+			}
+		}
 	}
 	timeout := stallTimeout
-	if s.load(r.route).stalled > 0 {
+	if l := s.load(); l.slots[false]+l.slots[true] < len(s.rounds) {
 		timeout /= 8
 	}
 	r.stall = time.AfterFunc(timeout, func() { s.stall(r) })
@@ -57,39 +63,40 @@ func (s *Sender) start(q *queue) {
 	var ctx context.Context
 	ctx, r.cancel = context.WithCancel(context.WithoutCancel(r.jobs[0].call.ctx))
 	go func() {
-		defer close(r.ended)
 		defer r.cancel()
-		began := s.clock()
+		began := s.config.Clock()
 		results := s.run(progress.Observe(ctx, func(d time.Duration) { s.moved(r, d) }), r.jobs, began)
-		s.finish(r, results, ctx.Err() != nil, s.clock()-began)
+		s.finish(r, results, ctx.Err() != nil, s.config.Clock()-began)
 	}()
 }
 
-func (s *Sender) run(ctx context.Context, jobs []*job, now int64) []delivery.Attempted {
+func (s *Sender) run(ctx context.Context, jobs []*job, now int64) []Result {
 	if run := jobs[0].Run; run != nil {
 		more, err := run(ctx)
-		return []delivery.Attempted{{Done: !more || err != nil, Err: err}}
+		return []Result{{Done: !more || err != nil, Err: err}}
 	}
 	if err := wire.CheckTime(now); err != nil {
-		return slices.Repeat([]delivery.Attempted{failed(fault.Wrap(fault.InvalidArgument, err))}, len(jobs))
+		return slices.Repeat([]Result{{Done: true, Err: fault.Wrap(fault.InvalidArgument, err)}}, len(jobs))
 	}
 	messages := make([]store.Due, len(jobs))
 	for i, j := range jobs {
 		messages[i] = store.Due{MessageID: j.MessageID, Peer: j.Peer}
 	}
-	return s.node.AttemptRound(ctx, messages, now)
+	return s.config.Outbox.AttemptRound(ctx, messages, now)
 }
 
-func failed(err error) delivery.Attempted { return delivery.Attempted{Done: true, Err: err} }
-
-// moved notes that a round's bytes have been crossing the line for d. Every call may be
-// waiting behind them, so their timeouts stand still.
+// moved notes that a round's bytes have been crossing the line for d.
 func (s *Sender) moved(r *round, d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.rounds[r] {
 		r.stall.Reset(stallTimeout)
 	}
+	s.postpone(d)
+}
+
+// postpone extends the timeouts of all calls, because any may be waiting behind a round.
+func (s *Sender) postpone(d time.Duration) {
 	for c := range s.calls {
 		progress.Report(c.ctx, d)
 	}
@@ -100,83 +107,79 @@ func (s *Sender) moved(r *round, d time.Duration) {
 func (s *Sender) stall(r *round) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.rounds[r] && !r.queues[0].file && s.load(r.route).stalled < maxStalled {
+	if s.rounds[r] && !r.jobs[0].File && len(s.rounds) < maxRounds {
 		r.stalled = true
 		s.dispatch()
 	}
 }
 
 // finish reports the results of a round, which took some seconds, and starts the next.
-func (s *Sender) finish(r *round, results []delivery.Attempted, cancelled bool, seconds int64) {
+func (s *Sender) finish(r *round, results []Result, cancelled bool, seconds int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	defer s.dispatch()
 	r.stall.Stop()
 	delete(s.rounds, r)
-	for _, q := range r.queues {
-		q.running, q.alone = false, false
+	left := map[string][]*job{} // by peer
+	for i, j := range r.jobs {
+		switch {
+		case results[i].Done:
+			s.end(j, results[i])
+		case j.wanted():
+			left[j.Peer] = append(left[j.Peer], j)
+		default:
+			s.end(j, Result{Done: true, Err: context.Canceled})
+		}
+	}
+	failed := slices.ContainsFunc(results, func(r Result) bool { return r.Err != nil })
+	for i, q := range r.queues {
+		q.running--
+		q.jobs = slices.Insert(q.jobs, 0, left[q.peer]...)
+		// A message that could not join another peer's round may need a lookup.
+		q.works, q.alone = !failed, failed || i > 0 && left[q.peer] != nil
 	}
 	var unanswered error
 	for i, j := range r.jobs {
-		result, q := results[i], s.queues[queueKey{j.Peer, j.File}]
-		q.alone = q.alone || result.Alone
-		if result.Done {
-			q.jobs = slices.DeleteFunc(q.jobs, func(other *job) bool { return other == j })
-			j.finish(result)
-		}
-		if result.Accepted {
-			r.route.single = !s.node.Batches(r.route.name)
-		}
-		if isUnanswered(result.Err) {
-			unanswered = result.Err
+		switch q, err := s.queues[queueKey{j.Peer, j.File}], results[i].Err; {
+		case isUnanswered(err):
+			unanswered = err
+		case j.Run == nil && (relayerr.RateLimited(err) || relayerr.ClockRefused(err)): // the peer's other messages would fail too
+			q.jobs = s.skip(q.jobs, err, nil)
 		}
 	}
-	for i, j := range r.jobs {
-		// The peer's other messages would fail too.
-		if err := results[i].Err; j.Run == nil && (delivery.IsRateLimit(err) || relayerr.Remote(err) == string(fault.StaleTimestamp)) {
-			s.queues[queueKey{j.Peer, j.File}].skip(err, nil)
+	if r.shared && results[0].Accepted && !s.config.Outbox.Batches(r.route) {
+		for _, q := range s.idleOn(r.route) { // they have waited for a batch in vain
+			q.alone = true
 		}
 	}
-	if !r.queues[0].file && slices.ContainsFunc(results, func(a delivery.Attempted) bool { return a.Done && a.Err == nil }) {
-		r.route.advanced(time.Since(r.started))
+	if !failed && results[0].Done && !r.jobs[0].File { // buffers or a proxy can take a whole request, which then reports no progress
+		s.postpone(time.Since(r.started))
 	}
 	switch {
 	case cancelled:
 	case unanswered != nil && seconds >= silentSeconds:
 		s.noteSilent(r, unanswered)
 	default:
-		delete(s.silent, r.route.name)
+		delete(s.silent, r.route)
 	}
 }
 
-// advanced postpones the timeouts of the calls that still have jobs on a route, by the time
-// of a round that succeeded. The round may have reported no progress, because buffers or a
-// proxy can take a whole request at once.
-func (r *route) advanced(took time.Duration) {
-	waiting := map[*call]bool{}
-	for _, q := range r.queues {
-		for _, j := range q.jobs {
-			waiting[j.call] = true
-		}
-	}
-	for c := range waiting {
-		progress.Report(c.ctx, took)
-	}
-}
-
-// noteSilent ends the waiting jobs of a route that has not responded. A message that follows
-// its permit refresh still gets its attempt, which also offers it to the mesh.
+// noteSilent ends the waiting jobs of a route that has not responded. Their messages stay
+// due. One that follows its permit refresh still gets its attempt, which also offers it to
+// the mesh.
 func (s *Sender) noteSilent(r *round, err error) {
 	if len(s.silent) >= maxSilentRoutes {
 		clear(s.silent)
 	}
 	s.trips++
-	s.silent[r.route.name] = s.trips
+	s.silent[r.route] = s.trips
 	var follower *job
 	if q := r.queues[0]; r.jobs[0].Run != nil && len(q.jobs) > 0 && q.jobs[0].Run == nil {
 		follower = q.jobs[0]
 	}
-	r.route.skip(err, follower)
+	for _, q := range s.idleOn(r.route) {
+		q.jobs = s.skip(q.jobs, err, func(j *job) bool { return j == follower })
+	}
 }
 
 // isUnanswered reports whether no relay responded, or only a proxy in front of it.

@@ -8,10 +8,6 @@ import (
 	"github.com/ace-toolkit/ace/core/relayapi"
 )
 
-// maxStalled limits the rounds that have freed their slot because nothing moves. Each holds
-// a connection and its packets.
-const maxStalled = 128
-
 var errUnresponsive = fault.New(fault.RelayUnavailable, "the peer's relay does not respond")
 
 type queueKey struct {
@@ -19,170 +15,99 @@ type queueKey struct {
 	file bool
 }
 
-// queue holds the jobs of one peer, including those of its running round.
+// queue holds the waiting jobs of one peer.
 type queue struct {
 	queueKey
-	route   *route
+	route   string
 	jobs    []*job
-	running bool
+	running int  // rounds
+	works   bool // its last round has succeeded
 	alone   bool // its next round has one job
 }
 
 // shares reports whether the queue's next round may also serve other peers. A peer with
 // several messages fills a request of its own.
-func (q *queue) shares() bool { return !q.alone && q.jobs[0].Run == nil && len(q.jobs) == 1 }
-
-// route holds the queues of the peers that have the same relays.
-type route struct {
-	name   string
-	queues []*queue // in the order of their next turn
-	single bool     // its relays are known to take no batches
-}
+func (q *queue) shares() bool { return !q.alone && len(q.jobs) == 1 && q.jobs[0].Run == nil }
 
 // The methods of this file require Sender.mu.
 
-// queueOf returns a queue, which it adds to the named route if it is new.
-func (s *Sender) queueOf(key queueKey, routeName string) *queue {
-	if s.queues[key] == nil {
-		i := slices.IndexFunc(s.routes, func(r *route) bool { return r.name == routeName })
-		if i < 0 {
-			i, s.routes = len(s.routes), append(s.routes, &route{name: routeName})
-		}
-		r := s.routes[i]
-		s.queues[key] = &queue{queueKey: key, route: r}
-		r.queues = append(r.queues, s.queues[key])
-	}
-	return s.queues[key]
-}
-
-// dispatch starts every round that may start. Routes that have not responded come last,
-// starting with the one that was tried longest ago.
+// dispatch starts every round that may start, and forgets the idle queues.
 func (s *Sender) dispatch() {
-	s.prune()
-	slices.SortStableFunc(s.routes, func(a, b *route) int { return cmp.Compare(s.silent[a.name], s.silent[b.name]) })
-	for started := true; started; {
-		started = false
-		for _, r := range slices.Clone(s.routes) {
-			if q := s.next(r); q != nil {
-				s.start(q)
-				s.routes, r.queues, started = moveLast(s.routes, r), moveLast(r.queues, q), true
-			}
-		}
+	for i := s.next(); i >= 0; i = s.next() {
+		q := s.order[i]
+		s.order = append(slices.Delete(s.order, i, i+1), q)
+		s.start(q)
 	}
-	s.prune()
-}
-
-// prune forgets the queues and routes that have no jobs.
-func (s *Sender) prune() {
-	s.routes = slices.DeleteFunc(s.routes, func(r *route) bool {
-		r.queues = slices.DeleteFunc(r.queues, func(q *queue) bool {
-			idle := len(q.jobs) == 0 && !q.running
-			if idle {
-				delete(s.queues, q.queueKey)
-			}
-			return idle
-		})
-		return len(r.queues) == 0
+	s.order = slices.DeleteFunc(s.order, func(q *queue) bool {
+		if len(q.jobs) == 0 && q.running == 0 {
+			delete(s.queues, q.queueKey)
+		}
+		return s.queues[q.queueKey] == nil
 	})
 }
 
-func moveLast[T comparable](list []T, item T) []T {
-	i := slices.Index(list, item)
-	return append(slices.Delete(list, i, i+1), item)
-}
-
-// load counts the running rounds, as seen from one route.
+// load counts the running rounds.
 type load struct {
-	messages, files int // rounds that hold a slot
-	stalled         int
-	probes          int  // rounds on routes that have not responded
-	busy, sharing   bool // the route has a round; it has one that waiting peers should follow
+	slots   map[bool]int    // by queueKey.file, those that hold a slot
+	routes  map[string]int  // by route
+	sharing map[string]bool // the routes with a round that waiting peers should follow
+	probes  int             // on routes that have not responded
 }
 
-func (s *Sender) load(of *route) (l load) {
+func (s *Sender) load() load {
+	l := load{slots: map[bool]int{}, routes: map[string]int{}, sharing: map[string]bool{}}
 	for r := range s.rounds {
-		switch {
-		case r.stalled:
-			l.stalled++
-		case r.queues[0].file:
-			l.files++
-		default:
-			l.messages++
+		l.routes[r.route]++
+		if !r.stalled {
+			l.slots[r.jobs[0].File]++
+			l.sharing[r.route] = l.sharing[r.route] || r.shared
 		}
-		if s.silent[r.route.name] != 0 {
+		if s.silent[r.route] != 0 {
 			l.probes++
 		}
-		l.busy = l.busy || r.route == of
-		l.sharing = l.sharing || r.route == of && r.shared && !r.stalled
 	}
 	return l
 }
 
-// next returns the queue of a route that may start a round, or nil.
-//
-// Peers with one message wait while a request to their relay is moving, and then share
-// the next one. A route that has not responded gets one round at a time.
-func (s *Sender) next(r *route) *queue {
-	l := s.load(r)
-	if s.slots == 1 && len(s.rounds) > 0 || s.silent[r.name] != 0 && l.busy {
-		return nil
+// next returns the index of the queue whose round starts next, or -1. The route with the
+// fewest rounds goes first. A route that has not responded goes last, and gets one round at
+// a time. Peers with one message wait while a request to their relay is moving, and then
+// share the next one.
+func (s *Sender) next() int {
+	l, slots := s.load(), s.config.Slots
+	if slots == 1 && len(s.rounds) > 0 {
+		return -1
 	}
-	if s.silent[r.name] != 0 && l.probes >= s.slots {
-		r.skip(errUnresponsive, nil)
-		return nil
+	best := -1
+	precedes := func(a, b string) bool {
+		return cmp.Or(cmp.Compare(s.silent[a], s.silent[b]), cmp.Compare(l.routes[a], l.routes[b])) < 0
 	}
-	for _, q := range r.queues {
-		switch {
-		case q.running || len(q.jobs) == 0:
-		case q.file && l.files >= s.slots, !q.file && l.messages >= s.slots:
-		case l.sharing && !r.single && q.shares():
-		default:
-			return q
+	for i, q := range s.order {
+		switch silent := s.silent[q.route] != 0; {
+		case len(q.jobs) == 0, q.running > 0 && (!q.works || q.running >= s.config.Width):
+		case silent && l.routes[q.route] > 0:
+		case silent && l.probes >= slots:
+			q.jobs = s.skip(q.jobs, errUnresponsive, nil)
+		case l.slots[q.file] >= slots, q.shares() && l.sharing[q.route]:
+		case best < 0 || precedes(q.route, s.order[best].route):
+			best = i
 		}
 	}
-	return nil
+	return best
 }
 
-// gather returns the jobs and queues of a round that starts with q.
-func (s *Sender) gather(q *queue) (jobs []*job, queues []*queue) {
-	if q.alone || q.jobs[0].Run != nil {
-		return []*job{q.jobs[0]}, []*queue{q}
+// take moves a queue's next job into a round, with the messages that follow it.
+func (r *round) take(q *queue) {
+	n := 1
+	for !q.alone && n < min(len(q.jobs), relayapi.MaxBatchEntries) && q.jobs[0].Run == nil && q.jobs[n].Run == nil {
+		n++
 	}
-	add := func(from *queue) {
-		queues = append(queues, from)
-		for _, j := range from.jobs {
-			if j.Run != nil || len(jobs) == relayapi.MaxBatchEntries {
-				break
-			}
-			jobs = append(jobs, j)
-		}
-	}
-	add(q)
-	if !q.shares() || !s.node.Batches(q.route.name) {
-		return jobs, queues
-	}
-	for _, other := range q.route.queues {
-		if len(jobs) < relayapi.MaxBatchEntries && other != q && !other.running && len(other.jobs) > 0 && other.shares() {
-			add(other)
-		}
-	}
-	return jobs, queues
+	r.jobs, r.queues = append(r.jobs, q.jobs[:n]...), append(r.queues, q)
+	q.jobs = q.jobs[n:]
+	q.running++
 }
 
-// skip ends the route's waiting jobs with err, except for one. Their messages stay due.
-func (r *route) skip(err error, except *job) {
-	for _, q := range r.queues {
-		if !q.running {
-			q.skip(err, except)
-		}
-	}
-}
-
-func (q *queue) skip(err error, except *job) {
-	q.jobs = slices.DeleteFunc(q.jobs, func(j *job) bool {
-		if j != except {
-			j.finish(failed(err))
-		}
-		return j != except
-	})
+// idleOn returns the queues of a route that have no running round.
+func (s *Sender) idleOn(route string) []*queue {
+	return slices.DeleteFunc(slices.Clone(s.order), func(q *queue) bool { return q.route != route || q.running > 0 })
 }

@@ -11,32 +11,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/core/kel"
-	"github.com/ace-toolkit/ace/core/store"
-	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/progress"
 )
 
-// newSender returns a sender that knows no descriptors, so each peer is its own route.
-func newSender(t *testing.T, slots int) *Sender {
-	clock := func() int64 { return time.Now().Unix() }
-	id, err := kel.Ephemeral(clock())
-	if err != nil {
-		t.Fatal(err)
-	}
-	db, err := store.Open(t.Context(), "", suite.NewSeed())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { db.Close() })
-	node, err := delivery.New(t.Context(), delivery.Config{Identity: id, Store: db}, clock())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return New(node, clock, slots)
+// newSender returns a sender without an outbox, so each peer is its own route.
+func newSender(slots int) *Sender {
+	return New(Config{Clock: func() int64 { return time.Now().Unix() }, Slots: slots})
 }
 
 func once(peer any, run func(context.Context) error) Job {
@@ -75,10 +57,40 @@ func TestStalledRoundsFreeTheirSlots(t *testing.T) {
 					}))
 					jobs[i].File = c.file
 				}
-				if err := newSender(t, c.slots).Do(t.Context(), jobs, nil); err != nil || !slices.Equal(began, c.want) {
+				if err := newSender(c.slots).Do(t.Context(), jobs...); err != nil || !slices.Equal(began, c.want) {
 					t.Errorf("jobs started at %v, want %v: %v", began, c.want, err)
 				}
 			})
+		})
+	}
+}
+
+// A queue runs one round at first and after a failure, and Width rounds after a success.
+func TestWidth(t *testing.T) {
+	t.Parallel()
+	for failure, want := range map[error][]time.Duration{nil: {0, 1, 1, 1, 2}, errors.New("failed"): {0, 1, 2, 3, 4}} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSender(8)
+			s.config.Width = 3
+			start, began := time.Now(), make([]time.Duration, 5)
+			var reported sync.WaitGroup
+			for i := range began {
+				job := once("peer", func(context.Context) error {
+					began[i] = time.Since(start) / time.Second
+					time.Sleep(time.Second)
+					return failure
+				})
+				job.Report = func(Result) { reported.Done() }
+				reported.Add(1)
+				s.Start(t.Context(), job)
+				if load := s.Load("peer"); load != i+1 {
+					t.Errorf("load %d after job %d", load, i)
+				}
+			}
+			reported.Wait()
+			if !slices.Equal(began, want) {
+				t.Errorf("jobs started at %d s, want %d", began, want)
+			}
 		})
 	}
 }
@@ -87,7 +99,7 @@ func TestStalledRoundsFreeTheirSlots(t *testing.T) {
 func TestMessagesPassFiles(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, start := newSender(t, 2), time.Now()
+		s, start := newSender(2), time.Now()
 		var jobs []Job
 		first := make([]time.Duration, 4)
 		for i := range first {
@@ -101,9 +113,9 @@ func TestMessagesPassFiles(t *testing.T) {
 			}})
 		}
 		var files sync.WaitGroup
-		files.Go(func() { s.Do(t.Context(), jobs, nil) })
+		files.Go(func() { s.Do(t.Context(), jobs...) })
 		synctest.Wait()
-		if err := s.Do(t.Context(), []Job{once(0, func(context.Context) error { return nil })}, nil); err != nil || time.Since(start) != 0 {
+		if err := s.Do(t.Context(), once(0, func(context.Context) error { return nil })); err != nil || time.Since(start) != 0 {
 			t.Errorf("the message waited %s: %v", time.Since(start), err)
 		}
 		files.Wait()
@@ -118,7 +130,7 @@ func TestMessagesPassFiles(t *testing.T) {
 func TestUnresponsiveRoutes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, down := newSender(t, 2), true
+		s, down := newSender(2), true
 		run := func() (asked []int, failures int) {
 			var jobs []Job
 			asked = make([]int, 3)
@@ -131,12 +143,13 @@ func TestUnresponsiveRoutes(t *testing.T) {
 					time.Sleep(time.Millisecond)
 					return nil
 				}))
-			}
-			s.Do(t.Context(), jobs, func(r Result) {
-				if errors.Is(r.Err, fault.RelayUnavailable) {
-					failures++
+				jobs[i].Report = func(r Result) {
+					if errors.Is(r.Err, fault.RelayUnavailable) {
+						failures++
+					}
 				}
-			})
+			}
+			s.Do(t.Context(), jobs...)
 			return asked, failures
 		}
 		for i, c := range []struct {
@@ -156,18 +169,18 @@ func TestUnresponsiveRoutes(t *testing.T) {
 func TestWaitingCallSeesProgress(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := newSender(t, 2)
-		go s.Do(t.Context(), []Job{once(0, func(ctx context.Context) error {
+		s := newSender(2)
+		go s.Do(t.Context(), once(0, func(ctx context.Context) error {
 			for range 60 { // a slow line acknowledges in bursts
 				time.Sleep(time.Second)
 				progress.Report(ctx, time.Second)
 			}
 			return nil
-		})}, nil)
+		}))
 		synctest.Wait()
 		ctx, cancel := progress.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
-		if err := s.Do(ctx, []Job{once(0, func(context.Context) error { return nil })}, nil); err != nil {
+		if err := s.Do(ctx, once(0, func(context.Context) error { return nil })); err != nil {
 			t.Error(err)
 		}
 	})
@@ -185,7 +198,7 @@ func TestBacklogOutlastsTimeout(t *testing.T) {
 				time.Sleep(4 * time.Second)
 				return failure
 			})
-			if err := newSender(t, 2).Do(ctx, slices.Repeat([]Job{job}, 20), nil); !errors.Is(err, want) {
+			if err := newSender(2).Do(ctx, slices.Repeat([]Job{job}, 20)...); !errors.Is(err, want) {
 				t.Errorf("rounds that end with %v: got %v, want %v", failure, err, want)
 			}
 		})
@@ -193,13 +206,13 @@ func TestBacklogOutlastsTimeout(t *testing.T) {
 }
 
 // Under a random load with timeouts, each peer's jobs run one at a time and in order. A job
-// runs and is reported at most once, and nothing is left afterwards.
+// runs at most once and is reported once, and nothing is left afterwards.
 func TestRandomLoad(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(10) {
 		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
-			s := newSender(t, 1+random.IntN(3))
+			s := newSender(1 + random.IntN(3))
 			var mu sync.Mutex
 			running, last := map[int]bool{}, map[int]int{}
 			var calls sync.WaitGroup
@@ -225,13 +238,16 @@ func TestRandomLoad(t *testing.T) {
 				calls.Go(func() {
 					defer cancel()
 					reported := map[int]bool{}
-					err := s.Do(ctx, jobs, func(r Result) {
-						if reported[r.Index] || r.Err != nil && !errors.Is(r.Err, context.DeadlineExceeded) {
-							t.Errorf("seed %d: result %+v", seed, r)
+					for i := range jobs {
+						jobs[i].Report = func(r Result) {
+							if reported[i] || r.Err != nil && !errors.Is(r.Err, context.DeadlineExceeded) {
+								t.Errorf("seed %d: result %+v", seed, r)
+							}
+							reported[i] = true
 						}
-						reported[r.Index] = true
-					})
-					if err == nil && len(reported) != len(jobs) {
+					}
+					s.Do(ctx, jobs...)
+					if len(reported) != len(jobs) {
 						t.Errorf("seed %d: %d of %d jobs were reported", seed, len(reported), len(jobs))
 					}
 				})
@@ -239,7 +255,7 @@ func TestRandomLoad(t *testing.T) {
 			}
 			calls.Wait()
 			synctest.Wait()
-			if left := len(s.queues) + len(s.routes) + len(s.rounds) + len(s.calls); left != 0 {
+			if left := len(s.queues) + len(s.order) + len(s.rounds) + len(s.calls); left != 0 {
 				t.Errorf("seed %d: %d objects are left", seed, left)
 			}
 		})
