@@ -21,6 +21,12 @@ func (s *Session) Resolve(ctx context.Context, typed string) (string, error) {
 	defer s.hold()()
 	id, err := s.resolveName(ctx, typed)
 	address := s.atOwnRelay(typed)
+	if address != "" && err == nil && s.isStrangersHandle(ctx, typed, id) {
+		if err := s.refuseTypo(ctx, typed); err != nil {
+			return "", err
+		}
+		s.app.Say(ownRelayNotice, termtext.Line(typed), address)
+	}
 	if address == "" || !errors.Is(err, fault.UnknownPeer) {
 		return id, err
 	}
@@ -30,10 +36,13 @@ func (s *Session) Resolve(ctx context.Context, typed string) (string, error) {
 	if other, _ := s.namesake(ctx, typed, ""); other != "" {
 		return "", apperr.Hintf(err, namesakeHint, other, address)
 	}
+	if err := s.refuseTypo(ctx, typed); err != nil {
+		return "", err
+	}
 	id, failed := s.resolveName(ctx, address)
 	switch {
 	case failed == nil:
-		s.app.Say("%s is %s, at your own relay", termtext.Line(typed), address)
+		s.app.Say(ownRelayNotice, termtext.Line(typed), address)
 		return id, nil
 	case strings.Contains(typed, "@"):
 		return "", failed
@@ -41,12 +50,15 @@ func (s *Session) Resolve(ctx context.Context, typed string) (string, error) {
 	return "", err // the word is more likely a mistyped petname
 }
 
-// IsNameOrID reports whether typed is the petname of a peer, or its ACE ID or the start
-// of that. It does not use the network.
+// IsNameOrID reports whether typed is the petname of a peer in any case, or its ACE ID or
+// the start of that. It does not use the network.
 func (s *Session) IsNameOrID(ctx context.Context, typed string) bool {
 	defer s.hold()()
 	if strings.Contains(typed, "@") {
 		return false
+	}
+	if named, _ := s.contactsNamed(ctx, typed, strings.EqualFold); len(named) > 0 { // Resolve reports a failing store
+		return true
 	}
 	id, err := s.resolveName(ctx, typed)
 	if err != nil {
@@ -71,6 +83,11 @@ func (s *Session) resolveName(ctx context.Context, typed string) (string, error)
 	if errors.Is(err, fault.UnknownPeer) {
 		if short, err := s.resolveShort(ctx, typed); short != "" || err != nil {
 			return short, err
+		}
+		if named, err := s.contactsNamed(ctx, typed, strings.EqualFold); err != nil {
+			return "", err
+		} else if len(named) == 1 {
+			return named[0].ACEID, nil
 		}
 	}
 	if !isBare && strings.Contains(typed, "@") && (errors.Is(err, fault.UnknownPeer) || errors.Is(err, fault.StaleDescriptor)) {

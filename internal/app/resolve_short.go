@@ -5,9 +5,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/spelling"
 	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -83,6 +86,42 @@ func (s *Session) namesake(ctx context.Context, typed, holder string) (string, e
 	}
 	return "", nil
 }
+
+// contactsNamed returns the contacts whose petname matches typed, except blocked ones. A
+// word with "@" is a handle and matches none.
+func (s *Session) contactsNamed(ctx context.Context, typed string, matches func(word, petname string) bool) ([]core.Contact, error) {
+	if strings.Contains(typed, "@") {
+		return nil, nil
+	}
+	contacts, err := s.Endpoint().Contacts(ctx)
+	return slices.DeleteFunc(contacts, func(c core.Contact) bool {
+		return c.Name == "" || c.State == view.StateBlocked || !matches(userinput.Trim(typed), c.Name)
+	}), err
+}
+
+// refuseTypo fails if a bare handle could be a mistyped petname. Anyone can take such a
+// handle, so it must not name a stranger.
+func (s *Session) refuseTypo(ctx context.Context, typed string) error {
+	similar, err := s.contactsNamed(ctx, typed, spelling.IsTypo)
+	if err != nil || len(similar) == 0 {
+		return err
+	}
+	return apperr.Hintf(fault.New(fault.UnknownPeer, "no contact is named %.80q", typed), namesakeHint, similar[0].Name, s.atOwnRelay(typed))
+}
+
+// isStrangersHandle reports whether typed names id only as a handle at the own relay,
+// and that peer is not an admitted contact.
+func (s *Session) isStrangersHandle(ctx context.Context, typed, id string) bool {
+	p, err := s.mailbox().PeerNames(ctx, id)
+	if err != nil || id == s.ACEID() || p.Handle != s.atOwnRelay(typed) || strings.EqualFold(p.Petname, userinput.Trim(typed)) {
+		return false
+	}
+	c, _, err := s.Endpoint().Contact(ctx, id)
+	return err != nil || c.State != view.StateAdmitted
+}
+
+// ownRelayNotice tells the user whose address a bare handle is.
+const ownRelayNotice = "%s is %s, at your own relay"
 
 // namesakeHint says how to name either meaning of a bare handle.
 const namesakeHint = "give %s for your contact, or %s for the handle at your own relay"

@@ -38,13 +38,17 @@ func TestAHandleAtTheOwnRelayDoesNotCaptureAContactsName(t *testing.T) {
 	other, _ := startRelay(t)
 	alice, bob := newUser(t, home, "alice"), newUser(t, other, "bob")
 	alice.connect(bob)
-	// The first word is the contact's handle, and the second is its petname in lower case.
+	// The words are the contact's handle, its petname in lower case, and its petname mistyped.
 	must(t, alice.Endpoint().SetName(t.Context(), bob.ACEID(), "Robert"))
-	for _, word := range []string{"bob", "robert"} {
+	for _, word := range []string{"bob", "robert", "robret"} {
 		stranger := newUser(t, home, word)
 		for _, when := range []string{"before", "after"} {
-			if got, err := alice.Resolve(t.Context(), word); err == nil {
-				t.Errorf("%s the stranger is looked up, %q is %s; want a refusal", when, word, got)
+			want := "" // a refusal
+			if word == "robert" && when == "before" {
+				want = bob.ACEID()
+			}
+			if got, err := alice.Resolve(t.Context(), word); got != want || (err == nil) != (want != "") {
+				t.Errorf("%s the stranger is looked up, %q is %q, %v; want %q", when, word, got, err, want)
 			}
 			if got, err := alice.Resolve(t.Context(), stranger.handle()); got != stranger.ACEID() || err != nil {
 				t.Errorf("Resolve(%q) = %q, %v; want the stranger's ID", stranger.handle(), got, err)

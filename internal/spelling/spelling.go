@@ -1,6 +1,8 @@
 // Package spelling suggests corrections and lists names for error messages.
 package spelling
 
+import "strings"
+
 // Nearest returns the candidate that differs from word by the fewest edits, the
 // first of several, or "" when each differs by more than most of them. An edit
 // inserts, removes or replaces one byte.
@@ -12,6 +14,19 @@ func Nearest(word string, candidates []string, most int) string {
 		}
 	}
 	return best
+}
+
+// IsTypo reports whether word could be name with a typing error. Apart from case, they
+// differ by two swapped neighbours, by one edit, or by two if name has six bytes or more.
+func IsTypo(word, name string) bool {
+	word, name = strings.ToLower(word), strings.ToLower(name)
+	for i := 1; i < len(name); i++ {
+		if word == name[:i-1]+name[i:i+1]+name[i-1:i]+name[i+1:] {
+			return true
+		}
+	}
+	d := edits(word, name)
+	return d <= 1 || d == 2 && len(name) >= 6
 }
 
 // edits is the Levenshtein distance of two words.

@@ -38,3 +38,14 @@ func TestNearest(t *testing.T) {
 		t.Errorf("of none, %q", got)
 	}
 }
+
+func TestIsTypo(t *testing.T) {
+	for pair, want := range map[[2]string]bool{
+		{"bbo", "Bob"}: true, {"rob", "bob"}: true, {"alcie", "alice"}: true, {"robbet", "Robert"}: true,
+		{"tom", "bob"}: false, {"carol", "karl"}: false, {"rupee", "Robert"}: false,
+	} {
+		if got := spelling.IsTypo(pair[0], pair[1]); got != want {
+			t.Errorf("IsTypo(%q) = %t", pair, got)
+		}
+	}
+}

@@ -58,6 +58,23 @@ func TestNewPeer(t *testing.T) {
 	d.press("B", "y").see("Unblocked").lacks("You have blocked")
 }
 
+func TestComposePrefersAPetnameToAHandle(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	alice, bob, robert := w.join("alice"), w.join("bob"), w.join("robert")
+	bob.ask(alice, "")
+	alice.pull()
+	must(alice.AcceptRequest(w.ctx, bob.ACEID(), ""))
+	bob.pull()
+	if err := alice.Endpoint().SetName(w.ctx, bob.ACEID(), "Robert"); err != nil {
+		t.Fatal(err)
+	}
+	d := w.openAlice().press(":", "compose robert", "enter", "first", "ctrl+s").see("→ relayed")
+	wantReceived(t, bob, "first")
+	must(alice.Resolve(w.ctx, must(robert.OwnProfile(w.ctx)).Handle))
+	d.press(":", "compose robert", "enter").see("could mean two peers")
+}
+
 func TestApprovalsAndQuarantine(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
