@@ -156,6 +156,18 @@ func (w *Watcher) Announce(ctx context.Context, deliver func(NewsSummary) error)
 	return found, nil
 }
 
+// CatchUp fetches the mail that waits at the relay if the cursor is new. The first notice
+// would otherwise report only the stored outcomes of the last day. A failure is left to
+// [Session.Run].
+func (w *Watcher) CatchUp(ctx context.Context, s *Session) {
+	defer s.hold()()
+	ctx, cancel := context.WithTimeout(ctx, awaitedFetchTimeout)
+	defer cancel()
+	if n, p, _ := w.peek(ctx); p.NewCursor && n.String() != "" && s.Relay() != "" {
+		_, _ = s.fetch(ctx, 0, nil)
+	}
+}
+
 func (w *Watcher) peek(ctx context.Context) (NewsSummary, store.Peek, error) {
 	p, err := store.PeekNews(ctx, w.store, w.cursor, store.NewsFilter{Kinds: noticeKinds(), Open: true})
 	var since int64

@@ -66,6 +66,15 @@ func TestWaitNewsAnnouncesEachEventOnce(t *testing.T) {
 	p.Says(apperr.ExitUsage, "--cursor must be", "--as", "bob", "wait", "news", "--cursor", "a/b")
 }
 
+func TestFirstNoticeCountsMailAtTheRelay(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewPair(t)
+	p.Must("--as", "bob", "send", p.Must("--as", "alice", "identity", "show", "--jq", ".ace_id"), "hello")
+	if got := p.Must("--as", "alice", "wait", "news", "--jq", `"\(.messages) \(.contacts)"`); got != "1 1" {
+		t.Errorf("messages and contacts: %s", got)
+	}
+}
+
 // A watcher that nobody reads would otherwise take a notice from the next one.
 func TestWatcherExitsWithItsReader(t *testing.T) {
 	t.Parallel()

@@ -67,12 +67,13 @@ func runWaitNews(ctx context.Context, a *command.Invocation, cursor string) erro
 	}
 	defer s.Close()
 	deliver := func(n app.NewsSummary) error { return a.Print(newsResult{n.String(), n}) }
+	limited, cancel := a.Deadline(ctx)
+	defer cancel()
+	watcher.CatchUp(limited, s)
 	if done, _ := watcher.Announce(ctx, deliver); done { // Wait reports a lasting failure
 		return nil
 	}
-	ctx, cancel := a.Deadline(ctx)
-	defer cancel()
-	ctx, stop := command.While(ctx, func() bool { return command.HasReader(a.IO.Out) })
+	ctx, stop := command.While(limited, func() bool { return command.HasReader(a.IO.Out) })
 	var receiving sync.WaitGroup
 	var failed error
 	receiving.Go(func() {
