@@ -96,6 +96,7 @@ func (s *Store) Backup(o BackupOptions, now int64) (c *BackupContents, err error
 	info := BackupInfo{
 		Name: filepath.Base(s.dir), ACEID: log.ACEID(), Seq: log.Seq(), LastHash: log.LastHash(), CreatedAt: now, Store: o.Snapshot != "",
 	}
+	ownerfile.RemoveAbandoned(filepath.Dir(o.Path))
 	err = ownerfile.CreateWith(o.Path, func(f *os.File) error {
 		if err := s.writeBackup(f, info, log, o); err != nil {
 			return err

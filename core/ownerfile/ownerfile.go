@@ -124,7 +124,7 @@ func reserve(temp, path string) error {
 
 func write(path string, fill func(*os.File) error, publish func(temp, path string) error) (err error) {
 	dir := filepath.Dir(path)
-	f, err := os.CreateTemp(dir, ".new-*") // mode 0600, whatever the umask
+	f, err := createTemporary(dir)
 	if err != nil {
 		return fault.Wrap(fault.StorageFailed, err)
 	}
@@ -133,11 +133,11 @@ func write(path string, fill func(*os.File) error, publish func(temp, path strin
 	if err == nil {
 		err = f.Sync()
 	}
+	if err == nil {
+		err = publish(f.Name(), path) // while the file is open, and so locked
+	}
 	if closeErr := f.Close(); err == nil {
 		err = closeErr
-	}
-	if err == nil {
-		err = publish(f.Name(), path)
 	}
 	switch {
 	case fault.CodeOf(err) != "":
