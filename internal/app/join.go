@@ -111,6 +111,9 @@ func (s *Session) Join(ctx context.Context, r JoinRequest) (core.Pairing, error)
 		return p, AsUsage(err)
 	case s.Blocks(ctx, r.Link.Inviter):
 		return p, apperr.Hintf(err, "to undo that: %s", s.Command("contact unblock "+s.PeerArgument(ctx, r.Link.Inviter)))
+	case errors.Is(err, fault.NotPermitted): // the relay does not reveal a block (07#send)
+		return p, apperr.Hintf(fault.New(fault.NotPermitted, "the person who made the link does not accept your request"),
+			"ask them for a new link; if they have blocked you, they must first run ace contact unblock")
 	case !p.Unfinished() || apperr.NetworkHint(err) != "" || errors.Is(context.Cause(ctx), context.Canceled):
 		return p, err
 	case errors.Is(err, fault.UnknownPeer):
