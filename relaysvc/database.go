@@ -118,7 +118,7 @@ func (o *OfflineDatabase) Name() string { return o.db.Name() }
 // instance is running).
 func (o *OfflineDatabase) Used(ctx context.Context) (bool, error) { return o.db.Used(ctx) }
 
-// Backup is [Operator.Backup].
+// Backup is [Operator.Backup], but leaves the TLS key to [relaydb.AddTLSKey].
 func (o *OfflineDatabase) Backup(ctx context.Context, path string) (relaydb.Backup, error) {
 	return o.db.Backup(ctx, path, o.clock())
 }

@@ -11,10 +11,14 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
-// Backup copies the store into a new file and checks the copy.
+// Backup copies the store and any self-signed TLS key into a new file, and checks the copy.
 // Code: storage_failed.
 func (o Operator) Backup(ctx context.Context, path string) (relaydb.Backup, error) {
-	return o.server.db.Backup(ctx, path, o.Now())
+	b, err := o.server.db.Backup(ctx, path, o.Now())
+	if err != nil {
+		return b, err
+	}
+	return relaydb.AddTLSKey(ctx, b, path, o.server.dataDir())
 }
 
 // snapshotPrefix starts the name of a folder in which a snapshot is being made.
@@ -42,6 +46,9 @@ func (o Operator) Snapshot(ctx context.Context, spare string) (*os.File, relaydb
 	defer os.RemoveAll(dir)
 	path := filepath.Join(dir, "relay.backup")
 	b, err := s.db.Snapshot(ctx, path, o.Now())
+	if err == nil {
+		b, err = relaydb.AddTLSKey(ctx, b, path, s.dataDir())
+	}
 	if err != nil {
 		return nil, b, err
 	}

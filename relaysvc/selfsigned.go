@@ -21,13 +21,7 @@ import (
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/wire"
-)
-
-// The files of a self-signed relay in its data folder. Clients trust the key, so the
-// certificate is made again whenever it does not fit.
-const (
-	selfSignedKey  = "self-signed.key"
-	selfSignedCert = "self-signed.crt"
+	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
 // selfSignedYears is the certificate's lifetime. Only clients that use it as an authority
@@ -47,14 +41,15 @@ func (c *Config) checkSelfSigned() error {
 }
 
 // openSelfSigned loads the relay's own key and certificate, and creates what is missing.
+// Clients trust the key, so the certificate is made again whenever it does not fit.
 func (s *Server) openSelfSigned() (*certificate, error) {
 	c := s.config
-	c.TLSKey, c.TLSCert = filepath.Join(s.dataDir(), selfSignedKey), filepath.Join(s.dataDir(), selfSignedCert)
+	c.TLSKey, c.TLSCert = filepath.Join(s.dataDir(), relaydb.TLSKeyFile), filepath.Join(s.dataDir(), relaydb.TLSCertFile)
 	if _, err := os.Lstat(c.TLSKey); errors.Is(err, fs.ErrNotExist) {
 		if err := createSelfSignedKey(c.TLSKey); err != nil {
 			return nil, err
 		}
-		s.log.Warn("created a TLS key; copy it to a safe place, because backups omit it and clients refuse any other", "file", c.TLSKey)
+		s.log.Warn("created a TLS key; save it with ace relay backup, because clients refuse any other", "file", c.TLSKey)
 	}
 	pair, err := tls.LoadX509KeyPair(c.TLSCert, c.TLSKey)
 	if err != nil || unusable(pair.Leaf, c.PublicURL, c.Clock()) != "" {

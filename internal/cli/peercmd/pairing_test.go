@@ -167,6 +167,51 @@ func TestFailedInitKeepsItsRegistrationCode(t *testing.T) {
 	}
 }
 
+func TestRestoredSelfSignedRelayIsStillTrusted(t *testing.T) {
+	t.Parallel()
+	operator, ann, address := clitest.NewStage(t), clitest.NewStage(t), clitest.FreeAddress(t)
+	stop := serve(operator, "--self-signed", address, "--registration", "closed")
+	ann.Must("init", "--yes", "--registration-code-file", ann.Write("code", operator.Must("relay", "invite")))
+	running := operator.Must("relay", "backup", "-o", filepath.Join(operator.Dir, "running"), "--jq", ".path")
+	stop()
+	stopped := operator.Must("relay", "backup", "-o", filepath.Join(operator.Dir, "stopped"), "--jq", ".path")
+	restore := func(s *clitest.Stage, says, backup string) {
+		s.Says(0, says, "relay", "restore", backup, "--force", "--yes", "--confirm", "relay")
+	}
+	fresh, started := clitest.NewStage(t), clitest.NewStage(t)
+	serve(started, "--self-signed", address)() // it creates a key that nobody trusts
+	for s, backup := range map[*clitest.Stage]string{fresh: running, started: stopped} {
+		restore(s, "restored the TLS key", backup)
+		stop := serve(s, "--self-signed", address)
+		ann.Must("pull")
+		stop()
+	}
+
+	// A key that was replaced after the backup does not come back.
+	key := filepath.Join(operator.Dir, ".local/share/ace/relay/self-signed.key")
+	clitest.Must(t, os.Remove(key))
+	serve(operator, "--self-signed", address)()
+	restore(operator, "keeps its TLS key", stopped)
+	stop = serve(operator, "--self-signed", address)
+	if r := ann.Try("pull"); r.Status == 0 {
+		t.Error("the relay serves the replaced key")
+	}
+	stop()
+	clitest.Must(t, os.Rename(key+".backup", key))
+	serve(operator, "--self-signed", address)
+	ann.Must("pull")
+}
+
+func TestBlockedJoinerIsToldWhatToDo(t *testing.T) {
+	t.Parallel()
+	s := people(t, "ann", "bob")
+	s.Must("--as", "ann", "contact", "block", idOf(s, "bob"), "--yes")
+	r := s.Try("--as", "bob", "join", "--yes", "--no-wait", s.Must("--as", "ann", "pair", "--no-wait", "--jq", ".link"))
+	if r.Status != 12 || !strings.Contains(r.Err, "does not accept your request") || strings.Contains(r.Err, "403") {
+		t.Errorf("status %d: %s", r.Status, r.Err)
+	}
+}
+
 func TestInvitationAfterMail(t *testing.T) {
 	t.Parallel()
 	s := people(t, "ann", "bob")

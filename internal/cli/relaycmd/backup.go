@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -33,10 +34,6 @@ func (b relayBackup) Render(p *view.Page) {
 	storeReport(b.Report).Render(p)
 }
 
-func newRelayBackup(b relaydb.Backup, path string) relayadmin.Backup {
-	return relayadmin.Backup{Report: relayadmin.NewReport(b.Report), Path: path, SHA256: b.SHA256, Size: b.Size}
-}
-
 // standardStream as a file name means standard input or output.
 const standardStream = "-"
 
@@ -58,9 +55,9 @@ With --keep, -o names a folder. The backup is saved there as relay-TIME.backup.
 If it is intact, all but the newest N files with such a name are deleted. For a
 daily backup, see ace relay unit --backup.
 
-The backup contains the encrypted packets and their recipients. A running relay
-needs room for a temporary copy. A store on a read-only disk can be backed up if
-its relay shut down cleanly.`,
+The backup contains the encrypted packets, their recipients and the secret TLS
+key of a self-signed relay. A running relay needs room for a temporary copy. A
+store on a read-only disk can be backed up if its relay shut down cleanly.`,
 		Example: `  ace relay backup -o relay.backup
   ace relay backup -o /var/backups/ace-relay --keep 14
   ace relay backup -o - | ssh vault 'umask 077; cat > relay.backup'`,
@@ -128,9 +125,16 @@ func backupPath(a *command.Invocation, out string, keep *int) (string, error) {
 	return path, nil
 }
 
-// pruneBackups keeps the backup at path and the keep-1 newest others in its folder.
+// pruneBackups keeps the backup at path and the keep-1 newest others in its folder. It
+// also deletes what killed backups of a stopped relay have left there.
 func pruneBackups(a *command.Invocation, path string, keep int) error {
 	entries, err := os.ReadDir(filepath.Dir(path)) // sorted by name, and so by time
+	for _, e := range entries {
+		name, _, partial := strings.Cut(e.Name(), ".partial")
+		if _, foreign := time.Parse(backupName, name); partial && foreign == nil && name < filepath.Base(path) {
+			err = errors.Join(err, os.Remove(filepath.Join(filepath.Dir(path), e.Name())))
+		}
+	}
 	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool {
 		_, err := time.Parse(backupName, e.Name())
 		return err != nil || !e.Type().IsRegular() || e.Name() == filepath.Base(path)
@@ -174,6 +178,9 @@ func protectOutput(a *command.Invocation) {
 // the store itself.
 func runRelayBackup(ctx context.Context, a *command.Invocation, t *adminTarget, path string) (b relayadmin.Backup, err error) {
 	defer a.StartProgress("backing up the store").Stop()
+	if path != standardStream {
+		ownerfile.RemoveAbandoned(filepath.Dir(path))
+	}
 	stopped := false
 	err = t.admin(a, func(r *relayadmin.Client) error {
 		if err := awaitReady(ctx, a, r); err != nil {
@@ -238,12 +245,19 @@ func backupOutdated(ctx context.Context, r *relayadmin.Client, w io.Writer) (b r
 	return b, err
 }
 
-// backupStopped opens the store and writes a backup to file. path is its final place.
-func backupStopped(ctx context.Context, a *command.Invocation, t *adminTarget, file, path string) (b relayadmin.Backup, err error) {
-	if configured, err := t.withDatabase(ctx, a, func(db *relaysvc.OfflineDatabase) error {
-		made, err := db.Backup(ctx, file)
-		b = newRelayBackup(made, path)
-		if err != nil {
+// backupStopped writes a backup of a stopped relay to file. path is its final place.
+func backupStopped(ctx context.Context, a *command.Invocation, t *adminTarget, file, path string) (relayadmin.Backup, error) {
+	b, err := backupStore(ctx, a, t, file, path)
+	if err == nil {
+		b, err = relaydb.AddTLSKey(ctx, b, file, t.data)
+	}
+	return relayadmin.Backup{Report: relayadmin.NewReport(b.Report), Path: path, SHA256: b.SHA256, Size: b.Size}, err
+}
+
+// backupStore opens either kind of store and copies it to file.
+func backupStore(ctx context.Context, a *command.Invocation, t *adminTarget, file, path string) (b relaydb.Backup, err error) {
+	if configured, err := t.withDatabase(ctx, a, func(db *relaysvc.OfflineDatabase) (err error) {
+		if b, err = db.Backup(ctx, file); err != nil {
 			return err
 		}
 		return t.recordShared(a.Now(), "backup", path)
@@ -255,21 +269,19 @@ func backupStopped(ctx context.Context, a *command.Invocation, t *adminTarget, f
 	}
 	now := a.Now()
 	if relaydb.ReadOnly(t.db()) {
-		made, err := relaydb.BackupFile(ctx, t.db(), file, now)
-		if err == nil {
+		if b, err = relaydb.BackupFile(ctx, t.db(), file, now); err == nil {
 			a.Warn("%s is read-only, so this backup is not recorded in its audit.log", t.data)
-			warnUnguarded(a, made.Report)
+			warnUnguarded(a, b.Report)
 		}
-		return newRelayBackup(made, path), hintUnfinished(err, t.data)
+		return b, hintUnfinished(err, t.data)
 	}
 	db, err := relaydb.Open(ctx, t.db(), now)
 	if err != nil {
 		return b, err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	err = t.record(now, "backup", path, func() error {
-		made, err := db.Backup(ctx, file, now)
-		b = newRelayBackup(made, path)
+	err = t.record(now, "backup", path, func() (err error) {
+		b, err = db.Backup(ctx, file, now)
 		return err
 	})
 	return b, err

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/relaysvc/relayadmin"
@@ -89,6 +90,22 @@ func TestBackupKeepsTheNewest(t *testing.T) {
 	s.Says(apperr.ExitStorage, "--keep", "relay", "backup", "-o", dir)
 	s.Says(apperr.ExitStorage, "cannot write to", "relay", "backup", "-o", filepath.Join(dir, "missing", "file"))
 	s.Says(apperr.ExitUsage, "--keep", "relay", "backup", "-o", dir, "--keep", "0")
+}
+
+func TestBackupRemovesWhatKilledOnesLeft(t *testing.T) {
+	t.Parallel()
+	s, _ := stageWithRelay(t)
+	dir := t.TempDir()
+	clitest.Must(t, ownerfile.CreateWith(filepath.Join(dir, "concurrent"), func(f *os.File) error {
+		for _, name := range []string{".new-ace-1", "relay-20200101T000000Z.backup.partial", ".new-mine", "mine.partial"} {
+			clitest.MustWrite(t, filepath.Join(dir, name), "")
+		}
+		made := filepath.Base(s.Must("relay", "backup", "-o", dir, "--keep", "1", "--jq", ".path"))
+		if got := fileNames(t, dir); !slices.Equal(got, []string{filepath.Base(f.Name()), ".new-mine", "mine.partial", made}) {
+			t.Errorf("the folder has %v", got)
+		}
+		return nil
+	}))
 }
 
 func TestBackupThatIsNotSavedIsNotCounted(t *testing.T) {

@@ -111,7 +111,9 @@ func (t *adminTarget) restoreDatabase(ctx context.Context, a *command.Invocation
 				return err
 			}
 		}
-		report, err = db.Restore(ctx, q.backup, used)
+		if report, err = db.Restore(ctx, q.backup, used); err == nil {
+			err = t.restoreTLSKey(ctx, a, q.backup, "")
+		}
 	}
 	if err != nil {
 		return hintInstances(err)

@@ -33,6 +33,7 @@ the command gives the new store to the owner of the data folder.
 
 Clients miss no new packets after a restore. Packets that were acknowledged
 since the backup are served again, and receivers discard the duplicates.
+A self-signed relay gets its TLS key back, unless it has used another one since.
 
 Replacing an existing store needs --force, which keeps the old files. To
 confirm, type the name of the data folder. Scripts pass --yes --confirm NAME.
@@ -154,7 +155,21 @@ func runRelayRestore(ctx context.Context, a *command.Invocation, t *adminTarget,
 	if r, err = relaydb.Restore(ctx, q.backup, t.db(), q.force, now); err != nil {
 		return r, hintForce(err, q.force)
 	}
-	return r, t.record(now, "restore", q.name, func() error { return nil })
+	return r, errors.Join(t.restoreTLSKey(ctx, a, q.backup, r.Replaced), t.record(now, "restore", q.name, func() error { return nil }))
+}
+
+// restoreTLSKey restores the key of a self-signed relay, and says where it is.
+func (t *adminTarget) restoreTLSKey(ctx context.Context, a *command.Invocation, backup, replaced string) error {
+	key := filepath.Join(t.data, relaydb.TLSKeyFile)
+	switch written, err := relaydb.RestoreTLSKey(ctx, backup, t.data, replaced); {
+	case err != nil:
+		return fault.Wrapf(fault.StorageFailed, err, "the store is restored, but not its TLS key")
+	case written == key:
+		a.Say("restored the TLS key %s", key)
+	case written != "":
+		a.Warn("the relay keeps its TLS key, which differs from the backup's; if its members trust the backup's key, run: mv %s %s", view.ShellQuote(written), view.ShellQuote(key))
+	}
+	return nil
 }
 
 // adoptFolder is ace relay restore --adopt for SQLite.
