@@ -82,7 +82,7 @@ type File struct {
 	// TooLargeFor is the relay whose proxy refuses the unsent parts as too large, or "".
 	TooLargeFor string
 	// Stored means that [Endpoint.OpenFile] can read it. The sender's copy is deleted
-	// when the message has an outcome.
+	// when the message has an outcome, or 30 days after it has expired.
 	Stored bool
 }
 
@@ -171,7 +171,7 @@ func infoOf(row store.File) file.Info {
 }
 
 // OpenFile returns the content of a received file in the inbox, or of an outgoing one
-// without an outcome. Reading checks every part, and the digest at the end.
+// whose copy is kept. Reading checks every part, and the digest at the end.
 //
 // Codes: invalid_argument if there is no such file; storage_failed, which wraps
 // [fs.ErrNotExist] if the content is missing, as after restoring a backup.

@@ -12,10 +12,11 @@ import (
 const MaxLifetime = delivery.MaxLifetime
 
 // Revive queues an expired message again, with the default lifetime. It keeps its ID, so a
-// peer that has it already only confirms it. Any other message is returned unchanged.
+// peer that has it already only confirms it. Any other message is returned unchanged. The
+// copy of an expired file is kept for 30 days; [Endpoint.SendFiles] sends its parts again.
 //
-// Codes: invalid_argument for an unknown message, a file, and a message of a deal or task;
-// not_permitted if the policy denies it or the peer has given no permit.
+// Codes: invalid_argument for an unknown message, a file whose copy is gone, and a message of
+// a deal or task; not_permitted if the policy denies it or the peer has given no permit.
 func (e *Endpoint) Revive(ctx context.Context, messageID string) (Outgoing, error) {
 	now, err := e.now()
 	if err != nil {

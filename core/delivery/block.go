@@ -35,6 +35,9 @@ func (n *Node) Block(ctx context.Context, id string, now int64) (decision store.
 		if err := tx.DropArrivingFiles(id); err != nil {
 			return err
 		}
+		if err := tx.DropExpiredFiles(id); err != nil {
+			return err
+		}
 		return tx.SetContact(store.Contact{Peer: id, State: string(admission.Blocked), Since: now})
 	})
 	return decision, err

@@ -44,7 +44,7 @@ func removeContact(tx *store.Tx, id string) error {
 	if err := endPairings(tx, id); err != nil {
 		return err
 	}
-	for _, remove := range []func(string) error{tx.DeleteContact, tx.DropArrivingFiles, tx.DeleteRequest, tx.DropHeldPrekey} {
+	for _, remove := range []func(string) error{tx.DeleteContact, tx.DropArrivingFiles, tx.DropExpiredFiles, tx.DeleteRequest, tx.DropHeldPrekey} {
 		if err := remove(id); err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/transfer"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
@@ -21,6 +22,9 @@ const MaxLifetime = 90 * 86400
 // deletedRetention is how long the ID of a deleted message is kept: its last retry may still
 // wait at a relay.
 const deletedRetention = MaxLifetime + wire.OfflineWindowSeconds
+
+// expiredFileRetention is how long the copy of an expired file is kept for a retry.
+const expiredFileRetention = 30 * 86400
 
 // LongestLifetime returns the longest lifetime of a message type, in seconds.
 func LongestLifetime(messageType string) int64 {
@@ -52,12 +56,15 @@ func (n *Node) defaultDeadline(tx *store.Tx, messageType string, now int64) (int
 // Revive queues an expired message again under the same ID, with the default lifetime. A
 // peer that has the message already only confirms it. Any other entry is returned unchanged.
 //
-// Codes: invalid_argument for an unknown message, a file, whose content is gone, and a
+// Codes: invalid_argument for an unknown message, a file whose copy is gone, and a
 // message that a profile rule governs, whose thread may have moved on; and those of
 // [Node.Enqueue] for the policy and the permit.
 func (n *Node) Revive(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
 		if entry, err = findEntry(tx, messageID); err != nil || entry.State != store.Expired || entry.Abandoned {
+			return err
+		}
+		if err := n.reopenFile(tx, entry); err != nil {
 			return err
 		}
 		if err := n.mayRevive(tx, entry, now); err != nil {
@@ -81,9 +88,6 @@ func (n *Node) Revive(ctx context.Context, messageID string, now int64) (entry s
 
 // mayRevive applies the checks of a new message. One that needs approval has had it.
 func (n *Node) mayRevive(tx *store.Tx, e store.OutboxEntry, now int64) error {
-	if e.Type == file.ID {
-		return fault.New(fault.InvalidArgument, "message %s cannot be retried: the copy of its file was deleted when it expired", e.MessageID)
-	}
 	if _, governed := n.profiles.Rule(e.Type); governed {
 		return fault.New(fault.InvalidArgument, "message %s cannot be retried: it has expired, and its thread may have moved on", e.MessageID)
 	}
@@ -95,4 +99,30 @@ func (n *Node) mayRevive(tx *store.Tx, e store.OutboxEntry, now int64) error {
 		return err
 	}
 	return n.mayEnqueue(tx, e, content.Body, now)
+}
+
+// reopenFile makes the unconfirmed parts of an expired file unsent again. The recipient
+// keeps those that it has confirmed. Other entries need nothing.
+func (n *Node) reopenFile(tx *store.Tx, e store.OutboxEntry) error {
+	if e.Type != file.ID {
+		return nil
+	}
+	f, _, err := tx.SentFile(e.Peer, e.MessageID)
+	if err != nil {
+		return err
+	}
+	if f.State != transfer.Expired || !n.canReadCopy(f) {
+		return fault.New(fault.InvalidArgument, "message %s cannot be retried: the copy of its file is no longer stored", e.MessageID)
+	}
+	f.State, f.Setbacks = transfer.Next(f.State, transfer.Retried), 0
+	return tx.SaveFile(f)
+}
+
+// canReadCopy reports whether a file's copy opens. It is missing after a restore.
+func (n *Node) canReadCopy(f store.File) bool {
+	if f.Size == 0 {
+		return f.Damaged == nil
+	}
+	blob, err := n.store.OpenBlob(f)
+	return err == nil && blob.Close() == nil
 }

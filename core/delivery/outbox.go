@@ -229,7 +229,8 @@ func MayDelete(e store.OutboxEntry, now int64) bool {
 }
 
 // Abandon stops the retries of a pending entry and marks it as expired
-// (06#outbox-sender). An entry awaiting approval is denied instead.
+// (06#outbox-sender). An entry awaiting approval is denied instead. An expired file
+// loses its copy.
 //
 // Code: invalid_argument for an unknown message.
 func (n *Node) Abandon(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, err error) {
@@ -244,7 +245,10 @@ func (n *Node) Abandon(ctx context.Context, messageID string, now int64) (entry 
 		if !denied {
 			abandon(&entry, now)
 		}
-		return tx.SaveOutbox(entry)
+		if err := tx.SaveOutbox(entry); err != nil {
+			return err
+		}
+		return tx.CancelExpiredFile(messageID)
 	})
 	return entry, err
 }

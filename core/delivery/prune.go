@@ -109,6 +109,9 @@ func (n *Node) Prune(ctx context.Context, now int64) (removed int64, err error) 
 		if err := pruneFiles(tx, now); err != nil {
 			return err
 		}
+		if err := tx.PruneExpiredFiles(expiredFileRetention, now); err != nil {
+			return err
+		}
 		removed = contacts + requests
 		if err := notePruned(tx, removed, now); err != nil {
 			return err

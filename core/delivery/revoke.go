@@ -79,7 +79,7 @@ func endContact(tx *store.Tx, id string, event audit.Event, reason string, now i
 	if err := endPairings(tx, id); err != nil {
 		return 0, err
 	}
-	steps := []func(string) error{tx.DropArrivingFiles, tx.DeleteRequest, tx.DropHeldPrekey}
+	steps := []func(string) error{tx.DropArrivingFiles, tx.DropExpiredFiles, tx.DeleteRequest, tx.DropHeldPrekey}
 	if row.State != string(admission.Blocked) {
 		steps = append(steps, tx.DeleteContact)
 	}

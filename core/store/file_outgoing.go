@@ -83,8 +83,10 @@ func (tx *Tx) syncFile(e OutboxEntry) error {
 	case e.State == Pending:
 		return tx.run(`UPDATE outbox SET relay = '' WHERE message_id = ?1 AND relay <> '' AND EXISTS
 			(SELECT 1 FROM file WHERE message_id = ?1 AND +outgoing = 1 AND +state = 'open')`, e.MessageID)
-	case e.State == Expired:
+	case e.State == Expired && e.Abandoned:
 		return tx.stopFile(e.MessageID)
+	case e.State == Expired:
+		return tx.endFile(e.MessageID, transfer.TimedOut)
 	}
 	return tx.endFile(e.MessageID, transfer.Settled)
 }
@@ -115,7 +117,7 @@ func (tx *Tx) endFile(id string, event transfer.Event) error {
 	var state string
 	found, err := tx.get("SELECT state FROM file WHERE message_id = ? AND +outgoing = 1", []any{id}, &state)
 	if next := transfer.Next(state, event); err == nil && found && next != state {
-		return cmp.Or(tx.run("UPDATE file SET state = ?, blob = '' WHERE message_id = ? AND +outgoing = 1", next, id),
+		return cmp.Or(tx.run("UPDATE file SET state = ?, blob = iif(?, blob, '') WHERE message_id = ? AND +outgoing = 1", next, transfer.HasCopy(next), id),
 			tx.run("DELETE FROM file_flight WHERE file_id = ?", id))
 	}
 	return err

@@ -70,7 +70,9 @@ func (f *Failure) examine(tx *store.Tx) (over bool, err error) {
 	if !ok || f.Kind != store.NewsExpired {
 		return false, err
 	}
-	f.Retryable = e.Type != file.ID && !NeedsThread(e.Type)
+	if f.Retryable = !NeedsThread(e.Type); e.Type == file.ID {
+		f.Retryable, err = tx.CanReopenFile(f.MessageID)
+	}
 	return e.State != store.Expired || e.SettledAt != f.At, err
 }
 

@@ -40,13 +40,14 @@ func TestReceiveEveryPacketInEveryStage(t *testing.T) {
 }
 
 func TestNextForEveryStateAndEvent(t *testing.T) {
-	for state, want := range map[string][5]string{ // AllPosted, PartsLost, Settled, Stopped, Notified
-		Open:       {Posted, Open, Ended, Cancelling, Open},
-		Posted:     {Posted, Open, Ended, Cancelling, Posted},
-		Cancelling: {Cancelling, Cancelling, Ended, Cancelling, Ended},
-		Ended:      {Ended, Ended, Ended, Ended, Ended},
+	for state, want := range map[string][7]string{ // AllPosted, PartsLost, Settled, Stopped, Notified, TimedOut, Retried
+		Open:       {Posted, Open, Ended, Cancelling, Open, Expired, Open},
+		Posted:     {Posted, Open, Ended, Cancelling, Posted, Expired, Posted},
+		Expired:    {Expired, Expired, Ended, Cancelling, Expired, Expired, Open},
+		Cancelling: {Cancelling, Cancelling, Ended, Cancelling, Ended, Cancelling, Cancelling},
+		Ended:      {Ended, Ended, Ended, Ended, Ended, Ended, Ended},
 	} {
-		for e := AllPosted; e <= Notified; e++ {
+		for e := AllPosted; e <= Retried; e++ {
 			if got := Next(state, e); got != want[e] {
 				t.Errorf("%s after event %d: %s, want %s", state, e, got, want[e])
 			}

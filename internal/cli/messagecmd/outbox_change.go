@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
@@ -27,8 +28,8 @@ a message ID are enough. Delivered, rejected and abandoned messages are left
 unchanged.
 
 An expired message is queued again under the same ID, so a recipient who has it
-already does not see it twice. An expired file, or message of a deal or task,
-needs a new message.`,
+already does not see it twice. The copy of an expired file is kept for 30 days.
+An expired message of a deal or task needs a new message.`,
 	}
 	c.Flags().BoolVar(&all, "all", false, "retry all queued and relayed messages")
 	return a.Leaf(c, 0, -1, []any{view.OutgoingResult{}, command.TargetError{}}, func(ctx context.Context, args []string) error {
@@ -44,7 +45,8 @@ func newOutboxAbandonCmd(a *command.Invocation) *cobra.Command {
 		Short:             "Stop retrying messages",
 		Long: `Stop retrying messages permanently. A message that a relay has already accepted
 may still arrive; if its receipt comes, it is marked as delivered. The message's
-thread is no longer busy. A message that is waiting for approval is denied.`,
+thread is no longer busy. A message that is waiting for approval is denied. The copy
+of an expired file is deleted.`,
 	}
 	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
 	return a.Leaf(c, 1, -1, []any{view.OutgoingResult{}, abandonPlan{}, command.TargetError{}}, func(ctx context.Context, args []string) error {
@@ -63,7 +65,7 @@ type abandonPlan struct {
 func newAbandonPlan(out core.Outgoing) abandonPlan {
 	plan := abandonPlan{"abandon", out.MessageID, out.To, out.State}
 	switch {
-	case out.SettledAt != 0:
+	case isFinal(out):
 		plan.Action = "none"
 	case out.State == core.StatePendingApproval:
 		plan.Action = "deny"
@@ -148,7 +150,7 @@ func retryAll(ctx context.Context, a *command.Invocation, s *app.Session) error 
 	var printing sync.Mutex
 	batch, left := &command.Batch{Invocation: a, Worst: apperr.ExitOK}, len(list)
 	err = s.Endpoint().SideBySide(ctx, list, func(ctx context.Context, out core.Outgoing) error {
-		out, failed := s.Retry(ctx, out)
+		out, failed := retryWithParts(ctx, s, out)
 		printing.Lock()
 		defer printing.Unlock()
 		switch {
@@ -170,11 +172,20 @@ func retryAll(ctx context.Context, a *command.Invocation, s *app.Session) error 
 }
 
 func retry(ctx context.Context, a *command.Invocation, s *app.Session, out core.Outgoing) error {
-	out, err := s.Retry(ctx, out)
+	out, err := retryWithParts(ctx, s, out)
 	if err != nil {
 		return err
 	}
 	return a.Print(view.NewOutgoingResult(out))
+}
+
+// retryWithParts also hands over the unsent parts of a file, because the command exits next.
+func retryWithParts(ctx context.Context, s *app.Session, out core.Outgoing) (core.Outgoing, error) {
+	out, err := s.Retry(ctx, out)
+	if err == nil && out.Type == file.ID && out.State == core.StateQueued {
+		out = s.FirstAttempt(ctx, out)
+	}
+	return out, err
 }
 
 func runOutboxAbandon(ctx context.Context, a *command.Invocation, ids []string, dry bool) error {
@@ -191,7 +202,7 @@ func runOutboxAbandon(ctx context.Context, a *command.Invocation, ids []string, 
 		if dry {
 			return a.PrintJSON(newAbandonPlan(out))
 		}
-		if out.SettledAt != 0 {
+		if isFinal(out) {
 			return a.Print(view.NewOutgoingResult(out))
 		}
 		if err := a.Confirm(ctx, "Stop retrying "+out.MessageID+" ("+abandonRisk(out)+")?"); err != nil {
@@ -204,10 +215,18 @@ func runOutboxAbandon(ctx context.Context, a *command.Invocation, ids []string, 
 	})
 }
 
+// isFinal reports whether abandoning a message would change nothing.
+func isFinal(out core.Outgoing) bool {
+	return out.SettledAt != 0 && (out.Type != file.ID || out.State != core.StateExpired)
+}
+
 // abandonRisk says whether an abandoned message could still arrive.
 func abandonRisk(out core.Outgoing) string {
 	if out.State == core.StatePendingApproval {
 		return "it is waiting for your approval"
+	}
+	if out.State == core.StateExpired {
+		return "it has expired, and the copy of its file is deleted"
 	}
 	if out.State == core.StateRelayed {
 		return "a relay has it, so it may still arrive"

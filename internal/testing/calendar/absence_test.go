@@ -221,15 +221,6 @@ func TestUpkeepRunsRightAfterTheNetworkIsBack(t *testing.T) {
 	}
 }
 
-func TestExpiredFileIsNotOfferedForRetry(t *testing.T) {
-	a, b := contacts(t)
-	clitest.MustWrite(t, a.Dir+"/report", "content")
-	a.must("send", b.id, "--file", a.Dir+"/report")
-	a.on(9, a)
-	a.wasTold("send it again as a new message", 1)
-	a.wasTold("outbox retry", 0)
-}
-
 func TestDoctorWarnsOnlyOnTheLastDayOfALongLifetime(t *testing.T) {
 	a, b := contacts(t)
 	a.send(b, "patient", "--expire", "10d")

@@ -1,0 +1,46 @@
+package store
+
+import (
+	"cmp"
+
+	"github.com/ace-toolkit/ace/core/internal/transfer"
+)
+
+// An outgoing file whose message has expired keeps its copy, so that the owner can retry it.
+// Its recipient is not told until the copy is deleted, because a cancellation is final.
+
+const isExpiredFile = "outgoing = 1 AND state = '" + transfer.Expired + "'"
+
+// CanReopenFile reports whether an expired outgoing file still has its copy.
+func (tx *Tx) CanReopenFile(id string) (bool, error) {
+	return tx.get("SELECT 1 FROM file WHERE message_id = ? AND +outgoing = 1 AND +state = ?", []any{id, transfer.Expired}, new(int))
+}
+
+// CancelExpiredFile deletes the copy of an expired file. Any other file is unchanged.
+func (tx *Tx) CancelExpiredFile(id string) error {
+	if kept, err := tx.CanReopenFile(id); err != nil || !kept {
+		return err
+	}
+	return tx.stopFile(id)
+}
+
+// DropExpiredFiles deletes the copies of the expired files to a peer that is no longer
+// admitted.
+func (tx *Tx) DropExpiredFiles(peer string) error {
+	return tx.run("UPDATE file SET state = ?, blob = '' WHERE peer = ? AND "+isExpiredFile, FileEnded, peer)
+}
+
+// PruneExpiredFiles deletes the copies of expired files. Each is kept for keep seconds from
+// the first call that finds it, so that an owner who was away at its expiry can retry it too.
+func (tx *Tx) PruneExpiredFiles(keep, now int64) error {
+	err := tx.run("UPDATE file SET updated_at = ? WHERE "+isExpiredFile+
+		" AND updated_at < (SELECT settled_at FROM outbox WHERE message_id = file.message_id)", now)
+	if err != nil {
+		return err
+	}
+	ids, err := rows(tx, scanText, "SELECT message_id FROM file WHERE "+isExpiredFile+" AND updated_at <= ?", now-keep)
+	for _, id := range ids {
+		err = cmp.Or(err, tx.stopFile(id))
+	}
+	return err
+}
