@@ -11,7 +11,6 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/mailbox"
-	"github.com/ace-toolkit/ace/internal/tui/theme"
 )
 
 const (
@@ -39,7 +38,8 @@ type account struct {
 	status                     app.OwnProfile
 	countsLoader, statusLoader loader
 	turnsLoader                loader
-	readErr, writeErr          error // of the last background read and write
+	failures                   []string // notices that the user has not opened yet
+	readErr, writeErr          error    // of the last background read and write
 
 	lookedUp     map[string]bool // peers whose handle was asked for
 	handleLoader loader
@@ -116,7 +116,7 @@ func (m *model) receive(a *account) {
 	for {
 		err := a.session.Run(a.ctx, app.RunOptions{Follow: true, Audience: app.Screen}, func(e app.Event) {
 			if e.Failures != nil {
-				m.postFor(a, func() { m.showFailures(e.Failures) })
+				m.postFor(a, func() { m.addFailures(e.Failures) })
 			}
 			if e.Connection != nil || e.Relay != nil || e.Following != nil || e.Upkeep != nil {
 				m.postFor(a, func() { m.sessionEvent(e) })
@@ -129,14 +129,6 @@ func (m *model) receive(a *account) {
 		if errors.As(err, new(app.ReopenError)) || backoff.Sleep(a.ctx, restartDelay) != nil {
 			return
 		}
-	}
-}
-
-// showFailures shows the last failure until a key is pressed, and puts all in the log.
-func (m *model) showFailures(lines []string) {
-	for _, line := range lines {
-		m.say(theme.Bad, sentence(line))
-		m.addLog(m.toast)
 	}
 }
 

@@ -86,6 +86,10 @@ func (m *model) messageActions(msg mailbox.Message) (actions []action) {
 		if msg.Type != file.ID { // see fileActions
 			actions = append(actions, action{keymap.Abandon, "abandon", func() { m.abandon(msg) }})
 		}
+	case core.StateExpired:
+		if !app.NeedsThread(msg.Type) {
+			actions = []action{{keymap.Retry, "retry", func() { m.retry(msg) }}}
+		}
 	}
 	return slices.Concat(actions, []action{{keymap.Details, "details", func() { m.showDetails(msg) }}}, m.exportActions(msg))
 }

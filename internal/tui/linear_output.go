@@ -72,6 +72,9 @@ func (l *linear) announce() {
 	if l.account == nil {
 		return
 	}
+	for _, line := range l.takeFailures() {
+		l.print(line)
+	}
 	l.update("identity", "Identity: "+l.name+".")
 	if state := l.link; state.state != connecting { // retries would repeat it
 		l.update("link", "Connection: "+link{state: state.state, following: state.following, holder: state.holder}.label(l.now()).Spoken()+".")

@@ -136,8 +136,11 @@ func sentence(text string) string {
 }
 
 func (m *model) showStatus() {
-	doc := new(draw.Doc).
-		Field("Handle", theme.Plain, m.status.Handle).
+	doc := new(draw.Doc)
+	for _, line := range m.takeFailures() {
+		doc.Text(theme.Bad, "✗ "+line).Gap()
+	}
+	doc.Field("Handle", theme.Plain, m.status.Handle).
 		Field("ACE ID", theme.Plain, m.status.ACEID).
 		Field("Relay", theme.Plain, m.status.Relay).
 		Field("Connection", theme.Plain, m.link.label(m.now()).String()).

@@ -214,6 +214,7 @@ func (m *model) header() []draw.Line {
 	if problems := m.problems(); len(problems) > 0 {
 		lines = append(lines, m.banner(problems[0].role, "! "+problems[0].text)...)
 	}
+	lines = append(lines, m.failureBanner()...)
 	if m.panes().sidebar == 0 {
 		tabs, _ := m.tabs()
 		lines = append(lines, tabs)
