@@ -27,7 +27,7 @@ var layers = [][]string{
 	{"core/internal/transfer"},
 	{"core/kel", "internal/receiver", "core/policy", "core/profile", "core/prekey", "core/safety", "internal/testing/overrides", "core/store", "relaysvc/packetlog", "relaysvc/internal/storerule", "internal/userinput"},
 	{"core/packet", "core/descriptor", "core/profile/delegation", "core/profile/commerce", "core/profile/task", "core/profile/revoke", "core/profile/file", "keystore", "internal/keyring", "relaysvc/relaydb", "internal/tomlfile"},
-	{"core/admission", "core/relayapi", "relaysvc/internal/pgdb", "relaysvc/internal/store", "internal/custody", "internal/tui/deal", "internal/tui/draw"},
+	{"core/admission", "internal/sealedpermit", "core/relayapi", "relaysvc/internal/pgdb", "relaysvc/internal/store", "internal/custody", "internal/tui/deal", "internal/tui/draw"},
 	{"core/internal/route", "core/internal/sender"},
 	{"core/pairing", "core/relayclient", "core/delivery", "relaysvc", "internal/testing/pgtest", "internal/mesh", "internal/tui/widget", "internal/tui/markup"},
 	{"core/internal/presence"},

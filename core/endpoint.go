@@ -194,9 +194,7 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 		},
 		Relay: c.Relay, Relays: e.relays, TemporaryRelay: c.TemporaryRelay, MeshOnly: e.meshOnly(), Sequential: c.PeersAtOnce == 1,
 		Profiles: e.profiles, Card: c.Card, Ext: c.Ext,
-		CardContact: func(tx *store.Tx, setting string, now int64) (string, error) {
-			return e.node.CardContact(tx, setting, now)
-		},
+		Node: func() *delivery.Node { return e.node },
 	})
 	e.net = &relayNet{client: e.client, home: c.Relay}
 	e.node, err = delivery.New(ctx, delivery.Config{

@@ -56,15 +56,20 @@ func (e *Endpoint) AdvancePairings(ctx context.Context) error {
 			failure = cmp.Or(failure, err)
 		}
 	}
-	return cmp.Or(failure, e.publishIfCardIsStale(ctx))
+	return cmp.Or(failure, e.publishIfStale(ctx))
 }
 
-func (e *Endpoint) publishIfCardIsStale(ctx context.Context) error {
+// publishIfStale publishes if the card must open or close, or the descriptor must carry
+// other sealed permits.
+func (e *Endpoint) publishIfStale(ctx context.Context) error {
 	now, err := e.now()
 	if err != nil || e.config.Relay == "" || e.config.TemporaryRelay {
 		return err
 	}
 	stale, err := e.node.CardIsStale(ctx, e.config.Card.Contact, now)
+	if err == nil && !stale {
+		stale, err = e.presence.SealedPermitsAreStale(ctx, now)
+	}
 	if err == nil && stale {
 		_, err = e.Publish(ctx, PublishOptions{Unasked: true})
 	}
@@ -88,7 +93,7 @@ func (u *upkeep) repeatRequests(ctx context.Context) error {
 		}
 		return err
 	})...)
-	return cmp.Or(err, u.publishIfCardIsStale(ctx))
+	return cmp.Or(err, u.publishIfStale(ctx))
 }
 
 // repeatRequest sends a request of [delivery.Node.RepeatsDue]. A closed card ends a join.

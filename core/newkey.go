@@ -15,10 +15,10 @@ type NewKeyEffects struct {
 	Permits int
 	// Refreshes is the number of admitted peers that would be sent a new permit.
 	Refreshes int
-	// Closed lists the admitted peers that would become unreachable if they
-	// replaced their signing keys at the same time (06#security-considerations),
-	// or in any case (see ClosedPeer.Lost). It is empty if this identity's card is
-	// open, because peers can then request contact again.
+	// Closed lists the admitted peers that no packet could reach if they replaced
+	// their signing keys at the same time (06#security-considerations), or in any
+	// case (see ClosedPeer.Lost). It is empty if this identity's card is open,
+	// because peers can then request contact again.
 	Closed []ClosedPeer
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/sealedpermit"
 )
 
 // PinnedLog returns a peer's pinned key event log (01#pinning).
@@ -58,7 +59,8 @@ func (e *Endpoint) StandingExt(ctx context.Context) (wire.Value, error) {
 	if err != nil || !agent.Usable(now, e.config.Identity.State()) {
 		return wire.Value{}, err
 	}
-	return agent.Ext, nil
+	_, ext := sealedpermit.Without(agent)
+	return ext, nil
 }
 
 // OwnCard returns this identity's most recently signed card record, or nil, and

@@ -125,7 +125,10 @@ func (n *Node) adopt(tx *store.Tx, id string, published wire.Value, now int64) (
 	if a.refused = descriptor.Replaces(cached, agent, state); a.refused != nil {
 		return a, nil
 	}
-	return a, tx.SetDescriptor(id, agent.Raw())
+	if err := tx.SetDescriptor(id, agent.Raw()); err != nil {
+		return a, err
+	}
+	return a, n.takeSealedPermit(tx, agent, state, now)
 }
 
 // verifySource verifies a PublishedAgent naming the given peer under a pin.

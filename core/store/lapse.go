@@ -55,3 +55,9 @@ func (tx *Tx) MakeDueFor(peer string, now int64) error {
 func (tx *Tx) SetDeadline(messageID string, deadline int64) error {
 	return tx.run("UPDATE outbox SET deadline = ? WHERE message_id = ?", deadline, messageID)
 }
+
+// SealedTo returns the IDs of the prekeys to which the stored descriptor's permits are sealed.
+func (tx *Tx) SealedTo() (string, error) { return tx.note("sealed to") }
+
+// SetSealedTo sets the result of [Tx.SealedTo].
+func (tx *Tx) SetSealedTo(prekeys string) error { return tx.setNote("sealed to", prekeys) }

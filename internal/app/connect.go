@@ -110,11 +110,18 @@ func (s *Session) Permitted(ctx context.Context, peer string) (core.Contact, boo
 }
 
 // fetchIfAwaited fetches before a message to a peer whose first permit may be waiting at
-// the relay: in the request of an invitee, or in the answer to a request.
+// the relay: in the request of an invitee, or in the answer to a request. The next permit of
+// a lapsed contact may be waiting in its descriptor.
 func (s *Session) fetchIfAwaited(ctx context.Context, peer string) {
-	c, _, err := s.Endpoint().Contact(ctx, peer)
-	if err == nil && c.HeldPermit == 0 && (c.State == view.StatePending || c.State == view.StateAdmitted) {
+	c, permitted, err := s.Permitted(ctx, peer)
+	switch {
+	case err != nil || permitted:
+	case c.HeldPermit == 0 && (c.State == view.StatePending || c.State == view.StateAdmitted):
 		s.fetchAwaited(ctx)
+	case c.State == view.StateAdmitted:
+		ctx, cancel := shareOf(ctx, beforeSendTimeout)
+		defer cancel()
+		_, _ = s.Endpoint().Lookup(ctx, peer) // the send reports a missing permit
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/sealedpermit"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -33,6 +34,8 @@ type Failure struct {
 	PeerName string // "" for none
 	// Retryable is set for an expired message that [Session.Retry] can queue again.
 	Retryable bool
+	// Resumes is set for a lapsed contact that a sealed permit is expected to bring back.
+	Resumes bool
 }
 
 // TakeFailures returns the failures that an audience has not been told of. It omits those
@@ -54,6 +57,7 @@ func (s *Session) TakeFailures(ctx context.Context, to Audience) (failures []Fai
 			return err
 		})
 		if !over {
+			f.Resumes = f.Kind == store.NewsLapsed && s.expectsSealedPermit(ctx, f.Peer)
 			failures = append(failures, f)
 		}
 	}
@@ -74,6 +78,29 @@ func (f *Failure) examine(tx *store.Tx) (over bool, err error) {
 		f.Retryable, err = tx.CanReopenFile(f.MessageID)
 	}
 	return e.State != store.Expired || e.SettledAt != f.At, err
+}
+
+// expectsSealedPermit reports whether either side of a lapsed contact has a new signing key
+// for which it seals a permit.
+func (s *Session) expectsSealedPermit(ctx context.Context, peer string) bool {
+	last := s.LastPermitAt(ctx, peer)
+	if sealedpermit.Applies(s.Keys().Identity.State(), last, s.Now()) {
+		return true
+	}
+	known, err := s.Endpoint().KnownPeer(ctx, peer)
+	return err == nil && known.Log != nil && sealedpermit.Applies(known.Log, last, s.Now())
+}
+
+// LastPermitAt returns when a peer issued the last permit that is held from it, or 0 if that
+// is unknown.
+func (s *Session) LastPermitAt(ctx context.Context, peer string) int64 {
+	defer s.hold()()
+	var held store.Permit
+	_ = s.Endpoint().Store().View(ctx, func(tx *store.Tx) (err error) { // only advice depends on it
+		held, _, err = tx.Permit(peer, store.PermitHeld)
+		return err
+	})
+	return held.IssuedAt
 }
 
 // DescribeFailures returns one sentence for each of the first failures, and one for the rest.
@@ -103,6 +130,8 @@ func (s *Session) describeNews(f Failure) string {
 		return fmt.Sprintf("message %s to %s was rejected (%.64s); see %s", id, peer, f.Code, ace("outbox show "+id))
 	case s.Identity().Settings.Reconnect:
 		return fmt.Sprintf("your contact with %s has lapsed; it reconnects when you both reach your relays within a day, and messages are queued until then", peer)
+	case f.Resumes:
+		return fmt.Sprintf("your contact with %s has lapsed after a key change, so you cannot write to it yet; it resumes when you have both run ace again; if its ace is too old for that: %s", peer, ace("card set --reconnect"))
 	}
 	return fmt.Sprintf("your contact with %s has lapsed, so you cannot write to it; to let it reconnect: %s", peer, ace("card set --reconnect"))
 }

@@ -170,7 +170,11 @@ func (s *Session) RefreshPermits(ctx context.Context) (left int, err error) {
 	defer s.hold()()
 	ctx, cancel := shareOf(ctx, upkeepTimeout)
 	defer cancel()
-	return s.Endpoint().RefreshPermits(ctx)
+	if left, err = s.Endpoint().RefreshPermits(ctx); left > 0 {
+		// The descriptor carries the permits that no packet can. Upkeep retries a failure.
+		_, _ = s.Endpoint().Publish(ctx, core.PublishOptions{Unasked: true})
+	}
+	return left, err
 }
 
 // maintain runs upkeep and returns the failure that can make the identity unreachable.

@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/sealedpermit"
 	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
@@ -132,9 +133,10 @@ func NewPeerResult(p *core.Peer) PeerResult {
 	return r
 }
 
-// DescribeDescriptor converts a descriptor.
+// DescribeDescriptor converts a descriptor, without the permits that it carries for contacts.
 func DescribeDescriptor(d *descriptor.PublishedAgent) DescriptorResult {
-	r := DescriptorResult{IssuedAt: d.IssuedAt, ExpiresAt: d.ExpiresAt, Relays: d.Relays, PrekeyID: d.PrekeyID, Profiles: DescribeProfiles(d.Profiles)}
-	r.Untrusted.Ext = RawExt(d.Ext)
+	profiles, ext := sealedpermit.Without(d)
+	r := DescriptorResult{IssuedAt: d.IssuedAt, ExpiresAt: d.ExpiresAt, Relays: d.Relays, PrekeyID: d.PrekeyID, Profiles: DescribeProfiles(profiles)}
+	r.Untrusted.Ext = RawExt(ext)
 	return r
 }

@@ -64,7 +64,7 @@ func (p *Publication) prepareCard(tx *store.Tx, served int64) (card *descriptor.
 		}
 	}
 	record := p.cardRecord()
-	if record.Contact, err = p.config.CardContact(tx, record.Contact, p.now); err != nil {
+	if record.Contact, err = p.config.Node().CardContact(tx, record.Contact, p.now); err != nil {
 		return nil, false, err
 	}
 	if own.Relay == record.Home && card.Handle != "" && card.Handle != record.Handle {

@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/sealedpermit"
 )
 
 const (
@@ -76,16 +77,22 @@ func (p *Publication) prepareDescriptor(tx *store.Tx, served int64) (agent *desc
 	if err != nil {
 		return nil, false, err
 	}
-	if agent != nil && !p.force && !rotated && agent.IssuedAt >= served && p.upToDate(agent) {
+	sealed, err := p.sealedPermitsDue(tx, p.now)
+	if err != nil {
+		return nil, false, err
+	}
+	if agent != nil && !p.force && !rotated && !sealed.stale && agent.IssuedAt >= served && p.upToDate(agent) {
 		return agent, false, nil
 	}
 	if err := p.beginMove(tx, agent); err != nil {
 		return nil, false, err
 	}
 	previous := p.previous(own, served)
-	agent, err = descriptor.Build(p.config.Identity, descriptor.Fields{
-		ExpiresAt: p.expiry(previous), Relays: p.listedRelays(), Prekey: key, Profiles: p.listed(), Ext: p.ext(p.now),
-	}, p.now, previous, p.options())
+	fields := descriptor.Fields{ExpiresAt: p.expiry(previous), Relays: p.listedRelays(), Prekey: key, Profiles: p.listed(), Ext: p.ext(p.now)}
+	if err := p.addSealedPermits(tx, &fields, sealed); err != nil {
+		return nil, false, err
+	}
+	agent, err = descriptor.Build(p.config.Identity, fields, p.now, previous, p.options())
 	if err != nil {
 		return nil, false, err
 	}
@@ -100,9 +107,10 @@ func (p *Publication) expiry(previous int64) int64 {
 
 // upToDate reports whether a descriptor is up to date and needs no renewal.
 func (p *Publication) upToDate(a *descriptor.PublishedAgent) bool {
+	profiles, ext := sealedpermit.Without(a)
 	return a.Usable(p.now, p.config.Identity.State()) && !tooFarAhead(a.IssuedAt, p.now) &&
 		2*(a.ExpiresAt-p.now) >= a.ExpiresAt-a.IssuedAt &&
-		slices.Equal(a.Relays, p.listedRelays()) && slices.Equal(a.Profiles, p.listed()) && a.Ext.Equal(p.ext(p.now))
+		slices.Equal(a.Relays, p.listedRelays()) && slices.Equal(profiles, p.listed()) && ext.Equal(p.ext(p.now))
 }
 
 // prekey returns the current public prekey, rotating it first if that is due.

@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/sealedpermit"
 )
 
 // Draft is the unsigned content of the documents. core.Draft documents the fields.
@@ -63,7 +64,8 @@ func (s *Service) Served(ctx context.Context) (d Draft, expiresAt int64, err err
 	if err == nil {
 		var agent *descriptor.PublishedAgent
 		if agent, err = descriptor.VerifyValue(served, now, o); err == nil {
-			d.Relays, d.Profiles, d.Ext, expiresAt = agent.Relays, agent.Profiles, agent.Ext, agent.ExpiresAt
+			d.Relays, expiresAt = agent.Relays, agent.ExpiresAt
+			d.Profiles, d.Ext = sealedpermit.Without(agent)
 		}
 	}
 	if err != nil && !errors.Is(err, fault.UnknownPeer) {

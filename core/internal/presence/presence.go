@@ -10,6 +10,7 @@ package presence
 import (
 	"sync/atomic"
 
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
@@ -38,8 +39,9 @@ type Config struct {
 	Profiles *profile.Set
 	Card     descriptor.CardRecord
 	Ext      wire.Value
-	// CardContact returns the contact value to sign in tx, given the owner's setting.
-	CardContact func(tx *store.Tx, setting string, now int64) (string, error)
+	// Node returns the node, which knows what the documents must offer to lapsed and
+	// expected contacts. It is created after the service.
+	Node func() *delivery.Node
 }
 
 // Service maintains one identity at its relays. It is safe for concurrent use.

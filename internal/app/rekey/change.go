@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/sealedpermit"
 	"github.com/ace-toolkit/ace/internal/view"
 	"github.com/ace-toolkit/ace/keystore"
 )
@@ -102,7 +103,8 @@ func (c *Change) addEffects(ctx context.Context, s *app.Session) error {
 	c.Plan.PermitsVoided, c.Plan.Refreshes = &effects.Permits, effects.Refreshes
 	c.Plan.ClosedPeers = []ClosedPeer{}
 	for _, peer := range effects.Closed {
-		c.Plan.ClosedPeers = append(c.Plan.ClosedPeers, ClosedPeer{peer.ACEID, view.OrNull(peer.Name), peer.Known, peer.Lost, c.Identity.Settings.Reconnect})
+		recent := sealedpermit.IsRecent(s.LastPermitAt(ctx, peer.ACEID), c.options.Now)
+		c.Plan.ClosedPeers = append(c.Plan.ClosedPeers, ClosedPeer{peer.ACEID, view.OrNull(peer.Name), peer.Known, peer.Lost, c.Identity.Settings.Reconnect, recent})
 	}
 	return nil
 }

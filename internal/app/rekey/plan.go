@@ -65,6 +65,7 @@ type ClosedPeer struct {
 	Lost  bool    `json:"lost"`  // we hold no valid permit with which to send it a new one
 
 	Reconnects bool `json:"-"` // the identity has enabled reconnecting, so the contact comes back
+	Sealed     bool `json:"-"` // the descriptor will carry its new permit if no packet can
 }
 
 // Omitted is something that a recovery does not restore, with

@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/sealedpermit"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -63,7 +64,8 @@ func (c *Change) importDescriptor(d *descriptor.PublishedAgent) {
 		c.omit("other relays, which a thief may have changed", "identity relay add URL")
 	}
 	s.Profiles = []string{}
-	for _, p := range d.Profiles {
+	profiles, _ := sealedpermit.Without(d)
+	for _, p := range profiles {
 		if _, ok := config.Official().Profile(p.ID); !ok {
 			c.omit("the third-party profile "+p.ID, "profile install FILE")
 		} else if p.ID != profile.CoreID {

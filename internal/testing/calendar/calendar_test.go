@@ -60,6 +60,53 @@ func TestCalendars(t *testing.T) {
 	}
 }
 
+// TestCalendarsWithDefaultSettings checks that 21 days away cost no contact, although nobody
+// has enabled reconnecting, and signing keys expire or are replaced at the worst moments.
+func TestCalendarsWithDefaultSettings(t *testing.T) {
+	for seed := range uint64(cmp.Or(*seeds, testsize.Pick(1, 2))) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			c := &calendar{world: newWorld(t), Rand: rand.New(rand.NewPCG(seed, 2))}
+			for _, name := range []string{"ann", "bob", "cat"} {
+				c.add(name, false)
+			}
+			for c.now() < int64(testsize.Pick(80, 400))*day {
+				c.absenceWithNewKeys()
+				c.checkMessages()
+			}
+			t.Logf("%d commands, %d messages, %d new keys", len(c.log), len(c.messages), c.renewals)
+		})
+	}
+}
+
+// absenceWithNewKeys has at least two people get new signing keys around one absence. Each key
+// expires during it, or is replaced just before or after it.
+func (c *calendar) absenceWithNewKeys() {
+	expiring, before := []*person{}, []*person{}
+	for _, i := range c.Perm(3)[:2+c.IntN(2)] {
+		if p := c.people[i]; c.IntN(4) == 0 {
+			before = append(before, p)
+		} else {
+			expiring = append(expiring, p)
+		}
+	}
+	end := c.now() + 7*day
+	for _, p := range expiring {
+		c.renewKeyUntil(p, end+c.between(day, 12*day))
+		c.meet()
+	}
+	c.live(end, nil)
+	back := map[*person]int64{}
+	for _, p := range slices.Concat(expiring, before) {
+		back[p] = p.last + min(c.between(18*day, 26*day), 21*day-hour)
+	}
+	for _, p := range before {
+		c.renewKey(p)
+	}
+	c.live(end+(21+18)*day, back) // a new permit, a request and its answer take six days each at most
+	c.checkContacts()
+}
+
 func (c *calendar) between(least, most int64) int64 { return least + c.Int64N(most-least+1) }
 
 // gap returns the time between two commands of a person who is not away.
@@ -134,9 +181,6 @@ func (c *calendar) longAbsence() {
 	}
 	c.meet()
 	for i, p := range c.people {
-		if open := p.look("card", "diff", "--json"); !p.reconnect && strings.Contains(open, `"open"`) {
-			c.T.Fatalf("the card of %s is open: %s", p.name, open)
-		}
 		for _, other := range c.people[i+1:] {
 			switch {
 			case p.canWriteTo(other) && other.canWriteTo(p):
@@ -165,9 +209,11 @@ func (c *calendar) meet() {
 	}
 }
 
-func (c *calendar) renewKey(p *person) {
-	p.delegate()
-	p.keyEnds = c.now() + 180*day
+func (c *calendar) renewKey(p *person) { c.renewKeyUntil(p, c.now()+180*day) }
+
+func (c *calendar) renewKeyUntil(p *person, ends int64) {
+	p.delegate("--not-after", fmt.Sprint(ends-c.now(), "s"))
+	p.keyEnds = ends
 	c.renewals++
 	for _, m := range c.messages { // the recipient may already know the new key
 		m.mustOpen = m.mustOpen && m.from != p
@@ -191,6 +237,9 @@ func (c *calendar) act(p *person) {
 	}
 	if !p.old {
 		c.checkUpkeep(p)
+	}
+	if !p.reconnect {
+		p.checkClosed()
 	}
 	p.last = c.now()
 	var inbox []string

@@ -5,6 +5,8 @@ package calendar_test
 import (
 	"bytes"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"slices"
@@ -144,9 +146,9 @@ func (p *person) must(args ...string) string {
 
 // delegate replaces the signing key. The command would compare the virtual clock with the
 // real one in the relay's Date header, so it publishes in a second step.
-func (p *person) delegate() {
+func (p *person) delegate(flags ...string) {
 	p.T.Helper()
-	p.must("identity", "delegate", "--yes", "--no-publish")
+	p.must(append([]string{"identity", "delegate", "--yes", "--no-publish"}, flags...)...)
 	p.must("publish")
 }
 
@@ -166,6 +168,23 @@ func (p *person) inbox() []string {
 
 func (p *person) canWriteTo(other *person) bool {
 	return slices.Contains(strings.Fields(p.look("permit", "list", "--held", "--jq", `.[] | select(.valid) | .ace_id`)), other.id)
+}
+
+// served returns the person's "card" or "descriptor" as a stranger gets it from the relay.
+func (p *person) served(document string) string {
+	response, err := http.Get(p.relay + "/v1/" + document + "/" + p.id)
+	clitest.Must(p.T, err)
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	clitest.Must(p.T, err)
+	return string(body)
+}
+
+func (p *person) checkClosed() {
+	p.T.Helper()
+	if card := p.served("card"); !strings.Contains(card, `"contact":"closed"`) {
+		p.T.Fatalf("the card of %s is not closed: %.200s", p.name, card)
+	}
 }
 
 // imitateRelease edits the store so that the next command renews a permit only in its last
