@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/sealedpermit"
@@ -25,8 +27,15 @@ const (
 	Agent  Audience = "ace:agent"
 )
 
-// maxFailureLines is how many failures are described before the rest are counted.
-const maxFailureLines = 3
+const (
+	// maxFailureLines is how many failures are described before the rest are counted.
+	maxFailureLines = 3
+	// fetchGraceSeconds lets a session that starts fetch the receipts of overdue messages
+	// before it reports them.
+	fetchGraceSeconds = 3
+	// overdueCheck is how often a session whose store does not change looks for failures.
+	overdueCheck = time.Minute
+)
 
 // Failure is a message that expired or was rejected, or a contact that has lapsed.
 type Failure struct {
@@ -34,6 +43,9 @@ type Failure struct {
 	PeerName string // "" for none
 	// Retryable is set for an expired message that [Session.Retry] can queue again.
 	Retryable bool
+	// Unchecked is set for an expired message if the relay has not been reached since, so
+	// that its receipt may be waiting there.
+	Unchecked bool
 	// Resumes is set for a lapsed contact that a sealed permit is expected to bring back.
 	Resumes bool
 }
@@ -43,16 +55,18 @@ type Failure struct {
 // works again. If the store cannot be written, a later call returns them.
 func (s *Session) TakeFailures(ctx context.Context, to Audience) (failures []Failure) {
 	defer s.hold()()
-	news, err := s.TakeNews(ctx, string(to), store.NewsExpired, store.NewsRejected, store.NewsLapsed)
-	if err != nil || len(news) == 0 {
+	overdue, told, err := s.takeOverdue(ctx, to)
+	if err != nil {
 		return nil
 	}
+	news, _ := s.TakeNews(ctx, string(to), store.NewsExpired, store.NewsRejected, store.NewsLapsed)
+	news = slices.DeleteFunc(news, func(n store.News) bool { return n.Kind == store.NewsExpired && told[expiryKey(n)] })
 	// The news is taken, so a failed lookup must not hide it.
-	for _, n := range news {
+	for _, n := range append(news, overdue...) {
 		f, over := Failure{News: n}, false
 		_ = s.Endpoint().Store().View(context.WithoutCancel(ctx), func(tx *store.Tx) (err error) {
 			if f.PeerName, err = tx.Name(n.Peer); err == nil {
-				over, err = f.examine(tx)
+				over, err = f.examine(tx, s.Now())
 			}
 			return err
 		})
@@ -64,8 +78,8 @@ func (s *Session) TakeFailures(ctx context.Context, to Audience) (failures []Fai
 	return failures
 }
 
-// examine sets f.Retryable, and reports whether the failure is over.
-func (f *Failure) examine(tx *store.Tx) (over bool, err error) {
+// examine sets f.Retryable and f.Unchecked, and reports whether the failure is over.
+func (f *Failure) examine(tx *store.Tx, now int64) (over bool, err error) {
 	if f.Kind == store.NewsLapsed {
 		until, err := tx.ReconnectUntil(f.Peer)
 		return err == nil && until == 0, err
@@ -74,9 +88,11 @@ func (f *Failure) examine(tx *store.Tx) (over bool, err error) {
 	if !ok || f.Kind != store.NewsExpired {
 		return false, err
 	}
-	if f.Retryable = !NeedsThread(e.Type); e.Type == file.ID {
+	f.Unchecked = e.State == store.Pending
+	if f.Retryable = !NeedsThread(e.Type); e.Type == file.ID && !f.Unchecked {
 		f.Retryable, err = tx.CanReopenFile(f.MessageID)
 	}
+	e = delivery.AsOf(e, now)
 	return e.State != store.Expired || e.SettledAt != f.At, err
 }
 
@@ -122,6 +138,10 @@ func (s *Session) describeNews(f Failure) string {
 	peer, id := cmp.Or(f.PeerName, view.ShortID(f.Peer)), f.MessageID[:min(len(f.MessageID), view.MessageIDShown)]
 	ace := func(args string) string { return s.app.CommandLine(s.app.Options.Identity, args) }
 	switch {
+	case f.Unchecked && !f.Retryable:
+		return fmt.Sprintf("message %s to %s expired, and no receipt has been fetched; if %s finds none, send it again as a new message", id, peer, ace("pull"))
+	case f.Unchecked:
+		return fmt.Sprintf("message %s to %s expired, and no receipt has been fetched; to look for one, and otherwise send it again: %s", id, peer, ace("outbox retry "+id))
 	case f.Kind == store.NewsExpired && !f.Retryable:
 		return fmt.Sprintf("message %s to %s expired without a receipt; send it again as a new message; to see what it was: %s", id, peer, ace("outbox show "+id))
 	case f.Kind == store.NewsExpired:
@@ -139,10 +159,17 @@ func (s *Session) describeNews(f Failure) string {
 // reportFailures is the task of [Session.Run] for RunOptions.Audience.
 func (r *runner) reportFailures(ctx context.Context) error {
 	s := r.session
+	if s.hasOverdue(ctx) && !sleep(ctx, fetchGraceSeconds) {
+		return nil
+	}
 	changes := s.Changes(ctx) // closed when ctx ends
-	for ok := true; ok; _, ok = <-changes {
+	for ok := true; ok; {
 		if lines := s.DescribeFailures(s.TakeFailures(ctx, r.Audience)); len(lines) > 0 {
 			r.on(Event{Failures: lines})
+		}
+		select {
+		case _, ok = <-changes:
+		case <-time.After(overdueCheck):
 		}
 	}
 	return nil

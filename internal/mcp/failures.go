@@ -30,6 +30,9 @@ func (c *call) addFailures(ctx context.Context, r result) {
 		if f.Kind == store.NewsExpired && !f.Retryable {
 			hint = "no receipt came in time; send it again as a new message if it still matters"
 		}
+		if f.Unchecked {
+			hint += "; the relay has not been asked since it expired, so a receipt may still be waiting there"
+		}
 		list = append(list, object{"event": string(f.Kind), "aceId": f.Peer, "messageId": view.OrNull(f.MessageID), "hint": hint})
 	}
 	r.members["failures"] = list

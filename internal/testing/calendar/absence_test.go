@@ -97,6 +97,33 @@ func TestExpiryIsReportedOnceAndRetrySendsAgain(t *testing.T) {
 	}
 }
 
+func TestExpiryIsReportedOnceWithoutARelay(t *testing.T) {
+	a, b := contacts(t)
+	arrived := a.send(b, "arrived")
+	a.on(5, b)
+	a.Ahead.Store(5*day + hour)
+	lost := a.send(b, "lost", "--expire", "1h", "--no-attempt")
+	a.on(8)
+	a.must("inbox", "list")
+	a.must("outbox", "list")
+	a.wasTold("no receipt has been fetched", 2)
+	if state := a.must("outbox", "retry", arrived, "--jq", ".state"); state != "delivered" {
+		t.Errorf("the advice leaves it %s", state)
+	}
+	a.must("pull")
+	a.wasTold("message "+lost[:8]+" to ", 1)
+}
+
+func TestClockThatWasAheadHidesNoExpiry(t *testing.T) {
+	a, b := contacts(t)
+	a.send(b, "important")
+	a.on(100)
+	a.must("inbox", "list")
+	a.on(0, a)
+	a.on(9, a)
+	a.wasTold("expired without a receipt", 1)
+}
+
 func TestLongLifetimeArrivesOnceAfterLostReceipts(t *testing.T) {
 	a, b := contacts(t)
 	if r := a.run("send", b.id, "x", "--expire", "91d"); r.Status != apperr.ExitUsage {
