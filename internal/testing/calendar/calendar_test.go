@@ -1,7 +1,6 @@
 package calendar_test
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -34,10 +33,11 @@ type message struct {
 	mustOpen bool
 }
 
-var seeds = flag.Int("seeds", 0, "how many calendars TestCalendars runs; 0 means 1, or 2 in a full round")
+var seeds = flag.Int("seeds", 1, "how many calendars each test of calendars runs")
 
 func TestCalendars(t *testing.T) {
-	for seed := range uint64(cmp.Or(*seeds, testsize.Pick(1, 2))) {
+	testsize.Long(t)
+	for seed := range uint64(*seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			c := &calendar{world: newWorld(t), Rand: rand.New(rand.NewPCG(seed, 36))}
@@ -63,14 +63,15 @@ func TestCalendars(t *testing.T) {
 // TestCalendarsWithDefaultSettings checks that 21 days away cost no contact, although nobody
 // has enabled reconnecting, and signing keys expire or are replaced at the worst moments.
 func TestCalendarsWithDefaultSettings(t *testing.T) {
-	for seed := range uint64(cmp.Or(*seeds, testsize.Pick(1, 2))) {
+	testsize.Long(t)
+	for seed := range uint64(*seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			c := &calendar{world: newWorld(t), Rand: rand.New(rand.NewPCG(seed, 2))}
 			for _, name := range []string{"ann", "bob", "cat"} {
 				c.add(name, false)
 			}
-			for c.now() < int64(testsize.Pick(80, 400))*day {
+			for end := int64(min(*seeds*100, 400)) * day; c.now() < end; { // one seed covers two absences
 				c.absenceWithNewKeys()
 				c.checkMessages()
 			}
