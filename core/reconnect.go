@@ -22,7 +22,8 @@ func (e *Endpoint) Revive(ctx context.Context, messageID string) (Outgoing, erro
 	if err != nil {
 		return Outgoing{}, err
 	}
-	if err := e.expireIfOverdue(ctx, messageID, now); err != nil {
+	// Queuing needs no relay. Only a clock that a relay refuses must not restart the lifetime.
+	if err := e.expireIfOverdue(ctx, messageID, now); err != nil && fault.CodeOf(err).Category() != fault.Transient {
 		return Outgoing{}, err
 	}
 	entry, err := e.node.Revive(ctx, messageID, now)

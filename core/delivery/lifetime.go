@@ -61,7 +61,13 @@ func (n *Node) defaultDeadline(tx *store.Tx, messageType string, now int64) (int
 // [Node.Enqueue] for the policy and the permit.
 func (n *Node) Revive(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		if entry, err = findEntry(tx, messageID); err != nil || entry.State != store.Expired || entry.Abandoned {
+		if entry, err = findEntry(tx, messageID); err != nil {
+			return err
+		}
+		if expire(&entry, now) {
+			err = tx.SaveOutbox(entry)
+		}
+		if err != nil || entry.State != store.Expired || entry.Abandoned {
 			return err
 		}
 		if err := n.reopenFile(tx, entry); err != nil {

@@ -114,6 +114,20 @@ func TestExpiryIsReportedOnceWithoutARelay(t *testing.T) {
 	a.wasTold("message "+lost[:8]+" to ", 1)
 }
 
+func TestRetryWhileOfflineQueuesAnOverdueFile(t *testing.T) {
+	a, b := contacts(t)
+	id := a.sendFile(b, "content")
+	a.on(9, b)
+	closed := "http://" + clitest.FreeAddress(t)
+	a.must("config", "set", "identities.ann.relay", closed)
+	a.run("outbox", "retry", id)
+	a.must("config", "set", "identities.ann.relay", a.relay)
+	a.on(10, a, b)
+	if got := b.look("file", "save", id, "-o", "-"); got != "content" {
+		t.Errorf("bob has %q", got)
+	}
+}
+
 func TestClockThatWasAheadHidesNoExpiry(t *testing.T) {
 	a, b := contacts(t)
 	a.send(b, "important")
