@@ -93,15 +93,11 @@ type Enqueued struct {
 // one result per message, in order, after the commit. A refused message does not affect
 // the others. Other writers wait during the call, so pass a few hundred messages at most.
 func (e *Endpoint) EnqueueAll(ctx context.Context, messages []OutMessage) []Enqueued {
-	results := make([]Enqueued, len(messages))
 	now, err := e.now()
 	if err != nil {
-		for i := range results {
-			results[i].Err = err
-		}
-		return results
+		return slices.Repeat([]Enqueued{{Err: err}}, len(messages))
 	}
-	list := make([]delivery.Message, len(messages))
+	list, results := make([]delivery.Message, len(messages)), make([]Enqueued, len(messages))
 	for i, m := range messages {
 		list[i] = delivery.Message{
 			To: m.To, Type: cmp.Or(m.Type, profile.TextType), ThreadID: m.ThreadID, Body: m.Body, RequestID: m.RequestID, Lifetime: m.Lifetime,

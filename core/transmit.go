@@ -183,16 +183,17 @@ func (e *Endpoint) RefreshPermits(ctx context.Context) (left int, err error) {
 func (e *Endpoint) SideBySide(ctx context.Context, list []Outgoing, do func(ctx context.Context, o Outgoing) error) error {
 	working, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	jobs := make([]sender.Job, len(list))
+	jobs := messageJobs(list)
 	for i, o := range list {
-		jobs[i] = sender.Job{Peer: o.To, Run: func(context.Context) (bool, error) {
-			if working.Err() == nil {
-				if err := do(working, o); err != nil {
-					stop(err)
-				}
+		jobs[i].Run = func(context.Context) (more bool, err error) {
+			if err = working.Err(); err == nil {
+				err = do(working, o)
+			}
+			if err != nil {
+				stop(err)
 			}
 			return false, nil
-		}}
+		}
 	}
 	// do may itself wait for the endpoint's sender.
 	_ = sender.New(sender.Config{Clock: e.config.Clock, Slots: e.config.PeersAtOnce}).Do(working, jobs...)

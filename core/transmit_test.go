@@ -87,6 +87,12 @@ func TestRefusalIsKeptBesideADownRelay(t *testing.T) {
 		if err != nil || states[p.home.url] != core.RelayDown || states[p.second.url] != core.RelayRefused {
 			t.Errorf("relays are %v: %v", states, err)
 		}
+		status, err := p.a.Status(t.Context(), core.StatusOptions{Offline: true})
+		if err != nil || !slices.ContainsFunc(status.Findings, func(f core.Finding) bool {
+			return f.Code == "messages_refused" && f.Peer == p.b.ACEID() && strings.Contains(f.Message, p.second.url)
+		}) {
+			t.Errorf("the findings are %+v: %v", status.Findings, err)
+		}
 	})
 }
 

@@ -18,7 +18,7 @@ func TestWhyNamesSilentRelayWithinDefaultTimeout(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 25*time.Second)
 		defer cancel()
 		why, err := bob.Why(ctx, behind[0].ACEID(), core.WhyOptions{})
-		if err != nil || !slices.ContainsFunc(why.Send, func(r core.Reason) bool {
+		if err != nil || why.CanSend || !slices.ContainsFunc(why.Send, func(r core.Reason) bool {
 			return r.Code == core.WhyLookupFailed && r.Detail == string(fault.RelayUnavailable)
 		}) {
 			t.Errorf("%+v, %v", why.Send, err)

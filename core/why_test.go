@@ -92,7 +92,7 @@ func TestWhy(t *testing.T) {
 				alice.send(bob, "x")
 				r.stop()
 			}, false,
-			[]string{"lookup_failed", "permit_held", "messages_waiting"}, []string{"!relay_state", "permit_issued"},
+			[]string{"lookup_failed", "permit_held", "messages_waiting", "!relay_state"}, []string{"!relay_state", "permit_issued"},
 		},
 		{
 			"blocked without a relay", func(t *testing.T, _ *relay, alice, bob *agent) {

@@ -41,19 +41,14 @@ func (n *Node) attemptOne(ctx context.Context, messageID string, now int64, want
 	if err != nil {
 		return Attempted{Err: err}
 	}
-	for ; ; now, wanted = n.later(now), isFirst {
+	for ; ; wanted = isFirst {
 		if r := n.round(ctx, []store.Due{{MessageID: messageID, Peer: entry.Peer}}, now, wanted)[0]; r.Done {
 			return r
 		}
+		if n.clock != nil {
+			now = n.clock()
+		}
 	}
-}
-
-// later reads the clock again, or returns now if the node has none.
-func (n *Node) later(now int64) int64 {
-	if n.clock == nil {
-		return now
-	}
-	return n.clock()
 }
 
 // AttemptGroup runs [Node.AttemptRound] for a peer's messages, until one is not accepted or

@@ -105,19 +105,6 @@ func (n *Node) cachedDescriptor(ctx context.Context, a *attempt) (err error) {
 	return err
 }
 
-// youngDescriptor is step 1 for a first attempt that joins another peer's round. It fails
-// where findDescriptor would look the peer up.
-func (n *Node) youngDescriptor(ctx context.Context, a *attempt) error {
-	if err := n.cachedDescriptor(ctx, a); err != nil {
-		return err
-	}
-	needed, err := n.needsYoungPrekey(ctx, a.peer, a.now)
-	if needed {
-		return fault.New(fault.StaleDescriptor, "the cached prekey of %s is old", a.entry.Peer)
-	}
-	return err
-}
-
 // findKeys chooses the keys of step 2. The first attempt encrypts to the held peer prekey
 // if it is young. All other attempts encrypt to the published prekey.
 func (n *Node) findKeys(ctx context.Context, a *attempt) error {

@@ -53,7 +53,11 @@ func (n *Node) record(tx *store.Tx, a *attempt) (store.OutboxEntry, error) {
 	if err := tx.AddAttempt(a.row(entry)); err != nil {
 		return entry, err
 	}
-	if err := a.recordFailures(tx); err != nil {
+	var failures []store.RelayFailure // the row names only one relay
+	for _, f := range a.Failures {
+		failures = append(failures, storedFailure(f.Relay, f.Err))
+	}
+	if err := tx.SetRelayFailures(entry.MessageID, a.number, failures); err != nil {
 		return entry, err
 	}
 	return entry, tx.SaveOutbox(entry)
@@ -99,18 +103,6 @@ func (a *attempt) row(e store.OutboxEntry) store.Attempt {
 		row.Status, row.RemoteCode = f.Status, f.RemoteCode
 	}
 	return row
-}
-
-// recordFailures keeps the failure of each relay, because the row names only one.
-func (a *attempt) recordFailures(tx *store.Tx) error {
-	if len(a.Failures) < 2 {
-		return nil
-	}
-	var failures []store.RelayFailure
-	for _, f := range a.Failures {
-		failures = append(failures, storedFailure(f.Relay, f.Err))
-	}
-	return tx.SetRelayFailures(a.entry.MessageID, a.number, failures)
 }
 
 func storedFailure(relay string, err error) store.RelayFailure {

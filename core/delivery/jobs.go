@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -47,7 +46,9 @@ type job struct {
 	late      bool  // the reader has stopped waiting; guarded by dispatcher.mu
 }
 
-func newJob(key string) *job { return &job{key: key, submitted: time.Now(), done: make(chan struct{})} }
+func newJob(key string, receipt *outgoingReceipt) *job {
+	return &job{key: key, submitted: time.Now(), receipt: receipt, done: make(chan struct{})}
+}
 
 func (j *job) finished() bool {
 	select {
@@ -87,6 +88,7 @@ func newDispatcher() *dispatcher {
 	return &dispatcher{
 		// The reader has its own sender, so that a backlog of messages cannot delay receiving.
 		sender:  sender.New(sender.Config{Clock: func() int64 { return time.Now().Unix() }, Slots: maxConcurrentJobs, Width: maxConcurrentReceipts}),
+		cancel:  func() {},
 		overdue: map[string]*job{}, unpinned: map[string]int64{}, paused: map[string]pause{}, repinned: map[string]bool{},
 	}
 }
@@ -102,7 +104,7 @@ func startDispatcher(ctx context.Context, waitLimit time.Duration, clock func() 
 
 // submit queues a job behind the others with its key.
 func (d *dispatcher) submit(ctx context.Context, key string, run func(context.Context) error) *job {
-	j := newJob(key)
+	j := newJob(key, nil)
 	d.submitAll(ctx, key, []*job{j}, func() int { return 1 }, func(ctx context.Context, _ []*job) { d.complete(ctx, j, run(ctx)) })
 	return j
 }
@@ -110,18 +112,15 @@ func (d *dispatcher) submit(ctx context.Context, key string, run func(context.Co
 // submitAll queues jobs that may share requests. Each turn in the queue takes up to room
 // waiting jobs, and calls run with the unfinished ones until it has completed them all.
 func (d *dispatcher) submitAll(ctx context.Context, queue string, jobs []*job, room func() int, run func(context.Context, []*job)) {
-	waiting := slices.Clone(jobs)
-	take := func(most int) (taken []*job) {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		most = min(max(most, 1), len(waiting))
-		taken, waiting = waiting[:most], waiting[most:]
-		return taken
-	}
+	waiting := jobs // guarded by mu
 	for range jobs {
-		var taken []*job
+		ran := false
 		turn := sender.Job{Peer: queue, Run: func(ctx context.Context) (more bool, err error) {
-			taken = take(room())
+			most := max(1, room())
+			d.mu.Lock()
+			taken := waiting[:min(most, len(waiting))]
+			waiting, ran = waiting[len(taken):], true
+			d.mu.Unlock()
 			for due := d.runnable(ctx, taken); len(due) > 0; due = d.runnable(ctx, due) {
 				run(ctx, due)
 			}
@@ -132,10 +131,11 @@ func (d *dispatcher) submitAll(ctx context.Context, queue string, jobs []*job, r
 		}}
 		turn.Report = func(r sender.Result) {
 			defer d.running.Done()
-			if taken == nil { // the turn was skipped
-				for _, j := range take(1) {
-					d.finish(j, r.Err)
-				}
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			if !ran && len(waiting) > 0 {
+				d.finish(waiting[0], r.Err)
+				waiting = waiting[1:]
 			}
 		}
 		d.running.Add(1)
@@ -152,11 +152,10 @@ func (d *dispatcher) submitAll(ctx context.Context, queue string, jobs []*job, r
 
 // runnable returns the unfinished jobs that may run, and finishes the others.
 func (d *dispatcher) runnable(ctx context.Context, jobs []*job) (due []*job) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	for _, j := range jobs {
-		d.mu.Lock()
-		p := d.paused[j.key]
-		d.mu.Unlock()
-		switch {
+		switch p := d.paused[j.key]; {
 		case j.finished():
 		case ctx.Err() != nil:
 			d.finish(j, ctx.Err())
@@ -174,18 +173,17 @@ func (d *dispatcher) runnable(ctx context.Context, jobs []*job) (due []*job) {
 // complete finishes a job that has run. A transient failure pauses its key.
 func (d *dispatcher) complete(ctx context.Context, j *job, err error) {
 	d.mu.Lock()
+	defer d.mu.Unlock()
 	if IsRateLimit(err) {
 		d.paused[j.key] = pause{err, time.Now().Add(rateLimitPause)}
 	} else if isTransient(err) && ctx.Err() == nil {
 		d.paused[j.key] = pause{err, time.Now().Add(failPause)}
 	}
-	d.mu.Unlock()
 	d.finish(j, err)
 }
 
+// finish sets the result of a job. The caller holds mu.
 func (d *dispatcher) finish(j *job, err error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	j.err, j.receipt, d.succeeded = err, nil, d.succeeded || j.late && err == nil
 	close(j.done)
 }
@@ -256,9 +254,6 @@ func (d *dispatcher) resume() {
 // drain waits for all jobs, and cancels them when ctx is done. It reports whether a
 // late job has succeeded since the last call.
 func (d *dispatcher) drain(ctx context.Context) (succeeded bool) {
-	if d.ctx == nil {
-		return false
-	}
 	defer context.AfterFunc(ctx, d.cancel)()
 	d.running.Wait()
 	d.mu.Lock()
@@ -269,9 +264,6 @@ func (d *dispatcher) drain(ctx context.Context) (succeeded bool) {
 
 // stop is drain with a timeout of shutdownGrace. Later jobs fail.
 func (d *dispatcher) stop() {
-	if d.ctx == nil {
-		return
-	}
 	defer d.cancel()
 	defer time.AfterFunc(shutdownGrace, d.cancel).Stop()
 	d.running.Wait()

@@ -92,7 +92,7 @@ func (b *batch) submitReceipts(ctx context.Context, entries []*chunkEntry) {
 	var jobs []*job
 	for i, ce := range entries {
 		if i == 0 || ce.receipt != nil && ce.job == nil && joins(ce.receipt.to) {
-			ce.job = ce.receipt.job()
+			ce.job = newJob(receiptKey(ce.receipt.to.id), ce.receipt)
 			jobs = append(jobs, ce.job)
 		}
 	}

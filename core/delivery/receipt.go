@@ -46,13 +46,6 @@ func (in *incoming) newReceipt() *outgoingReceipt {
 
 func receiptKey(peer string) string { return "receipt " + peer }
 
-// job returns a new job for a receipt.
-func (r *outgoingReceipt) job() *job {
-	j := newJob(receiptKey(r.to.id))
-	j.receipt = r
-	return j
-}
-
 // submitReceipts queues the jobs of receipts. They share requests if the relays, which must
 // be those of each recipient, take batches. One that has waited is dated when it is sent.
 func (n *Node) submitReceipts(ctx context.Context, d *dispatcher, queue string, relays []string, jobs ...*job) {
@@ -80,7 +73,7 @@ func (n *Node) submitReceipts(ctx context.Context, d *dispatcher, queue string, 
 // submitReceipt queues the receipt that the outcome calls for and returns its job, or nil.
 func (in *incoming) submitReceipt(ctx context.Context) (j *job) {
 	if r := in.newReceipt(); r != nil {
-		j = r.job()
+		j = newJob(receiptKey(r.to.id), r)
 		in.n.submitReceipts(ctx, in.jobs, j.key, nil, j)
 	}
 	return j

@@ -227,7 +227,7 @@ func (r *round) seal(ctx context.Context) (sealed []*attempt) {
 			a.recipient = prepared[peer].recipient
 		case peer == head.entry.Peer:
 			err = r.n.prepare(ctx, a, r.n.findDescriptor)
-		case head.Err != nil || r.n.prepare(ctx, a, r.n.youngDescriptor) != nil || !slices.Equal(a.peer.agent.Relays, head.peer.agent.Relays):
+		case head.Err != nil || !r.n.prepareBeside(ctx, a, head):
 			ended[peer] = true
 			continue
 		}
@@ -242,6 +242,16 @@ func (r *round) seal(ctx context.Context) (sealed []*attempt) {
 		a.Done = a.Err != nil
 	})
 	return slices.DeleteFunc(sealed, func(a *attempt) bool { return a.Done })
+}
+
+// prepareBeside prepares an attempt that joins another peer's round. It returns false if the
+// attempt fails, needs a lookup or has other relays.
+func (n *Node) prepareBeside(ctx context.Context, a, head *attempt) bool {
+	if n.prepare(ctx, a, n.cachedDescriptor) != nil || !slices.Equal(a.peer.agent.Relays, head.peer.agent.Relays) {
+		return false
+	}
+	needsLookup, err := n.needsYoungPrekey(ctx, a.peer, a.now)
+	return err == nil && !needsLookup
 }
 
 // post is step 3.

@@ -59,13 +59,22 @@ type RelayFailure struct {
 	RemoteCode string `json:"remoteCode"`
 }
 
-// SetRelayFailures adds the failures of several relays to a recorded attempt.
+// SetRelayFailures adds the failure of each relay to a recorded attempt.
 func (tx *Tx) SetRelayFailures(messageID string, number int, failures []RelayFailure) error {
+	if len(failures) == 0 {
+		return nil
+	}
 	text, err := json.Marshal(failures)
 	if err != nil {
 		return fault.Wrap(fault.StorageFailed, err)
 	}
 	return tx.run("UPDATE attempt SET failures = ? WHERE message_id = ? AND number = ?", string(text), messageID, number)
+}
+
+// FailingPeers returns up to limit peers with a pending message whose last attempt failed.
+func (tx *Tx) FailingPeers(limit int) ([]string, error) {
+	return rows(tx, func(r scanner) (peer string, err error) { return peer, r.Scan(&peer) },
+		"SELECT DISTINCT +peer FROM outbox WHERE state = 'pending' AND attempts > 0 AND last_error <> '' LIMIT ?", limit)
 }
 
 // RelayFailures returns those of the latest attempt of any pending message to a peer.

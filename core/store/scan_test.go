@@ -50,7 +50,8 @@ var reads = map[string]struct {
 	"OutboxEntries":   {"the owner lists them", []string{"core/send.go"}},
 	"Messages":        {"the owner lists them, the newest first", []string{"core/inbox.go"}},
 	"FirstMessage":    {"a caller waits for it; an index covers the unhandled messages", []string{"core/inbox.go"}},
-	"RelayFailures":   {"the owner asks why; it reads only pending messages", []string{"core/internal/diagnosis/peer.go"}},
+	"RelayFailures":   {"the owner asks for a diagnosis; it reads only pending messages", []string{"core/internal/diagnosis/peer.go", "core/internal/diagnosis/refusals.go"}},
+	"FailingPeers":    {"likewise", []string{"core/internal/diagnosis/refusals.go"}},
 	"MailThreads":     {"the owner filters by thread", nil},
 
 	"PeersWithHandlePrefix": {"the owner types a handle without its host", nil},

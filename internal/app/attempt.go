@@ -10,7 +10,6 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
-	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/backoff"
@@ -97,52 +96,12 @@ func (s *Session) describeFailure(ctx context.Context, peer string, failed error
 // usually takes one request.
 const turnTimeout = 10 * time.Second
 
-// attemptNow makes one attempt whether or not it is due. It returns the updated entry even
-// if the attempt failed.
-func (s *Session) attemptNow(ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
+// attemptNow makes one attempt whether or not it is due.
+func (s *Session) attemptNow(ctx context.Context, messageID string) (core.Outgoing, error) {
 	for start := time.Now(); ; {
-		_, failed := s.Endpoint().Attempt(ctx, out.MessageID)
-		if !errors.Is(failed, delivery.ErrNotItsTurn) || time.Since(start) >= turnTimeout || backoff.Sleep(ctx, 20*time.Millisecond) != nil {
-			now, err := s.Endpoint().OutboxEntry(context.WithoutCancel(ctx), out.MessageID)
-			if err != nil {
-				return out, errors.Join(failed, err)
-			}
-			return now, failed
+		out, err := s.Endpoint().Attempt(ctx, messageID)
+		if !errors.Is(err, delivery.ErrNotItsTurn) || time.Since(start) >= turnTimeout || backoff.Sleep(ctx, 20*time.Millisecond) != nil {
+			return out, err
 		}
 	}
-}
-
-// OutcomeError is the error of a message that did not arrive.
-type OutcomeError struct {
-	error
-	MessageID string
-}
-
-// Unwrap returns the cause.
-func (e OutcomeError) Unwrap() error { return e.error }
-
-// Outcome returns an [OutcomeError] if a message did not arrive.
-func Outcome(out core.Outgoing) error {
-	if err := outcome(out); err != nil {
-		return OutcomeError{err, out.MessageID}
-	}
-	return nil
-}
-
-func outcome(out core.Outgoing) error {
-	switch out.State {
-	case core.StatePendingApproval, core.StateQueued, core.StateRelayed, core.StateDelivered:
-		return nil
-	case core.StateRejected:
-		if out.Reason != "" {
-			return apperr.Hintf(fault.New(fault.NotPermitted, "the message never left this machine: %s", out.Reason), "send it again to request a new approval")
-		}
-		e := fault.New(fault.DeliveryRejected, "the peer rejected the message: %q", out.RemoteCode)
-		e.Remote = out.RemoteCode
-		if hint := fileRefusalHint(out.RemoteCode); hint != "" {
-			return apperr.Hintf(e, "%s", hint)
-		}
-		return e
-	}
-	return fault.New(fault.Expired, "the message has no receipt and is now %s", out.State)
 }

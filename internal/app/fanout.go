@@ -46,31 +46,30 @@ func (s *Session) SendToAll(ctx context.Context, f FanOut) ([]Delivery, error) {
 		defer s.checkKeys(limited)()
 		defer finish()
 	}
-	var items []*groupItem
-	for _, to := range recipients {
-		for _, r := range f.Requests {
-			r.To = to
-			items = append(items, &groupItem{request: r})
-		}
-	}
 	g := &groupSender{session: s, files: (*core.Endpoint).SendFiles}
 	if f.Wait == core.StateDelivered {
 		g.files = (*core.Endpoint).StartFiles
 	}
-	g.resolve(ctx, items)
+	var peers, items []*groupItem
+	for _, to := range recipients {
+		peers = append(peers, &groupItem{request: SendRequest{To: to}})
+	}
+	g.resolve(ctx, peers)
 	var all []Delivery
-	var distinct []*groupItem
-	firstNamed := map[string]int{} // by peer, its index in recipients
-	for i, item := range items {
-		recipient := i / len(f.Requests)
-		if first, named := firstNamed[item.request.To]; !named || first == recipient || item.Err != nil {
-			firstNamed[item.request.To] = recipient
-			all, distinct = append(all, Delivery{Recipient: recipients[recipient], Request: i % len(f.Requests)}), append(distinct, item)
+	named := map[string]bool{}
+	for i, peer := range peers {
+		if peer.Err == nil && named[peer.request.To] {
+			continue
+		}
+		named[peer.request.To] = true
+		for j, r := range f.Requests {
+			r.To = peer.request.To
+			all, items = append(all, Delivery{Recipient: recipients[i], Request: j}), append(items, &groupItem{request: r, Enqueued: peer.Enqueued})
 		}
 	}
-	g.send(ctx, distinct)
+	g.send(ctx, items)
 	g.attempts.Wait()
-	for i, item := range distinct {
+	for i, item := range items {
 		all[i].Outgoing, all[i].Err = item.Outgoing, item.failure(ctx)
 	}
 	if f.Wait != "" {

@@ -68,7 +68,10 @@ func (s *Session) Retry(ctx context.Context, out core.Outgoing) (core.Outgoing, 
 	if out.SettledAt != 0 {
 		return out, nil
 	}
-	out, err := s.attemptNow(ctx, out)
+	attempted, err := s.attemptNow(ctx, out.MessageID)
+	if attempted.MessageID != "" {
+		out = attempted
+	}
 	switch {
 	case errors.Is(err, fault.UnknownPeer), out.Reason == delivery.ReasonNoPermit && s.Identity().Settings.Reconnect && errors.Is(err, fault.NotPermitted):
 		s.app.Warn("not relayed yet: %v", err) // the contact is away

@@ -59,32 +59,29 @@ func (g *groupSender) resolve(ctx context.Context, items []*groupItem) {
 // send queues resolved messages and starts their first attempts. It gathers the messages
 // first, so that peers with the same relay share requests.
 func (g *groupSender) send(ctx context.Context, items []*groupItem) {
-	g.attempt(ctx, slices.DeleteFunc(slices.Clone(items), func(item *groupItem) bool { return item.Err == nil }))
-	queued := make(chan []*groupItem, len(items))
-	defer close(queued)
-	g.attempts.Go(func() {
-		for list := range queued {
-			timeout := time.After(gatherTimeout)
-			for more := true; more; {
-				var next []*groupItem
-				select {
-				case next, more = <-queued:
-					list = append(list, next...)
-				case <-timeout:
-					more = false
-				}
+	gathered := slices.DeleteFunc(slices.Clone(items), func(item *groupItem) bool { return item.Err == nil })
+	queued := make(chan []*groupItem)
+	go func() {
+		defer close(queued)
+		forEachRecipient(items, func(peer string, own []*groupItem) { queued <- g.enqueue(ctx, peer, own) })
+	}()
+	for tick := time.Tick(gatherTimeout); ; {
+		select {
+		case own, open := <-queued:
+			if !open {
+				g.attempt(ctx, gathered)
+				return
 			}
-			g.attempts.Go(func() { g.attempt(ctx, list) })
+			gathered = append(gathered, own...)
+		case <-tick:
+			g.attempt(ctx, gathered)
+			gathered = nil
 		}
-	})
-	forEachRecipient(items, func(peer string, own []*groupItem) {
-		g.enqueue(ctx, peer, own)
-		queued <- own
-	})
+	}
 }
 
-// enqueue queues the messages to one peer.
-func (g *groupSender) enqueue(ctx context.Context, peer string, items []*groupItem) {
+// enqueue queues the messages to one peer, and returns them.
+func (g *groupSender) enqueue(ctx context.Context, peer string, items []*groupItem) []*groupItem {
 	var valid []*groupItem
 	var requests []SendRequest
 	for _, item := range items {
@@ -95,22 +92,24 @@ func (g *groupSender) enqueue(ctx context.Context, peer string, items []*groupIt
 	for i, q := range g.session.enqueueAll(ctx, requests, g.session.app.Deadline) {
 		valid[i].Enqueued = q.Enqueued
 	}
+	return items
 }
 
-// attempt makes the first attempts of the queued items. It warns when a peer's messages begin
-// to fail.
+// attempt starts the first attempts of items. It warns when a peer's messages begin to fail.
 func (g *groupSender) attempt(ctx context.Context, items []*groupItem) {
-	limited, cancel := g.session.app.Deadline(ctx)
-	defer cancel()
-	g.session.transmit(limited, items, g.files, func(item *groupItem, cause string) {
-		if peer := item.Outgoing.To; cause == "" {
-			g.failing.Delete(peer)
-		} else if _, known := g.failing.Swap(peer, true); !known && ctx.Err() == nil {
-			g.session.app.Warn("messages to %s are not relayed yet: %s; see ace why %[1]s", peer, cause)
-		}
-		if item.attempted != nil {
-			item.attempted()
-		}
+	g.attempts.Go(func() {
+		limited, cancel := g.session.app.Deadline(ctx)
+		defer cancel()
+		g.session.transmit(limited, items, g.files, func(item *groupItem, cause string) {
+			if peer := item.Outgoing.To; cause == "" {
+				g.failing.Delete(peer)
+			} else if _, known := g.failing.Swap(peer, true); !known && ctx.Err() == nil {
+				g.session.app.Warn("messages to %s are not relayed yet: %s; see ace why %[1]s", peer, cause)
+			}
+			if item.attempted != nil {
+				item.attempted()
+			}
+		})
 	})
 }
 

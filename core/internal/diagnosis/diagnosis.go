@@ -29,6 +29,7 @@ var checks = []func(*exam, *store.Tx) error{
 	(*exam).checkPermits,
 	(*exam).checkRefusedFiles,
 	(*exam).checkBodyLimits,
+	(*exam).checkRefusals,
 	(*exam).checkRelays,
 	(*exam).checkRegistration,
 }

@@ -64,18 +64,20 @@ func Why(ctx context.Context, e Endpoint, q Question, now int64) (y Explanation,
 		return repeated
 	})
 	y.Send = slices.Concat(y.Send, f.send(), relayReasons(f.peerRelays))
+	if only := f.peerRelays; len(only) == 1 && only[0].State() == presence.RelayDown {
+		y.Send = append(y.Send, Reason{Code: RelayState, Relay: only[0].URL, Detail: presence.RelayDown, Stops: true})
+	}
 	y.Receive = slices.Concat(y.Receive, f.receive(), relayReasons(f.own.Relays))
 	return y, nil
 }
 
-// examine examines the identity. If the peer has several relays, it checks their health
-// concurrently.
+// examine examines the identity, and checks the health of the peer's relays concurrently.
 func (f *facts) examine(ctx context.Context, offline bool) (err error) {
 	ctx, cancel := progress.WithTimeout(ctx, AskTimeout)
 	defer cancel()
 	var probes sync.WaitGroup
 	defer probes.Wait()
-	if !offline && len(f.peerRelays) > 1 {
+	if !offline {
 		for i := range f.peerRelays {
 			r := &f.peerRelays[i]
 			r.Asked = true
@@ -175,16 +177,6 @@ func (f *facts) readRelays(tx *store.Tx, id string) (err error) {
 		f.peerRelays = append(f.peerRelays, presence.RelayStatus{URL: relay, Published: true, Err: refusalBy(relay, failures)})
 	}
 	return err
-}
-
-// refusalBy returns a relay's failure if it is a lasting refusal, or else nil.
-func refusalBy(relay string, failures []store.RelayFailure) error {
-	for _, f := range failures {
-		if code := fault.Code(f.Code); f.Relay == relay && f.Status != 0 && code.Category() != fault.Transient {
-			return &fault.Error{Code: code, Status: f.Status, Remote: f.RemoteCode}
-		}
-	}
-	return nil
 }
 
 func (f *facts) readOwnCard(tx *store.Tx) error {

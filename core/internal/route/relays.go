@@ -23,8 +23,11 @@ type request struct {
 
 // postToRelays completes the first parcel, and the others that a relay accepts with it.
 func (r *Router) postToRelays(ctx context.Context, relays []string, parcels []*Parcel) {
-	p, q := parcels[0], &request{router: r, parcels: parcels}
-	_, size := q.batch(relays[0], r.Capacity(relays))
+	p, q, size := parcels[0], &request{router: r, parcels: parcels}, 0
+	_, entries := q.batch(relays[0], r.Capacity(relays))
+	for _, e := range entries {
+		size += len(e.Packet) + len(e.Permit)
+	}
 	release, err := r.line.acquire(ctx, relays[0], size)
 	if err != nil {
 		p.Done, p.Err = true, err
@@ -47,8 +50,8 @@ func (r *Router) postToRelays(ctx context.Context, relays []string, parcels []*P
 // at most. If that gives no answer, it is posted alone.
 func (q *request) postTo(ctx context.Context, relay string) error {
 	p, net := q.parcels[0], q.router.config.Net
-	if batch, _ := q.batch(relay, q.router.batchLimit(relay)); len(batch) > 1 {
-		q.note(relay, batch, net.(batchNet).PostBatch(ctx, relay, entriesOf(batch)))
+	if batch, entries := q.batch(relay, q.router.batchLimit(relay)); len(batch) > 1 {
+		q.note(relay, batch, net.(batchNet).PostBatch(ctx, relay, entries))
 	}
 	q.mu.Lock()
 	err, asked := p.answers[relay]
@@ -59,37 +62,24 @@ func (q *request) postTo(ctx context.Context, relay string) error {
 	return err
 }
 
-// batch returns the parcels of the next request to a relay, and their size in bytes.
-func (q *request) batch(relay string, limit relayapi.BatchLimit) (batch []*Parcel, size int) {
+// batch returns the parcels of the next request to a relay, and their entries.
+func (q *request) batch(relay string, limit relayapi.BatchLimit) (batch []*Parcel, entries []relayapi.SendEntry) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	waiting := map[string]bool{} // recipients with a packet that cannot join
-	for i, p := range q.parcels[:min(len(q.parcels), limit.Entries)] {
+	for i, p := range q.parcels[:min(len(q.parcels), max(1, limit.Entries))] {
 		_, asked := p.answers[relay]
+		to := p.Packet.To
+		waiting[to] = waiting[to] || i > 0 && !p.Done && (asked || p.BeforeRelays != nil)
+		if !p.Done && !waiting[to] {
+			batch, entries = append(batch, p), append(entries, relayapi.SendEntry{Packet: p.Packet.Raw(), Permit: p.Permit})
+		}
 		if asked && i == 0 {
 			break
 		}
-		to := p.Packet.To
-		waiting[to] = waiting[to] || !p.Done && (asked || i > 0 && p.BeforeRelays != nil)
-		if !p.Done && !waiting[to] {
-			batch = append(batch, p)
-		}
 	}
-	if batch = batch[:limit.Fit(entriesOf(batch))]; len(batch) == 0 {
-		batch = q.parcels[:1]
-	}
-	for _, p := range batch {
-		size += len(p.Packet.Raw()) + len(p.Permit)
-	}
-	return batch, size
-}
-
-func entriesOf(parcels []*Parcel) []relayapi.SendEntry {
-	entries := make([]relayapi.SendEntry, len(parcels))
-	for i, p := range parcels {
-		entries[i] = relayapi.SendEntry{Packet: p.Packet.Raw(), Permit: p.Permit}
-	}
-	return entries
+	n := max(1, limit.Fit(entries))
+	return batch[:n], entries[:n]
 }
 
 // note records a relay's answers to a batch.

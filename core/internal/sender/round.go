@@ -54,8 +54,10 @@ func (s *Sender) start(q *queue) {
 		}
 	}
 	timeout := stallTimeout
-	if l := s.load(); l.slots[false]+l.slots[true] < len(s.rounds) {
-		timeout /= 8
+	for other := range s.rounds {
+		if other.stalled {
+			timeout = stallTimeout / 8
+		}
 	}
 	r.stall = time.AfterFunc(timeout, func() { s.stall(r) })
 	s.rounds[r] = true

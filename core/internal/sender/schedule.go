@@ -46,49 +46,36 @@ func (s *Sender) dispatch() {
 	})
 }
 
-// load counts the running rounds.
-type load struct {
-	slots   map[bool]int    // by queueKey.file, those that hold a slot
-	routes  map[string]int  // by route
-	sharing map[string]bool // the routes with a round that waiting peers should follow
-	probes  int             // on routes that have not responded
-}
-
-func (s *Sender) load() load {
-	l := load{slots: map[bool]int{}, routes: map[string]int{}, sharing: map[string]bool{}}
-	for r := range s.rounds {
-		l.routes[r.route]++
-		if !r.stalled {
-			l.slots[r.jobs[0].File]++
-			l.sharing[r.route] = l.sharing[r.route] || r.shared
-		}
-		if s.silent[r.route] != 0 {
-			l.probes++
-		}
-	}
-	return l
-}
-
 // next returns the index of the queue whose round starts next, or -1. The route with the
 // fewest rounds goes first. A route that has not responded goes last, and gets one round at
 // a time. Peers with one message wait while a request to their relay is moving, and then
 // share the next one.
 func (s *Sender) next() int {
-	l, slots := s.load(), s.config.Slots
+	slots, best, probes := s.config.Slots, -1, 0
 	if slots == 1 && len(s.rounds) > 0 {
-		return -1
+		return best
 	}
-	best := -1
+	used, rounds, sharing := map[bool]int{}, map[string]int{}, map[string]bool{} // by queueKey.file; by route
+	for r := range s.rounds {
+		rounds[r.route]++
+		if !r.stalled {
+			used[r.jobs[0].File]++
+			sharing[r.route] = sharing[r.route] || r.shared
+		}
+		if s.silent[r.route] != 0 {
+			probes++
+		}
+	}
 	precedes := func(a, b string) bool {
-		return cmp.Or(cmp.Compare(s.silent[a], s.silent[b]), cmp.Compare(l.routes[a], l.routes[b])) < 0
+		return cmp.Or(cmp.Compare(s.silent[a], s.silent[b]), cmp.Compare(rounds[a], rounds[b])) < 0
 	}
 	for i, q := range s.order {
 		switch silent := s.silent[q.route] != 0; {
 		case len(q.jobs) == 0, q.running > 0 && (!q.works || q.running >= s.config.Width):
-		case silent && l.routes[q.route] > 0:
-		case silent && l.probes >= slots:
+		case silent && rounds[q.route] > 0:
+		case silent && probes >= slots:
 			q.jobs = s.skip(q.jobs, errUnresponsive, nil)
-		case l.slots[q.file] >= slots, q.shares() && l.sharing[q.route]:
+		case used[q.file] >= slots, q.shares() && sharing[q.route]:
 		case best < 0 || precedes(q.route, s.order[best].route):
 			best = i
 		}

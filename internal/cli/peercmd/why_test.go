@@ -27,6 +27,7 @@ func TestWhyOfARefusedPermit(t *testing.T) {
 	s.Must("--as", "bob", "contact", "block", "--yes", s.Must("identity", "show", "--jq", ".ace_id"))
 	s.Must("send", bob, "hi")
 	s.Says(apperr.ExitOK, "has probably blocked you", "why", bob)
+	s.Says(apperr.ExitOK, "refused your last message", "status")
 	s.Must("--as", "bob", "identity", "delegate")
 	if out := s.Must("why", bob); !strings.Contains(out, "failed with not_permitted.") {
 		t.Errorf("a void permit is reason enough:\n%s", out)
