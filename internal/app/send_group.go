@@ -84,8 +84,14 @@ func (g *groupSender) send(ctx context.Context, items []*groupItem) {
 func (g *groupSender) enqueue(ctx context.Context, peer string, items []*groupItem) []*groupItem {
 	var valid []*groupItem
 	var requests []SendRequest
+	threads := map[string]string{} // by the name that was typed
 	for _, item := range items {
-		if item.request.ThreadID, item.Err = g.session.ResolveThread(ctx, peer, item.request.ThreadID); item.Err == nil {
+		typed := item.request.ThreadID
+		if threads[typed] == "" {
+			threads[typed], item.Err = g.session.ResolveThread(ctx, peer, typed)
+		}
+		if item.Err == nil {
+			item.request.ThreadID = threads[typed]
 			valid, requests = append(valid, item), append(requests, item.request)
 		}
 	}
