@@ -107,7 +107,8 @@ func (e *Endpoint) EnqueueAll(ctx context.Context, messages []OutMessage) []Enqu
 		}
 	}
 	for i, q := range e.node.EnqueueAll(ctx, list, now) {
-		if results[i].Err = q.Err; q.Err == nil {
+		results[i].Err = q.Err
+		if q.Err == nil {
 			// The message is stored, so cancellation must not hide it.
 			results[i].Outgoing, results[i].Err = e.viewOutgoing(context.WithoutCancel(ctx), q.Entry)
 		}

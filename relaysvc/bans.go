@@ -89,7 +89,8 @@ func (s *Server) loadBans(ctx context.Context) error {
 	if err != nil && !s.bans.stale && ctx.Err() == nil {
 		s.log.Warn("cannot read the banned networks; keeping the current ones", "error", err)
 	}
-	if s.bans.stale = err != nil; err != nil {
+	s.bans.stale = err != nil
+	if err != nil {
 		return err
 	}
 	set := newNetworkSet(entries)

@@ -55,7 +55,8 @@ func (s *Server) refusal(ctx context.Context, err error) relayapi.BatchResult {
 	code, message, delay := s.explain(ctx, err)
 	result := relayapi.BatchResult{Status: relayapi.HTTPStatus(code), Code: code, Message: message}
 	if result.Status == http.StatusTooManyRequests {
-		if result.RetryAfter = delay; delay < 1 {
+		result.RetryAfter = delay
+		if delay < 1 {
 			result.RetryAfter = retryAfter
 		}
 	}

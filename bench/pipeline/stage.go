@@ -77,7 +77,8 @@ func (s *stage) start(args ...string) (stop func()) {
 	if err == nil {
 		err = cmd.Start()
 	}
-	if s.err = err; err != nil {
+	s.err = err
+	if err != nil {
 		return func() {}
 	}
 	_, err = bufio.NewReader(out).ReadString('\n')

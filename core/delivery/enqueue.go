@@ -51,7 +51,8 @@ func (n *Node) EnqueueAll(ctx context.Context, messages []Message, now int64) []
 	}
 	b.each(ctx, n.store.Update, func(tx *store.Tx, q *enqueuing) error {
 		judged, isNew, err := n.judgeEntry(tx, q.Entry, now)
-		if q.Entry = judged; err != nil || !isNew {
+		q.Entry = judged
+		if err != nil || !isNew {
 			return err
 		}
 		if err := n.enqueue(tx, judged, q.Body, now); err != nil || q.File == nil {
@@ -61,7 +62,8 @@ func (n *Node) EnqueueAll(ctx context.Context, messages []Message, now int64) []
 	})
 	results := make([]Enqueued, len(b))
 	for i, q := range b {
-		if results[i] = q.Enqueued; q.Err != nil {
+		results[i] = q.Enqueued
+		if q.Err != nil {
 			results[i] = Enqueued{Err: n.noteDenial(ctx, q.To, q.Err, now)}
 		}
 	}

@@ -56,7 +56,8 @@ func (n *Node) lookup(ctx context.Context, id string, seq, now int64) (Found, er
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			if found[relay] = f; several && f.Pin.Seq() < seq {
+			found[relay] = f
+			if several && f.Pin.Seq() < seq {
 				return errOlderLog
 			}
 			return nil
@@ -133,7 +134,8 @@ func (n *Node) lookupRelays(ctx context.Context, id string, now int64) (p peer, 
 			if asked[relay] {
 				continue
 			}
-			if asked[relay] = true; !together || len(groups) == first {
+			asked[relay] = true
+			if !together || len(groups) == first {
 				groups = append(groups, nil)
 			}
 			groups[len(groups)-1] = append(groups[len(groups)-1], relay)

@@ -120,7 +120,8 @@ func (b *batch) answer(ctx context.Context, ce *chunkEntry) (err error) {
 	case ce.answer:
 		p.receipt = ce.in.submitReceipt(ctx)
 	}
-	if p.result = ce.in.result; err != nil {
+	p.result = ce.in.result
+	if err != nil {
 		p.slot = nil
 	}
 	if b.ordered {

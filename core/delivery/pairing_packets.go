@@ -106,7 +106,8 @@ func decideLinks(tx *store.Tx, peer, state string) error {
 		if p.State != PairingConfirming {
 			return nil
 		}
-		if p.State = state; state == PairingAnswering {
+		p.State = state
+		if state == PairingAnswering {
 			return p.givePetname(tx)
 		}
 		return nil

@@ -81,7 +81,8 @@ func (r *EventReader) borrow() (StreamEvent, error) {
 			} else {
 				e.Data, r.data, r.line = value, r.line, r.data
 			}
-			if dispatch = true; len(e.Data) > maxEventBytes {
+			dispatch = true
+			if len(e.Data) > maxEventBytes {
 				return StreamEvent{}, errEventTooLong
 			}
 		}

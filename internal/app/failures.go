@@ -89,7 +89,8 @@ func (f *Failure) examine(tx *store.Tx, now int64) (over bool, err error) {
 		return false, err
 	}
 	f.Unchecked = e.State == store.Pending
-	if f.Retryable = !NeedsThread(e.Type); e.Type == file.ID && !f.Unchecked {
+	f.Retryable = !NeedsThread(e.Type)
+	if e.Type == file.ID && !f.Unchecked {
 		f.Retryable, err = tx.CanReopenFile(f.MessageID)
 	}
 	e = delivery.AsOf(e, now)

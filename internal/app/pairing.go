@@ -156,7 +156,8 @@ func (s *Session) AwaitPairing(ctx context.Context, id string, confirm func(core
 		if p.State != last && p.State == core.PairingAnswering { // the reply is in flight
 			next = s.Now() + 3
 		}
-		if last = p.State; s.Now() < next {
+		last = p.State
+		if s.Now() < next {
 			return false, nil
 		}
 		next = s.Now() + pairingRetrySeconds

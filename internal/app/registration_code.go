@@ -81,7 +81,8 @@ func (s *Session) UseCode(ctx context.Context, code relayapi.RegistrationCode) e
 		return err
 	}
 	err := s.app.ChangeSettings(&id, func(settings *config.Settings) error {
-		if settings.RegisteredWith = code.Digest(); code.Fingerprint() != "" && settings.RelayKeys[code.Relay()] == "" {
+		settings.RegisteredWith = code.Digest()
+		if code.Fingerprint() != "" && settings.RelayKeys[code.Relay()] == "" {
 			setRelayKey(settings, code.Relay(), code.Fingerprint())
 		}
 		return nil

@@ -107,7 +107,8 @@ func (s *Session) enqueueAll(ctx context.Context, requests []SendRequest, limit 
 		limited, cancel := limit(ctx)
 		body, err := s.readyToSend(limited, *r, unconnected)
 		cancel()
-		if q.Err = err; err == nil {
+		q.Err = err
+		if err == nil {
 			messages, indexes = append(messages, r.message(body)), append(indexes, i)
 		}
 	}

@@ -75,7 +75,8 @@ func (r *runner) reportChains(ctx context.Context) error {
 			reported := map[string]int64{}
 			for _, c := range chains {
 				last := r.chains[c.Peer]
-				if reported[c.Peer] = last; c.Replies < last || c.Replies >= 10*last {
+				reported[c.Peer] = last
+				if c.Replies < last || c.Replies >= 10*last {
 					reported[c.Peer] = c.Replies
 					r.session.app.Warn("%s", r.session.FindingText(chainFinding(c)))
 				}

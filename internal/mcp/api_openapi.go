@@ -136,7 +136,8 @@ func record(members string, more object) object {
 		case "strings":
 			schema = arrayOf(object{"type": "string"})
 		}
-		if properties[name] = schema; nullable {
+		properties[name] = schema
+		if nullable {
 			schema["type"] = []any{schema["type"], "null"}
 		}
 		if !optional {

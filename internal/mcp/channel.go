@@ -148,7 +148,8 @@ func (ch *channel) checkInbox(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if ch.position = end; count == 0 {
+	ch.position = end
+	if count == 0 {
 		return nil
 	}
 	n := newNotice("message", "You have %s. Read with ace_inbox.\n%s", view.Count(count, "new message"), strings.Join(lines, "\n")).with("count", strconv.Itoa(count))
@@ -182,7 +183,8 @@ func (ch *channel) checkNews(ctx context.Context) error {
 	news, err := ch.server.session.ReadNews(ctx, store.NewsFilter{After: ch.seq})
 	requesters := map[string]bool{}
 	for _, e := range news {
-		switch ch.seq = e.Seq; e.Kind {
+		ch.seq = e.Seq
+		switch e.Kind {
 		case store.NewsRequested:
 			requesters[e.Peer] = true
 		case store.NewsAccepted:

@@ -78,7 +78,8 @@ func (c *call) peerResult(ctx context.Context, p *core.Peer) result {
 		name  string
 		value any
 	}{{"profiles", profiles}, {"card", card}, {"relays", d.Relays}, {"ext", d.Untrusted.Ext}} {
-		if members[m.name] = m.value; !room.spend(m.value) {
+		members[m.name] = m.value
+		if !room.spend(m.value) {
 			tooLarge = append(tooLarge, m.name)
 			members[m.name], members["needsMoreBytes"] = nil, tooLarge
 		}

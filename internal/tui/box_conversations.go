@@ -48,7 +48,8 @@ func (c conversation) row() row {
 	if c.Last.Outgoing {
 		r.preview = draw.Join(draw.Text(theme.Accent, "you: "), r.preview)
 	}
-	switch r.attention = c.Unread > 0; {
+	r.attention = c.Unread > 0
+	switch {
 	case r.attention:
 		r.state = draw.Text(theme.Title, fmt.Sprintf("%d new", c.Unread))
 	case c.HasDraft:

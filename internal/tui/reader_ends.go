@@ -62,7 +62,8 @@ func (m *model) loadEnd(at mailbox.Position) {
 // goTo moves to mailbox.Oldest or mailbox.Newest.
 func (m *model) goTo(at mailbox.Position) {
 	r := &m.reader
-	switch r.goal = at; {
+	r.goal = at
+	switch {
 	case !r.page.lacks(at):
 	case len(r.end(at).page.messages) == 0:
 		m.reloadReader()

@@ -128,7 +128,8 @@ func (m *model) scrollReader(distance int) {
 	r := &m.reader
 	before := r.pager.Scroll().Offset
 	r.pager.Move(distance)
-	switch r.visited = !r.stale || r.visited; {
+	r.visited = !r.stale || r.visited
+	switch {
 	case len(r.page.messages) == 0 || !m.reading || m.composer != nil:
 	case r.pager.Scroll().Offset == before:
 		r.pick(r.index(r.cursor) + cmp.Compare(distance, 0))

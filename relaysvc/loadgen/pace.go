@@ -206,7 +206,8 @@ func (t *tally) work(ctx, life context.Context, r *run, client int, operation fu
 			failures = 0
 			t.latencies = append(t.latencies, now.Sub(due))
 		}
-		if due = due.Add(r.interval); r.interval == 0 {
+		due = due.Add(r.interval)
+		if r.interval == 0 {
 			due = now
 		}
 	}

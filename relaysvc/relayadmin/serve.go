@@ -186,7 +186,8 @@ func answerDone(err error) (any, error) { return done{true}, err }
 func (r Relay) status(q *http.Request) (any, error) {
 	s := r.Status(q.Context())
 	status := Status{PublicURL: s.PublicURL, Data: s.Data, PID: os.Getpid(), Draining: s.Draining, Store: StoreOK, Full: s.Full, Streams: s.Streams, Now: s.Now}
-	if status.Registration = RegistrationOpen; r.Closed() {
+	status.Registration = RegistrationOpen
+	if r.Closed() {
 		status.Registration = RegistrationClosed
 	}
 	if c, ok := r.Certificate(); ok {

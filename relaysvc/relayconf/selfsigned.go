@@ -37,7 +37,8 @@ func (l *loader) normalizeSelfSigned() {
 	if l.Origin("listen") != FromDefault {
 		return
 	}
-	if l.Listen = ":" + port; wire.IsLoopbackName(host) {
+	l.Listen = ":" + port
+	if wire.IsLoopbackName(host) {
 		l.Listen = "127.0.0.1:" + port
 	}
 }

@@ -24,7 +24,8 @@ func (l *loop) acknowledge(ctx context.Context, page delivery.Page) error {
 // previous acknowledgement, and returns that one's error. The caller must call awaitAck.
 func (l *loop) startAck(ctx context.Context, page delivery.Page) error {
 	err := l.awaitAck()
-	if l.window = page; page.Through != "" {
+	l.window = page
+	if page.Through != "" {
 		a, now := &ackInFlight{page.Through, make(chan error, 1)}, l.Clock()
 		l.acking = a
 		go func() { a.done <- l.ack(ctx, a.through, now) }()

@@ -115,7 +115,8 @@ func (r *receiver) setConnection(l *loop, c Connection) {
 	if r.oneShot || up && l.state == stateConnected {
 		return
 	}
-	if l.state, c.Relay = c.State, l.relay; up {
+	l.state, c.Relay = c.State, l.relay
+	if up {
 		l.ended = nil
 		r.on.Connected()
 	}

@@ -83,7 +83,8 @@ func readBurst(ctx context.Context, in *os.File, limit int) (burst []byte, err e
 			continue
 		}
 		n, err := in.Read(buffer)
-		if burst = append(burst, buffer[:min(n, limit-len(burst))]...); err != nil {
+		burst = append(burst, buffer[:min(n, limit-len(burst))]...)
+		if err != nil {
 			return burst, err
 		}
 	}

@@ -99,7 +99,8 @@ func pendingEdits(a *command.Invocation, edits []clientconfig.Edit) (pending []c
 		if err != nil {
 			return nil, err
 		}
-		if edit.File = absolute(edit.File); !bytes.Equal(text, old) {
+		edit.File = absolute(edit.File)
+		if !bytes.Equal(text, old) {
 			pending = append(pending, edit)
 		}
 	}

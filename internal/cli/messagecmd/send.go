@@ -170,7 +170,8 @@ func (o *sendOptions) request(a *command.Invocation, text []string) (r app.SendR
 	if err := r.Complete(id, known); err != nil || len(o.files) > 0 {
 		return r, err
 	}
-	if o.messageType = r.Type; r.Type == file.ID {
+	o.messageType = r.Type
+	if r.Type == file.ID {
 		return r, apperr.Hintf(apperr.Usagef("a file's message needs its content"), "use --file FILE instead of --type")
 	}
 	r.Body, err = sendBody(a, text, *o)

@@ -93,7 +93,8 @@ func (d *DB) connect() error {
 		return err
 	}
 	main := &connector{url: d.options.URL, file: d.options.URLFile}
-	if d.listener = main; d.options.ListenURL != "" {
+	d.listener = main
+	if d.options.ListenURL != "" {
 		if _, err := parseURL(d.options.ListenURL); err != nil {
 			return err
 		}

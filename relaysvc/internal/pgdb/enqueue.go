@@ -81,7 +81,8 @@ func (t *tx) enqueue(jobs []*job) error {
 		if _, refused := err.(relaydb.Refusal); err != nil && !refused {
 			return err
 		}
-		if j.err = err; j.seq != 0 {
+		j.err = err
+		if j.seq != 0 {
 			accepted = append(accepted, j)
 		}
 	}

@@ -105,7 +105,8 @@ func (d *DB) keepLease() {
 			d.pool.conns.Reset()
 			d.control.conns.Reset()
 		}
-		if failure = err; !d.Leased() {
+		failure = err
+		if !d.Leased() {
 			d.lease.endAll()
 		}
 	}

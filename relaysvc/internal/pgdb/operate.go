@@ -18,7 +18,8 @@ FROM identities i JOIN queues q ON q.identity = i.id
 LEFT JOIN handles h ON h.identity = i.id LEFT JOIN quotas u ON u.identity = i.id WHERE `+match, args,
 		[]any{&a.ACEID, &a.Handle, &a.Registered, &a.Suspended, &a.RegisteredAt, &a.RetiredAt, &a.Network, &a.Stored, &a.Entries, &a.Bytes, &a.Strangers, &entries, &bytes},
 		func() bool {
-			if a.Quota = nil; entries != nil {
+			a.Quota = nil
+			if entries != nil {
 				a.Quota = &relaydb.Quota{Entries: *entries, Bytes: *bytes}
 			}
 			all = append(all, a)
