@@ -3,6 +3,7 @@ package relaycmd
 import (
 	"errors"
 	"os"
+	"runtime"
 	"syscall"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -27,6 +28,8 @@ func asOwnerOf(path string, do func() error) (err error) {
 	if !ok {
 		return do()
 	}
+	runtime.LockOSThread() // for keepReadAccess
+	defer runtime.UnlockOSThread()
 	ownGID := os.Getegid()
 	defer func() {
 		err = errors.Join(err, fault.Wrap(fault.StorageFailed, errors.Join(syscall.Seteuid(0), syscall.Setegid(ownGID))))

@@ -14,7 +14,6 @@ import (
 // The relay runs as a service user. As under systemd's DynamicUser, only root can reach
 // its data from outside, and the operator's folder is closed to the relay.
 func TestRootBacksUpAndRestoresAServiceUsersRelay(t *testing.T) {
-	clitest.SkipUnderRace(t) // a program that uses cgo cannot change its capabilities
 	if os.Geteuid() != 0 {
 		t.Skip("needs root")
 	}
