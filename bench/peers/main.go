@@ -52,9 +52,6 @@ const (
 )
 
 func main() {
-	if len(os.Args) == 3 && os.Args[1] == serveNATS {
-		exit(runNATSServer(os.Args[2]))
-	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	// "go run" does not pass every signal on, and may be killed.

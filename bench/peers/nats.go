@@ -1,17 +1,13 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
-	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -21,15 +17,21 @@ import (
 // natsServer is NATS JetStream with one stream in files. By default it answers
 // before a message has reached the disk; here it does not.
 type natsServer struct {
-	body    int
-	dir     string
-	started int
+	body               int
+	repo, dir, program string
+	started            int
 }
 
 func (n *natsServer) name() string { return "nats" }
 
-func (n *natsServer) prepare(_ context.Context, dir string) error {
-	n.dir = dir
+// prepare builds the server, which is a tool in go.mod. Importing it instead would make
+// the linters analyse it.
+func (n *natsServer) prepare(ctx context.Context, dir string) error {
+	n.dir, n.program = dir, filepath.Join(dir, "nats-server")
+	build := exec.CommandContext(ctx, "go", "build", "-C", filepath.Join(n.repo, "bench", "peers"), "-o", n.program, "github.com/nats-io/nats-server/v2")
+	if out, err := build.CombinedOutput(); err != nil {
+		return fmt.Errorf("building nats-server: %w: %s", err, out)
+	}
 	return nil
 }
 
@@ -38,7 +40,7 @@ func (n *natsServer) close() error { return nil }
 func (n *natsServer) session(ctx context.Context, clients int) (*session, error) {
 	n.started++
 	data := filepath.Join(n.dir, fmt.Sprint(n.started))
-	p, url, err := startNATS(ctx, data)
+	p, url, err := n.start(ctx, data)
 	if err != nil {
 		return nil, err
 	}
@@ -80,46 +82,31 @@ func (n *natsServer) session(ctx context.Context, clients int) (*session, error)
 	return &session{run: run, close: closeAll}, nil
 }
 
-// serveNATS makes this program a NATS server, with a folder as its argument:
-// another process, as the other systems are.
-const serveNATS = "serve-nats"
-
-func startNATS(ctx context.Context, data string) (*process, string, error) {
-	self, err := os.Executable()
+// start runs a server that keeps its data in a new folder, and returns its URL.
+func (n *natsServer) start(ctx context.Context, data string) (*process, string, error) {
+	port, err := freePort()
 	if err != nil {
 		return nil, "", err
 	}
-	cmd := exec.Command(self, serveNATS, data)
-	out, err := cmd.StdoutPipe()
+	address, path := fmt.Sprint("127.0.0.1:", port), filepath.Join(data, "nats.conf")
+	settings := fmt.Appendf(nil, "listen: %q\nmax_payload: 4MB\njetstream { store_dir: %q, sync_interval: always }\n", address, data)
+	if err := errors.Join(os.Mkdir(data, 0o700), os.WriteFile(path, settings, 0o600)); err != nil {
+		return nil, "", err
+	}
+	p, err := startProcess(ctx, exec.Command(n.program, "--config", path))
 	if err != nil {
 		return nil, "", err
 	}
-	p, err := startProcess(ctx, cmd)
-	if err != nil {
-		return nil, "", err
-	}
-	url, err := bufio.NewReader(out).ReadString('\n')
-	if err != nil {
-		err = errors.Join(err, p.kill(0))
-		return nil, "", fmt.Errorf("the server did not start: %w: %s", err, p.stderr.Bytes())
-	}
-	return p, strings.TrimSpace(url), nil
-}
-
-// runNATSServer prints its URL and serves until it is killed.
-func runNATSServer(data string) error {
-	s, err := server.NewServer(&server.Options{
-		Host: "127.0.0.1", Port: server.RANDOM_PORT, NoLog: true, NoSigs: true,
-		JetStream: true, StoreDir: data, SyncAlways: true, MaxPayload: 4 << 20,
+	url := "nats://" + address
+	err = p.untilReady(ctx, func(context.Context) error {
+		c, err := nats.Connect(url)
+		if err == nil {
+			c.Close()
+		}
+		return err
 	})
 	if err != nil {
-		return err
+		return nil, "", errors.Join(err, p.kill(0))
 	}
-	s.Start()
-	if !s.ReadyForConnections(10 * time.Second) {
-		return errors.New("not ready for connections")
-	}
-	fmt.Println(s.ClientURL())
-	s.WaitForShutdown()
-	return nil
+	return p, url, nil
 }

@@ -54,7 +54,7 @@ func allSystems(o *options) []system {
 		&relay{ace: o.ace, body: o.body},
 		&postgres{body: o.peerBody},
 		&redis{body: o.peerBody},
-		&natsServer{body: o.peerBody},
+		&natsServer{body: o.peerBody, repo: o.repo},
 		&relay{ace: o.ace, body: o.body, batch: batchSize},
 		&redis{body: o.peerBody, batch: batchSize},
 	}
