@@ -114,7 +114,7 @@ func (n *flakyNetwork) begin(sends []flakySend) (fate int, end func()) {
 func TestConcurrentSending(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
-	for seed := range testsize.Pick[uint64](2, 20) {
+	for seed := range testsize.Rounds[uint64](2, 6, 20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) { sendConcurrently(t, seed) })

@@ -131,7 +131,7 @@ func (p *proxy) see(to, id string) (before, after bool) {
 func TestOutboxKeepsOrder(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
-	seeds := testsize.Pick[uint64](1, 3)
+	seeds := testsize.Rounds[uint64](1, 1, 3)
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()

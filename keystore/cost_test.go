@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // fullCost ends the cheap keys of the other tests.
@@ -14,6 +15,7 @@ var fullCost = failpoint.CheapKeys()
 
 // TestFullCost writes every kind of sealed file as the program does, and opens it.
 func TestFullCost(t *testing.T) {
+	testsize.Long(t)
 	if testing.Short() {
 		t.Skip("the test has no concurrency for the race detector to check")
 	}

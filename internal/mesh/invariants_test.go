@@ -50,7 +50,7 @@ type property struct {
 
 func checkProperty(t *testing.T, firstSeed uint64, p property) {
 	t.Parallel()
-	for i := range uint64(testsize.Pick(2, 10)) {
+	for i := range uint64(testsize.Rounds(2, 3, 10)) {
 		seed := firstSeed + i
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { newRun(t, seed, p).play(p) })

@@ -28,7 +28,7 @@ import (
 // nothing may be decided or deleted.
 func TestRandomKeys(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(testsize.Pick(1, 8)) {
+	for seed := range uint64(testsize.Rounds(1, 3, 8)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			w := newWorld(t)
 			alice, bob := w.busyInbox()

@@ -95,7 +95,7 @@ func textsOf(t *testing.T, d *relaydb.DB) (texts []string) {
 // storage failure.
 func TestEachPage(t *testing.T) {
 	t.Parallel()
-	flips := testsize.Pick(1, 3) // per page
+	flips := testsize.Rounds(1, 1, 3) // per page
 	random := rand.New(rand.NewPCG(2, 2))
 	texts := mixed(random)
 	file := atRest(t, texts)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // situations are states of an identity that has the contact bob. finding is the code that
@@ -53,6 +54,7 @@ func decode[T any](s *clitest.Stage, args ...string) (v T) {
 }
 
 func TestStatusWhyAndDoctorAgree(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	for _, c := range situations {

@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // queued inserts a pending outbox entry.
@@ -21,6 +22,7 @@ func queued(s *clitest.Stage, attempts int, first, next int64) {
 }
 
 func TestDoctorOfTheStore(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	now := time.Now().Unix()

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 const tenYears = 10 * 365 * 24 * 60 * 60
@@ -20,6 +22,7 @@ func TestHome(t *testing.T) {
 
 // TestYearsLater opens the files after all keys and permits have expired.
 func TestYearsLater(t *testing.T) {
+	testsize.Long(t)
 	eachRelease(t, func(t *testing.T, r release) {
 		s := r.unpack(t)
 		s.now += tenYears
@@ -35,6 +38,7 @@ func TestYearsLater(t *testing.T) {
 
 // TestKeys uses each kind of key file, with and without a passphrase.
 func TestKeys(t *testing.T) {
+	testsize.Long(t)
 	eachRelease(t, func(t *testing.T, r release) {
 		s := r.unpack(t)
 		s.run("--as", "alice", "identity", "delegate", "--yes", "--no-publish")

@@ -3,10 +3,12 @@ package compat_test
 import (
 	"testing"
 
+	"github.com/ace-toolkit/ace/internal/failpoint"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestMain(m *testing.M) {
 	testsize.Tune()
+	failpoint.CheapKeys()
 	m.Run()
 }

@@ -47,12 +47,12 @@ import (
 )
 
 var (
-	kills = flag.Int("kills", 0, "how often the relay is killed; 0 means 4, or 60 in a full round")
+	kills = flag.Int("kills", 0, "how often the relay is killed; 0 means 4, 24 in a full round and 60 nightly")
 	seed  = flag.Uint64("seed", 0, "seed of the round; 0 takes one from the clock")
 )
 
 // killCount returns how often TestCrash kills the relay.
-func killCount() int { return cmp.Or(*kills, testsize.Pick(4, 60)) }
+func killCount() int { return cmp.Or(*kills, testsize.Rounds(4, 24, 60)) }
 
 func TestMain(m *testing.M) {
 	testsize.Tune()

@@ -17,7 +17,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
-var stride = flag.Int("stride", 0, "bytes between two cuts in the stream of one message; 0 means 997, or 50 in a full round")
+var stride = flag.Int("stride", 0, "bytes between two cuts in the stream of one message; 0 means 997, 251 in a full round and 50 nightly")
 
 // TestListenCut repeatedly cuts a listener's stream while it receives 50
 // messages. The cuts are a stride apart, and start one byte later with each
@@ -32,7 +32,7 @@ var stride = flag.Int("stride", 0, "bytes between two cuts in the stream of one 
 func TestListenCut(t *testing.T) {
 	t.Parallel()
 	const messages = 50
-	step := cmp.Or(*stride, testsize.Pick(997, 50))
+	step := cmp.Or(*stride, testsize.Rounds(997, 251, 50))
 	x, p := newProxy(t, newPlace(t, program(t)))
 	defer p.serve(t)()
 	alice, bob := acquainted(t, p)

@@ -15,11 +15,11 @@ import (
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
-var minutes = flag.Float64("minutes", 0, "minimum length of a soak; 0 means a few faults only, or 1 minute in a full round")
+var minutes = flag.Float64("minutes", 0, "minimum length of a soak; 0 means a few faults only, each fault once in a full round, and 1 minute nightly")
 
 // soakMinutes returns the minimum length of a soak. A soak of 0 minutes injects
 // four faults. Any other injects every kind of fault at least once.
-func soakMinutes() float64 { return cmp.Or(*minutes, testsize.Pick(0.0, 1.0)) }
+func soakMinutes() float64 { return cmp.Or(*minutes, testsize.Rounds(0, 0.1, 1.0)) }
 
 // TestSoak has two users with running listeners exchange messages steadily
 // through one relay. Meanwhile the relay and the listeners are stopped and

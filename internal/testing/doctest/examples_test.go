@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 const startRelay = "docs/contacts.md#a-practice-relay"
@@ -38,6 +39,7 @@ trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT
 const sessionTimeout = 3 * time.Minute
 
 func TestExamples(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, sources := range walkthroughs {
 		t.Run(filepath.Base(sources[len(sources)-1]), func(t *testing.T) {

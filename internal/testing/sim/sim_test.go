@@ -147,7 +147,7 @@ func TestWorldsThatBrokeARule(t *testing.T) {
 // TestSimIsDeterministic checks that a sequential world always produces the same trace.
 func TestSimIsDeterministic(t *testing.T) {
 	stages := newStages(t)
-	for seed := uint64(1); seed <= testsize.Pick[uint64](1, 6); seed++ {
+	for seed := uint64(1); seed <= testsize.Rounds[uint64](1, 2, 6); seed++ {
 		first, second := play(t, stages, drawSequentialPlan(seed)), play(t, stages, drawSequentialPlan(seed))
 		if slices.Equal(first.trace, second.trace) {
 			continue

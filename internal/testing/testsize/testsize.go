@@ -2,7 +2,7 @@
 // loops over many seeds, crash points or offsets.
 //
 // "go test ./..." runs the quick rounds. With ACE_TEST_FULL=1 in the environment
-// it runs the full ones, as .ci/run does.
+// it runs the full ones, as .ci/run does. ACE_TEST_FULL=nightly repeats some more often.
 //
 // Call Full and Pick inside a test, not in a package-level initializer: the go
 // command's test cache only tracks variables that are read while tests run.
@@ -27,6 +27,14 @@ func Pick[T any](quick, full T) T {
 		return full
 	}
 	return quick
+}
+
+// Rounds is [Pick] for a loop that has a third size for ACE_TEST_FULL=nightly.
+func Rounds[T any](quick, full, nightly T) T {
+	if os.Getenv("ACE_TEST_FULL") == "nightly" {
+		return nightly
+	}
+	return Pick(quick, full)
 }
 
 // Quick reports whether this is a quick round in which -run selects no tests.
