@@ -49,8 +49,9 @@ systemd_tests() {
   ACE_TEST_SYSTEMD=1 record_failures go test -vet=off -timeout 3m -run Systemd ./internal/cli/listencmd
 }
 
-# install_for_background_steps runs first, because apt cannot run concurrently.
-install_for_background_steps() {
+# install_programs runs first, because apt cannot run concurrently.
+install_programs() {
   need_image_tools
   need_keyring
+  need_postgres
 }

@@ -2,7 +2,7 @@
 
 STATICCHECK=v0.8.2
 FUZZ_SECONDS=${FUZZ_SECONDS:-1}
-MODULES=(. bench/peers .ci/image)
+MODULES=(. bench/peers .ci/image .ci/crosscheck)
 
 # record_failures COMMAND... runs tests and saves the first failures for the
 # summary, because one goroutine dump can hide them in the log.
@@ -68,13 +68,7 @@ lint_tagged() {
   return $status
 }
 
-# cross_build OS/ARCH checks that ace builds. Binaries for other platforms are never
-# run here, so they are built without optimisation, which saves a third of the time.
-cross_build() {
-  local flags=()
-  [ "$1" = "$(go env GOHOSTOS)/$(go env GOHOSTARCH)" ] || flags=('-gcflags=all=-N -l')
-  GOOS=${1%/*} GOARCH=${1#*/} go build "${flags[@]}" -o "$WORK/cross/ace" ./cmd/ace
-}
+cross_build() { GOOS=${1%/*} GOARCH=${1#*/} go build -o "$WORK/cross/ace" ./cmd/ace; }
 
 # full_round ARGUMENT... is go test with the full sizes; see internal/testing/testsize.
 full_round() { ACE_TEST_FULL=1 record_failures go test -vet=off -timeout 15m "$@"; }
@@ -91,17 +85,19 @@ all_full_rounds() { full_round -skip '^TestSim$' ./internal/testing/crash ./...;
 # Pointer checks are off in modernc.org/libc.
 RACE_FLAGS=(
   -race
-  -gcflags={modernc.org/sqlite/lib,modernc.org/memory,golang.org/x/crypto/scrypt,github.com/cloudflare/circl/...}=-race=false
-  -gcflags=modernc.org/libc=-d=checkptr=0
+  -gcflags={modernc.org/sqlite/lib,modernc.org/memory,golang.org/x/crypto/scrypt,github.com/cloudflare/circl/...}='-dwarf=false -race=false'
+  -gcflags=modernc.org/libc='-dwarf=false -d=checkptr=0'
 )
 
 # race_packages lists the packages whose code or tests start a goroutine or import
 # sync. It omits the crash tests, which run a binary built without the detector, and
-# the simulation and the compatibility tests, which are sequential.
+# the simulation and the compatibility tests, which are sequential. Unless RACE_ALL is
+# set, it also omits slow packages that only call the concurrent code of other packages.
 race_packages() {
   local package dir
   go list -f '{{.ImportPath}} {{.Dir}}' ./... | while read -r package dir; do
     case $package in */internal/testing/crash | */internal/testing/sim | */internal/testing/compat) continue ;; esac
+    case $package in */identitycmd | */peercmd | */mailboxcmd | */rekey) [ -n "${RACE_ALL:-}" ] || continue ;; esac
     if grep -qE '"sync("|/)|^[[:space:]]*go [a-z(]' "$dir"/*.go; then echo "$package"; fi
   done
 }
@@ -150,8 +146,8 @@ fuzz_all() {
 # dependencies again would take longer than the fuzzing.
 fuzz_build() {
   local instrument=-fuzz=.
-  [ "$FUZZ_SECONDS" -gt 1 ] || instrument="-gcflags=$(go list -m)/...=-d=libfuzzer"
-  go test -c -vet=off -ldflags=-w "$instrument" -o "$WORK/fuzz.test" "$1"
+  [ "$FUZZ_SECONDS" -gt 1 ] || instrument="-gcflags=$(go list -m)/...=-dwarf=false -d=libfuzzer"
+  go test -c -vet=off -ldflags='-s -w' "$instrument" -o "$WORK/fuzz.test" "$1"
 }
 
 # fuzz_one FOLDER TARGET fuzzes one target. Go's fuzzer sometimes reports its own
@@ -167,7 +163,7 @@ fuzz_one() {
 # fuzz_target FOLDER TARGET uses the same working folder and corpus as go test.
 fuzz_target() (
   cd "$1" && "$WORK/fuzz.test" -test.fuzzcachedir "$(go env GOCACHE)/fuzz/$(go list -find)" \
-    -test.run '^$' -test.fuzz "^$2\$" -test.fuzztime "${FUZZ_SECONDS}s" -test.fuzzminimizetime 1x -test.parallel 2
+    -test.run '^$' -test.fuzz "^$2\$" -test.fuzztime "${FUZZ_SECONDS}s" -test.fuzzminimizetime 1x -test.parallel $((FUZZ_SECONDS > 1 ? 2 : 1))
 )
 
 # run_demo runs the first command of README.md.
@@ -191,5 +187,5 @@ same_tree() {
 # runs them too, but does not show that it skips them.
 spec_tests() {
   [ -d "$SHARED/spec" ] || skip "no specification in $SHARED: set ACE_SHARED"
-  ACE_SHARED=$(cd "$SHARED" && pwd) record_failures go test -run '^Test(SlugList|SentencesAreThoseOfTheChapters|Chapter)$' . ./relaysvc
+  ACE_SHARED=$(cd "$SHARED" && pwd) record_failures go test -vet=off -run '^Test(SlugList|SentencesAreThoseOfTheChapters|Chapter)$' . ./relaysvc
 }

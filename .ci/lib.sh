@@ -46,6 +46,13 @@ in_background() {
   set +m
 }
 
+# when_idle COMMAND... gives the rest of a background job the lowest CPU priority.
+when_idle() {
+  local pid=$BASHPID
+  chrt --idle --pid 0 "$pid" 2>/dev/null || renice -n 19 -p "$pid" >/dev/null || true
+  "$@"
+}
+
 wait_for_background() {
   local i
   for i in "${!background[@]}"; do

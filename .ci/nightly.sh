@@ -14,3 +14,7 @@ nightly_sim() { make sim SEEDS=10000 SEED=$(($(date +%s) / 86400 * 10000)); }
 nightly_calendars() { record_failures go test -vet=off -timeout 0 ./internal/testing/calendar -run TestCalendars -seeds 40; }
 
 nightly_fuzz() { FUZZ_SECONDS=60 fuzz_all; }
+
+nightly_full() { ACE_TEST_FULL=nightly record_failures go test -vet=off -timeout 1h ./...; }
+
+nightly_race() { RACE_ALL=1 race_tests -run . -timeout 1h; }

@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        group: [nightly-sim, nightly-crash, nightly-fuzz, vulncheck]
+        group: [nightly-full, nightly-sim, nightly-crash, nightly-fuzz, cross, vulncheck]
     steps:
       - uses: actions/checkout@v5
         with:

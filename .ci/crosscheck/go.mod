@@ -1,0 +1,3 @@
+module github.com/ace-toolkit/ace/crosscheck
+
+go 1.26.0
