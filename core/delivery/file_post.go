@@ -129,7 +129,7 @@ func (s *FileSender) postGroup(ctx context.Context, group []plannedFlight, now i
 			}
 		}
 	}
-	return !slices.ContainsFunc(results, func(r route.Result) bool { return r.Err != nil })
+	return !slices.ContainsFunc(results, func(r *route.Parcel) bool { return r.Err != nil })
 }
 
 func (n *Node) flightContent(f *plannedFlight) (c packet.Content, err error) {

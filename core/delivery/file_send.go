@@ -268,7 +268,7 @@ func (n *Node) sendCancellations(ctx context.Context, files []store.File, now in
 		packets[i].messageID = suite.NewMessageID()
 		packets[i].content, failure = n.fileContent(filepart.CancelType, filepart.CancelBody(f.MessageID))
 	}
-	var results []route.Result
+	var results []*route.Parcel
 	if failure == nil {
 		results, failure = n.postUnqueued(ctx, files[0].Peer, route.LinkAndRelays, now, packets...)
 	}

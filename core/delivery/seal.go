@@ -74,9 +74,9 @@ type unqueued struct {
 }
 
 // postUnqueued seals and posts packets like the first attempts of messages
-// (06#outbox-sender steps 1 to 3), in order and until one fails. It returns one result per
+// (06#outbox-sender steps 1 to 3), in order and until one fails. It returns one parcel per
 // packet, or an error if none was posted.
-func (n *Node) postUnqueued(ctx context.Context, to string, link route.LinkRule, now int64, packets ...unqueued) ([]route.Result, error) {
+func (n *Node) postUnqueued(ctx context.Context, to string, link route.LinkRule, now int64, packets ...unqueued) ([]*route.Parcel, error) {
 	shared := attempt{entry: store.OutboxEntry{Peer: to}, number: 1, now: now}
 	if err := n.prepare(ctx, &shared, n.findDescriptor); err != nil {
 		return nil, err
@@ -94,11 +94,7 @@ func (n *Node) postUnqueued(ctx context.Context, to string, link route.LinkRule,
 		}
 	}
 	n.router.Post(ctx, route.Route{Relays: shared.peer.agent.Relays, Link: link}, parcels...)
-	results := make([]route.Result, len(parcels))
-	for i, p := range parcels {
-		results[i] = p.Result
-	}
-	return results, nil
+	return parcels, nil
 }
 
 // coreContent returns the content of a core profile packet.

@@ -43,13 +43,11 @@ func (r *Router) sendOverLink(ctx context.Context, rule LinkRule, parcels []*Par
 	}
 	timeout := LinkHeadStart
 	for _, p := range parcels[:r.config.Link(ctx, packets)] {
-		if rule == LinkUntilSilent {
-			p.Answered = Await(ctx, timeout, p.Settled)
-		}
-		if !p.Answered {
+		answered := rule == LinkUntilSilent && Await(ctx, timeout, p.Settled)
+		if !answered {
 			timeout = 0
 		}
-		p.Linked, p.Done = true, p.Answered || rule == LinkAlone
+		p.Linked, p.Done = true, answered || rule == LinkAlone
 	}
 }
 
@@ -99,7 +97,7 @@ func (r *Router) postOrOffer(ctx context.Context, relays []string, parcels []*Pa
 			p.Offer(ctx)
 		}
 	case <-answered && p.Err != nil:
-		p.Result = Result{Done: true, Linked: p.Linked, Answered: true}
+		p.Result = Result{Done: true, Linked: p.Linked}
 	}
 }
 

@@ -64,7 +64,6 @@ type Result struct {
 	Relay    string    // that accepted the packet or caused Err, or ""
 	Failures []Failure // of each relay, if none accepted the packet
 	Linked   bool      // a direct link took the packet
-	Answered bool      // its receipt arrived before any relay accepted it
 }
 
 // Route is the way to one or more recipients.
@@ -86,7 +85,7 @@ func (r *Router) Post(ctx context.Context, to Route, parcels ...*Parcel) {
 		case p.Linked && to.Link == LinkAndRelays:
 			r.copyToRelays(ctx, to.Relays, parcels[i:])
 		case p.Linked && p.Settled(ctx): // the receipt came while an earlier parcel was posted
-			p.Done, p.Answered = true, true
+			p.Done = true
 		default:
 			r.postOrOffer(ctx, to.Relays, parcels[i:])
 		}

@@ -37,7 +37,7 @@ func TestLateReceiptsSpareSilentRelay(t *testing.T) {
 		}
 		router.Post(t.Context(), Route{Relays: []string{"silent"}, Link: LinkUntilSilent}, parcels...)
 		for i, p := range parcels {
-			if !p.Done || !p.Answered || p.Err != nil {
+			if !p.Done || p.Relay != "" || p.Err != nil {
 				t.Errorf("parcel %d: %+v", i, p.Result)
 			}
 		}
