@@ -152,7 +152,7 @@ func (s *Session) describeNews(f Failure) string {
 	case s.Identity().Settings.Reconnect:
 		return fmt.Sprintf("your contact with %s has lapsed; it reconnects when you both reach your relays within a day, and messages are queued until then", peer)
 	case f.Resumes:
-		return fmt.Sprintf("your contact with %s has lapsed after a key change, so you cannot write to it yet; it resumes when you have both run ace again; if its ace is too old for that: %s", peer, ace("card set --reconnect"))
+		return fmt.Sprintf("your contact with %s has lapsed after a key change, so you cannot write to it yet; it resumes when you have both pulled; if its release is too old for that: %s", peer, ace("card set --reconnect"))
 	}
 	return fmt.Sprintf("your contact with %s has lapsed, so you cannot write to it; to let it reconnect: %s", peer, ace("card set --reconnect"))
 }

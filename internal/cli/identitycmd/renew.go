@@ -47,14 +47,14 @@ func renderClosedPeer(p *view.Page, c rekey.ClosedPeer) {
 		why = "has no known card and may be closed"
 	}
 	if c.Lost && c.Sealed {
-		planRow(p, "lapsed", p.Peer(c.ACEID, c.Name), "resumes when you have both run ace again; if its ace is too old for that, run ace card set --reconnect")
+		planRow(p, "lapsed", p.Peer(c.ACEID, c.Name), "resumes when you have both pulled; if its release is too old for that, run ace card set --reconnect")
 		return
 	}
 	if c.Lost {
 		planRow(p, label(p, "loses you", "loses contact"), p.Peer(c.ACEID, c.Name), why+", and you have no permit from it; invite it again: ace contact invite "+c.ACEID+" -o FILE")
 		return
 	}
-	planRow(p, "at risk", p.Peer(c.ACEID, c.Name), why+", so with an older ace it must not change its signing key at the same time")
+	planRow(p, "at risk", p.Peer(c.ACEID, c.Name), why+", so with an older release it must not change its signing key at the same time")
 }
 
 // renewedResult is the result of rotate, delegate and recover.

@@ -45,8 +45,8 @@ func newOutboxAbandonCmd(a *command.Invocation) *cobra.Command {
 		Short:             "Stop retrying messages",
 		Long: `Stop retrying messages permanently. A message that a relay has already accepted
 may still arrive; if its receipt comes, it is marked as delivered. The message's
-thread is no longer busy. A message that is waiting for approval is denied. The copy
-of an expired file is deleted.`,
+thread is no longer busy. A message that is waiting for approval is denied.
+The copy of an expired file is deleted.`,
 	}
 	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
 	return a.Leaf(c, 1, -1, []any{view.OutgoingResult{}, abandonPlan{}, command.TargetError{}}, func(ctx context.Context, args []string) error {

@@ -29,7 +29,7 @@ func TestKeysThatExpireDuringAnAbsenceCostNoContact(t *testing.T) {
 	a.on(20)
 	a.delegate()
 	a.must("pull")
-	a.wasTold("it resumes when you have both run ace again", 1)
+	a.wasTold("it resumes when you have both pulled", 1)
 	a.on(21)
 	b.delegate()
 	b.must("pull")
