@@ -33,11 +33,7 @@ func (n *Node) AttemptDue(ctx context.Context, messageID string, now int64) (ent
 // attemptOne runs rounds until one has reached the message. If another process makes its
 // first attempt meanwhile, its retry follows the schedule.
 func (n *Node) attemptOne(ctx context.Context, messageID string, now int64, wanted attemptFilter) Attempted {
-	var entry store.OutboxEntry
-	err := n.store.View(ctx, func(tx *store.Tx) (err error) {
-		entry, err = findEntry(tx, messageID)
-		return err
-	})
+	entry, err := n.viewEntry(ctx, messageID)
 	if err != nil {
 		return Attempted{Err: err}
 	}
@@ -49,6 +45,14 @@ func (n *Node) attemptOne(ctx context.Context, messageID string, now int64, want
 			now = n.clock()
 		}
 	}
+}
+
+func (n *Node) viewEntry(ctx context.Context, messageID string) (entry store.OutboxEntry, err error) {
+	err = n.store.View(ctx, func(tx *store.Tx) error {
+		entry, err = findEntry(tx, messageID)
+		return err
+	})
+	return entry, err
 }
 
 // AttemptGroup runs [Node.AttemptRound] for a peer's messages, until one is not accepted or

@@ -44,18 +44,14 @@ func (n *Node) unpostedOf(a *attempt) Unposted {
 // Codes: invalid_argument if the message is not such a message, stale_descriptor,
 // not_permitted, identity_unavailable, storage_failed, lock_busy.
 func (n *Node) Reseal(ctx context.Context, messageID string, now int64) (Unposted, error) {
-	a := &attempt{now: now}
-	err := n.store.View(ctx, func(tx *store.Tx) (err error) {
-		a.entry, err = findEntry(tx, messageID)
-		return err
-	})
+	entry, err := n.viewEntry(ctx, messageID)
 	if err != nil {
 		return Unposted{}, err
 	}
-	if a.entry.Attempts == 0 || AsOf(a.entry, now).State != store.Pending {
+	if entry.Attempts == 0 || AsOf(entry, now).State != store.Pending {
 		return Unposted{}, fault.New(fault.InvalidArgument, "message %s is not waiting for a retry", messageID)
 	}
-	a.number = a.entry.Attempts + 1
+	a := &attempt{entry: entry, number: entry.Attempts + 1, now: now}
 	if a.content, err = StoredContent(a.entry); err != nil {
 		return Unposted{}, err
 	}

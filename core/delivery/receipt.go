@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -104,13 +105,10 @@ func (n *Node) sendReceipts(ctx context.Context, receipts ...*outgoingReceipt) {
 // receiptFailure returns an error if the receipt failed transiently or was cancelled, so that
 // the packet is processed again. A permanent failure, such as no route, returns nil.
 func receiptFailure(ctx context.Context, err error) error {
-	if err != nil && ctx.Err() != nil {
-		return ctx.Err()
+	if err == nil || ctx.Err() == nil && !isTransient(err) {
+		return nil
 	}
-	if isTransient(err) {
-		return err
-	}
-	return nil
+	return cmp.Or(ctx.Err(), err)
 }
 
 // sealReceipt makes the packet of a receipt, unless it has one. The receipt is done if that

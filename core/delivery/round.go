@@ -280,11 +280,7 @@ func (r *round) post(ctx context.Context, sealed []*attempt) {
 // isSettled returns a function that reports whether a receipt has settled a message.
 func (n *Node) isSettled(messageID string) func(context.Context) bool {
 	return func(ctx context.Context) bool {
-		var e store.OutboxEntry
-		err := n.store.View(ctx, func(tx *store.Tx) (err error) {
-			e, _, err = tx.Outbox(messageID)
-			return err
-		})
+		e, err := n.viewEntry(ctx, messageID)
 		return err == nil && (e.State == store.Delivered || e.State == store.Rejected)
 	}
 }

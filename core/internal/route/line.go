@@ -40,11 +40,7 @@ func (l *line) size() int {
 
 // acquire waits until a request of size bytes may start. The caller must call release.
 func (l *line) acquire(ctx context.Context, relay string, size int) (release func(accepted bool), err error) {
-	for size > smallRequest {
-		changed := l.reserve(relay, size)
-		if changed == nil {
-			break
-		}
+	for changed := l.reserve(relay, size); changed != nil; changed = l.reserve(relay, size) {
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -55,8 +51,11 @@ func (l *line) acquire(ctx context.Context, relay string, size int) (release fun
 	return func(accepted bool) { l.release(relay, size, accepted, time.Since(start)) }, nil
 }
 
-// reserve returns nil if there is room for a large request, or else a channel to wait for.
+// reserve returns nil if there is room for a request, or else a channel to wait for.
 func (l *line) reserve(relay string, size int) (changed <-chan struct{}) {
+	if size <= smallRequest {
+		return nil
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.inFlight+size > l.window && (l.byRelay[relay] > 0 || len(l.byRelay) >= minRelays) {

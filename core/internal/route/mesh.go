@@ -57,11 +57,9 @@ func (r *Router) copyToRelays(ctx context.Context, relays []string, parcels []*P
 	ctx, cancel := progress.WithTimeout(ctx, SlowRelay)
 	defer cancel()
 	r.postToRelays(ctx, relays, parcels)
-	if parcels[0].Err == nil {
-		return
-	}
+	failed := parcels[0].Err != nil
 	for _, p := range parcels {
-		if p.Linked {
+		if failed && p.Linked {
 			p.Result = Result{Done: true, Linked: true}
 		}
 	}
