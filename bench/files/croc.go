@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"time"
 )
@@ -27,11 +28,15 @@ func crocRows(ctx context.Context, o options) ([]row, error) {
 		}
 		theirs = append(theirs, took)
 	}
-	a, b := median(ours), median(theirs)
+	floor, err := measureFloor(o.size)
+	a, b, least := median(ours), median(theirs), floor/time.Duration(runtime.NumCPU())
 	return []row{{
 		fmt.Sprintf("time for %d MiB, sender to saved file ÷ croc --no-compress", o.size), "≤ 1.5", ratio(a, b),
 		fmt.Sprintf("%.2f s, %.2f s", a.Seconds(), b.Seconds()),
-	}}, nil
+	}, {
+		fmt.Sprintf("its encoding and cryptography alone, spread over %d cores ÷ croc", runtime.NumCPU()), "", ratio(least, b),
+		fmt.Sprintf("%.2f s, %.2f s", least.Seconds(), b.Seconds()),
+	}}, err
 }
 
 // crocChild is the first argument with which this program runs [runCroc].

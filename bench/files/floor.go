@@ -5,19 +5,19 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/sha256"
-	"encoding/base64"
 	"errors"
-	"os"
+	"syscall"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/core/wire"
 )
 
 const partBytes = 768 << 10
 
-// floor does the unavoidable work of a transfer on one core, with the standard library's
-// Base64, AES-GCM and SHA-256, and with reused buffers. It keeps the first error.
+// floor does the encoding and cryptography that the wire format requires of a transfer, with
+// reused buffers and without I/O. It keeps the first error.
 type floor struct {
 	aead    cipher.AEAD
 	signing *suite.SigningKey
@@ -25,9 +25,9 @@ type floor struct {
 	opening *suite.DecapsulationKey
 	sealing *suite.EncapsulationKey
 
-	nonce                               [12]byte
-	data, stored, body, payload, packet []byte
-	err                                 error
+	nonce                       [12]byte
+	data, body, payload, packet []byte
+	err                         error
 }
 
 func newFloor() (f *floor, err error) {
@@ -46,78 +46,53 @@ func newFloor() (f *floor, err error) {
 	return f, err
 }
 
+// measureFloor returns the CPU time of the floor for a file.
 func measureFloor(mebibytes int64) (time.Duration, error) {
 	f, err := newFloor()
 	if err != nil {
 		return 0, err
 	}
-	var files [4]*os.File
-	for i := range files {
-		if files[i], err = os.CreateTemp("", "ace-floor-"); err != nil {
-			return 0, err
-		}
-		defer os.Remove(files[i].Name())
-		defer files[i].Close()
-	}
-	staged, queued, received, saved := files[0], files[1], files[2], files[3]
 	random().Read(f.data)
-	start := time.Now()
+	start := f.cpuTime()
 	for left := mebibytes << 20; left > 0 && f.err == nil; left -= partBytes {
-		f.store(staged)
-		f.load()
-		f.carry(queued)
-		f.store(received)
-		f.check(received.Sync()) // before the part's receipt
-		f.load()
-		sha256.Sum256(f.data)
-		f.keep(saved.Write(f.data))
+		f.carry()
 	}
-	f.check(cmp.Or(staged.Sync(), saved.Sync()))
-	return time.Since(start), f.err
+	return f.cpuTime() - start, f.err
+}
+
+func (f *floor) cpuTime() time.Duration {
+	var used syscall.Rusage
+	f.check(syscall.Getrusage(syscall.RUSAGE_SELF, &used))
+	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }
 
 func (f *floor) check(err error) { f.err = cmp.Or(f.err, err) }
-
-func (f *floor) keep(_ int, err error) { f.check(err) }
 
 func (f *floor) bytes(b []byte, err error) []byte {
 	f.check(err)
 	return b
 }
 
-// store hashes a part, encrypts it and writes it.
-func (f *floor) store(to *os.File) {
-	sha256.Sum256(f.data)
-	f.stored = f.aead.Seal(f.stored[:0], f.nonce[:], f.data, nil)
-	f.keep(to.Write(f.stored))
-}
-
-func (f *floor) load() { f.data = f.bytes(f.aead.Open(f.data[:0], f.nonce[:], f.stored, nil)) }
-
-// carry seals a part as a packet, queues it as the relay does, and opens it. The small
+// carry seals a part as a packet, checks it as a relay must, and opens it. The small
 // receipt is left out.
-func (f *floor) carry(queue *os.File) {
-	f.body = base64.StdEncoding.AppendEncode(f.body[:0], f.data)
+func (f *floor) carry() {
+	sha256.Sum256(f.data)
+	f.body = wire.AppendBase64(f.body[:0], f.data)
 	_, ciphertext, err := f.sealing.Encapsulate()
 	f.check(err)
 	f.payload = f.aead.Seal(f.payload[:0], f.nonce[:], f.body, nil)
 	signature := f.bytes(f.signing.Sign(f.payload, kel.ActionPacket))
-	f.packet = base64.StdEncoding.AppendEncode(f.packet[:0], f.payload)
+	f.packet = wire.AppendBase64(f.packet[:0], f.payload)
 
-	f.accept(signature)
-	f.keep(queue.Write(f.packet))
-	f.check(queue.Sync())
+	_, err = wire.CheckBase64(f.packet)
+	f.check(err)
 
-	f.accept(signature)
-	f.bytes(f.opening.Decapsulate(ciphertext))
-	f.body = f.bytes(f.aead.Open(f.body[:0], f.nonce[:], f.payload, nil))
-	f.data = f.bytes(base64.StdEncoding.AppendDecode(f.data[:0], f.body))
-}
-
-// accept decodes the packet and verifies its signature.
-func (f *floor) accept(signature []byte) {
-	f.payload = f.bytes(base64.StdEncoding.AppendDecode(f.payload[:0], f.packet))
+	f.payload = f.bytes(wire.AppendDecodedBase64(f.payload[:0], f.packet))
 	if !f.verify.Verify(f.payload, signature, kel.ActionPacket) {
 		f.check(errors.New("a signature does not verify"))
 	}
+	f.bytes(f.opening.Decapsulate(ciphertext))
+	f.body = f.bytes(f.aead.Open(f.body[:0], f.nonce[:], f.payload, nil))
+	f.data = f.bytes(wire.AppendDecodedBase64(f.data[:0], f.body))
+	sha256.Sum256(f.data)
 }

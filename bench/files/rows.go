@@ -38,8 +38,8 @@ func speedRows(ctx context.Context, o options) ([]row, error) {
 		}
 	}
 	rows := []row{{
-		fmt.Sprintf("time for %d MiB ÷ its encoding, cryptography and synced writes", o.size), "≤ 2", ratio(median(took), median(floors)),
-		fmt.Sprintf("%.2f s (%.2f s of CPU), %.2f s", median(took).Seconds(), median(cpu).Seconds(), median(floors).Seconds()),
+		fmt.Sprintf("CPU time for %d MiB ÷ that of its encoding and cryptography", o.size), "≤ 2", ratio(median(cpu), median(floors)),
+		fmt.Sprintf("%.2f s (in %.2f s), %.2f s", median(cpu).Seconds(), median(took).Seconds(), median(floors).Seconds()),
 	}}
 	if o.baseline != "" {
 		now, before := rate(o.size, median(took)), rate(o.text, median(texts))

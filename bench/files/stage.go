@@ -144,7 +144,7 @@ func (s *stage) randomFile(mebibytes int64) string {
 	})
 }
 
-// transfer sends a file and saves it. Saving checks the digest.
+// transfer sends a file and saves it.
 func (s *stage) transfer(mebibytes int64) time.Duration {
 	source := s.randomFile(mebibytes)
 	start := time.Now()
