@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/ace-toolkit/ace/core/internal/filepart"
+	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/store"
 )
 
@@ -101,7 +103,17 @@ func (c *chunk) add(ctx context.Context, tx *store.Tx, e fetched, now int64) err
 	if in.changesPeer() {
 		c.cache.forget(in.packet.From)
 	}
+	ce.releasePart()
 	return c.prepareAnswer(tx, ce)
+}
+
+// releasePart drops the decoded copies of a file's part, which step 11 does not need. They
+// are three times the size of the packet, and would stay until the page's receipts are sent.
+func (ce *chunkEntry) releasePart() {
+	if in := ce.in; in.content != nil && in.content.Type == filepart.PartType {
+		in.packet.Payload, in.plaintext, in.content = nil, nil, &packet.Content{Type: filepart.PartType}
+		in.ahead, *ce.ahead = ahead{}, ahead{}
+	}
 }
 
 // prepareAnswer prepares the receipt of step 11 in tx. A contact reply, or a receipt
