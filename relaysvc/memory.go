@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/bufpool"
 )
 
 // memory limits the bytes that requests hold concurrently, and pools their
@@ -11,8 +13,8 @@ import (
 // is kept for the smallest buffers, which never wait behind a larger one, so
 // stalled large bodies do not block small requests.
 type memory struct {
-	spare [len(sizes)]sync.Pool // of *[]byte
-	slow  time.Duration         // how long a client may hold a reservation while others wait
+	spare [len(sizes)]bufpool.Pool
+	slow  time.Duration // how long a client may hold a reservation while others wait
 
 	mu       sync.Mutex
 	left     int64     // mu guards this and the fields below
@@ -164,13 +166,7 @@ func (b *buffer) held() int64 {
 // grow moves the content of b to a buffer of sizes[size] bytes, which the caller
 // has already reserved.
 func (m *memory) grow(b *buffer, size int) {
-	var data []byte
-	if p, ok := m.spare[size].Get().(*[]byte); ok {
-		data = *p
-	} else {
-		data = make([]byte, sizes[size])
-	}
-	data = append(data[:0], b.data...)
+	data := append(*m.spare[size].Get(sizes[size]), b.data...)
 	m.free(b)
 	b.data, b.size = data, size
 }

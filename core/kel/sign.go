@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/bufpool"
 )
 
 // Signing actions of 02#signing-actions. A profile's own action is its ID.
@@ -38,7 +38,10 @@ func Message(aceID string, timestamp int64, seqOrEmpty string, payload []byte) [
 }
 
 // messages holds buffers for the signed message, which for a packet may be a mebibyte.
-var messages = sync.Pool{New: func() any { return new([]byte) }}
+var messages bufpool.Pool
+
+// messageOverhead is an upper bound for the size of a signed message without its payload.
+const messageOverhead = 256
 
 func appendMessage(m []byte, aceID string, timestamp int64, seqOrEmpty string, payload []byte) []byte {
 	ts := wire.Decimal(timestamp)
@@ -88,9 +91,9 @@ func (s *State) CheckSignature(action string, sig wire.Signature, timestamp int6
 		return fault.New(fault.StalePeerBinding, "signed at %d, outside the life of the delegation at seq %d", timestamp, d.Seq)
 	}
 	// Step 4: the signature itself.
-	m := messages.Get().(*[]byte)
+	m := messages.Get(messageOverhead + len(payload))
 	defer messages.Put(m)
-	*m = appendMessage((*m)[:0], s.aceID, timestamp, wire.Decimal(d.Seq), payload)
+	*m = appendMessage(*m, s.aceID, timestamp, wire.Decimal(d.Seq), payload)
 	if !s.key().Verify(*m, sig.Value, action) {
 		return fault.New(code, "%.80q signature does not verify", action)
 	}
@@ -178,9 +181,9 @@ func (i *Identity) Sign(action string, t int64, payload []byte) (wire.Signature,
 	if !bytes.Equal(i.signer.PublicKey(), d.Key) {
 		return wire.Signature{}, fault.New(fault.IdentityUnavailable, "signing key is not that of the delegation at seq %d", d.Seq)
 	}
-	m := messages.Get().(*[]byte)
+	m := messages.Get(messageOverhead + len(payload))
 	defer messages.Put(m)
-	*m = appendMessage((*m)[:0], i.state.aceID, t, wire.Decimal(d.Seq), payload)
+	*m = appendMessage(*m, i.state.aceID, t, wire.Decimal(d.Seq), payload)
 	value, err := i.signer.Sign(*m, action)
 	if err != nil {
 		return wire.Signature{}, fault.Wrapf(fault.IdentityUnavailable, err, "signer")

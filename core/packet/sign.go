@@ -2,11 +2,11 @@ package packet
 
 import (
 	"slices"
-	"sync"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/bufpool"
 )
 
 // SignaturePayload returns the payload of the action packet: the signature
@@ -26,12 +26,13 @@ func appendSignaturePayload(b []byte, to, messageID, prekeyID string, kemCiphert
 }
 
 // signaturePayloads holds buffers that are as large as a packet's ciphertext.
-var signaturePayloads = sync.Pool{New: func() any { return new([]byte) }}
+var signaturePayloads bufpool.Pool
 
 // signaturePayload returns a buffer for the caller to put back into signaturePayloads.
 func (p *Packet) signaturePayload() *[]byte {
-	b := signaturePayloads.Get().(*[]byte)
-	*b = appendSignaturePayload((*b)[:0], p.To, p.MessageID, p.Prekey, p.KEMCiphertext, p.Payload)
+	const others = 256 // upper bound for the IDs and the lengths
+	b := signaturePayloads.Get(others + len(p.KEMCiphertext) + len(p.Payload))
+	*b = appendSignaturePayload(*b, p.To, p.MessageID, p.Prekey, p.KEMCiphertext, p.Payload)
 	return b
 }
 

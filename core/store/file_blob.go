@@ -9,13 +9,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"sync"
 	"syscall"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/filepart"
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/bufpool"
 	"github.com/ace-toolkit/ace/internal/fsinfo"
 )
 
@@ -131,13 +131,13 @@ func (b *Blob) Read(part int64, buffer []byte) ([]byte, error) {
 }
 
 // partBuffers holds buffers for one sealed part.
-var partBuffers = sync.Pool{New: func() any { return new([sealedPartSize]byte) }}
+var partBuffers bufpool.Pool
 
 // Use decrypts one part and calls f with it. The data is valid only during the call.
 func (b *Blob) Use(part int64, f func(data []byte)) error {
-	buffer := partBuffers.Get().(*[sealedPartSize]byte)
+	buffer := partBuffers.Get(sealedPartSize)
 	defer partBuffers.Put(buffer)
-	data, err := b.Read(part, buffer[:])
+	data, err := b.Read(part, *buffer)
 	if err == nil {
 		f(data)
 	}
@@ -146,9 +146,9 @@ func (b *Blob) Use(part int64, f func(data []byte)) error {
 
 // Write encrypts one part. It is durable after [Blob.Sync].
 func (b *Blob) Write(part int64, data []byte) error {
-	buffer := partBuffers.Get().(*[sealedPartSize]byte)
+	buffer := partBuffers.Get(sealedPartSize)
 	defer partBuffers.Put(buffer)
-	_, err := b.file.WriteAt(b.key.AppendSealed(buffer[:0], data, partNumber(part)), part*sealedPartSize)
+	_, err := b.file.WriteAt(b.key.AppendSealed(*buffer, data, partNumber(part)), part*sealedPartSize)
 	return blobError(err)
 }
 
@@ -195,11 +195,11 @@ func (s *Store) Stage(ctx context.Context, r io.Reader, limit int64) (*Staged, e
 }
 
 func (s *Staged) fill(ctx context.Context, r io.Reader, limit int64) error {
-	buffers := [2]*[sealedPartSize]byte{partBuffers.Get().(*[sealedPartSize]byte), partBuffers.Get().(*[sealedPartSize]byte)}
+	buffers := [2]*[]byte{partBuffers.Get(sealedPartSize), partBuffers.Get(sealedPartSize)}
 	digest := filepart.NewDigest()
 	defer digest.Sum()
 	for part, end := int64(0), false; !end; part++ {
-		buffer := buffers[part%2][:filepart.Size]
+		buffer := (*buffers[part%2])[:filepart.Size]
 		n, err := readFull(r, buffer)
 		if end = err == io.EOF; err != nil && !end {
 			return err

@@ -3,9 +3,8 @@ package relaydb
 import (
 	"context"
 	"errors"
-	"slices"
-	"sync"
 
+	"github.com/ace-toolkit/ace/internal/bufpool"
 	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
 	"github.com/ace-toolkit/ace/relaysvc/packetlog"
 )
@@ -228,13 +227,12 @@ func (r *reading) packet(f *located, entries int, size int64) (goOn bool, err er
 }
 
 // packetBuffers holds buffers for reading from the packet log.
-var packetBuffers = sync.Pool{New: func() any { return new([]byte) }}
+var packetBuffers bufpool.Pool
 
 // logged is like packet, for a packet in the packet log.
 func (r *reading) logged(f *located, entries int, size int64) (goOn bool, err error) {
-	buffer := packetBuffers.Get().(*[]byte)
+	buffer := packetBuffers.Get(int(f.size))
 	defer packetBuffers.Put(buffer)
-	*buffer = slices.Grow((*buffer)[:0], int(f.size))
 	packet := (*buffer)[:f.size]
 	err = r.log.ReadAt(packet, f.place)
 	if errors.Is(err, packetlog.ErrMissing) {
