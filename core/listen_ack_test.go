@@ -11,14 +11,11 @@ import (
 	"github.com/ace-toolkit/ace/core"
 )
 
-// slowAcks delays each acknowledgement by a second.
-type slowAcks struct{}
-
-func (slowAcks) RoundTrip(r *http.Request) (*http.Response, error) {
+func delayAck(r *http.Request) error {
 	if r.URL.Path == "/v1/inbox/ack" {
 		time.Sleep(time.Second)
 	}
-	return loopbackTransport.RoundTrip(r)
+	return nil
 }
 
 func TestListenDoesNotWaitForAnAckWhileEntriesAreBuffered(t *testing.T) {
@@ -28,7 +25,7 @@ func TestListenDoesNotWaitForAnAckWhileEntriesAreBuffered(t *testing.T) {
 		alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 		befriend(bob, alice)
 		alice.pull()
-		alice.reopen(func(c *core.Config) { c.Transport = slowAcks{} })
+		alice.reopen(func(c *core.Config) { c.Transport = intercepted(delayAck) })
 		listening, stop := context.WithCancel(t.Context())
 		defer stop()
 		var got []string
