@@ -220,3 +220,17 @@ func TestProgressExtendsOnlyTheDefaultLifetime(t *testing.T) {
 		}
 	}
 }
+
+func TestRetentionForgetsSentFiles(t *testing.T) {
+	p := newFilePair(t)
+	id := p.queue(randomContent(1))
+	p.round()
+	p.wantState(p.alice, id, core.StateDelivered)
+	p.must(p.alice.Store().Update(t.Context(), func(tx *store.Tx) error {
+		removed, err := tx.DeleteSent(p.relay.clock())
+		if _, found, _ := tx.SentFile(p.bob.ACEID(), id); removed != 1 || found {
+			t.Errorf("%d messages were deleted, and the file remains: %t", removed, found)
+		}
+		return err
+	}))
+}

@@ -108,14 +108,23 @@ func (tx *Tx) stopFile(id string) error {
 
 // FileNotified ends a cancelled file, after its recipient was told or need not be.
 func (tx *Tx) FileNotified(id string) error {
-	return cmp.Or(tx.endFile(id, transfer.Notified),
-		tx.run("DELETE FROM file WHERE message_id = ?1 AND +outgoing = 1 AND NOT EXISTS (SELECT 1 FROM outbox WHERE message_id = ?1)", id))
+	if err := tx.endFile(id, transfer.Notified); err != nil {
+		return err
+	}
+	if queued, err := tx.get("SELECT 1 FROM outbox WHERE message_id = ?", []any{id}, new(int)); err != nil || queued {
+		return err
+	}
+	return tx.forgetFile(id)
+}
+
+func (tx *Tx) sentFileState(id string) (state string, found bool, err error) {
+	found, err = tx.get("SELECT state FROM file WHERE message_id = ? AND +outgoing = 1", []any{id}, &state)
+	return state, found, err
 }
 
 // endFile applies an event, and releases the content if the file no longer needs it.
 func (tx *Tx) endFile(id string, event transfer.Event) error {
-	var state string
-	found, err := tx.get("SELECT state FROM file WHERE message_id = ? AND +outgoing = 1", []any{id}, &state)
+	state, found, err := tx.sentFileState(id)
 	if next := transfer.Next(state, event); err == nil && found && next != state {
 		return cmp.Or(tx.run("UPDATE file SET state = ?, blob = iif(?, blob, '') WHERE message_id = ? AND +outgoing = 1", next, transfer.HasCopy(next), id),
 			tx.run("DELETE FROM file_flight WHERE file_id = ?", id))
@@ -130,7 +139,31 @@ func (tx *Tx) deleteOutgoing(seq int64) error {
 	if isFile {
 		err = tx.stopFile(id)
 	}
-	return cmp.Or(err, tx.run("DELETE FROM outbox WHERE seq = ?", seq))
+	if err == nil {
+		_, err = tx.removeOutbox("DELETE FROM outbox WHERE seq = ?", seq)
+	}
+	return err
+}
+
+// removeOutbox runs a statement that deletes outbox entries, and forgets their files. It
+// returns the number of entries. Every such statement must go through it.
+func (tx *Tx) removeOutbox(statement string, args ...any) (removed int64, err error) {
+	ids, err := rows(tx, scanText, statement+" RETURNING iif(type = '"+fileType+"', message_id, '')", args...)
+	for _, id := range ids {
+		if err == nil && id != "" {
+			err = tx.forgetFile(id)
+		}
+	}
+	return int64(len(ids)), err
+}
+
+// forgetFile deletes an outgoing file whose message is gone, unless its state must outlive that.
+func (tx *Tx) forgetFile(id string) error {
+	state, _, err := tx.sentFileState(id)
+	if err != nil || transfer.OutlivesMessage(state) {
+		return err
+	}
+	return cmp.Or(tx.run("DELETE FROM file WHERE message_id = ? AND +outgoing = 1", id), tx.run("DELETE FROM file_flight WHERE file_id = ?", id))
 }
 
 // FileRoute is what the outgoing files to one peer share.

@@ -9,7 +9,7 @@ const inSentHistory = "EXISTS (SELECT 1 FROM mail WHERE source = -outbox.seq AND
 //
 // Deprecated: Use [Tx.DeleteSent] and [Tx.ReleaseRequestIDs].
 func (tx *Tx) RetireSettled(until int64) (removed int64, err error) {
-	if removed, err = tx.exec(deleteOutbox+" AND NOT "+inSentHistory, until); err != nil {
+	if removed, err = tx.removeOutbox(deleteOutbox+" AND NOT "+inSentHistory, until); err != nil {
 		return 0, err
 	}
 	return removed, tx.ReleaseRequestIDs(until)
@@ -25,7 +25,7 @@ func (tx *Tx) ReleaseRequestIDs(until int64) error {
 // except those in a thread's history. It returns how many it deleted; call it until
 // that is 0.
 func (tx *Tx) DeleteSent(until int64) (removed int64, err error) {
-	removed, err = tx.exec("DELETE FROM outbox WHERE seq IN (SELECT seq FROM outbox AS m WHERE "+settledBy+`
+	removed, err = tx.removeOutbox("DELETE FROM outbox WHERE seq IN (SELECT seq FROM outbox AS m WHERE "+settledBy+`
 		AND NOT EXISTS (SELECT 1 FROM thread_entry AS e WHERE e.message_id = m.message_id AND e.peer = m.peer) LIMIT ?)`, until, purgeBatch)
 	tx.scrub = tx.scrub || removed > 0
 	return removed, err
@@ -50,13 +50,15 @@ const purgeBatch = 64
 // trashed and that arrived or settled at or before finished. It returns how many
 // it deleted; call it until that is 0.
 func (tx *Tx) PurgeTrash(trashed, finished int64) (removed int64, err error) {
-	for _, statement := range []string{purgeReceived, purgeOutgoing} {
-		n, err := tx.exec(statement, trashed, finished, purgeBatch)
-		if err != nil {
-			return 0, err
-		}
-		removed += n
+	received, err := tx.exec(purgeReceived, trashed, finished, purgeBatch)
+	if err != nil {
+		return 0, err
 	}
+	sent, err := tx.removeOutbox(purgeOutgoing, trashed, finished, purgeBatch)
+	if err != nil {
+		return 0, err
+	}
+	removed = received + sent
 	tx.scrub = tx.scrub || removed > 0
 	return removed, nil
 }

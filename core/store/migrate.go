@@ -36,6 +36,7 @@ var migrations = []string{
 	"migrations/19_transfer.sql",
 	"migrations/20_failures.sql",
 	"migrations/21_lapse.sql",
+	"migrations/22_file_deletion.sql",
 }
 
 // rewrites holds the migration steps that SQL cannot express, by file name.

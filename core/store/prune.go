@@ -27,5 +27,5 @@ func (tx *Tx) DeleteRequests(until int64) (int64, error) {
 // time and returns how many there were.
 func (tx *Tx) DeleteSettled(until int64) (int64, error) {
 	tx.scrub = true
-	return tx.exec(deleteOutbox, until)
+	return tx.removeOutbox(deleteOutbox, until)
 }

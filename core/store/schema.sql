@@ -568,12 +568,6 @@ AND NOT EXISTS (SELECT 1 FROM message WHERE message_id = OLD.message_id AND peer
   DELETE FROM file WHERE message_id = OLD.message_id AND peer = OLD.peer AND outgoing = 0;
 END;
 
--- A deleted message leaves its file only while the recipient has to be told.
-CREATE TRIGGER file_of_deleted_outbox AFTER DELETE ON outbox WHEN OLD.type = 'ace-toolkit:file:1' BEGIN
-  DELETE FROM file WHERE message_id = OLD.message_id AND +outgoing = 1 AND state <> 'cancelling';
-  DELETE FROM file_flight WHERE file_id = OLD.message_id;
-END;
-
 CREATE INDEX file_of_peer ON file (peer, outgoing, state, size > 786432);
 CREATE INDEX file_flight_peer ON file_flight (peer, packets, bytes);
 CREATE INDEX file_flight_file ON file_flight (file_id);

@@ -46,3 +46,7 @@ func Active(state string) bool { return state == Open || state == Posted }
 
 // HasCopy reports whether a file in this state still needs its content.
 func HasCopy(state string) bool { return Active(state) || state == Expired }
+
+// OutlivesMessage reports whether a file in this state stays when its message is deleted.
+// It does while the recipient has to be told.
+func OutlivesMessage(state string) bool { return state == Cancelling }
