@@ -171,7 +171,8 @@ func infoOf(row store.File) file.Info {
 }
 
 // OpenFile returns the content of a received file in the inbox, or of an outgoing one
-// whose copy is kept. Reading checks every part, and the digest at the end.
+// whose copy is kept. Its digest was checked when it was stored, and reading authenticates
+// every part.
 //
 // Codes: invalid_argument if there is no such file; storage_failed, which wraps
 // [fs.ErrNotExist] if the content is missing, as after restoring a backup.
@@ -190,7 +191,7 @@ func (e *Endpoint) OpenFile(ctx context.Context, peer, messageID string) (io.Rea
 	case !f.Stored && (f.State != StateReceived || !row.Missing): // a missing copy may have returned
 		return nil, fault.New(fault.InvalidArgument, "the content of file %s is not available in the state %s", messageID, f.State)
 	}
-	r := &fileReader{size: row.Size, digest: filepart.NewDigest(), want: f.SHA256}
+	r := &fileReader{size: row.Size}
 	if row.Size == 0 {
 		return r, nil
 	}
@@ -213,30 +214,22 @@ func findFile(tx *store.Tx, peer, messageID string) (store.File, error) {
 
 // fileReader decrypts a stored file part by part.
 type fileReader struct {
-	blob       *store.Blob // nil for an empty file
-	size, next int64       // next is the number of the next part
-	buffers    [2][]byte   // one is hashed while the other is filled
-	rest       []byte
-	digest     *filepart.Digest
-	want       string
+	blob         *store.Blob // nil for an empty file
+	size, next   int64       // next is the number of the next part
+	buffer, rest []byte
 }
 
 func (r *fileReader) Read(p []byte) (n int, err error) {
 	if len(r.rest) == 0 && r.next == filepart.Count(r.size) {
-		if r.digest.Sum() != r.want {
-			return 0, fault.New(fault.StorageFailed, "the stored file does not have its digest")
-		}
 		return 0, io.EOF
 	}
 	if len(r.rest) == 0 {
-		buffer := &r.buffers[r.next%2]
-		if *buffer == nil {
-			*buffer = make([]byte, min(r.size, filepart.Size)+suite.GCMNonceBytes+suite.GCMTagBytes)
+		if r.buffer == nil {
+			r.buffer = make([]byte, min(r.size, filepart.Size)+suite.GCMNonceBytes+suite.GCMTagBytes)
 		}
-		if r.rest, err = r.blob.Read(r.next, *buffer); err != nil {
+		if r.rest, err = r.blob.Read(r.next, r.buffer); err != nil {
 			return 0, err
 		}
-		r.digest.Add(r.rest)
 		r.next++
 	}
 	n = copy(p, r.rest)
@@ -248,7 +241,6 @@ func (r *fileReader) Close() error {
 	if r.blob == nil {
 		return nil
 	}
-	r.digest.Sum()
 	return r.blob.Close()
 }
 

@@ -138,7 +138,7 @@ func (a *api) serveDownload(w http.ResponseWriter, r *http.Request) {
 }
 
 // download writes a file as a response. It holds the latest write back, so that the
-// response is complete only after the digest has been verified.
+// response is complete only if the whole file was read.
 type download struct {
 	w         http.ResponseWriter
 	authorize authority

@@ -22,7 +22,7 @@ func newSaveCmd(a *command.Invocation) *cobra.Command {
 		Use:   "save ID|--all [-o PATH|-] [--force]",
 		Short: "Save a received file",
 		Long: `Decrypt a file into the current folder, or to the file or folder given with -o.
-The file appears only after its digest is checked, and only you can read it.
+The file appears only when it is complete and intact, and only you can read it.
 An existing file is replaced only with --force, or if you agree at the prompt.
 
 The name comes from the sender. ace removes any folder, leading dots and dashes,
