@@ -9,7 +9,7 @@ import (
 // An outgoing file whose message has expired keeps its copy, so that the owner can retry it.
 // Its recipient is not told until the copy is deleted, because a cancellation is final.
 
-const isExpiredFile = "outgoing = 1 AND state = '" + transfer.Expired + "'"
+const isExpiredFile = "outgoing = 1 AND state = 'expired'"
 
 // CanReopenFile reports whether an expired outgoing file still has its copy.
 func (tx *Tx) CanReopenFile(id string) (bool, error) {
@@ -27,7 +27,11 @@ func (tx *Tx) CancelExpiredFile(id string) error {
 // DropExpiredFiles deletes the copies of the expired files to a peer that is no longer
 // admitted.
 func (tx *Tx) DropExpiredFiles(peer string) error {
-	return tx.run("UPDATE file SET state = ?, blob = '' WHERE peer = ? AND "+isExpiredFile, FileEnded, peer)
+	ids, err := rows(tx, scanText, "SELECT message_id FROM file WHERE peer = ? AND "+isExpiredFile, peer)
+	for _, id := range ids {
+		err = cmp.Or(err, tx.endFile(id, transfer.Settled))
+	}
+	return err
 }
 
 // PruneExpiredFiles deletes the copies of expired files. Each is kept for keep seconds from

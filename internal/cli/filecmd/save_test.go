@@ -101,10 +101,10 @@ func TestRestoreFreesTheQuota(t *testing.T) {
 	p.Must(bob("pull")...)
 	passphrase := p.Write("passphrase", "a-long-backup-passphrase")
 	p.Must(bob("identity", "backup", "create", "-o", p.Path("backup"), "--include", "store", "--backup-passphrase-file", passphrase)...)
+	p.Must(send...) // to a prekey that bob loses
 	clitest.Must(t, os.RemoveAll(p.Path(".local/share/ace/identities/bob")))
 	p.Must("identity", "backup", "restore", p.Path("backup"), "--yes", "--backup-passphrase-file", passphrase)
 	p.Must(bob("publish")...)
-	p.Must(send...) // to a prekey that bob has lost
 	said := ""
 	for _, pull := range [][]string{bob("pull"), alice("pull"), bob("pull"), alice("pull"), bob("pull")} {
 		said += p.Must(pull...) + "\n"
