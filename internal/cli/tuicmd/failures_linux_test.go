@@ -21,9 +21,8 @@ func TestFailuresStayUntilOpenedAndExpiredMessageIsRetried(t *testing.T) {
 		return tx.MarkLapsed(s.Bob, 1, 2)
 	})
 	p := startInPTY(t, environment(s.Dir), "ace", "--as", "alice", "tui").see("[S 2 more] Message " + id[:8] + " to bob expired")
-	p.press("j").resize(100, 30).see("[S 2 more]") // a key does not remove it
-	p.press("S").see(id[:8]+" to bob expired", "1a2b3c4d to bob was rejected", "contact with bob has lapsed")
-	p.press("\x1b").see("? keys").press("4").see("y retry").press("y").see("Retried").press(ctrlC).exits()
+	p.press("4").see("y retry").press("y").see("Retried").resize(100, 30).see("[S 2 more]") // keys do not remove it
+	p.press("S").see(id[:8]+" to bob expired", "1a2b3c4d to bob was rejected", "contact with bob has lapsed").press(ctrlC).exits()
 	if got := s.Must("--as", "bob", "wait", "message", "--jq", ".untrusted.body.message"); got != "important" {
 		t.Errorf("bob received %q", got)
 	}
