@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"unsafe"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
@@ -85,6 +86,25 @@ func TestSealOpen(t *testing.T) {
 		got, err := p.Open(private)
 		if err != nil || string(got) != plaintext {
 			t.Fatalf("%d bytes: %v", len(got), err)
+		}
+	}
+}
+
+// A reader keeps the IDs of thousands of unfinished entries.
+func TestIDsDoNotKeepThePacketText(t *testing.T) {
+	public, _ := newPrekey(t)
+	v, err := wire.Parse(seal(t, newIdentity(t), public, "hello").Raw(), wire.MaxJSONDepth)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := packet.DecodeValue(v)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, id := range map[string]string{"messageId": p.MessageID, "from": p.From, "to": p.To} {
+		member, _ := v.Get(name)
+		if text, _ := member.AsString(); unsafe.StringData(text) == unsafe.StringData(id) {
+			t.Errorf("%s shares the memory of the packet's text", name)
 		}
 	}
 }
