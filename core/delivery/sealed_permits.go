@@ -11,15 +11,12 @@ import (
 	"github.com/ace-toolkit/ace/internal/sealedpermit"
 )
 
-// After a key change, the descriptor carries a permit for each lapsed contact; see package
+// The descriptor carries a permit for each contact that has recently lapsed; see package
 // sealedpermit. The contact finds it with the lookup that precedes its next request.
 
 // SealedPermitsDue returns the descriptors of up to room contacts for which this identity's
 // descriptor should carry a permit. If there are more, they take weekly turns.
 func (n *Node) SealedPermitsDue(tx *store.Tx, room int, now int64) (due []*descriptor.PublishedAgent, err error) {
-	if !sealedpermit.Applies(n.id.State(), now, now) {
-		return nil, nil
-	}
 	lapsed, err := tx.Reconnecting(now)
 	if err != nil {
 		return nil, err
@@ -30,7 +27,7 @@ func (n *Node) SealedPermitsDue(tx *store.Tx, room int, now int64) (due []*descr
 		if err != nil {
 			return nil, err
 		}
-		if !sealedpermit.Applies(n.id.State(), held.IssuedAt, now) {
+		if !sealedpermit.Applies(held.IssuedAt, now) {
 			continue
 		}
 		// A damaged peer must not prevent a publication. Its request reports the error.

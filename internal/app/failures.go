@@ -71,7 +71,7 @@ func (s *Session) TakeFailures(ctx context.Context, to Audience) (failures []Fai
 			return err
 		})
 		if !over {
-			f.Resumes = f.Kind == store.NewsLapsed && s.expectsSealedPermit(ctx, f.Peer)
+			f.Resumes = f.Kind == store.NewsLapsed && sealedpermit.Applies(s.LastPermitAt(ctx, f.Peer), s.Now())
 			failures = append(failures, f)
 		}
 	}
@@ -95,17 +95,6 @@ func (f *Failure) examine(tx *store.Tx, now int64) (over bool, err error) {
 	}
 	e = delivery.AsOf(e, now)
 	return e.State != store.Expired || e.SettledAt != f.At, err
-}
-
-// expectsSealedPermit reports whether either side of a lapsed contact has a new signing key
-// for which it seals a permit.
-func (s *Session) expectsSealedPermit(ctx context.Context, peer string) bool {
-	last := s.LastPermitAt(ctx, peer)
-	if sealedpermit.Applies(s.Keys().Identity.State(), last, s.Now()) {
-		return true
-	}
-	known, err := s.Endpoint().KnownPeer(ctx, peer)
-	return err == nil && known.Log != nil && sealedpermit.Applies(known.Log, last, s.Now())
 }
 
 // LastPermitAt returns when a peer issued the last permit that is held from it, or 0 if that
@@ -152,7 +141,7 @@ func (s *Session) describeNews(f Failure) string {
 	case s.Identity().Settings.Reconnect:
 		return fmt.Sprintf("your contact with %s has lapsed; it reconnects when you both reach your relays within a day, and messages are queued until then", peer)
 	case f.Resumes:
-		return fmt.Sprintf("your contact with %s has lapsed after a key change, so you cannot write to it yet; it resumes when you have both pulled; if its release is too old for that: %s", peer, ace("card set --reconnect"))
+		return fmt.Sprintf("your contact with %s has lapsed, so you cannot write to it yet; it resumes when you have both pulled; for a long absence or an older ace: %s", peer, ace("card set --reconnect"))
 	}
 	return fmt.Sprintf("your contact with %s has lapsed, so you cannot write to it; to let it reconnect: %s", peer, ace("card set --reconnect"))
 }

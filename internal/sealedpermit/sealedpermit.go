@@ -1,10 +1,10 @@
 // Package sealedpermit carries permits in a descriptor, each encrypted to its holder.
 //
-// A new signing key voids the permits that an identity has issued. If it also holds no valid
-// permit from a closed contact, no packet can pass in either direction, and the two must pair
-// again by invitation (06#security-considerations). An invitation is a descriptor and a
-// permit, and needs only a private channel (05#invitations). The contact can look the
-// descriptor up, so the permit travels in its ext (04#extensions), and no card has to open.
+// Permits expire, and a new signing key voids them. If neither of two closed contacts holds a
+// valid one, no packet can pass in either direction, and the two must pair again by
+// invitation (06#security-considerations). An invitation is a descriptor and a permit, and
+// needs only a private channel (05#invitations). The contact can look the descriptor up, so
+// the permit travels in its ext (04#extensions), and no card has to open.
 //
 // docs/link-format.md specifies the format. The package does no I/O.
 package sealedpermit
@@ -13,7 +13,6 @@ import (
 	"slices"
 
 	"github.com/ace-toolkit/ace/core/descriptor"
-	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -33,20 +32,14 @@ const (
 	frameBytes = 64
 	// maxProfiles is the limit of 04#fields.
 	maxProfiles = 32
-	// period is how long after a key change, and after a contact's last permit, a permit is
-	// sealed for it: the lifetime of a permit, and a week for each side to run again.
-	period = wire.MaxPermitLifetime + 2*wire.OfflineWindowSeconds
+	// period is how long after a contact's last permit one is sealed for it. It covers two
+	// absences of three weeks in a row, with a week before them and a week for each side to
+	// run again.
+	period = 9 * wire.OfflineWindowSeconds
 )
 
-// Applies reports whether the owner of log seals a permit for a lapsed contact at now. It does
-// if it has recently replaced its signing key, and their last permit was issued recently too.
-func Applies(log *kel.State, lastPermitAt, now int64) bool {
-	d := log.Delegated()
-	return d != nil && d.Seq > 1 && IsRecent(d.TS, now) && IsRecent(lastPermitAt, now)
-}
-
-// IsRecent reports whether a key change or a permit is recent enough for [Applies].
-func IsRecent(at, now int64) bool { return now < at+period }
+// Applies reports whether a permit is sealed for a lapsed contact at now.
+func Applies(lastPermitAt, now int64) bool { return now < lastPermitAt+period }
 
 // Room returns how many sealed permits fit into a descriptor with these profiles and ext.
 func Room(profiles []descriptor.Profile, ext wire.Value) int {

@@ -103,7 +103,7 @@ func (c *Change) addEffects(ctx context.Context, s *app.Session) error {
 	c.Plan.PermitsVoided, c.Plan.Refreshes = &effects.Permits, effects.Refreshes
 	c.Plan.ClosedPeers = []ClosedPeer{}
 	for _, peer := range effects.Closed {
-		recent := sealedpermit.IsRecent(s.LastPermitAt(ctx, peer.ACEID), c.options.Now)
+		recent := sealedpermit.Applies(s.LastPermitAt(ctx, peer.ACEID), c.options.Now)
 		c.Plan.ClosedPeers = append(c.Plan.ClosedPeers, ClosedPeer{peer.ACEID, view.OrNull(peer.Name), peer.Known, peer.Lost, c.Identity.Settings.Reconnect, recent})
 	}
 	return nil

@@ -192,8 +192,8 @@ func TestReconnectAfter400DaysWithNewKeys(t *testing.T) {
 
 func TestWithoutReconnectClosedStaysClosed(t *testing.T) {
 	a, b := contacts(t)
-	a.on(40, a, b)
-	a.on(41, a, b, a)
+	a.on(70, a, b)
+	a.on(71, a, b, a)
 	a.wasTold("card set --reconnect", 1)
 	for _, args := range [][]string{{"send", b.id, "x"}, {"connect", b.id}} {
 		if r := a.run(args...); r.Status != apperr.ExitNotAllowed {
@@ -206,7 +206,7 @@ func TestWithoutReconnectClosedStaysClosed(t *testing.T) {
 		}
 	}
 	a.must("card", "set", "--reconnect") // the advice works
-	a.on(42, b, a, b)
+	a.on(72, b, a, b)
 	b.send(a, "back")
 }
 

@@ -70,6 +70,29 @@ func TestOneNewKeyDuringAnAbsenceCostsNoContact(t *testing.T) {
 	b.send(a, "welcome")
 }
 
+// Ann leaves first and returns when Bob has left, so both permits expire.
+func TestAbsencesInARowCostNoContact(t *testing.T) {
+	for _, bobLeaves := range []int64{15, 20} {
+		t.Run(fmt.Sprint(bobLeaves), func(t *testing.T) {
+			a, b := contacts(t)
+			for _, d := range []int64{5, 10, bobLeaves} {
+				a.on(d, b)
+			}
+			for _, d := range []int64{21, 27, 33} {
+				a.on(d, a)
+			}
+			back := bobLeaves + 21
+			for _, d := range []int64{back, back + 6, back + 12} {
+				a.on(d, b, a)
+			}
+			a.send(b, "back")
+			b.send(a, "welcome")
+			a.checkClosed()
+			b.checkClosed()
+		})
+	}
+}
+
 func TestMoreContactsResumeThanFitIntoADescriptor(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -100,7 +123,7 @@ func TestNoPermitIsSealedForAnEndedContact(t *testing.T) {
 	for name, end := range map[string]func(a, b *person){
 		"blocked":      func(a, b *person) { a.must("contact", "block", b.id, "--yes") },
 		"forgotten":    func(a, b *person) { a.must("contact", "forget", b.id, "--yes") },
-		"months apart": func(a, b *person) { a.on(45, b) },
+		"months apart": func(a, b *person) { a.on(64, b) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, b := contacts(t)
