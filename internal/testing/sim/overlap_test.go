@@ -200,7 +200,7 @@ var concurrentActions = []action{
 
 // TestBacklog plays the backlog that few plans draw, without faults.
 func TestBacklog(t *testing.T) {
-	p := plan{seed: 1, mode: modes[testsize.Pick(1, 2)], steps: []step{{action: &concurrentActions[1], peer: 1}}}
+	p := plan{seed: 1, mode: modes[testsize.Pick(1, 2)], steps: []step{{action: &concurrentActions[1], peer: 1, seed: 1 << 40}}} // the stages use small seeds, whose IDs would repeat
 	w := play(t, newStages(t), p)
 	if w.broken != nil || w.counted["full page"] == 0 || w.counted["ended delivered"] <= wire.MaxInboxPage {
 		t.Errorf("broke %v\n%s", w.broken, tally(w.counted))
