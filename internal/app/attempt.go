@@ -97,11 +97,11 @@ func (s *Session) describeFailure(ctx context.Context, peer string, failed error
 const turnTimeout = 10 * time.Second
 
 // attemptNow makes one attempt whether or not it is due.
-func (s *Session) attemptNow(ctx context.Context, messageID string) (core.Outgoing, error) {
+func (s *Session) attemptNow(ctx context.Context, messageID string) error {
 	for start := time.Now(); ; {
-		out, err := s.Endpoint().Attempt(ctx, messageID)
+		_, err := s.Endpoint().Attempt(ctx, messageID)
 		if !errors.Is(err, delivery.ErrNotItsTurn) || time.Since(start) >= turnTimeout || backoff.Sleep(ctx, 20*time.Millisecond) != nil {
-			return out, err
+			return err
 		}
 	}
 }

@@ -68,9 +68,10 @@ func (s *Session) Retry(ctx context.Context, out core.Outgoing) (core.Outgoing, 
 	if out.SettledAt != 0 {
 		return out, nil
 	}
-	attempted, err := s.attemptNow(ctx, out.MessageID)
-	if attempted.MessageID != "" {
-		out = attempted
+	err := s.attemptNow(ctx, out.MessageID)
+	// A file stays queued until its parts are posted, which only its stored entry shows.
+	if now, unread := s.Endpoint().OutboxEntry(context.WithoutCancel(ctx), out.MessageID); unread == nil {
+		out = now
 	}
 	switch {
 	case errors.Is(err, fault.UnknownPeer), out.Reason == delivery.ReasonNoPermit && s.Identity().Settings.Reconnect && errors.Is(err, fault.NotPermitted):

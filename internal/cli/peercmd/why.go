@@ -138,7 +138,7 @@ func (r whyResult) closedPeerAdvice() string {
 	case r.reconnect:
 		return "The contact reconnects when you both reach your relays within a day."
 	}
-	return "Ask it for an invitation, or let the contact reconnect: ace card set --reconnect"
+	return "Within nine weeks of its last permit, the contact resumes when you have both pulled. After that, ask it for an invitation, or let the contact reconnect: ace card set --reconnect"
 }
 
 // has reports whether code is one of the reasons about sending.
