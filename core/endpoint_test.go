@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/http"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/descriptor"
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/relayclient"
@@ -187,6 +189,9 @@ func (a *agent) send(to *agent, text string) core.Outgoing {
 	out, err := a.Enqueue(a.t.Context(), core.OutMessage{To: to.ACEID(), Body: profile.TextBody(text)})
 	if err == nil {
 		out, err = a.Attempt(a.t.Context(), out.MessageID)
+	}
+	if errors.Is(err, fault.LockBusy) && out.MessageID != "" { // Keep has started the attempt
+		a.Transmit(a.t.Context(), []core.Outgoing{out}, func(_ int, o core.Outgoing, failure error) { out, err = o, failure })
 	}
 	if err != nil {
 		a.t.Fatal(err)
