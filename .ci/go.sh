@@ -92,12 +92,15 @@ RACE_FLAGS=(
 # race_packages lists the packages whose code or tests start a goroutine or import
 # sync. It omits the crash tests, which run a binary built without the detector, and
 # the simulation and the compatibility tests, which are sequential. Unless RACE_ALL is
-# set, it also omits slow packages that only call the concurrent code of other packages.
+# set, it also omits slow packages that mostly call the concurrent code of other packages.
 race_packages() {
   local package dir
   go list -f '{{.ImportPath}} {{.Dir}}' ./... | while read -r package dir; do
-    case $package in */internal/testing/crash | */internal/testing/sim | */internal/testing/compat) continue ;; esac
-    case $package in */identitycmd | */peercmd | */mailboxcmd | */rekey) [ -n "${RACE_ALL:-}" ] || continue ;; esac
+    case $package in
+      */internal/testing/crash | */internal/testing/sim | */internal/testing/compat) continue ;;
+      */listencmd | */messagecmd | */mcpcmd | */tuicmd) ;;
+      */internal/cli | */internal/cli/* | */internal/tui | */internal/tui/* | */rekey | */keystore) [ -n "${RACE_ALL:-}" ] || continue ;;
+    esac
     if grep -qE '"sync("|/)|^[[:space:]]*go [a-z(]' "$dir"/*.go; then echo "$package"; fi
   done
 }
