@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
@@ -383,6 +384,19 @@ func refusedAs(err error, code fault.Code) bool {
 // has sent new permits.
 var ofRotation = []fault.Code{fault.NotPermitted, fault.StalePeerBinding}
 
+// heldAnOutdatedRequest reports whether a request that was held before this step carries a
+// descriptor that has expired, so that no reply can be encrypted to it.
+func (h *host) heldAnOutdatedRequest() bool {
+	return slices.ContainsFunc(h.view.requests, func(q store.Request) bool {
+		request, err := delivery.DecodeRequest(q)
+		if err != nil {
+			return false
+		}
+		source, err := descriptor.DecodeStored(request.Source.Canonical())
+		return err == nil && source.ExpiresAt <= h.clock()
+	})
+}
+
 // expect checks that err has one of codes, or a code that this step's faults
 // explain.
 func (h *host) expect(what string, err error, codes ...fault.Code) {
@@ -399,6 +413,8 @@ func (h *host) expect(what string, err error, codes ...fault.Code) {
 	case h.w.anyExcused() && code == fault.StaleDescriptor: // from a peer that forgot its last descriptor
 	case code == fault.KELConflict && (what == "decide" || what == "accept") && h.w.anyRecovered(): // the request predates the fork
 	case code == fault.InvalidAuthorization && h.seesADescriptorEnded():
+	case code == fault.InvalidAuthorization && errors.Is(err, delivery.ErrNoReply) && h.heldAnOutdatedRequest():
+	case h.raced && what == "decide" && code == fault.InvalidArgument: // another process has decided first
 	case (h.rivalry || h.listening) && code == fault.LockBusy:
 	case h.disk.failed && (code == fault.StorageFailed || code == fault.LockBusy):
 	case !h.w.calm && (slices.Contains(ofNetwork, code) || refusedAs(err, relayapi.Replay)):

@@ -106,10 +106,6 @@ func (w *world) overlap(c *call) (*http.Response, error) {
 	return res, nil
 }
 
-// overtaken reports whether another process may have changed the host's store between the
-// sealing of a packet and its post.
-func (h *host) overtaken() bool { return h.raced && h.w.plan.mode.concurrent }
-
 // latency returns the time for one direction. Some requests are slow enough for an
 // endpoint to try the next relay, or to go on without them.
 func (w *world) latency() time.Duration {

@@ -279,7 +279,7 @@ func (s *sending) load(tx *store.Tx) error {
 	}
 	if pin != nil {
 		s.pinned = pin.LastHash()
-		if s.permit != nil && s.permit.Verify(pin, to, s.h.id.ACEID(), s.h.clock()) != nil && !s.ofNewerLog() {
+		if s.permit != nil && s.permit.Verify(pin, to, s.h.id.ACEID(), s.h.clock()) != nil && !s.ofNewerLog() && !s.overtaken() {
 			s.violate("a superseded permit is not presented", "04#caching", "that of %d", s.permit.IssuedAt)
 		}
 	}
@@ -300,6 +300,13 @@ func (s *sending) load(tx *store.Tx) error {
 	agent, err := descriptor.DecodeStored(own.Raw)
 	s.source = err == nil && agent.Usable(s.h.clock(), s.h.id.State())
 	return err
+}
+
+// overtaken reports whether another process may have changed the host's store between the
+// sealing of a packet and its post. Without concurrency, that needs a request in between: the
+// receipt that precedes a reply in a thread.
+func (s *sending) overtaken() bool {
+	return s.h.raced && (s.h.w.plan.mode.concurrent || s.entry.ThreadID != "")
 }
 
 func (s *sending) violate(rule, cite, format string, args ...any) {
@@ -325,7 +332,7 @@ func (s *sending) checkPermit() {
 	case s.entry.MessageID == "":
 	case s.permit == nil:
 		s.violate("no attempt is a stranger's", "06#outbox-sender step 3", "no permit")
-	case string(s.permit.Raw()) != string(s.newest) && !s.h.overtaken():
+	case string(s.permit.Raw()) != string(s.newest) && !s.overtaken():
 		s.violate("the newest permit is presented", "06#outbox-sender step 3", "that of %d", s.permit.IssuedAt)
 	}
 }
@@ -370,7 +377,7 @@ func (s *sending) checkPrekey() {
 		want = suite.Hex256(s.held.PublicKey)
 		s.h.w.count("sent to a peer prekey")
 	}
-	if s.packet.Prekey != want && !s.h.overtaken() {
+	if s.packet.Prekey != want && !s.overtaken() {
 		s.violate("an attempt goes to the right prekey", "06#outbox-sender step 2", "attempt %d to %.8s, not %.8s", s.entry.Attempts+1, s.packet.Prekey, want)
 	}
 	if !s.peer.Usable(s.h.clock(), s.h.w.pinOf(s.h, s.packet.To)) {
