@@ -559,7 +559,7 @@ func permitsRenew(h *host, before, after *view) string {
 		if was.Raw == nil || after.held[peer].IssuedAt >= was.IssuedAt || h.forgot[peer] || h.gotNotice(peer, before, after) {
 			continue
 		}
-		if signedBy(was, after.pins[peer], peer) {
+		if was.ExpiresAt > h.clock() && signedBy(was, after.pins[peer], peer) {
 			return fmt.Sprintf("the permit of %s of %d gave way to one of %d", peer, was.IssuedAt, after.held[peer].IssuedAt)
 		}
 	}

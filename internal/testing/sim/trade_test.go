@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/ace-toolkit/ace/core"
@@ -186,7 +187,11 @@ func settlement(short string) wire.Value {
 
 // vouch sends a credential to a peer.
 func (h *host) vouch(peer *host) {
-	c, err := h.endpoint.IssueCredential(peer.id.ACEID(), int64(h.w.some(60, day, 7*day)))
+	lifetime := int64(h.w.some(60, day, 7*day))
+	c, err := h.endpoint.IssueCredential(peer.id.ACEID(), lifetime)
+	if errors.Is(err, fault.InvalidArgument) && h.id.SigningTime(h.clock()) >= h.clock()+lifetime {
+		return // the clock is so far behind the key that the credential would expire before it begins
+	}
 	if err != nil {
 		h.expect("vouch", err)
 		return
