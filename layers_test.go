@@ -21,6 +21,7 @@ const module = "github.com/ace-toolkit/ace"
 // import only packages of a lower layer, and a package listed nowhere fails
 // the test. The programs of bench/ measure the product and are no part of it.
 var layers = [][]string{
+	{"internal/tcpinfo"},
 	{"core/fault", "internal/progress", "internal/testing/slownet", "internal/pasted", "internal/qrtext", "internal/backoff", "internal/bufpool", "internal/lru", "core/audit", "internal/testing/faultdisk", "internal/fsinfo", "internal/testing/proxytest", "internal/testing/sentences", "internal/span", "internal/spelling", "internal/testing/testnet", "internal/testing/testsize", "internal/termtext", "internal/suspend"},
 	{"core/wire", "core/suite", "core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint", "internal/filewatch", "internal/tui/keymap", "internal/tui/theme"},
 	{"core/internal/filepart", "core/internal/relayerr"},
@@ -82,7 +83,7 @@ var owners = map[string][]string{
 	"github.com/segmentio/asm":    {"core/wire"},
 	"golang.org/x/crypto":         {"core/suite", "keystore", "relaysvc"},
 	"golang.org/x/sync":           {"core/internal/inboxloop"},
-	"golang.org/x/sys":            {"core/suite", "keystore", "internal/cli/...", "internal/progress", "internal/handler", "internal/suspend", "relaysvc/relaydb"},
+	"golang.org/x/sys":            {"core/suite", "keystore", "internal/cli/...", "internal/progress", "internal/tcpinfo", "internal/handler", "internal/suspend", "relaysvc/relaydb"},
 	"golang.org/x/term":           {"internal/cli/..."},
 	"golang.org/x/text":           {"internal/mailbox", "core/store"},
 	"modernc.org/libc":            {"core/sqlconn", "internal/testing/faultdisk"},
@@ -115,10 +116,10 @@ var owners = map[string][]string{
 // Packages of the layers below pureBelow reach no file, socket, log or random
 // source: they get bytes, state and a clock reading as arguments. Those in
 // impure are the exceptions, each for the one thing it is there to reach.
-const pureBelow = 7
+const pureBelow = 8
 
 var (
-	impure  = []string{"internal/progress", "internal/testing/slownet", "internal/fsinfo", "core/ownerfile", "internal/filewatch", "internal/keyring", "internal/receiver", "internal/suspend", "internal/custody", "core/dial", "core/sqlconn", "internal/failpoint", "internal/testing/proxytest", "internal/testing/testnet", "internal/testing/testsize", "core/store", "relaysvc/packetlog", "relaysvc/relaydb", "relaysvc/internal/pgdb", "keystore", "internal/userinput", "internal/tomlfile"}
+	impure  = []string{"internal/progress", "internal/tcpinfo", "internal/testing/slownet", "internal/fsinfo", "core/ownerfile", "internal/filewatch", "internal/keyring", "internal/receiver", "internal/suspend", "internal/custody", "core/dial", "core/sqlconn", "internal/failpoint", "internal/testing/proxytest", "internal/testing/testnet", "internal/testing/testsize", "core/store", "relaysvc/packetlog", "relaysvc/relaydb", "relaysvc/internal/pgdb", "keystore", "internal/userinput", "internal/tomlfile"}
 	effects = []string{"os", "os/exec", "os/signal", "net", "net/http", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "database/sql"}
 )
 

@@ -5,6 +5,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/ace-toolkit/ace/internal/tcpinfo"
 )
 
 // Transferred returns how many bytes of a connection the other end has acknowledged, and
@@ -19,7 +21,7 @@ func Transferred(conn net.Conn) (sent, received int64, ok bool) {
 			sent, received = c.Transferred()
 			return sent, received, true
 		default:
-			control(conn, func(fd int) { sent, received, ok = socketCounts(fd) })
+			control(conn, func(fd int) { sent, received, ok = tcpinfo.Counts(fd) })
 			return sent, received, ok
 		}
 	}

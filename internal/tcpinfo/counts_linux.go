@@ -1,8 +1,9 @@
-package progress
+package tcpinfo
 
 import "golang.org/x/sys/unix"
 
-func socketCounts(fd int) (sent, received int64, ok bool) {
+// Counts returns the bytes that the other end has acknowledged, and those received from it.
+func Counts(fd int) (sent, received int64, ok bool) {
 	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
 	if err != nil {
 		return 0, 0, false

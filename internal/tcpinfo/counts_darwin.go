@@ -1,10 +1,10 @@
-package progress
+package tcpinfo
 
 import "golang.org/x/sys/unix"
 
-// socketCounts takes the transmitted bytes for acknowledged ones. They are ahead by one
-// congestion window at most.
-func socketCounts(fd int) (sent, received int64, ok bool) {
+// Counts returns the bytes transmitted and received. macOS does not count acknowledged
+// bytes; the transmitted ones are ahead of those by one congestion window at most.
+func Counts(fd int) (sent, received int64, ok bool) {
 	info, err := unix.GetsockoptTCPConnectionInfo(fd, unix.IPPROTO_TCP, unix.TCP_CONNECTION_INFO)
 	if err != nil {
 		return 0, 0, false

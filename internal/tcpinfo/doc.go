@@ -1,0 +1,2 @@
+// Package tcpinfo reads the kernel's byte counters of a TCP socket.
+package tcpinfo
