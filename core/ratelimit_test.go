@@ -216,20 +216,20 @@ func TestBurstThroughOfficialRateLimits(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
-		full            int // messages in the full round
+		messages        int
 		receiverAddress string
 		offline         time.Duration // the sender's retries add duplicates meanwhile
 	}{
 		"two addresses":    {130, "receiver", 0},
-		"one address":      {1000, "sender", 0},
-		"receiver offline": {250, "receiver", testsize.Pick(90*time.Second, 3*time.Minute)},
+		"one address":      {testsize.Rounds(130, 500, 1000), "sender", 0},
+		"receiver offline": {testsize.Pick(130, 250), "receiver", testsize.Pick(90*time.Second, 3*time.Minute)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			if testing.Short() && name != "one address" {
 				t.Skip("one scenario is enough for the race detector")
 			}
-			n := testsize.Pick(130, c.full)
+			n := c.messages
 			synctest.Test(t, func(t *testing.T) {
 				p := newLimitedPair(t, 0, c.receiverAddress)
 				p.enqueue(n)
@@ -251,20 +251,20 @@ func TestBacklogThroughOfficialRateLimits(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
-		quick, full int
-		latency     time.Duration
-		pull        time.Duration // 0 to listen
+		messages int
+		latency  time.Duration
+		pull     time.Duration // 0 to listen
 	}{
-		"listen":                {quick: 130, full: 1000},
-		"listen, distant relay": {quick: 250, full: 250, latency: 300 * time.Millisecond},
-		"pull":                  {quick: 130, full: 250, pull: 20 * time.Second},
+		"listen":                {messages: testsize.Rounds(130, 500, 1000)},
+		"listen, distant relay": {messages: 250, latency: 300 * time.Millisecond},
+		"pull":                  {messages: testsize.Pick(130, 250), pull: 20 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			if testing.Short() && name != "listen" {
 				t.Skip("one scenario is enough for the race detector")
 			}
-			n := testsize.Pick(c.quick, c.full)
+			n := c.messages
 			synctest.Test(t, func(t *testing.T) {
 				p := newLimitedPair(t, c.latency, "receiver")
 				p.relayAll(n)

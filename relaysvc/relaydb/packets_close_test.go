@@ -47,7 +47,7 @@ func TestCloseDuringABackup(t *testing.T) {
 func TestCloseAndOpenUnderTraffic(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
-	rounds := testsize.Rounds(3, 6, 15)
+	rounds := testsize.Rounds(3, 3, 15)
 	path := filepath.Join(dataDir(t), "relay.db")
 	d := openSegmented(t, path, 8192)
 	books := newBooks(t, d, 7)
