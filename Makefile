@@ -22,7 +22,7 @@ test-full:
 	ACE_TEST_FULL=1 go test -timeout 30m ./...
 
 race:
-	.ci/run race
+	.ci/run race-all
 
 lint:
 	.ci/run static

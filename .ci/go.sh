@@ -49,7 +49,7 @@ lint_tagged() {
   packages=$(GOOS=linux GOARCH=amd64 go list -f '{{with .IgnoredGoFiles}}{{$.Dir}}:{{join . " "}}{{end}}' ./...) || return
   [ -n "$packages" ] || return 0
   while IFS=: read -r dir excluded; do
-    if [[ $dir == */internal/fsinfo || $dir == */internal/progress ]]; then # need macOS's own types, and have few dependencies
+    if [[ $dir == */internal/fsinfo || $dir == */internal/tcpinfo ]]; then # need macOS's own types, and have few dependencies
       GOOS=darwin GOARCH=arm64 "$@" "$dir" || status=1
       continue
     fi
@@ -77,40 +77,35 @@ full_round() { ACE_TEST_FULL=1 record_failures go test -vet=off -timeout 15m "$@
 # have their own step. The crash tests take longest, so they start first.
 all_full_rounds() { full_round -skip '^TestSim$' ./internal/testing/crash ./...; }
 
-# Some dependencies are compiled without the race detector, to save time:
+# Some packages are compiled without the race detector, to save time:
 # - SQLite uses no Go memory, and instrumenting it makes it five times slower. The
 #   detector still finds a shared connection through its state in modernc.org/libc.
 # - The C memory allocator is guarded by a single lock.
-# - scrypt and circl compute on memory that belongs to one goroutine.
+# - The cryptography and the encodings loop over bytes that their callers own.
 # Pointer checks are off in modernc.org/libc.
 RACE_FLAGS=(
   -race
-  -gcflags={modernc.org/sqlite/lib,modernc.org/memory,golang.org/x/crypto/scrypt,github.com/cloudflare/circl/...}='-dwarf=false -race=false'
+  -gcflags={modernc.org/sqlite/lib,modernc.org/memory}='-dwarf=false -race=false'
+  -gcflags={golang.org/x/crypto/scrypt,github.com/cloudflare/circl/...}='-dwarf=false -race=false'
+  -gcflags={encoding/base64,unicode/utf8,./core/wire}='-dwarf=false -race=false'
   -gcflags=modernc.org/libc='-dwarf=false -d=checkptr=0'
 )
 
-# race_packages lists the packages whose code or tests start a goroutine or import
+# RACE_PACKAGES own the queues, workers and streams. Their tests also run the delivery
+# rules and the endpoint's store concurrently.
+RACE_PACKAGES=(./core ./core/{internal/...,relayclient,sqlconn} ./relaysvc ./relaysvc/relaydb ./internal/{handler,mesh,receiver})
+
+# concurrent_packages lists the packages whose code or tests start a goroutine or import
 # sync. It omits the crash tests, which run a binary built without the detector, and
-# the simulation and the compatibility tests, which are sequential. Unless RACE_ALL is
-# set, it also omits slow packages that mostly call the concurrent code of other packages.
-race_packages() {
+# the simulation and the compatibility tests, which are sequential.
+concurrent_packages() {
   local package dir
   go list -f '{{.ImportPath}} {{.Dir}}' ./... | while read -r package dir; do
     case $package in
       */internal/testing/crash | */internal/testing/sim | */internal/testing/compat) continue ;;
-      */listencmd | */messagecmd | */mcpcmd | */tuicmd) ;;
-      */internal/cli | */internal/cli/* | */internal/tui | */internal/tui/* | */rekey | */keystore) [ -n "${RACE_ALL:-}" ] || continue ;;
     esac
     if grep -qE '"sync("|/)|^[[:space:]]*go [a-z(]' "$dir"/*.go; then echo "$package"; fi
   done
-}
-
-# race_go VERB FLAG... runs a go command on those packages with the race detector.
-race_go() {
-  local packages
-  packages=$(race_packages) || return
-  # shellcheck disable=SC2086 # one argument per package
-  CGO_ENABLED=1 go "$@" "${RACE_FLAGS[@]}" $packages
 }
 
 need_c_compiler() {
@@ -121,15 +116,23 @@ need_c_compiler() {
 # the tests later.
 race_compile() {
   need_c_compiler
-  race_go list -test -export >/dev/null
+  CGO_ENABLED=1 go list -test -export "${RACE_FLAGS[@]}" "${RACE_PACKAGES[@]}" >/dev/null
 }
 
-# race_tests FLAG... uses -short to omit tests without concurrency. The flag -run includes
+# race_tests ARGUMENT... uses -short to omit tests without concurrency. The flag -run includes
 # the long ones. GORACE removes the detector's one-second pause at the exit of each process that
 # a test starts.
 race_tests() {
   need_c_compiler
-  GORACE=atexit_sleep_ms=0 record_failures race_go test -p 2 -short -shuffle=on -vet=off -timeout 15m "$@"
+  CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 record_failures go test "${RACE_FLAGS[@]}" -p 2 -short -shuffle=on -vet=off -timeout 15m "$@"
+}
+
+# race_all FLAG... runs the tests of all concurrent packages, the commands included.
+race_all() {
+  local packages
+  packages=$(concurrent_packages)
+  # shellcheck disable=SC2086 # one argument per package
+  race_tests "$@" $packages
 }
 
 # fuzz_all runs every fuzz target for FUZZ_SECONDS.

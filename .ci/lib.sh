@@ -6,32 +6,38 @@ touch "$WORK"/{passed,failed,skipped} # one line per step
 touch "$WORK/failures"                # output of failed tests
 
 # step NAME COMMAND... runs one step. When the step exits, it kills the processes
-# that it registered with "child".
+# that it registered with "child". Steps run side by side and keep two cores busy, so a
+# step's CPU time tells what it adds to the whole run.
 step() {
-  local name=$1 start=$SECONDS status reason=$WORK/skip.$BASHPID
+  local name=$1 status reason=$WORK/skip.$BASHPID clock=$WORK/time.$BASHPID TIMEFORMAT='%0R %0U %0S'
+  local real user system took
   shift
   printf '\n=== %s\n' "$name"
   rm -f "$reason"
   # Bash ignores -e inside a command whose status is tested, so read $? instead.
   set +e
-  (
-    set -e
-    children=()
-    trap end_children EXIT
-    "$@"
-  )
+  { time in_own_shell "$@" 2>&3 3>&-; } 3>&2 2>"$clock"
   status=$?
   set -e
+  read -r real user system <"$clock"
+  took="$real s, $((user + system)) s of CPU"
   case $status in
-    0) echo "$name" >>"$WORK/passed"; printf -- '--- passed: %s (%d s)\n' "$name" $((SECONDS - start)) ;;
+    0) echo "$name" >>"$WORK/passed"; printf -- '--- passed: %s (%s)\n' "$name" "$took" ;;
     "$SKIP_STATUS")
       name+=": $(cat "$reason" 2>/dev/null || true)"
       echo "$name" >>"$WORK/skipped"
       frame "SKIPPED: $name"
       ;;
-    *) echo "$name" >>"$WORK/failed"; printf -- '--- FAILED: %s (%d s, status %d)\n' "$name" $((SECONDS - start)) "$status" ;;
+    *) echo "$name" >>"$WORK/failed"; printf -- '--- FAILED: %s (%s, status %d)\n' "$name" "$took" "$status" ;;
   esac
 }
+
+in_own_shell() (
+  set -e
+  children=()
+  trap end_children EXIT
+  "$@"
+)
 
 # in_background COMMAND... runs steps concurrently, in their own process group.
 # wait_for_background waits for them and prints their output.

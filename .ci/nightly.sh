@@ -17,4 +17,4 @@ nightly_fuzz() { FUZZ_SECONDS=60 fuzz_all; }
 
 nightly_full() { ACE_TEST_FULL=nightly record_failures go test -vet=off -timeout 1h ./...; }
 
-nightly_race() { RACE_ALL=1 race_tests -run . -timeout 1h; }
+nightly_race() { race_all -run . -timeout 1h; }

@@ -25,7 +25,8 @@ build_release() {
   fi
   mkdir -p "$dir"
   git archive "$commit" | tar -x -C "$dir"
-  (cd "$dir" && go build -buildvcs=false -ldflags='-s -w' -o ace ./cmd/ace) || fail "building release $commit"
+  # It runs only briefly, so its own packages are compiled without optimisation.
+  (cd "$dir" && go build -buildvcs=false -gcflags='./...=-dwarf=false -N -l' -ldflags='-s -w' -o ace ./cmd/ace) || fail "building release $commit"
   export ACE_TEST_RELEASE=$dir/ace
 }
 
