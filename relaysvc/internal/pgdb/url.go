@@ -43,7 +43,7 @@ func CheckURL(text string) error {
 		user, hosts = authority[:at+1], authority[at+1:]
 	}
 	for host := range strings.SplitSeq(hosts, ",") {
-		if _, err := url.Parse("postgres://" + user + socketFolder.Replace(host) + tail); err != nil || strings.Contains(host+tail, "@") {
+		if _, err := url.Parse("postgres://" + user + socketFolder.Replace(host) + tail); err != nil || strings.Contains(host, "@") || hasStrayAt(tail) {
 			return errors.New("is not a valid URL; check the port, and percent-encode special characters in the password, such as %2F for / and %40 for @")
 		}
 	}
@@ -55,6 +55,22 @@ func CheckURL(text string) error {
 		return err
 	}
 	return checkParameters(query)
+}
+
+// hasStrayAt reports whether the text after the hosts has an @ that may be the end of a
+// password. After a path, a parameter's value may contain one, as in /ace?user=me@example.
+// Without a path, the driver ends the password even there.
+func hasStrayAt(tail string) bool {
+	path, query, _ := strings.Cut(tail, "?")
+	if !strings.HasPrefix(path, "/") {
+		return strings.Contains(tail, "@")
+	}
+	for parameter := range strings.SplitSeq(query, "&") {
+		if name, _, _ := strings.Cut(parameter, "="); strings.Contains(name, "@") {
+			return true
+		}
+	}
+	return strings.Contains(path, "@")
 }
 
 // checkPasswordIsLast refuses a parameter after a password. It could be the rest of a

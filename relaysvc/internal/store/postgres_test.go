@@ -27,6 +27,7 @@ func TestMalformedURLIsNotQuoted(t *testing.T) {
 		"host=db.example password=%s", "mysql://ace:%s@db.example/ace", "postgres://ace:1/%s@db.example/ace",
 		"postgres://ace:1?%s@db.example/ace", "postgres://ace:%s@db.example:port/ace", "postgres://ace:%s%%zz@db.example/ace",
 		"postgres://ace:x@%s@db.example/ace", "postgres://ace:x@y,%s@db.example/ace", "postgres://ace:x@y/%s@db.example/ace",
+		"postgres://ace:1/a?%s@db.example/ace", "postgres://ace:1?a=%s@db.example/ace",
 	} {
 		fails(t, pgdb.CheckURL(fmt.Sprintf(url, pgtest.Password)), "URL")
 	}
@@ -40,6 +41,7 @@ func TestValidDatabaseURLs(t *testing.T) {
 	for _, url := range []string{
 		"postgres://ace:a%40b=,@db.example/ace?sslmode=verify-full", "postgresql:///ace?host=/run/postgresql", "postgres://db.example?password=a",
 		"postgres://ace@db1:5432,db2:5432/ace", "postgres://ace@db1:5433,db2/ace", "postgres://[2001:db8::1]:5432,[2001:db8::2]:5432/ace",
+		"postgres://db.example/ace?user=me@example&password=a@b",
 	} {
 		if err := pgdb.CheckURL(url); err != nil {
 			t.Errorf("%s %v", url, err)

@@ -55,6 +55,7 @@ func TestPostgresAcceptsTheParametersOfPsql(t *testing.T) {
 		base + "&keepalives=1&keepalives_idle=30&keepalives_interval=5&keepalives_count=3&tcp_user_timeout=9000&gssencmode=disable",
 		base + "&keepalives=0&sslcompression=0&ssl_min_protocol_version=TLSv1.3&fallback_application_name=x&client_encoding=auto&replication=false",
 		strings.Replace(base, "127.0.0.1", "db.invalid", 1) + "&hostaddr=127.0.0.1",
+		base + "&application_name=relay@example",
 	} {
 		if err := open(url); err != nil {
 			t.Error(err)
