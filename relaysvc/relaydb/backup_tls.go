@@ -54,10 +54,10 @@ func AddTLSKey(ctx context.Context, b Backup, path, data string) (Backup, error)
 // It returns the path of the file that it wrote, or "".
 //
 // Another key in the folder may be the successor of a stolen one. It therefore stays, and
-// the backup's key gets the suffix ".backup". The exception is a key that nobody trusts,
-// because the store at replaced ([Restored.Replaced]) has no identity; that key gets the
-// suffix ".replaced". Code: storage_failed.
-func RestoreTLSKey(ctx context.Context, backup, data, replaced string) (written string, err error) {
+// the backup's key gets the suffix ".backup". Set unused if the backup has replaced a store
+// without any identity. Nobody trusts the folder's key then, and it gets the suffix
+// ".replaced". Code: storage_failed.
+func RestoreTLSKey(ctx context.Context, backup, data string, unused bool) (written string, err error) {
 	key, cert, err := readTLSKey(ctx, backup)
 	if err != nil || key == nil {
 		return "", err
@@ -73,7 +73,7 @@ func RestoreTLSKey(ctx context.Context, backup, data, replaced string) (written 
 	case errors.Is(err, fs.ErrNotExist):
 	case bytes.Equal(current, key):
 		return "", nil
-	case replaced == "" || !hasNoIdentity(ctx, replaced):
+	case !unused:
 		return path + ".backup", ownerfile.Write(path+".backup", key)
 	default:
 		if err := os.Rename(path, path+".replaced"); err != nil {
@@ -97,9 +97,13 @@ func readTLSKey(ctx context.Context, backup string) (key, cert []byte, err error
 	return key, cert, storage(err)
 }
 
-// hasNoIdentity reports whether the closed store at path is readable and has no identity.
-func hasNoIdentity(ctx context.Context, path string) (empty bool) {
-	db, err := sql.Open("sqlite", dsn(path)+untouched)
+// ReplacedUnusedStore reports whether there was a previous store, and it is readable and
+// has no identity.
+func (r Restored) ReplacedUnusedStore(ctx context.Context) (empty bool) {
+	if r.Replaced == "" {
+		return false
+	}
+	db, err := sql.Open("sqlite", dsn(r.Replaced)+untouched)
 	if err != nil {
 		return false
 	}

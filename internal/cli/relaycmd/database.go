@@ -111,8 +111,9 @@ func (t *adminTarget) restoreDatabase(ctx context.Context, a *command.Invocation
 				return err
 			}
 		}
+		unused := !used && hasStore(ctx, db)
 		if report, err = db.Restore(ctx, q.backup, used); err == nil {
-			err = t.restoreTLSKey(ctx, a, q.backup, "")
+			err = t.restoreTLSKey(ctx, a, q.backup, unused)
 		}
 	}
 	if err != nil {
@@ -126,6 +127,12 @@ func (t *adminTarget) restoreDatabase(ctx context.Context, a *command.Invocation
 		return err
 	}
 	return checkIntact(result, "the store")
+}
+
+// hasStore tells a database that a relay has started on from one that has lost its tables.
+func hasStore(ctx context.Context, db *relaysvc.OfflineDatabase) bool {
+	_, err := db.Verify(ctx)
+	return err == nil
 }
 
 // resetDatabase is ace relay reset for PostgreSQL. It never deletes data.

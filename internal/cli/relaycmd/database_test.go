@@ -97,3 +97,45 @@ func TestPostgresOperation(t *testing.T) {
 	serve(data, address)
 	s.Says(0, "alice", "relay", "id", "list", "--data", data)
 }
+
+func TestPostgresRestoresTheSelfSignedKey(t *testing.T) {
+	t.Parallel()
+	server, s, address := pgtest.Start(t), clitest.NewStage(t), clitest.FreeAddress(t)
+	read := func(name string) string {
+		text, err := os.ReadFile(filepath.Join(s.Dir, name))
+		clitest.Must(t, err)
+		return string(text)
+	}
+	// serve starts a relay on a new store and returns its folder, its key and its stop.
+	serve := func(name string) (data, key string, stop func()) {
+		data, s.Env[databaseVariable] = filepath.Join(s.Dir, name), server.Schema(t)
+		p := startRelay(t, []string{databaseVariable + "=" + s.Env[databaseVariable]}, nil, "ace", "relay", "serve", "--self-signed", address, "--data", data)
+		return data, read(name + "/self-signed.key"), func() {
+			p.signal(syscall.SIGTERM)
+			p.ends(0)
+		}
+	}
+	running, stopped := filepath.Join(s.Dir, "running"), filepath.Join(s.Dir, "stopped")
+	data, key, stop := serve("first")
+	s.Must("relay", "backup", "-o", running, "--data", data)
+	stop()
+	s.Must("relay", "backup", "-o", stopped, "--data", data)
+
+	s.Env[databaseVariable] = server.Schema(t)
+	s.Says(0, "restored the TLS key", "relay", "restore", running, "--data", filepath.Join(s.Dir, "fresh"))
+	data, _, stop = serve("started") // it creates a key that nobody trusts
+	stop()
+	s.Says(0, "restored the TLS key", "relay", "restore", stopped, "--data", data)
+	if read("fresh/self-signed.key") != key || read("started/self-signed.key") != key {
+		t.Error("a restored relay has another key")
+	}
+
+	// A folder that has lost its database may hold the successor of a stolen key.
+	data, successor, stop := serve("replaced")
+	stop()
+	s.Env[databaseVariable] = server.Schema(t)
+	s.Says(0, "keeps its TLS key", "relay", "restore", stopped, "--data", data)
+	if read("replaced/self-signed.key") != successor || read("replaced/self-signed.key.backup") != key {
+		t.Error("the restore has replaced a later key")
+	}
+}

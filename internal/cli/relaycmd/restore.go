@@ -155,13 +155,13 @@ func runRelayRestore(ctx context.Context, a *command.Invocation, t *adminTarget,
 	if r, err = relaydb.Restore(ctx, q.backup, t.db(), q.force, now); err != nil {
 		return r, hintForce(err, q.force)
 	}
-	return r, errors.Join(t.restoreTLSKey(ctx, a, q.backup, r.Replaced), t.record(now, "restore", q.name, func() error { return nil }))
+	return r, errors.Join(t.restoreTLSKey(ctx, a, q.backup, r.ReplacedUnusedStore(ctx)), t.record(now, "restore", q.name, func() error { return nil }))
 }
 
 // restoreTLSKey restores the key of a self-signed relay, and says where it is.
-func (t *adminTarget) restoreTLSKey(ctx context.Context, a *command.Invocation, backup, replaced string) error {
+func (t *adminTarget) restoreTLSKey(ctx context.Context, a *command.Invocation, backup string, unused bool) error {
 	key := filepath.Join(t.data, relaydb.TLSKeyFile)
-	switch written, err := relaydb.RestoreTLSKey(ctx, backup, t.data, replaced); {
+	switch written, err := relaydb.RestoreTLSKey(ctx, backup, t.data, unused); {
 	case err != nil:
 		return fault.Wrapf(fault.StorageFailed, err, "the store is restored, but not its TLS key")
 	case written == key:
