@@ -57,7 +57,8 @@ func TestRemovedBytesAreGone(t *testing.T) {
 					first := inFiles(t, dir, text)
 					return first || inFiles(t, dir, text)
 				}
-				if !stored(sized(1, 5000)) || !stored(string(gone.Digest)) {
+				// SQLite splits a moved packet between pages, so only a piece can be found.
+				if !stored(sized(1, 40)) || !stored(string(gone.Digest)) {
 					t.Fatal("the packet is in no file: the test looks in the wrong place")
 				}
 				must(t, d.Sweep(ctx, remove(t, d, alice)))
