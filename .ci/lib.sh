@@ -16,7 +16,8 @@ step() {
   rm -f "$reason"
   # Bash ignores -e inside a command whose status is tested, so read $? instead.
   set +e
-  { time in_own_shell "$@" 2>&3 3>&-; } 3>&2 2>"$clock"
+  # The subshell keeps background jobs that end meanwhile out of the CPU time.
+  (time in_own_shell "$@" 2>&3 3>&-) 3>&2 2>"$clock"
   status=$?
   set -e
   read -r real user system <"$clock"
