@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -56,7 +57,7 @@ var layers = [][]string{
 		"internal/cli/relaycmd",
 		"internal/cli/tuicmd",
 	},
-	{"internal/cli"},
+	{"internal/cli", injector},
 	{"cmd/ace"},
 }
 
@@ -162,8 +163,26 @@ func TestOnlyTestsWeakenKeyFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if bytes.Contains(text, []byte("CheapKeys()")) && name != "internal/failpoint/cost.go" && path.Dir(name) != testSupport {
+		if bytes.Contains(text, []byte("CheapKeys()")) && name != "internal/failpoint/cost.go" && path.Dir(name) != testSupport && path.Dir(name) != injector {
 			t.Errorf("%s makes key files cheap", name)
+		}
+	}
+}
+
+// TestShippedProgramInjectsNoFaults checks that only a build with the tag failpoint
+// replaces a hook.
+func TestShippedProgramInjectsNoFaults(t *testing.T) {
+	assignment := regexp.MustCompile(`\bfailpoint\.\w+ = `)
+	for _, name := range productFiles(t) {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if assignment.Match(text) && path.Dir(name) != injector {
+			t.Errorf("%s replaces a hook", name)
+		}
+		if slices.Contains(importsOf(t, name), module+"/"+injector) && !bytes.HasPrefix(text, []byte("//go:build failpoint\n")) {
+			t.Errorf("%s imports %s without the tag failpoint", name, injector)
 		}
 	}
 }
@@ -265,6 +284,9 @@ func importsOf(t *testing.T, name string) []string {
 
 // testSupport is the package that only tests may import.
 const testSupport = "internal/cli/clitest"
+
+// injector replaces the hooks of internal/failpoint.
+const injector = "internal/testing/inject"
 
 // matchesPackage reports whether pkg is pattern, or lies below one that ends in "/...".
 func matchesPackage(pattern, pkg string) bool {

@@ -12,3 +12,11 @@ func CheapKeys() (end func()) {
 	cheap = true
 	return func() { cheap = false }
 }
+
+// Cost returns the N of scrypt for new key files.
+func Cost(n int) int {
+	if cheap {
+		return leastCost
+	}
+	return n
+}

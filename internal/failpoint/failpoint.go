@@ -1,16 +1,6 @@
-// Package failpoint names the places at which a test lets the program die. In
-// the program that is shipped its functions are empty and cost nothing; built
-// with the tag failpoint, the environment decides:
-//
-//	ACE_FAILPOINT=committed:3   SIGKILL at the third pass of that place
-//	ACE_FAILPOINT=sync-error:3  the third fsync of the store fails
-//	ACE_FAILPOINT_CLOCK=86400   the clock is that many seconds ahead
-//	ACE_FAILPOINT_TRUST_CLOCK=1 the relay does not delay expiry after such a jump
-//	ACE_FAILPOINT_SWEEP=20ms    the time between two sweeps
-//	ACE_FAILPOINT_SEGMENT=65536 the length of the packet log's segments, in bytes
-//	ACE_FAILPOINT_SCRYPT=16384  the N of scrypt for new key files
-//	ACE_FAILPOINT_SECOND=1ms    a second that a listener waits before it connects again
-//	ACE_FAILPOINT_SILENCE=2s    how long a relay may be silent
+// Package failpoint names the places at which a test lets the program die, and the values
+// that a test replaces. In the program that is shipped its hooks do nothing. One built with
+// the tag failpoint imports internal/testing/inject, which lists the environment variables.
 package failpoint
 
 // The places of the relay, in the order in which a decision passes them.

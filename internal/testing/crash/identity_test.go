@@ -29,7 +29,7 @@ type keyHome struct {
 
 // cheapKeys lowers the scrypt cost of key files, for tests that do not check
 // it.
-const cheapKeys = "ACE_FAILPOINT_SCRYPT=16384"
+const cheapKeys = "ACE_FAILPOINT_CHEAP_KEYS=1"
 
 func newKeyHome(t *testing.T) keyHome {
 	t.Helper()

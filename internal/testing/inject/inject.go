@@ -1,6 +1,16 @@
-//go:build failpoint
-
-package failpoint
+// Package inject connects the hooks of internal/failpoint to the environment. Only a
+// program built with the tag failpoint imports it.
+//
+//	ACE_FAILPOINT=committed:3   SIGKILL at the third pass of that place
+//	ACE_FAILPOINT=sync-error:3  the third fsync of the store fails
+//	ACE_FAILPOINT_CLOCK=86400   the clock is that many seconds ahead
+//	ACE_FAILPOINT_TRUST_CLOCK=1 the relay does not delay expiry after such a jump
+//	ACE_FAILPOINT_SWEEP=20ms    the time between two sweeps
+//	ACE_FAILPOINT_SEGMENT=65536 the length of the packet log's segments, in bytes
+//	ACE_FAILPOINT_CHEAP_KEYS=1  new key files get the lowest cost of scrypt
+//	ACE_FAILPOINT_SECOND=1ms    a second that a listener waits before it connects again
+//	ACE_FAILPOINT_SILENCE=2s    how long a relay may be silent
+package inject
 
 import (
 	"errors"
@@ -8,13 +18,42 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
+	"github.com/ace-toolkit/ace/internal/failpoint"
 	"github.com/ace-toolkit/ace/internal/testing/faultdisk"
 )
+
+func init() {
+	if name, nth, _ := strings.Cut(os.Getenv("ACE_FAILPOINT"), ":"); name != "" {
+		p := &point{name: name, nth: number(nth)}
+		failpoint.Here, failpoint.Store, failpoint.Sync = p.here, p.watchStore, p.sync
+	}
+	if text, ok := os.LookupEnv("ACE_FAILPOINT_CLOCK"); ok {
+		ahead := number(text)
+		failpoint.Clock = func(now func() int64) func() int64 { return func() int64 { return now() + ahead } }
+	}
+	if _, ok := os.LookupEnv("ACE_FAILPOINT_TRUST_CLOCK"); ok {
+		failpoint.Stopwatch = func(func() int64) func() int64 { return nil }
+	}
+	if text, ok := os.LookupEnv("ACE_FAILPOINT_SEGMENT"); ok {
+		failpoint.Segment = func(int64) int64 { return number(text) }
+	}
+	if _, ok := os.LookupEnv("ACE_FAILPOINT_CHEAP_KEYS"); ok {
+		failpoint.CheapKeys()
+	}
+	if text, ok := os.LookupEnv("ACE_FAILPOINT_SWEEP"); ok {
+		failpoint.Every = func(time.Duration) time.Duration { return duration(text) }
+	}
+	if text, ok := os.LookupEnv("ACE_FAILPOINT_SECOND"); ok {
+		failpoint.Second = func() time.Duration { return duration(text) }
+	}
+	if text, ok := os.LookupEnv("ACE_FAILPOINT_SILENCE"); ok {
+		failpoint.Silence = func(time.Duration) time.Duration { return duration(text) }
+	}
+}
 
 // point is this process's active failpoint.
 type point struct {
@@ -23,93 +62,40 @@ type point struct {
 	seen atomic.Int64
 }
 
-var armed = sync.OnceValue(func() *point {
-	name, nth, _ := strings.Cut(os.Getenv("ACE_FAILPOINT"), ":")
-	p := &point{name: name}
-	if name != "" {
-		p.nth = number(nth)
-	}
-	return p
-})
-
 // reached counts a pass of the named place and reports whether the failpoint
 // triggers.
 func (p *point) reached(name string) bool { return p.name == name && p.seen.Add(1) == p.nth }
 
-// Here marks a failpoint. It kills the process if the failpoint triggers.
-func Here(name string) {
-	if armed().reached(name) {
+// here kills the process if the failpoint triggers.
+func (p *point) here(name string) {
+	if p.reached(name) {
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 		select {}
 	}
 }
 
-// Store is called with the folder of the store before it is opened.
-func Store(dir string) {
-	p := armed()
-	if p.name != SyncError {
+// watchStore fails an fsync of SQLite in dir if the failpoint triggers.
+func (p *point) watchStore(dir string) {
+	if p.name != failpoint.SyncError {
 		return
 	}
 	faultdisk.Watch(dir, func(op faultdisk.Op) int32 {
-		if op.Kind == faultdisk.Sync && p.reached(SyncError) {
+		if op.Kind == faultdisk.Sync && p.reached(failpoint.SyncError) {
 			return faultdisk.FsyncFailed
 		}
 		return faultdisk.OK
 	})
 }
 
-// Sync is called before each fsync of the packet log. An error replaces the
-// fsync.
-func Sync() error {
-	p := armed()
-	if p.reached(SyncError) || p.reached(PacketSyncError) {
+// sync fails an fsync of the packet log if the failpoint triggers.
+func (p *point) sync() error {
+	if p.reached(failpoint.SyncError) || p.reached(failpoint.PacketSyncError) {
 		return errors.New("failpoint: the disk fails")
 	}
 	return nil
 }
 
-// Segment returns the length of the packet log's segments, in bytes.
-func Segment(size int64) int64 {
-	if text, ok := os.LookupEnv("ACE_FAILPOINT_SEGMENT"); ok {
-		return number(text)
-	}
-	return size
-}
-
-// Clock returns the clock that the program goes by.
-func Clock(now func() int64) func() int64 {
-	ahead := int64(0)
-	if text, ok := os.LookupEnv("ACE_FAILPOINT_CLOCK"); ok {
-		ahead = number(text)
-	}
-	return func() int64 { return now() + ahead }
-}
-
-// Cost returns the N of scrypt for new key files.
-func Cost(n int) int {
-	if text, ok := os.LookupEnv("ACE_FAILPOINT_SCRYPT"); ok {
-		return int(number(text))
-	}
-	if cheap {
-		return leastCost
-	}
-	return n
-}
-
-// Every returns the time between two sweeps.
-func Every(d time.Duration) time.Duration { return duration("ACE_FAILPOINT_SWEEP", d) }
-
-// Second returns the unit of a listener's reconnect and refetch delays.
-func Second() time.Duration { return duration("ACE_FAILPOINT_SECOND", time.Second) }
-
-// Silence returns how long a relay may be silent.
-func Silence(d time.Duration) time.Duration { return duration("ACE_FAILPOINT_SILENCE", d) }
-
-func duration(name string, otherwise time.Duration) time.Duration {
-	text, ok := os.LookupEnv(name)
-	if !ok {
-		return otherwise
-	}
+func duration(text string) time.Duration {
 	d, err := time.ParseDuration(text)
 	if err != nil {
 		panic(err)
@@ -123,14 +109,4 @@ func number(text string) int64 {
 		panic(fmt.Sprintf("failpoint: %q is no number", text))
 	}
 	return n
-}
-
-// Stopwatch returns the monotonic clock that the relay checks its wall clock
-// against. With ACE_FAILPOINT_TRUST_CLOCK it returns nil, so that a test can let
-// days pass by setting the clock forward.
-func Stopwatch(elapsed func() int64) func() int64 {
-	if _, ok := os.LookupEnv("ACE_FAILPOINT_TRUST_CLOCK"); ok {
-		return nil
-	}
-	return elapsed
 }
