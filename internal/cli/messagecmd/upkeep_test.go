@@ -60,8 +60,8 @@ func TestSendWarnsOfOverdueUpkeepAtASilentHomeRelay(t *testing.T) {
 }
 
 // One identity only sends, one only pulls and one only listens, every six days. Each
-// renews its key when its command says so. Every message must arrive once. The quick
-// round ends after the first renewal.
+// renews its key when its command says so. Every message must arrive once. Only the
+// nightly round goes on after the first renewal.
 func TestFourHundredDaysWithoutADaemon(t *testing.T) {
 	testsize.Long(t)
 	if testing.Short() {
@@ -85,7 +85,7 @@ func TestFourHundredDaysWithoutADaemon(t *testing.T) {
 		}
 	}
 	rounds := 0
-	for ; p.Ahead.Load() <= testsize.Pick[int64](160, 400)*day; rounds++ {
+	for ; p.Ahead.Load() <= testsize.Rounds[int64](160, 160, 400)*day; rounds++ {
 		p.Ahead.Add(6 * day)
 		text := "round " + strconv.Itoa(rounds)
 		obey("alice", p.Try("--as", "alice", "send", p.Bob, text))

@@ -137,9 +137,7 @@ func TestPassphraseRaces(t *testing.T) {
 
 // TestFullCost checks the default scrypt cost of key files and backups.
 func TestFullCost(t *testing.T) {
-	if !testsize.Full() {
-		t.Skip("repeats keystore.TestFullCost with the built program; set ACE_TEST_FULL=1 to run it")
-	}
+	testsize.Nightly(t) // it repeats keystore.TestFullCost with the built program
 	t.Parallel()
 	o := newKeyHome(t)
 	o.env = nil

@@ -14,9 +14,7 @@ import (
 // traffic must add only the messages themselves to the store, and nothing to the
 // heap (06#deduplication, 06#outbox-sender, 04#prekey).
 func TestMonthIsFlat(t *testing.T) {
-	if !testsize.Full() {
-		t.Skip("simulates 87 days; set ACE_TEST_FULL=1 to run it")
-	}
+	testsize.Nightly(t) // it simulates 87 days
 	stages := newStages(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, plan{})

@@ -38,7 +38,17 @@ func Rounds[T any](quick, full, nightly T) T {
 }
 
 // Quick reports whether this is a quick round in which -run selects no tests.
-func Quick() bool { return !Full() && flag.Lookup("test.run").Value.String() == "" }
+func Quick() bool { return !Full() && !selected() }
+
+// Nightly skips a test unless ACE_TEST_FULL=nightly is set or -run selects it.
+func Nightly(t testing.TB) {
+	t.Helper()
+	if !selected() && !Rounds(false, false, true) {
+		t.Skip("skipped a nightly test: set ACE_TEST_FULL=nightly or select it with -run")
+	}
+}
+
+func selected() bool { return flag.Lookup("test.run").Value.String() != "" }
 
 // Long skips a slow test if [Quick] reports true.
 func Long(t testing.TB) {
