@@ -113,5 +113,5 @@ func TestFirstRunWithALinkFromAnotherTUI(t *testing.T) {
 		}
 	}
 	bob.confirm("Use a link").press("\tann\x13").see("ann is now your contact")
-	anns.Says(0, "relayed", "send", "bob", "hello")
+	anns.Says(0, "delivered", "send", "bob", "hello", "--wait")
 }
