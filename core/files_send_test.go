@@ -31,6 +31,7 @@ func (p *filePair) wantState(a *agent, id, want string) {
 
 // With default limits, one run of the sender is enough for an offline recipient.
 func TestFileIsHandedOverAtOnce(t *testing.T) {
+	testsize.Long(t)
 	p := newFilePair(t)
 	content := randomContent(testsize.Pick(10, 100) << 20)
 	id := p.queue(content)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -61,6 +62,7 @@ func opens(t *testing.T, s *keystore.Store, pass []byte) (root, agent bool) {
 }
 
 func TestChangePassphrase(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	o := options(t)
 	s := create(t, o)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 const (
@@ -52,6 +53,7 @@ func encryptBoth(t *testing.T, passphrase string, verbatim bool) (*keyFile, []by
 }
 
 func TestPassphraseWithByteOrderMark(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name, encrypt, decrypt string

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func openNew(t *testing.T) *Store {
@@ -69,6 +70,7 @@ func TestQuarantineIsNotPushedOutByOthers(t *testing.T) {
 // A packet or message in quarantine has one permanent number, and what
 // comes of one kind pushes out none of the other.
 func TestQuarantineNumbers(t *testing.T) {
+	testsize.Long(t)
 	if testing.Short() {
 		t.Skip("the test has no concurrency for the race detector to check")
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/internal/testing/faultdisk"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // secret begins every body of a store in the clear.
@@ -235,6 +236,7 @@ func TestTracesAreErasedWithoutReaders(t *testing.T) {
 // next opening finds each row sealed or each in the clear, and ends with all of
 // them sealed and no trace left.
 func TestMigrationCutShort(t *testing.T) {
+	testsize.Long(t)
 	if testing.Short() {
 		t.Skip("the test has no concurrency for the race detector to check")
 	}

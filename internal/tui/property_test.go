@@ -27,6 +27,7 @@ import (
 // TestRandomKeys mixes keys, pastes, resizes and arrivals. It never confirms, so
 // nothing may be decided or deleted.
 func TestRandomKeys(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for seed := range uint64(testsize.Rounds(1, 3, 8)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -87,6 +88,7 @@ func grow(s *clitest.Stage, events int) {
 // The three limits of a log: for strangers, for a routine rotation and for an emergency.
 // Recovery frees the room again.
 func TestDoctorOfTheBudget(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)

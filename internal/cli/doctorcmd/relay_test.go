@@ -7,10 +7,12 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // The relay shares the stage's clock, but its Date header uses the system's.
 func TestDoctorChecksPublishedDocuments(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	down := testnet.RefusingURL(t)
@@ -49,6 +51,7 @@ func TestDoctorOfBlocks(t *testing.T) {
 
 // Permits that expire soon, have expired, or were signed with a replaced key.
 func TestDoctorOfPermits(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	for _, i := range []scenario{

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // desktop is a home with a private D-Bus session. Its commands are processes, because
@@ -117,6 +118,7 @@ const (
 )
 
 func TestKeyringIdentityRestoresWithoutKeyring(t *testing.T) {
+	testsize.Long(t)
 	d := newDesktop(t)
 	d.startKeyring()
 	d.extendTimeout()
@@ -142,6 +144,7 @@ func TestKeyringIdentityRestoresWithoutKeyring(t *testing.T) {
 }
 
 func TestKeyringForExistingIdentity(t *testing.T) {
+	testsize.Long(t)
 	d := newDesktop(t)
 	d.startKeyring()
 	clitest.MustWrite(t, d.path("pass"), "my own\n")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // withBackup returns an identity with a contact, a received message and a backup of
@@ -24,6 +25,7 @@ func withBackup(t *testing.T) (s *clitest.Stage, bob string, restore []string) {
 }
 
 func TestRestoreOverALostStore(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, size := range map[string]int64{"emptied": 0, "damaged": 20000} {
 		t.Run(name, func(t *testing.T) {
@@ -71,6 +73,7 @@ func TestRenamingAnUnusedIdentityLosesNoStore(t *testing.T) {
 }
 
 func TestRecoveryOnAnotherMachine(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	// The old machine's log ends before, at or after the end of the recovered one.
 	for renewals := range 3 {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // lockedOut returns a pair in which bob has a message from "ally" and keys under the
@@ -26,6 +27,7 @@ func lockedOut(t *testing.T) (p *clitest.Pair, recover []string) {
 }
 
 func TestRecoverWithLostPassphraseKeepsContacts(t *testing.T) {
+	testsize.Long(t)
 	p, recover := lockedOut(t)
 	bob := func(args ...string) string {
 		t.Helper()
@@ -63,6 +65,7 @@ func TestRecoverWithLostPassphraseKeepsContacts(t *testing.T) {
 }
 
 func TestRecoverAsksForNewPassphraseAfterEmptyOne(t *testing.T) {
+	testsize.Long(t)
 	p, recover := lockedOut(t)
 	o, said := p.IO("y\n"), &clitest.LockedBuffer{}
 	typed := []string{"", "the new passphrase", "the new passphrase", ""}

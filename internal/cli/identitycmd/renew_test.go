@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -43,6 +44,7 @@ func fillLog(s *clitest.Stage, left int) {
 // dlg, which only --emergency uses, and a recovery gives back the room of the
 // current root.
 func TestEmergencyRoom(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)

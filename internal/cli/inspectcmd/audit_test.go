@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // noted returns an identity's audit log and attempts as text.
@@ -86,6 +87,7 @@ func seedsOf(s *clitest.Stage, name string) (seeds [][]byte) {
 // The audit log, its journal and the attempts record every event, but no content
 // or secrets.
 func TestAuditHasNoContentAndNoSecrets(t *testing.T) {
+	testsize.Long(t)
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
 	s.Relay()

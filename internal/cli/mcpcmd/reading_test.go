@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestConversationSearchAndNames(t *testing.T) {
@@ -62,6 +63,7 @@ func TestSchemasDescribeEveryMember(t *testing.T) {
 }
 
 func TestResultsAreLimitedAfterEscaping(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	_, alice, bob := parties(t, "task", nil)
 	hidden := strings.Repeat("\x7f\"\U000e0041", 2_000) // 14,000 bytes of JSON, and 40,000 after escaping

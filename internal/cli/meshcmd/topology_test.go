@@ -63,6 +63,7 @@ func TestLineForwardsMessageAndReceipt(t *testing.T) {
 }
 
 func TestLineCustodySurvivesKill(t *testing.T) {
+	testsize.Long(t)
 	onlyInFullRound(t)
 	t.Parallel()
 	l := newLine(t)
@@ -89,6 +90,7 @@ func TestLineCustodySurvivesKill(t *testing.T) {
 }
 
 func TestLineEraseLeavesOnlyTheSendersRetries(t *testing.T) {
+	testsize.Long(t)
 	onlyInFullRound(t)
 	t.Parallel()
 	l := newLine(t)
@@ -115,6 +117,7 @@ func TestLineEraseLeavesOnlyTheSendersRetries(t *testing.T) {
 }
 
 func TestStarKeepsOneCopyAtEachLeaf(t *testing.T) {
+	testsize.Long(t)
 	onlyInFullRound(t)
 	t.Parallel()
 	n := newNetwork(t)

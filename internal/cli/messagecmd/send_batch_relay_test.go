@@ -68,6 +68,7 @@ func addContact(p *clitest.Pair, name string) (id string) {
 // The first post learns of the batch route, and the others share a request. A pause of a
 // second on a busy machine costs one more.
 func TestRecipientsAtOneRelayShareRequests(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := &clitest.Pair{Stage: clitest.NewStage(t)}
 	var posts atomic.Int64

@@ -5,10 +5,12 @@ import (
 
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // Messages that could share a request get a young prekey, as a single message does.
 func TestMessageToSeveralPeersOpensForSixDays(t *testing.T) {
+	testsize.Long(t)
 	a, b := contacts(t)
 	peers := []*person{b, a.add("cat", false), a.add("dan", false)}
 	a.on(0, a)

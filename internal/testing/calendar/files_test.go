@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // report is a file of three parts.
@@ -26,6 +27,7 @@ func (p *person) hasCopies(want int) {
 }
 
 func TestRetryOfExpiredFileArrivesOnce(t *testing.T) {
+	testsize.Long(t)
 	for name, test := range map[string]struct {
 		content string
 		flags   []string
@@ -75,6 +77,7 @@ func TestCopyOfExpiredFileIsKeptFor30DaysAfterTheNotice(t *testing.T) {
 }
 
 func TestOwnerDeletesCopyOfExpiredFile(t *testing.T) {
+	testsize.Long(t)
 	for _, command := range []string{"file cancel ID", "outbox abandon ID --yes", "trash delete ID --yes", "contact block PEER --yes", "contact forget PEER --yes"} {
 		t.Run(command, func(t *testing.T) {
 			a, b := contacts(t)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/sealedpermit"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func (p *person) sealsPermits() bool {
@@ -72,6 +73,7 @@ func TestOneNewKeyDuringAnAbsenceCostsNoContact(t *testing.T) {
 
 // Ann leaves first and returns when Bob has left, so both permits expire.
 func TestAbsencesInARowCostNoContact(t *testing.T) {
+	testsize.Long(t)
 	for _, bobLeaves := range []int64{15, 20} {
 		t.Run(fmt.Sprint(bobLeaves), func(t *testing.T) {
 			a, b := contacts(t)
@@ -94,6 +96,7 @@ func TestAbsencesInARowCostNoContact(t *testing.T) {
 }
 
 func TestMoreContactsResumeThanFitIntoADescriptor(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t)
 	a := w.add("ann", false)

@@ -59,6 +59,7 @@ func (s *sandbox) restoreAlice() {
 }
 
 func TestIdentityBackup(t *testing.T) {
+	testsize.Long(t)
 	eachRelease(t, func(t *testing.T, r release) {
 		s := r.unpack(t)
 		s.restoreAlice()

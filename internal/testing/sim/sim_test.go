@@ -115,6 +115,7 @@ func report(t *testing.T, stages *stages, p plan, w *world) {
 
 // TestWorldsThatBrokeARule replays seeds that failed in long rounds.
 func TestWorldsThatBrokeARule(t *testing.T) {
+	testsize.Long(t)
 	stages := newStages(t)
 	seeds := []uint64{
 		500222, 502838, 503606, // receipts sealed in advance were sent under a replaced key
@@ -146,6 +147,7 @@ func TestWorldsThatBrokeARule(t *testing.T) {
 
 // TestSimIsDeterministic checks that a sequential world always produces the same trace.
 func TestSimIsDeterministic(t *testing.T) {
+	testsize.Long(t)
 	stages := newStages(t)
 	for seed := uint64(1); seed <= testsize.Rounds[uint64](1, 2, 6); seed++ {
 		first, second := play(t, stages, drawSequentialPlan(seed)), play(t, stages, drawSequentialPlan(seed))
