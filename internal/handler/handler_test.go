@@ -606,3 +606,20 @@ func TestFind(t *testing.T) {
 		}
 	}
 }
+
+// The context can be cancelled after Run has checked it and before await does.
+func TestIdleQueueNoticesALateCancellation(t *testing.T) {
+	q := newPlace(t).queue("exit 0", nil)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	returned := make(chan struct{})
+	go func() {
+		defer close(returned)
+		q.await(ctx, cancel)
+	}()
+	select {
+	case <-returned:
+	case <-time.After(waitLimit):
+		t.Fatal("the queue waits for handlers, although none is running")
+	}
+}
