@@ -188,6 +188,7 @@ func (q *Queue) fail(err error, stop func()) {
 // await waits for something to do.
 func (q *Queue) await(ctx context.Context, stop func()) {
 	over, changes, due := ctx.Done(), q.Changes, q.nextDue()
+	// An idle queue keeps ctx.Done, because ctx may have been cancelled since Run checked it.
 	if ctx.Err() != nil && q.running > 0 {
 		over, changes, due = nil, nil, nil // only running handlers remain
 	}

@@ -129,7 +129,8 @@ func (t *adminTarget) restoreDatabase(ctx context.Context, a *command.Invocation
 	return checkIntact(result, "the store")
 }
 
-// hasStore tells a database that a relay has started on from one that has lost its tables.
+// hasStore reports whether the database has a relay's tables. Without them the store may
+// have been lost, so members may trust the key in the data folder.
 func hasStore(ctx context.Context, db *relaysvc.OfflineDatabase) bool {
 	_, err := db.Verify(ctx)
 	return err == nil

@@ -2,7 +2,8 @@
 // loops over many seeds, crash points or offsets.
 //
 // "go test ./..." runs the quick rounds. With ACE_TEST_FULL=1 in the environment
-// it runs the full ones, as .ci/run does. ACE_TEST_FULL=nightly repeats some more often.
+// it runs the full ones, as .ci/run does. ACE_TEST_FULL=nightly repeats some more often,
+// and adds the tests that call [Nightly].
 //
 // Call Full and Pick inside a test, not in a package-level initializer: the go
 // command's test cache only tracks variables that are read while tests run.
@@ -31,7 +32,7 @@ func Pick[T any](quick, full T) T {
 
 // Rounds is [Pick] for a loop that has a third size for ACE_TEST_FULL=nightly.
 func Rounds[T any](quick, full, nightly T) T {
-	if os.Getenv("ACE_TEST_FULL") == "nightly" {
+	if isNightly() {
 		return nightly
 	}
 	return Pick(quick, full)
@@ -43,11 +44,14 @@ func Quick() bool { return !Full() && !selected() }
 // Nightly skips a test unless ACE_TEST_FULL=nightly is set or -run selects it.
 func Nightly(t testing.TB) {
 	t.Helper()
-	if !selected() && !Rounds(false, false, true) {
+	if !selected() && !isNightly() {
 		t.Skip("skipped a nightly test: set ACE_TEST_FULL=nightly or select it with -run")
 	}
 }
 
+func isNightly() bool { return os.Getenv("ACE_TEST_FULL") == "nightly" }
+
+// selected reports whether -run names the tests.
 func selected() bool { return flag.Lookup("test.run").Value.String() != "" }
 
 // Long skips a slow test if [Quick] reports true.
