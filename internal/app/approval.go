@@ -51,7 +51,6 @@ func (s *Session) ApproveText(ctx context.Context, out core.Outgoing, text strin
 }
 
 func (s *Session) approve(ctx context.Context, out core.Outgoing, edited wire.Value) (core.Outgoing, error) {
-	defer s.hold()()
 	if err := leaveApprovalToOwner(s); err != nil {
 		return out, err
 	}
@@ -70,14 +69,12 @@ func (s *Session) approve(ctx context.Context, out core.Outgoing, edited wire.Va
 // Deny rejects a message that waits for the owner's approval. The agent that wrote it
 // sees the reason, which may be "".
 func (s *Session) Deny(ctx context.Context, out core.Outgoing, reason string) (core.Outgoing, error) {
-	defer s.hold()()
 	denied, err := s.Endpoint().DenyWithNote(ctx, out.MessageID, userinput.Trim(reason))
 	return denied, decisionError(err, out)
 }
 
 // Review returns who wrote a held message and what the owner did with it.
 func (s *Session) Review(ctx context.Context, out core.Outgoing) (core.Review, error) {
-	defer s.hold()()
 	return s.Endpoint().Review(ctx, out)
 }
 

@@ -42,7 +42,6 @@ func (s *Session) firstAttempt(ctx context.Context, out core.Outgoing, files fil
 // transmit makes the first attempts of the queued items, and then starts the files among them.
 // It updates each item and calls done once for it, with the reason why it stays queued, or "".
 func (s *Session) transmit(ctx context.Context, items []*groupItem, send fileSender, done func(item *groupItem, cause string)) {
-	defer s.hold()()
 	var messages, files []*groupItem
 	var list []core.Outgoing
 	for _, item := range items {

@@ -60,7 +60,7 @@ func (w *waiter) receive() {
 	w.endpoint, w.ended = w.session.Endpoint(), make(chan struct{})
 	w.changes = w.session.watchStore(ctx)
 	w.stopUpkeep = w.session.startUpkeep(w.lifetime)
-	release := w.session.hold()
+	release := w.session.Hold()
 	go func() {
 		defer close(w.ended)
 		defer release()
@@ -80,7 +80,6 @@ func (w *waiter) close() {
 
 // until is [Session.Await].
 func (w *waiter) until(ctx context.Context, check func(context.Context) (bool, error)) error {
-	defer w.session.hold()()
 	// A condition that is already true succeeds even after the deadline.
 	if done, err := check(context.WithoutCancel(ctx)); done || err != nil {
 		return err

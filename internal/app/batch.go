@@ -128,7 +128,6 @@ func (r *batchRun) queueLines(ctx context.Context) (last int, err error) {
 
 // queueGroup queues the valid lines of a group and starts their attempts.
 func (r *batchRun) queueGroup(ctx context.Context, lines []BatchLine) (entries []*batchEntry) {
-	defer r.session.hold()()
 	var items []*groupItem
 	for _, line := range lines {
 		e := &batchEntry{number: line.Number, ready: make(chan struct{})}
@@ -154,7 +153,9 @@ func (r *batchRun) reportLines(ctx context.Context, stop context.CancelCauseFunc
 	for e := range r.window {
 		<-e.ready
 		if e.Err == nil && r.Wait != "" {
+			release := r.session.Hold()
 			e.Outgoing, e.Err = w.waitFor(e.waitCtx, e.Outgoing, r.Wait)
+			release()
 			e.Outgoing.Body = wire.Value{}
 		}
 		e.cancel()
@@ -172,7 +173,7 @@ func (r *batchRun) followConfig(ctx context.Context) {
 	s := r.session
 	follower := configFollower{app: s.app, stray: s.app.WarnOfStrayRules(s.app.Config(), nil)}
 	for changes := s.files.Subscribe(ctx, settingsInterval, s.app.configFiles()...); awaitSettings(ctx, changes, follower.pending()); {
-		release := s.hold()
+		release := s.Hold()
 		follower.poll(ctx, s)
 		release()
 	}
@@ -180,7 +181,7 @@ func (r *batchRun) followConfig(ctx context.Context) {
 
 func (r *batchRun) retryDue(ctx context.Context) {
 	for backoff.Sleep(ctx, batchRetryInterval) == nil {
-		release := r.session.hold()
+		release := r.session.Hold()
 		r.session.upkeepOrRetry(ctx)
 		release()
 	}

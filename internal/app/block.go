@@ -11,7 +11,6 @@ import (
 // Block is [core.Endpoint.Block], and also erases the packets that the peer has left in
 // custody. A failure to erase them is a warning, because the block is in force.
 func (s *Session) Block(ctx context.Context, peer string) (core.BlockDecision, error) {
-	defer s.hold()()
 	decision, failure := s.Endpoint().Block(ctx, peer)
 	if decision.ACEID == "" || !s.Identity().hasCustodyStore() {
 		return decision, failure

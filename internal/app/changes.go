@@ -27,7 +27,7 @@ type storeRevision struct {
 }
 
 func (s *Session) storeRevision(ctx context.Context) storeRevision {
-	defer s.hold()()
+	defer s.Hold()()
 	current := s.Endpoint().Store()
 	number, err := current.Revision(ctx)
 	return storeRevision{current, number, err != nil} // the subscriber's next read reports the error
@@ -80,7 +80,7 @@ func (s *Session) FollowMessages(ctx context.Context, f mailbox.Filter, limit in
 	position, err := s.reportTail(ctx, f, limit, hit)
 	for err == nil {
 		<-changes // closed when ctx ends, which makes After fail
-		release := s.hold()
+		release := s.Hold()
 		position, err = s.mailbox().After(ctx, position, f, hit)
 		release()
 	}
@@ -89,7 +89,7 @@ func (s *Session) FollowMessages(ctx context.Context, f mailbox.Filter, limit in
 
 // reportTail calls hit for the stored messages and returns the position it covered.
 func (s *Session) reportTail(ctx context.Context, f mailbox.Filter, limit int, hit func(mailbox.Message) error) (mailbox.Position, error) {
-	defer s.hold()()
+	defer s.Hold()()
 	end, err := s.mailbox().End(ctx)
 	if err != nil {
 		return 0, err

@@ -26,7 +26,6 @@ type ConnectRequest struct {
 // Connect sends a contact request. The request is never retried automatically
 // (05#contact-requests), so errors carry a hint for the next step.
 func (s *Session) Connect(ctx context.Context, r ConnectRequest) (core.Contact, error) {
-	defer s.hold()()
 	if err := cmp.Or(LeaveLinkToOwner(ctx, s, r.Peer), s.releaseBody(ctx, wire.NewString(r.Note))); err != nil {
 		return core.Contact{}, err
 	}
@@ -67,7 +66,6 @@ func (s *Session) connectError(ctx context.Context, peer, profile string, failed
 
 // Blocks reports whether the identity itself has blocked a peer.
 func (s *Session) Blocks(ctx context.Context, peer string) bool {
-	defer s.hold()()
 	c, _, err := s.Endpoint().Contact(ctx, peer)
 	return err == nil && c.State == view.StateBlocked
 }
@@ -75,7 +73,6 @@ func (s *Session) Blocks(ctx context.Context, peer string) bool {
 // EndedByOwner reports whether the owner has blocked a peer, or has revoked the contact
 // and not asked for it or admitted the peer since.
 func (s *Session) EndedByOwner(ctx context.Context, peer string) (ended bool, err error) {
-	defer s.hold()()
 	err = s.Endpoint().Store().View(ctx, func(tx *store.Tx) error {
 		row, _, err := tx.Contact(peer, s.Now())
 		if err != nil || row.State != "" {
@@ -106,7 +103,6 @@ func (s *Session) AwaitPermit(ctx context.Context, peer string, states ...string
 // Permitted reports whether a valid permit of the peer is held. The contact is zero
 // for a peer that is not in the admission table.
 func (s *Session) Permitted(ctx context.Context, peer string) (core.Contact, bool, error) {
-	defer s.hold()()
 	may, err := s.Endpoint().Permitted(ctx, peer)
 	if err != nil {
 		return core.Contact{}, false, err
@@ -134,7 +130,6 @@ func (s *Session) fetchIfAwaited(ctx context.Context, peer string) {
 // ImportInvitation imports the invitation in a text that mail or chat may have wrapped,
 // quoted or put words around.
 func (s *Session) ImportInvitation(ctx context.Context, text []byte) (from core.Contact, err error) {
-	defer s.hold()()
 	readings := FindInvitation(text)
 	if len(readings) == 0 {
 		readings = [][]byte{text} // the strict parser says what is wrong

@@ -19,7 +19,6 @@ func (s *Session) CommerceThread(ctx context.Context, k mailbox.Key) (t core.Thr
 	if k.ThreadID == "" {
 		return t, false, nil
 	}
-	defer s.hold()()
 	t, _, err = s.Endpoint().Thread(ctx, k.Peer, k.ThreadID)
 	if errors.Is(err, fault.InvalidArgument) {
 		return t, false, nil
@@ -80,7 +79,6 @@ func (d Deal) reference(messageType string) wire.Member {
 // Deal returns a snapshot of a conversation's commerce thread or task. Code:
 // invalid_argument if there is none.
 func (s *Session) Deal(ctx context.Context, k mailbox.Key) (Deal, error) {
-	defer s.hold()()
 	t, history, err := s.Endpoint().Thread(ctx, k.Peer, k.ThreadID)
 	if err != nil {
 		return Deal{}, err

@@ -16,7 +16,6 @@ import (
 
 // dealFor returns a snapshot of the thread that a message belongs to.
 func (s *Session) dealFor(ctx context.Context, m core.OutMessage) (Deal, error) {
-	defer s.hold()()
 	v, err := s.Endpoint().ProfileThread(ctx, threadProfile(m.Type), m.To, m.ThreadID)
 	if err != nil {
 		return Deal{}, err
@@ -109,7 +108,6 @@ var ErrThreadClosedToAgent = fault.New(fault.NotPermitted, "the owner's policy d
 // what the policy has withheld. It adds a reference only if there is one candidate, and
 // fails with an [*AmbiguousTermsError] otherwise.
 func (s *Session) SendAsAgent(ctx context.Context, r SendRequest) (core.Outgoing, error) {
-	defer s.hold()()
 	if err := s.bindForAgent(ctx, &r); err != nil {
 		return core.Outgoing{}, err
 	}

@@ -57,7 +57,6 @@ type Failure struct {
 // repeats a notice and never loses one. It omits the failures that are over: a message that
 // has been delivered or queued again, and a contact that works again.
 func (s *Session) ShowFailures(ctx context.Context, to Audience, show func([]Failure) (shown bool)) {
-	defer s.hold()()
 	s.showing.Lock()
 	defer s.showing.Unlock()
 	db := s.Endpoint().Store()
@@ -112,7 +111,6 @@ func (f *Failure) examine(tx *store.Tx, now int64) (over bool, err error) {
 
 // HasGivenUp reports whether the attempts to resume a lapsed contact have ended.
 func (s *Session) HasGivenUp(ctx context.Context, peer string) bool {
-	defer s.hold()()
 	var until int64
 	_ = s.Endpoint().Store().View(ctx, func(tx *store.Tx) (err error) { // only advice depends on it
 		until, err = tx.ReconnectUntil(peer)

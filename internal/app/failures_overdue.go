@@ -89,7 +89,6 @@ func (u *untold) record(tx *store.Tx, to Audience) error {
 }
 
 func (s *Session) hasOverdue(ctx context.Context) bool {
-	defer s.hold()()
 	var overdue []store.News
 	_ = s.Endpoint().Store().View(ctx, func(tx *store.Tx) (err error) { // receiving reports a broken store
 		overdue, err = overdueNews(tx, s.Now())

@@ -34,7 +34,6 @@ type Delivery struct {
 // SendToAll is [Session.Send] for several recipients and messages. One recipient's
 // failure or slow relay does not affect the others. A peer named twice gets one copy.
 func (s *Session) SendToAll(ctx context.Context, f FanOut) ([]Delivery, error) {
-	defer s.hold()()
 	recipients, err := s.expandLists(ctx, f.Recipients)
 	if err != nil {
 		return nil, err
@@ -98,7 +97,6 @@ func (s *Session) expandLists(ctx context.Context, typed []string) (recipients [
 
 // NamesContact reports whether text is the petname of a peer. It asks no relay.
 func (s *Session) NamesContact(ctx context.Context, text string) bool {
-	defer s.hold()()
 	named := false
 	_ = s.Endpoint().Store().View(ctx, func(tx *store.Tx) error { // a broken store is reported by the send
 		id, err := tx.PeerNamed(userinput.Peer(text))

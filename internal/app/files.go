@@ -70,7 +70,6 @@ func (s *Session) StageFile(ctx context.Context, name, caption string, content i
 	if err := CheckFileInfo(name, caption); err != nil {
 		return nil, err
 	}
-	defer s.hold()()
 	passphrases, forget := s.app.passphraseFiles()
 	defer forget()
 	scanner := secretscan.New(passphrases...)
@@ -120,7 +119,7 @@ func (s *Session) HasUnsentParts(ctx context.Context, out core.Outgoing) bool {
 // transferFiles sends the parts of queued files until stop is called.
 func (s *Session) transferFiles(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	release, changes := s.hold(), s.Changes(ctx)
+	changes := s.Changes(ctx)
 	endpoint := s.Endpoint()
 	var running sync.WaitGroup
 	running.Go(func() { endpoint.TransferFiles(ctx) })
@@ -129,7 +128,7 @@ func (s *Session) transferFiles(ctx context.Context) (stop func()) {
 			endpoint.WakeTransfers()
 		}
 	})
-	return func() { cancel(); running.Wait(); release() }
+	return func() { cancel(); running.Wait() }
 }
 
 // fileError adds the next step to the error for a peer that does not take files.
@@ -169,7 +168,6 @@ func (s *Session) unfinishedFileHint(ctx context.Context, id string) string {
 
 // Files returns the sent and received files whose ID starts with prefix, oldest first.
 func (s *Session) Files(ctx context.Context, prefix string) ([]core.File, error) {
-	defer s.hold()()
 	return s.Endpoint().Files(ctx, prefix)
 }
 
@@ -191,7 +189,6 @@ func (s *Session) FindFile(ctx context.Context, typed string) (core.File, error)
 
 // CopyFile writes a file's content to w. The content is verified only if it returns nil.
 func (s *Session) CopyFile(ctx context.Context, f core.File, w io.Writer) error {
-	defer s.hold()()
 	content, err := s.Endpoint().OpenFile(ctx, f.Peer, f.MessageID)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -271,7 +268,6 @@ func (s *Session) ReplaceFile(ctx context.Context, f core.File, path string, pro
 
 // CancelFile stops a transfer in either direction, and returns the file afterwards.
 func (s *Session) CancelFile(ctx context.Context, f core.File) (core.File, error) {
-	defer s.hold()()
 	if err := s.Endpoint().CancelFile(ctx, f.Peer, f.MessageID); err != nil {
 		return f, err
 	}

@@ -33,7 +33,6 @@ func (s *Session) removeHandlerCopies() {
 // copy that the restored store does not know moves to the folder of the store that it has
 // replaced, which has its key. Without such a folder, the copy is deleted.
 func (s *Session) reconcileRestoredFiles(ctx context.Context) error {
-	defer s.hold()()
 	replaced, _ := filepath.Glob(filepath.Join(s.Identity().Store.Dir(), "old-store-*")) // sorted by date
 	return s.Endpoint().Store().ReconcileFiles(ctx, func(path string) error {
 		if len(replaced) == 0 {

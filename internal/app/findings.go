@@ -24,7 +24,6 @@ var noRelay = core.Finding{
 // Status is [core.Endpoint.Status] with the findings about what the endpoint does not
 // know: the identity's policy and files. ace status, ace doctor and the TUI render it.
 func (s *Session) Status(ctx context.Context, o core.StatusOptions) (core.Status, error) {
-	defer s.hold()()
 	status, err := s.Endpoint().Status(ctx, o)
 	if err != nil {
 		return status, err

@@ -83,7 +83,6 @@ type JoinRequest struct {
 // warns and returns the waiting pairing. The error for a link that no longer works names
 // the cause.
 func (s *Session) Join(ctx context.Context, r JoinRequest) (core.Pairing, error) {
-	defer s.hold()()
 	r.Petname, r.DisplayName = userinput.Trim(r.Petname), cmp.Or(userinput.Trim(r.DisplayName), s.DisplayName())
 	if s.Relay() == "" {
 		return core.Pairing{}, ErrNoRelay(s.Identity())

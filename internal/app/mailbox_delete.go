@@ -15,13 +15,11 @@ const WhyKept = "a trade or task message stays until its receipt arrives, or for
 
 // Positions returns the messages of a selection.
 func (s *Session) Positions(ctx context.Context, sel mailbox.Selection) ([]mailbox.Position, error) {
-	defer s.hold()()
 	return s.mailbox().Positions(ctx, sel)
 }
 
 // DeleteMessages permanently deletes messages from any folder. It cannot be undone.
 func (s *Session) DeleteMessages(ctx context.Context, sel mailbox.Selection) (Deletion, error) {
-	defer s.hold()()
 	selected, err := s.Positions(ctx, sel)
 	if err != nil {
 		return Deletion{}, err
@@ -38,20 +36,17 @@ func (s *Session) DeleteMessages(ctx context.Context, sel mailbox.Selection) (De
 // pass the result to [Session.DeleteMessages]; a message that is trashed while the
 // owner confirms is then not affected.
 func (s *Session) TrashContents(ctx context.Context) (mailbox.Selection, error) {
-	defer s.hold()()
 	return s.mailbox().Contents(ctx, mailbox.Trash)
 }
 
 // CountMessagesWith returns how many messages [Session.EraseContact] would delete.
 func (s *Session) CountMessagesWith(ctx context.Context, aceID string) (int, error) {
-	defer s.hold()()
 	return s.mailbox().CountWith(ctx, aceID)
 }
 
 // EraseContact removes a contact with its messages, drafts and threads, and returns
 // the number of messages. A blocked peer stays blocked. It cannot be undone.
 func (s *Session) EraseContact(ctx context.Context, aceID string) (int, error) {
-	defer s.hold()()
 	s.removeHandlerCopies()
 	return s.Endpoint().EraseContact(ctx, aceID)
 }

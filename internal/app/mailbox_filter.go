@@ -25,7 +25,6 @@ func (s *Session) ParseFilter(ctx context.Context, text string) (f mailbox.Filte
 // ResolveFilter replaces the typed peer, type and thread of f with their full forms.
 // An unknown type is only a warning, because messages outlive their profile.
 func (s *Session) ResolveFilter(ctx context.Context, f mailbox.Filter) (_ mailbox.Filter, warnings []string, err error) {
-	defer s.hold()()
 	if f.Peer, err = s.resolveOffline(ctx, f.Peer); err != nil {
 		return f, nil, err
 	}

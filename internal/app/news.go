@@ -12,7 +12,6 @@ const newsPage = 500
 // NewsEnd returns the position of the newest event. [Session.FollowNews] from there
 // reports only later ones.
 func (s *Session) NewsEnd(ctx context.Context) (end int64, err error) {
-	defer s.hold()()
 	err = s.Endpoint().Store().View(ctx, func(tx *store.Tx) error {
 		end, err = tx.NewsEnd()
 		return err
@@ -28,7 +27,9 @@ func (s *Session) FollowNews(ctx context.Context, after int64, on func(store.New
 	defer stop()
 	changes := s.Changes(ctx)
 	for {
+		release := s.Hold()
 		page, err := s.ReadNews(ctx, store.NewsFilter{After: after, Limit: newsPage})
+		release()
 		for i := 0; err == nil && i < len(page); i++ {
 			after, err = page[i].Seq, on(page[i])
 		}
@@ -43,7 +44,6 @@ func (s *Session) FollowNews(ctx context.Context, after int64, on func(store.New
 
 // ReadNews returns the stored events that f selects, oldest first.
 func (s *Session) ReadNews(ctx context.Context, f store.NewsFilter) (page []store.News, err error) {
-	defer s.hold()()
 	err = s.Endpoint().Store().View(ctx, func(tx *store.Tx) error {
 		page, err = tx.News(f)
 		return err

@@ -160,7 +160,6 @@ func (w *Watcher) Announce(ctx context.Context, deliver func(NewsSummary) error)
 // would otherwise report only the stored outcomes of the last day. A failure is left to
 // [Session.Run].
 func (w *Watcher) CatchUp(ctx context.Context, s *Session) {
-	defer s.hold()()
 	ctx, cancel := context.WithTimeout(ctx, awaitedFetchTimeout)
 	defer cancel()
 	if n, p, _ := w.peek(ctx); p.NewCursor && n.String() != "" && s.Relay() != "" {

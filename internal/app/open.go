@@ -153,7 +153,7 @@ func (a *App) OpenSession(ctx context.Context, id *Identity, pass []byte) (*Sess
 type keySource func() (*keystore.Unlocked, error)
 
 func (a *App) openSession(ctx context.Context, id *Identity, open keySource) (*Session, error) {
-	s := &Session{app: a}
+	s := &Session{app: a, lease: &lease{}}
 	if err := s.load(ctx, id, nil, open); err != nil {
 		s.Close()
 		// A process that is stopped within a transaction keeps the store locked.

@@ -18,7 +18,6 @@ import (
 
 // Outgoing finds an outbox entry by its message ID or a unique prefix.
 func (s *Session) Outgoing(ctx context.Context, typed string) (core.Outgoing, error) {
-	defer s.hold()()
 	id, err := s.completeOutgoingID(ctx, userinput.MessageID(typed))
 	if err != nil {
 		return core.Outgoing{}, err
@@ -52,7 +51,6 @@ func (s *Session) completeOutgoingID(ctx context.Context, prefix string) (string
 // Retry attempts a message now and returns its new state. An expired message is queued
 // again. One with any other outcome is returned unchanged.
 func (s *Session) Retry(ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
-	defer s.hold()()
 	if out.State == core.StatePendingApproval {
 		return out, apperr.Hintf(fault.New(fault.NotPermitted, "message %s needs your approval", out.MessageID), "run ace outbox approve %s", out.MessageID)
 	}
@@ -90,7 +88,6 @@ func (s *Session) Retry(ctx context.Context, out core.Outgoing) (core.Outgoing, 
 
 // Unsettled returns the messages without an outcome, oldest first.
 func (s *Session) Unsettled(ctx context.Context) (list []core.Outgoing, err error) {
-	defer s.hold()()
 	list, err = s.Endpoint().Unfinished(ctx)
 	return slices.DeleteFunc(list, func(o core.Outgoing) bool { return o.State == core.StatePendingApproval }), err
 }

@@ -11,7 +11,6 @@ import (
 // LeaveLinkToOwner returns an error if an agent is acting and the peer has used a link that
 // awaits the owner's decision. Call it before any step that admits, rejects or blocks a peer.
 func LeaveLinkToOwner(ctx context.Context, s *Session, peer string) error {
-	defer s.hold()()
 	if sender, err := s.sender(); err != nil || sender != policy.Agent {
 		return err
 	}

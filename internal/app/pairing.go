@@ -41,7 +41,6 @@ func (s *Session) DisplayName() string {
 // CreateLink makes a pairing link. Without Replace, it refuses the petname of a contact
 // that works with a [*core.NameConflict].
 func (s *Session) CreateLink(ctx context.Context, o core.LinkOptions) (core.CreatedLink, error) {
-	defer s.hold()()
 	o.Petname, o.DisplayName = userinput.Trim(o.Petname), cmp.Or(userinput.Trim(o.DisplayName), s.DisplayName())
 	if s.Relay() == "" {
 		return core.CreatedLink{}, ErrNoRelay(s.Identity())
@@ -88,7 +87,6 @@ func (s *Session) contactNamed(ctx context.Context, petname string) (peer string
 // complete or awaits a decision. A repeated command continues with that link. A completed
 // link does not count while there is an unused one.
 func (s *Session) UsedLink(ctx context.Context, petname string) (link core.Pairing, found bool, err error) {
-	defer s.hold()()
 	peer, works, err := s.contactNamed(ctx, petname)
 	if err != nil || petname == "" {
 		return link, false, err
@@ -125,7 +123,6 @@ type Naming struct {
 
 // FindNaming returns what the owner must be told before accepting a peer's request.
 func FindNaming(ctx context.Context, s *Session, peer string) (n Naming, err error) {
-	defer s.hold()()
 	links, err := heldLinks(ctx, s.Endpoint(), peer)
 	i := slices.IndexFunc(links, func(p core.Pairing) bool { return p.Petname != "" })
 	if err != nil || i < 0 {
@@ -154,7 +151,6 @@ func (n Naming) Describe() string {
 // Accept names the peer and accepts its request. Call it once the owner has agreed to what
 // [Naming.Describe] says.
 func (n Naming) Accept(ctx context.Context, s *Session) (core.Contact, error) {
-	defer s.hold()()
 	current, err := FindNaming(ctx, s, n.Peer)
 	if err != nil {
 		return core.Contact{}, err
@@ -177,7 +173,6 @@ func (n Naming) Accept(ctx context.Context, s *Session) (core.Contact, error) {
 // CancelPairing cancels the pairing with an ID, or the unfinished one for a petname, and
 // closes the card if nothing else keeps it open.
 func (s *Session) CancelPairing(ctx context.Context, typed string) (core.Pairing, error) {
-	defer s.hold()()
 	list, err := s.Endpoint().Pairings(ctx)
 	if err != nil {
 		return core.Pairing{}, err
@@ -248,7 +243,6 @@ func (s *Session) advancePairings(ctx context.Context) {
 // once when the joiner's request needs a decision. The error names the cause of a failed
 // pairing.
 func (s *Session) AwaitPairing(ctx context.Context, id string, confirm func(core.Pairing) error) (p core.Pairing, err error) {
-	defer s.hold()()
 	var reported string
 	next, last := s.Now()+pairingRetrySeconds, ""
 	err = s.Await(ctx, func(checking context.Context) (done bool, err error) {
@@ -325,7 +319,6 @@ func LinkError(state string, expiresAt int64) error {
 
 // DescribePairing returns a pairing with the peer's current petname and the safety words.
 func (s *Session) DescribePairing(ctx context.Context, p core.Pairing) (view.PairingResult, error) {
-	defer s.hold()()
 	r := view.NewPairingResult(p)
 	if p.Peer == "" {
 		return r, nil
@@ -428,7 +421,6 @@ func (s *Session) resolvePairing(ctx context.Context, typed string) (string, err
 
 // HasLink reports whether a pairing for a petname is unfinished.
 func (s *Session) HasLink(ctx context.Context, petname string) bool {
-	defer s.hold()()
 	list, _ := s.Endpoint().Pairings(ctx) // the caller's next step reports a broken store
 	_, ok := unfinishedNamed(list, petname)
 	return ok
@@ -436,7 +428,6 @@ func (s *Session) HasLink(ctx context.Context, petname string) bool {
 
 // ExpectedRequests returns why the card is open although the owner's setting is closed.
 func (s *Session) ExpectedRequests(ctx context.Context) view.ExpectedRequests {
-	defer s.hold()()
 	counts, err := s.Endpoint().ExpectedRequests(context.WithoutCancel(ctx))
 	if err != nil || s.Identity().Settings.Contact == descriptor.ContactOpen { // the caller's other reads report a broken store
 		return view.ExpectedRequests{}
@@ -447,7 +438,6 @@ func (s *Session) ExpectedRequests(ctx context.Context) view.ExpectedRequests {
 // DraftToPublish is [core.Endpoint.Draft] with a card that is open while requests are
 // expected. Use it for a comparison with what the relay serves.
 func (s *Session) DraftToPublish(ctx context.Context) (core.Draft, error) {
-	defer s.hold()()
 	d, err := s.Endpoint().Draft()
 	if err == nil && len(s.ExpectedRequests(ctx)) > 0 {
 		d.Card.Contact = descriptor.ContactOpen

@@ -33,7 +33,6 @@ const keyChangeSeconds = 7 * 86400
 
 // PeerProfile returns what is stored about a peer, which may be only its ID.
 func (s *Session) PeerProfile(ctx context.Context, aceID string) (p PeerProfile, err error) {
-	defer s.hold()()
 	if p.Names, err = s.PeerNames(ctx, aceID); err != nil {
 		return p, err
 	}
@@ -65,7 +64,6 @@ func (s *Session) PeerProfile(ctx context.Context, aceID string) (p PeerProfile,
 // FetchPeerProfile looks a peer up, which pins its key log and handle, and returns
 // its profile.
 func (s *Session) FetchPeerProfile(ctx context.Context, aceID string) (PeerProfile, error) {
-	defer s.hold()()
 	peer, err := s.Endpoint().Lookup(ctx, aceID)
 	if err != nil {
 		return PeerProfile{}, err
@@ -119,7 +117,6 @@ type OwnProfile struct {
 
 // OwnProfile reads the store and does not ask the relay.
 func (s *Session) OwnProfile(ctx context.Context) (OwnProfile, error) {
-	defer s.hold()()
 	status, err := s.Status(ctx, core.StatusOptions{Offline: true})
 	log := s.Keys().Identity.State()
 	return OwnProfile{status, safety.Of(log.ACEID(), log.LastHash()).Words}, err

@@ -20,7 +20,6 @@ import (
 // CheckPolicy fails if a rule names an unknown peer. Such a rule would not match the
 // messages it is meant to stop.
 func (s *Session) CheckPolicy(ctx context.Context) error {
-	defer s.hold()()
 	p := s.Policy.Load()
 	return s.policyError(ctx, s.Endpoint().CheckPolicy(ctx, p.rules), p.Origin)
 }

@@ -45,7 +45,6 @@ func (s *Session) AwaitPolicy(ctx context.Context, nextReload func() <-chan stru
 // policyIsCurrent compares the session's policy with the configuration files. It
 // fails if the files or their changed policy are invalid.
 func (s *Session) policyIsCurrent(ctx context.Context) (bool, error) {
-	defer s.hold()()
 	saved, faults := s.app.parseConfig()
 	if err := cmp.Or(faults...); err != nil {
 		return false, err

@@ -19,7 +19,6 @@ func (s *Session) Publish(ctx context.Context, o core.PublishOptions) (core.Publ
 }
 
 func (s *Session) publish(ctx context.Context, o core.PublishOptions) (core.Published, error) {
-	defer s.hold()()
 	ctx, cancel := s.app.Deadline(ctx)
 	defer cancel()
 	p, err := s.Endpoint().Publish(ctx, o)

@@ -23,7 +23,6 @@ type PullResult struct {
 // the messages that are due. It calls on for each event. It takes the role from a
 // background receiver, and fails with lock_busy beside a listener.
 func (s *Session) Pull(ctx context.Context, most int, on func(core.Event)) (r PullResult, err error) {
-	defer s.hold()()
 	unknownPrekey := false
 	record := func(e core.Event) {
 		on(e)
@@ -106,7 +105,6 @@ const homeGrace = 5 * time.Second
 // or half the remaining time, due messages are retried concurrently, because peers'
 // relays may still be reachable. It returns how many were relayed that way.
 func (s *Session) WithRetries(ctx context.Context, do func()) (relayed int) {
-	defer s.hold()()
 	grace := homeGrace
 	if deadline, ok := ctx.Deadline(); ok {
 		grace = min(grace, time.Until(deadline)/2)

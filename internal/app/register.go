@@ -15,7 +15,6 @@ import (
 
 // IsRegistered reports whether an identity has a relay and has ever been published.
 func IsRegistered(ctx context.Context, s *Session) (bool, error) {
-	defer s.hold()()
 	_, at, err := s.Endpoint().OwnCard(ctx)
 	return at != "" && s.Relay() != "", err
 }

@@ -18,7 +18,6 @@ import (
 // AcceptRequest accepts the contact request of a peer and gives the peer a
 // petname, unless name is "". Accepting an admitted peer again succeeds.
 func (s *Session) AcceptRequest(ctx context.Context, from, name string) (core.Contact, error) {
-	defer s.hold()()
 	if name = userinput.Trim(name); name != "" { // an invalid name must fail before accepting
 		if err := s.nameRequester(ctx, from, name); err != nil {
 			return core.Contact{}, err
@@ -42,7 +41,6 @@ func (s *Session) RejectRequest(ctx context.Context, from string) error {
 
 // RejectRequestWithReason is [Session.RejectRequest] with a text for the requester.
 func (s *Session) RejectRequestWithReason(ctx context.Context, from, reason string) error {
-	defer s.hold()()
 	if len(reason) > wire.MaxNoteBytes || userinput.CheckUTF8(reason) != nil {
 		return apperr.Usagef("the reason must be UTF-8 text of at most %d bytes; it has %d", wire.MaxNoteBytes, len(reason))
 	}
@@ -64,7 +62,6 @@ func (s *Session) RejectRequestWithReason(ctx context.Context, from, reason stri
 // DeclinedError returns the error for a contact request that peer has declined, with the
 // peer's reason if it gave one.
 func (s *Session) DeclinedError(ctx context.Context, peer string) error {
-	defer s.hold()()
 	var reason string
 	err := s.Endpoint().Store().View(ctx, func(tx *store.Tx) (err error) {
 		reason, err = tx.DeclineReason(peer)
@@ -126,7 +123,6 @@ func (s *Session) nameRequester(ctx context.Context, from, name string) error {
 // RequestHeads returns the senders and times of the contact requests that await a
 // decision. It does not decrypt them.
 func (s *Session) RequestHeads(ctx context.Context) (heads []store.Request, err error) {
-	defer s.hold()()
 	err = s.Endpoint().Store().View(ctx, func(tx *store.Tx) error {
 		heads, err = tx.RequestHeads(s.Now() - wire.ContactRequestTTLSeconds)
 		return err

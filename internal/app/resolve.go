@@ -18,7 +18,6 @@ import (
 // A handle without a host is one at the identity's own relay. It never names a peer at
 // another relay, where anyone could have taken the same handle.
 func (s *Session) Resolve(ctx context.Context, typed string) (string, error) {
-	defer s.hold()()
 	id, err := s.resolveName(ctx, typed)
 	address := s.atOwnRelay(typed)
 	if address != "" && err == nil && s.isStrangersHandle(ctx, typed, id) {
@@ -53,7 +52,6 @@ func (s *Session) Resolve(ctx context.Context, typed string) (string, error) {
 // IsNameOrID reports whether typed is the petname of a peer in any case, or its ACE ID or
 // the start of that. It does not use the network.
 func (s *Session) IsNameOrID(ctx context.Context, typed string) bool {
-	defer s.hold()()
 	if strings.Contains(typed, "@") {
 		return false
 	}
@@ -140,7 +138,6 @@ func (s *Session) ResolveOther(ctx context.Context, typed string) (string, error
 // pending contact requests, whose senders are not pinned yet. It resolves the peer of
 // every decision about a request, so it refuses a peer about which an agent may not decide.
 func (s *Session) ResolveRequester(ctx context.Context, typed string) (string, error) {
-	defer s.hold()()
 	requests, err := s.Endpoint().Requests(ctx)
 	if err != nil {
 		return "", err

@@ -107,7 +107,10 @@ func (s *Session) Run(ctx context.Context, o RunOptions, on func(Event)) error {
 		s.onAlive.Store(&o.OnAlive)
 		defer s.onAlive.Store(nil)
 	}
-	role, events := s.newRole(), &eventQueue{consume: on}
+	role, events := s.newRole(), &eventQueue{consume: func(e Event) {
+		defer s.Hold()()
+		on(e)
+	}}
 	if !o.Follow { // a follower shows the store, so it can miss events
 		events.onFull = role.SetBlocked
 	}

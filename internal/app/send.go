@@ -57,7 +57,6 @@ func (r *SendRequest) Complete(id *Identity, known config.Vocabulary) error {
 // it. A failed attempt is a warning: the message stays queued. Send also runs the
 // upkeep that is due.
 func (s *Session) Send(ctx context.Context, r SendRequest) (core.Outgoing, error) {
-	defer s.hold()()
 	if !r.QueueOnly {
 		defer s.UpkeepAroundSend(ctx)()
 	}

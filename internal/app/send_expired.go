@@ -18,7 +18,6 @@ import (
 // ConfirmExpired asks before sending a commerce message that has expired or answers
 // an expired one. The protocol allows both, so a script only gets a warning.
 func (s *Session) ConfirmExpired(ctx context.Context, m core.OutMessage) error {
-	defer s.hold()()
 	late, err := s.expired(ctx, m)
 	if err != nil || late == "" {
 		return err

@@ -104,6 +104,7 @@ func (g *groupSender) enqueue(ctx context.Context, peer string, items []*groupIt
 // attempt starts the first attempts of items. It warns when a peer's messages begin to fail.
 func (g *groupSender) attempt(ctx context.Context, items []*groupItem) {
 	g.attempts.Go(func() {
+		defer g.session.Hold()()
 		limited, cancel := g.session.app.Deadline(ctx)
 		defer cancel()
 		g.session.transmit(limited, items, g.files, func(item *groupItem, cause string) {

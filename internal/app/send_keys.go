@@ -30,7 +30,7 @@ func (s *Session) checkKeys(ctx context.Context) (finish func()) {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	endpoint, done, release := s.Endpoint(), make(chan struct{}), s.hold()
+	endpoint, done, release := s.Endpoint(), make(chan struct{}), s.Hold()
 	go func() {
 		defer close(done)
 		defer release()

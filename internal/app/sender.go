@@ -49,7 +49,6 @@ func (s *Session) ServeAgent() {
 
 // replyChains returns the long chains of automatic replies; see [core.ReplyChain].
 func (s *Session) replyChains(ctx context.Context) ([]core.ReplyChain, error) {
-	defer s.hold()()
 	return s.Endpoint().ReplyChains(ctx)
 }
 

@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -34,8 +35,8 @@ type Session struct {
 
 	mu      sync.Mutex
 	current opened
-	users   int      // operations in progress
-	retired []func() // release replaced endpoints and keys once users is 0
+	lease   *lease   // of current
+	retired []*lease // of the endpoints that wait to be closed, oldest first
 }
 
 // opened is the part of a session that a change of keys or settings replaces.
@@ -53,7 +54,7 @@ func (s *Session) state() opened {
 }
 
 // Endpoint returns the current endpoint. Code that runs concurrently with
-// [Session.Run] must call [Session.Use] instead.
+// [Session.Run] must call [Session.Hold] first.
 func (s *Session) Endpoint() *core.Endpoint { return s.state().endpoint }
 
 // Identity returns the identity with the settings that the session follows.
@@ -71,57 +72,75 @@ func (s *Session) ACEID() string { return s.Endpoint().ACEID() }
 // Now returns the current time in Unix seconds.
 func (s *Session) Now() int64 { return s.app.Now() }
 
-// Use calls f with the current endpoint, which stays open until f returns.
+// Use calls f with the current endpoint, under a [Session.Hold].
 func (s *Session) Use(f func(*core.Endpoint) error) error {
-	defer s.hold()()
+	defer s.Hold()()
 	return f(s.Endpoint())
 }
 
-// hold keeps replaced endpoints open until release is called. Calls may nest.
-// Exported methods that use the endpoint start with defer s.hold()().
-func (s *Session) hold() (release func()) {
+// Hold keeps the current endpoint and keys open until release is called, and also those that
+// replace them in the meantime. Calls may nest.
+//
+// Operations do not call Hold. A goroutine that runs beside [Session.Run] calls it once for
+// each unit of work, such as an MCP call, and releases it before it waits for the next one. A
+// command that does one thing at a time needs no hold.
+func (s *Session) Hold() (release func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.users++
+	l := s.lease
+	l.holds++
 	return func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.users--; s.users > 0 {
-			return
-		}
-		for _, free := range s.retired {
-			free()
-		}
-		s.retired = nil
+		l.holds--
+		s.closeRetired()
 	}
+}
+
+func (s *Session) hold() (release func()) { return s.Hold() }
+
+// lease counts the holds that began while one endpoint was current.
+type lease struct {
+	holds int
+	close func() // set when the endpoint is retired
 }
 
 // replace makes next the current state and retires the previous one.
 func (s *Session) replace(next opened) {
-	defer s.hold()()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.retire(next.keys)
-	s.current = next
+	s.current, s.lease = next, &lease{}
 }
 
-// retire schedules the release of the current endpoint, and of its keys unless
-// they are keep. The caller holds mu.
+// retire closes the current endpoint once nothing holds it, and clears its keys unless they
+// are keep. The caller holds mu.
 func (s *Session) retire(keep *keystore.Unlocked) {
 	old := s.current
-	if old.endpoint == nil {
+	if old.endpoint == nil || s.lease.close != nil {
 		return
 	}
-	s.retired = append(s.retired, func() {
+	s.lease.close = func() {
 		old.endpoint.Close() // every change is already committed
 		if old.keys != keep {
 			old.keys.Destroy()
 		}
-	})
+	}
+	s.retired = append(s.retired, s.lease)
+	s.closeRetired()
 }
 
-// Close closes the endpoint and clears the keys, as soon as no operation is in
-// progress. [Session.Run] must have returned.
+// closeRetired closes endpoints in the order of their retirement, because the holder of an
+// older one may also use the newer ones. The caller holds mu.
+func (s *Session) closeRetired() {
+	for len(s.retired) > 0 && s.retired[0].holds == 0 {
+		s.retired[0].close()
+		s.retired = slices.Delete(s.retired, 0, 1)
+	}
+}
+
+// Close closes the endpoint and clears the keys, as soon as nothing holds
+// them. [Session.Run] must have returned.
 func (s *Session) Close() {
 	if on := s.app.Options.OnClose; on != nil && s.Endpoint() != nil && !s.ran.Load() {
 		on(s)
@@ -129,7 +148,6 @@ func (s *Session) Close() {
 	if s.removePause != nil {
 		defer s.removePause()
 	}
-	defer s.hold()()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.retire(nil)

@@ -40,7 +40,6 @@ type TokenCall struct {
 // AuditTokenCall adds a call to the audit log, even if ctx is cancelled. A failure
 // is a warning, because the call has already taken effect.
 func (s *Session) AuditTokenCall(ctx context.Context, c TokenCall) {
-	defer s.hold()()
 	row := store.Audit{At: s.Now(), Event: audit.TokenUsed, Code: c.Token + "/" + c.Action, Peer: c.Peer, MessageID: c.MessageID}
 	if c.Refused {
 		row.Event = audit.TokenRefused

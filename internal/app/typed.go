@@ -35,7 +35,6 @@ func (s *Session) ResolveThread(ctx context.Context, peer, typed string) (string
 	if typed == "" || wire.IsMessageID(typed) {
 		return typed, nil
 	}
-	defer s.hold()()
 	threads, err := s.Endpoint().Threads(ctx, peer)
 	if err != nil {
 		return "", err

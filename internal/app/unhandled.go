@@ -10,7 +10,6 @@ import (
 // NextReceived returns the message that [store.Tx.WalkMessages] visits first behind a
 // position, and its position. The position is 0 if there is no such message.
 func (s *Session) NextReceived(ctx context.Context, f store.MessageFilter, behind int64) (m store.Message, position int64, err error) {
-	defer s.hold()()
 	f.Limit = 1
 	err = s.Endpoint().Store().View(ctx, func(tx *store.Tx) error {
 		return tx.WalkMessages(f, behind, func(at int64, next store.Message) bool {
@@ -23,7 +22,6 @@ func (s *Session) NextReceived(ctx context.Context, f store.MessageFilter, behin
 
 // CountUnhandled returns how many received messages are not marked as handled.
 func (s *Session) CountUnhandled(ctx context.Context) (n int64, err error) {
-	defer s.hold()()
 	err = s.Endpoint().Store().View(ctx, func(tx *store.Tx) (err error) {
 		n, err = tx.CountUnhandled()
 		return err
@@ -37,7 +35,6 @@ type Received struct{ From, MessageID string }
 // MarkHandled marks all the messages as handled, or none. Code: invalid_argument if
 // one is unknown.
 func (s *Session) MarkHandled(ctx context.Context, messages []Received) error {
-	defer s.hold()()
 	now := s.Now()
 	return s.Endpoint().Store().Update(ctx, func(tx *store.Tx) error {
 		for _, m := range messages {

@@ -31,7 +31,6 @@ const (
 // Upkeep fetches what waits at the home relay and then runs [core.Endpoint.Upkeep], so
 // that confirmed messages are not retried. Fetched messages stay unhandled.
 func (s *Session) Upkeep(ctx context.Context) (u core.UpkeepReport, err error) {
-	defer s.hold()()
 	s.removeHandlerCopies()
 	var unfetched error
 	retried := s.WithRetries(ctx, func() {
@@ -74,7 +73,6 @@ func (s *Session) fetchReceipts(ctx context.Context) error {
 // message depends on: it replaces an old descriptor and fetches new permits. The
 // caller sends and then calls finish, which does the rest.
 func (s *Session) UpkeepAroundSend(ctx context.Context) (finish func()) {
-	defer s.hold()()
 	claim, err := s.Endpoint().ClaimUpkeep(ctx)
 	if err != nil { // the send reports a broken store
 		return func() {}
@@ -96,7 +94,6 @@ func (s *Session) UpkeepAroundSend(ctx context.Context) (finish func()) {
 	defer cancel()
 	failed := catchUp(before)
 	return func() {
-		defer s.hold()()
 		limited, cancel := shareOf(ctx, upkeepTimeout)
 		defer cancel()
 		if failed != nil { // the relay may be slow, or hold many receipts
@@ -159,7 +156,6 @@ func (s *Session) UpkeepAroundPull(ctx context.Context) (finish func(error)) {
 // PublishBeforeReceiving replaces a descriptor that is more than a day old. It waits a
 // few seconds for an unresponsive relay, and leaves a failure to the next upkeep.
 func (s *Session) PublishBeforeReceiving(ctx context.Context) {
-	defer s.hold()()
 	ctx, cancel := shareOf(ctx, beforeSendTimeout)
 	defer cancel()
 	s.publishIfOld(ctx)
@@ -167,7 +163,6 @@ func (s *Session) PublishBeforeReceiving(ctx context.Context) {
 
 // RefreshPermits is [core.Endpoint.RefreshPermits], limited to a few seconds.
 func (s *Session) RefreshPermits(ctx context.Context) (left int, err error) {
-	defer s.hold()()
 	ctx, cancel := shareOf(ctx, upkeepTimeout)
 	defer cancel()
 	if left, err = s.Endpoint().RefreshPermits(ctx); left > 0 {
@@ -244,7 +239,6 @@ func (s *Session) handleOverdue(ctx context.Context, claim core.UpkeepClaim, fai
 
 // KeyEnds returns when the signing key expires, or 0 if it does not.
 func (s *Session) KeyEnds() int64 {
-	defer s.hold()()
 	if d := s.Keys().Identity.State().Delegated(); d != nil {
 		return d.NotAfter
 	}

@@ -14,7 +14,7 @@ const upkeepCheck = time.Minute
 // waits. stop lets a run finish unless ctx is done, so that short waits get theirs done too.
 func (s *Session) startUpkeep(ctx context.Context) (stop func()) {
 	stopping, ended := make(chan struct{}), make(chan struct{})
-	release := s.hold()
+	release := s.Hold()
 	go func() {
 		defer close(ended)
 		defer release()

@@ -19,7 +19,6 @@ func (s *Session) Wait(ctx context.Context, out core.Outgoing, wanted string) (c
 
 func (w *waiter) waitFor(ctx context.Context, out core.Outgoing, wanted string) (core.Outgoing, error) {
 	s := w.session
-	defer s.hold()()
 	if wanted == core.StateRelayed && out.State != core.StateQueued && out.State != core.StatePendingApproval && !s.HasUnsentParts(ctx, out) {
 		return out, s.Outcome(ctx, out)
 	}

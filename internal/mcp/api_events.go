@@ -126,7 +126,9 @@ func (s *eventStream) keepAlive(ctx context.Context) (err error) {
 // follow reports the events after last. If last is nil or no longer in the store, it
 // first reports what still needs an answer.
 func (s *eventStream) follow(ctx context.Context, last *eventID) error {
+	release := s.session.Hold()
 	end, err := s.session.NewsEnd(ctx)
+	release()
 	if err != nil {
 		return err
 	}
@@ -172,13 +174,18 @@ func (s *eventStream) timeOfNews(ctx context.Context, seq int64) (at int64, err 
 // reportBacklog reports the undecided contact requests and the unhandled messages. These
 // events have no ID, so a client that is interrupted gets the rest when it reconnects.
 func (s *eventStream) reportBacklog(ctx context.Context) error {
+	release := s.session.Hold()
 	requests, err := s.session.RequestHeads(ctx)
+	release()
 	for i := 0; err == nil && i < len(requests); i++ {
 		err = s.report(ctx, "", store.News{Kind: store.NewsRequested, At: requests[i].ReceivedAt, Peer: requests[i].Peer})
 	}
 	for position := int64(0); err == nil; {
 		var m store.Message
-		if m, position, err = s.session.NextReceived(ctx, store.MessageFilter{Unhandled: true}, position); err != nil || position == 0 {
+		release := s.session.Hold()
+		m, position, err = s.session.NextReceived(ctx, store.MessageFilter{Unhandled: true}, position)
+		release()
+		if err != nil || position == 0 {
 			break
 		}
 		n := store.News{Kind: store.NewsReceived, Peer: m.Peer, MessageID: m.MessageID}

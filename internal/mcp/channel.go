@@ -98,12 +98,14 @@ func (ch *channel) run(ctx context.Context) {
 	changes := ch.server.session.Changes(ctx)
 	checks := []func(context.Context) error{ch.checkBacklog}
 	for reported := ""; ctx.Err() == nil; {
+		release := ch.server.session.Hold()
 		for _, check := range checks {
 			if err := check(ctx); err != nil && ctx.Err() == nil && err.Error() != reported {
 				reported = err.Error()
 				ch.server.app.Warn("cannot notify the agent: %v", err)
 			}
 		}
+		release()
 		checks = []func(context.Context) error{ch.checkNews, ch.checkInbox}
 		<-changes // closed when ctx is cancelled
 	}

@@ -38,6 +38,7 @@ func (s *Server) answer(ctx context.Context, t tool, raw []byte, authorize autho
 
 // complete returns the result or the error of a call, with the members that all have.
 func (s *Server) complete(ctx context.Context, r result, err error) result {
+	defer s.session.Hold()()
 	if err != nil {
 		return s.withRelayState(errorResult(err))
 	}

@@ -212,23 +212,21 @@ func (s *Server) run(ctx context.Context, t tool, raw []byte, authorize authorit
 	if err != nil {
 		return r, err
 	}
+	defer s.session.Hold()()
 	if err := s.permit(caller, a); err != nil {
 		s.audit(ctx, app.TokenCall{Token: caller.Name, Action: a.name, Refused: true})
 		return r, err
 	}
-	c.args, c.caller = args, caller
-	err = s.session.Use(func(e *core.Endpoint) error {
-		ctx, cancel := s.app.Deadline(ctx)
-		defer cancel()
-		c.endpoint = e
-		if r, err = a.run(c, ctx); err == nil {
-			c.addChainWarning(ctx, r)
-			if slices.Contains(caller.Scopes, token.Read) {
-				c.addFailures(ctx, r)
-			}
+	c.args, c.caller, c.endpoint = args, caller, s.session.Endpoint()
+	limited, cancel := s.app.Deadline(ctx)
+	defer cancel()
+	if r, err = a.run(c, limited); err == nil {
+		c.addChainWarning(limited, r)
+		if slices.Contains(caller.Scopes, token.Read) {
+			c.addFailures(limited, r)
 		}
-		return timedOut(ctx, err)
-	})
+	}
+	err = timedOut(limited, err)
 	if a.scope != token.Read && !errors.Is(err, fault.InvalidArgument) {
 		s.audit(ctx, app.TokenCall{Token: caller.Name, Action: a.name, Peer: c.peer, MessageID: c.messageID})
 	}

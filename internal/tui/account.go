@@ -89,7 +89,9 @@ func (m *model) closeAccount() {
 	a.cancel()
 	m.background.Go(func() {
 		if a.composer != nil {
+			release := a.session.Hold()
 			_ = a.composer.draft.save(a.ctx, a.session) // after a signal, there is no screen for an error
+			release()
 		}
 		a.workers.Wait()
 		a.session.Close()

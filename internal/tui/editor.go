@@ -120,6 +120,7 @@ func (e *editing) read() (string, error) {
 func (e *editing) store(ctx context.Context, text string) error {
 	e.text = text
 	e.draft.set(widget.NewTextArea(text).Value())
+	defer e.session.Hold()()
 	return e.draft.save(ctx, e.session)
 }
 

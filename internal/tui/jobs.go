@@ -50,7 +50,9 @@ func (m *model) start(work job, done func(error)) {
 	a := m.account
 	a.running++
 	a.workers.Go(func() {
+		release := a.session.Hold()
 		err := work(a.ctx, a.session)
+		release()
 		m.postFor(a, func() {
 			a.running--
 			done(err)

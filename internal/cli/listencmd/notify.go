@@ -131,6 +131,7 @@ type banner struct {
 }
 
 func (n *notifier) banners(ctx context.Context) (all []banner) {
+	defer n.session.Hold()()
 	n.mu.Lock()
 	pending := maps.Clone(n.pending)
 	n.mu.Unlock()
