@@ -23,7 +23,7 @@ const module = "github.com/ace-toolkit/ace"
 // the test. The programs of bench/ measure the product and are no part of it.
 var layers = [][]string{
 	{"internal/lockname", "internal/tcpinfo"},
-	{"core/fault", "internal/progress", "internal/testing/slownet", "internal/pasted", "internal/redact", "internal/secretscan", "internal/qrtext", "internal/backoff", "internal/bufpool", "internal/lru", "core/audit", "internal/testing/faultdisk", "internal/fsinfo", "internal/testing/proxytest", "internal/testing/sentences", "internal/span", "internal/spelling", "internal/testing/testnet", "internal/testing/testsize", "internal/termtext", "internal/suspend"},
+	{"core/fault", "internal/progress", "internal/testing/slownet", "internal/pasted", "internal/redact", "internal/secretscan", "internal/qrtext", "internal/backoff", "internal/combine", "internal/bufpool", "internal/lru", "core/audit", "internal/testing/faultdisk", "internal/fsinfo", "internal/testing/proxytest", "internal/testing/sentences", "internal/span", "internal/spelling", "internal/testing/testnet", "internal/testing/testsize", "internal/termtext", "internal/suspend"},
 	{"core/wire", "core/suite", "core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint", "internal/filewatch", "internal/tui/keymap", "internal/tui/theme"},
 	{"core/internal/filepart", "core/internal/relayerr"},
 	{"core/internal/transfer"},
@@ -40,6 +40,8 @@ var layers = [][]string{
 	{"internal/config", "internal/systemd", "internal/desktop", "internal/mcp/clientconfig"},
 	{"internal/view"},
 	{"internal/app", "internal/service"},
+	{"internal/app/files", "internal/app/news", "internal/app/peers"},
+	{"internal/app/send", "internal/app/apptest"},
 	{"core/local", "internal/app/rekey", "internal/tui", "internal/mcp", "internal/cli/command"},
 	{ // one layer, so that command packages cannot import each other
 		"internal/cli/clitest",
@@ -208,7 +210,7 @@ func refuseOwn(pkg, dep string, level map[string]int) string {
 	switch {
 	case !ok:
 		return "it is in no layer"
-	case dep == testSupport:
+	case dep == testSupport, dep == "internal/app/apptest":
 		return "it is for tests only"
 	case at >= level[pkg]:
 		return fmt.Sprintf("layer %d may not import layer %d", level[pkg], at)

@@ -22,19 +22,17 @@ const receiveRetrySeconds = 1
 // in the background: while another process has the role, Await watches the store. It
 // retries an unreachable relay.
 func (s *Session) Await(ctx context.Context, check func(context.Context) (bool, error)) error {
-	w := s.newWaiter(ctx)
-	defer w.close()
-	return w.until(ctx, check)
+	w := s.NewWaiter(ctx)
+	defer w.Close()
+	return w.Until(ctx, check)
 }
 
-// waiter waits for one condition after another over one connection to the relay. It
+// Waiter waits for one condition after another over one connection to the relay. It
 // starts receiving when it first has to wait.
-type waiter struct {
+type Waiter struct {
 	session  *Session
 	lifetime context.Context
 	news     chan struct{}
-	// transferring means that the caller sends files for as long as it uses the waiter.
-	transferring bool
 
 	endpoint   *core.Endpoint // the one that is receiving, or nil
 	stop       context.CancelFunc
@@ -44,17 +42,17 @@ type waiter struct {
 	err        error // why receiving stopped; valid once ended is closed
 }
 
-// newWaiter returns a waiter that receives until ctx is cancelled or close is called.
-func (s *Session) newWaiter(ctx context.Context) *waiter {
-	return &waiter{session: s, lifetime: ctx, news: make(chan struct{}, 1)}
+// NewWaiter returns a waiter that receives until ctx is cancelled or Close is called.
+func (s *Session) NewWaiter(ctx context.Context) *Waiter {
+	return &Waiter{session: s, lifetime: ctx, news: make(chan struct{}, 1)}
 }
 
 // receive starts receiving, unless the session's current endpoint already is.
-func (w *waiter) receive() {
+func (w *Waiter) receive() {
 	if w.endpoint == w.session.Endpoint() {
 		return
 	}
-	w.close()
+	w.Close()
 	var ctx context.Context
 	ctx, w.stop = context.WithCancel(w.lifetime)
 	w.endpoint, w.ended = w.session.Endpoint(), make(chan struct{})
@@ -69,7 +67,7 @@ func (w *waiter) receive() {
 }
 
 // close stops receiving. The next wait starts it again.
-func (w *waiter) close() {
+func (w *Waiter) Close() {
 	if w.endpoint != nil {
 		w.stopUpkeep()
 		finish(w.stop, w.changes)
@@ -79,7 +77,7 @@ func (w *waiter) close() {
 }
 
 // until is [Session.Await].
-func (w *waiter) until(ctx context.Context, check func(context.Context) (bool, error)) error {
+func (w *Waiter) Until(ctx context.Context, check func(context.Context) (bool, error)) error {
 	// A condition that is already true succeeds even after the deadline.
 	if done, err := check(context.WithoutCancel(ctx)); done || err != nil {
 		return err
@@ -91,7 +89,7 @@ func (w *waiter) until(ctx context.Context, check func(context.Context) (bool, e
 		case <-w.changes:
 		case <-time.After(time.Second): // a condition can depend on the clock
 		case <-w.ended:
-			w.close()
+			w.Close()
 			return w.err
 		case <-ctx.Done():
 			return context.Cause(ctx)

@@ -2,11 +2,9 @@ package app
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/store"
-	"github.com/ace-toolkit/ace/internal/mailbox"
 )
 
 // storeInterval is the polling interval for the store without file notifications.
@@ -57,46 +55,4 @@ func (s *Session) Changes(ctx context.Context) <-chan struct{} {
 func (s *Session) AuditChanges(ctx context.Context) <-chan struct{} {
 	path := s.Identity().StorePath()
 	return s.files.Subscribe(ctx, 5*storeInterval, path+"-wal", path+"-audit.jsonl")
-}
-
-// Tail returns the newest q.Limit messages of a query, or all if that is 0, oldest
-// first.
-func (s *Session) Tail(ctx context.Context, q mailbox.Query) (list []mailbox.Message, err error) {
-	err = s.Search(ctx, q, func(m mailbox.Message) error {
-		list = append(list, m)
-		return nil
-	})
-	slices.Reverse(list)
-	return list, err
-}
-
-// FollowMessages calls hit for the messages of [Session.Tail], and then once for each
-// new message that matches f. It returns when ctx ends or hit fails. It only watches
-// the store; [Session.Run] receives.
-func (s *Session) FollowMessages(ctx context.Context, f mailbox.Filter, limit int, hit func(mailbox.Message) error) error {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	changes := s.Changes(ctx)
-	position, err := s.reportTail(ctx, f, limit, hit)
-	for err == nil {
-		<-changes // closed when ctx ends, which makes After fail
-		release := s.Hold()
-		position, err = s.mailbox().After(ctx, position, f, hit)
-		release()
-	}
-	return err
-}
-
-// reportTail calls hit for the stored messages and returns the position it covered.
-func (s *Session) reportTail(ctx context.Context, f mailbox.Filter, limit int, hit func(mailbox.Message) error) (mailbox.Position, error) {
-	defer s.Hold()()
-	end, err := s.mailbox().End(ctx)
-	if err != nil {
-		return 0, err
-	}
-	list, err := s.Tail(ctx, mailbox.Query{Filter: f, Cursor: end + 1, Limit: limit})
-	for i := 0; err == nil && i < len(list); i++ {
-		err = hit(list[i])
-	}
-	return end, err
 }

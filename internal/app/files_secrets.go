@@ -2,8 +2,6 @@ package app
 
 import (
 	"context"
-	"io"
-	"os"
 	"sync"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -13,7 +11,6 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/secretscan"
 	"github.com/ace-toolkit/ace/internal/termtext"
-	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 // secretPrompt asks a person whether a secret may leave.
@@ -33,13 +30,13 @@ func WithSecretPrompt(ctx context.Context, ask func(context.Context, Question) e
 	return context.WithValue(ctx, secretPromptKey{}, &secretPrompt{ask: ask, answers: map[string]error{}})
 }
 
-// releaseSecrets decides whether content in which secrets were found may leave. subject
+// ReleaseSecrets decides whether content in which secrets were found may leave. subject
 // names the content, and digest identifies it.
-func (s *Session) releaseSecrets(ctx context.Context, subject, digest string, found secretscan.Kinds) error {
+func (s *Session) ReleaseSecrets(ctx context.Context, subject, digest string, found secretscan.Kinds) error {
 	if found == 0 {
 		return nil
 	}
-	sender, err := s.sender()
+	sender, err := s.Sender()
 	if err != nil {
 		return err
 	}
@@ -56,48 +53,13 @@ func (s *Session) releaseSecrets(ctx context.Context, subject, digest string, fo
 	return prompt.answers[digest]
 }
 
-// releaseBody is releaseSecrets for the body of a message. A registration code may pass,
+// ReleaseBody is releaseSecrets for the body of a message. A registration code may pass,
 // because an operator hands it to others as a text.
-func (s *Session) releaseBody(ctx context.Context, body wire.Value) error {
+func (s *Session) ReleaseBody(ctx context.Context, body wire.Value) error {
 	text := body.Canonical()
 	found := secretscan.In(text) &^ secretscan.RegistrationCode
 	if found == 0 {
 		return nil
 	}
-	return s.releaseSecrets(ctx, "the message", suite.Hex256(text), found)
-}
-
-// passphraseFiles returns the content of the passphrase files that the options, the
-// environment and the configuration name. The caller calls forget after use.
-func (a *App) passphraseFiles() (contents [][]byte, forget func()) {
-	paths := []string{a.Options.Passphrase.File, a.Options.Process.Env("ACE_PASSPHRASE_FILE"), a.Config().Passphrase.File}
-	for _, id := range a.Config().Identities {
-		paths = append(paths, id.Passphrase.File)
-	}
-	for _, typed := range paths {
-		if path, err := userinput.Path(typed, a.Options.Process.Env("HOME")); err == nil {
-			contents = append(contents, readPassphraseFile(path))
-		}
-	}
-	return contents, func() {
-		for _, content := range contents {
-			clear(content)
-		}
-	}
-}
-
-// readPassphraseFile returns nil unless path is a readable regular file. Opening a pipe
-// would take the passphrase from the process that waits for it.
-func readPassphraseFile(path string) []byte {
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
-		return nil
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return nil
-	}
-	defer f.Close()
-	content := make([]byte, secretscan.MaxPassphraseFile)
-	n, _ := io.ReadFull(f, content) // the file is shorter
-	return content[:n]
+	return s.ReleaseSecrets(ctx, "the message", suite.Hex256(text), found)
 }

@@ -34,3 +34,6 @@ func (a *App) Locks(name string) []LockFile {
 		LockFile{"tokens", in("tokens.lock")},
 	)
 }
+
+// NewsLock follows the store's name in the file that is locked while a notice is delivered.
+const NewsLock = "-news.lock"

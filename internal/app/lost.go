@@ -43,3 +43,12 @@ func (a *App) openEndpoint(ctx context.Context, id *Identity, c core.Config) (*c
 	}
 	return endpoint, err
 }
+
+// Command returns a command line for this identity. It has --as only where that is needed.
+func (s *Session) Command(args string) string {
+	name := s.Identity().Name
+	if all, _ := s.app.Identities(); name == s.app.Config().DefaultIdentity || len(all) == 1 && s.app.Config().DefaultIdentity == "" {
+		name = ""
+	}
+	return s.app.CommandLine(name, args)
+}

@@ -13,14 +13,9 @@ type Deletion = delivery.Deletion
 // WhyKept explains Deletion.Kept to the user.
 const WhyKept = "a trade or task message stays until its receipt arrives, or for 7 days after it expires"
 
-// Positions returns the messages of a selection.
-func (s *Session) Positions(ctx context.Context, sel mailbox.Selection) ([]mailbox.Position, error) {
-	return s.mailbox().Positions(ctx, sel)
-}
-
 // DeleteMessages permanently deletes messages from any folder. It cannot be undone.
 func (s *Session) DeleteMessages(ctx context.Context, sel mailbox.Selection) (Deletion, error) {
-	selected, err := s.Positions(ctx, sel)
+	selected, err := s.Mailbox().Positions(ctx, sel)
 	if err != nil {
 		return Deletion{}, err
 	}
@@ -36,12 +31,7 @@ func (s *Session) DeleteMessages(ctx context.Context, sel mailbox.Selection) (De
 // pass the result to [Session.DeleteMessages]; a message that is trashed while the
 // owner confirms is then not affected.
 func (s *Session) TrashContents(ctx context.Context) (mailbox.Selection, error) {
-	return s.mailbox().Contents(ctx, mailbox.Trash)
-}
-
-// CountMessagesWith returns how many messages [Session.EraseContact] would delete.
-func (s *Session) CountMessagesWith(ctx context.Context, aceID string) (int, error) {
-	return s.mailbox().CountWith(ctx, aceID)
+	return s.Mailbox().Contents(ctx, mailbox.Trash)
 }
 
 // EraseContact removes a contact with its messages, drafts and threads, and returns

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
@@ -13,7 +12,6 @@ import (
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/tomlfile"
 	"github.com/ace-toolkit/ace/internal/userinput"
-	"github.com/ace-toolkit/ace/internal/view"
 )
 
 // Move is a checked change of an identity's relays.
@@ -165,30 +163,4 @@ func (a *App) saveMove(m Move) error {
 		s.MoreRelays = m.more
 		return nil
 	})
-}
-
-// movedContact returns the contact that had a handle before it moved to another relay,
-// or "". The handle no longer resolves, but its binding is permanent and pinned
-// (04#card-record), so it still identifies the contact.
-func (s *Session) movedContact(ctx context.Context, handle string) string {
-	id, err := s.mailbox().PeerWithHandle(ctx, handle)
-	if err != nil || id == "" {
-		return ""
-	}
-	k, err := s.Endpoint().KnownPeer(ctx, id)
-	if err != nil || k.State != view.StateAdmitted || k.Descriptor == nil {
-		return ""
-	}
-	_, host, _ := strings.Cut(strings.TrimPrefix(handle, "@"), "@")
-	atHost := func(relay string) bool { return strings.HasSuffix(relay, "://"+host) }
-	relays := k.Descriptor.Relays
-	if slices.ContainsFunc(relays, atHost) { // its announcement may not have been fetched yet
-		peer, err := s.Endpoint().Lookup(ctx, id)
-		if err != nil || slices.ContainsFunc(peer.Descriptor.Relays, atHost) {
-			return ""
-		}
-		relays = peer.Descriptor.Relays
-	}
-	s.app.Say("%s has moved to %s", handle, relays[0])
-	return id
 }

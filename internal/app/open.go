@@ -176,7 +176,7 @@ func (s *Session) load(ctx context.Context, id *Identity, keys *keystore.Unlocke
 	if err != nil {
 		return err
 	}
-	if c.Policy.Sender, err = s.sender(); err != nil {
+	if c.Policy.Sender, err = s.Sender(); err != nil {
 		return err
 	}
 	if c.Network, err = a.networkFor(ctx, id.Settings, append(ownRelays(id.Settings), s.movingTo)...); err != nil {
@@ -194,7 +194,7 @@ func (s *Session) load(ctx context.Context, id *Identity, keys *keystore.Unlocke
 	}
 	c.Identity, c.VaultKey, c.Heard = keys.Identity, keys.Vault, s.reportAlive
 	c.Mesh = s.meshHooks()
-	c.TemporaryRelay = c.Relay != s.movingTo && a.isTemporary(id, c.Relay)
+	c.TemporaryRelay = c.Relay != s.movingTo && a.IsTemporary(id, c.Relay)
 	endpoint, err := a.openEndpoint(ctx, id, c)
 	if err != nil {
 		if fresh {

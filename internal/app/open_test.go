@@ -8,14 +8,17 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/apptest"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 )
 
 func TestOpenNeedsARelayOnlyOnline(t *testing.T) {
 	t.Parallel()
-	a := newApp(t)
-	create(t, a, "", "alice", nil)
+	a := apptest.NewApp(t)
+	apptest.Create(t, a, "", "alice", nil)
 	for mode, want := range map[app.Mode]int{app.Local: apperr.ExitOK, app.Signing: apperr.ExitOK, app.Online: apperr.ExitUsage} {
 		s, err := a.Open(t.Context(), "alice", mode)
 		if err == nil {
@@ -32,13 +35,13 @@ func TestOpenNeedsARelayOnlyOnline(t *testing.T) {
 
 func TestOpenSessionChecksThePassphrase(t *testing.T) {
 	t.Parallel()
-	a := newApp(t)
-	id := create(t, a, "", "alice", []byte("the right one"))
+	a := apptest.NewApp(t)
+	id := apptest.Create(t, a, "", "alice", []byte("the right one"))
 	if _, err := a.OpenSession(t.Context(), id, []byte("a wrong one")); !errors.Is(err, fault.IdentityUnavailable) {
 		t.Errorf("a wrong passphrase: %v, want identity_unavailable", err)
 	}
 	s, err := a.OpenSession(t.Context(), id, []byte("the right one"))
-	must(t, err)
+	apptest.Must(t, err)
 	s.Close()
 }
 
@@ -47,22 +50,22 @@ const denyAll = `policy.rules = [{ do = "deny" }]`
 // A long-running front end must not open a session under the rules that it read at its start.
 func TestOpenReadsTheRulesAgain(t *testing.T) {
 	t.Parallel()
-	alice, bob := contacts(t)
-	alice.configure("[policy")
-	if _, err := alice.app.Open(t.Context(), "alice", app.Local); err == nil {
+	alice, bob := apptest.Contacts(t)
+	alice.Configure("[policy")
+	if _, err := alice.App().Open(t.Context(), "alice", app.Local); err == nil {
 		t.Error("Open ignored an invalid configuration")
 	}
-	alice.configure(denyAll)
-	alice.open("alice")
-	if _, err := alice.Send(t.Context(), text(bob.ACEID(), "denied")); !errors.Is(err, fault.NotPermitted) {
+	alice.Configure(denyAll)
+	alice.Open("alice")
+	if _, err := send.New(alice.Session).Send(t.Context(), text(bob.ACEID(), "denied")); !errors.Is(err, fault.NotPermitted) {
 		t.Errorf("a send after the rule was added: %v, want not_permitted", err)
 	}
 }
 
 func TestRunReloadsChangedRules(t *testing.T) {
 	t.Parallel()
-	alice, bob := contacts(t)
-	alice.configure(denyAll)
+	alice, bob := apptest.Contacts(t)
+	alice.Configure(denyAll)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var reloaded atomic.Bool
@@ -75,7 +78,11 @@ func TestRunReloadsChangedRules(t *testing.T) {
 	if !reloaded.Load() {
 		t.Fatalf("Run returned %v without reloading the configuration", err)
 	}
-	if _, err := alice.Send(t.Context(), text(bob.ACEID(), "denied")); !errors.Is(err, fault.NotPermitted) {
+	if _, err := send.New(alice.Session).Send(t.Context(), text(bob.ACEID(), "denied")); !errors.Is(err, fault.NotPermitted) {
 		t.Errorf("a send after the reload: %v, want not_permitted", err)
 	}
+}
+
+func text(to, message string) send.Request {
+	return send.Request{To: to, Body: wire.NewObject(wire.M("message", wire.NewString(message)))}
 }

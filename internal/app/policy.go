@@ -68,8 +68,8 @@ func RefusedByPolicy(err error) bool {
 	return errors.As(err, new(*policy.Denied)) || errors.As(err, new(*policy.NeedsApproval))
 }
 
-// noteRefused is the error for a note of a contact packet that the policy has refused.
-func noteRefused(err error) error {
+// NoteRefused is the error for a note of a contact packet that the policy has refused.
+func NoteRefused(err error) error {
 	return apperr.Hintf(fmt.Errorf("the note counts as a text message: %w", err),
 		"nothing was changed; a note cannot wait for approval, so repeat this without the note")
 }
@@ -127,8 +127,8 @@ func (s *Session) Poll(ctx context.Context, seconds int64, on func(core.Event)) 
 	return s.Endpoint().Poll(ctx, seconds, on)
 }
 
-// fetch checks the policy and calls [core.Endpoint.Pull].
-func (s *Session) fetch(ctx context.Context, most int, on func(core.Event)) (core.PullReport, error) {
+// Fetch checks the policy and calls [core.Endpoint.Pull].
+func (s *Session) Fetch(ctx context.Context, most int, on func(core.Event)) (core.PullReport, error) {
 	if err := s.CheckPolicy(ctx); err != nil {
 		return core.PullReport{}, err
 	}
@@ -165,4 +165,13 @@ func (s *Session) follow(ctx context.Context, c *config.Config) error {
 // requests are accepted automatically.
 func (s *Session) AcceptRules() map[string]string {
 	return s.app.Config().AcceptRules(s.Identity().Settings)
+}
+
+// Rules returns the owner's policy that is in force.
+func (s *Session) Rules() policy.Policy { return s.Policy.Load().rules }
+
+// ExplainPolicy adds to an error of the policy the rule that caused it, and where that is
+// written. It returns other errors unchanged.
+func (s *Session) ExplainPolicy(ctx context.Context, err error) error {
+	return s.policyError(ctx, err, s.Policy.Load().Origin)
 }

@@ -27,7 +27,7 @@ func (a *App) savedPolicy(id *Identity) func() policy.Policy {
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		if slices.EqualFunc(files, seen, sameFile) {
+		if slices.EqualFunc(files, seen, SameFile) {
 			return saved
 		}
 		seen, saved = files, policy.Policy{}

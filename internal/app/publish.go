@@ -4,8 +4,10 @@ import (
 	"context"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/view"
 )
 
 // Publish registers the identity and publishes its descriptor and card. It warns if
@@ -50,4 +52,23 @@ func (a *App) publishIfLost(ctx context.Context, s *Session) error {
 	}
 	a.Warn("some packets were encrypted to a prekey that this store does not have; a new prekey is published, and the senders will retry")
 	return nil
+}
+
+// ExpectedRequests returns why the card is open although the owner's setting is closed.
+func (s *Session) ExpectedRequests(ctx context.Context) view.ExpectedRequests {
+	counts, err := s.Endpoint().ExpectedRequests(context.WithoutCancel(ctx))
+	if err != nil || s.Identity().Settings.Contact == descriptor.ContactOpen { // the caller's other reads report a broken store
+		return view.ExpectedRequests{}
+	}
+	return counts
+}
+
+// DraftToPublish is [core.Endpoint.Draft] with a card that is open while requests are
+// expected. Use it for a comparison with what the relay serves.
+func (s *Session) DraftToPublish(ctx context.Context) (core.Draft, error) {
+	d, err := s.Endpoint().Draft()
+	if err == nil && len(s.ExpectedRequests(ctx)) > 0 {
+		d.Card.Contact = descriptor.ContactOpen
+	}
+	return d, err
 }

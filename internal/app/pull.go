@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
 // PullResult is what [Session.Pull] did.
@@ -67,7 +68,7 @@ func (s *Session) fetchWithRole(ctx context.Context, most int, on func(core.Even
 			return err
 		}
 		defer s.useRole(role)()
-		report, err := s.fetch(ctx, max(most-total.Fetched, 0), on)
+		report, err := s.Fetch(ctx, max(most-total.Fetched, 0), on)
 		total = addCounts(report, total)
 		return err
 	})
@@ -119,4 +120,14 @@ func (s *Session) WithRetries(ctx context.Context, do func()) (relayed int) {
 		return 0
 	}
 	return <-taken
+}
+
+// sendFileParts continues the queued files as far as their recipients have room. A
+// failure is a warning, because the files stay queued.
+func (s *Session) sendFileParts(ctx context.Context) {
+	limited, cancel := s.app.Deadline(ctx)
+	defer cancel()
+	if err := s.Endpoint().SendFiles(limited); err != nil && ctx.Err() == nil {
+		s.app.Warn("a file stays queued: %s", termtext.Line(err.Error()))
+	}
 }

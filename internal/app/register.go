@@ -118,5 +118,5 @@ func setHomeRelay(ctx context.Context, s *Session, address string) error {
 	if err := s.app.ChangeSettings(&id, choose); err != nil {
 		return err
 	}
-	return s.reloadSettings(ctx)
+	return s.ReloadSettings(ctx)
 }

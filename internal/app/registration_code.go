@@ -88,7 +88,7 @@ func (s *Session) UseCode(ctx context.Context, code relayapi.RegistrationCode) e
 	if err != nil {
 		return err
 	}
-	if err := s.reloadSettings(ctx); err != nil {
+	if err := s.ReloadSettings(ctx); err != nil {
 		return err
 	}
 	return s.trustFirstKey(ctx)
@@ -124,5 +124,5 @@ func (s *Session) trustFirstKey(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.reloadSettings(ctx)
+	return s.ReloadSettings(ctx)
 }

@@ -17,9 +17,9 @@ func (a *App) Loopback(id *Identity) bool { return id.Settings.Dev || a.Options.
 // it has none.
 func (a *App) HomeRelay(id *Identity) (string, error) { return a.homeRelay(id, a.Options.Relay) }
 
-// isTemporary reports whether url is the identity's relay only because of
+// IsTemporary reports whether url is the identity's relay only because of
 // Options.Relay. Such a relay does not move the identity.
-func (a *App) isTemporary(id *Identity, url string) bool {
+func (a *App) IsTemporary(id *Identity, url string) bool {
 	if a.Options.Relay == "" {
 		return false
 	}

@@ -79,7 +79,7 @@ func (s *Session) PlanRemoveRelay(ctx context.Context, relay string) (Move, erro
 // planRelays switches the session to other relays beside the same home.
 func (s *Session) planRelays(ctx context.Context, more []string) (m Move, err error) {
 	m = Move{To: s.Relay(), Handle: s.Identity().Settings.Handle, before: *s.Identity(), current: s.Relay(), more: more, keepsHome: true}
-	if s.app.isTemporary(&m.before, m.To) {
+	if s.app.IsTemporary(&m.before, m.To) {
 		return m, apperr.Hintf(apperr.Usagef("--relay or ACE_RELAY selects %s, which is not the home relay of %s", m.To, m.before.Name),
 			"remove that setting, and run the command again")
 	}

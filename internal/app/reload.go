@@ -33,7 +33,7 @@ type configFollower struct {
 // may contain different rules.
 func (f *configFollower) poll(ctx context.Context, s *Session) (followed bool) {
 	files := f.files()
-	if !slices.EqualFunc(files, f.seen, sameFile) {
+	if !slices.EqualFunc(files, f.seen, SameFile) {
 		f.seen, f.seenAt = files, time.Now()
 	}
 	if !f.pending() || time.Since(f.seenAt) < configSettleTime {
@@ -71,7 +71,7 @@ func (f *configFollower) poll(ctx context.Context, s *Session) (followed bool) {
 // pending reports whether poll has work left even if no file changes. A refused
 // configuration can become valid, for example when a peer gets the name in a rule.
 func (f *configFollower) pending() bool {
-	return f.refused != "" || !slices.EqualFunc(f.seen, f.loaded, sameFile)
+	return f.refused != "" || !slices.EqualFunc(f.seen, f.loaded, SameFile)
 }
 
 func (f *configFollower) files() (files []os.FileInfo) {
@@ -129,7 +129,7 @@ func (r *runner) followSettings(ctx context.Context) error {
 		}
 	}()
 	for awaitSettings(ctx, changes, !changedAt.IsZero() || r.config.pending() || r.mesh.pending()) {
-		if info, err := os.Stat(s.settingsPath()); err == nil && changedAt.IsZero() && !sameFile(info, seen) {
+		if info, err := os.Stat(s.settingsPath()); err == nil && changedAt.IsZero() && !SameFile(info, seen) {
 			seen = info
 			if s.settingsChanged() {
 				changedAt = time.Now()
@@ -176,16 +176,16 @@ func (r *runner) checkKeys() error {
 	return nil
 }
 
-// sameFile reports whether a file is unchanged since it was seen.
-func sameFile(info, seen os.FileInfo) bool {
+// SameFile reports whether a file is unchanged since it was seen.
+func SameFile(info, seen os.FileInfo) bool {
 	if info == nil || seen == nil {
 		return info == nil && seen == nil
 	}
 	return os.SameFile(info, seen) && info.ModTime().Equal(seen.ModTime()) && info.Size() == seen.Size()
 }
 
-// reloadSettings replaces the endpoint with one that has the settings on disk.
-func (s *Session) reloadSettings(ctx context.Context) error {
+// ReloadSettings replaces the endpoint with one that has the settings on disk.
+func (s *Session) ReloadSettings(ctx context.Context) error {
 	id, err := s.app.FindIdentity(s.Identity().Name)
 	if err != nil {
 		return err
@@ -218,4 +218,23 @@ func (r *runner) reloadKeys(ctx context.Context) error {
 		a.Warn("the new signing key could not be published: %v", err)
 	}
 	return nil
+}
+
+// RefreshKeys reopens the endpoint if another process has replaced the signing key. It is
+// for a long command that does not call [Session.Run].
+func (s *Session) RefreshKeys(ctx context.Context) error {
+	if !errors.Is(s.Keys().CheckCurrent(), keystore.ErrReplaced) {
+		return nil
+	}
+	return (&runner{session: s}).reloadKeys(ctx)
+}
+
+// FollowConfig applies changed policy rules, as [Session.Run] does, until ctx ends.
+func (s *Session) FollowConfig(ctx context.Context) {
+	follower := configFollower{app: s.app, stray: s.app.WarnOfStrayRules(s.app.Config(), nil)}
+	for changes := s.files.Subscribe(ctx, settingsInterval, s.app.configFiles()...); awaitSettings(ctx, changes, follower.pending()); {
+		release := s.Hold()
+		follower.poll(ctx, s)
+		release()
+	}
 }

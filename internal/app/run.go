@@ -44,8 +44,8 @@ type RunOptions struct {
 	// CanReopen, if not nil, can postpone changed settings. It is called at least every
 	// second, with the seconds since the change, until it returns true.
 	CanReopen func(seconds int) bool
-	// Audience, if not "", is told of failures; see Event.Failures.
-	Audience Audience
+	// Reporter, if not nil, runs like Worker and adds events of its own, such as Event.Failures.
+	Reporter func(ctx context.Context, on func(Event))
 	// Mesh, if not nil, runs the mesh node even if the configuration does not.
 	// With a node, Run behaves as with Forever.
 	Mesh *MeshOptions
@@ -144,7 +144,7 @@ func (s *Session) Run(ctx context.Context, o RunOptions, on func(Event)) error {
 			err = r.reloadKeys(ctx)
 		case errors.Is(err, errSettingsChanged):
 			r.reconnecting(0, errSettingsChanged)
-			err = s.reloadSettings(context.WithoutCancel(ctx))
+			err = s.ReloadSettings(context.WithoutCancel(ctx))
 		default:
 			return err
 		}
@@ -159,8 +159,11 @@ func (r *runner) runEndpoint(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	tasks := []func(context.Context) error{r.suspendable(r.followSettings), r.suspendable(r.maintain), r.suspendable(r.reportChains)}
-	if r.Audience != "" {
-		tasks = append(tasks, r.reportFailures)
+	if r.Reporter != nil {
+		tasks = append(tasks, func(ctx context.Context) error {
+			r.Reporter(ctx, r.on)
+			return nil
+		})
 	}
 	if r.Worker != nil {
 		tasks = append(tasks, r.Worker)

@@ -15,7 +15,7 @@ import (
 // SenderVariable names who sends the messages of a command, for the policy.
 const SenderVariable = "ACE_SENDER"
 
-// sender returns who runs this process. Package handler sets ACE_ATTEMPT.
+// Sender returns who runs this process. Package handler sets ACE_ATTEMPT.
 func (a *App) sender() (policy.Sender, error) {
 	if given := a.Options.Process.Env(SenderVariable); userinput.Trim(given) != "" {
 		sender, err := userinput.Enum(SenderVariable, given, policy.Senders()...)
@@ -27,8 +27,8 @@ func (a *App) sender() (policy.Sender, error) {
 	return policy.Owner, nil
 }
 
-// sender returns who writes the session's messages.
-func (s *Session) sender() (policy.Sender, error) {
+// Sender returns who writes the session's messages.
+func (s *Session) Sender() (policy.Sender, error) {
 	if s.forAgent.Load() {
 		return policy.Agent, nil
 	}

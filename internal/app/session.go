@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/combine"
 	"github.com/ace-toolkit/ace/internal/filewatch"
 	"github.com/ace-toolkit/ace/internal/mesh"
 	"github.com/ace-toolkit/ace/internal/receiver"
@@ -24,11 +25,9 @@ type Session struct {
 	mesh        atomic.Pointer[mesh.Node]     // the node that Run has started, or nil
 	role        atomic.Pointer[receiver.Role] // the role under which the endpoint receives, or nil
 	forAgent    atomic.Bool                   // see ServeAgent
-	enqueues    combiner[SendRequest, enqueued]
-	audits      combiner[store.Audit, error]
+	audits      combine.Calls[store.Audit, error]
 	ran         atomic.Bool            // Run has been called
-	outcome     atomic.Pointer[string] // see IsOutcome
-	showing     sync.Mutex             // held by ShowFailures
+	outcome     atomic.Pointer[string] // see SetOutcome
 	files       filewatch.Watcher
 	removePause func() // ends the pausing of the store before Ctrl-Z; may be nil
 	movingTo    string // the relay of [Session.PlanMove], which is not stored yet
@@ -165,4 +164,22 @@ func (s *Session) reportAlive() {
 	if f := s.onAlive.Load(); f != nil {
 		(*f)()
 	}
+}
+
+// App returns the App that opened the session.
+func (s *Session) App() *App { return s.app }
+
+// Neighbours returns the ACE IDs of the peers that have a direct link.
+func (s *Session) Neighbours(ctx context.Context) []string { return s.neighbours(ctx) }
+
+// SetOutcome records the message whose failure the command reports as its result, so that
+// the command does not also warn of it when the session closes.
+func (s *Session) SetOutcome(messageID string) { s.outcome.Store(&messageID) }
+
+// OutcomeID returns the message of the last [Session.SetOutcome], or "".
+func (s *Session) OutcomeID() string {
+	if id := s.outcome.Load(); id != nil {
+		return *id
+	}
+	return ""
 }

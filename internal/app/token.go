@@ -44,7 +44,7 @@ func (s *Session) AuditTokenCall(ctx context.Context, c TokenCall) {
 	if c.Refused {
 		row.Event = audit.TokenRefused
 	}
-	s.app.warnUnaudited(s.audits.do("", row, func(rows []store.Audit) []error {
+	s.app.warnUnaudited(s.audits.Do("", row, func(rows []store.Audit) []error {
 		err := s.Endpoint().Store().Update(context.WithoutCancel(ctx), func(tx *store.Tx) (err error) {
 			for i := 0; err == nil && i < len(rows); i++ {
 				err = tx.AddAudit(rows[i])

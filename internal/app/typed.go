@@ -1,11 +1,12 @@
 package app
 
 import (
-	"context"
 	"errors"
 	"slices"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile/commerce"
+	"github.com/ace-toolkit/ace/core/profile/task"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
@@ -28,26 +29,9 @@ func MessageType(what, typed string, known config.Vocabulary) (string, error) {
 	return id, AsUsage(err)
 }
 
-// ResolveThread expands a typed ID or prefix of a commerce thread with peer, or with
-// any peer if peer is "". Other thread IDs are free text and stay as typed, except
-// that a pasted UUID is trimmed.
-func (s *Session) ResolveThread(ctx context.Context, peer, typed string) (string, error) {
-	if typed == "" || wire.IsMessageID(typed) {
-		return typed, nil
-	}
-	threads, err := s.Endpoint().Threads(ctx, peer)
-	if err != nil {
-		return "", err
-	}
-	var known []string
-	for _, t := range threads {
-		known = append(known, t.ThreadID)
-	}
-	slices.Sort(known)
-	known = slices.Compact(known)
-	id, err := userinput.ThreadID(typed, known)
-	if err != nil || slices.Contains(known, id) || wire.IsMessageID(id) {
-		return id, AsUsage(err)
-	}
-	return typed, nil
-}
+// threadTypes returns the message types that need a thread: those of commerce and
+// of tasks.
+func threadTypes() []string { return slices.Concat(commerce.Rule{}.Types(), task.Rule{}.Types()) }
+
+// NeedsThread reports whether a full message type belongs to a commerce thread or a task.
+func NeedsThread(messageType string) bool { return slices.Contains(threadTypes(), messageType) }

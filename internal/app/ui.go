@@ -57,7 +57,7 @@ func (a *App) notify(level Level, format string, args ...any) {
 	}
 }
 
-func (a *App) confirmUnusual(ctx context.Context, q Question) error {
+func (a *App) ConfirmUnusual(ctx context.Context, q Question) error {
 	if a.ui.Confirm == nil {
 		a.Warn("%s", q.Warning)
 		return nil

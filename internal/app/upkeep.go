@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// beforeSendTimeout limits the part of upkeep that delays a message.
-	beforeSendTimeout = 3 * time.Second
+	// BeforeSendTimeout limits the part of upkeep that delays a message.
+	BeforeSendTimeout = 3 * time.Second
 	// upkeepTimeout limits the upkeep that follows a send or a pull.
 	upkeepTimeout = 8 * time.Second
 	// overdueSeconds is the age of the last upkeep from which a failure is a warning.
@@ -90,11 +90,11 @@ func (s *Session) UpkeepAroundSend(ctx context.Context) (finish func()) {
 		defer cancel()
 		return s.fetchReceipts(ctx)
 	}
-	before, cancel := context.WithTimeout(ctx, share(ctx, beforeSendTimeout))
+	before, cancel := context.WithTimeout(ctx, share(ctx, BeforeSendTimeout))
 	defer cancel()
 	failed := catchUp(before)
 	return func() {
-		limited, cancel := shareOf(ctx, upkeepTimeout)
+		limited, cancel := ShareOf(ctx, upkeepTimeout)
 		defer cancel()
 		if failed != nil { // the relay may be slow, or hold many receipts
 			s.WithRetries(limited, func() { failed = catchUp(limited) })
@@ -109,9 +109,9 @@ func (s *Session) UpkeepAroundSend(ctx context.Context) (finish func()) {
 	}
 }
 
-// upkeepOrRetry is the periodic work of a command that keeps sending. It runs upkeep if
+// UpkeepOrRetry is the periodic work of a command that keeps sending. It runs upkeep if
 // that is due. Otherwise it retries the due messages, after fetching their receipts.
-func (s *Session) upkeepOrRetry(ctx context.Context) {
+func (s *Session) UpkeepOrRetry(ctx context.Context) {
 	if claim, _ := s.Endpoint().ClaimUpkeep(ctx); claim.Due {
 		u, _ := s.Upkeep(ctx) // fails only if ctx is done or the store is broken
 		s.handleOverdue(ctx, claim, u.HomeFailure())
@@ -145,7 +145,7 @@ func (s *Session) UpkeepAroundPull(ctx context.Context) (finish func(error)) {
 		case !claim.Due:
 			failed = cmp.Or(failed, errTriedRecently)
 		case failed == nil:
-			limited, cancel := shareOf(ctx, upkeepTimeout)
+			limited, cancel := ShareOf(ctx, upkeepTimeout)
 			defer cancel()
 			failed = s.maintain(limited)
 		}
@@ -156,14 +156,14 @@ func (s *Session) UpkeepAroundPull(ctx context.Context) (finish func(error)) {
 // PublishBeforeReceiving replaces a descriptor that is more than a day old. It waits a
 // few seconds for an unresponsive relay, and leaves a failure to the next upkeep.
 func (s *Session) PublishBeforeReceiving(ctx context.Context) {
-	ctx, cancel := shareOf(ctx, beforeSendTimeout)
+	ctx, cancel := ShareOf(ctx, BeforeSendTimeout)
 	defer cancel()
 	s.publishIfOld(ctx)
 }
 
 // RefreshPermits is [core.Endpoint.RefreshPermits], limited to a few seconds.
 func (s *Session) RefreshPermits(ctx context.Context) (left int, err error) {
-	ctx, cancel := shareOf(ctx, upkeepTimeout)
+	ctx, cancel := ShareOf(ctx, upkeepTimeout)
 	defer cancel()
 	if left, err = s.Endpoint().RefreshPermits(ctx); left > 0 {
 		// The descriptor carries the permits that no packet can. Upkeep retries a failure.
@@ -197,8 +197,8 @@ func (s *Session) publishIfOld(ctx context.Context) (p core.Published) {
 	return p
 }
 
-// shareOf limits ctx to its [share]. Time in which a slow line moves bytes does not count.
-func shareOf(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
+// ShareOf limits ctx to its [share]. Time in which a slow line moves bytes does not count.
+func ShareOf(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
 	return progress.WithTimeout(ctx, share(ctx, most))
 }
 

@@ -127,7 +127,7 @@ func (s *eventStream) keepAlive(ctx context.Context) (err error) {
 // first reports what still needs an answer.
 func (s *eventStream) follow(ctx context.Context, last *eventID) error {
 	release := s.session.Hold()
-	end, err := s.session.NewsEnd(ctx)
+	end, err := s.news.End(ctx)
 	release()
 	if err != nil {
 		return err
@@ -148,7 +148,7 @@ func (s *eventStream) follow(ctx context.Context, last *eventID) error {
 	if err := s.write(from.String(), readyEvent, newResult(object{"resumed": resumed})); err != nil {
 		return err
 	}
-	return s.session.FollowNews(ctx, from.seq, func(n store.News) error {
+	return s.news.Follow(ctx, from.seq, func(n store.News) error {
 		if key := (store.News{Kind: n.Kind, Peer: n.Peer, MessageID: n.MessageID}); s.replayed[key] {
 			delete(s.replayed, key)
 			return nil
@@ -175,7 +175,7 @@ func (s *eventStream) timeOfNews(ctx context.Context, seq int64) (at int64, err 
 // events have no ID, so a client that is interrupted gets the rest when it reconnects.
 func (s *eventStream) reportBacklog(ctx context.Context) error {
 	release := s.session.Hold()
-	requests, err := s.session.RequestHeads(ctx)
+	requests, err := s.peers.RequestHeads(ctx)
 	release()
 	for i := 0; err == nil && i < len(requests); i++ {
 		err = s.report(ctx, "", store.News{Kind: store.NewsRequested, At: requests[i].ReceivedAt, Peer: requests[i].Peer})
@@ -183,7 +183,7 @@ func (s *eventStream) reportBacklog(ctx context.Context) error {
 	for position := int64(0); err == nil; {
 		var m store.Message
 		release := s.session.Hold()
-		m, position, err = s.session.NextReceived(ctx, store.MessageFilter{Unhandled: true}, position)
+		m, position, err = s.news.NextReceived(ctx, store.MessageFilter{Unhandled: true}, position)
 		release()
 		if err != nil || position == 0 {
 			break

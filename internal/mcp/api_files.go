@@ -15,7 +15,8 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile/file"
-	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/files"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/token"
 )
@@ -96,13 +97,13 @@ func (a *api) serveUpload(w http.ResponseWriter, r *http.Request) {
 }
 
 func (c *call) upload(ctx context.Context, content io.Reader, endTransfer func()) (r result, err error) {
-	if err := app.CheckFileInfo(c.args.text("name"), ""); err != nil {
+	if err := files.CheckInfo(c.args.text("name"), ""); err != nil {
 		return r, apperr.Hintf(err, "correct the parameter name")
 	}
 	if err := c.prepareSend(ctx, c.args.text("to")); err != nil {
 		return r, err
 	}
-	staged, err := c.session.StageFile(c.lifetime, c.args.text("name"), c.args.text("caption"), content)
+	staged, err := c.files.Stage(c.lifetime, c.args.text("name"), c.args.text("caption"), content)
 	if err != nil {
 		return r, err
 	}
@@ -113,7 +114,7 @@ func (c *call) upload(ctx context.Context, content io.Reader, endTransfer func()
 	}
 	ctx, cancel := c.app.Deadline(c.lifetime) // the upload may have taken longer than the timeout
 	defer cancel()
-	return c.queue(ctx, app.SendRequest{File: staged})
+	return c.queue(ctx, send.Request{File: staged})
 }
 
 // uploadReader lets an upload take any time while it makes progress.
@@ -173,7 +174,7 @@ func (d *download) run(ctx context.Context, c *call) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := c.session.CopyFile(c.lifetime, d.file, d); err != nil {
+	if err := c.files.Copy(c.lifetime, d.file, d); err != nil {
 		return err
 	}
 	return d.flush()

@@ -15,6 +15,8 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/app/news"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -122,17 +124,17 @@ func (ch *channel) notify(n notice) error {
 // checkBacklog reports what has arrived before the client started.
 func (ch *channel) checkBacklog(ctx context.Context) (err error) {
 	s := ch.server.session
-	if ch.seq, err = s.NewsEnd(ctx); err != nil {
+	if ch.seq, err = news.NewReader(s).End(ctx); err != nil {
 		return err
 	}
-	if ch.position, err = s.MailboxEnd(ctx); err != nil {
+	if ch.position, err = s.Mailbox().End(ctx); err != nil {
 		return err
 	}
-	unread, err := s.CountUnhandled(ctx)
+	unread, err := news.NewReader(s).CountUnhandled(ctx)
 	if err == nil && unread > 0 {
 		err = ch.notify(newNotice("message", "You have %s. Read with ace_inbox.", view.Count(int(unread), "unhandled message")).with("count", fmt.Sprint(unread)))
 	}
-	requests, failed := s.RequestHeads(ctx)
+	requests, failed := peers.Of(s).RequestHeads(ctx)
 	return errors.Join(err, failed, ch.notifyRequests(len(requests)))
 }
 
@@ -141,7 +143,7 @@ func (ch *channel) checkInbox(ctx context.Context) error {
 	var newest mailbox.Message
 	var lines []string
 	count := 0
-	end, err := ch.server.session.MessagesAfter(ctx, ch.position, mailbox.Filter{Folder: mailbox.All, Unhandled: true}, func(m mailbox.Message) error {
+	end, err := ch.server.session.Mailbox().After(ctx, ch.position, mailbox.Filter{Folder: mailbox.All, Unhandled: true}, func(m mailbox.Message) error {
 		if newest, count = m, count+1; count <= maxNamedMessages {
 			lines = append(lines, ch.describe(m))
 		}
@@ -182,7 +184,7 @@ func (ch *channel) notifyRequests(count int) error {
 // checkNews reports contact requests, their answers, the owner's decisions and failures.
 // It does not report an ordinary receipt, which asks nothing of the agent.
 func (ch *channel) checkNews(ctx context.Context) error {
-	news, err := ch.server.session.ReadNews(ctx, store.NewsFilter{After: ch.seq})
+	news, err := ch.server.news.Read(ctx, store.NewsFilter{After: ch.seq})
 	requesters := map[string]bool{}
 	for _, e := range news {
 		ch.seq = e.Seq
@@ -205,7 +207,7 @@ func (ch *channel) notifyContact(peer, outcome string) error {
 }
 
 func (ch *channel) notifyOutgoing(ctx context.Context, id string) error {
-	out, err := ch.server.session.Outgoing(ctx, id)
+	out, err := ch.server.sender.Outgoing(ctx, id)
 	if errors.Is(err, fault.InvalidArgument) { // the owner may delete a message
 		return nil
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/ace-toolkit/ace/core/store"
-	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -20,13 +20,13 @@ var failureHints = map[store.NewsKind]string{
 // addFailures adds to a result the failures that no earlier result has reported. It quotes
 // nothing that a peer wrote.
 func (c *call) addFailures(ctx context.Context, r result) {
-	c.session.ShowFailures(ctx, app.Agent, func(failures []app.Failure) bool {
+	c.news.ShowFailures(ctx, news.Agent, func(failures []news.Failure) bool {
 		r.setFailures(failures)
 		return ctx.Err() == nil // the result of a cancelled call is dropped
 	})
 }
 
-func (r result) setFailures(failures []app.Failure) {
+func (r result) setFailures(failures []news.Failure) {
 	var list []object
 	for _, f := range failures[:min(len(failures), maxFailures)] {
 		hint := failureHints[f.Kind]

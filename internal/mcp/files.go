@@ -9,7 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile/file"
-	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/token"
 )
@@ -48,7 +48,7 @@ func (c *call) sendFile(ctx context.Context) (r result, err error) {
 	defer staged.Close()
 	ctx, cancel := c.app.Deadline(c.lifetime) // the copy may have taken longer than the timeout
 	defer cancel()
-	return c.queue(ctx, app.SendRequest{File: staged})
+	return c.queue(ctx, send.Request{File: staged})
 }
 
 // stage copies the file that the argument path names into the store.
@@ -67,7 +67,7 @@ func (c *call) stage() (*core.StagedFile, error) {
 		return nil, err
 	}
 	defer content.Close()
-	return c.session.StageFile(c.lifetime, filepath.Base(path), c.args.text("caption"), content)
+	return c.files.Stage(c.lifetime, filepath.Base(path), c.args.text("caption"), content)
 }
 
 func (c *call) saveFile(ctx context.Context) (r result, err error) {
@@ -91,7 +91,7 @@ func (c *call) saveFile(ctx context.Context) (r result, err error) {
 	if info, err := dir.Stat(path); err == nil && info.IsDir() {
 		path = filepath.Join(path, file.SafeName(f.Name))
 	}
-	if err := dir.create(path, func(w io.Writer) error { return c.session.CopyFile(c.lifetime, f, w) }); err != nil {
+	if err := dir.create(path, func(w io.Writer) error { return c.files.Copy(c.lifetime, f, w) }); err != nil {
 		return r, dir.pathError(path, err)
 	}
 	return newResult(object{"messageId": f.MessageID, "from": f.Peer, "path": filepath.Join(dir.Name(), path), "size": f.Size, "sha256": f.SHA256}, "path"), nil

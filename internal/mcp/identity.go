@@ -79,5 +79,5 @@ func (c *call) filterPeer(ctx context.Context, argument string) (string, error) 
 	if !c.args.has(argument) {
 		return "", nil
 	}
-	return c.session.Resolve(ctx, c.args.text(argument))
+	return c.peers.Resolve(ctx, c.args.text(argument))
 }

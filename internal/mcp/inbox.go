@@ -8,7 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
-	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 )
@@ -47,7 +47,7 @@ func (c *call) inboxFilter(ctx context.Context) (f store.MessageFilter, err erro
 // Their positions are those of the inbox, not of the mailbox.
 func (c *call) walkInbox(ctx context.Context, f store.MessageFilter, behind mailbox.Position, hit func(mailbox.Message) error) error {
 	for {
-		stored, position, err := c.session.NextReceived(ctx, f, int64(behind))
+		stored, position, err := c.news.NextReceived(ctx, f, int64(behind))
 		if err != nil || position == 0 {
 			return err
 		}
@@ -58,7 +58,7 @@ func (c *call) walkInbox(ctx context.Context, f store.MessageFilter, behind mail
 		}
 		m.Body, err = wire.Parse(stored.Body, wire.MaxJSONDepth)
 		m.Damaged = stored.Damaged != nil || err != nil
-		if m.Peer, err = c.session.PeerNames(ctx, stored.Peer); err != nil {
+		if m.Peer, err = c.session.Mailbox().PeerNames(ctx, stored.Peer); err != nil {
 			return err
 		}
 		if err := hit(m); err != nil {
@@ -73,14 +73,14 @@ func (c *call) findMessage(ctx context.Context, peer string) (mailbox.Message, e
 	id := c.args.text("messageId")
 	m, err := c.endpoint.Message(ctx, id, peer)
 	if errors.Is(err, fault.InvalidArgument) {
-		if own, failed := c.session.FindMessage(ctx, id, mailbox.Filter{Peer: peer, Sent: true}); failed == nil {
+		if own, failed := c.session.Mailbox().Find(ctx, id, mailbox.Filter{Peer: peer, Sent: true}); failed == nil {
 			return own, nil
 		}
 	}
 	if err != nil {
 		return mailbox.Message{}, apperr.WithHint(err, "use messageId and from of a message that ace_inbox returned")
 	}
-	names, err := c.session.PeerNames(ctx, m.From)
+	names, err := c.session.Mailbox().PeerNames(ctx, m.From)
 	return mailbox.Message{
 		MessageID: m.MessageID, Peer: names, Type: m.Type, ThreadID: m.ThreadID, Body: m.Body, At: m.ReceivedAt, SentAt: m.SentAt, Handled: m.Handled,
 	}, err
@@ -105,15 +105,15 @@ func (c *call) readOne(ctx context.Context, peer string) (result, error) {
 }
 
 func (c *call) ack(ctx context.Context) (result, error) {
-	var messages []app.Received
+	var messages []news.Received
 	for _, item := range c.args.value("messages").Items() {
 		m := arguments{item}
-		messages = append(messages, app.Received{From: m.text("from"), MessageID: m.text("messageId")})
+		messages = append(messages, news.Received{From: m.text("from"), MessageID: m.text("messageId")})
 	}
 	if len(messages) == 1 {
 		c.peer, c.messageID = messages[0].From, messages[0].MessageID
 	}
-	if err := c.session.MarkHandled(ctx, messages); err != nil {
+	if err := c.news.MarkHandled(ctx, messages); err != nil {
 		c.peer, c.messageID = "", "" // they may be any text
 		return result{}, apperr.WithHint(err, "nothing was marked; copy from and messageId from a result of ace_inbox")
 	}

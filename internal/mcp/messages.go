@@ -68,7 +68,7 @@ func (c *call) scan(ctx context.Context, walk func(from mailbox.Position, hit fu
 
 // mailFilter returns the filter that the arguments query, from, type and threadId state.
 func (c *call) mailFilter(ctx context.Context) (f mailbox.Filter, warnings []string, err error) {
-	if f, warnings, err = c.session.ParseFilter(ctx, c.args.text("query")); err != nil {
+	if f, warnings, err = c.peers.ParseFilter(ctx, c.args.text("query")); err != nil {
 		return f, nil, err
 	}
 	given, err := c.inboxFilter(ctx)
@@ -83,7 +83,7 @@ func (c *call) conversation(ctx context.Context) (result, error) {
 		return result{}, badArgument("give from, which is "+targetForms, "the action conversation needs the argument from or threadId")
 	}
 	return c.find(ctx, func(ctx context.Context, f mailbox.Filter, from mailbox.Position, hit func(mailbox.Message) error) error {
-		_, err := c.session.MessagesAfter(ctx, from, f, hit)
+		_, err := c.session.Mailbox().After(ctx, from, f, hit)
 		return err
 	})
 }
@@ -91,7 +91,7 @@ func (c *call) conversation(ctx context.Context) (result, error) {
 // search lists the messages of both directions, newest first.
 func (c *call) search(ctx context.Context) (result, error) {
 	return c.find(ctx, func(ctx context.Context, f mailbox.Filter, from mailbox.Position, hit func(mailbox.Message) error) error {
-		return c.session.Search(ctx, mailbox.Query{Filter: f, Cursor: from}, hit)
+		return c.session.Mailbox().Search(ctx, mailbox.Query{Filter: f, Cursor: from}, hit)
 	})
 }
 

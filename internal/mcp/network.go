@@ -9,7 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/token"
 	"github.com/ace-toolkit/ace/internal/userinput"
@@ -43,7 +43,7 @@ func describeCard(b *descriptor.CardBundle) object {
 }
 
 func (c *call) lookup(ctx context.Context) (result, error) {
-	id, err := c.session.Resolve(ctx, c.args.text("peer"))
+	id, err := c.peers.Resolve(ctx, c.args.text("peer"))
 	if err != nil {
 		return result{}, err
 	}
@@ -100,8 +100,8 @@ func (c *call) requests(ctx context.Context) (result, error) {
 	})
 }
 
-// peers waits, if asked to, until a contact request that was pending has its answer.
-func (c *call) peers(ctx context.Context) (result, error) {
+// listPeers waits, if asked to, until a contact request that was pending has its answer.
+func (c *call) listPeers(ctx context.Context) (result, error) {
 	only, err := c.filterPeer(ctx, "peer")
 	if err != nil {
 		return result{}, err
@@ -152,7 +152,7 @@ func (c *call) respectOwner(ctx context.Context, peer string) error {
 	if c.permit(c.caller, action{scope: token.Admission}) == nil {
 		return nil
 	}
-	ended, err := c.session.EndedByOwner(ctx, peer)
+	ended, err := c.peers.EndedByOwner(ctx, peer)
 	if err != nil || !ended {
 		return err
 	}
@@ -174,7 +174,7 @@ func (c *call) resolveTarget(ctx context.Context) (err error) {
 	case c.args.has("source"):
 		_, err = c.importSource(ctx)
 	default:
-		c.peer, err = c.session.ResolveOther(ctx, c.args.text("peer"))
+		c.peer, err = c.peers.ResolveOther(ctx, c.args.text("peer"))
 	}
 	return err
 }
@@ -190,7 +190,7 @@ func (c *call) connect(ctx context.Context) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	if _, err := c.session.Connect(ctx, app.ConnectRequest{Peer: c.peer, Profile: c.profileID(), Note: note}); err != nil {
+	if _, err := c.peers.Connect(ctx, peers.ConnectRequest{Peer: c.peer, Profile: c.profileID(), Note: note}); err != nil {
 		return result{}, err
 	}
 	return c.await(ctx, func(ctx context.Context) (result, bool, error) {
@@ -204,7 +204,7 @@ func (c *call) invite(ctx context.Context) (result, error) {
 	if err := c.resolveTarget(ctx); err != nil {
 		return result{}, err
 	}
-	if err := app.LeaveLinkToOwner(ctx, c.session, c.peer); err != nil {
+	if err := c.peers.LeaveLinkToOwner(ctx, c.peer); err != nil {
 		return result{}, err
 	}
 	made, err := c.endpoint.Invite(ctx, c.peer, core.InviteOptions{Agent: c.args.value("source")})
@@ -215,7 +215,7 @@ func (c *call) invite(ctx context.Context) (result, error) {
 
 // resolveRequester sets c.peer from the argument peer, which need not be pinned.
 func (c *call) resolveRequester(ctx context.Context) (err error) {
-	c.peer, err = c.session.ResolveRequester(ctx, c.args.text("peer"))
+	c.peer, err = c.peers.ResolveRequester(ctx, c.args.text("peer"))
 	return err
 }
 
@@ -223,7 +223,7 @@ func (c *call) accept(ctx context.Context) (result, error) {
 	if err := c.resolveRequester(ctx); err != nil {
 		return result{}, err
 	}
-	contact, err := c.session.AcceptRequest(ctx, c.peer, "")
+	contact, err := c.peers.AcceptRequest(ctx, c.peer, "")
 	return newResult(c.describeContact(ctx, contact)), err
 }
 
@@ -235,7 +235,7 @@ func (c *call) reject(ctx context.Context) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	return newResult(object{"aceId": c.peer, "state": view.StateRejected}), c.session.RejectRequestWithReason(ctx, c.peer, note)
+	return newResult(object{"aceId": c.peer, "state": view.StateRejected}), c.peers.RejectRequestWithReason(ctx, c.peer, note)
 }
 
 func (c *call) block(ctx context.Context) (result, error) {

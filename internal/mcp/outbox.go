@@ -45,7 +45,7 @@ func (c *call) outgoingResult(ctx context.Context, o core.Outgoing) result {
 
 // entry returns the outbox entry that the argument messageId names.
 func (c *call) entry(ctx context.Context) (core.Outgoing, error) {
-	out, err := c.session.Outgoing(ctx, c.args.text("messageId"))
+	out, err := c.sender.Outgoing(ctx, c.args.text("messageId"))
 	if errors.Is(err, fault.InvalidArgument) {
 		err = apperr.Hintf(err, "use a messageId from ace_send or from the action list")
 	}
@@ -93,7 +93,7 @@ func (c *call) outboxPage(ctx context.Context) (r result, found bool, err error)
 	page, last := c.newList(defaultPage), mailbox.Position(0)
 	var bodies [][]byte
 	q := mailbox.Query{Filter: mailbox.Filter{Folder: mailbox.All, Sent: true}, Cursor: mailbox.Position(position)}
-	err = c.session.Search(ctx, q, func(m mailbox.Message) error {
+	err = c.session.Mailbox().Search(ctx, q, func(m mailbox.Message) error {
 		if !c.hasStatus(m.State) {
 			return nil
 		}
@@ -136,7 +136,7 @@ func (c *call) retry(ctx context.Context) (result, error) {
 			return result{}, err
 		}
 	}
-	if out, err = c.session.Retry(ctx, out); err != nil {
+	if out, err = c.sender.Retry(ctx, out); err != nil {
 		return c.outgoingResult(ctx, out), c.sendError(ctx, err)
 	}
 	return c.outgoingResult(ctx, out), nil

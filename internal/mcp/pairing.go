@@ -4,12 +4,12 @@ import (
 	"context"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
 func (c *call) pair(ctx context.Context) (result, error) {
-	made, err := c.session.CreateLink(ctx, core.LinkOptions{})
+	made, err := c.peers.CreateLink(ctx, core.LinkOptions{})
 	if err != nil {
 		return result{}, err
 	}
@@ -19,7 +19,7 @@ func (c *call) pair(ctx context.Context) (result, error) {
 // join gives the peer no petname, because the owner's policy may grant rights to a name.
 // It never adopts the link's relay, so the blocked-address policy applies.
 func (c *call) join(ctx context.Context) (result, error) {
-	link, err := app.ParseLink(c.args.text("link"))
+	link, err := peers.ParseLink(c.args.text("link"))
 	if err != nil {
 		return result{}, err
 	}
@@ -27,7 +27,7 @@ func (c *call) join(ctx context.Context) (result, error) {
 	if err := c.respectOwner(ctx, c.peer); err != nil {
 		return result{}, err
 	}
-	p, err := c.session.Join(ctx, app.JoinRequest{Link: link})
+	p, err := c.peers.Join(ctx, peers.JoinRequest{Link: link})
 	if err != nil {
 		return result{}, err
 	}
@@ -36,7 +36,7 @@ func (c *call) join(ctx context.Context) (result, error) {
 		if p, _, err = c.endpoint.Pairing(ctx, id); err != nil {
 			return result{}, false, err
 		}
-		described, err := c.session.DescribePairing(ctx, p)
+		described, err := c.peers.DescribePairing(ctx, p)
 		if err != nil {
 			return result{}, false, err
 		}
@@ -45,6 +45,6 @@ func (c *call) join(ctx context.Context) (result, error) {
 			state = view.StateAdmitted
 		}
 		members := object{"aceId": p.Peer, "state": state, "statedName": described.Untrusted.DisplayName, "safetyWords": described.SafetyWords}
-		return newResult(c.withNames(ctx, members, p.Peer), "statedName"), !p.Unfinished(), c.session.PairingError(p)
+		return newResult(c.withNames(ctx, members, p.Peer), "statedName"), !p.Unfinished(), c.peers.PairingError(p)
 	})
 }

@@ -44,7 +44,7 @@ func (s *Server) complete(ctx context.Context, r result, err error) result {
 	}
 	// The action has taken effect, so a failed count must not turn it into an error.
 	r.members["unread"] = nil
-	if unread, err := s.session.CountUnhandled(ctx); err == nil {
+	if unread, err := s.news.CountUnhandled(ctx); err == nil {
 		r.members["unread"] = unread
 	}
 	return s.withRelayState(r)

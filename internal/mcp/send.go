@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/task"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/token"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -30,12 +31,12 @@ func (c *call) send(ctx context.Context) (r result, err error) {
 	if err := c.prepareSend(ctx, c.args.text("to")); err != nil {
 		return r, err
 	}
-	return c.queue(ctx, app.SendRequest{Type: c.args.text("type"), Body: c.args.value("body")})
+	return c.queue(ctx, send.Request{Type: c.args.text("type"), Body: c.args.value("body")})
 }
 
 // prepareSend resolves the recipient into c.peer.
 func (c *call) prepareSend(ctx context.Context, to string) (err error) {
-	c.peer, err = c.session.ResolveOther(ctx, to)
+	c.peer, err = c.peers.ResolveOther(ctx, to)
 	return err
 }
 
@@ -59,7 +60,7 @@ func (c *call) note(ctx context.Context) (string, error) {
 }
 
 // queue sends a request's content to c.peer, and waits as the arguments ask.
-func (c *call) queue(ctx context.Context, request app.SendRequest) (r result, err error) {
+func (c *call) queue(ctx context.Context, request send.Request) (r result, err error) {
 	request.To, request.ThreadID, request.RequestID = c.peer, c.args.text("threadId"), c.args.text("idempotencyKey")
 	// Send's own attempt also asks the home relay about the keys. The server is already
 	// connected to that relay, and should not add a request to each message.
@@ -74,13 +75,13 @@ func (c *call) queue(ctx context.Context, request app.SendRequest) (r result, er
 	if err := c.awaitPolicy(ctx); err != nil {
 		return r, err
 	}
-	out, err := c.session.SendAsAgent(ctx, request)
+	out, err := c.sender.AsAgent(ctx, request)
 	if err != nil {
 		return r, c.sendError(ctx, err)
 	}
 	// The reply is queued, so a failure to mark must not turn it into an error.
 	acked := answered.MessageID != "" && c.endpoint.MarkHandled(ctx, c.peer, answered.MessageID) == nil
-	out = withoutBody(c.session.FirstAttempt(ctx, withoutBody(out)))
+	out = withoutBody(c.sender.FirstAttempt(ctx, withoutBody(out)))
 	r, err = c.await(ctx, func(ctx context.Context) (result, bool, error) {
 		if now, err := c.endpoint.OutboxEntry(ctx, out.MessageID); err == nil { // the message is queued even if this fails
 			out = withoutBody(now)
@@ -126,9 +127,9 @@ func (c *call) addChainWarning(ctx context.Context, r result) {
 // sendError gives a failed send a next step that the agent can take. The hints of
 // package app address the owner, and would tell the agent how to change the policy.
 func (c *call) sendError(ctx context.Context, err error) error {
-	ambiguous, isAmbiguous := errors.AsType[*app.AmbiguousTermsError](err)
+	ambiguous, isAmbiguous := errors.AsType[*send.AmbiguousTermsError](err)
 	switch {
-	case app.RefusedByPolicy(err), errors.Is(err, app.ErrThreadClosedToAgent):
+	case app.RefusedByPolicy(err), errors.Is(err, send.ErrThreadClosedToAgent):
 		return apperr.Hintf(err, "tell the owner; do not look for another way to deliver the message")
 	case isAmbiguous:
 		return &candidatesError{
@@ -154,11 +155,11 @@ func (c *call) contactError(ctx context.Context, err error) error {
 	if !errors.Is(err, fault.NotPermitted) && !errors.Is(err, fault.UnknownPeer) {
 		return err
 	}
-	if ended, failed := c.session.EndedByOwner(ctx, c.peer); ended || failed != nil {
+	if ended, failed := c.peers.EndedByOwner(ctx, c.peer); ended || failed != nil {
 		// The cause may itself name a way to reconnect.
 		return cmp.Or(failed, errOwnerEnded(c.peer))
 	}
-	switch contact, permitted, failed := c.session.Permitted(ctx, c.peer); {
+	switch contact, permitted, failed := c.peers.Permitted(ctx, c.peer); {
 	case failed != nil || permitted:
 	case contact.State == "":
 		return apperr.Hintf(err, "ask for contact with the action connect of ace_network, and give waitSeconds to wait for the answer")
@@ -177,7 +178,7 @@ type candidatesError struct {
 func (e *candidatesError) Unwrap() error { return e.error }
 
 // describeCandidates gives the bodies only to a caller that may read messages.
-func (c *call) describeCandidates(all []app.Terms) (candidates []object) {
+func (c *call) describeCandidates(all []send.Terms) (candidates []object) {
 	room := c.budget()
 	all = all[max(0, len(all)-maxCandidates):]
 	for i, t := range all {

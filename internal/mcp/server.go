@@ -17,6 +17,10 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/files"
+	"github.com/ace-toolkit/ace/internal/app/news"
+	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/token"
 )
@@ -47,6 +51,10 @@ type Options struct {
 type Server struct {
 	app     *app.App
 	session *app.Session
+	sender  *send.Sender
+	peers   *peers.Service
+	files   *files.Service
+	news    *news.Reader
 	options Options
 	tools   []tool
 	slots   chan struct{} // one value for each call in flight
@@ -70,7 +78,8 @@ func New(a *app.App, s *app.Session, o Options) *Server {
 		offered = append(offered, filesTool())
 	}
 	return &Server{
-		app: a, session: s, options: o, tools: offered, slots: make(chan struct{}, maxCalls), spools: make(chan struct{}, maxSpools),
+		app: a, session: s, sender: send.New(s), peers: peers.Of(s), files: files.Of(s), news: news.NewReader(s),
+		options: o, tools: offered, slots: make(chan struct{}, maxCalls), spools: make(chan struct{}, maxSpools),
 		text: memoryPool{budget: textBudget}, work: memoryPool{budget: workBudget}, reloaded: make(chan struct{}),
 	}
 }

@@ -94,7 +94,7 @@ func describeThread(t core.Thread) object {
 // history returns the newest messages of a thread that fit, oldest first, with the
 // bodies that still fit.
 func (c *call) history(ctx context.Context, t core.ThreadView, room *budget) ([]object, error) {
-	d, err := c.session.DealOf(ctx, t)
+	d, err := c.sender.DealOf(ctx, t)
 	room.spend(object{"history": nil})
 	history, bodies := []object{}, [][]byte{}
 	for _, s := range slices.Backward(d.Steps) {

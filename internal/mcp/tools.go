@@ -65,7 +65,7 @@ func tools() []tool {
 			{"discover", token.Read, (*call).discover, nil, "search the relay's directory"},
 			{"lookup", token.Read, (*call).lookup, []string{"peer"}, "fetch the profiles and card of peer"},
 			{"requests", token.Read, (*call).requests, nil, "list contact requests that await a decision"},
-			{"peers", token.Read, (*call).peers, nil, "list contacts, or only peer; one that declined is absent"},
+			{"peers", token.Read, (*call).listPeers, nil, "list contacts, or only peer; one that declined is absent"},
 			{"import", token.Connect, (*call).importSource, []string{"source"}, "verify and store source"},
 			{"import_invitation", token.Connect, (*call).importInvitation, []string{"invitation"}, "store invitation; then connect to its author, who cannot accept your messages until you do"},
 			{"publish", token.Connect, (*call).publish, nil, "publish your descriptor and card if out of date"},

@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 )
@@ -146,7 +147,7 @@ func (a *account) withoutReceiver(ctx context.Context, work func() error) error 
 // has to be opened again.
 func (m *model) runSession(ctx context.Context, a *account) {
 	for {
-		err := a.session.Run(ctx, app.RunOptions{Follow: true, Audience: app.Screen}, func(e app.Event) {
+		err := a.session.Run(ctx, app.RunOptions{Follow: true, Reporter: news.NewReader(a.session).Reporter(news.Screen)}, func(e app.Event) {
 			if e.Failures != nil {
 				m.postFor(a, func() { m.addFailures(e.Failures) })
 			}
@@ -226,7 +227,7 @@ func (m *model) refresh() {
 func (m *model) loadCounts() {
 	var c mailbox.Counts
 	m.load(&m.countsLoader, m.loadCounts, func(ctx context.Context, s *app.Session) (err error) {
-		c, err = s.Counts(ctx)
+		c, err = s.Mailbox().Counts(ctx)
 		return err
 	}, func(err error) {
 		m.readErr = err

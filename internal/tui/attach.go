@@ -14,6 +14,8 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/files"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/theme"
@@ -27,7 +29,7 @@ type attachment struct {
 	size int64 // when it was attached
 }
 
-func (a attachment) name() string { return app.FileName(filepath.Base(a.path)) }
+func (a attachment) name() string { return files.Name(filepath.Base(a.path)) }
 
 // attach asks which file to send with the open draft.
 func (m *model) attach() {
@@ -92,7 +94,7 @@ func (m *model) sendAttachment(a attachment) {
 	if strings.TrimSpace(caption) == "" {
 		caption = ""
 	}
-	if err := app.CheckFileInfo(a.name(), caption); err != nil {
+	if err := files.CheckInfo(a.name(), caption); err != nil {
 		m.fail(err)
 		return
 	}
@@ -152,19 +154,19 @@ func (m *model) place() string {
 }
 
 func queueFile(ctx context.Context, s *app.Session, to conversation, a attachment, caption string, progress io.Writer) (core.Outgoing, error) {
-	source, err := app.OpenToSend(ctx, a.path)
+	source, err := files.OpenToSend(ctx, a.path)
 	if err != nil {
 		return core.Outgoing{}, err
 	}
 	defer source.Close()
-	staged, err := s.StageFile(ctx, a.name(), caption, io.TeeReader(source, progress))
+	staged, err := files.Of(s).Stage(ctx, a.name(), caption, io.TeeReader(source, progress))
 	if err != nil {
 		return core.Outgoing{}, err
 	}
 	defer staged.Close() // a later sweep removes a copy that is left
 	ctx, cancel := context.WithTimeout(ctx, operationTimeout)
 	defer cancel()
-	return s.Send(ctx, app.SendRequest{To: to.Key.Peer, ThreadID: to.Key.ThreadID, File: staged, QueueOnly: true})
+	return send.New(s).Send(ctx, send.Request{To: to.Key.Peer, ThreadID: to.Key.ThreadID, File: staged, QueueOnly: true})
 }
 
 func fileLabel(name string, size int64) string { return name + " (" + termtext.Size(size) + ")" }

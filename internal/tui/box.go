@@ -108,7 +108,7 @@ func entriesOf[T any](items []T, convert func(T) entry) []entry {
 func withPeers[T any](ctx context.Context, s *app.Session, items []T, peerID func(T) string, convert func(T, mailbox.Peer) entry) ([]entry, error) {
 	entries := make([]entry, len(items))
 	for i, item := range items {
-		peer, err := s.PeerNames(ctx, peerID(item))
+		peer, err := s.Mailbox().PeerNames(ctx, peerID(item))
 		if err != nil {
 			return nil, err
 		}

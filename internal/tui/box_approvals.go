@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/keymap"
@@ -34,12 +35,12 @@ func approvalsBox() *box {
 // listApprovals lists all held messages, oldest first. Approving from the top then sends
 // them in the order in which they were written.
 func listApprovals(ctx context.Context, s *app.Session, q mailbox.Query) (entries []entry, more bool, err error) {
-	counts, err := s.Counts(ctx)
+	counts, err := s.Mailbox().Counts(ctx)
 	if err != nil || counts.Approvals == 0 {
 		return nil, false, err
 	}
 	q.Filter.Sent, q.Filter.Folder = true, mailbox.All
-	err = s.Search(ctx, mailbox.Query{Filter: q.Filter}, func(msg mailbox.Message) error {
+	err = s.Mailbox().Search(ctx, mailbox.Query{Filter: q.Filter}, func(msg mailbox.Message) error {
 		if msg.State == core.StatePendingApproval {
 			entries = append(entries, outgoing{msg})
 		}
@@ -66,10 +67,10 @@ func outgoingDoc(ctx context.Context, s *app.Session, msg mailbox.Message, earli
 	if !app.NeedsThread(msg.Type) {
 		return doc, addEarlier(ctx, s, doc, msg, earlier, now)
 	}
-	if t, ok, err := s.CommerceThread(ctx, msg.Key()); !ok || t.Entries == 0 {
+	if t, ok, err := send.New(s).CommerceThread(ctx, msg.Key()); !ok || t.Entries == 0 {
 		return doc, err
 	}
-	d, err := s.Deal(ctx, msg.Key())
+	d, err := send.New(s).Deal(ctx, msg.Key())
 	switch {
 	case err != nil:
 		return nil, err
@@ -81,11 +82,11 @@ func outgoingDoc(ctx context.Context, s *app.Session, msg mailbox.Message, earli
 
 // reviewedDoc shows a message with who wrote it, and with the owner's edit or reason.
 func reviewedDoc(ctx context.Context, s *app.Session, msg mailbox.Message, now time.Time) (*draw.Doc, error) {
-	out, err := s.Outgoing(ctx, msg.MessageID)
+	out, err := send.New(s).Outgoing(ctx, msg.MessageID)
 	if err != nil {
 		return nil, err
 	}
-	review, err := s.Review(ctx, out)
+	review, err := send.New(s).Review(ctx, out)
 	doc := messageDoc(msg, now)
 	if review.Sender != "" && review.Sender != policy.Owner {
 		doc.Text(theme.Muted, fmt.Sprintf("Your %s wrote this.", review.Sender))
@@ -93,7 +94,7 @@ func reviewedDoc(ctx context.Context, s *app.Session, msg mailbox.Message, now t
 	if out.State == core.StatePendingApproval && out.Reason == delivery.ReasonOverBudget {
 		doc.Text(theme.Warn, "! Agents and handlers have used up the policy's budget.")
 	}
-	original, _ := app.HeldText(msg.Type, review.Original)
+	original, _ := send.HeldText(msg.Type, review.Original)
 	return doc.Field("Your reason", theme.Content, review.Note).Field("Before edit", theme.Content, original), err
 }
 
@@ -103,7 +104,7 @@ func addEarlier(ctx context.Context, s *app.Session, doc *draw.Doc, msg mailbox.
 	if most == 0 {
 		return nil
 	}
-	w, err := s.Window(ctx, mailbox.WindowQuery{Conversation: msg.Key(), From: msg.Position, To: msg.Position, Before: most})
+	w, err := s.Mailbox().Window(ctx, mailbox.WindowQuery{Conversation: msg.Key(), From: msg.Position, To: msg.Position, Before: most})
 	earlier := slices.DeleteFunc(w.Messages, func(other mailbox.Message) bool { return other.Position == msg.Position })
 	if slices.ContainsFunc(earlier, isHeld) {
 		doc.Text(theme.Warn, "! An earlier message also waits. If you approve this one first, it arrives first.")
@@ -128,7 +129,7 @@ func (m *model) decisionActions(msg mailbox.Message) []action {
 		{keymap.Accept, "approve", func() { m.approve(m.toDecide(msg)) }},
 		{keymap.Reject, "deny", func() { m.deny(m.toDecide(msg)) }},
 	}
-	if _, ok := app.HeldText(msg.Type, msg.Body); ok {
+	if _, ok := send.HeldText(msg.Type, msg.Body); ok {
 		actions = append(actions, action{keymap.Edit, "edit", func() { m.editHeld(msg) }})
 	}
 	return actions
@@ -178,7 +179,7 @@ func (m *model) showHeld(list []mailbox.Message, then func(doc *draw.Doc, what s
 }
 
 // decision changes one held message.
-type decision = func(*app.Session, context.Context, core.Outgoing) (core.Outgoing, error)
+type decision = func(*send.Sender, context.Context, core.Outgoing) (core.Outgoing, error)
 
 // decideAll returns an operation that decides the messages in order. It stops at the
 // first failure, so that no later message overtakes that one.
@@ -204,7 +205,7 @@ func (m *model) decideAll(list []mailbox.Message, command, success string, decid
 			m.start(func(ctx context.Context, s *app.Session) error {
 				for _, out := range decided {
 					if out.State == core.StateQueued {
-						s.FirstAttempt(ctx, out)
+						send.New(s).FirstAttempt(ctx, out)
 					}
 				}
 				return nil
@@ -215,7 +216,7 @@ func (m *model) decideAll(list []mailbox.Message, command, success string, decid
 
 func (m *model) approve(list []mailbox.Message) {
 	m.showHeld(list, func(doc *draw.Doc, what string) {
-		m.confirm("Send "+what+"?", "approve", doc, m.decideAll(list, "outbox approve", "Approved.", (*app.Session).Approve))
+		m.confirm("Send "+what+"?", "approve", doc, m.decideAll(list, "outbox approve", "Approved.", (*send.Sender).Approve))
 	})
 }
 
@@ -224,7 +225,7 @@ func (m *model) deny(list []mailbox.Message) {
 		f := &widget.Form{Title: "Deny " + strings.Replace(what, "this", "this message", 1) + "?", Verb: "deny", Intro: doc}
 		f.Submit = func(values []string) bool {
 			op := m.decideAll(list, "outbox deny", "Denied. Nothing left this machine.",
-				func(s *app.Session, ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
+				func(s *send.Sender, ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
 					return s.Deny(ctx, out, values[0])
 				})
 			op.form = f
@@ -237,7 +238,7 @@ func (m *model) deny(list []mailbox.Message) {
 
 // editHeld lets the owner change the text of a held message, and approves the result.
 func (m *model) editHeld(msg mailbox.Message) {
-	before, _ := app.HeldText(msg.Type, msg.Body)
+	before, _ := send.HeldText(msg.Type, msg.Body)
 	list := []mailbox.Message{msg}
 	m.showHeld(list, func(doc *draw.Doc, what string) {
 		f := &widget.Form{Title: "Edit and send " + what, Verb: "approve", Intro: doc, AskToDiscard: true, SendKey: m.keys.Key(keymap.Send)}
@@ -247,7 +248,7 @@ func (m *model) editHeld(msg mailbox.Message) {
 				return false
 			}
 			op := m.decideAll(list, "outbox approve --text …", "Approved.",
-				func(s *app.Session, ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
+				func(s *send.Sender, ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
 					return s.ApproveText(ctx, out, values[0])
 				})
 			op.form = f

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/keymap"
@@ -61,7 +62,7 @@ func (c contact) row() row {
 }
 
 func (c contact) read(ctx context.Context, s *app.Session, r readRequest) (page, error) {
-	p, err := s.PeerProfile(ctx, c.ACEID)
+	p, err := peers.Of(s).Profile(ctx, c.ACEID)
 	return page{title: peerTitle(p.Names, ""), doc: profileDoc(p, r.now)}, err
 }
 

@@ -27,7 +27,7 @@ func trashBox() *box {
 func folderBox(name string, folder mailbox.Folder, empty string) *box {
 	list := func(ctx context.Context, s *app.Session, q mailbox.Query) ([]entry, bool, error) {
 		q.Filter.Folder = folder
-		p, err := s.Conversations(ctx, q)
+		p, err := s.Mailbox().Conversations(ctx, q)
 		return entriesOf(p.Conversations, func(c mailbox.Conversation) entry { return conversation{c} }), p.Next != 0, err
 	}
 	return &box{name: name, empty: empty, list: list, filters: true}

@@ -59,10 +59,10 @@ func listCustody(ctx context.Context, s *app.Session, _ mailbox.Query) ([]entry,
 	entries := []entry{summarize(state)}
 	for _, r := range records {
 		p := custodyPacket{Record: r}
-		if p.from, err = s.PeerNames(ctx, r.Depositor); err != nil {
+		if p.from, err = s.Mailbox().PeerNames(ctx, r.Depositor); err != nil {
 			return nil, false, err
 		}
-		if p.to, err = s.PeerNames(ctx, r.Recipient); err != nil {
+		if p.to, err = s.Mailbox().PeerNames(ctx, r.Recipient); err != nil {
 			return nil, false, err
 		}
 		entries = append(entries, p)

@@ -15,7 +15,7 @@ func draftsBox() *box {
 }
 
 func listDrafts(ctx context.Context, s *app.Session, _ mailbox.Query) ([]entry, bool, error) {
-	drafts, err := s.Drafts(ctx)
+	drafts, err := s.Mailbox().Drafts(ctx)
 	if err != nil {
 		return nil, false, err
 	}
@@ -53,7 +53,9 @@ func (d draft) actions(m *model) []action {
 	remove := func() {
 		m.confirm("Delete this draft?", "delete", draw.Paragraph(theme.Content, d.text()), operation{
 			success: "Deleted the draft.",
-			run:     func(ctx context.Context, s *app.Session) error { return s.SaveDraft(ctx, mailbox.Draft{Key: d.Key}) },
+			run: func(ctx context.Context, s *app.Session) error {
+				return s.Mailbox().SaveDraft(ctx, mailbox.Draft{Key: d.Key})
+			},
 		})
 	}
 	return []action{{keymap.Open, "", edit}, {keymap.Reply, "", edit}, {keymap.Reject, "delete", remove}}

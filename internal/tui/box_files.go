@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
@@ -29,7 +30,7 @@ func (m *model) addFilesBox() *box {
 
 // listFiles lists the transfers in flight and then the other files, each newest first.
 func listFiles(ctx context.Context, s *app.Session, q mailbox.Query) ([]entry, bool, error) {
-	files, err := s.Files(ctx, "")
+	files, err := files.Of(s).List(ctx, "")
 	if err != nil {
 		return nil, false, err
 	}
@@ -161,17 +162,17 @@ func (m *model) fileActions(msg mailbox.Message) []action {
 
 // withFile calls then with the file that a message stands for.
 func (m *model) withFile(msg mailbox.Message, then func(core.File)) {
-	var files []core.File
+	var list []core.File
 	m.await(func(ctx context.Context, s *app.Session) (err error) {
-		files, err = s.Files(ctx, msg.MessageID)
+		list, err = files.Of(s).List(ctx, msg.MessageID)
 		return err
 	}, func() {
-		i := slices.IndexFunc(files, func(f core.File) bool { return f.Peer == msg.Peer.ID && f.Outgoing == msg.Outgoing })
+		i := slices.IndexFunc(list, func(f core.File) bool { return f.Peer == msg.Peer.ID && f.Outgoing == msg.Outgoing })
 		if i < 0 {
 			m.say(theme.Warn, "The file of this message is no longer stored.")
 			return
 		}
-		then(files[i])
+		then(list[i])
 	})
 }
 
@@ -185,7 +186,7 @@ func (m *model) cancelFile(f core.File) {
 	m.confirm(title, "stop", draw.Paragraph(theme.Content, describeFile(f.Info)).Gap().Text(theme.Plain, warning), operation{
 		success: "Cancelled the transfer.", cli: []string{"file cancel", f.MessageID},
 		run: func(ctx context.Context, s *app.Session) error {
-			after, err := s.CancelFile(ctx, f)
+			after, err := files.Of(s).Cancel(ctx, f)
 			if err == nil && slices.Contains([]string{core.StateReceived, core.StateQuarantined, core.StateDelivered}, after.State) {
 				return errArrived
 			}

@@ -8,6 +8,8 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/news"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/keymap"
@@ -25,13 +27,13 @@ var errEnough = errors.New("enough messages")
 // listOutbox lists the messages without an outcome, and then the others. It uses their
 // count to stop the scan, which would otherwise decrypt every outgoing message.
 func listOutbox(ctx context.Context, s *app.Session, q mailbox.Query) ([]entry, bool, error) {
-	counts, err := s.Counts(ctx)
+	counts, err := s.Mailbox().Counts(ctx)
 	if err != nil {
 		return nil, false, err
 	}
 	var first, others []entry
 	q.Filter.Sent, q.Filter.Folder = true, mailbox.All
-	err = s.Search(ctx, mailbox.Query{Filter: q.Filter}, func(msg mailbox.Message) error {
+	err = s.Mailbox().Search(ctx, mailbox.Query{Filter: q.Filter}, func(msg mailbox.Message) error {
 		if isHeld(msg) || msg.State == core.StateQueued || msg.State == core.StateRelayed {
 			first = append(first, outgoing{msg})
 		} else if len(others) <= q.Limit {
@@ -63,7 +65,7 @@ func (o outgoing) read(ctx context.Context, s *app.Session, r readRequest) (page
 	if err != nil {
 		return page{}, err
 	}
-	events, err := s.Timeline(ctx, o.Message)
+	events, err := news.NewReader(s).Timeline(ctx, o.Message)
 	doc.Append(r.transfers.progressOf(o.Peer.ID, o.MessageID)).Gap().Append(timelineDoc(events, r.now))
 	return page{title: draw.Join(draw.Text(theme.Muted, "To "), peerTitle(o.Peer, o.ThreadID)), doc: doc}, err
 }
@@ -97,7 +99,7 @@ func (m *model) messageActions(msg mailbox.Message) (actions []action) {
 func (m *model) retry(msg mailbox.Message) {
 	m.perform(operation{
 		success: "Retried.", cli: []string{"outbox retry", msg.MessageID},
-		run: outboxJob((*app.Session).Retry, msg.MessageID, new(core.Outgoing)),
+		run: outboxJob((*send.Sender).Retry, msg.MessageID, new(core.Outgoing)),
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/keymap"
@@ -24,9 +25,9 @@ func listRequests(ctx context.Context, s *app.Session, _ mailbox.Query) ([]entry
 	if err != nil {
 		return nil, false, err
 	}
-	namings := map[string]app.Naming{}
+	namings := map[string]peers.Naming{}
 	for _, r := range requests {
-		if namings[r.From], err = app.FindNaming(ctx, s, r.From); err != nil {
+		if namings[r.From], err = peers.Of(s).FindNaming(ctx, r.From); err != nil {
 			return nil, false, err
 		}
 	}
@@ -40,7 +41,7 @@ func listRequests(ctx context.Context, s *app.Session, _ mailbox.Query) ([]entry
 type request struct {
 	core.ContactRequest
 	peer   mailbox.Peer
-	naming app.Naming
+	naming peers.Naming
 }
 
 func (q request) id() string { return q.From }
@@ -54,7 +55,7 @@ func (q request) row() row {
 }
 
 func (q request) read(ctx context.Context, s *app.Session, r readRequest) (page, error) {
-	p, err := s.PeerProfile(ctx, q.From)
+	p, err := peers.Of(s).Profile(ctx, q.From)
 	doc := draw.Paragraph(theme.Warn, "! This peer asks to exchange messages.")
 	if q.Damaged {
 		doc = draw.Paragraph(theme.Bad, "✗ The stored request is damaged. Ask the peer to send it again.")
@@ -83,9 +84,9 @@ func (q request) actions(m *model) []action {
 	}
 	actions := append([]action{
 		decide(keymap.Accept, "Accept this contact request?", "Accepted. You can now write to each other.",
-			func(ctx context.Context, s *app.Session) error { return errOf(q.naming.Accept(ctx, s)) }),
+			func(ctx context.Context, s *app.Session) error { return errOf(q.naming.Accept(ctx, peers.Of(s))) }),
 		decide(keymap.Reject, "Reject this contact request?", "Rejected the request.",
-			func(ctx context.Context, s *app.Session) error { return s.RejectRequest(ctx, q.From) }),
+			func(ctx context.Context, s *app.Session) error { return peers.Of(s).RejectRequest(ctx, q.From) }),
 	}, m.peerActions(q.peer)...)
 	return withLabels(actions, map[keymap.Command]string{keymap.Safety: "card", keymap.Block: "block"})
 }

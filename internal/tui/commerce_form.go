@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/tui/deal"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
@@ -20,19 +21,19 @@ import (
 
 // askForQuote opens a commerce thread with a peer.
 func (m *model) askForQuote(p mailbox.Peer) {
-	m.openDealForm(conversationWith(p, suite.NewMessageID()), deal.Forms(commerce.Idle, commerce.Buyer)[0], app.Deal{})
+	m.openDealForm(conversationWith(p, suite.NewMessageID()), deal.Forms(commerce.Idle, commerce.Buyer)[0], send.Deal{})
 }
 
 // inviteToTask opens a task with a peer.
 func (m *model) inviteToTask(p mailbox.Peer) {
-	m.openDealForm(conversationWith(p, suite.NewMessageID()), deal.InviteForm(), app.Deal{})
+	m.openDealForm(conversationWith(p, suite.NewMessageID()), deal.InviteForm(), send.Deal{})
 }
 
 // nextMove offers the messages that the user may send next in a trade or task.
 func (m *model) nextMove(c conversation) {
-	var d app.Deal
+	var d send.Deal
 	m.await(func(ctx context.Context, s *app.Session) (err error) {
-		d, err = s.Deal(ctx, c.Key)
+		d, err = send.New(s).Deal(ctx, c.Key)
 		return err
 	}, func() {
 		// A task can be cancelled out of turn.
@@ -55,7 +56,7 @@ func (m *model) nextMove(c conversation) {
 // openDealForm shows the terms being answered and the fields of the answer. The
 // answer refers to the thread as d has it, so an offer that arrives while the form
 // is open cannot be accepted unseen (commerce#references).
-func (m *model) openDealForm(c conversation, form deal.Form, d app.Deal) {
+func (m *model) openDealForm(c conversation, form deal.Form, d send.Deal) {
 	effect := "This sends a message to " + c.Peer.Name() + "."
 	if slices.Contains(commerce.Rule{}.Types(), form.Type) {
 		effect += " It moves no money."
@@ -92,7 +93,7 @@ func (m *model) openDealForm(c conversation, form deal.Form, d app.Deal) {
 
 // answeredDoc shows the terms that a message of a type agrees to, or else the last
 // message of the thread. For a payment these can be older than that message.
-func answeredDoc(d app.Deal, messageType string, now time.Time) *draw.Doc {
+func answeredDoc(d send.Deal, messageType string, now time.Time) *draw.Doc {
 	all := d.Candidates(messageType)
 	switch {
 	case len(all) == 0 && d.Last == nil:

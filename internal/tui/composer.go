@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/keymap"
@@ -49,7 +50,7 @@ func (w *draftWriter) save(ctx context.Context, s *app.Session) error {
 	if text == nil || *text == w.saved {
 		return nil
 	}
-	err := s.SaveDraft(context.WithoutCancel(ctx), mailbox.Draft{Key: w.key, Text: *text})
+	err := s.Mailbox().SaveDraft(context.WithoutCancel(ctx), mailbox.Draft{Key: w.key, Text: *text})
 	if err == nil {
 		w.saved = *text
 	}
@@ -66,7 +67,7 @@ func (m *model) openComposerWith(c conversation, quotation string) {
 	}
 	var d mailbox.Draft
 	m.await(func(ctx context.Context, s *app.Session) (err error) {
-		d, err = s.LoadDraft(ctx, c.Key)
+		d, err = s.Mailbox().LoadDraft(ctx, c.Key)
 		return err
 	}, func() {
 		text := d.Text
@@ -201,7 +202,7 @@ func (m *model) attempt(out core.Outgoing) {
 		return
 	}
 	m.start(func(ctx context.Context, s *app.Session) error {
-		s.StartSending(ctx, out)
+		send.New(s).StartSending(ctx, out)
 		return nil
 	}, func(error) { m.refresh() })
 }

@@ -16,7 +16,7 @@ func TestDraftIsStoredWhileTyping(t *testing.T) {
 	w := newWorld(t)
 	alice, bob := w.pair()
 	d := w.openAlice().paste("c").see("ignored").press("c", "enter", "one", "enter").paste("two\tq\r\nthree").see("draft saved")
-	if got := must(alice.LoadDraft(w.ctx, mailbox.Key{Peer: bob.ACEID()})).Text; got != "one\ntwo\tq\nthree" {
+	if got := must(alice.Mailbox().LoadDraft(w.ctx, mailbox.Key{Peer: bob.ACEID()})).Text; got != "one\ntwo\tq\nthree" {
 		t.Errorf("stored %q", got)
 	}
 	d.feed(keyOf("!")).feed(keyOf("?")).shutdown()

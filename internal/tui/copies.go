@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/theme"
 	"github.com/ace-toolkit/ace/internal/tui/widget"
@@ -100,12 +101,12 @@ func (m *model) saveFile(f core.File) {
 		if strings.HasSuffix(userinput.Trim(values[0]), "/") {
 			target += "/"
 		}
-		path := app.SavePath(f, target)
+		path := files.SavePath(f, target)
 		switch existing, err := os.Lstat(path); {
 		case errOf(os.Stat(filepath.Dir(path))) != nil:
 			form.Error = "The folder " + filepath.Dir(path) + " does not exist. Create it, or choose another."
 		case err != nil:
-			m.writeFile(f, path, (*app.Session).SaveFile)
+			m.writeFile(f, path, (*files.Service).Save)
 			return true
 		case !existing.Mode().IsRegular():
 			form.Error = path + " exists and is not a regular file. Add another name to the path."
@@ -113,7 +114,7 @@ func (m *model) saveFile(f core.File) {
 			doc := draw.Paragraph(theme.Content, fileLabel(path, existing.Size())).Gap().Text(theme.Warn, "This cannot be undone.")
 			m.ask("Replace the existing file?", "replace", doc, func() {
 				m.closeDialog(form)
-				m.writeFile(f, path, (*app.Session).ReplaceFile)
+				m.writeFile(f, path, (*files.Service).Replace)
 			})
 		}
 		return false
@@ -121,10 +122,10 @@ func (m *model) saveFile(f core.File) {
 	m.openDialog(form.Add("Save to", strings.TrimSuffix(m.saveDir, "/")+"/", ""))
 }
 
-func (m *model) writeFile(f core.File, path string, write func(*app.Session, context.Context, core.File, string, ...io.Writer) error) {
+func (m *model) writeFile(f core.File, path string, write func(*files.Service, context.Context, core.File, string, ...io.Writer) error) {
 	m.saveDir = filepath.Dir(path)
 	m.startCopy(fileID(f), &localCopy{verb: "saving", name: filepath.Base(path), size: f.Size}, func(ctx context.Context, s *app.Session, progress io.Writer) error {
-		return write(s, ctx, f, path, progress)
+		return write(files.Of(s), ctx, f, path, progress)
 	}, func(err error) {
 		switch m.record([]string{"file save", f.MessageID, "-o", "…"}, err); {
 		case errors.Is(err, context.Canceled):

@@ -38,7 +38,7 @@ func (m *model) confirmDeletion(doc *draw.Doc, cli []string, choose func(context
 	m.await(func(ctx context.Context, s *app.Session) error {
 		selection, err := choose(ctx, s)
 		if err == nil {
-			positions, err = s.Positions(ctx, selection)
+			positions, err = s.Mailbox().Positions(ctx, selection)
 		}
 		return err
 	}, func() {
@@ -68,7 +68,7 @@ func (m *model) confirmDeletion(doc *draw.Doc, cli []string, choose func(context
 func (m *model) erase(p mailbox.Peer) {
 	var messages int
 	m.await(func(ctx context.Context, s *app.Session) (err error) {
-		messages, err = s.CountMessagesWith(ctx, p.ID)
+		messages, err = s.Mailbox().CountWith(ctx, p.ID)
 		return err
 	}, func() {
 		warning := "This removes the contact and deletes " + plural(messages, "message") + ", with all drafts, trades and tasks. " +

@@ -9,6 +9,8 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/news"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/theme"
@@ -18,11 +20,11 @@ import (
 func (m *model) showDetails(msg mailbox.Message) {
 	var (
 		events []core.TraceEvent
-		peer   app.PeerProfile
+		peer   peers.Profile
 	)
 	m.await(func(ctx context.Context, s *app.Session) (err error) {
-		if events, err = s.Timeline(ctx, msg); err == nil {
-			peer, err = s.PeerProfile(ctx, msg.Peer.ID)
+		if events, err = news.NewReader(s).Timeline(ctx, msg); err == nil {
+			peer, err = peers.Of(s).Profile(ctx, msg.Peer.ID)
 		}
 		return err
 	}, func() {

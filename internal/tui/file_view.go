@@ -11,6 +11,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/keymap"
@@ -36,7 +37,7 @@ func (m *model) viewFile(f core.File) {
 	var doc *draw.Doc
 	m.await(func(ctx context.Context, s *app.Session) error {
 		var content bytes.Buffer
-		err := s.CopyFile(ctx, f, &content)
+		err := files.Of(s).Copy(ctx, f, &content)
 		doc = textFileDoc(f.Name, content.Bytes())
 		return err
 	}, func() {

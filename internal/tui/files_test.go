@@ -10,14 +10,15 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/files"
+	"github.com/ace-toolkit/ace/internal/app/send"
 )
 
 // sendFile sends the first three parts of a file.
 func (a agent) sendFile(to agent, name string, content []byte) {
-	staged := must(a.StageFile(a.ctx, name, "the **caption**", bytes.NewReader(content)))
+	staged := must(files.Of(a.Session).Stage(a.ctx, name, "the **caption**", bytes.NewReader(content)))
 	defer staged.Close()
-	a.StartSending(a.ctx, must(a.Send(a.ctx, app.SendRequest{To: to.ACEID(), File: staged, QueueOnly: true})))
+	send.New(a.Session).StartSending(a.ctx, must(send.New(a.Session).Send(a.ctx, send.Request{To: to.ACEID(), File: staged, QueueOnly: true})))
 }
 
 // sparseFile creates a file of zeros that takes no room.
@@ -65,7 +66,7 @@ func TestKeysWorkWhileAFileIsEncrypted(t *testing.T) {
 	d.feed(keyOf("n")).feed(keyOf("r"))
 	shows("Stop encrypting this file?")
 	d.press("y").see("The file was not sent").press("r").see("my caption", "Attached: big (5 MiB)")
-	if files := must(alice.Files(w.ctx, "")); len(files) > 0 {
+	if files := must(files.Of(alice.Session).List(w.ctx, "")); len(files) > 0 {
 		t.Errorf("queued %+v", files)
 	}
 }
@@ -81,7 +82,7 @@ func TestTransfersShowProgressAndCanBeCancelled(t *testing.T) {
 	d.press("f", "W").see("nothing to save").press("A").see("Stop receiving").press("y").see("Cancelled the transfer", "refused").lacks("↓ 1 file")
 	d.press("1", "r", "ctrl+o", "~/out.bin", "enter", "ctrl+s").see("↑ 1 file 0%", "0% of 1 KiB", "A cancel")
 	d.press("A").see("Stop sending").press("y").see("abandoned").lacks("↑ 1 file")
-	if files := must(alice.Files(w.ctx, "")); len(files) != 2 || files[0].State != core.StateRefused || files[1].State != core.StateAbandoned {
+	if files := must(files.Of(alice.Session).List(w.ctx, "")); len(files) != 2 || files[0].State != core.StateRefused || files[1].State != core.StateAbandoned {
 		t.Errorf("the files are %+v", files)
 	}
 }

@@ -20,13 +20,13 @@ type fileable interface {
 type filing struct {
 	command keymap.Command
 	to      mailbox.Folder
-	move    func(*app.Session, context.Context, mailbox.Selection) (mailbox.Change, error)
+	move    func(*mailbox.Mailbox, context.Context, mailbox.Selection) (mailbox.Change, error)
 }
 
 var filings = []filing{
-	{keymap.Restore, mailbox.Inbox, (*app.Session).Restore},
-	{keymap.Archive, mailbox.Archive, (*app.Session).Archive},
-	{keymap.Trash, mailbox.Trash, (*app.Session).Trash},
+	{keymap.Restore, mailbox.Inbox, (*mailbox.Mailbox).Restore},
+	{keymap.Archive, mailbox.Archive, (*mailbox.Mailbox).Archive},
+	{keymap.Trash, mailbox.Trash, (*mailbox.Mailbox).Trash},
 }
 
 // filingActions returns the moves out of a folder, and the marks.
@@ -114,7 +114,7 @@ func (m *model) file(f filing) {
 	var change mailbox.Change
 	selected := m.list.selected().id()
 	m.await(func(ctx context.Context, s *app.Session) (err error) {
-		change, err = f.move(s, ctx, selection)
+		change, err = f.move(s.Mailbox(), ctx, selection)
 		return err
 	}, func() {
 		moved := plural(change.Len(), "message")
@@ -138,7 +138,7 @@ func (m *model) undo() {
 		return
 	}
 	step := m.history[len(m.history)-1]
-	m.await(func(ctx context.Context, s *app.Session) error { return s.Undo(ctx, step.change) }, func() {
+	m.await(func(ctx context.Context, s *app.Session) error { return s.Mailbox().Undo(ctx, step.change) }, func() {
 		m.history = m.history[:len(m.history)-1]
 		m.say(theme.Good, step.undone)
 		m.reloadAfterChange(step.selected)

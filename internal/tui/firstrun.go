@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/pairing"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/theme"
@@ -67,7 +68,7 @@ func (m *model) newIdentity(name string, values []string) (id NewIdentity, probl
 		}
 		id.Code = codes[0]
 	}
-	switch link, err := app.ParseLink(relay); {
+	switch link, err := peers.ParseLink(relay); {
 	case errors.Is(err, pairing.ErrNoLink):
 	case err != nil:
 		return id, explain(err)

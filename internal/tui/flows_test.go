@@ -11,6 +11,8 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 )
 
@@ -51,7 +53,7 @@ func TestNewPeer(t *testing.T) {
 	d := w.openAlice().press("c", "nobody", "enter").see("Look up @nobody@127.0.0.1").press("y").see("✗")
 	d.press("ctrl+u", must(bob.OwnProfile(w.ctx)).Handle, "enter").see("must accept you").press("hello", "enter").see("· pending")
 	bob.pull()
-	must(bob.AcceptRequest(w.ctx, alice.ACEID(), ""))
+	must(peers.Of(bob.Session).AcceptRequest(w.ctx, alice.ACEID(), ""))
 	d.see("✓ admitted").press("p", "bobby", "enter", ":", "compose bobby", "enter", "first", "ctrl+s").see("→ relayed")
 	wantReceived(t, bob, "first")
 	d.press("B", "y", "enter").see("to confirm").press("ctrl+u", "block", "enter").see("You have blocked")
@@ -64,14 +66,14 @@ func TestComposePrefersAPetnameToAHandle(t *testing.T) {
 	alice, bob, robert := w.join("alice"), w.join("bob"), w.join("robert")
 	bob.ask(alice, "")
 	alice.pull()
-	must(alice.AcceptRequest(w.ctx, bob.ACEID(), ""))
+	must(peers.Of(alice.Session).AcceptRequest(w.ctx, bob.ACEID(), ""))
 	bob.pull()
 	if err := alice.Endpoint().SetName(w.ctx, bob.ACEID(), "Robert"); err != nil {
 		t.Fatal(err)
 	}
 	d := w.openAlice().press(":", "compose robert", "enter", "first", "ctrl+s").see("→ relayed")
 	wantReceived(t, bob, "first")
-	must(alice.Resolve(w.ctx, must(robert.OwnProfile(w.ctx)).Handle))
+	must(peers.Of(alice.Session).Resolve(w.ctx, must(robert.OwnProfile(w.ctx)).Handle))
 	d.press(":", "compose robert", "enter").see("could mean two peers")
 }
 
@@ -104,7 +106,7 @@ func TestSteeringHeldTexts(t *testing.T) {
 	d.press("g", "w").see("Edit and send this to bob").press("enter", "line", "ctrl+s").see("1 of 1")
 	d.press("x", "too early", "enter").see("No message waits")
 	wantReceived(t, bob, "first", "second", `third\nline`)
-	if review := must(alice.Review(w.ctx, held[3])); review.Note != "too early" {
+	if review := must(send.New(alice.Session).Review(w.ctx, held[3])); review.Note != "too early" {
 		t.Errorf("the review is %+v", review)
 	}
 }
@@ -230,13 +232,13 @@ func TestDeleteEmptyTrashAndErase(t *testing.T) {
 	d.press("D", "y").see("Deleted 1 message", "note-002").lacks("note-001")
 	d.press("esc", "d", "9", "E").see("Permanently delete 3 messages?")
 	alice.add(notes(4, 5, "")...)
-	late := must(alice.Messages(w.ctx, mailbox.Query{})).Messages[0].Position
-	must(alice.Trash(w.ctx, mailbox.Selection{Messages: []mailbox.Position{late}}))
+	late := must(alice.Mailbox().Messages(w.ctx, mailbox.Query{})).Messages[0].Position
+	must(alice.Mailbox().Trash(w.ctx, mailbox.Selection{Messages: []mailbox.Position{late}}))
 	d.press("y").see("Deleted 3 messages", "note-004").lacks("note-003").press("z").lacks("note-003")
 
 	bob.say(alice, "", "forget me")
 	d.press("1").see("forget me").press("X").see("deletes 1 message").press("erase", "enter").see("No conversations")
-	if d.press("7").lacks("admitted"); must(alice.CountMessagesWith(w.ctx, bob.ACEID())) != 0 {
+	if d.press("7").lacks("admitted"); must(alice.Mailbox().CountWith(w.ctx, bob.ACEID())) != 0 {
 		t.Error("messages of the erased contact remain")
 	}
 }

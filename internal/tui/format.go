@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/tui/deal"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
@@ -116,7 +117,7 @@ func stateNote(msg mailbox.Message) string {
 	case msg.HandlerError != "":
 		return "The handler failed: " + msg.HandlerError
 	case msg.State == core.StateRejected && msg.Type == file.ID && msg.RemoteCode != "":
-		return explain(app.Outcome(core.Outgoing{State: msg.State, RemoteCode: msg.RemoteCode}))
+		return explain(send.Outcome(core.Outgoing{State: msg.State, RemoteCode: msg.RemoteCode}))
 	case msg.State == core.StateRejected && msg.RemoteCode != "":
 		return "The peer rejected it: " + msg.RemoteCode
 	case msg.State == core.StateRejected:

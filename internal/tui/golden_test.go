@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/mailbox/mailboxtest"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
@@ -44,7 +45,7 @@ func (w *world) busyInbox() (alice, bob agent) {
 		mailboxtest.Text{Peer: mailboxtest.Peer(1), Text: "翻訳が完了しました 🎉 cafe\u0301 確認をお願いします", At: epoch.Unix() - 3600},
 	)
 	rfq := alice.send(bob, "manual", commerce.RFQ, `{"need":"Translate the manual","maxPrice":"200","currency":"USD"}`)
-	alice.FirstAttempt(w.ctx, must(alice.Approve(w.ctx, rfq)))
+	send.New(alice.Session).FirstAttempt(w.ctx, must(send.New(alice.Session).Approve(w.ctx, rfq)))
 	alice.send(bob, "logo", commerce.RFQ, `{"need":"A new logo"}`)
 	alice.say(bob, "", "Is the release ready?")
 	bob.pull()

@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/span"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/theme"
@@ -93,6 +94,6 @@ func (m *model) askToCancelLink(name string, p core.Pairing) {
 	}
 	m.confirm("Cancel the link?", "cancel it", draw.Paragraph(theme.Plain, "The link for "+name+" stops working."), operation{
 		success: "Cancelled the link.", cli: []string{"pair", "--cancel", p.ID},
-		run: func(ctx context.Context, s *app.Session) error { return errOf(s.CancelPairing(ctx, p.ID)) },
+		run: func(ctx context.Context, s *app.Session) error { return errOf(peers.Of(s).CancelPairing(ctx, p.ID)) },
 	})
 }

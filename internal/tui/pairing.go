@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/pairing"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/theme"
 	"github.com/ace-toolkit/ace/internal/tui/widget"
@@ -51,14 +52,14 @@ func (m *model) askForLink(petname string) {
 				}
 				own := s.Identity().Settings.RegisteredWith
 				o.Code = firstCode(slices.DeleteFunc(slices.Clone(codes), func(c relayapi.RegistrationCode) bool { return c.Digest() == own }))
-				made, err = s.CreateLink(ctx, o)
+				made, err = peers.Of(s).CreateLink(ctx, o)
 				return err
 			},
 		})
 		return false
 	}
 	m.openDialog(f.Add("Their name", petname, "only you see it").
-		Add("Your name", m.session.DisplayName(), "they see it").
+		Add("Your name", peers.Of(m.session).DisplayName(), "they see it").
 		AddOptionalSecret("Registration code", "for a newcomer to a private relay").
 		Add("Expires after", "", "7d").
 		Add("Ask me first", "", "no; with yes, you admit them in Requests"))
@@ -110,7 +111,7 @@ func (m *model) askToJoin(text string) {
 		Intro: draw.Paragraph(theme.Plain, "Paste the link that you were given. The person who made it becomes your contact. A registration code works too."),
 	}
 	f.Submit = func(values []string) bool {
-		link, err := app.ParseLink(values[0])
+		link, err := peers.ParseLink(values[0])
 		codes, codeErr := pastedCodes(values[0])
 		switch noLink := errors.Is(err, pairing.ErrNoLink); {
 		case noLink && codeErr == nil:
@@ -124,7 +125,7 @@ func (m *model) askToJoin(text string) {
 			return false
 		}
 		a := m.account
-		request := app.JoinRequest{Link: link, PairingNames: core.PairingNames{Petname: userinput.Trim(values[1]), DisplayName: values[2]}}
+		request := peers.JoinRequest{Link: link, PairingNames: core.PairingNames{Petname: userinput.Trim(values[1]), DisplayName: values[2]}}
 		var joined core.Pairing
 		m.performNamed(f, link.Inviter, &request.PairingNames, operation{
 			success: "Asked for contact. The answer appears in Contacts.", cli: []string{"join", "--no-wait"}, then: func() { m.followJoin(joined) },
@@ -132,7 +133,7 @@ func (m *model) askToJoin(text string) {
 				if err := a.registerFirst(ctx, func() error { return app.RegisterForLink(ctx, s, link, firstCode(codes)) }); err != nil {
 					return err
 				}
-				joined, err = s.Join(ctx, request)
+				joined, err = peers.Of(s).Join(ctx, request)
 				return err
 			},
 		})
@@ -140,7 +141,7 @@ func (m *model) askToJoin(text string) {
 	}
 	m.openDialog(f.Add("Link", text, "https://relay.example/join#…").
 		Add("Their name", "", "only you see it").
-		Add("Your name", m.session.DisplayName(), "they see it"))
+		Add("Your name", peers.Of(m.session).DisplayName(), "they see it"))
 }
 
 // followJoin reports the outcome of a join. It takes no focus, because the answer may come
@@ -165,7 +166,7 @@ func (m *model) followJoin(p core.Pairing) {
 		stop()
 		for range changes { // wait for the watcher
 		}
-		failed := a.session.PairingError(p)
+		failed := peers.Of(a.session).PairingError(p)
 		m.postFor(a, func() {
 			if failed != nil {
 				m.fail(failed)

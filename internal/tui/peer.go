@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/keymap"
@@ -37,10 +38,10 @@ func (m *model) peerActions(p mailbox.Peer) []action {
 // peerArgument names a peer on a command line.
 func peerArgument(p mailbox.Peer) string { return cmp.Or(p.Petname, p.Handle, p.ID) }
 
-func (m *model) withProfile(peer mailbox.Peer, then func(app.PeerProfile)) {
-	var p app.PeerProfile
+func (m *model) withProfile(peer mailbox.Peer, then func(peers.Profile)) {
+	var p peers.Profile
 	m.await(func(ctx context.Context, s *app.Session) (err error) {
-		p, err = s.PeerProfile(ctx, peer.ID)
+		p, err = peers.Of(s).Profile(ctx, peer.ID)
 		return err
 	}, func() { then(p) })
 }
@@ -48,7 +49,7 @@ func (m *model) withProfile(peer mailbox.Peer, then func(app.PeerProfile)) {
 // showProfile opens a dialog with what is stored about a peer. A missing card is
 // fetched and added while the dialog is open.
 func (m *model) showProfile(peer mailbox.Peer, open func(*draw.Doc) *widget.Notice) {
-	m.withProfile(peer, func(stored app.PeerProfile) {
+	m.withProfile(peer, func(stored peers.Profile) {
 		doc := profileDoc(stored, m.now())
 		if stored.Card != nil && (stored.Card.Handle == "" || stored.Names.Handle != "") {
 			open(doc)
@@ -56,9 +57,9 @@ func (m *model) showProfile(peer mailbox.Peer, open func(*draw.Doc) *widget.Noti
 		}
 		n := open(new(draw.Doc).Append(doc).Gap().Text(theme.Muted, "Fetching the card…"))
 		n.Loading = true
-		var fetched app.PeerProfile
+		var fetched peers.Profile
 		m.start(func(ctx context.Context, s *app.Session) (err error) {
-			fetched, err = s.FetchPeerProfile(ctx, peer.ID)
+			fetched, err = peers.Of(s).FetchProfile(ctx, peer.ID)
 			return err
 		}, func(err error) {
 			n.Loading = false
@@ -83,10 +84,10 @@ func (m *model) learnHandles() {
 	}
 	id := m.list.entries[i].(conversation).Peer.ID
 	m.load(&m.handleLoader, nil, func(ctx context.Context, s *app.Session) error {
-		if p, err := s.PeerProfile(ctx, id); err != nil || p.State != admitted {
+		if p, err := peers.Of(s).Profile(ctx, id); err != nil || p.State != admitted {
 			return err
 		}
-		return errOf(s.FetchPeerProfile(ctx, id))
+		return errOf(peers.Of(s).FetchProfile(ctx, id))
 	}, func(error) { // after a failure the list keeps showing the ID
 		m.lookedUp[id] = true
 		m.learnHandles()
@@ -94,7 +95,7 @@ func (m *model) learnHandles() {
 }
 
 // profileDoc shows what is verified about a peer, and below it what the peer claims.
-func profileDoc(p app.PeerProfile, now time.Time) *draw.Doc {
+func profileDoc(p peers.Profile, now time.Time) *draw.Doc {
 	doc := new(draw.Doc).
 		Field("Petname", theme.Peer, p.Names.Petname).
 		Field("Handle", theme.Plain, p.Names.Handle).
@@ -129,7 +130,7 @@ func addSafetyWords(doc *draw.Doc, words []string, advice string) {
 }
 
 // addPeerWarnings reports a block and a change of the peer's keys (01#pinning).
-func addPeerWarnings(doc *draw.Doc, p app.PeerProfile, now time.Time) {
+func addPeerWarnings(doc *draw.Doc, p peers.Profile, now time.Time) {
 	if p.State == blocked {
 		doc.Gap().Text(theme.Bad, "✗ You have blocked this peer.")
 	}
@@ -158,7 +159,7 @@ func (m *model) rename(p mailbox.Peer) {
 	m.openDialog(f.Add("Petname", p.Petname, ""))
 }
 
-func (m *model) toggleBlock(p app.PeerProfile) {
+func (m *model) toggleBlock(p peers.Profile) {
 	name, id := p.Names.Name(), p.Names.ID
 	if p.State == blocked {
 		m.confirm("Unblock "+name+"?", "unblock", draw.Paragraph(theme.Plain, "The peer can then ask for contact again."), operation{

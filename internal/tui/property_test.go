@@ -15,7 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/core/wire"
-	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
@@ -33,12 +33,12 @@ func TestRandomKeys(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			w := newWorld(t)
 			alice, bob := w.busyInbox()
-			before := must(alice.Counts(w.ctx))
+			before := must(alice.Mailbox().Counts(w.ctx))
 			added := useRandomly(w.openAlice(), alice, rand.New(rand.NewPCG(seed, 0)))
-			after := must(alice.Counts(w.ctx))
+			after := must(alice.Mailbox().Counts(w.ctx))
 			total := func(c mailbox.Counts) int { return c.Inbox.Messages + c.Archive.Messages + c.Trash.Messages }
 			if total(after) < total(before)+added || after.Requests != before.Requests || after.Quarantine != before.Quarantine ||
-				after.Approvals < before.Approvals || after.Outbox < before.Outbox || alice.Blocks(w.ctx, bob.ACEID()) {
+				after.Approvals < before.Approvals || after.Outbox < before.Outbox || peers.Of(alice.Session).Blocks(w.ctx, bob.ACEID()) {
 				t.Errorf("something was decided or lost: %+v and %d arrivals became %+v", before, added, after)
 			}
 		})
@@ -140,6 +140,6 @@ func remoteContent(text string) (entries []entry, messages []mailbox.Message, do
 	card := &descriptor.CardBundle{CardRecord: descriptor.CardRecord{Card: descriptor.Card{Description: text, Tags: []string{text}}}}
 	failed := failedPacket{core.Quarantined{From: text, MessageID: text, Code: text}}
 	return append(entries, request{ContactRequest: asked, peer: peer}, failed), messages, append(docs, failed.doc(epoch),
-		profileDoc(app.PeerProfile{Names: peer, KnownPeer: core.KnownPeer{Card: card, Request: &asked}}, epoch),
+		profileDoc(peers.Profile{Names: peer, KnownPeer: core.KnownPeer{Card: card, Request: &asked}}, epoch),
 		timelineDoc([]core.TraceEvent{{RemoteCode: text}, {Relay: text}}, epoch))
 }

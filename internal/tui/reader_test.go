@@ -14,7 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/mailbox/mailboxtest"
 )
 
-func (a agent) unread() int { return must(a.Counts(a.ctx)).Inbox.Unread }
+func (a agent) unread() int { return must(a.Mailbox().Counts(a.ctx)).Inbox.Unread }
 
 func numberedLines(n int) string {
 	var b strings.Builder
@@ -89,8 +89,8 @@ func TestCommandsActOnTheSelectedMessage(t *testing.T) {
 	d.press("i").see(`"note-001"`).press("esc", "r").see("> note-001").press("esc", "U").see("1 new")
 	d.press("j", "d").see("Moved 1 message to the trash", "┃ note-003").lacks("note-002")
 	d.press("K", "K", "e").see("archived", "┃ note-000")
-	counts := must(alice.Counts(w.ctx))
-	if want := (mailbox.FolderCount{Messages: 2, Unread: 1}); counts.Inbox != want || counts.Trash.Messages != 1 || len(must(alice.Drafts(w.ctx))) > 0 {
+	counts := must(alice.Mailbox().Counts(w.ctx))
+	if want := (mailbox.FolderCount{Messages: 2, Unread: 1}); counts.Inbox != want || counts.Trash.Messages != 1 || len(must(alice.Mailbox().Drafts(w.ctx))) > 0 {
 		t.Errorf("counts %+v", counts)
 	}
 	d.press("zzz").see("note-002").lacks("archived").lacks("1 new")

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
@@ -50,12 +51,12 @@ func (m *model) writeTo(typed string) {
 		contacts []string
 	)
 	m.await(func(ctx context.Context, s *app.Session) (err error) {
-		if exact = s.IsNameOrID(ctx, typed); exact {
+		if exact = peers.Of(s).IsNameOrID(ctx, typed); exact {
 			return nil
 		}
-		known, err = s.PeersWithShortHandle(ctx, typed)
+		known, err = s.Mailbox().PeersWithShortHandle(ctx, typed)
 		for _, peer := range known {
-			if p, err := s.PeerProfile(ctx, peer.ID); err == nil && p.State == admitted {
+			if p, err := peers.Of(s).Profile(ctx, peer.ID); err == nil && p.State == admitted {
 				contacts = append(contacts, peer.ID)
 			}
 		}
@@ -103,16 +104,16 @@ func (m *model) lookUp(address string) {
 	cancelled := false
 	f := &widget.Form{Title: "Write to", Verb: "look up", Cancel: func() { cancelled = true }}
 	f.Submit = func(values []string) bool {
-		var p app.PeerProfile
+		var p peers.Profile
 		m.perform(operation{
 			form: f, success: "Found the peer.", cli: []string{"lookup", values[0]},
 			run: func(ctx context.Context, s *app.Session) error {
-				id, err := s.ResolveOther(ctx, strings.TrimSpace(values[0]))
+				id, err := peers.Of(s).ResolveOther(ctx, strings.TrimSpace(values[0]))
 				if err == nil {
-					p, err = s.PeerProfile(ctx, id)
+					p, err = peers.Of(s).Profile(ctx, id)
 				}
 				if err == nil && p.State != admitted {
-					p, err = s.FetchPeerProfile(ctx, id)
+					p, err = peers.Of(s).FetchProfile(ctx, id)
 				}
 				return err
 			},
@@ -134,7 +135,7 @@ func (m *model) lookUp(address string) {
 
 // askForContact sends a contact request, which must precede the first message
 // (05#flow step 1).
-func (m *model) askForContact(p app.PeerProfile) {
+func (m *model) askForContact(p peers.Profile) {
 	intro := draw.Paragraph(theme.Plain, "This peer must accept you before you can write.").Gap().Append(profileDoc(p, m.now()))
 	f := &widget.Form{Title: "Ask " + p.Names.Name() + " for contact", Verb: "send request", Intro: intro}
 	f.Submit = func(values []string) bool {
@@ -142,7 +143,7 @@ func (m *model) askForContact(p app.PeerProfile) {
 			form: f, success: "Request sent. You can write once the peer accepts.",
 			cli: []string{"connect", peerArgument(p.Names)},
 			run: func(ctx context.Context, s *app.Session) error {
-				return errOf(s.Connect(ctx, app.ConnectRequest{Peer: p.Names.ID, Note: values[0]}))
+				return errOf(peers.Of(s).Connect(ctx, peers.ConnectRequest{Peer: p.Names.ID, Note: values[0]}))
 			},
 			then: func() {
 				m.chooseBox(contactsName)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/theme"
@@ -48,7 +49,7 @@ func (m *model) parseQuery(f *widget.Form, text string, apply func(string, mailb
 		invalid  error
 	)
 	m.await(func(ctx context.Context, s *app.Session) error {
-		filter, warnings, invalid = s.ParseFilter(ctx, text)
+		filter, warnings, invalid = peers.Of(s).ParseFilter(ctx, text)
 		return nil
 	}, func() {
 		if invalid != nil {
@@ -70,7 +71,7 @@ func (m *model) search(text string, f mailbox.Filter) {
 	a, l, pattern := m.account, &m.list, wordPattern(f.Words)
 	m.setList(list{box: l.box, query: text, filter: f, pattern: pattern, searching: true})
 	m.load(&l.loader, nil, func(ctx context.Context, s *app.Session) error {
-		return s.Search(ctx, mailbox.Query{Filter: f, Limit: maxHits}, func(msg mailbox.Message) error {
+		return s.Mailbox().Search(ctx, mailbox.Query{Filter: f, Limit: maxHits}, func(msg mailbox.Message) error {
 			found := hit{msg, excerpt(msg, pattern)}
 			m.postFor(a, func() {
 				if ctx.Err() == nil {

@@ -66,7 +66,7 @@ func (m *model) inOrder(work job) job {
 func (m *model) markSeen(positions []mailbox.Position) {
 	if len(positions) > 0 {
 		m.start(m.inOrder(func(ctx context.Context, s *app.Session) error {
-			return errOf(s.MarkSeen(ctx, mailbox.Selection{Messages: positions}))
+			return errOf(s.Mailbox().MarkSeen(ctx, mailbox.Selection{Messages: positions}))
 		}), func(err error) { m.writeErr = err })
 	}
 }
@@ -74,7 +74,9 @@ func (m *model) markSeen(positions []mailbox.Position) {
 // markRead marks the marked entries, or else the whole selected one, as seen.
 func (m *model) markRead() {
 	selection := m.list.selection()
-	m.changeMarks("read", func(ctx context.Context, s *app.Session) (mailbox.Change, error) { return s.MarkSeen(ctx, selection) })
+	m.changeMarks("read", func(ctx context.Context, s *app.Session) (mailbox.Change, error) {
+		return s.Mailbox().MarkSeen(ctx, selection)
+	})
 }
 
 // markUnread makes the selected message unread, or the last received message of each
@@ -87,14 +89,14 @@ func (m *model) markUnread() {
 	m.changeMarks("unread", func(ctx context.Context, s *app.Session) (mailbox.Change, error) {
 		for _, c := range selection.Conversations {
 			q := mailbox.Query{Conversation: c.Key, Filter: mailbox.Filter{Folder: c.Folder, Received: true}, Cursor: c.Last.Position + 1, Limit: 1}
-			if err := s.Search(ctx, q, func(msg mailbox.Message) error {
+			if err := s.Mailbox().Search(ctx, q, func(msg mailbox.Message) error {
 				selection.Messages = append(selection.Messages, msg.Position)
 				return nil
 			}); err != nil {
 				return mailbox.Change{}, err
 			}
 		}
-		return s.MarkUnseen(ctx, mailbox.Selection{Messages: selection.Messages})
+		return s.Mailbox().MarkUnseen(ctx, mailbox.Selection{Messages: selection.Messages})
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/task"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/redact"
@@ -37,13 +38,13 @@ func endpointJob[A, T any](method func(*core.Endpoint, context.Context, A) (T, e
 	}
 }
 
-// outboxJob calls a session method on the current state of an outgoing message, and
+// outboxJob calls a method of the sender on the current state of an outgoing message, and
 // stores the new state in out.
-func outboxJob(method func(*app.Session, context.Context, core.Outgoing) (core.Outgoing, error), messageID string, out *core.Outgoing) job {
+func outboxJob(method func(*send.Sender, context.Context, core.Outgoing) (core.Outgoing, error), messageID string, out *core.Outgoing) job {
 	return func(ctx context.Context, s *app.Session) error {
 		return s.Use(func(e *core.Endpoint) (err error) {
 			if *out, err = e.OutboxEntry(ctx, messageID); err == nil {
-				*out, err = method(s, ctx, *out)
+				*out, err = method(send.New(s), ctx, *out)
 			}
 			return err
 		})
@@ -52,7 +53,7 @@ func outboxJob(method func(*app.Session, context.Context, core.Outgoing) (core.O
 
 // queue stores an outgoing message without attempting it.
 func queue(ctx context.Context, s *app.Session, to mailbox.Key, messageType string, body wire.Value) (core.Outgoing, error) {
-	return s.Send(ctx, app.SendRequest{To: to.Peer, ThreadID: to.ThreadID, Type: messageType, Body: body, ExactBody: true, QueueOnly: true})
+	return send.New(s).Send(ctx, send.Request{To: to.Peer, ThreadID: to.ThreadID, Type: messageType, Body: body, ExactBody: true, QueueOnly: true})
 }
 
 // explain returns an error's message and the next step.

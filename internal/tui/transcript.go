@@ -13,6 +13,8 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/tui/deal"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
@@ -39,7 +41,7 @@ func (c conversation) read(ctx context.Context, s *app.Session, r readRequest) (
 	if r.window.From != 0 {
 		return c.readWindow(ctx, s, r, r.previous.divider)
 	}
-	unread, err := s.FirstUnread(ctx, c.Key, cmp.Or(c.Folder, mailbox.Inbox))
+	unread, err := s.Mailbox().FirstUnread(ctx, c.Key, cmp.Or(c.Folder, mailbox.Inbox))
 	if err != nil {
 		return page{}, err
 	}
@@ -57,11 +59,11 @@ func (c conversation) readWindow(ctx context.Context, s *app.Session, r readRequ
 	if c.Folder == mailbox.Trash {
 		r.window.Folder = mailbox.Trash
 	}
-	w, err := s.Window(ctx, r.window)
+	w, err := s.Mailbox().Window(ctx, r.window)
 	if err != nil {
 		return page{}, err
 	}
-	peer, err := s.PeerProfile(ctx, c.Peer.ID)
+	peer, err := peers.Of(s).Profile(ctx, c.Peer.ID)
 	if err != nil {
 		return page{}, err
 	}
@@ -74,7 +76,7 @@ func (c conversation) readWindow(ctx context.Context, s *app.Session, r readRequ
 	if w.Newer {
 		return p, nil
 	}
-	thread, ok, err := s.CommerceThread(ctx, c.Key)
+	thread, ok, err := send.New(s).CommerceThread(ctx, c.Key)
 	if ok {
 		p.doc.Gap().Append(threadDoc(thread, r.now))
 	}

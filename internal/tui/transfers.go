@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/theme"
@@ -27,15 +28,15 @@ func inFlight(files []core.File) transfers {
 }
 
 func (m *model) loadTransfers() {
-	var files []core.File
+	var list []core.File
 	m.load(&m.transfersLoader, m.loadTransfers, func(ctx context.Context, s *app.Session) (err error) {
-		files, err = s.Files(ctx, "")
+		list, err = files.Of(s).List(ctx, "")
 		return err
 	}, func(error) { // the Files mailbox reports a failure
-		if len(files) > 0 {
+		if len(list) > 0 {
 			m.addFilesBox()
 		}
-		if now := inFlight(files); !slices.Equal(now, m.transfers) {
+		if now := inFlight(list); !slices.Equal(now, m.transfers) {
 			m.transfers = now
 			m.loadReader()
 		}

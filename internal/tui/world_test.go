@@ -20,6 +20,8 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/failpoint"
 	"github.com/ace-toolkit/ace/internal/mailbox/mailboxtest"
@@ -124,13 +126,13 @@ func (w *world) pair() (alice, bob agent) {
 	alice, bob = w.join("alice"), w.join("bob")
 	bob.ask(alice, "")
 	alice.pull()
-	must(alice.AcceptRequest(w.ctx, bob.ACEID(), "bob"))
+	must(peers.Of(alice.Session).AcceptRequest(w.ctx, bob.ACEID(), "bob"))
 	bob.pull()
 	return alice, bob
 }
 
 func (a agent) ask(peer agent, note string) {
-	must(a.Connect(a.ctx, app.ConnectRequest{Peer: peer.ACEID(), Note: note}))
+	must(peers.Of(a.Session).Connect(a.ctx, peers.ConnectRequest{Peer: peer.ACEID(), Note: note}))
 }
 
 // pull receives, and returns the bodies of the new messages.
@@ -144,7 +146,7 @@ func (a agent) pull() (bodies []string) {
 }
 
 func (a agent) send(to agent, threadID, messageType, body string) core.Outgoing {
-	return must(a.Send(a.ctx, app.SendRequest{To: to.ACEID(), ThreadID: threadID, Type: messageType, Body: must(wire.Parse([]byte(body), 8))}))
+	return must(send.New(a.Session).Send(a.ctx, send.Request{To: to.ACEID(), ThreadID: threadID, Type: messageType, Body: must(wire.Parse([]byte(body), 8))}))
 }
 
 func (a agent) say(to agent, threadID, text string) core.Outgoing {
@@ -153,7 +155,7 @@ func (a agent) say(to agent, threadID, text string) core.Outgoing {
 
 // deliver sends a message and waits for its receipt.
 func (a agent) deliver(to agent, threadID, messageType, body string) {
-	must(a.Wait(a.ctx, a.send(to, threadID, messageType, body), core.StateDelivered))
+	must(send.New(a.Session).Wait(a.ctx, a.send(to, threadID, messageType, body), core.StateDelivered))
 }
 
 func (a agent) update(change func(*store.Tx) error) {

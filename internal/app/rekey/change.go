@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -102,7 +103,7 @@ func (c *Change) addEffects(ctx context.Context, s *app.Session) error {
 	c.Plan.PermitsVoided, c.Plan.Refreshes = &effects.Permits, effects.Refreshes
 	c.Plan.ClosedPeers = []ClosedPeer{}
 	for _, peer := range effects.Closed {
-		sealed := !s.HasGivenUp(ctx, peer.ACEID)
+		sealed := !peers.Of(s).HasGivenUp(ctx, peer.ACEID)
 		c.Plan.ClosedPeers = append(c.Plan.ClosedPeers, ClosedPeer{peer.ACEID, view.OrNull(peer.Name), peer.Known, peer.Lost, c.Identity.Settings.Reconnect, sealed})
 	}
 	return nil

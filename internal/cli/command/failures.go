@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/news"
 )
 
 // failuresTimeout keeps a busy store from delaying the exit.
 const failuresTimeout = time.Second
 
 // Audience returns whom this command tells of failures, or "" if nobody would see them.
-func (a *Invocation) Audience() app.Audience {
+func (a *Invocation) Audience() news.Audience {
 	inHandler := a.IO.Env("ACE_MESSAGE_ID") != ""
 	switch {
 	case a.Flags.Quiet, inHandler, a.Options.Command == "", strings.Contains(a.Options.Command, "__complete"):
@@ -22,9 +23,9 @@ func (a *Invocation) Audience() app.Audience {
 	case strings.HasSuffix(a.Options.Command, "wait news"):
 		return "" // a model may get its output as the user's words, and a peer chooses the code of a rejection
 	case a.IO.ErrTTY:
-		return app.Person
+		return news.Person
 	}
-	return app.Script
+	return news.Script
 }
 
 // takeFailures warns of the failures when a session closes, except for one that the command
@@ -35,8 +36,8 @@ func (a *Invocation) takeFailures(s *app.Session) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), failuresTimeout)
 	defer cancel()
-	s.ShowFailures(ctx, a.Audience(), func(failures []app.Failure) bool {
-		lines := takenFailures(s.DescribeFailures(slices.DeleteFunc(failures, s.IsOutcome)))
+	news.NewReader(s).ShowFailures(ctx, a.Audience(), func(failures []news.Failure) bool {
+		lines := takenFailures(news.NewReader(s).DescribeFailures(slices.DeleteFunc(failures, news.NewReader(s).IsOutcome)))
 		if last := a.failures.Load(); last != nil && slices.Equal(*last, lines) {
 			return true // an earlier session has printed them, and could not record that
 		}

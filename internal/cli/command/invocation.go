@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/pairing"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/redact"
@@ -142,7 +143,7 @@ func (a *Invocation) printLabelled(i ink, label, text string) {
 
 // WithPeer opens a session, resolves typed with find, and calls f within --timeout.
 func (a *Invocation) WithPeer(ctx context.Context, open func(context.Context) (*app.Session, error),
-	find func(*app.Session, context.Context, string) (string, error), typed string,
+	find func(*peers.Service, context.Context, string) (string, error), typed string,
 	f func(ctx context.Context, s *app.Session, peer string) error) error {
 	s, err := open(ctx)
 	if err != nil {
@@ -151,7 +152,7 @@ func (a *Invocation) WithPeer(ctx context.Context, open func(context.Context) (*
 	defer s.Close()
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
-	peer, err := find(s, ctx, typed)
+	peer, err := find(peers.Of(s), ctx, typed)
 	if err != nil {
 		return err
 	}

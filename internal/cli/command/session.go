@@ -26,6 +26,6 @@ func (a *Invocation) peerName(aceID string) string {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), nameLookupTimeout)
 	defer cancel()
-	peer, _ := s.PeerNames(ctx, aceID)
+	peer, _ := s.Mailbox().PeerNames(ctx, aceID)
 	return cmp.Or(peer.Petname, peer.Handle)
 }

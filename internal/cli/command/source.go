@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/userinput"
@@ -28,9 +29,9 @@ type Source struct {
 
 // Sources checks the arguments of --file before anything is queued. name replaces the
 // sources' names unless it is "". text holds the caption, if there is one.
-func (a *Invocation) Sources(ctx context.Context, files []string, name string, text []string, o TextOptions) (sources []Source, err error) {
+func (a *Invocation) Sources(ctx context.Context, paths []string, name string, text []string, o TextOptions) (sources []Source, err error) {
 	caption := ""
-	if len(files) > 0 && len(text) > 0 && text[0] != "" {
+	if len(paths) > 0 && len(text) > 0 && text[0] != "" {
 		body, err := a.TextBody(text, o)
 		if err != nil {
 			return nil, err
@@ -40,13 +41,13 @@ func (a *Invocation) Sources(ctx context.Context, files []string, name string, t
 			a.Warn("%q is the caption; to send that file too, repeat --file", caption)
 		}
 	}
-	for _, typed := range files {
+	for _, typed := range paths {
 		s, err := a.source(ctx, typed)
 		if err != nil {
 			return nil, err
 		}
-		s.Name, s.Caption = app.FileName(cmp.Or(name, s.Name)), caption
-		if err := app.CheckFileInfo(s.Name, caption); err != nil {
+		s.Name, s.Caption = files.Name(cmp.Or(name, s.Name)), caption
+		if err := files.CheckInfo(s.Name, caption); err != nil {
 			return nil, err
 		}
 		sources = append(sources, s)
@@ -67,12 +68,12 @@ func (a *Invocation) source(ctx context.Context, typed string) (s Source, err er
 	s.Name = filepath.Base(s.path)
 	switch info, err := os.Stat(s.path); {
 	case err == nil && info.IsDir():
-		s.Name, s.folder = app.ArchiveName(s.path), true
+		s.Name, s.folder = files.ArchiveName(s.path), true
 		return s, nil
 	case err == nil && !info.Mode().IsRegular(): // a pipe can be opened only once
 		return s, nil
 	}
-	f, err := app.OpenToSend(ctx, s.path)
+	f, err := files.OpenToSend(ctx, s.path)
 	if err != nil {
 		return s, err
 	}
@@ -84,16 +85,16 @@ func (a *Invocation) Stage(ctx context.Context, s *app.Session, source Source, p
 	content := io.NopCloser(a.IO.In)
 	switch {
 	case source.folder:
-		content = a.Archive(ctx, source.path)
+		content = files.Archive(ctx, a.App, source.path)
 	case source.path != "":
-		f, err := app.OpenToSend(ctx, source.path)
+		f, err := files.OpenToSend(ctx, source.path)
 		if err != nil {
 			return nil, err
 		}
 		content = f
 	}
 	defer content.Close()
-	return s.StageFile(ctx, source.Name, source.Caption, progress.Reader("encrypting "+termtext.Line(source.Name), interruptible{ctx, content}))
+	return files.Of(s).Stage(ctx, source.Name, source.Caption, progress.Reader("encrypting "+termtext.Line(source.Name), interruptible{ctx, content}))
 }
 
 // interruptible is a reader that returns when ctx ends, even from a silent pipe. The

@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/userinput"
 )
@@ -41,7 +42,7 @@ func (o TextOptions) Clean(text string) string {
 // Body returns the body of a text message, after [TextOptions.Clean].
 func (o TextOptions) Body(text string) (wire.Value, error) {
 	text = o.Clean(text)
-	body, err := app.TextBody(text)
+	body, err := send.TextBody(text)
 	if err != nil {
 		return body, WithEncodingHint(err)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 )
@@ -41,7 +42,7 @@ func newListCmd(a *command.Invocation) *cobra.Command {
 			return err
 		}
 		defer s.Close()
-		files, err := s.Files(ctx, "")
+		files, err := files.Of(s).List(ctx, "")
 		if err != nil {
 			return err
 		}
@@ -78,7 +79,7 @@ arrive. To delete a file that has arrived, delete its message.`,
 		}
 		ctx, cancel := a.Deadline(ctx)
 		defer cancel()
-		if f, err = s.CancelFile(ctx, f); err != nil {
+		if f, err = files.Of(s).Cancel(ctx, f); err != nil {
 			return err
 		}
 		return a.Print(newFileResult(f))
@@ -93,7 +94,7 @@ func withFile(a *command.Invocation, do func(context.Context, *app.Session, core
 			return err
 		}
 		defer s.Close()
-		f, err := s.FindFile(ctx, args[0])
+		f, err := files.Of(s).Find(ctx, args[0])
 		if err != nil {
 			return err
 		}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
@@ -118,7 +118,7 @@ func TestLimitAndCancel(t *testing.T) {
 	r := p.Try(alice("send", p.Bob, "--file", large)...)
 	p.Says(apperr.ExitOK, "refused one or more files (file_too_large); to accept larger files", bob("pull")...)
 	p.Says(apperr.ExitOK, "files.max_size", bob("status")...)
-	p.Says(apperr.ExitOf(app.Outcome(core.Outgoing{State: core.StateRejected})), "files.max_size", alice("wait", "receipt", strings.Fields(r.Out)[2])...)
+	p.Says(apperr.ExitOf(send.Outcome(core.Outgoing{State: core.StateRejected})), "files.max_size", alice("wait", "receipt", strings.Fields(r.Out)[2])...)
 
 	id := p.Must(alice("send", p.Bob, "--file", p.Write("small", "x"), "--no-attempt", "--jq", ".message_id")...)
 	p.Says(apperr.ExitOK, "abandoned", alice("file", "cancel", id)...)

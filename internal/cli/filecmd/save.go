@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
@@ -64,7 +65,7 @@ func save(ctx context.Context, a *command.Invocation, s *app.Session, f core.Fil
 	if output == "-" || descriptorOf(output) == "1" {
 		return copyToOutput(ctx, a, s, f)
 	}
-	path := app.SavePath(f, output)
+	path := files.SavePath(f, output)
 	if isStream(output) { // not path, which a sender's name may have completed
 		err = copyToStream(ctx, s, f, output)
 	} else {
@@ -79,7 +80,7 @@ func save(ctx context.Context, a *command.Invocation, s *app.Session, f core.Fil
 func saveAs(ctx context.Context, a *command.Invocation, s *app.Session, f core.File, path string, force bool) error {
 	a.IO.CatchSignals()
 	if !force {
-		err := s.SaveFile(ctx, f, path)
+		err := files.Of(s).Save(ctx, f, path)
 		if !errors.Is(err, fs.ErrExist) || !a.Interactive() || a.Flags.Yes {
 			return err
 		}
@@ -87,7 +88,7 @@ func saveAs(ctx context.Context, a *command.Invocation, s *app.Session, f core.F
 			return err
 		}
 	}
-	return s.ReplaceFile(ctx, f, path)
+	return files.Of(s).Replace(ctx, f, path)
 }
 
 // savedResult is the result of ace file save.

@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 )
@@ -34,7 +35,7 @@ func saveAll(ctx context.Context, a *command.Invocation, output string) (err err
 		return err
 	}
 	defer s.Close()
-	files, err := s.Files(ctx, "")
+	files, err := files.Of(s).List(ctx, "")
 	if err != nil {
 		return err
 	}
@@ -63,7 +64,7 @@ func saveOnce(ctx context.Context, s *app.Session, f core.File, folder string) (
 	extension := filepath.Ext(name)
 	for _, suffix := range []string{"", "-" + f.MessageID[:8], "-" + f.MessageID} {
 		path = filepath.Join(folder, strings.TrimSuffix(name, extension)+suffix+extension)
-		if err = s.SaveFile(ctx, f, path); !errors.Is(err, fs.ErrExist) {
+		if err = files.Of(s).Save(ctx, f, path); !errors.Is(err, fs.ErrExist) {
 			return path, err
 		}
 		if isCopy(path, f) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/userinput"
@@ -54,7 +55,7 @@ func copyToOutput(ctx context.Context, a *command.Invocation, s *app.Session, f 
 	case a.Flags.JSON:
 		return apperr.Usagef("-o - writes the file itself, so it cannot be combined with JSON output")
 	}
-	return s.CopyFile(ctx, f, a.IO.Out)
+	return files.Of(s).Copy(ctx, f, a.IO.Out)
 }
 
 // copyToStream writes a file through a path for which [isStream] holds.
@@ -64,7 +65,7 @@ func copyToStream(ctx context.Context, s *app.Session, f core.File, path string)
 		if term.IsTerminal(int(out.Fd())) {
 			return errors.Join(errTerminal(), out.Close())
 		}
-		_, err = userinput.Interruptible(ctx, func() (struct{}, error) { return struct{}{}, errors.Join(s.CopyFile(ctx, f, out), out.Close()) })
+		_, err = userinput.Interruptible(ctx, func() (struct{}, error) { return struct{}{}, errors.Join(files.Of(s).Copy(ctx, f, out), out.Close()) })
 	}
 	if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Path == path {
 		return apperr.Usagef("cannot write to %s: %v", path, failed.Err)

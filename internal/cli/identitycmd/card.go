@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -84,7 +85,7 @@ func (r ownCardResult) Render(p *view.Page) {
 }
 
 func runCardShowPeer(ctx context.Context, a *command.Invocation, typed string) error {
-	return a.WithPeer(ctx, a.OpenOnline, (*app.Session).Resolve, typed, func(ctx context.Context, s *app.Session, id string) error {
+	return a.WithPeer(ctx, a.OpenOnline, (*peers.Service).Resolve, typed, func(ctx context.Context, s *app.Session, id string) error {
 		found, err := s.Endpoint().Lookup(ctx, id)
 		if err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -63,7 +64,7 @@ func runCardRegistration(ctx context.Context, a *command.Invocation, typed, file
 	if err != nil {
 		return err
 	}
-	return a.WithPeer(ctx, a.OpenOnline, (*app.Session).Resolve, typed, func(ctx context.Context, s *app.Session, id string) error {
+	return a.WithPeer(ctx, a.OpenOnline, (*peers.Service).Resolve, typed, func(ctx context.Context, s *app.Session, id string) error {
 		named, err := descriptor.ClaimsACE(text, id)
 		if err != nil {
 			return fault.Wrap(fault.InvalidArgument, err)

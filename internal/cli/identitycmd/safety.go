@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/safety"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -71,7 +72,7 @@ func runIdentitySafety(ctx context.Context, a *command.Invocation, args []string
 		}
 		return a.Print(newSafetyResult(log, id.Name, true))
 	}
-	return a.WithPeer(ctx, a.OpenLocal, (*app.Session).Resolve, args[0], func(ctx context.Context, s *app.Session, peer string) error {
+	return a.WithPeer(ctx, a.OpenLocal, (*peers.Service).Resolve, args[0], func(ctx context.Context, s *app.Session, peer string) error {
 		log, err := s.Endpoint().PinnedLog(ctx, peer)
 		if err != nil {
 			return apperr.WithHint(err, "fetch and pin the peer's keys first: ace lookup %s", peer)

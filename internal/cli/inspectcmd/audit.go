@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
@@ -140,7 +141,7 @@ func runAudit(ctx context.Context, a *command.Invocation, o auditOptions) error 
 	}
 	defer s.Close()
 	if o.peer != "" {
-		if f.Peer, err = s.Resolve(ctx, o.peer); err != nil {
+		if f.Peer, err = peers.Of(s).Resolve(ctx, o.peer); err != nil {
 			return err
 		}
 	}

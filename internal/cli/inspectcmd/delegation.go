@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/delegation"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/span"
@@ -94,7 +95,7 @@ func runDelegationIssue(ctx context.Context, a *command.Invocation, peer string,
 		return err
 	}
 	defer s.Close()
-	subject, err := s.ResolveOther(ctx, peer)
+	subject, err := peers.Of(s).ResolveOther(ctx, peer)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
@@ -135,7 +136,7 @@ func runDelegationWithdraw(ctx context.Context, a *command.Invocation, issuer st
 		return err
 	}
 	defer s.Close()
-	if issuer, err = s.Resolve(ctx, issuer); err != nil {
+	if issuer, err = peers.Of(s).Resolve(ctx, issuer); err != nil {
 		return err
 	}
 	err = a.ChangeSettings(s.Identity(), func(s *config.Settings) error {

@@ -17,6 +17,7 @@ import (
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
@@ -223,7 +224,7 @@ func inspectOutgoing(ctx context.Context, a *command.Invocation, typed string) e
 		return err
 	}
 	defer s.Close()
-	entry, err := s.Outgoing(ctx, typed)
+	entry, err := send.New(s).Outgoing(ctx, typed)
 	if err != nil {
 		return apperr.Hintf(err, "list your outgoing messages: ace outbox list")
 	}

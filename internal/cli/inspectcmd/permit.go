@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -107,10 +108,10 @@ func runPermitList(ctx context.Context, a *command.Invocation, listed func(core.
 }
 
 func runPermitRenew(ctx context.Context, a *command.Invocation, typed string) error {
-	return a.WithPeer(ctx, a.OpenOnline, (*app.Session).ResolveOther, typed, func(ctx context.Context, s *app.Session, peer string) error {
+	return a.WithPeer(ctx, a.OpenOnline, (*peers.Service).ResolveOther, typed, func(ctx context.Context, s *app.Session, peer string) error {
 		defer s.UpkeepAroundSend(ctx)()
 		c, err := s.Endpoint().RenewPermit(ctx, peer)
-		if errors.Is(err, fault.NotPermitted) && s.Blocks(ctx, peer) {
+		if errors.Is(err, fault.NotPermitted) && peers.Of(s).Blocks(ctx, peer) {
 			return apperr.Hintf(err, "you blocked this peer; run ace contact unblock %s, then ace connect %[1]s", view.ShellQuote(typed))
 		}
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/handler"
@@ -177,12 +178,12 @@ func runListen(ctx context.Context, a *command.Invocation, o listenOptions) erro
 	}
 	l.daemon.noteActivity()
 	defer l.daemon.watch(listening, l.responds)()
-	var audience app.Audience
+	var audience news.Audience
 	if !a.Flags.JSON { // the events of a service go to a log
 		audience = a.Audience()
 	}
 	err = s.Run(listening, app.RunOptions{
-		Audience:    audience,
+		Reporter:    news.NewReader(s).Reporter(audience),
 		PollSeconds: int64(o.poll), NoUpkeep: o.noMaintain, Forever: o.forever, Mesh: o.mesh,
 		OnAlive: l.daemon.noteActivity, CanReopen: l.drained,
 		Worker: func(ctx context.Context) error { return l.handle(ctx, s) },

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/desktop"
@@ -59,13 +60,13 @@ type notification struct {
 // startNotifier notifies of all later news. The caller must call stop.
 func startNotifier(ctx context.Context, a *command.Invocation, s *app.Session) (stop func()) {
 	n := &notifier{app: a, session: s, wake: make(chan struct{}, 1), pending: map[notification]int{}}
-	after, err := s.NewsEnd(ctx)
+	after, err := news.NewReader(s).End(ctx)
 	if err != nil { // the listener reports a broken store
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
-	running.Go(func() { _ = s.FollowNews(ctx, after, n.add) }) // fails only as the listener does
+	running.Go(func() { _ = news.NewReader(s).Follow(ctx, after, n.add) }) // fails only as the listener does
 	running.Go(func() { n.run(ctx) })
 	return func() {
 		cancel()
@@ -139,7 +140,7 @@ func (n *notifier) banners(ctx context.Context) (all []banner) {
 		return []banner{{"Several conversations have news", pending}}
 	}
 	for key, count := range pending {
-		names, _ := n.session.PeerNames(ctx, key.peer) // the ID serves without a name
+		names, _ := n.session.Mailbox().PeerNames(ctx, key.peer) // the ID serves without a name
 		name := termtext.Line(cmp.Or(names.Petname, names.Handle, view.ShortID(key.peer)))
 		text := fmt.Sprintf(notificationFormats[key.kind], view.Count(count, "message"), name)
 		all = append(all, banner{text, map[notification]int{key: count}})

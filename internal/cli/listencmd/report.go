@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -26,8 +26,8 @@ func (l *listener) on(e core.Event) {
 		return
 	}
 	l.begin(e.Backlog)
-	if d := e.Dropped; d != nil && app.RefusedFileHint(d.Code) != "" {
-		l.app.Warn("refused a file from %s (%s); %s", termtext.Line(d.From), d.Code, app.RefusedFileHint(d.Code))
+	if d := e.Dropped; d != nil && files.RefusedFileHint(d.Code) != "" {
+		l.app.Warn("refused a file from %s (%s); %s", termtext.Line(d.From), d.Code, files.RefusedFileHint(d.Code))
 	}
 	if e.Connection != nil && e.Connection.State == "connected" && !l.connected {
 		l.connected = true // the ready event implies it

@@ -45,7 +45,7 @@ func newTrashDeleteCmd(a *command.Invocation) *cobra.Command {
 			if err != nil {
 				return apperr.Hintf(err, "nothing was deleted; ace search in:all shows the message IDs, and --from PEER selects a sender")
 			}
-			more, err := s.Positions(ctx, selectionOf(m, *whole))
+			more, err := s.Mailbox().Positions(ctx, selectionOf(m, *whole))
 			if err != nil {
 				return err
 			}

@@ -15,7 +15,7 @@ import (
 
 // NewArchiveCmd returns ace archive.
 func NewArchiveCmd(a *command.Invocation) *cobra.Command {
-	return newFilingCmd(a, mailbox.Archive, (*app.Session).Archive, &cobra.Command{
+	return newFilingCmd(a, mailbox.Archive, (*mailbox.Mailbox).Archive, &cobra.Command{
 		Use:   "archive MESSAGE_ID... [flags]",
 		Short: "Move messages to the archive",
 		Long: `Move messages to the archive. ace inbox no longer lists them, and ace search
@@ -27,7 +27,7 @@ still finds them. ace restore moves them back.`,
 
 // NewTrashCmd returns ace trash.
 func NewTrashCmd(a *command.Invocation) *cobra.Command {
-	c := newFilingCmd(a, mailbox.Trash, (*app.Session).Trash, &cobra.Command{
+	c := newFilingCmd(a, mailbox.Trash, (*mailbox.Mailbox).Trash, &cobra.Command{
 		Use:   "trash MESSAGE_ID... [flags]",
 		Short: "Move messages to the trash",
 		Long: `Move messages to the trash, where they are deleted after 30 days. Until then,
@@ -43,7 +43,7 @@ or ace trash empty.`,
 
 // NewRestoreCmd returns ace restore.
 func NewRestoreCmd(a *command.Invocation) *cobra.Command {
-	return newFilingCmd(a, mailbox.Inbox, (*app.Session).Restore, &cobra.Command{
+	return newFilingCmd(a, mailbox.Inbox, (*mailbox.Mailbox).Restore, &cobra.Command{
 		Use:   "restore MESSAGE_ID... [flags]",
 		Short: "Move archived or trashed messages back to the inbox",
 		Long: `Move messages from the archive or the trash back to the inbox. To restore an
@@ -78,7 +78,7 @@ func (r filedResult) Render(p *view.Page) {
 	}
 }
 
-type moveFunc func(*app.Session, context.Context, mailbox.Selection) (mailbox.Change, error)
+type moveFunc func(*mailbox.Mailbox, context.Context, mailbox.Selection) (mailbox.Change, error)
 
 func newFilingCmd(a *command.Invocation, to mailbox.Folder, move moveFunc, c *cobra.Command) *cobra.Command {
 	c.Long += filingHelp
@@ -100,7 +100,7 @@ func newFilingCmd(a *command.Invocation, to mailbox.Folder, move moveFunc, c *co
 			if err != nil {
 				return err
 			}
-			change, err := move(s, ctx, selectionOf(m, *whole))
+			change, err := move(s.Mailbox(), ctx, selectionOf(m, *whole))
 			if err != nil {
 				return err
 			}
@@ -124,7 +124,7 @@ func isFile(path string) bool {
 
 // findMessage finds a message of either direction, or only one from a given sender.
 func findMessage(ctx context.Context, s *app.Session, id, sender string) (mailbox.Message, error) {
-	m, err := s.FindMessage(ctx, id, mailbox.Filter{Peer: sender, Received: sender != ""})
+	m, err := s.Mailbox().Find(ctx, id, mailbox.Filter{Peer: sender, Received: sender != ""})
 	if err != nil {
 		return m, apperr.WithHint(err, "ace search in:all shows the message IDs; --from PEER selects a sender")
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/news"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/mailbox"
@@ -150,7 +152,7 @@ func runInboxList(ctx context.Context, a *command.Invocation, o inboxOptions) er
 		return err
 	}
 	defer s.Close()
-	f, warnings, err := s.ResolveFilter(ctx, typed)
+	f, warnings, err := peers.Of(s).ResolveFilter(ctx, typed)
 	if err != nil {
 		return app.AsUsage(err)
 	}
@@ -185,7 +187,7 @@ func stored(ctx context.Context, s *app.Session, f mailbox.Filter, limit int) (m
 	if f.Folder == mailbox.All { // the endpoint finds unhandled messages without decrypting the others
 		return s.Endpoint().Inbox(ctx, core.InboxFilter{From: f.Peer, Type: f.Type, ThreadID: f.Thread, Unhandled: f.Unhandled, Since: f.Since, Limit: limit})
 	}
-	err = s.Search(ctx, mailbox.Query{Filter: f, Limit: limit}, func(m mailbox.Message) error {
+	err = s.Mailbox().Search(ctx, mailbox.Query{Filter: f, Limit: limit}, func(m mailbox.Message) error {
 		messages = append(messages, received(m))
 		return nil
 	})
@@ -221,7 +223,7 @@ func follow(ctx context.Context, a *command.Invocation, s *app.Session, f mailbo
 			receiveErr = err
 		}
 	})
-	err := s.FollowMessages(ctx, f, o.limit, func(m mailbox.Message) error {
+	err := news.NewReader(s).FollowMessages(ctx, f, o.limit, func(m mailbox.Message) error {
 		// The message is marked even if a signal arrives right after it is printed.
 		ctx := context.WithoutCancel(ctx)
 		list, err := withHandling(ctx, s, []core.Message{received(m)})

@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/mailbox"
@@ -60,7 +61,7 @@ func runRead(ctx context.Context, a *command.Invocation, ids []string, o readOpt
 	return a.ForEach(ctx, ids, func(id string) error {
 		m, err := s.Endpoint().Message(ctx, userinput.MessageID(id), from)
 		if errors.Is(err, fault.InvalidArgument) && from == "" {
-			if own, missing := s.FindMessage(ctx, id, mailbox.Filter{}); missing == nil && own.Outgoing {
+			if own, missing := s.Mailbox().Find(ctx, id, mailbox.Filter{}); missing == nil && own.Outgoing {
 				return readOutgoing(ctx, a, s, own.MessageID, o)
 			}
 		}
@@ -108,7 +109,7 @@ func (r outgoingMessage) Render(p *view.Page) {
 }
 
 func readOutgoing(ctx context.Context, a *command.Invocation, s *app.Session, id string, o readOptions) error {
-	out, err := s.Outgoing(ctx, id)
+	out, err := send.New(s).Outgoing(ctx, id)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,9 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/news"
+	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -64,7 +67,7 @@ func runReply(ctx context.Context, a *command.Invocation, id string, text []stri
 	if err != nil {
 		return err
 	}
-	resolveSender := func(s *app.Session, ctx context.Context, typed string) (string, error) {
+	resolveSender := func(s *peers.Service, ctx context.Context, typed string) (string, error) {
 		if typed == "" {
 			return "", nil
 		}
@@ -76,26 +79,26 @@ func runReply(ctx context.Context, a *command.Invocation, id string, text []stri
 			return err
 		}
 		a.WarnOfKey(s.KeyEnds())
-		request := app.SendRequest{To: m.Peer.ID, ThreadID: m.ThreadID, Body: body, RequestID: o.requestID}
+		request := send.Request{To: m.Peer.ID, ThreadID: m.ThreadID, Body: body, RequestID: o.requestID}
 		ack := func() {
 			if !o.ack || m.Outgoing {
 				return
 			}
 			// An error would suggest that nothing was queued.
-			if err := s.MarkHandled(context.WithoutCancel(ctx), []app.Received{{From: m.Peer.ID, MessageID: m.MessageID}}); err != nil {
+			if err := news.NewReader(s).MarkHandled(context.WithoutCancel(ctx), []news.Received{{From: m.Peer.ID, MessageID: m.MessageID}}); err != nil {
 				a.Warn("the message is not marked as handled: %v; run ace ack %s", err, m.MessageID)
 			}
 		}
 		if len(sources) > 0 {
 			return replyWithFile(ctx, a, s, request, sources[0], o.wait, ack)
 		}
-		out, err := s.Send(ctx, request)
+		out, err := send.New(s).Send(ctx, request)
 		if err != nil {
 			return err
 		}
 		ack()
 		if o.wait != "" {
-			out, err = s.Wait(ctx, out, o.wait)
+			out, err = send.New(s).Wait(ctx, out, o.wait)
 		}
 		return cmp.Or(a.Print(view.NewOutgoingResult(out)), err)
 	})

@@ -11,6 +11,8 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/files"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -44,7 +46,7 @@ func (o *replyOptions) content(ctx context.Context, a *command.Invocation, text 
 }
 
 // replyWithFile sends a file, and calls queued if it has entered the outbox.
-func replyWithFile(ctx context.Context, a *command.Invocation, s *app.Session, r app.SendRequest, source command.Source, wait string, queued func()) (err error) {
+func replyWithFile(ctx context.Context, a *command.Invocation, s *app.Session, r send.Request, source command.Source, wait string, queued func()) (err error) {
 	progress := a.StartProgress("sending")
 	defer progress.Stop()
 	if r.File, err = a.Stage(ctx, s, source, progress); err != nil {
@@ -52,7 +54,7 @@ func replyWithFile(ctx context.Context, a *command.Invocation, s *app.Session, r
 	}
 	defer r.File.Close()
 	progress.Set("sending")
-	all, err := s.SendToAll(ctx, app.FanOut{Recipients: []string{r.To}, Requests: []app.SendRequest{r}, Wait: wait, OnProgress: progress.Transfer()})
+	all, err := send.New(s).ToAll(ctx, send.FanOut{Recipients: []string{r.To}, Requests: []send.Request{r}, Wait: wait, OnProgress: progress.Transfer()})
 	progress.Stop()
 	if err != nil {
 		return err
@@ -63,7 +65,7 @@ func replyWithFile(ctx context.Context, a *command.Invocation, s *app.Session, r
 	}
 	queued()
 	err = a.Print(view.NewOutgoingResult(d.Outgoing))
-	if d.Err == nil && d.Outgoing.State == core.StateQueued && s.HasUnsentParts(context.WithoutCancel(ctx), d.Outgoing) {
+	if d.Err == nil && d.Outgoing.State == core.StateQueued && files.Of(s).HasUnsentParts(context.WithoutCancel(ctx), d.Outgoing) {
 		a.SayUnsent()
 	}
 	return cmp.Or(err, d.Err)

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/mailbox"
@@ -59,13 +60,13 @@ func runSearch(ctx context.Context, a *command.Invocation, query string, limit i
 		return err
 	}
 	defer s.Close()
-	f, warnings, err := s.ParseFilter(ctx, query)
+	f, warnings, err := peers.Of(s).ParseFilter(ctx, query)
 	if err != nil {
 		return app.AsUsage(err)
 	}
 	warn(a, warnings)
 	unprinted, found := searchHits{}, 0
-	err = s.Search(ctx, mailbox.Query{Filter: f, Limit: limit}, func(m mailbox.Message) error {
+	err = s.Mailbox().Search(ctx, mailbox.Query{Filter: f, Limit: limit}, func(m mailbox.Message) error {
 		found++
 		if !a.Flags.JSON {
 			return a.Print(searchHits{newSearchHit(m)})

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
@@ -23,7 +24,7 @@ func openWithPeer(ctx context.Context, a *command.Invocation, typed string) (s *
 	if s, err = a.OpenLocal(ctx); err != nil || typed == "" {
 		return s, "", err
 	}
-	if peer, err = s.Resolve(ctx, typed); err != nil {
+	if peer, err = peers.Of(s).Resolve(ctx, typed); err != nil {
 		s.Close()
 		return nil, "", err
 	}

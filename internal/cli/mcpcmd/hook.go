@@ -16,6 +16,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/mcp/clientconfig"
@@ -56,7 +57,7 @@ exits, and ignores --timeout.`,
 		if h.identity, err = a.CurrentIdentity(); err != nil {
 			return err
 		}
-		if h.watcher, err = a.NewWatcher(h.identity, client); err != nil {
+		if h.watcher, err = news.NewWatcher(a.App, h.identity, client); err != nil {
 			return err
 		}
 		if !wait {
@@ -89,7 +90,7 @@ type hook struct {
 	a        *command.Invocation
 	client   string
 	identity *app.Identity
-	watcher  *app.Watcher
+	watcher  *news.Watcher
 }
 
 // hookEvent is what Claude Code, Codex and Gemini CLI write to a hook's standard input.
@@ -125,14 +126,14 @@ func (h hook) addContext(ctx context.Context) error {
 		}
 		return add("To be told when your ACE mailbox has news, call run_shell_command with is_background true and exactly this command: " + watcher.Waiting())
 	}
-	_, err = h.watcher.Announce(ctx, func(n app.NewsSummary) error { return add(n.String()) })
+	_, err = h.watcher.Announce(ctx, func(n news.Summary) error { return add(n.String()) })
 	return err
 }
 
 // wake waits for news, and passes it to an idle or busy client.
 func (h hook) wake(ctx context.Context) error {
 	printLine := func(suffix string) error {
-		return h.watcher.Wait(ctx, func(n app.NewsSummary) error {
+		return h.watcher.Wait(ctx, func(n news.Summary) error {
 			_, err := fmt.Fprintln(h.a.IO.Out, n.String()+suffix)
 			return err
 		})

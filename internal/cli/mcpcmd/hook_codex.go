@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/net/websocket"
 
-	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 )
 
@@ -36,7 +36,7 @@ var errNotShared = errors.New("the app server does not have this session")
 
 // wakeCodex gives each notice to a thread, until ctx is cancelled or no window is left.
 // It returns at once if the app server does not run that thread.
-func wakeCodex(ctx context.Context, w *app.Watcher, home, thread string) error {
+func wakeCodex(ctx context.Context, w *news.Watcher, home, thread string) error {
 	socket, err := filepath.EvalSymlinks(filepath.Join(home, "app-server-control", "app-server-control.sock"))
 	if err != nil {
 		return nil // there is no app server
@@ -52,7 +52,7 @@ func wakeCodex(ctx context.Context, w *app.Watcher, home, thread string) error {
 	defer stop()
 	for ctx.Err() == nil {
 		var refused error
-		err := w.Wait(ctx, func(n app.NewsSummary) error {
+		err := w.Wait(ctx, func(n news.Summary) error {
 			refused = startCodexTurn(ctx, socket, thread, n.String())
 			return refused
 		})

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -24,7 +25,7 @@ type answeredMessage struct {
 // newSendResult omits terms that cannot be read, because the message is already queued.
 func newSendResult(ctx context.Context, s *app.Session, out core.Outgoing) sendResult {
 	r := sendResult{OutgoingResult: view.NewOutgoingResult(out)}
-	if t, ok, _ := s.AnsweredTerms(context.WithoutCancel(ctx), out); ok {
+	if t, ok, _ := send.New(s).AnsweredTerms(context.WithoutCancel(ctx), out); ok {
 		r.Answers = &answeredMessage{t.MessageID, t.Type, entryUntrusted{t.Body().Canonical()}}
 	}
 	return r

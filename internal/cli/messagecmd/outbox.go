@@ -10,6 +10,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/userinput"
@@ -193,7 +194,7 @@ func runOutboxShow(ctx context.Context, a *command.Invocation, id string) error 
 		return err
 	}
 	defer s.Close()
-	entry, err := s.Outgoing(ctx, id)
+	entry, err := send.New(s).Outgoing(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -201,7 +202,7 @@ func runOutboxShow(ctx context.Context, a *command.Invocation, id string) error 
 	if err != nil {
 		return err
 	}
-	review, err := s.Review(ctx, entry)
+	review, err := send.New(s).Review(ctx, entry)
 	if err != nil {
 		return err
 	}

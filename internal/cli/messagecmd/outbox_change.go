@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -120,7 +121,7 @@ func runOutboxRetry(ctx context.Context, a *command.Invocation, ids []string, al
 		return explainRetryTimeout(ctx, retryAll(ctx, a, s))
 	}
 	return explainRetryTimeout(ctx, a.ForEach(ctx, ids, func(id string) error {
-		out, err := s.Outgoing(ctx, id)
+		out, err := send.New(s).Outgoing(ctx, id)
 		if err != nil {
 			return err
 		}
@@ -140,7 +141,7 @@ func errIDsOrAll() error { return apperr.Usagef("give either message IDs or --al
 
 // retryAll retries all unfinished messages, and prints each when its attempt ends.
 func retryAll(ctx context.Context, a *command.Invocation, s *app.Session) error {
-	list, err := s.Unsettled(ctx)
+	list, err := send.New(s).Unsettled(ctx)
 	if err != nil {
 		return err
 	}
@@ -181,9 +182,9 @@ func retry(ctx context.Context, a *command.Invocation, s *app.Session, out core.
 
 // retryWithParts also hands over the unsent parts of a file, because the command exits next.
 func retryWithParts(ctx context.Context, s *app.Session, out core.Outgoing) (core.Outgoing, error) {
-	out, err := s.Retry(ctx, out)
+	out, err := send.New(s).Retry(ctx, out)
 	if err == nil && out.Type == file.ID && out.State == core.StateQueued {
-		out = s.FirstAttempt(ctx, out)
+		out = send.New(s).FirstAttempt(ctx, out)
 	}
 	return out, err
 }
@@ -195,7 +196,7 @@ func runOutboxAbandon(ctx context.Context, a *command.Invocation, ids []string, 
 	}
 	defer s.Close()
 	return a.ForEach(ctx, ids, func(id string) error {
-		out, err := s.Outgoing(ctx, id)
+		out, err := send.New(s).Outgoing(ctx, id)
 		if err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
@@ -96,7 +97,7 @@ func runOutboxApprove(ctx context.Context, a *command.Invocation, ids []string, 
 		return err
 	}
 	return a.ForEach(ctx, ids, func(id string) error {
-		out, err := s.Outgoing(ctx, id)
+		out, err := send.New(s).Outgoing(ctx, id)
 		if err != nil {
 			return err
 		}
@@ -104,15 +105,15 @@ func runOutboxApprove(ctx context.Context, a *command.Invocation, ids []string, 
 			return err
 		}
 		if o.text != "" {
-			out, err = s.ApproveText(ctx, out, o.text)
+			out, err = send.New(s).ApproveText(ctx, out, o.text)
 		} else {
-			out, err = s.Approve(ctx, out)
+			out, err = send.New(s).Approve(ctx, out)
 		}
 		if err != nil {
 			return err
 		}
 		if !o.noAttempt {
-			out = s.FirstAttempt(ctx, out)
+			out = send.New(s).FirstAttempt(ctx, out)
 		}
 		return a.Print(view.NewOutgoingResult(out))
 	})
@@ -124,7 +125,7 @@ func confirmTerms(ctx context.Context, a *command.Invocation, s *app.Session, ou
 	if out.State != core.StatePendingApproval {
 		return nil
 	}
-	terms, ok, err := s.TermsOf(ctx, out)
+	terms, ok, err := send.New(s).TermsOf(ctx, out)
 	if err != nil || !ok {
 		return err
 	}
@@ -146,11 +147,11 @@ func runOutboxDeny(ctx context.Context, a *command.Invocation, ids []string, all
 		return err
 	}
 	return a.ForEach(ctx, ids, func(id string) error {
-		out, err := s.Outgoing(ctx, id)
+		out, err := send.New(s).Outgoing(ctx, id)
 		if err != nil {
 			return err
 		}
-		denied, err := s.Deny(ctx, out, reason)
+		denied, err := send.New(s).Deny(ctx, out, reason)
 		if err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/userinput"
@@ -23,9 +24,9 @@ func editHeld(ctx context.Context, a *command.Invocation, s *app.Session, id str
 	if !ok {
 		return "", apperr.Hintf(apperr.Usagef("cannot open an editor without interactive input"), "give the new text with --text")
 	}
-	out, err := s.Outgoing(ctx, id)
+	out, err := send.New(s).Outgoing(ctx, id)
 	if err == nil {
-		err = app.CheckEditable(out)
+		err = send.CheckEditable(out)
 	}
 	if err != nil {
 		return "", err
@@ -35,7 +36,7 @@ func editHeld(ctx context.Context, a *command.Invocation, s *app.Session, id str
 		return "", fault.Wrap(fault.StorageFailed, err)
 	}
 	defer os.RemoveAll(dir)
-	before, _ := app.HeldText(out.Type, out.Body)
+	before, _ := send.HeldText(out.Type, out.Body)
 	path := filepath.Join(dir, "message.txt")
 	if err := os.WriteFile(path, []byte(before), 0o600); err != nil {
 		return "", fault.Wrap(fault.StorageFailed, err)

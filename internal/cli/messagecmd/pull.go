@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -121,7 +121,7 @@ func runPull(ctx context.Context, a *command.Invocation, most int) error {
 	finishUpkeep := s.UpkeepAroundPull(ctx)
 	r, err := s.Pull(ctx, most, func(e core.Event) {
 		a.LogEvent(e)
-		if d := e.Dropped; d != nil && app.RefusedFileHint(d.Code) != "" {
+		if d := e.Dropped; d != nil && files.RefusedFileHint(d.Code) != "" {
 			refusals[d.Code] = true
 		}
 		if e.Message != nil || e.Receipt != nil {
@@ -132,7 +132,7 @@ func runPull(ctx context.Context, a *command.Invocation, most int) error {
 	finishUpkeep(err)
 	a.WarnOfKey(s.KeyEnds())
 	for code := range refusals {
-		a.Warn("refused one or more files (%s); %s", code, app.RefusedFileHint(code))
+		a.Warn("refused one or more files (%s); %s", code, files.RefusedFileHint(code))
 	}
 	if err != nil {
 		return err

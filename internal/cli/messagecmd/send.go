@@ -12,6 +12,8 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
@@ -154,7 +156,7 @@ func (o *sendOptions) checkCommon() (err error) {
 }
 
 // request checks the flags and reads the body. A file's message gets its body later.
-func (o *sendOptions) request(a *command.Invocation, text []string) (r app.SendRequest, err error) {
+func (o *sendOptions) request(a *command.Invocation, text []string) (r send.Request, err error) {
 	if err := o.checkCommon(); err != nil {
 		return r, err
 	}
@@ -167,7 +169,7 @@ func (o *sendOptions) request(a *command.Invocation, text []string) (r app.SendR
 	}
 	a.WarnOfStrayRules(a.Config(), nil)
 	o.known = known
-	r = app.SendRequest{
+	r = send.Request{
 		Type: o.messageType, ThreadID: o.thread, RequestID: o.requestID, Expire: o.expire,
 		ExactBody: o.body != "" || o.bodyFile != "", Connect: o.connect, QueueOnly: o.noAttempt,
 	}
@@ -191,21 +193,21 @@ func runSend(ctx context.Context, a *command.Invocation, args []string, o sendOp
 	if err != nil {
 		return err
 	}
-	return a.WithPeer(ctx, a.OpenOnline, (*app.Session).ResolveOther, args[0], func(ctx context.Context, s *app.Session, peer string) (err error) {
+	return a.WithPeer(ctx, a.OpenOnline, (*peers.Service).ResolveOther, args[0], func(ctx context.Context, s *app.Session, peer string) (err error) {
 		r.To = peer
 		a.WarnOfKey(s.KeyEnds())
 		if len(args) > 1 {
 			warnOfPeerAsText(ctx, a, s, args[1])
 		}
-		if r.ThreadID, err = s.ResolveThread(ctx, peer, r.ThreadID); err != nil {
+		if r.ThreadID, err = send.New(s).ResolveThread(ctx, peer, r.ThreadID); err != nil {
 			return err
 		}
-		out, err := s.Send(ctx, r)
+		out, err := send.New(s).Send(ctx, r)
 		if err != nil {
 			return explainMissingFields(err, r)
 		}
 		if o.wait != "" {
-			out, err = s.Wait(ctx, out, o.wait)
+			out, err = send.New(s).Wait(ctx, out, o.wait)
 		}
 		return cmp.Or(a.Print(newSendResult(ctx, s, out)), err)
 	})
@@ -227,13 +229,13 @@ func sendBody(a *command.Invocation, text []string, o sendOptions) (wire.Value, 
 	case (o.body != "" || o.bodyFile != "") && o.text != command.TextOptions{}:
 		return wire.Value{}, apperr.Usagef("--replace-invalid and --strip-color apply to TEXT and --set, not to a JSON body")
 	case o.body != "":
-		return app.ParseBody("--body", []byte(o.body))
+		return send.ParseBody("--body", []byte(o.body))
 	case o.bodyFile != "":
 		data, err := a.ReadArg(o.bodyFile, wire.MaxPlaintextBytes, fault.InvalidBody)
 		if err != nil {
 			return wire.Value{}, err
 		}
-		return app.ParseBody(sourceName(o.bodyFile), data)
+		return send.ParseBody(sourceName(o.bodyFile), data)
 	case sets || len(text) == 0 && o.messageType != config.ProfileText:
 		return memberBody(a, o)
 	case o.messageType != config.ProfileText:

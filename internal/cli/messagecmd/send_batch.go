@@ -8,6 +8,8 @@ import (
 
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
@@ -66,17 +68,17 @@ func runSendBatch(ctx context.Context, a *command.Invocation, args []string, o s
 	progress := input.StartProgress("sending")
 	defer progress.Stop()
 	done, failed := 0, 0
-	last, err := s.SendBatch(ctx, app.Batch{
+	last, err := send.New(s).Batch(ctx, send.Batch{
 		Wait: o.wait, QueueOnly: o.noAttempt,
-		Next: func(ctx context.Context, most int) (batch []app.BatchLine, err error) {
+		Next: func(ctx context.Context, most int) (batch []send.BatchLine, err error) {
 			lines, err := input.Next(ctx, most)
 			for _, line := range lines {
 				request, err := o.lineRequest(peer, line)
-				batch = append(batch, app.BatchLine{Number: line.Number, Request: request, Err: err})
+				batch = append(batch, send.BatchLine{Number: line.Number, Request: request, Err: err})
 			}
 			return batch, err
 		},
-		Report: func(r app.BatchResult) error {
+		Report: func(r send.BatchResult) error {
 			var report *apperr.Report
 			if done++; r.Err != nil {
 				failed++
@@ -115,7 +117,7 @@ func (o *sendOptions) checkBatch(args []string) error {
 	if err := o.checkCommon(); err != nil {
 		return err
 	}
-	return (&app.SendRequest{ThreadID: o.thread, Expire: o.expire}).Complete(nil, nil)
+	return (&send.Request{ThreadID: o.thread, Expire: o.expire}).Complete(nil, nil)
 }
 
 func isText(typed string) bool {
@@ -131,13 +133,13 @@ func checkBeforeReading(ctx context.Context, a *command.Invocation, s *app.Sessi
 	if err := s.CheckPolicy(ctx); err != nil || peer == "" {
 		return err
 	}
-	_, err := s.ResolveOther(ctx, peer)
+	_, err := peers.Of(s).ResolveOther(ctx, peer)
 	return err
 }
 
 // lineRequest returns the message of a line. The peer and the flags are its defaults.
-func (o *sendOptions) lineRequest(peer string, line userinput.Line) (r app.SendRequest, err error) {
-	r = app.SendRequest{To: peer, Type: o.messageType, ThreadID: o.thread, Expire: o.expire, Connect: o.connect}
+func (o *sendOptions) lineRequest(peer string, line userinput.Line) (r send.Request, err error) {
+	r = send.Request{To: peer, Type: o.messageType, ThreadID: o.thread, Expire: o.expire, Connect: o.connect}
 	if o.requestID != "" {
 		r.RequestID = o.requestID + ":" + strconv.Itoa(line.Number)
 	}
@@ -152,7 +154,7 @@ func (o *sendOptions) lineRequest(peer string, line userinput.Line) (r app.SendR
 }
 
 // parseBatchLine sets the fields of r that a line of --batch gives.
-func (o *sendOptions) parseBatchLine(line []byte, r app.SendRequest) (app.SendRequest, error) {
+func (o *sendOptions) parseBatchLine(line []byte, r send.Request) (send.Request, error) {
 	if o.text.ReplaceInvalid {
 		line = []byte(o.text.Clean(string(line)))
 	}

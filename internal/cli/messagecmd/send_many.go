@@ -9,6 +9,9 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/files"
+	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
@@ -55,7 +58,7 @@ func (r deliveryError) Render(p *view.Page) {
 
 // runSendMany runs ace send with --to, --file or the name of a list.
 func runSendMany(ctx context.Context, a *command.Invocation, args []string, o sendOptions) error {
-	fan := app.FanOut{Recipients: o.to}
+	fan := send.FanOut{Recipients: o.to}
 	if len(o.to) == 0 && len(args) > 0 {
 		fan.Recipients, args = args[:1], args[1:]
 	}
@@ -93,11 +96,11 @@ func runSendMany(ctx context.Context, a *command.Invocation, args []string, o se
 		fan.Requests = append(fan.Requests, r)
 	}
 	if len(sources) == 0 {
-		fan.Requests = []app.SendRequest{request}
+		fan.Requests = []send.Request{request}
 	}
 	progress.Set("sending")
 	fan.Wait, fan.OnProgress = o.wait, progress.Transfer()
-	deliveries, err := s.SendToAll(ctx, fan)
+	deliveries, err := send.New(s).ToAll(ctx, fan)
 	if progress.Stop(); err != nil {
 		return err
 	}
@@ -127,7 +130,7 @@ func (o *sendOptions) checkMany(a *command.Invocation, recipients, text []string
 }
 
 // printDeliveries prints one result for each delivery. A single one fails like a text.
-func printDeliveries(ctx context.Context, a *command.Invocation, s *app.Session, all []app.Delivery, sources []command.Source, single bool) error {
+func printDeliveries(ctx context.Context, a *command.Invocation, s *app.Session, all []send.Delivery, sources []command.Source, single bool) error {
 	failures := command.Batch{Invocation: a}
 	unsent := false
 	for _, d := range all {
@@ -148,7 +151,7 @@ func printDeliveries(ctx context.Context, a *command.Invocation, s *app.Session,
 		}
 		var result view.Result = head
 		if d.Outgoing.MessageID != "" {
-			r := deliveryResult{view.NewOutgoingResult(d.Outgoing), head, s.HasUnsentParts(ctx, d.Outgoing)}
+			r := deliveryResult{view.NewOutgoingResult(d.Outgoing), head, files.Of(s).HasUnsentParts(ctx, d.Outgoing)}
 			result, unsent = r, unsent || r.Unsent && d.Err == nil && r.State != core.StatePendingApproval
 		}
 		if err := a.Print(result); err != nil {
@@ -166,7 +169,7 @@ func printDeliveries(ctx context.Context, a *command.Invocation, s *app.Session,
 
 // warnOfPeerAsText warns if the text is the name of a contact, as in "ace send bob carol".
 func warnOfPeerAsText(ctx context.Context, a *command.Invocation, s *app.Session, text string) {
-	if len(text) < 256 && s.NamesContact(ctx, text) {
+	if len(text) < 256 && peers.Of(s).NamesContact(ctx, text) {
 		a.Warn("%q is the text of the message; to write to that contact too, name each recipient with --to", text)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/wire"
-	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
@@ -26,7 +26,7 @@ func memberBody(a *command.Invocation, o sendOptions) (wire.Value, error) {
 }
 
 // explainMissingFields adds a hint with the --set flags that a body lacks.
-func explainMissingFields(err error, r app.SendRequest) error {
+func explainMissingFields(err error, r send.Request) error {
 	mismatch, ok := errors.AsType[*profile.MatchError](err)
 	if !ok || len(mismatch.Missing) == 0 || r.ExactBody {
 		return err
@@ -48,7 +48,7 @@ func setBody(a *command.Invocation, schema *profile.Schema, o sendOptions) (wire
 			return body, apperr.Usagef("--set must be NAME=VALUE, not %q", assignment)
 		}
 		var err error
-		if body, err = app.SetMember(body, schema, userinput.Trim(name), userinput.Trim(name), o.text.Clean(text)); err != nil {
+		if body, err = send.SetMember(body, schema, userinput.Trim(name), userinput.Trim(name), o.text.Clean(text)); err != nil {
 			return body, err
 		}
 	}
@@ -61,7 +61,7 @@ func setBody(a *command.Invocation, schema *profile.Schema, o sendOptions) (wire
 		if err != nil {
 			return body, err
 		}
-		if body, err = app.SetMember(body, schema, userinput.Trim(name), userinput.Trim(name), o.text.Clean(string(text))); err != nil {
+		if body, err = send.SetMember(body, schema, userinput.Trim(name), userinput.Trim(name), o.text.Clean(string(text))); err != nil {
 			return body, err
 		}
 	}

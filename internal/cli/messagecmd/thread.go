@@ -11,7 +11,8 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/core/wire"
-	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/termtext"
@@ -140,7 +141,7 @@ func (r threadResult) turn(p *view.Page) string {
 		turn += "; needs your approval: ace outbox approve " + p.MessageID(id)
 	}
 	if r.Expired {
-		turn += fmt.Sprintf("; the %s expired %s", app.Expiring(commerce.State(r.State)), p.At(*r.ExpiresAt))
+		turn += fmt.Sprintf("; the %s expired %s", send.Expiring(commerce.State(r.State)), p.At(*r.ExpiresAt))
 	}
 	return turn
 }
@@ -198,7 +199,7 @@ func runThreadList(ctx context.Context, a *command.Invocation, args []string, fa
 	defer s.Close()
 	var peer string
 	if len(args) > 0 {
-		if peer, err = s.Resolve(ctx, args[0]); err != nil {
+		if peer, err = peers.Of(s).Resolve(ctx, args[0]); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
@@ -98,7 +100,7 @@ func runThreadShow(ctx context.Context, a *command.Invocation, typed, with strin
 		outgoing bool
 	}
 	bodies := map[message]wire.Value{}
-	err = s.Search(ctx, mailbox.Query{Conversation: key, Filter: mailbox.Filter{Folder: mailbox.All}}, func(m mailbox.Message) error {
+	err = s.Mailbox().Search(ctx, mailbox.Query{Conversation: key, Filter: mailbox.Filter{Folder: mailbox.All}}, func(m mailbox.Message) error {
 		bodies[message{m.MessageID, m.Outgoing}] = m.Body
 		return nil
 	})
@@ -123,11 +125,11 @@ func runThreadShow(ctx context.Context, a *command.Invocation, typed, with strin
 // must have that thread.
 func findThread(ctx context.Context, s *app.Session, typed, with string) (key mailbox.Key, err error) {
 	if with != "" {
-		if key.Peer, err = s.Resolve(ctx, with); err != nil {
+		if key.Peer, err = peers.Of(s).Resolve(ctx, with); err != nil {
 			return key, err
 		}
 	}
-	if key.ThreadID, err = s.ResolveThread(ctx, key.Peer, typed); err != nil || key.Peer != "" {
+	if key.ThreadID, err = send.New(s).ResolveThread(ctx, key.Peer, typed); err != nil || key.Peer != "" {
 		return key, err
 	}
 	peers, err := s.Endpoint().ThreadPeers(ctx, key.ThreadID)

@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
@@ -77,7 +78,7 @@ func TestExpiredIsConfirmed(t *testing.T) {
 		a.Options.Home = home
 		s, err := a.OpenLocal(t.Context())
 		clitest.Must(t, err)
-		err = s.ConfirmExpired(t.Context(), late)
+		err = send.New(s).ConfirmExpired(t.Context(), late)
 		s.Close()
 		if got := apperr.ExitOf(err); got != c.want || !strings.HasSuffix(asked.String(), c.shown) {
 			t.Errorf("%+v: status %d, shown %q", c, got, asked)

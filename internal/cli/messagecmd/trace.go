@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
@@ -323,7 +324,7 @@ func runTrace(ctx context.Context, a *command.Invocation, id, from string) error
 	}
 	defer s.Close()
 	if from != "" {
-		if from, err = s.Resolve(ctx, from); err != nil {
+		if from, err = peers.Of(s).Resolve(ctx, from); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,9 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/files"
+	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/userinput"
@@ -130,11 +133,11 @@ func runWaitReceipt(ctx context.Context, a *command.Invocation, typed string) er
 		return err
 	}
 	defer s.Close()
-	out, err := s.Outgoing(ctx, typed)
+	out, err := send.New(s).Outgoing(ctx, typed)
 	if err != nil {
 		return apperr.WithHint(err, "find the ID with ace outbox list")
 	}
-	err = s.Outcome(ctx, out)
+	err = send.New(s).Outcome(ctx, out)
 	if out.SettledAt == 0 {
 		out, err = awaitReceipt(ctx, a, s, out)
 	}
@@ -151,16 +154,16 @@ func awaitReceipt(ctx context.Context, a *command.Invocation, s *app.Session, ou
 		defer progress.Stop()
 		report = progress.Transfer()
 	}
-	ctx, cancel := s.WaitDeadline(ctx, report, out)
+	ctx, cancel := files.Of(s).WaitDeadline(ctx, report, out)
 	defer cancel()
-	return s.Wait(ctx, out, core.StateDelivered)
+	return send.New(s).Wait(ctx, out, core.StateDelivered)
 }
 
 func runWaitContact(ctx context.Context, a *command.Invocation, typed string) error {
-	return a.WithPeer(ctx, a.OpenOnline, (*app.Session).ResolveOther, typed, func(ctx context.Context, s *app.Session, peer string) error {
+	return a.WithPeer(ctx, a.OpenOnline, (*peers.Service).ResolveOther, typed, func(ctx context.Context, s *app.Session, peer string) error {
 		var last core.Contact
 		err := s.Await(ctx, func(ctx context.Context) (bool, error) {
-			now, may, err := s.Permitted(ctx, peer)
+			now, may, err := peers.Of(s).Permitted(ctx, peer)
 			if err != nil {
 				return false, err
 			}
@@ -180,13 +183,13 @@ func runWaitContact(ctx context.Context, a *command.Invocation, typed string) er
 func contactFailure(ctx context.Context, s *app.Session, before, now core.Contact) error {
 	switch {
 	case now.State == view.StateBlocked:
-		return apperr.Hintf(fault.New(fault.NotPermitted, "you have blocked the peer"), "to undo that: ace contact unblock %s", s.PeerArgument(ctx, now.ACEID))
+		return apperr.Hintf(fault.New(fault.NotPermitted, "you have blocked the peer"), "to undo that: ace contact unblock %s", peers.Of(s).PeerArgument(ctx, now.ACEID))
 	case before.State != string(admission.Pending) || now.State != "":
 		return nil
 	case before.ExpiresAt != 0 && before.ExpiresAt <= s.Now():
-		return apperr.Hintf(fault.New(fault.Expired, "the contact request expired without an answer"), "ask again: ace connect %s", s.PeerArgument(ctx, before.ACEID))
+		return apperr.Hintf(fault.New(fault.Expired, "the contact request expired without an answer"), "ask again: ace connect %s", peers.Of(s).PeerArgument(ctx, before.ACEID))
 	}
-	return s.DeclinedError(ctx, before.ACEID)
+	return peers.Of(s).DeclinedError(ctx, before.ACEID)
 }
 
 func runWaitPeer(ctx context.Context, a *command.Invocation, typed string) error {
@@ -199,7 +202,7 @@ func runWaitPeer(ctx context.Context, a *command.Invocation, typed string) error
 	defer cancel()
 	var found *core.Peer
 	err = app.KeepAsking(ctx, func(ctx context.Context) (bool, error) {
-		id, err := s.Resolve(ctx, typed)
+		id, err := peers.Of(s).Resolve(ctx, typed)
 		if err == nil {
 			found, err = s.Endpoint().Lookup(ctx, id)
 		} else if !isAddress(typed) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/mailbox"
@@ -53,7 +54,7 @@ func runWaitMessage(ctx context.Context, a *command.Invocation, o waitMessageOpt
 	defer s.Close()
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
-	filter, warnings, err := s.ResolveFilter(ctx, mailbox.Filter{Type: o.messageType, Thread: o.thread})
+	filter, warnings, err := peers.Of(s).ResolveFilter(ctx, mailbox.Filter{Type: o.messageType, Thread: o.thread})
 	if err != nil {
 		return app.AsUsage(err)
 	}
@@ -62,7 +63,7 @@ func runWaitMessage(ctx context.Context, a *command.Invocation, o waitMessageOpt
 	}
 	wanted := core.InboxFilter{Type: filter.Type, ThreadID: filter.Thread, Unhandled: true, Since: since}
 	if o.from != "" {
-		if wanted.From, err = s.ResolveOther(ctx, o.from); err != nil {
+		if wanted.From, err = peers.Of(s).ResolveOther(ctx, o.from); err != nil {
 			return err
 		}
 	}

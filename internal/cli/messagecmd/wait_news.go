@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/userinput"
@@ -47,7 +48,7 @@ its output any more. ace mcp config --wake sets up a client for you.`,
 // newsResult is a notice with its line.
 type newsResult struct {
 	Text string `json:"text"`
-	app.NewsSummary
+	news.Summary
 }
 
 func (r newsResult) Render(p *view.Page) { p.Line("%s", r.Text) }
@@ -57,7 +58,7 @@ func runWaitNews(ctx context.Context, a *command.Invocation, cursor string) erro
 	if err != nil {
 		return err
 	}
-	watcher, err := a.NewWatcher(id, cursor)
+	watcher, err := news.NewWatcher(a.App, id, cursor)
 	if err != nil {
 		return err
 	}
@@ -66,7 +67,7 @@ func runWaitNews(ctx context.Context, a *command.Invocation, cursor string) erro
 		return err
 	}
 	defer s.Close()
-	deliver := func(n app.NewsSummary) error { return a.Print(newsResult{n.String(), n}) }
+	deliver := func(n news.Summary) error { return a.Print(newsResult{n.String(), n}) }
 	limited, cancel := a.Deadline(ctx)
 	defer cancel()
 	watcher.CatchUp(limited, s)

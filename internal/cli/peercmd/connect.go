@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
@@ -63,15 +64,15 @@ func runConnect(ctx context.Context, a *command.Invocation, typed string, o conn
 	if err := o.check(known); err != nil {
 		return err
 	}
-	return a.WithPeer(ctx, a.OpenOnline, (*app.Session).ResolveOther, typed, func(ctx context.Context, s *app.Session, peer string) error {
+	return a.WithPeer(ctx, a.OpenOnline, (*peers.Service).ResolveOther, typed, func(ctx context.Context, s *app.Session, peer string) error {
 		defer s.UpkeepAroundSend(ctx)()
-		c, err := s.Connect(ctx, app.ConnectRequest{Peer: peer, Profile: o.profile, Note: o.note})
+		c, err := peers.Of(s).Connect(ctx, peers.ConnectRequest{Peer: peer, Profile: o.profile, Note: o.note})
 		if err != nil {
 			return err
 		}
 		if o.wait {
-			if c, err = s.AwaitPermit(ctx, peer, view.StateAdmitted); err != nil {
-				return explainUnanswered(err, s.PeerArgument(ctx, peer))
+			if c, err = peers.Of(s).AwaitPermit(ctx, peer, view.StateAdmitted); err != nil {
+				return explainUnanswered(err, peers.Of(s).PeerArgument(ctx, peer))
 			}
 		}
 		return a.Print(view.NewContactResult(c))

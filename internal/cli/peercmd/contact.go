@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/userinput"
@@ -140,7 +141,7 @@ func runContactList(ctx context.Context, a *command.Invocation, state string) (e
 }
 
 func runContactAccept(ctx context.Context, a *command.Invocation, typed, name string) error {
-	return a.WithPeer(ctx, a.OpenOnline, (*app.Session).ResolveRequester, typed, func(limited context.Context, s *app.Session, from string) error {
+	return a.WithPeer(ctx, a.OpenOnline, (*peers.Service).ResolveRequester, typed, func(limited context.Context, s *app.Session, from string) error {
 		defer s.UpkeepAroundSend(limited)()
 		c, err := acceptAndName(ctx, a, s, from, name, a.Confirm)
 		if err != nil {
@@ -154,7 +155,7 @@ func runContactAccept(ctx context.Context, a *command.Invocation, typed, name st
 // changes an existing petname, it calls confirm first. The deadline starts after the answer.
 func acceptAndName(ctx context.Context, a *command.Invocation, s *app.Session, from, name string, confirm func(context.Context, string) error) (core.Contact, error) {
 	name = store.NormalName(userinput.Trim(name))
-	naming, err := app.FindNaming(ctx, s, from)
+	naming, err := peers.Of(s).FindNaming(ctx, from)
 	if err == nil && name == "" && naming.Conflict != nil {
 		err = confirm(ctx, naming.Describe()+" Accept?")
 	}
@@ -165,9 +166,9 @@ func acceptAndName(ctx context.Context, a *command.Invocation, s *app.Session, f
 	defer cancel()
 	var c core.Contact
 	if name == "" || name == naming.Name {
-		c, err = naming.Accept(ctx, s)
+		c, err = naming.Accept(ctx, peers.Of(s))
 	} else {
-		c, err = s.AcceptRequest(ctx, from, name)
+		c, err = peers.Of(s).AcceptRequest(ctx, from, name)
 	}
 	return c, command.CauseOf(ctx, err)
 }
@@ -189,9 +190,9 @@ func (r rejectedResult) Render(p *view.Page) {
 }
 
 func runContactReject(ctx context.Context, a *command.Invocation, typed, reason string) error {
-	return a.WithPeer(ctx, a.OpenOnline, (*app.Session).ResolveRequester, typed, func(ctx context.Context, s *app.Session, from string) error {
+	return a.WithPeer(ctx, a.OpenOnline, (*peers.Service).ResolveRequester, typed, func(ctx context.Context, s *app.Session, from string) error {
 		defer s.UpkeepAroundSend(ctx)()
-		if err := s.RejectRequestWithReason(ctx, from, reason); err != nil {
+		if err := peers.Of(s).RejectRequestWithReason(ctx, from, reason); err != nil {
 			return err
 		}
 		c, _, err := s.Endpoint().Contact(context.WithoutCancel(ctx), from)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/userinput"
@@ -99,7 +100,7 @@ func (r requester) accept(ctx context.Context, a *command.Invocation, s *app.Ses
 	}
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
-	from, err := s.ResolveRequester(ctx, r.from)
+	from, err := peers.Of(s).ResolveRequester(ctx, r.from)
 	if err != nil {
 		return view.ContactResult{}, command.CauseOf(ctx, err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -95,7 +96,7 @@ func (r blockResult) Render(p *view.Page) {
 }
 
 func runContactBlock(ctx context.Context, a *command.Invocation, typed string, dry bool) error {
-	return a.WithPeer(ctx, a.OpenLocal, (*app.Session).ResolveRequester, typed, func(ctx context.Context, s *app.Session, peer string) error {
+	return a.WithPeer(ctx, a.OpenLocal, (*peers.Service).ResolveRequester, typed, func(ctx context.Context, s *app.Session, peer string) error {
 		if dry {
 			return planContact(ctx, a, s, "block", peer)
 		}
@@ -112,7 +113,7 @@ func runContactBlock(ctx context.Context, a *command.Invocation, typed string, d
 }
 
 func runContactUnblock(ctx context.Context, a *command.Invocation, typed string) error {
-	return a.WithPeer(ctx, a.OpenLocal, (*app.Session).Resolve, typed, func(ctx context.Context, s *app.Session, peer string) error {
+	return a.WithPeer(ctx, a.OpenLocal, (*peers.Service).Resolve, typed, func(ctx context.Context, s *app.Session, peer string) error {
 		d, err := s.Endpoint().Unblock(ctx, peer)
 		return printDecision(a, d, err)
 	})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -58,11 +59,11 @@ func runContactErase(ctx context.Context, a *command.Invocation, typed string, d
 		return err
 	}
 	defer s.Close()
-	peer, err := s.ResolveRequester(ctx, typed)
+	peer, err := peers.Of(s).ResolveRequester(ctx, typed)
 	if err != nil {
 		return err
 	}
-	messages, err := s.CountMessagesWith(ctx, peer)
+	messages, err := s.Mailbox().CountWith(ctx, peer)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
@@ -87,7 +88,7 @@ func runContactForget(ctx context.Context, a *command.Invocation, typed string, 
 		return err
 	}
 	defer s.Close()
-	peer, err := s.ResolveRequester(ctx, typed)
+	peer, err := peers.Of(s).ResolveRequester(ctx, typed)
 	if err != nil {
 		return err
 	}

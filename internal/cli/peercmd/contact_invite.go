@@ -17,6 +17,7 @@ import (
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/userinput"
@@ -180,8 +181,8 @@ func runContactInvite(ctx context.Context, a *command.Invocation, typed string, 
 	if err := tryOutput(a, o.out); err != nil {
 		return apperr.Hintf(unwritten(err), "nothing was changed; give -o a writable location")
 	}
-	return a.WithPeer(ctx, a.OpenOnline, (*app.Session).ResolveOther, typed, func(ctx context.Context, s *app.Session, peer string) error {
-		if err := app.LeaveLinkToOwner(ctx, s, peer); err != nil {
+	return a.WithPeer(ctx, a.OpenOnline, (*peers.Service).ResolveOther, typed, func(ctx context.Context, s *app.Session, peer string) error {
+		if err := peers.Of(s).LeaveLinkToOwner(ctx, peer); err != nil {
 			return err
 		}
 		before, _, err := s.Endpoint().Contact(ctx, peer)
@@ -255,7 +256,7 @@ func readInvitation(ctx context.Context, a *command.Invocation, file string) ([]
 		return a.ReadArg(file, maxInvitationText, fault.InvalidAuthorization)
 	}
 	text, err := a.AskPasted(ctx, "Paste the invitation (it is not shown) and press Enter", maxInvitationText, func(text string) bool {
-		return len(app.FindInvitation([]byte(text))) > 0
+		return len(peers.FindInvitation([]byte(text))) > 0
 	})
 	return []byte(text), err
 }
@@ -265,7 +266,7 @@ func runContactImport(ctx context.Context, a *command.Invocation, file, name str
 	if err != nil {
 		return err
 	}
-	if _, err := app.ParseLink(string(text)); err == nil {
+	if _, err := peers.ParseLink(string(text)); err == nil {
 		return apperr.Hintf(apperr.Usagef("that is a link, not an invitation"), "use it with ace join")
 	}
 	open := a.OpenLocal
@@ -277,7 +278,7 @@ func runContactImport(ctx context.Context, a *command.Invocation, file, name str
 		return err
 	}
 	defer s.Close()
-	from, err := s.ImportInvitation(ctx, text)
+	from, err := peers.Of(s).ImportInvitation(ctx, text)
 	if err != nil {
 		return userinput.JSONError(file, text, err)
 	}
@@ -287,12 +288,12 @@ func runContactImport(ctx context.Context, a *command.Invocation, file, name str
 		}
 		from.Name = name
 	}
-	peer := s.PeerArgument(ctx, from.ACEID)
+	peer := peers.Of(s).PeerArgument(ctx, from.ACEID)
 	next := "request contact: ace connect " + peer
 	if connect {
 		ctx, cancel := a.Deadline(ctx)
 		defer cancel()
-		if from, err = s.Connect(ctx, app.ConnectRequest{Peer: from.ACEID}); err != nil {
+		if from, err = peers.Of(s).Connect(ctx, peers.ConnectRequest{Peer: from.ACEID}); err != nil {
 			return fmt.Errorf("the invitation is imported, but ace connect %s failed: %w", peer, err)
 		}
 		next = "contact is requested, and you can already write: ace send " + peer + " hello"

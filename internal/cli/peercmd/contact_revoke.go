@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -63,7 +64,7 @@ func runContactRevoke(ctx context.Context, a *command.Invocation, typed string, 
 		return err
 	}
 	defer s.Close()
-	peer, err := s.ResolveRequester(ctx, typed)
+	peer, err := peers.Of(s).ResolveRequester(ctx, typed)
 	if err != nil {
 		return err
 	}

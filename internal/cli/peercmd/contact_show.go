@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/termtext"
@@ -130,7 +131,7 @@ func newKnownResult(k core.KnownPeer, now int64) knownResult {
 }
 
 func runContactShow(ctx context.Context, a *command.Invocation, typed string) error {
-	return a.WithPeer(ctx, a.OpenLocal, (*app.Session).ResolveRequester, typed, func(ctx context.Context, s *app.Session, peer string) error {
+	return a.WithPeer(ctx, a.OpenLocal, (*peers.Service).ResolveRequester, typed, func(ctx context.Context, s *app.Session, peer string) error {
 		known, err := s.Endpoint().KnownPeer(ctx, peer)
 		if err != nil {
 			return apperr.Hintf(err, "fetch the peer's documents: ace lookup %s", peer)
@@ -154,7 +155,7 @@ func (r namedResult) Render(p *view.Page) {
 }
 
 func runContactName(ctx context.Context, a *command.Invocation, typed, name string) error {
-	return a.WithPeer(ctx, a.OpenLocal, (*app.Session).ResolveOther, typed, func(ctx context.Context, s *app.Session, peer string) error {
+	return a.WithPeer(ctx, a.OpenLocal, (*peers.Service).ResolveOther, typed, func(ctx context.Context, s *app.Session, peer string) error {
 		if err := s.Endpoint().SetName(ctx, peer, name); err != nil {
 			if fault.CodeOf(err) == fault.InvalidArgument {
 				return apperr.WithHint(err, "choose another name; ace contact list shows the names in use")

@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/pairing"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -51,7 +52,7 @@ func runJoin(ctx context.Context, a *command.Invocation, args []string, o pairin
 	if err != nil {
 		return err
 	}
-	link, err := app.ParseLink(text)
+	link, err := peers.ParseLink(text)
 	codes, codeErr := app.ParseCodes(text)
 	switch noLink := errors.Is(err, pairing.ErrNoLink); {
 	case noLink && codeErr == nil:
@@ -85,11 +86,11 @@ func runJoin(ctx context.Context, a *command.Invocation, args []string, o pairin
 	if err != nil {
 		return err
 	}
-	p, err := s.Join(ctx, app.JoinRequest{Link: link, PairingNames: o.PairingNames, Alone: true})
+	p, err := peers.Of(s).Join(ctx, peers.JoinRequest{Link: link, PairingNames: o.PairingNames, Alone: true})
 	if err != nil {
 		return err
 	}
-	if waiting, _ := s.DescribePairing(ctx, p); p.Unfinished() && !o.noWait && len(waiting.OwnSafetyWords) > 0 {
+	if waiting, _ := peers.Of(s).DescribePairing(ctx, p); p.Unfinished() && !o.noWait && len(waiting.OwnSafetyWords) > 0 {
 		a.Say("If they ask, your safety words are: %s", strings.Join(waiting.OwnSafetyWords, " "))
 	}
 	return finishPairing(ctx, a, s, p, o.noWait)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/userinput"
@@ -45,7 +46,7 @@ file with ace identity export --public --descriptor.`,
 	})
 }
 
-func runLookup(ctx context.Context, a *command.Invocation, peers []string) error {
+func runLookup(ctx context.Context, a *command.Invocation, typedPeers []string) error {
 	s, err := a.OpenOnline(ctx)
 	if err != nil {
 		return err
@@ -53,8 +54,8 @@ func runLookup(ctx context.Context, a *command.Invocation, peers []string) error
 	defer s.Close()
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
-	return a.ForEach(ctx, peers, func(typed string) error {
-		id, err := s.Resolve(ctx, typed)
+	return a.ForEach(ctx, typedPeers, func(typed string) error {
+		id, err := peers.Of(s).Resolve(ctx, typed)
 		if err != nil {
 			return err
 		}

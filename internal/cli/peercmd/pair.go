@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/qrtext"
@@ -43,7 +44,7 @@ func (o *pairingOptions) addTo(f *pflag.FlagSet) {
 
 func (o *pairingOptions) check() error {
 	o.Petname, o.DisplayName = userinput.Trim(o.Petname), userinput.Trim(o.DisplayName)
-	if _, err := app.ParseLink(o.Petname); err == nil {
+	if _, err := peers.ParseLink(o.Petname); err == nil {
 		return apperr.Hintf(apperr.Usagef("a link is not a name"), "to use a link, run ace join")
 	}
 	return app.AsUsage(o.Check())
@@ -124,7 +125,7 @@ func runPair(ctx context.Context, a *command.Invocation, o pairOptions) error {
 		return err
 	}
 	defer s.Close()
-	used, found, err := s.UsedLink(ctx, o.Petname)
+	used, found, err := peers.Of(s).UsedLink(ctx, o.Petname)
 	if err != nil {
 		return err
 	}
@@ -149,7 +150,7 @@ func runPair(ctx context.Context, a *command.Invocation, o pairOptions) error {
 		options.Lifetime = lifetime
 	}
 	now := s.Now() // a second later, 7 d would be shown as 6 d
-	made, err := s.CreateLink(ctx, options)
+	made, err := peers.Of(s).CreateLink(ctx, options)
 	if err != nil {
 		return err
 	}
@@ -179,7 +180,7 @@ func howToFinish(s *app.Session, p core.Pairing) string {
 // askToReplace asks whether the user of a new link takes a petname from the peer that has it.
 func askToReplace(ctx context.Context, a *command.Invocation, s *app.Session, petname string) (bool, error) {
 	conflict, err := s.Endpoint().FindNameConflict(ctx, "", petname)
-	if err != nil || conflict == nil || s.HasLink(ctx, petname) {
+	if err != nil || conflict == nil || peers.Of(s).HasLink(ctx, petname) {
 		return false, err
 	}
 	return agrees(ctx, a, fmt.Sprintf("You already know %s as %s. Make a new link, and move the name to the person who uses it?", view.ShortID(conflict.Holder), petname))
@@ -200,7 +201,7 @@ func agrees(ctx context.Context, a *command.Invocation, question string) (bool, 
 func codeForLink(ctx context.Context, a *command.Invocation, s *app.Session, petname string) (code relayapi.RegistrationCode, err error) {
 	own := s.Identity().Settings.RegisteredWith
 	isSpare := func(c relayapi.RegistrationCode) bool { return c.Digest() != own }
-	if own != "" && !slices.ContainsFunc(a.Codes, isSpare) && a.Interactive() && !a.Flags.Yes && !s.HasLink(ctx, petname) {
+	if own != "" && !slices.ContainsFunc(a.Codes, isSpare) && a.Interactive() && !a.Flags.Yes && !peers.Of(s).HasLink(ctx, petname) {
 		a.Say("Your relay is private, so a newcomer needs a code of their own from ace relay invite.")
 		if _, err := a.AskCodes(ctx, "Paste a code for "+cmp.Or(petname, "them")+", or press Enter if they already use ace"); err != nil {
 			return code, err
@@ -262,14 +263,14 @@ func finishPairing(ctx context.Context, a *command.Invocation, s *app.Session, p
 		}
 		return err
 	}
-	result, err := s.DescribePairing(ctx, p)
+	result, err := peers.Of(s).DescribePairing(ctx, p)
 	if err != nil {
 		return err
 	}
 	if err := a.Print(result); err != nil {
 		return err
 	}
-	peer := s.PeerArgument(ctx, p.Peer)
+	peer := peers.Of(s).PeerArgument(ctx, p.Peer)
 	if p.Unfinished() {
 		a.OfferService(ctx, s.Identity())
 		a.Say("The pairing is not finished yet. Next: %s", s.Command("pull"))
@@ -290,7 +291,7 @@ func awaitPairing(ctx context.Context, a *command.Invocation, s *app.Session, p 
 	}
 	waiting, cancel := a.GivenDeadline(ctx)
 	defer cancel()
-	done, err := s.AwaitPairing(waiting, p.ID, func(p core.Pairing) error { return confirmJoiner(waiting, a, s, p) })
+	done, err := peers.Of(s).AwaitPairing(waiting, p.ID, func(p core.Pairing) error { return confirmJoiner(waiting, a, s, p) })
 	if waiting.Err() != nil && done.Unfinished() {
 		done.Confirm = p.Confirm
 		return done, apperr.Hintf(cmp.Or(context.Cause(waiting), err), "the pairing stays open; later, %s", howToFinish(s, done))
@@ -299,16 +300,16 @@ func awaitPairing(ctx context.Context, a *command.Invocation, s *app.Session, p 
 }
 
 // showJoiner prints who has used a link, and what accepting that peer would change.
-func showJoiner(ctx context.Context, a *command.Invocation, s *app.Session, p core.Pairing) (app.Naming, error) {
-	result, err := s.DescribePairing(ctx, p)
+func showJoiner(ctx context.Context, a *command.Invocation, s *app.Session, p core.Pairing) (peers.Naming, error) {
+	result, err := peers.Of(s).DescribePairing(ctx, p)
 	if err != nil {
-		return app.Naming{}, err
+		return peers.Naming{}, err
 	}
 	result.PeerName = nil // the name is not bound yet
 	if err := a.Print(result); err != nil {
-		return app.Naming{}, err
+		return peers.Naming{}, err
 	}
-	naming, err := app.FindNaming(ctx, s, p.Peer)
+	naming, err := peers.Of(s).FindNaming(ctx, p.Peer)
 	if naming.Conflict != nil {
 		a.Say("%s", naming.Describe())
 	}
@@ -338,11 +339,11 @@ func confirmJoiner(ctx context.Context, a *command.Invocation, s *app.Session, p
 		deciding, cancel := a.Deadline(ctx)
 		switch userinput.Word(answer) {
 		case "y", "yes":
-			if _, err = naming.Accept(deciding, s); errors.Is(err, delivery.ErrNoReply) {
+			if _, err = naming.Accept(deciding, peers.Of(s)); errors.Is(err, delivery.ErrNoReply) {
 				err = nil // the pairing repeats the reply
 			}
 		case "n", "no":
-			err = s.RejectRequest(deciding, p.Peer)
+			err = peers.Of(s).RejectRequest(deciding, p.Peer)
 		default:
 			cancel()
 			continue
@@ -375,7 +376,7 @@ func cancelPairing(ctx context.Context, a *command.Invocation, typed string) err
 		return err
 	}
 	defer s.Close()
-	p, err := s.CancelPairing(ctx, typed)
+	p, err := peers.Of(s).CancelPairing(ctx, typed)
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/sealedpermit"
 	"github.com/ace-toolkit/ace/internal/termtext"
@@ -261,7 +262,7 @@ func (r whyResult) sentence(p *view.Page, peer string, way policy.Direction, w w
 func (w whyReason) types() string { return termtext.Line(strings.Join(w.Types, ", ")) }
 
 func runWhy(ctx context.Context, a *command.Invocation, typed string, offline bool) error {
-	return a.WithPeer(ctx, a.OpenLocal, (*app.Session).ResolveRequester, typed, func(ctx context.Context, s *app.Session, peer string) error {
+	return a.WithPeer(ctx, a.OpenLocal, (*peers.Service).ResolveRequester, typed, func(ctx context.Context, s *app.Session, peer string) error {
 		y, err := s.Endpoint().Why(ctx, peer, core.WhyOptions{Offline: offline || s.Relay() == ""})
 		if err != nil {
 			return err

@@ -1,0 +1,168 @@
+package files
+
+import (
+	"archive/tar"
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/ace-toolkit/ace/core/profile/file"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/secretscan"
+	"github.com/ace-toolkit/ace/internal/termtext"
+)
+
+// ArchiveName returns the name under which a folder is sent.
+func ArchiveName(folder string) string { return archiveRoot(folder) + ".tar" }
+
+func archiveRoot(folder string) string {
+	absolute, _ := filepath.Abs(folder) // without a working directory, the name is "folder"
+	if name := filepath.Base(absolute); name != "/" && name != "." {
+		return name
+	}
+	return "folder"
+}
+
+// Archive returns a tar archive of a folder. An unchanged folder gives the same bytes.
+// Symbolic links are stored and not followed. Sockets, pipes, devices, ace's own data
+// folder and files with its secrets are left out with a warning. The caller closes the
+// result.
+func Archive(ctx context.Context, a *app.App, folder string) io.ReadCloser {
+	ctx, cancel := context.WithCancel(ctx)
+	r, w := io.Pipe()
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		w.CloseWithError(writeArchive(ctx, a, w, folder))
+	}()
+	return archive{r, cancel, done}
+}
+
+type archive struct {
+	*io.PipeReader
+	cancel context.CancelFunc
+	done   <-chan struct{}
+}
+
+func (a archive) Close() error {
+	err := a.PipeReader.Close()
+	a.cancel()
+	<-a.done
+	return err
+}
+
+func writeArchive(ctx context.Context, a *app.App, w io.Writer, folder string) error {
+	top, err := filepath.EvalSymlinks(folder)
+	if err != nil {
+		return err
+	}
+	passphrases, forget := passphraseFiles(a)
+	defer forget()
+	filter := folderFilter{passphrases: passphrases, logs: map[string]bool{}, buffer: make([]byte, 256<<10)}
+	filter.data, _ = os.Stat(a.DataDir()) // if it is missing, no folder is the same
+	buffered := bufio.NewWriterSize(w, 256<<10)
+	out := tar.NewWriter(buffered)
+	err = filepath.Walk(top, func(path string, info fs.FileInfo, err error) error {
+		if err != nil {
+			return err
+		}
+		switch reason, err := filter.exclude(ctx, path, info); {
+		case err != nil:
+			return err
+		case reason != "" && path == top:
+			return apperr.Hintf(apperr.Usagef("cannot send %s: %s", termtext.Line(folder), reason),
+				"to move an identity to another machine, use ace identity backup create")
+		case reason != "":
+			a.Warn("%s is left out: %s", termtext.Line(path), reason)
+			if info.IsDir() {
+				return filepath.SkipDir
+			}
+			return nil
+		}
+		if name := info.Name(); name == ".git" || name == ".env" || strings.HasPrefix(name, ".env.") {
+			a.Warn("%s is included, and may hold passwords or other secrets", termtext.Line(path))
+		}
+		relative, err := filepath.Rel(top, path)
+		if err != nil {
+			return err
+		}
+		return addToArchive(out, path, filepath.Join(archiveRoot(folder), relative), info)
+	})
+	if err != nil {
+		return err
+	}
+	return cmp.Or(out.Close(), buffered.Flush())
+}
+
+// folderFilter decides which entries of a folder stay behind.
+type folderFilter struct {
+	data        fs.FileInfo // of the data folder
+	passphrases [][]byte
+	logs        map[string]bool // the paths of the write-ahead logs of the stores so far
+	buffer      []byte
+}
+
+// exclude returns why an entry is left out, or "". It needs the entries in lexical order.
+func (f folderFilter) exclude(ctx context.Context, path string, info fs.FileInfo) (reason string, err error) {
+	switch {
+	case os.SameFile(info, f.data):
+		return "it holds your keys and messages", nil
+	case info.IsDir(), info.Mode()&fs.ModeSymlink != 0:
+		return "", nil
+	case !info.Mode().IsRegular():
+		return "it is not a file, a folder or a link", nil
+	case f.logs[path]:
+		return "it is part of a store", nil
+	}
+	content, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer content.Close()
+	scanner := secretscan.New(f.passphrases...)
+	_, err = io.CopyBuffer(scanner, cancellable{ctx, io.LimitReader(content, file.MaxSize)}, f.buffer)
+	found := scanner.Finish()
+	if err != nil || found == 0 {
+		return "", err
+	}
+	if found&(secretscan.IdentityStore|secretscan.RelayStore) != 0 {
+		f.logs[path+"-wal"] = true
+	}
+	return "it contains " + found.String(), nil
+}
+
+// addToArchive adds one entry, without the names and numbers of its owner.
+func addToArchive(out *tar.Writer, path, name string, info fs.FileInfo) (err error) {
+	h := &tar.Header{Name: name, Mode: int64(info.Mode().Perm()), ModTime: info.ModTime().Truncate(time.Second)}
+	switch {
+	case info.IsDir():
+		h.Typeflag, h.Name = tar.TypeDir, name+"/"
+		return out.WriteHeader(h)
+	case info.Mode()&fs.ModeSymlink != 0:
+		h.Typeflag = tar.TypeSymlink
+		h.Linkname, err = os.Readlink(path)
+		return cmp.Or(err, out.WriteHeader(h))
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	h.Typeflag, h.Size = tar.TypeReg, info.Size()
+	if err := out.WriteHeader(h); err != nil {
+		return err
+	}
+	if _, err = io.CopyN(out, f, h.Size); errors.Is(err, io.EOF) {
+		return fmt.Errorf("%s became shorter while it was read", path)
+	}
+	return err
+}

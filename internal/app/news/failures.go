@@ -1,0 +1,181 @@
+package news
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/profile/file"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/backoff"
+	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/internal/sealedpermit"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// Audience is who is told of failures. Each audience is told of each failure once, so a
+// script or an agent does not use up the notice of a person.
+type Audience string
+
+// The audiences. The values name cursors in the news.
+const (
+	Person Audience = "ace:person" // commands on a terminal
+	Script Audience = "ace:script" // other commands
+	Screen Audience = "ace:tui"
+	Agent  Audience = "ace:agent"
+)
+
+const (
+	// maxFailureLines is how many failures are described before the rest are counted.
+	maxFailureLines = 3
+	// fetchGraceSeconds lets a session that starts fetch the receipts of overdue messages
+	// before it reports them.
+	fetchGraceSeconds = 3
+	// overdueCheck is how often a session whose store does not change looks for failures.
+	overdueCheck = time.Minute
+	// recordTimeout keeps a busy store from delaying a command that has shown failures.
+	recordTimeout = time.Second
+)
+
+// Failure is a message that expired or was rejected, or a contact that has lapsed.
+type Failure struct {
+	store.News
+	PeerName string // "" for none
+	// Retryable is set for an expired message that [send.Sender.Retry] can queue again.
+	Retryable bool
+	// Unchecked is set for an expired message if the relay has not been reached since, so
+	// that its receipt may be waiting there.
+	Unchecked bool
+	// Resumes is set for a lapsed contact that a sealed permit is expected to bring back.
+	Resumes bool
+}
+
+// ShowFailures calls show with the failures that an audience has not been told of, if there
+// are any. They count as told only after show has returned true, so a crash or a busy store
+// repeats a notice and never loses one. It omits the failures that are over: a message that
+// has been delivered or queued again, and a contact that works again.
+func (s *Reader) ShowFailures(ctx context.Context, to Audience, show func([]Failure) (shown bool)) {
+	s.showing.Lock()
+	defer s.showing.Unlock()
+	db := s.Endpoint().Store()
+	var u untold
+	if db.View(ctx, func(tx *store.Tx) error { return u.read(tx, to, s.Now()) }) != nil {
+		return
+	}
+	if failures := s.examineNews(ctx, u.news); len(failures) > 0 && !show(failures) || !u.changed {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
+	defer cancel()
+	_ = db.Update(ctx, func(tx *store.Tx) error { return u.record(tx, to) }) // a later call repeats them
+}
+
+// examineNews returns the failures of news that are not over. A failed lookup hides none.
+func (s *Reader) examineNews(ctx context.Context, news []store.News) (failures []Failure) {
+	for _, n := range news {
+		f, over := Failure{News: n}, false
+		_ = s.Endpoint().Store().View(context.WithoutCancel(ctx), func(tx *store.Tx) (err error) {
+			if f.PeerName, err = tx.Name(n.Peer); err == nil {
+				over, err = f.examine(tx, s.Now())
+			}
+			return err
+		})
+		if !over {
+			failures = append(failures, f)
+		}
+	}
+	return failures
+}
+
+// examine sets f.Retryable, f.Unchecked and f.Resumes, and reports whether the failure is over.
+func (f *Failure) examine(tx *store.Tx, now int64) (over bool, err error) {
+	if f.Kind == store.NewsLapsed {
+		until, err := tx.ReconnectUntil(f.Peer)
+		f.Resumes = until > now
+		return err == nil && until == 0, err
+	}
+	e, ok, err := tx.Outbox(f.MessageID)
+	if !ok || f.Kind != store.NewsExpired {
+		return false, err
+	}
+	f.Unchecked = e.State == store.Pending
+	f.Retryable = !app.NeedsThread(e.Type)
+	if e.Type == file.ID && !f.Unchecked {
+		f.Retryable, err = tx.CanReopenFile(f.MessageID)
+	}
+	e = delivery.AsOf(e, now)
+	return e.State != store.Expired || e.SettledAt != f.At, err
+}
+
+// IsOutcome reports whether the command reports f as its own result.
+func (s *Reader) IsOutcome(f Failure) bool {
+	return f.MessageID != "" && f.MessageID == s.OutcomeID()
+}
+
+// DescribeFailures returns one sentence for each of the first failures, and one for the rest.
+func (s *Reader) DescribeFailures(failures []Failure) (lines []string) {
+	for _, f := range failures[:min(len(failures), maxFailureLines)] {
+		lines = append(lines, termtext.Line(s.describeNews(f)))
+	}
+	if rest := failures[len(lines):]; len(rest) > 0 {
+		where := "ace outbox list"
+		if slices.ContainsFunc(rest, func(f Failure) bool { return f.Kind == store.NewsLapsed }) {
+			where += " and ace status"
+		}
+		lines = append(lines, fmt.Sprintf("%d more messages or contacts have failed; see %s", len(rest), where))
+	}
+	return lines
+}
+
+func (s *Reader) describeNews(f Failure) string {
+	peer, id := cmp.Or(f.PeerName, view.ShortID(f.Peer)), f.MessageID[:min(len(f.MessageID), view.MessageIDShown)]
+	ace := func(args string) string { return s.app.CommandLine(s.app.Options.Identity, args) }
+	switch {
+	case f.Unchecked && !f.Retryable:
+		return fmt.Sprintf("message %s to %s expired, and no receipt has been fetched; if %s finds none, send it again as a new message", id, peer, ace("pull"))
+	case f.Unchecked:
+		return fmt.Sprintf("message %s to %s expired, and no receipt has been fetched; to look for one, and otherwise send it again: %s", id, peer, ace("outbox retry "+id))
+	case f.Kind == store.NewsExpired && !f.Retryable:
+		return fmt.Sprintf("message %s to %s expired without a receipt; send it again as a new message; to see what it was: %s", id, peer, ace("outbox show "+id))
+	case f.Kind == store.NewsExpired:
+		return fmt.Sprintf("message %s to %s expired without a receipt; to send it again: %s", id, peer, ace("outbox retry "+id))
+	case f.Kind == store.NewsRejected:
+		return fmt.Sprintf("message %s to %s was rejected (%.64s); see %s", id, peer, f.Code, ace("outbox show "+id))
+	case !f.Resumes:
+		return fmt.Sprintf("your contact with %s has lapsed, so you cannot write to it; ask it for a new link or invitation", peer)
+	case s.Identity().Settings.Reconnect:
+		return fmt.Sprintf("your contact with %s has lapsed, so your messages to it are queued; it %s", peer, sealedpermit.Rule)
+	}
+	return fmt.Sprintf("your contact with %s has lapsed, so you cannot write to it yet; it %s", peer, sealedpermit.Rule)
+}
+
+// Reporter returns the task for the Reporter of [app.RunOptions] that tells an audience of
+// failures. It returns nil for the audience "".
+func (s *Reader) Reporter(to Audience) func(context.Context, func(app.Event)) {
+	if to == "" {
+		return nil
+	}
+	return func(ctx context.Context, on func(app.Event)) { s.reportFailures(ctx, to, on) }
+}
+
+func (s *Reader) reportFailures(ctx context.Context, to Audience, on func(app.Event)) {
+	if s.hasOverdue(ctx) && backoff.Sleep(ctx, fetchGraceSeconds*failpoint.Second()) != nil {
+		return
+	}
+	changes := s.Changes(ctx) // closed when ctx ends
+	for ok := true; ok; {
+		s.ShowFailures(ctx, to, func(failures []Failure) bool {
+			on(app.Event{Failures: s.DescribeFailures(failures)})
+			return ctx.Err() == nil // a session that is ending may drop the event
+		})
+		select {
+		case _, ok = <-changes:
+		case <-time.After(overdueCheck):
+		}
+	}
+}

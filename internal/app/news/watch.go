@@ -1,0 +1,209 @@
+package news
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/ownerfile"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+const (
+	// catchUpTimeout limits the fetch before the first notice of a new cursor.
+	catchUpTimeout = 10 * time.Second
+	// noticeInterval is how often a watcher looks at the store's files.
+	noticeInterval = 100 * time.Millisecond
+	// noticeTimeout limits the wait for another watcher that is delivering a notice.
+	noticeTimeout = 2 * time.Second
+	// newCursorSeconds is how far back a new cursor reports outcomes.
+	newCursorSeconds = 86400
+	// maxNoticeIDs is how many of the agent's own messages a notice names.
+	maxNoticeIDs = 5
+)
+
+// Summary counts the news for an agent. Clients present it with the user's authority, so
+// it has nothing that a peer chose: no text, name, type, thread or ID of the peer's.
+type Summary struct {
+	Messages int `json:"messages"` // received and still unhandled
+	Requests int `json:"requests"` // contact requests that await a decision
+	Approved int `json:"approved"` // held messages that the owner approved
+	Denied   int `json:"denied"`   // held messages that the owner denied, or did not decide in time
+	Failed   int `json:"failed"`   // outgoing messages that were rejected, expired or abandoned
+	Contacts int `json:"contacts"` // answers to this identity's requests, and contacts that ended
+	// MessageIDs names the newest of the approved, denied and failed messages.
+	MessageIDs []string `json:"message_ids"`
+}
+
+// noticeKinds are the kinds of news that ask something of an agent. A receipt does not,
+// and a held message must wake nobody.
+func noticeKinds() []store.NewsKind {
+	return []store.NewsKind{
+		store.NewsReceived, store.NewsApproved, store.NewsDenied, store.NewsRejected, store.NewsExpired, store.NewsAbandoned,
+		store.NewsRequested, store.NewsAccepted, store.NewsDeclined, store.NewsUnanswered, store.NewsEnded, store.NewsLapsed,
+	}
+}
+
+// summarize counts news. It skips outcomes before since.
+func summarize(news []store.News, since int64) Summary {
+	n, requesters := Summary{MessageIDs: []string{}}, map[string]bool{}
+	for _, e := range news {
+		count := &n.Failed
+		switch {
+		case e.Kind == store.NewsReceived:
+			n.Messages++
+			continue
+		case e.Kind == store.NewsRequested:
+			requesters[e.Peer] = true
+			continue
+		case e.At < since, e.Kind == store.NewsDenied && e.Code == delivery.ReasonWithdrawn:
+			continue
+		case e.MessageID == "":
+			n.Contacts++
+			continue
+		case e.Kind == store.NewsApproved:
+			count = &n.Approved
+		case e.Kind == store.NewsDenied:
+			count = &n.Denied
+		}
+		*count++
+		if !slices.Contains(n.MessageIDs, e.MessageID) {
+			n.MessageIDs = append(n.MessageIDs[max(0, len(n.MessageIDs)+1-maxNoticeIDs):], e.MessageID)
+		}
+	}
+	n.Requests = len(requesters)
+	return n
+}
+
+// String returns the notice as one line, or "" if there is no news.
+func (n Summary) String() string {
+	var sentences, outcomes []string
+	add := func(to *[]string, count int, noun, rest string) {
+		if count > 0 {
+			*to = append(*to, view.Count(count, noun)+rest)
+		}
+	}
+	add(&sentences, n.Messages, "new message", "; read with ace_inbox.")
+	add(&sentences, n.Requests, "new contact request", "; list with the action requests of ace_network.")
+	add(&outcomes, n.Approved, "held message", " approved")
+	add(&outcomes, n.Denied, "held message", " denied")
+	add(&outcomes, n.Failed, "outgoing message", " failed")
+	if len(outcomes) > 0 {
+		sentences = append(sentences, fmt.Sprintf("%s (%s); see ace_outbox.", strings.Join(outcomes, ", "), strings.Join(n.MessageIDs, ", ")))
+	}
+	add(&sentences, n.Contacts, "contact", " changed; see the action peers of ace_network.")
+	if len(sentences) == 0 {
+		return ""
+	}
+	return "Automatic notice from your ACE mailbox: " + strings.Join(sentences, " ")
+}
+
+// Watcher announces an identity's news once for each cursor name. It needs no keys and
+// does not receive: it follows what other processes store.
+type Watcher struct {
+	app    *app.App
+	store  string
+	cursor string
+}
+
+// NewWatcher returns a watcher for a cursor name as the user typed it.
+func NewWatcher(a *app.App, id *app.Identity, cursor string) (*Watcher, error) {
+	if ok, _ := regexp.MatchString(`^[\pL\pN_][\pL\pN._-]{0,63}$`, cursor); !ok {
+		return nil, apperr.Usagef("--cursor must be 1 to 64 letters, digits, dots, hyphens or underscores, not %.80q", cursor)
+	}
+	return &Watcher{a, id.StorePath(), store.NormalName(cursor)}, nil
+}
+
+// Announce calls deliver if there is news, and reports whether it did. The cursor moves
+// only if deliver succeeds, so a failed delivery loses nothing. Of concurrent watchers
+// with one cursor, one delivers.
+func (w *Watcher) Announce(ctx context.Context, deliver func(Summary) error) (bool, error) {
+	// Without news, the cursor moves only so that later calls need not skip much.
+	if n, p, err := w.peek(ctx); err != nil || n.String() == "" && !p.NewCursor && p.End-p.After < newsPage {
+		return false, err
+	}
+	lock, err := ownerfile.Wait(ctx, noticeTimeout, func() (*ownerfile.Lock, error) {
+		return ownerfile.Acquire(w.store+app.NewsLock, w.app.Options.Command, w.app.Now())
+	})
+	if err != nil {
+		return false, err
+	}
+	defer lock.Release()
+	n, p, err := w.peek(ctx)
+	found := err == nil && n.String() != ""
+	if found {
+		err = deliver(n)
+	}
+	if err != nil {
+		return false, err
+	}
+	if err := store.AdvanceNews(context.WithoutCancel(ctx), w.store, w.cursor, p.End); err != nil {
+		if !found {
+			return false, err
+		}
+		w.app.Warn("this news will be announced again: %v", err)
+	}
+	return found, nil
+}
+
+// CatchUp fetches the mail that waits at the relay if the cursor is new. The first notice
+// would otherwise report only the stored outcomes of the last day. A failure is left to
+// [app.Session.Run].
+func (w *Watcher) CatchUp(ctx context.Context, s *app.Session) {
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	if n, p, _ := w.peek(ctx); p.NewCursor && n.String() != "" && s.Relay() != "" {
+		_, _ = s.Fetch(ctx, 0, nil)
+	}
+}
+
+func (w *Watcher) peek(ctx context.Context) (Summary, store.Peek, error) {
+	p, err := store.PeekNews(ctx, w.store, w.cursor, store.NewsFilter{Kinds: noticeKinds(), Open: true})
+	var since int64
+	if p.NewCursor {
+		since = w.app.Now() - newCursorSeconds
+	}
+	return summarize(p.News, since), p, err
+}
+
+// Wait returns once [Watcher.Announce] has delivered a notice, or ctx is cancelled.
+// News that is already there is delivered even after ctx's deadline.
+func (w *Watcher) Wait(ctx context.Context, deliver func(Summary) error) error {
+	var seen []os.FileInfo
+	for reading := context.WithoutCancel(ctx); ; reading = ctx {
+		// File notifications would not do: each read creates and removes the log if no
+		// other process has the store open.
+		if files := w.files(); !slices.EqualFunc(files, seen, app.SameFile) {
+			done, err := w.Announce(reading, deliver)
+			switch {
+			case done:
+				return nil
+			case err == nil:
+				seen = files
+			case ctx.Err() == nil && !errors.Is(err, fault.LockBusy):
+				return err
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(noticeInterval):
+		}
+	}
+}
+
+func (w *Watcher) files() []os.FileInfo {
+	database, _ := os.Stat(w.store) // nil for a missing file
+	log, _ := os.Stat(w.store + "-wal")
+	return []os.FileInfo{database, log}
+}

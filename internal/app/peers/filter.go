@@ -1,0 +1,84 @@
+package peers
+
+import (
+	"context"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/userinput"
+	"strings"
+	"time"
+)
+
+// ParseFilter parses a filter such as "from:bob type:rfq is:unread before:2d" and
+// resolves its names. It does not use the network.
+func (s *Service) ParseFilter(ctx context.Context, text string) (f mailbox.Filter, warnings []string, err error) {
+	if f, warnings, err = mailbox.ParseFilter(text, time.Unix(s.Now(), 0)); err != nil {
+		return f, nil, &apperr.StatusError{Status: apperr.ExitUsage, Err: err}
+	}
+	f, more, err := s.ResolveFilter(ctx, f)
+	return f, append(warnings, more...), err
+}
+
+// ResolveFilter replaces the typed peer, type and thread of f with their full forms.
+// An unknown type is only a warning, because messages outlive their profile.
+func (s *Service) ResolveFilter(ctx context.Context, f mailbox.Filter) (_ mailbox.Filter, warnings []string, err error) {
+	if f.Peer, err = s.resolveOffline(ctx, f.Peer); err != nil {
+		return f, nil, err
+	}
+	if f.Thread, err = s.Mailbox().ResolveThreadLabel(ctx, f.Thread); err != nil || f.Type == "" {
+		return f, nil, err
+	}
+	known, err := s.Identity().Settings.Vocabulary()
+	if err != nil {
+		return f, nil, err
+	}
+	var types []string
+	for _, manifest := range known {
+		for _, m := range manifest.Messages {
+			if manifest.ID != profile.CoreID {
+				types = append(types, m.Type)
+			}
+		}
+	}
+	if f.Type, err = userinput.TypeName("type", f.Type, types); err != nil {
+		warnings = append(warnings, apperr.NewReport(err, "").Message)
+	}
+	return f, warnings, nil
+}
+
+// resolveOffline is like Resolve, but takes a handle only from an earlier lookup.
+// Such a handle may lack its host, unless that makes it ambiguous.
+func (s *Service) resolveOffline(ctx context.Context, typed string) (string, error) {
+	if typed == "" {
+		return "", nil
+	}
+	id, unknown := s.resolveKnown(ctx, userinput.Peer(typed))
+	if unknown == nil || isUndecidedName(unknown) {
+		return id, unknown
+	}
+	switch peers, err := s.Mailbox().PeersWithShortHandle(ctx, typed); {
+	case err != nil:
+		return "", err
+	case len(peers) == 0:
+		return "", unknown
+	case len(peers) > 1:
+		ambiguous := apperr.Usagef("%.80q names %d peers", typed, len(peers))
+		return "", apperr.Hintf(ambiguous, "give the whole handle, such as %s or %s", peers[0].Handle, peers[1].Handle)
+	default:
+		return peers[0].ID, nil
+	}
+}
+
+func (s *Service) resolveKnown(ctx context.Context, typed string) (string, error) {
+	if !strings.Contains(typed, "@") {
+		return s.resolveName(ctx, typed)
+	}
+	id, err := s.Mailbox().PeerWithHandle(ctx, typed)
+	if id == "" && err == nil {
+		unknown := fault.New(fault.UnknownPeer, "the handle %.80q has not been looked up yet", typed)
+		return "", apperr.Hintf(unknown, "run ace lookup with it once, or use the peer's name from ace contact list")
+	}
+	return id, err
+}

@@ -1,0 +1,112 @@
+package send
+
+import (
+	"context"
+	"errors"
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/policy"
+	"github.com/ace-toolkit/ace/core/profile/commerce"
+	"github.com/ace-toolkit/ace/core/profile/file"
+	"github.com/ace-toolkit/ace/core/profile/task"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/userinput"
+)
+
+// Approve queues a message that waits for the owner's approval. The caller
+// usually continues with [Sender.FirstAttempt].
+func (s *Sender) Approve(ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
+	return s.approve(ctx, out, wire.Value{})
+}
+
+// HeldText returns the text of a message that the owner can edit before approving it,
+// which is the member "message" of its body.
+func HeldText(messageType string, body wire.Value) (text string, ok bool) {
+	member, _ := body.Get("message")
+	text, ok = member.AsString()
+	return text, ok && messageType != file.ID
+}
+
+// CheckEditable fails unless the owner can edit a message.
+func CheckEditable(out core.Outgoing) error {
+	if out.State != core.StatePendingApproval {
+		return decisionError(apperr.Usagef("message %s is not waiting for approval", out.MessageID), out)
+	}
+	if _, ok := HeldText(out.Type, out.Body); !ok {
+		return apperr.Hintf(apperr.Usagef("message %s has no text to edit", out.MessageID), "approve it unchanged, or say what to change: ace outbox deny %s --reason TEXT", out.MessageID)
+	}
+	return nil
+}
+
+// ApproveText is [Sender.Approve] with another text; see [HeldText].
+func (s *Sender) ApproveText(ctx context.Context, out core.Outgoing, text string) (core.Outgoing, error) {
+	if err := CheckEditable(out); err != nil {
+		return out, err
+	}
+	if _, err := TextBody(text); err != nil {
+		return out, err
+	}
+	return s.approve(ctx, out, out.Body.With("message", wire.NewString(text)))
+}
+
+func (s *Sender) approve(ctx context.Context, out core.Outgoing, edited wire.Value) (core.Outgoing, error) {
+	if err := leaveApprovalToOwner(s); err != nil {
+		return out, err
+	}
+	if out.State == core.StatePendingApproval {
+		if err := s.ConfirmExpired(ctx, core.OutMessage{To: out.To, Type: out.Type, ThreadID: out.ThreadID, Body: out.Body}); err != nil {
+			return out, err
+		}
+	}
+	approved, err := s.Endpoint().ApproveEdited(ctx, out.MessageID, edited)
+	if err != nil {
+		return out, decisionError(err, out)
+	}
+	return approved, nil
+}
+
+// Deny rejects a message that waits for the owner's approval. The agent that wrote it
+// sees the reason, which may be "".
+func (s *Sender) Deny(ctx context.Context, out core.Outgoing, reason string) (core.Outgoing, error) {
+	denied, err := s.Endpoint().DenyWithNote(ctx, out.MessageID, userinput.Trim(reason))
+	return denied, decisionError(err, out)
+}
+
+// Review returns who wrote a held message and what the owner did with it.
+func (s *Sender) Review(ctx context.Context, out core.Outgoing) (core.Review, error) {
+	return s.Endpoint().Review(ctx, out)
+}
+
+// Outcome is the function [Outcome] with the owner's reason for a denial.
+func (s *Sender) Outcome(ctx context.Context, out core.Outgoing) error {
+	err := Outcome(out)
+	if err != nil {
+		s.SetOutcome(out.MessageID)
+		if review, failed := s.Review(ctx, out); failed == nil && review.Note != "" {
+			return apperr.Hintf(err, "the owner's reason: %s", termtext.Line(review.Note))
+		}
+	}
+	return err
+}
+
+// decisionError adds a hint to a failed approval or denial. A message whose thread
+// has moved on must be written again, because its body contains the old reference.
+func decisionError(err error, out core.Outgoing) error {
+	switch {
+	case errors.Is(err, commerce.BadReference), errors.Is(err, task.StaleVersion):
+		return apperr.Hintf(err, "the thread has changed since you wrote this; run ace outbox deny %s, then send it again", out.MessageID)
+	case out.State == core.StatePendingApproval:
+		return err
+	}
+	return apperr.Hintf(err, "it is %s: ace outbox show %s", out.State, out.MessageID)
+}
+
+// leaveApprovalToOwner returns an error if an agent is acting.
+func leaveApprovalToOwner(s *Sender) error {
+	if sender, err := s.Sender(); err != nil || sender != policy.Agent {
+		return err
+	}
+	return apperr.Hintf(fault.New(fault.NotPermitted, "an agent cannot approve a held message"), "ask the owner to run ace outbox approve")
+}

@@ -1,0 +1,110 @@
+package send
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/profile/file"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/backoff"
+	"github.com/ace-toolkit/ace/internal/termtext"
+)
+
+// FirstAttempt tries to relay a message that the caller has just queued or approved,
+// and returns its state afterwards. A listener may start the attempt first, and
+// FirstAttempt then waits for its result. A failure is reported as a warning.
+func (s *Sender) FirstAttempt(ctx context.Context, out core.Outgoing) core.Outgoing {
+	return s.firstAttempt(ctx, out, (*core.Endpoint).SendFiles)
+}
+
+// StartSending is [Sender.FirstAttempt] for a caller that keeps the session running. Of a
+// file it sends only the first parts, so that later messages do not wait behind the rest.
+func (s *Sender) StartSending(ctx context.Context, out core.Outgoing) core.Outgoing {
+	return s.firstAttempt(ctx, out, (*core.Endpoint).StartFiles)
+}
+
+func (s *Sender) firstAttempt(ctx context.Context, out core.Outgoing, files fileSender) core.Outgoing {
+	item := &groupItem{request: Request{To: out.To}, Enqueued: core.Enqueued{Outgoing: out}}
+	s.transmit(ctx, []*groupItem{item}, files, func(_ *groupItem, cause string) {
+		if cause != "" {
+			s.app.Warn("not relayed yet: %s", cause)
+		}
+	})
+	return item.Outgoing
+}
+
+// transmit makes the first attempts of the queued items, and then starts the files among them.
+// It updates each item and calls done once for it, with the reason why it stays queued, or "".
+func (s *Sender) transmit(ctx context.Context, items []*groupItem, send fileSender, done func(item *groupItem, cause string)) {
+	var messages, files []*groupItem
+	var list []core.Outgoing
+	for _, item := range items {
+		switch o := item.Outgoing; {
+		case item.Err != nil, item.request.QueueOnly, o.SettledAt != 0, o.State == core.StatePendingApproval, o.Attempts > 0 && o.Type != file.ID:
+			done(item, "")
+		case o.Type == file.ID:
+			files = append(files, item)
+		default:
+			messages, list = append(messages, item), append(list, o)
+		}
+	}
+	s.Endpoint().Transmit(ctx, list, func(i int, o core.Outgoing, err error) {
+		cause := cmp.Or(o.Reason, o.LastError) // of an attempt by another process
+		if o.State != core.StateQueued {
+			cause = ""
+		} else if err != nil {
+			cause = s.describeFailure(ctx, o.To, err)
+		}
+		messages[i].Outgoing = o
+		done(messages[i], cause)
+	})
+	forEachRecipient(files, func(peer string, own []*groupItem) {
+		cause := ""
+		if err := send(s.Endpoint(), ctx, peer); err != nil {
+			cause = s.describeFailure(ctx, peer, err)
+		}
+		for _, item := range own {
+			if now, err := s.Endpoint().OutboxEntry(context.WithoutCancel(ctx), item.Outgoing.MessageID); err == nil {
+				item.Outgoing = now
+			}
+			done(item, cause)
+		}
+	})
+}
+
+// describeFailure explains why an attempt to send to a peer failed.
+func (s *Sender) describeFailure(ctx context.Context, peer string, failed error) string {
+	if !errors.Is(failed, context.DeadlineExceeded) || !errors.Is(context.Cause(ctx), apperr.ErrDeadline) {
+		return termtext.Line(failed.Error())
+	}
+	text := fmt.Sprintf("no relay responded within --timeout %s", s.app.Options.Timeout)
+	known, err := s.Endpoint().KnownPeer(context.WithoutCancel(ctx), peer)
+	if err != nil || known.Descriptor == nil { // the list of relays is optional
+		return text
+	}
+	return termtext.Line(text + "; the peer's relays: " + strings.Join(known.Descriptor.Relays, " "))
+}
+
+// turnTimeout limits the wait for another process that is sending to the peer, which
+// usually takes one request.
+const turnTimeout = 10 * time.Second
+
+// attemptNow makes one attempt whether or not it is due.
+func (s *Sender) attemptNow(ctx context.Context, messageID string) error {
+	for start := time.Now(); ; {
+		_, err := s.Endpoint().Attempt(ctx, messageID)
+		if !errors.Is(err, delivery.ErrNotItsTurn) || time.Since(start) >= turnTimeout || backoff.Sleep(ctx, 20*time.Millisecond) != nil {
+			return err
+		}
+	}
+}
+
+// fileSender is [core.Endpoint.SendFiles], or [core.Endpoint.StartFiles] for a caller that
+// keeps running.
+type fileSender func(*core.Endpoint, context.Context, ...string) error

@@ -1,0 +1,133 @@
+package send
+
+import (
+	"context"
+	"errors"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/policy"
+	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/profile/commerce"
+	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// checkType fails if no enabled profile defines the message type. Core types pass,
+// because the outbox rejects them with a more specific error. Code:
+// unsupported_schema.
+func (r *Request) checkType(id *app.Identity, known config.Vocabulary) error {
+	if id == nil { // no identity is selected yet
+		return nil
+	}
+	enabled, err := id.Settings.Enabled()
+	if err != nil {
+		return err
+	}
+	if _, ok := config.Vocabulary(enabled).MessageType(r.Type); ok || isCoreType(r.Type) {
+		return nil
+	}
+	unknown := fault.New(fault.UnsupportedSchema, "message type %.80q is not in any profile that %s has enabled", r.Type, id.Name)
+	if msg, ok := known.MessageType(r.Type); ok {
+		return apperr.Hintf(unknown, "enable its profile: ace profile install %s", config.ShortType(msg.Profile))
+	}
+	if near := config.Nearest(r.Type, config.Vocabulary(enabled).TypeNames()); near != "" {
+		return apperr.Hintf(unknown, "did you mean %s? ace profile install enables further profiles", near)
+	}
+	if near := config.Nearest(r.Type, known.TypeNames()); near != "" {
+		msg, _ := known.MessageType(near)
+		return apperr.Hintf(unknown, "did you mean %s? ace profile install %s enables its profile", near, config.ShortType(msg.Profile))
+	}
+	return apperr.Hintf(unknown, "see the available types with ace profile list, or add a profile with ace profile install FILE")
+}
+
+func isCoreType(messageType string) bool {
+	for _, msg := range profile.OfficialByID(profile.CoreID).Messages {
+		if msg.Type == messageType {
+			return true
+		}
+	}
+	return false
+}
+
+// permitError adds the next step to the error for a missing permit. It depends on how
+// far the contact has come.
+func (s *Sender) permitError(ctx context.Context, err error, peer string) error {
+	_, denied := errors.AsType[*policy.Denied](err)
+	if !errors.Is(err, fault.NotPermitted) || denied || errors.Is(err, delivery.ErrClockBehind) {
+		return err
+	}
+	contact, permitted, failed := s.peers.Permitted(ctx, peer)
+	name := s.peers.PeerArgument(ctx, peer)
+	ended, unread := s.peers.EndedByOwner(ctx, peer)
+	switch {
+	case failed != nil || unread != nil || permitted:
+		return err
+	case contact.State == "" && ended:
+		return apperr.Hintf(err, "you have revoked this contact; to give its name to the right person, run ace pair NAME --replace --confirm; for details: ace why %s", name)
+	case contact.State == "":
+		return apperr.Hintf(err, "ask for contact first: add --connect to ace send, or run ace connect %s", name)
+	case contact.State == view.StatePending:
+		return apperr.Hintf(err, "the contact request has no answer yet; the peer must run ace pull, and perhaps ace contact accept; wait for it: ace wait contact %s", name)
+	case contact.State == view.StateAdmitted && contact.HeldPermit == 0:
+		return apperr.Hintf(err, "the peer has not used your invitation yet, and must run ace contact import FILE --connect; wait for that: ace wait contact %s", name)
+	}
+	return apperr.Hintf(err, "see what is missing: ace why %s", name)
+}
+
+// threadError adds a hint if the message does not fit its commerce thread.
+func threadError(err error, r Request) error {
+	refused, ok := errors.AsType[*commerce.TransitionError](err)
+	switch {
+	case !ok:
+		return err
+	case refused.State == commerce.Idle:
+		return apperr.Hintf(err, "you have no thread %q with this peer; see ace thread list", r.ThreadID)
+	}
+	return apperr.Hintf(err, "see whose turn it is: ace thread show %s --with %s", view.ShellQuote(r.ThreadID), r.To)
+}
+
+// checkThread generates a thread ID for an rfq or invite that has none. Every other
+// commerce or task message needs an existing thread.
+func (r *Request) checkThread() error {
+	switch {
+	case r.ThreadID != "" && !wire.IsThreadID(r.ThreadID):
+		return apperr.Usagef("--thread must be at most %d characters, without control characters", wire.MaxThreadIDLength)
+	case r.ThreadID != "" || !app.NeedsThread(r.Type):
+		return nil
+	case !opensThread(r.Type):
+		return apperr.Hintf(apperr.Usagef("a message of type %s needs --thread", config.ShortType(r.Type)), "find the thread with ace thread list")
+	}
+	r.ThreadID, r.opened = suite.NewMessageID(), true
+	return nil
+}
+
+// repeats copies the generated thread ID and reference from an earlier message with
+// the same request ID.
+func (r *Request) repeats(earlier core.Outgoing, body wire.Value) wire.Value {
+	if r.opened && earlier.Type == r.Type {
+		r.ThreadID = earlier.ThreadID
+	}
+	if !app.NeedsThread(r.Type) || r.ExactBody || earlier.Type != r.Type {
+		return body
+	}
+	member := referenceMember(r.Type)
+	held, has := earlier.Body.Get(member)
+	if _, set := body.Get(member); set || !has {
+		return body
+	}
+	return body.With(member, held)
+}
+
+// fileError adds the next step to the error for a peer that does not take files.
+func fileError(err error) error {
+	if errors.Is(err, delivery.ErrPeerLacksFiles) {
+		return apperr.Hintf(err, "nothing was queued; the peer must update ace if necessary, and run: ace profile install file && ace publish")
+	}
+	return err
+}

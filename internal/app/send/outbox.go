@@ -1,0 +1,94 @@
+package send
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/policy"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/userinput"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// Outgoing finds an outbox entry by its message ID or a unique prefix.
+func (s *Sender) Outgoing(ctx context.Context, typed string) (core.Outgoing, error) {
+	id, err := s.completeOutgoingID(ctx, userinput.MessageID(typed))
+	if err != nil {
+		return core.Outgoing{}, err
+	}
+	entry, err := s.Endpoint().OutboxEntry(ctx, id)
+	if fault.CodeOf(err) == fault.InvalidArgument {
+		return entry, apperr.Hintf(err, "give at least %d characters of an ID from ace outbox list", view.MessageIDShown)
+	}
+	return entry, err
+}
+
+// completeOutgoingID expands a prefix. It returns any other text unchanged.
+func (s *Sender) completeOutgoingID(ctx context.Context, prefix string) (string, error) {
+	if wire.IsMessageID(prefix) || len(prefix) < view.MessageIDShown {
+		return prefix, nil
+	}
+	var entries []store.OutboxEntry
+	err := s.Endpoint().Store().View(ctx, func(tx *store.Tx) (err error) {
+		entries, err = tx.OutboxWithPrefix(prefix, 2)
+		return err
+	})
+	switch {
+	case err != nil || len(entries) == 0:
+		return prefix, err
+	case len(entries) > 1:
+		return "", apperr.Hintf(fault.New(fault.InvalidArgument, "several message IDs start with %q", prefix), "use a full ID from ace outbox list --json")
+	}
+	return entries[0].MessageID, nil
+}
+
+// Retry attempts a message now and returns its new state. An expired message is queued
+// again. One with any other outcome is returned unchanged.
+func (s *Sender) Retry(ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
+	if out.State == core.StatePendingApproval {
+		return out, apperr.Hintf(fault.New(fault.NotPermitted, "message %s needs your approval", out.MessageID), "run ace outbox approve %s", out.MessageID)
+	}
+	if out.State == core.StateExpired {
+		revived, err := s.Endpoint().Revive(ctx, out.MessageID)
+		switch {
+		case errors.As(err, new(*policy.NeedsApproval)):
+			return out, apperr.Hintf(err, "the message stays expired; the owner can run ace outbox retry %s", out.MessageID)
+		case app.RefusedByPolicy(err), errors.As(err, new(*policy.UnknownPeer)):
+			return out, s.ExplainPolicy(ctx, err)
+		case errors.Is(err, fault.InvalidArgument):
+			return out, apperr.Hintf(err, "send it again as a new message")
+		case err != nil:
+			return out, s.permitError(ctx, err, out.To)
+		}
+		out = revived
+	}
+	if out.SettledAt != 0 {
+		return out, nil
+	}
+	err := s.attemptNow(ctx, out.MessageID)
+	// A file stays queued until its parts are posted, which only its stored entry shows.
+	if now, unread := s.Endpoint().OutboxEntry(context.WithoutCancel(ctx), out.MessageID); unread == nil {
+		out = now
+	}
+	switch {
+	case errors.Is(err, fault.UnknownPeer), out.Reason == delivery.ReasonNoPermit && s.Identity().Settings.Reconnect && errors.Is(err, fault.NotPermitted):
+		s.app.Warn("not relayed yet: %v", err) // the contact is away
+		return out, nil
+	case err == nil, apperr.RemoteIs(err, fault.StaleTimestamp), errors.Is(err, delivery.ErrClockBehind): // keep the hint about the clock
+		return out, err
+	}
+	return out, apperr.Hintf(err, "the message stays queued: ace outbox show %s", out.MessageID)
+}
+
+// Unsettled returns the messages without an outcome, oldest first.
+func (s *Sender) Unsettled(ctx context.Context) (list []core.Outgoing, err error) {
+	list, err = s.Endpoint().Unfinished(ctx)
+	return slices.DeleteFunc(list, func(o core.Outgoing) bool { return o.State == core.StatePendingApproval }), err
+}

@@ -1,0 +1,27 @@
+package send
+
+import (
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/app/files"
+	"github.com/ace-toolkit/ace/internal/apperr"
+)
+
+// Outcome returns an error if a message did not arrive.
+func Outcome(out core.Outgoing) error {
+	switch out.State {
+	case core.StatePendingApproval, core.StateQueued, core.StateRelayed, core.StateDelivered:
+		return nil
+	case core.StateRejected:
+		if out.Reason != "" {
+			return apperr.Hintf(fault.New(fault.NotPermitted, "the message never left this machine: %s", out.Reason), "send it again to request a new approval")
+		}
+		e := fault.New(fault.DeliveryRejected, "the peer rejected the message: %q", out.RemoteCode)
+		e.Remote = out.RemoteCode
+		if hint := files.RefusalHint(out.RemoteCode); hint != "" {
+			return apperr.Hintf(e, "%s", hint)
+		}
+		return e
+	}
+	return fault.New(fault.Expired, "the message has no receipt and is now %s", out.State)
+}

@@ -1,0 +1,96 @@
+package send
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/profile/file"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/backoff"
+)
+
+// Wait receives until the message reaches the wanted state, and retries it when due.
+func (s *Sender) Wait(ctx context.Context, out core.Outgoing, wanted string) (core.Outgoing, error) {
+	w := s.newOutboxWaiter(ctx)
+	defer w.Close()
+	return w.waitFor(ctx, out, wanted)
+}
+
+func (w *outboxWaiter) waitFor(ctx context.Context, out core.Outgoing, wanted string) (core.Outgoing, error) {
+	s := w.sender
+	if wanted == core.StateRelayed && out.State != core.StateQueued && out.State != core.StatePendingApproval && !s.files.HasUnsentParts(ctx, out) {
+		return out, s.Outcome(ctx, out)
+	}
+	if out.Type == file.ID && !w.transferring {
+		defer s.transferFiles(ctx)()
+	}
+	defer s.retryWhenDue(ctx, out.MessageID)()
+	err := w.Until(ctx, func(ctx context.Context) (bool, error) {
+		now, err := s.Endpoint().ViewOutgoing(ctx, out.MessageID)
+		if err == nil && (now.State == core.StatePendingApproval || now.ExpiresAt != 0 && now.ExpiresAt <= s.Now()) {
+			// The stored state does not change at its expiry, but when upkeep runs.
+			now, err = s.Endpoint().OutboxEntry(ctx, out.MessageID)
+		}
+		if err != nil {
+			return false, err
+		}
+		out = now
+		return out.SettledAt != 0 || wanted == core.StateRelayed && out.State == core.StateRelayed && !s.files.HasUnsentParts(ctx, out), nil
+	})
+	switch {
+	case err != nil && out.State == core.StatePendingApproval:
+		return out, apperr.Hintf(err, "the message needs your approval: ace outbox approve %s", out.MessageID)
+	case err != nil && out.Type == file.ID:
+		return out, apperr.Hintf(err, "%s", s.files.UnfinishedHint(ctx, out.MessageID))
+	case err != nil:
+		return out, apperr.Hintf(err, "the message stays queued, and ace pull or ace listen retries it: ace outbox show %s", out.MessageID)
+	}
+	return out, s.Outcome(ctx, out)
+}
+
+// retryWhenDue retries the message on schedule until stop is called. It checks every
+// second, because an unknown_prekey receipt can make the message due early.
+func (s *Sender) retryWhenDue(ctx context.Context, messageID string) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	stopped := make(chan struct{})
+	go func() {
+		defer close(stopped)
+		for backoff.Sleep(ctx, time.Second) == nil {
+			entry, err := s.Endpoint().OutboxEntry(ctx, messageID)
+			if err == nil && entry.SettledAt == 0 && entry.NextAttemptAt <= s.Now() {
+				s.Endpoint().AttemptDue(ctx, messageID) // a failure is recorded in the entry
+			}
+		}
+	}()
+	return func() { cancel(); <-stopped }
+}
+
+// outboxWaiter waits for outgoing messages, one at a time.
+type outboxWaiter struct {
+	*app.Waiter
+	sender *Sender
+	// transferring says that the caller sends the parts of files.
+	transferring bool
+}
+
+func (s *Sender) newOutboxWaiter(ctx context.Context) *outboxWaiter {
+	return &outboxWaiter{Waiter: s.NewWaiter(ctx), sender: s}
+}
+
+// transferFiles sends the parts of queued files until stop is called.
+func (s *Sender) transferFiles(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	changes := s.Changes(ctx)
+	endpoint := s.Endpoint()
+	var running sync.WaitGroup
+	running.Go(func() { endpoint.TransferFiles(ctx) })
+	running.Go(func() {
+		for range changes { // another process may receive the receipts
+			endpoint.WakeTransfers()
+		}
+	})
+	return func() { cancel(); running.Wait() }
+}
