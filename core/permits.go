@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"errors"
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/fault"
@@ -78,6 +79,10 @@ func (e *Endpoint) Permitted(ctx context.Context, aceID string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	standing, err := e.node.Standing(ctx, aceID, now)
+	// Every send asks, and CanSend verifies one permit where Standing verifies two.
+	if held, err := e.node.CanSend(ctx, aceID, now); !errors.Is(err, fault.NotPermitted) {
+		return held, err
+	}
+	standing, err := e.node.Standing(ctx, aceID, now) // the peer is blocked
 	return standing.Held.Valid, err
 }

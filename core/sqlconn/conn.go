@@ -84,10 +84,17 @@ func (c *Conn) Close() {
 }
 
 // KeepLog makes Close skip the checkpoint.
-func (c *Conn) KeepLog() {
+func (c *Conn) KeepLog() { c.enable(sqlite3.SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE) }
+
+// KeepPlans makes the plan of a statement independent of its parameters. Otherwise SQLite
+// compiles some statements again on every run, such as those that end in LIMIT ?.
+func (c *Conn) KeepPlans() { c.enable(sqlite3.SQLITE_DBCONFIG_ENABLE_QPSG) }
+
+// enable turns on an option of sqlite3_db_config.
+func (c *Conn) enable(option int32) {
 	args := libc.Xmalloc(c.tls, 16)
 	defer libc.Xfree(c.tls, args)
-	sqlite3.Xsqlite3_db_config(c.tls, c.db, sqlite3.SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, libc.VaList(args, int32(1), uintptr(0)))
+	sqlite3.Xsqlite3_db_config(c.tls, c.db, option, libc.VaList(args, int32(1), uintptr(0)))
 }
 
 // BusyTimeout sets how long to wait for another connection's lock. The default

@@ -93,7 +93,11 @@ func (p *pool) open() (*sqlconn.Conn, error) {
 	if err := p.files.check(); err != nil {
 		return nil, err
 	}
-	return sqlconn.Open(p.uri, coded, p.pragmas...)
+	c, err := sqlconn.Open(p.uri, coded, p.pragmas...)
+	if err == nil {
+		c.KeepPlans() // the tests check each plan without parameters
+	}
+	return c, err
 }
 
 var errClosed = fault.New(fault.StorageFailed, "store is closed")
