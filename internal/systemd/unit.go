@@ -32,8 +32,8 @@ type Service struct {
 // service is not installed. unitPath is the value of SYSTEMD_UNIT_PATH, which replaces
 // the default folders, or precedes them if it ends with a colon.
 //
-// It expands the specifiers %S, %t, %E and %%. A path below %d is replaced by the file
-// that LoadCredential copies there.
+// It expands the specifiers %S, %t, %E and %%. A path below %d or %t/credentials/%n is
+// replaced by the file that LoadCredential copies there.
 func FindService(name, unitPath string) *Service {
 	if unitPath == "" || strings.HasSuffix(unitPath, ":") {
 		unitPath += systemUnitPath
@@ -95,7 +95,7 @@ func (s *Service) apply(values map[string][]string) {
 	pairs := []string{"%%", "%", "%S", "/var/lib", "%t", "/run", "%E", "/etc"}
 	for _, credential := range values["LoadCredential"] {
 		if id, path, ok := strings.Cut(credential, ":"); ok {
-			pairs = append(pairs, "%d/"+id, path)
+			pairs = append([]string{"%d/" + id, path, "%t/credentials/%n/" + id, path}, pairs...) // before %t
 		}
 	}
 	expand := strings.NewReplacer(pairs...).Replace

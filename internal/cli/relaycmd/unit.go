@@ -188,7 +188,8 @@ RestartPreventExitStatus=2 10 31
 # tls.key from the configuration. Restart the relay after each renewal.
 #LoadCredential=tls.cert:/etc/ace/relay.crt
 #LoadCredential=tls.key:/etc/ace/relay.key
-#Environment=ACE_RELAY_TLS_CERT=%%d/tls.cert ACE_RELAY_TLS_KEY=%%d/tls.key
+#Environment=ACE_RELAY_TLS_CERT=%%t/credentials/%%n/tls.cert
+#Environment=ACE_RELAY_TLS_KEY=%%t/credentials/%%n/tls.key
 
 DynamicUser=yes
 StateDirectory=ace-relay
