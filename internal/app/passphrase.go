@@ -55,12 +55,8 @@ func (a *App) askPassphrase(ctx context.Context, identity string) ([]byte, error
 	if a.ui.Passphrase == nil {
 		return nil, NeedsPassphrase(identity)
 	}
-	a.typed.Store(true)
 	return a.ui.Passphrase(ctx, identity)
 }
-
-// PassphraseWasTyped reports whether this process has asked a person for a passphrase.
-func (a *App) PassphraseWasTyped() bool { return a.typed.Load() }
 
 // PassphraseIfEncrypted returns an identity's passphrase, or nil if its keys have none.
 func (a *App) PassphraseIfEncrypted(ctx context.Context, id *Identity) ([]byte, error) {
@@ -98,7 +94,21 @@ func (a *App) WrongPassphrase(id *Identity, err error, pass []byte) error {
 	if a.KeyringEntry(id.Name) != "" && !a.Options.Passphrase.Given() {
 		return apperr.WithHint(err, "if the keyring's passphrase is outdated, replace it: ace identity passphrase %s --keyring --passphrase-file FILE", id.Name)
 	}
+	if a.usesSharedSource(id.Name) {
+		return apperr.WithHint(err, "the configured source is shared by all identities; give %s its own: %s", id.Name, a.CommandLine(id.Name, "config set passphrase.file FILE"))
+	}
 	return apperr.WithHint(err, "use the current passphrase of %s", id.Name)
+}
+
+// usesSharedSource reports whether an identity's passphrase comes from a configured file or
+// command that may be meant for another identity.
+func (a *App) usesSharedSource(identity string) bool {
+	s := a.ConfiguredSource(identity)
+	if a.Options.Passphrase.Given() || a.Config().Identities[identity].Passphrase.Source != "" || s.File == "" && len(s.Command) == 0 {
+		return false
+	}
+	names, _ := a.Identities() // an unreadable list counts as one identity
+	return len(names) > 1
 }
 
 // retrySource repeats open for as long as it fails because of the passphrase source.

@@ -16,18 +16,61 @@ func (a *App) agentKeys(ctx context.Context, id *Identity) (*keystore.Unlocked, 
 	if err != nil {
 		return nil, err
 	}
-	var pass []byte
-	if encrypted {
-		if keys := a.keptKeys(id); keys != nil {
-			return keys, nil
-		}
-		if pass, err = a.agentPassphrase(ctx, id.Name); err != nil {
-			return nil, err
-		}
-		defer clear(pass)
+	if !encrypted {
+		return id.Store.Unlock(nil, a.Now())
 	}
-	keys, err := id.Store.Unlock(pass, a.Now())
-	return keys, a.WrongPassphrase(id, err, pass)
+	if keys := a.keptKeys(id); keys != nil {
+		return keys, nil
+	}
+	return a.openAgentKey(ctx, id, a.askAndOfferUnlock)
+}
+
+// OpenAgentKey opens an encrypted agent key with the passphrase, and ignores the kernel keyring.
+func (a *App) OpenAgentKey(ctx context.Context, id *Identity) (*keystore.Unlocked, error) {
+	return a.openAgentKey(ctx, id, a.askPassphrase)
+}
+
+// openAgentKey calls ask if there is no source, or if the source that all identities share
+// does not have the passphrase of this one.
+func (a *App) openAgentKey(ctx context.Context, id *Identity, ask func(context.Context, string) ([]byte, error)) (*keystore.Unlocked, error) {
+	shared := a.Options.Process.Env("ACE_PASSPHRASE") == "" && a.usesSharedSource(id.Name)
+	pass, err := a.Passphrase(ctx, id.Name)
+	if err != nil {
+		return nil, err
+	}
+	defer clear(pass)
+	var refused error
+	if pass != nil {
+		keys, err := id.Store.Unlock(pass, a.Now())
+		if !shared || !errors.Is(err, keystore.ErrPassphrase) {
+			return keys, a.WrongPassphrase(id, err, pass)
+		}
+		refused = err
+	}
+	typed, err := ask(ctx, id.Name)
+	if refused != nil && errors.As(err, new(noSourceError)) {
+		return nil, a.WrongPassphrase(id, refused, pass)
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer clear(typed)
+	keys, err := id.Store.Unlock(typed, a.Now())
+	if errors.Is(err, keystore.ErrPassphrase) {
+		err = apperr.Hintf(err, "use the current passphrase of %s", id.Name) // the source is not the cause
+	}
+	return keys, a.WrongPassphrase(id, err, typed)
+}
+
+// UnlockWouldHelp reports whether commands prompt for the identity's passphrase, and
+// ace unlock would end that.
+func (a *App) UnlockWouldHelp(id *Identity) bool {
+	s := a.ConfiguredSource(id.Name)
+	if a.Options.Passphrase.Given() || a.Options.Process.Env("ACE_PASSPHRASE") != "" || s.Given() || len(s.Command) > 0 {
+		return false
+	}
+	encrypted, _ := id.Store.Encrypted() // opening the keys reports a failure
+	return encrypted && unlock.Check() == nil && !a.IsUnlocked(id)
 }
 
 // IsUnlocked reports whether [App.Unlock] would use a key in the kernel keyring.
@@ -62,13 +105,9 @@ func (a *App) keptKeys(id *Identity) *keystore.Unlocked {
 	return open(unlock.Kept(log.ACEID()))
 }
 
-// agentPassphrase is [App.UnlockPassphrase] for a command that ace unlock would serve. Its
+// askAndOfferUnlock asks for the passphrase in a command that ace unlock would serve. Its
 // prompt and its error offer that command.
-func (a *App) agentPassphrase(ctx context.Context, identity string) ([]byte, error) {
-	pass, err := a.Passphrase(ctx, identity)
-	if err != nil || pass != nil {
-		return pass, err
-	}
+func (a *App) askAndOfferUnlock(ctx context.Context, identity string) ([]byte, error) {
 	if unlock.Check() != nil {
 		return a.askPassphrase(ctx, identity)
 	}
@@ -76,7 +115,7 @@ func (a *App) agentPassphrase(ctx context.Context, identity string) ([]byte, err
 	if a.ui.OfferUnlock != nil {
 		a.ui.OfferUnlock(line)
 	}
-	pass, err = a.askPassphrase(ctx, identity)
+	pass, err := a.askPassphrase(ctx, identity)
 	if errors.As(err, new(noSourceError)) {
 		err = apperr.Hintf(errNeedsPassphrase(identity), "run %s in a terminal, or %s", line, sourcesHint)
 	}

@@ -193,7 +193,7 @@ func runForPassphrase(ctx context.Context, o Process, argv []string, timeout tim
 		return nil, err
 	}
 	cmd := exec.CommandContext(ctx, program, argv[1:]...)
-	cmd.Stderr = o.Err
+	cmd.Dir, cmd.Stderr = o.Dir, o.Err
 	cmd.WaitDelay = time.Second
 	out, err := cmd.StdoutPipe()
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,14 +17,14 @@ import (
 // Paths prepares the paths in a value that is about to be saved.
 type Paths struct {
 	Process Process
-	// Opens checks the content of a passphrase file. identity is "" for the setting that
-	// applies to all identities.
+	// Opens checks the passphrase from a file or a command. identity is "" for the setting
+	// that applies to all identities.
 	Opens func(identity string, passphrase []byte) error
 }
 
 // Resolve returns value with its paths in a form that works from any folder. It returns a
-// usage error for a file that a command would refuse. Values of the wrong type are left
-// for [Set] to refuse.
+// usage error for a file or program that a command would refuse. Values of the wrong type
+// are left for [Set] to refuse.
 func (p Paths) Resolve(ctx context.Context, key tomlfile.Key, value any) (_ any, err error) {
 	if table, ok := value.(map[string]any); ok {
 		for name, v := range table {
@@ -43,8 +42,8 @@ func (p Paths) Resolve(ctx context.Context, key tomlfile.Key, value any) (_ any,
 	var hint string
 	switch name := setting.String(); {
 	case name == "passphrase.command":
-		hint = "name an executable file, or a program in PATH"
-		value, err = p.command(value)
+		hint = "the command must print the passphrase in any folder; give each word as a separate value, and start a relative path with ./"
+		value, err = p.command(ctx, identity, value)
 	case name == "passphrase.file" && typed != "":
 		hint = "name a file that only you can read (chmod 600), with the passphrase in its first line"
 		if value, err = anchor(typed); err == nil {
@@ -86,7 +85,13 @@ func (p Paths) checkPassphraseFile(ctx context.Context, identity, file string) e
 		}
 		return nil // reading it would wait for a writer and use up the passphrase
 	}
-	pass, err := PassphraseSource{File: file}.Read(ctx, p.Process)
+	return p.checkSource(ctx, identity, PassphraseSource{File: file})
+}
+
+// checkSource reads a source outside the current folder and checks its passphrase.
+func (p Paths) checkSource(ctx context.Context, identity string, s PassphraseSource) error {
+	p.Process.Dir = "/"
+	pass, err := s.Read(ctx, p.Process)
 	if err != nil {
 		return err
 	}
@@ -94,35 +99,31 @@ func (p Paths) checkPassphraseFile(ctx context.Context, identity, file string) e
 	return p.Opens(identity, pass)
 }
 
-// command anchors the program of a command, unless it is looked up in PATH.
-func (p Paths) command(value any) (_ any, err error) {
-	switch argv := value.(type) {
-	case []string:
-		if len(argv) > 0 {
-			argv[0], err = p.program(argv[0])
+// command anchors the program, unless it is looked up in PATH, and the arguments that start
+// with "./" or "../". Other arguments need not be paths, even if a file has that name, so it
+// runs the command to find out whether they depend on the current folder.
+func (p Paths) command(ctx context.Context, identity string, value any) (_ any, err error) {
+	argv, _ := value.([]string)
+	list, _ := value.([]any)
+	for _, v := range list {
+		word, ok := v.(string)
+		if !ok {
+			return value, nil
 		}
-	case []any:
-		if len(argv) == 0 {
-			break
+		argv = append(argv, word)
+	}
+	if len(argv) == 0 {
+		return value, nil
+	}
+	for i, word := range argv {
+		if i == 0 && strings.Contains(word, "/") || strings.HasPrefix(word, "./") || strings.HasPrefix(word, "../") {
+			if argv[i], err = anchor(word); err != nil {
+				return nil, err
+			}
 		}
-		if typed, ok := argv[0].(string); ok {
-			argv[0], err = p.program(typed)
+		if list != nil {
+			list[i] = argv[i]
 		}
 	}
-	return value, err
-}
-
-func (p Paths) program(typed string) (string, error) {
-	if !strings.Contains(typed, "/") {
-		return typed, nil
-	}
-	program, err := anchor(typed)
-	if err != nil {
-		return "", err
-	}
-	path, err := userinput.Path(program, p.Process.Env("HOME"))
-	if err == nil {
-		_, err = exec.LookPath(path)
-	}
-	return program, err
+	return value, p.checkSource(ctx, identity, PassphraseSource{Command: argv})
 }

@@ -11,6 +11,7 @@ import (
 type Process struct {
 	In       io.Reader // file descriptor 0, as a source of a passphrase
 	Err      io.Writer // standard error of a passphrase command
+	Dir      string    // working folder of a passphrase command; "" for the current one
 	Getenv   func(string) (string, bool)
 	Unsetenv func(string)
 }

@@ -37,9 +37,13 @@ func (m *model) askPassphrase(ctx context.Context, identity string) ([]byte, err
 			answer(nil)
 			return nil
 		}
+		intro := "The keys of this identity are encrypted."
+		if m.startup.opening {
+			intro += " On Linux, ace --as " + identity + " unlock skips this prompt until you log out."
+		}
 		f := &widget.Form{
 			Title: "Unlock " + identity, Verb: "unlock",
-			Intro:  draw.Paragraph(theme.Plain, "The keys of this identity are encrypted."),
+			Intro:  draw.Paragraph(theme.Plain, intro),
 			Cancel: func() { answer(errCancelled) },
 			Submit: func(values []string) bool {
 				if values[0] == "" {

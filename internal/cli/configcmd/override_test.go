@@ -25,7 +25,7 @@ func TestChangeNamesWhatOverridesIt(t *testing.T) {
 		{"table", own, "", "set policy.budget {per_day=2}", "identities.a.policy.budget.per_day overrides"},
 		{"rules", own, "", "set policy.rules [{do='ask'}]", "identities.a.policy.rules overrides"},
 		{"mesh", own, "", "set mesh.peers h:2", "identities.a.mesh.peers overrides"},
-		{"passphrase", own, "", "set passphrase.command true", "identities.a.passphrase overrides passphrase"},
+		{"passphrase", own, "", "set passphrase.command echo words", "identities.a.passphrase overrides passphrase"},
 		{"identity in a lower file", own, "", "set policy.budget.per_day 2 --config EXTRA", "identities.a.policy.budget.per_day overrides"},
 		{"same value", own, "", "set policy.budget.per_day 300", ""},
 		{"another key", own, "", "set policy.budget.per_hour 2", ""},

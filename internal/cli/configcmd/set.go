@@ -22,7 +22,11 @@ including its comments, stays as it is. Give a list as several values, and a
 table or a list of tables in TOML syntax.
 
 A relative path is saved as an absolute one. A passphrase file or CA file must
-exist and be usable.`,
+exist and be usable. A passphrase command is run once to check it; start its
+relative paths with "./".
+
+If you have several identities, --as NAME makes set and unset change only the
+passphrase source of that identity, in identities.NAME.passphrase.`,
 		Example: `  ace config set timeout 1m
   ace config set passphrase.command -- pass show ace
   ace config set policy.rules '[{type = "rfq", do = "ask"}]'`,
@@ -38,6 +42,7 @@ func runSet(ctx context.Context, a *command.Invocation, typed string, args []str
 	if err != nil {
 		return err
 	}
+	key = ownSourceKey(a, key, true)
 	value, err := config.ParseValue(key, args...)
 	if err != nil {
 		return err
@@ -76,6 +81,7 @@ This also removes a misspelt key, if you type it as the file has it.`,
 		if err != nil {
 			return err
 		}
+		key = ownSourceKey(a, key, true) // never removes the source of another identity
 		changed, err := config.Unset(targetFile(a), key)
 		if err != nil {
 			return err

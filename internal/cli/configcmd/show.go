@@ -50,6 +50,9 @@ the key is unset and has no default, and 2 if a configuration file is invalid.`,
 	}
 	r := newReader(a, c)
 	return a.Leaf(c, 1, 1, []any{setting{}}, func(_ context.Context, args []string) error {
+		if key, err := parseKey(args[0]); err == nil { // get reports the error
+			args[0] = ownSourceKey(a, key, false).String()
+		}
 		s, err := r.get(args[0])
 		if err != nil {
 			return err

@@ -7,12 +7,8 @@ import (
 )
 
 // lendKey lets handlers open the agent key without the passphrase until end is called. It
-// returns the variables that they need. Only a typed passphrase is lent, because an owner
-// can choose another source precisely to keep the key from handlers.
+// returns the variables that they need. The key opens neither the root key nor backups.
 func lendKey(a *command.Invocation, s *app.Session) (environ []string, end func()) {
-	if !a.PassphraseWasTyped() {
-		return nil, func() {}
-	}
 	key := s.Keys().FileKey()
 	if key == nil {
 		return nil, func() {}
@@ -23,6 +19,9 @@ func lendKey(a *command.Invocation, s *app.Session) (environ []string, end func(
 		return []string{unlock.Variable + "=" + loan.ID}, loan.End
 	}
 	name := s.Identity().Name
+	if source := a.ConfiguredSource(name); source.Given() || len(source.Command) > 0 {
+		return nil, func() {} // handlers read that source themselves
+	}
 	a.Warn("handlers cannot run ace as %s (%v); to let them, run %s", name, err, a.CommandLine(name, "identity passphrase --keyring"))
 	return nil, func() {}
 }

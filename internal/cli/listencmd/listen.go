@@ -88,11 +88,11 @@ After --exec-timeout the group gets SIGTERM, and SIGKILL 5 s later. Up to 64 KB
 or 1000 lines of output per run go to standard error, unless --quiet is set.
 
 The handler gets no passphrase, and on Linux only root can read the listener's
-memory and environment. If you typed the passphrase, a handler on Linux can
-still run ace reply: until the listener exits, the kernel's keyring holds the
-key of agent.key, which any process of your user can read. The handler runs as
-you. It can read your files, including a passphrase file, and the environment of
-your other processes.`,
+memory and environment. A handler on Linux can still run ace reply: until the
+listener exits, the kernel's keyring holds the key of agent.key, which any
+process of your user can read. That key does not open the root key. The handler
+runs as you. It can read your files, including a passphrase file, and the
+environment of your other processes.`,
 		Example: `  ace listen --exec -- ./answer
   ace listen --forever --exec-json --exec-attempts 10 -- /usr/local/bin/handle
   ace listen --once --timeout 1h --json`,

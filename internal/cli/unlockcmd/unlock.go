@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/unlock"
 	"github.com/ace-toolkit/ace/internal/view"
+	"github.com/ace-toolkit/ace/keystore"
 )
 
 // NewUnlockCmd returns ace unlock.
@@ -82,19 +83,17 @@ func runUnlock(ctx context.Context, a *command.Invocation, timeout time.Duration
 	if err != nil {
 		return err
 	}
-	var pass []byte
+	var keys *keystore.Unlocked
 	if encrypted {
 		if err := unlock.Check(); err != nil { // before the user types anything
 			return unavailable(a, id.Name, err)
 		}
-		if pass, err = a.UnlockPassphrase(ctx, id.Name); err != nil {
-			return err
-		}
-		defer clear(pass)
+		keys, err = a.OpenAgentKey(ctx, id)
+	} else {
+		keys, err = id.Store.Unlock(nil, a.Now())
 	}
-	keys, err := id.Store.Unlock(pass, a.Now())
 	if err != nil {
-		return a.WrongPassphrase(id, err, pass)
+		return err
 	}
 	defer keys.Destroy()
 	r := unlockResult{Name: id.Name, ACEID: keys.Identity.State().ACEID(), Encrypted: encrypted}

@@ -135,11 +135,14 @@ func TestHandlerRepliesWithTheKeyOfItsListener(t *testing.T) {
 		t.Errorf("the key %q must exist only while the listener runs", id)
 	}
 
-	// A passphrase from any other source stays in the listener.
-	p.Send("ping")
-	p.Listen([]string{"ACE_PASSPHRASE=" + phrase}, append([]string{"--once", "--exec"}, handler...)...).Ends(apperr.ExitLocal)
-	if id := p.File("id"); id != "" {
-		t.Errorf("the listener lent the key %s", id)
+	// With every other source, the handler replies too, and cannot use the root key.
+	handler = p.Script(`env >env; ace reply "$ACE_MESSAGE_ID" pong && ! ace identity delegate --yes --no-publish`)
+	for _, source := range []string{"ACE_PASSPHRASE=" + phrase, "ACE_PASSPHRASE_FILE=" + p.Write("pass", phrase), "ACE_PASSPHRASE_COMMAND=echo " + phrase} {
+		p.Send("ping")
+		p.Listen([]string{source}, append([]string{"--once", "--exec"}, handler...)...).Ends(apperr.ExitOK)
+		if strings.Contains(p.File("env"), "ACE_PASSPHRASE") {
+			t.Errorf("the handler's environment holds %s", source)
+		}
 	}
 }
 
@@ -148,4 +151,27 @@ func TestLockNamesIdentitiesThatStayUnlocked(t *testing.T) {
 	typing(t, s, "unlock")
 	s.Must("init", "--yes", "--name", "bob", "--no-publish")
 	s.Says(apperr.ExitOK, "ann is still unlocked", "--as", "bob", "lock")
+}
+
+func TestStatusOffersUnlockWhileLocked(t *testing.T) {
+	s, _ := locked(t)
+	var out strings.Builder
+	o := s.IO("")
+	o.Out, o.InTTY, o.ErrTTY = &out, true, true
+	o.Password = func(context.Context) ([]byte, error) { return []byte(phrase), nil }
+	if status := clitest.Run(t.Context(), []string{"status"}, o); status != apperr.ExitOK || !strings.Contains(out.String(), "ace --as ann unlock") {
+		t.Errorf("status %d: %s", status, &out)
+	}
+	typing(t, s, "unlock")
+	s.Says(apperr.ExitOK, "ace --as ann lock", "status")
+}
+
+func TestPromptIfTheSharedSourceIsForAnotherIdentity(t *testing.T) {
+	s, _ := locked(t)
+	other := s.Write("other", "other words")
+	s.Must("init", "--yes", "--name", "bob", "--no-publish", "--passphrase-file", other)
+	s.Must("config", "set", "passphrase.file", other)
+	typing(t, s, "--as", "ann", "contact", "list")
+	typing(t, s, "--as", "ann", "unlock")
+	s.Must("--as", "ann", "contact", "list")
 }
