@@ -1,7 +1,11 @@
 package service
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 
@@ -43,6 +47,54 @@ func (c Cron) Prepare(l Listener) (string, error) {
 	return line, writeDefinition(c.Script, "# ace service install wrote this file for cron.\n"+command+"\n")
 }
 
+// Uninstall removes the script, and the entries of the user's crontab that this package
+// printed for it or for a listener whose [Listener.Global] starts with selector. It returns
+// the number of entries that it removed.
+func (c Cron) Uninstall(ctx context.Context, selector []string) (removed int, err error) {
+	// Listing fails if crontab is not installed or the user has no crontab.
+	table, _ := exec.CommandContext(ctx, "crontab", "-l").Output()
+	if ctx.Err() != nil {
+		return 0, errors.New("crontab -l did not finish in time")
+	}
+	var kept strings.Builder
+	for line := range strings.Lines(string(table)) {
+		if c.printed(line, selector) {
+			removed++
+		} else {
+			kept.WriteString(line)
+		}
+	}
+	if removed > 0 {
+		cmd := exec.CommandContext(ctx, "crontab", "-")
+		cmd.Stdin = strings.NewReader(kept.String())
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return 0, fmt.Errorf("crontab did not accept the change: %w: %s", err, termtext.Line(strings.TrimSpace(string(out))))
+		}
+	}
+	return removed, remove(c.Script)
+}
+
+// printed reports whether an active crontab entry has a command that Prepare returns.
+func (c Cron) printed(line string, selector []string) bool {
+	if strings.HasPrefix(strings.TrimSpace(line), "#") {
+		return false
+	}
+	has := func(words ...string) bool {
+		text := " "
+		for _, w := range words {
+			text += view.ShellQuote(w) + " "
+		}
+		return strings.Contains(line, strings.ReplaceAll(text, "%", `\%`))
+	}
+	return has("/bin/sh", c.Script) || has(selector...) && (has(cronMaintain...) || has(cronListen...))
+}
+
+// The arguments of an entry without and with listener options.
+var (
+	cronMaintain = []string{"--quiet", "maintain"}
+	cronListen   = []string{"--quiet", "listen", "--no-content", "--idle-exit", "15s"}
+)
+
 func (c Cron) hasScript() bool {
 	_, err := os.Stat(c.Script)
 	return err == nil
@@ -64,9 +116,9 @@ func cronLine(command string) (string, error) {
 
 // shellCommand returns a command that does the listener's work once.
 func (l Listener) shellCommand() string {
-	args := []string{"--quiet", "maintain"}
+	args := cronMaintain
 	if len(l.Options)+len(l.Handler) > 0 {
-		args = slices.Concat([]string{"--quiet", "listen", "--no-content", "--idle-exit", "15s"}, l.Options, l.Handler)
+		args = slices.Concat(cronListen, l.Options, l.Handler)
 	}
 	words := l.command(l.PassphraseFile, args)
 	if len(l.Env) > 0 {
@@ -77,7 +129,7 @@ func (l Listener) shellCommand() string {
 	}
 	line := strings.Join(words, " ")
 	if l.Dir != "" {
-		line = "cd " + view.ShellQuote(l.Dir) + " && " + line
+		line = "cd " + view.ShellQuote(l.Dir) + "; " + line // the listener also runs if the folder is missing
 	}
 	return line
 }

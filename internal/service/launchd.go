@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,7 +11,6 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/internal/apperr"
-	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -55,10 +55,26 @@ func (d launchd) Install(ctx context.Context, l Listener) error {
 	if err != nil {
 		return err
 	}
-	if err := d.unload(ctx); err != nil {
+	if err := writeDefinition(d.Path(), text); err != nil {
 		return err
 	}
-	if err := writeDefinition(d.Path(), text); err != nil {
+	return d.Start(ctx)
+}
+
+func (d launchd) revert(ctx context.Context, to State) (err error) {
+	if to.Phase == Stopped {
+		err = d.unload(ctx)
+	} else {
+		err = d.Start(ctx)
+	}
+	if to.Disabled {
+		err = errors.Join(err, d.launchctl(ctx, "disable", d.target()))
+	}
+	return err
+}
+
+func (d launchd) Start(ctx context.Context) error {
+	if err := d.unload(ctx); err != nil {
 		return err
 	}
 	if err := d.launchctl(ctx, "enable", d.target()); err != nil {
@@ -68,11 +84,16 @@ func (d launchd) Install(ctx context.Context, l Listener) error {
 }
 
 func (d launchd) State(ctx context.Context) (State, error) {
+	overrides, _ := d.run(ctx, "launchctl", "print-disabled", d.domain()) // the calls below report a failure
+	override := properties(overrides)[`"`+d.label+`"`]
+	disabled := override == "> disabled" || override == "> true" // a line reads "LABEL" => VALUE
 	out, err := d.run(ctx, "launchctl", "print", d.target())
 	if err != nil { // the agent is not loaded, or launchd does not answer
-		return State{}, d.launchctl(ctx, "print", d.domain())
+		return State{Disabled: disabled}, d.launchctl(ctx, "print", d.domain())
 	}
-	return launchdState(out), nil
+	state := launchdState(out)
+	state.Disabled = disabled
+	return state, nil
 }
 
 // launchdState reads the output of launchctl print for an agent that is loaded, and
@@ -117,30 +138,31 @@ func (d launchd) unload(ctx context.Context) error {
 func (d launchd) plist(l Listener) (string, error) {
 	var err error
 	element := func(name, text string) string {
-		if text != termtext.Line(text) {
+		if !representable(text) {
 			err = apperr.Usagef("%q contains characters that a launchd agent cannot represent", text)
 		}
 		var escaped strings.Builder
 		_ = xml.EscapeText(&escaped, []byte(text)) // a Builder does not fail
 		return "<" + name + ">" + escaped.String() + "</" + name + ">"
 	}
-	var args, env, dir strings.Builder
-	for _, word := range l.command(l.PassphraseFile, l.daemonArgs()) {
+	words := l.command(l.PassphraseFile, l.daemonArgs())
+	if l.Dir != "" { // WorkingDirectory has no form that tolerates a missing folder
+		words = append([]string{"/bin/sh", "-c", `cd "$0"; exec "$@"`, l.Dir}, words...)
+	}
+	var args, env strings.Builder
+	for _, word := range words {
 		args.WriteString("\t\t" + element("string", word) + "\n")
 	}
 	for _, v := range l.Env {
 		name, value, _ := strings.Cut(v, "=")
 		env.WriteString("\t\t" + element("key", name) + element("string", value) + "\n")
 	}
-	if l.Dir != "" {
-		dir.WriteString("\t<key>WorkingDirectory</key>" + element("string", l.Dir) + "\n")
-	}
-	text := fmt.Sprintf(agentPlist, element("string", d.label), args.String(), env.String(), dir.String(), element("string", d.logPath()), l.umask())
+	text := fmt.Sprintf(agentPlist, element("string", d.label), args.String(), env.String(), element("string", d.logPath()), l.umask())
 	return text, err
 }
 
-// agentPlist is formatted with the label, the arguments, the environment, the working
-// folder, the log and the umask. KeepAlive cannot select exit statuses (launchd.plist(5)),
+// agentPlist is formatted with the label, the arguments, the environment, the log and the
+// umask. KeepAlive cannot select exit statuses (launchd.plist(5)),
 // so launchd restarts the agent after every exit, at most once per ThrottleInterval.
 const agentPlist = `<?xml version="1.0" encoding="UTF-8"?>
 <!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">
@@ -153,7 +175,7 @@ const agentPlist = `<?xml version="1.0" encoding="UTF-8"?>
 	<key>EnvironmentVariables</key>
 	<dict>
 %s	</dict>
-%s	<key>StandardErrorPath</key>%s
+	<key>StandardErrorPath</key>%s
 	<key>RunAtLoad</key><true/>
 	<key>KeepAlive</key><true/>
 	<key>ThrottleInterval</key><integer>60</integer>

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,10 @@ type Manager interface {
 	// Install defines the service, or replaces its definition, and starts it now and at
 	// every login.
 	Install(context.Context, Listener) error
+	// Start is Install for the definition that is in the file.
+	Start(context.Context) error
+	// revert loads the definition that is in the file, and returns to an earlier state.
+	revert(context.Context, State) error
 	// State returns what the service is doing. It fails if the manager does not answer.
 	State(context.Context) (State, error)
 	// Uninstall stops the service and removes its definition. It also works while the
@@ -42,6 +47,8 @@ type State struct {
 	Phase Phase
 	// LastExit describes how the last process ended, as in "exit status 32", or is "".
 	LastExit string
+	// Disabled means that the service does not start at the next login.
+	Disabled bool
 }
 
 // Phase is the part of its life cycle that a service is in.
@@ -104,6 +111,39 @@ func Find(u User, name string) Manager {
 func Installed(m Manager) bool {
 	_, err := os.Stat(m.Path())
 	return err == nil
+}
+
+// Snapshot is a service's definition and state before a change.
+type Snapshot struct {
+	manager    Manager
+	state      State
+	definition []byte // nil if the service was not installed
+}
+
+// Save records the definition of a service that is in the given state.
+func Save(m Manager, state State) Snapshot {
+	definition, _ := os.ReadFile(m.Path()) // an unreadable file cannot be restored
+	return Snapshot{m, state, definition}
+}
+
+// Restore returns the service to the snapshot, and reports whether it tried. It does
+// nothing if the service was not installed or its definition is unchanged.
+func (s Snapshot) Restore(ctx context.Context) (tried bool, err error) {
+	current, _ := os.ReadFile(s.manager.Path()) // an unreadable file counts as changed
+	if s.definition == nil || bytes.Equal(current, s.definition) {
+		return false, nil
+	}
+	if err := writeDefinition(s.manager.Path(), string(s.definition)); err != nil {
+		return true, err
+	}
+	return true, s.manager.revert(ctx, s.state)
+}
+
+// representable reports whether an argument has no control characters other than line
+// breaks and tabs, which units and agents can escape.
+func representable(word string) bool {
+	word = strings.NewReplacer("\n", " ", "\r", " ", "\t", " ").Replace(word)
+	return word == termtext.Line(word)
 }
 
 // run runs a program of the service manager and returns its output.

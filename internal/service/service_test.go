@@ -60,6 +60,7 @@ func TestLaunchdAgent(t *testing.T) {
 	script := `#!/bin/sh
 case $1:$2 in
 bootstrap:*) test ! -e "$HOME/loaded" && test -s "$3" && touch "$HOME/loaded";;
+print-disabled:*) echo '"ace-x" => disabled';;
 bootout:*) rm "$HOME/loaded";;
 print:*/ace-x) test -e "$HOME/loaded" && echo 'state = running';;
 esac`
@@ -68,7 +69,7 @@ esac`
 	}
 	t.Setenv("PATH", home+":"+os.Getenv("PATH"))
 	d := launchd{User{Home: home, Env: []string{"HOME=" + home}}, "ace-x"}
-	l := Listener{Program: "/bin/ace", PassphraseFile: "/p w", Handler: awkward, Dir: "/w", Env: []string{"A=b=c"}}
+	l := Listener{Program: "/bin/ace", PassphraseFile: "/p w", Handler: append([]string{"two\nlines"}, awkward...), Dir: "/w", Env: []string{"A=b=c"}}
 	running := func() bool {
 		state, err := d.State(t.Context())
 		return err == nil && state.Phase == Running
@@ -78,6 +79,9 @@ esac`
 			t.Fatalf("the agent is not running: %v", err)
 		}
 	}
+	if state, err := d.State(t.Context()); !state.Disabled {
+		t.Errorf("the override is not reported: %v", err)
+	}
 	text, _ := os.ReadFile(d.Path())
 	var plist struct {
 		Args []string `xml:"dict>array>string"`
@@ -86,7 +90,7 @@ esac`
 	if err := xml.Unmarshal(text, &plist); err != nil {
 		t.Fatal(err)
 	}
-	want := append([]string{"/bin/ace", "--passphrase-file", "/p w", "listen", "--json", "--no-content", "--forever"}, awkward...)
+	want := append([]string{"/bin/sh", "-c", `cd "$0"; exec "$@"`, "/w", "/bin/ace", "--passphrase-file", "/p w", "listen", "--json", "--no-content", "--forever"}, l.Handler...)
 	if !slices.Equal(plist.Args, want) || !slices.Equal(plist.Env, []string{"b=c"}) {
 		t.Errorf("the agent is %q", plist)
 	}

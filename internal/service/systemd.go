@@ -38,6 +38,10 @@ func (s systemd) Install(ctx context.Context, l Listener) error {
 	if err := writeDefinition(s.Path(), unit); err != nil {
 		return err
 	}
+	return s.Start(ctx)
+}
+
+func (s systemd) Start(ctx context.Context) error {
 	// The path also works if the manager has another XDG_CONFIG_HOME.
 	if err := s.systemctl(ctx, "enable", "--no-reload", s.Path()); err != nil {
 		return err
@@ -45,12 +49,35 @@ func (s systemd) Install(ctx context.Context, l Listener) error {
 	if err := s.systemctl(ctx, "daemon-reload"); err != nil {
 		return err
 	}
+	_ = s.systemctl(ctx, "reset-failed", s.unit) // lifts the start limit; fails unless the unit is loaded
 	return s.systemctl(ctx, "restart", s.unit)
+}
+
+func (s systemd) revert(ctx context.Context, to State) error {
+	if err := s.systemctl(ctx, "daemon-reload"); err != nil {
+		return err
+	}
+	_ = s.systemctl(ctx, "reset-failed", s.unit) // lifts the start limit; fails unless the unit is loaded
+	verb := "restart"
+	if to.Phase == Stopped {
+		verb = "stop"
+	}
+	err := s.systemctl(ctx, verb, s.unit)
+	if to.Disabled {
+		err = errors.Join(err, s.systemctl(ctx, "disable", s.unit))
+	}
+	return err
 }
 
 func (s systemd) State(ctx context.Context) (State, error) {
 	out, err := s.run(ctx, "systemctl", "--user", "show", "--property=ActiveState,SubState,ExecMainCode,ExecMainStatus", s.unit)
-	return systemdState(out), err
+	if err != nil {
+		return State{}, err
+	}
+	state := systemdState(out)
+	// The property UnitFileState is cached, whereas is-enabled reads the links.
+	state.Disabled = s.systemctl(ctx, "is-enabled", s.unit) != nil && ctx.Err() == nil
+	return state, nil
 }
 
 // systemdState reads the output of systemctl show.

@@ -35,14 +35,14 @@ func (l Listener) Unit(user string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		settings.WriteString("WorkingDirectory=" + dir + "\n")
+		settings.WriteString("WorkingDirectory=-" + dir + "\n") // "-" tolerates a missing folder
 	}
-	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`)
 	for _, v := range l.Env {
-		if v != termtext.Line(v) {
-			return "", apperr.Usagef("%q contains characters that a systemd unit cannot represent", v)
+		setting, err := unitVariable(v)
+		if err != nil {
+			return "", err
 		}
-		settings.WriteString(`Environment="` + quote.Replace(v) + "\"\n")
+		settings.WriteString(setting)
 	}
 	if l.PassphraseFile != "" && user != "" {
 		source, err := unitPath(l.PassphraseFile)
@@ -67,6 +67,17 @@ func (l Listener) Unit(user string) (string, error) {
 // byte tells unitLine not to escape it. The specifier %d would need systemd 251.
 const credentialWord = "\x00${CREDENTIALS_DIRECTORY}/passphrase"
 
+// unitQuote escapes text for use between double quotes.
+var unitQuote = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`, "\n", `\n`, "\r", `\r`, "\t", `\t`)
+
+// unitVariable returns the line that sets a variable, given as NAME=VALUE.
+func unitVariable(v string) (string, error) {
+	if !representable(v) {
+		return "", apperr.Usagef("%q contains characters that a systemd unit cannot represent", v)
+	}
+	return `Environment="` + unitQuote.Replace(v) + "\"\n", nil
+}
+
 // unitLine quotes a command line so that systemd expands nothing in it.
 func unitLine(words []string) (string, error) {
 	var quoted []string
@@ -75,12 +86,12 @@ func unitLine(words []string) (string, error) {
 			quoted = append(quoted, w[1:])
 			continue
 		}
-		if w != termtext.Line(w) {
+		if !representable(w) {
 			return "", apperr.Usagef("%q contains characters that a systemd unit cannot represent", w)
 		}
-		plain := w != "" && !strings.ContainsFunc(w, func(r rune) bool { return r > 0x7e || strings.ContainsRune(" \t\"'\\;$%", r) })
+		plain := w != "" && !strings.ContainsFunc(w, func(r rune) bool { return r > 0x7e || strings.ContainsRune(" \t\n\r\"'\\;$%", r) })
 		if !plain {
-			w = `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, `$`, `$$`, `%`, `%%`).Replace(w) + `"`
+			w = `"` + strings.ReplaceAll(unitQuote.Replace(w), "$", "$$") + `"`
 		}
 		quoted = append(quoted, w)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/receiver"
 	"github.com/ace-toolkit/ace/internal/service"
+	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -45,7 +46,7 @@ func (a *Invocation) NewListener(id *app.Identity, handler []string) (l service.
 	if dir := a.ConfigDir(); dir != filepath.Join(app.AccountHome(), ".config") {
 		l.Env = append(l.Env, "XDG_CONFIG_HOME="+dir)
 	}
-	l.Global = []string{"--home", absolute(a.DataDir()), "--as", id.Name}
+	l.Global = selector(absolute(a.DataDir()), id.Name)
 	if a.Options.ConfigFile != "" {
 		l.Global = append(l.Global, "--config", absolute(a.Options.ConfigFile))
 	}
@@ -61,14 +62,17 @@ func (a *Invocation) NewListener(id *app.Identity, handler []string) (l service.
 	case p.Shell != "":
 		l.Global = append(l.Global, "--passphrase-command", p.Shell)
 	}
-	if len(handler) > 0 || a.Options.Passphrase.Shell != "" { // their arguments may be relative paths
-		l.Dir = absolute(".")
-	}
-	l.RunsProgram = l.Dir != "" || !a.Options.Passphrase.Given() && len(a.ConfiguredSource(id.Name).Command) > 0
+	l.RunsProgram = len(handler) > 0 || a.Options.Passphrase.Shell != "" || !a.Options.Passphrase.Given() && len(a.ConfiguredSource(id.Name).Command) > 0
 	if l.RunsProgram {
+		l.Dir = absolute(".") // the program's arguments may be relative paths
 		l.Env, l.Umask = append(l.Env, a.programVariables()...), currentUmask()
 	}
 	return l, err
+}
+
+// selector returns the flags by which a service names its identity.
+func selector(dataDir, identity string) []string {
+	return []string{"--home", dataDir, "--as", identity}
 }
 
 // programVariables returns the variables by which a handler or a passphrase command finds
@@ -132,6 +136,42 @@ type ServiceResult struct {
 	Path      *string `json:"path"`    // the file that defines the service; null if it is not installed
 	Logs      *string `json:"logs"`    // a command that shows its output; likewise
 	Cron      *string `json:"cron"`    // a crontab line to use instead; null if there is a manager, or if only an install can make it
+
+	Warnings []ServiceWarning `json:"warnings,omitempty"`
+}
+
+// ServiceWarning is a fault in how a service is installed. The service may be running.
+type ServiceWarning struct {
+	Problem string `json:"problem"`
+	Advice  string `json:"advice"`
+}
+
+// String returns the problem and the advice.
+func (w ServiceWarning) String() string { return w.Problem + "; " + w.Advice }
+
+// serviceWarnings checks the definition of an installed service.
+func (a *Invocation) serviceWarnings(m service.Manager, identity string, state service.State) (warnings []ServiceWarning) {
+	renew := "run " + a.CommandLine(identity, "service install --renew")
+	if state.Disabled {
+		warnings = append(warnings, ServiceWarning{"the background service is disabled, so it does not start at the next login", renew})
+	}
+	d := service.Read(m)
+	if d.Sandboxed && a.runsProgram(d, identity) {
+		warnings = append(warnings, ServiceWarning{"the sandbox of the background service confines your handler or passphrase command", renew})
+	}
+	if _, err := os.Stat(d.Dir); filepath.IsAbs(d.Dir) && errors.Is(err, os.ErrNotExist) {
+		advice := "restore it, or run " + a.CommandLine(identity, "service install") + " with the same flags in another folder"
+		if d.NeedsDir {
+			advice += "; to start without it, " + renew
+		}
+		warnings = append(warnings, ServiceWarning{"the working folder of the background service is missing: " + termtext.Line(d.Dir), advice})
+	}
+	return warnings
+}
+
+// runsProgram reports whether an installed service runs a handler or a passphrase command.
+func (a *Invocation) runsProgram(d service.Definition, identity string) bool {
+	return d.RunsProgram || !d.HasOwnSource && len(a.ConfiguredSource(identity).Command) > 0
 }
 
 // Render writes the state, or the line for cron.
@@ -152,6 +192,9 @@ func (r ServiceResult) Render(p *view.Page) {
 	if r.Problem != nil {
 		p.Row("problem", *r.Problem)
 	}
+	for _, w := range r.Warnings {
+		p.Row("warning", w.String())
+	}
 }
 
 // ServiceState returns the state of an identity's service, without a line for cron.
@@ -162,6 +205,9 @@ func (a *Invocation) ServiceState(ctx context.Context, identity string) ServiceR
 		r.Path, r.Logs = new(m.Path()), new(m.Logs())
 	}
 	state, err := a.serviceState(ctx, m, identity)
+	if r.Installed {
+		r.Warnings = a.serviceWarnings(m, identity, state)
+	}
 	switch {
 	case err == nil:
 		r.Manager, r.Running = new(m.Kind()), state.Phase == service.Running
@@ -197,23 +243,28 @@ func (a *Invocation) listener(identity string) *fault.Holder {
 }
 
 // ServiceProblem describes why an identity's installed service is not running, or returns
-// "". It runs no program if the service is not installed.
-func (a *Invocation) ServiceProblem(ctx context.Context, identity string) string {
+// "". It also returns the service's warnings. It runs no program if the service is not
+// installed.
+func (a *Invocation) ServiceProblem(ctx context.Context, identity string) (string, []ServiceWarning) {
 	if !service.Installed(a.ServiceManager(identity)) {
-		return ""
+		return "", nil
 	}
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
-	if problem := a.ServiceState(ctx, identity).Problem; problem != nil {
-		return *problem
+	r := a.ServiceState(ctx, identity)
+	if r.Problem != nil {
+		return *r.Problem, r.Warnings
 	}
-	return ""
+	return "", r.Warnings
 }
 
 // InstallService installs and starts a listener. Without a service manager it starts
 // nothing, and the result has a line for cron.
 func (a *Invocation) InstallService(ctx context.Context, id *app.Identity, l service.Listener) (ServiceResult, error) {
 	if err := a.checkUnattended(id); err != nil {
+		return ServiceResult{}, err
+	}
+	if err := a.checkServicePassphrase(ctx, id); err != nil {
 		return ServiceResult{}, err
 	}
 	ctx, cancel := a.Deadline(ctx)
@@ -226,22 +277,82 @@ func (a *Invocation) InstallService(ctx context.Context, id *app.Identity, l ser
 		line, err := a.Cron(id.Name).Prepare(l)
 		return ServiceResult{Identity: id.Name, Cron: &line}, err
 	}
+	return a.replaceService(ctx, m, id, func() error { return m.Install(ctx, l) })
+}
+
+// RenewService updates an installed service and keeps its flags; see [service.Renew].
+func (a *Invocation) RenewService(ctx context.Context, id *app.Identity) (ServiceResult, error) {
+	ctx, cancel := a.Deadline(ctx)
+	defer cancel()
+	m := a.ServiceManager(id.Name)
+	if !service.Installed(m) {
+		return ServiceResult{}, apperr.Hintf(apperr.Usagef("%s has no service to renew", id.Name), "run %s", a.CommandLine(id.Name, "service install"))
+	}
+	if !m.Available(ctx) {
+		return ServiceResult{}, serviceError(fmt.Errorf("%s does not answer in this session", m.Kind()),
+			"run the command in a login session of this user, without su or sudo")
+	}
+	l := service.Listener{RunsProgram: a.runsProgram(service.Read(m), id.Name), Env: a.programVariables(), Umask: currentUmask()}
+	return a.replaceService(ctx, m, id, func() error { return service.Renew(ctx, m, l) })
+}
+
+// checkServicePassphrase fails unless the source that a service would use opens the keys.
+func (a *Invocation) checkServicePassphrase(ctx context.Context, id *app.Identity) error {
+	if encrypted, err := id.Store.Encrypted(); err != nil || !encrypted {
+		return err
+	}
+	source := a.Options.Passphrase
+	if !source.Given() {
+		source = a.ConfiguredSource(id.Name)
+	}
+	pass, err := source.Read(ctx, a.Options.Process)
+	if err != nil {
+		return err
+	}
+	defer clear(pass)
+	keys, err := id.Store.Unlock(pass, a.Now())
+	if err != nil {
+		return a.WrongPassphrase(id, err, pass)
+	}
+	keys.Destroy()
+	return nil
+}
+
+// replaceService calls install and waits for the service. If it does not start, the
+// previous service is restored.
+func (a *Invocation) replaceService(ctx context.Context, m service.Manager, id *app.Identity, install func() error) (ServiceResult, error) {
+	before, err := m.State(ctx)
+	if err != nil {
+		return ServiceResult{}, serviceError(err, "run the command again")
+	}
 	// The service could not start beside another listener, whose lock would look like its own.
-	if state, err := m.State(ctx); err == nil && state.Phase == service.Stopped {
+	if before.Phase == service.Stopped {
 		if h := a.listener(id.Name); h != nil {
 			return ServiceResult{}, serviceError(fmt.Errorf("%q (pid %d) is already listening for %s", h.Command, h.PID, id.Name),
 				"stop that listener, then run the command again")
 		}
 	}
-	err := m.Install(ctx, l)
-	if err == nil {
+	previous := service.Save(m, before)
+	if err = install(); err == nil {
 		err = a.awaitService(ctx, m, id.Name)
 	}
-	if err != nil {
-		return ServiceResult{}, serviceError(err, "see why: "+m.Logs())
+	if err == nil {
+		return a.ServiceState(ctx, id.Name), nil
 	}
-	return a.ServiceState(ctx, id.Name), nil
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreTimeout) // ctx may have expired
+	defer cancel()
+	switch tried, failed := previous.Restore(ctx); {
+	case failed != nil:
+		a.Warn("the previous service could not be restored: %v", failed)
+	case tried:
+		a.Warn("the new service did not start, so the previous one was restored")
+	}
+	return ServiceResult{}, serviceError(err, "see why: "+m.Logs())
 }
+
+// restoreTimeout gives the failed service 30 seconds to stop, and the previous one as long
+// to start.
+const restoreTimeout = time.Minute
 
 // startPoll is how often InstallService checks a service that is starting.
 const startPoll = 100 * time.Millisecond
@@ -259,7 +370,8 @@ func (a *Invocation) awaitService(ctx context.Context, m service.Manager, identi
 	}
 }
 
-// UninstallService stops and removes an identity's service, also if only its file is gone.
+// UninstallService stops and removes an identity's service, also if only its file is gone,
+// and removes its entries from the user's crontab.
 // It fails, and changes nothing, if the service may be running and cannot be stopped.
 func (a *Invocation) UninstallService(ctx context.Context, identity string) error {
 	m := a.ServiceManager(identity)
@@ -268,6 +380,14 @@ func (a *Invocation) UninstallService(ctx context.Context, identity string) erro
 		if err := a.checkNotListening(m, identity); err != nil {
 			return err
 		}
+	}
+	dataDir, _ := filepath.Abs(a.DataDir()) // NewListener reports a failure
+	removed, err := a.Cron(identity).Uninstall(ctx, selector(dataDir, identity))
+	if err != nil {
+		return serviceError(err, "remove the line of "+identity+" with crontab -e, then run the command again")
+	}
+	if removed > 0 {
+		a.Say("removed %s from your crontab", view.Count(removed, "line"))
 	}
 	if !service.Installed(m) && state.Phase == service.Stopped {
 		return nil

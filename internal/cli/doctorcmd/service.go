@@ -6,12 +6,16 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// examineService reports a background service that is installed but not running.
+// examineService reports a background service that is installed but not running, or
+// that is installed wrongly.
 func (c *checkup) examineService(ctx context.Context) {
 	if c.id == nil {
 		return
 	}
-	problem := c.ServiceProblem(ctx, c.name)
+	problem, warnings := c.ServiceProblem(ctx, c.name)
+	for _, w := range warnings {
+		c.add(severityWarning, "service", "%s.", view.Capitalize(w.Problem)).advise("%s", w.Advice)
+	}
 	if problem == "" {
 		return
 	}

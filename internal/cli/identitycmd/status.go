@@ -28,7 +28,7 @@ relay is reported as a warning; the command still succeeds.
 
 If a process is receiving, the result names it and shows its connection to each
 relay. A warning says if it is suspended, blocked on its output or stalled.
-Another says if the background service is installed but not running.`,
+Others say if the background service has stopped, is disabled or needs renewal.`,
 	}
 	c.Flags().BoolVar(&offline, "offline", false, "do not contact the relays")
 	return a.Leaf(c, 0, 0, []any{statusResult{}}, func(ctx context.Context, _ []string) error { return runStatus(ctx, a, offline) })
@@ -60,11 +60,16 @@ type statusResult struct {
 	Relays   view.RelayStates     `json:"relays"`   // the home relay first
 	Receiver *view.ReceiverResult `json:"receiver"` // null if no process receives
 	Mesh     *view.MeshSummary    `json:"mesh"`     // null if the identity uses neither the mesh nor custody
+
+	keys string // whether ace unlock is in effect or would help, or ""
 }
 
 func (r statusResult) Render(p *view.Page) {
 	p.Row("identity", r.Name)
 	p.Row("ace id", r.ACEID)
+	if r.keys != "" {
+		p.Row("keys", termtext.Line(r.keys))
+	}
 	p.Row("handle", view.OrDash(r.Handle))
 	p.Row("relay", view.OrDash(r.Relay))
 	r.Relays.Rows(p)
@@ -125,8 +130,17 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 	if problem := receiving.Problem(); problem != "" {
 		answer.Warnings = append(answer.Warnings, problem)
 	}
-	if problem := a.ServiceProblem(ctx, answer.Name); problem != "" {
+	problem, serviceWarnings := a.ServiceProblem(ctx, answer.Name)
+	if problem != "" {
 		answer.Warnings = append(answer.Warnings, problem+"; see why: "+a.ServiceManager(answer.Name).Logs())
+	}
+	for _, w := range serviceWarnings {
+		answer.Warnings = append(answer.Warnings, w.String())
+	}
+	if a.UnlockWouldHelp(s.Identity()) {
+		answer.keys = "locked; to enter the passphrase once per login, run " + a.CommandLine(answer.Name, "unlock")
+	} else if encrypted, _ := s.Identity().Store.Encrypted(); encrypted && a.IsUnlocked(s.Identity()) {
+		answer.keys = "unlocked; to end an ace unlock, run " + a.CommandLine(answer.Name, "lock")
 	}
 	mesh, warnings := s.MeshSummary(ctx)
 	answer.Mesh, answer.Warnings = mesh, append(answer.Warnings, warnings...)

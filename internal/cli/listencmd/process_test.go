@@ -431,7 +431,7 @@ func TestListenUnit(t *testing.T) {
 		}
 		verifyUnit(t, unit)
 	}
-	for _, args := range [][]string{{"--json"}, {"--exec"}, {"--passphrase-fd", "3"}, {"--exec", "--", "./nowhere"}, {"--poll", "-1"}, {"--poll", "604801"}, {"--types", "nothing"}, {"--exec", "--", "sh", "a\nb"}} {
+	for _, args := range [][]string{{"--json"}, {"--exec"}, {"--passphrase-fd", "3"}, {"--exec", "--", "./nowhere"}, {"--poll", "-1"}, {"--poll", "604801"}, {"--types", "nothing"}, {"--exec", "--", "sh", "a\x1bb"}} {
 		if r := s.Try(append([]string{"listen", "unit"}, args...)...); r.Status != apperr.ExitUsage {
 			t.Errorf("%v: status %d: %s", args, r.Status, r.Out)
 		}

@@ -4,8 +4,10 @@ import (
 	"context"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 )
 
@@ -30,13 +32,22 @@ source, or the --passphrase-file or --passphrase-command that you give here.
 Handlers and passphrase commands run in the current folder, with your PATH,
 locale and umask.
 
+If the new service does not start, the previous one is restored. --renew keeps
+the flags of the installed service. It enables the service, and removes a
+sandbox that would confine your handler or passphrase command.
+
 systemd stops the service when you log out, unless you run
 loginctl enable-linger. For a system service, see ace listen unit.`,
 		Example: `  ace service install --notify
   ace service install --passphrase-file ~/.ace-pass --exec -- ./answer`,
 	}
 	o.addFlags(c)
+	var renew bool
+	c.Flags().BoolVar(&renew, "renew", false, "update and enable the installed service, and keep its flags")
 	return a.Leaf(c, 0, -1, []any{command.ServiceResult{}}, func(ctx context.Context, args []string) error {
+		if renew {
+			return renewService(ctx, a, c, args)
+		}
 		if err := o.handlerOptions.check(a, args, c.ArgsLenAtDash()); err != nil {
 			return err
 		}
@@ -54,6 +65,23 @@ loginctl enable-linger. For a system service, see ace listen unit.`,
 		}
 		return a.Print(r)
 	})
+}
+
+func renewService(ctx context.Context, a *command.Invocation, c *cobra.Command, args []string) error {
+	changes := len(args) > 0
+	c.LocalFlags().VisitAll(func(f *pflag.Flag) { changes = changes || f.Changed && f.Name != "renew" })
+	if changes {
+		return apperr.Usagef("--renew keeps the flags and the handler of the service; to change them, omit --renew")
+	}
+	id, err := a.CurrentIdentity()
+	if err != nil {
+		return err
+	}
+	r, err := a.RenewService(ctx, id)
+	if err != nil {
+		return err
+	}
+	return a.Print(r)
 }
 
 func newServiceStatusCmd(a *command.Invocation) *cobra.Command {
@@ -97,8 +125,10 @@ func newServiceUninstallCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "uninstall",
 		Short: "Stop and remove the service",
-		Long: `Stop and remove this identity's service. Keys and messages are kept. For an
-identity that you have renamed or destroyed, give its former name with --as.`,
+		Long: `Stop and remove this identity's service. Keys and messages are kept. If your
+crontab has the line that ace service install printed, that line is removed.
+For an identity that you have renamed or destroyed, give its former name with
+--as.`,
 	}
 	return a.Leaf(c, 0, 0, []any{command.ServiceResult{}}, func(ctx context.Context, _ []string) error {
 		name, err := a.IdentityName()

@@ -117,6 +117,9 @@ func TestServiceWithoutManagerOffersCron(t *testing.T) {
 
 	p.Must("--as", "bob", "identity", "passphrase", "--new-passphrase-command", "echo the passphrase")
 	p.Says(apperr.ExitUsage, "a service cannot ask for it", "--as", "bob", "service", "install")
+	p.Says(apperr.ExitNoIdentity, "passphrase is wrong", "--as", "bob", "service", "install", "--passphrase-command", "echo another")
+	p.Says(apperr.ExitUsage, "no service to renew", "--as", "bob", "service", "install", "--renew")
+	p.Says(apperr.ExitUsage, "omit --renew", "--as", "bob", "service", "install", "--renew", "--notify")
 }
 
 func TestInstalledServiceThatDoesNotRunIsReported(t *testing.T) {
@@ -134,6 +137,15 @@ func TestInstalledServiceThatDoesNotRunIsReported(t *testing.T) {
 	p.Says(apperr.ExitLocal, problem, "--as", "bob", "doctor")
 	p.Says(apperr.ExitOK, problem, "--as", "bob", "status")
 	p.Says(apperr.ExitOK, problem, "--as", "bob", "service", "status")
+
+	// A released unit has a sandbox around its handler.
+	path := p.Must("--as", "bob", "service", "status", "--jq", ".path")
+	clitest.MustWrite(t, path, "[Service]\nExecStart=/bin/ace listen --exec -- /bin/cat\nWorkingDirectory="+p.Path("renamed")+"\nNoNewPrivileges=yes\n")
+	for command, status := range map[string]int{"doctor": apperr.ExitLocal, "status": apperr.ExitOK, "service status": apperr.ExitOK} {
+		for _, want := range []string{"confines your handler", "service install --renew", p.Path("renamed")} {
+			p.Says(status, want, strings.Fields("--as bob "+command)...)
+		}
+	}
 	p.Must("--as", "bob", "service", "uninstall")
 	if out := p.Must("--as", "bob", "status"); strings.Contains(out, problem) {
 		t.Errorf("a removed service is reported: %s", out)
@@ -207,7 +219,7 @@ func TestServiceUnderSystemd(t *testing.T) {
 
 	service("systemd false false", "status")
 	service("systemd true true", "install", "--passphrase-file", "pass")
-	service("systemd true true", "install", "--passphrase-file", "pass", "--notify", "--exec", "--", "sh", "-c", "cat >'100% done'")
+	service("systemd true true", "install", "--passphrase-file", "pass", "--notify", "--exec", "--", "sh", "-c", "true\n\tcat >'100% done'")
 	p.Send("hello")
 	p.Eventually("the handler runs", func() bool { return strings.TrimSpace(p.File("100% done")) == "hello" })
 	p.Eventually("a notification is shown", func() bool { return strings.Contains(shown.String(), "1 message from ally") })
@@ -238,7 +250,7 @@ func TestServiceUnderSystemd(t *testing.T) {
 	p.Says(apperr.ExitLocal, "cannot be stopped", "--as", "bob", "service", "uninstall")
 	p.Says(apperr.ExitLocal, "cannot be stopped", "--as", "bob", "service", "install", "--passphrase-file", p.Path("pass"))
 
-	// A service that has stopped permanently is reported.
+	// A failed install leaves the service running. One that has stopped is reported.
 	reports := func(command string) bool {
 		out, _ := try("ace", "--as", "bob", "--passphrase-file", "pass", command)
 		return strings.Contains(out, "background service has stopped after exit status 32")
@@ -247,9 +259,31 @@ func TestServiceUnderSystemd(t *testing.T) {
 		t.Error("a running service is reported")
 	}
 	clitest.MustWrite(t, p.Path("wrong"), "another passphrase")
-	if out, err := try("ace", "--as", "bob", "service", "install", "--passphrase-file", "wrong"); err == nil {
-		t.Errorf("the install succeeds although the service cannot start: %s", out)
+	path := p.Must("--as", "bob", "service", "status", "--jq", ".path")
+	unit := filepath.Base(path)
+	for flags, want := range map[string]string{"wrong": "passphrase is wrong", "pass --program /bin/false": "previous one was restored"} {
+		if out, err := try("ace", strings.Fields("--as bob service install --passphrase-file "+flags)...); err == nil || !strings.Contains(out, want) {
+			t.Errorf("%s: %v: %s", flags, err, out)
+		}
+		service("systemd true true", "status")
 	}
+
+	// A disabled service is reported, and starts again although its folder was renamed.
+	clitest.Must(t, os.Mkdir(p.Path("project"), 0o700))
+	_, err = try("sh", "-c", "cd project && ace --as bob service install --passphrase-file ~/pass --exec -- cat && mv ~/project ~/renamed && systemctl --user disable "+unit)
+	clitest.Must(t, err)
+	for _, disabled := range []bool{true, false} {
+		if out, _ := try("ace", "--as", "bob", "service", "status"); strings.Contains(out, "is disabled") != disabled {
+			t.Errorf("disabled is %v: %s", disabled, out)
+		}
+		service("systemd true true", "install", "--renew")
+	}
+
+	clitest.MustWrite(t, p.Path("pass"), "another passphrase")
+	if out, err := try("systemctl", "--user", "restart", unit); err == nil {
+		t.Errorf("the service starts with a wrong passphrase: %s", out)
+	}
+	clitest.MustWrite(t, p.Path("pass"), "the passphrase")
 	service("systemd true false", "status")
 	if !reports("doctor") || !reports("status") {
 		t.Error("a stopped service is not reported")

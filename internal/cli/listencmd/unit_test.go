@@ -21,8 +21,8 @@ func TestListenUnitPaths(t *testing.T) {
 	written := filepath.Join(s.Dir, "my $node %%h")
 	for args, want := range map[string]string{
 		"--system --passphrase-file pass": "LoadCredential=passphrase:" + written + "/pass",
-		"--exec -- sh ./handle":           "WorkingDirectory=" + written,
-		"--passphrase-command ./pass":     "WorkingDirectory=" + written,
+		"--exec -- sh ./handle":           "WorkingDirectory=-" + written,
+		"--passphrase-command ./pass":     "WorkingDirectory=-" + written,
 	} {
 		unit := s.Must(strings.Fields("listen unit --program /bin/sh "+args)...) + "\n"
 		if !strings.Contains(unit, "\n"+want+"\n") {
