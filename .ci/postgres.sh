@@ -33,7 +33,7 @@ build_release() {
 postgres_tests() {
   need_postgres
   build_release
-  ACE_TEST_POSTGRES=1 record_failures go test -vet=off -run Postgres ./relaysvc ./relaysvc/internal/... ./internal/cli/relaycmd ./internal/testing/compat
+  ACE_TEST_POSTGRES=1 record_failures go test -vet=off -run Postgres ./core/internal/upload ./relaysvc ./relaysvc/internal/... ./internal/cli/relaycmd ./internal/testing/compat
 }
 
 # free_port prints an unused port. It leaves a connection in TIME_WAIT, so for a

@@ -108,7 +108,7 @@ func newMetrics(now int64) *metrics {
 		write:   newHistogram(.00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1),
 	}
 	labels := []string{labelOther}
-	for _, table := range []map[string]route{routes, wakeRoutes, lookups, operations} {
+	for _, table := range []map[string]route{routes, wakeRoutes, uploadRoutes, lookups, operations} {
 		for key := range table {
 			labels = append(labels, key)
 		}
@@ -208,6 +208,7 @@ func (s *Server) exposition(ctx context.Context, now int64) string {
 	s.metrics.writeChecks(&e)
 	s.writeStore(ctx, &e, now)
 	s.writeDisk(&e)
+	s.writeUploads(&e)
 	s.writeState(&e)
 	return e.String()
 }

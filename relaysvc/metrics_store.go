@@ -74,6 +74,10 @@ func (s *Server) writeStore(ctx context.Context, e *exposition, now int64) {
 	e.gauge("quarantined_entries", "Corrupt packets in quarantine.", float64(stats.Quarantined))
 	e.family("corrupt_rows_total", "counter", "Packets that did not match their digest.").add(float64(stats.Damaged))
 	e.gauge("store_size_bytes", "Total size of the store's files.", float64(stats.FileSize+stats.LogSize+stats.PacketLogSize))
+	if used, err := s.uploads.Usage(ctx); err == nil {
+		e.gauge("uploads", "Stored uploads, including unfinished ones.", float64(used.Count))
+		e.gauge("upload_bytes", "Total size of the uploads, including bytes that have not arrived.", float64(used.Bytes))
+	}
 }
 
 // storeStats returns the store's figures if it is up. Reads can be served from

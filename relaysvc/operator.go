@@ -102,18 +102,22 @@ func (o Operator) Accounts(ctx context.Context, after string, limit int) ([]rela
 }
 
 // Suspend suspends or resumes an identity. To senders and lookups, a suspended
-// identity appears unknown. Its owner can still fetch its queue. Codes:
-// unknown_peer, storage_failed.
+// identity appears unknown, and its uploads are not served. Its owner can still fetch
+// its queue. Codes: unknown_peer, storage_failed.
 func (o Operator) Suspend(ctx context.Context, aceID string, suspended bool) error {
 	return operatorError(o.server.db.Suspend(ctx, aceID, suspended))
 }
 
-// Purge unregisters an identity and deletes its queue and documents. Codes:
+// Purge unregisters an identity and deletes its queue, documents and uploads. Codes:
 // unknown_peer, not_registered, storage_failed.
 func (o Operator) Purge(ctx context.Context, aceID string) error {
-	return operatorError(o.server.hub.supersede(aceID, func() error {
+	err := o.server.hub.supersede(aceID, func() error {
 		return o.server.db.Purge(ctx, aceID, o.server.config.Clock())
-	}))
+	})
+	if err == nil {
+		o.server.dropUploads(ctx, aceID)
+	}
+	return operatorError(err)
 }
 
 // SetQuota sets the queue limits of one identity; nil restores the defaults.
@@ -166,7 +170,7 @@ func (o Operator) Verify(ctx context.Context) (relaydb.Report, error) {
 // Collect removes what has expired without waiting for the next sweep.
 // Code: storage_failed.
 func (o Operator) Collect(ctx context.Context) error {
-	return o.server.db.Sweep(ctx, o.server.config.Clock())
+	return o.server.collect(ctx, o.server.config.Clock())
 }
 
 // operatorError gives a refusal of the store its code.

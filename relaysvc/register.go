@@ -137,5 +137,6 @@ func (s *Server) serveUnregister(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
+	s.dropUploads(r.Context(), h.ID)
 	return s.accept(w, relayapi.OK())
 }

@@ -23,7 +23,7 @@ const maxHeaderBytes = 16 << 10
 type request struct {
 	*http.Request
 	now int64
-	// target is the last segment of the path on the lookup routes.
+	// target is the last segment of the path on the lookup and upload routes.
 	target string
 	body   body
 }
@@ -32,7 +32,7 @@ type request struct {
 type route func(*Server, http.ResponseWriter, *request) error
 
 // routes lists the fixed paths of 07#endpoints, except those in wakeRoutes, and
-// the batch route and the page for pairing links.
+// the batch route and the page for pairing links. See also uploadRoutes.
 var routes = map[string]route{
 	"POST /v1/register":   storing((*Server).serveRegister),
 	"POST /v1/unregister": (*Server).serveUnregister,
@@ -78,10 +78,16 @@ func (s *Server) find(method, path string) (route, string) {
 	if r, ok := wakeRoutes[key]; ok && s.config.offersWakes() {
 		return r, ""
 	}
+	if r, ok := uploadRoutes[key]; ok {
+		return r, ""
+	}
 	if r, ok := operations[key]; ok && (s.ops == nil || key == routeHealth) {
 		return r, ""
 	}
 	i := strings.LastIndexByte(path, '/') + 1
+	if r, ok := uploadRoutes[method+" "+path[:i]]; ok {
+		return r, path[i:]
+	}
 	return lookups[method+" "+path[:i]], path[i:]
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/failpoint"
 	"github.com/ace-toolkit/ace/relaysvc/internal/pgdb"
 	"github.com/ace-toolkit/ace/relaysvc/internal/store"
+	"github.com/ace-toolkit/ace/relaysvc/internal/uploads"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
@@ -73,6 +74,8 @@ type Config struct {
 	Reopen bool
 	// Limits restrict the resources that clients can use.
 	Limits Limits
+	// Uploads has the settings for file content.
+	Uploads Uploads
 	// Timeouts restrict how long the relay waits for clients.
 	Timeouts Timeouts
 	// Chaos injects faults into a development relay. Default: nil, no faults.
@@ -148,6 +151,7 @@ func (c *Config) Check() error {
 	if err := c.Limits.check(); err != nil {
 		return err
 	}
+	c.Uploads.setDefaults()
 	if err := c.checkGateways(); err != nil {
 		return err
 	}
@@ -232,6 +236,9 @@ type Server struct {
 	log      *slog.Logger
 	drains   chan Drain // requested by the operator
 
+	uploads     *uploads.Service
+	uploadClock func() int64 // Config.Clock, unless that has jumped ahead
+
 	bounds      atomic.Pointer[Limits] // see limits
 	connections *connections           // of the main listener
 	requests    atomic.Int64           // in progress over HTTP/2
@@ -286,6 +293,9 @@ func New(c Config) (*Server, error) {
 	if err := s.openStore(context.Background()); err != nil {
 		return nil, err
 	}
+	if err := s.openUploads(); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
 	if err := s.startRegistration(context.Background()); err != nil {
 		return nil, errors.Join(markUnavailable(err), s.Close())
 	}
@@ -331,7 +341,11 @@ func (s *Server) Close() error {
 	<-s.hub.empty
 	s.workers.close()
 	defer s.prober.close()
-	err := s.db.Close()
+	var err error
+	if s.uploads != nil {
+		err = s.uploads.Close()
+	}
+	err = errors.Join(err, s.db.Close())
 	if s.folder != nil {
 		err = errors.Join(err, s.folder.Release())
 	}
@@ -353,7 +367,7 @@ func (s *Server) sweep(ctx context.Context) {
 		if s.cluster != nil {
 			s.waker.rescan() // another instance may have died before it scheduled a wake
 		}
-		if err := s.db.Sweep(ctx, now); err != nil && ctx.Err() == nil {
+		if err := s.collect(ctx, now); err != nil && ctx.Err() == nil {
 			s.log.Error("sweep failed", "error", err)
 		}
 	}

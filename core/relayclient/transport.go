@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/dial"
+	"github.com/ace-toolkit/ace/core/internal/upload"
 	"github.com/ace-toolkit/ace/internal/progress"
 )
 
@@ -34,28 +35,28 @@ func (c *Client) newHTTP(d *dial.Dialer, proxy func(*http.Request) (*url.URL, er
 		transport = c.newSplitTransport(d, proxy, config)
 	}
 	return &http.Client{
-		Transport: transport,
+		Transport: uploadTransport{transport, upload.NewShared()},
 		// 07#client-rules: never follow redirects. The 3xx response becomes an
 		// error.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }
 
-// splitTransport sends large uploads over HTTP/1.1, each on its own connection. Over HTTP/2,
-// small requests would wait behind an upload on a slow line. So would a ping, whose timeout
-// then closes the connection although its bytes move.
+// splitTransport sends large bodies and file transfers over HTTP/1.1, each on its own
+// connection. Over HTTP/2, small requests would wait behind them on a slow line. So would a
+// ping, whose timeout then closes the connection although its bytes move.
 type splitTransport struct{ small, large http.RoundTripper }
 
 func (c *Client) newSplitTransport(d *dial.Dialer, proxy func(*http.Request) (*url.URL, error), config Config) splitTransport {
 	small, large := c.newTransport(d, proxy, config), c.newTransport(d, proxy, config)
 	small.ForceAttemptHTTP2 = true
 	small.HTTP2 = &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: pingTimeout}
-	large.MaxIdleConnsPerHost = maxSharing
+	large.MaxIdleConnsPerHost = upload.MaxRequests
 	return splitTransport{withRelayKeys(small, config), withRelayKeys(large, config)}
 }
 
 func (t splitTransport) RoundTrip(req *http.Request) (*http.Response, error) {
-	if req.ContentLength > largeUpload {
+	if req.ContentLength > largeUpload || isTransfer(req) {
 		return t.large.RoundTrip(req)
 	}
 	return t.small.RoundTrip(req)

@@ -35,6 +35,9 @@ func (l *loader) normalize() {
 	l.refuse("log.format", err)
 	l.Registration, err = userinput.Enum("", l.Registration, RegistrationOpen, RegistrationClosed)
 	l.refuse("registration", err)
+	l.UploadMode, err = userinput.Enum("", l.UploadMode, uploadsOn, uploadsOff)
+	l.refuse("uploads.mode", err)
+	l.Uploads.Off = l.UploadMode == uploadsOff
 	for i, handle := range l.ReservedHandles {
 		l.ReservedHandles[i], err = userinput.Handle("a handle", handle)
 		l.refuse("reserved_handles", err)
@@ -130,7 +133,7 @@ func (l *loader) complete() {
 		l.problems = append(l.problems, Problem{Text: err.Error()})
 		return
 	}
-	l.Limits, l.Timeouts = c.Limits, c.Timeouts
+	l.Limits, l.Uploads, l.Timeouts = c.Limits, c.Uploads, c.Timeouts
 }
 
 func (l *loader) urls() wire.URLPolicy {

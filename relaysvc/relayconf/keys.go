@@ -46,7 +46,7 @@ func Keys() []Key {
 		{"database.url", "", KindSecret, "PostgreSQL URL of a store that several instances can share; without it, the store is SQLite in the data folder", false, func(s *Settings) any { return &s.Database.URL }},
 		{"database.url_file", "", KindText, "`FILE` that contains database.url, owner-only or a mounted secret", false, func(s *Settings) any { return &s.DatabaseURLFile }},
 		{"database.listen_url", "", KindSecret, "direct PostgreSQL URL for notifications, if database.url names a pooler", false, func(s *Settings) any { return &s.Database.ListenURL }},
-		{"database.max_bytes", "", KindBytes, "bytes of packets and documents in PostgreSQL at which the relay refuses new data; unlimited by default", false, func(s *Settings) any { return &s.Database.MaxBytes }},
+		{"database.max_bytes", "", KindBytes, "bytes of packets, documents and uploads in PostgreSQL at which the relay refuses new data; unlimited by default", false, func(s *Settings) any { return &s.Database.MaxBytes }},
 
 		{"tls.cert", "tls-cert", KindText, "PEM `FILE` with the certificate chain; enables TLS and is reloaded when it changes", false, func(s *Settings) any { return &s.TLSCert }},
 		{"tls.key", "tls-key", KindText, "PEM `FILE` with the certificate's private key, owner-only or a mounted secret", false, func(s *Settings) any { return &s.TLSKey }},
@@ -62,6 +62,10 @@ func Keys() []Key {
 		{"log.metadata", "", KindBool, "log the client network of a request and a salted hash of its caller", false, func(s *Settings) any { return &s.LogMetadata }},
 
 		{"wake.gateways", "", KindList, "gateway URLs allowed for wake hints, or * for any address that is not blocked; empty disables wake hints", false, func(s *Settings) any { return &s.WakeGateways }},
+
+		{"uploads.mode", "uploads", KindText, "`MODE` of file uploads: on, or off to make senders put files into the queue", false, func(s *Settings) any { return &s.UploadMode }},
+		{"uploads.identity_bytes", "upload-quota", KindBytes, "`SIZE` limit for all uploads of one identity", false, func(s *Settings) any { return &s.Uploads.IdentityBytes }},
+		{"uploads.total_bytes", "upload-total", KindBytes, "`SIZE` limit for the uploads of all identities", false, func(s *Settings) any { return &s.Uploads.TotalBytes }},
 
 		{"limits.queue_entries", "", KindCount, "packets queued per recipient, excluding those from strangers", true, func(s *Settings) any { return &s.Limits.QueueEntries }},
 		{"limits.queue_bytes", "", KindBytes, "bytes queued per recipient, excluding those from strangers", true, func(s *Settings) any { return &s.Limits.QueueBytes }},

@@ -40,7 +40,7 @@ func (p Problem) String() string {
 // It returns every problem it finds. If there is one, do not use the result.
 func Load(src Source) (*Loaded, []Problem) {
 	l := &loader{src: src, failed: map[string]bool{}, Loaded: &Loaded{file: src.File, origins: map[string]Origin{}, places: map[string]string{}, strays: strays(src.Environ)}}
-	l.Settings = Settings{Listen: src.Listen, Data: src.Data, LogLevel: slog.LevelInfo, LogFormat: FormatText, Registration: RegistrationOpen}
+	l.Settings = Settings{Listen: src.Listen, Data: src.Data, LogLevel: slog.LevelInfo, LogFormat: FormatText, Registration: RegistrationOpen, UploadMode: uploadsOn}
 	read := src.File == "" || l.expandPath("", &l.file) && l.readFile()
 	for _, k := range Keys() {
 		if text, ok := src.Env(EnvName(k.Name)); ok && userinput.Trim(text) != "" {

@@ -68,7 +68,7 @@ func Changes(before, after *Loaded) (live, restart []string) {
 
 // placeholders replaces the value names of flag help with words for the
 // reference page.
-var placeholders = strings.NewReplacer("`DIR`", "folder", "`ADDRESS`", "address", "`PATH`", "path", "`FILE`", "file", "`MODE`", "mode", "`LEVEL`", "level", "`FORMAT`", "format", "`", "")
+var placeholders = strings.NewReplacer("`DIR`", "folder", "`ADDRESS`", "address", "`PATH`", "path", "`FILE`", "file", "`MODE`", "mode", "`SIZE`", "size", "`LEVEL`", "level", "`FORMAT`", "format", "`", "")
 
 // Reference returns a table of every setting, as Markdown.
 func Reference() string {

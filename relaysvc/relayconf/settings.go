@@ -41,6 +41,8 @@ type Settings struct {
 	ACME            relaysvc.ACME
 	SelfSigned      string // HOST[:PORT], or ""
 	Registration    string
+	Uploads         relaysvc.Uploads
+	UploadMode      string // on or off; Load derives Uploads.Off from it
 }
 
 // The values of log.format.
@@ -53,6 +55,12 @@ const (
 const (
 	RegistrationOpen   = "open"
 	RegistrationClosed = "closed"
+)
+
+// The values of uploads.mode.
+const (
+	uploadsOn  = "on"
+	uploadsOff = "off"
 )
 
 // DefaultListen is the default listen address of a production relay.
@@ -126,6 +134,7 @@ func (s *Settings) Config() relaysvc.Config {
 		WakeGateways:    s.WakeGateways,
 		ReservedHandles: s.ReservedHandles,
 		Limits:          s.Limits,
+		Uploads:         s.Uploads,
 		Timeouts:        s.Timeouts,
 		LogMetadata:     s.LogMetadata,
 	}

@@ -34,8 +34,10 @@ func (o *relaySettings) addTo(f *pflag.FlagSet) {
 	f.StringVar(&o.file, "config", "", "relay configuration `FILE` (default "+relayConfigFile+", if it exists)")
 	command.OwnEnv(f, "config", relayconf.FileVariable)
 	more := map[string]string{
-		"listen": " (default 127.0.0.1:8420, or a free port with --dev)",
-		"data":   " (default: relay in the ace data folder)",
+		"listen":       " (default 127.0.0.1:8420, or a free port with --dev)",
+		"data":         " (default: relay in the ace data folder)",
+		"upload-quota": " (default 4GiB)",
+		"upload-total": " (default 16GiB)",
 	}
 	for _, k := range relayconf.Keys() {
 		switch {

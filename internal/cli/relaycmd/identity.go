@@ -142,7 +142,8 @@ func newRelaySuspendCmd(a *command.Invocation) *cobra.Command {
 		Short: "Make an identity unreachable at this relay",
 		Long: `Make an identity unreachable at this relay. Senders and lookups get the same
 response as for an unknown identity. Its owner can still fetch queued packets
-and send to others; ace relay ban stops that. To undo it: ace relay id resume.`,
+and send to others; ace relay ban stops that. Its uploads are not served, and it
+cannot add any. To undo it: ace relay id resume.`,
 	}
 	return identityLeaf(a, c, []any{relayDone{}}, func(ctx context.Context, r *relayadmin.Client, aceID string) error {
 		if err := r.Suspend(ctx, aceID); err != nil {
@@ -168,9 +169,10 @@ func newRelayPurgeCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "purge ACE_ID",
 		Short: "Delete an identity's registration, queue and documents",
-		Long: `Delete an identity's registration, queue, documents and blocks. Its queued
-packets are lost, and its handle stays bound to it. The identity can register
-again; suspend it first to keep it unreachable, or out of a private relay.
+		Long: `Delete an identity's registration, queue, documents, uploads and blocks. Its
+queued packets are lost, and its handle stays bound to it. The identity can
+register again; suspend it first to keep it unreachable, or out of a private
+relay.
 
 To confirm, type the ACE ID. Scripts pass --yes --confirm ACE_ID.`,
 	}

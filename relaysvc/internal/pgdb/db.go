@@ -66,7 +66,8 @@ type DB struct {
 	restoredAt, lastBackup atomic.Int64
 	offset                 atomic.Int64 // seconds by which the database's clock is ahead
 	damaged                atomic.Int64
-	liveBytes              atomic.Int64
+	packetBytes            atomic.Int64
+	uploadBytes            atomic.Int64
 
 	jobs    chan []*job
 	lease   lease
@@ -162,9 +163,12 @@ func (d *DB) Full() bool {
 	return d.options.MaxBytes > 0 && d.LiveBytes() >= d.options.MaxBytes
 }
 
-// LiveBytes returns the size of the packets and documents a few seconds ago. It is
-// measured only if MaxBytes is set.
-func (d *DB) LiveBytes() int64 { return d.liveBytes.Load() }
+// LiveBytes returns the size of the packets, documents and uploads a few seconds ago.
+// It is measured only if MaxBytes is set.
+func (d *DB) LiveBytes() int64 { return d.PacketBytes() + d.uploadBytes.Load() }
+
+// PacketBytes is [DB.LiveBytes] without the uploads.
+func (d *DB) PacketBytes() int64 { return d.packetBytes.Load() }
 
 // maxSkew is how far an instance's clock may be from the database's, in seconds.
 // Two instances can differ by twice that, so nonces are kept that much longer.

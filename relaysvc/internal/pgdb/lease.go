@@ -192,7 +192,8 @@ func (d *DB) maintain(t *tx) {
 	if d.options.MaxBytes > 0 {
 		var size int64
 		t.each("SELECT ((SELECT coalesce(sum(bytes), 0) FROM network_queued) + (SELECT coalesce(sum(stored), 0) FROM networks))::bigint",
-			nil, []any{&size}, func() { d.liveBytes.Store(size) })
+			nil, []any{&size}, func() { d.packetBytes.Store(size) })
+		t.each("SELECT coalesce(sum(size), 0)::bigint FROM uploads", nil, []any{&size}, func() { d.uploadBytes.Store(size) })
 	}
 }
 

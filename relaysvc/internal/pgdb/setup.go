@@ -147,7 +147,7 @@ func (d *DB) ensureSchema(ctx context.Context, t pgx.Tx, missing error) error {
 			return storage(err)
 		}
 	}
-	for _, table := range append(storerule.Additions(), storerule.Table{Name: "origin", Postgres: createOrigin}) {
+	for _, table := range append(storerule.Additions(), storerule.Table{Name: "origin", Postgres: createOrigin}, storerule.Table{Name: "uploads", Postgres: createUploads}) {
 		exists, err := hasTable(ctx, t, table.Name)
 		if err == nil && !exists {
 			_, err = t.Exec(ctx, table.Postgres+";\n"+table.Fill())

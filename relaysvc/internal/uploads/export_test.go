@@ -1,0 +1,4 @@
+package uploads
+
+// DecodeRecord is for the fuzz target.
+var DecodeRecord = decodeRecord
