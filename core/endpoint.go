@@ -19,6 +19,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/feature"
 )
 
 // Config configures an [Endpoint]. Only Identity is required.
@@ -108,6 +109,9 @@ type Config struct {
 	AuditSeconds, AuditRows int64
 	// Mesh carries packets without a relay. The zero value means none.
 	Mesh Mesh
+	// Features attaches ace's bundled features, which other programs cannot define. Open
+	// calls each function once, before the endpoint is usable.
+	Features []func(*Endpoint) feature.Hooks
 }
 
 // Endpoint sends and receives messages for one identity. Create it with [Open].
@@ -123,11 +127,12 @@ type Endpoint struct {
 	node     *delivery.Node
 	sender   *sender.Sender
 	presence *presence.Service
+	features *feature.Host
 
 	listens     atomic.Int64  // when this process started listening, or 0
 	reconnected chan struct{} // see [Endpoint.routeMayWork]
 
-	pairingChanged chan struct{} // see [Endpoint.followPairings]
+	pairingChanged chan struct{} // see [Endpoint.followReceived]
 
 	storeRecreated bool
 
@@ -173,7 +178,8 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 	if c.KeepHandled != 0 && c.KeepHandled < MinInboxAge {
 		return nil, fault.New(fault.InvalidArgument, "handled messages must be kept for at least %d days", MinInboxAge/86400)
 	}
-	if e.profiles, err = install(c.Profiles, c.Rules); err != nil {
+	hooks, profiles := e.attachFeatures()
+	if e.profiles, err = install(profiles, c.Rules); err != nil {
 		return nil, err
 	}
 	now, err := e.now()
@@ -197,10 +203,12 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 		Node: func() *delivery.Node { return e.node },
 	})
 	e.net = &relayNet{client: e.client, home: c.Relay}
+	e.features = feature.NewHost(feature.Config{Features: hooks, Store: e.store, Now: e.now, Send: e.sendDueTo})
 	e.node, err = delivery.New(ctx, delivery.Config{
 		Identity: c.Identity, Store: e.store, Net: e.net, Profiles: e.profiles,
 		Accept: c.Accept, Home: c.Relay, MoreRelays: c.MoreRelays, URLs: e.urls, Policy: c.Policy, Capacity: c.Capacity,
 		Reconnect: c.Reconnect, Sequential: c.PeersAtOnce == 1, Unposted: c.Mesh.Offer, Links: c.Mesh.Links, Clock: c.Clock,
+		Features: e.features,
 	}, now)
 	if err == nil {
 		e.sender = sender.New(sender.Config{Outbox: e.node, Clock: c.Clock, Slots: c.PeersAtOnce})

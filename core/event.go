@@ -84,6 +84,9 @@ func (e *Endpoint) emit(ctx context.Context, r delivery.Result, on func(Event)) 
 	if r.Pairing {
 		e.notePairing()
 	}
+	if r.Pairing || r.Contact != nil {
+		e.features.WantTurn()
+	}
 	if on == nil {
 		return
 	}

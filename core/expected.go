@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	// pairingTimeout limits the pairing work that follows a pull.
-	pairingTimeout = 5 * time.Second
-	// A listener retries failed pairing work after a delay that doubles within these
+	// afterPullTimeout limits the pairing work that follows a pull, and the features' turn.
+	afterPullTimeout = 5 * time.Second
+	// A listener retries such work after a delay that doubles within these
 	// limits, in seconds.
-	minPairingRetry = 2
-	maxPairingRetry = 900
+	minWorkRetry = 2
+	maxWorkRetry = 900
 )
 
 // errCardClosed is the cause of not_permitted for a request to a closed card.
@@ -142,32 +142,32 @@ func (e *Endpoint) findInviter(ctx context.Context, peer string, now int64) erro
 // advanceAfterPull is AdvancePairings for the end of a pull. The next pull or upkeep
 // retries what fails.
 func (e *Endpoint) advanceAfterPull(ctx context.Context) {
-	ctx, cancel := progress.WithTimeout(ctx, pairingTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, afterPullTimeout)
 	defer cancel()
 	_ = e.AdvancePairings(ctx)
 }
 
-// followPairings runs AdvancePairings for a listener: at the start, whenever a packet has
-// changed a pairing, and after a failure.
-func (e *Endpoint) followPairings(ctx context.Context) {
-	for delay := int64(minPairingRetry); ; {
+// repeatOnSignal runs work at the start, after each signal and after a failure, until ctx
+// is done.
+func repeatOnSignal(ctx context.Context, signal <-chan struct{}, work func(context.Context) error) {
+	for delay := int64(minWorkRetry); ; {
 		var retry <-chan time.Time
-		if err := e.AdvancePairings(ctx); err != nil {
+		if err := work(ctx); err != nil {
 			retry = time.After(time.Duration(delay) * failpoint.Second())
-			delay = min(2*delay, maxPairingRetry)
+			delay = min(2*delay, maxWorkRetry)
 		} else {
-			delay = minPairingRetry
+			delay = minWorkRetry
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-e.pairingChanged:
+		case <-signal:
 		case <-retry:
 		}
 	}
 }
 
-// notePairing wakes followPairings.
+// notePairing makes a listener run AdvancePairings.
 func (e *Endpoint) notePairing() {
 	select {
 	case e.pairingChanged <- struct{}{}:

@@ -23,7 +23,7 @@ import (
 // does not help; storage_failed.
 func (e *Endpoint) Listen(ctx context.Context, on func(Event)) error {
 	return e.whileListening(func() error {
-		return inboxloop.Listen(ctx, e.inboxConfig(), e.observer(on), e.followPairings)
+		return inboxloop.Listen(ctx, e.inboxConfig(), e.observer(on), e.followReceived)
 	})
 }
 
@@ -39,7 +39,7 @@ func (e *Endpoint) Poll(ctx context.Context, seconds int64, on func(Event)) erro
 		return fault.New(fault.InvalidArgument, "the polling interval must be 1 to %d seconds, not %d", wire.OfflineWindowSeconds, seconds)
 	}
 	return e.whileListening(func() error {
-		return inboxloop.Poll(ctx, e.inboxConfig(), seconds, e.observer(on), e.followPairings)
+		return inboxloop.Poll(ctx, e.inboxConfig(), seconds, e.observer(on), e.followReceived)
 	})
 }
 

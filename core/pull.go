@@ -83,6 +83,7 @@ func (e *Endpoint) Pull(ctx context.Context, max int, on func(Event)) (PullRepor
 		if len(e.relays) > 0 {
 			e.advanceAfterPull(ctx)
 		}
+		e.turnAfterPull(ctx)
 		return report, err
 	})
 }

@@ -268,6 +268,9 @@ func (e *Endpoint) listOutgoing(ctx context.Context, read func(*store.Tx) ([]sto
 			return err
 		}
 		for _, entry := range entries {
+			if entry.Control {
+				continue
+			}
 			out, err := outgoingOf(asOf(entry, postponed, now), names[entry.Peer])
 			if err != nil {
 				return err

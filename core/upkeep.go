@@ -22,6 +22,7 @@ const (
 	UpkeepPermit       = "permit"
 	UpkeepOutbox       = "outbox"
 	UpkeepPrune        = "prune"
+	upkeepFeature      = "feature"
 	upkeepRecord       = "record"
 )
 
@@ -101,6 +102,7 @@ func (e *Endpoint) Upkeep(ctx context.Context) (UpkeepReport, error) {
 		{UpkeepPermit, true, false, u.listRefreshes}, // after the descriptor, which the requests carry
 		{UpkeepOutbox, false, false, u.sendDue},      // always runs, so that entries record why they wait
 		{UpkeepPermit, true, false, u.repeatRequests},
+		{upkeepFeature, true, false, u.features.Turn},
 		{UpkeepPrune, false, false, u.prune},
 	} {
 		if step.registered && (u.report.Withdrawn || unsigned != nil) || step.atRelay && e.config.Relay == "" {
@@ -262,6 +264,9 @@ func (u *upkeep) prune(ctx context.Context) (err error) {
 		return u.store.Scrub(ctx)
 	}
 	if u.report.Pruned, err = u.node.Prune(ctx, u.now); err != nil {
+		return err
+	}
+	if err := u.features.Prune(ctx); err != nil {
 		return err
 	}
 	if err := u.pruneThreads(ctx, u.now); err != nil {

@@ -107,6 +107,9 @@ func (in *incoming) processMessage(tx *store.Tx) error {
 		MessageID: in.packet.MessageID, Peer: in.packet.From, Type: in.content.Type, ThreadID: in.content.ThreadID,
 		Body: in.content.Body.Canonical(), SentAt: in.packet.Timestamp, ReceivedAt: in.now,
 	}
+	if in.n.features.IsControl(m.Type) {
+		return in.processControl(tx, m)
+	}
 	withheld, code, err := in.withholdsType(tx, in.content.Type)
 	switch {
 	case err != nil:
@@ -148,8 +151,11 @@ func (in *incoming) handOver(tx *store.Tx, m store.Message) error {
 	if err := in.reserveRoom(tx); err != nil {
 		return err
 	}
+	if err := in.n.addMessage(tx, m, in.content.Body, in.now); err != nil {
+		return in.refuseMessage(tx, m, err)
+	}
 	in.result.Message = &m
-	return tx.AddMessage(m)
+	return nil
 }
 
 // receiptTarget returns the outbox entry that a receipt answers, or a zero entry. It
@@ -194,7 +200,7 @@ func (in *incoming) processReceipt(tx *store.Tx) error {
 		if err := tx.AddAudit(missed); err != nil {
 			return err
 		}
-	} else {
+	} else if !e.Control {
 		in.result.Receipt = &ReceiptEvent{From: in.packet.From, Body: in.receipt, At: in.now, Entry: e}
 	}
 	if err := tx.SetReceiptApplied(e.MessageID, in.receipt.Outcome, in.receipt.Prekey); err != nil {

@@ -23,14 +23,11 @@ type Enqueued struct {
 func (n *Node) EnqueueAll(ctx context.Context, messages []Message, now int64) []Enqueued {
 	b := make(enqueueBatch, len(messages))
 	for i, m := range messages {
-		content, err := n.content(m)
-		b[i] = &enqueuing{Message: m, Enqueued: Enqueued{Err: err, Entry: store.OutboxEntry{
-			MessageID: suite.NewMessageID(), Peer: m.To, Content: content, Type: m.Type, ThreadID: m.ThreadID,
-			RequestID: m.RequestID, CreatedAt: now, State: store.Pending, NextAttemptAt: now,
-		}}}
-		if m.Lifetime > 0 {
-			b[i].Entry.Deadline = now + m.Lifetime
+		entry, err := n.newEntry(m, now)
+		if entry.Control {
+			err = fault.New(fault.InvalidArgument, "ace queues messages of type %s itself; choose another type", m.Type)
 		}
+		b[i] = &enqueuing{Message: m, Enqueued: Enqueued{Entry: entry, Err: err}}
 	}
 	// A repeated request and a policy denial need no descriptor.
 	b.each(ctx, n.store.View, func(tx *store.Tx, q *enqueuing) error {
@@ -68,6 +65,19 @@ func (n *Node) EnqueueAll(ctx context.Context, messages []Message, now int64) []
 		}
 	}
 	return results
+}
+
+// newEntry checks a message and returns its outbox entry, which is due at now.
+func (n *Node) newEntry(m Message, now int64) (store.OutboxEntry, error) {
+	content, err := n.content(m)
+	entry := store.OutboxEntry{
+		MessageID: suite.NewMessageID(), Peer: m.To, Content: content, Type: m.Type, ThreadID: m.ThreadID,
+		RequestID: m.RequestID, CreatedAt: now, State: store.Pending, NextAttemptAt: now, Control: n.features.IsControl(m.Type),
+	}
+	if m.Lifetime > 0 {
+		entry.Deadline = now + m.Lifetime
+	}
+	return entry, err
 }
 
 // enqueuing is one message of an EnqueueAll call.

@@ -88,6 +88,9 @@ func (n *Node) Erase(ctx context.Context, id string, now int64) (deleted int, er
 			if more = len(rows) == eraseBatch; more {
 				return nil
 			}
+			if err := n.features.Forget(tx, id, true, now); err != nil {
+				return err
+			}
 			return eraseContact(tx, id, now) // last, so that the petname works until the end
 		})
 		if err != nil {

@@ -31,6 +31,9 @@ func (n *Node) Forget(ctx context.Context, id string, now int64) (abandoned int,
 		if err := removeContact(tx, id); err != nil {
 			return err
 		}
+		if err := n.features.Forget(tx, id, false, now); err != nil {
+			return err
+		}
 		return tx.AddAudit(store.Audit{At: now, Event: audit.ContactForgotten, Peer: id, Count: int64(abandoned)})
 	})
 	return abandoned, err
@@ -106,7 +109,7 @@ func abandonAll(tx *store.Tx, id string, now int64) (abandoned int, err error) {
 		if err != nil {
 			return 0, err
 		}
-		if denied || abandon(&e, now) {
+		if (denied || abandon(&e, now)) && !e.Control {
 			abandoned++
 		}
 		if err := tx.SaveOutbox(e); err != nil {

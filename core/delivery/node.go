@@ -29,6 +29,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/feature"
 )
 
 // defaultCapacity is the number of unhandled messages at which a receiver stops
@@ -65,6 +66,8 @@ type Config struct {
 	Links    Links // the zero value means none
 	// Clock, if not nil, dates the later attempts of a call that makes several.
 	Clock func() int64
+	// Features is for ace's bundled features. nil means none.
+	Features *feature.Host
 }
 
 // Node sends and receives for one identity. It is safe for concurrent use,
@@ -86,6 +89,7 @@ type Node struct {
 	links      Links
 	router     *route.Router
 	clock      func() int64
+	features   *feature.Host
 
 	sequential bool
 	reconnect  bool
@@ -134,6 +138,10 @@ func New(ctx context.Context, c Config, now int64) (*Node, error) {
 		sequential: c.Sequential,
 		reconnect:  c.Reconnect,
 	}
+	if n.features = c.Features; n.features == nil {
+		n.features = feature.NewHost(feature.Config{})
+	}
+	n.features.Bind(feature.Outbox{Queue: n.queueForFeature, Judge: n.passUnheld})
 	n.Follow(c.Policy, c.Accept)
 	n.LimitFiles(FileLimits{})
 	n.fileWork = make(chan struct{}, 1)

@@ -90,10 +90,12 @@ func (n *Node) enqueue(tx *store.Tx, entry store.OutboxEntry, body wire.Value, n
 	if err := n.mayEnqueue(tx, entry, body, now); err != nil {
 		return err
 	}
-	if err := tx.AddOutbox(entry); err != nil {
-		return err
-	}
-	return n.recordSender(tx, entry, now)
+	return n.features.Enqueue(tx, featureEntry(entry, body), now, func() error {
+		if err := tx.AddOutbox(entry); err != nil {
+			return err
+		}
+		return n.recordSender(tx, entry, now)
+	})
 }
 
 // mayEnqueue runs the checks that 06#outbox-sender and 08#sender-state-and-busy-threads
@@ -108,7 +110,7 @@ func (n *Node) mayEnqueue(tx *store.Tx, entry store.OutboxEntry, body wire.Value
 		return err
 	}
 	if permit == nil {
-		if err := n.checkMayWait(tx, p, now); err != nil {
+		if err := n.checkMayWait(tx, p, featureEntry(entry, body), now); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/wire"
 )
 
 // CheckPolicy checks that every peer named in p is known locally.
@@ -230,7 +231,11 @@ func (n *Node) Release(ctx context.Context, number, now int64) (released store.W
 		case w.Damaged != nil:
 			return w.Damaged
 		}
-		if err := tx.AddMessage(w.Message); err != nil {
+		body, err := wire.Parse(w.Body, wire.MaxJSONDepth)
+		if err != nil {
+			return fault.Wrapf(fault.StorageFailed, err, "message %s", w.MessageID)
+		}
+		if err := n.addMessage(tx, w.Message, body, now); err != nil {
 			return err
 		}
 		if err := noteMessage(tx, audit.QuarantineReleased, w.Peer, w.MessageID, now); err != nil {

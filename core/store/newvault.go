@@ -11,9 +11,12 @@ import (
 	"github.com/ace-toolkit/ace/core/ownerfile"
 )
 
-// vaultTables are the tables whose rows are useless without the vault key: those with a
+// vaultTables returns the tables whose rows are useless without the vault key: those with a
 // sealed column, and the threads, whose rules read their messages.
-var vaultTables = [...]string{"message", "withheld", "outbox", "request", "draft", "file", "pairing", "prekey", "thread"}
+func (tx *Tx) vaultTables() ([]string, error) {
+	return rows(tx, scanText, `SELECT name FROM sqlite_schema AS t WHERE type = 'table'
+		AND (name = 'thread' OR EXISTS (SELECT 1 FROM pragma_table_info(t.name) WHERE name = 'sealed'))`)
+}
 
 // LeaveVault prepares the store for a new vault key, when the old one is lost. It saves a
 // [Store.Snapshot] and the stored files in the folder dir, and then deletes everything that
@@ -36,7 +39,11 @@ func (s *Store) LeaveVault(ctx context.Context, dir string, now int64) error {
 		return err
 	}
 	return s.Update(ctx, func(tx *Tx) error {
-		for _, table := range vaultTables {
+		tables, err := tx.vaultTables()
+		if err != nil {
+			return err
+		}
+		for _, table := range tables {
 			if err := tx.script("DELETE FROM " + table); err != nil {
 				return err
 			}

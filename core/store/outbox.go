@@ -35,12 +35,13 @@ type OutboxEntry struct {
 	Reason         string // why it is stalled or how its owner ended it, or ""
 	Deadline       int64  // when the sender wants the retries to stop, or 0
 	Restored       bool   // a backup stopped it, and its owner has neither retried nor abandoned it since
+	Control        bool   // a bundled feature queued it for its own purposes; it is not the owner's mail
 	Damaged        error  // wraps [ErrDamaged] if the content cannot be decrypted
 }
 
 const outboxColumns = `message_id, peer, sealed, type, thread_id, request_id, created_at, state, attempts, first_attempt_at,
 	next_attempt_at, claimed_until, prekey, prekey_is_peer, relay, settled_at, abandoned, remote_code, last_error,
-	held_at, held_until, reason, deadline, restored`
+	held_at, held_until, reason, deadline, restored, control`
 
 // LongestDelay is the maximum backoff between two attempts, in seconds
 // (06#outbox-sender). Only a relay can ask for more.
@@ -63,7 +64,7 @@ const (
 func (e *OutboxEntry) fields() []any {
 	return []any{&e.MessageID, &e.Peer, &e.Content, &e.Type, &e.ThreadID, &e.RequestID, &e.CreatedAt, &e.State, &e.Attempts, &e.FirstAttemptAt,
 		&e.NextAttemptAt, &e.ClaimedUntil, &e.Prekey, &e.PrekeyIsPeer, &e.Relay, &e.SettledAt, &e.Abandoned, &e.RemoteCode, &e.LastError,
-		&e.HeldAt, &e.HeldUntil, &e.Reason, &e.Deadline, &e.Restored}
+		&e.HeldAt, &e.HeldUntil, &e.Reason, &e.Deadline, &e.Restored, &e.Control}
 }
 
 func (tx *Tx) scanOutbox(r scanner) (e OutboxEntry, err error) {
@@ -83,10 +84,10 @@ func (tx *Tx) oneOutbox(query string, args ...any) (e OutboxEntry, ok bool, err 
 
 // AddOutbox stores a new entry.
 func (tx *Tx) AddOutbox(e OutboxEntry) error {
-	return tx.run("INSERT INTO outbox ("+outboxColumns+") VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+	return tx.run("INSERT INTO outbox ("+outboxColumns+") VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
 		e.MessageID, e.Peer, tx.sealBody(outboxTable, e.Peer, e.MessageID, e.Content), e.Type, e.ThreadID, e.RequestID, e.CreatedAt, e.State, e.Attempts, e.FirstAttemptAt,
 		e.NextAttemptAt, e.ClaimedUntil, e.Prekey, e.PrekeyIsPeer, e.Relay, e.SettledAt, e.Abandoned, e.RemoteCode, e.LastError,
-		e.HeldAt, e.HeldUntil, e.Reason, e.Deadline, e.Restored)
+		e.HeldAt, e.HeldUntil, e.Reason, e.Deadline, e.Restored, e.Control)
 }
 
 // Outbox returns an entry and whether there is one.
@@ -190,10 +191,10 @@ func (tx *Tx) Requeue(messageID string, createdAt int64) error {
 	return tx.run("UPDATE outbox SET seq = (SELECT max(seq) FROM outbox) + 1, created_at = ? WHERE message_id = ?", createdAt, messageID)
 }
 
-// CountPending returns how many entries have no outcome.
+// CountPending returns how many entries have no outcome, apart from control messages.
 func (tx *Tx) CountPending() (int, error) {
 	var n int
-	_, err := tx.get("SELECT count(*) FROM outbox WHERE state = 'pending'", nil, &n)
+	_, err := tx.get("SELECT count(*) FROM outbox WHERE state = 'pending' AND NOT control", nil, &n)
 	return n, err
 }
 

@@ -93,6 +93,7 @@ var built = map[string][]string{
 	"PendingOn": {`SELECT message_id FROM outbox WHERE peer = ? AND thread_id = ? AND thread_id <> '' AND state = 'pending'
 		AND (attempts = 0 OR first_attempt_at > ?) AND (deadline = 0 OR deadline > ?) AND type IN (?, ?, ?) LIMIT 1`},
 	"apply":           nil, // once in the life of a store
+	"vaultTables":     nil, // reads the schema
 	"LeaveVault":      nil, // empties whole tables
 	"StoppedByBackup": nil, // once in a restore
 }
@@ -107,7 +108,7 @@ func TestNoStatementReadsAWholeTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	statements := statementsOf(t)
+	statements := statementsOf(t, ".", built)
 	if len(statements) < 60 {
 		t.Fatalf("statements of %d functions: the test does not look at the package", len(statements))
 	}
@@ -215,11 +216,11 @@ func filesOf(t *testing.T, dir string) map[string]*ast.File {
 	return files
 }
 
-// statementsOf returns the SQL statements in the source of the package, by the
+// statementsOf returns the SQL statements in the source of a package, by the
 // function or variable that they are in.
-func statementsOf(t *testing.T) map[string][]string {
+func statementsOf(t *testing.T, dir string, built map[string][]string) map[string][]string {
 	t.Helper()
-	files, constants, found := filesOf(t, "."), map[string]ast.Expr{}, map[string][]string{}
+	files, constants, found := filesOf(t, dir), map[string]ast.Expr{}, map[string][]string{}
 	eachDeclaration(files, func(name string, n ast.Node, constant bool) {
 		if e, ok := n.(ast.Expr); ok && constant {
 			constants[name] = e

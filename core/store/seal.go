@@ -22,6 +22,8 @@ const (
 	withheldTable = "withheld"
 	draftTable    = "draft"
 	pairingTable  = "pairing"
+
+	featureTables = "feature" // the tables of all features share one key
 )
 
 // bodyKeys holds the keys that seal message content, one subkey of the vault key
@@ -33,7 +35,7 @@ func newBodyKeys(vaultKey *suite.Seed) (bodyKeys, error) {
 	vault := vaultKey.Expose()
 	defer clear(vault)
 	keys := bodyKeys{}
-	for _, table := range []string{messageTable, outboxTable, requestTable, withheldTable, draftTable, pairingTable, fileTable} {
+	for _, table := range []string{messageTable, outboxTable, requestTable, withheldTable, draftTable, pairingTable, fileTable, featureTables} {
 		subkey := suite.Subkey(vault, "ace/store/"+table+"/1")
 		key, err := suite.NewSealKey(subkey)
 		clear(subkey)

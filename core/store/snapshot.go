@@ -50,7 +50,7 @@ const lastErrorBackup = "not attempted again after a backup"
 // restoredVersion is the first schema version with OutboxEntry.Restored.
 const restoredVersion = 23
 
-const expireInSnapshot = `UPDATE outbox SET state = 'expired', restored = 1, abandoned = (state = 'pending_approval'), settled_at = ?,
+const expireInSnapshot = `UPDATE outbox SET state = 'expired', restored = NOT control, abandoned = (state = 'pending_approval'), settled_at = ?,
 	claimed_until = 0, last_error = '` + lastErrorBackup + `' WHERE state IN ('pending', 'pending_approval')`
 
 // Stopped is a message that was unfinished when a backup was made.

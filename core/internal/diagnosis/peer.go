@@ -202,7 +202,7 @@ func Waiting(tx *store.Tx, id string) (n int, failed string, err error) {
 	pending, err := tx.OutboxPending(math.MaxInt64)
 	last := int64(-1)
 	for _, entry := range pending {
-		if entry.Peer != id {
+		if entry.Peer != id || entry.Control {
 			continue
 		}
 		n++

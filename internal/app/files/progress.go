@@ -2,14 +2,15 @@ package files
 
 import (
 	"context"
-	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/profile/file"
-	"github.com/ace-toolkit/ace/internal/apperr"
-	"github.com/ace-toolkit/ace/internal/progress"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/profile/file"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/progress"
 )
 
 // progressInterval is how often a wait for files reads their progress.

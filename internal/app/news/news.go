@@ -2,6 +2,7 @@ package news
 
 import (
 	"context"
+
 	"github.com/ace-toolkit/ace/core/store"
 )
 

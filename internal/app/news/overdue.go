@@ -3,10 +3,11 @@ package news
 import (
 	"context"
 	"fmt"
+	"slices"
+
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
-	"slices"
 )
 
 // The store records an expiry only after a relay has accepted the clock. Until then, the
@@ -24,7 +25,7 @@ func overdueNews(tx *store.Tx, now int64) (news []store.News, err error) {
 	}
 	late, err := tx.OutboxPastDeadline(now)
 	for _, e := range append(started, late...) {
-		if e = delivery.AsOf(e, now); e.State == store.Expired {
+		if e = delivery.AsOf(e, now); e.State == store.Expired && !e.Control {
 			news = append(news, store.News{At: e.SettledAt, Kind: store.NewsExpired, Peer: e.Peer, MessageID: e.MessageID})
 		}
 	}

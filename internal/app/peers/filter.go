@@ -2,13 +2,14 @@ package peers
 
 import (
 	"context"
+	"strings"
+	"time"
+
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/userinput"
-	"strings"
-	"time"
 )
 
 // ParseFilter parses a filter such as "from:bob type:rfq is:unread before:2d" and

@@ -2,6 +2,7 @@ package peers
 
 import (
 	"context"
+
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/internal/apperr"

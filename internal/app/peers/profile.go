@@ -3,6 +3,9 @@ package peers
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
+
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/delivery"
@@ -12,8 +15,6 @@ import (
 	"github.com/ace-toolkit/ace/core/safety"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/mailbox"
-	"slices"
-	"strings"
 )
 
 // Profile is what a person needs to recognise a peer.

@@ -2,6 +2,9 @@ package peers
 
 import (
 	"context"
+	"slices"
+	"strings"
+
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -10,8 +13,6 @@ import (
 	"github.com/ace-toolkit/ace/internal/spelling"
 	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
-	"slices"
-	"strings"
 )
 
 // minContactPrefix is the shortest start of a contact's ID that names it. Anyone can

@@ -3,6 +3,7 @@ package send
 import (
 	"context"
 	"errors"
+
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/policy"

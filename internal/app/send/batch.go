@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/wire"
-	"github.com/ace-toolkit/ace/internal/backoff"
 	"io"
 	"sync"
 	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
 const (

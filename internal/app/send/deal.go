@@ -3,6 +3,8 @@ package send
 import (
 	"context"
 	"errors"
+	"slices"
+
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
@@ -10,7 +12,6 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/task"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/mailbox"
-	"slices"
 )
 
 // CommerceThread returns the commerce thread or task of a conversation, if it has one.

@@ -2,6 +2,11 @@ package send
 
 import (
 	"fmt"
+	"math/big"
+	"slices"
+	"strings"
+	"time"
+
 	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/core/profile/task"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -9,10 +14,6 @@ import (
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/tui/deal"
 	"github.com/ace-toolkit/ace/internal/view"
-	"math/big"
-	"slices"
-	"strings"
-	"time"
 )
 
 // maxTermRunes limits each value in the one-line form of terms.

@@ -3,13 +3,14 @@ package send
 import (
 	"context"
 	"errors"
-	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/internal/apperr"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/apperr"
 )
 
 const (

@@ -1,0 +1,87 @@
+package delivery
+
+import (
+	"errors"
+
+	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/core/audit"
+	"github.com/ace-toolkit/ace/core/policy"
+	"github.com/ace-toolkit/ace/core/profile/file"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/feature"
+)
+
+func featureMessage(m store.Message, body wire.Value) feature.Message {
+	return feature.Message{ID: m.MessageID, Peer: m.Peer, Type: m.Type, ThreadID: m.ThreadID, Body: body, SentAt: m.SentAt}
+}
+
+func featureEntry(e store.OutboxEntry, body wire.Value) feature.Message {
+	return feature.Message{ID: e.MessageID, Peer: e.Peer, Type: e.Type, ThreadID: e.ThreadID, Body: body, SentAt: e.CreatedAt}
+}
+
+// addMessage puts a message into the inbox and shows it to the features.
+func (n *Node) addMessage(tx *store.Tx, m store.Message, body wire.Value, now int64) error {
+	return n.features.Receive(tx, featureMessage(m, body), now, func() error { return tx.AddMessage(m) })
+}
+
+// refuseMessage is refusal for the error of addMessage. It also deletes the parts of a
+// rejected file.
+func (in *incoming) refuseMessage(tx *store.Tx, m store.Message, cause error) error {
+	judged := refusal(cause)
+	if _, rejected := errors.AsType[*stop](judged); rejected && m.Type == file.ID {
+		if _, err := CancelIncomingFile(tx, m.Peer, m.MessageID); err != nil {
+			return err
+		}
+	}
+	return judged
+}
+
+// processControl is step 10 for a feature's control message.
+func (in *incoming) processControl(tx *store.Tx, m store.Message) error {
+	clear(in.cache.peers) // the feature may change any contact
+	return refusal(in.n.features.Control(tx, featureMessage(m, in.content.Body), in.now))
+}
+
+// queueForFeature implements [feature.Tx.Queue].
+func (n *Node) queueForFeature(tx *store.Tx, m feature.Message, now int64) (id string, err error) {
+	entry, err := n.newEntry(Message{To: m.Peer, Type: m.Type, ThreadID: m.ThreadID, Body: m.Body}, now)
+	if err != nil {
+		return "", err
+	}
+	if entry.Control {
+		if err = n.mayEnqueue(tx, entry, m.Body, now); err == nil {
+			err = tx.AddOutbox(entry)
+		}
+	} else if entry, _, err = n.judgeEntry(tx, entry, now); err == nil {
+		err = n.enqueue(tx, entry, m.Body, now)
+	}
+	if _, denied := errors.AsType[*policy.Denied](err); denied {
+		if err := note(tx, audit.MessageDenied, m.Peer, now); err != nil {
+			return "", err
+		}
+	}
+	if err != nil {
+		return "", err
+	}
+	return entry.MessageID, nil
+}
+
+// featureAwaits reports whether a feature lets a message wait for the peer's permit. No
+// feature overrides the owner's block or revocation.
+func (n *Node) featureAwaits(tx *store.Tx, p peer, m feature.Message, now int64) (bool, error) {
+	_, revoked, err := tx.Revocation(p.id)
+	if err != nil || p.state() == admission.Blocked || revoked && p.state() == admission.Stranger {
+		return false, err
+	}
+	return n.features.Awaits(tx, m, now)
+}
+
+// resumeAwaiting sends the messages that features have queued ahead of a peer's first permit.
+func (n *Node) resumeAwaiting(tx *store.Tx, id string, now int64) error {
+	if n.features.IsEmpty() {
+		return nil
+	}
+	n.features.SendSoon(id)
+	return tx.MakeDueFor(id, now)
+}

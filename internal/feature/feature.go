@@ -1,0 +1,147 @@
+// Package feature is how a feature attaches to an endpoint. A feature is a package above
+// core that owns its tables and its rules. It exports a function
+//
+//	func Attach(e *core.Endpoint) feature.Hooks
+//
+// which internal/app lists in core.Config.Features. The endpoint calls the [Hooks]. The
+// feature's own operations start from e.FeatureHost(), which is a [Host].
+// core/feature_test.go has a complete example.
+//
+// # Tables
+//
+// A feature's tables are a numbered file in core/store/migrations. The store therefore has
+// one version, and backups carry the tables. The SQL stays in the feature's package and
+// runs through [Tx].
+//
+//   - Names and content go into a column named sealed; see [SQL.Seal]. If the vault key
+//     is lost, every table with such a column is emptied.
+//   - A row about a message is deleted with it if the table has an indexed foreign key,
+//     REFERENCES message (message_id, peer) ON DELETE CASCADE or
+//     REFERENCES outbox (message_id) ON DELETE CASCADE.
+//   - Hooks.Forget deletes the rows about a peer. Do not refer to the table contact, whose
+//     rows are replaced.
+//   - core/store/scan_test.go checks that no statement of a package that uses [Tx] reads a
+//     whole table. A statement that may do so says why, in a comment /* scans: reason */.
+//
+// # Control messages
+//
+// The messages of Hooks.Profile are control messages. Only [Tx.Queue] can queue them. They
+// get retries and receipts like other messages. They are not mail: the inbox, the outbox
+// listing, news and events omit them, and the owner's policy and budget do not apply. A
+// feature that needs the outcome reads it from the outbox within seven days.
+//
+// # Transactions
+//
+// A hook that has a [Tx] runs inside a transaction that other messages share. It must not
+// use the network or call the endpoint, and it must keep its state in the store, because
+// the transaction may be rolled back and repeated. If it returns an error, its writes are
+// undone.
+package feature
+
+import (
+	"context"
+
+	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/wire"
+)
+
+// Hooks is what a feature gives the endpoint. Every field is optional.
+type Hooks struct {
+	// Profile defines the feature's control messages. The endpoint enables it.
+	Profile *profile.Manifest
+
+	// Control consumes a control message from a contact. Its body matches the schema.
+	// A message can arrive twice, and after a later one. An error with a permanent fault
+	// code rejects the message with that code. After any other error, it is fetched again.
+	Control func(tx *Tx, m Message) error
+
+	// Received sees each message that has just entered the inbox: a text, a profile's
+	// message or a complete file. It sees a quarantined message when that is released.
+	// Errors act as for Control, except that a release fails and leaves the quarantine as is.
+	Received func(tx *Tx, m Message) error
+
+	// Queued sees each message that has just entered the outbox, including one that awaits
+	// approval, but no control message. An error refuses the message.
+	Queued func(tx *Tx, m Message) error
+
+	// Awaits reports whether the feature is arranging contact with the peer of a message.
+	// The message may then be queued without a permit, and it leaves when the permit
+	// arrives. Awaits is not asked about a blocked or revoked peer.
+	Awaits func(tx *Tx, m Message) (bool, error)
+
+	// Forget is called when the owner forgets a peer. If erase is true, the owner also
+	// deletes everything that is stored about the peer.
+	Forget func(tx *Tx, peer string, erase bool) error
+
+	// Turn does the network work that the feature's tables call for, outside any
+	// transaction. It runs in upkeep and after a pull, so it must be cheap when there is no
+	// work. A listener runs it at the start, after [Tx.WantTurn], after a contact or a
+	// pairing has changed, and with a growing delay after an error. Two processes may run it
+	// at once. It must not call Pull, Upkeep or [Host.Turn].
+	Turn func(ctx context.Context) error
+}
+
+// Message is a received or an outgoing message.
+type Message struct {
+	ID       string // [Tx.Queue] ignores it
+	Peer     string // the ACE ID of the sender or the recipient
+	Type     string
+	ThreadID string // "" for none
+	Body     wire.Value
+	SentAt   int64 // by the sender's clock; [Tx.Queue] ignores it
+}
+
+// SQL is a feature's access to the store within one transaction. Arguments and
+// destinations are integers, booleans, strings and byte slices.
+type SQL interface {
+	// Exec runs a statement and returns how many rows it changed.
+	Exec(query string, args ...any) (int64, error)
+	// Erase is Exec for deleting content, which is then also removed from the store's log.
+	Erase(query string, args ...any) (int64, error)
+	// Row scans the first row of a query and reports whether there is one.
+	Row(query string, args []any, into ...any) (bool, error)
+	// Rows scans each row of a query and then calls each, which must not run a statement.
+	Rows(query string, args []any, each func() error, into ...any) error
+	// Seal encrypts a value with the vault key and binds it to a table and a row's key.
+	Seal(table, key string, value []byte) []byte
+	// Open decrypts the result of Seal in place. Its error wraps [store.ErrDamaged].
+	Open(table, key string, sealed []byte) ([]byte, error)
+	// Try runs f and undoes its writes if it fails. The transaction goes on.
+	Try(f func() error) error
+	// Context returns the context of the call that began the transaction. Its values can
+	// tell Hooks.Queued who is sending.
+	Context() context.Context
+}
+
+// Tx is a transaction. It is valid only during the function that received it.
+type Tx struct {
+	SQL
+	Store *store.Tx // the same transaction, for the store's own queries
+	Now   int64
+
+	host *Host
+}
+
+// Queue puts a message into the outbox and returns its ID. It cannot queue a file, and it
+// needs no descriptor of the peer. A message other than a control message is subject to the
+// owner's policy. The next turn sends it; see [Host.Turn].
+//
+// Codes: those of core.Endpoint.Enqueue. The transaction can go on after a refusal.
+func (tx *Tx) Queue(m Message) (id string, err error) {
+	if id, err = tx.host.outbox.Queue(tx.Store, m, tx.Now); err == nil {
+		tx.host.SendSoon(m.Peer)
+	}
+	return id, err
+}
+
+// Judge applies the owner's outgoing policy to a message that does not pass through the
+// outbox, and counts it toward the budget.
+//
+// Code: not_permitted if the policy denies it, or if an agent needs approval for it.
+func (tx *Tx) Judge(peer, messageType string) error {
+	return tx.host.outbox.Judge(tx.Store, peer, messageType, tx.Now)
+}
+
+// WantTurn makes a listener in this process run Hooks.Turn after the transaction.
+func (tx *Tx) WantTurn() { tx.host.WantTurn() }
