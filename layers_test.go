@@ -29,8 +29,9 @@ var layers = [][]string{
 	{"core/internal/transfer"},
 	{"core/kel", "internal/receiver", "core/policy", "core/profile", "core/prekey", "core/safety", "internal/testing/overrides", "core/store", "relaysvc/packetlog", "relaysvc/internal/storerule", "relaysvc/internal/auditlog", "internal/userinput"},
 	{"internal/feature", "core/packet", "core/descriptor", "core/profile/delegation", "core/profile/commerce", "core/profile/task", "core/profile/revoke", "core/profile/file", "keystore", "internal/keyring", "internal/unlock", "relaysvc/relaydb", "internal/tomlfile"},
-	{"core/admission", "internal/sealedpermit", "core/relayapi", "relaysvc/internal/pgdb", "relaysvc/internal/store", "internal/custody", "internal/tui/deal", "internal/tui/draw"},
+	{"core/admission", "internal/sealedpermit", "core/relayapi", "relaysvc/internal/store", "internal/custody", "internal/tui/deal", "internal/tui/draw"},
 	{"core/internal/route", "core/internal/sender", "core/internal/upload", "relaysvc/internal/uploads"},
+	{"relaysvc/internal/pgdb"},
 	{"core/pairing", "core/relayclient", "core/delivery", "relaysvc", "internal/testing/pgtest", "internal/mesh", "internal/tui/widget", "internal/tui/markup"},
 	{"core/internal/presence"},
 	{"core/internal/diagnosis", "core/internal/inboxloop"},
@@ -123,7 +124,7 @@ var owners = map[string][]string{
 const pureBelow = 8
 
 var (
-	impure  = []string{"internal/progress", "internal/tcpinfo", "internal/testing/slownet", "internal/fsinfo", "core/ownerfile", "internal/filewatch", "internal/keyring", "internal/unlock", "internal/receiver", "internal/suspend", "internal/custody", "core/dial", "core/sqlconn", "internal/failpoint", "internal/testing/proxytest", "internal/testing/testnet", "internal/testing/testsize", "core/store", "relaysvc/packetlog", "relaysvc/internal/auditlog", "relaysvc/relaydb", "relaysvc/internal/pgdb", "keystore", "internal/userinput", "internal/tomlfile"}
+	impure  = []string{"internal/progress", "internal/tcpinfo", "internal/testing/slownet", "internal/fsinfo", "core/ownerfile", "internal/filewatch", "internal/keyring", "internal/unlock", "internal/receiver", "internal/suspend", "internal/custody", "core/dial", "core/sqlconn", "internal/failpoint", "internal/testing/proxytest", "internal/testing/testnet", "internal/testing/testsize", "core/store", "relaysvc/packetlog", "relaysvc/internal/auditlog", "relaysvc/relaydb", "keystore", "internal/userinput", "internal/tomlfile"}
 	effects = []string{"os", "os/exec", "os/signal", "net", "net/http", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "database/sql"}
 )
 

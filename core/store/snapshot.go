@@ -51,7 +51,7 @@ const lastErrorBackup = "not attempted again after a backup"
 const restoredVersion = 23
 
 const expireInSnapshot = `UPDATE outbox SET state = 'expired', restored = NOT control, abandoned = (state = 'pending_approval'), settled_at = ?,
-	claimed_until = 0, last_error = '` + lastErrorBackup + `' WHERE state IN ('pending', 'pending_approval')`
+	claimed_until = 0, last_error = iif(control, '', '` + lastErrorBackup + `') WHERE state IN ('pending', 'pending_approval')`
 
 // Stopped is a message that was unfinished when a backup was made.
 type Stopped struct{ MessageID, Peer string }
