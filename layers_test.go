@@ -25,7 +25,7 @@ var layers = [][]string{
 	{"internal/lockname", "internal/tcpinfo"},
 	{"core/fault", "internal/progress", "internal/testing/slownet", "internal/pasted", "internal/redact", "internal/secretscan", "internal/qrtext", "internal/backoff", "internal/combine", "internal/bufpool", "internal/lru", "core/audit", "internal/testing/faultdisk", "internal/fsinfo", "internal/testing/proxytest", "internal/testing/sentences", "internal/span", "internal/spelling", "internal/testing/testnet", "internal/testing/testsize", "internal/termtext", "internal/suspend"},
 	{"core/wire", "core/suite", "core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint", "internal/filewatch", "internal/tui/keymap", "internal/tui/theme"},
-	{"core/internal/filepart", "core/internal/relayerr", "internal/uploadapi"},
+	{"core/internal/filepart", "core/internal/relayerr", "internal/uploadapi", "internal/threadid"},
 	{"core/internal/transfer"},
 	{"core/kel", "internal/receiver", "core/policy", "core/profile", "core/prekey", "core/safety", "internal/testing/overrides", "core/store", "relaysvc/packetlog", "relaysvc/internal/storerule", "relaysvc/internal/auditlog", "internal/userinput"},
 	{"internal/feature", "core/packet", "core/descriptor", "core/profile/delegation", "core/profile/commerce", "core/profile/task", "core/profile/revoke", "core/profile/file", "keystore", "internal/keyring", "internal/unlock", "relaysvc/relaydb", "internal/tomlfile"},

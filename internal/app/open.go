@@ -193,6 +193,7 @@ func (s *Session) load(ctx context.Context, id *Identity, keys *keystore.Unlocke
 		a.Warn("--allow-loopback lets the identity %s use relays on this machine; use it only for development", id.Name)
 	}
 	c.Identity, c.VaultKey, c.Heard = keys.Identity, keys.Vault, s.reportAlive
+	c.Features = s.features()
 	c.Mesh = s.meshHooks()
 	c.TemporaryRelay = c.Relay != s.movingTo && a.IsTemporary(id, c.Relay)
 	endpoint, err := a.openEndpoint(ctx, id, c)
