@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/sender"
@@ -14,12 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/backoff"
 )
 
-const (
-	defaultPeersAtOnce = 8
-	// turnTimeout limits the wait for another process that is sending to the same peer,
-	// which usually takes one request.
-	turnTimeout = 10 * time.Second
-)
+const defaultPeersAtOnce = 8
 
 // Transmit attempts the listed messages that are due or newly queued. It calls done once
 // for each, with its index, its state afterwards, and why its attempt failed or was not
@@ -28,13 +22,13 @@ const (
 // Concurrent calls share requests, and an unresponsive relay does not delay messages to
 // other relays. If another process is sending to a peer, Transmit waits for its turn.
 func (e *Endpoint) Transmit(ctx context.Context, list []Outgoing, done func(i int, o Outgoing, err error)) {
-	jobs, progressed := messageJobs(list), time.Now()
+	jobs, turn := messageJobs(list), backoff.NewTurn()
 	var busy []sender.Job
 	for i := range jobs {
 		jobs[i].Report = func(r sender.Result) {
 			if !errors.Is(r.Err, fault.LockBusy) {
-				progressed = time.Now()
-			} else if time.Since(progressed) < turnTimeout {
+				turn = backoff.NewTurn()
+			} else if !turn.Expired() {
 				busy = append(busy, jobs[i])
 				return
 			}
@@ -45,7 +39,7 @@ func (e *Endpoint) Transmit(ctx context.Context, list []Outgoing, done func(i in
 	for next := jobs; len(next) > 0; next, busy = busy, nil {
 		_ = e.sender.Do(ctx, append(e.refreshJobs(ctx, next), next...)...) // each job reports a done ctx
 		if len(busy) > 0 {
-			_ = backoff.Sleep(ctx, min(time.Millisecond+time.Since(progressed), 50*time.Millisecond))
+			_ = turn.Sleep(ctx)
 		}
 	}
 }

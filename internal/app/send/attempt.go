@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
@@ -31,11 +30,9 @@ func (s *Sender) StartSending(ctx context.Context, out core.Outgoing) core.Outgo
 
 func (s *Sender) firstAttempt(ctx context.Context, out core.Outgoing, files fileSender) core.Outgoing {
 	item := &groupItem{request: Request{To: out.To}, Enqueued: core.Enqueued{Outgoing: out}}
-	s.transmit(ctx, []*groupItem{item}, files, func(_ *groupItem, cause string) {
-		if cause != "" {
-			s.app.Warn("not relayed yet: %s", cause)
-		}
-	})
+	g := s.groupOfOne(files)
+	g.attempt(ctx, []*groupItem{item})
+	g.attempts.Wait()
 	return item.Outgoing
 }
 
@@ -91,15 +88,11 @@ func (s *Sender) describeFailure(ctx context.Context, peer string, failed error)
 	return termtext.Line(text + "; the peer's relays: " + strings.Join(known.Descriptor.Relays, " "))
 }
 
-// turnTimeout limits the wait for another process that is sending to the peer, which
-// usually takes one request.
-const turnTimeout = 10 * time.Second
-
 // attemptNow makes one attempt whether or not it is due.
 func (s *Sender) attemptNow(ctx context.Context, messageID string) error {
-	for start := time.Now(); ; {
+	for turn := backoff.NewTurn(); ; {
 		_, err := s.Endpoint().Attempt(ctx, messageID)
-		if !errors.Is(err, delivery.ErrNotItsTurn) || time.Since(start) >= turnTimeout || backoff.Sleep(ctx, 20*time.Millisecond) != nil {
+		if !errors.Is(err, delivery.ErrNotItsTurn) || turn.Expired() || turn.Sleep(ctx) != nil {
 			return err
 		}
 	}

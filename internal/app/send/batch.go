@@ -17,7 +17,7 @@ const (
 	// batchGroup limits the lines that share one commit.
 	batchGroup = 256
 	// batchWindow limits the lines that are queued but not yet reported. When it is
-	// full, SendBatch stops reading.
+	// full, the batch stops reading.
 	batchWindow = 4 * batchGroup
 	// batchRetryInterval is how often a running batch checks for due upkeep and retries.
 	batchRetryInterval = 15 * time.Second
@@ -57,18 +57,17 @@ type Batch struct {
 //
 // Three stages run concurrently: one queues the lines in groups, the endpoint attempts
 // them, and one waits for each result and reports it. Every queued line is reported,
-// even after ctx is cancelled. SendBatch returns the number of the last line that it
+// even after ctx is cancelled. Batch returns the number of the last line that it
 // took, and an error if it stopped before the end of the input.
 func (s *Sender) Batch(ctx context.Context, b Batch) (last int, err error) {
 	ctx, stop := context.WithCancelCause(ctx)
-	r := &batchRun{b, groupSender{sender: s, files: (*core.Endpoint).SendFiles}, make(chan *batchEntry, batchWindow)}
+	r := &batchRun{b, s.groupOfMany((*core.Endpoint).SendFiles), make(chan *batchEntry, batchWindow)}
 	var background sync.WaitGroup
 	defer func() { stop(nil); background.Wait(); r.attempts.Wait() }()
 	background.Go(func() { s.FollowConfig(ctx) })
 	if !b.QueueOnly {
-		defer s.UpkeepAroundSend(ctx)()
+		defer r.maintain(ctx)()
 		background.Go(func() { r.retryDue(ctx) })
-		defer s.checkKeys(ctx)()
 	}
 	var inputErr error
 	background.Go(func() {
@@ -82,7 +81,7 @@ func (s *Sender) Batch(ctx context.Context, b Batch) (last int, err error) {
 // batchRun is one call of [Sender.Batch].
 type batchRun struct {
 	Batch
-	groupSender
+	*group
 	window chan *batchEntry
 }
 
@@ -140,6 +139,7 @@ func (r *batchRun) queueGroup(ctx context.Context, lines []BatchLine) (entries [
 		entries, items = append(entries, e), append(items, &e.groupItem)
 	}
 	r.resolve(ctx, items)
+	r.resolveThreads(ctx, items)
 	r.send(ctx, items)
 	return entries
 }

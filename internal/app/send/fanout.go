@@ -37,16 +37,14 @@ func (s *Sender) ToAll(ctx context.Context, f FanOut) ([]Delivery, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !f.Requests[0].QueueOnly {
-		limited, cancel := s.app.Deadline(ctx)
-		defer cancel()
-		finish := s.UpkeepAroundSend(limited)
-		defer s.checkKeys(limited)()
-		defer finish()
-	}
-	g := &groupSender{sender: s, files: (*core.Endpoint).SendFiles}
+	g := s.groupOfMany((*core.Endpoint).SendFiles)
 	if f.Wait == core.StateDelivered {
 		g.files = (*core.Endpoint).StartFiles
+	}
+	if !f.Requests[0].QueueOnly {
+		limited, cancel := g.limit(ctx)
+		defer cancel()
+		defer g.maintain(limited)()
 	}
 	var peers, items []*groupItem
 	for _, to := range recipients {
@@ -65,6 +63,7 @@ func (s *Sender) ToAll(ctx context.Context, f FanOut) ([]Delivery, error) {
 			all, items = append(all, Delivery{Recipient: recipients[i], Request: j}), append(items, &groupItem{request: r, Enqueued: peer.Enqueued})
 		}
 	}
+	g.resolveThreads(ctx, items)
 	g.send(ctx, items)
 	g.attempts.Wait()
 	for i, item := range items {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
 )
 
@@ -21,30 +22,74 @@ const (
 	gatherTimeout = time.Second
 )
 
-// groupSender sends groups of messages, for --to and --batch. One recipient's failure or slow
-// relay does not affect the others. Its owner must wait for attempts.
-type groupSender struct {
-	sender   *Sender
-	files    fileSender
+// group is the one path on which messages are prepared, queued and transmitted. A single
+// message is a group of one. One recipient's failure or slow relay does not affect the others.
+//
+// A caller builds one item per message and recipient, passes them to send, and waits for
+// attempts. A name that stands for several peers is expanded before that, as in [Sender.ToAll].
+type group struct {
+	sender *Sender
+	files  fileSender
+	// limit bounds each step that may use the network.
+	limit func(context.Context) (context.Context, context.CancelFunc)
+	// warn reports why a message to peer stays queued. The cause is "" if there is no failure.
+	warn func(ctx context.Context, peer, cause string)
+	// checkKeys, if not nil, is called before each round of first attempts.
+	checkKeys func()
+
 	attempts sync.WaitGroup
 	handles  sync.Map // ACE IDs by handle; a binding is permanent (04#card-record)
-	failing  sync.Map // peers whose latest attempt has failed
+}
+
+// groupOfOne returns a group whose only time limit is the caller's context.
+func (s *Sender) groupOfOne(files fileSender) *group {
+	return &group{sender: s, files: files, limit: context.WithCancel, warn: func(_ context.Context, _, cause string) {
+		if cause != "" {
+			s.app.Warn("not relayed yet: %s", cause)
+		}
+	}}
+}
+
+// groupOfMany returns a group that applies the timeout to each step. It warns only when a
+// peer's messages begin to fail.
+func (s *Sender) groupOfMany(files fileSender) *group {
+	var failing sync.Map // peers whose latest attempt has failed
+	return &group{sender: s, files: files, limit: s.app.Deadline, warn: func(ctx context.Context, peer, cause string) {
+		if cause == "" {
+			failing.Delete(peer)
+		} else if _, known := failing.Swap(peer, true); !known && ctx.Err() == nil {
+			s.app.Warn("messages to %s are not relayed yet: %s; see ace why %[1]s", peer, cause)
+		}
+	}}
+}
+
+// maintain runs the upkeep that is due, and checks the keys once a message is queued. The
+// caller must call finish after its last send.
+func (g *group) maintain(ctx context.Context) (finish func()) {
+	finishUpkeep, finishCheck := g.sender.UpkeepAroundSend(ctx), func() {}
+	g.checkKeys = sync.OnceFunc(func() { finishCheck = g.sender.checkKeys(ctx) })
+	return func() {
+		g.attempts.Wait()
+		finishCheck()
+		finishUpkeep()
+	}
 }
 
 // groupItem is a message of a group, with its result.
 type groupItem struct {
 	request Request
+	body    wire.Value // the final body, from prepare until commit
 	core.Enqueued
 	attempted func() // if not nil, called after the first attempt, or when none is to be made
 }
 
 // resolve replaces each recipient with its ACE ID.
-func (g *groupSender) resolve(ctx context.Context, items []*groupItem) {
+func (g *group) resolve(ctx context.Context, items []*groupItem) {
 	forEachRecipient(items, func(typed string, own []*groupItem) {
 		var err error
 		id, known := g.handles.Load(typed)
 		if !known {
-			ctx, cancel := g.sender.app.Deadline(ctx)
+			ctx, cancel := g.limit(ctx)
 			defer cancel()
 			if id, err = g.sender.peers.ResolveOther(ctx, typed); err == nil && strings.Contains(typed, "@") {
 				g.handles.Store(typed, id)
@@ -56,14 +101,31 @@ func (g *groupSender) resolve(ctx context.Context, items []*groupItem) {
 	})
 }
 
+// resolveThreads replaces each typed thread with its ID. The recipients must be resolved.
+func (g *group) resolveThreads(ctx context.Context, items []*groupItem) {
+	forEachRecipient(items, func(peer string, own []*groupItem) {
+		threads := map[string]string{} // by the name that was typed
+		for _, item := range own {
+			typed := item.request.ThreadID
+			if threads[typed] == "" {
+				threads[typed], item.Err = g.sender.ResolveThread(ctx, peer, typed)
+			}
+			item.request.ThreadID = threads[typed]
+		}
+	})
+}
+
 // send queues resolved messages and starts their first attempts. It gathers the messages
 // first, so that peers with the same relay share requests.
-func (g *groupSender) send(ctx context.Context, items []*groupItem) {
+func (g *group) send(ctx context.Context, items []*groupItem) {
 	gathered := slices.DeleteFunc(slices.Clone(items), func(item *groupItem) bool { return item.Err == nil })
 	queued := make(chan []*groupItem)
 	go func() {
 		defer close(queued)
-		forEachRecipient(items, func(peer string, own []*groupItem) { queued <- g.enqueue(ctx, peer, own) })
+		forEachRecipient(items, func(peer string, own []*groupItem) {
+			g.enqueue(ctx, peer, own)
+			queued <- own
+		})
 	}()
 	for tick := time.Tick(gatherTimeout); ; {
 		select {
@@ -80,39 +142,17 @@ func (g *groupSender) send(ctx context.Context, items []*groupItem) {
 	}
 }
 
-// enqueue queues the messages to one peer, and returns them.
-func (g *groupSender) enqueue(ctx context.Context, peer string, items []*groupItem) []*groupItem {
-	var valid []*groupItem
-	var requests []Request
-	threads := map[string]string{} // by the name that was typed
-	for _, item := range items {
-		typed := item.request.ThreadID
-		if threads[typed] == "" {
-			threads[typed], item.Err = g.sender.ResolveThread(ctx, peer, typed)
-		}
-		if item.Err == nil {
-			item.request.ThreadID = threads[typed]
-			valid, requests = append(valid, item), append(requests, item.request)
-		}
-	}
-	for i, q := range g.sender.enqueueAll(ctx, requests, g.sender.app.Deadline) {
-		valid[i].Enqueued = q.Enqueued
-	}
-	return items
-}
-
-// attempt starts the first attempts of items. It warns when a peer's messages begin to fail.
-func (g *groupSender) attempt(ctx context.Context, items []*groupItem) {
+// attempt starts the first attempts of items.
+func (g *group) attempt(ctx context.Context, items []*groupItem) {
 	g.attempts.Go(func() {
 		defer g.sender.Hold()()
-		limited, cancel := g.sender.app.Deadline(ctx)
+		if g.checkKeys != nil && slices.ContainsFunc(items, func(item *groupItem) bool { return item.Err == nil }) {
+			g.checkKeys()
+		}
+		limited, cancel := g.limit(ctx)
 		defer cancel()
 		g.sender.transmit(limited, items, g.files, func(item *groupItem, cause string) {
-			if peer := item.Outgoing.To; cause == "" {
-				g.failing.Delete(peer)
-			} else if _, known := g.failing.Swap(peer, true); !known && ctx.Err() == nil {
-				g.sender.app.Warn("messages to %s are not relayed yet: %s; see ace why %[1]s", peer, cause)
-			}
+			g.warn(ctx, item.Outgoing.To, cause)
 			if item.attempted != nil {
 				item.attempted()
 			}

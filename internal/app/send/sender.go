@@ -2,7 +2,7 @@
 // attempts and waits for their outcome. It also decides held messages, retries failed ones,
 // and ties a commerce message to the terms that it answers.
 //
-// Start with [New] and [Sender.Send].
+// Start with [New] and [Sender.Send]. Every message takes the path of a group: see group.go.
 package send
 
 import (
@@ -45,7 +45,7 @@ type Sender struct {
 	app      *app.App
 	peers    *peers.Service
 	files    *files.Service
-	enqueues combine.Calls[Request, enqueued]
+	enqueues combine.Calls[[]*groupItem, struct{}]
 }
 
 // New returns a sender for s. Concurrent calls of one sender share commits, so a server
