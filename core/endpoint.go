@@ -239,8 +239,10 @@ func openStore(ctx context.Context, c Config) (*store.Store, error) {
 	return store.Open(ctx, "", vault)
 }
 
-// Close closes the store and the idle connections to relays.
+// Close closes the store and the idle connections to relays. If a file has just ended, it
+// first takes up to two seconds to delete its upload from the relay.
 func (e *Endpoint) Close() error {
+	e.releaseBeforeClose()
 	e.client.Close()
 	return e.store.Close()
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/filepart"
+	"github.com/ace-toolkit/ace/core/internal/transfer"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
@@ -74,10 +75,11 @@ type File struct {
 	// State is that of the file's message, or StateReceiving or StateRefused.
 	State string
 	Code  string // why it was rejected or refused, or ""
-	// Done is the number of bytes that have been confirmed or received.
+	// Done is the number of bytes that have been received, or that the recipient or the
+	// sender's relay has confirmed.
 	Done                 int64
 	StartedAt, UpdatedAt int64 // UpdatedAt is the time of the last progress, or 0
-	// Unsent means that parts still have to be sent, which needs a running endpoint.
+	// Unsent means that content still has to leave, which needs a running endpoint.
 	Unsent bool
 	// TooLargeFor is the relay whose proxy refuses the unsent parts as too large, or "".
 	TooLargeFor string
@@ -128,6 +130,9 @@ func (e *Endpoint) describeSent(tx *store.Tx, row store.File, f *File) error {
 	if out.State == StateDelivered {
 		f.Done = row.Size
 	}
+	if out.SettledAt == 0 && row.Way == transfer.ByUpload {
+		return e.describeUpload(tx, row, f)
+	}
 	if out.SettledAt != 0 || row.State != store.FileOpen {
 		return nil
 	}
@@ -140,6 +145,18 @@ func (e *Endpoint) describeSent(tx *store.Tx, row store.File, f *File) error {
 	}
 	flights, err := tx.FileFlights(row.MessageID)
 	f.Unsent = len(row.Unsent(slices.DeleteFunc(flights, func(f store.Flight) bool { return f.Posting }))) > 0
+	return err
+}
+
+func (e *Endpoint) describeUpload(tx *store.Tx, row store.File, f *File) error {
+	if f.Unsent = row.State == store.FileOpen; !f.Unsent {
+		f.Done = row.Size
+		return nil
+	}
+	uploads, err := tx.UploadsOf(row.Blob, e.config.Clock())
+	if len(uploads) > 0 {
+		f.Done = min(uploads[0].Done, row.Size)
+	}
 	return err
 }
 
@@ -244,9 +261,9 @@ func (r *fileReader) Close() error {
 	return r.blob.Close()
 }
 
-// CancelFile stops a transfer in either direction and deletes its parts. It tries once
-// to tell the recipient of an outgoing file, and [Endpoint.Keep] retries that. A transfer
-// that has ended stays as it is. Code: invalid_argument if there is no such file.
+// CancelFile stops a transfer in either direction and deletes its content. It tries once
+// to tell the other side and to release an upload, and [Endpoint.Keep] retries that. A
+// transfer that has ended stays as it is. Code: invalid_argument if there is no such file.
 func (e *Endpoint) CancelFile(ctx context.Context, peer, messageID string) error {
 	var row store.File
 	err := e.store.Update(ctx, func(tx *store.Tx) (err error) {
@@ -255,9 +272,13 @@ func (e *Endpoint) CancelFile(ctx context.Context, peer, messageID string) error
 		}
 		return err
 	})
+	if err == nil && !row.Outgoing {
+		delivery.ReportCancelled(ctx, e.node, peer, messageID, e.config.Clock)
+	}
 	if err == nil && row.Outgoing {
 		if _, err = e.Abandon(ctx, messageID); err == nil {
-			_ = e.node.CancelFile(ctx, peer, messageID, e.config.Clock()) // a failed notice stays due
+			_ = delivery.ReleaseUploads(ctx, e.node, delivery.DueReleases, e.config.Clock()) // a failed release stays due
+			_ = e.node.CancelFile(ctx, peer, messageID, e.config.Clock())                    // a failed notice stays due
 		}
 	}
 	return cmp.Or(err, e.store.SweepFiles(context.WithoutCancel(ctx)))

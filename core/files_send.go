@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/filepart"
 	"github.com/ace-toolkit/ace/core/internal/sender"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/store"
@@ -28,7 +30,8 @@ func (n *relayNet) TakeRoom(recipient string) (relayapi.Room, bool) {
 	return n.client.TakeRoom(recipient)
 }
 
-// SendFiles hands over as much of the queued files as their recipients' relays have room
+// SendFiles uploads the queued files to the identity's relay and posts their messages. Of
+// the files that go by parts, it hands over as much as their recipients' relays have room
 // for, and leaves some room for other messages. A relay that does not report its room gets
 // about 9 MiB per recipient. If peers are given, SendFiles sends only to them.
 // It returns the first failure; other peers and files are still served.
@@ -37,8 +40,8 @@ func (e *Endpoint) SendFiles(ctx context.Context, only ...string) error {
 }
 
 // StartFiles is [Endpoint.SendFiles] for a caller that goes on to run
-// [Endpoint.TransferFiles]. It sends only the first few parts, so that other messages do
-// not wait behind the rest.
+// [Endpoint.TransferFiles]. It uploads nothing and sends only the first few parts, so that
+// other messages do not wait behind the rest.
 func (e *Endpoint) StartFiles(ctx context.Context, only ...string) error {
 	return e.sendFiles(ctx, delivery.Paced, only)
 }
@@ -49,15 +52,31 @@ func (e *Endpoint) sendFiles(ctx context.Context, mode delivery.FileMode, peers 
 			return err
 		}
 	}
-	var failure error
-	jobs := make([]sender.Job, len(peers))
+	failures := make([]error, len(peers))
+	var sending sync.WaitGroup
 	for i, peer := range peers {
-		s := e.node.NewFileSender(peer, mode, e.config.Clock())
-		jobs[i] = e.fileJob(peer, s)
-		jobs[i].Report = func(r sender.Result) { failure = cmp.Or(failure, r.Err, s.Skipped()) }
+		if e.config.PeersAtOnce == 1 {
+			failures[i] = e.sendFilesTo(ctx, mode, peer)
+		} else {
+			sending.Go(func() { failures[i] = e.sendFilesTo(ctx, mode, peer) })
+		}
 	}
-	err = e.sender.Do(ctx, jobs...)
-	return cmp.Or(err, failure)
+	sending.Wait()
+	return cmp.Or(ctx.Err(), cmp.Or(failures...))
+}
+
+// sendFilesTo runs rounds before and after each upload. They post the parts of small files
+// first, and then each offer as soon as its content is at the relay.
+func (e *Endpoint) sendFilesTo(ctx context.Context, mode delivery.FileMode, peer string) error {
+	uploader, s := delivery.NewUploader(e.node, peer, e.config.Clock), e.node.NewFileSender(peer, mode, e.config.Clock())
+	uploads, failure := uploader.Choose(ctx)
+	for uploads = uploads && mode == delivery.HandOver; ; {
+		if err := e.runRounds(ctx, peer, s); err != nil || !uploads {
+			return cmp.Or(failure, err, s.Skipped())
+		}
+		uploads, failure = uploader.Next(ctx, 0, math.MaxInt64)
+		uploads = uploads && failure == nil
+	}
 }
 
 func (e *Endpoint) filePeers(ctx context.Context) (peers []string, err error) {
@@ -68,52 +87,51 @@ func (e *Endpoint) filePeers(ctx context.Context) (peers []string, err error) {
 	return peers, err
 }
 
-// fileJob returns the job that runs rounds until the window is full.
-func (e *Endpoint) fileJob(peer string, s *delivery.FileSender) sender.Job {
-	return sender.Job{Peer: peer, File: true, Run: func(ctx context.Context) (bool, error) {
+// runRounds gives the sender the job that runs rounds until the window is full, and waits.
+func (e *Endpoint) runRounds(ctx context.Context, peer string, s *delivery.FileSender) (failure error) {
+	err := e.sender.Do(ctx, sender.Job{Peer: peer, File: true, Report: func(r sender.Result) { failure = r.Err }, Run: func(ctx context.Context) (bool, error) {
 		now, err := e.now()
 		if err != nil {
 			return false, err
 		}
 		return s.Round(ctx, now)
-	}}
+	}})
+	return cmp.Or(err, failure)
 }
 
 // WakeTransfers tells [Endpoint.TransferFiles] that another process may have queued a file
 // or received a receipt. Without it, a transfer notices that within two seconds.
 func (e *Endpoint) WakeTransfers() { e.node.AnnounceFileWork() }
 
-// TransferFiles sends the parts of queued files as receipts arrive, and blocks until ctx
-// is done. This or another process must receive meanwhile. [Endpoint.Keep] includes it.
+// TransferFiles uploads queued files, or sends their parts as receipts arrive, and blocks
+// until ctx is done. This or another process must receive meanwhile. [Endpoint.Keep]
+// includes it.
 func (e *Endpoint) TransferFiles(ctx context.Context) {
-	var waiting sync.WaitGroup
-	defer waiting.Wait()
-	wake := map[string]chan struct{}{} // by peer
-	defer func() {
-		for _, c := range wake {
-			close(c)
-		}
-	}()
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	releases := startSteps(ctx, &running, func() error {
+		return delivery.ReleaseUploads(ctx, e.node, delivery.DueReleases, e.config.Clock())
+	})
+	transfers := map[string]steps{} // by peer
 	for ctx.Err() == nil {
 		peers, _ := e.filePeers(ctx) // after a failure, the next tick reads again
-		for peer, c := range wake {
+		for peer, t := range transfers {
 			if !slices.Contains(peers, peer) {
-				close(c)
-				delete(wake, peer)
+				t.end()
+				delete(transfers, peer)
 			}
 		}
 		pause := keepInterval
 		for _, peer := range peers {
-			if wake[peer] == nil {
-				c := make(chan struct{}, 1)
-				wake[peer] = c
-				waiting.Go(func() { e.transferTo(ctx, peer, c) })
+			if transfers[peer] == nil {
+				transfers[peer] = startSteps(ctx, &running, e.transferSteps(ctx, peer)...)
 			}
-			if len(wake[peer]) == 0 { // there is no other sender
-				wake[peer] <- struct{}{}
-			}
+			transfers[peer].wake()
 			pause = fileTick
 		}
+		releases.wake()
 		_ = e.store.SweepFiles(ctx) // the garbage stays listed
 		select {
 		case <-ctx.Done():
@@ -123,18 +141,71 @@ func (e *Endpoint) TransferFiles(ctx context.Context) {
 	}
 }
 
-// transferTo gives the sender a job for one peer's files at each wake, and waits for it.
-func (e *Endpoint) transferTo(ctx context.Context, peer string, wake <-chan struct{}) {
-	job := e.fileJob(peer, e.node.NewFileSender(peer, delivery.Paced, e.config.Clock()))
+// transferSteps returns the work for one peer's files: its rounds, the uploads of small
+// files, and those of large files. None waits for another.
+func (e *Endpoint) transferSteps(ctx context.Context, peer string) []func() error {
+	uploader, s := delivery.NewUploader(e.node, peer, e.config.Clock), e.node.NewFileSender(peer, delivery.Paced, e.config.Clock())
+	upload := func(from, to int64) func() error {
+		return func() (err error) {
+			for more := true; more && err == nil; {
+				more, err = uploader.Next(ctx, from, to)
+			}
+			return err
+		}
+	}
+	rounds := func() error {
+		_, err := uploader.Choose(ctx)
+		return cmp.Or(e.runRounds(ctx, peer, s), err)
+	}
+	return []func() error{rounds, upload(0, filepart.Size), upload(filepart.Size, math.MaxInt64)}
+}
+
+// steps are goroutines that each run a function when they are woken. One goroutine wakes
+// and ends them.
+type steps []chan struct{}
+
+// startSteps starts steps that last until they are ended or ctx is done.
+func startSteps(ctx context.Context, running *sync.WaitGroup, work ...func() error) (s steps) {
+	for _, step := range work {
+		wake := make(chan struct{}, 1)
+		s = append(s, wake)
+		running.Go(func() { repeatStep(ctx, wake, step) })
+	}
+	return s
+}
+
+func (s steps) wake() {
+	for _, c := range s {
+		if len(c) == 0 {
+			c <- struct{}{}
+		}
+	}
+}
+
+func (s steps) end() {
+	for _, c := range s {
+		close(c)
+	}
+}
+
+// repeatStep runs step at each wake, except for a while after it has failed.
+func repeatStep(ctx context.Context, wake <-chan struct{}, step func() error) {
 	failures := 0
 	var notBefore time.Time
-	for range wake {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case _, open := <-wake:
+			if !open {
+				return
+			}
+		}
 		if time.Now().Before(notBefore) {
 			continue
 		}
-		var failure error
-		job.Report = func(r sender.Result) { failure = r.Err }
-		if e.sender.Do(ctx, job) != nil || failure == nil {
+		failure := step()
+		if failure == nil {
 			failures = 0
 			continue
 		}

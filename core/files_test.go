@@ -38,9 +38,12 @@ type filePair struct {
 	bobKey     *suite.EncapsulationKey // the published prekey, once inject has needed it
 }
 
+func noUploads(c *relaysvc.Config) { c.Uploads.Off = true }
+
+// newFilePair returns a pair whose files go by parts, unless a change turns uploads on.
 func newFilePair(t *testing.T, changes ...func(*relaysvc.Config)) *filePair {
 	t.Parallel()
-	r := newRelay(t, changes...)
+	r := newRelay(t, append([]func(*relaysvc.Config){noUploads}, changes...)...)
 	p := &filePair{t: t, relay: r, alice: newAgent(t, r, open()), bob: newAgent(t, r, open()), network: &unreliablePosts{}}
 	for _, a := range []*agent{p.alice, p.bob} {
 		a.reopen(func(c *core.Config) { c.Profiles, c.Transport = append(c.Profiles, file.Manifest()), p.network })

@@ -15,15 +15,16 @@ import (
 // stored. It holds the receive lock and reconnects after transient failures. It
 // does not retry outgoing messages; run [Endpoint.Keep] for that.
 //
-// With several relays, Listen fails only when all of them have, and it calls on from
-// several goroutines, one call at a time.
+// With several relays, Listen fails only when all of them have. Files are downloaded in the
+// background. Listen may call on from several goroutines, one call at a time.
 //
 // Codes: lock_busy, which names the holder; relay_unavailable after ten
 // consecutive failures (07#client-rules); not_registered if registering again
 // does not help; storage_failed.
 func (e *Endpoint) Listen(ctx context.Context, on func(Event)) error {
 	return e.whileListening(func() error {
-		return inboxloop.Listen(ctx, e.inboxConfig(), e.observer(on), e.followReceived)
+		on := oneAtATime(on)
+		return inboxloop.Listen(ctx, e.inboxConfig(), e.observer(on), e.listenerWork(on))
 	})
 }
 
@@ -39,7 +40,8 @@ func (e *Endpoint) Poll(ctx context.Context, seconds int64, on func(Event)) erro
 		return fault.New(fault.InvalidArgument, "the polling interval must be 1 to %d seconds, not %d", wire.OfflineWindowSeconds, seconds)
 	}
 	return e.whileListening(func() error {
-		return inboxloop.Poll(ctx, e.inboxConfig(), seconds, e.observer(on), e.followReceived)
+		on := oneAtATime(on)
+		return inboxloop.Poll(ctx, e.inboxConfig(), seconds, e.observer(on), e.listenerWork(on))
 	})
 }
 

@@ -1,12 +1,14 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/inboxloop"
+	"github.com/ace-toolkit/ace/core/internal/relayerr"
 )
 
 // PullReport counts the results of [Endpoint.Pull].
@@ -72,6 +74,9 @@ func (r *PullReport) add(result delivery.Result) {
 // the change is stored. It holds the receive lock while it runs. The report is
 // valid even with an error.
 //
+// Pull also downloads the files that wait at their senders' relays, and reads the inbox
+// again meanwhile. A download that fails is no error, and a later call resumes it.
+//
 // With several relays, Pull fails only if all of them do, and it calls on from several
 // goroutines, one call at a time.
 //
@@ -79,13 +84,35 @@ func (r *PullReport) add(result delivery.Result) {
 // 07#client-rules.
 func (e *Endpoint) Pull(ctx context.Context, max int, on func(Event)) (PullReport, error) {
 	return e.pullWith(on, func(observer inboxloop.Observer) (inboxloop.Report, error) {
-		report, err := inboxloop.Pull(ctx, e.inboxConfig(), max, observer)
-		if len(e.relays) > 0 {
-			e.advanceAfterPull(ctx)
+		report, err := e.pullInboxes(ctx, max, observer)
+		if err != nil && !relayerr.Transient(err) || ctx.Err() != nil { // a sender's relay may be up while ours is down
+			return report, err
 		}
-		e.turnAfterPull(ctx)
-		return report, err
+		_ = delivery.ReleaseUploads(ctx, e.node, delivery.DueReleases, e.config.Clock()) // upkeep retries it
+		return report, cmp.Or(err, e.downloadFiles(ctx, observer, func() {
+			if max == 0 && err == nil {
+				more, _ := e.pullInboxes(ctx, 0, observer) // the next call gets the rest
+				report.Fetched += more.Fetched
+			}
+		}))
 	})
+}
+
+// PullMessages is [Endpoint.Pull] for a caller that must not wait for a file. It leaves the
+// downloads to the next Pull, Listen or Poll.
+func (e *Endpoint) PullMessages(ctx context.Context, max int, on func(Event)) (PullReport, error) {
+	return e.pullWith(on, func(observer inboxloop.Observer) (inboxloop.Report, error) {
+		return e.pullInboxes(ctx, max, observer)
+	})
+}
+
+func (e *Endpoint) pullInboxes(ctx context.Context, max int, observer inboxloop.Observer) (inboxloop.Report, error) {
+	report, err := inboxloop.Pull(ctx, e.inboxConfig(), max, observer)
+	if len(e.relays) > 0 {
+		e.advanceAfterPull(ctx)
+	}
+	e.turnAfterPull(ctx)
+	return report, err
 }
 
 // PullFormer is like [Endpoint.Pull] for the relays that the identity has left in the

@@ -7,6 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/delegation"
 	"github.com/ace-toolkit/ace/core/profile/revoke"
 	"github.com/ace-toolkit/ace/core/profile/task"
+	"github.com/ace-toolkit/ace/internal/fileoffer"
 )
 
 // install builds the profile set from the enabled profiles, their built-in rules
@@ -14,7 +15,7 @@ import (
 // that were sent earlier. Code: invalid_argument.
 func install(profiles []*profile.Manifest, rules []profile.Rule) (*profile.Set, error) {
 	set := profile.NewSet()
-	for _, m := range profiles {
+	for _, m := range fileoffer.Add(profiles) {
 		if m == nil {
 			return nil, fault.New(fault.InvalidArgument, "a profile to enable is nil")
 		}

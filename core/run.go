@@ -37,7 +37,7 @@ const (
 // is done, the error wraps its cause.
 func (e *Endpoint) SendAndWait(ctx context.Context, m OutMessage) (Outgoing, error) {
 	if claim, _ := e.ClaimUpkeep(ctx); claim.Due { // the send reports the failures that affect it
-		_, _ = e.Pull(ctx, 0, nil)
+		_, _ = e.PullMessages(ctx, 0, nil)
 		_, _ = e.Upkeep(ctx)
 	}
 	out, err := e.Enqueue(ctx, m)
@@ -57,7 +57,7 @@ func (e *Endpoint) SendAndWait(ctx context.Context, m OutMessage) (Outgoing, err
 		}
 		if backoff.Sleep(ctx, min(max(time.Since(began)/4, minReceiptDelay), maxReceiptDelay)) != nil {
 			err = context.Cause(ctx)
-		} else if _, err = e.Pull(ctx, 0, nil); canRetryReceiving(err) || ctx.Err() != nil {
+		} else if _, err = e.PullMessages(ctx, 0, nil); canRetryReceiving(err) || ctx.Err() != nil {
 			err = nil
 		}
 		current, unreadable := e.OutboxEntry(context.WithoutCancel(ctx), out.MessageID)

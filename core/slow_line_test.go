@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/progress"
 	"github.com/ace-toolkit/ace/internal/testing/slownet"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
+	"github.com/ace-toolkit/ace/relaysvc"
 )
 
 const slowLine = 128 * slownet.Kbit
@@ -25,9 +26,10 @@ type slowPair struct {
 	aliceLine, bobLine *slownet.Line
 }
 
-func newSlowPair(t *testing.T) *slowPair {
+// newSlowPair returns a pair whose files go by parts, unless a change turns uploads on.
+func newSlowPair(t *testing.T, changes ...func(*relaysvc.Config)) *slowPair {
 	listener := slownet.Listen(testnet.Reserve(t))
-	r := configureRelay(t)
+	r := configureRelay(t, append([]func(*relaysvc.Config){noUploads}, changes...)...)
 	r.serveOn(t, listener)
 	behindLine := func() (*agent, *slownet.Line) {
 		line := slownet.NewLine(listener)

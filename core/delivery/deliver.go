@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/fileoffer"
 )
 
 // deliver runs steps 9 and 10 in tx. If it returns a stop, tx contains only changes
@@ -87,7 +88,7 @@ func (in *incoming) processContent(tx *store.Tx) error {
 		return in.processReceipt(tx)
 	case profile.ContactType:
 		return in.processContact(tx)
-	case file.ID, filepart.PartType, filepart.SyncType, filepart.CancelType:
+	case file.ID, fileoffer.ID, filepart.PartType, filepart.SyncType, filepart.CancelType:
 		return in.processTransfer(tx)
 	}
 	return in.processMessage(tx)
@@ -185,6 +186,8 @@ func (in *incoming) processReceipt(tx *store.Tx) error {
 		return in.processFlightReceipt(tx)
 	case isIncomplete(e, in.receipt):
 		return in.processIncomplete(tx, e)
+	case isOfferAnswer(tx, e, in.receipt):
+		return in.processOfferAnswer(tx, e)
 	}
 	effect := applyReceipt(&e, in.receipt, in.current, in.now)
 	if !effect.applied {

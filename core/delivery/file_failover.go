@@ -1,10 +1,13 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
+	"math"
 	"slices"
 	"time"
 
+	"github.com/ace-toolkit/ace/core/internal/transfer"
 	"github.com/ace-toolkit/ace/core/store"
 )
 
@@ -16,35 +19,77 @@ const (
 )
 
 // checkRelay makes the parts unsent that wait at a relay which the recipient has left or
-// which is down, so that they take another one. It queues nothing to find that out.
-func (s *FileSender) checkRelay(ctx context.Context, now int64) error {
+// which is down, so that they take another one. Offers that wait there become due, and it
+// reports whether any has. It queues nothing to find that out.
+func (s *FileSender) checkRelay(ctx context.Context, now int64) (offersDue bool, err error) {
 	if now < s.checkAfter {
-		return nil
+		return false, nil
 	}
 	var r store.FileRoute
 	var holders []string
-	err := s.n.store.View(ctx, func(tx *store.Tx) (err error) {
-		if r, err = tx.FileRoute(s.peer); err == nil && isStalled(r, now) {
-			holders, err = tx.FlightRelays(s.peer)
+	var offers []store.OutboxEntry
+	err = s.n.store.View(ctx, func(tx *store.Tx) (err error) {
+		if r, err = tx.FileRoute(s.peer); err != nil || !isStalled(r, now) {
+			return err
+		}
+		if holders, err = tx.FlightRelays(s.peer); err != nil {
+			return err
+		}
+		offers, err = relayedOffers(tx, s.peer)
+		for _, e := range offers {
+			if !slices.Contains(holders, e.Relay) {
+				holders = append(holders, e.Relay)
+			}
 		}
 		return err
 	})
 	if err != nil || len(holders) == 0 {
-		return err
+		return false, err
 	}
 	s.checkAfter = now + min(max((now-max(r.PostedAt, r.HeardAt))/4, minCheckSeconds), maxCheckSeconds)
 	gone := s.n.goneRelays(ctx, s.peer, holders, now)
 	if len(gone) == 0 {
-		return nil
+		return false, nil
 	}
-	return s.n.store.Update(ctx, func(tx *store.Tx) error {
+	err = s.n.store.Update(ctx, func(tx *store.Tx) error {
 		flights, err := tx.Flights(s.peer)
 		if err != nil {
 			return err
 		}
 		_, err = loseFlights(tx, slices.DeleteFunc(flights, func(f store.Flight) bool { return !slices.Contains(gone, f.Relay) }))
+		if err != nil {
+			return err
+		}
+		offers, err = relayedOffers(tx, s.peer)
+		for _, e := range offers {
+			if slices.Contains(gone, e.Relay) {
+				e.NextAttemptAt, offersDue = now, true
+				err = cmp.Or(err, tx.SaveOutbox(e))
+			}
+		}
 		return err
 	})
+	return offersDue, err
+}
+
+// relayedOffers returns the entries of the uploaded files to a peer that a relay has accepted.
+func relayedOffers(tx *store.Tx, peer string) (entries []store.OutboxEntry, err error) {
+	files, err := tx.PostedFiles(peer, transfer.ByUpload, math.MaxInt32)
+	for i := 0; err == nil && i < len(files); i++ {
+		var e store.OutboxEntry
+		if e, err = findEntry(tx, files[i].MessageID); err == nil && e.Relay != "" {
+			entries = append(entries, e)
+		}
+	}
+	return entries, err
+}
+
+// answers reports whether a relay responds to a lookup.
+func (n *Node) answers(ctx context.Context, relay, id string) bool {
+	ctx, cancel := context.WithTimeout(ctx, relayCheckTimeout)
+	defer cancel()
+	_, err := n.net.Lookup(ctx, relay, id)
+	return !isTransient(err) && ctx.Err() == nil
 }
 
 // refreshAfterSetback looks the peer up before packets are repeated, as a retry does
@@ -77,12 +122,7 @@ func (n *Node) goneRelays(ctx context.Context, id string, holders []string, now 
 	if slices.Equal(holders, p.agent.Relays) && len(holders) == 1 {
 		return nil
 	}
-	working := slices.DeleteFunc(slices.Clone(p.agent.Relays), func(relay string) bool {
-		limited, cancel := context.WithTimeout(ctx, relayCheckTimeout)
-		defer cancel()
-		_, err := n.net.Lookup(limited, relay, id)
-		return isTransient(err) || limited.Err() != nil
-	})
+	working := slices.DeleteFunc(slices.Clone(p.agent.Relays), func(relay string) bool { return !n.answers(ctx, relay, id) })
 	if len(working) == 0 {
 		return nil
 	}

@@ -26,7 +26,7 @@ func (in *incoming) processIncomplete(tx *store.Tx, e store.OutboxEntry) error {
 	in.result.Transfer = true
 	defer in.n.AnnounceFileWork()
 	f, _, err := tx.SentFile(e.Peer, e.MessageID)
-	if err != nil || f.Damaged != nil || !transfer.Active(f.State) || f.SyncedAt > e.Attempts {
+	if err != nil || f.Damaged != nil || !transfer.Active(f.State) || f.Way != transfer.ByParts || f.SyncedAt > e.Attempts {
 		return err
 	}
 	r, err := tx.FileRoute(e.Peer)
@@ -85,29 +85,36 @@ func (in *incoming) applyPrekeyMiss(tx *store.Tx, missed store.Flight) error {
 	return cmp.Or(err, in.giveUp(tx, hopeless))
 }
 
-// applyConfirmation counts a part. The message needs no retry while its parts are flowing.
-// Progress starts the lifetime of all files to the peer again, so that none expires while
-// it waits its turn.
+// applyConfirmation counts a part.
 func (in *incoming) applyConfirmation(tx *store.Tx, answered store.Flight) error {
 	f, _, err := tx.SentFile(answered.Peer, answered.FileID)
-	if err != nil || f.Damaged != nil {
-		return cmp.Or(err, tx.DeleteFlight(answered.MessageID))
+	if err == nil && f.Damaged == nil {
+		err = in.noteProgress(tx, f, func(f *store.File) {
+			f.Add(answered.Part, in.now)
+			f.Setbacks = 0
+		})
 	}
+	return cmp.Or(err, tx.DeleteFlight(answered.MessageID))
+}
+
+// noteProgress applies progress to a file and saves it. The message needs no retry while its
+// content is flowing. Progress starts the lifetime of all files to the peer again, so that
+// none expires while it waits its turn.
+func (in *incoming) noteProgress(tx *store.Tx, f store.File, apply func(*store.File)) error {
 	if lifetime := in.n.lifetime.Load(); lifetime > 0 && in.now/3600 != max(f.StartedAt, f.UpdatedAt)/3600 {
 		if err := tx.ExtendFileDeadlines(f.Peer, lifetime, MaxLifetime, in.now); err != nil {
 			return err
 		}
 	}
-	f.Add(answered.Part, in.now)
-	f.Setbacks = 0
+	apply(&f)
 	entry, err := findEntry(tx, f.MessageID)
 	if err != nil {
 		return err
 	}
-	if entry.Attempts > 0 && f.State == store.FileOpen {
+	if entry.Attempts > 0 && (f.State == store.FileOpen || f.Way == transfer.ByUpload) {
 		entry.NextAttemptAt, entry.LastError = in.now+firstDelay, ""
 	}
-	return cmp.Or(tx.DeleteFlight(answered.MessageID), tx.SaveFile(f), tx.SaveOutbox(entry), tx.RenewFileMessages(f.Peer, in.now))
+	return cmp.Or(tx.SaveFile(f), tx.SaveOutbox(entry), tx.RenewFileMessages(f.Peer, in.now))
 }
 
 // applySync handles the receipt for a sync. A relay delivers in order, so the earlier

@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/fileoffer"
 )
 
 // FileLimits protect the recipient's disk. Both are in bytes.
@@ -28,8 +29,9 @@ func (n *Node) FileLimits() FileLimits { return *n.fileLimits.Load() }
 type filePacket struct {
 	transfer.Packet
 	fileID string
-	info   file.Info     // of a message
-	part   filepart.Part // of a part
+	info   file.Info       // of a message or an offer
+	part   filepart.Part   // of a part
+	offer  fileoffer.Offer // of an offer
 }
 
 func (in *incoming) decodeFilePacket() (p filePacket, err error) {
@@ -37,6 +39,8 @@ func (in *incoming) decodeFilePacket() (p filePacket, err error) {
 	case file.ID:
 		p.info, err = file.Decode(body)
 		p.Kind, p.fileID, p.Size = transfer.Message, in.packet.MessageID, p.info.Size
+	case fileoffer.ID:
+		return in.decodeOffer()
 	case filepart.PartType:
 		p.part, err = filepart.DecodePart(body)
 		p.Kind, p.fileID, p.Size = transfer.Part, p.part.FileID, p.part.FileSize
@@ -73,6 +77,12 @@ func (in *incoming) processTransfer(tx *store.Tx) error {
 	if f.Damaged != nil && action > transfer.Admit {
 		action = transfer.RefuseLost
 	}
+	if action == transfer.ChangeToParts {
+		if f, err = dropDownload(tx, f); err != nil {
+			return err
+		}
+		action = transfer.StorePart
+	}
 	switch action {
 	case transfer.Duplicate: // the seen store has evicted it
 		return &stop{Duplicate, errSeen}
@@ -86,6 +96,8 @@ func (in *incoming) processTransfer(tx *store.Tx) error {
 		return in.storePart(tx, f, p.part)
 	case transfer.Announce:
 		return in.announceFile(tx, f, p.info)
+	case transfer.Download:
+		return in.queueDownload(tx, f, p)
 	case transfer.Deliver:
 		return in.deliverFile(tx, f, p.info)
 	case transfer.RefuseLost:
@@ -119,15 +131,15 @@ func findIncoming(tx *store.Tx, peer, id string) (store.File, transfer.Stage, er
 }
 
 func incomingState(f store.File, stage transfer.Stage) transfer.Incoming {
-	return transfer.Incoming{Stage: stage, Size: f.Size, Parts: f.Parts, Total: filepart.Count(f.Size)}
+	return transfer.Incoming{Stage: stage, Way: f.Way, Size: f.Size, Parts: f.Parts, Total: filepart.Count(f.Size)}
 }
 
 // admitFile returns a new, unsaved file if the limits allow it. Otherwise it records the
 // refusal, so that the owner can see it.
 func (in *incoming) admitFile(tx *store.Tx, p filePacket) (store.File, error) {
 	from := in.packet.From
-	f := store.File{MessageID: p.fileID, Peer: from, State: store.FileOpen, Size: p.Size, StartedAt: in.now, UpdatedAt: in.now}
-	if p.Kind == transfer.Message {
+	f := store.File{MessageID: p.fileID, Peer: from, State: store.FileOpen, Way: transfer.ByParts, Size: p.Size, StartedAt: in.now, UpdatedAt: in.now}
+	if p.Kind.Describes() {
 		f.Body = p.info.Body().Canonical()
 	}
 	quota, arriving, err := in.fileQuota(tx)
@@ -142,10 +154,13 @@ func (in *incoming) admitFile(tx *store.Tx, p filePacket) (store.File, error) {
 	case !quota.Admits(p.Size) || arriving >= transfer.MaxArriving || in.n.store.CheckDiskRoom(p.Size) != nil:
 		return f, refuseFile(tx, f, file.NoSpace)
 	}
-	// The name is the same after a rollback, so the copy is not left behind.
-	f.Blob, f.Key = suite.Hex256([]byte(from + p.fileID))[:32], suite.RandomBytes(32)
+	f.Blob, f.Key = partsBlob(f), suite.RandomBytes(32)
 	return f, nil
 }
+
+// partsBlob names the copy of a file that arrives in parts. The name is the same after a
+// rollback, so the copy is not left behind.
+func partsBlob(f store.File) string { return suite.Hex256([]byte(f.Peer + f.MessageID))[:32] }
 
 // fileQuota returns the quota for the packet's sender, and how many of its files are arriving.
 func (in *incoming) fileQuota(tx *store.Tx) (q transfer.Quota, arriving int64, err error) {
@@ -245,7 +260,7 @@ func (in *incoming) deliverFile(tx *store.Tx, f store.File, info file.Info) erro
 // repeatRefusal rejects a packet of a refused file. A file that was refused at its first
 // part gets its name from its message.
 func (in *incoming) repeatRefusal(tx *store.Tx, f store.File, p filePacket) error {
-	if p.Kind != transfer.Message || f.Body != nil {
+	if !p.Kind.Describes() || f.Body != nil {
 		return rejectFile(fault.Code(f.State))
 	}
 	f.Body = p.info.Body().Canonical()
@@ -266,17 +281,20 @@ func discardFile(tx *store.Tx, f store.File, code fault.Code) error {
 		f.Body = body.Without("caption").Canonical()
 	}
 	f.State, f.Blob, f.Key, f.Hash, f.CaptionBytes = string(code), "", nil, nil, 0
-	return cmp.Or(tx.SaveFile(f), tx.LimitRefusals(f.Peer, transfer.MaxRefused))
+	return cmp.Or(tx.SaveFile(f), tx.SetDownloadDue(f.Peer, f.MessageID, 0), tx.LimitRefusals(f.Peer, transfer.MaxRefused))
 }
 
 // CancelIncomingFile deletes the parts of a file that is still arriving, and reports
-// whether it was. The sender learns of it from the receipt for its next packet.
+// whether it was. The sender learns of it from the receipt for its next packet, or
+// from [ReportCancelled].
 func CancelIncomingFile(tx *store.Tx, peer, id string) (cancelled bool, err error) {
 	f, stage, err := findIncoming(tx, peer, id)
 	if err != nil || stage != transfer.Arriving {
 		return false, err
 	}
-	err = discardFile(tx, f, file.Cancelled)
+	if err = discardFile(tx, f, file.Cancelled); err == nil && f.Way == transfer.ByUpload {
+		err = tx.SetDownloadDue(peer, id, f.StartedAt) // no packet follows an offer, so a receipt is due
+	}
 	return err == nil, err
 }
 

@@ -19,13 +19,14 @@ import (
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/backoff"
+	"github.com/ace-toolkit/ace/internal/fileoffer"
 	"github.com/ace-toolkit/ace/internal/progress"
 )
 
 // A file is one ordinary outbox message, which the recipient accepts once it has all
-// parts. The parts bypass the outbox. Each is sent once, and again only after a sync
-// has shown that it was lost or its relay is gone, so retries never fill the
-// recipient's relay queue.
+// of the content. An [Uploader] moves that, or else parts do, which bypass the outbox.
+// Each part is sent once, and again only after a sync has shown that it was lost or its
+// relay is gone, so retries never fill the recipient's relay queue.
 
 // ErrPeerLacksFiles means that the recipient has not enabled the file profile. Its code
 // is unsupported_schema.
@@ -34,7 +35,7 @@ var ErrPeerLacksFiles = errors.New("the peer has not enabled the profile " + fil
 // checkFileMessage refuses the types of the file profile unless they come with content.
 func checkFileMessage(m Message) error {
 	switch {
-	case m.File == nil && m.Type != file.ID && !filepart.Is(m.Type):
+	case m.File == nil && m.Type != file.ID && m.Type != fileoffer.ID && !filepart.Is(m.Type):
 		return nil
 	case m.File == nil || m.Type != file.ID:
 		return fault.New(fault.InvalidArgument, "the type %s and a file to send belong together, and %s cannot be queued without one", file.ID, m.Type)
@@ -66,6 +67,9 @@ func (n *Node) ensureTakesFiles(ctx context.Context, id string, now int64) error
 func addFile(tx *store.Tx, e store.OutboxEntry, staged *store.Staged) error {
 	f := staged.File
 	f.MessageID, f.Peer, f.StartedAt = e.MessageID, e.Peer, e.CreatedAt
+	if f.Way = transfer.Undecided; f.Size <= transfer.MaxPacketFile {
+		f.Way = transfer.ByParts
+	}
 	r, err := tx.FileRoute(e.Peer)
 	if err != nil {
 		return err
@@ -87,6 +91,9 @@ func (n *Node) AnnounceFileWork() {
 // SendFile runs one round of a new [FileSender] for the peer of an outgoing file, and
 // reports whether another round has work.
 func (n *Node) SendFile(ctx context.Context, peer, _ string, now int64) (sent bool, err error) {
+	if _, err := NewUploader(n, peer, func() int64 { return now }).Choose(ctx); err != nil {
+		return false, err
+	}
 	s := n.NewFileSender(peer, HandOver, now)
 	sent, err = s.Round(ctx, now)
 	return sent, cmp.Or(err, s.Skipped())
@@ -180,8 +187,8 @@ func (s *FileSender) Round(ctx context.Context, now int64) (more bool, err error
 	if err != nil || attempted {
 		return true, reportRound(ctx, start, err)
 	}
-	if err := s.checkRelay(ctx, now); err != nil {
-		return false, err
+	if offersDue, err := s.checkRelay(ctx, now); err != nil || offersDue {
+		return err == nil, err
 	}
 	p, err := s.plan(ctx, now)
 	switch {

@@ -52,7 +52,7 @@ func (n *Node) Reseal(ctx context.Context, messageID string, now int64) (Unposte
 		return Unposted{}, fault.New(fault.InvalidArgument, "message %s is not waiting for a retry", messageID)
 	}
 	a := &attempt{entry: entry, number: entry.Attempts + 1, now: now}
-	if a.content, err = StoredContent(a.entry); err != nil {
+	if a.content, err = n.contentToSend(ctx, a.entry); err != nil {
 		return Unposted{}, err
 	}
 	if err := n.prepare(ctx, a, n.cachedDescriptor); err != nil {

@@ -103,8 +103,9 @@ type Node struct {
 	checked   *admission.PermitCache
 	lastCache atomic.Pointer[txCache] // the last chunk's cache; nil while a chunk is using it
 
-	fileLimits atomic.Pointer[FileLimits]
-	fileWork   chan struct{}
+	fileLimits   atomic.Pointer[FileLimits]
+	fileWork     chan struct{}
+	downloadWork chan struct{}
 }
 
 // ownerRules holds the settings that [Node.Follow] replaces.
@@ -144,7 +145,7 @@ func New(ctx context.Context, c Config, now int64) (*Node, error) {
 	n.features.Bind(feature.Outbox{Queue: n.queueForFeature, Judge: n.passUnheld})
 	n.Follow(c.Policy, c.Accept)
 	n.LimitFiles(FileLimits{})
-	n.fileWork = make(chan struct{}, 1)
+	n.fileWork, n.downloadWork = make(chan struct{}, 1), make(chan struct{}, 1)
 	if n.capacity == 0 {
 		n.capacity = defaultCapacity
 	}

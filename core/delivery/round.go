@@ -221,7 +221,7 @@ func (r *round) seal(ctx context.Context) (sealed []*attempt) {
 			continue
 		}
 		var err error
-		switch a.content, err = StoredContent(a.entry); {
+		switch a.content, err = r.n.contentToSend(ctx, a.entry); {
 		case err != nil:
 		case prepared[peer] != nil:
 			a.recipient = prepared[peer].recipient

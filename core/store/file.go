@@ -23,6 +23,8 @@ type File struct {
 	MessageID, Peer      string
 	Outgoing             bool
 	State                string
+	Way                  transfer.Way
+	DueAt                int64 // see [Tx.SetDownloadDue]; SaveFile ignores it
 	Size                 int64
 	Parts                int64  // confirmed if Outgoing, else stored
 	Blob                 string // names the encrypted copy; "" once it is deleted
@@ -36,6 +38,10 @@ type File struct {
 type FileSecrets struct {
 	Key  []byte `json:"key"`  // of the encrypted copy
 	Have []byte `json:"have"` // one bit for each part that Parts counts
+	// Stream means that the copy has the format of an upload.
+	Stream bool `json:"stream,omitempty"`
+	// Source is the upload that was last offered, or nil.
+	Source *FileSource `json:"source,omitempty"`
 
 	// Of a received file: the body of its message once known, and the state of the
 	// digest after the first Hashed parts.
@@ -80,14 +86,16 @@ func (f *File) Done() int64 {
 const (
 	fileTable  = "file"
 	selectFile = `SELECT message_id, peer, outgoing, state, size, parts, blob, started_at, updated_at, sealed,
-		state = 'complete' AND size > 0 AND used = 0 FROM file `
+		state = 'complete' AND size > 0 AND used = 0, way, due_at FROM file `
 )
 
 func (tx *Tx) scanFile(r scanner) (f File, err error) {
 	var sealed []byte
-	if err := r.Scan(&f.MessageID, &f.Peer, &f.Outgoing, &f.State, &f.Size, &f.Parts, &f.Blob, &f.StartedAt, &f.UpdatedAt, &sealed, &f.Missing); err != nil {
+	var way string
+	if err := r.Scan(&f.MessageID, &f.Peer, &f.Outgoing, &f.State, &f.Size, &f.Parts, &f.Blob, &f.StartedAt, &f.UpdatedAt, &sealed, &f.Missing, &way, &f.DueAt); err != nil {
 		return f, err
 	}
+	f.Way = transfer.Way(way)
 	if sealed, f.Damaged = tx.openBody(fileTable, f.Peer, f.MessageID, sealed); f.Damaged != nil {
 		return f, nil
 	}
@@ -126,7 +134,7 @@ func (tx *Tx) SaveFile(f File) error {
 	if !f.Outgoing && f.Blob != "" && !f.Missing {
 		used = f.Done() + f.CaptionBytes
 	}
-	return tx.run(`INSERT INTO file VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE SET state = excluded.state,
+	return tx.run(`INSERT INTO file VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 0) ON CONFLICT DO UPDATE SET state = excluded.state, way = excluded.way,
 		parts = excluded.parts, blob = excluded.blob, updated_at = excluded.updated_at, sealed = excluded.sealed, used = excluded.used`,
-		f.MessageID, f.Peer, f.Outgoing, f.State, f.Size, f.Parts, f.Blob, f.StartedAt, f.UpdatedAt, tx.sealBody(fileTable, f.Peer, f.MessageID, secrets), used)
+		f.MessageID, f.Peer, f.Outgoing, f.State, f.Size, f.Parts, f.Blob, f.StartedAt, f.UpdatedAt, tx.sealBody(fileTable, f.Peer, f.MessageID, secrets), used, string(f.Way))
 }

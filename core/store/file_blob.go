@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/hex"
@@ -13,15 +14,18 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/filepart"
+	"github.com/ace-toolkit/ace/core/internal/filestream"
+	"github.com/ace-toolkit/ace/core/internal/transfer"
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/internal/bufpool"
 	"github.com/ace-toolkit/ace/internal/fsinfo"
 )
 
-// A blob is the encrypted copy of one file, in a folder next to the database. Part i is
-// sealed on its own, with i as associated data, at offset i * sealedPartSize. Each blob
-// has a random key that only its rows in the table file hold.
+// A blob is the encrypted copy of one file, in a folder next to the database. Each blob
+// has its own key, which its rows in the table file hold. A staged or downloaded file has
+// the format of package filestream. In a file that arrives in parts, part i is sealed on
+// its own, with i as associated data, at offset i * sealedPartSize.
 const (
 	blobsFolder    = "files"
 	sealOverhead   = suite.GCMNonceBytes + suite.GCMTagBytes
@@ -59,9 +63,10 @@ func hasRoom(disk *syscall.Statfs_t, size int64) bool {
 
 // Blob is an open encrypted copy. It is not safe for concurrent use.
 type Blob struct {
-	file *os.File
-	key  *suite.SealKey
-	size int64
+	file   *os.File
+	key    *suite.SealKey // nil if stream is not
+	stream *filestream.Cipher
+	size   int64
 }
 
 // OpenBlob opens the copy of a file. The copy of an incoming file without parts is
@@ -81,22 +86,32 @@ func (s *Store) OpenBlob(f File) (*Blob, error) {
 }
 
 func (s *Store) openBlob(f File, flags int) (*Blob, error) {
-	key, err := suite.NewSealKey(f.Key)
+	b := &Blob{size: f.Size}
+	var err error
+	if f.Stream {
+		b.stream, err = filestream.New(f.Key)
+	} else {
+		b.key, err = suite.NewSealKey(f.Key)
+	}
 	if err != nil {
 		return nil, fault.Wrap(fault.StorageFailed, err)
 	}
-	file, err := os.OpenFile(filepath.Join(s.blobDir(), filepath.Base(f.Blob)), flags, 0o600)
+	b.file, err = os.OpenFile(filepath.Join(s.blobDir(), filepath.Base(f.Blob)), flags, 0o600)
 	if err != nil {
 		return nil, blobError(err)
 	}
-	return &Blob{file: file, key: key, size: f.Size}, nil
+	return b, nil
 }
 
 func (s *Store) createBlob(f File) (*Blob, error) {
 	if err := ownerfile.EnsureDir(s.blobDir()); err != nil {
 		return nil, blobError(err)
 	}
-	b, err := s.openBlob(f, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
+	flags := os.O_RDWR | os.O_CREATE
+	if !f.Stream { // a download resumes from the chunks that it finds
+		flags |= os.O_TRUNC
+	}
+	b, err := s.openBlob(f, flags)
 	if err != nil {
 		return nil, err
 	}
@@ -115,6 +130,9 @@ func blobError(err error) error {
 
 // Read decrypts one part. It reuses buffer if that has the capacity.
 func (b *Blob) Read(part int64, buffer []byte) ([]byte, error) {
+	if b.stream != nil {
+		return b.readStream(part, buffer)
+	}
 	length := int(filepart.Length(b.size, part)) + sealOverhead
 	if cap(buffer) < length {
 		buffer = make([]byte, length)
@@ -146,6 +164,9 @@ func (b *Blob) Use(part int64, f func(data []byte)) error {
 
 // Write encrypts one part. It is durable after [Blob.Sync].
 func (b *Blob) Write(part int64, data []byte) error {
+	if b.stream != nil {
+		return fault.New(fault.InvalidArgument, "the stored file does not consist of parts")
+	}
 	buffer := partBuffers.Get(sealedPartSize)
 	defer partBuffers.Put(buffer)
 	_, err := b.file.WriteAt(b.key.AppendSealed(*buffer, data, partNumber(part)), part*sealedPartSize)
@@ -173,8 +194,8 @@ type Staged struct {
 // Stage copies r into a new blob. It fails with invalid_argument beyond limit bytes. If
 // the process dies, the next [Store.SweepFiles] removes the copy.
 func (s *Store) Stage(ctx context.Context, r io.Reader, limit int64) (*Staged, error) {
-	staged := &Staged{store: s, File: File{Outgoing: true, State: FileOpen, Blob: hex.EncodeToString(suite.RandomBytes(16))}}
-	staged.File.Key = suite.RandomBytes(32)
+	staged := &Staged{store: s, File: File{Outgoing: true, State: FileOpen, Way: transfer.ByParts, Blob: hex.EncodeToString(suite.RandomBytes(16))}}
+	staged.File.Key, staged.File.Stream = suite.RandomBytes(filestream.KeyBytes), true
 	// The write lock keeps a sweep out until the blob is locked.
 	err := s.Update(ctx, func(tx *Tx) (err error) {
 		if staged.blob, err = s.createBlob(staged.File); err != nil {
@@ -194,15 +215,20 @@ func (s *Store) Stage(ctx context.Context, r io.Reader, limit int64) (*Staged, e
 	return staged, err
 }
 
-func (s *Staged) fill(ctx context.Context, r io.Reader, limit int64) error {
-	buffers := [2]*[]byte{partBuffers.Get(sealedPartSize), partBuffers.Get(sealedPartSize)}
-	digest := filepart.NewDigest()
+func (s *Staged) fill(ctx context.Context, r io.Reader, limit int64) (err error) {
+	buffers := [3]*[]byte{partBuffers.Get(sealedStreamPart), partBuffers.Get(sealedStreamPart), partBuffers.Get(sealedStreamPart)}
+	digest, flusher := filepart.NewDigest(), startFlusher(s.blob.file)
 	defer digest.Sum()
+	defer func() { err = cmp.Or(err, flusher.finish()) }()
+	var ahead []byte // the first byte of the next part, which shows that a part is not the last
 	for part, end := int64(0), false; !end; part++ {
-		buffer := (*buffers[part%2])[:filepart.Size]
-		n, err := readFull(r, buffer)
-		if end = err == io.EOF; err != nil && !end {
+		buffer := append((*buffers[part%2])[:0], ahead...)[:filepart.Size+1]
+		n, err := readFull(r, buffer[len(ahead):])
+		if n += len(ahead); err != nil && err != io.EOF {
 			return err
+		}
+		if end = n <= filepart.Size; !end {
+			n, ahead = filepart.Size, buffer[filepart.Size:]
 		}
 		if s.File.Size += int64(n); s.File.Size > limit {
 			return fault.New(fault.InvalidArgument, "the file is larger than %d GiB", limit>>30)
@@ -217,15 +243,16 @@ func (s *Staged) fill(ctx context.Context, r io.Reader, limit int64) error {
 		if err := s.store.CheckDiskRoom(int64(n)); err != nil {
 			return err
 		}
-		if err := s.blob.Write(part, buffer[:n]); err != nil {
+		if _, err := s.blob.WriteAt(s.blob.stream.Seal(*buffers[2], buffer[:n], part*filepart.Size, end), part*sealedStreamPart); err != nil {
 			return err
 		}
+		flusher.wrote(n)
 	}
 	s.SHA256 = digest.Sum()
 	for _, buffer := range buffers { // not after an error, when r may still be writing to one
 		partBuffers.Put(buffer)
 	}
-	return s.blob.Sync()
+	return nil
 }
 
 // readFull fills buffer, or returns io.EOF at the end of r. Unlike [io.ReadFull], it

@@ -28,7 +28,7 @@ const isPending = " AND EXISTS (SELECT 1 FROM outbox o WHERE o.message_id = file
 // NextFiles returns up to limit files to a peer that have unsent parts, are smaller than
 // below and need no approval. Files of one part come first, and then the oldest.
 func (tx *Tx) NextFiles(peer string, below int64, limit int) ([]File, error) {
-	return rows(tx, tx.scanFile, selectFile+"INDEXED BY file_of_peer WHERE peer = ? AND outgoing = 1 AND state = 'open' AND size < ?"+isPending+
+	return rows(tx, tx.scanFile, selectFile+"INDEXED BY file_of_peer WHERE peer = ? AND outgoing = 1 AND state = 'open' AND +way = 'parts' AND size < ?"+isPending+
 		"ORDER BY size > 786432, rowid LIMIT ?", peer, below, limit)
 }
 
@@ -40,7 +40,7 @@ func (tx *Tx) FilesInState(peer, state string, limit int) ([]File, error) {
 // NewestOpenFile returns the ID of the last file to a peer that has unsent parts and
 // needs no approval, or "".
 func (tx *Tx) NewestOpenFile(peer string) (id string, err error) {
-	_, err = tx.get("SELECT message_id FROM file INDEXED BY file_of_peer WHERE peer = ? AND outgoing = 1 AND state = 'open'"+isPending+
+	_, err = tx.get("SELECT message_id FROM file INDEXED BY file_of_peer WHERE peer = ? AND outgoing = 1 AND state = 'open' AND +way = 'parts'"+isPending+
 		"ORDER BY rowid DESC LIMIT 1", []any{peer}, &id)
 	return id, err
 }

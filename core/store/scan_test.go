@@ -29,6 +29,7 @@ var bounded = map[string]string{
 	"file_flight":  "one window for each peer with a transfer",
 	"file_garbage": "SweepFiles",
 	"file_route":   "one row for each peer that was sent a file",
+	"file_upload":  "one row for each file in flight; ReleaseUploads",
 	"file_usage":   "one row for each peer that has sent a file",
 
 	"pairing":          "the owner makes each, and PrunePairings removes it",

@@ -30,12 +30,20 @@ const (
 
 // Upkeep fetches what waits at the home relay and then runs [core.Endpoint.Upkeep], so
 // that confirmed messages are not retried. Fetched messages stay unhandled.
-func (s *Session) Upkeep(ctx context.Context) (u core.UpkeepReport, err error) {
+func (s *Session) Upkeep(ctx context.Context) (core.UpkeepReport, error) {
+	return s.upkeep(ctx, (*core.Endpoint).Pull)
+}
+
+// puller is [core.Endpoint.Pull], or [core.Endpoint.PullMessages] for a command that sends
+// and must not wait for the download of a file.
+type puller func(*core.Endpoint, context.Context, int, func(core.Event)) (core.PullReport, error)
+
+func (s *Session) upkeep(ctx context.Context, pull puller) (u core.UpkeepReport, err error) {
 	s.removeHandlerCopies()
 	var unfetched error
 	retried := s.WithRetries(ctx, func() {
 		first := s.publishIfOld(ctx)
-		unfetched = s.fetchReceipts(ctx)
+		unfetched = s.fetchReceipts(ctx, pull)
 		u, err = s.Endpoint().Upkeep(ctx)
 		p := &u.Published
 		p.Registered, p.Descriptor, p.Card = cmp.Or(first.Registered, p.Registered), first.Descriptor || p.Descriptor, first.Card || p.Card
@@ -49,14 +57,14 @@ func (s *Session) Upkeep(ctx context.Context) (u core.UpkeepReport, err error) {
 
 // fetchReceipts is the fetch of upkeep. It does nothing if another process receives,
 // or if the identity cannot fetch.
-func (s *Session) fetchReceipts(ctx context.Context) error {
+func (s *Session) fetchReceipts(ctx context.Context, pull puller) error {
 	if withdrawn, err := s.Endpoint().Withdrawn(ctx); err != nil || withdrawn || s.Relay() == "" || s.keyHasExpired() {
 		return err
 	}
 	if err := s.CheckPolicy(ctx); err != nil {
 		return err
 	}
-	r, err := s.Endpoint().Pull(ctx, 0, nil)
+	r, err := pull(s.Endpoint(), ctx, 0, nil)
 	if r.Delivered > 0 {
 		s.app.Say("upkeep fetched %s; see ace inbox --unhandled", view.Count(r.Delivered, "message"))
 	}
@@ -88,7 +96,7 @@ func (s *Session) UpkeepAroundSend(ctx context.Context) (finish func()) {
 		s.publishIfOld(ctx)
 		ctx, cancel := context.WithTimeout(ctx, upkeepTimeout) // a send does not wait for a file to arrive
 		defer cancel()
-		return s.fetchReceipts(ctx)
+		return s.fetchReceipts(ctx, (*core.Endpoint).PullMessages)
 	}
 	before, cancel := context.WithTimeout(ctx, share(ctx, BeforeSendTimeout))
 	defer cancel()
@@ -113,7 +121,7 @@ func (s *Session) UpkeepAroundSend(ctx context.Context) (finish func()) {
 // that is due. Otherwise it retries the due messages, after fetching their receipts.
 func (s *Session) UpkeepOrRetry(ctx context.Context) {
 	if claim, _ := s.Endpoint().ClaimUpkeep(ctx); claim.Due {
-		u, _ := s.Upkeep(ctx) // fails only if ctx is done or the store is broken
+		u, _ := s.upkeep(ctx, (*core.Endpoint).PullMessages) // fails only if ctx is done or the store is broken
 		s.handleOverdue(ctx, claim, u.HomeFailure())
 		return
 	}
@@ -123,7 +131,7 @@ func (s *Session) UpkeepOrRetry(ctx context.Context) {
 		return err
 	})
 	if slices.ContainsFunc(due, func(e store.OutboxEntry) bool { return e.Relay != "" }) {
-		s.WithRetries(ctx, func() { s.fetchReceipts(ctx) })
+		s.WithRetries(ctx, func() { s.fetchReceipts(ctx, (*core.Endpoint).PullMessages) })
 	}
 	s.Endpoint().RetryDue(ctx) // failures are recorded in the entries
 }

@@ -60,6 +60,9 @@ const (
 	Requested = "requested" // after the relay has begun to answer
 )
 
+// Downloaded is the place after a chunk of a download was written, and before it is synced.
+const Downloaded = "downloaded"
+
 // EndpointPlaces returns the places of an endpoint.
 func EndpointPlaces() []string { return []string{Save, Saved, Request, Requested} }
 

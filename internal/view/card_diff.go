@@ -9,11 +9,12 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/fileoffer"
 )
 
 func DescribeProfiles(profiles []descriptor.Profile) []ProfileDigest {
 	list := []ProfileDigest{}
-	for _, p := range profiles {
+	for _, p := range fileoffer.Without(profiles) {
 		list = append(list, ProfileDigest{p.ID, p.Digest})
 	}
 	return list

@@ -6,6 +6,7 @@ import (
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/fileoffer"
 )
 
 // policyReasons returns one reason for each policy rule that holds or denies an
@@ -50,7 +51,7 @@ func addByRule(reasons []Reason, code Code, rule int, messageType string) []Reas
 func (e Endpoint) messageTypes() (types []string) {
 	for _, m := range e.Profiles.Manifests() {
 		for _, msg := range m.Messages {
-			if m.ID != profile.CoreID && !filepart.Is(msg.Type) {
+			if m.ID != profile.CoreID && m.ID != fileoffer.ID && !filepart.Is(msg.Type) {
 				types = append(types, msg.Type)
 			}
 		}

@@ -20,6 +20,7 @@ const (
 // Incoming is what the recipient knows about a file ID.
 type Incoming struct {
 	Stage Stage
+	Way   Way   // of the stored content
 	Size  int64 // as first declared
 	Parts int64 // stored
 	Total int64 // parts of the whole file
@@ -34,12 +35,16 @@ const (
 	Part
 	Sync
 	Cancel
+	Offer // the message, with the place and the key of an upload
 )
+
+// Describes reports whether a packet of this kind has the file's name and digest.
+func (k Kind) Describes() bool { return k == Message || k == Offer }
 
 // Packet is what the rules need to know about a packet.
 type Packet struct {
 	Kind      Kind
-	Size      int64 // Message and Part: the declared size of the file
+	Size      int64 // Message, Offer and Part: the declared size of the file
 	Stored    bool  // Part: the recipient has it already
 	Confirmed int64 // Sync: the parts for which the sender has receipts
 }
@@ -56,20 +61,21 @@ const (
 	RepeatRefusal               // reject with the stored code
 	Admit                       // check the quota; then the file is Arriving or Refused
 	StorePart
-	Announce   // keep the description and answer file_incomplete
-	Deliver    // check the digest; then the file is Complete or Refused
-	RefuseLost // delete the parts and answer file_parts_lost
-	Discard    // delete the parts and confirm the cancellation
+	ChangeToParts // delete what was downloaded, and then store the part
+	Download      // Announce, and fetch the content
+	Announce      // keep the description and answer file_incomplete
+	Deliver       // check the digest; then the file is Complete or Refused
+	RefuseLost    // delete the parts and answer file_parts_lost
+	Discard       // delete the parts and confirm the cancellation
 )
 
 // Receive decides on a packet. Only an Unknown or Arriving file can change, so nothing
 // that a peer sends affects a complete file or one of the recipient's own.
 func Receive(f Incoming, p Packet) Action {
-	describes := p.Kind == Message || p.Kind == Part
 	switch f.Stage {
 	case Unknown:
 		switch {
-		case describes:
+		case p.Kind.Describes(), p.Kind == Part:
 			return Admit
 		case p.Kind == Sync && p.Confirmed > 0:
 			return RejectLost
@@ -77,7 +83,7 @@ func Receive(f Incoming, p Packet) Action {
 	case Arriving:
 		return receiveArriving(f, p)
 	case Complete, Deleted:
-		if p.Kind == Message {
+		if p.Kind.Describes() {
 			return Duplicate
 		}
 	case Refused:
@@ -100,10 +106,16 @@ func receiveArriving(f Incoming, p Packet) Action {
 		return Confirm
 	case p.Size != f.Size:
 		return RejectInvalid
+	case p.Kind == Part && f.Way == ByUpload:
+		return ChangeToParts
 	case p.Kind == Part && p.Stored:
 		return Confirm
 	case p.Kind == Part:
 		return StorePart
+	case p.Kind == Offer && f.Way != ByUpload && f.Parts > 0: // parts have overtaken it
+		return Announce
+	case p.Kind == Offer && f.Parts < f.Total:
+		return Download
 	case f.Parts < f.Total:
 		return Announce
 	}

@@ -20,11 +20,11 @@ func TestReceiveEveryPacketInEveryStage(t *testing.T) {
 		want [9]Action
 	}{
 		"unknown":   {Incoming{}, [9]Action{Admit, Admit, Admit, Admit, Admit, ok, RejectLost, RejectLost, ok}},
-		"one part":  {Incoming{Arriving, 9, 1, 2}, [9]Action{Announce, invalid, StorePart, ok, invalid, ok, RefuseLost, RefuseLost, Discard}},
-		"all parts": {Incoming{Arriving, 9, 2, 2}, [9]Action{Deliver, invalid, StorePart, ok, invalid, ok, ok, RefuseLost, Discard}},
-		"complete":  {Incoming{Complete, 9, 2, 2}, [9]Action{Duplicate, Duplicate, ok, ok, ok, ok, ok, ok, ok}},
+		"one part":  {Incoming{Arriving, ByParts, 9, 1, 2}, [9]Action{Announce, invalid, StorePart, ok, invalid, ok, RefuseLost, RefuseLost, Discard}},
+		"all parts": {Incoming{Arriving, ByParts, 9, 2, 2}, [9]Action{Deliver, invalid, StorePart, ok, invalid, ok, ok, RefuseLost, Discard}},
+		"complete":  {Incoming{Complete, ByParts, 9, 2, 2}, [9]Action{Duplicate, Duplicate, ok, ok, ok, ok, ok, ok, ok}},
 		"deleted":   {Incoming{Stage: Deleted}, [9]Action{Duplicate, Duplicate, ok, ok, ok, ok, ok, ok, ok}},
-		"refused":   {Incoming{Refused, 9, 1, 2}, [9]Action{repeat, repeat, repeat, repeat, repeat, repeat, repeat, repeat, ok}},
+		"refused":   {Incoming{Refused, ByParts, 9, 1, 2}, [9]Action{repeat, repeat, repeat, repeat, repeat, repeat, repeat, repeat, ok}},
 		"ours":      {Incoming{Stage: Ours}, [9]Action{invalid, invalid, invalid, invalid, invalid, invalid, invalid, invalid, invalid}},
 	} {
 		for i, p := range packets {
@@ -34,6 +34,28 @@ func TestReceiveEveryPacketInEveryStage(t *testing.T) {
 			}
 			if got >= Admit && c.file.Stage > Arriving {
 				t.Errorf("%s, %+v: the packet changes a file that has ended", name, p)
+			}
+		}
+	}
+}
+
+func TestReceiveOffers(t *testing.T) {
+	packets := []Packet{{Kind: Offer, Size: 9}, {Kind: Offer, Size: 8}, {Kind: Part, Size: 9}, {Kind: Message, Size: 9}}
+	for name, c := range map[string]struct {
+		file Incoming
+		want [4]Action
+	}{
+		"unknown":     {Incoming{}, [4]Action{Admit, Admit, Admit, Admit}},
+		"no content":  {Incoming{Arriving, ByParts, 9, 0, 2}, [4]Action{Download, RejectInvalid, StorePart, Announce}},
+		"one part":    {Incoming{Arriving, ByParts, 9, 1, 2}, [4]Action{Announce, RejectInvalid, StorePart, Announce}},
+		"downloading": {Incoming{Arriving, ByUpload, 9, 1, 2}, [4]Action{Download, RejectInvalid, ChangeToParts, Announce}},
+		"downloaded":  {Incoming{Arriving, ByUpload, 9, 2, 2}, [4]Action{Deliver, RejectInvalid, ChangeToParts, Deliver}},
+		"complete":    {Incoming{Complete, ByUpload, 9, 2, 2}, [4]Action{Duplicate, Duplicate, Confirm, Duplicate}},
+		"refused":     {Incoming{Refused, ByUpload, 9, 1, 2}, [4]Action{RepeatRefusal, RepeatRefusal, RepeatRefusal, RepeatRefusal}},
+	} {
+		for i, p := range packets {
+			if got := Receive(c.file, p); got != c.want[i] {
+				t.Errorf("%s, %+v: action %d, want %d", name, p, got, c.want[i])
 			}
 		}
 	}
