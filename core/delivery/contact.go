@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/audit"
+	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
@@ -248,7 +249,7 @@ func noReply(err error) error {
 //
 // Codes: invalid_argument if no request is held, unsupported_schema if its profile is
 // no longer enabled (05#contact-requests), not_permitted for a blocked peer,
-// identity_unavailable, and those of 04#verification, permits and relays.
+// identity_unavailable, and those of 04#verification, lookups, permits and relays.
 func (n *Node) AcceptRequest(ctx context.Context, from string, now int64) (store.Contact, error) {
 	c, permit, err := n.openRequest(ctx, from, now)
 	if err != nil {
@@ -284,7 +285,8 @@ func (n *Node) openRequest(ctx context.Context, from string, now int64) (c *admi
 }
 
 // admitRequester is AcceptRequest's transaction. If the descriptor in the request has
-// expired meanwhile, it looks up a current one.
+// expired meanwhile, it looks up a current one, and reports a failure of that lookup
+// (04#caching).
 func (n *Node) admitRequester(ctx context.Context, from string, c *admission.Contact, permit *admission.Permit, now int64) (row store.Contact, err error) {
 	accept := func(tx *store.Tx, source wire.Value) error {
 		if row, _, err = tx.Contact(from, now); err != nil {
@@ -317,6 +319,9 @@ func (n *Node) admitRequester(ctx context.Context, from string, c *admission.Con
 	}
 	found, lookupErr := n.Lookup(ctx, from, now)
 	if lookupErr != nil {
+		if source, unread := descriptor.DecodeStored(c.Source.Canonical()); unread == nil && source.ExpiresAt <= now {
+			err = fmt.Errorf("the request is still held, but its descriptor has expired and the lookup of a current one failed: %w", lookupErr)
+		}
 		return row, err
 	}
 	err = n.store.Update(ctx, func(tx *store.Tx) error { return accept(tx, found.Agent.Value()) })

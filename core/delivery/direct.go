@@ -3,7 +3,6 @@ package delivery
 import (
 	"context"
 
-	"github.com/ace-toolkit/ace/core/internal/route"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -97,10 +96,7 @@ func (in *incoming) returnReceipt(ctx context.Context, r *outgoingReceipt) {
 	}
 	r.Offer = nil
 	in.jobs.submit(ctx, receiptKey(r.to.id), func(ctx context.Context) error {
-		n.router.Post(ctx, route.Route{Relays: r.to.agent.Relays}, &r.Parcel)
-		if r.Err != nil {
-			return receiptFailure(ctx, r.Err)
-		}
-		return n.recordIssued(ctx, r.to.id, r.renewal, r.now)
+		n.sendReceipts(ctx, r)
+		return receiptFailure(ctx, r.Err)
 	})
 }

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"slices"
@@ -84,6 +85,7 @@ func (in *incoming) submitReceipt(ctx context.Context) (j *job) {
 // encrypts to the sender's published prekey and presents the sender's permit, if one is
 // held. The first receipt is done afterwards.
 func (n *Node) sendReceipts(ctx context.Context, receipts ...*outgoingReceipt) {
+	n.resetSuperseded(ctx, receipts)
 	onAllCores(n, receipts, func(r *outgoingReceipt) { n.sealReceipt(ctx, r) })
 	var to route.Route
 	var parcels []*route.Parcel
@@ -98,6 +100,29 @@ func (n *Node) sendReceipts(ctx context.Context, receipts ...*outgoingReceipt) {
 			r.Err = n.unsent(ctx, r.to.id, r.body.MessageID, r.Err, r.now)
 		} else if r.Done {
 			r.Err = n.recordIssued(ctx, r.to.id, r.renewal, r.now)
+		}
+	}
+}
+
+// resetSuperseded discards what was prepared for each receipt whose recipient's pin has
+// changed since. Its prekey, relays and permit may be those of a superseded key
+// (04#caching). If the pin cannot be read, preparing the receipt again reports the error.
+func (n *Node) resetSuperseded(ctx context.Context, receipts []*outgoingReceipt) {
+	pins := map[string][]byte{}
+	for _, r := range receipts {
+		if r.Done || r.keys.to == nil {
+			continue
+		}
+		id := r.to.id
+		if _, read := pins[id]; !read {
+			_ = n.store.View(ctx, func(tx *store.Tx) error {
+				pin, _, err := tx.Pin(id)
+				pins[id] = pin.KEL
+				return err
+			})
+		}
+		if !bytes.Equal(pins[id], r.to.pin.Raw()) {
+			*r = outgoingReceipt{to: peer{id: id}, body: r.body, now: r.now, waited: r.waited}
 		}
 	}
 }
