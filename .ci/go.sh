@@ -91,17 +91,17 @@ RACE_FLAGS=(
   -gcflags=modernc.org/libc='-dwarf=false -d=checkptr=0'
 )
 
-# RACE_PACKAGES own the queues, workers and streams.
-RACE_PACKAGES=(./core ./core/{delivery,internal/...,relayclient,sqlconn} ./relaysvc ./relaysvc/relaydb ./internal/{app/...,handler,mesh,receiver})
+# RACE_PACKAGES own the queues, workers and streams. The simulation runs them together.
+RACE_PACKAGES=(./core ./core/{delivery,internal/...,relayclient,sqlconn} ./relaysvc ./relaysvc/relaydb ./internal/{app/...,handler,mesh,receiver,testing/sim})
 
 # concurrent_packages lists the packages whose code or tests start a goroutine or import
-# sync. It omits the crash tests, which run a binary built without the detector, the
-# sequential compatibility tests, and the simulation, whose harness is not free of races.
+# sync. It omits the crash tests, which run a binary built without the detector, and the
+# sequential compatibility tests.
 concurrent_packages() {
   local package dir
   go list -f '{{.ImportPath}} {{.Dir}}' ./... | while read -r package dir; do
     case $package in
-      */internal/testing/crash | */internal/testing/sim | */internal/testing/compat) continue ;;
+      */internal/testing/crash | */internal/testing/compat) continue ;;
     esac
     if grep -qE '"sync("|/)|^[[:space:]]*go [a-z(]' "$dir"/*.go; then echo "$package"; fi
   done

@@ -135,7 +135,7 @@ func (w *world) somePair(h *host) [2]int { return [2]int{h.n, w.rand.IntN(len(w.
 // wait advances the clock, usually by seconds or minutes and sometimes by days.
 func (w *world) wait() {
 	bound := []int64{5, 40, 90, 90, 200, 4000, 4000, 20_000, day, 4 * day}
-	w.now += 1 + w.rand.Int64N(bound[w.rand.IntN(len(bound))])
+	w.now.Add(1 + w.rand.Int64N(bound[w.rand.IntN(len(bound))]))
 }
 
 func (h *host) publish(force bool) error {
@@ -148,7 +148,7 @@ func (h *host) publish(force bool) error {
 func (h *host) upkeep() {
 	report, err := h.endpoint.Upkeep(h.w.ctx)
 	h.expect("upkeep", err)
-	if err == nil && !h.disk.dead && !h.raced && !h.disk.failed && len(report.Failures)+len(report.Away) == 0 && !report.Withdrawn {
+	if err == nil && !h.disk.dead.Load() && !h.raced && !h.disk.failed.Load() && len(report.Failures)+len(report.Away) == 0 && !report.Withdrawn {
 		h.checkUpkeep()
 	}
 	for _, f := range report.Failures {
@@ -238,7 +238,7 @@ func (h *host) pull(max int) error {
 func (h *host) hear(e core.Event) {
 	h.w.count("event " + e.Kind)
 	if e.Kind == core.EventMessage {
-		h.told[received{e.Message.From, e.Message.MessageID}]++
+		h.w.turnstile.do(func() { h.told[received{e.Message.From, e.Message.MessageID}]++ })
 	}
 }
 
@@ -255,11 +255,18 @@ func (h *host) decide(accept bool) error {
 		} else {
 			_, err = h.endpoint.Accept(h.w.ctx, q.From)
 		}
+		if fault.CodeOf(err) == fault.InvalidArgument && h.raced && !h.holdsRequest(q.From) {
+			return nil // right for the state after the race
+		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (h *host) holdsRequest(peer string) bool {
+	return slices.ContainsFunc(h.load().requests, func(q store.Request) bool { return q.Peer == peer })
 }
 
 // acceptBlindly tries to accept a request whether or not one is held. An

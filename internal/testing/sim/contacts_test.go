@@ -78,7 +78,7 @@ func (h *host) takeInvitation(taken invitation) {
 	}
 	codes := []fault.Code{}
 	superseded := taken.from.id.State().LastHash() != taken.log
-	if taken.to != h || h.clock() >= taken.expiresAt || h.w.now-taken.madeAt > 3*day || superseded {
+	if taken.to != h || h.clock() >= taken.expiresAt || h.w.now.Load()-taken.madeAt > 3*day || superseded {
 		codes = append(codes, fault.InvalidAuthorization) // or its descriptor has expired
 	}
 	if superseded {
@@ -124,7 +124,7 @@ func (h *host) newPrekeys(n int) {
 		if err != nil {
 			return
 		}
-		h.w.now++
+		h.w.now.Add(1)
 	}
 	if n > wire.MaxRetainedPrekeys {
 		h.w.count("prekeys exhausted")
@@ -152,7 +152,7 @@ func (h *host) handle(n int) error {
 // keep simulates a few hours in which every host runs upkeep on time.
 func (w *world) keep() {
 	for range 1 + w.rand.IntN(5) {
-		w.now += 3600
+		w.now.Add(3600)
 		for _, h := range w.hosts {
 			h.upkeep()
 			h.expect("pull", h.pull(0))

@@ -80,7 +80,7 @@ func (h *host) decideLate() {
 }
 
 // sleepUntil advances time until the host's clock reads at.
-func (h *host) sleepUntil(at int64) { h.w.now = max(h.w.now, at-h.skew) }
+func (h *host) sleepUntil(at int64) { h.w.now.Store(max(h.w.now.Load(), at-h.skew)) }
 
 // pullAsleep suspends the machine between receiving a page and processing it,
 // possibly until a packet is outside its window (06#receive-pipeline step 5).
@@ -99,7 +99,7 @@ func (w *world) relapse(h, peer *host) {
 	w.nested(h, "send", func() { h.send(peer) })
 	w.nestedPull(peer)
 	w.nested(peer, "send", func() { peer.send(h) })
-	w.now++ // the peer would ignore the receipt's offer if made in the same second as the first
+	w.now.Add(1) // the peer would ignore the receipt's offer if made in the same second as the first
 	w.nestedPull(h)
 	w.nestedPull(peer)
 	if w.broken != nil {
@@ -111,7 +111,7 @@ func (w *world) relapse(h, peer *host) {
 	w.nestedPull(h)
 	switch w.some(0, 1, 2) {
 	case 1:
-		w.now += 61
+		w.now.Add(61)
 		w.nested(peer, "retry", func() { peer.expect("retry", peer.retry()) })
 	case 2:
 		w.nested(peer, "abandon", peer.abandon)

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ace-toolkit/ace/internal/testing/faultdisk"
 )
@@ -12,23 +13,24 @@ import (
 // disk injects faults between a host's store and its files. It fails some
 // writes, or kills the host at one and discards all later writes.
 type disk struct {
-	mu      sync.Mutex // SQLite may write on other goroutines
-	ops     int        // in this step
-	written int        // total operations
-	dieAt   int        // the operation before which the host dies, 0: none
-	failAt  int        // the first operation that fails, 0: none
-	fails   int        // how many operations fail from there
-	code    int32      // what they fail with
-	dead    bool
+	mu      sync.Mutex        // SQLite may write on other goroutines
+	ops     int               // in this step
+	written int               // total operations
+	dieAt   int               // the operation before which the host dies, 0: none
+	failAt  int               // the first operation that fails, 0: none
+	fails   int               // how many operations fail from there
+	code    int32             // what they fail with
 	power   bool              // the death is a power cut, which loses unsynced data
 	synced  map[string][]byte // file contents at the last sync, by name
-	failed  bool              // an operation failed in this step
+
+	dead   atomic.Bool
+	failed atomic.Bool // an operation failed in this step
 }
 
 func (d *disk) hook(w *world, op faultdisk.Op) int32 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.dead {
+	if d.dead.Load() {
 		return faultdisk.WriteFailed
 	}
 	d.ops++
@@ -37,12 +39,12 @@ func (d *disk) hook(w *world, op faultdisk.Op) int32 {
 	case d.dieAt > 0 && d.ops >= d.dieAt:
 		w.note("   the host dies before operation %d of its disk, %s", d.ops, describe(op))
 		w.count("died at " + describe(op))
-		d.dead = true
+		d.dead.Store(true)
 		return faultdisk.WriteFailed
 	case d.failAt > 0 && d.ops >= d.failAt && d.ops < d.failAt+d.fails:
 		w.note("   operation %d of its disk fails, %s", d.ops, describe(op))
 		w.count("failed at " + describe(op))
-		d.failed = true
+		d.failed.Store(true)
 		return d.code
 	}
 	if d.power && op.Kind == faultdisk.Sync {
@@ -85,7 +87,8 @@ func (h *host) expose(weather weather) {
 	defer h.disk.mu.Unlock()
 	w := h.w
 	d := h.disk
-	d.ops, d.dieAt, d.failAt, d.fails, d.failed, d.power = 0, 0, 0, 0, false, false
+	d.ops, d.dieAt, d.failAt, d.fails, d.power = 0, 0, 0, 0, false
+	d.failed.Store(false)
 	h.requests, h.dieBefore, h.dieAfter = 0, 0, 0
 	if w.chance(weather.death) {
 		switch w.rand.IntN(4) {

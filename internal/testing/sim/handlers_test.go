@@ -51,14 +51,14 @@ var handlerLimits = []int{0, 0, 3, 1}
 // message of some senders.
 func (h *host) runHandlers() {
 	for _, from := range slices.Sorted(maps.Keys(h.handlers.hanging)) {
-		if !h.disk.dead && h.w.chance(0.5) {
+		if !h.disk.dead.Load() && h.w.chance(0.5) {
 			key := received{from, h.handlers.hanging[from]}
 			delete(h.handlers.hanging, from)
 			h.endRun(key, h.w.some(0, 1, 1, 2))
 		}
 	}
 	for _, next := range h.waiting() {
-		if h.disk.dead || h.w.broken != nil {
+		if h.disk.dead.Load() || h.w.broken != nil {
 			return
 		}
 		if h.handlers.hanging[next.From] == "" && h.w.chance(0.8) {
@@ -70,10 +70,10 @@ func (h *host) runHandlers() {
 // runHandlersOn calls runHandlers several times as time passes.
 func (h *host) runHandlersOn() {
 	for range 1 + h.w.rand.IntN(6) {
-		if h.runHandlers(); h.disk.dead || h.w.broken != nil {
+		if h.runHandlers(); h.disk.dead.Load() || h.w.broken != nil {
 			return
 		}
-		h.w.now += int64(h.w.some(0, 1, 1, 3, longestDelay+1))
+		h.w.now.Add(int64(h.w.some(0, 1, 1, 3, longestDelay+1)))
 	}
 }
 
@@ -92,11 +92,11 @@ func (h *host) failOn() {
 			}
 			_, wait := h.isDue(key)
 			if wait > 1 && h.w.chance(0.5) {
-				h.w.now += wait - 1
+				h.w.now.Add(wait - 1)
 				h.attempt(key, never)
 				wait = 1
 			}
-			h.w.now += wait
+			h.w.now.Add(wait)
 		}
 		h.w.count("handler: fails on")
 		return
@@ -365,7 +365,7 @@ func (w *world) serveToTheEnd() {
 		h.takeBackGivenUp()
 		for rounds := 0; len(h.waiting()) > 0 && rounds < 3 && w.broken == nil; rounds++ {
 			h.serveAll()
-			w.now += longestDelay
+			w.now.Add(longestDelay)
 		}
 		h.look()
 		for _, m := range h.view.messages {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
@@ -42,6 +43,8 @@ type host struct {
 	logs  map[string]bool // last-event hash of every log it has had
 	vault *suite.Seed
 
+	delegated atomic.Pointer[kel.Delegated] // of id, for signers on the endpoint's goroutines
+
 	dir      string // the store's folder; changes after each death
 	moves    int
 	copy     string // folder of an older copy of the store, or ""
@@ -51,7 +54,7 @@ type host struct {
 	files    *store.Store // the test's own connection to the store
 
 	line                *slownet.Line
-	inRequest           int // requests in flight in a concurrent world
+	inRequest           atomic.Int32 // requests in flight
 	skew                int64
 	requests            int // in this step
 	dieBefore, dieAfter int // the request at which the host dies, 0: none
@@ -59,6 +62,8 @@ type host struct {
 	// Past events that can excuse an undelivered message.
 	lost, restored, rotated, recovered bool
 	changedRelays, left                bool // left: it has stopped using a relay
+
+	beforeRaces map[string][]*peerState // by ACE ID: the states before the races of this operation
 
 	view         *view                  // the store after the last step
 	looked       int                    // disk.written when view was loaded
@@ -112,7 +117,7 @@ func (w *world) addHost(n int, s stageHost) {
 		dir: filepath.Join(w.dir, names[n]), disk: &disk{},
 		shown: map[entryID]wire.Value{}, fetches: map[entryID]int{}, asked: map[string]bool{}, blocked: map[string]bool{},
 		unregistered: map[*relay]bool{}, awaited: map[*relay]bool{}, revoked: map[string]bool{}, posts: map[nthAttempt]*post{}, posted: map[[sha256.Size]byte]*post{},
-		handlers: newHandlers(), owner: newOwner(), line: slownet.NewLine(),
+		handlers: newHandlers(), owner: newOwner(), line: slownet.NewLine(), beforeRaces: map[string][]*peerState{},
 	}
 	h.line.SetRates(w.plan.mode.rate, w.plan.mode.rate)
 	if n < len(w.plan.policies) {
@@ -125,7 +130,7 @@ func (w *world) addHost(n int, s stageHost) {
 	h.begin()
 }
 
-func (h *host) clock() int64 { return h.w.now + h.skew }
+func (h *host) clock() int64 { return h.w.now.Load() + h.skew }
 
 func (h *host) path() string { return filepath.Join(h.dir, "store.db") }
 
@@ -155,7 +160,7 @@ func (h *host) open() {
 			panic(err)
 		}
 		h.shelter()
-		if h.disk.dead {
+		if h.disk.dead.Load() {
 			h.move()
 			c.StorePath = h.path()
 		}
@@ -188,13 +193,12 @@ func (h *host) config() core.Config {
 func (h *host) watchFiles() {
 	// Injected faults must not affect the test's own connection.
 	h.shelter()
-	dead := h.disk.dead
-	h.disk.dead = false
+	dead := h.disk.dead.Swap(false)
 	var err error
 	if h.files, err = store.Open(h.w.ctx, h.path(), h.vault); err != nil {
 		h.w.t.Fatal(err)
 	}
-	h.disk.dead = dead
+	h.disk.dead.Store(dead)
 }
 
 // close shuts the process down cleanly.
@@ -205,7 +209,7 @@ func (h *host) close() {
 		err = errors.Join(err, h.endpoint.Close())
 	}
 	h.unwatch()
-	if err != nil && !h.disk.dead {
+	if err != nil && !h.disk.dead.Load() {
 		h.w.violate("a store closes", "06#error-codes", "%v", err)
 	}
 }
@@ -213,9 +217,7 @@ func (h *host) close() {
 // die kills the process: nothing it does afterwards reaches its files or a
 // relay.
 func (h *host) die() {
-	h.disk.mu.Lock()
-	defer h.disk.mu.Unlock()
-	h.disk.dead = true
+	h.disk.dead.Store(true)
 }
 
 // rise restarts a dead host from its surviving files.
@@ -227,7 +229,7 @@ func (h *host) rise() {
 	h.copyFiles(h.nextDir())
 	h.close()
 	remove(h.w.t, old)
-	h.disk.dead = false
+	h.disk.dead.Store(false)
 	h.open()
 }
 
@@ -235,7 +237,7 @@ func (h *host) rise() {
 func (h *host) move() {
 	h.copyFiles(h.nextDir())
 	h.unwatch()
-	h.disk.dead = false
+	h.disk.dead.Store(false)
 	h.unwatch = faultdisk.Watch(h.dir, func(op faultdisk.Op) int32 { return h.disk.hook(h.w, op) })
 }
 
@@ -282,7 +284,7 @@ func (h *host) export(to string) {
 // restart stops the process, calls change and starts the process again.
 func (h *host) restart(change func()) {
 	h.close()
-	h.disk.dead = false
+	h.disk.dead.Store(false)
 	change()
 	h.open()
 }
@@ -326,7 +328,7 @@ func (h *host) forgetSent() {
 
 // settleStep ends a step: it restarts a dead host and checks its store.
 func (h *host) settleStep() {
-	if h.disk.dead {
+	if h.disk.dead.Load() {
 		h.rise()
 	}
 	h.shelter()
@@ -336,6 +338,7 @@ func (h *host) settleStep() {
 // look reloads the store if it changed, and checks every rule against the
 // previous view.
 func (h *host) look() {
+	clear(h.beforeRaces)
 	if h.disk.written == h.looked {
 		clear(h.lookups)    // already pinned
 		clear(h.retryAfter) // their attempts were not recorded
@@ -343,7 +346,7 @@ func (h *host) look() {
 		return
 	}
 	h.looked = h.disk.written
-	if h.disk.failed {
+	if h.disk.failed.Load() {
 		h.unsure = true
 		clear(h.issued) // the writes may have failed
 		clear(h.lookups)
@@ -400,7 +403,7 @@ func (h *host) heldAnOutdatedRequest() bool {
 // expect checks that err has one of codes, or a code that this step's faults
 // explain.
 func (h *host) expect(what string, err error, codes ...fault.Code) {
-	if err == nil || h.disk.dead {
+	if err == nil || h.disk.dead.Load() {
 		return
 	}
 	code := fault.CodeOf(err)
@@ -414,9 +417,9 @@ func (h *host) expect(what string, err error, codes ...fault.Code) {
 	case code == fault.KELConflict && (what == "decide" || what == "accept") && h.w.anyRecovered(): // the request predates the fork
 	case code == fault.InvalidAuthorization && h.seesADescriptorEnded():
 	case code == fault.InvalidAuthorization && errors.Is(err, delivery.ErrNoReply) && h.heldAnOutdatedRequest():
-	case h.raced && what == "decide" && code == fault.InvalidArgument: // another process has decided first
+	case code == fault.UnknownPeer && (what == "decide" || what == "accept") && h.heldAnOutdatedRequest(): // no relay has a current one
 	case (h.rivalry || h.listening) && code == fault.LockBusy:
-	case h.disk.failed && (code == fault.StorageFailed || code == fault.LockBusy):
+	case h.disk.failed.Load() && (code == fault.StorageFailed || code == fault.LockBusy):
 	case !h.w.calm && (slices.Contains(ofNetwork, code) || refusedAs(err, relayapi.Replay)):
 	case h.w.anyRotated() && slices.Contains(ofRotation, code):
 	case (h.w.blocks || h.w.anyUnregistered()) && code == fault.NotPermitted:

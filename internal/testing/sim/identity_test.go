@@ -16,6 +16,7 @@ func (h *host) become(state *kel.State, key *suite.SigningKey) {
 	}
 	h.logs[state.LastHash()] = true
 	h.id = kel.NewIdentity(state, signer{h, key})
+	h.delegated.Store(state.Delegated())
 }
 
 // signer, like a keystore key, signs only until a process of the host delegates
@@ -28,7 +29,7 @@ type signer struct {
 func (s signer) PublicKey() []byte { return s.key.PublicKey() }
 
 func (s signer) Sign(message []byte, context string) ([]byte, error) {
-	if d := s.h.id.State().Delegated(); d == nil || !bytes.Equal(d.Key, s.key.PublicKey()) {
+	if d := s.h.delegated.Load(); d == nil || !bytes.Equal(d.Key, s.key.PublicKey()) {
 		return nil, errors.New("another process has delegated to a new key")
 	}
 	return s.key.Sign(message, context)

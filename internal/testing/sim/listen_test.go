@@ -35,12 +35,12 @@ func (h *host) listen() {
 	}()
 	w.rest()
 	for range 2 + w.rand.IntN(8) {
-		if len(ended) > 0 || h.disk.dead || w.broken != nil {
+		if len(ended) > 0 || h.disk.dead.Load() || w.broken != nil {
 			break
 		}
 		w.turn(h)
 		h.goOn(0)
-		if !h.disk.dead {
+		if !h.disk.dead.Load() {
 			h.look()
 		}
 	}
@@ -48,7 +48,7 @@ func (h *host) listen() {
 	h.expect("listen", <-ended, ofListen...)
 	h.listening = false
 	w.endStreams(nil)
-	if h.id != known && !h.disk.dead {
+	if h.id != known && !h.disk.dead.Load() {
 		h.takeUp() // another process has renewed the keys
 	}
 }
@@ -68,7 +68,7 @@ func (h *host) goOn(seconds int64) {
 // sleep advances both the world's clock and the timers.
 func (w *world) sleep(seconds int64) {
 	w.rest()
-	w.now += seconds
+	w.now.Add(seconds)
 	time.Sleep(time.Duration(seconds) * time.Second)
 	w.rest()
 }
@@ -134,11 +134,12 @@ func (w *world) nested(h *host, what string, do func()) {
 // rival runs an action in a second process that opens the same store.
 func (h *host) rival() {
 	w := h.w
-	if h.rivalry || h.disk.dead {
+	if h.rivalry || h.disk.dead.Load() {
 		return
 	}
 	h.rivalry, h.raced = true, true
 	defer func() { h.rivalry = false }()
+	h.noteRace()
 	a := drawFrom(besides, w.rand)
 	if h.listening && w.chance(0.1) {
 		a = &renewal
@@ -161,7 +162,7 @@ func (h *host) rival() {
 	h.endpoint = second
 	defer func() {
 		h.endpoint = first
-		if err := second.Close(); err != nil && !h.disk.dead && !h.disk.failed {
+		if err := second.Close(); err != nil && !h.disk.dead.Load() && !h.disk.failed.Load() {
 			w.violate("a store closes", "06#error-codes", "%v", err)
 		}
 	}()

@@ -79,8 +79,8 @@ func (w *world) live(days int) {
 		if w.broken != nil {
 			return
 		}
-		w.now += day / 2
-		w.draw(uint64(w.now))
+		w.now.Add(day / 2)
+		w.draw(uint64(w.now.Load()))
 		for n, h := range w.hosts {
 			h.upkeep()
 			for range perRound {

@@ -69,6 +69,12 @@ func (h *host) RoundTrip(req *http.Request) (*http.Response, error) {
 			return nil, err
 		}
 	}
+	if h.inRequest.Add(1) > 1 && h.w.plan.mode.concurrent {
+		h.w.count("requests overlap")
+	}
+	defer h.inRequest.Add(-1)
+	h.w.turnstile.handOver()
+	defer h.w.turnstile.handOver()
 	if h.w.plan.mode.concurrent {
 		h.w.turnstile.add(1)
 		defer h.w.turnstile.add(-1)
@@ -88,7 +94,7 @@ func (h *host) RoundTrip(req *http.Request) (*http.Response, error) {
 // carry checks a request and applies the step's faults to it.
 func (w *world) carry(c *call) (*http.Response, error) {
 	h := c.from
-	if h.disk.dead {
+	if h.disk.dead.Load() {
 		return nil, errNetwork
 	}
 	w.checkCall(c)
@@ -116,11 +122,12 @@ func (w *world) carry(c *call) (*http.Response, error) {
 		return nil, errNetwork
 	}
 	h.answered(c, res, err)
+	h.noteRace()
 	if c.url.Path != "/v1/inbox" || err != nil || res.StatusCode != http.StatusOK {
 		return res, err
 	}
 	if h.asleep > 0 && !h.rivalry {
-		w.now += h.asleep
+		w.now.Add(h.asleep)
 		h.asleep = 0
 	}
 	if w.plan.mode.concurrent {

@@ -38,7 +38,9 @@ var modes = []mode{
 
 // turnstile lets concurrent requests into the world one at a time. Each waits for an
 // instant of its own. synctest reaches an instant only when all goroutines are blocked, so
-// the checks need no locks and see stores at rest.
+// the checks see stores at rest. Time does not order memory accesses, so a goroutine also
+// passes through mu whenever it enters or leaves the world. Holding mu for a whole turn
+// would deadlock, because a turn can run a second process that makes requests.
 type turnstile struct {
 	mu       sync.Mutex
 	turns    time.Duration
@@ -53,11 +55,22 @@ func (t *turnstile) wait(ctx context.Context, d time.Duration) error {
 	t.mu.Unlock()
 	select {
 	case <-time.After(time.Until(at)):
+		t.handOver()
 		return nil
 	case <-ctx.Done():
 		_ = t.wait(context.Background(), 0)
 		return ctx.Err()
 	}
+}
+
+// handOver orders the caller's memory accesses with those of earlier and later turns.
+func (t *turnstile) handOver() { t.do(func() {}) }
+
+// do runs f, a callback that uses the world's state outside a turn. f must not block.
+func (t *turnstile) do(f func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f()
 }
 
 // add counts requests that are in flight, and returns their number.
@@ -78,10 +91,6 @@ func (w *world) rest() {
 // overlap is [world.pass] for a concurrent world. The request and its response take time,
 // so other requests overtake them.
 func (w *world) overlap(c *call) (*http.Response, error) {
-	if c.from.inRequest++; c.from.inRequest > 1 {
-		w.count("requests overlap")
-	}
-	defer func() { c.from.inRequest-- }()
 	delay := w.latency()
 	if !w.calm && w.chance(w.plan.weather.network/8) {
 		w.note("   %s: the relay hangs", c)
@@ -92,7 +101,7 @@ func (w *world) overlap(c *call) (*http.Response, error) {
 		w.note("   %s: cancelled", c)
 		return nil, err
 	}
-	if c.from.disk.dead {
+	if c.from.disk.dead.Load() {
 		return nil, errNetwork
 	}
 	res, err := w.pass(c)
@@ -133,6 +142,7 @@ func (w *world) travel(c *call, size int, delay time.Duration) error {
 			trace.GotConn(httptrace.GotConnInfo{Conn: c.near})
 		}
 		go c.near.Write(make([]byte, size))
+		w.turnstile.handOver()
 		_, _ = io.CopyN(io.Discard, c.far, int64(size)) // fails only if the request is cancelled
 	}
 	if err := w.turnstile.wait(c.ctx, delay); err != nil {

@@ -68,7 +68,7 @@ func (h *host) checkPolicy(kind string, out core.Outgoing, err error) {
 // judgeHeld approves or denies some of the messages that await approval.
 func (h *host) judgeHeld() {
 	for _, e := range h.view.outbox {
-		if e.State != store.PendingApproval || h.disk.dead || h.w.chance(0.3) {
+		if e.State != store.PendingApproval || h.disk.dead.Load() || h.w.chance(0.3) {
 			continue
 		}
 		if h.w.chance(0.3) {
@@ -118,7 +118,7 @@ func (h *host) forceHeld() {
 	}
 	id := h.view.outbox[at].MessageID
 	_, err := h.endpoint.AttemptDue(h.w.ctx, id)
-	if err == nil && !h.disk.dead {
+	if err == nil && !h.disk.dead.Load() {
 		h.w.count("policy: an attempt of a held message")
 	}
 	if !errors.Is(err, delivery.ErrNotItsTurn) {
@@ -130,7 +130,7 @@ func (h *host) forceHeld() {
 // release moves some withheld messages into the inbox.
 func (h *host) release() {
 	for _, m := range h.view.withheld {
-		if h.disk.dead || h.w.chance(0.5) {
+		if h.disk.dead.Load() || h.w.chance(0.5) {
 			continue
 		}
 		h.owner.released[received{m.Peer, m.MessageID}] = true
@@ -148,7 +148,7 @@ func (w *world) outlastHeld() {
 		if !slices.ContainsFunc(h.view.outbox, func(e store.OutboxEntry) bool { return e.State == store.PendingApproval }) {
 			continue
 		}
-		w.now += policy.DefaultApprovalTTL + 2*maxSkew // the clock may have been set back since
+		w.now.Add(policy.DefaultApprovalTTL + 2*maxSkew) // the clock may have been set back since
 		h.expect("retry", h.retry())
 		h.look()
 		if slices.ContainsFunc(h.view.outbox, func(e store.OutboxEntry) bool { return e.State == store.PendingApproval }) {

@@ -26,7 +26,7 @@ func (r *relay) start() {
 	server, err := relaysvc.New(relaysvc.Config{
 		PublicURL: r.url(), DBPath: filepath.Join(r.dir, "relay.db"),
 		Limits: relaysvc.Limits{DiskFloor: 1},
-		Clock:  func() int64 { return r.w.now + r.skew },
+		Clock:  func() int64 { return r.w.now.Load() + r.skew },
 	})
 	if err != nil {
 		r.w.t.Fatal(err)

@@ -94,18 +94,21 @@ func (w *world) outage(h, peer *host) {
 func triesEveryRelay(h *host, before, after *view) string {
 	for _, e := range after.outbox {
 		p, was := h.posts[nthAttempt{e.MessageID, e.Attempts}], before.entry(e.MessageID)
-		if p == nil || was != nil && was.Attempts == e.Attempts || h.raced || h.unsure {
+		if p == nil || was != nil && was.Attempts == e.Attempts || h.unsure {
 			continue
 		}
 		tried := p.relays()
 		if e.LastError == "" && len(tried) > 1 {
 			h.w.count("accepted by a later relay")
 		}
-		if h.w.plan.mode.concurrent { // a relay that was slow goes last for a while
-			slices.SortFunc(tried, func(a, b string) int { return slices.Index(p.listed, a) - slices.Index(p.listed, b) })
+		allTried := func(listed []string) bool {
+			if h.w.plan.mode.concurrent { // a relay that was slow goes last for a while
+				slices.SortFunc(tried, func(a, b string) int { return slices.Index(listed, a) - slices.Index(listed, b) })
+			}
+			return slices.Equal(tried, listed)
 		}
-		if e.LastError != "" && !slices.Equal(tried, p.listed) {
-			return fmt.Sprintf("%s failed after %s of %s", e.MessageID, p.tried, p.listed)
+		if e.LastError != "" && !slices.ContainsFunc(p.listed, allTried) {
+			return fmt.Sprintf("%s failed after %s of %s", e.MessageID, p.tried, p.listed[0])
 		}
 	}
 	return ""
@@ -113,8 +116,9 @@ func triesEveryRelay(h *host, before, after *view) string {
 
 // post is one packet on its way through its recipient's relays.
 type post struct {
-	first         *call
-	listed, tried []string
+	first  *call
+	listed [][]string // the recipient's relays in each of [host.states]
+	tried  []string
 }
 
 // relays returns the relays that have had the packet, in the order of their first request.
@@ -166,5 +170,5 @@ func (h *host) checkRelays(tx *store.Tx) error {
 // not be sent under a void permit, or expired before the peer fetched it.
 func (h *host) mayBeLostTo(peer *host) bool {
 	return h.left && (h.excused() || peer.excused() || peer.exhausted || h.withdrew || peer.withdrew || h.renewed(peer.id.ACEID()) ||
-		h.w.blocks || h.w.now-dawn > 6*day)
+		h.w.blocks || h.w.now.Load()-dawn > 6*day)
 }

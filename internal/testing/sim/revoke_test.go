@@ -15,24 +15,32 @@ func (h *host) revoke(peer *host) {
 	id := peer.id.ACEID()
 	h.deciding, h.forgot[id] = true, true
 	r, err := h.endpoint.Revoke(h.w.ctx, id)
-	if err != nil || h.disk.dead {
+	if err != nil || h.disk.dead.Load() {
 		h.expect("revoke", err, fault.InvalidArgument) // there has been no contact
 		return
 	}
 	h.expect("notice", r.NoticeErr, ofSend...)
-	if h.raced {
-		return // another process may have admitted the peer again
-	}
-	h.revoked[id] = true
 	h.w.count("revoked")
-	v := h.load()
-	if state := v.contacts[id].State; state != "" && state != "blocked" || v.held[id].Raw != nil || v.issued[id].Raw != nil || v.heldKey[id] != "" {
-		h.w.violate("a revoked peer is a stranger", "05#receiver-admission", "%s: %s is %q", h.name, peer.name, state)
+	v, current := h.load(), h.stateOf(id)
+	isStranger := func(p *peerState) string {
+		return unless((p.contact == "" || p.contact == "blocked") && p.permit == nil && p.issued.Raw == nil && p.prekey.PublicKey == nil, "%s is %q", peer.name, p.contact)
 	}
-	for _, e := range v.outbox {
-		if e.Peer == id && e.State == store.Pending && !isOver(e, h.clock()) {
-			h.w.violate("revoking abandons the messages", "06#outbox-sender", "%s: %s", h.name, e.MessageID)
+	if isStranger(current) == "" {
+		h.revoked[id] = true
+	}
+	if what := h.judge(id, current, isStranger); what != "" {
+		h.w.violate("a revoked peer is a stranger", "05#receiver-admission", "%s: %s", h.name, what)
+	}
+	what := h.judge(id, current, func(p *peerState) string {
+		for _, pending := range p.pending {
+			if e := v.entry(pending); e != nil && !isOver(*e, h.clock()) {
+				return pending
+			}
 		}
+		return ""
+	})
+	if what != "" {
+		h.w.violate("revoking abandons the messages", "06#outbox-sender", "%s: %s", h.name, what)
 	}
 }
 

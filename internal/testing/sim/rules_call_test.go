@@ -2,12 +2,12 @@ package sim
 
 import (
 	"crypto/sha256"
+	"errors"
 	"slices"
 	"strings"
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/delivery"
-	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/profile"
@@ -36,8 +36,8 @@ func (w *world) checkCall(c *call) {
 	}
 }
 
-// noteLookup records the retries that a lookup of peer serves: those that are claimed. The
-// retries that share a request also share their lookup.
+// noteLookup records the retries that a lookup of peer serves: those that are claimed, before
+// or after a race. The retries that share a request also share their lookup.
 func (h *host) noteLookup(tx *store.Tx, peer string) error {
 	attempted, err := tx.OutboxAttempted(peer)
 	for _, id := range attempted {
@@ -46,6 +46,11 @@ func (h *host) noteLookup(tx *store.Tx, peer string) error {
 			return err
 		}
 		h.asked[id] = e.ClaimedUntil > h.clock()
+	}
+	for _, p := range h.beforeRaces[peer] {
+		for _, id := range p.claimed {
+			h.asked[id] = h.asked[id] || p.at == h.w.now.Load()
+		}
 	}
 	return err
 }
@@ -159,14 +164,9 @@ type sending struct {
 	entry   store.OutboxEntry // zero for receipts and contact packets
 	before  []*call           // the earlier entries of its batch
 	ahead   string            // ID of an earlier message that must be attempted first, or ""
-	peer    *descriptor.PublishedAgent
-	held    store.HeldPrekey
-	pinned  string // digest of the last pinned event
-	newest  []byte // the held permit
-	state   string // the recipient's state in the admission table
-	source  bool   // the sender has a descriptor of its own that it may send
-	issues  []byte // the permit that the content carries, nil for none
-	answers string // for a receipt, the ID of the message it answers
+	current *peerState        // of the recipient
+	issues  []byte            // the permit that the content carries, nil for none
+	answers string            // for a receipt, the ID of the message it answers
 }
 
 func (h *host) checkSend(c *call) {
@@ -192,8 +192,10 @@ func (h *host) checkSend(c *call) {
 	if s.entry.MessageID != "" {
 		c.message, c.attempt = s.entry.MessageID, s.entry.Attempts+1
 		delete(h.retryAfter, nthAttempt{c.message, c.attempt}) // left by an attempt that was not recorded
-		if s.peer != nil {
-			p.listed, h.posts[nthAttempt{c.message, c.attempt}] = s.peer.Relays, p
+		for state := range h.states(c.peer, s.current) {
+			if state.agent != nil {
+				p.listed, h.posts[nthAttempt{c.message, c.attempt}] = append(p.listed, state.agent.Relays), p
+			}
 		}
 		s.checkAttempt()
 		s.checkPrekey()
@@ -221,7 +223,9 @@ func (h *host) readSend(c *call) (*sending, error) {
 			return nil, err
 		}
 	}
-	h.read(s.load)
+	if h.read(s.load); s.current == nil {
+		return nil, errors.New("the store cannot be read")
+	}
 	return s, nil
 }
 
@@ -261,52 +265,10 @@ func (s *sending) load(tx *store.Tx) error {
 			s.ahead = d.MessageID
 		}
 	}
-	raw, err := tx.Descriptor(to)
-	if err != nil {
+	if s.current, err = s.h.loadPeerState(tx, to); err != nil {
 		return err
 	}
-	if raw != nil {
-		if s.peer, err = descriptor.DecodeStored(raw); err != nil {
-			return err
-		}
-	}
-	if s.held, _, err = tx.HeldPrekey(to); err != nil {
-		return err
-	}
-	pin, err := s.h.pinned(tx, to)
-	if err != nil {
-		return err
-	}
-	if pin != nil {
-		s.pinned = pin.LastHash()
-		if s.permit != nil && s.permit.Verify(pin, to, s.h.id.ACEID(), s.h.clock()) != nil && !s.ofNewerLog() && !s.overtaken() {
-			s.violate("a superseded permit is not presented", "04#caching", "that of %d", s.permit.IssuedAt)
-		}
-	}
-	newest, _, err := tx.Permit(to, store.PermitHeld)
-	if err != nil {
-		return err
-	}
-	s.newest = newest.Raw
-	row, _, err := tx.Contact(to, s.h.clock())
-	if err != nil {
-		return err
-	}
-	s.state = row.State
-	own, ok, err := tx.Own(store.OwnDescriptor)
-	if err != nil || !ok {
-		return err
-	}
-	agent, err := descriptor.DecodeStored(own.Raw)
-	s.source = err == nil && agent.Usable(s.h.clock(), s.h.id.State())
-	return err
-}
-
-// overtaken reports whether another process may have changed the host's store between the
-// sealing of a packet and its post. Without concurrency, that needs a request in between: the
-// receipt that precedes a reply in a thread.
-func (s *sending) overtaken() bool {
-	return s.h.raced && (s.h.w.plan.mode.concurrent || s.entry.ThreadID != "")
+	return s.current.decode(s.h)
 }
 
 func (s *sending) violate(rule, cite, format string, args ...any) {
@@ -325,15 +287,25 @@ func (s *sending) checkSignature() {
 	}
 }
 
-// checkPermit checks that an application message presents its recipient's
-// newest permit, and is never sent as a stranger (06#outbox-sender step 3).
+// checkPermit checks that no packet presents a superseded permit (04#caching). An
+// application message presents its recipient's newest permit, and is never sent as a
+// stranger (06#outbox-sender step 3).
 func (s *sending) checkPermit() {
-	switch {
-	case s.entry.MessageID == "":
-	case s.permit == nil:
-		s.violate("no attempt is a stranger's", "06#outbox-sender step 3", "no permit")
-	case string(s.permit.Raw()) != string(s.newest) && !s.overtaken():
-		s.violate("the newest permit is presented", "06#outbox-sender step 3", "that of %d", s.permit.IssuedAt)
+	isMessage := s.entry.MessageID != ""
+	if s.permit == nil {
+		if isMessage {
+			s.violate("no attempt is a stranger's", "06#outbox-sender step 3", "no permit")
+		}
+		return
+	}
+	s.require("a superseded permit is not presented", "04#caching", func(p *peerState) string {
+		valid := p.pin == nil || s.permit.Verify(p.pin, s.packet.To, s.h.id.ACEID(), s.h.clock()) == nil
+		return unless(valid || s.ofNewerLog(), "that of %d", s.permit.IssuedAt)
+	})
+	if isMessage {
+		s.require("the newest permit is presented", "06#outbox-sender step 3", func(p *peerState) string {
+			return unless(string(s.permit.Raw()) == string(p.permit), "that of %d", s.permit.IssuedAt)
+		})
 	}
 }
 
@@ -342,18 +314,20 @@ func (s *sending) checkPermit() {
 func (s *sending) checkAttempt() {
 	now := s.h.clock()
 	e := s.entry
+	s.require("nothing goes to a blocked peer", "05#blocks", func(p *peerState) string {
+		return unless(p.contact != "blocked", "attempt %d", e.Attempts+1)
+	})
 	switch {
-	case e.State != store.Pending && s.h.raced: // it ended while the attempt was in flight
 	case e.State != store.Pending:
-		s.violate("a message with an end is not sent", "06#outbox-sender", "it is %s", e.State)
+		s.require("a message with an end is not sent", "06#outbox-sender", func(p *peerState) string {
+			return unless(slices.Contains(p.pending, e.MessageID), "it is %s", e.State)
+		})
 	case isOver(e, now):
 		s.violate("an expired message is not sent", "06#outbox-sender", "first attempt at %d", e.FirstAttemptAt)
 	case e.Attempts > 0 && now < e.NextAttemptAt: // not for first attempts: the clock may have been set back
 		s.violate("a retry waits for its time", "06#outbox-sender", "%d s early", e.NextAttemptAt-now)
 	case e.Attempts == 0 && s.ahead != "":
 		s.violate("first attempts are made in order", "06#outbox-sender", "%s was queued before", s.ahead)
-	case s.state == "blocked" && !s.h.raced:
-		s.violate("nothing goes to a blocked peer", "05#blocks", "attempt %d", e.Attempts+1)
 	case s.h.posting[e.MessageID]:
 		s.violate("one attempt at a time", "06#outbox-sender", "another one is under way")
 	case e.ClaimedUntil <= now:
@@ -365,24 +339,29 @@ func (s *sending) checkAttempt() {
 // usable and younger than a day, and that all others use the published prekey (06#outbox-sender step
 // 2).
 func (s *sending) checkPrekey() {
-	if s.peer == nil {
-		s.violate("a packet goes to a descriptor", "06#outbox-sender step 1", "none is held")
-		return
-	}
-	want := s.peer.PrekeyID
+	s.require("a packet goes to a descriptor", "06#outbox-sender step 1", func(p *peerState) string {
+		return unless(p.agent != nil, "none is held")
+	})
 	// On a slow line, the clock has advanced since the packet was sealed.
 	sealedAt := min(s.h.clock(), s.packet.Timestamp)
-	usable := s.held.PublicKey != nil && s.held.Pin == s.pinned && sealedAt-s.held.Timestamp < 86400
-	if s.entry.Attempts == 0 && usable {
-		want = suite.Hex256(s.held.PublicKey)
-		s.h.w.count("sent to a peer prekey")
-	}
-	if s.packet.Prekey != want && !s.overtaken() {
-		s.violate("an attempt goes to the right prekey", "06#outbox-sender step 2", "attempt %d to %.8s, not %.8s", s.entry.Attempts+1, s.packet.Prekey, want)
-	}
-	if !s.peer.Usable(s.h.clock(), s.h.w.pinOf(s.h, s.packet.To)) {
-		s.violate("no packet goes to a stale descriptor", "06#outbox-sender step 1", "it ends at %d", s.peer.ExpiresAt)
-	}
+	s.require("an attempt goes to the right prekey", "06#outbox-sender step 2", func(p *peerState) string {
+		if p.agent == nil || p.pin == nil {
+			return "no descriptor is held"
+		}
+		want := p.agent.PrekeyID
+		usable := p.prekey.PublicKey != nil && p.prekey.Pin == p.pin.LastHash() && sealedAt-p.prekey.Timestamp < 86400
+		if s.entry.Attempts == 0 && usable {
+			want = suite.Hex256(p.prekey.PublicKey)
+			s.h.w.count("sent to a peer prekey")
+		}
+		return unless(s.packet.Prekey == want, "attempt %d to %.8s, not %.8s", s.entry.Attempts+1, s.packet.Prekey, want)
+	})
+	s.require("no packet goes to a stale descriptor", "06#outbox-sender step 1", func(p *peerState) string {
+		if p.agent == nil {
+			return "none is held"
+		}
+		return unless(p.agent.Usable(s.h.clock(), p.pin), "it ends at %d", p.agent.ExpiresAt)
+	})
 }
 
 // checkRetry checks that a retry follows a lookup and, for an admitted
@@ -395,22 +374,23 @@ func (s *sending) checkRetry() {
 	if s.entry.Attempts == 0 {
 		return
 	}
-	if !asked && !s.h.raced {
+	if !asked {
 		s.violate("a retry looks the recipient up", "06#outbox-sender step 1", "attempt %d", s.entry.Attempts+1)
 	}
 	content := s.open()
 	if content == nil {
 		return
 	}
-	if content.Admission != nil {
-		s.issues = content.Admission.Permit.Canonical()
-		s.h.w.proofs[[2]string{s.packet.From, s.packet.To}] = append(s.h.w.proofs[[2]string{s.packet.From, s.packet.To}], s.permit)
+	a := content.Admission
+	s.require("a retry to an admitted peer carries its admission", "06#outbox-sender step 2", func(p *peerState) string {
+		return unless((a != nil) == (p.contact == "admitted" && p.source), "it is %q", p.contact)
+	})
+	if a == nil {
+		return
 	}
-	switch a := content.Admission; {
-	case (a != nil) != (s.state == "admitted" && s.source) && s.h.raced: // another process has decided about the peer meanwhile
-	case (a != nil) != (s.state == "admitted" && s.source):
-		s.violate("a retry to an admitted peer carries its admission", "06#outbox-sender step 2", "it is %q", s.state)
-	case a != nil && !a.Proof.Equal(s.permit.Value()):
+	s.issues = a.Permit.Canonical()
+	s.h.w.proofs[[2]string{s.packet.From, s.packet.To}] = append(s.h.w.proofs[[2]string{s.packet.From, s.packet.To}], s.permit)
+	if !a.Proof.Equal(s.permit.Value()) {
 		s.violate("the proof is the permit presented", "05#admission-recovery step 1", "it is not")
 	}
 }
@@ -493,29 +473,23 @@ func (h *host) checkReceipt(s *sending, r *delivery.ReceiptBody) {
 		if r.Outcome == delivery.OutcomeDelivered && !seen {
 			s.violate("a receipt follows the commit", "06#receive-pipeline step 11", "%s is not stored", r.MessageID)
 		}
-		if err := s.checkRenewal(tx, r); err != nil {
-			return err
-		}
 		return s.checkUnknown(tx, r.Prekey)
 	})
+	s.checkRenewal(r)
 }
 
 // checkRenewal checks that a receipt renews the recipient's newest permit if
 // that is void or expires soon (05#delivery-permits, Renewal).
-func (s *sending) checkRenewal(tx *store.Tx, r *delivery.ReceiptBody) error {
-	issued, ok, err := tx.Permit(s.packet.To, store.PermitIssued)
-	if err != nil || !ok {
-		return err
-	}
-	void := !signedBy(issued, s.h.id.State(), s.h.id.ACEID())
-	ends := issued.ExpiresAt-s.h.clock() < wire.PermitRenewalSeconds
+func (s *sending) checkRenewal(r *delivery.ReceiptBody) {
 	renewed := r.Permit.Kind() == wire.Object
-	// A receipt that is prepared while a renewal waits for a slow relay carries one too.
-	repeated := renewed && s.h.w.plan.mode.concurrent
-	if renewed != (void || ends) && !repeated && !s.h.raced {
-		s.violate("a receipt renews a permit in time", "05#delivery-permits", "void %t, ends soon %t, renewed %t", void, ends, renewed)
-	}
-	return nil
+	s.require("a receipt renews a permit in time", "05#delivery-permits", func(p *peerState) string {
+		if p.issued.Raw == nil {
+			return ""
+		}
+		void := !signedBy(p.issued, s.h.id.State(), s.h.id.ACEID())
+		ends := p.issued.ExpiresAt-s.h.clock() < wire.PermitRenewalSeconds
+		return unless(renewed == (void || ends), "void %t, ends soon %t, renewed %t", void, ends, renewed)
+	})
 }
 
 // checkUnknown checks that a prekey reported as unknown was once held and is

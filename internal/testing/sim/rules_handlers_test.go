@@ -110,7 +110,7 @@ func failuresWait(h *host, before, after *view) string {
 			delay *= 2
 		}
 		delay = min(delay, longestDelay)
-		if waits := row.NextAttemptAt - h.clock(); waits > delay || waits < delay-(h.w.now-h.w.began) {
+		if waits := row.NextAttemptAt - h.clock(); waits > delay || waits < delay-(h.w.now.Load()-h.w.began) {
 			return fmt.Sprintf("%s waits %d s after %d failures", key.id, waits, row.Failures)
 		}
 	}

@@ -191,7 +191,7 @@ func delaysGrow(h *host, before, after *view) string {
 			continue // an unknown_prekey receipt in the same step made it due
 		}
 		// The attempt was made at some time during this step.
-		if waits := e.NextAttemptAt - h.clock(); waits < delay-(h.w.now-h.w.began) || waits > max(delay, maxRetryAfter) {
+		if waits := e.NextAttemptAt - h.clock(); waits < delay-(h.w.now.Load()-h.w.began) || waits > max(delay, maxRetryAfter) {
 			return fmt.Sprintf("%s waits %d s after attempt %d", e.MessageID, waits, e.Attempts)
 		}
 	}
@@ -294,7 +294,7 @@ func takenInTime(h *host, before, after *view) string {
 // beforeAWait reports whether a packet was within its window at the start of a
 // step in which a listener may have waited but no host slept.
 func beforeAWait(h *host, id string) bool {
-	return h.w.now-h.w.began <= maxSlow && inTime(h.w.packets[id], h.w.began+h.skew)
+	return h.w.now.Load()-h.w.began <= maxSlow && inTime(h.w.packets[id], h.w.began+h.skew)
 }
 
 // lookupsPin checks that a successful lookup pins the returned log, unless the
@@ -315,7 +315,7 @@ func revisionsRise(h *host, before, after *view) string {
 	for peer, is := range after.blocks {
 		was, ok := before.blocks[peer]
 		decided := !ok || was.Blocked != is.Blocked || was.Revision != is.Revision
-		if decided && (is.Revision <= was.Revision || is.Revision < h.clock()-max(maxSlow, h.w.now-h.w.began)) {
+		if decided && (is.Revision <= was.Revision || is.Revision < h.clock()-max(maxSlow, h.w.now.Load()-h.w.began)) {
 			return fmt.Sprintf("%+v after %+v", is, was)
 		}
 	}
@@ -654,7 +654,7 @@ func droppedForAReason(h *host, before, after *view) string {
 			continue // see checkReceipt
 		case fault.InvalidAuthorization:
 			// The source in a contact packet can expire while the packet is queued.
-			if h.renewed(a.Peer) || h.w.now-dawn > wire.MaxDescriptorLifetime/2 {
+			if h.renewed(a.Peer) || h.w.now.Load()-dawn > wire.MaxDescriptorLifetime/2 {
 				continue
 			}
 		case fault.StalePeerBinding:

@@ -194,7 +194,7 @@ func (w *world) checkThreads() {
 		for key, t := range both(h.view) {
 			peer := w.other(key.peer)
 			theirs, ok := both(peer.view)[threadKey{h.id.ACEID(), key.id}]
-			old := t.entries[0].Timestamp < w.now-threadRetention // and may have been deleted
+			old := t.entries[0].Timestamp < w.now.Load()-threadRetention // and may have been deleted
 			if w.broken != nil || h.excused() || peer.excused() || !ok && old || w.unknownOutcome(h, peer, key.id) {
 				continue
 			}

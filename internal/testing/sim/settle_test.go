@@ -64,11 +64,11 @@ func (w *world) settle() {
 
 // round makes each host run upkeep, or only its due retries, and then pull.
 func (w *world) round(all bool) {
-	w.began = w.now
+	w.began = w.now.Load()
 	for _, h := range w.hosts {
-		if all || w.now-h.keptUp >= day/2 {
+		if all || w.now.Load()-h.keptUp >= day/2 {
 			h.upkeep()
-			h.keptUp = w.now
+			h.keptUp = w.now.Load()
 		} else {
 			h.expect("retry", h.retry())
 		}
@@ -76,7 +76,7 @@ func (w *world) round(all bool) {
 	}
 	for again := true; again && w.broken == nil; { // messages first, then their receipts
 		again = false
-		w.now += wire.PinRefreshIntervalSeconds + 1
+		w.now.Add(wire.PinRefreshIntervalSeconds + 1)
 		for _, h := range w.hosts {
 			if awaited := slices.Contains(slices.Collect(maps.Values(h.awaited)), true); awaited || all {
 				again = again || awaited
@@ -105,7 +105,7 @@ func (w *world) advance() bool {
 		return false
 	}
 	// Always advance far enough to allow another pin refresh.
-	w.now = max(w.now+wire.PinRefreshIntervalSeconds+1, next)
+	w.now.Store(max(w.now.Load()+wire.PinRefreshIntervalSeconds+1, next))
 	return true
 }
 
@@ -126,11 +126,11 @@ const mostRounds = 1000
 // expireNext moves the clock to one second before the next message expires. If
 // it is already there, it moves past the expiry.
 func (w *world) expireNext() {
-	if at := w.nextExpiry(); at-1 > w.now {
-		w.now = at - 1
+	if at := w.nextExpiry(); at-1 > w.now.Load() {
+		w.now.Store(at - 1)
 		return
 	}
-	w.now += 60
+	w.now.Add(60)
 }
 
 func (w *world) nextExpiry() (at int64) {

@@ -138,6 +138,8 @@ func TestWorldsThatBrokeARule(t *testing.T) {
 		drawPlan(31000076),           // a second relay on a slow line was taken for silent
 		drawPlan(95),                 // a batch repeats a packet that is in flight to another relay
 		drawPlan(61226255),           // a listener stops while an ended stream has unread bytes
+		drawPlan(47100053),           // a queued receipt presented the permit of a superseded key
+		drawPlan(47100312),           // a failed lookup was reported as the request's expired descriptor
 	}) {
 		if w := play(t, stages, p); w.broken != nil {
 			t.Errorf("seed %d broke %s", p.seed, w.broken)

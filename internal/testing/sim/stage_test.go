@@ -72,7 +72,7 @@ func (s *stages) set(w *world) {
 		s.made[w.plan.shape] = made
 	}
 	copyTree(w.t, made.dir, w.dir)
-	w.now = made.now
+	w.now.Store(made.now)
 	w.draw(w.plan.seed)
 	for _, r := range w.relays {
 		r.start()
@@ -98,7 +98,7 @@ func (s *stages) make(t *testing.T, n int) *stage {
 	for _, pair := range shapes[n].met {
 		w.meet(w.hosts[pair[0]], w.hosts[pair[1]])
 	}
-	made.now = w.now
+	made.now = w.now.Load()
 	for _, h := range w.hosts {
 		h.close()
 	}
@@ -128,13 +128,13 @@ func newKey() *suite.SigningKey { return suite.NewSigningKey(suite.NewSeed()) }
 
 // meet makes a connect to b and b accept.
 func (w *world) meet(a, b *host) {
-	w.now++
+	w.now.Add(1)
 	w.must(a.connect(b))
-	w.now++
+	w.now.Add(1)
 	w.must(b.pull(0))
-	w.now++
+	w.now.Add(1)
 	w.must(b.decide(true))
-	w.now++
+	w.now.Add(1)
 	w.must(a.pull(0))
 }
 

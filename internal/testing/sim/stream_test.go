@@ -211,6 +211,6 @@ func (s *stream) showEvent(event string) error {
 	if err != nil {
 		return fmt.Errorf("%q: %w", event, err)
 	}
-	s.call.from.show(s.call.to, e)
+	s.w.turnstile.do(func() { s.call.from.show(s.call.to, e) })
 	return nil
 }

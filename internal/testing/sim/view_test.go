@@ -179,6 +179,10 @@ func (h *host) pinned(tx *store.Tx, peer string) (*kel.State, error) {
 	if err != nil || !ok {
 		return nil, err
 	}
+	return h.verifyPin(pin)
+}
+
+func (h *host) verifyPin(pin store.Pin) (*kel.State, error) {
 	log, err := wire.Parse(pin.KEL, wire.MaxJSONDepth)
 	if err != nil {
 		return nil, err
@@ -195,13 +199,4 @@ func (h *host) read(f func(*store.Tx) error) {
 	if err != undone {
 		h.w.violate("a store can be read", "06#deduplication", "%s: %v", h.name, err)
 	}
-}
-
-// pinOf returns the log that a host has pinned of a peer, nil without one.
-func (w *world) pinOf(h *host, peer string) (state *kel.State) {
-	h.read(func(tx *store.Tx) (err error) {
-		state, err = h.pinned(tx, peer)
-		return err
-	})
-	return state
 }

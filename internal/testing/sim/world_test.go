@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/cryptotest"
 	"testing/synctest"
@@ -23,8 +24,8 @@ type world struct {
 	ctx         context.Context
 	dir         string
 	plan        plan
-	now         int64 // the true time; hosts and relays are off by their skew
-	began       int64 // time at the start of this step
+	now         atomic.Int64 // the true time; hosts and relays are off by their skew
+	began       int64        // time at the start of this step
 	hosts       []*host
 	relays      []*relay
 	kels        *kel.Cache
@@ -69,7 +70,7 @@ func (w *world) violate(rule, cite, format string, args ...any) {
 func (w *world) note(format string, args ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.trace = append(w.trace, fmt.Sprintf("%8d  ", w.now-dawn)+fmt.Sprintf(format, args...))
+	w.trace = append(w.trace, fmt.Sprintf("%8d  ", w.now.Load()-dawn)+fmt.Sprintf(format, args...))
 }
 
 // count records an event, so that the test can check its own coverage.
@@ -126,9 +127,10 @@ func (w *world) playAll() {
 
 func newWorld(t *testing.T, p plan) *world {
 	w := &world{
-		t: t, ctx: t.Context(), dir: scratch(t), plan: p, now: dawn, kels: kel.NewCache(64), sent: newLedger(),
+		t: t, ctx: t.Context(), dir: scratch(t), plan: p, kels: kel.NewCache(64), sent: newLedger(),
 		parted: map[[2]int]bool{}, proofs: map[[2]string][]*admission.Permit{}, packets: map[string][]passage{}, counted: map[string]int{},
 	}
+	w.now.Store(dawn)
 	for i := range shapes[p.shape].relays {
 		w.relays = append(w.relays, &relay{w: w, n: i, dir: filepath.Join(w.dir, fmt.Sprintf("relay%d", i))})
 	}
@@ -151,7 +153,7 @@ func (w *world) close() {
 func (w *world) play(n int, s step) {
 	h := w.hosts[s.host]
 	w.draw(s.seed)
-	w.began = w.now
+	w.began = w.now.Load()
 	for _, h := range w.hosts {
 		h.raced = false
 	}
