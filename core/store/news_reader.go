@@ -23,6 +23,8 @@ type Peek struct {
 // key. A store that is missing or not yet migrated has no news.
 //
 // Codes: lock_busy, storage_failed.
+//
+// Deprecated: Use [Keyless.View] with [Tx.NewsCursor] and [Tx.News].
 func PeekNews(ctx context.Context, path, cursor string, f NewsFilter) (p Peek, err error) {
 	err = withoutKey(ctx, path, "BEGIN", func(tx *Tx) (err error) {
 		var used bool
@@ -40,6 +42,8 @@ func PeekNews(ctx context.Context, path, cursor string, f NewsFilter) (p Peek, e
 }
 
 // AdvanceNews is [Tx.SetNewsCursor] for a caller of [PeekNews].
+//
+// Deprecated: Use [Keyless.Update].
 func AdvanceNews(ctx context.Context, path, cursor string, seq int64) error {
 	return withoutKey(ctx, path, "BEGIN IMMEDIATE", func(tx *Tx) error { return tx.SetNewsCursor(cursor, seq) })
 }

@@ -3,6 +3,7 @@ package app
 import (
 	"path/filepath"
 
+	"github.com/ace-toolkit/ace/internal/lockname"
 	"github.com/ace-toolkit/ace/internal/receiver"
 )
 
@@ -30,10 +31,7 @@ func (a *App) Locks(name string) []LockFile {
 		LockFile{"receiving", in(StoreFile + receiver.ReceiveLock)},
 		LockFile{"the mesh node", in("mesh.lock")},
 		LockFile{"the audit journal", in(StoreFile + "-audit.lock")},
-		LockFile{"announcing news", in(StoreFile + NewsLock)},
+		LockFile{"announcing news", in(StoreFile + lockname.News)},
 		LockFile{"tokens", in("tokens.lock")},
 	)
 }
-
-// NewsLock follows the store's name in the file that is locked while a notice is delivered.
-const NewsLock = "-news.lock"

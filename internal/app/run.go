@@ -59,6 +59,9 @@ type Event struct {
 	Upkeep *core.UpkeepReport
 	// Failures describes messages that expired or were rejected, and lapsed contacts.
 	Failures []string
+	// Shown accompanies Failures. The consumer calls it once it has shown them, or with the
+	// error that prevented that.
+	Shown func(error)
 	// ConfigReloaded reports that changed rules of the configuration are in force.
 	ConfigReloaded bool
 	// Following is the other process that receives; see RunOptions.Follow. It is

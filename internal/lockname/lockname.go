@@ -8,6 +8,7 @@ const (
 	Priority = "-priority.lock" // makes a background receiver yield
 	Handlers = "-handlers.lock" // runs handlers
 	Audit    = "-audit.lock"    // changes the audit journal
+	News     = "-news.lock"     // shows a notice to an agent
 	// Sender is a format for a number. The holder has claims in the outbox.
 	Sender = "-sender-%d.lock"
 )

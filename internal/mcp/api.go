@@ -128,7 +128,7 @@ func (a *api) respond(w http.ResponseWriter, r *http.Request, t tool, raw []byte
 	if err != nil {
 		status = errorStatus(w.Header(), err)
 	}
-	writeJSON(w, status, a.complete(r.Context(), outcome, err).json())
+	writeJSON(carryingResponse{w, a.failures}, status, a.complete(r.Context(), outcome, err).json())
 }
 
 // errorStatus returns the HTTP status of a failed call, and sets the headers that go

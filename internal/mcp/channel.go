@@ -3,7 +3,6 @@ package mcp
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -13,10 +12,8 @@ import (
 
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
-	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app/news"
-	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -63,14 +60,11 @@ type channel struct {
 	server *Server
 	out    io.Writer
 	ready  chan struct{} // closed once the client is initialized
-
-	// Only the goroutine of start uses these.
-	position mailbox.Position // of the newest message that was considered
-	seq      int64            // of the newest event that was considered
+	cursor *news.Cursor  // only the goroutine of start uses it
 }
 
 func newChannel(s *Server, out io.Writer) *channel {
-	return &channel{server: s, out: out, ready: make(chan struct{})}
+	return &channel{server: s, out: out, ready: make(chan struct{}), cursor: s.news.Cursor(news.Channel)}
 }
 
 // declare announces the channel to the client.
@@ -98,17 +92,19 @@ func (ch *channel) start(ctx context.Context) (stop func()) {
 
 func (ch *channel) run(ctx context.Context) {
 	changes := ch.server.session.Changes(ctx)
-	checks := []func(context.Context) error{ch.checkBacklog}
 	for reported := ""; ctx.Err() == nil; {
-		release := ch.server.session.Hold()
-		for _, check := range checks {
-			if err := check(ctx); err != nil && ctx.Err() == nil && err.Error() != reported {
-				reported = err.Error()
-				ch.server.app.Warn("cannot notify the agent: %v", err)
+		_, err := ch.cursor.Show(ctx, func(n *news.Notice) error {
+			for _, next := range ch.notices(ctx, n) {
+				if err := ch.notify(next); err != nil {
+					return err
+				}
 			}
+			return nil
+		})
+		if err != nil && ctx.Err() == nil && err.Error() != reported {
+			reported = err.Error()
+			ch.server.app.Warn("cannot notify the agent: %v", err)
 		}
-		release()
-		checks = []func(context.Context) error{ch.checkNews, ch.checkInbox}
 		<-changes // closed when ctx is cancelled
 	}
 }
@@ -121,49 +117,68 @@ func (ch *channel) notify(n notice) error {
 	return err
 }
 
-// checkBacklog reports what has arrived before the client started.
-func (ch *channel) checkBacklog(ctx context.Context) (err error) {
-	s := ch.server.session
-	if ch.seq, err = news.NewReader(s).End(ctx); err != nil {
-		return err
+// notices returns one notice for each outcome, one for all messages and one for all requests.
+func (ch *channel) notices(ctx context.Context, n *news.Notice) (list []notice) {
+	defer ch.server.session.Hold()()
+	var received []store.News
+	requesters := map[string]bool{}
+	for _, e := range n.News {
+		switch e.Kind {
+		case store.NewsReceived:
+			received = append(received, e)
+		case store.NewsRequested:
+			requesters[e.Peer] = true
+		case store.NewsAccepted:
+			list = append(list, contactNotice("Your contact request to %s was accepted.", e.Peer))
+		case store.NewsDeclined, store.NewsUnanswered:
+			list = append(list, contactNotice("Your contact request to %s ended without a contact.", e.Peer))
+		case store.NewsEnded:
+			list = append(list, contactNotice("Your contact with %s was ended by the peer.", e.Peer))
+		case store.NewsLapsed:
+			list = append(list, contactNotice("Your contact with %s has lapsed.", e.Peer))
+		default:
+			if e.MessageID == "" { // the owner has deleted it
+				continue
+			}
+			if out, err := ch.server.sender.Outgoing(ctx, e.MessageID); err == nil {
+				list = append(list, newNotice("outgoing", "Your message %s is now %s. See ace_outbox.", e.MessageID, out.State).with("message_id", e.MessageID).with("state", out.State))
+			}
+		}
 	}
-	if ch.position, err = s.Mailbox().End(ctx); err != nil {
-		return err
+	switch count := len(received); {
+	case count > 0 && n.First:
+		list = append(list, newNotice("message", "You have %s. Read with ace_inbox.", view.Count(count, "unhandled message")).with("count", strconv.Itoa(count)))
+	case count > 0:
+		list = append(list, ch.messageNotice(ctx, received))
 	}
-	unread, err := news.NewReader(s).CountUnhandled(ctx)
-	if err == nil && unread > 0 {
-		err = ch.notify(newNotice("message", "You have %s. Read with ace_inbox.", view.Count(int(unread), "unhandled message")).with("count", fmt.Sprint(unread)))
+	if count := len(requesters); count > 0 {
+		list = append(list, newNotice("contact_request", "You have %s. List with the action requests of ace_network.", view.Count(count, "new contact request")).with("count", strconv.Itoa(count)))
 	}
-	requests, failed := peers.Of(s).RequestHeads(ctx)
-	return errors.Join(err, failed, ch.notifyRequests(len(requests)))
+	return list
 }
 
-// checkInbox sends one notice for all messages that have arrived since the last call.
-func (ch *channel) checkInbox(ctx context.Context) error {
-	var newest mailbox.Message
+func contactNotice(format, peer string) notice {
+	return newNotice("contact", format+" See the action peers of ace_network.", peer).with("peer", peer)
+}
+
+func (ch *channel) messageNotice(ctx context.Context, received []store.News) notice {
 	var lines []string
-	count := 0
-	end, err := ch.server.session.Mailbox().After(ctx, ch.position, mailbox.Filter{Folder: mailbox.All, Unhandled: true}, func(m mailbox.Message) error {
-		if newest, count = m, count+1; count <= maxNamedMessages {
-			lines = append(lines, ch.describe(m))
-		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	ch.position = end
-	if count == 0 {
-		return nil
+	count := len(received)
+	for _, e := range received[:min(count, maxNamedMessages)] {
+		lines = append(lines, ch.describe(ctx, e))
 	}
 	n := newNotice("message", "You have %s. Read with ace_inbox.\n%s", view.Count(count, "new message"), strings.Join(lines, "\n")).with("count", strconv.Itoa(count))
 	if count == 1 {
-		n = n.with("from", newest.Peer.ID).with("message_id", newest.MessageID)
+		n = n.with("from", received[0].Peer).with("message_id", received[0].MessageID)
 	}
-	return ch.notify(n)
+	return n
 }
 
-func (ch *channel) describe(m mailbox.Message) string {
+func (ch *channel) describe(ctx context.Context, e store.News) string {
+	m, err := ch.server.session.Mailbox().Find(ctx, e.MessageID, mailbox.Filter{Folder: mailbox.All, Received: true, Peer: e.Peer})
+	if err != nil { // ace_inbox reports the cause
+		return "- a message from " + e.Peer
+	}
 	line := fmt.Sprintf("- %s from %s", m.Type, m.Peer.ID)
 	if !ch.server.options.ChannelText {
 		return line
@@ -171,48 +186,4 @@ func (ch *channel) describe(m mailbox.Message) string {
 	quoted, _ := encode(fittingPrefix(m.Text(), maxQuoteBytes))
 	// Without "<", the text cannot close the tag that the client puts around the notice.
 	return line + ", untrusted text: " + strings.ReplaceAll(string(quoted), "<", `\u003c`)
-}
-
-func (ch *channel) notifyRequests(count int) error {
-	if count == 0 {
-		return nil
-	}
-	n := newNotice("contact_request", "You have %s. List with the action requests of ace_network.", view.Count(count, "new contact request"))
-	return ch.notify(n.with("count", strconv.Itoa(count)))
-}
-
-// checkNews reports contact requests, their answers, the owner's decisions and failures.
-// It does not report an ordinary receipt, which asks nothing of the agent.
-func (ch *channel) checkNews(ctx context.Context) error {
-	news, err := ch.server.news.Read(ctx, store.NewsFilter{After: ch.seq})
-	requesters := map[string]bool{}
-	for _, e := range news {
-		ch.seq = e.Seq
-		switch e.Kind {
-		case store.NewsRequested:
-			requesters[e.Peer] = true
-		case store.NewsAccepted:
-			err = errors.Join(err, ch.notifyContact(e.Peer, "was accepted"))
-		case store.NewsDeclined, store.NewsUnanswered:
-			err = errors.Join(err, ch.notifyContact(e.Peer, "ended without a contact"))
-		case store.NewsApproved, store.NewsDenied, store.NewsRejected, store.NewsExpired, store.NewsAbandoned:
-			err = errors.Join(err, ch.notifyOutgoing(ctx, e.MessageID))
-		}
-	}
-	return errors.Join(err, ch.notifyRequests(len(requesters)))
-}
-
-func (ch *channel) notifyContact(peer, outcome string) error {
-	return ch.notify(newNotice("contact", "Your contact request to %s %s. See the action peers of ace_network.", peer, outcome).with("peer", peer))
-}
-
-func (ch *channel) notifyOutgoing(ctx context.Context, id string) error {
-	out, err := ch.server.sender.Outgoing(ctx, id)
-	if errors.Is(err, fault.InvalidArgument) { // the owner may delete a message
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return ch.notify(newNotice("outgoing", "Your message %s is now %s. See ace_outbox.", id, out.State).with("message_id", id).with("state", out.State))
 }

@@ -20,10 +20,25 @@ var failureHints = map[store.NewsKind]string{
 // addFailures adds to a result the failures that no earlier result has reported. It quotes
 // nothing that a peer wrote.
 func (c *call) addFailures(ctx context.Context, r result) {
-	c.news.ShowFailures(ctx, news.Agent, func(failures []news.Failure) bool {
-		r.setFailures(failures)
-		return ctx.Err() == nil // the result of a cancelled call is dropped
-	})
+	f := c.failures
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if other := f.current; other != nil && (other.writing || other.call.Err() == nil) {
+		return // a concurrent call reports them
+	}
+	notice, err := c.news.Cursor(news.Agent).Peek(ctx)
+	if err != nil {
+		return
+	}
+	failures := c.news.Failures(ctx, notice)
+	if len(failures) == 0 {
+		_ = notice.Record(ctx) // a later call skips the same rows
+		return
+	}
+	r.setFailures(failures)
+	if list, err := encode(r.members["failures"]); err == nil {
+		f.current = &carriedNotice{Notice: notice, list: list, call: c.lifetime}
+	}
 }
 
 func (r result) setFailures(failures []news.Failure) {

@@ -67,7 +67,7 @@ func (s *Server) handler(serving context.Context, routes *api) http.Handler {
 		case err != nil:
 			writeError(w, status, err)
 		case r.URL.Path == Path:
-			s.withBody(w, r, estimate.rpcCost, func(body []byte) { serveRPC(inner, w, r, body) })
+			s.withBody(w, r, estimate.rpcCost, func(body []byte) { serveRPC(inner, carryingResponse{w, s.failures}, r, body) })
 		case routes != nil:
 			ctx, cancel := context.WithCancel(r.Context())
 			defer cancel()

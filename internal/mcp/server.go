@@ -63,6 +63,7 @@ type Server struct {
 	work    memoryPool    // of workBudget
 	channel *channel      // nil unless ServeStdio notifies its client
 
+	failures *failureCarrier
 	lookedUp sync.Map // the senders whose card has been looked up; see claimedHandle
 
 	mu       sync.Mutex
@@ -81,6 +82,7 @@ func New(a *app.App, s *app.Session, o Options) *Server {
 		app: a, session: s, sender: send.New(s), peers: peers.Of(s), files: files.Of(s), news: news.NewReader(s),
 		options: o, tools: offered, slots: make(chan struct{}, maxCalls), spools: make(chan struct{}, maxSpools),
 		text: memoryPool{budget: textBudget}, work: memoryPool{budget: workBudget}, reloaded: make(chan struct{}),
+		failures: &failureCarrier{},
 	}
 }
 
@@ -93,7 +95,7 @@ func stdioAuthority() (token.Token, error) { return token.Token{Scopes: token.Sc
 // ServeStdio serves one client until it closes in or ctx is cancelled.
 func (s *Server) ServeStdio(ctx context.Context, in io.Reader, out io.Writer) error {
 	defer limitHeap()()
-	lines := &lineWriter{out: out}
+	lines := &lineWriter{out: carryingWriter{out, s.failures}}
 	if s.options.Channel {
 		s.channel = newChannel(s, lines)
 		defer s.channel.start(ctx)()
@@ -136,8 +138,7 @@ func (s *Server) protocol(serving context.Context, authorityOf func(sdk.Request)
 	server := sdk.NewServer(&sdk.Implementation{Name: "ace", Version: s.options.Version}, options)
 	for _, t := range s.tools {
 		server.AddTool(t.describe(t.actions), func(ctx context.Context, r *sdk.CallToolRequest) (*sdk.CallToolResult, error) {
-			ctx, cancel := context.WithCancel(ctx)
-			defer cancel()
+			ctx, cancel := context.WithCancel(ctx) // the SDK ends ctx after it has written the response
 			defer context.AfterFunc(serving, cancel)()
 			return s.answer(ctx, t, r.Params.Arguments, authorityOf(r)), nil
 		})

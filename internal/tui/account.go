@@ -149,7 +149,10 @@ func (m *model) runSession(ctx context.Context, a *account) {
 	for {
 		err := a.session.Run(ctx, app.RunOptions{Follow: true, Reporter: news.NewReader(a.session).Reporter(news.Screen)}, func(e app.Event) {
 			if e.Failures != nil {
-				m.postFor(a, func() { m.addFailures(e.Failures) })
+				m.postFor(a, func() {
+					m.addFailures(e.Failures)
+					e.Shown(nil)
+				})
 			}
 			if e.Connection != nil || e.Relay != nil || e.Following != nil || e.Upkeep != nil {
 				m.postFor(a, func() { m.sessionEvent(e) })

@@ -18,18 +18,6 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// Audience is who is told of failures. Each audience is told of each failure once, so a
-// script or an agent does not use up the notice of a person.
-type Audience string
-
-// The audiences. The values name cursors in the news.
-const (
-	Person Audience = "ace:person" // commands on a terminal
-	Script Audience = "ace:script" // other commands
-	Screen Audience = "ace:tui"
-	Agent  Audience = "ace:agent"
-)
-
 const (
 	// maxFailureLines is how many failures are described before the rest are counted.
 	maxFailureLines = 3
@@ -38,8 +26,6 @@ const (
 	fetchGraceSeconds = 3
 	// overdueCheck is how often a session whose store does not change looks for failures.
 	overdueCheck = time.Minute
-	// recordTimeout keeps a busy store from delaying a command that has shown failures.
-	recordTimeout = time.Second
 )
 
 // Failure is a message that expired or was rejected, or a contact that has lapsed.
@@ -56,28 +42,21 @@ type Failure struct {
 }
 
 // ShowFailures calls show with the failures that an audience has not been told of, if there
-// are any. They count as told only after show has returned true, so a crash or a busy store
-// repeats a notice and never loses one. It omits the failures that are over: a message that
-// has been delivered or queued again, and a contact that works again.
-func (s *Reader) ShowFailures(ctx context.Context, to Audience, show func([]Failure) (shown bool)) {
-	s.showing.Lock()
-	defer s.showing.Unlock()
-	db := s.Endpoint().Store()
-	var u untold
-	if db.View(ctx, func(tx *store.Tx) error { return u.read(tx, to, s.Now()) }) != nil {
-		return
-	}
-	if failures := s.examineNews(ctx, u.news); len(failures) > 0 && !show(failures) || !u.changed {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
-	defer cancel()
-	_ = db.Update(ctx, func(tx *store.Tx) error { return u.record(tx, to) }) // a later call repeats them
+// are any. They count as told only after show has succeeded.
+func (s *Reader) ShowFailures(ctx context.Context, to Audience, show func([]Failure) error) {
+	_, _ = s.Cursor(to).Show(ctx, func(n *Notice) error { // a later call repeats them
+		if failures := s.Failures(ctx, n); len(failures) > 0 {
+			return show(failures)
+		}
+		return nil
+	})
 }
 
-// examineNews returns the failures of news that are not over. A failed lookup hides none.
-func (s *Reader) examineNews(ctx context.Context, news []store.News) (failures []Failure) {
-	for _, n := range news {
+// Failures returns the failures of a notice, except those that are over: a message that has
+// been delivered or queued again, and a contact that works again. A failed lookup hides none.
+func (s *Reader) Failures(ctx context.Context, notice *Notice) (failures []Failure) {
+	defer s.Hold()()
+	for _, n := range notice.News {
 		f, over := Failure{News: n}, false
 		_ = s.Endpoint().Store().View(context.WithoutCancel(ctx), func(tx *store.Tx) (err error) {
 			if f.PeerName, err = tx.Name(n.Peer); err == nil {
@@ -136,6 +115,10 @@ func (s *Reader) describeNews(f Failure) string {
 	peer, id := cmp.Or(f.PeerName, view.ShortID(f.Peer)), f.MessageID[:min(len(f.MessageID), view.MessageIDShown)]
 	ace := func(args string) string { return s.app.CommandLine(s.app.Options.Identity, args) }
 	switch {
+	case f.Kind == store.NewsExpired && id == "":
+		return fmt.Sprintf("a message to %s expired without a receipt, and has since been deleted", peer)
+	case f.Kind == store.NewsRejected && id == "":
+		return fmt.Sprintf("a message to %s was rejected (%.64s), and has since been deleted", peer, f.Code)
 	case f.Unchecked && !f.Retryable:
 		return fmt.Sprintf("message %s to %s expired, and no receipt has been fetched; if %s finds none, send it again as a new message", id, peer, ace("pull"))
 	case f.Unchecked:
@@ -169,9 +152,20 @@ func (s *Reader) reportFailures(ctx context.Context, to Audience, on func(app.Ev
 	}
 	changes := s.Changes(ctx) // closed when ctx ends
 	for ok := true; ok; {
-		s.ShowFailures(ctx, to, func(failures []Failure) bool {
-			on(app.Event{Failures: s.DescribeFailures(failures)})
-			return ctx.Err() == nil // a session that is ending may drop the event
+		s.ShowFailures(ctx, to, func(failures []Failure) error {
+			shown := make(chan error, 1)
+			on(app.Event{Failures: s.DescribeFailures(failures), Shown: func(err error) { shown <- err }})
+			select {
+			case err := <-shown:
+				return err
+			case <-ctx.Done():
+			}
+			select {
+			case err := <-shown:
+				return err
+			default: // a session that is ending may drop the event
+				return ctx.Err()
+			}
 		})
 		select {
 		case _, ok = <-changes:

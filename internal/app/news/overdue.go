@@ -17,8 +17,8 @@ import (
 // expiryKey identifies one expiry of a message, which may be retried and expire again.
 func expiryKey(n store.News) string { return fmt.Sprint(n.MessageID, "@", n.At) }
 
-// overdueNews returns the news that the overdue messages will cause, oldest first.
-func overdueNews(tx *store.Tx, now int64) (news []store.News, err error) {
+// overdueMessages returns the news that the overdue messages will cause, oldest first.
+func overdueMessages(tx *store.Tx, now int64) (news []store.News, err error) {
 	started, err := tx.OutboxStarted(now - wire.OfflineWindowSeconds)
 	if err != nil {
 		return nil, err
@@ -32,47 +32,28 @@ func overdueNews(tx *store.Tx, now int64) (news []store.News, err error) {
 	return news, err
 }
 
-// untold is what an audience has not been told of.
-type untold struct {
-	news []store.News
-	end  int64 // the last row of news that was read
-	// overdue has the keys of the overdue messages. The store keeps only those, so a clock that
-	// was ahead hides no later expiry.
-	overdue []string
-	changed bool // record has something to write
-}
-
-func (u *untold) read(tx *store.Tx, to Audience, now int64) error {
-	told, err := tx.ReportedOverdue(string(to))
+// addOverdue adds the expiries that the store has not recorded, and drops those that the
+// audience has been told of in either form.
+func (n *Notice) addOverdue(tx *store.Tx) error {
+	c := n.cursor
+	told, err := tx.ReportedOverdue(c.name)
 	if err != nil {
 		return err
 	}
-	after, _, err := tx.NewsCursor(string(to))
-	if err != nil {
-		return err
+	overdue, err := c.overdue(tx, c.now())
+	for _, e := range overdue {
+		n.overdue = append(n.overdue, expiryKey(e))
 	}
-	if u.end, err = tx.NewsEnd(); err != nil {
-		return err
-	}
-	news, err := tx.News(store.NewsFilter{After: after, Kinds: []store.NewsKind{store.NewsExpired, store.NewsRejected, store.NewsLapsed}})
-	if err != nil {
-		return err
-	}
-	overdue, err := overdueNews(tx, now)
-	u.overdue = nil
-	for _, n := range overdue {
-		u.overdue = append(u.overdue, expiryKey(n))
-	}
-	u.changed = len(news) > 0 || u.end-after >= newsPage || !slices.Equal(told, u.overdue)
+	n.moves = n.moves || !slices.Equal(told, n.overdue)
 	seen := map[string]bool{}
 	for _, key := range told {
 		seen[key] = true
 	}
-	u.news = slices.DeleteFunc(append(news, overdue...), func(n store.News) bool {
-		if n.Kind != store.NewsExpired {
+	n.News = slices.DeleteFunc(append(n.News, overdue...), func(e store.News) bool {
+		if e.Kind != store.NewsExpired && e.Kind != store.NewsDenied {
 			return false
 		}
-		key := expiryKey(n)
+		key := expiryKey(e)
 		repeated := seen[key]
 		seen[key] = true
 		return repeated
@@ -80,18 +61,10 @@ func (u *untold) read(tx *store.Tx, to Audience, now int64) error {
 	return err
 }
 
-// record notes that the audience has been told.
-func (u *untold) record(tx *store.Tx, to Audience) error {
-	if err := tx.SetReportedOverdue(string(to), u.overdue); err != nil {
-		return err
-	}
-	return tx.SetNewsCursor(string(to), u.end)
-}
-
 func (s *Reader) hasOverdue(ctx context.Context) bool {
 	var overdue []store.News
 	_ = s.Endpoint().Store().View(ctx, func(tx *store.Tx) (err error) { // receiving reports a broken store
-		overdue, err = overdueNews(tx, s.Now())
+		overdue, err = overdueMessages(tx, s.Now())
 		return err
 	})
 	return len(overdue) > 0

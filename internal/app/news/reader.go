@@ -2,12 +2,12 @@
 // and failures that an audience has not been told of. It only watches the store;
 // [app.Session.Run] receives.
 //
-// A [Reader] needs an open session. A [Watcher] needs no keys.
+// Every notice comes from a [Cursor], and audience.go says which audience hears which kind
+// of news. A [Reader] has the cursors of an open session. A [Watcher] has one that needs no keys.
 package news
 
 import (
 	"context"
-	"sync"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
@@ -28,10 +28,8 @@ type session interface {
 // Reader reads the news of a session. It is safe for concurrent use.
 type Reader struct {
 	session
-	app     *app.App
-	showing sync.Mutex // held by ShowFailures
+	app *app.App
 }
 
-// NewReader returns a reader for s. Goroutines that show failures to one audience must
-// share a reader, or each of them shows the same failure.
+// NewReader returns a reader for s.
 func NewReader(s *app.Session) *Reader { return &Reader{session: s, app: s.App()} }

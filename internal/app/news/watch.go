@@ -10,9 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
@@ -24,10 +22,6 @@ const (
 	catchUpTimeout = 10 * time.Second
 	// noticeInterval is how often a watcher looks at the store's files.
 	noticeInterval = 100 * time.Millisecond
-	// noticeTimeout limits the wait for another watcher that is delivering a notice.
-	noticeTimeout = 2 * time.Second
-	// newCursorSeconds is how far back a new cursor reports outcomes.
-	newCursorSeconds = 86400
 	// maxNoticeIDs is how many of the agent's own messages a notice names.
 	maxNoticeIDs = 5
 )
@@ -45,17 +39,8 @@ type Summary struct {
 	MessageIDs []string `json:"message_ids"`
 }
 
-// noticeKinds are the kinds of news that ask something of an agent. A receipt does not,
-// and a held message must wake nobody.
-func noticeKinds() []store.NewsKind {
-	return []store.NewsKind{
-		store.NewsReceived, store.NewsApproved, store.NewsDenied, store.NewsRejected, store.NewsExpired, store.NewsAbandoned,
-		store.NewsRequested, store.NewsAccepted, store.NewsDeclined, store.NewsUnanswered, store.NewsEnded, store.NewsLapsed,
-	}
-}
-
-// summarize counts news. It skips outcomes before since.
-func summarize(news []store.News, since int64) Summary {
+// summarize counts news.
+func summarize(news []store.News) Summary {
 	n, requesters := Summary{MessageIDs: []string{}}, map[string]bool{}
 	for _, e := range news {
 		count := &n.Failed
@@ -66,9 +51,7 @@ func summarize(news []store.News, since int64) Summary {
 		case e.Kind == store.NewsRequested:
 			requesters[e.Peer] = true
 			continue
-		case e.At < since, e.Kind == store.NewsDenied && e.Code == delivery.ReasonWithdrawn:
-			continue
-		case e.MessageID == "":
+		case isOfContact(e):
 			n.Contacts++
 			continue
 		case e.Kind == store.NewsApproved:
@@ -77,7 +60,7 @@ func summarize(news []store.News, since int64) Summary {
 			count = &n.Denied
 		}
 		*count++
-		if !slices.Contains(n.MessageIDs, e.MessageID) {
+		if e.MessageID != "" && !slices.Contains(n.MessageIDs, e.MessageID) {
 			n.MessageIDs = append(n.MessageIDs[max(0, len(n.MessageIDs)+1-maxNoticeIDs):], e.MessageID)
 		}
 	}
@@ -99,7 +82,11 @@ func (n Summary) String() string {
 	add(&outcomes, n.Denied, "held message", " denied")
 	add(&outcomes, n.Failed, "outgoing message", " failed")
 	if len(outcomes) > 0 {
-		sentences = append(sentences, fmt.Sprintf("%s (%s); see ace_outbox.", strings.Join(outcomes, ", "), strings.Join(n.MessageIDs, ", ")))
+		sentence := strings.Join(outcomes, ", ") + "."
+		if len(n.MessageIDs) > 0 {
+			sentence = fmt.Sprintf("%s (%s); see ace_outbox.", strings.Join(outcomes, ", "), strings.Join(n.MessageIDs, ", "))
+		}
+		sentences = append(sentences, sentence)
 	}
 	add(&sentences, n.Contacts, "contact", " changed; see the action peers of ace_network.")
 	if len(sentences) == 0 {
@@ -110,50 +97,27 @@ func (n Summary) String() string {
 
 // Watcher announces an identity's news once for each cursor name. It needs no keys and
 // does not receive: it follows what other processes store.
-type Watcher struct {
-	app    *app.App
-	store  string
-	cursor string
-}
+type Watcher struct{ *Cursor }
 
 // NewWatcher returns a watcher for a cursor name as the user typed it.
 func NewWatcher(a *app.App, id *app.Identity, cursor string) (*Watcher, error) {
 	if ok, _ := regexp.MatchString(`^[\pL\pN_][\pL\pN._-]{0,63}$`, cursor); !ok {
 		return nil, apperr.Usagef("--cursor must be 1 to 64 letters, digits, dots, hyphens or underscores, not %.80q", cursor)
 	}
-	return &Watcher{a, id.StorePath(), store.NormalName(cursor)}, nil
+	use := func(f func(database) error) error { return f(store.Keyless(id.StorePath())) }
+	return &Watcher{&Cursor{rule: Waiter.rule(), name: store.NormalName(cursor), app: a, path: id.StorePath(), now: a.Now, use: use}}, nil
 }
 
 // Announce calls deliver if there is news, and reports whether it did. The cursor moves
 // only if deliver succeeds, so a failed delivery loses nothing. Of concurrent watchers
 // with one cursor, one delivers.
 func (w *Watcher) Announce(ctx context.Context, deliver func(Summary) error) (bool, error) {
-	// Without news, the cursor moves only so that later calls need not skip much.
-	if n, p, err := w.peek(ctx); err != nil || n.String() == "" && !p.NewCursor && p.End-p.After < newsPage {
-		return false, err
+	shown, err := w.Show(ctx, func(n *Notice) error { return deliver(summarize(n.News)) })
+	if errors.Is(err, ErrNotRecorded) {
+		w.app.Warn("%v", err)
+		err = nil
 	}
-	lock, err := ownerfile.Wait(ctx, noticeTimeout, func() (*ownerfile.Lock, error) {
-		return ownerfile.Acquire(w.store+app.NewsLock, w.app.Options.Command, w.app.Now())
-	})
-	if err != nil {
-		return false, err
-	}
-	defer lock.Release()
-	n, p, err := w.peek(ctx)
-	found := err == nil && n.String() != ""
-	if found {
-		err = deliver(n)
-	}
-	if err != nil {
-		return false, err
-	}
-	if err := store.AdvanceNews(context.WithoutCancel(ctx), w.store, w.cursor, p.End); err != nil {
-		if !found {
-			return false, err
-		}
-		w.app.Warn("this news will be announced again: %v", err)
-	}
-	return found, nil
+	return shown, err
 }
 
 // CatchUp fetches the mail that waits at the relay if the cursor is new. The first notice
@@ -162,18 +126,9 @@ func (w *Watcher) Announce(ctx context.Context, deliver func(Summary) error) (bo
 func (w *Watcher) CatchUp(ctx context.Context, s *app.Session) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	if n, p, _ := w.peek(ctx); p.NewCursor && n.String() != "" && s.Relay() != "" {
+	if n, _ := w.Peek(ctx); n.First && len(n.News) > 0 && s.Relay() != "" {
 		_, _ = s.Fetch(ctx, 0, nil)
 	}
-}
-
-func (w *Watcher) peek(ctx context.Context) (Summary, store.Peek, error) {
-	p, err := store.PeekNews(ctx, w.store, w.cursor, store.NewsFilter{Kinds: noticeKinds(), Open: true})
-	var since int64
-	if p.NewCursor {
-		since = w.app.Now() - newCursorSeconds
-	}
-	return summarize(p.News, since), p, err
 }
 
 // Wait returns once [Watcher.Announce] has delivered a notice, or ctx is cancelled.
@@ -203,7 +158,7 @@ func (w *Watcher) Wait(ctx context.Context, deliver func(Summary) error) error {
 }
 
 func (w *Watcher) files() []os.FileInfo {
-	database, _ := os.Stat(w.store) // nil for a missing file
-	log, _ := os.Stat(w.store + "-wal")
+	database, _ := os.Stat(w.path) // nil for a missing file
+	log, _ := os.Stat(w.path + "-wal")
 	return []os.FileInfo{database, log}
 }

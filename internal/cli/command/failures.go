@@ -36,24 +36,24 @@ func (a *Invocation) takeFailures(s *app.Session) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), failuresTimeout)
 	defer cancel()
-	news.NewReader(s).ShowFailures(ctx, a.Audience(), func(failures []news.Failure) bool {
+	news.NewReader(s).ShowFailures(ctx, a.Audience(), func(failures []news.Failure) error {
 		lines := takenFailures(news.NewReader(s).DescribeFailures(slices.DeleteFunc(failures, news.NewReader(s).IsOutcome)))
 		if last := a.failures.Load(); last != nil && slices.Equal(*last, lines) {
-			return true // an earlier session has printed them, and could not record that
+			return nil // an earlier session has printed them, and could not record that
 		}
-		if a.writeWarnings(lines) != nil {
-			return false
+		if err := a.WriteWarnings(lines); err != nil {
+			return err
 		}
 		a.failures.Store(&lines)
-		return true
+		return nil
 	})
 }
 
 // takenFailures is the lines that the command has last printed.
 type takenFailures []string
 
-// writeWarnings prints warnings and returns the error of standard error.
-func (a *Invocation) writeWarnings(lines []string) error {
+// WriteWarnings prints warnings and returns the error of standard error.
+func (a *Invocation) WriteWarnings(lines []string) error {
 	var text bytes.Buffer
 	buffered := &Invocation{App: a.App, IO: a.IO, Flags: a.Flags, Codes: a.Codes}
 	buffered.IO.Err = &text

@@ -199,9 +199,7 @@ func (l *listener) dispatch(e app.Event) {
 	case e.Upkeep != nil:
 		l.onUpkeep(*e.Upkeep)
 	case e.Failures != nil:
-		for _, line := range e.Failures {
-			l.app.Warn("%s", line)
-		}
+		e.Shown(l.app.WriteWarnings(e.Failures))
 	case e.Mesh != nil:
 		l.onMesh(*e.Mesh)
 	case e.MeshStarted != nil:

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -30,9 +29,8 @@ const (
 	maxNotifications = 4
 )
 
-// notificationFormats has the kinds of news that notify. Each is formatted with a number
-// of messages and a peer's name. Strangers' requests are left out, so that they cannot
-// interrupt the owner.
+// notificationFormats has a text for each kind that [news.Desktop] hears. Each is formatted
+// with a number of messages and a peer's name.
 var notificationFormats = map[store.NewsKind]string{
 	store.NewsReceived: "%s from %s",
 	store.NewsExpired:  "%s to %s expired",
@@ -45,29 +43,18 @@ var notificationFormats = map[store.NewsKind]string{
 type notifier struct {
 	app     *command.Invocation
 	session *app.Session
-	wake    chan struct{}
+	cursor  *news.Cursor
 	failing bool // the last notification failed, and that was reported
-
-	mu      sync.Mutex
-	pending map[notification]int
-}
-
-type notification struct {
-	kind store.NewsKind
-	peer string
 }
 
 // startNotifier notifies of all later news. The caller must call stop.
 func startNotifier(ctx context.Context, a *command.Invocation, s *app.Session) (stop func()) {
-	n := &notifier{app: a, session: s, wake: make(chan struct{}, 1), pending: map[notification]int{}}
-	after, err := news.NewReader(s).End(ctx)
-	if err != nil { // the listener reports a broken store
-		return func() {}
-	}
+	n := &notifier{app: a, session: s, cursor: news.NewReader(s).Cursor(news.Desktop)}
 	ctx, cancel := context.WithCancel(ctx)
+	changes := s.Changes(ctx)
+	n.show(ctx) // sets the cursor
 	var running sync.WaitGroup
-	running.Go(func() { _ = news.NewReader(s).Follow(ctx, after, n.add) }) // fails only as the listener does
-	running.Go(func() { n.run(ctx) })
+	running.Go(func() { n.run(ctx, changes) })
 	return func() {
 		cancel()
 		running.Wait()
@@ -75,87 +62,53 @@ func startNotifier(ctx context.Context, a *command.Invocation, s *app.Session) (
 	}
 }
 
-func (n *notifier) add(news store.News) error {
-	if notificationFormats[news.Kind] == "" {
-		return nil
-	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.pending[notification{news.Kind, news.Peer}]++
-	select {
-	case n.wake <- struct{}{}:
-	default:
-	}
-	return nil
-}
-
-func (n *notifier) run(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-n.wake:
-		}
-		for pause := notifyInterval; ; pause = min(2*pause, maxNotifyRetry) {
-			n.show(context.WithoutCancel(ctx))
-			if !n.failing {
-				break
-			}
+func (n *notifier) run(ctx context.Context, changes <-chan struct{}) {
+	for range changes {
+		shown := n.show(context.WithoutCancel(ctx))
+		for pause := notifyInterval; n.failing; pause = min(2*pause, maxNotifyRetry) {
 			if backoff.Sleep(ctx, pause) != nil {
 				return
 			}
+			shown = n.show(context.WithoutCancel(ctx))
 		}
-		if backoff.Sleep(ctx, notifyInterval) != nil {
+		if shown && backoff.Sleep(ctx, notifyInterval) != nil {
 			return
 		}
 	}
 }
 
 // show shows the pending notifications. It reports only the first of consecutive failures.
-func (n *notifier) show(ctx context.Context) {
-	for _, b := range n.banners(ctx) {
-		err := desktop.Notify(ctx, b.text)
-		if err != nil && !n.failing {
-			n.app.Warn("cannot show desktop notifications yet: %v", err)
+func (n *notifier) show(ctx context.Context) (shown bool) {
+	shown, err := n.cursor.Show(ctx, func(notice *news.Notice) error {
+		for _, text := range n.banners(ctx, notice.News) {
+			if err := desktop.Notify(ctx, text); err != nil {
+				return err
+			}
 		}
-		if n.failing = err != nil; n.failing {
-			return
-		}
-		n.remove(b)
+		return nil
+	})
+	if err != nil && !n.failing {
+		n.app.Warn("cannot show desktop notifications yet: %v", err)
 	}
+	n.failing = err != nil
+	return shown
 }
 
-// banner is the text of one notification and the pending news that it covers.
-type banner struct {
-	text   string
-	covers map[notification]int
-}
-
-func (n *notifier) banners(ctx context.Context) (all []banner) {
+// banners returns the text of each notification.
+func (n *notifier) banners(ctx context.Context, all []store.News) (texts []string) {
 	defer n.session.Hold()()
-	n.mu.Lock()
-	pending := maps.Clone(n.pending)
-	n.mu.Unlock()
-	if len(pending) > maxNotifications {
-		return []banner{{"Several conversations have news", pending}}
+	counts := map[store.News]int{}
+	for _, e := range all {
+		counts[store.News{Kind: e.Kind, Peer: e.Peer}]++
 	}
-	for key, count := range pending {
-		names, _ := n.session.Mailbox().PeerNames(ctx, key.peer) // the ID serves without a name
-		name := termtext.Line(cmp.Or(names.Petname, names.Handle, view.ShortID(key.peer)))
-		text := fmt.Sprintf(notificationFormats[key.kind], view.Count(count, "message"), name)
-		all = append(all, banner{text, map[notification]int{key: count}})
+	if len(counts) > maxNotifications {
+		return []string{"Several conversations have news"}
 	}
-	slices.SortFunc(all, func(a, b banner) int { return cmp.Compare(a.text, b.text) })
-	return all
-}
-
-// remove forgets the news that b has shown, and keeps what has arrived since.
-func (n *notifier) remove(b banner) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for key, count := range b.covers {
-		if n.pending[key] -= count; n.pending[key] == 0 {
-			delete(n.pending, key)
-		}
+	for group, count := range counts {
+		names, _ := n.session.Mailbox().PeerNames(ctx, group.Peer) // the ID serves without a name
+		name := termtext.Line(cmp.Or(names.Petname, names.Handle, view.ShortID(group.Peer)))
+		texts = append(texts, fmt.Sprintf(notificationFormats[group.Kind], view.Count(count, "message"), name))
 	}
+	slices.Sort(texts)
+	return texts
 }

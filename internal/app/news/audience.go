@@ -1,0 +1,73 @@
+package news
+
+import (
+	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/lockname"
+)
+
+// Audience is who is told of news. Each has its own cursor, so a script or an agent does not
+// use up the notice of a person.
+type Audience string
+
+// The audiences. The values name stored cursors, so none may change.
+const (
+	Person  Audience = "ace:person" // commands on a terminal
+	Script  Audience = "ace:script" // other commands
+	Screen  Audience = "ace:tui"
+	Agent   Audience = "ace:agent"   // the results of MCP tools
+	Waiter  Audience = "ace:waiter"  // ace wait news and hooks, whose cursors the user names
+	Channel Audience = "ace:channel" // the notifications of one MCP server
+	Desktop Audience = "ace:desktop" // ace listen --notify
+)
+
+// origin is where a new cursor starts.
+type origin int
+
+const (
+	fromStart   origin = iota // all stored news
+	fromLastDay               // what is still open, and the outcomes of the last day
+	fromNow                   // only later news
+	fromBacklog               // the unhandled messages and undecided requests, then later news
+)
+
+// stored reports whether the cursor outlives its process.
+func (o origin) stored() bool { return o == fromStart || o == fromLastDay }
+
+// rule says what an audience hears.
+type rule struct {
+	kinds  []store.NewsKind
+	origin origin
+	// open omits handled messages and decided requests.
+	open bool
+	// omit, if not nil, drops single rows.
+	omit func(store.News) bool
+	// overdue, if not nil, returns expiries that the store has not recorded yet.
+	overdue func(tx *store.Tx, now int64) ([]store.News, error)
+	// lock, if not "", is held while a notice is shown, so that one process shows it.
+	lock string
+}
+
+// rule is the table of which audience hears which kind of news.
+func (a Audience) rule() rule {
+	// These kinds ask something of an agent. A receipt does not, and a held message must wake nobody.
+	waking := []store.NewsKind{
+		store.NewsReceived, store.NewsApproved, store.NewsDenied, store.NewsRejected, store.NewsExpired, store.NewsAbandoned,
+		store.NewsRequested, store.NewsAccepted, store.NewsDeclined, store.NewsUnanswered, store.NewsEnded, store.NewsLapsed,
+	}
+	switch a {
+	case Person, Script, Screen, Agent:
+		return rule{kinds: []store.NewsKind{store.NewsExpired, store.NewsRejected, store.NewsLapsed}, overdue: overdueMessages}
+	case Waiter:
+		return rule{kinds: waking, origin: fromLastDay, open: true, omit: isWithdrawn, lock: lockname.News}
+	case Channel:
+		return rule{kinds: waking, origin: fromBacklog, open: true, omit: isWithdrawn}
+	case Desktop: // without requests, so that strangers cannot interrupt the owner
+		return rule{kinds: []store.NewsKind{store.NewsReceived, store.NewsExpired, store.NewsRejected}, origin: fromNow}
+	}
+	panic("unknown audience " + a)
+}
+
+func isWithdrawn(n store.News) bool {
+	return n.Kind == store.NewsDenied && n.Code == delivery.ReasonWithdrawn
+}
