@@ -43,6 +43,7 @@ var layers = [][]string{
 	{"internal/app", "internal/service"},
 	{"internal/app/files", "internal/app/news", "internal/app/peers"},
 	{"internal/app/send", "internal/app/apptest"},
+	{"internal/app/ask"},
 	{"core/local", "internal/app/rekey", "internal/tui", "internal/mcp", "internal/cli/command"},
 	{ // one layer, so that command packages cannot import each other
 		"internal/cli/clitest",

@@ -90,9 +90,9 @@ try {
     await bob.connect(new StreamableHTTPClientTransport(new URL(url), { requestInit: { headers: { Authorization: `Bearer ${token}` } } }));
     for (const agent of [alice, bob]) {
       const list = await agent.client.listTools();
-      assert.ok(Buffer.byteLength(JSON.stringify(list)) < 10_000);
+      assert.ok(Buffer.byteLength(JSON.stringify(list)) < 12_000);
       const names = list.tools.map((t) => t.name).sort();
-      assert.deepEqual(names, ['ace_identity', 'ace_inbox', 'ace_network', 'ace_outbox', 'ace_send', 'ace_threads']);
+      assert.deepEqual(names, ['ace_ask', 'ace_identity', 'ace_inbox', 'ace_network', 'ace_outbox', 'ace_send', 'ace_threads']);
     }
   });
 

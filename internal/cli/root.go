@@ -60,6 +60,7 @@ func entries() []entry {
 		{groupPeople, []string{"contact"}, peercmd.NewContactCmd},
 		{groupPeople, []string{"why"}, peercmd.NewWhyCmd},
 		{groupMessages, []string{"send"}, messagecmd.NewSendCmd},
+		{groupMessages, []string{"ask"}, messagecmd.NewAskCmd},
 		{groupMessages, []string{"pull"}, messagecmd.NewPullCmd},
 		{groupMessages, []string{"tui"}, tuicmd.NewTUICmd},
 		{groupMessages, []string{"inbox"}, mailboxcmd.InboxCmd(tuicmd.Open)},

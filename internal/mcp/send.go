@@ -61,23 +61,14 @@ func (c *call) note(ctx context.Context) (string, error) {
 
 // queue sends a request's content to c.peer, and waits as the arguments ask.
 func (c *call) queue(ctx context.Context, request send.Request) (r result, err error) {
-	request.To, request.ThreadID, request.RequestID = c.peer, c.args.text("threadId"), c.args.text("idempotencyKey")
-	// Send's own attempt also asks the home relay about the keys. The server is already
-	// connected to that relay, and should not add a request to each message.
-	request.QueueOnly = true
 	answered, err := c.answered(ctx)
 	if err != nil {
 		return r, err
 	}
-	if request.ThreadID == "" {
-		request.ThreadID = answered.ThreadID
-	}
-	if err := c.awaitPolicy(ctx); err != nil {
-		return r, err
-	}
-	out, err := c.sender.AsAgent(ctx, request)
+	request.Answers = send.Answered{MessageID: answered.MessageID, ThreadID: answered.ThreadID}
+	out, err := c.enqueue(ctx, request)
 	if err != nil {
-		return r, c.sendError(ctx, err)
+		return r, err
 	}
 	// The reply is queued, so a failure to mark must not turn it into an error.
 	acked := answered.MessageID != "" && c.endpoint.MarkHandled(ctx, c.peer, answered.MessageID) == nil
@@ -92,6 +83,22 @@ func (c *call) queue(ctx context.Context, request send.Request) (r result, err e
 		r.members["acked"] = acked
 	}
 	return r, err
+}
+
+// enqueue stores a message for c.peer, with the thread and the key that the arguments give.
+func (c *call) enqueue(ctx context.Context, request send.Request) (core.Outgoing, error) {
+	request.To, request.ThreadID, request.RequestID = c.peer, c.args.text("threadId"), c.args.text("idempotencyKey")
+	// Send's own attempt also asks the home relay about the keys. The server is already
+	// connected to that relay, and should not add a request to each message.
+	request.QueueOnly = true
+	if err := c.awaitPolicy(ctx); err != nil {
+		return core.Outgoing{}, err
+	}
+	out, err := c.sender.AsAgent(ctx, request)
+	if err != nil {
+		return out, c.sendError(ctx, err)
+	}
+	return out, nil
 }
 
 // withoutBody frees the parsed body of an entry, which can take 50 MB. The result of a

@@ -1,13 +1,14 @@
 // Package threadid writes and reads the thread IDs to which ace gives a meaning. They need
 // no profile, so they work with any peer that answers in the same thread.
 //
-//	ask/RANDOM                      a question
+//	ask:RANDOM                      a question
 //	+NAME/RANDOM                    a message for the recipient's agent NAME
-//	+NAME/ask/RANDOM                a question for that agent
-//	re/MESSAGEID                    a reply to a message that had no thread
+//	+NAME/ask:RANDOM                a question for that agent
+//	re:MESSAGEID                    a reply to a message that had no thread
 //	room/ROOM/NUMBER/POST[/ANSWERS] a post in a room; see [Post]
 //
-// A thread ID that has none of these forms exactly is the user's own.
+// A thread ID that has none of these forms exactly is the user's own. Questions and
+// replies use a colon, because earlier releases give handlers no thread ID with a slash.
 package threadid
 
 import (
@@ -19,8 +20,8 @@ import (
 )
 
 const (
-	questionPrefix = "ask/"
-	replyPrefix    = "re/"
+	questionPrefix = "ask:"
+	replyPrefix    = "re:"
 	randomBytes    = 8
 	// MaxAgentName limits the length of an agent's name.
 	MaxAgentName = 32
@@ -46,6 +47,14 @@ func NewAddressed(agent string) string { return "+" + agent + "/" + random(rando
 
 // Reply returns the thread ID of a reply to a message without a thread.
 func Reply(messageID string) string { return replyPrefix + messageID }
+
+// ForReply returns the thread ID of a reply to a message with the given ID and thread.
+func ForReply(messageID, thread string) string {
+	if thread == "" {
+		return Reply(messageID)
+	}
+	return thread
+}
 
 // Parse reads a thread ID. It reports false for a post and for the user's own thread.
 func Parse(id string) (t Thread, ok bool) {

@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/threadid"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -92,10 +93,26 @@ func threadError(err error, r Request) error {
 	return apperr.Hintf(err, "see whose turn it is: ace thread show %s --with %s", view.ShellQuote(r.ThreadID), r.To)
 }
 
+// chooseThread sets the thread of a reply or a question.
+func (r *Request) chooseThread() {
+	answered, _ := threadid.Parse(r.Answers.ThreadID)
+	switch {
+	case r.ThreadID != "":
+	case app.NeedsThread(r.Type):
+		if answered.ReplyTo == "" { // a thread that only names a message holds no trade or task
+			r.ThreadID = r.Answers.ThreadID
+		}
+	case r.Answers.MessageID != "":
+		r.ThreadID, r.opened = threadid.ForReply(r.Answers.MessageID, r.Answers.ThreadID), r.Answers.ThreadID == ""
+	case r.Question:
+		r.ThreadID, r.opened = threadid.NewQuestion(""), true
+	}
+}
+
 // checkThread generates a thread ID for an rfq or invite that has none. Every other
 // commerce or task message needs an existing thread.
 func (r *Request) checkThread() error {
-	switch {
+	switch r.chooseThread(); {
 	case r.ThreadID != "" && !wire.IsThreadID(r.ThreadID):
 		return apperr.Usagef("--thread must be at most %d characters, without control characters", wire.MaxThreadIDLength)
 	case r.ThreadID != "" || !app.NeedsThread(r.Type):

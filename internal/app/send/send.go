@@ -30,9 +30,17 @@ type Request struct {
 	Expire time.Duration
 	// File, if not nil, is sent instead of Type and Body; see [files.Service.Stage].
 	File *core.StagedFile
+	// Question opens a thread for the answer, unless ThreadID is set; see package ask.
+	Question bool
+	// Answers is the message that this one replies to. It selects the thread, unless
+	// ThreadID is set.
+	Answers Answered
 
 	opened bool // Complete generated ThreadID
 }
+
+// Answered identifies the message that a reply answers. The zero value means none.
+type Answered struct{ MessageID, ThreadID string }
 
 // Complete expands a short type name and checks the type and the thread. It needs
 // no keys, so a front end can call it before it asks for a passphrase. The identity

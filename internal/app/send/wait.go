@@ -2,6 +2,7 @@ package send
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,11 +30,7 @@ func (w *outboxWaiter) waitFor(ctx context.Context, out core.Outgoing, wanted st
 	}
 	defer s.retryWhenDue(ctx, out.MessageID)()
 	err := w.Until(ctx, func(ctx context.Context) (bool, error) {
-		now, err := s.Endpoint().ViewOutgoing(ctx, out.MessageID)
-		if err == nil && (now.State == core.StatePendingApproval || now.ExpiresAt != 0 && now.ExpiresAt <= s.Now()) {
-			// The stored state does not change at its expiry, but when upkeep runs.
-			now, err = s.Endpoint().OutboxEntry(ctx, out.MessageID)
-		}
+		now, err := s.Current(ctx, out.MessageID)
 		if err != nil {
 			return false, err
 		}
@@ -49,6 +46,33 @@ func (w *outboxWaiter) waitFor(ctx context.Context, out core.Outgoing, wanted st
 		return out, apperr.Hintf(err, "the message stays queued, and ace pull or ace listen retries it: ace outbox show %s", out.MessageID)
 	}
 	return out, s.Outcome(ctx, out)
+}
+
+// Current returns the state of a message now. It suits polling.
+func (s *Sender) Current(ctx context.Context, messageID string) (core.Outgoing, error) {
+	out, err := s.Endpoint().ViewOutgoing(ctx, messageID)
+	if err == nil && (out.State == core.StatePendingApproval || out.ExpiresAt != 0 && out.ExpiresAt <= s.Now()) {
+		// The stored state does not change at its expiry, but when upkeep runs.
+		return s.Endpoint().OutboxEntry(ctx, messageID)
+	}
+	return out, err
+}
+
+// KeepSending retries messages on schedule, and sends the parts of the files among them,
+// until stop is called.
+func (s *Sender) KeepSending(ctx context.Context, messages []core.Outgoing) (stop func()) {
+	var stops []func()
+	for _, out := range messages {
+		stops = append(stops, s.retryWhenDue(ctx, out.MessageID))
+	}
+	if slices.ContainsFunc(messages, func(out core.Outgoing) bool { return out.Type == file.ID }) {
+		stops = append(stops, s.transferFiles(ctx))
+	}
+	return func() {
+		for _, stop := range stops {
+			stop()
+		}
+	}
 }
 
 // retryWhenDue retries the message on schedule until stop is called. It checks every

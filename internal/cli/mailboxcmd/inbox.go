@@ -188,18 +188,11 @@ func stored(ctx context.Context, s *app.Session, f mailbox.Filter, limit int) (m
 		return s.Endpoint().Inbox(ctx, core.InboxFilter{From: f.Peer, Type: f.Type, ThreadID: f.Thread, Unhandled: f.Unhandled, Since: f.Since, Limit: limit})
 	}
 	err = s.Mailbox().Search(ctx, mailbox.Query{Filter: f, Limit: limit}, func(m mailbox.Message) error {
-		messages = append(messages, received(m))
+		messages = append(messages, m.Received())
 		return nil
 	})
 	slices.Reverse(messages)
 	return messages, err
-}
-
-func received(m mailbox.Message) core.Message {
-	return core.Message{
-		MessageID: m.MessageID, From: m.Peer.ID, PeerName: m.Peer.Petname, Type: m.Type, ThreadID: m.ThreadID,
-		Body: m.Body, SentAt: m.SentAt, ReceivedAt: m.At, Handled: m.Handled, Damaged: m.Damaged,
-	}
 }
 
 // follow prints the stored messages and then new ones, until a signal, --timeout or
@@ -226,7 +219,7 @@ func follow(ctx context.Context, a *command.Invocation, s *app.Session, f mailbo
 	err := news.NewReader(s).FollowMessages(ctx, f, o.limit, func(m mailbox.Message) error {
 		// The message is marked even if a signal arrives right after it is printed.
 		ctx := context.WithoutCancel(ctx)
-		list, err := withHandling(ctx, s, []core.Message{received(m)})
+		list, err := withHandling(ctx, s, []core.Message{m.Received()})
 		if err != nil {
 			return err
 		}

@@ -34,6 +34,8 @@ func NewReplyCmd(a *command.Invocation) *cobra.Command {
 Exit status 0 means that the reply is queued, or with --wait that it is
 delivered. The first 8 characters of the message ID are enough.
 
+A reply to a message without a thread starts a thread that names the message.
+
 Without TEXT, or with "-", the text is read from standard input. The message
 stays unhandled unless you add --ack. To answer with another message type, such
 as an offer or a file, use ace send --thread.`,
@@ -79,7 +81,7 @@ func runReply(ctx context.Context, a *command.Invocation, id string, text []stri
 			return err
 		}
 		a.WarnOfKey(s.KeyEnds())
-		request := send.Request{To: m.Peer.ID, ThreadID: m.ThreadID, Body: body, RequestID: o.requestID}
+		request := send.Request{To: m.Peer.ID, Answers: send.Answered{MessageID: m.MessageID, ThreadID: m.ThreadID}, Body: body, RequestID: o.requestID}
 		ack := func() {
 			if !o.ack || m.Outgoing {
 				return

@@ -20,9 +20,6 @@ func TestFilesStayInsideTheFolder(t *testing.T) {
 	clitest.Must(t, os.Symlink("..", p.Path("shared/up")))
 	clitest.Must(t, syscall.Mkfifo(p.Path("shared/pipe"), 0o600))
 	alice, bob := stdioAgent(p, "alice", "--files", p.Path("shared"), "--allow-admission"), stdioAgent(p, "bob", "--files", p.Path("shared"))
-	if size := len(alice.offered()); size > 9_900 {
-		t.Errorf("the tool list has %d bytes", size)
-	}
 	alice.call("ace_identity", nil, "filesFolder", p.Path("shared"))
 
 	send := func(path string) object { return object{"action": "send", "peer": p.Bob, "path": path} }

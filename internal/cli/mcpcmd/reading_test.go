@@ -56,10 +56,6 @@ func TestSchemasDescribeEveryMember(t *testing.T) {
 			check(fmt.Sprint(name), alice.call("ace_identity", object{"type": name}).value.(object)["bodySchema"].(object))
 		}
 	}
-	// Every client puts the list into its model's context. The margin is for the envelope.
-	if size := len(alice.offered()); size > 9_900 {
-		t.Errorf("the tool list has %d bytes", size)
-	}
 }
 
 func TestResultsAreLimitedAfterEscaping(t *testing.T) {

@@ -29,15 +29,15 @@ After --timeout (default 30s, 0 for no limit) it exits with 22. It exits earlier
 if the condition can no longer be met: with 14 after a rejection, and with 15
 after an expiry.
 
-The commands receipt, message and contact receive packets while they wait, but
-do not run upkeep. If another process is receiving, or ace pull or ace listen
-starts, they watch its results instead. They warn if that process is suspended.
-The commands relay, registered and peer only query relays.`
+The commands receipt, message, answer and contact receive packets while they
+wait, but do not run upkeep. If another process is receiving, or ace pull or
+ace listen starts, they watch its results instead. They warn if that process is
+suspended. The commands relay, registered and peer only query relays.`
 
 // NewWaitCmd returns ace wait and its subcommands.
 func NewWaitCmd(a *command.Invocation) *cobra.Command {
 	return a.Group(&cobra.Command{Use: "wait", Short: "Wait for news, a message, a receipt, a contact or a relay", Long: waitLong},
-		newWaitRelayCmd(a), newWaitRegisteredCmd(a), newWaitReceiptCmd(a), newWaitMessageCmd(a), newWaitNewsCmd(a), newWaitContactCmd(a), newWaitPeerCmd(a))
+		newWaitRelayCmd(a), newWaitRegisteredCmd(a), newWaitReceiptCmd(a), newWaitMessageCmd(a), newWaitAnswerCmd(a), newWaitNewsCmd(a), newWaitContactCmd(a), newWaitPeerCmd(a))
 }
 
 func newWaitRegisteredCmd(a *command.Invocation) *cobra.Command {

@@ -1,0 +1,137 @@
+// Package ask finds and awaits the answers to an outgoing message. To queue a question, set
+// [send.Request.Question]; then pass the result to [Track].
+package ask
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile/file"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/send"
+	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/threadid"
+)
+
+// Question is an outgoing message whose answers are awaited. It is not safe for
+// concurrent use.
+type Question struct {
+	// Copies has the outbox entry for each recipient, as of the last check.
+	Copies []core.Outgoing
+
+	session  *app.Session
+	sender   *send.Sender
+	position mailbox.Position // of the newest message that was considered
+}
+
+// Track returns the question that consists of one or more copies, one for each recipient.
+//
+// Code: invalid_argument if a copy is not in the mailbox.
+func Track(ctx context.Context, s *app.Session, copies ...core.Outgoing) (*Question, error) {
+	q := &Question{Copies: slices.Clone(copies), session: s, sender: send.New(s), position: mailbox.Newest}
+	for _, c := range copies {
+		// The question is queued, so a deadline must not hide it.
+		m, err := s.Mailbox().Find(context.WithoutCancel(ctx), c.MessageID, mailbox.Filter{Peer: c.To, Sent: true})
+		if err != nil {
+			return nil, err
+		}
+		q.position = min(q.position, m.Position)
+	}
+	return q, nil
+}
+
+// isAnswer reports whether a message that arrived after the question answers it.
+func (q *Question) isAnswer(m mailbox.Message) bool {
+	return slices.ContainsFunc(q.Copies, func(c core.Outgoing) bool {
+		return c.To == m.Peer.ID && threadid.Answers(m.ThreadID) == threadid.Opens(threadid.ForReply(c.MessageID, c.ThreadID))
+	})
+}
+
+var errFound = errors.New("an answer was found")
+
+// Check returns the oldest answer that it has not returned before, without waiting. The
+// answer may be handled already, because a listener or an earlier command may have been first.
+//
+// Codes: storage_failed for a damaged answer. Without an answer, those of [send.Outcome]
+// if every copy has failed.
+func (q *Question) Check(ctx context.Context) (answer mailbox.Message, found bool, err error) {
+	defer q.session.Hold()()
+	for i, c := range q.Copies {
+		now, err := q.sender.Current(ctx, c.MessageID)
+		if err != nil {
+			return answer, false, err
+		}
+		q.Copies[i] = now
+	}
+	filter := mailbox.Filter{Folder: mailbox.All, Received: true}
+	if len(q.Copies) == 1 {
+		filter.Peer = q.Copies[0].To
+	}
+	end, err := q.session.Mailbox().After(ctx, q.position, filter, func(m mailbox.Message) error {
+		if !q.isAnswer(m) {
+			return nil
+		}
+		answer = m
+		return errFound
+	})
+	switch {
+	case err == nil:
+		q.position = end
+		return answer, false, q.failure(ctx)
+	case !errors.Is(err, errFound):
+		return answer, false, err
+	}
+	if q.position = answer.Position; answer.Damaged {
+		return answer, false, fault.New(fault.StorageFailed, "the answer %s is damaged and cannot be decrypted", answer.MessageID)
+	}
+	return answer, true, nil
+}
+
+// failure returns an error if no recipient can be expected to answer.
+func (q *Question) failure(ctx context.Context) error {
+	if slices.ContainsFunc(q.Copies, func(c core.Outgoing) bool { return send.Outcome(c) == nil }) {
+		return nil
+	}
+	return q.sender.Outcome(ctx, q.Copies[0])
+}
+
+// Wait is [Question.Check] until there is an answer or an error, or ctx is done. Meanwhile
+// it receives, unless another process does, and retries the copies that are due.
+func (q *Question) Wait(ctx context.Context) (answer mailbox.Message, err error) {
+	defer q.sender.KeepSending(ctx, q.Copies)()
+	err = q.session.Await(ctx, func(ctx context.Context) (found bool, err error) {
+		answer, found, err = q.Check(ctx)
+		return found, err
+	})
+	return answer, err
+}
+
+// Accept marks an answer as handled once the caller has passed it on, and reports whether
+// it is handled. A file stays as it is, because its content has not been saved yet.
+func (q *Question) Accept(ctx context.Context, answer mailbox.Message) (handled bool, err error) {
+	if answer.Handled || answer.Type == file.ID {
+		return answer.Handled, nil
+	}
+	err = q.session.Use(func(e *core.Endpoint) error {
+		return e.MarkHandled(context.WithoutCancel(ctx), answer.Peer.ID, answer.MessageID)
+	})
+	return err == nil, err
+}
+
+// Unrelated returns the ID of the newest unhandled message without a thread that the first
+// recipient has written since the question, or "". A peer that ignores threads answers so.
+func (q *Question) Unrelated(ctx context.Context) (messageID string) {
+	asked := q.Copies[0]
+	query := mailbox.Query{Filter: mailbox.Filter{Peer: asked.To, Unhandled: true, Since: asked.QueuedAt}, Conversation: mailbox.Key{Peer: asked.To}}
+	_ = q.session.Mailbox().Search(ctx, query, func(m mailbox.Message) error { // the result is only advice
+		if m.ThreadID != "" {
+			return nil
+		}
+		messageID = m.MessageID
+		return errFound
+	})
+	return messageID
+}

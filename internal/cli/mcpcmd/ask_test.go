@@ -1,0 +1,33 @@
+package mcpcmd_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+)
+
+func TestAskReturnsItsAnswer(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewPair(t)
+	alice := stdioAgent(p, "alice")
+	late := alice.call("ace_ask", object{"to": p.Bob, "text": "late", "waitSeconds": 1}, "answer", "<nil>", "timedOut", "true")
+	if !strings.Contains(late.at("next"), "ace_inbox") {
+		t.Errorf("next: %s", late.at("next"))
+	}
+	p.Listen(nil, append([]string{"--exec"}, p.Script(`ace reply "$ACE_MESSAGE_ID" "re: $(cat)"`)...)...)
+	question := object{"to": p.Bob, "text": "prompt", "idempotencyKey": "k"}
+	first := alice.call("ace_ask", question, "answer.body.message", "re: prompt", "answer.read", "true", "timedOut", "false")
+	alice.call("ace_ask", question, "messageId", first.at("messageId"), "answer.messageId", first.at("answer.messageId"))
+	alice.call("ace_inbox", object{"threadId": late.at("threadId"), "waitSeconds": 55}, "messages.0.body.message", "re: late", "unread", "1")
+}
+
+// Every tool's description is in the model's context all the time.
+func TestToolListStaysSmall(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewPair(t)
+	size := len(stdioAgent(p, "alice", "--allow-admission", "--files", t.TempDir()).offered())
+	if t.Logf("the tool list has %d bytes", size); size > 12_000 {
+		t.Error("shorten the descriptions")
+	}
+}

@@ -1,0 +1,94 @@
+package mcp
+
+import (
+	"context"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/app/ask"
+	"github.com/ace-toolkit/ace/internal/app/send"
+	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/token"
+)
+
+// defaultAskSeconds leaves time for the first attempt within a client's limit of a minute.
+const defaultAskSeconds = 45
+
+func askTool() tool {
+	return tool{
+		name:  "ace_ask",
+		about: "Ask a contact a question and return its answer, acked. If answer is null, follow next and do not ask again.",
+		parameters: []parameter{
+			required(text("to", maxTarget, "As in ace_send.")),
+			required(text("text", wire.MaxPlaintextBytes, "The question.")),
+			text("threadId", maxName, "Only for a follow-up."),
+			text("idempotencyKey", maxName, "As in ace_send."),
+			integer("waitSeconds", 0, 55, "Default 45."),
+		},
+		actions: []action{{name: "ask", scope: token.Send, run: (*call).ask}},
+	}
+}
+
+func (c *call) ask(ctx context.Context) (r result, err error) {
+	if err := c.permit(c.caller, action{name: "ask", scope: token.Read}); err != nil {
+		return r, err
+	}
+	if err := c.prepareSend(ctx, c.args.text("to")); err != nil {
+		return r, err
+	}
+	out, err := c.enqueue(ctx, send.Request{Question: true, Body: profile.TextBody(c.args.text("text"))})
+	if err != nil {
+		return r, err
+	}
+	c.messageID, c.args = out.MessageID, arguments{c.args.Without("text")}
+	q, err := ask.Track(ctx, c.session, c.sender.FirstAttempt(ctx, withoutBody(out)))
+	if err != nil {
+		return r, err
+	}
+	if !c.args.has("waitSeconds") {
+		c.args = arguments{c.args.With("waitSeconds", wire.NewInt(defaultAskSeconds))}
+	}
+	var answer mailbox.Message
+	var found bool
+	r, err = c.await(ctx, func(ctx context.Context) (_ result, done bool, err error) {
+		answer, found, err = q.Check(ctx)
+		out = withoutBody(q.Copies[0])
+		if q.Copies[0] = out; send.Outcome(out) != nil {
+			err = nil // the result has the state, as that of ace_send does
+		}
+		return c.outgoingResult(ctx, out), found || out.State == core.StatePendingApproval || send.Outcome(out) != nil, err
+	})
+	if err != nil {
+		return r, err
+	}
+	r.untrusted = append(r.untrusted, "answer.threadId", "answer.body", "answer.bodyPart")
+	if !found {
+		r.members["answer"], r.members["next"] = nil, c.withoutAnswer(out)
+		return r, nil
+	}
+	if err := c.lifetime.Err(); err != nil { // the caller would not get the answer
+		return r, err
+	}
+	answer.Handled, _ = q.Accept(c.lifetime, answer) // the result has the answer and its mark
+	page := c.newList(1)
+	page.spend(r.members)
+	page.addWithBody(c.describeMessage(c.lifetime, answer))
+	r.members["answer"] = page.entries[0]
+	return r, nil
+}
+
+// withoutAnswer tells the caller what to do about a question that has no answer.
+func (c *call) withoutAnswer(out core.Outgoing) string {
+	if send.Outcome(out) != nil {
+		return "The question is " + out.State + ", so do not wait for an answer."
+	}
+	next := "The answer will arrive in ace_inbox. To wait for it, give ace_inbox this threadId and waitSeconds."
+	if c.channel != nil {
+		next = "You will be woken when the answer arrives. " + next
+	}
+	if out.State == core.StatePendingApproval {
+		return "The question waits for your owner's approval; tell your owner. " + next
+	}
+	return next
+}
