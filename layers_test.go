@@ -36,7 +36,7 @@ var layers = [][]string{
 	{"core/internal/presence"},
 	{"core/internal/diagnosis", "core/internal/inboxloop"},
 	{"core", "relaysvc/loadgen", "relaysvc/relayadmin", "relaysvc/relayconf"},
-	{"internal/interop", "internal/echo", "internal/handler", "internal/mailbox", "internal/mailbox/mailboxtest", "internal/meshctl", "internal/token"},
+	{"internal/room", "internal/interop", "internal/echo", "internal/handler", "internal/mailbox", "internal/mailbox/mailboxtest", "internal/meshctl", "internal/token"},
 	{"internal/apperr"},
 	{"internal/config", "internal/systemd", "internal/desktop", "internal/mcp/clientconfig"},
 	{"internal/view"},

@@ -29,6 +29,7 @@ func (e *Endpoint) Accept(ctx context.Context, from string) (Contact, error) {
 		return Contact{}, err
 	}
 	e.notePairing()
+	e.turnAfterPull(ctx) // the requester may have come for a room
 	c, viewErr := e.viewContact(ctx, row)
 	if err == nil {
 		err = viewErr

@@ -43,6 +43,23 @@ func (e *Endpoint) sendDueTo(ctx context.Context, peers map[string]bool) error {
 	return err
 }
 
+// findAt implements [feature.Host.Find].
+func (e *Endpoint) findAt(ctx context.Context, relay, peer string) error {
+	now, err := e.now()
+	if err != nil {
+		return err
+	}
+	if relay != "" {
+		if _, err = e.node.ImportAt(ctx, relay, peer, now); err == nil {
+			return nil
+		}
+	}
+	if _, failed := e.node.Lookup(ctx, peer, now); failed == nil || err == nil {
+		return failed
+	}
+	return err
+}
+
 // turnAfterPull gives the features their turn at the end of a pull. The next pull or upkeep
 // retries what fails.
 func (e *Endpoint) turnAfterPull(ctx context.Context) {

@@ -47,6 +47,13 @@ type Pairing struct {
 	Confirm     bool
 	CreatedAt   int64
 	ExpiresAt   int64
+
+	// ForRoom says that the link leads into a room. Its maker has one pairing for the link, which
+	// waits until its Places are used, and one for each holder, whose Link is the ID of the first.
+	ForRoom bool
+	Room    string // the room's ID; for a join, the name that the user chose for the room, or ""
+	Places  int
+	Link    string
 }
 
 // Unfinished reports whether the pairing can still succeed.
@@ -56,6 +63,7 @@ func pairingOf(p delivery.Pairing) Pairing {
 	return Pairing{
 		ID: p.ID, Joining: p.Joining, State: p.State, Peer: p.Peer, Petname: p.Petname, DisplayName: p.PeerName,
 		Confirm: p.Confirm, CreatedAt: p.CreatedAt, ExpiresAt: p.ExpiresAt,
+		ForRoom: p.ForRoom, Room: p.Room, Places: p.Places, Link: p.Link,
 	}
 }
 
@@ -98,6 +106,9 @@ type LinkOptions struct {
 	Confirm  bool  // hold the joiner's request for a decision
 	// Code, if not zero, lets the joiner register at this identity's private home relay.
 	Code relayapi.RegistrationCode
+	// Room and Places are for ace's rooms. The link then admits Places identities.
+	Room   string
+	Places int
 }
 
 // CreatedLink is the result of [Endpoint.CreateLink].
@@ -142,6 +153,9 @@ func (e *Endpoint) CreateLink(ctx context.Context, o LinkOptions) (CreatedLink, 
 		return CreatedLink{}, err
 	}
 	terms := delivery.PairingTerms{Relay: relay, Code: o.Code.Reveal(), Confirm: o.Confirm, Petname: store.NormalName(o.Petname), OwnName: o.DisplayName}
+	if o.Room != "" {
+		terms.ForRoom, terms.Room, terms.Places = true, o.Room, o.Places
+	}
 	conflict, err := e.FindNameConflict(ctx, "", o.Petname)
 	if err != nil {
 		return CreatedLink{}, err
@@ -168,7 +182,7 @@ func (e *Endpoint) CreateLink(ctx context.Context, o LinkOptions) (CreatedLink, 
 		}
 		return CreatedLink{}, err
 	}
-	link := pairing.Link{Relay: relay, Inviter: e.ACEID(), ExpiresAt: p.ExpiresAt, Fingerprint: e.config.Network.RelayKeys[relay]}
+	link := pairing.Link{Relay: relay, Inviter: e.ACEID(), ExpiresAt: p.ExpiresAt, Fingerprint: e.config.Network.RelayKeys[relay], ForRoom: p.ForRoom}
 	link.Code, _ = relayapi.ParseRegistrationCode(p.Code) // zero for ""
 	return CreatedLink{
 		Pairing: pairingOf(p), Link: link.WithSecret([pairing.SecretBytes]byte(p.Secret)), Renewed: renewed,
@@ -183,7 +197,7 @@ func (e *Endpoint) CreateLink(ctx context.Context, o LinkOptions) (CreatedLink, 
 //
 // The link is remote input, so the blocked-address policy applies to its relay unless that
 // is one of this identity's. Join ignores the link's code and fingerprint; they belong in
-// [Network].
+// [Network]. For a room's link, the petname names the room.
 //
 // If the result is [Pairing.Unfinished] despite an error, the request is sent later. A link
 // that no longer works is no error: the result's state gives the cause.
@@ -198,6 +212,10 @@ func (e *Endpoint) Join(ctx context.Context, link pairing.Link, names PairingNam
 	if link.Inviter == e.ACEID() {
 		return Pairing{}, fault.New(fault.InvalidArgument, "this is your own link; give it to the other person")
 	}
+	var roomName string
+	if link.ForRoom {
+		roomName, names.Petname = names.Petname, ""
+	}
 	conflict, err := e.FindNameConflict(ctx, link.Inviter, names.Petname)
 	if err := cmp.Or(names.Check(), err); err != nil {
 		return Pairing{}, err
@@ -207,6 +225,7 @@ func (e *Endpoint) Join(ctx context.Context, link pairing.Link, names PairingNam
 	}
 	secret := link.Secret()
 	terms := delivery.PairingTerms{Secret: secret[:], Relay: link.Relay, Petname: store.NormalName(names.Petname), OwnName: names.DisplayName}
+	terms.ForRoom, terms.Room = link.ForRoom, roomName
 	if conflict != nil {
 		terms.Replaces, terms.Renames = conflict.Holder, conflict.OldName
 	}

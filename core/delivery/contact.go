@@ -69,7 +69,7 @@ func (n *Node) sendContact(ctx context.Context, c contactPacket, now int64) erro
 		if err := tx.ClearPrekeyLost(c.to.id); err != nil {
 			return err
 		}
-		if err := pairingAnswered(tx, c.to.id); err != nil {
+		if err := n.pairingAnswered(tx, c.to.id); err != nil {
 			return err
 		}
 		if c.kind == admission.Request && c.to.state() == admission.Admitted {

@@ -44,6 +44,8 @@ func (n *Node) EnqueueAll(ctx context.Context, messages []Message, now int64) []
 		}
 		if q.Err = lookups[q.To]; q.Err == nil && q.File != nil {
 			q.Err = n.ensureTakesFiles(ctx, q.To, now)
+		} else if q.Err != nil && n.isAwaited(ctx, featureEntry(q.Entry, q.Body), now) {
+			q.Err = nil // the descriptor arrives with the permit
 		}
 	}
 	b.each(ctx, n.store.Update, func(tx *store.Tx, q *enqueuing) error {

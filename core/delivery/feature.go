@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"context"
 	"errors"
 
 	"github.com/ace-toolkit/ace/core/admission"
@@ -75,6 +76,18 @@ func (n *Node) featureAwaits(tx *store.Tx, p peer, m feature.Message, now int64)
 		return false, err
 	}
 	return n.features.Awaits(tx, m, now)
+}
+
+// isAwaited is featureAwaits outside a transaction.
+func (n *Node) isAwaited(ctx context.Context, m feature.Message, now int64) (awaits bool) {
+	_ = n.store.View(ctx, func(tx *store.Tx) error { // the caller reports its own error
+		p, err := n.loadPeer(tx, m.Peer, now)
+		if err == nil {
+			awaits, err = n.featureAwaits(tx, p, m, now)
+		}
+		return err
+	})
+	return awaits
 }
 
 // resumeAwaiting sends the messages that features have queued ahead of a peer's first permit.

@@ -90,7 +90,7 @@ func (n *Node) enqueue(tx *store.Tx, entry store.OutboxEntry, body wire.Value, n
 	if err := n.mayEnqueue(tx, entry, body, now); err != nil {
 		return err
 	}
-	return n.features.Enqueue(tx, featureEntry(entry, body), now, func() error {
+	return n.features.Enqueue(tx, featureEntry(entry, body), string(n.policy().Sender), now, func() error {
 		if err := tx.AddOutbox(entry); err != nil {
 			return err
 		}

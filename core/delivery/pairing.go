@@ -38,6 +38,8 @@ const DefaultLinkLifetime = 7 * 86400
 const (
 	// maxOpenLinks limits the links that have been neither used nor cancelled.
 	maxOpenLinks = 100
+	// pairingIDLength is the number of hex digits in the ID of a pairing.
+	pairingIDLength = 12
 	// pairingRetention is how many seconds a pairing is kept after its link has expired.
 	pairingRetention = wire.MaxPermitLifetime
 )
@@ -68,6 +70,13 @@ type PairingTerms struct {
 	Renames string `json:"renames,omitempty"`
 	// EarlierExpiry is the earliest expiry in the texts of this link that were shown before.
 	EarlierExpiry int64 `json:"earlier_expiry,omitempty"`
+
+	ForRoom bool `json:"for_room,omitempty"`
+	// Room is the ID of a link's room. For a join, it is the name that the room is to get.
+	Room       string `json:"room,omitempty"`
+	Places     int    `json:"places,omitempty"`      // of a room's link that are unused
+	Link       string `json:"link,omitempty"`        // the ID of the link whose place this is
+	WasContact bool   `json:"was_contact,omitempty"` // the peer was admitted before it came for a room
 }
 
 // Unfinished reports whether the pairing can still succeed by itself.
@@ -141,7 +150,7 @@ func pairingMAC(secret []byte, fields ...string) string {
 	return hex.EncodeToString(mac.Sum(nil)[:16])
 }
 
-func pairingID(secret []byte) string { return pairingMAC(secret, "ace/pair/id/1")[:12] }
+func pairingID(secret []byte) string { return pairingMAC(secret, "ace/pair/id/1")[:pairingIDLength] }
 
 // Pairings returns the pairings, oldest first.
 func (n *Node) Pairings(ctx context.Context, now int64) (list []Pairing, err error) {
@@ -153,7 +162,7 @@ func (n *Node) Pairings(ctx context.Context, now int64) (list []Pairing, err err
 }
 
 // AddLink stores a link with a new secret of the given size. If an unused link has the
-// same petname, AddLink keeps that link's secret and reports this, so that a repeated
+// same petname, or the same room and unused places, AddLink keeps that link's secret and reports this, so that a repeated
 // command does not leave a second link behind. If expiresAt is 0, that link also keeps its
 // expiry, and a new link lasts for [DefaultLinkLifetime].
 //
@@ -164,9 +173,12 @@ func (n *Node) AddLink(ctx context.Context, t PairingTerms, secretBytes int, exp
 		if err != nil {
 			return err
 		}
-		list = slices.DeleteFunc(list, func(p Pairing) bool { return p.Joining || !p.Unfinished() })
+		list = slices.DeleteFunc(list, func(p Pairing) bool { return p.Joining || !p.Unfinished() || p.Link != "" })
 		link = Pairing{State: PairingWaiting, CreatedAt: now, ExpiresAt: cmp.Or(expiresAt, now+DefaultLinkLifetime), PairingTerms: t}
-		i := slices.IndexFunc(list, func(p Pairing) bool { return t.Petname != "" && p.Petname == t.Petname && p.State == PairingWaiting })
+		i := slices.IndexFunc(list, func(p Pairing) bool {
+			same := t.Petname != "" && p.Petname == t.Petname || t.ForRoom && p.Room == t.Room && p.Places == t.Places
+			return same && p.State == PairingWaiting
+		})
 		switch renewed = i >= 0; {
 		case renewed:
 			link.Secret, link.CreatedAt = list[i].Secret, list[i].CreatedAt
@@ -192,7 +204,7 @@ func (n *Node) AddLink(ctx context.Context, t PairingTerms, secretBytes int, exp
 }
 
 // AddJoin stores the wish to join the maker of a link, which replaces an unfinished join
-// with the same peer. A link that has already made the peer a contact stays paired.
+// with the same peer unless one is for a room. A link that has already made the peer a contact stays paired.
 //
 // Codes: invalid_argument for this identity's own link, not_permitted for a blocked peer.
 func (n *Node) AddJoin(ctx context.Context, inviter string, t PairingTerms, expiresAt, now int64) (join Pairing, err error) {
@@ -228,15 +240,20 @@ func (n *Node) AddJoin(ctx context.Context, inviter string, t PairingTerms, expi
 		if join.Petname == "" {
 			join.Petname, join.Replaces, join.Renames = earlier.Petname, earlier.Replaces, earlier.Renames
 		}
+		join.Room = cmp.Or(join.Room, earlier.Room)
+		join.WasContact = t.ForRoom && row.State == string(admission.Admitted)
 		if earlier.State != PairingWaiting { // the relay does not hold a request for this link
 			if err := tx.SetRequestRepeated(inviter, 0); err != nil {
 				return err
 			}
 		}
-		if err := failJoins(tx, inviter, PairingCancelled); err != nil {
-			return err
-		}
-		return join.save(tx)
+		err = changePairings(tx, inviter, func(p *Pairing) error {
+			if p.Joining && p.Unfinished() && !p.ForRoom && !join.ForRoom {
+				p.State = PairingCancelled
+			}
+			return nil
+		})
+		return cmp.Or(err, join.save(tx))
 	})
 	return join.asOf(now), err
 }
@@ -260,16 +277,20 @@ func (n *Node) CancelPairing(ctx context.Context, id string, now int64) (p Pairi
 		if !p.Unfinished() {
 			return nil
 		}
-		p.State = PairingCancelled
-		if err := p.withdraw(tx, now); err != nil {
-			return err
-		}
-		if err := note(tx, audit.LinkCancelled, p.Peer, now); err != nil {
-			return err
-		}
-		return p.save(tx)
+		return p.cancel(tx, now)
 	})
 	return p, err
+}
+
+func (p *Pairing) cancel(tx *store.Tx, now int64) error {
+	p.State = PairingCancelled
+	if err := p.withdraw(tx, now); err != nil {
+		return err
+	}
+	if err := note(tx, audit.LinkCancelled, p.Peer, now); err != nil {
+		return err
+	}
+	return p.save(tx)
 }
 
 // withdraw removes what could still complete a cancelled pairing.

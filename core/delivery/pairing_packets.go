@@ -16,7 +16,7 @@ import (
 //
 // In the joiner's request, WORD is a MAC of both ACE IDs under the link's secret. It is of
 // no use to anybody else, so it is not a credential (05#contact-requests). In the
-// inviter's reply, WORD is "paired" or the state in which the join fails. NAME is the
+// inviter's reply, WORD is [Pairing.pairedWord] or the state in which the join fails. NAME is the
 // sender's display name.
 const notePrefix = "ace-pair/1 "
 
@@ -56,7 +56,7 @@ func linkProof(secret []byte, inviter, joiner string) string {
 }
 
 // provenLink returns the link whose secret made the proof in a note, or nil, and the
-// display name in that note.
+// display name in that note. If the sender has a place of that link, it returns the place.
 func (n *Node) provenLink(tx *store.Tx, from, note string) (link *Pairing, name string, err error) {
 	proof, name := parseNote(note)
 	if proof == "" {
@@ -64,24 +64,25 @@ func (n *Node) provenLink(tx *store.Tx, from, note string) (link *Pairing, name 
 	}
 	list, err := decodePairings(tx.Pairings())
 	for _, p := range list {
-		if !p.Joining && hmac.Equal([]byte(proof), []byte(linkProof(p.Secret, n.id.ACEID(), from))) {
-			return &p, name, nil
+		applies := p.Link == "" && link == nil || p.Link != "" && p.Peer == from
+		if !p.Joining && applies && hmac.Equal([]byte(proof), []byte(linkProof(p.Secret, n.id.ACEID(), from))) {
+			link = &p
 		}
 	}
-	return nil, "", err
+	return link, name, err
 }
 
 // noteFor returns the note that an unfinished pairing adds to a contact packet, or "".
 func (n *Node) noteFor(ctx context.Context, peer, kind string) (note string, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
 		list, err := decodePairings(tx.PairingsWith(peer))
-		for _, p := range list {
+		for _, p := range slices.Backward(list) {
 			switch {
 			case p.Joining && p.State == PairingWaiting && kind == admission.Request:
 				note = pairingNote(linkProof(p.Secret, peer, n.id.ACEID()), p.OwnName)
 				return nil
-			case !p.Joining && (p.State == PairingAnswering || p.State == PairingPaired) && kind != admission.Rejected:
-				note = pairingNote(PairingPaired, p.OwnName)
+			case note == "" && !p.Joining && (p.State == PairingAnswering || p.State == PairingPaired) && kind != admission.Rejected:
+				note = pairingNote(p.pairedWord(), p.OwnName)
 			}
 		}
 		return err
@@ -90,12 +91,13 @@ func (n *Node) noteFor(ctx context.Context, peer, kind string) (note string, err
 }
 
 // pairingAnswered records that a relay has accepted a permit for a peer.
-func pairingAnswered(tx *store.Tx, peer string) error {
+func (n *Node) pairingAnswered(tx *store.Tx, peer string) error {
 	return changePairings(tx, peer, func(p *Pairing) error {
 		if p.State != PairingAnswering {
 			return nil
 		}
 		p.State = PairingPaired
+		n.features.WantTurn()
 		return tx.DeleteRequest(peer) // held while the reply was failing
 	})
 }
@@ -135,6 +137,12 @@ func (in *incoming) processPairing(tx *store.Tx, row store.Contact) (handled boo
 func (in *incoming) redeem(tx *store.Tx, row store.Contact, link Pairing, name string) error {
 	from, admitted := in.packet.From, row.State == string(admission.Admitted)
 	held := link.State == PairingConfirming
+	if link.State == PairingWaiting && link.Places > 0 {
+		var err error
+		if link, err = link.takePlace(tx, from, row, in.now); err != nil {
+			return err
+		}
+	}
 	switch {
 	case link.State == PairingWaiting || held && link.Peer == from:
 		link.Peer, link.PeerName, link.State = from, name, PairingAnswering
@@ -178,12 +186,14 @@ func (in *incoming) redeem(tx *store.Tx, row store.Contact, link Pairing, name s
 // (05#delivery-permits).
 func (in *incoming) finishJoin(tx *store.Tx, row store.Contact) (handled bool, err error) {
 	list, err := decodePairings(tx.PairingsWith(in.packet.From))
-	list = slices.DeleteFunc(list, func(p Pairing) bool { return !p.Joining || p.State != PairingWaiting && p.State != PairingClosed })
+	word, name := parseNote(in.contact.Note)
+	list = slices.DeleteFunc(list, func(p Pairing) bool {
+		return !p.awaitsReply() || p.ForRoom && in.contact.Kind != admission.Rejected && word != p.pairedWord()
+	})
 	if err != nil || len(list) == 0 || row.State == "" {
 		return false, err
 	}
 	join := list[len(list)-1]
-	word, name := parseNote(in.contact.Note)
 	in.result.Pairing = true
 	if in.contact.Kind == admission.Rejected {
 		join.State = PairingDeclined

@@ -35,7 +35,7 @@ const (
 	version        = 1
 	hasCode        = 1 << 0
 	hasFingerprint = 1 << 1
-	unknownFlag    = 1 << 2
+	forRoom        = 1 << 2
 )
 
 const (
@@ -68,6 +68,8 @@ type Link struct {
 	Code relayapi.RegistrationCode
 	// Fingerprint, if not "", identifies the TLS key of Relay; see [relayapi.Fingerprint].
 	Fingerprint string
+	// ForRoom says that the link admits several holders, each to a room of the inviter.
+	ForRoom bool
 
 	secret *[SecretBytes]byte // a pointer, because fmt shows the fields of unexported structs
 }
@@ -100,6 +102,9 @@ func (l Link) Reveal() string {
 	}
 	if len(fingerprint) > 0 {
 		token[0] |= hasFingerprint
+	}
+	if l.ForRoom {
+		token[0] |= forRoom
 	}
 	token = append(append(token, id...), secret[:]...)
 	token = binary.BigEndian.AppendUint32(token, uint32(min(max(l.ExpiresAt, 0), math.MaxUint32)))
@@ -168,7 +173,7 @@ func decode(at addresses, fragment string) (Link, error) {
 		return Link{}, err
 	}
 	fields := bytes.NewBuffer(token[1:])
-	l := Link{Relay: relay, Inviter: wire.ACEID(hex.EncodeToString(fields.Next(sha256.Size)))}
+	l := Link{Relay: relay, Inviter: wire.ACEID(hex.EncodeToString(fields.Next(sha256.Size))), ForRoom: token[0]&forRoom != 0}
 	l = l.WithSecret([SecretBytes]byte(fields.Next(SecretBytes)))
 	l.ExpiresAt = int64(binary.BigEndian.Uint32(fields.Next(4)))
 	if token[0]&hasCode != 0 {
@@ -190,7 +195,7 @@ func readToken(text string) ([]byte, error) {
 	if err != nil {
 		return nil, ErrMistyped
 	}
-	if head[0]>>3 != version || head[0]&unknownFlag != 0 {
+	if head[0]>>3 != version {
 		return nil, ErrNewer
 	}
 	size := 1 + sha256.Size + SecretBytes + 4 + checksumBytes

@@ -3,9 +3,22 @@ package app
 import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/feature"
+	"github.com/ace-toolkit/ace/internal/room"
 )
 
 // features lists what is attached to each endpoint of a session.
 func (s *Session) features() []func(*core.Endpoint) feature.Hooks {
-	return []func(*core.Endpoint) feature.Hooks{}
+	return []func(*core.Endpoint) feature.Hooks{
+		func(e *core.Endpoint) feature.Hooks { return s.roomsOf(e).Hooks() },
+	}
+}
+
+// Rooms returns the rooms of the current endpoint.
+func (s *Session) Rooms() room.Rooms { return s.roomsOf(s.Endpoint()) }
+
+func (s *Session) roomsOf(e *core.Endpoint) room.Rooms {
+	return room.Rooms{Endpoint: e, IsList: func(name string) bool {
+		_, ok := s.app.Config().Lists[name]
+		return ok
+	}}
 }

@@ -89,7 +89,8 @@ type Message struct {
 	Type     string
 	ThreadID string // "" for none
 	Body     wire.Value
-	SentAt   int64 // by the sender's clock; [Tx.Queue] ignores it
+	SentAt   int64  // by the sender's clock; [Tx.Queue] ignores it
+	Sender   string // for Hooks.Queued: the policy.Sender that wrote it
 }
 
 // SQL is a feature's access to the store within one transaction. Arguments and
@@ -142,6 +143,17 @@ func (tx *Tx) Queue(m Message) (id string, err error) {
 func (tx *Tx) Judge(peer, messageType string) error {
 	return tx.host.outbox.Judge(tx.Store, peer, messageType, tx.Now)
 }
+
+// Copy queues an outgoing message again for another peer, also a file. The copy is held if the
+// original still is, and the rules for the original's sender apply, but not the budget. A copy
+// that cannot be sent fails in the outbox. The next turn sends it.
+func (tx *Tx) Copy(messageID, peer, sender string) error {
+	tx.host.SendSoon(peer)
+	return tx.host.outbox.Copy(tx.Store, messageID, peer, sender, tx.Now)
+}
+
+// Contacts returns the operations on contacts.
+func (tx *Tx) Contacts() Contacts { return tx.host.outbox.Contacts(tx.Store, tx.Now) }
 
 // WantTurn makes a listener in this process run Hooks.Turn after the transaction.
 func (tx *Tx) WantTurn() { tx.host.WantTurn() }

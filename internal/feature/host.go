@@ -11,8 +11,8 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 )
 
-// Host connects the features of one endpoint to it. Features use [Host.View], [Host.Update]
-// and [Host.Turn]. The other methods are for the endpoint.
+// Host connects the features of one endpoint to it. Features use [Host.View], [Host.Update],
+// [Host.Find] and [Host.Turn]. The other methods are for the endpoint.
 type Host struct {
 	config Config
 	outbox Outbox
@@ -30,12 +30,16 @@ type Config struct {
 	Now      func() (int64, error)
 	// Send attempts the due messages to the given peers.
 	Send func(ctx context.Context, peers map[string]bool) error
+	// Find implements [Host.Find].
+	Find func(ctx context.Context, relay, peer string) error
 }
 
-// Outbox implements [Tx.Queue] and [Tx.Judge].
+// Outbox implements the methods of [Tx] with the same names.
 type Outbox struct {
-	Queue func(tx *store.Tx, m Message, now int64) (id string, err error)
-	Judge func(tx *store.Tx, peer, messageType string, now int64) error
+	Queue    func(tx *store.Tx, m Message, now int64) (id string, err error)
+	Judge    func(tx *store.Tx, peer, messageType string, now int64) error
+	Copy     func(tx *store.Tx, messageID, peer, sender string, now int64) error
+	Contacts func(tx *store.Tx, now int64) Contacts
 }
 
 // NewHost returns a host. It is usable after [Host.Bind].
@@ -69,6 +73,12 @@ func (h *Host) transact(ctx context.Context, run func(context.Context, func(*sto
 
 func (h *Host) wrap(tx *store.Tx, now int64) *Tx {
 	return &Tx{SQL: tx.ForFeature(), Store: tx, Now: now, host: h}
+}
+
+// Find looks up a peer and pins it. It asks relay first, unless that is "". The policy for the
+// addresses of peers' relays applies. Codes: those of core.Endpoint.Lookup.
+func (h *Host) Find(ctx context.Context, relay, peer string) error {
+	return h.config.Find(ctx, relay, peer)
 }
 
 // Turn runs every Hooks.Turn, and then sends what features have queued in this process. A
@@ -169,7 +179,8 @@ func (h *Host) Receive(tx *store.Tx, m Message, now int64, save func() error) er
 }
 
 // Enqueue is [Host.Receive] for an outgoing message and Hooks.Queued.
-func (h *Host) Enqueue(tx *store.Tx, m Message, now int64, save func() error) error {
+func (h *Host) Enqueue(tx *store.Tx, m Message, sender string, now int64, save func() error) error {
+	m.Sender = sender
 	queued := func(f Hooks) func(*Tx, Message) error { return f.Queued }
 	if !h.has(queued) {
 		return save()

@@ -1,0 +1,121 @@
+package delivery
+
+import (
+	"cmp"
+	"math"
+
+	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/core/audit"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/feature"
+)
+
+// featureContacts implements [feature.Contacts].
+type featureContacts struct {
+	n   *Node
+	tx  *store.Tx
+	now int64
+}
+
+func (n *Node) contactsForFeature(tx *store.Tx, now int64) feature.Contacts {
+	return featureContacts{n, tx, now}
+}
+
+func (c featureContacts) Pairings() ([]feature.Pairing, error) {
+	stored, err := allPairings(c.tx, c.now)
+	list := make([]feature.Pairing, len(stored))
+	for i, p := range stored {
+		list[i] = feature.Pairing{
+			ID: p.ID, Link: p.Link, Joining: p.Joining, ForRoom: p.ForRoom, Room: p.Room, Places: p.Places,
+			State: p.State, Peer: p.Peer, PeerName: p.PeerName, WasContact: p.WasContact,
+		}
+	}
+	return list, err
+}
+
+func (c featureContacts) FinishJoin(id string) error {
+	list, err := decodePairings(c.tx.Pairings())
+	for _, p := range list {
+		if p.ID == id && p.awaitsReply() {
+			p.State = PairingPaired
+			return p.save(c.tx)
+		}
+	}
+	return err
+}
+
+func (c featureContacts) CancelLinks(room string) (cancelled int, err error) {
+	list, err := allPairings(c.tx, c.now)
+	for _, p := range list {
+		if err == nil && !p.Joining && p.Room == room && (p.State == PairingWaiting || p.State == PairingConfirming) {
+			cancelled, err = cancelled+1, p.cancel(c.tx, c.now)
+		}
+	}
+	return cancelled, err
+}
+
+func (c featureContacts) HoldsPermit(id string) (bool, error) {
+	p, err := c.n.loadPeer(c.tx, id, c.now)
+	if err != nil {
+		return false, err
+	}
+	permit, err := c.n.heldPermit(c.tx, p, c.now)
+	return permit != nil, err
+}
+
+func (c featureContacts) Admit(id string) error {
+	row, _, err := c.tx.Contact(id, c.now)
+	if err == nil && row.State == string(admission.Blocked) {
+		err = fault.New(fault.NotPermitted, "%s is blocked", id)
+	}
+	if err == nil {
+		_, _, err = admitInvitee(c.tx, id, c.now)
+	}
+	return err
+}
+
+func (c featureContacts) IssuePermit(id string) ([]byte, error) {
+	permit, err := c.n.issue(id, c.now)
+	if err != nil {
+		return nil, err
+	}
+	return permit.Raw(), c.n.issued(c.tx, id, permit, c.now)
+}
+
+func (c featureContacts) HoldPermit(id string, raw []byte) error {
+	pin, err := c.n.loadPin(c.tx, id, c.now)
+	if err != nil || pin == nil {
+		return cmp.Or[error](err, fault.New(fault.InvalidAuthorization, "%s has not been looked up", id))
+	}
+	permit, err := decodePermit(raw)
+	if err == nil {
+		err = permit.Verify(pin, id, c.n.id.ACEID(), c.now)
+	}
+	if err != nil {
+		return fault.New(fault.InvalidAuthorization, "the permit of %s is invalid: %v", id, err)
+	}
+	return c.n.hold(c.tx, id, pin, permit, c.now)
+}
+
+func (c featureContacts) End(id string) (int64, error) {
+	r, err := c.n.revocation(c.tx, id, c.now)
+	if err != nil {
+		return 0, err
+	}
+	pending, err := c.tx.OutboxPending(math.MaxInt64)
+	for _, e := range pending {
+		if err == nil && e.Peer == id && !e.Control {
+			e.State, e.SettledAt, e.Reason = store.Expired, c.now, ReasonRevoked
+			err = c.tx.SaveOutbox(e)
+		}
+	}
+	if err == nil {
+		_, err = endContact(c.tx, id, audit.ContactRevoked, ReasonRevoked, c.now)
+	}
+	if err != nil {
+		return 0, err
+	}
+	// A revocation without the peer's permit sends no notice.
+	return r.IssuedUntil, cmp.Or(c.tx.DeletePermits(id), c.tx.SetRevocation(id, store.Revocation{IssuedUntil: r.IssuedUntil}))
+}

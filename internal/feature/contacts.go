@@ -1,0 +1,38 @@
+package feature
+
+// Contacts is what a feature may do with contacts, within one transaction.
+type Contacts interface {
+	// Pairings returns the links and joins, oldest first.
+	Pairings() ([]Pairing, error)
+	// FinishJoin marks an unanswered join as paired.
+	FinishJoin(id string) error
+	// CancelLinks cancels the unused places of a room's links, and returns how many links
+	// had some.
+	CancelLinks(room string) (int, error)
+	// HoldsPermit reports whether a valid permit from a peer is held.
+	HoldsPermit(peer string) (bool, error)
+	// Admit admits a peer that is not blocked. The caller has the owner's consent.
+	Admit(peer string) error
+	// IssuePermit returns a new permit for an admitted peer, in canonical JSON.
+	IssuePermit(peer string) ([]byte, error)
+	// HoldPermit verifies and stores the permit of a pinned peer. Code: invalid_authorization.
+	HoldPermit(peer string, permit []byte) error
+	// End revokes a contact without notifying it. The unfinished messages to it expire, so
+	// their sender is told. End returns the IssuedUntil of the revocation.
+	End(peer string) (issuedUntil int64, err error)
+}
+
+// Pairing is a link, one used place of a link, or a join.
+type Pairing struct {
+	ID       string
+	Link     string // the ID of the link whose place this is, or ""
+	Joining  bool
+	ForRoom  bool
+	Room     string // the room's ID; for a join, the local name that the user chose, or ""
+	Places   int    // of a room's link that are still unused
+	State    string
+	Peer     string
+	PeerName string // untrusted
+	// WasContact says that the peer was admitted before this pairing.
+	WasContact bool
+}

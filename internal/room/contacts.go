@@ -1,0 +1,329 @@
+package room
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/feature"
+)
+
+// Members become contacts of each other without opening a card. The later one issues a
+// permit, the owner forwards it, and the earlier one connects with it (05#invitations).
+
+const (
+	// earlierWait is how long a member waits for a later one's permit before it offers its own.
+	earlierWait = day
+	// introduceAgain is the time between two offers of a permit to the same member.
+	introduceAgain = 3 * day
+	// connectAgain is the time between two attempts to use a forwarded permit.
+	connectAgain = 10
+	// concurrentConnects keeps a silent relay from delaying the members at other relays.
+	concurrentConnects = 8
+)
+
+// Connection says whether this identity can write to a member.
+type Connection string
+
+// The values of a [Connection].
+const (
+	Connected   Connection = "connected"
+	Introducing Connection = "introducing" // posts wait in the outbox
+	Refused     Connection = "refused"     // the user has blocked or revoked the member
+)
+
+// Status is what this identity knows of another member.
+type Status struct {
+	Connection Connection
+	// Reported says that the member has the roster, and that this identity has forwarded its
+	// permits. Only the owner learns that.
+	Reported bool
+}
+
+// Statuses returns the status of each other present member, by ACE ID.
+func (r Rooms) Statuses(ctx context.Context, room Room) (all map[string]Status, err error) {
+	err = r.view(ctx, func(tx txn) error {
+		all = map[string]Status{}
+		for _, m := range room.Present() {
+			if m.ACEID == tx.self {
+				continue
+			}
+			s := Status{Connection: Introducing}
+			connected, err := tx.isConnected(m.ACEID)
+			refused, err2 := tx.isRefused(m.ACEID)
+			_, err3 := tx.Row("SELECT reported FROM room_member WHERE room = ? AND peer = ?", []any{room.ID, m.ACEID}, &s.Reported)
+			if err := cmp.Or(err, err2, err3); err != nil {
+				return err
+			}
+			if connected {
+				s.Connection = Connected
+			} else if refused {
+				s.Connection = Refused
+			}
+			all[m.ACEID] = s
+		}
+		return nil
+	})
+	return all, err
+}
+
+func (tx txn) admission(peer string) (admission.State, error) {
+	row, _, err := tx.Store.Contact(peer, tx.Now)
+	return admission.State(row.State), err
+}
+
+func (tx txn) isConnected(peer string) (bool, error) {
+	if state, err := tx.admission(peer); err != nil || state != admission.Admitted {
+		return false, err
+	}
+	return tx.Contacts().HoldsPermit(peer)
+}
+
+// isRefused reports whether the user has blocked or revoked a peer. No roster lifts that.
+func (tx txn) isRefused(peer string) (bool, error) {
+	state, err := tx.admission(peer)
+	if err != nil || state != admission.Stranger {
+		return state == admission.Blocked, err
+	}
+	revocation, revoked, err := tx.Store.Revocation(peer)
+	if err != nil || !revoked {
+		return false, err
+	}
+	byRoom, err := tx.exists("SELECT 1 FROM room_contact WHERE peer = ? AND revoked_until = ?", peer, revocation.IssuedUntil)
+	return !byRoom, err
+}
+
+// sharesRoom reports whether this identity and a peer are both members of some room.
+func (tx txn) sharesRoom(peer string) (bool, error) {
+	return tx.exists("SELECT 1 FROM room_member JOIN room ON id = room WHERE peer = ? AND NOT gone AND state = 'member'", peer)
+}
+
+func (tx txn) markAdmitted(peer string) error {
+	return tx.run("INSERT OR REPLACE INTO room_contact VALUES (?, 1, 0)", peer)
+}
+
+// admit admits a member unless the user refuses it, and reports whether it is admitted.
+func (tx txn) admit(peer string) (bool, error) {
+	state, err := tx.admission(peer)
+	if err != nil || state == admission.Admitted {
+		return err == nil, err
+	}
+	if refused, err := tx.isRefused(peer); err != nil || refused {
+		return false, err
+	}
+	if state == admission.Stranger { // the user has asked a pending peer for contact
+		err = tx.markAdmitted(peer)
+	}
+	return true, cmp.Or(err, tx.Contacts().Admit(peer))
+}
+
+// welcome prepares the contact with a member who is new to this identity.
+func (tx txn) welcome(room *Room, m Member) error {
+	if room.State != Joined {
+		return nil
+	}
+	introduceAt := tx.Now
+	// No message can be queued for a peer whose admission was ended, until it is admitted again.
+	ended, err := tx.exists("SELECT 1 FROM room_contact WHERE peer = ? AND revoked_until <> 0", m.ACEID)
+	if own, _ := room.Member(tx.self); own.Joined < m.Joined && !ended {
+		introduceAt += earlierWait
+	}
+	return cmp.Or(err,
+		tx.run("UPDATE room_member SET introduce_at = ? WHERE room = ? AND peer = ?", introduceAt, room.ID, m.ACEID),
+		tx.adoptPosts(room.ID, m.ACEID))
+}
+
+// introduce offers a permit to each member that is due one. This identity's own row is due
+// once, so that the owner gets a report even if there is nobody to introduce.
+func (tx txn) introduce() error {
+	ids, err := tx.texts("SELECT DISTINCT +room FROM room_member WHERE introduce_at > 0 AND introduce_at <= ?", tx.Now)
+	for i := 0; err == nil && i < len(ids); i++ {
+		var room Room
+		if room, _, err = tx.room(ids[i]); err == nil {
+			err = tx.introduceIn(room)
+		}
+	}
+	return err
+}
+
+func (tx txn) introduceIn(room Room) error {
+	due, err := tx.texts("SELECT peer FROM room_member WHERE room = ? AND introduce_at > 0 AND introduce_at <= ?", room.ID, tx.Now)
+	if err != nil {
+		return err
+	}
+	body := report{Room: room.ID, Number: room.version.Number}
+	for _, peer := range due[:min(len(due), MaxMembers)] {
+		next := int64(0)
+		if room.State == Joined && room.Has(peer) && peer != tx.self {
+			if next, err = tx.offerPermit(&body, peer); err != nil {
+				return err
+			}
+		}
+		if err := tx.run("UPDATE room_member SET introduce_at = ? WHERE room = ? AND peer = ?", next, room.ID, peer); err != nil {
+			return err
+		}
+	}
+	if room.State != Joined || len(body.Permits) == 0 && !slices.Contains(due, tx.self) {
+		return nil
+	}
+	forwarder, err := tx.forwarder(room)
+	if err == nil && forwarder != tx.self {
+		_, err = tx.send(forwarder, reportType, body)
+	}
+	return err
+}
+
+// offerPermit adds a permit for a member to a report if one is needed, and returns when to
+// look at the member again, or 0. Once connected, members resume like other contacts.
+func (tx txn) offerPermit(body *report, peer string) (next int64, err error) {
+	if connected, err := tx.isConnected(peer); err != nil || connected {
+		return 0, err
+	}
+	if admitted, err := tx.admit(peer); err != nil || !admitted {
+		return tx.Now + introduceAgain, err
+	}
+	text, err := tx.Contacts().IssuePermit(peer)
+	body.Permits = append(body.Permits, permit{peer, string(text)})
+	return tx.Now + introduceAgain, err
+}
+
+// forwarder returns the member that is to forward permits. That is the owner, but a new
+// owner may itself be among those who cannot be reached yet.
+func (tx txn) forwarder(room Room) (string, error) {
+	for _, m := range append([]Member{{ACEID: room.Owner}}, room.Present()...) {
+		if connected, err := tx.isConnected(m.ACEID); err != nil || connected {
+			return m.ACEID, err
+		}
+	}
+	return room.Owner, nil
+}
+
+// onPermit stores a forwarded permit. The roster that lists its issuer may still be on its way.
+func (tx txn) onPermit(from string, body forwarded) error {
+	room, _, err := tx.room(body.Room)
+	if err != nil || room.State != Joined || !room.Has(from) || !wire.IsACEID(body.ACEID) {
+		return err
+	}
+	return tx.run(`INSERT OR REPLACE INTO room_permit SELECT ?1, ?2, ?3, ?4, ?5, ?5
+		WHERE (SELECT count(*) FROM room_permit WHERE room = ?1 AND forwarder = ?2) < ?6`,
+		room.ID, from, body.ACEID, []byte(body.Permit), tx.Now, int64(2*MaxMembers))
+}
+
+// storedPermit is a forwarded permit whose issuer is on the roster.
+type storedPermit struct {
+	room, forwarder, issuer, relay string
+	text                           []byte
+}
+
+// connect uses the forwarded permits that are due.
+func (r Rooms) connect(ctx context.Context) error {
+	var due []storedPermit
+	if err := r.update(ctx, func(tx txn) (err error) { due, err = tx.claimPermits(); return err }); err != nil {
+		return err
+	}
+	var running sync.WaitGroup
+	failures, slots := make([]error, len(due)), make(chan struct{}, concurrentConnects)
+	for i, p := range due {
+		slots <- struct{}{}
+		running.Go(func() {
+			failures[i] = r.connectWith(ctx, p)
+			<-slots
+		})
+	}
+	running.Wait()
+	return errors.Join(failures...)
+}
+
+// usablePermit matches a permit that is due, and whose issuer is a member.
+const usablePermit = `try_at <= ?1 AND EXISTS (SELECT 1 FROM room_member m JOIN room r ON r.id = m.room
+	WHERE m.room = room_permit.room AND peer = issuer AND NOT gone AND state = 'member')`
+
+// claimPermits returns the permits to use now, and postpones them for other processes.
+func (tx txn) claimPermits() (due []storedPermit, err error) {
+	if err := tx.run("DELETE FROM room_permit WHERE try_at <= ? AND stored_at <= ?", tx.Now, tx.Now-wire.MaxPermitLifetime); err != nil {
+		return nil, err
+	}
+	var p storedPermit
+	err = tx.Rows("SELECT room, forwarder, issuer, (SELECT relay FROM room_member m WHERE m.room = room_permit.room AND peer = issuer), permit FROM room_permit WHERE "+usablePermit,
+		[]any{tx.Now}, func() error { due, p.text = append(due, p), nil; return nil }, &p.room, &p.forwarder, &p.issuer, &p.relay, &p.text)
+	return due, cmp.Or(err, tx.run("UPDATE room_permit SET try_at = ?2 WHERE "+usablePermit, tx.Now, tx.Now+connectAgain))
+}
+
+// connectWith looks up a permit's issuer and asks it for contact. The permit is kept while
+// the issuer is away. After a failed request, upkeep repeats it as a permit refresh.
+func (r Rooms) connectWith(ctx context.Context, p storedPermit) error {
+	// The roster's relay is remote input, so the policy for peers' addresses applies.
+	if err := r.Endpoint.FeatureHost().Find(ctx, p.relay, p.issuer); err != nil {
+		if fault.CodeOf(err).Retryable() {
+			return err
+		}
+		return nil
+	}
+	var held bool
+	err := r.update(ctx, func(tx txn) (err error) {
+		if held, err = tx.admit(p.issuer); err == nil && held {
+			err = tx.Contacts().HoldPermit(p.issuer, p.text)
+		}
+		if errors.Is(err, fault.InvalidAuthorization) { // its issuer offers another
+			held, err = false, nil
+		}
+		return cmp.Or(err, tx.run("DELETE FROM room_permit WHERE room = ? AND forwarder = ? AND issuer = ? AND permit = ?", p.room, p.forwarder, p.issuer, p.text))
+	})
+	if err == nil && held {
+		_, err = r.Endpoint.Connect(ctx, p.issuer, "", "")
+	}
+	return err
+}
+
+// endAdmissions ends the admissions that only rooms gave, once no room needs them. A peer
+// that the user has named or paired with stays a contact. The posts that this identity wrote
+// before it left a room get their outcome first.
+func (tx txn) endAdmissions() error {
+	peers, err := tx.texts(`SELECT peer FROM room_contact c WHERE review = 1 AND NOT EXISTS (SELECT 1 FROM room_task WHERE peer = c.peer)
+		AND NOT EXISTS (SELECT 1 FROM outbox o CROSS JOIN room_copy p USING (message_id) JOIN room r ON r.id = p.room
+			WHERE o.state = 'pending' AND +o.peer = c.peer AND r.state = 'left') /* scans: only pending messages */`)
+	for i := 0; err == nil && i < len(peers); i++ {
+		err = tx.review(peers[i])
+	}
+	return err
+}
+
+func (tx txn) review(peer string) error {
+	shares, err := tx.sharesRoom(peer)
+	invited, err2 := tx.exists("SELECT 1 FROM room_invitation WHERE peer = ? AND (outgoing OR own_name <> '')", peer)
+	state, err3 := tx.admission(peer)
+	if err := cmp.Or(err, err2, err3); err != nil || shares || invited || state != admission.Admitted {
+		return cmp.Or(err, tx.run("UPDATE room_contact SET review = 0 WHERE peer = ?", peer))
+	}
+	name, err := tx.Store.Name(peer)
+	pairings, err2 := tx.Contacts().Pairings()
+	if err := cmp.Or(err, err2); err != nil {
+		return err
+	}
+	pairings = slices.DeleteFunc(pairings, func(p feature.Pairing) bool { return p.Peer != peer })
+	if name != "" || slices.ContainsFunc(pairings, func(p feature.Pairing) bool { return !p.ForRoom && p.State == core.PairingPaired }) {
+		return tx.run("DELETE FROM room_contact WHERE peer = ?", peer)
+	}
+	for _, p := range pairings { // a roster may be on its way
+		if used, err := tx.exists("SELECT 1 FROM room_pairing WHERE pairing = ?", p.ID); err != nil || !used && (p.State == core.PairingPaired || core.Pairing{State: p.State}.Unfinished()) {
+			return err
+		}
+	}
+	until, err := tx.Contacts().End(peer)
+	return cmp.Or(err, tx.run("UPDATE room_contact SET review = 0, revoked_until = ? WHERE peer = ?", until, peer))
+}
+
+// forget drops what rooms hold about a peer that the user forgets. The peer stays on the
+// rosters, and is admitted again while it shares a room.
+func (tx txn) forget(peer string) error {
+	return cmp.Or(
+		tx.run("DELETE FROM room_invitation WHERE peer = ?", peer),
+		tx.run("UPDATE room_member SET introduce_at = ? WHERE peer = ?", tx.Now, peer),
+	)
+}

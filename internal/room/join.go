@@ -1,0 +1,225 @@
+package room
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/feature"
+	"github.com/ace-toolkit/ace/internal/threadid"
+)
+
+const (
+	// invitationSeconds is how long an invitation to a contact can be accepted.
+	invitationSeconds = 30 * day
+	// maxInvitations limits the undecided invitations from one contact.
+	maxInvitations = 20
+)
+
+// Invitation is an offer of membership between contacts, which needs no link.
+type Invitation struct {
+	Room      string // ID
+	Peer      string // the contact who invites, or who is invited
+	Outgoing  bool
+	Title     string // untrusted
+	Members   int    // untrusted
+	ExpiresAt int64
+	Accepted  bool // this identity has accepted it, and awaits the roster
+
+	name, ownName string
+}
+
+// Invitations returns the open invitations of both directions, oldest first.
+func (r Rooms) Invitations(ctx context.Context) (list []Invitation, err error) {
+	err = r.view(ctx, func(tx txn) error {
+		list, err = tx.invitations()
+		return err
+	})
+	return list, err
+}
+
+func (tx txn) invitations() (list []Invitation, err error) {
+	var i Invitation
+	var members int64
+	err = tx.Rows("SELECT room, peer, outgoing, title, members, expires_at, name, own_name FROM room_invitation WHERE expires_at > ? ORDER BY expires_at", []any{tx.Now},
+		func() error {
+			i.Members, i.Accepted = int(members), i.ownName != ""
+			list = append(list, i)
+			return nil
+		}, &i.Room, &i.Peer, &i.Outgoing, &i.Title, &members, &i.ExpiresAt, &i.name, &i.ownName)
+	return list, err
+}
+
+func (tx txn) invitation(room, peer string, outgoing bool) (Invitation, bool, error) {
+	list, err := tx.invitations()
+	if i := slices.IndexFunc(list, func(i Invitation) bool { return i.Room == room && i.Peer == peer && i.Outgoing == outgoing }); i >= 0 {
+		return list[i], true, err
+	}
+	return Invitation{}, false, err
+}
+
+func (tx txn) saveInvitation(peer string, outgoing bool, body invite) error {
+	return tx.run(`INSERT INTO room_invitation (room, peer, outgoing, title, members, expires_at) VALUES (?, ?, ?, ?, ?, ?)
+		ON CONFLICT DO UPDATE SET title = excluded.title, members = excluded.members, expires_at = excluded.expires_at`,
+		body.Room, peer, outgoing, body.Title, int64(body.Members), tx.Now+invitationSeconds)
+}
+
+func (tx txn) dropInvitation(room, peer string, outgoing bool) error {
+	if err := tx.run("UPDATE room_contact SET review = 1 WHERE peer = ?", peer); err != nil {
+		return err
+	}
+	return tx.run("DELETE FROM room_invitation WHERE room = ? AND peer = ? AND outgoing = ?", room, peer, outgoing)
+}
+
+func (tx txn) onInvite(from string, body invite) error {
+	if !threadid.IsRoomID(body.Room) || !isName(body.Title) {
+		return fault.New(fault.InvalidBody, "the invitation has a malformed ID or title")
+	}
+	if room, _, err := tx.room(body.Room); err != nil || room.State == Joined {
+		return cmp.Or(err, tx.ensureTask(room.ID, room.Owner, reportType)) // it may have been removed
+	}
+	var open int64
+	if _, err := tx.Row("SELECT count(*) FROM room_invitation WHERE peer = ? AND NOT outgoing AND room <> ?", []any{from, body.Room}, &open); err != nil {
+		return err
+	}
+	if open >= maxInvitations {
+		return fault.New(fault.NotPermitted, "too many invitations from this peer are undecided")
+	}
+	return tx.saveInvitation(from, false, body)
+}
+
+// Accept accepts an invitation. The room appears when the owner has answered. name is the
+// local name, or "" for the title. ownName is the name that the other members see.
+//
+// Code: invalid_argument, with [ErrNameTaken] if another name is needed.
+func (r Rooms) Accept(ctx context.Context, i Invitation, name, ownName string) error {
+	return r.change(ctx, func(tx txn) error {
+		name, err := tx.chosenName(cmp.Or(name, i.Title), i.Room)
+		if err != nil {
+			return err
+		}
+		changed, err := tx.Exec("UPDATE room_invitation SET name = ?, own_name = ? WHERE room = ? AND peer = ? AND NOT outgoing AND expires_at > ?",
+			name, nameFrom(ownName, "member"), i.Room, i.Peer, tx.Now)
+		if err == nil && changed == 0 {
+			err = fault.New(fault.InvalidArgument, "the invitation has expired; ask for a new one")
+		}
+		return cmp.Or(err, tx.renewTask(i.Room, i.Peer, reportType))
+	})
+}
+
+// Decline removes an invitation, and tells its sender.
+func (r Rooms) Decline(ctx context.Context, i Invitation) error {
+	return r.change(ctx, func(tx txn) error {
+		body := leave{Room: i.Room}
+		_, err := tx.Row("SELECT joined FROM room_invitation WHERE room = ? AND peer = ? AND NOT outgoing", []any{i.Room, i.Peer}, &body.Joined)
+		if err == nil {
+			_, err = tx.send(i.Peer, leaveType, body)
+		}
+		return cmp.Or(err, tx.dropInvitation(i.Room, i.Peer, false))
+	})
+}
+
+// CheckName checks the local name for a room that is joined with a link. The caller then
+// passes it to [core.Endpoint.Join] as the petname.
+//
+// Code: invalid_argument, with [ErrNameTaken] if another name is needed.
+func (r Rooms) CheckName(ctx context.Context, name string) error {
+	return r.view(ctx, func(tx txn) error {
+		_, err := tx.chosenName(name, "")
+		return err
+	})
+}
+
+// OfJoin returns the room into which a pairing has led. It finds none before the roster
+// has arrived.
+func (r Rooms) OfJoin(ctx context.Context, pairingID string) (room Room, found bool, err error) {
+	err = r.view(ctx, func(tx txn) error {
+		var id string
+		if _, err := tx.Row("SELECT room FROM room_pairing WHERE pairing = ?", []any{pairingID}, &id); err != nil {
+			return err
+		}
+		room, found, err = tx.room(id)
+		return err
+	})
+	return room, found, err
+}
+
+// useJoin spends the join that a roster names. It reports false if there is no unspent one.
+func (tx txn) useJoin(from string, first roster) (join feature.Pairing, ok bool, err error) {
+	if first.Link == "" {
+		return join, false, nil
+	}
+	list, err := tx.Contacts().Pairings()
+	i := slices.IndexFunc(list, func(p feature.Pairing) bool {
+		open := p.State == core.PairingWaiting || p.State == core.PairingClosed || p.State == core.PairingPaired
+		return p.Joining && p.ForRoom && p.ID == first.Link && p.Peer == from && open
+	})
+	if err != nil || i < 0 {
+		return join, false, err
+	}
+	ok, err = tx.usePairing(list[i], first.Room)
+	return list[i], ok, cmp.Or(err, tx.Contacts().FinishJoin(first.Link))
+}
+
+// usePairing records that a pairing has put somebody into a room, unless it already has.
+func (tx txn) usePairing(p feature.Pairing, room string) (first bool, err error) {
+	added, err := tx.Exec("INSERT INTO room_pairing VALUES (?, ?) ON CONFLICT DO NOTHING", p.ID, room)
+	if err != nil || added == 0 || p.WasContact {
+		return added > 0, err
+	}
+	return true, tx.markAdmitted(p.Peer)
+}
+
+// onFirstRoster handles a roster of a room to which this identity does not belong. Nobody
+// is put into a room without joining it, so a roster that was not asked for is only an
+// invitation. former is the zero Room unless this identity was a member before.
+func (tx txn) onFirstRoster(from string, first roster, former Room) error {
+	own, _ := findMember(first.Members, tx.self)
+	if before, was := former.Member(tx.self); !first.has(tx.self) || was && own.Joined <= before.Joined {
+		if former.State == Left && first.has(tx.self) { // the sender has missed that
+			return tx.ensureTask(first.Room, from, leaveType)
+		}
+		return nil
+	}
+	join, joining, err := tx.useJoin(from, first)
+	if err != nil {
+		return err
+	}
+	invited, _, err := tx.invitation(first.Room, from, false)
+	if err != nil {
+		return err
+	}
+	if !joining && !invited.Accepted {
+		return cmp.Or(
+			tx.onInvite(from, invite{first.Room, first.Title, min(len(Room{Members: first.Members}.Present()), MaxMembers)}),
+			tx.run("UPDATE room_invitation SET joined = ? WHERE room = ? AND peer = ? AND NOT outgoing", own.Joined, first.Room, from),
+		)
+	}
+	room := Room{ID: first.Room, State: Joined}
+	if room.Name, err = tx.freeName(cmp.Or(join.Room, invited.name, former.Name, first.Title), room.ID); err != nil {
+		return err
+	}
+	return tx.enter(&room, from, first)
+}
+
+// enter makes this identity a member. Joining is the explicit local decision to admit those
+// whom the roster lists (05#flow step 2).
+func (tx txn) enter(room *Room, from string, first roster) error {
+	for _, query := range []string{
+		"DELETE FROM room_member WHERE room = ?", "DELETE FROM room_roster WHERE room = ?", "DELETE FROM room_invitation WHERE room = ?",
+	} {
+		if err := tx.run(query, room.ID); err != nil {
+			return err
+		}
+	}
+	// The key must be in every backup from which an owner may be restored.
+	if _, err := tx.key(room.ID); err != nil {
+		return err
+	}
+	if err := cmp.Or(tx.saveRoster(from, first), tx.apply(room, first)); err != nil || room.Owner != tx.self {
+		return err
+	}
+	return tx.publish(room)
+}

@@ -1,0 +1,114 @@
+package room
+
+import (
+	_ "embed"
+	"encoding/json"
+	"sync"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/feature"
+)
+
+// The control messages of the profile.
+const (
+	rosterType  = "ace-toolkit:room:roster:1"  // a roster, from the owner
+	restoreType = "ace-toolkit:room:restore:1" // a roster, back to a sender who has lost it
+	inviteType  = "ace-toolkit:room:invite:1"
+	reportType  = "ace-toolkit:room:report:1"
+	permitType  = "ace-toolkit:room:permit:1"
+	leaveType   = "ace-toolkit:room:leave:1"
+)
+
+//go:embed room.json
+var manifestText []byte
+
+var manifest = sync.OnceValue(func() *profile.Manifest {
+	m, err := profile.ParseManifest(manifestText)
+	if err != nil {
+		panic("ace: internal error: room manifest: " + err.Error())
+	}
+	return m
+})
+
+// Manifest returns the bundled profile ace-toolkit:room:1.
+func Manifest() *profile.Manifest { return manifest() }
+
+// invite offers a contact a place in a room.
+type invite struct {
+	Room    string `json:"room"`
+	Title   string `json:"title"`
+	Members int    `json:"members"`
+}
+
+// report tells which roster the sender has. With Name, it accepts an invitation.
+type report struct {
+	Room    string   `json:"room"`
+	Number  int64    `json:"number"`
+	Name    string   `json:"name,omitempty"`
+	Permits []permit `json:"permits,omitempty"` // to forward; ACEID is the subject
+}
+
+// permit is a delivery permit in its canonical JSON.
+type permit struct {
+	ACEID  string `json:"aceId"`
+	Permit string `json:"permit"`
+}
+
+// forwarded brings a member a permit. ACEID is the issuer.
+type forwarded struct {
+	Room string `json:"room"`
+	permit
+}
+
+// leave ends the sender's membership, or declines an invitation.
+type leave struct {
+	Room   string `json:"room"`
+	Joined int64  `json:"joined"`
+}
+
+func encode(body any) []byte {
+	text, _ := json.Marshal(body) // the bodies have only texts, integers and booleans
+	return text
+}
+
+// control handles a control message, whose body has matched its schema.
+func (tx txn) control(m feature.Message) error {
+	tx.WantTurn()
+	switch m.Type {
+	case rosterType:
+		return handle(m, tx.onRoster)
+	case restoreType:
+		return handle(m, tx.onRestore)
+	case inviteType:
+		return handle(m, tx.onInvite)
+	case reportType:
+		return handle(m, tx.onReport)
+	case permitType:
+		return handle(m, tx.onPermit)
+	}
+	return handle(m, tx.onLeave)
+}
+
+func handle[Body any](m feature.Message, on func(from string, body Body) error) error {
+	var body Body
+	if err := json.Unmarshal(m.Body.Canonical(), &body); err != nil {
+		return fault.Wrap(fault.InvalidBody, err)
+	}
+	return on(m.Peer, body)
+}
+
+// send queues a control message. It returns "" if the peer cannot get one: it is blocked,
+// or it is no contact.
+func (tx txn) send(peer, messageType string, body any) (messageID string, err error) {
+	value, err := wire.Parse(encode(body), wire.MaxJSONDepth)
+	if err != nil {
+		return "", fault.Wrap(fault.InvalidBody, err)
+	}
+	messageID, err = tx.Queue(feature.Message{Peer: peer, Type: messageType, Body: value})
+	if fault.CodeOf(err) == fault.NotPermitted {
+		return "", nil
+	}
+	return messageID, err
+}

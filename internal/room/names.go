@@ -1,0 +1,99 @@
+package room
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/store"
+)
+
+const maxNameLength = 32 // code points
+
+// fold returns the form in which names are stored and compared.
+func fold(name string) string { return store.NormalName(strings.ToLower(name)) }
+
+func isWordRune(r rune) bool { return unicode.IsLetter(r) || unicode.IsNumber(r) }
+
+// IsNameRune reports whether the name of a room or a member can contain a character.
+func IsNameRune(r rune) bool {
+	invisible := unicode.In(r, unicode.Other_Default_Ignorable_Code_Point, unicode.Variation_Selector)
+	return !invisible && (isWordRune(r) || unicode.IsMark(r) || r == '-' || r == '_')
+}
+
+// isName reports whether s can name a room or a member. It allows no "/", "+", "@" or ".",
+// so that team/bob+backend and a mention at the end of a sentence have one reading.
+func isName(s string) bool {
+	first, _ := utf8.DecodeRuneInString(s)
+	return isWordRune(first) && utf8.RuneCountInString(s) <= maxNameLength && !strings.ContainsFunc(s, func(r rune) bool { return !IsNameRune(r) })
+}
+
+// nameFrom turns any text into a name: "Ann Lee" becomes "ann-lee".
+func nameFrom(text, fallback string) string {
+	words := strings.FieldsFunc(fold(text), func(r rune) bool { return !IsNameRune(r) })
+	name := []rune(strings.TrimLeftFunc(strings.Join(words, "-"), func(r rune) bool { return !isWordRune(r) }))
+	return cmp.Or(string(name[:min(len(name), maxNameLength)]), fallback)
+}
+
+// numbered returns name for n = 1, and otherwise name with the suffix -n.
+func numbered(name string, n int) string {
+	if n == 1 {
+		return name
+	}
+	stem, suffix := []rune(name), "-"+strconv.Itoa(n)
+	return string(stem[:min(len(stem), maxNameLength-len(suffix))]) + suffix
+}
+
+// memberName returns the name for a member who wishes for one. A former member keeps its
+// name, and nobody else gets it.
+func (r Room) memberName(aceID, wish string) string {
+	if m, ok := r.Member(aceID); ok {
+		return m.Name
+	}
+	wish = nameFrom(wish, "member")
+	for n := 1; ; n++ {
+		if _, taken := r.Named(numbered(wish, n)); !taken {
+			return numbered(wish, n)
+		}
+	}
+}
+
+// holderOf says what already has a local name, or returns "" if the room may take it.
+func (tx txn) holderOf(name, room string) (string, error) {
+	if tx.isList != nil && tx.isList(name) {
+		return "a list", nil
+	}
+	if peer, err := tx.Store.PeerNamed(name); err != nil || peer != "" {
+		return "a contact", err
+	}
+	if other, err := tx.exists("SELECT 1 FROM room WHERE name = ? AND id <> ?", name, room); err != nil || other {
+		return "another room", err
+	}
+	return "", nil
+}
+
+// chosenName checks a local name that the user has typed. Code: invalid_argument.
+func (tx txn) chosenName(typed, room string) (string, error) {
+	name := fold(typed)
+	if !isName(name) {
+		return "", fault.New(fault.InvalidArgument, "a room's name has up to %d letters, digits, hyphens and underscores, such as %s", maxNameLength, nameFrom(typed, "team"))
+	}
+	holder, err := tx.holderOf(name, room)
+	if err == nil && holder != "" {
+		err = fault.Wrapf(fault.InvalidArgument, ErrNameTaken, "%s is the name of %s", name, holder)
+	}
+	return name, err
+}
+
+// freeName returns a wished local name, with a number if it is taken.
+func (tx txn) freeName(wish, room string) (string, error) {
+	wish = nameFrom(wish, "room")
+	for n := 1; ; n++ {
+		if holder, err := tx.holderOf(numbered(wish, n), room); err != nil || holder == "" {
+			return numbered(wish, n), err
+		}
+	}
+}

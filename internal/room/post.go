@@ -1,0 +1,205 @@
+package room
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/profile/file"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/feature"
+	"github.com/ace-toolkit/ace/internal/threadid"
+)
+
+// Post identifies a post. Its String is the thread ID of all of its copies.
+type Post = threadid.Post
+
+// ParsePost reads the post that a message claims to be. A received message is a post only
+// if [Rooms.PostOf] says so.
+func ParsePost(messageType, threadID string) (Post, bool) {
+	if messageType != profile.TextType && messageType != file.ID {
+		return Post{}, false
+	}
+	return threadid.ParsePost(threadID)
+}
+
+// Draft is a post that is ready to be queued: one message for each recipient, all with the
+// post's thread ID and in one call of core.Endpoint.EnqueueAll.
+type Draft struct {
+	Post
+	Recipients []Member
+	Refused    []Member // those whom the user has blocked or revoked; tell the author
+}
+
+// NewPost prepares a post. replyTo is the ID of another post, or "". If requestID was used
+// for a post before, the draft is that post again, with its recipients.
+//
+// Code: not_permitted, with [ErrNotMember] or [ErrAlone].
+func (r Rooms) NewPost(ctx context.Context, roomID, replyTo, requestID string) (d Draft, err error) {
+	err = r.view(ctx, func(tx txn) error {
+		room, err := tx.joined(roomID)
+		if err != nil {
+			return err
+		}
+		if d, err = tx.repeatedPost(room, requestID); err != nil || d.ID != "" {
+			return err
+		}
+		d = Draft{Post: Post{Room: room.ID, Roster: room.version.Number, ID: threadid.NewPostID(), ReplyTo: replyTo}}
+		for _, m := range room.Present() {
+			if refused, err := tx.isRefused(m.ACEID); err != nil {
+				return err
+			} else if refused {
+				d.Refused = append(d.Refused, m)
+			} else if m.ACEID != tx.self {
+				d.Recipients = append(d.Recipients, m)
+			}
+		}
+		if len(d.Recipients) == 0 {
+			return fault.Wrapf(fault.NotPermitted, ErrAlone, "room %s", room.Name)
+		}
+		return nil
+	})
+	return d, err
+}
+
+func (tx txn) repeatedPost(room Room, requestID string) (d Draft, err error) {
+	if requestID == "" {
+		return d, nil
+	}
+	for _, m := range room.Members {
+		entry, _, err := tx.Store.OutboxByRequest(m.ACEID, requestID)
+		if err != nil {
+			return Draft{}, err
+		}
+		if p, ok := ParsePost(entry.Type, entry.ThreadID); ok && p.Room == room.ID {
+			d.Post, d.Recipients = p, append(d.Recipients, m)
+		}
+	}
+	return d, nil
+}
+
+// queued records a copy of this identity's post.
+func (tx txn) queued(m feature.Message) error {
+	p, ok := ParsePost(m.Type, m.ThreadID)
+	if !ok {
+		return nil
+	}
+	present, err := tx.exists("SELECT 1 FROM room_member JOIN room ON id = room WHERE room = ? AND peer = ? AND NOT gone AND state = 'member'", p.Room, m.Peer)
+	if err != nil || !present {
+		return cmp.Or[error](err, fault.New(fault.NotPermitted, "you and %s are not both members of the room that the thread ID names", m.Peer))
+	}
+	added, err := tx.Exec(`INSERT INTO room_copy VALUES (?1, ?2, ?3, ?4, coalesce((SELECT written_at FROM room_copy WHERE room = ?3 AND post = ?4), ?5), ?6)
+		ON CONFLICT DO NOTHING`, m.ID, m.Peer, p.Room, p.ID, m.SentAt, m.Sender)
+	if err != nil || added == 0 {
+		return cmp.Or[error](err, fault.New(fault.InvalidArgument, "the thread ID names a post that %s already has; reply to the post instead", m.Peer))
+	}
+	// A roster may have arrived since the recipients were chosen.
+	late, err := tx.Exec("UPDATE room_member SET catch_up = 1 WHERE room = ? AND joined > ? AND NOT gone AND NOT catch_up", p.Room, p.Roster)
+	if late > 0 {
+		tx.WantTurn()
+	}
+	return err
+}
+
+// received records a post. The message of a sender who is not on the roster stays an
+// ordinary one, unless a roster shows later that the sender is a member.
+func (tx txn) received(m feature.Message) error {
+	p, ok := ParsePost(m.Type, m.ThreadID)
+	if !ok {
+		return nil
+	}
+	room, _, err := tx.room(p.Room)
+	if err != nil {
+		return err
+	}
+	member := room.State == Joined && room.Has(m.Peer)
+	if _, known := room.Member(m.Peer); known && !member && p.Roster <= room.version.Number {
+		return fault.New(fault.NotPermitted, "the sender and the recipient are no longer both members of the room")
+	}
+	added, err := tx.Exec("INSERT INTO room_received VALUES (?, ?, ?, ?, 0) ON CONFLICT DO NOTHING", m.ID, m.Peer, p.Room, p.ID)
+	if err != nil || added == 0 {
+		return cmp.Or[error](err, fault.New(fault.InvalidBody, "the post has arrived before")) // its author was restored
+	}
+	if member {
+		err = tx.adoptPosts(room.ID, m.Peer)
+	}
+	return cmp.Or(err, tx.compare(room, m.Peer, p.Roster))
+}
+
+// adoptPosts puts a member's messages into the room. No other code does.
+func (tx txn) adoptPosts(room, peer string) error {
+	return tx.run("UPDATE room_received SET member = 1 WHERE room = ? AND peer = ? AND member = 0", room, peer)
+}
+
+// PostOf returns the post that a received message is. It reports false for another message.
+func (r Rooms) PostOf(ctx context.Context, m store.Message) (p Post, ok bool, err error) {
+	if p, ok = ParsePost(m.Type, m.ThreadID); !ok {
+		return p, false, nil
+	}
+	err = r.view(ctx, func(tx txn) error {
+		ok, err = tx.exists("SELECT 1 FROM room_received WHERE message_id = ? AND peer = ? AND member", m.MessageID, m.Peer)
+		return err
+	})
+	return p, ok, err
+}
+
+// Copies returns the message IDs of the copies of one of this identity's posts, oldest first.
+func (r Rooms) Copies(ctx context.Context, p Post) (ids []string, err error) {
+	err = r.view(ctx, func(tx txn) error {
+		ids, err = tx.copies(p.Room, p.ID)
+		return err
+	})
+	return ids, err
+}
+
+func (tx txn) copies(room, post string) ([]string, error) {
+	return tx.texts("SELECT message_id FROM room_copy c JOIN outbox USING (message_id) WHERE room = ? AND post = ? ORDER BY +seq", room, post)
+}
+
+// catchUp sends the members of whom this identity has learnt late the posts that it has
+// written since they joined.
+func (tx txn) catchUp() error {
+	late, err := tx.memberships("SELECT room, peer FROM room_member WHERE catch_up = 1")
+	for i := 0; err == nil && i < len(late); i++ {
+		err = tx.catchUpWith(late[i])
+	}
+	return err
+}
+
+func (tx txn) catchUpWith(m membership) error {
+	if refused, err := tx.isRefused(m.peer); err != nil || refused {
+		return cmp.Or(err, tx.run("UPDATE room_member SET catch_up = 0 WHERE room = ? AND peer = ?", m.room, m.peer))
+	}
+	missed, err := tx.texts(`SELECT post FROM room_copy c JOIN outbox o USING (message_id)
+		WHERE c.room = ?1 AND ?2 <> ?3 AND written_at >= (SELECT joined_at FROM room_member JOIN room ON id = room WHERE room = ?1 AND peer = ?2 AND NOT gone AND state = 'member')
+		AND NOT EXISTS (SELECT 1 FROM room_copy WHERE room = ?1 AND post = c.post AND peer = ?2) GROUP BY +post ORDER BY min(o.seq)`, m.room, m.peer, tx.self)
+	for i := 0; err == nil && i < len(missed); i++ {
+		err = tx.copyPost(m, missed[i])
+	}
+	return cmp.Or(err, tx.run("UPDATE room_member SET catch_up = 0 WHERE room = ? AND peer = ?", m.room, m.peer))
+}
+
+// copyPost queues a post for one more member, unless its author has stopped every copy.
+func (tx txn) copyPost(to membership, post string) error {
+	ids, err := tx.copies(to.room, post)
+	var source string
+	for i := 0; err == nil && i < len(ids); i++ {
+		var e store.OutboxEntry
+		e, _, err = tx.Store.Outbox(ids[i])
+		e = delivery.AsOf(e, tx.Now)
+		denied := e.State == store.Rejected && e.RemoteCode == ""
+		if stopped := denied || e.Damaged != nil || e.Abandoned && e.Reason == ""; !stopped && (source == "" || e.State == store.Pending) {
+			source = e.MessageID // a pending file still has its content
+		}
+	}
+	if err != nil || source == "" {
+		return err
+	}
+	var sender string
+	if _, err := tx.Row("SELECT sender FROM room_copy WHERE message_id = ?", []any{source}, &sender); err != nil {
+		return err
+	}
+	return tx.Copy(source, to.peer, sender)
+}

@@ -1,0 +1,170 @@
+// Package room lets up to 100 identities share one conversation. docs/room-profile.md
+// specifies the messages.
+//
+// One owner keeps the roster, and each author sends a copy of a post to each member. A post
+// is an ordinary text or file whose thread ID names the room, so the outbox delivers it like
+// any other message. The owner is needed only to change the membership.
+//
+// The hooks and the owner's operations change the tables, and record there what must be
+// sent. [Rooms.turn] then sends it, so a process can be killed at any point.
+package room
+
+import (
+	"context"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/feature"
+)
+
+// MaxMembers limits the size of a room, including its owner.
+const MaxMembers = 100
+
+// State says whether this identity belongs to a room.
+type State string
+
+// The states of a [Room].
+const (
+	Joined  State = "member"
+	Left    State = "left"
+	Removed State = "removed"
+)
+
+// Room is a room to which this identity belongs, or once belonged.
+type Room struct {
+	ID      string
+	Name    string // local and unique
+	Title   string // the owner's name for the room; untrusted
+	State   State
+	Owner   string   // ACE ID
+	Members []Member // present and former ones, in the order of joining
+
+	version version
+}
+
+// Member is one entry of a roster.
+type Member struct {
+	ACEID string `json:"aceId"`
+	Name  string `json:"name"` // unique in the room; untrusted
+	Relay string `json:"relay"`
+	// Joined is the number of the roster that added the member. It rises if the member
+	// joins again.
+	Joined   int64 `json:"joined"`
+	JoinedAt int64 `json:"joinedAt"` // by the owner's clock
+	Gone     bool  `json:"gone,omitempty"`
+}
+
+// Present returns the members who have not left or been removed.
+func (r Room) Present() (present []Member) {
+	for _, m := range r.Members {
+		if !m.Gone {
+			present = append(present, m)
+		}
+	}
+	return present
+}
+
+// Member returns the present or former member with an ACE ID.
+func (r Room) Member(aceID string) (Member, bool) { return findMember(r.Members, aceID) }
+
+// Named returns the present or former member with a name, in any case.
+func (r Room) Named(name string) (Member, bool) {
+	name = fold(name)
+	for _, m := range r.Members {
+		if m.Name == name {
+			return m, true
+		}
+	}
+	return Member{}, false
+}
+
+// Has reports whether an identity is a present member.
+func (r Room) Has(aceID string) bool {
+	m, ok := r.Member(aceID)
+	return ok && !m.Gone
+}
+
+func findMember(members []Member, aceID string) (Member, bool) {
+	for _, m := range members {
+		if m.ACEID == aceID {
+			return m, true
+		}
+	}
+	return Member{}, false
+}
+
+// Rooms are the rooms of one endpoint, which must have been opened with [Rooms.Hooks].
+type Rooms struct {
+	Endpoint *core.Endpoint
+	// IsList, if not nil, reports whether a name is that of a list of peers. No room takes it.
+	IsList func(name string) bool
+}
+
+// Hooks attaches rooms to the endpoint.
+func (r Rooms) Hooks() feature.Hooks {
+	return feature.Hooks{
+		Profile:  Manifest(),
+		Control:  func(tx *feature.Tx, m feature.Message) error { return r.in(tx).control(m) },
+		Received: func(tx *feature.Tx, m feature.Message) error { return r.in(tx).received(m) },
+		Queued:   func(tx *feature.Tx, m feature.Message) error { return r.in(tx).queued(m) },
+		Awaits:   func(tx *feature.Tx, m feature.Message) (bool, error) { return r.in(tx).sharesRoom(m.Peer) },
+		Forget:   func(tx *feature.Tx, peer string, _ bool) error { return r.in(tx).forget(peer) },
+		Turn:     r.turn,
+	}
+}
+
+// txn is a transaction on the tables of rooms.
+type txn struct {
+	*feature.Tx
+	self   string // this identity's ACE ID
+	isList func(string) bool
+}
+
+func (r Rooms) in(tx *feature.Tx) txn { return txn{tx, r.Endpoint.ACEID(), r.IsList} }
+
+func (r Rooms) view(ctx context.Context, f func(txn) error) error {
+	return r.Endpoint.FeatureHost().View(ctx, func(tx *feature.Tx) error { return f(r.in(tx)) })
+}
+
+func (r Rooms) update(ctx context.Context, f func(txn) error) error {
+	return r.Endpoint.FeatureHost().Update(ctx, func(tx *feature.Tx) error { return f(r.in(tx)) })
+}
+
+// List returns all rooms, ordered by name.
+func (r Rooms) List(ctx context.Context) (list []Room, err error) {
+	err = r.view(ctx, func(tx txn) error {
+		ids, err := tx.texts("SELECT id FROM room ORDER BY name /* scans: all are listed */")
+		list = make([]Room, len(ids))
+		for i := 0; err == nil && i < len(ids); i++ {
+			list[i], _, err = tx.room(ids[i])
+		}
+		return err
+	})
+	return list, err
+}
+
+// Find returns the room with a local name, in any case, or with an ID.
+func (r Rooms) Find(ctx context.Context, nameOrID string) (room Room, found bool, err error) {
+	err = r.view(ctx, func(tx txn) error {
+		id := nameOrID
+		if _, err := tx.Row("SELECT id FROM room WHERE name = ?", []any{fold(nameOrID)}, &id); err != nil {
+			return err
+		}
+		room, found, err = tx.room(id)
+		return err
+	})
+	return room, found, err
+}
+
+// Shared returns the rooms of which a peer is or was a member, those with the present
+// member first.
+func (r Rooms) Shared(ctx context.Context, peer string) (list []Room, err error) {
+	err = r.view(ctx, func(tx txn) error {
+		ids, err := tx.texts("SELECT room FROM room_member WHERE peer = ? ORDER BY gone, joined_at, room", peer)
+		list = make([]Room, len(ids))
+		for i := 0; err == nil && i < len(ids); i++ {
+			list[i], _, err = tx.room(ids[i])
+		}
+		return err
+	})
+	return list, err
+}

@@ -1,0 +1,106 @@
+package room
+
+import (
+	"encoding/json"
+	"errors"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/suite"
+)
+
+func (tx txn) run(query string, args ...any) error {
+	_, err := tx.Exec(query, args...)
+	return err
+}
+
+func (tx txn) exists(query string, args ...any) (bool, error) { return tx.Row(query, args, new(int64)) }
+
+// texts returns the only column of a query.
+func (tx txn) texts(query string, args ...any) (all []string, err error) {
+	var text string
+	err = tx.Rows(query, args, func() error { all = append(all, text); return nil }, &text)
+	return all, err
+}
+
+// membership names a peer in a room.
+type membership struct{ room, peer string }
+
+// memberships returns the two columns of a query.
+func (tx txn) memberships(query string, args ...any) (all []membership, err error) {
+	var m membership
+	err = tx.Rows(query, args, func() error { all = append(all, m); return nil }, &m.room, &m.peer)
+	return all, err
+}
+
+func (tx txn) room(id string) (r Room, found bool, err error) {
+	var state string
+	found, err = tx.Row("SELECT id, name, title, state, owner, term, number FROM room WHERE id = ?", []any{id},
+		&r.ID, &r.Name, &r.Title, &state, &r.Owner, &r.version.Term, &r.version.Number)
+	if err != nil || !found {
+		return r, false, err
+	}
+	r.State = State(state)
+	var m Member
+	err = tx.Rows("SELECT peer, name, relay, joined, joined_at, gone FROM room_member WHERE room = ? ORDER BY joined, peer", []any{id},
+		func() error { r.Members = append(r.Members, m); return nil }, &m.ACEID, &m.Name, &m.Relay, &m.Joined, &m.JoinedAt, &m.Gone)
+	return r, true, err
+}
+
+// saveRoom stores a room without its members.
+func (tx txn) saveRoom(r *Room) error {
+	return tx.run(`INSERT INTO room VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO UPDATE SET name = excluded.name,
+		title = excluded.title, state = excluded.state, owner = excluded.owner, term = excluded.term, number = excluded.number`,
+		r.ID, r.Name, r.Title, string(r.State), r.Owner, r.version.Term, r.version.Number)
+}
+
+// saveMember stores a member and puts it into r.
+func (tx txn) saveMember(r *Room, m Member) error {
+	i := 0
+	for i < len(r.Members) && r.Members[i].ACEID != m.ACEID {
+		i++
+	}
+	if i == len(r.Members) {
+		r.Members = append(r.Members, m)
+	}
+	r.Members[i] = m
+	return tx.run(`INSERT INTO room_member (room, peer, name, relay, joined, joined_at, gone) VALUES (?, ?, ?, ?, ?, ?, ?)
+		ON CONFLICT DO UPDATE SET relay = excluded.relay, joined = excluded.joined, joined_at = excluded.joined_at, gone = excluded.gone`,
+		r.ID, m.ACEID, m.Name, m.Relay, m.Joined, m.JoinedAt, m.Gone)
+}
+
+// rosterOf returns the newest roster that an identity has sent for a room.
+func (tx txn) rosterOf(room, sender string) (r roster, found bool, err error) {
+	var text []byte
+	if found, err = tx.Row("SELECT json FROM room_roster WHERE room = ? AND sender = ?", []any{room, sender}, &text); err != nil || !found {
+		return r, false, err
+	}
+	return r, true, fault.Wrap(fault.StorageFailed, json.Unmarshal(text, &r))
+}
+
+// numberOf returns the number of [txn.rosterOf], or 0.
+func (tx txn) numberOf(room, sender string) (number int64, err error) {
+	_, err = tx.Row("SELECT number FROM room_roster WHERE room = ? AND sender = ?", []any{room, sender}, &number)
+	return number, err
+}
+
+func (tx txn) saveRoster(sender string, r roster) error {
+	r.Link = ""
+	return tx.run("INSERT OR REPLACE INTO room_roster VALUES (?, ?, ?, ?)", r.Room, sender, r.Number, encode(r))
+}
+
+// key returns the key that tags this identity's rosters, and creates it if necessary.
+func (tx txn) key(room string) ([]byte, error) {
+	var sealed []byte
+	found, err := tx.Row("SELECT sealed FROM room_key WHERE room = ?", []any{room}, &sealed)
+	if err != nil {
+		return nil, err
+	}
+	if found {
+		if key, err := tx.Open("room_key", room, sealed); !errors.Is(err, store.ErrDamaged) {
+			return key, err
+		}
+	}
+	key := suite.RandomBytes(32)
+	return key, tx.run("INSERT OR REPLACE INTO room_key VALUES (?, ?)", room, tx.Seal("room_key", room, key))
+}
