@@ -15,11 +15,12 @@ import (
 
 // The causes of errors, for which a front end can name the next step.
 var (
-	ErrNameTaken  = errors.New("the name is taken")
-	ErrNotMember  = errors.New("you are no longer a member")
-	ErrNotOwner   = errors.New("only the owner of a room can do that")
-	ErrOwnerStays = errors.New("a room with other members needs an owner")
-	ErrAlone      = errors.New("nobody else has joined")
+	ErrNameTaken      = errors.New("the name is taken")
+	ErrNotMember      = errors.New("you are no longer a member")
+	ErrNotOwner       = errors.New("only the owner of a room can do that")
+	ErrOwnerStays     = errors.New("a room with other members needs an owner")
+	ErrPeerLacksRooms = errors.New("the contact runs a program that has no rooms")
+	ErrAlone          = errors.New("nobody else has joined")
 )
 
 // change commits an operation and then tries to send what it calls for. The next pull or
@@ -249,8 +250,9 @@ func (tx txn) admitPaired(states ...string) error {
 // Invite offers a contact a place. A member is sent the roster again instead, which repairs
 // a member that has lost the room.
 //
-// Codes: invalid_argument, not_permitted.
+// Codes: invalid_argument, not_permitted, and unsupported_schema with [ErrPeerLacksRooms].
 func (r Rooms) Invite(ctx context.Context, roomID, peer string) error {
+	_ = r.Endpoint.FeatureHost().Find(ctx, "", peer) // the cached descriptor serves while the peer is away
 	return r.change(ctx, func(tx txn) error {
 		room, err := tx.owned(roomID)
 		if err != nil {
@@ -262,11 +264,24 @@ func (r Rooms) Invite(ctx context.Context, roomID, peer string) error {
 		if reachable, err := tx.isConnected(peer); err != nil || !reachable {
 			return cmp.Or[error](err, fault.New(fault.NotPermitted, "%s is not a contact to whom you can write", peer))
 		}
-		if err := cmp.Or(tx.dropInvitation(room.ID, peer, true), tx.needPlaces(room, 1)); err != nil {
+		if err := cmp.Or(tx.checkHasRooms(peer), tx.dropInvitation(room.ID, peer, true), tx.needPlaces(room, 1)); err != nil {
 			return err
 		}
 		return cmp.Or(tx.saveInvitation(peer, true, invite{room.ID, room.Title, len(room.Present())}), tx.renewTask(room.ID, peer, inviteType))
 	})
+}
+
+// checkHasRooms checks that a contact's cached descriptor lists the profile.
+func (tx txn) checkHasRooms(peer string) error {
+	raw, err := tx.Store.Descriptor(peer)
+	if err != nil {
+		return err
+	}
+	agent, err := descriptor.DecodeStored(raw)
+	if err == nil && !slices.Contains(agent.Profiles, descriptor.Profile{ID: Manifest().ID, Digest: Manifest().Digest}) {
+		err = fault.Wrap(fault.UnsupportedSchema, ErrPeerLacksRooms)
+	}
+	return err
 }
 
 // onAccepted adds a contact that has accepted its invitation.

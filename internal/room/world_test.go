@@ -198,6 +198,7 @@ func (w *world) team(names ...string) []*user {
 	for _, u := range users[1:] {
 		u.join(link)
 		users[0].pull()
+		w.now.Add(60) // refills the relay's rate limits
 	}
 	settle(users...)
 	return users
@@ -214,15 +215,19 @@ func (u *user) tryPost(ctx context.Context, m core.OutMessage) (room.Post, error
 		m.To, m.ThreadID = member.ACEID, draft.String()
 		messages = append(messages, m)
 	}
+	return draft.Post, u.send(ctx, messages)
+}
+
+func (u *user) send(ctx context.Context, messages []core.OutMessage) error {
 	var queued []core.Outgoing
 	for _, r := range u.EnqueueAll(ctx, messages) {
 		if r.Err != nil {
-			return room.Post{}, r.Err
+			return r.Err
 		}
 		queued = append(queued, r.Outgoing)
 	}
 	u.Transmit(ctx, queued, func(int, core.Outgoing, error) {})
-	return draft.Post, nil
+	return nil
 }
 
 func (u *user) post(text string) room.Post {
