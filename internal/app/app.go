@@ -99,13 +99,13 @@ func (a *App) Config() *config.Config { return a.loaded.Load() }
 // LoadConfig reads the configuration files. It returns one error for each file
 // that is invalid; the other files take effect.
 func (a *App) LoadConfig() []error {
-	c, faults := a.parseConfig()
+	c, faults := a.ParseConfig()
 	a.loaded.Store(&c)
 	return faults
 }
 
-func (a *App) parseConfig() (c config.Config, faults []error) {
-	for _, path := range a.configFiles() {
+func (a *App) ParseConfig() (c config.Config, faults []error) {
+	for _, path := range a.ConfigFiles() {
 		err := c.Read(path)
 		optional := errors.Is(err, fs.ErrNotExist) && path != a.Options.ConfigFile
 		if err != nil && !optional {
@@ -118,8 +118,8 @@ func (a *App) parseConfig() (c config.Config, faults []error) {
 // Identities returns the names of the identities in the data folder.
 func (a *App) Identities() ([]string, error) { return keystore.List(a.IdentitiesDir()) }
 
-// configFiles returns the configuration files, the most specific last.
-func (a *App) configFiles() []string {
+// ConfigFiles returns the configuration files, the most specific last.
+func (a *App) ConfigFiles() []string {
 	files := []string{"/etc/ace/config.toml", filepath.Join(a.ConfigDir(), "ace", "config.toml")}
 	if a.Options.ConfigFile != "" {
 		files = append(files, a.Options.ConfigFile)

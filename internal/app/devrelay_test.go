@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/apptest"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/devrelay"
 )
 
 // A development identity checks the health of a relay only if it could move there.
@@ -18,12 +20,12 @@ func TestHomeRelayChecksOnlyOtherDevRelays(t *testing.T) {
 	dir := t.TempDir()
 	getenv := func(name string) (string, bool) { return dir, name == "HOME" || name == "XDG_RUNTIME_DIR" }
 	a, err := app.New(app.Options{Home: filepath.Join(dir, "data"), Process: config.Process{Getenv: getenv}}, app.UI{})
-	must(t, err)
+	apptest.Must(t, err)
 	var requests atomic.Int64
 	relay := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { requests.Add(1) }))
 	defer relay.Close()
-	withdraw, err := a.AnnounceDevRelay(app.DevRelay{URL: relay.URL, PID: os.Getpid()})
-	must(t, err)
+	withdraw, err := a.DevRelays().Announce(devrelay.Relay{URL: relay.URL, PID: os.Getpid()})
+	apptest.Must(t, err)
 	defer withdraw()
 
 	for stored, want := range map[string]int64{relay.URL: 0, "http://127.0.0.1:1": 1} {

@@ -36,7 +36,7 @@ func (a *App) checkLink(ctx context.Context, link pairing.Link) (string, error) 
 		return "", LinkError(core.PairingExpired, link.ExpiresAt)
 	}
 	address := a.LinkAddress(link)
-	if dev, err := a.FindDevRelay(); err == nil && dev == link.Relay {
+	if dev, err := a.DevRelays().Find(); err == nil && dev == link.Relay {
 		address = RelayDev
 	}
 	if _, err := a.RelayURL(address, a.Options.AllowLoopback); err != nil {

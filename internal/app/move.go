@@ -151,7 +151,7 @@ func (a *App) saveMove(m Move) error {
 	}
 	id := m.before
 	if override := a.Config().Identities[id.Name].Relay; override != "" && override != m.To {
-		files := a.configFiles()
+		files := a.ConfigFiles()
 		path, key := files[len(files)-1], tomlfile.Key{"identities", id.Name, "relay"}
 		if _, err := config.Set(path, key, m.To); err != nil {
 			return apperr.Hintf(err, "set %s to %s in the configuration yourself, then run the command again", key, m.To)

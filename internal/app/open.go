@@ -35,7 +35,7 @@ func (a *App) Open(ctx context.Context, name string, mode Mode) (s *Session, err
 	if err != nil {
 		return nil, err
 	}
-	latest, faults := a.parseConfig()
+	latest, faults := a.ParseConfig()
 	if len(faults) > 0 {
 		return nil, faults[0]
 	}
@@ -154,6 +154,7 @@ type keySource func() (*keystore.Unlocked, error)
 
 func (a *App) openSession(ctx context.Context, id *Identity, open keySource) (*Session, error) {
 	s := &Session{app: a, lease: &lease{}}
+	s.mesh = s.newMeshHost(id)
 	if err := s.load(ctx, id, nil, open); err != nil {
 		s.Close()
 		// A process that is stopped within a transaction keeps the store locked.
@@ -194,7 +195,7 @@ func (s *Session) load(ctx context.Context, id *Identity, keys *keystore.Unlocke
 	}
 	c.Identity, c.VaultKey, c.Heard = keys.Identity, keys.Vault, s.reportAlive
 	c.Features = s.features()
-	c.Mesh = s.meshHooks()
+	c.Mesh = s.mesh.Hooks()
 	c.TemporaryRelay = c.Relay != s.movingTo && a.IsTemporary(id, c.Relay)
 	endpoint, err := a.openEndpoint(ctx, id, c)
 	if err != nil {

@@ -45,7 +45,7 @@ func (s *Session) AwaitPolicy(ctx context.Context, nextReload func() <-chan stru
 // policyIsCurrent compares the session's policy with the configuration files. It
 // fails if the files or their changed policy are invalid.
 func (s *Session) policyIsCurrent(ctx context.Context) (bool, error) {
-	saved, faults := s.app.parseConfig()
+	saved, faults := s.app.ParseConfig()
 	if err := cmp.Or(faults...); err != nil {
 		return false, err
 	}

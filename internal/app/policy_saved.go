@@ -21,7 +21,7 @@ func (a *App) savedPolicy(id *Identity) func() policy.Policy {
 	)
 	return func() policy.Policy {
 		var files []os.FileInfo
-		for _, path := range a.configFiles() {
+		for _, path := range a.ConfigFiles() {
 			info, _ := os.Stat(path) // nil for a missing file
 			files = append(files, info)
 		}
@@ -31,7 +31,7 @@ func (a *App) savedPolicy(id *Identity) func() policy.Policy {
 			return saved
 		}
 		seen, saved = files, policy.Policy{}
-		if c, faults := a.parseConfig(); len(faults) == 0 {
+		if c, faults := a.ParseConfig(); len(faults) == 0 {
 			if rules, _, err := c.PolicyOf(id.Name, id.Settings); err == nil {
 				saved = rules
 			}

@@ -7,6 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/devrelay"
 	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
@@ -33,8 +34,8 @@ func (a *App) homeRelay(id *Identity, given string) (string, error) {
 	if given == "" {
 		given = a.Config().Identities[id.Name].Relay
 	}
-	if given == "" && s.FollowDev && !a.isOnlyDevRelay(s.Relay) {
-		if url, err := a.FindDevRelay(); err == nil {
+	if given == "" && s.FollowDev && !a.DevRelays().IsOnly(s.Relay) {
+		if url, err := a.DevRelays().Find(); err == nil {
 			return url, nil
 		}
 	}
@@ -62,7 +63,7 @@ func (a *App) relayFor(id *Identity, given string) (string, error) {
 func (a *App) RelayURL(given string, loopback bool) (string, error) {
 	given = userinput.Trim(given)
 	if given == RelayDev {
-		return a.AwaitDevRelay(devRelayWait)
+		return a.DevRelays().Await(devrelay.LaunchWait)
 	}
 	policy := wire.Production
 	if loopback {
@@ -103,7 +104,7 @@ func (a *App) explainRelayAddress(used string, err error) error {
 		return err
 	}
 	port := used[strings.LastIndex(used, ":"):]
-	relays, _ := a.DevRelays() // without them, the general hint applies
+	relays, _ := a.DevRelays().List() // without them, the general hint applies
 	for _, d := range relays {
 		if d.URL != used && strings.HasSuffix(d.URL, port) {
 			return apperr.Hintf(fmt.Errorf("this relay's address is %s, but you used %s: %w", d.URL, used, err), "use --relay %s", d.URL)

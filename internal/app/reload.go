@@ -40,7 +40,7 @@ func (f *configFollower) poll(ctx context.Context, s *Session) (followed bool) {
 		return false
 	}
 	f.loaded = files
-	now, faults := f.app.parseConfig()
+	now, faults := f.app.ParseConfig()
 	err := cmp.Or(faults...)
 	if err == nil {
 		f.stray = f.app.WarnOfStrayRules(&now, f.stray)
@@ -75,7 +75,7 @@ func (f *configFollower) pending() bool {
 }
 
 func (f *configFollower) files() (files []os.FileInfo) {
-	for _, path := range f.app.configFiles() {
+	for _, path := range f.app.ConfigFiles() {
 		info, _ := os.Stat(path) // reading the file reports the error
 		files = append(files, info)
 	}
@@ -118,17 +118,17 @@ var errSettingsChanged = errors.New("another command has changed the settings")
 func (r *runner) followSettings(ctx context.Context) error {
 	s := r.session
 	ctx, stop := context.WithCancel(ctx)
-	files := append(s.app.configFiles(), s.settingsPath(), filepath.Join(s.Identity().Store.Dir(), keyLogFile), r.role.PriorityFile())
+	files := append(s.app.ConfigFiles(), s.settingsPath(), filepath.Join(s.Identity().Store.Dir(), keyLogFile), r.role.PriorityFile())
 	changes := s.files.Subscribe(ctx, settingsInterval, files...)
 	defer finish(stop, changes)
 	var seen os.FileInfo
 	var changedAt time.Time // of the settings
 	defer func() {
 		if suspend.Requested(ctx) {
-			r.mesh.close()
+			r.mesh.Close()
 		}
 	}()
-	for awaitSettings(ctx, changes, !changedAt.IsZero() || r.config.pending() || r.mesh.pending()) {
+	for awaitSettings(ctx, changes, !changedAt.IsZero() || r.config.pending() || r.mesh.Pending()) {
 		if info, err := os.Stat(s.settingsPath()); err == nil && changedAt.IsZero() && !SameFile(info, seen) {
 			seen = info
 			if s.settingsChanged() {
@@ -138,7 +138,7 @@ func (r *runner) followSettings(ctx context.Context) error {
 		if r.config.poll(ctx, s) {
 			r.on(Event{ConfigReloaded: true})
 		}
-		r.mesh.follow(ctx)
+		r.mesh.Follow(ctx)
 		if err := cmp.Or(s.checkStoreVersion(ctx), r.checkKeys()); err != nil {
 			return err
 		}
@@ -167,7 +167,7 @@ func awaitSettings(ctx context.Context, changes <-chan struct{}, pending bool) b
 // reveal that: a follower makes no requests, and without a relay, neighbours learn the
 // new key only from the links of the mesh node.
 func (r *runner) checkKeys() error {
-	if r.role.Receiving() && r.mesh.stop == nil {
+	if r.role.Receiving() && !r.mesh.Running() {
 		return nil
 	}
 	if err := r.session.Keys().CheckCurrent(); errors.Is(err, keystore.ErrReplaced) {
@@ -232,7 +232,7 @@ func (s *Session) RefreshKeys(ctx context.Context) error {
 // FollowConfig applies changed policy rules, as [Session.Run] does, until ctx ends.
 func (s *Session) FollowConfig(ctx context.Context) {
 	follower := configFollower{app: s.app, stray: s.app.WarnOfStrayRules(s.app.Config(), nil)}
-	for changes := s.files.Subscribe(ctx, settingsInterval, s.app.configFiles()...); awaitSettings(ctx, changes, follower.pending()); {
+	for changes := s.files.Subscribe(ctx, settingsInterval, s.app.ConfigFiles()...); awaitSettings(ctx, changes, follower.pending()); {
 		release := s.Hold()
 		follower.poll(ctx, s)
 		release()

@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/app/meshhost"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/failpoint"
@@ -48,7 +49,7 @@ type RunOptions struct {
 	Reporter func(ctx context.Context, on func(Event))
 	// Mesh, if not nil, runs the mesh node even if the configuration does not.
 	// With a node, Run behaves as with Forever.
-	Mesh *MeshOptions
+	Mesh *meshhost.Options
 }
 
 // Event is something that happened during [Session.Run]. One field is set, except
@@ -69,7 +70,7 @@ type Event struct {
 	// connection event without it means that this process has taken over.
 	Following *fault.Holder
 	// MeshStarted precedes the other events of a mesh node.
-	MeshStarted *MeshStarted
+	MeshStarted *meshhost.Started
 	// Mesh is a change of a link or of a packet in custody.
 	Mesh *mesh.Event
 }
@@ -90,7 +91,7 @@ type runner struct {
 	session *Session
 	on      func(Event)
 	config  configFollower
-	mesh    meshRunner
+	mesh    *meshhost.Runner
 	role    *receiver.Role
 	chains  map[string]int64 // the length at which each peer's reply chain was last reported
 	hadRole bool             // this listener has received; only the receiving goroutine uses it
@@ -120,8 +121,8 @@ func (s *Session) Run(ctx context.Context, o RunOptions, on func(Event)) error {
 	defer events.drain()
 	defer role.Release()
 	r := &runner{RunOptions: o, session: s, on: events.send, role: role, config: configFollower{app: a, stray: a.WarnOfStrayRules(a.Config(), nil)}}
-	r.mesh = meshRunner{session: s, options: o.Mesh, on: r.on, allowed: r.mayRunMesh}
-	defer r.mesh.close()
+	r.mesh = r.newMeshRunner()
+	defer r.mesh.Close()
 	if !o.Follow {
 		// The listener waits for any other holder once it runs; see receiveAsListener.
 		if err := takeOver(ctx, role, startTimeout); refusesListener(err) {
@@ -130,11 +131,11 @@ func (s *Session) Run(ctx context.Context, o RunOptions, on func(Event)) error {
 		r.hadRole = role.Receiving()
 	}
 	publish := sync.OnceFunc(func() { s.PublishBeforeReceiving(ctx) })
-	for {
+	for first := true; ; first = false {
 		if err := a.settleRestored(ctx, s, true); err != nil {
 			return err
 		}
-		if err := r.startMesh(ctx); err != nil {
+		if err := r.startMesh(ctx, first); err != nil {
 			return err
 		}
 		if !o.NoUpkeep {
@@ -296,7 +297,7 @@ func (r *runner) receive(ctx context.Context) error {
 			return err
 		case errors.Is(err, fault.LockBusy): // another process is writing to the store
 			wait = 1
-		case !recoverable(err) || !r.Forever && !r.mesh.isOn():
+		case !recoverable(err) || !r.Forever && !r.mesh.On():
 			return err
 		}
 		r.reconnecting(wait, err)

@@ -8,9 +8,9 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/app/meshhost"
 	"github.com/ace-toolkit/ace/internal/combine"
 	"github.com/ace-toolkit/ace/internal/filewatch"
-	"github.com/ace-toolkit/ace/internal/mesh"
 	"github.com/ace-toolkit/ace/internal/receiver"
 	"github.com/ace-toolkit/ace/keystore"
 )
@@ -21,8 +21,8 @@ import (
 type Session struct {
 	app         *App
 	Policy      atomic.Pointer[sessionPolicy]
-	onAlive     atomic.Pointer[func()]        // RunOptions.OnAlive of the current Run
-	mesh        atomic.Pointer[mesh.Node]     // the node that Run has started, or nil
+	onAlive     atomic.Pointer[func()] // RunOptions.OnAlive of the current Run
+	mesh        *meshhost.Host
 	role        atomic.Pointer[receiver.Role] // the role under which the endpoint receives, or nil
 	forAgent    atomic.Bool                   // see ServeAgent
 	audits      combine.Calls[store.Audit, error]
@@ -96,8 +96,6 @@ func (s *Session) Hold() (release func()) {
 	}
 }
 
-func (s *Session) hold() (release func()) { return s.Hold() }
-
 // lease counts the holds that began while one endpoint was current.
 type lease struct {
 	holds int
@@ -170,7 +168,9 @@ func (s *Session) reportAlive() {
 func (s *Session) App() *App { return s.app }
 
 // Neighbours returns the ACE IDs of the peers that have a direct link.
-func (s *Session) Neighbours(ctx context.Context) []string { return s.neighbours(ctx) }
+func (s *Session) Neighbours(ctx context.Context) []string {
+	return s.Identity().Mesh().Neighbours(ctx)
+}
 
 // SetOutcome records the message whose failure the command reports as its result, so that
 // the command does not also warn of it when the session closes.

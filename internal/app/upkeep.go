@@ -89,7 +89,7 @@ func (s *Session) UpkeepAroundSend(ctx context.Context) (finish func()) {
 		s.handleOverdue(ctx, claim, errTriedRecently)
 		return func() {}
 	}
-	if len(s.neighbours(ctx)) > 0 { // the mesh node runs upkeep, and a silent relay must not delay a link
+	if len(s.Neighbours(ctx)) > 0 { // the mesh node runs upkeep, and a silent relay must not delay a link
 		return func() {}
 	}
 	catchUp := func(ctx context.Context) error {

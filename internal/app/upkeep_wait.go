@@ -19,7 +19,7 @@ func (s *Session) startUpkeep(ctx context.Context) (stop func()) {
 		defer close(ended)
 		defer release()
 		for {
-			if claim, _ := s.Endpoint().ClaimUpkeep(ctx); claim.Due && len(s.neighbours(ctx)) == 0 { // the wait reports a broken store
+			if claim, _ := s.Endpoint().ClaimUpkeep(ctx); claim.Due && len(s.Neighbours(ctx)) == 0 { // the wait reports a broken store
 				limited, cancel := progress.WithTimeout(ctx, upkeepTimeout)
 				s.publishIfOld(limited)
 				s.handleOverdue(ctx, claim, s.maintain(limited))

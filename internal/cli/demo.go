@@ -109,7 +109,7 @@ func (d *demo) startRelay(ctx context.Context) (url string, stop func() error, e
 		return nil
 	}
 	sub := command.NewInvocation(d.ioOf("relay", io.Discard, io.Discard))
-	url, err = sub.FindDevRelay()
+	url, err = sub.DevRelays().Find()
 	if err != nil {
 		return "", nil, errors.Join(err, stop())
 	}

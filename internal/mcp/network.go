@@ -242,7 +242,7 @@ func (c *call) block(ctx context.Context) (result, error) {
 	if err := c.resolveRequester(ctx); err != nil {
 		return result{}, err
 	}
-	return blockResult(c.session.Block(ctx, c.peer))
+	return blockResult(peers.Of(c.session).Block(ctx, c.peer))
 }
 
 func (c *call) unblock(ctx context.Context) (result, error) {

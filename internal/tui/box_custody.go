@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/custodian"
 	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/custody"
 	"github.com/ace-toolkit/ace/internal/mailbox"
@@ -26,7 +27,7 @@ func (m *model) watchCustody(a *account) {
 	var b *box // only the posted functions use it
 	var shown string
 	for ok := true; ok; ok = backoff.Sleep(a.ctx, custodyInterval) == nil {
-		state, err := a.session.Custody().State(a.ctx)
+		state, err := custodian.Of(a.session).State(a.ctx)
 		used := state.Node != nil || state.Config.On() || state.Usage.Entries > 0
 		current := fmt.Sprint(summarize(state), err)
 		if current == shown || shown == "" && !used {
@@ -48,11 +49,11 @@ func (m *model) watchCustody(a *account) {
 
 // listCustody lists a summary, and then the packets from the oldest.
 func listCustody(ctx context.Context, s *app.Session, _ mailbox.Query) ([]entry, bool, error) {
-	state, err := s.Custody().State(ctx)
+	state, err := custodian.Of(s).State(ctx)
 	if err != nil {
 		return nil, false, err
 	}
-	records, err := s.Custody().List(ctx, custody.Selection{})
+	records, err := custodian.Of(s).List(ctx, custody.Selection{})
 	if err != nil {
 		return nil, false, err
 	}
@@ -79,7 +80,7 @@ type custodySummary struct {
 	counters custody.Counters
 }
 
-func summarize(state app.MeshState) custodySummary {
+func summarize(state custodian.State) custodySummary {
 	c := custodySummary{config: state.Config.Custody, usage: state.Usage, running: state.Node != nil}
 	if c.running {
 		c.links, c.counters = len(state.Node.Peers.Peers), state.Node.Counters
@@ -105,7 +106,7 @@ func (c custodySummary) read(context.Context, *app.Session, readRequest) (page, 
 	doc := draw.Paragraph(theme.Plain, "Custody is off. To store packets for your neighbours, run: ace custody config set enabled=true")
 	if c.config.Enabled {
 		doc = draw.Paragraph(theme.Plain, "This device stores packets that it cannot forward. It cannot read them.").Gap().
-			Field("Hold", theme.Plain, app.HoldText(c.config.HoldMS)).
+			Field("Hold", theme.Plain, custodian.HoldText(c.config.HoldMS)).
 			Field("Limit", theme.Plain, view.Count(c.config.MaxEntries, "packet")+", "+view.Size(c.config.MaxBytes))
 	}
 	doc = doc.Gap().Field("Stored", theme.Plain, c.stored())
@@ -131,7 +132,7 @@ func (c custodySummary) actions(m *model) []action {
 func eraseCustody(m *model, sel custody.Selection, flags ...string) operation {
 	return operation{
 		success: "Erased.", cli: append([]string{"custody erase"}, flags...), then: m.refresh,
-		run: func(ctx context.Context, s *app.Session) error { return errOf(s.Custody().Erase(ctx, sel)) },
+		run: func(ctx context.Context, s *app.Session) error { return errOf(custodian.Of(s).Erase(ctx, sel)) },
 	}
 }
 

@@ -22,7 +22,7 @@ func TestCustodyMailboxListsAndErases(t *testing.T) {
 	d.press("G").see("for bob", record)
 	d.press("k", "x").see("Erase every packet from bob?").press("y").see("Erased.", "for bob")
 	d.press("g").see("1 packet,").press("x").paste("erase").press("enter").see("0 packets")
-	if _, err := os.Stat(alice.Identity().CustodyPath()); !os.IsNotExist(err) {
+	if _, err := os.Stat(alice.Identity().Mesh().CustodyPath()); !os.IsNotExist(err) {
 		t.Fatalf("the store was not removed: %v", err)
 	}
 }

@@ -74,7 +74,7 @@ func (m *model) newIdentity(name string, values []string) (id NewIdentity, probl
 		return id, explain(err)
 	default:
 		relay, id.link = m.app.LinkAddress(link), link.Reveal()
-		if dev, _ := m.app.FindDevRelay(); dev == link.Relay {
+		if dev, _ := m.app.DevRelays().Find(); dev == link.Relay {
 			relay = app.RelayDev
 		}
 		if id.Code.Relay() == "" {

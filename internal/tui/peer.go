@@ -170,6 +170,6 @@ func (m *model) toggleBlock(p peers.Profile) {
 	}
 	m.confirmTyped("Block "+name+"?", "block", "Messages and requests from this peer will be refused. You can unblock it in Contacts.", operation{
 		success: "Blocked " + name + ".", cli: []string{"contact block", peerArgument(p.Names)},
-		run: func(ctx context.Context, s *app.Session) error { return errOf(s.Block(ctx, id)) },
+		run: func(ctx context.Context, s *app.Session) error { return errOf(peers.Of(s).Block(ctx, id)) },
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/custodian"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/keystore"
 )
@@ -41,8 +42,9 @@ type session interface {
 // Service works on the peers of a session. It is safe for concurrent use.
 type Service struct {
 	session
-	app *app.App
+	app     *app.App
+	custody custodian.Custody
 }
 
 // Of returns the service for s. It is cheap, because all its state is in the store.
-func Of(s *app.Session) *Service { return &Service{s, s.App()} }
+func Of(s *app.Session) *Service { return &Service{s, s.App(), custodian.Of(s)} }

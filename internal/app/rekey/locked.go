@@ -107,7 +107,7 @@ func (c *Change) moveLockedData(ctx context.Context) error {
 		return err
 	}
 	for _, suffix := range []string{"", "-wal", "-shm"} {
-		path := id.CustodyPath() + suffix
+		path := id.Mesh().CustodyPath() + suffix
 		if err := os.Rename(path, filepath.Join(dir, filepath.Base(path))); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return fault.Wrap(fault.StorageFailed, err)
 		}

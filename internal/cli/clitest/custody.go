@@ -39,7 +39,7 @@ func Deposit(t testing.TB, custodian, from *app.Session, to string) string {
 	settings := custody.DefaultConfig()
 	settings.Enabled = true
 	store, err := custody.Open(custody.Options{
-		Path: custodian.Identity().CustodyPath(), Owner: custodian.ACEID(), VaultKey: custodian.Keys().Vault, Config: settings,
+		Path: custodian.Identity().Mesh().CustodyPath(), Owner: custodian.ACEID(), VaultKey: custodian.Keys().Vault, Config: settings,
 	})
 	must(err)
 	verdict, err := store.Deposit(custody.Candidate{

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ace-toolkit/ace/internal/app/custodian"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/termtext"
@@ -108,7 +109,7 @@ func (r changeResult) Render(p *view.Page) {
 
 // printChange prints the result and warns of the problems that remain.
 func printChange(ctx context.Context, a *command.Invocation, changed bool, action string) error {
-	if err := a.AfterConfigEdit(ctx); err != nil { // before check, which loads the files again
+	if err := custodian.AfterConfigEdit(ctx, a.App); err != nil { // before check, which loads the files again
 		return err
 	}
 	for _, p := range check(a).Problems {

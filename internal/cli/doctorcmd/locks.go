@@ -46,7 +46,7 @@ func (c *checkup) examineLock(what, path string) {
 	case h == nil:
 	case !held:
 		c.add(severityNotice, "lock_left", "The lock for %s was left by %q (pid %d), which was killed. It is free.", what, h.Command, h.PID)
-	case !app.ProcessExists(h.PID):
+	case !receiver.ProcessExists(h.PID):
 		c.add(severityWarning, "lock_foreign", "The lock for %s is held by %q (pid %d), which is not running on this machine.", what, h.Command, h.PID).
 			advise("look for that process in a container, or on another machine that mounts this folder")
 	case suspend.Stopped(h.PID):

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/custodian"
 	"github.com/ace-toolkit/ace/internal/custody"
 	"github.com/ace-toolkit/ace/internal/meshctl"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -19,7 +19,7 @@ func (c *checkup) examineMesh(ctx context.Context) {
 	if c.id == nil {
 		return
 	}
-	state, err := c.MeshState(ctx, c.id)
+	state, err := custodian.For(c.App, c.id).State(ctx)
 	if invalid := c.Config().MeshOf(c.name).Check(); invalid != nil {
 		c.failed(severityProblem, "mesh_config", invalid)
 	}
@@ -52,7 +52,7 @@ func (c *checkup) examineLinks(node *meshctl.State) {
 	}
 }
 
-func (c *checkup) examineCustody(ctx context.Context, state app.MeshState) {
+func (c *checkup) examineCustody(ctx context.Context, state custodian.State) {
 	settings, stored := state.Config.Custody, view.Count(state.Usage.Entries, "packet")
 	if !settings.Enabled {
 		if state.Usage.Entries > 0 {
@@ -61,19 +61,19 @@ func (c *checkup) examineCustody(ctx context.Context, state app.MeshState) {
 		return
 	}
 	c.ok("custody", "Custody is on and stores %s (%s).", stored, view.Size(state.Usage.Bytes))
-	for _, w := range c.CustodyWarnings(c.id, settings) {
+	for _, w := range custodian.Warnings(c.App, c.id, settings) {
 		c.add(severityNotice, "custody_open", "%s%s.", strings.ToUpper(w[:1]), w[1:])
 	}
 	if c.session == nil {
 		return
 	}
-	switch v, err := c.session.Custody().Verify(ctx); {
+	switch v, err := custodian.Of(c.session).Verify(ctx); {
 	case err != nil:
 		c.failed(severityProblem, "custody_store", err)
 	case v.Corrupt > 0:
 		c.add(severityWarning, "custody_corrupt", "The custody store has %s.", view.Count(v.Corrupt, "corrupt record")).command(c.ace("custody erase"))
 	}
-	expired, _ := c.session.Custody().List(ctx, custody.Selection{Expired: true}) // Verify has reported any error
+	expired, _ := custodian.Of(c.session).List(ctx, custody.Selection{Expired: true}) // Verify has reported any error
 	if len(expired) > 0 && state.Node == nil {
 		c.add(severityWarning, "custody_expired", "The custody store has %s, because no node is running.", view.Count(len(expired), "expired packet")).
 			command(c.ace("custody erase --expired"))

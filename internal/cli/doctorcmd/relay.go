@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/receiver"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -51,14 +51,14 @@ func (c *checkup) examineRelay(ctx context.Context) {
 
 // examineLocalRelay checks the files and disk of development relays on this machine.
 func (c *checkup) examineLocalRelay(relay string) {
-	relays, err := c.DevRelays()
+	relays, err := c.DevRelays().List()
 	if err != nil {
 		c.failed(severityWarning, "dev_relay", err)
 		return
 	}
 	for _, d := range relays {
 		switch {
-		case !app.ProcessExists(d.PID):
+		case !receiver.ProcessExists(d.PID):
 			c.add(severityNotice, "dev_relay", "%s was left by a development relay that was killed.", d.Path).
 				command("rm " + view.ShellQuote(d.Path))
 		case d.URL == relay && d.Data != "":

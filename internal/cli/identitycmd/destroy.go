@@ -113,7 +113,7 @@ func runIdentityDestroy(ctx context.Context, a *command.Invocation, id *app.Iden
 		return err
 	}
 	defer release()
-	if _, err := custody.EraseFiles(id.CustodyPath()); err != nil {
+	if _, err := custody.EraseFiles(id.Mesh().CustodyPath()); err != nil {
 		return apperr.WithHint(err, "the identity was not destroyed, because its custody store could not be erased")
 	}
 	entry := a.KeyringEntry(id.Name)

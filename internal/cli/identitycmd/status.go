@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/app/custodian"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/termtext"
@@ -142,7 +143,7 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 	} else if encrypted, _ := s.Identity().Store.Encrypted(); encrypted && a.IsUnlocked(s.Identity()) {
 		answer.keys = "unlocked; to end an ace unlock, run " + a.CommandLine(answer.Name, "lock")
 	}
-	mesh, warnings := s.MeshSummary(ctx)
+	mesh, warnings := custodian.Of(s).Summary(ctx)
 	answer.Mesh, answer.Warnings = mesh, append(answer.Warnings, warnings...)
 	if !offline {
 		answer.Reachable = &st.Reachable

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/meshhost"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/custody"
 	"github.com/ace-toolkit/ace/internal/mesh"
@@ -24,7 +24,7 @@ const (
 
 // NewMeshServeCmd returns ace mesh serve, which is ace listen with the mesh on.
 func NewMeshServeCmd(a *command.Invocation) *cobra.Command {
-	o := listenOptions{mesh: &app.MeshOptions{}}
+	o := listenOptions{mesh: &meshhost.Options{}}
 	c := &cobra.Command{
 		Use:   "serve [--listen ADDRESS]... [--peer [ACE_ID@]ADDRESS]... [--exec -- COMMAND...]",
 		Short: "Run a mesh node and receive messages",
@@ -96,7 +96,7 @@ func (e meshStartedEvent) Render(p *view.Page) { e.render(p) }
 
 // onMeshStarted prints the ready event without waiting for the relay, which may be
 // unreachable.
-func (l *listener) onMeshStarted(s app.MeshStarted) {
+func (l *listener) onMeshStarted(s meshhost.Started) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	listen := append([]string{}, s.Listen...)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
-	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/meshhost"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/userinput"
@@ -24,7 +24,7 @@ type listenOptions struct {
 	idleExit                  time.Duration
 	poll                      int
 	types                     []string
-	mesh                      *app.MeshOptions // not nil for ace mesh serve
+	mesh                      *meshhost.Options // not nil for ace mesh serve
 	handlerOptions
 }
 

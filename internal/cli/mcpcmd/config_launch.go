@@ -40,7 +40,7 @@ func launchOf(a *command.Invocation, flags serverFlags) (l clientconfig.Launch, 
 	// Without the variable, the server could miss the configuration that has the policy.
 	l.Env = map[string]string{"XDG_CONFIG_HOME": absolute(a.ConfigDir())}
 	if id.Settings.FollowDev || a.Options.Relay == app.RelayDev {
-		copyVariables(a, l.Env, "XDG_RUNTIME_DIR", "TMPDIR") // see App.DevRelayDir
+		copyVariables(a, l.Env, "XDG_RUNTIME_DIR", "TMPDIR") // see devrelay.DirOf
 	}
 	network, err := a.NetworkVariables("the settings omit")
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/custodian"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
@@ -75,7 +76,7 @@ func runSet(ctx context.Context, a *command.Invocation, id *app.Identity, settin
 	if err := confirmSwitch(ctx, a, id, before.Custody, after.Custody); err != nil {
 		return err
 	}
-	c := a.Custody(id)
+	c := custodian.For(a.App, id)
 	if err := c.Configure(values); err != nil {
 		return err
 	}
@@ -96,16 +97,16 @@ func runSet(ctx context.Context, a *command.Invocation, id *app.Identity, settin
 func confirmSwitch(ctx context.Context, a *command.Invocation, id *app.Identity, before, after custody.Config) error {
 	if after.Enabled && !before.Enabled {
 		if a.Flags.JSON {
-			a.Warn("%s", app.CustodyNote(after))
+			a.Warn("%s", custodian.Note(after))
 		} else {
-			fmt.Fprintln(a.IO.Err, app.CustodyNote(after))
+			fmt.Fprintln(a.IO.Err, custodian.Note(after))
 		}
 		return a.Confirm(ctx, "Keep other people's packets on this device?")
 	}
 	if after.Enabled {
 		return nil
 	}
-	usage, err := custody.Measure(id.CustodyPath())
+	usage, err := custody.Measure(id.Mesh().CustodyPath())
 	switch {
 	case err != nil:
 		return a.Confirm(ctx, "Disable custody and erase its store?")
@@ -162,7 +163,7 @@ type configResult struct {
 }
 
 func newConfigResult(a *command.Invocation, id *app.Identity, c config.Mesh) configResult {
-	r := configResult{Config: c.Custody, Changed: []string{}, Warnings: a.CustodyWarnings(id, c.Custody)}
+	r := configResult{Config: c.Custody, Changed: []string{}, Warnings: custodian.Warnings(a.App, id, c.Custody)}
 	if err := c.Check(); err != nil {
 		r.Warnings = append(r.Warnings, strings.Split(err.Error(), "\n")...)
 	}
@@ -187,7 +188,7 @@ func (r configResult) Render(p *view.Page) {
 func showValue(p *view.Page, key string, v reflect.Value) string {
 	switch {
 	case p.TTY && key == "hold_ms":
-		return fmt.Sprintf("%d (%s)", v.Int(), app.HoldText(v.Int()))
+		return fmt.Sprintf("%d (%s)", v.Int(), custodian.HoldText(v.Int()))
 	case p.TTY && strings.Contains(key, "bytes") && v.Int() > 0:
 		return fmt.Sprintf("%d (%s)", v.Int(), view.Size(v.Int()))
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/custodian"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/custody"
@@ -67,7 +67,7 @@ type usageResult struct {
 	MaxBytes   int64 `json:"max_bytes"`
 }
 
-func newCustodyResult(state app.MeshState) custodyResult {
+func newCustodyResult(state custodian.State) custodyResult {
 	c := state.Config.Custody
 	r := custodyResult{
 		Enabled: c.Enabled, HoldMS: c.HoldMS, OverflowPolicy: c.OverflowPolicy, Strangers: c.AcceptsStrangers(),
@@ -108,7 +108,7 @@ func (r custodyResult) summary() string {
 	if r.Strangers {
 		strangers = "accepted"
 	}
-	return fmt.Sprintf("on, hold %s, policy %s, strangers %s", app.HoldText(r.HoldMS), r.OverflowPolicy, strangers)
+	return fmt.Sprintf("on, hold %s, policy %s, strangers %s", custodian.HoldText(r.HoldMS), r.OverflowPolicy, strangers)
 }
 
 func newVerifyCmd(a *command.Invocation) *cobra.Command {
@@ -125,7 +125,7 @@ The exit status is 33 if a record is corrupt.`,
 			return err
 		}
 		defer a.StartProgress("checking the records").Stop()
-		v, err := a.Custody(id).Verify(ctx)
+		v, err := custodian.For(a.App, id).Verify(ctx)
 		if err == nil {
 			err = a.Print(verifiedResult{v})
 		}

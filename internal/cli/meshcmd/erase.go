@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/custodian"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/custody"
@@ -65,7 +66,7 @@ func runErase(ctx context.Context, a *command.Invocation, o eraseOptions) error 
 	if err != nil {
 		return err
 	}
-	c, done := a.CustodyUnlockedOnce(id)
+	c, done := custodian.UnlockedOnce(a.App, id)
 	defer done()
 	sel, plan, err := planErase(ctx, c, id, o)
 	switch {
@@ -91,10 +92,10 @@ func runErase(ctx context.Context, a *command.Invocation, o eraseOptions) error 
 }
 
 // planErase returns the selection and what erasing it would remove.
-func planErase(ctx context.Context, c app.Custody, id *app.Identity, o eraseOptions) (sel custody.Selection, plan custody.Erased, err error) {
+func planErase(ctx context.Context, c custodian.Custody, id *app.Identity, o eraseOptions) (sel custody.Selection, plan custody.Erased, err error) {
 	plan.Remaining = []string{}
 	if o.all {
-		usage, err := custody.Measure(id.CustodyPath())
+		usage, err := custody.Measure(id.Mesh().CustodyPath())
 		plan.Entries, plan.Bytes = usage.Entries, usage.Bytes
 		return sel, plan, err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/custodian"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/mesh"
 	"github.com/ace-toolkit/ace/internal/termtext"
@@ -36,15 +37,15 @@ complete exchange.`,
 }
 
 // meshState returns the current identity and the state of its mesh.
-func meshState(ctx context.Context, a *command.Invocation) (*app.Identity, app.MeshState, error) {
+func meshState(ctx context.Context, a *command.Invocation) (*app.Identity, custodian.State, error) {
 	id, err := a.CurrentIdentity()
 	if err != nil {
-		return nil, app.MeshState{}, err
+		return nil, custodian.State{}, err
 	}
 	if err := a.Config().MeshOf(id.Name).Check(); err != nil {
 		a.Warn("the configuration is invalid: %v", err)
 	}
-	state, err := a.MeshState(ctx, id)
+	state, err := custodian.For(a.App, id).State(ctx)
 	return id, state, err
 }
 

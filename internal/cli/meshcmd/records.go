@@ -12,6 +12,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/custodian"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/custody"
@@ -76,7 +77,7 @@ func runList(ctx context.Context, a *command.Invocation, o listOptions) error {
 	if err != nil {
 		return err
 	}
-	records, err := a.Custody(id).List(ctx, custody.Selection{})
+	records, err := custodian.For(a.App, id).List(ctx, custody.Selection{})
 	if err != nil {
 		return err
 	}
@@ -167,7 +168,7 @@ func findRecord(ctx context.Context, a *command.Invocation, typed string) (*app.
 	if err != nil {
 		return nil, meshctl.Record{}, nil, err
 	}
-	record, frame, err := a.Custody(id).Show(ctx, typed)
+	record, frame, err := custodian.For(a.App, id).Show(ctx, typed)
 	return id, record, frame, err
 }
 

@@ -101,13 +101,13 @@ func runContactBlock(ctx context.Context, a *command.Invocation, typed string, d
 			return planContact(ctx, a, s, "block", peer)
 		}
 		question := fmt.Sprintf("Block %s? You will get no messages or receipts from it.", termtext.Line(typed))
-		if n := s.DepositsOf(ctx, peer); n > 0 {
+		if n := peers.Of(s).DepositsOf(ctx, peer); n > 0 {
 			question += fmt.Sprintf(" This erases %s that it has left in custody.", view.Count(n, "packet"))
 		}
 		if err := a.Confirm(ctx, question); err != nil {
 			return err
 		}
-		d, err := s.Block(ctx, peer)
+		d, err := peers.Of(s).Block(ctx, peer)
 		return printDecision(a, d, err)
 	})
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/devrelay"
 	"github.com/ace-toolkit/ace/internal/echo"
 	"github.com/ace-toolkit/ace/internal/view"
 	"github.com/ace-toolkit/ace/relaysvc"
@@ -377,7 +378,7 @@ func (d *devRun) announce() (withdraw func(), err error) {
 		}
 	}
 	if app.OnLoopback(d.ready.URL) {
-		forget, err := d.AnnounceDevRelay(app.DevRelay{URL: d.ready.URL, PID: d.ready.PID, Echo: d.ready.Echo, Data: d.ready.Data})
+		forget, err := d.DevRelays().Announce(devrelay.Relay{URL: d.ready.URL, PID: d.ready.PID, Echo: d.ready.Echo, Data: d.ready.Data})
 		if err != nil {
 			return nil, err
 		}

@@ -18,10 +18,10 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/ownerfile"
-	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/devrelay"
 	"github.com/ace-toolkit/ace/internal/view"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
@@ -172,7 +172,7 @@ func TestFindDevRelay(t *testing.T) {
 	clitest.Must(t, json.Unmarshal([]byte(s.Relay()), &ready))
 	find := func(want string) {
 		t.Helper()
-		if got, err := a.FindDevRelay(); got != want || (want == "") != (fault.CodeOf(err) == fault.RelayUnavailable) {
+		if got, err := a.DevRelays().Find(); got != want || (want == "") != (fault.CodeOf(err) == fault.RelayUnavailable) {
 			t.Errorf("found %q: %v", got, err)
 		}
 	}
@@ -187,18 +187,18 @@ func TestFindDevRelay(t *testing.T) {
 	}
 	hangsUp := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	t.Cleanup(hangsUp.Close)
-	for what, d := range map[string]app.DevRelay{
+	for what, d := range map[string]devrelay.Relay{
 		"a relay whose process is gone": {URL: answering(http.StatusOK), PID: ended.Process.Pid},
 		"a relay that nobody answers":   {URL: hangsUp.URL, PID: os.Getpid()},
 		"a relay about to end":          {URL: answering(http.StatusServiceUnavailable), PID: os.Getpid()},
 	} {
-		path := filepath.Join(a.DevRelayDir(), "dev-relay-newer.json")
+		path := filepath.Join(string(a.DevRelays()), "dev-relay-newer.json")
 		text, err := json.Marshal(d)
 		clitest.Must(t, err)
 		clitest.Must(t, ownerfile.Write(path, text))
 		find(ready.URL)
-		clitest.Must(t, a.SettleDevRelays())
-		if target, _ := os.Readlink(a.DevRelayPath()); target == filepath.Base(path) {
+		clitest.Must(t, a.DevRelays().Settle())
+		if target, _ := os.Readlink(a.DevRelays().LinkPath()); target == filepath.Base(path) {
 			t.Errorf("dev-relay.json is about %s", what)
 		}
 		if _, err := os.Stat(path); (err == nil) != (d.PID == os.Getpid()) {
@@ -208,10 +208,10 @@ func TestFindDevRelay(t *testing.T) {
 	}
 
 	// A file that leads elsewhere is an error: nobody but the user writes there.
-	path := filepath.Join(a.DevRelayDir(), "dev-relay-x.json")
-	for _, text := range []string{`{"url":"https://relay.example","pid":1}`, `{"url":"x"}`, "", strings.Repeat(" ", app.DevRelayLimit+1)} {
+	path := filepath.Join(string(a.DevRelays()), "dev-relay-x.json")
+	for _, text := range []string{`{"url":"https://relay.example","pid":1}`, `{"url":"x"}`, "", strings.Repeat(" ", devrelay.MaxFileBytes+1)} {
 		clitest.Must(t, ownerfile.Write(path, []byte(text)))
-		if _, err := a.FindDevRelay(); fault.CodeOf(err) != fault.StorageFailed {
+		if _, err := a.DevRelays().Find(); fault.CodeOf(err) != fault.StorageFailed {
 			t.Errorf("%.40s: %v", text, err)
 		}
 	}
@@ -235,8 +235,8 @@ func TestNameEcho(t *testing.T) {
 	}
 
 	a := command.NewInvocation(s.IO(""))
-	next := app.DevRelay{URL: ready.URL, PID: ready.PID, Echo: friend}
-	withdraw, err := a.AnnounceDevRelay(next) // as the next relay would
+	next := devrelay.Relay{URL: ready.URL, PID: ready.PID, Echo: friend}
+	withdraw, err := a.DevRelays().Announce(next) // as the next relay would
 	clitest.Must(t, err)
 	defer withdraw()
 	if got := s.Must("--as", "a", "lookup", "echo", "--jq", ".ace_id"); got != friend {
@@ -248,7 +248,7 @@ func TestNameEcho(t *testing.T) {
 	id.Settings.Echo = "" // the owner's own choice
 	clitest.Must(t, id.Settings.Write(id.Store.Dir()))
 	next.Echo = ready.Echo
-	withdraw, err = a.AnnounceDevRelay(next)
+	withdraw, err = a.DevRelays().Announce(next)
 	clitest.Must(t, err)
 	defer withdraw()
 	if got := s.Must("--as", "a", "lookup", "echo", "--jq", ".ace_id"); got != friend {

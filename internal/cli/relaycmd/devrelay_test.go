@@ -18,7 +18,7 @@ func TestDevRelayIsAwaited(t *testing.T) {
 	var found string
 	var err error
 	var search sync.WaitGroup
-	search.Go(func() { found, err = a.AwaitDevRelay(clitest.Timeout) })
+	search.Go(func() { found, err = a.DevRelays().Await(clitest.Timeout) })
 	ready := s.Relay()
 	if search.Wait(); err != nil || !strings.Contains(ready, `"url":"`+found+`"`) {
 		t.Errorf("found %q, want that of %s: %v", found, ready, err)

@@ -1,4 +1,4 @@
-package app
+package meshhost
 
 import (
 	"context"
@@ -15,21 +15,21 @@ import (
 	"github.com/ace-toolkit/ace/internal/meshctl"
 )
 
-// meshHooks connects an endpoint to the identity's mesh node, in whichever process
+// Hooks connects an endpoint to the identity's mesh node, in whichever process
 // that runs. The hooks do nothing while there is no node.
-func (s *Session) meshHooks() core.Mesh {
+func (h *Host) Hooks() core.Mesh {
 	var said sync.Map // a batch gets each note once
 	offer := func(ctx context.Context, u delivery.Unposted) {
-		if note := s.offerToMesh(ctx, u); note != "" {
+		if note := h.offer(ctx, u); note != "" {
 			if _, repeated := said.LoadOrStore(note, true); !repeated {
-				s.app.Say("%s", note)
+				h.owner.Process.Say("%s", note)
 			}
 		}
 	}
-	links := &meshLinks{session: s}
+	links := &directLinks{host: h}
 	return core.Mesh{Links: delivery.Links{Neighbour: links.neighbour, Send: links.send, SendAll: links.sendAll}, Offer: offer, ConfirmsClock: func() bool {
 		// A neighbour refuses the proof of a clock that is ahead of its own.
-		node := s.mesh.Load()
+		node := h.node.Load()
 		return node != nil && len(node.Peers().Peers) > 0
 	}}
 }
@@ -38,25 +38,25 @@ func (s *Session) meshHooks() core.Mesh {
 // not responded, so that a suspended node does not delay every packet.
 const unresponsiveNodePause = time.Minute
 
-// meshLinks are the direct links of the identity's node.
-type meshLinks struct {
-	session     *Session
+// directLinks are the direct links of the identity's node.
+type directLinks struct {
+	host        *Host
 	pausedUntil atomic.Pointer[time.Time]
 }
 
-func (l *meshLinks) neighbour(ctx context.Context, aceID string) []byte {
-	if node := l.session.mesh.Load(); node != nil {
+func (l *directLinks) neighbour(ctx context.Context, aceID string) []byte {
+	if node := l.host.node.Load(); node != nil {
 		return node.Neighbour(aceID)
 	}
 	return l.call(ctx, meshctl.Request{Op: meshctl.Neighbour, Peer: aceID}).Agent
 }
 
-func (l *meshLinks) send(ctx context.Context, p *packet.Packet) bool {
+func (l *directLinks) send(ctx context.Context, p *packet.Packet) bool {
 	return l.sendAll(ctx, []*packet.Packet{p}) == 1
 }
 
-func (l *meshLinks) sendAll(ctx context.Context, packets []*packet.Packet) int {
-	if node := l.session.mesh.Load(); node != nil {
+func (l *directLinks) sendAll(ctx context.Context, packets []*packet.Packet) int {
+	if node := l.host.node.Load(); node != nil {
 		return meshctl.SendOn(node, packets)
 	}
 	if l.neighbour(ctx, packets[0].To) == nil {
@@ -70,35 +70,35 @@ func (l *meshLinks) sendAll(ctx context.Context, packets []*packet.Packet) int {
 }
 
 // call asks the node of another process. A failure means that there is no link.
-func (l *meshLinks) call(ctx context.Context, q meshctl.Request) meshctl.Response {
+func (l *directLinks) call(ctx context.Context, q meshctl.Request) meshctl.Response {
 	if until := l.pausedUntil.Load(); until != nil && time.Now().Before(*until) {
 		return meshctl.Response{}
 	}
 	limited, cancel := context.WithTimeout(ctx, delivery.SlowRelay)
 	defer cancel()
-	r, err := meshctl.Call(limited, l.session.Identity().Store.Dir(), q)
+	r, err := l.host.owner.Dir.Call(limited, q)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		l.pausedUntil.Store(new(time.Now().Add(unresponsiveNodePause)))
 	}
 	return r
 }
 
-// offerToMesh passes a packet to the node. It returns a note for the sender, or "".
-func (s *Session) offerToMesh(ctx context.Context, u delivery.Unposted) (note string) {
+// offer passes a packet to the node. It returns a note for the sender, or "".
+func (h *Host) offer(ctx context.Context, u delivery.Unposted) (note string) {
 	m := custodyFacts(u)
-	if node := s.mesh.Load(); node != nil {
+	if node := h.node.Load(); node != nil {
 		meshctl.OfferTo(node, u.Packet, m)
 		return ""
 	}
-	_, err := meshctl.Call(ctx, s.Identity().Store.Dir(), meshctl.Request{Op: meshctl.Offer, Packet: u.Packet.Raw(), Message: m})
+	_, err := h.owner.Dir.Call(ctx, meshctl.Request{Op: meshctl.Offer, Packet: u.Packet.Raw(), Message: m})
 	switch {
 	case ctx.Err() != nil:
 	case errors.Is(err, meshctl.ErrNotRunning):
-		if !u.Receipt && s.app.Config().MeshOf(s.Identity().Name).On() {
+		if !u.Receipt && h.owner.Config().On() {
 			return "the mesh is configured but not running; start ace mesh serve to offer the message to your neighbours"
 		}
 	case err != nil:
-		s.app.Warn("could not pass the packet to the mesh: %v", err)
+		h.owner.Process.Warn("could not pass the packet to the mesh: %v", err)
 	case !u.Receipt:
 		return "no relay has accepted the message, so it is offered to your mesh neighbours" + custodyCaveat(*m, len(u.Packet.Raw()))
 	}
@@ -120,15 +120,15 @@ func custodyFacts(u delivery.Unposted) *custody.Message {
 // offerQueued gives a node the queued messages for neighbours to forward: those attempted
 // before it started, and those that needed a descriptor which a new link has brought. It
 // does so after each signal on linkUp, at most once a second, until ctx is cancelled.
-func (s *Session) offerQueued(ctx context.Context, node *mesh.Node, linkUp <-chan struct{}) {
+func (h *Host) offerQueued(ctx context.Context, node *mesh.Node, linkUp <-chan struct{}) {
 	for {
 		select {
 		case <-linkUp:
 		case <-ctx.Done():
 			return
 		}
-		err := s.Use(func(e *core.Endpoint) error {
-			wanted := func(id string) bool { // those to a neighbour are sent by meshHost.resume
+		err := h.use(func(e *core.Endpoint) error {
+			wanted := func(id string) bool { // those to a neighbour are sent by adapter.resume
 				if !node.WantsOffer(id) {
 					return false
 				}
@@ -138,9 +138,9 @@ func (s *Session) offerQueued(ctx context.Context, node *mesh.Node, linkUp <-cha
 			return e.OfferQueued(ctx, wanted, func(u delivery.Unposted) { node.Offer(u.Packet, *custodyFacts(u)) })
 		})
 		if err != nil && ctx.Err() == nil {
-			s.app.Warn("could not offer the queued messages to the mesh; they wait for their next attempt: %v", err)
+			h.owner.Process.Warn("could not offer the queued messages to the mesh; they wait for their next attempt: %v", err)
 		}
-		sleep(ctx, 1)
+		pause(ctx)
 	}
 }
 

@@ -1,4 +1,4 @@
-package app
+package custodian
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/custody"
 	"github.com/ace-toolkit/ace/internal/span"
@@ -16,9 +17,9 @@ import (
 // HoldText formats the hold of a custody configuration, such as "6h".
 func HoldText(holdMS int64) string { return span.String(time.Duration(holdMS) * time.Millisecond) }
 
-// CustodyNote tells an operator what enabling custody stores
+// Note tells an operator what enabling custody stores
 // (custody#what-a-custodian-learns).
-func CustodyNote(c custody.Config) string {
+func Note(c custody.Config) string {
 	strangers := "Only peers that you have admitted can leave packets here."
 	if c.AcceptsStrangers() {
 		strangers = fmt.Sprintf("Any other neighbour can leave %s or %s.", view.Count(c.StrangerMaxEntries, "packet"), view.Size(c.StrangerMaxBytes))
@@ -37,8 +38,8 @@ The limit for all peers together is %s or %s.
 		view.Count(c.MaxEntries, "packet"), view.Size(c.MaxBytes), strangers)
 }
 
-// CustodyWarnings lists the risks of a valid custody configuration.
-func (a *App) CustodyWarnings(id *Identity, c custody.Config) []string {
+// Warnings lists the risks of a valid custody configuration.
+func Warnings(a *app.App, id *app.Identity, c custody.Config) []string {
 	warnings := []string{}
 	if !c.Enabled {
 		return warnings
@@ -55,8 +56,8 @@ func (a *App) CustodyWarnings(id *Identity, c custody.Config) []string {
 // AfterConfigEdit acts on an edit of the configuration files since they were loaded.
 // It shows the privacy note if custody was enabled, and erases the packets of each
 // identity for which it was disabled. It does nothing if a file is invalid.
-func (a *App) AfterConfigEdit(ctx context.Context) (failed error) {
-	now, faults := a.parseConfig()
+func AfterConfigEdit(ctx context.Context, a *app.App) (failed error) {
+	now, faults := a.ParseConfig()
 	if len(faults) > 0 {
 		return nil
 	}
@@ -66,9 +67,9 @@ func (a *App) AfterConfigEdit(ctx context.Context) (failed error) {
 		before, after := a.Config().MeshOf(name).Custody, now.MeshOf(name).Custody
 		switch {
 		case after.Enabled && !before.Enabled:
-			note = cmp.Or(note, CustodyNote(after))
+			note = cmp.Or(note, Note(after))
 		case before.Enabled && !after.Enabled && name != "":
-			failed = errors.Join(failed, a.eraseCustodyOf(ctx, name))
+			failed = errors.Join(failed, eraseAll(ctx, a, name))
 		}
 	}
 	if note != "" {
@@ -77,20 +78,12 @@ func (a *App) AfterConfigEdit(ctx context.Context) (failed error) {
 	return failed
 }
 
-// followCustodyOff disables custody if a refused configuration does. An invalid value
-// of another key must not keep custody on (custody#invariants).
-func (a *App) followCustodyOff(refused *config.Config, identity string) {
-	if a.Config().MeshOf(identity).Custody.Enabled && !refused.MeshOf(identity).Custody.Enabled {
-		a.loaded.Store(new(a.Config().WithoutCustody(identity)))
-	}
-}
-
-func (a *App) eraseCustodyOf(ctx context.Context, name string) error {
+func eraseAll(ctx context.Context, a *app.App, name string) error {
 	id, err := a.FindIdentity(name)
 	if err != nil {
 		return err
 	}
-	erased, err := a.Custody(id).Erase(ctx, custody.Selection{})
+	erased, err := For(a, id).Erase(ctx, custody.Selection{})
 	if erased.Entries > 0 {
 		a.Say("erased %s that %s had in custody", view.Count(erased.Entries, "packet"), name)
 	}
@@ -109,12 +102,15 @@ func (c Custody) Configure(values map[string]any) error {
 	if len(names) == 1 && !c.app.Config().HasOwnCustody(identity) {
 		identity = ""
 	}
-	files := c.app.configFiles()
+	files := c.app.ConfigFiles()
 	return config.SetCustody(files[len(files)-1], identity, values)
 }
 
 // reloadTimeout is how long a running node gets to notice a changed file.
 const reloadTimeout = 10 * time.Second
+
+// reloadInterval is the pause between two questions to that node.
+const reloadInterval = 100 * time.Millisecond
 
 // Apply completes a change that [Custody.Configure] has written. It waits until a
 // running node has the configuration in force and reports whether one does. If the
@@ -125,7 +121,7 @@ func (c Custody) Apply(ctx context.Context, want custody.Config) (reloaded bool,
 	applied := func(got custody.Config) bool { return got == want || invalid && !got.Enabled }
 	state, err := c.State(ctx)
 	for until := time.Now().Add(reloadTimeout); err == nil && state.Node != nil && !applied(state.Node.Custody) && time.Now().Before(until); {
-		time.Sleep(storeInterval)
+		time.Sleep(reloadInterval)
 		state, err = c.State(ctx)
 	}
 	reloaded = state.Node != nil && applied(state.Node.Custody)

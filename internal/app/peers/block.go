@@ -1,4 +1,4 @@
-package app
+package peers
 
 import (
 	"context"
@@ -10,13 +10,13 @@ import (
 
 // Block is [core.Endpoint.Block], and also erases the packets that the peer has left in
 // custody. A failure to erase them is a warning, because the block is in force.
-func (s *Session) Block(ctx context.Context, peer string) (core.BlockDecision, error) {
+func (s *Service) Block(ctx context.Context, peer string) (core.BlockDecision, error) {
 	decision, failure := s.Endpoint().Block(ctx, peer)
-	if decision.ACEID == "" || !s.Identity().hasCustodyStore() {
+	if decision.ACEID == "" || !s.Identity().Mesh().HasCustodyStore() {
 		return decision, failure
 	}
 	// An unresponsive relay may have used up the caller's time.
-	erased, err := s.Custody().Erase(context.WithoutCancel(ctx), custody.Selection{Depositor: decision.ACEID})
+	erased, err := s.custody.Erase(context.WithoutCancel(ctx), custody.Selection{Depositor: decision.ACEID})
 	switch {
 	case err != nil:
 		s.app.Warn("could not erase the peer's packets in custody: %v; to try again, run ace custody erase --depositor %s", err, decision.ACEID)
@@ -26,9 +26,9 @@ func (s *Session) Block(ctx context.Context, peer string) (core.BlockDecision, e
 	return decision, failure
 }
 
-// DepositsOf counts the packets that [Session.Block] would erase. It returns 0 if the
+// DepositsOf counts the packets that [Service.Block] would erase. It returns 0 if the
 // custody store cannot be read.
-func (s *Session) DepositsOf(ctx context.Context, peer string) int {
-	records, _ := s.Custody().List(ctx, custody.Selection{Depositor: peer})
+func (s *Service) DepositsOf(ctx context.Context, peer string) int {
+	records, _ := s.custody.List(ctx, custody.Selection{Depositor: peer})
 	return len(records)
 }

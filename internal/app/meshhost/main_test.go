@@ -1,0 +1,13 @@
+package meshhost_test
+
+import (
+	"testing"
+
+	"github.com/ace-toolkit/ace/internal/app/apptest"
+	"github.com/ace-toolkit/ace/internal/failpoint"
+)
+
+func TestMain(m *testing.M) {
+	failpoint.CheapKeys()
+	apptest.Main(m)
+}
