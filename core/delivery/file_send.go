@@ -90,6 +90,8 @@ func (n *Node) AnnounceFileWork() {
 
 // SendFile runs one round of a new [FileSender] for the peer of an outgoing file, and
 // reports whether another round has work.
+//
+// Deprecated: Use [Node.NewFileSender], which keeps its state between rounds.
 func (n *Node) SendFile(ctx context.Context, peer, _ string, now int64) (sent bool, err error) {
 	if _, err := NewUploader(n, peer, func() int64 { return now }).Choose(ctx); err != nil {
 		return false, err
