@@ -10,11 +10,12 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/backoff"
+	"github.com/ace-toolkit/ace/internal/filewatch"
 )
 
 const (
-	// runPollInterval is how often Run looks for messages that another process has
-	// stored, and tries again to receive.
+	// runPollInterval is how often Run tries again to receive, and how often it looks for
+	// stored messages if there are no file notifications.
 	runPollInterval = time.Second
 	// SendAndWait checks for the receipt after a quarter of the time that it has waited,
 	// within these limits.
@@ -151,6 +152,16 @@ func (e *Endpoint) listenPersistently(ctx context.Context, on func(Event)) error
 
 // handleMessages passes on the unhandled messages of the store until ctx is done.
 func (e *Endpoint) handleMessages(ctx context.Context, arrived <-chan struct{}, handle func(context.Context, Message) error) error {
+	var changes <-chan struct{}
+	if path := e.config.StorePath; path != "" {
+		watching, stop := context.WithCancel(ctx)
+		changes = new(filewatch.Watcher).Subscribe(watching, runPollInterval, path+"-wal") // every commit writes to it
+		defer func() {
+			stop()
+			for range changes { // closed when the watch has ended
+			}
+		}()
+	}
 	var position HandlerQueue
 	for ctx.Err() == nil {
 		list, _, err := e.Waiting(ctx, &position)
@@ -160,12 +171,18 @@ func (e *Endpoint) handleMessages(ctx context.Context, arrived <-chan struct{}, 
 		if err != nil && ctx.Err() == nil {
 			return err
 		}
-		if len(list) == 0 {
-			select {
-			case <-arrived:
-			case <-time.After(runPollInterval):
-			case <-ctx.Done():
-			}
+		if len(list) > 0 {
+			continue
+		}
+		var poll <-chan time.Time
+		if changes == nil { // a store in memory has no file to watch
+			poll = time.After(runPollInterval)
+		}
+		select {
+		case <-arrived:
+		case <-changes:
+		case <-poll:
+		case <-ctx.Done():
 		}
 	}
 	return nil
