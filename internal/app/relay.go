@@ -2,6 +2,7 @@ package app
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -51,7 +52,7 @@ func (a *App) homeRelay(id *Identity, given string) (string, error) {
 // relayFor is [App.RelayURL] for a relay of an identity.
 func (a *App) relayFor(id *Identity, given string) (string, error) {
 	url, err := a.RelayURL(given, a.Loopback(id))
-	if err == nil && id.Settings.Dev && !OnLoopback(url) {
+	if err == nil && id.Settings.Dev && !onThisMachine(url) {
 		return "", apperr.Hintf(apperr.Usagef("the identity %q is for development and cannot use %s, which is not on this machine", id.Name, url),
 			"create another identity with ace init --name NAME --relay URL")
 	}
@@ -86,8 +87,14 @@ func (a *App) RelayURL(given string, loopback bool) (string, error) {
 	return url, nil
 }
 
-// OnLoopback reports whether a relay URL names this machine.
+// OnLoopback reports whether a relay URL has one of the three hosts of a development relay.
 func OnLoopback(url string) bool { return wire.IsLoopbackName(wire.RelayHost(url)) }
+
+// onThisMachine is [OnLoopback] for all loopback addresses. A relay with TLS can use any of them.
+func onThisMachine(url string) bool {
+	addr, err := netip.ParseAddr(wire.RelayHost(url))
+	return OnLoopback(url) || err == nil && addr.IsLoopback()
+}
 
 // URLPolicy returns which relay URLs an identity accepts.
 func (a *App) URLPolicy(id *Identity) wire.URLPolicy {

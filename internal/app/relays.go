@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -106,7 +108,15 @@ func (s *Session) checkAdded(ctx context.Context, m Move, p core.Published) erro
 	if err != nil || slices.ContainsFunc(status.Relays, func(r core.RelayStatus) bool { return r.URL == m.Added && r.Published }) {
 		return err
 	}
-	return fmt.Errorf("the relay was not added: %w", p.Missed)
+	err = fmt.Errorf("the relay was not added: %w", p.Missed)
+	// The descriptor lists all relays, and only a development relay accepts an http URL in it.
+	plain := slices.IndexFunc(s.Relays(), func(url string) bool { return strings.HasPrefix(url, "http://") })
+	if plain >= 0 && strings.HasPrefix(m.Added, "https://") && apperr.RemoteIs(p.Missed, fault.InvalidAuthorization) {
+		address := RelayAddress(m.Added, s.app.relayKeys(m.before.Settings, m.Added)[m.Added])
+		return apperr.Hintf(err, "only a development relay accepts an identity that also uses %s; to move instead, run %s",
+			s.Relays()[plain], s.app.CommandLine(m.before.Name, "identity move "+address))
+	}
+	return err
 }
 
 // saveRelays is [App.saveMove] for a move that keeps the home relay.

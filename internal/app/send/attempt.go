@@ -78,7 +78,7 @@ func (s *Sender) transmit(ctx context.Context, items []*groupItem, send fileSend
 // describeFailure explains why an attempt to send to a peer failed.
 func (s *Sender) describeFailure(ctx context.Context, peer string, failed error) string {
 	if !errors.Is(failed, context.DeadlineExceeded) || !errors.Is(context.Cause(ctx), apperr.ErrDeadline) {
-		return termtext.Line(failed.Error())
+		return termtext.Line(strings.TrimSuffix(failed.Error()+"; "+apperr.AddressHint(failed), "; "))
 	}
 	text := fmt.Sprintf("no relay responded within --timeout %s", s.app.Options.Timeout)
 	known, err := s.Endpoint().KnownPeer(context.WithoutCancel(ctx), peer)
