@@ -62,6 +62,7 @@ type Outgoing struct {
 	Relay         string // the last relay that accepted the message
 	HeldAt        int64  // when it was held for approval, or 0
 	HeldUntil     int64  // when it is rejected unless approved, or 0
+	Secret        string // the kind and the place of the secret for which it was held, or ""
 	QueuedAt      int64  // when it was enqueued or approved
 	NextAttemptAt int64  // 0 if it has an outcome or awaits approval
 	ExpiresAt     int64  // when retries stop; 0 before the first attempt, unless it has a Lifetime
@@ -362,7 +363,7 @@ func outgoingOf(entry store.OutboxEntry, name string) (Outgoing, error) {
 		MessageID: entry.MessageID, To: entry.Peer, PeerName: name, Type: entry.Type, ThreadID: entry.ThreadID,
 		Body: content.Body, RequestID: entry.RequestID, State: stateOf(entry), Reason: entry.Reason, Attempts: entry.Attempts, Relay: entry.Relay,
 		HeldAt: entry.HeldAt, HeldUntil: entry.HeldUntil, QueuedAt: entry.CreatedAt, ExpiresAt: delivery.ExpiresAt(entry), SettledAt: entry.SettledAt,
-		RemoteCode: entry.RemoteCode, LastError: entry.LastError, Damaged: entry.Damaged != nil, Restored: entry.Restored,
+		RemoteCode: entry.RemoteCode, LastError: entry.LastError, Damaged: entry.Damaged != nil, Restored: entry.Restored, Secret: entry.Secret,
 	}
 	if entry.State == store.Pending {
 		out.NextAttemptAt = entry.NextAttemptAt

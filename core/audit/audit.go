@@ -116,7 +116,7 @@ func Events() []Described {
 		{MessageGivenUp, "A message is no longer passed to your handler, because it failed too often or cannot be decrypted (storage_failed). It stays in the inbox."},
 		{QuarantineReleased, "You released a message from quarantine into the inbox."},
 		{QuarantineDropped, "You removed a packet or a message from quarantine, or a message was removed because quarantine was full (receiver_capacity)."},
-		{ApprovalHeld, "Your policy held an outgoing message for your approval; the code over_budget means that its budget was used up."},
+		{ApprovalHeld, "Your policy held an outgoing message for your approval; the code over_budget means that its budget was used up, and secret_found that it contains a secret."},
 		{ApprovalGranted, "You approved a message that was held."},
 		{ApprovalEdited, "You changed a message that was held before you approved it; ace outbox show has the original."},
 		{ApprovalExplained, "You gave a reason for denying a message that was held; ace outbox show has the reason."},

@@ -22,16 +22,21 @@ type Enqueued struct {
 // is the result of every message that was to be stored.
 func (n *Node) EnqueueAll(ctx context.Context, messages []Message, now int64) []Enqueued {
 	b := make(enqueueBatch, len(messages))
+	files := map[*store.Staged]secretSearch{nil: noSecret} // recipients share a file
 	for i, m := range messages {
 		entry, err := n.newEntry(m, now)
 		if entry.Control {
 			err = fault.New(fault.InvalidArgument, "ace queues messages of type %s itself; choose another type", m.Type)
 		}
-		b[i] = &enqueuing{Message: m, Enqueued: Enqueued{Entry: entry, Err: err}}
+		if files[m.File] == nil {
+			files[m.File] = searchFile(ctx, n.store, m.File.File)
+		}
+		b[i] = &enqueuing{Message: m, Enqueued: Enqueued{Entry: entry, Err: err}, search: searchMessage(m.ThreadID, m.Body, files[m.File])}
 	}
-	// A repeated request and a policy denial need no descriptor.
+	// A repeated request and a policy denial need no descriptor. This pass also searches
+	// for secrets, so that a large file is not read under the write lock.
 	b.each(ctx, n.store.View, func(tx *store.Tx, q *enqueuing) error {
-		earlier, isNew, err := n.judgeEntry(tx, q.Entry, now)
+		earlier, isNew, err := n.judgeEntry(tx, q.Entry, q.search, now)
 		if err == nil && !isNew {
 			q.Entry, q.repeated = AsOf(earlier, now), true
 		}
@@ -49,7 +54,7 @@ func (n *Node) EnqueueAll(ctx context.Context, messages []Message, now int64) []
 		}
 	}
 	b.each(ctx, n.store.Update, func(tx *store.Tx, q *enqueuing) error {
-		judged, isNew, err := n.judgeEntry(tx, q.Entry, now)
+		judged, isNew, err := n.judgeEntry(tx, q.Entry, q.search, now)
 		q.Entry = judged
 		if err != nil || !isNew {
 			return err
@@ -86,6 +91,7 @@ func (n *Node) newEntry(m Message, now int64) (store.OutboxEntry, error) {
 type enqueuing struct {
 	Message
 	Enqueued
+	search   secretSearch
 	repeated bool // an earlier entry has the same request ID
 }
 

@@ -54,7 +54,7 @@ func (n *Node) queueForFeature(tx *store.Tx, m feature.Message, now int64) (id s
 		if err = n.mayEnqueue(tx, entry, m.Body, now); err == nil {
 			err = tx.AddOutbox(entry)
 		}
-	} else if entry, _, err = n.judgeEntry(tx, entry, now); err == nil {
+	} else if entry, _, err = n.judgeEntry(tx, entry, searchMessage(m.ThreadID, m.Body, noSecret), now); err == nil {
 		err = n.enqueue(tx, entry, m.Body, now)
 	}
 	if _, denied := errors.AsType[*policy.Denied](err); denied {

@@ -38,6 +38,9 @@ func (n *Node) copyForFeature(tx *store.Tx, messageID, peer, sender string, now 
 	if err != nil || decision.Do != policy.Allow || source.State == store.PendingApproval {
 		entry.State, entry.HeldAt, entry.HeldUntil = store.PendingApproval, now, now+rules.TTL()
 	}
+	if source.State == store.PendingApproval && source.Secret != "" {
+		entry.Reason, entry.Secret = ReasonSecret, source.Secret
+	}
 	err = n.features.Enqueue(tx, featureEntry(entry, content.Body), sender, now, func() error {
 		if err := tx.AddOutbox(entry); err != nil || entry.State == store.Pending {
 			return err

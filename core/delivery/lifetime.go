@@ -61,6 +61,10 @@ func (n *Node) defaultDeadline(tx *store.Tx, messageType string, now int64) (int
 // [Node.Enqueue] for the policy and the permit. An agent or a handler gets not_permitted
 // with a [*policy.NeedsApproval] where a new message would be held.
 func (n *Node) Revive(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, err error) {
+	inFile, err := n.searchExpiredFile(ctx, messageID, now)
+	if err != nil {
+		return entry, err
+	}
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
 		if entry, err = findEntry(tx, messageID); err != nil {
 			return err
@@ -74,7 +78,7 @@ func (n *Node) Revive(ctx context.Context, messageID string, now int64) (entry s
 		if err := n.reopenFile(tx, entry); err != nil {
 			return err
 		}
-		if err := n.mayRevive(tx, entry, now); err != nil {
+		if err := n.mayRevive(tx, entry, inFile, now); err != nil {
 			return err
 		}
 		if entry.Deadline, err = n.defaultDeadline(tx, entry.Type, now); err != nil {
@@ -93,9 +97,27 @@ func (n *Node) Revive(ctx context.Context, messageID string, now int64) (entry s
 	return entry, n.noteDenial(ctx, entry.Peer, err, now)
 }
 
+// searchExpiredFile returns the search of a message's file. If the policy needs the result,
+// it reads the file now, before Revive takes the write lock.
+func (n *Node) searchExpiredFile(ctx context.Context, messageID string, now int64) (search secretSearch, err error) {
+	search = noSecret
+	err = n.store.View(ctx, func(tx *store.Tx) error {
+		e, err := findEntry(tx, messageID)
+		if err != nil || e.Type != file.ID {
+			return err
+		}
+		f, _, err := tx.SentFile(e.Peer, e.MessageID)
+		if search = searchFile(ctx, n.store, f); err == nil && AsOf(e, now).State == store.Expired {
+			_, _ = n.judgeOutgoing(tx, e.Peer, e.Type, search, now) // mayRevive decides
+		}
+		return err
+	})
+	return search, err
+}
+
 // mayRevive applies the checks of a new message. The message is not held again, because
 // the peer may have it, and a denial promises that a message has never left.
-func (n *Node) mayRevive(tx *store.Tx, e store.OutboxEntry, now int64) error {
+func (n *Node) mayRevive(tx *store.Tx, e store.OutboxEntry, inFile secretSearch, now int64) error {
 	if _, governed := n.profiles.Rule(e.Type); governed {
 		return fault.New(fault.InvalidArgument, "message %s cannot be retried: it has expired, and its thread may have moved on", e.MessageID)
 	}
@@ -106,7 +128,7 @@ func (n *Node) mayRevive(tx *store.Tx, e store.OutboxEntry, now int64) error {
 	if err != nil {
 		return err
 	}
-	if err := n.passUnheld(tx, e.Peer, e.Type, now); err != nil {
+	if err := n.passSearched(tx, e.Peer, e.Type, searchMessage(e.ThreadID, content.Body, inFile), now); err != nil {
 		return err
 	}
 	return n.mayEnqueue(tx, e, content.Body, now)

@@ -49,7 +49,7 @@ func (n *Node) Enqueue(ctx context.Context, m Message, now int64) (store.OutboxE
 
 // judgeEntry returns the earlier entry with the same RequestID, if there is one.
 // Otherwise it returns entry with the policy applied.
-func (n *Node) judgeEntry(tx *store.Tx, entry store.OutboxEntry, now int64) (_ store.OutboxEntry, isNew bool, err error) {
+func (n *Node) judgeEntry(tx *store.Tx, entry store.OutboxEntry, search secretSearch, now int64) (_ store.OutboxEntry, isNew bool, err error) {
 	earlier, ok, err := tx.OutboxByRequest(entry.Peer, entry.RequestID)
 	switch {
 	case err != nil:
@@ -72,7 +72,7 @@ func (n *Node) judgeEntry(tx *store.Tx, entry store.OutboxEntry, now int64) (_ s
 			return store.OutboxEntry{}, false, err
 		}
 	}
-	entry, err = n.underPolicy(tx, entry, now)
+	entry, err = n.underPolicy(tx, entry, search, now)
 	return entry, err == nil, err
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/feature"
 )
 
 // CheckPolicy checks that every peer named in p is known locally.
@@ -41,7 +42,7 @@ func (n *Node) Decide(tx *store.Tx, d policy.Direction, peer, messageType string
 // Codes: not_permitted with a [*policy.Denied], invalid_argument.
 func (n *Node) MaySend(ctx context.Context, to, messageType string, now int64) error {
 	err := n.store.View(ctx, func(tx *store.Tx) error {
-		_, err := n.judgeOutgoing(tx, to, messageType, now)
+		_, err := n.judgeOutgoing(tx, to, messageType, noSecret, now)
 		return err
 	})
 	return n.noteDenial(ctx, to, err, now)
@@ -79,7 +80,7 @@ func (n *Node) names(tx *store.Tx) policy.Names {
 // changed it since the process started, for example during an upload.
 //
 // Codes: not_permitted with a [*policy.Denied], invalid_argument.
-func (n *Node) judgeOutgoing(tx *store.Tx, peer, messageType string, now int64) (needs *policy.NeedsApproval, err error) {
+func (n *Node) judgeOutgoing(tx *store.Tx, peer, messageType string, search secretSearch, now int64) (needs *policy.NeedsApproval, err error) {
 	policies := []policy.Policy{n.policy()}
 	sender := policies[0].Sender
 	if saved := n.second.Load(); saved != nil && sender.IsAutomatic() {
@@ -97,8 +98,11 @@ func (n *Node) judgeOutgoing(tx *store.Tx, peer, messageType string, now int64) 
 			needs = &policy.NeedsApproval{Rule: decision.Rule}
 		}
 	}
-	if needs != nil || !sender.IsAutomatic() {
+	if !sender.IsAutomatic() {
 		return needs, nil
+	}
+	if secret, err := judgeSecrets(policies, messageType, search); err != nil || secret != nil || needs != nil {
+		return cmp.Or(secret, needs), err
 	}
 	count := func(peer string, seconds int64) (int64, error) { return tx.CountAutomatic(peer, seconds, now) }
 	for _, p := range slices.CompactFunc(policies, func(a, b policy.Policy) bool { return a.Budget == b.Budget }) {
@@ -109,11 +113,29 @@ func (n *Node) judgeOutgoing(tx *store.Tx, peer, messageType string, now int64) 
 	return nil, nil
 }
 
+// judgeSecrets applies the strictest of the policies' actions for secrets.
+func judgeSecrets(policies []policy.Policy, messageType string, search secretSearch) (*policy.NeedsApproval, error) {
+	anyHas := func(do policy.Action) bool {
+		return slices.ContainsFunc(policies, func(p policy.Policy) bool { return p.Secrets == do })
+	}
+	if !anyHas(policy.Ask) && !anyHas(policy.Deny) {
+		return nil, nil
+	}
+	switch secret, err := search(); {
+	case err != nil || secret == "":
+		return nil, err
+	case anyHas(policy.Deny):
+		return nil, fault.Wrap(fault.NotPermitted, &policy.Denied{Type: messageType, Secret: secret})
+	default:
+		return &policy.NeedsApproval{Secret: secret}, nil
+	}
+}
+
 // underPolicy judges a new entry, which stays pending or is marked as awaiting approval.
 //
 // Codes: those of judgeOutgoing.
-func (n *Node) underPolicy(tx *store.Tx, entry store.OutboxEntry, now int64) (store.OutboxEntry, error) {
-	needs, err := n.judgeOutgoing(tx, entry.Peer, entry.Type, now)
+func (n *Node) underPolicy(tx *store.Tx, entry store.OutboxEntry, search secretSearch, now int64) (store.OutboxEntry, error) {
+	needs, err := n.judgeOutgoing(tx, entry.Peer, entry.Type, search, now)
 	if err != nil || needs == nil {
 		return entry, err
 	}
@@ -121,7 +143,10 @@ func (n *Node) underPolicy(tx *store.Tx, entry store.OutboxEntry, now int64) (st
 	if entry.Deadline != 0 {
 		entry.HeldUntil = min(entry.HeldUntil, entry.Deadline)
 	}
-	if needs.Rule == 0 {
+	switch {
+	case needs.Secret != "":
+		entry.Reason, entry.Secret = ReasonSecret, needs.Secret
+	case needs.Rule == 0:
 		entry.Reason = ReasonOverBudget
 	}
 	return entry, nil
@@ -131,8 +156,13 @@ func (n *Node) underPolicy(tx *store.Tx, entry store.OutboxEntry, now int64) (st
 // owner's own command is its approval.
 //
 // Codes: those of judgeOutgoing; not_permitted with a [*policy.NeedsApproval].
-func (n *Node) passUnheld(tx *store.Tx, peer, messageType string, now int64) error {
-	needs, err := n.judgeOutgoing(tx, peer, messageType, now)
+func (n *Node) passUnheld(tx *store.Tx, m feature.Message, now int64) error {
+	return n.passSearched(tx, m.Peer, m.Type, searchMessage(m.ThreadID, m.Body, noSecret), now)
+}
+
+// passSearched is passUnheld for content that may include a file.
+func (n *Node) passSearched(tx *store.Tx, peer, messageType string, search secretSearch, now int64) error {
+	needs, err := n.judgeOutgoing(tx, peer, messageType, search, now)
 	switch {
 	case err != nil || !n.policy().Sender.IsAutomatic():
 		return err
@@ -150,7 +180,7 @@ func (n *Node) passNote(tx *store.Tx, peer, note string, now int64) error {
 	if note == "" || !n.policy().Sender.IsAutomatic() {
 		return nil
 	}
-	return n.passUnheld(tx, peer, profile.TextType, now)
+	return n.passSearched(tx, peer, profile.TextType, func() (string, error) { return secretIn(wire.NewString(note), "the note"), nil }, now)
 }
 
 // recordSender records who wrote an entry that has just been stored.

@@ -16,6 +16,7 @@ const (
 	ReasonNoPermit        = "permit_missing"     // the message waits for a valid permit
 	ReasonClock           = "clock_refused"      // the message waits: the peer's relay and ours refuse the local clock
 	ReasonOverBudget      = "over_budget"        // the message awaits approval because the policy's budget is used up
+	ReasonSecret          = "secret_found"       // the message awaits approval because it contains a secret
 	ReasonDenied          = "denied_by_owner"    // rejected: the owner denied it
 	ReasonApprovalExpired = "approval_expired"   // rejected: the owner did not decide in time
 	ReasonWithdrawn       = "withdrawn_by_agent" // rejected: withdrawn before the owner decided

@@ -56,6 +56,9 @@ type Policy struct {
 	Rules       []Rule
 	ApprovalTTL int64 // seconds that a message awaits approval; 0 means one day
 	Budget      Budget
+	// Secrets applies if content of an agent or a handler has a private key or an access
+	// token. It can only restrict what the rules allow. "" means Allow.
+	Secrets Action
 	// Sender is who writes the messages of the endpoint that follows this policy. ""
 	// means Owner.
 	Sender Sender
@@ -139,21 +142,31 @@ func (r Rule) isAbout(peer string, number int, names Names) (bool, error) {
 	return id == peer, err
 }
 
-// Denied is the error for a message that a rule denies.
+// Denied is the error for a message that a rule or [Policy.Secrets] denies.
 type Denied struct {
-	Rule int // rule number, starting at 1
-	Type string
+	Rule   int // rule number, starting at 1; 0 for a secret
+	Type   string
+	Secret string // the kind and the place of the secret, or ""
 }
 
-func (e *Denied) Error() string { return fmt.Sprintf("policy rule %d denies %.80q", e.Rule, e.Type) }
+func (e *Denied) Error() string {
+	if e.Secret != "" {
+		return "the policy denies secrets, and there is " + e.Secret
+	}
+	return fmt.Sprintf("policy rule %d denies %.80q", e.Rule, e.Type)
+}
 
 // NeedsApproval is the error for content of an agent or a handler that needs the owner's
 // approval but cannot be held, such as the note of a contact request.
 type NeedsApproval struct {
-	Rule int // rule number, starting at 1; 0 if the budget is used up
+	Rule   int    // rule number, starting at 1; 0 for a secret, or if the budget is used up
+	Secret string // the kind and the place of the secret, or ""
 }
 
 func (e *NeedsApproval) Error() string {
+	if e.Secret != "" {
+		return "a secret requires the owner's approval, and there is " + e.Secret
+	}
 	if e.Rule == 0 {
 		return "the budget for agents and handlers is used up"
 	}
@@ -200,6 +213,9 @@ func (p Policy) Check(types []string) error {
 	}
 	if p.Sender != "" && !slices.Contains(Senders(), p.Sender) {
 		return fault.New(fault.InvalidArgument, "the sender must be owner, agent or handler, not %.80q", p.Sender)
+	}
+	if !slices.Contains([]Action{"", Allow, Ask, Deny}, p.Secrets) {
+		return fault.New(fault.InvalidArgument, "the action for secrets must be allow, ask or deny, not %.80q", p.Secrets)
 	}
 	return p.Budget.check()
 }

@@ -30,6 +30,7 @@ type OutboxEntry struct {
 	Abandoned      bool
 	RemoteCode     string
 	LastError      string
+	Secret         string // the kind and the place of the secret for which it was held, or ""
 	HeldAt         int64  // when it was held for approval, or 0
 	HeldUntil      int64  // when it is rejected unless approved, or 0
 	Reason         string // why it is stalled or how its owner ended it, or ""
@@ -41,7 +42,7 @@ type OutboxEntry struct {
 
 const outboxColumns = `message_id, peer, sealed, type, thread_id, request_id, created_at, state, attempts, first_attempt_at,
 	next_attempt_at, claimed_until, prekey, prekey_is_peer, relay, settled_at, abandoned, remote_code, last_error,
-	held_at, held_until, reason, deadline, restored, control`
+	held_at, held_until, reason, deadline, restored, control, secret`
 
 // LongestDelay is the maximum backoff between two attempts, in seconds
 // (06#outbox-sender). Only a relay can ask for more.
@@ -64,7 +65,7 @@ const (
 func (e *OutboxEntry) fields() []any {
 	return []any{&e.MessageID, &e.Peer, &e.Content, &e.Type, &e.ThreadID, &e.RequestID, &e.CreatedAt, &e.State, &e.Attempts, &e.FirstAttemptAt,
 		&e.NextAttemptAt, &e.ClaimedUntil, &e.Prekey, &e.PrekeyIsPeer, &e.Relay, &e.SettledAt, &e.Abandoned, &e.RemoteCode, &e.LastError,
-		&e.HeldAt, &e.HeldUntil, &e.Reason, &e.Deadline, &e.Restored, &e.Control}
+		&e.HeldAt, &e.HeldUntil, &e.Reason, &e.Deadline, &e.Restored, &e.Control, &e.Secret}
 }
 
 func (tx *Tx) scanOutbox(r scanner) (e OutboxEntry, err error) {
@@ -84,10 +85,10 @@ func (tx *Tx) oneOutbox(query string, args ...any) (e OutboxEntry, ok bool, err 
 
 // AddOutbox stores a new entry.
 func (tx *Tx) AddOutbox(e OutboxEntry) error {
-	return tx.run("INSERT INTO outbox ("+outboxColumns+") VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+	return tx.run("INSERT INTO outbox ("+outboxColumns+") VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
 		e.MessageID, e.Peer, tx.sealBody(outboxTable, e.Peer, e.MessageID, e.Content), e.Type, e.ThreadID, e.RequestID, e.CreatedAt, e.State, e.Attempts, e.FirstAttemptAt,
 		e.NextAttemptAt, e.ClaimedUntil, e.Prekey, e.PrekeyIsPeer, e.Relay, e.SettledAt, e.Abandoned, e.RemoteCode, e.LastError,
-		e.HeldAt, e.HeldUntil, e.Reason, e.Deadline, e.Restored, e.Control)
+		e.HeldAt, e.HeldUntil, e.Reason, e.Deadline, e.Restored, e.Control, e.Secret)
 }
 
 // Outbox returns an entry and whether there is one.

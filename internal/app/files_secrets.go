@@ -40,6 +40,11 @@ func (s *Session) ReleaseSecrets(ctx context.Context, subject, digest string, fo
 	if err != nil {
 		return err
 	}
+	if sender.IsAutomatic() && s.Rules().Secrets != "" {
+		if found &^= secretscan.Replaceable; found == 0 {
+			return nil // policy.secrets decides when the message is queued
+		}
+	}
 	finding := termtext.Line(subject) + " contains " + found.String()
 	prompt, _ := ctx.Value(secretPromptKey{}).(*secretPrompt)
 	if prompt == nil || sender != policy.Owner {

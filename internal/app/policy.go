@@ -63,7 +63,7 @@ func (a *App) WarnOfStrayRules(c *config.Config, reported []string) (stray []str
 	return stray
 }
 
-// RefusedByPolicy reports whether a rule or the budget has refused to let content leave.
+// RefusedByPolicy reports whether the policy has refused to let content leave.
 func RefusedByPolicy(err error) bool {
 	return errors.As(err, new(*policy.Denied)) || errors.As(err, new(*policy.NeedsApproval))
 }
@@ -80,6 +80,8 @@ func (s *Session) policyError(ctx context.Context, err error, origin string) err
 	var denied *policy.Denied
 	var unknown *policy.UnknownPeer
 	switch {
+	case errors.As(err, &denied) && denied.Secret != "":
+		return apperr.Hintf(err, "nothing was queued; leave the secret out, or ask the owner to send it")
 	case errors.As(err, &denied):
 		return apperr.Hintf(err, "to allow it, change rule %d in %s", denied.Rule, origin)
 	case errors.As(err, &unknown):

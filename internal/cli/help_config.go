@@ -54,6 +54,7 @@ unknown key is an error. To view or change settings, see ace config --help.
 
   [policy]                           # which messages may go out and come in
   approval_ttl = "24h"               # how long a message waits for approval
+  secrets = "ask"                    # keys and tokens that agents send
   rules = [                          # the first matching rule decides
     { type = "ace:text:1", peer = "bob", do = "allow" },
     { type = "ace:commerce:*", do = "ask" },
@@ -102,6 +103,10 @@ agent or handler for a program that sends in another way. A message of an agent
 or handler that exceeds the budget is held, even if a rule allows it. Its
 retry of an expired message and its note in a contact request or rejection
 cannot be held, so they are refused instead.
+
+secrets is allow (the default), ask or deny. It applies when a text, body,
+caption or file of an agent or handler has a private key or an access token.
+This catches accidents, not a determined agent, which can encode a secret.
 
 A rule is invalid if it has an unknown key, action, type or peer, or an empty
 peer, type or direction. No message goes out or comes in until you correct it.

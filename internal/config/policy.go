@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -20,6 +21,8 @@ type policyConfig struct {
 	Rules []policyRule `toml:"rules"`
 	// Budget limits the messages that agents and handlers send without approval.
 	Budget budgetConfig `toml:"budget"`
+	// Secrets is allow, ask or deny, for keys and tokens that agents and handlers send.
+	Secrets string `toml:"secrets" default:"allow"`
 
 	Origin string `toml:"-"` // file and key of the rules
 }
@@ -46,13 +49,14 @@ func (p policyConfig) override(by policyConfig) policyConfig {
 	if by.Rules != nil {
 		p.Rules, p.Origin = by.Rules, by.Origin
 	}
+	p.Secrets = cmp.Or(by.Secrets, p.Secrets)
 	p.Budget = p.Budget.override(by.Budget)
 	return p
 }
 
 // compile converts the rules to a policy. Short type names resolve in known.
 func (p policyConfig) compile(known Vocabulary) policy.Policy {
-	compiled := policy.Policy{ApprovalTTL: int64(p.ApprovalTTL.Duration / time.Second), Budget: p.Budget.compile()}
+	compiled := policy.Policy{ApprovalTTL: int64(p.ApprovalTTL.Duration / time.Second), Budget: p.Budget.compile(), Secrets: policy.Action(p.Secrets)}
 	for _, r := range p.Rules {
 		compiled.Rules = append(compiled.Rules, r.compile(known))
 	}
@@ -101,6 +105,7 @@ func (p *policyConfig) check(c checker) {
 	if c.table["approval_ttl"] != nil && p.ApprovalTTL.Duration < time.Second {
 		c.fail("approval_ttl", errors.New("must be at least 1s"))
 	}
+	c.enum("secrets", &p.Secrets, string(policy.Allow), string(policy.Ask), string(policy.Deny))
 	if len(p.Rules) == 0 {
 		return
 	}

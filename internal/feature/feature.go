@@ -140,8 +140,8 @@ func (tx *Tx) Queue(m Message) (id string, err error) {
 // outbox, and counts it toward the budget.
 //
 // Code: not_permitted if the policy denies it, or if an agent needs approval for it.
-func (tx *Tx) Judge(peer, messageType string) error {
-	return tx.host.outbox.Judge(tx.Store, peer, messageType, tx.Now)
+func (tx *Tx) Judge(m Message) error {
+	return tx.host.outbox.Judge(tx.Store, m, tx.Now)
 }
 
 // Copy queues an outgoing message again for another peer, also a file. The copy is held if the

@@ -37,7 +37,7 @@ type Config struct {
 // Outbox implements the methods of [Tx] with the same names.
 type Outbox struct {
 	Queue    func(tx *store.Tx, m Message, now int64) (id string, err error)
-	Judge    func(tx *store.Tx, peer, messageType string, now int64) error
+	Judge    func(tx *store.Tx, m Message, now int64) error
 	Copy     func(tx *store.Tx, messageID, peer, sender string, now int64) error
 	Contacts func(tx *store.Tx, now int64) Contacts
 }

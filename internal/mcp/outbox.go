@@ -29,6 +29,9 @@ func (c *call) describeOutgoing(ctx context.Context, o core.Outgoing) object {
 		"reason": view.OrNull(o.Reason), "lastError": view.OrNull(o.LastError), "remoteCode": view.OrNull(o.RemoteCode),
 	}, o.To)
 	review, _ := c.endpoint.Review(ctx, o) // the action may have taken effect
+	if o.Secret != "" {
+		entry["secret"] = o.Secret
+	}
 	if review.Edited() {
 		entry["editedByOwner"] = true
 	}

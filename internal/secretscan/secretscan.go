@@ -1,5 +1,6 @@
-// Package secretscan recognises the secrets that ace writes by their content, so that
-// their name and place do not matter. It prevents accidents: it does not look into
+// Package secretscan recognises secrets by their content, so that their name and place do
+// not matter. A [Scanner] finds those that ace writes. A [Search] also finds private keys
+// and the tokens of well-known providers. Both prevent accidents: they do not look into
 // compressed, encoded or encrypted data.
 package secretscan
 
@@ -26,6 +27,9 @@ const (
 	RegistrationCode
 	Passphrase
 )
+
+// Replaceable are the kinds that the owner can replace without changing an identity.
+const Replaceable = TLSKey | WebhookSecret | Token
 
 // String describes the kinds for a person, as in "a recovery key and a passphrase".
 func (k Kinds) String() string {
@@ -71,8 +75,7 @@ func In(data []byte) Kinds { return signatures().find(data, 0) }
 func (s *Scanner) Write(p []byte) (int, error) {
 	n := len(p)
 	s.head = append(s.head, p[:min(n, MaxPassphraseFile+1-len(s.head))]...)
-	// Some editors and shells save text as UTF-16, and ace imports such files.
-	if bytes.HasPrefix(s.head, []byte("\xff\xfe")) || bytes.HasPrefix(s.head, []byte("\xfe\xff")) {
+	if isUTF16(s.head) {
 		p = bytes.ReplaceAll(p, []byte{0}, nil)
 	}
 	s.tail = append(s.tail, p[:min(len(p), reach)]...)

@@ -94,6 +94,9 @@ func reviewedDoc(ctx context.Context, s *app.Session, msg mailbox.Message, now t
 	if out.State == core.StatePendingApproval && out.Reason == delivery.ReasonOverBudget {
 		doc.Text(theme.Warn, "! Agents and handlers have used up the policy's budget.")
 	}
+	if out.State == core.StatePendingApproval && out.Secret != "" {
+		doc.Text(theme.Warn, "! There is "+out.Secret+".")
+	}
 	original, _ := send.HeldText(msg.Type, review.Original)
 	return doc.Field("Your reason", theme.Content, review.Note).Field("Before edit", theme.Content, original), err
 }

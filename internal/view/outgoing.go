@@ -25,6 +25,8 @@ type OutgoingResult struct {
 	RequestID     *string `json:"request_id"`
 	HeldAt        *int64  `json:"held_at"`             // null if it never needed approval
 	ApprovalEnds  *int64  `json:"approval_expires_at"` // null unless it is held now
+	// Secret is the kind and the place of the secret for which the message was held.
+	Secret string `json:"secret,omitempty"`
 	// Damaged reports that the stored message cannot be decrypted, so it cannot be sent.
 	Damaged bool `json:"damaged"`
 }
@@ -38,7 +40,7 @@ func NewOutgoingResult(o core.Outgoing) OutgoingResult {
 		MessageID: o.MessageID, To: o.To, PeerName: OrNull(o.PeerName), ThreadID: OrNull(o.ThreadID), Type: o.Type,
 		State: o.State, Reason: OrNull(o.Reason), HeldAt: TimeOrNull(o.HeldAt), ApprovalEnds: TimeOrNull(o.HeldUntil), Attempts: o.Attempts, Relay: OrNull(o.Relay), QueuedAt: o.QueuedAt,
 		NextAttemptAt: TimeOrNull(o.NextAttemptAt), ExpiresAt: TimeOrNull(o.ExpiresAt), SettledAt: TimeOrNull(o.SettledAt),
-		RemoteCode: OrNull(o.RemoteCode), LastError: OrNull(o.LastError), RequestID: OrNull(o.RequestID), Damaged: o.Damaged,
+		RemoteCode: OrNull(o.RemoteCode), LastError: OrNull(o.LastError), RequestID: OrNull(o.RequestID), Damaged: o.Damaged, Secret: o.Secret,
 	}
 }
 
@@ -57,7 +59,9 @@ func (r OutgoingResult) Render(p *Page) {
 	}
 	switch r.State {
 	case core.StatePendingApproval:
-		if r.Reason != nil { // the only reason of a held message
+		if r.Secret != "" {
+			p.Line("there is %s", r.Secret)
+		} else if r.Reason != nil {
 			p.Line("agents and handlers have used up the policy's budget")
 		}
 		p.Line("it stays on this machine until you approve it: ace outbox approve %s", id)

@@ -16,6 +16,9 @@ func writeSettings(a *command.Invocation, client clientconfig.Client, setup clie
 	if err != nil {
 		return err
 	}
+	if err := ensureSecretsPolicy(a); err != nil {
+		return err
+	}
 	if needsBudget { // first, so that no agent is woken without one
 		if err := ensureBudget(a); err != nil {
 			return err
@@ -115,6 +118,24 @@ func hookSettings(a *command.Invocation, client clientconfig.Client) []byte {
 	}
 	content, _ := config.Content(path)
 	return content
+}
+
+// ensureSecretsPolicy holds messages with secrets, unless the owner has chosen an action.
+func ensureSecretsPolicy(a *command.Invocation) error {
+	var name string
+	if id, err := a.CurrentIdentity(); err == nil { // settings for --http need no identity
+		name = id.Name
+	}
+	if a.Config().SecretsOf(name) != "" {
+		return nil
+	}
+	files := config.Files(a.ConfigDir(), a.Options.ConfigFile)
+	file := files[len(files)-1]
+	if err := config.AskForSecrets(file); err != nil {
+		return err
+	}
+	a.Say("set policy.secrets to ask in %s: a message of an agent or handler with a private key or an access token waits for your approval. This catches accidents, not a determined agent", file)
+	return nil
 }
 
 // ensureBudget gives the identity a budget unless the owner has chosen one, and prints

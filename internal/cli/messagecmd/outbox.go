@@ -148,6 +148,9 @@ func (r outgoingDetail) Render(p *view.Page) {
 	if r.Reason != nil {
 		p.Row("reason", *r.Reason)
 	}
+	if r.Secret != "" {
+		p.Row("secret", r.Secret)
+	}
 	if r.OwnerReason != "" {
 		p.Row("owner's reason", termtext.Line(r.OwnerReason))
 	}

@@ -101,6 +101,9 @@ func runOutboxApprove(ctx context.Context, a *command.Invocation, ids []string, 
 		if err != nil {
 			return err
 		}
+		if err := confirmSecret(ctx, a, out); err != nil {
+			return err
+		}
 		if err := confirmTerms(ctx, a, s, out); err != nil {
 			return err
 		}
@@ -117,6 +120,18 @@ func runOutboxApprove(ctx context.Context, a *command.Invocation, ids []string, 
 		}
 		return a.Print(view.NewOutgoingResult(out))
 	})
+}
+
+// confirmSecret names the secret for which a message is held.
+func confirmSecret(ctx context.Context, a *command.Invocation, out core.Outgoing) error {
+	if out.Secret == "" || out.Attempts > 0 {
+		return nil
+	}
+	if a.Interactive() && !a.Flags.Yes {
+		return a.Confirm(ctx, "This message was held for "+out.Secret+". Approve it?")
+	}
+	a.Say("this message was held for %s", out.Secret)
+	return nil
 }
 
 // confirmTerms shows the terms that a held message agrees to, which its own body does

@@ -1,0 +1,120 @@
+package secretscan
+
+import (
+	"bytes"
+	"regexp"
+	"sync"
+)
+
+// credential is a format of key or token: one of some literals of at least two bytes, and
+// the pattern that follows it.
+type credential struct {
+	name  string
+	start []byte
+	rest  func() *regexp.Regexp // compiled when start is first seen
+}
+
+const (
+	alnum   = `[A-Za-z0-9]`
+	urlSafe = `[A-Za-z0-9_-]`
+	// gap is what may separate the lines of a key in a diff, a quotation or source code.
+	gap = `(?:[\s"'` + "`" + `+,>#*/-]|\\+[nrt]?)`
+	// pemBody requires content, so that code which only names the header does not match.
+	pemBody = gap + `+(?:[A-Z][A-Za-z-]+: [^\n\\]{1,80}` + gap + `+){0,3}` + base64 + `{40}`
+)
+
+// credentialIndex finds credentials by their first two bytes.
+type credentialIndex struct {
+	byFirst [256][]credential
+	starts  [1 << 16]bool
+}
+
+var credentials = sync.OnceValue(func() *credentialIndex {
+	x := new(credentialIndex)
+	x.add("a private key", `[A-Z0-9 ]{0,20}PRIVATE KEY(?: BLOCK)?-----`+pemBody, "-----BEGIN ")
+	x.add("a private key", `[23]: [a-z0-9-]+`+gap+`+Encryption: `, "PuTTY-User-Key-File-")
+	x.add("a private key", `[0-9A-Z]{58}`, "AGE-SECRET-KEY-1")
+	x.add("an AWS access key", `[A-Z0-9]{16}\b`, "AKIA", "ASIA")
+	x.add("an AWS secret key", `[\s"'\\]*[:=][\s"'\\]*`+base64+`{40}`, "aws_secret_access_key", "AWS_SECRET_ACCESS_KEY", "SecretAccessKey")
+	x.add("an Azure storage key", base64+`{86}==`, "AccountKey=")
+	x.add("a Google API key", urlSafe+`{35}`, "AIza")
+	x.add("a Google OAuth secret", urlSafe+`{28}`, "GOCSPX-")
+	x.add("a Google access token", urlSafe+`[\w.-]{50}`, "ya29.")
+	x.add("a DigitalOcean token", `[0-9a-f]{64}`, "dop_v1_", "doo_v1_", "dor_v1_")
+	x.add("a GitHub token", alnum+`{36}`, "ghp_", "gho_", "ghu_", "ghs_", "ghr_")
+	x.add("a GitHub token", alnum+`{22}_`+alnum+`{59}`, "github_pat_")
+	x.add("a GitLab token", urlSafe+`{20}`, "glpat-", "gldt-", "glrt-", "glptt-")
+	x.add("an npm token", alnum+`{36}\b`, "npm_")
+	x.add("a PyPI token", urlSafe+`{50}`, "pypi-AgE")
+	x.add("a RubyGems key", `[0-9a-f]{48}`, "rubygems_")
+	x.add("a Docker token", urlSafe+`{27}`, "dckr_pat_")
+	x.add("an Anthropic API key", `[a-z]+[0-9]{2}-`+urlSafe+`{40}`, "sk-ant-")
+	x.add("an OpenAI API key", `(?:(?:proj|svcacct|admin)-`+urlSafe+`{40}|`+alnum+`{20}T3BlbkFJ`+alnum+`{20})`, "sk-")
+	x.add("an OpenRouter API key", `[0-9a-f]{64}`, "sk-or-v1-")
+	x.add("a Groq API key", alnum+`{52}`, "gsk_")
+	x.add("a Hugging Face token", alnum+`{34}\b`, "hf_")
+	x.add("a Slack token", `[0-9]+-[A-Za-z0-9-]{20}`, "xoxb-", "xoxp-", "xoxa-", "xoxr-", "xoxs-", "xoxe-", "xapp-")
+	x.add("a Slack webhook", `T[A-Z0-9]+/B[A-Z0-9]+/`+alnum+`{24}`, "hooks.slack.com/services/")
+	x.add("a Stripe key", alnum+`{24}`, "sk_live_", "rk_live_")
+	x.add("a SendGrid key", urlSafe+`{22}\.`+urlSafe+`{43}`, "SG.")
+	x.add("a Shopify token", `[0-9a-f]{32}`, "shpat_", "shpss_", "shpca_", "shppa_")
+	x.add("a Linear API key", alnum+`{40}`, "lin_api_")
+	x.add("a Vault token", urlSafe+`{90}`, "hvs.", "hvb.")
+	x.add("a Tailscale key", `[a-z]+-`+alnum+`{8,}-`+alnum+`{20}`, "tskey-")
+	x.add("a JSON Web Token", urlSafe+`{10,}\.eyJ`+urlSafe+`{10,}\.`+urlSafe+`{20}`, "eyJ")
+	for _, s := range signatures().all {
+		if s.kind != RegistrationCode { // an operator hands it to others
+			x.insert(credential{s.kind.String(), s.start, s.rest})
+		}
+	}
+	return x
+})
+
+func (x *credentialIndex) add(name, rest string, starts ...string) {
+	pattern := sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile("^" + rest) })
+	for _, start := range starts {
+		x.insert(credential{name, []byte(start), pattern})
+	}
+}
+
+func (x *credentialIndex) insert(c credential) {
+	x.byFirst[c.start[0]] = append(x.byFirst[c.start[0]], c)
+	x.starts[pair(c.start[0], c.start[1])] = true
+}
+
+func pair(a, b byte) uint16 { return uint16(a) | uint16(b)<<8 }
+
+// find returns the first credential that starts in data[from:to], or "".
+func (x *credentialIndex) find(data []byte, from, to int) (name string, at int) {
+	for at = from; at < min(to, len(data)-1); at++ {
+		if !x.starts[pair(data[at], data[at+1])] {
+			continue
+		}
+		text := data[at:min(len(data), at+credentialReach)]
+		for _, c := range x.byFirst[text[0]] {
+			if !bytes.HasPrefix(text, c.start) || len(c.start) < minStart && continuesWord(data[:at]) {
+				continue
+			}
+			if rest := c.rest().Find(text[len(c.start):]); rest != nil && !isPlaceholder(rest) {
+				return c.name, at
+			}
+		}
+	}
+	return "", 0
+}
+
+// continuesWord reports whether before ends inside a word or encoded data, where a short
+// literal occurs randomly. An escape such as \n ends a word.
+func continuesWord(before []byte) bool {
+	n := len(before)
+	if n == 0 || n > 1 && before[n-2] == '\\' {
+		return false
+	}
+	last := before[n-1]
+	return last >= '0' && last <= '9' || last|0x20 >= 'a' && last|0x20 <= 'z'
+}
+
+// isPlaceholder reports whether a value is written as documentation writes one.
+func isPlaceholder(value []byte) bool {
+	return bytes.Contains(value, []byte("EXAMPLE")) || bytes.Contains(value, []byte("xxxxxxxx")) || bytes.Contains(value, []byte("XXXXXXXX"))
+}
