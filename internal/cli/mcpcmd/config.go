@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
@@ -52,15 +53,18 @@ func newConfigCmd(a *command.Invocation) *cobra.Command {
 		Short:             "Print or install the settings for an MCP client",
 		Long: `Print the settings with which an MCP client starts ace mcp for this identity.
 CLIENT is claude-code (the default), claude-desktop, codex, cursor, gemini,
-opencode or vscode. Many other clients read the same format as claude-code.
+openclaw, opencode or vscode. Many others read the same format as claude-code.
 
 --write adds the settings to the client's file instead. Other servers, other
 settings and comments stay. The server gets the data folder, configuration,
-passphrase source, proxy and certificates that this command has.
+passphrase source, proxy and certificates that this command has. Each run
+replaces all that an earlier one wrote, so repeat the flags that you still want.
+In a Git repository, the server goes into your personal settings. If
+policy.secrets has no value, it becomes ask.
 
---wake adds hooks to claude-code, codex, gemini or opencode, so that news starts
-a turn in an idle session and reaches a busy one. If your policy has no budget,
-it sets one, so that two agents cannot answer each other forever.
+--wake adds hooks to claude-code, codex, gemini, openclaw or opencode, so that
+news starts a turn in an idle session and reaches a busy one. If your policy has
+no budget, it sets one, so that two agents cannot answer each other forever.
 
 --unattended lets the client call the tools without asking. The agent can then
 read all your mail and write to any contact, within your policy.
@@ -83,12 +87,12 @@ then reads its token from the variable ` + clientconfig.TokenVariable + `.`,
 	f.StringVar(&o.files, "files", "", filesUsage)
 	f.BoolVar(&o.channel, "channel", false, "start the server with --channel (claude-code only)")
 	f.BoolVar(&o.channelText, "channel-text", false, "start the server with --channel-text (claude-code only)")
-	return a.Leaf(c, 0, 1, nil, func(_ context.Context, args []string) error {
-		return runConfig(a, append(args, clientconfig.ClaudeCode)[0], o)
+	return a.Leaf(c, 0, 1, nil, func(ctx context.Context, args []string) error {
+		return runConfig(ctx, a, append(args, clientconfig.ClaudeCode)[0], o)
 	})
 }
 
-func runConfig(a *command.Invocation, typed string, o configOptions) error {
+func runConfig(ctx context.Context, a *command.Invocation, typed string, o configOptions) error {
 	name, err := userinput.Enum("CLIENT", strings.TrimSuffix(userinput.Word(typed), "-cli"), clientconfig.Names()...)
 	switch {
 	case err != nil:
@@ -102,6 +106,11 @@ func runConfig(a *command.Invocation, typed string, o configOptions) error {
 	}
 	client := clientconfig.Named(name, a.ConfigDir(), a.IO.Env)
 	client.File = cmp.Or(o.file, client.File)
+	if o.file == "" && (o.write || o.remove) && client.InProject() {
+		if root := repositoryRoot(ctx); root != "" {
+			client = client.Personal(root, a.ConfigDir(), a.IO.Env)
+		}
+	}
 	if o.remove {
 		return removeSettings(a, client)
 	}
@@ -115,22 +124,25 @@ func runConfig(a *command.Invocation, typed string, o configOptions) error {
 	if setup.Server, err = serverFor(a, client, o); err != nil {
 		return err
 	}
-	// Earlier hooks must follow the server to another identity or program.
-	if o.wake || o.write && o.address == "" && client.HasHook(hookSettings(a, client)) {
-		if setup.Hook, err = hookOf(a, name); err != nil {
+	if o.wake {
+		if setup.Hook, err = watcherFor(a, name); err != nil {
 			return err
 		}
 		if err := client.CheckText(setup.Hook.Args); err != nil {
 			return err
 		}
 	}
-	if o.write {
-		return writeSettings(a, client, setup, o.wake)
+	if o.write { // without it, the output stays one document that other clients can use
+		setup.Shell = map[string]string{app.SenderVariable: string(policy.Agent)}
+		return writeSettings(ctx, a, client, setup)
 	}
 	for _, edit := range client.Install(setup) {
 		text, err := edit.Apply(nil)
 		if err != nil {
 			return err
+		}
+		if len(text) == 0 {
+			continue
 		}
 		a.Say("add this to %s, or run the command again with --write:", edit.File)
 		if _, err := a.IO.Out.Write(text); err != nil {
@@ -140,9 +152,19 @@ func runConfig(a *command.Invocation, typed string, o configOptions) error {
 	return nil
 }
 
+// watcherFor returns the command that waits for a client's news. OpenClaw starts a server only
+// for a turn, so its watcher must receive too, and needs all that a server needs.
+func watcherFor(a *command.Invocation, client string) (*clientconfig.Hook, error) {
+	if client != clientconfig.OpenClaw {
+		return hookOf(a, client)
+	}
+	l, err := launchOf(a, []string{"wait", "news", "--cursor", client, "--timeout", "0"})
+	return &clientconfig.Hook{Args: append([]string{l.Command}, l.Args...), Env: l.Env}, err
+}
+
 func serverFor(a *command.Invocation, client clientconfig.Client, o configOptions) (clientconfig.Server, error) {
 	if o.address == "" {
-		launch, err := launchOf(a, o.serverFlags)
+		launch, err := launchOf(a, []string{"mcp"}, o.words()...)
 		if err != nil {
 			return nil, err
 		}

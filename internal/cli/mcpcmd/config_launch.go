@@ -3,6 +3,7 @@ package mcpcmd
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -13,10 +14,10 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// launchOf returns how a client starts a server that works like this command. Clients
+// launchOf returns how a client starts a command of ace that works like this one. Clients
 // start it in another folder and with few environment variables, so every path is
 // absolute and every variable that matters is repeated.
-func launchOf(a *command.Invocation, flags serverFlags) (l clientconfig.Launch, err error) {
+func launchOf(a *command.Invocation, words []string, flags ...string) (l clientconfig.Launch, err error) {
 	id, err := a.CurrentIdentity()
 	if err != nil {
 		return l, err
@@ -27,7 +28,7 @@ func launchOf(a *command.Invocation, flags serverFlags) (l clientconfig.Launch, 
 	if strings.Contains(l.Command, "/go-build") {
 		a.Warn("go run keeps %s only temporarily; install ace and run this command again", l.Command)
 	}
-	l.Args = append([]string{"mcp", "--as", id.Name, "--home", absolute(a.DataDir())}, flags.words()...)
+	l.Args = slices.Concat(words, []string{"--as", id.Name, "--home", absolute(a.DataDir())}, flags)
 	if file := a.Options.ConfigFile; file != "" {
 		l.Args = append(l.Args, "--config", absolute(file))
 	}

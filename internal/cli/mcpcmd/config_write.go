@@ -2,8 +2,11 @@ package mcpcmd
 
 import (
 	"bytes"
+	"context"
 	"os"
 	"path/filepath"
+	"slices"
+	"syscall"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/cli/command"
@@ -11,7 +14,12 @@ import (
 	"github.com/ace-toolkit/ace/internal/mcp/clientconfig"
 )
 
-func writeSettings(a *command.Invocation, client clientconfig.Client, setup clientconfig.Setup, needsBudget bool) error {
+func writeSettings(ctx context.Context, a *command.Invocation, client clientconfig.Client, setup clientconfig.Setup) error {
+	hadHook := client.HasHook(hookSettings(a, client))
+	if client.ProjectFile != "" {
+		content, _ := config.Content(client.ProjectFile) // pendingEdits reports a failure
+		setup.Server = client.Inherit(setup.Server, content)
+	}
 	edits, err := pendingEdits(a, client.Install(setup))
 	if err != nil {
 		return err
@@ -19,17 +27,18 @@ func writeSettings(a *command.Invocation, client clientconfig.Client, setup clie
 	if err := ensureSecretsPolicy(a); err != nil {
 		return err
 	}
-	if needsBudget { // first, so that no agent is woken without one
+	if setup.Hook != nil { // first, so that no agent is woken without one
 		if err := ensureBudget(a); err != nil {
 			return err
 		}
 	}
-	for _, edit := range edits {
-		if _, err := config.Update(edit.File, edit.Apply); err != nil {
-			return err
-		}
-		a.Say("wrote the settings for ace to %s", edit.File)
+	if err := applyEdits(a, client, edits, "wrote the settings for ace to %s"); err != nil {
+		return err
 	}
+	if hadHook && setup.Hook == nil {
+		a.Say("news no longer wakes the client; to keep that, run this command again with --wake")
+	}
+	keepOutOfCommits(ctx, a, client)
 	if len(edits) == 0 {
 		a.Say("%s already has these settings", client.File)
 	}
@@ -50,14 +59,8 @@ func removeSettings(a *command.Invocation, client clientconfig.Client) error {
 	if err != nil {
 		return err
 	}
-	for _, edit := range edits {
-		if _, err := config.Update(edit.File, edit.Apply); err != nil {
-			return err
-		}
-		if err := removeIfEmpty(edit.File); err != nil {
-			return err
-		}
-		a.Say("removed the settings for ace from %s", edit.File)
+	if err := applyEdits(a, client, edits, removedFrom); err != nil {
+		return err
 	}
 	if len(edits) == 0 {
 		a.Say("%s has no settings for ace", client.File)
@@ -68,6 +71,48 @@ func removeSettings(a *command.Invocation, client clientconfig.Client) error {
 		}
 	}
 	return nil
+}
+
+const removedFrom = "removed the settings for ace from %s"
+
+// applyEdits changes the files and reports each, with format unless it has only lost settings.
+func applyEdits(a *command.Invocation, client clientconfig.Client, edits []clientconfig.Edit, format string) error {
+	for _, edit := range edits {
+		if _, err := config.Update(edit.File, edit.Apply); err != nil {
+			return err
+		}
+		if err := removeIfEmpty(edit.File); err != nil {
+			return err
+		}
+		if added, _ := edit.Apply(nil); len(added) == 0 {
+			a.Say(removedFrom, edit.File)
+		} else {
+			a.Say(format, edit.File)
+		}
+	}
+	if dir, err := a.Path(client.PluginDir()); err == nil && client.PluginDir() != "" {
+		_ = syscall.Rmdir(dir) // it stays unless it is empty
+	}
+	return nil
+}
+
+// keepOutOfCommits makes Git ignore the personal file that Claude Code keeps in a project. It
+// then warns of each file with paths of this machine that can still be committed.
+func keepOutOfCommits(ctx context.Context, a *command.Invocation, client clientconfig.Client) {
+	if file := client.HookFile(); client.ProjectFile != "" && file != "" && mayBeCommitted(ctx, file) {
+		if list, _ := excludeFromCommits(ctx, "**/"+filepath.ToSlash(file)); list != "" { // the warning below covers a failure
+			a.Say("added %s to %s, so that it is not committed", file, list)
+		}
+	}
+	for _, file := range slices.Compact([]string{client.File, client.HookFile()}) {
+		path, err := a.Path(file)
+		if err != nil || file == "" {
+			continue
+		}
+		if content, _ := config.Content(path); bytes.Contains(content, []byte("--home")) && mayBeCommitted(ctx, path) {
+			a.Warn("%s has paths of this machine, and Git tracks it or does not ignore it; do not commit it to a shared repository", path)
+		}
+	}
 }
 
 // removeIfEmpty deletes a file that had only our settings. A linked file belongs to the

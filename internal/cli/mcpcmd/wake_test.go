@@ -49,6 +49,8 @@ func TestRemoveUndoesWake(t *testing.T) {
 			[]string{"without the model's help"}, []string{`"trust":true`, `"inject"`, "run_shell_command("}},
 		{"gemini", "settings.json", map[string]string{"settings.json": `{"experimental": {"modelSteering": false}}`},
 			[]string{"your setting experimental.modelSteering"}, []string{`"modelSteering":false`}},
+		{"openclaw", "openclaw.json", map[string]string{"openclaw.json": `{"plugins": {"allow": ["mine"]}, "env": {"vars": {"A": "1"}}}`},
+			[]string{"gateway restart"}, []string{`"mcp":{"servers":{"ace":`, `["mine","ace-wake"]`, `"wait","news"`, `"onStartup":true`}},
 		{"opencode", "opencode.json", map[string]string{"opencode.json": `{"plugin": ["mine"]}`},
 			[]string{"nothing to confirm"}, []string{`"type":"local"`, `"ace_*":"allow"`, `"hook","opencode"`}},
 	} {
@@ -70,7 +72,7 @@ func TestRemoveUndoesWake(t *testing.T) {
 					t.Errorf("%s: no %q in\n%s%s", c.client, want, said, written)
 				}
 			}
-			s.Says(apperr.ExitOK, "already has", append(config, "--write")...)
+			s.Says(apperr.ExitOK, "already has", append(config, "--wake", "--unattended", "--write")...)
 			s.Must(append(config, "--remove")...)
 			if after := filesIn(t, dir); !reflect.DeepEqual(after, before) {
 				t.Errorf("%s: --remove leaves %v of %v", c.client, after, before)

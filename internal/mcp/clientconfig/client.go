@@ -16,29 +16,33 @@ import (
 const (
 	// ClaudeCode is the client whose format most others read too.
 	ClaudeCode = "claude-code"
-	// Codex, Gemini and OpenCode are the other clients that ace can wake.
-	Codex, Gemini, OpenCode = "codex", "gemini", "opencode"
+	// Codex, Gemini, OpenClaw and OpenCode are the other clients that ace can wake.
+	Codex, Gemini, OpenClaw, OpenCode = "codex", "gemini", "openclaw", "opencode"
+	vsCode                            = "vscode"
 	// TokenVariable is the variable from which a client reads its token.
 	TokenVariable = "ACE_MCP_TOKEN"
 )
 
 // Names lists the known clients.
 func Names() []string {
-	return []string{ClaudeCode, "claude-desktop", Codex, "cursor", Gemini, OpenCode, "vscode"}
+	return []string{ClaudeCode, "claude-desktop", Codex, "cursor", Gemini, OpenClaw, OpenCode, vsCode}
 }
 
 // Client is the settings format of an MCP client.
 type Client struct {
 	// File is the usual settings file. It may be relative or start with ~.
 	File string
+	// ProjectFile is the usual file if [Client.Personal] has replaced it, or "".
+	ProjectFile string
 
 	name      string
 	toml      bool
-	table     string // the member that holds the servers
-	typed     bool   // a server states its transport in the member "type"
-	expands   string // text that starts a reference to a variable; "" if there is none
-	urlMember string // "" if the client has only stdio
-	auth      Server // the members that make the client send its token
+	within    []string // the path to the object that has table
+	table     string   // the member that holds the servers
+	typed     bool     // a server states its transport in the member "type"
+	expands   string   // text that starts a reference to a variable; "" if there is none
+	urlMember string   // "" if the client has only stdio
+	auth      Server   // the members that make the client send its token
 }
 
 // Server is the members of one server in a settings file.
@@ -52,10 +56,7 @@ func Named(name, configDir string, env func(string) string) Client {
 	c := Client{name: name, table: "mcpServers", expands: "${", urlMember: "url"}
 	switch name {
 	case "claude-desktop":
-		if runtime.GOOS == "darwin" {
-			configDir = "~/Library/Application Support"
-		}
-		c.File, c.expands, c.urlMember = filepath.Join(configDir, "Claude", "claude_desktop_config.json"), "", ""
+		c.File, c.expands, c.urlMember = filepath.Join(applicationDir(configDir), "Claude", "claude_desktop_config.json"), "", ""
 	case Codex:
 		c.File, c.toml, c.table = filepath.Join(cmp.Or(env("CODEX_HOME"), "~/.codex"), "config.toml"), true, "mcp_servers"
 		c.expands, c.auth = "", Server{"bearer_token_env_var": TokenVariable}
@@ -63,16 +64,32 @@ func Named(name, configDir string, env func(string) string) Client {
 		c.File, c.typed, c.auth = "~/.cursor/mcp.json", true, bearer("env:"+TokenVariable)
 	case Gemini: // its member "url" means the older SSE transport
 		c.File, c.expands, c.urlMember, c.auth = "~/.gemini/settings.json", "$", "httpUrl", bearer(TokenVariable)
+	case OpenClaw:
+		state := cmp.Or(env("OPENCLAW_STATE_DIR"), filepath.Join(cmp.Or(env("OPENCLAW_HOME"), "~"), ".openclaw"))
+		c.File, c.within, c.table = cmp.Or(env("OPENCLAW_CONFIG_PATH"), filepath.Join(state, "openclaw.json")), []string{"mcp"}, "servers"
+		c.auth = bearer(TokenVariable)
+		c.auth["transport"] = "streamable-http"
 	case OpenCode:
 		c.File, c.table, c.expands = filepath.Join(configDir, "opencode", "opencode.json"), "mcp", "{env:"
 		c.auth = Server{"type": "remote", "headers": map[string]string{"Authorization": "Bearer {env:" + TokenVariable + "}"}}
-	case "vscode":
+	case vsCode:
 		c.File, c.table, c.typed, c.auth = ".vscode/mcp.json", "servers", true, bearer("env:"+TokenVariable)
 	default:
 		c.File, c.typed, c.auth = ".mcp.json", true, bearer(TokenVariable)
 	}
 	return c
 }
+
+// applicationDir returns the folder in which desktop applications keep their settings.
+func applicationDir(configDir string) string {
+	if runtime.GOOS == "darwin" {
+		return "~/Library/Application Support"
+	}
+	return configDir
+}
+
+// serverPath is the path to our entry in a JSON file.
+func (c Client) serverPath() []string { return append(slices.Clone(c.within), c.table, serverName) }
 
 // Launch is a command line with its environment.
 type Launch struct {

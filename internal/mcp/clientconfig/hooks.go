@@ -1,17 +1,16 @@
 package clientconfig
 
 import (
-	"bytes"
-	_ "embed"
-	"encoding/json"
 	"slices"
 	"strings"
 )
 
-// Hook is the command line of ace mcp hook for a client and an identity.
+// Hook is the command line of ace mcp hook for a client and an identity. For OpenClaw, it is
+// that of ace wait news.
 type Hook struct {
-	Args  []string // the program and its arguments
-	Shell string   // the same, quoted for a shell
+	Args  []string          // the program and its arguments
+	Shell string            // the same, quoted for a shell
+	Env   map[string]string // variables that it needs; only OpenClaw has any
 }
 
 // hookWords and the client's name identify a hook of ace.
@@ -152,15 +151,4 @@ func (c Client) removeHooks(root node) {
 	for event := range events {
 		root.removeItems(func(group node) bool { return group.removeItems(c.isOurHook, "hooks") }, "hooks", event)
 	}
-}
-
-const pluginFile = "ace-wake.js"
-
-//go:embed opencode.js
-var pluginSource []byte
-
-// plugin returns the plugin that wakes opencode.
-func (h Hook) plugin() ([]byte, error) {
-	command, err := json.Marshal(append(slices.Clone(h.Args), WaitFlag))
-	return bytes.Replace(pluginSource, []byte("[/* command */]"), command, 1), err
 }

@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process";
 
 /** @type {string[]} */
-const command = [/* command */];
+const command = null /* settings */;
 const retryMs = 10_000;
 
 /** @returns {Promise<void>} */

@@ -2,9 +2,11 @@ package clientconfig
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/ace-toolkit/ace/internal/apperr"
@@ -19,6 +21,8 @@ type Setup struct {
 	Hook *Hook
 	// Unattended lets the client call the tools without asking.
 	Unattended bool
+	// Shell has the variables for the agent's shell, which not every client can set.
+	Shell map[string]string
 }
 
 // Edit is a change of one file. Apply gets the file's content, which is empty if the
@@ -44,107 +48,57 @@ func (c Client) Check(wake, unattended bool) error {
 func (c Client) HookFile() string {
 	switch c.name {
 	case ClaudeCode:
-		return filepath.Join(filepath.Dir(c.File), ".claude", "settings.local.json")
+		return filepath.Join(filepath.Dir(cmp.Or(c.ProjectFile, c.File)), ".claude", "settings.local.json")
 	case Codex:
 		return filepath.Join(filepath.Dir(c.File), "hooks.json")
 	case Gemini:
 		return c.File
 	case OpenCode:
-		return filepath.Join(filepath.Dir(c.File), pluginFile)
+		return filepath.Join(filepath.Dir(c.File), openCodeWake)
+	case OpenClaw:
+		return filepath.Join(filepath.Dir(c.File), openClawDir, "index.js")
 	}
 	return ""
 }
 
 // HasHook reports whether the content of [Client.HookFile] has a hook of ace.
 func (c Client) HasHook(content []byte) bool {
-	return bytes.Contains(content, []byte(hookWords+c.name))
+	return bytes.Contains(content, []byte(hookWords+c.name)) || c.name == OpenClaw && len(content) > 0
 }
 
-// Install returns the edits that add a setup. They leave in place the hooks and
-// approvals of an earlier one.
+// Install returns the edits that add a setup. They replace all that an earlier one added.
 func (c Client) Install(s Setup) []Edit {
 	server := maps.Clone(s.Server)
-	switch {
-	case s.Unattended && c.name == Codex:
-		server["default_tools_approval_mode"] = "approve"
-	case s.Unattended && c.name == Gemini:
-		server["trust"] = true
-	}
-	main := Edit{c.File, func(old []byte) ([]byte, error) { return c.Merge(old, server) }}
-	edits := []Edit{main}
-	add := func(wanted bool, file string, edit func(node) error) {
-		if wanted {
-			edits = append(edits, jsonEdit(file, edit))
+	approve := func(member string, value any) {
+		if server[member] = value; !s.Unattended {
+			server[member] = withdrawn{value}
 		}
 	}
 	switch c.name {
-	case ClaudeCode:
-		add(s.Hook != nil, c.HookFile(), func(root node) error { return c.addClaudeHooks(root, *s.Hook) })
-		add(s.Unattended, c.HookFile(), func(root node) error { return root.include(serverName, "enabledMcpjsonServers") })
-		add(s.Unattended, c.HookFile(), func(root node) error { return root.include(claudeTools, "permissions", "allow") })
 	case Codex:
-		add(s.Hook != nil, c.HookFile(), func(root node) error { return c.addCodexHooks(root, *s.Hook) })
+		approve("default_tools_approval_mode", "approve")
 	case Gemini:
-		add(s.Hook != nil, c.File, func(root node) error { return c.addGeminiHooks(root, *s.Hook) })
-	case OpenCode:
-		add(s.Unattended, c.File, allowOpenCodeTools)
-		add(s.Hook != nil, c.File, func(root node) error { return root.include("./"+pluginFile, "plugin") })
-		if s.Hook != nil {
-			edits = append(edits, Edit{c.HookFile(), func([]byte) ([]byte, error) { return s.Hook.plugin() }})
-		}
+		approve("trust", true)
 	}
-	return byFile(edits)
-}
-
-// The names under which clients know all tools of the server.
-const (
-	claudeTools   = "mcp__" + serverName
-	openCodeTools = serverName + "_*"
-)
-
-func allowOpenCodeTools(root node) error {
-	if all := root.find("permission").text(); all != "" { // short for {"*": all}
-		if err := root.set(map[string]string{"*": all}, "permission"); err != nil {
-			return err
-		}
-	}
-	return root.set("allow", "permission", openCodeTools)
+	main := Edit{c.File, func(old []byte) ([]byte, error) { return c.Merge(old, server) }}
+	return byFile(slices.Concat([]Edit{main}, c.extras(s), c.leaveProjectFile()))
 }
 
 // Remove returns the edits that undo every [Client.Install].
 func (c Client) Remove() []Edit {
-	var edits []Edit
-	add := func(file string, edit func(node)) {
-		edits = append(edits, jsonEdit(file, func(root node) error { edit(root); return nil }))
-	}
+	main := jsonEdit(c.File, func(root node) error { root.remove(c.serverPath()...); return nil })
 	if c.toml {
-		edits = append(edits, Edit{c.File, c.removeFromTOML})
-	} else {
-		add(c.File, func(root node) { root.remove(c.table, serverName) })
+		main.Apply = func(old []byte) ([]byte, error) { return c.unsetTOML(old, tomlfile.Key{c.table, serverName}) }
 	}
-	switch c.name {
-	case ClaudeCode:
-		add(c.HookFile(), func(root node) {
-			c.removeHooks(root)
-			root.removeItems(is(serverName), "enabledMcpjsonServers")
-			root.removeItems(is(claudeTools), "permissions", "allow")
-		})
-	case Codex:
-		add(c.HookFile(), c.removeHooks)
-	case Gemini:
-		add(c.File, c.removeGeminiHooks)
-	case OpenCode:
-		add(c.File, func(root node) {
-			root.remove("permission", openCodeTools)
-			root.removeItems(is("./"+pluginFile), "plugin")
-		})
-		edits = append(edits, Edit{c.HookFile(), func([]byte) ([]byte, error) { return nil, nil }})
+	edits := append([]Edit{main}, c.extras(Setup{})...)
+	if c.ProjectFile != "" {
+		edits = append(edits, jsonEdit(c.ProjectFile, func(root node) error { root.remove(c.table, serverName); return nil }))
 	}
 	return byFile(edits)
 }
 
-func (c Client) removeFromTOML(old []byte) ([]byte, error) {
-	text, err := tomlfile.Unset(c.File, old, tomlfile.Key{c.table, serverName})
+func (c Client) unsetTOML(old []byte, key tomlfile.Key) ([]byte, error) {
+	text, err := tomlfile.Unset(c.File, old, key)
 	switch {
 	case err != nil:
 		return nil, uneditable(c.File, err)
@@ -209,6 +163,7 @@ func (c Client) Notes(s Setup) (notes []string) {
 			ClaudeCode: "news now wakes an idle session, and reaches a busy one",
 			Codex:      "news now wakes an idle session once it has had a prompt, and reaches a busy one",
 			Gemini:     "news now reaches a busy session. gemini cannot be woken without the model's help: the model is asked to start a watcher in the background, and again after each notice",
+			OpenClaw:   "news now starts a turn in the main session while the gateway runs",
 			OpenCode:   "news now wakes an idle session once it has had a prompt, and reaches a busy one",
 		}[c.name])
 	}
@@ -217,7 +172,7 @@ func (c Client) Notes(s Setup) (notes []string) {
 
 func (c Client) confirmation(s Setup) string {
 	switch {
-	case c.name == ClaudeCode && !s.Unattended:
+	case c.name == ClaudeCode && !s.Unattended && c.ProjectFile == "":
 		return "start claude in this folder and accept the new server ace; the default answer declines it"
 	case c.name == ClaudeCode:
 		return "start claude in this folder, and trust the folder if it asks"
@@ -225,6 +180,8 @@ func (c Client) confirmation(s Setup) string {
 		return "restart codex and trust the hooks when it says that they need review"
 	case c.name == Gemini:
 		return "restart gemini and trust your folder if it asks; it disables servers in an untrusted folder"
+	case c.name == OpenClaw:
+		return "run openclaw gateway restart; there is nothing to confirm"
 	case c.name == Codex, c.name == OpenCode:
 		return "restart " + c.name + "; there is nothing to confirm"
 	}

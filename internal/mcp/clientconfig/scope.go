@@ -1,0 +1,57 @@
+package clientconfig
+
+import (
+	"cmp"
+	"path/filepath"
+	"slices"
+
+	"github.com/ace-toolkit/ace/internal/userinput"
+)
+
+// InProject reports whether the client's usual file is in the current folder, where a team
+// may commit it.
+func (c Client) InProject() bool { return c.name == ClaudeCode || c.name == vsCode }
+
+// Personal returns a client for which [Client.InProject] is true, with its server in the
+// user's own settings instead. root is the main working tree of the project's repository.
+func (c Client) Personal(root, configDir string, env func(string) string) Client {
+	c.ProjectFile = c.File
+	if c.name == vsCode {
+		c.File = filepath.Join(applicationDir(configDir), "Code", "User", "mcp.json")
+		return c
+	}
+	// Claude Code calls this the local scope. All working trees of a repository share it.
+	c.File, c.within = filepath.Join(cmp.Or(env("CLAUDE_CONFIG_DIR"), "~"), ".claude.json"), []string{"projects", root}
+	return c
+}
+
+// Inherit returns the server with what the user added to the entry that ace wrote to
+// [Client.ProjectFile], which has the given content.
+func (c Client) Inherit(server Server, content []byte) Server {
+	_, _ = editJSON(userinput.UTF8(content), func(root node) error { // the edit of that file reports a failure
+		if earlier, ok := root.find(c.table, serverName).decode().(object); ok && c.hasPersonalServer(root) {
+			server = server.over(earlier)
+		}
+		return nil
+	})
+	return server
+}
+
+// hasPersonalServer reports whether a project's file has a server that ace wrote for one
+// user. A team may have written its own entry, without paths.
+func (c Client) hasPersonalServer(root node) bool {
+	return slices.ContainsFunc(root.find(c.table, serverName, "args").items(), is("--home"))
+}
+
+// leaveProjectFile returns the edit that removes the server from [Client.ProjectFile].
+func (c Client) leaveProjectFile() []Edit {
+	if c.ProjectFile == "" {
+		return nil
+	}
+	return []Edit{jsonEdit(c.ProjectFile, func(root node) error {
+		if c.hasPersonalServer(root) {
+			root.remove(c.table, serverName)
+		}
+		return nil
+	})}
+}
