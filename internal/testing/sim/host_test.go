@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/profile/revoke"
 	"github.com/ace-toolkit/ace/core/profile/task"
 	"github.com/ace-toolkit/ace/core/relayapi"
@@ -74,6 +75,7 @@ type host struct {
 	asked        map[string]bool        // by message ID: its recipient was looked up while it was claimed
 	gate         *gate                  // holds back its streams
 	listening    bool
+	hasFiles     bool  // the file profile is enabled
 	asleep       int64 // seconds to sleep after receiving the next page
 	rivalry      bool  // a second process is running
 	raced        bool  // a second process ran in this step
@@ -184,6 +186,9 @@ func (h *host) config() core.Config {
 		c.Profiles = append(c.Profiles, profile.OfficialByID(id))
 	}
 	c.Profiles = append(c.Profiles, task.Manifest(), revoke.Manifest())
+	if h.hasFiles {
+		c.Profiles = append(c.Profiles, file.Manifest())
+	}
 	if h.shape.obliges {
 		c.Accept = map[string]string{profile.TextID: c.Profiles[0].Digest}
 	}
@@ -204,10 +209,11 @@ func (h *host) watchFiles() {
 // close shuts the process down cleanly.
 func (h *host) close() {
 	h.shelter()
-	err := h.files.Close()
+	var err error
 	if h.endpoint != nil {
-		err = errors.Join(err, h.endpoint.Close())
+		err = h.endpoint.Close() // its last requests are checked against the store
 	}
+	err = errors.Join(err, h.files.Close())
 	h.unwatch()
 	if err != nil && !h.disk.dead.Load() {
 		h.w.violate("a store closes", "06#error-codes", "%v", err)
@@ -255,6 +261,7 @@ func (h *host) copyFiles(to string) {
 	} else {
 		h.export(to)
 	}
+	h.exportBlobs(to)
 	h.disk.power, h.disk.synced = false, nil
 	h.dir = to
 }
@@ -403,6 +410,7 @@ func (h *host) heldAnOutdatedRequest() bool {
 // expect checks that err has one of codes, or a code that this step's faults
 // explain.
 func (h *host) expect(what string, err error, codes ...fault.Code) {
+	h.w.turnstile.handOver() // other turns may have passed during the operation
 	if err == nil || h.disk.dead.Load() {
 		return
 	}

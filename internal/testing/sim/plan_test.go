@@ -58,6 +58,9 @@ const mostLaterSteps = 10
 // mostConcurrentSteps limits the steps of concurrentActions in a plan.
 const mostConcurrentSteps = 3
 
+// mostFiles limits the steps of fileActions in a plan.
+const mostFiles = 3
+
 // rareEvery is the number of seeds for each plan that ends with one of rareActions.
 const rareEvery = 5
 
@@ -69,10 +72,16 @@ func drawPlan(seed uint64) plan {
 	if seed%rareEvery == 1 && !p.mode.concurrent {
 		p.steps = append(p.steps, drawStep(taskEnding, len(p.policies), rand.New(rand.NewPCG(seed, 4))))
 	}
+	if seed%rareEvery >= 3 && p.mode.concurrent {
+		r := rand.New(rand.NewPCG(seed, 4))
+		for range 1 + r.IntN(mostFiles) {
+			p.steps = append(p.steps, drawStep(fileActions, len(p.policies), r))
+		}
+	}
 	return p
 }
 
-// drawModePlan is drawPlan without rareActions.
+// drawModePlan is drawPlan without the steps that end some plans.
 func drawModePlan(seed uint64) plan {
 	p, r := drawSequentialPlan(seed), rand.New(rand.NewPCG(seed, 3))
 	if p.mode = modes[seed%uint64(len(modes))]; !p.mode.concurrent {

@@ -103,7 +103,11 @@ func (h *host) checkAck(at *relay, through string) {
 					h.checkReceipted(m)
 				}
 			}
-			if !seen && !settled[id] && !settled[p.From+p.MessageID] {
+			_, announced, err := tx.ReceivedFile(p.From, p.MessageID) // its message waits for the content
+			if err != nil {
+				return err
+			}
+			if !seen && !announced && !settled[id] && !settled[p.From+p.MessageID] {
 				h.w.violate("what is acknowledged is settled", "06#receive-pipeline", "%s: %s, the packet %s of %s, is not", h.name, id, p.MessageID, p.From)
 			}
 		}
@@ -420,7 +424,9 @@ func (s *sending) checkCore() {
 	case revoke.ID:
 		s.noteNotice(string(content.Body.Canonical()))
 	default:
-		s.violate("a message is in the outbox before it leaves", "06#outbox-sender", "it is not")
+		if !isFilePacket(content.Type) {
+			s.violate("a message is in the outbox before it leaves", "06#outbox-sender", "it is not")
+		}
 	}
 }
 

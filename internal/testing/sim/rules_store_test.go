@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/profile/delegation"
+	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -68,6 +69,7 @@ var rules = []rule{
 	{"an attempt tries every relay", "06#outbox-sender step 3", triesEveryRelay},
 	{"only the owner readmits a revoked peer", "05#admission-recovery", revokedStaysOut},
 	{"a message keeps its lifetime", "06#outbox-sender", lifetimesHold},
+	{"a delivered file is whole and arrives once", "docs/file-profile.md", filesArriveWhole},
 }
 
 func outboxStays(h *host, before, after *view) string {
@@ -94,6 +96,11 @@ func redated(was *store.OutboxEntry, e store.OutboxEntry) bool {
 	return was.FirstAttemptAt < was.CreatedAt && e.FirstAttemptAt == e.CreatedAt
 }
 
+// progressed reports whether the progress of a file has started its retry window again.
+func progressed(was *store.OutboxEntry, e store.OutboxEntry) bool {
+	return e.Type == file.ID && e.FirstAttemptAt > was.FirstAttemptAt
+}
+
 func outboxStates(h *host, before, after *view) string {
 	for _, e := range after.outbox {
 		m := h.w.sent.add(e.MessageID, h, e.Peer)
@@ -108,7 +115,7 @@ func outboxStates(h *host, before, after *view) string {
 		was := before.entry(e.MessageID)
 		switch {
 		case was == nil:
-		case was.Attempts > e.Attempts || was.Attempts > 0 && was.FirstAttemptAt != e.FirstAttemptAt && !redated(was, e):
+		case was.Attempts > e.Attempts || was.Attempts > 0 && was.FirstAttemptAt != e.FirstAttemptAt && !redated(was, e) && !progressed(was, e):
 			return fmt.Sprintf("%s had %d attempts, and now %d", e.MessageID, was.Attempts, e.Attempts)
 		case was.State == store.PendingApproval && e.Abandoned && isRevoked(e):
 		case was.State == store.PendingApproval && e.Abandoned && h.owner.approved[e.MessageID]: // both in one step
@@ -178,6 +185,9 @@ func delaysGrow(h *host, before, after *view) string {
 		}
 		if attempts+1 != e.Attempts || e.State != store.Pending {
 			continue
+		}
+		if e.Type == file.ID {
+			continue // the progress of its content moves its next attempt
 		}
 		delay := int64(3600)
 		if e.Attempts < 7 {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -72,6 +73,7 @@ func (w *world) round(all bool) {
 		} else {
 			h.expect("retry", h.retry())
 		}
+		h.sendFiles()
 		h.look()
 	}
 	for again := true; again && w.broken == nil; { // messages first, then their receipts
@@ -96,8 +98,12 @@ func (w *world) advance() bool {
 	next := int64(0)
 	for _, h := range w.hosts {
 		for _, e := range h.view.outbox {
-			if e.State == store.Pending && (next == 0 || e.NextAttemptAt-h.skew < next) {
-				next = e.NextAttemptAt - h.skew
+			at := e.NextAttemptAt - h.skew
+			if e.Type == file.ID && e.Attempts == 0 {
+				at = w.now.Load() + 600 // its content has no schedule
+			}
+			if e.State == store.Pending && (next == 0 || at < next) {
+				next = at
 			}
 		}
 	}
@@ -136,10 +142,10 @@ func (w *world) expireNext() {
 func (w *world) nextExpiry() (at int64) {
 	for _, h := range w.hosts {
 		for _, e := range h.view.outbox {
-			if e.State == store.Pending && e.Attempts > 0 {
+			if e.State == store.Pending && (e.Attempts > 0 || e.Type == file.ID) {
 				ends := e.FirstAttemptAt + wire.OfflineWindowSeconds - h.skew
-				if e.Deadline != 0 {
-					ends = min(ends, e.Deadline-h.skew)
+				if e.Deadline != 0 && (e.Attempts == 0 || e.Deadline-h.skew < ends) {
+					ends = e.Deadline - h.skew
 				}
 				if at == 0 || ends < at {
 					at = ends
@@ -176,7 +182,7 @@ func (w *world) hopeful() (list []hope) {
 		if e == nil || e.State != store.Pending || m.from.view.contacts[m.to].State != "admitted" {
 			continue
 		}
-		if m.kind != profile.TextType || to.recovered && !m.from.knows(to) || m.from.recovered && !to.knows(m.from) {
+		if m.kind != profile.TextType && m.kind != file.ID || to.recovered && !m.from.knows(to) || m.from.recovered && !to.knows(m.from) {
 			continue // a profile rule may reject it, or one side has an outdated pin
 		}
 		if m.from.exhausted || !m.from.opensReceiptsOf(to) {
@@ -185,7 +191,8 @@ func (w *world) hopeful() (list []hope) {
 		if to.mayHaveForgottenBlock(m.from) || m.from.mayHaveForgottenBlock(to) {
 			continue
 		}
-		if e.Deadline != 0 || to.mayBeLostTo(m.from) || m.from.mayBeLostTo(to) || to.noticeSent(m.from) {
+		short := e.Deadline != 0 && (m.kind != file.ID || e.Deadline-m.from.clock() < day)
+		if short || to.mayBeLostTo(m.from) || m.from.mayBeLostTo(to) || to.noticeSent(m.from) {
 			continue
 		}
 		back := to.view.contacts[m.from.id.ACEID()].State

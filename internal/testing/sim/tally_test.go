@@ -37,6 +37,7 @@ func (t tally) check(test *testing.T) {
 		"trade: ", "trade: thread_busy", "receipt rejected thread_busy", "threads at their end",
 		"moved", "relay added", "relay removed", "accepted by a later relay", "task: confirmed", "task: refused", "revoked", "revocation notice", "lifetime ended",
 		"requests overlap", "relay hangs", "page cut", "slow page", "batch",
+		"file: delivered by parts", "file: delivered by upload",
 	} {
 		if t[what] == 0 {
 			test.Errorf("%q never happened", what)

@@ -40,6 +40,7 @@ type world struct {
 	receipts    []sentReceipt
 	invitations []invitation
 	packets     map[string][]passage // by message ID
+	contents    map[string][]byte    // of the staged files, by digest
 	streams     []*stream            // open streams
 	turnstile   turnstile
 
@@ -129,6 +130,7 @@ func newWorld(t *testing.T, p plan) *world {
 	w := &world{
 		t: t, ctx: t.Context(), dir: scratch(t), plan: p, kels: kel.NewCache(64), sent: newLedger(),
 		parted: map[[2]int]bool{}, proofs: map[[2]string][]*admission.Permit{}, packets: map[string][]passage{}, counted: map[string]int{},
+		contents: map[string][]byte{},
 	}
 	w.now.Store(dawn)
 	for i := range shapes[p.shape].relays {

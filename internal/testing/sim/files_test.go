@@ -1,0 +1,159 @@
+package sim
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile/file"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/suite"
+)
+
+// fileActions end some concurrent plans. Sequential worlds have none, because the seed
+// cannot order an endpoint's downloads.
+var fileActions = []action{
+	{"send a file", 1, true, func(w *world, h, peer *host) { w.transfer(h, peer) }},
+}
+
+// largestByParts is the size up to which a file goes by parts although a relay has uploads.
+const largestByParts = 64 << 10
+
+// fileLifetime is the lifetime of each file. Without one, a file expires only once its
+// message has had an attempt, which follows the content.
+const fileLifetime = 3 * day
+
+// transfer sends a file to a peer, after making contact if necessary. Each operation has
+// its own faults.
+func (w *world) transfer(h, peer *host) {
+	clear(w.parted)
+	w.nested(h, "enable files", h.enableFiles)
+	w.nested(peer, "enable files", peer.enableFiles)
+	w.nestedPull(h)
+	if h.view.contacts[peer.id.ACEID()].State != "admitted" || peer.view.contacts[h.id.ACEID()].State != "admitted" {
+		w.nested(h, "connect", func() { h.expect("connect", h.connect(peer), ofConnect...) })
+		w.nestedPull(peer)
+		w.nested(peer, "decide", func() { peer.expect("decide", peer.decide(true), ofDecide...) })
+		w.nestedPull(h)
+	}
+	w.nested(h, "queue a file", func() { h.queueFile(peer, w.some(0, largestByParts, largestByParts)+1+w.rand.IntN(2000)) })
+	for range w.rand.IntN(4) {
+		if w.broken != nil {
+			return
+		}
+		w.nested(h, "send files", h.sendFiles)
+		if w.chance(0.3) {
+			w.nested(peer, "listen", peer.listen)
+		} else {
+			w.nestedPull(peer)
+		}
+		w.nestedPull(h)
+		w.now.Add(int64(w.some(0, 1, 61)))
+	}
+}
+
+// enableFiles restarts the host with the file profile. Hosts start without it, so that
+// the other worlds keep their descriptors.
+func (h *host) enableFiles() {
+	if !h.hasFiles {
+		h.restart(func() { h.hasFiles = true })
+	}
+	h.upkeep() // publishes the profile and renews permits
+}
+
+func (h *host) queueFile(peer *host, size int) {
+	content := suite.RandomBytes(size)
+	staged, err := h.endpoint.StageFile(h.w.ctx, "report.pdf", bytes.NewReader(content))
+	if h.expect("stage", err); err != nil {
+		return
+	}
+	h.w.contents[staged.Info.SHA256] = content
+	m := staged.Message(peer.id.ACEID())
+	m.Lifetime = fileLifetime
+	_, err = h.queue(m)
+	if err == nil {
+		h.w.count("file: queued")
+	}
+	h.expect("enqueue", err, append(ofSend, fault.UnsupportedSchema)...) // the peer may have failed to publish the profile
+	h.expect("close the copy", staged.Close())
+}
+
+func (h *host) sendFiles() {
+	if h.hasFiles {
+		h.expect("send files", h.endpoint.SendFiles(h.w.ctx), ofSend...)
+	}
+}
+
+// exportBlobs copies the content of the host's files, which the faults of its disk do not reach.
+func (h *host) exportBlobs(to string) {
+	const folder = "store.db-files"
+	if _, err := os.Stat(filepath.Join(h.dir, folder)); !errors.Is(err, fs.ErrNotExist) {
+		copyTree(h.w.t, filepath.Join(h.dir, folder), filepath.Join(to, folder))
+	}
+}
+
+// isFilePacket reports whether a type belongs to a packet that moves a file and bypasses the outbox.
+func isFilePacket(messageType string) bool {
+	for _, m := range file.Manifest().Messages {
+		if m.Type == messageType {
+			return messageType != file.ID
+		}
+	}
+	return false
+}
+
+// filesArriveWhole checks that each file in the inbox is there once, and has the content
+// that its sender staged.
+func filesArriveWhole(h *host, before, after *view) string {
+	for _, m := range after.messages {
+		if m.Type != file.ID {
+			continue
+		}
+		if n := countMessages(after, m.Peer, m.MessageID); n != 1 {
+			return fmt.Sprintf("%s is there %d times", m.MessageID, n)
+		}
+		f, content, err := h.readFile(m)
+		if err != nil {
+			return fmt.Sprintf("%s: %v", m.MessageID, err)
+		}
+		if sent, ok := h.w.contents[f.SHA256]; !ok || !bytes.Equal(content, sent) {
+			return fmt.Sprintf("%s has %d other bytes than were sent", m.MessageID, len(content))
+		}
+		if !before.message(m.Peer, m.MessageID) {
+			h.w.count("file: delivered by " + h.wayOf(m))
+		}
+	}
+	return ""
+}
+
+func (h *host) readFile(m store.Message) (core.File, []byte, error) {
+	list, err := h.endpoint.Files(h.w.ctx, m.MessageID)
+	if err != nil || len(list) != 1 {
+		return core.File{}, nil, errors.Join(fmt.Errorf("it has %d files", len(list)), err)
+	}
+	r, err := h.endpoint.OpenFile(h.w.ctx, m.Peer, m.MessageID)
+	if err != nil {
+		return list[0], nil, err
+	}
+	content, err := io.ReadAll(r)
+	return list[0], content, errors.Join(err, r.Close())
+}
+
+// wayOf returns how the content of a received file has arrived.
+func (h *host) wayOf(m store.Message) string {
+	way := "parts"
+	h.read(func(tx *store.Tx) error {
+		f, _, err := tx.ReceivedFile(m.Peer, m.MessageID)
+		if f.Stream {
+			way = "upload"
+		}
+		return err
+	})
+	return way
+}
