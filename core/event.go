@@ -111,7 +111,7 @@ func eventsOf(tx *store.Tx, r delivery.Result) (events []Event, err error) {
 		return nil, err
 	}
 	if r.Message != nil {
-		if m, err := messageOf(*r.Message, name); err == nil {
+		if m, err := linkedMessageOf(tx, *r.Message, name); err == nil {
 			events = append(events, Event{Kind: EventMessage, Message: &m})
 		}
 	}

@@ -115,11 +115,15 @@ func (e *Endpoint) BeginHandling(ctx context.Context, from, messageID string) (m
 		if wait = untilDue(row, now); wait > 0 {
 			return nil
 		}
+		if awaited, err := tx.IsAwaited(from, messageID, now); awaited || err != nil {
+			wait = 1 // the process that asked is about to mark it as handled
+			return err
+		}
 		name, err := tx.Name(from)
 		if err != nil {
 			return err
 		}
-		if m, err = messageOf(stored, name); err != nil {
+		if m, err = linkedMessageOf(tx, stored, name); err != nil {
 			return err
 		}
 		row.Attempts++

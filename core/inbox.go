@@ -19,6 +19,7 @@ type Message struct {
 	PeerName   string
 	Type       string
 	ThreadID   string
+	InReplyTo  string     // the outgoing message that this one answers, or ""; see [Message.Reply]
 	Body       wire.Value // untrusted content; null if Damaged
 	SentAt     int64
 	ReceivedAt int64
@@ -49,7 +50,7 @@ func (e *Endpoint) Inbox(ctx context.Context, f InboxFilter) (list []Message, er
 			return err
 		}
 		for _, s := range stored {
-			m, err := messageOf(s, names[s.Peer])
+			m, err := linkedMessageOf(tx, s, names[s.Peer])
 			if err != nil {
 				return err
 			}
@@ -76,7 +77,7 @@ func (e *Endpoint) NextMessage(ctx context.Context, f InboxFilter) (m Message, o
 		if err != nil {
 			return err
 		}
-		m, err = messageOf(found, name)
+		m, err = linkedMessageOf(tx, found, name)
 		return err
 	})
 	return m, ok, err
@@ -139,7 +140,7 @@ func (e *Endpoint) find(ctx context.Context, id, from string) (m Message, damage
 			return err
 		}
 		damaged = found[0].Damaged
-		m, err = messageOf(found[0], name)
+		m, err = linkedMessageOf(tx, found[0], name)
 		return err
 	})
 	return m, damaged, err

@@ -12,6 +12,7 @@ for name in ("python", "typescript"):
     assert out["state"] == "delivered", out
     answer = next(inbox)
     assert answer["body"]["message"] == f"echo: again {name} ☃", answer
+    assert answer["inReplyTo"] == out["messageId"], answer
     alice.ack(answer)
 
 content, saved = os.urandom(1 << 20), io.BytesIO()
@@ -25,4 +26,7 @@ try:
     raise AssertionError("a wrong token was accepted")
 except AceError as error:
     assert error.code == "not_permitted", error
+question = alice.ask(f"@typescript@{os.environ['RELAY_HOST']}", "ready?")
+assert question["answer"] and question["answer"]["body"]["message"] == "echo: ready?", question
+assert question["answer"]["inReplyTo"] == question["messageId"] and question["answer"]["read"], question
 print("the Python client works")

@@ -35,6 +35,8 @@ for (const name of ["python", "typescript"]) {
   await connect(name);
   assert.equal((await alice.send(handle(name), `hello ${name} ☃`, { wait: 30 })).state, "delivered");
   assert.equal((await nextMessage()).body.message, `echo: hello ${name} ☃`);
+  const { messageId, answer } = await alice.ask(handle(name), "ready?");
+  assert.deepEqual([answer?.body.message, answer?.inReplyTo, answer?.read], ["echo: ready?", messageId, true]);
 }
 
 const content = randomBytes(1 << 20);

@@ -37,6 +37,7 @@ type Options struct {
 // Endpoint is a [core.Endpoint] that owns the keys of its identity.
 type Endpoint struct {
 	*core.Endpoint
+	session *app.Session
 	release func()
 }
 
@@ -73,7 +74,7 @@ func Open(ctx context.Context, o Options) (*Endpoint, error) {
 		s.Close()
 		return nil, err
 	}
-	return &Endpoint{s.Endpoint(), sync.OnceFunc(s.Close)}, nil
+	return &Endpoint{s.Endpoint(), s, sync.OnceFunc(s.Close)}, nil
 }
 
 // Close closes the endpoint and clears the keys. Calls that use the endpoint must

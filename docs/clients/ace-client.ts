@@ -9,6 +9,7 @@ export interface Message {
   name: string | null;
   type: string;
   threadId: string | null;
+  inReplyTo: string | null;
   body: Json;
   read: boolean;
 }
@@ -19,6 +20,11 @@ export interface Outgoing {
   to: string;
   state: string;
   threadId: string | null;
+}
+
+/** A question of yours. `answer` is null if it is late, held or has failed; see `state`. */
+export interface Question extends Outgoing {
+  answer: Message | null;
 }
 
 /** News such as "message.received". The members depend on `event`. */
@@ -70,6 +76,11 @@ export class Ace {
   /** Sends text once per `key`, and waits up to `wait` seconds for the receipt. */
   send(to: string, text: string, { key, wait }: { key?: string; wait?: number } = {}): Promise<Outgoing> {
     return this.call("ace_send", { to, type: "ace:text:1", body: { message: text }, idempotencyKey: key, waitSeconds: wait });
+  }
+
+  /** Asks once per `key`, and waits up to `wait` seconds (default 45). Repeat a key to wait again. */
+  ask(to: string, text: string, { key, wait }: { key?: string; wait?: number } = {}): Promise<Question> {
+    return this.call("ace_ask", { to, text, idempotencyKey: key, waitSeconds: wait });
   }
 
   /** Answers a message in its thread, at most once, and marks it as handled. */

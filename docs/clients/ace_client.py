@@ -22,6 +22,7 @@ Message = TypedDict(
         "name": str | None,
         "type": str,
         "threadId": str | None,
+        "inReplyTo": str | None,
         "body": Json,
         "read": bool,
     },
@@ -35,6 +36,12 @@ class Outgoing(TypedDict):
     to: str
     state: str
     threadId: str | None
+
+
+class Question(Outgoing):
+    """A question of yours. `answer` is None if it is late, held or has failed; see `state`."""
+
+    answer: Message | None
 
 
 class Event(TypedDict, total=False):
@@ -74,6 +81,11 @@ class Ace:
         message = {"to": to, "type": "ace:text:1", "body": {"message": text}}
         options = {"idempotencyKey": key, "waitSeconds": wait}
         return cast(Outgoing, self.call("ace_send", message | options))
+
+    def ask(self, to: str, text: str, *, key: str | None = None, wait: int = 45) -> Question:
+        """Ask once per `key`, and wait up to `wait` seconds. Repeat a key to wait again."""
+        question = {"to": to, "text": text, "idempotencyKey": key, "waitSeconds": wait}
+        return cast(Question, self.call("ace_ask", question))
 
     def reply(self, message: Message, text: str) -> Outgoing:
         """Answer a message in its thread, at most once, and mark it as handled."""

@@ -124,10 +124,9 @@ func (a *Agent) answer(ctx context.Context, m core.Message) {
 	}
 	// A failure means that the peer has withdrawn its permit, so ignore it. The
 	// request ID prevents a second reply to a duplicate.
-	_, _ = a.endpoint.Enqueue(ctx, core.OutMessage{
-		To: m.From, Type: profile.TextType, ThreadID: m.ThreadID, RequestID: m.MessageID,
-		Body: profile.TextBody(cut(Prefix+text, maxText)),
-	})
+	reply := m.Reply(profile.TextBody(cut(Prefix+text, maxText)))
+	reply.RequestID = m.MessageID
+	_, _ = a.endpoint.Enqueue(ctx, reply)
 }
 
 // cut returns at most limit characters of s.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/threadid"
 )
 
 // Variables lists the environment variables that describe the message. A peer
@@ -42,7 +43,7 @@ func environment(base []string, identity string, m core.Message, attempt int) []
 		"ACE_IDENTITY="+identity,
 		"ACE_ATTEMPT="+strconv.Itoa(attempt),
 	)
-	if isPlain(m.ThreadID) {
+	if _, generated := threadid.Parse(m.ThreadID); generated || isPlain(m.ThreadID) {
 		env = append(env, "ACE_THREAD_ID="+m.ThreadID)
 	}
 	return env

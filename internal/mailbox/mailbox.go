@@ -101,7 +101,10 @@ func (b *Mailbox) read(tx *store.Tx, list []Message, row store.Mail, match match
 	} else {
 		err = m.readReceived(tx, row)
 	}
-	if err != nil || !match.message(m) {
+	if m.merged = m.ThreadID != row.ThreadID; err != nil || !match.message(m) {
+		return list, err
+	}
+	if m.InReplyTo, err = tx.InReplyTo(row.Peer, m.ThreadID, m.side()); err != nil {
 		return list, err
 	}
 	if !m.Outgoing && !m.Handled {
@@ -131,6 +134,7 @@ func (m *Message) readReceived(tx *store.Tx, row store.Mail) error {
 		return err
 	}
 	m.MessageID, m.State, m.SentAt, m.Handled = stored.MessageID, core.StateReceived, stored.SentAt, stored.Handled
+	m.ThreadID = stored.ThreadID
 	body, malformed := wire.Parse(stored.Body, wire.MaxJSONDepth)
 	m.Body, m.Damaged = body, stored.Damaged != nil || malformed != nil
 	return nil
@@ -143,7 +147,7 @@ func (m *Message) readOutgoing(tx *store.Tx, row store.Mail, now int64) error {
 	}
 	entry = delivery.AsOf(entry, now)
 	m.MessageID, m.State, m.SettledAt = entry.MessageID, core.OutgoingState(entry), entry.SettledAt
-	m.RemoteCode, m.LastError, m.Reason = entry.RemoteCode, entry.LastError, entry.Reason
+	m.ThreadID, m.RemoteCode, m.LastError, m.Reason = entry.ThreadID, entry.RemoteCode, entry.LastError, entry.Reason
 	content, malformed := wire.Parse(entry.Content, wire.MaxJSONDepth)
 	m.Body, _ = content.Get("body")
 	m.Damaged = entry.Damaged != nil || malformed != nil

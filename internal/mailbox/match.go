@@ -7,6 +7,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/threadid"
 )
 
 // matcher is a Filter whose words are folded. The zero value matches everything.
@@ -35,7 +36,8 @@ func (f Filter) folders() []Folder {
 
 // key checks the conditions that are the same for a whole conversation.
 func (f matcher) key(k Key) bool {
-	return (f.Peer == "" || f.Peer == k.Peer) && (f.Thread == "" || f.Thread == k.ThreadID)
+	_, merged := threadid.Parse(f.Thread)
+	return (f.Peer == "" || f.Peer == k.Peer) && (f.Thread == "" || f.Thread == k.ThreadID || merged && k.ThreadID == "")
 }
 
 // header checks the conditions that need only the index.
@@ -56,7 +58,7 @@ func (f matcher) header(m Message) bool {
 // message checks the remaining conditions.
 func (f matcher) message(m Message) bool {
 	switch {
-	case f.State != "" && f.State != m.State, f.Unhandled && m.Handled, f.Damaged && !m.Damaged:
+	case f.Thread != "" && f.Thread != m.ThreadID, f.State != "" && f.State != m.State, f.Unhandled && m.Handled, f.Damaged && !m.Damaged:
 		return false
 	case len(f.Words) == 0:
 		return true

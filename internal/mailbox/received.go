@@ -5,7 +5,7 @@ import "github.com/ace-toolkit/ace/core"
 // Received converts a message that is not outgoing.
 func (m Message) Received() core.Message {
 	return core.Message{
-		MessageID: m.MessageID, From: m.Peer.ID, PeerName: m.Peer.Petname, Type: m.Type, ThreadID: m.ThreadID,
+		MessageID: m.MessageID, From: m.Peer.ID, PeerName: m.Peer.Petname, Type: m.Type, ThreadID: m.ThreadID, InReplyTo: m.InReplyTo,
 		Body: m.Body, SentAt: m.SentAt, ReceivedAt: m.At, Handled: m.Handled, Damaged: m.Damaged,
 	}
 }

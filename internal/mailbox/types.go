@@ -22,7 +22,7 @@ const (
 type Position int64
 
 // Key identifies a conversation: the messages exchanged with one peer in one
-// thread, or outside any thread.
+// thread, or outside any thread. The threads of questions and replies count as none.
 type Key struct {
 	Peer     string // ACE ID
 	ThreadID string // untrusted; "" outside a thread
@@ -54,6 +54,7 @@ type Message struct {
 	Outgoing  bool
 	Type      string
 	ThreadID  string     // untrusted
+	InReplyTo string     // the message of the other side that this one answers, or ""
 	Body      wire.Value // untrusted; null if Damaged
 	Damaged   bool       // the stored body cannot be decrypted
 	At        int64      // when it was received or written
@@ -70,10 +71,17 @@ type Message struct {
 	// Outgoing messages only; see core.Outgoing.
 	SettledAt                     int64
 	RemoteCode, LastError, Reason string
+
+	merged bool // the message is in the conversation without a thread, although it has one
 }
 
 // Key returns the conversation that m belongs to.
-func (m Message) Key() Key { return Key{m.Peer.ID, m.ThreadID} }
+func (m Message) Key() Key {
+	if m.merged {
+		return Key{Peer: m.Peer.ID}
+	}
+	return Key{m.Peer.ID, m.ThreadID}
+}
 
 // Text returns the text of a text message, a description of a file, the JSON body of any other type, and
 // "" for a damaged message. The result is not sanitised.

@@ -64,6 +64,7 @@ type readRequest struct {
 	style     bodyStyle
 	previous  page
 	transfers transfers
+	answered  map[mailbox.Position]mailbox.Message // see answeredIn
 }
 
 // page is the content of the reader.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/keymap"
@@ -39,6 +40,19 @@ type conversation struct{ mailbox.Conversation }
 // conversationWith returns a conversation that need not have messages yet.
 func conversationWith(p mailbox.Peer, threadID string) conversation {
 	return conversation{mailbox.Conversation{Key: mailbox.Key{Peer: p.ID, ThreadID: threadID}, Peer: p}}
+}
+
+// conversationOf returns the conversation of a message, in which a reply answers that message.
+func conversationOf(msg mailbox.Message) conversation {
+	return conversation{mailbox.Conversation{Key: msg.Key(), Peer: msg.Peer, Last: msg}}
+}
+
+// answered returns the message that a reply in the conversation answers, if any.
+func (c conversation) answered() send.Answered {
+	if c.Last.Outgoing {
+		return send.Answered{}
+	}
+	return send.Answered{MessageID: c.Last.MessageID, ThreadID: c.Last.ThreadID}
 }
 
 func (c conversation) id() string { return c.Key.Peer + "/" + c.Key.ThreadID }

@@ -71,7 +71,7 @@ func (o outgoing) read(ctx context.Context, s *app.Session, r readRequest) (page
 }
 
 func (o outgoing) actions(m *model) []action {
-	actions := slices.Concat(m.fileActions(o.Message), m.messageActions(o.Message), conversationWith(o.Peer, o.ThreadID).writeActions(m), m.peerActions(o.Peer))
+	actions := slices.Concat(m.fileActions(o.Message), m.messageActions(o.Message), conversationWith(o.Peer, o.Key().ThreadID).writeActions(m), m.peerActions(o.Peer))
 	if i := slices.IndexFunc(actions, func(a action) bool { return a.command == keymap.Details }); isHeld(o.Message) {
 		actions = slices.Insert(actions, i, action{keymap.Mark, "mark", m.toggleMark})
 	}

@@ -120,7 +120,7 @@ func (m *model) sendDeal(c conversation, messageType string, body wire.Value) op
 	return operation{
 		success: "Queued the " + typeLabel(messageType) + " message.", cli: sendArguments(c, messageType),
 		run: func(ctx context.Context, s *app.Session) (err error) {
-			out, err = queue(app.WithSecretPrompt(ctx, m.askQuestion), s, c.Key, messageType, body)
+			out, err = queue(app.WithSecretPrompt(ctx, m.askQuestion), s, c, messageType, body)
 			return err
 		},
 		then: func() { m.queued(c, out) },

@@ -1,6 +1,7 @@
 package tui
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"sync"
@@ -67,8 +68,14 @@ func (m *model) openComposerWith(c conversation, quotation string) {
 	}
 	var d mailbox.Draft
 	m.await(func(ctx context.Context, s *app.Session) (err error) {
-		d, err = s.Mailbox().LoadDraft(ctx, c.Key)
-		return err
+		if d, err = s.Mailbox().LoadDraft(ctx, c.Key); err != nil || d.Text == "" || c.Last.MessageID != "" {
+			return err
+		}
+		// A draft does not record what it answers, so it continues the conversation.
+		return s.Mailbox().Search(ctx, mailbox.Query{Conversation: c.Key, Limit: 1}, func(last mailbox.Message) error {
+			c.Last = last
+			return nil
+		})
 	}, func() {
 		text := d.Text
 		if !strings.Contains(text, quotation) {
@@ -157,7 +164,7 @@ func (m *model) sendDraft() {
 		clearErr error
 	)
 	m.await(func(ctx context.Context, s *app.Session) (err error) {
-		if out, err = queue(app.WithSecretPrompt(ctx, m.askQuestion), s, key, profile.TextType, profile.TextBody(text)); err == nil {
+		if out, err = queue(app.WithSecretPrompt(ctx, m.askQuestion), s, c.conversation, profile.TextType, profile.TextBody(text)); err == nil {
 			c.draft.set("")
 			clearErr = c.draft.save(ctx, s)
 		}
@@ -174,7 +181,7 @@ func sendArguments(c conversation, messageType string) []string {
 	if messageType != profile.TextType && messageType != file.ID {
 		arguments = append(arguments, "--type", messageType)
 	}
-	if id := c.Key.ThreadID; id != "" {
+	if id := cmp.Or(c.Key.ThreadID, c.answered().ThreadID); id != "" {
 		// A peer may have chosen the ID, and the user may paste the line into a shell.
 		arguments = append(arguments, "--thread='"+strings.ReplaceAll(id, "'", `'\''`)+"'")
 	}

@@ -223,7 +223,7 @@ func frameMessage(msg mailbox.Message, content *draw.Doc, now time.Time) *draw.D
 
 // messageRow is the list row of a message, or of the conversation that it ends.
 func messageRow(msg mailbox.Message) row {
-	r := row{title: msg.Peer.Name(), subject: threadLabel(msg.ThreadID), at: msg.At, preview: draw.Text(theme.Muted, summary(msg))}
+	r := row{title: msg.Peer.Name(), subject: threadLabel(msg.Key().ThreadID), at: msg.At, preview: draw.Text(theme.Muted, summary(msg))}
 	if msg.Outgoing {
 		r.state = stateLabel(msg.State)
 	}

@@ -139,7 +139,7 @@ func (h hit) row() row {
 
 // read shows the conversation around the hit.
 func (h hit) read(ctx context.Context, s *app.Session, r readRequest) (page, error) {
-	c, opening := conversationWith(h.Peer, h.ThreadID), r.window.From == 0
+	c, opening := conversationOf(h.Message), r.window.From == 0
 	c.Folder = h.Folder
 	if opening {
 		r.window.From, r.window.To = h.Position, h.Position
@@ -155,6 +155,6 @@ func (h hit) read(ctx context.Context, s *app.Session, r readRequest) (page, err
 func (h hit) addTo(s *mailbox.Selection) { s.Messages = append(s.Messages, h.Position) }
 
 func (h hit) actions(m *model) []action {
-	return slices.Concat(conversationWith(h.Peer, h.ThreadID).writeActions(m),
+	return slices.Concat(conversationOf(h.Message).writeActions(m),
 		m.fileActions(h.Message), m.filingActions(h.Folder), m.messageActions(h.Message), m.peerActions(h.Peer))
 }

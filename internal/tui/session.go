@@ -13,7 +13,6 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
-	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/redact"
 )
 
@@ -52,8 +51,8 @@ func outboxJob(method func(*send.Sender, context.Context, core.Outgoing) (core.O
 }
 
 // queue stores an outgoing message without attempting it.
-func queue(ctx context.Context, s *app.Session, to mailbox.Key, messageType string, body wire.Value) (core.Outgoing, error) {
-	return send.New(s).Send(ctx, send.Request{To: to.Peer, ThreadID: to.ThreadID, Type: messageType, Body: body, ExactBody: true, QueueOnly: true})
+func queue(ctx context.Context, s *app.Session, to conversation, messageType string, body wire.Value) (core.Outgoing, error) {
+	return send.New(s).Send(ctx, send.Request{To: to.Key.Peer, ThreadID: to.Key.ThreadID, Answers: to.answered(), Type: messageType, Body: body, ExactBody: true, QueueOnly: true})
 }
 
 // explain returns an error's message and the next step.

@@ -71,6 +71,7 @@ func (c conversation) readWindow(ctx context.Context, s *app.Session, r readRequ
 	if err != nil {
 		return page{}, err
 	}
+	r.answered = answeredIn(ctx, s, w.Messages)
 	p := transcript(w, r, divider, custodians)
 	p.title = peerTitle(peer.Names, c.Key.ThreadID)
 	if w.Newer {
@@ -112,7 +113,7 @@ func transcript(w mailbox.Window, r readRequest, divider mailbox.Position, custo
 		if msg.Position == divider {
 			p.doc.Divider("new messages")
 		}
-		p.doc.Append(frameMessage(msg, shown.content, r.now)).Append(r.transfers.progressOf(msg.Peer.ID, msg.MessageID))
+		p.doc.Append(frameMessage(msg, r.withAnswered(msg, shown.content), r.now)).Append(r.transfers.progressOf(msg.Peer.ID, msg.MessageID))
 		for _, c := range custodians[msg.Position] {
 			if c.ExpiresAt > r.now.Unix() {
 				p.doc.Text(theme.Muted, describeCustodian(c, r.now))
@@ -173,7 +174,7 @@ func (m *model) selectedMessage() (mailbox.Message, bool) {
 
 // cursorActions returns what can be done with the message under the cursor.
 func (m *model) cursorActions(msg mailbox.Message) []action {
-	c := conversationWith(msg.Peer, msg.ThreadID)
+	c := conversationOf(msg)
 	c.Folder = msg.Folder
 	reply := func() {
 		r := &m.reader

@@ -23,6 +23,7 @@ type MessageResult struct {
 	SentAt     int64   `json:"sent_at"`
 	ReceivedAt int64   `json:"received_at"`
 	Read       bool    `json:"read"`
+	InReplyTo  *string `json:"in_reply_to"` // the outgoing message that this one answers
 	// Damaged says that the stored body does not open; it is null then.
 	Damaged   bool          `json:"damaged"`
 	Untrusted BodyUntrusted `json:"untrusted"`
@@ -36,7 +37,7 @@ type BodyUntrusted struct {
 func NewMessageResult(m core.Message) MessageResult {
 	return MessageResult{
 		MessageID: m.MessageID, From: m.From, PeerName: OrNull(m.PeerName), Type: m.Type, State: core.StateReceived,
-		SentAt: m.SentAt, ReceivedAt: m.ReceivedAt, Read: m.Handled, Damaged: m.Damaged, Untrusted: BodyUntrusted{OrNull(m.ThreadID), m.Body.Canonical()},
+		SentAt: m.SentAt, ReceivedAt: m.ReceivedAt, Read: m.Handled, InReplyTo: OrNull(m.InReplyTo), Damaged: m.Damaged, Untrusted: BodyUntrusted{OrNull(m.ThreadID), m.Body.Canonical()},
 	}
 }
 
@@ -69,6 +70,9 @@ func (r MessageResult) Render(p *Page) {
 	p.Row("type", termtext.Line(r.Type))
 	if id := r.Untrusted.ThreadID; id != nil {
 		p.Row("thread", termtext.Line(*id))
+	}
+	if r.InReplyTo != nil {
+		p.Row("answers", *r.InReplyTo)
 	}
 	p.Row("signed", p.Time(r.SentAt))
 	p.Row("received", p.Time(r.ReceivedAt))

@@ -104,3 +104,18 @@ func TestAskReportsAHeldQuestionAndItsDenial(t *testing.T) {
 		}
 	}
 }
+
+func TestHandlerDoesNotGetAnAwaitedAnswer(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewPair(t)
+	alice := p.Must("--as", "alice", "identity", "show", "--jq", ".ace_id")
+	p.Start(nil, append([]string{"ace", "--as", "alice", "listen", "--json", "--exec"}, p.Script("cat >>handled")...)...)
+	finish, id, _ := askBob(p, "ready?")
+	p.Must("--as", "bob", "reply", id, "answer")
+	p.Must("--as", "bob", "send", alice, "other")
+	out, _ := finish(0)
+	p.Eventually("the handler has the other message", func() bool { return strings.Contains(p.File("handled"), "other") })
+	if out != "answer\n" || strings.Contains(p.File("handled"), "answer") {
+		t.Errorf("printed %q, handled %q", out, p.File("handled"))
+	}
+}

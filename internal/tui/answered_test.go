@@ -1,0 +1,26 @@
+package tui
+
+import (
+	"testing"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/threadid"
+)
+
+func TestQuestionsStayInTheConversation(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	alice, bob := w.join("alice"), w.join("bob")
+	d := w.openAlice()
+	bob.ask(alice, "It is Bob")
+	d.see("requests 1!").press("2").see("It is Bob").press("a").see("Accept this contact request?").press("y").see("No contact requests")
+	bob.pull()
+	thread := threadid.NewQuestion("")
+	bob.say(alice, "", "hello")
+	bob.say(alice, thread, "which port")
+	d.press("1").see("hello", "which port").lacks("#ask").press("r8443", "ctrl+s").see("→ relayed", "hello", "re: which port")
+	bob.pull()
+	if got := must(bob.Endpoint().Inbox(w.ctx, core.InboxFilter{ThreadID: thread})); len(got) != 1 || got[0].InReplyTo == "" {
+		t.Errorf("bob has %+v in the thread of his question", got)
+	}
+}
