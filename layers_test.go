@@ -35,7 +35,7 @@ var layers = [][]string{
 	{"core/pairing", "core/relayclient", "core/delivery", "relaysvc", "internal/testing/pgtest", "internal/mesh", "internal/tui/widget", "internal/tui/markup"},
 	{"core/internal/presence"},
 	{"core/internal/diagnosis", "core/internal/inboxloop"},
-	{"core", "relaysvc/loadgen", "relaysvc/relayadmin", "relaysvc/relayconf"},
+	{"core", "internal/notify", "relaysvc/loadgen", "relaysvc/relayadmin", "relaysvc/relayconf"},
 	{"internal/room", "internal/interop", "internal/echo", "internal/handler", "internal/mailbox", "internal/mailbox/mailboxtest", "internal/meshctl", "internal/token"},
 	{"internal/apperr"},
 	{"internal/config", "internal/systemd", "internal/desktop", "internal/mcp/clientconfig"},

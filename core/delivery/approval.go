@@ -7,6 +7,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -16,7 +17,7 @@ import (
 // than the messages queued meanwhile. It must pass the checks for a new message
 // (06#outbox-sender, 08#sender-state-and-busy-threads). Its retries end
 // OFFLINE_WINDOW_SECONDS after its first attempt, as usual. A message that is already
-// approved is returned unchanged.
+// approved is returned unchanged. The approval period may have expired; see [CheckApprovable].
 //
 // Codes: invalid_argument if the message is unknown, is not awaiting approval or was
 // abandoned, as in a restored backup; and those of [Node.Enqueue], which leave it
@@ -37,11 +38,13 @@ func (n *Node) ApproveEdited(ctx context.Context, messageID string, body wire.Va
 			entry = *e
 			return nil
 		}
-		if e.State != store.PendingApproval {
-			return fault.New(fault.InvalidArgument, "message %s is not waiting for approval", e.MessageID)
+		if err := CheckApprovable(*e, now); err != nil {
+			return err
 		}
-		if now >= e.HeldUntil { // ExpireDue records the expiry
-			return fault.New(fault.InvalidArgument, "the approval period of message %s has expired", e.MessageID)
+		if e.State == store.Rejected { // the trigger reports only the approval of a waiting entry
+			if err := tx.AddNews(store.News{At: now, Kind: store.NewsApproved, Peer: e.Peer, MessageID: e.MessageID}); err != nil {
+				return err
+			}
 		}
 		if edited {
 			if err := n.edit(tx, e, body, now); err != nil {
@@ -52,7 +55,7 @@ func (n *Node) ApproveEdited(ctx context.Context, messageID string, body wire.Va
 		if err != nil {
 			return err
 		}
-		e.State, e.Reason, e.CreatedAt, e.NextAttemptAt = store.Pending, "", now, now
+		e.State, e.Reason, e.CreatedAt, e.NextAttemptAt, e.SettledAt = store.Pending, "", now, now, 0
 		if err := n.mayEnqueue(tx, *e, content.Body, now); err != nil {
 			return err
 		}
@@ -66,6 +69,23 @@ func (n *Node) ApproveEdited(ctx context.Context, messageID string, body wire.Va
 		return tx.Requeue(e.MessageID, now)
 	})
 	return entry, err
+}
+
+// CheckApprovable fails unless the owner can approve an entry at now. That is still possible
+// after the approval period, except for a message whose lifetime has ended, and for a file,
+// whose content the expiry deletes. Code: invalid_argument.
+func CheckApprovable(e store.OutboxEntry, now int64) error {
+	switch e = AsOf(e, now); {
+	case e.State == store.PendingApproval:
+		return nil
+	case e.Reason != ReasonApprovalExpired:
+		return fault.New(fault.InvalidArgument, "message %s is not waiting for approval", e.MessageID)
+	case e.Deadline != 0 && now >= e.Deadline:
+		return fault.New(fault.InvalidArgument, "the lifetime of message %s has ended, so it must be written again", e.MessageID)
+	case e.Type == file.ID:
+		return fault.New(fault.InvalidArgument, "the approval period of file %s has expired, so it must be queued again", e.MessageID)
+	}
+	return nil
 }
 
 // edit replaces the body of a held entry, and keeps the original in its review.
@@ -115,6 +135,9 @@ func (n *Node) DenyWithNote(ctx context.Context, messageID, note string, now int
 		review, err := tx.Review(e.Peer, e.MessageID)
 		if err != nil {
 			return err
+		}
+		if e.Reason == ReasonApprovalExpired { // the owner can still decide
+			e.State = store.PendingApproval
 		}
 		if note != "" && e.State == store.PendingApproval {
 			review.Note = note

@@ -92,26 +92,35 @@ func TestHeldForApproval(t *testing.T) {
 	}
 }
 
-// An approval that comes too late lets nothing go, and ends nothing either: the clock
-// may be what is wrong.
+// The owner can approve a message after its approval period, whether or not the expiry has
+// been recorded, but not after its lifetime.
 func TestApprovalTooLate(t *testing.T) {
 	t.Parallel()
-	w, alice, bob := friends(t)
-	bob.laws.ApprovalTTL = 50
-	bob.under(policy.Rule{Do: policy.Ask})
-	held := bob.enqueue(alice, "x")
-	w.now += 50
-	_, err := bob.node.Approve(t.Context(), held.MessageID, w.now)
-	if e := bob.entry(held.MessageID); !errors.Is(err, fault.InvalidArgument) || e.State != store.PendingApproval {
-		t.Errorf("%+v, %v", e, err)
-	}
-	if _, err := bob.node.Approve(t.Context(), held.MessageID, w.now-1); err != nil {
-		t.Error(err)
+	for _, recorded := range []bool{false, true} {
+		w, alice, bob := friends(t)
+		bob.laws.ApprovalTTL = 50
+		bob.under(policy.Rule{Do: policy.Ask})
+		held := bob.enqueue(alice, "x")
+		w.now += 50
+		if recorded {
+			if err := bob.node.ExpireDue(t.Context(), w.now); err != nil {
+				t.Fatal(err)
+			}
+		}
+		ended := bob.entry(held.MessageID)
+		ended.Deadline = w.now
+		if err := delivery.CheckApprovable(ended, w.now); !errors.Is(err, fault.InvalidArgument) {
+			t.Errorf("after the lifetime: %v", err)
+		}
+		_, err := bob.node.Approve(t.Context(), held.MessageID, w.now)
+		if e := bob.entry(held.MessageID); err != nil || e.State != store.Pending || e.Reason != "" || e.SettledAt != 0 {
+			t.Errorf("%+v, %v", e, err)
+		}
 	}
 }
 
-// A message that is denied, or not approved in time, is rejected permanently: later
-// attempts, receipts and approvals have no effect.
+// A message that is denied is rejected permanently: later attempts, receipts and approvals
+// have no effect.
 func TestApprovalEnds(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -120,10 +129,14 @@ func TestApprovalEnds(t *testing.T) {
 		at     int64 // when it ended, after it was held
 	}{
 		"in time": {func(*endpoint, string) error { return nil }, "", 0},
-		"too late": {func(bob *endpoint, _ string) error {
+		"denied after its expiry": {func(bob *endpoint, id string) error {
 			bob.world.now += 50
-			return bob.node.ExpireDue(bob.t.Context(), bob.world.now)
-		}, delivery.ReasonApprovalExpired, 50},
+			if err := bob.node.ExpireDue(bob.t.Context(), bob.world.now); err != nil || bob.entry(id).Reason != delivery.ReasonApprovalExpired {
+				bob.t.Errorf("%+v, %v", bob.entry(id), err)
+			}
+			_, err := bob.node.Deny(bob.t.Context(), id, bob.world.now)
+			return err
+		}, delivery.ReasonDenied, 50},
 		"denied": {func(bob *endpoint, id string) error {
 			bob.world.now += 7
 			_, err := bob.node.Deny(bob.t.Context(), id, bob.world.now)

@@ -37,10 +37,10 @@ func (tx *Tx) SetReview(peer, messageID string, r Review) error {
 	return tx.run("INSERT OR REPLACE INTO review VALUES (?, ?, ?, ?)", messageID, r.Sender, seal("/original", r.Original), seal("/note", []byte(r.Note)))
 }
 
-// ReplaceHeld replaces the content of an entry that awaits approval. No packet has
-// been made of such an entry. Code: invalid_argument for any other entry.
+// ReplaceHeld replaces the content of an entry that awaits approval, or was not approved
+// in time. No packet has been made of such an entry. Code: invalid_argument for any other entry.
 func (tx *Tx) ReplaceHeld(peer, messageID string, content []byte) error {
-	n, err := tx.exec("UPDATE outbox SET sealed = ? WHERE message_id = ? AND peer = ? AND state = 'pending_approval'",
+	n, err := tx.exec("UPDATE outbox SET sealed = ? WHERE message_id = ? AND peer = ? AND (state = 'pending_approval' OR reason = 'approval_expired')",
 		tx.sealBody(outboxTable, peer, messageID, content), messageID, peer)
 	if err == nil && n == 0 {
 		err = fault.New(fault.InvalidArgument, "message %.80q is not waiting for approval", messageID)

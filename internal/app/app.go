@@ -49,6 +49,9 @@ type Options struct {
 	// OnClose, if not nil, is called before a session is closed, unless [Session.Run] has
 	// used it.
 	OnClose func(s *Session)
+	// Background, if not nil, starts work that lasts as long as a session. [Session.Close]
+	// calls stop while the endpoint is still open.
+	Background func(s *Session) (stop func())
 	// OnRequest, if not nil, is called after each request to a relay.
 	OnRequest func(relayclient.Exchange)
 }

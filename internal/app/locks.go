@@ -32,6 +32,8 @@ func (a *App) Locks(name string) []LockFile {
 		LockFile{"the mesh node", in("mesh.lock")},
 		LockFile{"the audit journal", in(StoreFile + "-audit.lock")},
 		LockFile{"announcing news", in(StoreFile + lockname.News)},
+		LockFile{"desktop notifications", in(StoreFile + lockname.NotifyDesktop)},
+		LockFile{"posting to notify.url", in(StoreFile + lockname.NotifyURL)},
 		LockFile{"tokens", in("tokens.lock")},
 	)
 }

@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"errors"
+	"sync"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
@@ -166,6 +167,9 @@ func (a *App) openSession(ctx context.Context, id *Identity, open keySource) (*S
 		return nil, err
 	}
 	s.removePause = a.Options.Suspend.BeforeStop(s.pauseStore)
+	if start := a.Options.Background; start != nil {
+		s.stopBackground = sync.OnceFunc(start(s))
+	}
 	return s, nil
 }
 

@@ -19,18 +19,19 @@ import (
 // for concurrent use. It stays valid when [Session.Run] replaces the endpoint after
 // a change of keys or settings.
 type Session struct {
-	app         *App
-	Policy      atomic.Pointer[sessionPolicy]
-	onAlive     atomic.Pointer[func()] // RunOptions.OnAlive of the current Run
-	mesh        *meshhost.Host
-	role        atomic.Pointer[receiver.Role] // the role under which the endpoint receives, or nil
-	forAgent    atomic.Bool                   // see ServeAgent
-	audits      combine.Calls[store.Audit, error]
-	ran         atomic.Bool            // Run has been called
-	outcome     atomic.Pointer[string] // see SetOutcome
-	files       filewatch.Watcher
-	removePause func() // ends the pausing of the store before Ctrl-Z; may be nil
-	movingTo    string // the relay of [Session.PlanMove], which is not stored yet
+	app            *App
+	Policy         atomic.Pointer[sessionPolicy]
+	onAlive        atomic.Pointer[func()] // RunOptions.OnAlive of the current Run
+	mesh           *meshhost.Host
+	role           atomic.Pointer[receiver.Role] // the role under which the endpoint receives, or nil
+	forAgent       atomic.Bool                   // see ServeAgent
+	audits         combine.Calls[store.Audit, error]
+	ran            atomic.Bool            // Run has been called
+	outcome        atomic.Pointer[string] // see SetOutcome
+	files          filewatch.Watcher
+	stopBackground func() // ends the work of Options.Background; may be nil
+	removePause    func() // ends the pausing of the store before Ctrl-Z; may be nil
+	movingTo       string // the relay of [Session.PlanMove], which is not stored yet
 
 	mu      sync.Mutex
 	current opened
@@ -139,6 +140,9 @@ func (s *Session) closeRetired() {
 // Close closes the endpoint and clears the keys, as soon as nothing holds
 // them. [Session.Run] must have returned.
 func (s *Session) Close() {
+	if s.stopBackground != nil {
+		s.stopBackground()
+	}
 	if on := s.app.Options.OnClose; on != nil && s.Endpoint() != nil && !s.ran.Load() {
 		on(s)
 	}

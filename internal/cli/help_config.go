@@ -52,6 +52,10 @@ unknown key is an error. To view or change settings, see ace config --help.
   clipboard = false                  # allow copying with OSC 52
   keys = { archive = ["e", "f8"] }   # ? in the TUI lists the commands
 
+  [notify]                           # how held messages are announced
+  url = "https://ntfy.sh/TOPIC"      # also post a line here; keep it secret
+  desktop = true                     # show a desktop notification
+
   [policy]                           # which messages may go out and come in
   approval_ttl = "24h"               # how long a message waits for approval
   secrets = "ask"                    # keys and tokens that agents send
@@ -92,7 +96,8 @@ received.
   allow  Lets the message through.
   ask    Holds an outgoing message as pending_approval. It is not encrypted,
          signed or passed to a relay until you run ace outbox approve. It is
-         rejected when approval_ttl expires.
+         rejected when approval_ttl expires, but you can still approve it.
+         The hold and its expiry are announced as [notify] says.
   deny   Refuses to queue an outgoing message. An incoming message goes to the
          quarantine, and its sender still gets a receipt. Move it to the inbox
          with ace quarantine release.

@@ -52,6 +52,8 @@ type Config struct {
 	TUI TUI `toml:"tui"`
 	// Policy decides which messages identities may send and receive.
 	Policy policyConfig `toml:"policy"`
+	// Notify says how the owner is told of held messages.
+	Notify notifyConfig `toml:"notify"`
 	// Mesh configures direct links to neighbouring devices.
 	Mesh meshConfig `toml:"mesh"`
 	// Custody configures the storage of packets for neighbours.

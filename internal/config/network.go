@@ -80,7 +80,10 @@ func (p proxyURL) String() string {
 // Printable returns a valid value of key without the secrets that it contains.
 func Printable(key tomlfile.Key, value any) any {
 	text, isText := value.(string)
-	if t, _ := TypeOf(key); isText && t == reflect.TypeFor[proxyURL]() {
+	switch t, _ := TypeOf(key); {
+	case isText && t == reflect.TypeFor[secretURL]():
+		return secretURL(text).String()
+	case isText && t == reflect.TypeFor[proxyURL]():
 		p := proxyURL(text)
 		_ = p.normalise() // an invalid value is never printed
 		return p.String()

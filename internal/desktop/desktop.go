@@ -3,9 +3,12 @@
 package desktop
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"time"
 
@@ -15,16 +18,40 @@ import (
 // timeout limits the wait for a desktop that does not respond.
 const timeout = 5 * time.Second
 
+// Desktop is the address of a D-Bus session. The zero value is the session of this process.
+type Desktop string
+
+// Find returns the desktop of an environment, and reports whether there is one. It does not
+// connect. Clients of MCP may remove both variables, so it then tries systemd's usual place.
+func Find(getenv func(string) string) (d Desktop, ok bool) {
+	if address := getenv("DBUS_SESSION_BUS_ADDRESS"); address != "" || runtime.GOOS == "darwin" {
+		return Desktop(address), true
+	}
+	socket := filepath.Join(cmp.Or(getenv("XDG_RUNTIME_DIR"), fmt.Sprint("/run/user/", os.Getuid())), "bus")
+	_, err := os.Stat(socket)
+	return Desktop("unix:path=" + dbus.EscapeBusAddressValue(socket)), err == nil
+}
+
+// Notify is [Desktop.Notify] for the session of this process.
+func Notify(ctx context.Context, text string) error { return Desktop("").Notify(ctx, text) }
+
+func (d Desktop) dial(ctx context.Context) (*dbus.Conn, error) {
+	if d == "" {
+		return dbus.SessionBusPrivateNoAutoStartup(dbus.WithContext(ctx))
+	}
+	return dbus.Dial(string(d), dbus.WithContext(ctx))
+}
+
 // Notify shows one line of plain text. It connects each time, because a service can start
 // before the desktop and outlive it.
-func Notify(ctx context.Context, text string) error {
+func (d Desktop) Notify(ctx context.Context, text string) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if runtime.GOOS == "darwin" {
 		// The text is an argument of the script, so that it is never parsed as AppleScript.
 		return exec.CommandContext(ctx, "osascript", "-e", "on run argv", "-e", `display notification (item 1 of argv) with title "ace"`, "-e", "end run", "--", text).Run()
 	}
-	bus, err := dbus.SessionBusPrivateNoAutoStartup(dbus.WithContext(ctx))
+	bus, err := d.dial(ctx)
 	if err != nil {
 		return fmt.Errorf("this process has no D-Bus session: %w", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/lockname"
+	"github.com/ace-toolkit/ace/internal/notify"
 )
 
 // Audience is who is told of news. Each has its own cursor, so a script or an agent does not
@@ -19,6 +20,9 @@ const (
 	Waiter  Audience = "ace:waiter"  // ace wait news and hooks, whose cursors the user names
 	Channel Audience = "ace:channel" // the notifications of one MCP server
 	Desktop Audience = "ace:desktop" // ace listen --notify
+
+	OwnerDesktop Audience = "ace:owner-desktop" // see [AnnounceToOwner]
+	OwnerURL     Audience = "ace:owner-url"
 )
 
 // origin is where a new cursor starts.
@@ -41,7 +45,7 @@ type rule struct {
 	// open omits handled messages and decided requests.
 	open bool
 	// omit, if not nil, drops single rows.
-	omit func(store.News) bool
+	omit func(tx *store.Tx, n store.News, now int64) (bool, error)
 	// overdue, if not nil, returns expiries that the store has not recorded yet.
 	overdue func(tx *store.Tx, now int64) ([]store.News, error)
 	// lock, if not "", is held while a notice is shown, so that one process shows it.
@@ -55,6 +59,7 @@ func (a Audience) rule() rule {
 		store.NewsReceived, store.NewsApproved, store.NewsDenied, store.NewsRejected, store.NewsExpired, store.NewsAbandoned,
 		store.NewsRequested, store.NewsAccepted, store.NewsDeclined, store.NewsUnanswered, store.NewsEnded, store.NewsLapsed,
 	}
+	owner := []store.NewsKind{store.NewsHeld, store.NewsDenied, notify.Kind}
 	switch a {
 	case Person, Script, Screen, Agent:
 		return rule{kinds: []store.NewsKind{store.NewsExpired, store.NewsRejected, store.NewsLapsed}, overdue: overdueMessages}
@@ -64,10 +69,14 @@ func (a Audience) rule() rule {
 		return rule{kinds: waking, origin: fromBacklog, open: true, omit: isWithdrawn}
 	case Desktop: // without requests, so that strangers cannot interrupt the owner
 		return rule{kinds: []store.NewsKind{store.NewsReceived, store.NewsExpired, store.NewsRejected}, origin: fromNow}
+	case OwnerDesktop:
+		return rule{kinds: owner, omit: isOverForOwner, overdue: overdueHolds, lock: lockname.NotifyDesktop}
+	case OwnerURL:
+		return rule{kinds: owner, omit: isOverForOwner, overdue: overdueHolds, lock: lockname.NotifyURL}
 	}
 	panic("unknown audience " + a)
 }
 
-func isWithdrawn(n store.News) bool {
-	return n.Kind == store.NewsDenied && n.Code == delivery.ReasonWithdrawn
+func isWithdrawn(_ *store.Tx, n store.News, _ int64) (bool, error) {
+	return n.Kind == store.NewsDenied && n.Code == delivery.ReasonWithdrawn, nil
 }

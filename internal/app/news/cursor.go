@@ -1,6 +1,7 @@
 package news
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -201,9 +202,18 @@ func (n *Notice) read(tx *store.Tx) (err error) {
 		}
 	}
 	n.News = slices.DeleteFunc(n.News, func(e store.News) bool {
+		if c.omit != nil {
+			omitted, failed := c.omit(tx, e, c.now())
+			if err = cmp.Or(err, failed); omitted {
+				return true
+			}
+		}
 		outcome := e.Kind != store.NewsReceived && e.Kind != store.NewsRequested
-		return c.omit != nil && c.omit(e) || outcome && n.First && c.origin == fromLastDay && e.At < c.now()-newCursorSeconds
+		return outcome && n.First && c.origin == fromLastDay && e.At < c.now()-newCursorSeconds
 	})
+	if err != nil {
+		return err
+	}
 	return n.lookUpMessages(tx)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/notify"
 )
 
 // newsPage is how many rows of news are read at a time.
@@ -31,7 +32,9 @@ func (s *Reader) Follow(ctx context.Context, after int64, on func(store.News) er
 		page, err := s.Read(ctx, store.NewsFilter{After: after, Limit: newsPage})
 		release()
 		for i := 0; err == nil && i < len(page); i++ {
-			after, err = page[i].Seq, on(page[i])
+			if after = page[i].Seq; page[i].Kind != notify.Kind { // those lines are for the owner only
+				err = on(page[i])
+			}
 		}
 		if err != nil {
 			return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
@@ -22,6 +23,12 @@ func (s *Sender) Approve(ctx context.Context, out core.Outgoing) (core.Outgoing,
 	return s.approve(ctx, out, wire.Value{})
 }
 
+// AwaitsOwner reports whether the owner has not decided about a held message. Its approval
+// period may have expired.
+func AwaitsOwner(out core.Outgoing) bool {
+	return out.State == core.StatePendingApproval || out.Reason == delivery.ReasonApprovalExpired
+}
+
 // HeldText returns the text of a message that the owner can edit before approving it,
 // which is the member "message" of its body.
 func HeldText(messageType string, body wire.Value) (text string, ok bool) {
@@ -32,7 +39,7 @@ func HeldText(messageType string, body wire.Value) (text string, ok bool) {
 
 // CheckEditable fails unless the owner can edit a message.
 func CheckEditable(out core.Outgoing) error {
-	if out.State != core.StatePendingApproval {
+	if !AwaitsOwner(out) {
 		return decisionError(apperr.Usagef("message %s is not waiting for approval", out.MessageID), out)
 	}
 	if _, ok := HeldText(out.Type, out.Body); !ok {
@@ -56,7 +63,7 @@ func (s *Sender) approve(ctx context.Context, out core.Outgoing, edited wire.Val
 	if err := leaveApprovalToOwner(s); err != nil {
 		return out, err
 	}
-	if out.State == core.StatePendingApproval {
+	if AwaitsOwner(out) {
 		if err := s.ConfirmExpired(ctx, core.OutMessage{To: out.To, Type: out.Type, ThreadID: out.ThreadID, Body: out.Body}); err != nil {
 			return out, err
 		}

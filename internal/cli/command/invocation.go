@@ -53,6 +53,7 @@ func NewInvocation(o IO) *Invocation {
 		BeforeUnlock: o.CatchSignals,
 		OnOpen:       a.opened,
 		OnClose:      a.takeFailures,
+		Background:   a.announceToOwner,
 	}, app.UI{Passphrase: a.promptPassphrase, OfferUnlock: a.offerUnlock, Confirm: a.promptUnusual, Notify: a.printNotice})
 	return a
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app/custodian"
+	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/termtext"
@@ -62,7 +63,8 @@ type statusResult struct {
 	Receiver *view.ReceiverResult `json:"receiver"` // null if no process receives
 	Mesh     *view.MeshSummary    `json:"mesh"`     // null if the identity uses neither the mesh nor custody
 
-	keys string // whether ace unlock is in effect or would help, or ""
+	holds []string // the messages that the owner can approve
+	keys  string   // whether ace unlock is in effect or would help, or ""
 }
 
 func (r statusResult) Render(p *view.Page) {
@@ -96,6 +98,9 @@ func (r statusResult) Render(p *view.Page) {
 	if r.ApprovalsPending > 0 {
 		p.Row("waiting for approval", fmt.Sprint(r.ApprovalsPending))
 	}
+	for _, line := range r.holds {
+		p.Row("held", line)
+	}
 	if r.Quarantined > 0 {
 		p.Row("in quarantine", fmt.Sprint(r.Quarantined))
 	}
@@ -125,6 +130,9 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 		Unread: st.Unhandled, OutboxPending: st.OutboxPending, ContactRequests: st.Requests, ApprovalsPending: st.Held, Quarantined: st.Quarantined,
 		KeysReplaced: st.KeysReplaced, Relays: view.NewRelayStates(st.Relays),
 		Warnings: append([]string{}, st.Warnings...),
+	}
+	if answer.holds, err = news.NewReader(s).DescribeHolds(ctx); err != nil {
+		return err
 	}
 	receiving := s.Receiver()
 	answer.Receiver = view.NewReceiverResult(receiving)

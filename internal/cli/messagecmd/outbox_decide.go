@@ -57,7 +57,8 @@ func newOutboxDenyCmd(a *command.Invocation) *cobra.Command {
 		Short:             "Deny messages that your policy holds",
 		Long: `Deny messages that are waiting for your approval. They never leave this machine,
 and end as rejected with the reason denied_by_owner. A message that you do not
-decide on in time ends the same way, with the reason approval_expired.`,
+decide on in time ends the same way, with the reason approval_expired. You can
+still approve or deny that one by its ID; ace status lists it.`,
 	}
 	c.Flags().BoolVar(&all, "all", false, "deny all messages that are waiting")
 	c.Flags().StringVar(&reason, "reason", "", "tell the agent why, in `TEXT`; the peer never sees it")
@@ -137,7 +138,7 @@ func confirmSecret(ctx context.Context, a *command.Invocation, out core.Outgoing
 // confirmTerms shows the terms that a held message agrees to, which its own body does
 // not state. The body names them, so the approval fails if they change meanwhile.
 func confirmTerms(ctx context.Context, a *command.Invocation, s *app.Session, out core.Outgoing) error {
-	if out.State != core.StatePendingApproval {
+	if !send.AwaitsOwner(out) {
 		return nil
 	}
 	terms, ok, err := send.New(s).TermsOf(ctx, out)

@@ -1,0 +1,105 @@
+package news
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+
+	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+const (
+	// ownerNewsSeconds is how long an expiry or a feature's line is worth announcing.
+	ownerNewsSeconds = 86400
+	// expiredHoldSeconds is how long ace status lists a hold after its expiry.
+	expiredHoldSeconds = 30 * 86400
+	// maxHoldLines is how many holds ace status describes before it counts the rest.
+	maxHoldLines = 5
+)
+
+func shortID(messageID string) string { return messageID[:min(len(messageID), view.MessageIDShown)] }
+
+// overdueHolds returns the news that the holds whose time is up will cause.
+func overdueHolds(tx *store.Tx, now int64) (news []store.News, err error) {
+	held, err := tx.OutboxHeld(now)
+	for _, e := range held {
+		news = append(news, store.News{At: e.HeldUntil, Kind: store.NewsDenied, Peer: e.Peer, MessageID: e.MessageID, Code: delivery.ReasonApprovalExpired})
+	}
+	return news, err
+}
+
+// isOverForOwner reports whether news no longer needs the owner's attention.
+func isOverForOwner(tx *store.Tx, n store.News, now int64) (bool, error) {
+	if n.Kind != store.NewsHeld && n.At < now-ownerNewsSeconds {
+		return true, nil
+	}
+	if n.MessageID == "" {
+		return false, nil
+	}
+	e, ok, err := tx.Outbox(n.MessageID)
+	if e = delivery.AsOf(e, now); n.Kind == store.NewsHeld {
+		return !ok || e.State != store.PendingApproval, err
+	}
+	return !ok || e.Reason != delivery.ReasonApprovalExpired, err
+}
+
+// DescribeHolds returns one line for each of the first messages that the owner can approve,
+// and one for the rest. It includes those whose approval period has expired.
+func (s *Reader) DescribeHolds(ctx context.Context) (lines []string, err error) {
+	now, count := s.Now(), 0
+	ace := func(args string) string { return s.app.CommandLine(s.app.Options.Identity, args) }
+	err = s.Endpoint().Store().View(ctx, func(tx *store.Tx) error {
+		holds, err := openHolds(tx, now)
+		count = len(holds)
+		for _, e := range holds[:min(count, maxHoldLines)] {
+			name, err := tx.Name(e.Peer)
+			if err != nil {
+				return err
+			}
+			state, id := "waits", shortID(e.MessageID)
+			if now >= e.HeldUntil {
+				state = "expired, but you can still approve or deny it"
+			}
+			lines = append(lines, termtext.Line(fmt.Sprintf("%s to %s %s: %s", id, cmp.Or(name, view.ShortID(e.Peer)), state, ace("outbox show "+id))))
+		}
+		return err
+	})
+	if rest := count - len(lines); rest > 0 {
+		lines = append(lines, fmt.Sprintf("%d more: %s", rest, ace("outbox list")))
+	}
+	return lines, err
+}
+
+// openHolds returns the entries that the owner can approve.
+func openHolds(tx *store.Tx, now int64) (open []store.OutboxEntry, err error) {
+	holds, err := tx.OutboxHeld(math.MaxInt64)
+	if err != nil {
+		return nil, err
+	}
+	expiries, err := tx.News(store.NewsFilter{Kinds: []store.NewsKind{store.NewsDenied}})
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range expiries {
+		if n.Code != delivery.ReasonApprovalExpired || n.At < now-expiredHoldSeconds {
+			continue
+		}
+		e, ok, err := tx.Outbox(n.MessageID)
+		if err != nil {
+			return nil, err
+		}
+		if ok {
+			holds = append(holds, e)
+		}
+	}
+	for _, e := range holds {
+		if delivery.CheckApprovable(e, now) == nil {
+			open = append(open, e)
+		}
+	}
+	return open, nil
+}
