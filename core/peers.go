@@ -52,7 +52,7 @@ func (e *Endpoint) Resolve(ctx context.Context, peer string) (string, error) {
 	var named string
 	var known []string
 	err = e.store.View(ctx, func(tx *store.Tx) (err error) {
-		if named, err = tx.PeerNamed(peer); err != nil {
+		if named, err = tx.PeerKnownAs(peer); err != nil {
 			return err
 		}
 		if named != "" {

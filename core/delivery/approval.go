@@ -62,7 +62,7 @@ func (n *Node) ApproveEdited(ctx context.Context, messageID string, body wire.Va
 		if err := noteMessage(tx, audit.ApprovalGranted, e.Peer, e.MessageID, now); err != nil {
 			return err
 		}
-		if err := tx.EndReplyChain(e.Peer); err != nil {
+		if err := n.count(tx, subjectOf(*e), false, now); err != nil {
 			return err
 		}
 		entry = *e

@@ -30,7 +30,7 @@ func (n *Node) copyForFeature(tx *store.Tx, messageID, peer, sender string, now 
 	}
 	rules := n.policy()
 	rules.Sender = policy.Sender(sender)
-	decision, err := rules.Decide(policy.Out, peer, entry.Type, n.names(tx))
+	decision, err := rules.Decide(policy.Out, peer, entry.Type, n.names(tx, subjectOf(entry)))
 	if err != nil && !errors.Is(err, fault.InvalidArgument) {
 		return err
 	}

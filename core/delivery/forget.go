@@ -85,7 +85,7 @@ func checkForget(tx *store.Tx, id string, now int64) error {
 	if err != nil || listed || asked || held {
 		return err
 	}
-	name, err := tx.Name(id)
+	name, err := tx.Petname(id)
 	if err == nil && name == "" {
 		err = fault.New(fault.InvalidArgument, "there is no contact with %s", id)
 	}

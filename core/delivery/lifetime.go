@@ -108,7 +108,7 @@ func (n *Node) searchExpiredFile(ctx context.Context, messageID string, now int6
 		}
 		f, _, err := tx.SentFile(e.Peer, e.MessageID)
 		if search = searchFile(ctx, n.store, f); err == nil && AsOf(e, now).State == store.Expired {
-			_, _ = n.judgeOutgoing(tx, e.Peer, e.Type, search, now) // mayRevive decides
+			_, _ = n.judgeOutgoing(tx, subjectOf(e), search, now) // mayRevive decides
 		}
 		return err
 	})
@@ -128,7 +128,7 @@ func (n *Node) mayRevive(tx *store.Tx, e store.OutboxEntry, inFile secretSearch,
 	if err != nil {
 		return err
 	}
-	if err := n.passSearched(tx, e.Peer, e.Type, searchMessage(e.ThreadID, content.Body, inFile), now); err != nil {
+	if err := n.passSearched(tx, subjectOf(e), searchMessage(e.ThreadID, content.Body, inFile), now); err != nil {
 		return err
 	}
 	return n.mayEnqueue(tx, e, content.Body, now)

@@ -35,7 +35,7 @@ func FindNameConflict(tx *store.Tx, peer, name string) (*NameConflict, error) {
 	if err != nil || name == "" || holder != "" && holder == peer {
 		return nil, err
 	}
-	old, err := tx.Name(peer)
+	old, err := tx.Petname(peer)
 	if err != nil || holder == "" && old == "" {
 		return nil, err
 	}

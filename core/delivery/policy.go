@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/ace-toolkit/ace/core/audit"
-	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile"
@@ -21,7 +19,7 @@ import (
 //
 // Codes: invalid_argument with a [*policy.UnknownPeer], storage_failed.
 func (n *Node) CheckPolicy(ctx context.Context, p policy.Policy) error {
-	return n.store.View(ctx, func(tx *store.Tx) error { return p.Resolve(n.names(tx)) })
+	return n.store.View(ctx, func(tx *store.Tx) error { return p.Resolve(n.names(tx, feature.Message{})) })
 }
 
 // Decide returns the policy's decision for a message type to or from a peer. For an
@@ -30,11 +28,11 @@ func (n *Node) CheckPolicy(ctx context.Context, p policy.Policy) error {
 // Code: invalid_argument for a rule that cannot be applied.
 func (n *Node) Decide(tx *store.Tx, d policy.Direction, peer, messageType string) (policy.Decision, error) {
 	if d == policy.In {
-		if err := n.policy().Resolve(n.names(tx)); err != nil {
+		if err := n.policy().Resolve(n.names(tx, feature.Message{})); err != nil {
 			return policy.Decision{}, err
 		}
 	}
-	return n.policy().Decide(d, peer, messageType, n.names(tx))
+	return n.policy().Decide(d, peer, messageType, n.names(tx, feature.Message{Peer: peer, Type: messageType}))
 }
 
 // MaySend returns an error if the policy denies sending a message type to a peer.
@@ -42,7 +40,7 @@ func (n *Node) Decide(tx *store.Tx, d policy.Direction, peer, messageType string
 // Codes: not_permitted with a [*policy.Denied], invalid_argument.
 func (n *Node) MaySend(ctx context.Context, to, messageType string, now int64) error {
 	err := n.store.View(ctx, func(tx *store.Tx) error {
-		_, err := n.judgeOutgoing(tx, to, messageType, noSecret, now)
+		_, err := n.judgeOutgoing(tx, feature.Message{Peer: to, Type: messageType}, noSecret, now)
 		return err
 	})
 	return n.noteDenial(ctx, to, err, now)
@@ -57,21 +55,6 @@ func (n *Node) noteDenial(ctx context.Context, to string, failure error, now int
 	return errors.Join(failure, n.store.Update(ctx, func(tx *store.Tx) error { return note(tx, audit.MessageDenied, to, now) }))
 }
 
-// names resolves petnames and pinned handles. It never asks a relay, so that a relay's
-// answer cannot let a message through.
-func (n *Node) names(tx *store.Tx) policy.Names {
-	return func(name string) (string, error) {
-		if !strings.Contains(name, "@") {
-			return tx.PeerNamed(name)
-		}
-		address, err := descriptor.ParseHandleAddress(name, n.verify.URLs)
-		if err != nil {
-			return "", err
-		}
-		return tx.HandlePin(address.Home, address.Name)
-	}
-}
-
 // judgeOutgoing is the one decision on content that is about to leave. It returns nil if
 // the content may leave, or else why it needs approval. Callers run it in the transaction
 // that stores or counts the content, so concurrent processes cannot exceed the budget.
@@ -80,7 +63,7 @@ func (n *Node) names(tx *store.Tx) policy.Names {
 // changed it since the process started, for example during an upload.
 //
 // Codes: not_permitted with a [*policy.Denied], invalid_argument.
-func (n *Node) judgeOutgoing(tx *store.Tx, peer, messageType string, search secretSearch, now int64) (needs *policy.NeedsApproval, err error) {
+func (n *Node) judgeOutgoing(tx *store.Tx, m feature.Message, search secretSearch, now int64) (needs *policy.NeedsApproval, err error) {
 	policies := []policy.Policy{n.policy()}
 	sender := policies[0].Sender
 	if saved := n.second.Load(); saved != nil && sender.IsAutomatic() {
@@ -88,12 +71,12 @@ func (n *Node) judgeOutgoing(tx *store.Tx, peer, messageType string, search secr
 	}
 	for _, p := range policies {
 		p.Sender = sender
-		decision, err := p.Decide(policy.Out, peer, messageType, n.names(tx))
+		decision, err := p.Decide(policy.Out, m.Peer, m.Type, n.names(tx, m))
 		switch {
 		case err != nil:
 			return nil, err
 		case decision.Do == policy.Deny:
-			return nil, fault.Wrap(fault.NotPermitted, &policy.Denied{Rule: decision.Rule, Type: messageType})
+			return nil, fault.Wrap(fault.NotPermitted, &policy.Denied{Rule: decision.Rule, Type: m.Type})
 		case decision.Do == policy.Ask:
 			needs = &policy.NeedsApproval{Rule: decision.Rule}
 		}
@@ -101,12 +84,16 @@ func (n *Node) judgeOutgoing(tx *store.Tx, peer, messageType string, search secr
 	if !sender.IsAutomatic() {
 		return needs, nil
 	}
-	if secret, err := judgeSecrets(policies, messageType, search); err != nil || secret != nil || needs != nil {
+	if secret, err := judgeSecrets(policies, m.Type, search); err != nil || secret != nil || needs != nil {
 		return cmp.Or(secret, needs), err
+	}
+	account, counted, err := n.features.Account(tx, m)
+	if err != nil || counted {
+		return nil, err
 	}
 	count := func(peer string, seconds int64) (int64, error) { return tx.CountAutomatic(peer, seconds, now) }
 	for _, p := range slices.CompactFunc(policies, func(a, b policy.Policy) bool { return a.Budget == b.Budget }) {
-		if ok, err := p.Budget.Allows(peer, count); err != nil || !ok {
+		if ok, err := p.Budget.Allows(account, count); err != nil || !ok {
 			return &policy.NeedsApproval{}, err
 		}
 	}
@@ -135,7 +122,7 @@ func judgeSecrets(policies []policy.Policy, messageType string, search secretSea
 //
 // Codes: those of judgeOutgoing.
 func (n *Node) underPolicy(tx *store.Tx, entry store.OutboxEntry, search secretSearch, now int64) (store.OutboxEntry, error) {
-	needs, err := n.judgeOutgoing(tx, entry.Peer, entry.Type, search, now)
+	needs, err := n.judgeOutgoing(tx, subjectOf(entry), search, now)
 	if err != nil || needs == nil {
 		return entry, err
 	}
@@ -157,19 +144,19 @@ func (n *Node) underPolicy(tx *store.Tx, entry store.OutboxEntry, search secretS
 //
 // Codes: those of judgeOutgoing; not_permitted with a [*policy.NeedsApproval].
 func (n *Node) passUnheld(tx *store.Tx, m feature.Message, now int64) error {
-	return n.passSearched(tx, m.Peer, m.Type, searchMessage(m.ThreadID, m.Body, noSecret), now)
+	return n.passSearched(tx, m, searchMessage(m.ThreadID, m.Body, noSecret), now)
 }
 
 // passSearched is passUnheld for content that may include a file.
-func (n *Node) passSearched(tx *store.Tx, peer, messageType string, search secretSearch, now int64) error {
-	needs, err := n.judgeOutgoing(tx, peer, messageType, search, now)
+func (n *Node) passSearched(tx *store.Tx, m feature.Message, search secretSearch, now int64) error {
+	needs, err := n.judgeOutgoing(tx, m, search, now)
 	switch {
 	case err != nil || !n.policy().Sender.IsAutomatic():
 		return err
 	case needs != nil:
 		return fault.Wrap(fault.NotPermitted, needs)
 	}
-	return tx.AddAutomatic(peer, now)
+	return n.count(tx, m, true, now)
 }
 
 // passNote judges the note that an agent or a handler adds to a contact request or a
@@ -180,35 +167,33 @@ func (n *Node) passNote(tx *store.Tx, peer, note string, now int64) error {
 	if note == "" || !n.policy().Sender.IsAutomatic() {
 		return nil
 	}
-	return n.passSearched(tx, peer, profile.TextType, func() (string, error) { return secretIn(wire.NewString(note), "the note"), nil }, now)
+	return n.passSearched(tx, feature.Message{Peer: peer, Type: profile.TextType}, func() (string, error) { return secretIn(wire.NewString(note), "the note"), nil }, now)
 }
 
 // recordSender records who wrote an entry that has just been stored.
 func (n *Node) recordSender(tx *store.Tx, entry store.OutboxEntry, now int64) error {
 	sender := cmp.Or(n.policy().Sender, policy.Owner)
-	switch {
-	case entry.State == store.PendingApproval:
+	if entry.State == store.PendingApproval {
 		held := store.Audit{At: now, Event: audit.ApprovalHeld, Code: entry.Reason, Peer: entry.Peer, MessageID: entry.MessageID}
 		if err := tx.AddAudit(held); err != nil {
 			return err
 		}
 		return tx.SetReview(entry.Peer, entry.MessageID, store.Review{Sender: string(sender)})
-	case sender.IsAutomatic():
-		return tx.AddAutomatic(entry.Peer, now)
 	}
-	return tx.EndReplyChain(entry.Peer)
+	return n.count(tx, subjectOf(entry), sender.IsAutomatic(), now)
 }
 
 // withholdsType reports whether the policy quarantines an incoming message. A rule that
 // cannot be applied also quarantines it, and code is then set. That is the safe choice,
 // because a quarantined message can still be released.
 func (in *incoming) withholdsType(tx *store.Tx, messageType string) (withheld bool, code fault.Code, err error) {
-	decision, err := in.n.policy().Decide(policy.In, in.packet.From, messageType, in.n.names(tx))
+	names := in.n.names(tx, feature.Message{Peer: in.packet.From, Type: messageType, ThreadID: in.content.ThreadID})
+	decision, err := in.n.policy().Decide(policy.In, in.packet.From, messageType, names)
 	if code := fault.CodeOf(err); code == fault.InvalidArgument {
 		return true, code, nil
 	}
 	if second := in.n.second.Load(); second != nil && err == nil && decision.Do != policy.Deny {
-		decision, err = (*second)().Decide(policy.In, in.packet.From, messageType, in.n.names(tx))
+		decision, err = (*second)().Decide(policy.In, in.packet.From, messageType, names)
 		if errors.Is(err, fault.InvalidArgument) {
 			return false, "", nil // such a policy will not be put in force
 		}

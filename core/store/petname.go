@@ -1,23 +1,54 @@
 package store
 
-import "golang.org/x/text/unicode/norm"
+import (
+	"strings"
 
-// Name returns the petname of a peer, "" when it has none.
+	"golang.org/x/text/unicode/norm"
+)
+
+// Name returns the petname of a peer, or else its name in a room, such as team/bob. It returns
+// "" when the peer has neither.
 func (tx *Tx) Name(peer string) (string, error) {
+	name, err := tx.Petname(peer)
+	if err == nil && name == "" {
+		_, err = tx.get(selectAlias+"AND peer = ? ORDER BY former, name LIMIT 1", []any{peer}, new(string), &name)
+	}
+	return name, err
+}
+
+// selectAlias omits the names that a petname hides.
+const selectAlias = "SELECT peer, name FROM alias WHERE NOT EXISTS (SELECT 1 FROM petname WHERE petname.name = alias.name) "
+
+// Petname returns the name that the owner gave a peer, or "".
+func (tx *Tx) Petname(peer string) (string, error) {
 	var name string
 	_, err := tx.get("SELECT name FROM petname WHERE peer = ?", []any{peer}, &name)
 	return name, err
 }
 
-// Names returns the petnames of all named peers by ACE ID.
+// Names returns the [Tx.Name] of all named peers by ACE ID.
 func (tx *Tx) Names() (map[string]string, error) {
-	pairs, err := rows(tx, func(r scanner) (p [2]string, err error) { return p, r.Scan(&p[0], &p[1]) },
-		"SELECT peer, name FROM petname")
-	names := make(map[string]string, len(pairs))
-	for _, p := range pairs {
+	aliases, err := rows(tx, scanName, selectAlias+"ORDER BY former DESC, name DESC") // the last one counts
+	if err != nil {
+		return nil, err
+	}
+	petnames, err := rows(tx, scanName, "SELECT peer, name FROM petname")
+	names := map[string]string{}
+	for _, p := range append(aliases, petnames...) {
 		names[p[0]] = p[1]
 	}
 	return names, err
+}
+
+func scanName(r scanner) (p [2]string, err error) { return p, r.Scan(&p[0], &p[1]) }
+
+// PeerKnownAs is [Tx.PeerNamed], and also accepts the name of a member of a room in any case.
+func (tx *Tx) PeerKnownAs(name string) (string, error) {
+	peer, err := tx.PeerNamed(name)
+	if err == nil && peer == "" && strings.Contains(name, "/") {
+		_, err = tx.get("SELECT peer FROM alias WHERE name = ?", []any{NormalName(strings.ToLower(name))}, &peer)
+	}
+	return peer, err
 }
 
 // PeerNamed returns the ACE ID with the given petname in any Unicode normalisation
@@ -43,12 +74,12 @@ func NormalName(name string) string { return norm.NFC.String(name) }
 // normaliseNames converts the petnames of earlier releases. A name whose normal form
 // belongs to another peer stays as it is, so that no name changes its meaning.
 func (tx *Tx) normaliseNames() error {
-	names, err := tx.Names()
+	names, err := rows(tx, scanName, "SELECT peer, name FROM petname")
 	if err != nil {
 		return err
 	}
-	for peer, name := range names {
-		if err := tx.run("UPDATE OR IGNORE petname SET name = ? WHERE peer = ?", NormalName(name), peer); err != nil {
+	for _, p := range names {
+		if err := tx.run("UPDATE OR IGNORE petname SET name = ? WHERE peer = ?", NormalName(p[1]), p[0]); err != nil {
 			return err
 		}
 	}

@@ -47,6 +47,7 @@ var reads = map[string]struct {
 	"Permits":         {"the owner lists them", []string{"core/delivery/permits.go"}},
 	"BlocksMissingAt": {"only for an identity with several relays; a relay tracks 4,096 blocks", []string{"core/internal/presence/blocks.go"}},
 	"Pinned":          {"the owner lists them", []string{"core/peers.go"}},
+	"normaliseNames":  {"once, in a migration", nil},
 	"Names":           {"beside a list of the owner's", []string{"core/inbox.go", "core/send.go", "core/permits.go", "core/contacts.go", "core/peers.go", "core/blocks.go", "core/audit.go"}},
 	"OutboxEntries":   {"the owner lists them", []string{"core/send.go"}},
 	"Messages":        {"the owner lists them, the newest first", []string{"core/inbox.go"}},

@@ -70,6 +70,15 @@ type Hooks struct {
 	// arrives. Awaits is not asked about a blocked or revoked peer.
 	Awaits func(tx *Tx, m Message) (bool, error)
 
+	// Covers reports whether the feature has a group of peers with a name that a rule of the
+	// policy uses, and whether that rule applies to a message. m has no body, and tx no time.
+	Covers func(tx *Tx, name string, m Message) (known, covers bool, err error)
+
+	// Account returns the name under which the budget and the detection of loops count an
+	// outgoing message, or "" for its peer. counted says that another copy was already counted.
+	// m may have no body, and tx has no time.
+	Account func(tx *Tx, m Message) (account string, counted bool, err error)
+
 	// Forget is called when the owner forgets a peer. If erase is true, the owner also
 	// deletes everything that is stored about the peer.
 	Forget func(tx *Tx, peer string, erase bool) error

@@ -220,6 +220,26 @@ func (h *Host) Awaits(tx *store.Tx, m Message, now int64) (bool, error) {
 	return false, nil
 }
 
+// Covers returns the answer of the first Hooks.Covers that knows a name.
+func (h *Host) Covers(tx *store.Tx, name string, m Message) (known, covers bool, err error) {
+	for _, f := range h.config.Features {
+		if f.Covers != nil && !known && err == nil {
+			known, covers, err = f.Covers(h.wrap(tx, 0), name, m)
+		}
+	}
+	return known, covers, err
+}
+
+// Account returns the first account that a Hooks.Account names, or else the message's peer.
+func (h *Host) Account(tx *store.Tx, m Message) (account string, counted bool, err error) {
+	for _, f := range h.config.Features {
+		if f.Account != nil && account == "" && err == nil {
+			account, counted, err = f.Account(h.wrap(tx, 0), m)
+		}
+	}
+	return cmp.Or(account, m.Peer), counted, err
+}
+
 // Forget calls every Hooks.Forget. Erasing a peer also deletes the control messages to it.
 func (h *Host) Forget(tx *store.Tx, peer string, erase bool, now int64) error {
 	t := h.wrap(tx, now)

@@ -301,7 +301,7 @@ func (tx txn) review(peer string) error {
 	if err := cmp.Or(err, err2, err3); err != nil || shares || invited || state != admission.Admitted {
 		return cmp.Or(err, tx.run("UPDATE room_contact SET review = 0 WHERE peer = ?", peer))
 	}
-	name, err := tx.Store.Name(peer)
+	name, err := tx.Store.Petname(peer)
 	pairings, err2 := tx.Contacts().Pairings()
 	if err := cmp.Or(err, err2); err != nil {
 		return err

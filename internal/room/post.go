@@ -123,7 +123,7 @@ func (tx txn) received(m feature.Message) error {
 		return cmp.Or[error](err, fault.New(fault.InvalidBody, "the post has arrived before")) // its author was restored
 	}
 	if member {
-		err = tx.adoptPosts(room.ID, m.Peer)
+		err = cmp.Or(tx.adoptPosts(room.ID, m.Peer), tx.run("UPDATE reply_chain SET answered = 1 WHERE peer = ?", Address(room.ID)))
 	}
 	return cmp.Or(err, tx.compare(room, m.Peer, p.Roster))
 }

@@ -109,6 +109,10 @@ func (r Rooms) Hooks() feature.Hooks {
 		Awaits:   func(tx *feature.Tx, m feature.Message) (bool, error) { return r.in(tx).sharesRoom(m.Peer) },
 		Forget:   func(tx *feature.Tx, peer string, _ bool) error { return r.in(tx).forget(peer) },
 		Turn:     r.turn,
+		Covers: func(tx *feature.Tx, name string, m feature.Message) (bool, bool, error) {
+			return r.in(tx).covers(name, m)
+		},
+		Account: func(tx *feature.Tx, m feature.Message) (string, bool, error) { return r.in(tx).account(m) },
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/room"
 )
@@ -251,4 +252,60 @@ func TestARestoredOwnerBringsNobodyBack(t *testing.T) {
 	}
 	ann.wantMembers("ann", "cat", "dee")
 	dee.wantMembers("ann", "cat", "dee")
+}
+
+func TestMembersHaveNamesInTheRoom(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	team := w.team("ann", "bob")
+	ann, bob := team[0], team[1]
+	check := func(typed, shown string) {
+		t.Helper()
+		id, err := ann.Resolve(t.Context(), typed)
+		if c, _, _ := ann.Contact(t.Context(), id); err != nil || id != bob.ACEID() || c.Name != shown {
+			t.Errorf("%s resolves to %s, named %q: %v", typed, id, c.Name, err)
+		}
+	}
+	check("Team/Bob", "team/bob")
+	w.must(ann.rooms().Rename(t.Context(), ann.room().ID, "ops"))
+	check("ops/bob", "ops/bob")
+	w.must(ann.SetName(t.Context(), bob.ACEID(), "robert"))
+	check("ops/bob", "robert")
+}
+
+func TestThePolicyTreatsAPostAsOneMessage(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	team := w.team("ann", "bob", "cat")
+	ann, bob, cat := team[0], team[1], team[2]
+	w.must(ann.SetName(t.Context(), bob.ACEID(), "robert"))
+	reopen := func(p policy.Policy) {
+		w.must(ann.Close())
+		ann.config.Policy, ann.config.Policy.Sender = p, policy.Agent
+		ann.open()
+	}
+	wantState := func(p room.Post, want string) {
+		t.Helper()
+		if got := ann.outcomes(p); got[bob.ACEID()] != want || got[cat.ACEID()] != want {
+			t.Errorf("the copies are %v, want %s", got, want)
+		}
+	}
+	reopen(policy.Policy{Budget: policy.Budget{PerHour: 11}})
+	for range 11 {
+		wantState(ann.post("again"), core.StateRelayed)
+		bob.post("and again")
+		ann.pull()
+	}
+	if chains, err := ann.ReplyChains(t.Context()); err != nil || len(chains) != 1 || chains[0].PeerName != "team" {
+		t.Errorf("loops %+v, %v", chains, err)
+	}
+	wantState(ann.post("over the budget"), core.StatePendingApproval)
+
+	reopen(policy.Policy{Rules: []policy.Rule{{Peer: "team", Do: policy.Ask}}})
+	wantState(ann.post("asked"), core.StatePendingApproval)
+	for to, want := range map[*user]string{bob: core.StateQueued, cat: core.StatePendingApproval} {
+		if out, err := ann.Enqueue(t.Context(), core.OutMessage{To: to.ACEID(), Body: profile.TextBody("private")}); err != nil || out.State != want {
+			t.Errorf("a message to %s is %s, want %s: %v", to.name, out.State, want, err)
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package room
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 
@@ -49,10 +50,18 @@ func (tx txn) room(id string) (r Room, found bool, err error) {
 
 // saveRoom stores a room without its members.
 func (tx txn) saveRoom(r *Room) error {
-	return tx.run(`INSERT INTO room VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO UPDATE SET name = excluded.name,
+	err := tx.run(`INSERT INTO room VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO UPDATE SET name = excluded.name,
 		title = excluded.title, state = excluded.state, owner = excluded.owner, term = excluded.term, number = excluded.number`,
 		r.ID, r.Name, r.Title, string(r.State), r.Owner, r.version.Term, r.version.Number)
+	return cmp.Or(err,
+		tx.run("DELETE FROM alias WHERE room = ?", r.ID),
+		tx.run("INSERT INTO alias VALUES (?, ?, 0, ?)", r.Name, Address(r.ID), r.ID),
+		tx.run(insertAliases, r.ID))
 }
+
+// insertAliases gives the members of a room the names ROOM/MEMBER.
+const insertAliases = `INSERT OR REPLACE INTO alias SELECT r.name || '/' || m.name, peer, gone OR state <> 'member', id
+	FROM room r JOIN room_member m ON m.room = r.id WHERE r.id = ?1`
 
 // saveMember stores a member and puts it into r.
 func (tx txn) saveMember(r *Room, m Member) error {
@@ -64,9 +73,10 @@ func (tx txn) saveMember(r *Room, m Member) error {
 		r.Members = append(r.Members, m)
 	}
 	r.Members[i] = m
-	return tx.run(`INSERT INTO room_member (room, peer, name, relay, joined, joined_at, gone) VALUES (?, ?, ?, ?, ?, ?, ?)
+	err := tx.run(`INSERT INTO room_member (room, peer, name, relay, joined, joined_at, gone) VALUES (?, ?, ?, ?, ?, ?, ?)
 		ON CONFLICT DO UPDATE SET relay = excluded.relay, joined = excluded.joined, joined_at = excluded.joined_at, gone = excluded.gone`,
 		r.ID, m.ACEID, m.Name, m.Relay, m.Joined, m.JoinedAt, m.Gone)
+	return cmp.Or(err, tx.run(insertAliases+" AND peer = ?2", r.ID, m.ACEID))
 }
 
 // rosterOf returns the newest roster that an identity has sent for a room.

@@ -126,3 +126,14 @@ CREATE TABLE room_copy (
 ) STRICT, WITHOUT ROWID;
 CREATE UNIQUE INDEX room_copy_post ON room_copy (room, post, peer);
 CREATE INDEX room_copy_written ON room_copy (room, written_at);
+
+-- The names that rooms give: ROOM/MEMBER for a member, and ROOM for 'room/' and the room's ID.
+-- They count only where no petname does. former is 1 if the membership has ended.
+CREATE TABLE alias (
+  name   TEXT PRIMARY KEY,
+  peer   TEXT NOT NULL,
+  former INTEGER NOT NULL,
+  room   TEXT NOT NULL
+) STRICT, WITHOUT ROWID;
+CREATE INDEX alias_peer ON alias (peer, former, name);
+CREATE INDEX alias_room ON alias (room);
