@@ -41,4 +41,13 @@ func (p *pace) confirmed(size, moved int64, took time.Duration) {
 	p.window = wholeBlocks(max(minWindow, int64(min(fits, float64(p.window+(p.growth-1)*size), float64(p.most)))))
 }
 
+// piece returns the size of a request: half of the window, or all of it if half is too small.
+// The pieces must fill the window, or the rate that they measure would keep it from growing.
+func (p *pace) piece() int64 {
+	if p.window < 2*minWindow {
+		return p.window
+	}
+	return wholeBlocks(p.window / 2)
+}
+
 func wholeBlocks(n int64) int64 { return n - n%uploadapi.Block }

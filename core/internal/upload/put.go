@@ -166,7 +166,7 @@ func (p *put) round(ctx context.Context) (confirmed int64, err error) {
 	results := make(chan sent)
 	var inFlight int64
 	for {
-		size := min(max(minWindow, wholeBlocks(p.pace.window/2)), p.maxPiece)
+		size := min(p.pace.piece(), p.maxPiece)
 		var slots chan<- struct{}
 		var cancelled <-chan struct{}
 		if err == nil && len(todo) > 0 && inFlight+size <= p.pace.window {
