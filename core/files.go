@@ -81,6 +81,9 @@ type File struct {
 	StartedAt, UpdatedAt int64 // UpdatedAt is the time of the last progress, or 0
 	// Unsent means that content still has to leave, which needs a running endpoint.
 	Unsent bool
+	// Offered means that the recipient was given an upload to download. AtRelay means that
+	// the sender's relay may still serve it, also after the transfer has ended.
+	Offered, AtRelay bool
 	// TooLargeFor is the relay whose proxy refuses the unsent parts as too large, or "".
 	TooLargeFor string
 	// Stored means that [Endpoint.OpenFile] can read it. The sender's copy is deleted
@@ -130,6 +133,11 @@ func (e *Endpoint) describeSent(tx *store.Tx, row store.File, f *File) error {
 	if out.State == StateDelivered {
 		f.Done = row.Size
 	}
+	if f.Offered = row.Way == transfer.ByUpload && row.Source != nil && entry.Attempts > 0; f.Offered {
+		if f.AtRelay, err = tx.Uploads().Has(row.Source.UploadID); err != nil {
+			return err
+		}
+	}
 	if out.SettledAt == 0 && row.Way == transfer.ByUpload {
 		return e.describeUpload(tx, row, f)
 	}
@@ -153,7 +161,7 @@ func (e *Endpoint) describeUpload(tx *store.Tx, row store.File, f *File) error {
 		f.Done = row.Size
 		return nil
 	}
-	uploads, err := tx.UploadsOf(row.Blob, e.config.Clock())
+	uploads, err := tx.Uploads().Of(row.Blob, e.config.Clock())
 	if len(uploads) > 0 {
 		f.Done = min(uploads[0].Done, row.Size)
 	}
@@ -273,12 +281,12 @@ func (e *Endpoint) CancelFile(ctx context.Context, peer, messageID string) error
 		return err
 	})
 	if err == nil && !row.Outgoing {
-		delivery.ReportCancelled(ctx, e.node, peer, messageID, e.config.Clock)
+		delivery.Uploads(e.node, e.config.Clock).ReportCancelled(ctx, peer, messageID)
 	}
 	if err == nil && row.Outgoing {
 		if _, err = e.Abandon(ctx, messageID); err == nil {
-			_ = delivery.ReleaseUploads(ctx, e.node, delivery.DueReleases, e.config.Clock()) // a failed release stays due
-			_ = e.node.CancelFile(ctx, peer, messageID, e.config.Clock())                    // a failed notice stays due
+			_ = delivery.Uploads(e.node, e.config.Clock).Release(ctx)     // a failed release stays due
+			_ = e.node.CancelFile(ctx, peer, messageID, e.config.Clock()) // a failed notice stays due
 		}
 	}
 	return cmp.Or(err, e.store.SweepFiles(context.WithoutCancel(ctx)))

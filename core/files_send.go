@@ -68,7 +68,7 @@ func (e *Endpoint) sendFiles(ctx context.Context, mode delivery.FileMode, peers 
 // sendFilesTo runs rounds before and after each upload. They post the parts of small files
 // first, and then each offer as soon as its content is at the relay.
 func (e *Endpoint) sendFilesTo(ctx context.Context, mode delivery.FileMode, peer string) error {
-	uploader, s := delivery.NewUploader(e.node, peer, e.config.Clock), e.node.NewFileSender(peer, mode, e.config.Clock())
+	uploader, s := delivery.Uploads(e.node, e.config.Clock).To(peer), e.node.NewFileSender(peer, mode, e.config.Clock())
 	uploads, failure := uploader.Choose(ctx)
 	for uploads = uploads && mode == delivery.HandOver; ; {
 		if err := e.runRounds(ctx, peer, s); err != nil || !uploads {
@@ -112,7 +112,7 @@ func (e *Endpoint) TransferFiles(ctx context.Context) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	releases := startSteps(ctx, &running, func() error {
-		return delivery.ReleaseUploads(ctx, e.node, delivery.DueReleases, e.config.Clock())
+		return delivery.Uploads(e.node, e.config.Clock).Release(ctx)
 	})
 	transfers := map[string]steps{} // by peer
 	for ctx.Err() == nil {
@@ -144,7 +144,7 @@ func (e *Endpoint) TransferFiles(ctx context.Context) {
 // transferSteps returns the work for one peer's files: its rounds, the uploads of small
 // files, and those of large files. None waits for another.
 func (e *Endpoint) transferSteps(ctx context.Context, peer string) []func() error {
-	uploader, s := delivery.NewUploader(e.node, peer, e.config.Clock), e.node.NewFileSender(peer, delivery.Paced, e.config.Clock())
+	uploader, s := delivery.Uploads(e.node, e.config.Clock).To(peer), e.node.NewFileSender(peer, delivery.Paced, e.config.Clock())
 	upload := func(from, to int64) func() error {
 		return func() (err error) {
 			for more := true; more && err == nil; {

@@ -37,7 +37,7 @@ func (n *relayNet) ReleaseUpload(ctx context.Context, relay, id string, now int6
 // downloadFiles attempts the pending downloads of a pull, and calls meanwhile while it waits.
 func (e *Endpoint) downloadFiles(ctx context.Context, observer inboxloop.Observer, meanwhile func()) error {
 	on := func(r delivery.Result) { observer.Result(ctx, r) }
-	return delivery.NewDownloader(e.node, e.config.Clock, on).Drain(ctx, pullInterval, meanwhile)
+	return delivery.Uploads(e.node, e.config.Clock).Downloader(on).Drain(ctx, pullInterval, meanwhile)
 }
 
 // listenerWork returns the work that runs while a listener holds the receive lock.
@@ -46,7 +46,7 @@ func (e *Endpoint) listenerWork(on func(Event)) func(context.Context) {
 		var following sync.WaitGroup
 		defer following.Wait()
 		following.Go(func() { e.followReceived(ctx) })
-		delivery.NewDownloader(e.node, e.config.Clock, func(r delivery.Result) { e.emit(ctx, r, on) }).Follow(ctx)
+		delivery.Uploads(e.node, e.config.Clock).Downloader(func(r delivery.Result) { e.emit(ctx, r, on) }).Follow(ctx)
 	}
 }
 
@@ -64,13 +64,20 @@ func oneAtATime(on func(Event)) func(Event) {
 	}
 }
 
+// releaseUploads is a step of upkeep. It reports no failure, because the release stays due
+// and the steps before it report an unreachable relay.
+func (u *upkeep) releaseUploads(ctx context.Context) error {
+	_ = delivery.Uploads(u.node, u.config.Clock).Release(ctx)
+	return nil
+}
+
 // releaseBeforeClose releases the uploads of the files that have just ended, whichever call
-// has ended them. Upkeep repeats a release that fails.
+// has ended them. The next pull or upkeep repeats a release that fails.
 func (e *Endpoint) releaseBeforeClose() {
 	if e.node == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), closeGrace)
 	defer cancel()
-	_ = delivery.ReleaseUploads(ctx, e.node, delivery.NewReleases, e.config.Clock())
+	_ = delivery.Uploads(e.node, e.config.Clock).ReleaseNew(ctx)
 }

@@ -41,8 +41,7 @@ type uploadPair struct {
 }
 
 func newUploadPair(t *testing.T, changes ...func(*relaysvc.Config)) *uploadPair {
-	on := func(c *relaysvc.Config) { c.Uploads.Off = false }
-	p := &uploadPair{filePair: newFilePair(t, append([]func(*relaysvc.Config){on}, changes...)...)}
+	p := &uploadPair{filePair: newFilePair(t, append([]func(*relaysvc.Config){withUploads}, changes...)...)}
 	for _, a := range []*agent{p.alice, p.bob} {
 		a.reopen(func(c *core.Config) { c.Transport = p })
 	}
@@ -102,6 +101,12 @@ func (p *uploadPair) stallDownloads() (stalled <-chan struct{}, resume chan stru
 func (p *uploadPair) offer(content []byte) (id string, o fileoffer.Offer) {
 	p.t.Helper()
 	id = p.queue(content)
+	return id, p.upload(id)
+}
+
+// upload uploads a queued file, and returns what Alice has offered.
+func (p *uploadPair) upload(id string) (o fileoffer.Offer) {
+	p.t.Helper()
 	p.must(p.alice.SendFiles(p.t.Context()))
 	p.must(p.alice.Store().View(p.t.Context(), func(tx *store.Tx) error {
 		f, _, err := tx.SentFile(p.bob.ACEID(), id)
@@ -112,7 +117,7 @@ func (p *uploadPair) offer(content []byte) (id string, o fileoffer.Offer) {
 		return err
 	}))
 	o.File = p.file(p.alice, id).Info
-	return id, o
+	return o
 }
 
 // injectOffer gives Bob an offer that Alice has signed, without reading his inbox.
@@ -519,7 +524,7 @@ func TestEndedFileLeavesNoUpload(t *testing.T) {
 			p.wantBlobs(p.alice, 0)
 			p.wantBlobs(p.bob, 0)
 			p.must(p.alice.Store().View(t.Context(), func(tx *store.Tx) error {
-				if left, err := tx.UnusedUploads(math.MaxInt64); err != nil || len(left) > 0 {
+				if left, err := tx.Uploads().Unused(math.MaxInt64); err != nil || len(left) > 0 {
 					t.Errorf("alice still lists %v: %v", left, err)
 				}
 				return nil

@@ -88,7 +88,7 @@ func (e *Endpoint) Pull(ctx context.Context, max int, on func(Event)) (PullRepor
 		if err != nil && !relayerr.Transient(err) || ctx.Err() != nil { // a sender's relay may be up while ours is down
 			return report, err
 		}
-		_ = delivery.ReleaseUploads(ctx, e.node, delivery.DueReleases, e.config.Clock()) // upkeep retries it
+		_ = delivery.Uploads(e.node, e.config.Clock).Release(ctx) // the next pull retries it
 		return report, cmp.Or(err, e.downloadFiles(ctx, observer, func() {
 			if max == 0 && err == nil {
 				more, _ := e.pullInboxes(ctx, 0, observer) // the next call gets the rest

@@ -98,9 +98,10 @@ func (e *Endpoint) Upkeep(ctx context.Context) (UpkeepReport, error) {
 		{UpkeepPermit, true, false, u.markLapses},
 		{UpkeepCard, true, true, u.publication.PublishCard},
 		{UpkeepBlock, true, true, u.registerBlocks},
-		{upkeepRecord, false, false, u.recordDone},   // before the steps that wait for peers
-		{UpkeepPermit, true, false, u.listRefreshes}, // after the descriptor, which the requests carry
-		{UpkeepOutbox, false, false, u.sendDue},      // always runs, so that entries record why they wait
+		{upkeepRecord, false, false, u.recordDone},    // before the steps that wait for peers
+		{UpkeepPermit, true, false, u.listRefreshes},  // after the descriptor, which the requests carry
+		{UpkeepOutbox, false, false, u.sendDue},       // always runs, so that entries record why they wait
+		{UpkeepOutbox, true, false, u.releaseUploads}, // after the outbox, which expires files
 		{UpkeepPermit, true, false, u.repeatRequests},
 		{upkeepFeature, true, false, u.features.Turn},
 		{UpkeepPrune, false, false, u.prune},

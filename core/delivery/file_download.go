@@ -39,7 +39,7 @@ type download struct {
 	n     *Node
 	net   uploadNet
 	clock func() int64
-	store.Download
+	transfer.Pending
 
 	file    store.File // as the attempt found it
 	blob    *store.Blob
@@ -274,7 +274,7 @@ func (d *download) conclude(ctx context.Context, refusal fault.Code) error {
 			}
 			in.result.Outcome, in.result.Code = Rejected, fault.CodeOf(s.cause)
 			in.result.MessageID, in.result.From = d.MessageID, d.Peer
-			return cmp.Or(noteResult(tx, in.result, in.now), tx.SetDownloadDue(d.Peer, d.MessageID, in.now))
+			return cmp.Or(noteResult(tx, in.result, in.now), tx.Uploads().SetDownloadDue(d.Peer, d.MessageID, in.now))
 		case stopped: // the inbox is full; the content stays
 			return nil
 		}
@@ -324,7 +324,7 @@ func (d *download) sendOutcome(ctx context.Context) error {
 	if err := d.answer(graceful, code); err != nil {
 		return err
 	}
-	return d.n.store.UpdateUnsynced(context.WithoutCancel(ctx), func(tx *store.Tx) error { return tx.SetDownloadDue(d.Peer, d.MessageID, 0) })
+	return d.n.store.UpdateUnsynced(context.WithoutCancel(ctx), func(tx *store.Tx) error { return tx.Uploads().SetDownloadDue(d.Peer, d.MessageID, 0) })
 }
 
 // answer sends a receipt for the file's message: rejected with a code, or else delivered.
@@ -375,7 +375,7 @@ func (d *download) fail(ctx context.Context, cause error) (waits bool) {
 		if delay > 0 {
 			delay += d.clock()
 		}
-		return cmp.Or(err, tx.SetDownloadDue(d.Peer, d.MessageID, delay))
+		return cmp.Or(err, tx.Uploads().SetDownloadDue(d.Peer, d.MessageID, delay))
 	})
 	return waits && err == nil
 }

@@ -4,13 +4,14 @@ import (
 	"context"
 	"time"
 
+	"github.com/ace-toolkit/ace/core/internal/transfer"
 	"github.com/ace-toolkit/ace/core/store"
 )
 
 const (
 	// The number of concurrent downloads, in all and from one peer. Each holds 1.6 MiB.
 	maxDownloads, maxPeerDownloads = 8, 2
-	// shortDelaySeconds is the longest pause after a failure that [Downloader.Drain] skips.
+	// shortDelaySeconds is the longest pause after a failure that [downloader.Drain] skips.
 	shortDelaySeconds = 60
 )
 
@@ -21,10 +22,10 @@ func (n *Node) announceDownload() {
 	}
 }
 
-// Downloader fetches the content of offered files outside the receive pipeline, and delivers
+// downloader fetches the content of offered files outside the receive pipeline, and delivers
 // their messages. Its caller must hold the receive lock, so that each copy has one writer.
 // It is not safe for concurrent use.
-type Downloader struct {
+type downloader struct {
 	n     *Node
 	clock func() int64
 	on    func(Result)
@@ -43,23 +44,23 @@ type downloadEnd struct {
 	result   *Result
 }
 
-// NewDownloader returns a downloader that calls on, from the goroutine of its caller, for
-// each file that it has delivered or refused.
-func NewDownloader(n *Node, clock func() int64, on func(Result)) *Downloader {
-	return &Downloader{
-		n: n, clock: clock, on: on, ended: make(chan downloadEnd, maxDownloads),
+// Downloader returns a downloader that calls on, from the goroutine of its caller, for each
+// file that it has delivered or refused.
+func (u uploads) Downloader(on func(Result)) *downloader {
+	return &downloader{
+		n: u.n, clock: u.clock, on: on, ended: make(chan downloadEnd, maxDownloads),
 		running: map[downloadKey]bool{}, last: map[downloadKey]time.Time{}, failing: map[string]bool{},
 	}
 }
 
 // Follow downloads files as they are offered, and repeats failed attempts, until ctx is done.
-func (d *Downloader) Follow(ctx context.Context) {
+func (d *downloader) Follow(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer d.wait(cancel)
 	for ctx.Err() == nil {
 		var tick <-chan time.Time
 		now, pause := d.clock(), int64(0)
-		err := d.start(ctx, func(file store.Download) bool {
+		err := d.start(ctx, func(file transfer.Pending) bool {
 			left := file.DueAt - now
 			if left > store.LongestDelay { // the clock was set back
 				left = 0
@@ -90,14 +91,14 @@ func (d *Downloader) Follow(ctx context.Context) {
 // Drain attempts the pending files and returns. It starts no more files of a peer after one
 // has failed, so that an unresponsive relay costs one timeout. While it waits, it calls
 // meanwhile at each interval. Codes: storage_failed, lock_busy.
-func (d *Downloader) Drain(ctx context.Context, interval time.Duration, meanwhile func()) error {
+func (d *downloader) Drain(ctx context.Context, interval time.Duration, meanwhile func()) error {
 	working, cancel := context.WithCancel(ctx)
 	defer d.wait(cancel)
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	for {
 		now := d.clock()
-		err := d.start(working, func(file store.Download) bool {
+		err := d.start(working, func(file transfer.Pending) bool {
 			left := file.DueAt - now
 			return !d.failing[file.Peer] && (left <= shortDelaySeconds || left > store.LongestDelay)
 		})
@@ -116,14 +117,14 @@ func (d *Downloader) Drain(ctx context.Context, interval time.Duration, meanwhil
 }
 
 // start starts the pending files that are due and have a free slot.
-func (d *Downloader) start(ctx context.Context, due func(store.Download) bool) error {
+func (d *downloader) start(ctx context.Context, due func(transfer.Pending) bool) error {
 	net, ok := d.n.net.(uploadNet)
 	if !ok {
 		return nil
 	}
-	var pending []store.Download
+	var pending []transfer.Pending
 	err := d.n.store.View(ctx, func(tx *store.Tx) (err error) {
-		pending, err = tx.Downloads()
+		pending, err = tx.Uploads().Downloads()
 		return err
 	})
 	if len(pending) == 0 {
@@ -141,7 +142,7 @@ func (d *Downloader) start(ctx context.Context, due func(store.Download) bool) e
 		d.running[key] = true
 		ofPeer[file.Peer]++
 		go func() {
-			attempt := &download{n: d.n, net: net, clock: d.clock, Download: file}
+			attempt := &download{n: d.n, net: net, clock: d.clock, Pending: file}
 			finished := attempt.run(ctx)
 			d.ended <- downloadEnd{key, finished, attempt.result}
 		}()
@@ -149,7 +150,7 @@ func (d *Downloader) start(ctx context.Context, due func(store.Download) bool) e
 	return err
 }
 
-func (d *Downloader) finish(end downloadEnd) {
+func (d *downloader) finish(end downloadEnd) {
 	delete(d.running, end.downloadKey)
 	if !end.finished {
 		d.last[end.downloadKey], d.failing[end.peer] = time.Now(), true
@@ -160,16 +161,16 @@ func (d *Downloader) finish(end downloadEnd) {
 }
 
 // wait cancels the running attempts and reports their results.
-func (d *Downloader) wait(cancel func()) {
+func (d *downloader) wait(cancel func()) {
 	for cancel(); len(d.running) > 0; {
 		d.finish(<-d.ended)
 	}
 }
 
 // ReportCancelled tells the sender of an offered file that the owner has cancelled it. After
-// a failure, the next [Downloader] or the sender's retry does.
-func ReportCancelled(ctx context.Context, n *Node, peer, id string, clock func() int64) {
-	d := &download{n: n, clock: clock, Download: store.Download{Peer: peer, MessageID: id}}
+// a failure, the next [downloader] or the sender's retry does.
+func (u uploads) ReportCancelled(ctx context.Context, peer, id string) {
+	d := &download{n: u.n, clock: u.clock, Pending: transfer.Pending{Peer: peer, MessageID: id}}
 	if d.load(ctx) == nil && d.file.State != store.FileOpen {
 		_ = d.sendOutcome(ctx)
 	}

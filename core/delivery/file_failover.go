@@ -74,7 +74,7 @@ func (s *FileSender) checkRelay(ctx context.Context, now int64) (offersDue bool,
 
 // relayedOffers returns the entries of the uploaded files to a peer that a relay has accepted.
 func relayedOffers(tx *store.Tx, peer string) (entries []store.OutboxEntry, err error) {
-	files, err := tx.PostedFiles(peer, transfer.ByUpload, math.MaxInt32)
+	files, err := tx.Uploads().PostedFiles(peer, transfer.ByUpload, math.MaxInt32)
 	for i := 0; err == nil && i < len(files); i++ {
 		var e store.OutboxEntry
 		if e, err = findEntry(tx, files[i].MessageID); err == nil && e.Relay != "" {

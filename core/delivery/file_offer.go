@@ -59,7 +59,7 @@ func (in *incoming) decodeOffer() (p filePacket, err error) {
 func (in *incoming) queueDownload(tx *store.Tx, f store.File, p filePacket) error {
 	if f.Way != transfer.ByUpload {
 		// The copy has its own name, so a download never writes to a copy made of parts.
-		f.Way, f.Source, f.Stream = transfer.ByUpload, &store.FileSource{}, true
+		f.Way, f.Source, f.Stream = transfer.ByUpload, &transfer.Source{}, true
 		f.Blob, f.Key = hex.EncodeToString(suite.RandomBytes(16)), p.offer.Key
 	}
 	if !bytes.Equal(f.Key, p.offer.Key) {
@@ -70,7 +70,7 @@ func (in *incoming) queueDownload(tx *store.Tx, f store.File, p filePacket) erro
 	err := in.announceFile(tx, f, p.info)
 	if in.result.Transfer {
 		defer in.n.announceDownload()
-		return cmp.Or(tx.SetDownloadDue(f.Peer, f.MessageID, in.now), err)
+		return cmp.Or(tx.Uploads().SetDownloadDue(f.Peer, f.MessageID, in.now), err)
 	}
 	return err
 }
@@ -79,7 +79,7 @@ func (in *incoming) queueDownload(tx *store.Tx, f store.File, p filePacket) erro
 func dropDownload(tx *store.Tx, f store.File) (store.File, error) {
 	f.Way, f.Parts = transfer.ByParts, 0
 	f.Blob, f.FileSecrets = partsBlob(f), store.FileSecrets{Key: suite.RandomBytes(32), Body: f.Body, CaptionBytes: f.CaptionBytes}
-	return f, tx.SetDownloadDue(f.Peer, f.MessageID, 0)
+	return f, tx.Uploads().SetDownloadDue(f.Peer, f.MessageID, 0)
 }
 
 // isOfferAnswer reports whether a receipt answers the offer of entry e without ending the
@@ -126,7 +126,7 @@ func (in *incoming) processOfferAnswer(tx *store.Tx, e store.OutboxEntry) error 
 // sendByParts changes the way of a file that its recipient cannot download, and of the other
 // files that wait for it at the same relay.
 func sendByParts(tx *store.Tx, failed store.File) error {
-	files, err := tx.PostedFiles(failed.Peer, transfer.ByUpload, math.MaxInt32)
+	files, err := tx.Uploads().PostedFiles(failed.Peer, transfer.ByUpload, math.MaxInt32)
 	for _, f := range files {
 		if err == nil && f.Source != nil && f.Source.Relay == failed.Source.Relay {
 			err = changeWay(tx, f, transfer.ByUpload, transfer.ByParts)

@@ -124,7 +124,7 @@ func (p *planner) syncSubject() (string, error) {
 	if newest, found, err := p.tx.NewestFlight(p.peer); err != nil || found {
 		return newest.FileID, err
 	}
-	posted, err := p.tx.PostedFiles(p.peer, transfer.ByParts, 1) // its message has no receipt
+	posted, err := p.tx.Uploads().PostedFiles(p.peer, transfer.ByParts, 1) // its message has no receipt
 	if len(posted) == 0 {
 		return "", err
 	}

@@ -281,19 +281,19 @@ func discardFile(tx *store.Tx, f store.File, code fault.Code) error {
 		f.Body = body.Without("caption").Canonical()
 	}
 	f.State, f.Blob, f.Key, f.Hash, f.CaptionBytes = string(code), "", nil, nil, 0
-	return cmp.Or(tx.SaveFile(f), tx.SetDownloadDue(f.Peer, f.MessageID, 0), tx.LimitRefusals(f.Peer, transfer.MaxRefused))
+	return cmp.Or(tx.SaveFile(f), tx.Uploads().SetDownloadDue(f.Peer, f.MessageID, 0), tx.LimitRefusals(f.Peer, transfer.MaxRefused))
 }
 
 // CancelIncomingFile deletes the parts of a file that is still arriving, and reports
 // whether it was. The sender learns of it from the receipt for its next packet, or
-// from [ReportCancelled].
+// from [uploads.ReportCancelled].
 func CancelIncomingFile(tx *store.Tx, peer, id string) (cancelled bool, err error) {
 	f, stage, err := findIncoming(tx, peer, id)
 	if err != nil || stage != transfer.Arriving {
 		return false, err
 	}
 	if err = discardFile(tx, f, file.Cancelled); err == nil && f.Way == transfer.ByUpload {
-		err = tx.SetDownloadDue(peer, id, f.StartedAt) // no packet follows an offer, so a receipt is due
+		err = tx.Uploads().SetDownloadDue(peer, id, f.StartedAt) // no packet follows an offer, so a receipt is due
 	}
 	return err == nil, err
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/transfer"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/progress"
@@ -14,41 +15,34 @@ import (
 // releaseRetrySeconds is the pause after a failed release.
 const releaseRetrySeconds = 60
 
-// Releases selects the uploads for [ReleaseUploads].
-type Releases int
-
-// The selections.
-const (
-	NewReleases Releases = iota // those that have not been tried
-	DueReleases                 // also those that have failed a while ago
-	AllReleases
-)
-
-func (r Releases) includes(u store.Upload, now int64) bool {
-	return r == AllReleases || u.ReleaseAt == 0 || r == DueReleases && u.ReleaseAt <= now
-}
-
-// ReleaseUploads deletes the uploads that no file needs from the identity's relays. It finds
+// Release deletes the uploads that no file needs from the identity's relays. It finds
 // them from the stored files, so it does not matter how a file has ended. An upload stays
 // listed until its relay has confirmed the release or has let it expire.
-func ReleaseUploads(ctx context.Context, n *Node, which Releases, now int64) error {
+func (u uploads) Release(ctx context.Context) error { return u.n.releaseUploads(ctx, true, u.clock()) }
+
+// ReleaseNew is Release without the uploads whose release has failed before.
+func (u uploads) ReleaseNew(ctx context.Context) error {
+	return u.n.releaseUploads(ctx, false, u.clock())
+}
+
+func (n *Node) releaseUploads(ctx context.Context, retry bool, now int64) error {
 	net, ok := n.net.(uploadNet)
 	if !ok || !n.store.HasHadFiles() {
 		return nil
 	}
-	var unused []store.Upload
+	var unused []transfer.Upload
 	err := n.store.View(ctx, func(tx *store.Tx) (err error) {
-		unused, err = tx.UnusedUploads(now)
+		unused, err = tx.Uploads().Unused(now)
 		return err
 	})
 	failed := map[string]error{} // by relay
 	for _, u := range unused {
-		if !which.includes(u, now) {
+		if u.ReleaseAt != 0 && (!retry || u.ReleaseAt > now) {
 			continue
 		}
 		retired := false
 		if err := n.store.Update(ctx, func(tx *store.Tx) (err error) {
-			retired, err = tx.RetireUpload(u.ID, now+releaseRetrySeconds)
+			retired, err = tx.Uploads().Retire(u.ID, now+releaseRetrySeconds)
 			return err
 		}); err != nil {
 			return err
@@ -61,7 +55,7 @@ func ReleaseUploads(ctx context.Context, n *Node, which Releases, now int64) err
 		}
 		// A process that is still uploading may create the upload again, and then releases it.
 		if failure := failed[u.Relay]; !u.Claimed && (failure == nil || now > u.PutAt+2*wire.OfflineWindowSeconds) {
-			err = cmp.Or(err, n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) error { return tx.ForgetUpload(u.ID) }))
+			err = cmp.Or(err, n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) error { return tx.Uploads().Forget(u.ID) }))
 		} else {
 			err = cmp.Or(err, failure)
 		}
@@ -69,7 +63,7 @@ func ReleaseUploads(ctx context.Context, n *Node, which Releases, now int64) err
 	return err
 }
 
-func release(ctx context.Context, net uploadNet, u store.Upload, now int64) error {
+func release(ctx context.Context, net uploadNet, u transfer.Upload, now int64) error {
 	ctx, cancel := progress.WithTimeout(ctx, relayCheckTimeout)
 	defer cancel()
 	err := net.ReleaseUpload(ctx, u.Relay, u.ID, now)

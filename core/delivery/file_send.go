@@ -24,7 +24,7 @@ import (
 )
 
 // A file is one ordinary outbox message, which the recipient accepts once it has all
-// of the content. An [Uploader] moves that, or else parts do, which bypass the outbox.
+// of the content. An [uploader] moves that, or else parts do, which bypass the outbox.
 // Each part is sent once, and again only after a sync has shown that it was lost or its
 // relay is gone, so retries never fill the recipient's relay queue.
 
@@ -93,7 +93,7 @@ func (n *Node) AnnounceFileWork() {
 //
 // Deprecated: Use [Node.NewFileSender], which keeps its state between rounds.
 func (n *Node) SendFile(ctx context.Context, peer, _ string, now int64) (sent bool, err error) {
-	if _, err := NewUploader(n, peer, func() int64 { return now }).Choose(ctx); err != nil {
+	if _, err := Uploads(n, func() int64 { return now }).To(peer).Choose(ctx); err != nil {
 		return false, err
 	}
 	s := n.NewFileSender(peer, HandOver, now)

@@ -36,31 +36,40 @@ const checkpointInterval = progress.Interval
 // errUnwanted ends an upload or a download whose file has ended or changed its way.
 var errUnwanted = errors.New("the file no longer needs this transfer")
 
-// Uploader moves the files to one peer that go as an upload. It runs outside the rounds of
+// Uploads returns the operations on the files of a node that travel as uploads. Only package
+// core uses them.
+func Uploads(n *Node, clock func() int64) uploads { return uploads{n, clock} }
+
+type uploads struct {
+	n     *Node
+	clock func() int64
+}
+
+// uploader moves the files to one peer that go as an upload. It runs outside the rounds of
 // the peer's [FileSender], which then attempts their messages. It is safe for concurrent use.
-type Uploader struct {
+type uploader struct {
 	n     *Node
 	net   uploadNet // nil if there is none
 	peer  string
 	clock func() int64
 }
 
-// NewUploader returns the uploader for the files to a peer.
-func NewUploader(n *Node, peer string, clock func() int64) *Uploader {
-	net, _ := n.net.(uploadNet)
-	return &Uploader{n: n, net: net, peer: peer, clock: clock}
+// To returns the uploader for the files to a peer.
+func (u uploads) To(peer string) *uploader {
+	net, _ := u.n.net.(uploadNet)
+	return &uploader{n: u.n, net: net, peer: peer, clock: u.clock}
 }
 
-func (u *Uploader) files(ctx context.Context, way transfer.Way, limit int) (files []store.File, err error) {
+func (u *uploader) files(ctx context.Context, way transfer.Way, limit int) (files []store.File, err error) {
 	err = u.n.store.View(ctx, func(tx *store.Tx) error {
-		files, err = tx.FilesToUpload(u.peer, way, 0, math.MaxInt64, limit)
+		files, err = tx.Uploads().FilesToUpload(u.peer, way, 0, math.MaxInt64, limit)
 		return err
 	})
 	return files, err
 }
 
 // Choose gives each new file its way, and reports whether any file is to be uploaded.
-func (u *Uploader) Choose(ctx context.Context) (uploads bool, err error) {
+func (u *uploader) Choose(ctx context.Context) (uploads bool, err error) {
 	files, err := u.files(ctx, transfer.Undecided, math.MaxInt32)
 	if err != nil {
 		return false, err
@@ -88,7 +97,7 @@ func (u *Uploader) Choose(ctx context.Context) (uploads bool, err error) {
 
 // largestUpload returns the size of the largest upload that the peer can be offered. A relay
 // that does not answer counts as having no limit, so that an outage alone chooses no parts.
-func (u *Uploader) largestUpload(ctx context.Context) (largest int64) {
+func (u *uploader) largestUpload(ctx context.Context) (largest int64) {
 	if u.net == nil || u.n.Linked(ctx, u.peer) || !u.peerDownloads(ctx) {
 		return 0
 	}
@@ -106,7 +115,7 @@ func (u *Uploader) largestUpload(ctx context.Context) (largest int64) {
 
 // peerDownloads reports whether the peer lists the profile of offers. It looks the peer up
 // before it gives up, because the peer may have been updated.
-func (u *Uploader) peerDownloads(ctx context.Context) bool {
+func (u *uploader) peerDownloads(ctx context.Context) bool {
 	if _, enabled := u.n.profiles.Type(fileoffer.ID); !enabled {
 		return false
 	}
@@ -121,7 +130,7 @@ func (u *Uploader) peerDownloads(ctx context.Context) bool {
 
 // ownRelays returns the identity's relays that its descriptor lists, because a recipient
 // downloads from no others.
-func (u *Uploader) ownRelays(ctx context.Context) []string {
+func (u *uploader) ownRelays(ctx context.Context) []string {
 	own, err := u.n.needOwnAgent(ctx, u.clock())
 	if err != nil {
 		return nil
@@ -136,7 +145,7 @@ func changeWay(tx *store.Tx, f store.File, from, to transfer.Way) error {
 		return err
 	}
 	if f.Damaged != nil { // the planner of parts reports it
-		return tx.SendByParts(f.MessageID)
+		return tx.Uploads().SendByParts(f.MessageID)
 	}
 	f.Way, f.Setbacks = to, 0
 	return reopen(tx, f)
@@ -152,10 +161,10 @@ func reopen(tx *store.Tx, f store.File) error {
 // Next uploads one file with a size above from and at most to, or makes it go by parts. It
 // reports whether there was one. If another process is uploading the file, Next waits for
 // that instead. After an error, a later call resumes the upload.
-func (u *Uploader) Next(ctx context.Context, from, to int64) (found bool, err error) {
+func (u *uploader) Next(ctx context.Context, from, to int64) (found bool, err error) {
 	var f store.File
 	err = u.n.store.View(ctx, func(tx *store.Tx) error {
-		files, err := tx.FilesToUpload(u.peer, transfer.ByUpload, from, to, maxRoundFiles)
+		files, err := tx.Uploads().FilesToUpload(u.peer, transfer.ByUpload, from, to, maxRoundFiles)
 		for i := 0; err == nil && !found && i < len(files); i++ {
 			var entry store.OutboxEntry
 			entry, err = findEntry(tx, files[i].MessageID)
@@ -173,7 +182,7 @@ func (u *Uploader) Next(ctx context.Context, from, to int64) (found bool, err er
 
 // send tries the identity's relays, first the one that has most of the file. The file goes by
 // parts if they all refuse it, or if they are down while the peer can be reached.
-func (u *Uploader) send(ctx context.Context, f store.File) error {
+func (u *uploader) send(ctx context.Context, f store.File) error {
 	relays := u.ownRelays(ctx)
 	if begun, err := u.uploads(ctx, f); err != nil {
 		return err
@@ -204,7 +213,7 @@ func (u *Uploader) send(ctx context.Context, f store.File) error {
 
 // peerReachable reports whether parts could reach the peer although uploads have failed at
 // some relays. A relay that has answered with a permanent error may still accept packets.
-func (u *Uploader) peerReachable(ctx context.Context, failed []string, cause error) bool {
+func (u *uploader) peerReachable(ctx context.Context, failed []string, cause error) bool {
 	if u.n.Linked(ctx, u.peer) || !isTransient(cause) {
 		return true
 	}
@@ -214,16 +223,16 @@ func (u *Uploader) peerReachable(ctx context.Context, failed []string, cause err
 	})
 }
 
-func (u *Uploader) uploads(ctx context.Context, f store.File) (list []store.Upload, err error) {
+func (u *uploader) uploads(ctx context.Context, f store.File) (list []transfer.Upload, err error) {
 	err = u.n.store.View(ctx, func(tx *store.Tx) error {
-		list, err = tx.UploadsOf(f.Blob, u.clock())
+		list, err = tx.Uploads().Of(f.Blob, u.clock())
 		return err
 	})
 	return list, err
 }
 
 // put uploads a file's copy to a relay, and makes the messages due that wait for it.
-func (u *Uploader) put(ctx context.Context, f store.File, relay string) error {
+func (u *uploader) put(ctx context.Context, f store.File, relay string) error {
 	blob, err := u.n.store.OpenBlob(f)
 	if err != nil {
 		return err
@@ -243,7 +252,7 @@ func (u *Uploader) put(ctx context.Context, f store.File, relay string) error {
 		up.Done = content.Size
 	}
 	return cmp.Or(failure, u.n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) error {
-		if usable, err := tx.UnclaimUpload(up); err != nil || !usable || failure != nil {
+		if usable, err := tx.Uploads().Unclaim(up); err != nil || !usable || failure != nil {
 			return err
 		}
 		return markUploaded(tx, f.Blob, up, u.clock())
@@ -270,7 +279,7 @@ func whileChecking(ctx context.Context, work, check func(context.Context) error)
 
 // claim reserves the upload of a file's copy at a relay, and returns the number of its
 // recipients. It waits while another process uploads the copy.
-func (u *Uploader) claim(ctx context.Context, f store.File, relay string) (up store.Upload, readers int, err error) {
+func (u *uploader) claim(ctx context.Context, f store.File, relay string) (up transfer.Upload, readers int, err error) {
 	find := func(tx *store.Tx) (err error) {
 		up, err = findUpload(tx, f, relay, u.clock())
 		return err
@@ -279,10 +288,10 @@ func (u *Uploader) claim(ctx context.Context, f store.File, relay string) (up st
 		if err := find(tx); err != nil || up.Claimed {
 			return err
 		}
-		if readers, err = tx.UploadReaders(f.Blob); err != nil {
+		if readers, err = tx.Uploads().Readers(f.Blob); err != nil {
 			return err
 		}
-		return tx.ClaimUpload(up, f.Blob, u.clock(), u.clock()+flightClaimSeconds)
+		return tx.Uploads().Claim(up, f.Blob, u.clock(), u.clock()+flightClaimSeconds)
 	}
 	for seen := int64(0); ; seen = up.Done {
 		if err = u.n.store.View(ctx, find); err == nil && !up.Claimed {
@@ -302,13 +311,13 @@ func (u *Uploader) claim(ctx context.Context, f store.File, relay string) (up st
 
 // findUpload returns the claimed upload of a file's copy, or else its upload at a relay,
 // which may be new. It fails with errUnwanted if the file no longer waits for one.
-func findUpload(tx *store.Tx, f store.File, relay string, now int64) (store.Upload, error) {
+func findUpload(tx *store.Tx, f store.File, relay string, now int64) (transfer.Upload, error) {
 	f, _, err := tx.SentFile(f.Peer, f.MessageID)
 	if err != nil || f.State != store.FileOpen || f.Way != transfer.ByUpload {
-		return store.Upload{}, cmp.Or(err, errUnwanted)
+		return transfer.Upload{}, cmp.Or(err, errUnwanted)
 	}
-	list, err := tx.UploadsOf(f.Blob, now)
-	up := store.Upload{ID: upload.NewID(), Relay: relay}
+	list, err := tx.Uploads().Of(f.Blob, now)
+	up := transfer.Upload{ID: upload.NewID(), Relay: relay}
 	for _, begun := range list {
 		if !up.Claimed && (begun.Claimed || begun.Relay == relay) {
 			up = begun
@@ -319,26 +328,26 @@ func findUpload(tx *store.Tx, f store.File, relay string, now int64) (store.Uplo
 
 // checkpoint saves the progress of an upload and extends its claim. It fails with
 // errUnwanted if no file needs the upload.
-func (u *Uploader) checkpoint(ctx context.Context, f store.File, up *store.Upload, done int64) error {
+func (u *uploader) checkpoint(ctx context.Context, f store.File, up *transfer.Upload, done int64) error {
 	transact, moved := u.n.store.View, done != up.Done
 	if moved {
 		transact, up.Done = u.n.store.UpdateUnsynced, done
 		progress.Report(ctx, checkpointInterval)
 	}
 	return transact(ctx, func(tx *store.Tx) error {
-		if readers, err := tx.UploadReaders(f.Blob); err != nil || readers == 0 {
+		if readers, err := tx.Uploads().Readers(f.Blob); err != nil || readers == 0 {
 			return cmp.Or(err, errUnwanted)
 		}
 		if now := u.clock(); moved {
-			return tx.ClaimUpload(*up, f.Blob, now, now+flightClaimSeconds)
+			return tx.Uploads().Claim(*up, f.Blob, now, now+flightClaimSeconds)
 		}
 		return nil
 	})
 }
 
 // markUploaded makes the messages due that wait for a complete upload.
-func markUploaded(tx *store.Tx, blob string, up store.Upload, now int64) error {
-	files, err := tx.FilesAwaiting(blob)
+func markUploaded(tx *store.Tx, blob string, up transfer.Upload, now int64) error {
+	files, err := tx.Uploads().FilesAwaiting(blob)
 	if err != nil {
 		return err
 	}
@@ -351,7 +360,7 @@ func markUploaded(tx *store.Tx, blob string, up store.Upload, now int64) error {
 		if err != nil {
 			return err
 		}
-		f.State, f.Source, f.UpdatedAt = transfer.Next(f.State, transfer.AllPosted), &store.FileSource{Relay: up.Relay, UploadID: up.ID}, now
+		f.State, f.Source, f.UpdatedAt = transfer.Next(f.State, transfer.AllPosted), &transfer.Source{Relay: up.Relay, UploadID: up.ID}, now
 		entry.NextAttemptAt, r.PostedAt = now, now
 		if err := cmp.Or(tx.SaveFile(f), tx.SaveOutbox(entry), tx.SaveFileRoute(r)); err != nil {
 			return err

@@ -24,7 +24,7 @@ type File struct {
 	Outgoing             bool
 	State                string
 	Way                  transfer.Way
-	DueAt                int64 // see [Tx.SetDownloadDue]; SaveFile ignores it
+	DueAt                int64 // when its download or its receipt is due, or 0; SaveFile ignores it
 	Size                 int64
 	Parts                int64  // confirmed if Outgoing, else stored
 	Blob                 string // names the encrypted copy; "" once it is deleted
@@ -41,7 +41,7 @@ type FileSecrets struct {
 	// Stream means that the copy has the format of an upload.
 	Stream bool `json:"stream,omitempty"`
 	// Source is the upload that was last offered, or nil.
-	Source *FileSource `json:"source,omitempty"`
+	Source *transfer.Source `json:"source,omitempty"`
 
 	// Of a received file: the body of its message once known, and the state of the
 	// digest after the first Hashed parts.

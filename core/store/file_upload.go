@@ -6,31 +6,14 @@ import (
 	"github.com/ace-toolkit/ace/core/internal/transfer"
 )
 
-// FileSource is where the content of a file waits for its download.
-type FileSource struct {
-	Relay    string `json:"relay"`
-	UploadID string `json:"upload_id"`
+// Uploads returns the queries for the files that travel as uploads. Only package core and
+// its pipeline use them.
+func (tx *Tx) Uploads() uploadTx { return uploadTx{tx} }
 
-	// Of an incoming file: the timestamp and thread of its latest offer, the number of
-	// offers, and the attempts that have failed since the last progress.
-	SentAt   int64  `json:"sent_at,omitempty"`
-	ThreadID string `json:"thread_id,omitempty"`
-	Offers   int64  `json:"offers,omitempty"`
-	Failures int    `json:"failures,omitempty"`
-}
+type uploadTx struct{ *Tx }
 
-// Upload is the copy of an outgoing file at one of the identity's relays. All messages
-// that share the stored copy share it.
-type Upload struct {
-	ID, Relay string
-	Done      int64 // encrypted bytes that the relay has confirmed
-	PutAt     int64 // when it was last claimed
-	ReleaseAt int64 // when to repeat a failed release; 0 before the first
-	Claimed   bool  // a process is uploading it
-}
-
-func (tx *Tx) uploads(now int64, statement string, args ...any) ([]Upload, error) {
-	return rows(tx, func(r scanner) (u Upload, err error) {
+func (tx uploadTx) uploads(now int64, statement string, args ...any) ([]transfer.Upload, error) {
+	return rows(tx.Tx, func(r scanner) (u transfer.Upload, err error) {
 		var by string
 		err = r.Scan(&u.ID, &u.Relay, &u.Done, &u.PutAt, &u.ReleaseAt, &by)
 		u.Claimed = by != "" && !tx.claimEnded(by, now)
@@ -45,44 +28,49 @@ const (
 	isUnused    = "NOT EXISTS (SELECT 1 FROM file WHERE file.blob = file_upload.blob AND file_upload.blob <> '' AND " + needsUpload + ")"
 )
 
-// UploadsOf returns the uploads of a stored copy, the most advanced first.
-func (tx *Tx) UploadsOf(blob string, now int64) ([]Upload, error) {
+// Has reports whether an upload may still be at its relay.
+func (tx uploadTx) Has(id string) (bool, error) {
+	return tx.get("SELECT 1 FROM file_upload WHERE id = ?", []any{id}, new(int))
+}
+
+// Of returns the uploads of a stored copy, the most advanced first.
+func (tx uploadTx) Of(blob string, now int64) ([]transfer.Upload, error) {
 	return tx.uploads(now, selectUpload+"WHERE blob = ? AND blob <> '' ORDER BY done DESC", blob)
 }
 
-// UploadReaders returns the number of files that need the upload of a stored copy.
-func (tx *Tx) UploadReaders(blob string) (n int, err error) {
+// Readers returns the number of files that need the upload of a stored copy.
+func (tx uploadTx) Readers(blob string) (n int, err error) {
 	_, err = tx.get("SELECT count(*) FROM file WHERE blob = ? AND "+needsUpload, []any{blob}, &n)
 	return n, err
 }
 
-// ClaimUpload adds or updates an upload that this open store works on from now to until.
+// Claim adds or updates an upload that this open store works on from now to until.
 // An upload whose release has begun stays unused.
-func (tx *Tx) ClaimUpload(u Upload, blob string, now, until int64) error {
+func (tx uploadTx) Claim(u transfer.Upload, blob string, now, until int64) error {
 	return tx.run(`INSERT INTO file_upload VALUES (?, ?, ?, ?, ?, ?, 0) ON CONFLICT DO UPDATE SET done = excluded.done,
 		claimed_by = excluded.claimed_by, put_at = excluded.put_at`, u.ID, u.Relay, blob, u.Done, tx.claimName(until), now)
 }
 
-// UnclaimUpload ends a claim. It reports whether files may still use the upload.
-func (tx *Tx) UnclaimUpload(u Upload) (usable bool, err error) {
-	blobs, err := rows(tx, scanText, "UPDATE file_upload SET done = ?, claimed_by = '', release_at = 0 WHERE id = ? RETURNING blob", u.Done, u.ID)
+// Unclaim ends a claim. It reports whether files may still use the upload.
+func (tx uploadTx) Unclaim(u transfer.Upload) (usable bool, err error) {
+	blobs, err := rows(tx.Tx, scanText, "UPDATE file_upload SET done = ?, claimed_by = '', release_at = 0 WHERE id = ? RETURNING blob", u.Done, u.ID)
 	return len(blobs) == 1 && blobs[0] != "", err
 }
 
-// UnusedUploads returns the uploads that no file needs.
-func (tx *Tx) UnusedUploads(now int64) ([]Upload, error) {
+// Unused returns the uploads that no file needs.
+func (tx uploadTx) Unused(now int64) ([]transfer.Upload, error) {
 	return tx.uploads(now, selectUpload+"WHERE "+isUnused)
 }
 
-// RetireUpload makes sure that no file uses an upload again, so that it can be released.
+// Retire makes sure that no file uses an upload again, so that it can be released.
 // It reports false if a file needs it after all.
-func (tx *Tx) RetireUpload(id string, retryAt int64) (retired bool, err error) {
-	ids, err := rows(tx, scanText, "UPDATE file_upload SET blob = '', release_at = ? WHERE id = ? AND "+isUnused+" RETURNING id", retryAt, id)
+func (tx uploadTx) Retire(id string, retryAt int64) (retired bool, err error) {
+	ids, err := rows(tx.Tx, scanText, "UPDATE file_upload SET blob = '', release_at = ? WHERE id = ? AND "+isUnused+" RETURNING id", retryAt, id)
 	return len(ids) > 0, err
 }
 
-// ForgetUpload deletes an upload that its relay no longer has.
-func (tx *Tx) ForgetUpload(id string) error {
+// Forget deletes an upload that its relay no longer has.
+func (tx uploadTx) Forget(id string) error {
 	return tx.run("DELETE FROM file_upload WHERE id = ?", id)
 }
 
@@ -94,39 +82,33 @@ func (s *Store) HasHadFiles() bool {
 
 // FilesToUpload returns up to limit pending files to a peer that go the given way and are
 // not uploaded, with a size above from and at most to. Files of one part come first.
-func (tx *Tx) FilesToUpload(peer string, way transfer.Way, from, to int64, limit int) ([]File, error) {
-	return rows(tx, tx.scanFile, selectFile+"INDEXED BY file_to_upload WHERE peer = ? AND outgoing = 1 AND state = 'open' AND way <> 'parts' AND way = ? AND size > ? AND size <= ?"+
+func (tx uploadTx) FilesToUpload(peer string, way transfer.Way, from, to int64, limit int) ([]File, error) {
+	return rows(tx.Tx, tx.scanFile, selectFile+"INDEXED BY file_to_upload WHERE peer = ? AND outgoing = 1 AND state = 'open' AND way <> 'parts' AND way = ? AND size > ? AND size <= ?"+
 		isPending+"ORDER BY size > 786432, rowid LIMIT ?", peer, string(way), from, to, limit)
 }
 
 // FilesAwaiting returns the pending files that wait for the upload of a stored copy.
-func (tx *Tx) FilesAwaiting(blob string) ([]File, error) {
-	return rows(tx, tx.scanFile, selectFile+"WHERE blob = ? AND +outgoing = 1 AND +state = 'open' AND +way = 'upload'"+isPending, blob)
+func (tx uploadTx) FilesAwaiting(blob string) ([]File, error) {
+	return rows(tx.Tx, tx.scanFile, selectFile+"WHERE blob = ? AND +outgoing = 1 AND +state = 'open' AND +way = 'upload'"+isPending, blob)
 }
 
 // PostedFiles returns up to limit files to a peer whose content has left the given way.
-func (tx *Tx) PostedFiles(peer string, way transfer.Way, limit int) ([]File, error) {
-	return rows(tx, tx.scanFile, selectFile+"INDEXED BY file_of_peer WHERE peer = ? AND outgoing = 1 AND state = 'posted' AND way = ? LIMIT ?", peer, string(way), limit)
-}
-
-// Download is an incoming file whose download, or the receipt for its outcome, is pending.
-type Download struct {
-	Peer, MessageID string
-	DueAt           int64
+func (tx uploadTx) PostedFiles(peer string, way transfer.Way, limit int) ([]File, error) {
+	return rows(tx.Tx, tx.scanFile, selectFile+"INDEXED BY file_of_peer WHERE peer = ? AND outgoing = 1 AND state = 'posted' AND way = ? LIMIT ?", peer, string(way), limit)
 }
 
 // Downloads returns the pending downloads, the smallest first.
-func (tx *Tx) Downloads() ([]Download, error) {
-	return rows(tx, func(r scanner) (d Download, err error) { return d, r.Scan(&d.Peer, &d.MessageID, &d.DueAt) },
+func (tx uploadTx) Downloads() ([]transfer.Pending, error) {
+	return rows(tx.Tx, func(r scanner) (d transfer.Pending, err error) { return d, r.Scan(&d.Peer, &d.MessageID, &d.DueAt) },
 		"SELECT peer, message_id, due_at FROM file INDEXED BY file_due WHERE due_at > 0 ORDER BY size, rowid")
 }
 
 // SetDownloadDue sets the DueAt of an incoming file. 0 means that nothing is pending.
-func (tx *Tx) SetDownloadDue(peer, messageID string, at int64) error {
+func (tx uploadTx) SetDownloadDue(peer, messageID string, at int64) error {
 	return tx.run("UPDATE file SET due_at = ? WHERE message_id = ? AND peer = ? AND outgoing = 0", at, messageID, peer)
 }
 
 // SendByParts sets the way of an outgoing file without reading its encrypted columns.
-func (tx *Tx) SendByParts(messageID string) error {
+func (tx uploadTx) SendByParts(messageID string) error {
 	return tx.run("UPDATE file SET way = 'parts' WHERE message_id = ? AND +outgoing = 1", messageID)
 }

@@ -228,17 +228,3 @@ func (s *Service) Replace(ctx context.Context, f core.File, path string, progres
 	}
 	return ownerfile.SyncDir(filepath.Dir(path))
 }
-
-// Cancel stops a transfer in either direction, and returns the file afterwards.
-func (s *Service) Cancel(ctx context.Context, f core.File) (core.File, error) {
-	if err := s.Endpoint().CancelFile(ctx, f.Peer, f.MessageID); err != nil {
-		return f, err
-	}
-	list, err := s.List(context.WithoutCancel(ctx), f.MessageID)
-	for _, now := range list {
-		if now.Peer == f.Peer && now.Outgoing == f.Outgoing {
-			f = now
-		}
-	}
-	return f, err
-}

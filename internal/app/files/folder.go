@@ -34,8 +34,8 @@ func archiveRoot(folder string) string {
 
 // Archive returns a tar archive of a folder. An unchanged folder gives the same bytes.
 // Symbolic links are stored and not followed. Sockets, pipes, devices, ace's own data
-// folder and files with its secrets are left out with a warning. The caller closes the
-// result.
+// folder and files with its secrets are left out with a warning. A folder above the size
+// limit fails before its first byte. The caller closes the result.
 func Archive(ctx context.Context, a *app.App, folder string) io.ReadCloser {
 	ctx, cancel := context.WithCancel(ctx)
 	r, w := io.Pipe()
@@ -67,8 +67,14 @@ func writeArchive(ctx context.Context, a *app.App, w io.Writer, folder string) e
 	}
 	passphrases, forget := passphraseFiles(a)
 	defer forget()
-	filter := folderFilter{passphrases: passphrases, logs: map[string]bool{}, buffer: make([]byte, 256<<10)}
+	filter := folderFilter{passphrases: passphrases, logs: map[string]bool{}, buffer: make([]byte, 256<<10), scanned: file.MaxSize}
 	filter.data, _ = os.Stat(a.DataDir()) // if it is missing, no folder is the same
+	switch size, err := filter.measure(ctx, top); {
+	case err != nil:
+		return err
+	case size > file.MaxSize:
+		return apperr.Hintf(apperr.Usagef("the folder %s is larger than %d GiB", termtext.Line(folder), file.MaxSize>>30), "send its subfolders one by one, or compress it")
+	}
 	buffered := bufio.NewWriterSize(w, 256<<10)
 	out := tar.NewWriter(buffered)
 	err = filepath.Walk(top, func(path string, info fs.FileInfo, err error) error {
@@ -109,6 +115,42 @@ type folderFilter struct {
 	passphrases [][]byte
 	logs        map[string]bool // the paths of the write-ahead logs of the stores so far
 	buffer      []byte
+	scanned     int64 // how many bytes of a file are searched for secrets
+}
+
+const (
+	// tarBlock is the size of an entry's header, and the unit of its content.
+	tarBlock = 512
+	// headBytes is enough of a file to recognise a store or a backup.
+	headBytes = 64 << 10
+)
+
+// measure returns the size of a folder's archive, and stops counting above the limit. It
+// reads only the start of large files, which shows the stores and backups that stay behind.
+func (f folderFilter) measure(ctx context.Context, top string) (size int64, err error) {
+	f.scanned, f.logs = headBytes, map[string]bool{}
+	err = filepath.Walk(top, func(path string, info fs.FileInfo, err error) error {
+		if err = cmp.Or(err, context.Cause(ctx)); err != nil {
+			return err
+		}
+		var reason string
+		if info.IsDir() || info.Size() > headBytes {
+			reason, err = f.exclude(ctx, path, info)
+		}
+		switch {
+		case reason != "" && info.IsDir():
+			return filepath.SkipDir
+		case reason != "" || err != nil:
+			return err
+		case info.Mode().IsRegular():
+			size += (info.Size() + tarBlock - 1) / tarBlock * tarBlock
+		}
+		if size += tarBlock; size > file.MaxSize {
+			return filepath.SkipAll
+		}
+		return nil
+	})
+	return size, err
 }
 
 // exclude returns why an entry is left out, or "". It needs the entries in lexical order.
@@ -129,7 +171,7 @@ func (f folderFilter) exclude(ctx context.Context, path string, info fs.FileInfo
 	}
 	defer content.Close()
 	scanner := secretscan.New(f.passphrases...)
-	_, err = io.CopyBuffer(scanner, cancellable{ctx, io.LimitReader(content, file.MaxSize)}, f.buffer)
+	_, err = io.CopyBuffer(scanner, cancellable{ctx, io.LimitReader(content, f.scanned)}, f.buffer)
 	found := scanner.Finish()
 	if err != nil || found == 0 {
 		return "", err

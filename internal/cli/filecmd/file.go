@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/view"
 )
 
 // NewFileCmd returns ace file.
@@ -69,20 +70,21 @@ func newCancelCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "cancel ID",
 		Short: "Stop sending or receiving a file",
-		Long: `Stop a transfer and delete its parts. The other side stops when it next hears
-from you. A file that is already complete at the recipient's relay may still
-arrive. To delete a file that has arrived, delete its message.`,
+		Long: `Stop a transfer and delete its content, here and at your relay. The other side
+stops when it next hears from you. The result says whether the recipient can
+still get the file. To delete a file that has arrived, delete its message.`,
 	}
-	return a.Leaf(c, 1, 1, []any{fileResult{}}, withFile(a, func(ctx context.Context, s *app.Session, f core.File) (err error) {
+	return a.Leaf(c, 1, 1, []any{cancelResult{}}, withFile(a, func(ctx context.Context, s *app.Session, f core.File) error {
 		if f.State == core.StateReceived || f.State == core.StateQuarantined || f.State == core.StateDelivered {
 			return apperr.Hintf(apperr.Usagef("the file has already arrived"), "to delete it here: ace trash delete %s", f.MessageID)
 		}
 		ctx, cancel := a.Deadline(ctx)
 		defer cancel()
-		if f, err = files.Of(s).Cancel(ctx, f); err != nil {
+		cancelled, err := files.Of(s).Cancel(ctx, f)
+		if err != nil {
 			return err
 		}
-		return a.Print(newFileResult(f))
+		return a.Print(cancelResult{newFileResult(cancelled.File), view.OrNull(string(cancelled.Access))})
 	}))
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -67,6 +68,20 @@ func (r fileResult) Render(p *view.Page) {
 	p.Row("sha256", view.OrDash(r.SHA256))
 	p.Row("media type", quoted(p, r.Untrusted.MediaType))
 	p.Row("caption", quoted(p, r.Untrusted.Caption))
+}
+
+// cancelResult is a file after ace file cancel.
+type cancelResult struct {
+	fileResult
+	// RecipientCanGet is no, if_downloaded or yes. It is null for an incoming file.
+	RecipientCanGet *string `json:"recipient_can_get"`
+}
+
+func (r cancelResult) Render(p *view.Page) {
+	r.fileResult.Render(p)
+	if r.RecipientCanGet != nil {
+		p.Row("result", files.Access(*r.RecipientCanGet).Describe())
+	}
 }
 
 func quoted(p *view.Page, text *string) string {
