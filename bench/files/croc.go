@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"time"
 )
@@ -20,7 +19,7 @@ import (
 func crocRows(ctx context.Context, o options) ([]row, error) {
 	var ours, theirs []time.Duration
 	for range o.rounds {
-		s := newStage(ctx, o.ace, 0)
+		s := newStage(ctx, o.ace, nil)
 		ours = append(ours, s.transfer(o.size))
 		took, err := timeCroc(ctx, o.croc, s.path("source"))
 		if err := cmp.Or(s.close(), err); err != nil {
@@ -28,15 +27,11 @@ func crocRows(ctx context.Context, o options) ([]row, error) {
 		}
 		theirs = append(theirs, took)
 	}
-	floor, err := measureFloor(o.size)
-	a, b, least := median(ours), median(theirs), floor/time.Duration(runtime.NumCPU())
+	a, b := median(ours), median(theirs)
 	return []row{{
 		fmt.Sprintf("time for %d MiB, sender to saved file ÷ croc --no-compress", o.size), "≤ 1.5", ratio(a, b),
 		fmt.Sprintf("%.2f s, %.2f s", a.Seconds(), b.Seconds()),
-	}, {
-		fmt.Sprintf("its encoding and cryptography alone, spread over %d cores ÷ croc", runtime.NumCPU()), "", ratio(least, b),
-		fmt.Sprintf("%.2f s, %.2f s", least.Seconds(), b.Seconds()),
-	}}, err
+	}}, nil
 }
 
 // crocChild is the first argument with which this program runs [runCroc].

@@ -1,5 +1,5 @@
 // Command files measures file transfers through the ace commands and a local relay with
-// default limits. It prints each result as a ratio of two measurements from the same run.
+// default limits. It prints each time as a ratio to another from the same run.
 package main
 
 import (
@@ -17,27 +17,25 @@ import (
 // options are the binaries and sizes of a run. Sizes are in MiB.
 type options struct {
 	ace, baseline, croc, rows string
-	size, small, large, text  int64
+	size, large               int64
 	rounds                    int
 }
 
 // row is one line of the report.
 type row struct {
 	name, goal string
-	ratio      float64
-	sides      string // the two measurements
+	result     float64
+	sides      string // the measurements behind it
 }
 
 func main() {
 	var o options
 	flag.StringVar(&o.ace, "ace", "./ace", "the binary to measure")
-	flag.StringVar(&o.baseline, "baseline", "", "an earlier binary; without it, the row that compares with it is omitted")
+	flag.StringVar(&o.baseline, "baseline", "", "an earlier binary that sends files; without it, the row speed is omitted")
 	flag.StringVar(&o.croc, "croc", "", "a croc binary; without it, the row croc is omitted. It needs Linux, unshare and ip")
-	flag.StringVar(&o.rows, "rows", "speed,croc,delay,memory,text", "the rows to measure")
+	flag.StringVar(&o.rows, "rows", "wire,speed,croc,delay,memory,text", "the rows to measure")
 	flag.Int64Var(&o.size, "size", 256, "MiB of the timed file")
-	flag.Int64Var(&o.small, "small", 100, "MiB of the smaller file whose peak memory is measured")
-	flag.Int64Var(&o.large, "large", 1024, "MiB of the larger one")
-	flag.Int64Var(&o.text, "text", 48, "MiB that the baseline sends as Base64 text")
+	flag.Int64Var(&o.large, "large", 1024, "MiB of the file whose peak memory is measured")
 	flag.IntVar(&o.rounds, "rounds", 3, "rounds of the timed file")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -50,24 +48,24 @@ func main() {
 }
 
 func run(ctx context.Context, o options) error {
-	if min(o.size, o.small, o.large, o.text, int64(o.rounds)) < 1 {
+	if min(o.size, o.large, int64(o.rounds)) < 1 {
 		return errors.New("every size must be at least 1")
 	}
 	if args := flag.Args(); len(args) == 4 && args[0] == crocChild {
 		return runCroc(ctx, args[1], args[2], args[3])
 	}
 	measures := map[string]func(context.Context, options) ([]row, error){
-		"speed": speedRows, "croc": crocRows, "delay": delayRows, "memory": memoryRows, "text": textRows,
+		"wire": wireRows, "speed": speedRows, "croc": crocRows, "delay": delayRows, "memory": memoryRows, "text": textRows,
 	}
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	defer w.Flush()
-	fmt.Fprintln(w, "BENCHMARK\tRATIO\tGOAL\tMEASURED")
+	fmt.Fprintln(w, "BENCHMARK\tRESULT\tGOAL\tMEASURED")
 	for name := range strings.SplitSeq(o.rows, ",") {
 		measure := measures[name]
 		switch {
 		case measure == nil:
 			return fmt.Errorf("there is no row %q; see -help", name)
-		case name == "croc" && o.croc == "":
+		case name == "croc" && o.croc == "", name == "speed" && o.baseline == "":
 			continue
 		}
 		rows, err := measure(ctx, o)
@@ -75,7 +73,7 @@ func run(ctx context.Context, o options) error {
 			return err
 		}
 		for _, r := range rows {
-			fmt.Fprintf(w, "%s\t%.2f\t%s\t%s\n", r.name, r.ratio, r.goal, r.sides)
+			fmt.Fprintf(w, "%s\t%.3g\t%s\t%s\n", r.name, r.result, r.goal, r.sides)
 		}
 	}
 	return nil

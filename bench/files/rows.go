@@ -3,10 +3,8 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"time"
 )
@@ -14,86 +12,98 @@ import (
 // roles are the processes of a transfer.
 var roles = []string{"send", "relay", "listen", "save"}
 
-// speedRows alternates a transfer, its unavoidable work and the baseline's text.
-func speedRows(ctx context.Context, o options) ([]row, error) {
-	var took, cpu, floors, texts []time.Duration
+// wireRows counts the bytes of all connections to the relay, including their HTTP headers.
+func wireRows(ctx context.Context, o options) ([]row, error) {
+	const size, recipients = 20_000_000, 5
+	line := &proxy{}
+	s := newStage(ctx, o.ace, line)
+	source := s.randomFile(size)
+	line.take()
+	s.run("", s.send("--file", source)...)
+	up, down := line.take()
+
+	send := []string{"--as", "alice", "send", "--file", source, "--to", s.bob, "--wait", "--timeout", "5m"}
+	for i := range recipients - 1 {
+		send = append(send, "--to", s.addContact(fmt.Sprint("carol", i)))
+	}
+	line.take()
+	s.run("", send...)
+	upAll, _ := line.take()
+	sides := func(a, b int64) string { return fmt.Sprintf("%d bytes, %d bytes", a, b) }
+	return []row{
+		{"bytes to the relay per byte of 20 MB", "≤ 1.05", ratio(up, size), sides(up, size)},
+		{"bytes from the relay per byte of 20 MB", "≤ 1.05", ratio(down, size), sides(down, size)},
+		{"bytes to the relay for five recipients ÷ for one", "≤ 1.1", ratio(upAll, up), sides(upAll, up)},
+	}, s.close()
+}
+
+// timeInTurns times a transfer on each kind of stage in turn, and returns their median rates.
+func timeInTurns(o options, stages ...func() *stage) (rates []float64, err error) {
+	took := make([][]time.Duration, len(stages))
 	for range o.rounds {
-		s := newStage(ctx, o.ace, 0)
-		took = append(took, s.transfer(o.size))
-		floor, err := measureFloor(o.size)
-		if err := cmp.Or(s.close(), err); err != nil {
-			return nil, err
-		}
-		var sum time.Duration
-		for _, role := range roles {
-			sum += s.used[role].cpu
-		}
-		cpu, floors = append(cpu, sum), append(floors, floor)
-		if o.baseline != "" {
-			text, err := sendAsText(ctx, o.baseline, o.text)
-			if err != nil {
+		for i, start := range stages {
+			s := start()
+			took[i] = append(took[i], s.transfer(o.size))
+			if err := s.close(); err != nil {
 				return nil, err
 			}
-			texts = append(texts, text)
 		}
 	}
-	rows := []row{{
-		fmt.Sprintf("CPU time for %d MiB ÷ that of its encoding and cryptography", o.size), "≤ 2", ratio(median(cpu), median(floors)),
-		fmt.Sprintf("%.2f s (in %.2f s), %.2f s", median(cpu).Seconds(), median(took).Seconds(), median(floors).Seconds()),
-	}}
-	if o.baseline != "" {
-		now, before := rate(o.size, median(took)), rate(o.text, median(texts))
-		rows = append(rows, row{"bytes a second ÷ Base64 text through --batch of the baseline", "≥ 3", now / before, fmt.Sprintf("%.1f MB/s, %.1f MB/s", now, before)})
+	for _, times := range took {
+		rates = append(rates, rate(o.size, median(times)))
 	}
-	return rows, nil
+	return rates, nil
 }
 
-// sendAsText times random bytes as text messages. Each batch waits for its receipts, so
-// that it fits the relay's queue.
-func sendAsText(ctx context.Context, ace string, mebibytes int64) (time.Duration, error) {
-	const chunkBytes, batchMebibytes = 32 << 10, 12 // a text has at most 65,536 characters
-	s := newStage(ctx, ace, 0)
-	content, chunk := random(), make([]byte, chunkBytes)
-	var took time.Duration
-	for left := mebibytes; left > 0; left -= batchMebibytes {
-		lines := s.write("lines", func(w io.Writer) (err error) {
-			for n := min(left, batchMebibytes) << 20; n > 0 && err == nil; n -= chunkBytes {
-				content.Read(chunk)
-				_, err = fmt.Fprintf(w, "{\"text\":%q}\n", base64.StdEncoding.EncodeToString(chunk))
-			}
-			return err
-		})
-		start := time.Now()
-		s.run("send", s.send("--batch", lines)...)
-		took += time.Since(start)
-	}
-	return took, s.close()
+func rateRow(name, goal string, a, b float64) row {
+	return row{name, goal, a / b, fmt.Sprintf("%.1f MB/s, %.1f MB/s", a, b)}
 }
 
-// memoryRows compares each process's peak for two sizes.
+// speedRows compares a transfer with one by the baseline.
+func speedRows(ctx context.Context, o options) ([]row, error) {
+	rates, err := timeInTurns(o, func() *stage { return newStage(ctx, o.ace, nil) }, func() *stage { return newStage(ctx, o.baseline, nil) })
+	if err != nil {
+		return nil, err
+	}
+	return []row{rateRow("bytes a second ÷ the baseline", "", rates[0], rates[1])}, nil
+}
+
+// delayRows compares a transfer on loopback with one in which each side is a round trip away
+// from the relay. The proxy needs CPU time too, so a third transfer uses it without a delay.
+func delayRows(ctx context.Context, o options) ([]row, error) {
+	rates, err := timeInTurns(o,
+		func() *stage { return newStage(ctx, o.ace, &proxy{roundTrip: 40 * time.Millisecond}) },
+		func() *stage { return newStage(ctx, o.ace, nil) },
+		func() *stage { return newStage(ctx, o.ace, &proxy{}) })
+	if err != nil {
+		return nil, err
+	}
+	return []row{
+		rateRow("bytes a second with a round trip of 40 ms ÷ loopback", "≥ 0.6", rates[0], rates[1]),
+		rateRow("the same ÷ the proxy without a delay", "", rates[0], rates[2]),
+	}, nil
+}
+
+// memoryRows reports each process's peak.
 func memoryRows(ctx context.Context, o options) (rows []row, err error) {
-	var used []map[string]usage
-	for _, size := range []int64{o.large, o.small} {
-		s := newStage(ctx, o.ace, 0)
-		s.transfer(size)
-		if err := s.close(); err != nil {
-			return nil, err
-		}
-		used = append(used, s.used)
+	s := newStage(ctx, o.ace, nil)
+	s.transfer(o.large)
+	if err := s.close(); err != nil {
+		return nil, err
 	}
 	for _, role := range roles {
-		large, small := used[0][role].peak, used[1][role].peak
+		used := s.used[role]
 		rows = append(rows, row{
-			fmt.Sprintf("peak memory of %s, %d MiB ÷ %d MiB", role, o.large, o.small), "≤ 1.2, ≤ 128 MiB",
-			ratio(large, small), fmt.Sprintf("%d MiB, %d MiB", large>>20, small>>20),
+			fmt.Sprintf("peak memory of %s for %d MiB, in MiB", role, o.large), "≤ 100",
+			ratio(used.peak, 1<<20), fmt.Sprintf("%.1f s of CPU time", used.cpu.Seconds()),
 		})
 	}
 	return rows, nil
 }
 
-// textRows times texts alone, and while a file's parts are flowing to the same peer.
+// textRows times texts alone, and while a file is on its way to the same peer.
 func textRows(ctx context.Context, o options) ([]row, error) {
-	s := newStage(ctx, o.ace, 0)
+	s := newStage(ctx, o.ace, nil)
 	text := func() time.Duration {
 		start := time.Now()
 		s.run("", s.send("hello")...)
@@ -103,10 +113,10 @@ func textRows(ctx context.Context, o options) ([]row, error) {
 	for range 21 {
 		alone = append(alone, text())
 	}
-	sender := s.command(s.send("--file", s.randomFile(o.size))...)
+	sender := s.command(s.send("--file", s.randomFile(o.size<<20))...)
 	exited := make(chan error, 1)
 	go func() { exited <- sender.Run() }()
-	for len(exited) == 0 && s.run("", "--as", "bob", "file", "list", "--jq", "any(.done > 0)") == "false" {
+	for len(exited) == 0 && s.run("", "--as", "alice", "file", "list", "--jq", "length > 0") == "false" {
 		time.Sleep(20 * time.Millisecond)
 	}
 	for s.err == nil && len(exited) == 0 {

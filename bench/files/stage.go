@@ -34,24 +34,33 @@ type stage struct {
 	err           error
 }
 
-// newStage sets the stage up. If roundTrip is not 0, the relay is that far from both sides.
-func newStage(ctx context.Context, ace string, roundTrip time.Duration) *stage {
+// newStage sets the stage up. If front is not nil, all connections to the relay pass through it.
+func newStage(ctx context.Context, ace string, front *proxy) *stage {
 	s := &stage{ctx: ctx, used: map[string]usage{}}
 	if s.ace, s.err = filepath.Abs(ace); s.err == nil {
 		s.dir, s.err = os.MkdirTemp("", "ace-files-")
 	}
 	serve := []string{"relay", "serve", "--dev", "--data", s.path("relay")}
-	if roundTrip != 0 {
-		serve = append(serve, s.delayedRelay(roundTrip)...)
+	if front != nil {
+		serve = append(serve, s.startProxy(front)...)
 	}
 	s.start("relay", serve...)
-	for _, name := range []string{"alice", "bob"} {
-		s.run("", "init", "--yes", "--name", name, "--relay", "dev", "--contact", "open", "--accept", "text")
-	}
-	s.bob = s.run("", "--as", "bob", "identity", "show", "--jq", ".ace_id")
-	s.start("listen", "--as", "bob", "listen", "--json")
-	s.run("", s.send("hello", "--connect")...)
+	s.addIdentity("alice")
+	s.bob = s.addContact("bob")
 	return s
+}
+
+func (s *stage) addIdentity(name string) (aceID string) {
+	s.run("", "init", "--yes", "--name", name, "--relay", "dev", "--contact", "open", "--accept", "text")
+	return s.run("", "--as", name, "identity", "show", "--jq", ".ace_id")
+}
+
+// addContact gives alice a contact with a listener.
+func (s *stage) addContact(name string) (aceID string) {
+	aceID = s.addIdentity(name)
+	s.start("listen", "--as", name, "listen", "--json")
+	s.run("", "--as", "alice", "send", aceID, "hello", "--connect", "--wait", "--timeout", "5m")
+	return aceID
 }
 
 func (s *stage) close() error {
@@ -137,16 +146,16 @@ func (s *stage) write(name string, fill func(io.Writer) error) string {
 
 func random() io.Reader { return rand.NewChaCha8([32]byte{}) }
 
-func (s *stage) randomFile(mebibytes int64) string {
+func (s *stage) randomFile(size int64) string {
 	return s.write("source", func(w io.Writer) error {
-		_, err := io.CopyN(w, random(), mebibytes<<20)
+		_, err := io.CopyN(w, random(), size)
 		return err
 	})
 }
 
 // transfer sends a file and saves it.
 func (s *stage) transfer(mebibytes int64) time.Duration {
-	source := s.randomFile(mebibytes)
+	source := s.randomFile(mebibytes << 20)
 	start := time.Now()
 	id := s.run("send", s.send("--file", source, "--jq", ".message_id")...)
 	s.run("save", "--as", "bob", "file", "save", id, "-o", s.path("saved"))

@@ -2,34 +2,23 @@ package main
 
 import (
 	"cmp"
-	"context"
-	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
-// delayRows alternates a transfer on loopback and one in which each side is a round trip
-// away from the relay.
-func delayRows(ctx context.Context, o options) ([]row, error) {
-	const roundTrip = 40 * time.Millisecond
-	var near, far []time.Duration
-	for range o.rounds {
-		s := newStage(ctx, o.ace, 0)
-		near = append(near, s.transfer(o.size))
-		err := s.close()
-		s = newStage(ctx, o.ace, roundTrip)
-		far = append(far, s.transfer(o.size))
-		if err := cmp.Or(s.close(), err); err != nil {
-			return nil, err
-		}
-	}
-	a, b := rate(o.size, median(far)), rate(o.size, median(near))
-	return []row{{"bytes a second with a round trip of 40 ms ÷ loopback", "≥ 0.6", a / b, fmt.Sprintf("%.1f MB/s, %.1f MB/s", a, b)}}, nil
+// proxy stands before the relay. It counts the bytes, and may delay them.
+type proxy struct {
+	roundTrip time.Duration
+	up, down  atomic.Int64
 }
 
-// delayedRelay starts a proxy that adds a round trip. It returns the relay's arguments.
-func (s *stage) delayedRelay(roundTrip time.Duration) []string {
+// take returns the bytes to and from the relay since the last call.
+func (p *proxy) take() (up, down int64) { return p.up.Swap(0), p.down.Swap(0) }
+
+// startProxy starts a proxy and returns the arguments for the relay behind it.
+func (s *stage) startProxy(p *proxy) []string {
 	front, err := net.Listen("tcp", "127.0.0.1:0")
 	if s.err = cmp.Or(s.err, err); err != nil {
 		return nil
@@ -53,8 +42,8 @@ func (s *stage) delayedRelay(roundTrip time.Duration) []string {
 				client.Close()
 				continue
 			}
-			copies.Go(func() { copyDelayed(relay, client, roundTrip/2) })
-			copies.Go(func() { copyDelayed(client, relay, roundTrip/2) })
+			copies.Go(func() { copyDelayed(relay, client, p.roundTrip/2, &p.up) })
+			copies.Go(func() { copyDelayed(client, relay, p.roundTrip/2, &p.down) })
 		}
 	})
 	return []string{"--listen", back, "--public-url", "http://" + front.Addr().String()}
@@ -71,7 +60,7 @@ var segments = sync.Pool{New: func() any { return new([256 << 10]byte) }}
 
 // copyDelayed copies until either side closes, and delays each byte. It does not limit
 // the bandwidth.
-func copyDelayed(dst, src net.Conn, delay time.Duration) {
+func copyDelayed(dst, src net.Conn, delay time.Duration, count *atomic.Int64) {
 	queue := make(chan segment, 256)
 	go func() {
 		defer close(queue)
@@ -81,6 +70,7 @@ func copyDelayed(dst, src net.Conn, delay time.Duration) {
 			if err != nil {
 				return
 			}
+			count.Add(int64(n))
 			queue <- segment{buffer, n, time.Now().Add(delay)}
 		}
 	}()
