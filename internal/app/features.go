@@ -2,6 +2,7 @@ package app
 
 import (
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/agents"
 	"github.com/ace-toolkit/ace/internal/feature"
 	"github.com/ace-toolkit/ace/internal/room"
 )
@@ -10,6 +11,7 @@ import (
 func (s *Session) features() []func(*core.Endpoint) feature.Hooks {
 	return []func(*core.Endpoint) feature.Hooks{
 		func(e *core.Endpoint) feature.Hooks { return s.roomsOf(e).Hooks() },
+		func(*core.Endpoint) feature.Hooks { return agents.Hooks(s.Agents, s.Agent) },
 	}
 }
 

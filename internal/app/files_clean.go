@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/ace-toolkit/ace/core/ownerfile"
 )
@@ -15,10 +16,16 @@ const HandlerFiles = "-handling"
 // removeHandlerCopies deletes the decrypted copies that a killed listener has left. A
 // running listener holds the lock and deletes its own.
 func (s *Session) removeHandlerCopies() {
-	path := s.Identity().StorePath()
-	if _, err := os.Stat(path + HandlerFiles); err != nil {
-		return
+	dir := filepath.Dir(s.Identity().StorePath())
+	entries, _ := os.ReadDir(dir) // the store reports an unreadable folder
+	for _, entry := range entries {
+		if prefix, ok := strings.CutSuffix(entry.Name(), HandlerFiles); ok { // each named agent has its own
+			s.removeCopiesAt(filepath.Join(dir, prefix))
+		}
 	}
+}
+
+func (s *Session) removeCopiesAt(path string) {
 	lock, err := ownerfile.Acquire(path+HandlersLock, s.app.Options.Command, s.Now())
 	if err != nil {
 		return

@@ -24,6 +24,9 @@ func (a *App) sender() (policy.Sender, error) {
 	if a.Options.Process.Env("ACE_ATTEMPT") != "" && a.Options.Process.Env("ACE_MESSAGE_ID") != "" {
 		return policy.Handler, nil
 	}
+	if a.Options.Agent != "" {
+		return policy.Agent, nil
+	}
 	return policy.Owner, nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/agents"
 	"github.com/ace-toolkit/ace/internal/app/meshhost"
 	"github.com/ace-toolkit/ace/internal/combine"
 	"github.com/ace-toolkit/ace/internal/filewatch"
@@ -32,6 +33,8 @@ type Session struct {
 	stopBackground func() // ends the work of Options.Background; may be nil
 	removePause    func() // ends the pausing of the store before Ctrl-Z; may be nil
 	movingTo       string // the relay of [Session.PlanMove], which is not stored yet
+
+	agent atomic.Pointer[agents.Agent] // of the process; see Agent
 
 	mu      sync.Mutex
 	current opened

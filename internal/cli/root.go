@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ace-toolkit/ace/internal/cli/agentcmd"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/cli/configcmd"
 	"github.com/ace-toolkit/ace/internal/cli/doctorcmd"
@@ -85,6 +86,7 @@ func entries() []entry {
 		{groupMessages, []string{"mesh"}, newMeshCmd},
 		{groupMessages, []string{"custody"}, meshcmd.NewCustodyCmd},
 		{groupAgents, []string{"mcp"}, newMCPCmd},
+		{groupAgents, []string{"agent"}, agentcmd.NewAgentCmd},
 		{groupAgents, []string{"api"}, newAPICmd},
 		{groupAgents, []string{"token"}, mcpcmd.NewTokenCmd},
 		{groupAgents, []string{"skill"}, mcpcmd.NewSkillCmd},

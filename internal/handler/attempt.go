@@ -7,6 +7,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/agents"
 )
 
 // maxSaveAttempts limits the attempts, one second apart, to save a result while
@@ -16,6 +17,12 @@ const maxSaveAttempts = 60
 // handle runs the handler for a message, if an attempt is due.
 func (q *Queue) handle(ctx context.Context, from, id string) ended {
 	e := ended{from: from}
+	if own, err := q.Agent.Take(ctx, agents.Mail{Peer: from, MessageID: id}); !own {
+		if e.err = err; err != nil {
+			e.wait = 1
+		}
+		return e
+	}
 	m, h, wait, ok, err := q.Endpoint.BeginHandling(ctx, from, id)
 	if err != nil {
 		e.err, e.wait = err, 1

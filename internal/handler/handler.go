@@ -18,6 +18,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/agents"
 )
 
 // MaxConcurrency is the maximum number of concurrent runs.
@@ -48,6 +49,8 @@ type Config struct {
 	FileDir string
 	// Types are the message types to handle. Empty means all.
 	Types []string
+	// Agent, if not nil, limits the queue to the messages that this agent gets.
+	Agent *agents.Agent
 	// Concurrency is the number of concurrent runs, from 1 to MaxConcurrency.
 	Concurrency int
 	// Timeout is how long a run may take.
@@ -96,7 +99,8 @@ type Queue struct {
 	running int
 	busy    atomic.Int64 // a copy of running for other goroutines
 	failed  error
-	stale   bool // the last poll failed
+	stale   bool   // the last poll failed
+	agents  string // which agents ran at the last poll
 
 	held atomic.Bool // no new run starts
 }
@@ -223,6 +227,10 @@ func (q *Queue) nextDue() <-chan time.Time {
 // poll adds the messages that arrived since the last poll. It reloads all of them
 // if one was marked as unhandled again.
 func (q *Queue) poll(ctx context.Context) error {
+	if running := q.Agent.Presence(); running != q.agents { // another agent's claims may have ended
+		q.agents, q.at = running, core.HandlerQueue{}
+		q.forget()
+	}
 	for {
 		list, reset, err := q.Endpoint.Waiting(ctx, &q.at)
 		if err != nil {

@@ -61,6 +61,7 @@ func parseEventID(text string) (id eventID, err error) {
 type eventStream struct {
 	*Server
 	authorize authority
+	consumer  *consumer // nil for a token without a name
 	// replayed has the messages of the backlog, so that they are not reported twice.
 	replayed map[store.News]bool
 
@@ -72,7 +73,9 @@ type eventStream struct {
 func (a *api) serveEvents(w http.ResponseWriter, r *http.Request) {
 	s := &eventStream{Server: a.Server, authorize: a.bearer(r.Header), replayed: map[store.News]bool{}, w: w}
 	var last *eventID
-	_, err := a.run(r.Context(), tool{actions: []action{{name: "events", scope: token.Read, run: func(*call, context.Context) (result, error) {
+	var caller token.Token
+	_, err := a.run(r.Context(), tool{actions: []action{{name: "events", scope: token.Read, run: func(c *call, _ context.Context) (result, error) {
+		caller = c.caller
 		typed := strings.TrimSpace(r.Header.Get("Last-Event-ID"))
 		if typed == "" {
 			return newResult(object{}), nil
@@ -87,6 +90,12 @@ func (a *api) serveEvents(w http.ResponseWriter, r *http.Request) {
 			defer func() { <-a.streams }()
 		default:
 			err = apperr.Hintf(fault.New(fault.ReceiverCapacity, "%d event streams are already open", maxStreams), "close one, and try again")
+		}
+	}
+	if err == nil {
+		var done func(gone bool)
+		if s.consumer, done, err = a.enter(r.Context(), caller); err == nil {
+			defer done(true)
 		}
 	}
 	if err != nil {
@@ -148,7 +157,21 @@ func (s *eventStream) follow(ctx context.Context, last *eventID) error {
 	if err := s.write(from.String(), readyEvent, newResult(object{"resumed": resumed})); err != nil {
 		return err
 	}
-	return s.news.Follow(ctx, from.seq, func(n store.News) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	var mail sync.WaitGroup
+	if s.consumer != nil {
+		mail.Go(func() { stop(s.followMail(ctx)) })
+	}
+	stop(s.followNews(ctx, from.seq))
+	mail.Wait()
+	return context.Cause(ctx)
+}
+
+func (s *eventStream) followNews(ctx context.Context, after int64) error {
+	return s.news.Follow(ctx, after, func(n store.News) error {
+		if own, err := s.concerns(ctx, n); !own {
+			return err
+		}
 		if key := (store.News{Kind: n.Kind, Peer: n.Peer, MessageID: n.MessageID}); s.replayed[key] {
 			delete(s.replayed, key)
 			return nil
@@ -179,6 +202,9 @@ func (s *eventStream) reportBacklog(ctx context.Context) error {
 	release()
 	for i := 0; err == nil && i < len(requests); i++ {
 		err = s.report(ctx, "", store.News{Kind: store.NewsRequested, At: requests[i].ReceivedAt, Peer: requests[i].Peer})
+	}
+	if err == nil && s.consumer != nil {
+		return s.reportMail(ctx)
 	}
 	for position := int64(0); err == nil; {
 		var m store.Message

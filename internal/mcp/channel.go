@@ -91,7 +91,9 @@ func (ch *channel) start(ctx context.Context) (stop func()) {
 }
 
 func (ch *channel) run(ctx context.Context) {
-	changes := ch.server.session.Changes(ctx)
+	agent := ch.server.session.Agent(ctx)
+	ch.cursor.For(agent)
+	changes := agent.Changes(ch.server.session.Changes(ctx))
 	for reported := ""; ctx.Err() == nil; {
 		_, err := ch.cursor.Show(ctx, func(n *news.Notice) error {
 			for _, next := range ch.notices(ctx, n) {

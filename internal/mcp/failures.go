@@ -26,7 +26,7 @@ func (c *call) addFailures(ctx context.Context, r result) {
 	if other := f.current; other != nil && (other.writing || other.call.Err() == nil) {
 		return // a concurrent call reports them
 	}
-	notice, err := c.news.Cursor(news.Agent).Peek(ctx)
+	notice, err := c.news.Cursor(news.Agent).For(c.session.Agent(ctx)).Peek(ctx)
 	if err != nil {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/agents"
 	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/mailbox"
@@ -52,6 +53,11 @@ func (c *call) walkInbox(ctx context.Context, f store.MessageFilter, behind mail
 			return err
 		}
 		behind = mailbox.Position(position)
+		if own, err := c.session.Agent(ctx).Take(ctx, agents.Mail{Peer: stored.Peer, MessageID: stored.MessageID}); err != nil {
+			return err
+		} else if !own {
+			continue
+		}
 		m := mailbox.Message{
 			Position: behind, MessageID: stored.MessageID, Type: stored.Type, ThreadID: stored.ThreadID,
 			At: stored.ReceivedAt, SentAt: stored.SentAt, Handled: stored.Handled,
@@ -108,6 +114,9 @@ func (c *call) ack(ctx context.Context) (result, error) {
 	var messages []news.Received
 	for _, item := range c.args.value("messages").Items() {
 		m := arguments{item}
+		if err := c.mustGet(ctx, agents.Mail{Peer: m.text("from"), MessageID: m.text("messageId")}); err != nil {
+			return result{}, err
+		}
 		messages = append(messages, news.Received{From: m.text("from"), MessageID: m.text("messageId")})
 	}
 	if len(messages) == 1 {

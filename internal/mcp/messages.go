@@ -36,6 +36,7 @@ func (c *call) describeMessage(ctx context.Context, m mailbox.Message) (entry ob
 	} else {
 		entry["direction"], entry["from"], entry["sentAt"], entry["receivedAt"], entry["read"] = "in", m.Peer.ID, m.SentAt, m.At, m.Handled
 	}
+	c.addAgents(ctx, entry, m)
 	if m.Damaged {
 		entry["damaged"] = true
 	}

@@ -42,6 +42,9 @@ func (s *Server) complete(ctx context.Context, r result, err error) result {
 	if err != nil {
 		return s.withRelayState(errorResult(err))
 	}
+	if _, counted := r.members["unread"]; counted { // see addUnread
+		return s.withRelayState(r)
+	}
 	// The action has taken effect, so a failed count must not turn it into an error.
 	r.members["unread"] = nil
 	if unread, err := s.news.CountUnhandled(ctx); err == nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/task"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/token"
@@ -36,7 +37,12 @@ func (c *call) send(ctx context.Context) (r result, err error) {
 
 // prepareSend resolves the recipient into c.peer.
 func (c *call) prepareSend(ctx context.Context, to string) (err error) {
-	c.peer, err = c.peers.ResolveOther(ctx, to)
+	if to == c.endpoint.ACEID() && (c.args.has("replyTo") || c.args.has("threadId")) { // a reply to an own agent
+		c.peer, c.recipient = to, to
+		return nil
+	}
+	c.recipient, err = c.peers.ResolveRecipient(ctx, to)
+	c.peer, _ = peers.SplitRecipient(c.recipient)
 	return err
 }
 
@@ -87,7 +93,7 @@ func (c *call) queue(ctx context.Context, request send.Request) (r result, err e
 
 // enqueue stores a message for c.peer, with the thread and the key that the arguments give.
 func (c *call) enqueue(ctx context.Context, request send.Request) (core.Outgoing, error) {
-	request.To, request.ThreadID, request.RequestID = c.peer, c.args.text("threadId"), c.args.text("idempotencyKey")
+	request.To, request.ThreadID, request.RequestID = cmp.Or(c.recipient, c.peer), c.args.text("threadId"), c.args.text("idempotencyKey")
 	// Send's own attempt also asks the home relay about the keys. The server is already
 	// connected to that relay, and should not add a request to each message.
 	request.QueueOnly = true

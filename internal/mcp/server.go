@@ -63,8 +63,9 @@ type Server struct {
 	work    memoryPool    // of workBudget
 	channel *channel      // nil unless ServeStdio notifies its client
 
-	failures *failureCarrier
-	lookedUp sync.Map // the senders whose card has been looked up; see claimedHandle
+	failures  *failureCarrier
+	consumers consumers
+	lookedUp  sync.Map // the senders whose card has been looked up; see claimedHandle
 
 	mu       sync.Mutex
 	reloaded chan struct{} // closed and replaced when the session has applied a changed configuration
@@ -196,6 +197,7 @@ type call struct {
 	release func() // ends that reservation
 
 	peer, messageID string // what the action worked on, for the audit log
+	recipient       string // peer, with the name of an agent if the caller gave one
 
 	names      map[string]string // the display names found so far, by peer
 	cardsUntil time.Time         // when to stop looking up cards; zero before the first
@@ -227,11 +229,19 @@ func (s *Server) run(ctx context.Context, t tool, raw []byte, authorize authorit
 		s.audit(ctx, app.TokenCall{Token: caller.Name, Action: a.name, Refused: true})
 		return r, err
 	}
+	consumer, done, err := s.enter(ctx, caller)
+	if err != nil {
+		return r, err
+	}
+	defer done(false)
+	ctx = consumer.context(ctx)
+	c.lifetime = ctx
 	c.args, c.caller, c.endpoint = args, caller, s.session.Endpoint()
 	limited, cancel := s.app.Deadline(ctx)
 	defer cancel()
 	if r, err = a.run(c, limited); err == nil {
 		c.addChainWarning(limited, r)
+		c.addUnread(limited, r)
 		if slices.Contains(caller.Scopes, token.Read) {
 			c.addFailures(limited, r)
 		}
@@ -266,6 +276,7 @@ func (s *Server) audit(ctx context.Context, c app.TokenCall) {
 func (s *Server) Receiving(ctx context.Context, on func(app.Event), serve func(context.Context) error) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+	defer s.consumers.stop()
 	var running sync.WaitGroup
 	var failed error
 	observe := func(e app.Event) {

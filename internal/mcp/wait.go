@@ -24,7 +24,7 @@ func (c *call) await(ctx context.Context, read func(context.Context) (r result, 
 	}
 	waiting, stop := context.WithTimeout(c.lifetime, wait)
 	defer stop()
-	changes := c.session.Changes(waiting)
+	changes := c.session.Agent(waiting).Changes(c.session.Changes(waiting))
 	for more := true; ; {
 		r, done, err := read(c.lifetime)
 		if err != nil {

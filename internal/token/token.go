@@ -60,6 +60,7 @@ type Token struct {
 	Scopes    []Scope `json:"scopes"`
 	CreatedAt int64   `json:"created_at"`
 	ExpiresAt int64   `json:"expires_at"`
+	Agent     string  `json:"agent,omitempty"` // the name as which its calls act
 }
 
 // Expired reports whether the token has expired at now.

@@ -34,7 +34,7 @@ func Track(ctx context.Context, s *app.Session, copies ...core.Outgoing) (*Quest
 	q := &Question{Copies: slices.Clone(copies), session: s, sender: send.New(s), position: mailbox.Newest}
 	for _, c := range copies {
 		// The question is queued, so a deadline must not hide it.
-		m, err := s.Mailbox().Find(context.WithoutCancel(ctx), c.MessageID, mailbox.Filter{Peer: c.To, Sent: true})
+		m, err := s.Mailbox().Find(context.WithoutCancel(ctx), c.MessageID, mailbox.Filter{Peer: c.To, Sent: c.To != s.ACEID()})
 		if err != nil {
 			return nil, err
 		}
@@ -60,6 +60,9 @@ var errFound = errors.New("an answer was found")
 func (q *Question) Check(ctx context.Context) (answer mailbox.Message, found bool, err error) {
 	defer q.session.Hold()()
 	for i, c := range q.Copies {
+		if c.To == q.session.ACEID() { // it is for an own agent, and has no outbox entry
+			continue
+		}
 		now, err := q.sender.Current(ctx, c.MessageID)
 		if err != nil {
 			return answer, false, err

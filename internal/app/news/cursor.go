@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/agents"
 	"github.com/ace-toolkit/ace/internal/app"
 )
 
@@ -54,6 +55,9 @@ type Cursor struct {
 	now  func() int64
 	use  func(func(database) error) error
 
+	agent      *agents.Agent // see For
+	mailCursor string        // see Watcher.Join
+
 	// The position of a cursor that is not stored.
 	after   int64
 	started bool
@@ -77,6 +81,7 @@ type Notice struct {
 	First bool
 
 	cursor   *Cursor
+	mail     []agents.Claimed // the messages of a named agent
 	end      int64
 	received map[int]Message // by index in News; only for a Filter
 	// overdue has the keys of the unrecorded expiries. The store keeps only those, so a clock
@@ -89,6 +94,14 @@ type Notice struct {
 // [Notice.Record] once it has shown the notice. Prefer [Cursor.Show], which also keeps other
 // processes from showing it.
 func (c *Cursor) Peek(ctx context.Context) (*Notice, error) {
+	n, err := c.peek(ctx)
+	if err != nil {
+		return n, err
+	}
+	return n, n.route(ctx)
+}
+
+func (c *Cursor) peek(ctx context.Context) (*Notice, error) {
 	n := &Notice{cursor: c}
 	err := c.use(func(db database) error { return db.View(ctx, n.read) })
 	if err != nil || c.Filter == nil {
@@ -146,6 +159,11 @@ func (n *Notice) Record(ctx context.Context) error {
 	c := n.cursor
 	if !n.moves {
 		return nil
+	}
+	if len(n.mail) > 0 {
+		if err := c.agent.SetAnnounced(context.WithoutCancel(ctx), c.mailCursor, n.mail); err != nil {
+			return err
+		}
 	}
 	if !c.origin.stored() {
 		c.after, c.started = n.end, true

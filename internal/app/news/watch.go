@@ -105,7 +105,8 @@ func NewWatcher(a *app.App, id *app.Identity, cursor string) (*Watcher, error) {
 		return nil, apperr.Usagef("--cursor must be 1 to 64 letters, digits, dots, hyphens or underscores, not %.80q", cursor)
 	}
 	use := func(f func(database) error) error { return f(store.Keyless(id.StorePath())) }
-	return &Watcher{&Cursor{rule: Waiter.rule(), name: store.NormalName(cursor), app: a, path: id.StorePath(), now: a.Now, use: use}}, nil
+	c := &Cursor{rule: Waiter.rule(), name: store.NormalName(cursor), app: a, path: id.StorePath(), now: a.Now, use: use}
+	return &Watcher{c.For(a.AgentIn(a.AgentsOf(id)))}, nil
 }
 
 // Announce calls deliver if there is news, and reports whether it did. The cursor moves
@@ -135,16 +136,17 @@ func (w *Watcher) CatchUp(ctx context.Context, s *app.Session) {
 // News that is already there is delivered even after ctx's deadline.
 func (w *Watcher) Wait(ctx context.Context, deliver func(Summary) error) error {
 	var seen []os.FileInfo
+	var seenAgents string
 	for reading := context.WithoutCancel(ctx); ; reading = ctx {
 		// File notifications would not do: each read creates and removes the log if no
 		// other process has the store open.
-		if files := w.files(); !slices.EqualFunc(files, seen, app.SameFile) {
+		if files, running := w.files(), w.agent.Presence(); !slices.EqualFunc(files, seen, app.SameFile) || running != seenAgents {
 			done, err := w.Announce(reading, deliver)
 			switch {
 			case done:
 				return nil
 			case err == nil:
-				seen = files
+				seen, seenAgents = files, running
 			case ctx.Err() == nil && !errors.Is(err, fault.LockBusy):
 				return err
 			}

@@ -3,6 +3,7 @@ package send
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -24,7 +25,8 @@ const maxQueuedAtOnce = 128
 func (g *group) enqueue(ctx context.Context, peer string, items []*groupItem) {
 	if !slices.ContainsFunc(items, func(item *groupItem) bool { return item.request.Connect }) { // Connect may wait for the peer
 		shared := true
-		g.sender.enqueues.Do(peer, items, func(calls [][]*groupItem) []struct{} {
+		// A commit records one agent as the sender of all its messages.
+		g.sender.enqueues.Do(fmt.Sprintf("%s %p", peer, g.sender.Agent(ctx)), items, func(calls [][]*groupItem) []struct{} {
 			shared = false
 			g.prepareAndCommit(ctx, slices.Concat(calls...))
 			return make([]struct{}, len(calls))
@@ -68,6 +70,10 @@ func (g *group) prepare(ctx context.Context, item *groupItem, known config.Vocab
 		return false
 	}
 	if item.Err = s.ReleaseBody(ctx, r.Body); item.Err != nil {
+		return false
+	}
+	if s.isOwn(r.To) {
+		item.Outgoing, item.Err = s.deliverOwn(ctx, *r, known)
 		return false
 	}
 	var repeated bool

@@ -91,7 +91,7 @@ func (g *group) resolve(ctx context.Context, items []*groupItem) {
 		if !known {
 			ctx, cancel := g.limit(ctx)
 			defer cancel()
-			if id, err = g.sender.peers.ResolveOther(ctx, typed); err == nil && strings.Contains(typed, "@") {
+			if id, err = g.sender.peers.ResolveRecipient(ctx, typed); err == nil && strings.Contains(typed, "@") {
 				g.handles.Store(typed, id)
 			}
 		}
@@ -118,6 +118,11 @@ func (g *group) resolveThreads(ctx context.Context, items []*groupItem) {
 // send queues resolved messages and starts their first attempts. It gathers the messages
 // first, so that peers with the same relay share requests.
 func (g *group) send(ctx context.Context, items []*groupItem) {
+	for _, item := range items {
+		if item.Err == nil {
+			item.Err = g.sender.address(&item.request)
+		}
+	}
 	gathered := slices.DeleteFunc(slices.Clone(items), func(item *groupItem) bool { return item.Err == nil })
 	queued := make(chan []*groupItem)
 	go func() {

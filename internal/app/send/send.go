@@ -14,7 +14,7 @@ import (
 
 // Request is a message to send.
 type Request struct {
-	To        string // an ACE ID; see [peers.Service.ResolveOther]
+	To        string // an ACE ID, or a result of [peers.Service.ResolveRecipient]
 	Type      string // full or short message type; "" selects text
 	ThreadID  string // an rfq without one opens a new thread
 	RequestID string // idempotency key: the same key never queues a second message
@@ -36,7 +36,8 @@ type Request struct {
 	// ThreadID is set.
 	Answers Answered
 
-	opened bool // Complete generated ThreadID
+	agent  string // the name that To had; see Sender.address
+	opened bool   // Complete generated ThreadID
 }
 
 // Answered identifies the message that a reply answers. The zero value means none.
@@ -67,8 +68,8 @@ func (s *Sender) Send(ctx context.Context, r Request) (core.Outgoing, error) {
 	}
 	g.send(ctx, []*groupItem{item})
 	g.attempts.Wait()
-	if item.Err == nil && item.Outgoing.State == core.StateQueued && s.peers.Blocks(ctx, r.To) {
-		s.app.Warn("you have blocked this peer, so the message stays queued; to undo that: ace contact unblock %s", r.To)
+	if item.Err == nil && item.Outgoing.State == core.StateQueued && s.peers.Blocks(ctx, item.Outgoing.To) {
+		s.app.Warn("you have blocked this peer, so the message stays queued; to undo that: ace contact unblock %s", item.Outgoing.To)
 	}
 	return item.Outgoing, item.Err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/agents"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/app/peers"
@@ -20,6 +21,8 @@ import (
 
 // session is the part of [app.Session] that this package may use.
 type session interface {
+	Agent(ctx context.Context) *agents.Agent
+	Agents() *agents.Registry
 	Changes(ctx context.Context) <-chan struct{}
 	Endpoint() *core.Endpoint
 	ExplainPolicy(ctx context.Context, err error) error

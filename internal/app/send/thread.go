@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/task"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
@@ -33,6 +34,7 @@ func (s *Sender) ResolveThread(ctx context.Context, peer, typed string) (string,
 	if typed == "" || wire.IsMessageID(typed) {
 		return typed, nil
 	}
+	peer, _ = peers.SplitRecipient(peer)
 	threads, err := s.Endpoint().Threads(ctx, peer)
 	if err != nil {
 		return "", err

@@ -22,6 +22,9 @@ func (s *Sender) Wait(ctx context.Context, out core.Outgoing, wanted string) (co
 
 func (w *outboxWaiter) waitFor(ctx context.Context, out core.Outgoing, wanted string) (core.Outgoing, error) {
 	s := w.sender
+	if s.isOwn(out.To) {
+		return out, nil
+	}
 	if wanted == core.StateRelayed && out.State != core.StateQueued && out.State != core.StatePendingApproval && !s.files.HasUnsentParts(ctx, out) {
 		return out, s.Outcome(ctx, out)
 	}

@@ -64,7 +64,7 @@ func (a *Invocation) AddGlobalFlags(root *cobra.Command) {
 // validates them.
 func (a *Invocation) prepare(cmd *cobra.Command) error {
 	a.ctx = cmd.Context()
-	for _, step := range []func(*cobra.Command) error{a.readEnv, a.expandPaths, checkNotEmpty, checkSources, a.readRegistrationCode} {
+	for _, step := range []func(*cobra.Command) error{a.readEnv, a.expandPaths, checkNotEmpty, a.readAgent, checkSources, a.readRegistrationCode} {
 		if err := step(cmd); err != nil {
 			return err
 		}

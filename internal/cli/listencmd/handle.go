@@ -185,13 +185,16 @@ var errHandlerFailed = apperr.Hintf(&apperr.StatusError{Status: apperr.ExitLocal
 
 // handle runs the handler queue until ctx is cancelled. It waits for the ready event.
 func (l *listener) handle(ctx context.Context, s *app.Session) error {
-	if !l.o.hasHandler() {
+	if !l.o.hasHandler() && l.agent == nil {
 		return nil
 	}
 	select {
 	case <-l.started:
 	case <-ctx.Done():
 		return nil
+	}
+	if !l.o.hasHandler() {
+		return l.printMail(ctx, s)
 	}
 	return l.app.Options.Suspend.Run(ctx, func(ctx context.Context) error {
 		// A suspended listener leaves the handlers to another one, and waits for it.
@@ -214,7 +217,7 @@ func (l *listener) handle(ctx context.Context, s *app.Session) error {
 
 // lockHandlers takes the lock that lets one process run handlers.
 func (l *listener) lockHandlers(ctx context.Context, timeout time.Duration) (err error) {
-	path := l.session.Identity().StorePath() + app.HandlersLock
+	path := l.handlerPath(app.HandlersLock)
 	l.handlersLock, err = ownerfile.Wait(ctx, timeout, func() (*ownerfile.Lock, error) {
 		return ownerfile.Acquire(path, l.app.Options.Command, l.app.Now())
 	})
@@ -232,9 +235,9 @@ func (l *listener) runQueue(ctx context.Context, s *app.Session) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	c := handler.Config{
-		Endpoint: s.Endpoint(), Changes: s.Changes(ctx), Input: l.o.input, Environ: handlerEnviron(l.app, s), Types: l.o.types,
+		Endpoint: s.Endpoint(), Changes: l.agent.Changes(s.Changes(ctx)), Input: l.o.input, Environ: handlerEnviron(l.app, s), Types: l.o.types,
 		Concurrency: l.o.concurrency, Timeout: l.o.timeout, Attempts: l.o.attempts, On: l.onHandled, Line: handlerLine(l.app),
-		FileDir: s.Identity().StorePath() + app.HandlerFiles,
+		FileDir: l.handlerPath(app.HandlerFiles), Agent: l.agent,
 	}
 	var err error
 	if c.Webhook, err = l.o.webhook.open(ctx, l.app, s.Identity()); err != nil {
@@ -285,6 +288,9 @@ func handlerEnviron(a *command.Invocation, s *app.Session) []string {
 		if path, err := filepath.Abs(value); err == nil && value != "" {
 			environ = append(environ, command.EnvName(option)+"="+path)
 		}
+	}
+	if name := s.Agent(a.Context()).Name(); name != "" {
+		environ = append(environ, app.AgentVariable+"="+name)
 	}
 	if a.Options.Relay != "" {
 		environ = append(environ, command.EnvName("relay")+"="+a.Options.Relay)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/ownerfile"
+	"github.com/ace-toolkit/ace/internal/agents"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/apperr"
@@ -68,6 +69,9 @@ Redirects are not followed. The --exec-timeout, -concurrency and -attempts flags
 apply. The secret is in webhook.secret in the identity's folder, unless you pass
 --webhook-secret-file.
 
+With --agent, the listener gets only that agent's mail, and can run together
+with listeners of other names. See ace agent --help.
+
 RETRIES
 A message is handled when its handler exits with 0. Otherwise ace retries after
 1 s, 2 s, 4 s and so on, up to 5 minutes. A run that is interrupted because ace
@@ -99,6 +103,7 @@ environment of your other processes.`,
 		Annotations: map[string]string{command.ToleratesConfig: "yes"}, // run decides the exit status
 	}
 	o.addFlags(c)
+	a.AddAgentFlag(c)
 	run := func(ctx context.Context, args []string) error {
 		if len(a.ConfFaults) > 0 {
 			return o.startError(a, a.ConfFaults[0])
@@ -121,6 +126,7 @@ type listener struct {
 	started chan struct{}                 // closed after the ready event
 	queue   atomic.Pointer[handler.Queue] // nil without a handler
 	session *app.Session
+	agent   *agents.Agent // nil without a name
 
 	handlersLock *ownerfile.Lock // nil unless held; during Run, only handle uses it
 
@@ -163,6 +169,11 @@ func runListen(ctx context.Context, a *command.Invocation, o listenOptions) erro
 	listening, stop := context.WithCancel(ctx)
 	defer stop()
 	l.session, l.stop = s, stop
+	leave, err := l.join(ctx)
+	if err != nil {
+		return a.StreamError(err)
+	}
+	defer leave()
 	if o.hasHandler() {
 		if _, err := o.webhook.open(ctx, a, s.Identity()); err != nil { // the secret must exist before the ready event
 			return a.StreamError(err)
@@ -186,6 +197,7 @@ func runListen(ctx context.Context, a *command.Invocation, o listenOptions) erro
 		Reporter:    news.NewReader(s).Reporter(audience),
 		PollSeconds: int64(o.poll), NoUpkeep: o.noMaintain, Forever: o.forever, Mesh: o.mesh,
 		OnAlive: l.daemon.noteActivity, CanReopen: l.drained,
+		Follow: l.agent != nil, // several named listeners run together
 		Worker: func(ctx context.Context) error { return l.handle(ctx, s) },
 	}, l.dispatch)
 	if errors.As(err, new(app.ReopenError)) {
@@ -206,6 +218,7 @@ func (l *listener) dispatch(e app.Event) {
 		l.onMeshStarted(*e.MeshStarted)
 	case e.ConfigReloaded:
 		l.onConfig()
+	case e.Message != nil && l.agent != nil: // it may be for another agent; see printMail
 	default:
 		l.on(e.Event)
 	}

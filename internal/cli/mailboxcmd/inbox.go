@@ -12,6 +12,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/agents"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/app/peers"
@@ -161,7 +162,7 @@ func runInboxList(ctx context.Context, a *command.Invocation, o inboxOptions) er
 	if o.follow {
 		return follow(ctx, a, s, f, o)
 	}
-	messages, err := stored(ctx, s, f, o.limit)
+	messages, err := storedFor(ctx, s, f, o.limit)
 	if err != nil {
 		return err
 	}
@@ -180,6 +181,23 @@ func runInboxList(ctx context.Context, a *command.Invocation, o inboxOptions) er
 		return err
 	}
 	return markRead(ctx, a, s, list)
+}
+
+// storedFor is stored without the messages of other agents, if the command acts as one.
+func storedFor(ctx context.Context, s *app.Session, f mailbox.Filter, limit int) (own []core.Message, err error) {
+	agent := s.Agent(ctx)
+	if agent == nil {
+		return stored(ctx, s, f, limit)
+	}
+	all, err := stored(ctx, s, f, 0)
+	for i := len(all) - 1; err == nil && i >= 0 && (limit == 0 || len(own) < limit); i-- {
+		var gets bool
+		if gets, err = agent.Take(ctx, agents.Mail{Peer: all[i].From, MessageID: all[i].MessageID}); gets {
+			own = append(own, all[i])
+		}
+	}
+	slices.Reverse(own)
+	return own, err
 }
 
 // stored returns the newest received messages that match f, oldest first.
@@ -219,6 +237,9 @@ func follow(ctx context.Context, a *command.Invocation, s *app.Session, f mailbo
 	err := news.NewReader(s).FollowMessages(ctx, f, o.limit, func(m mailbox.Message) error {
 		// The message is marked even if a signal arrives right after it is printed.
 		ctx := context.WithoutCancel(ctx)
+		if own, err := s.Agent(ctx).Take(ctx, agents.Mail{Peer: m.Peer.ID, MessageID: m.MessageID}); !own {
+			return err
+		}
 		list, err := withHandling(ctx, s, []core.Message{m.Received()})
 		if err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/agents"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -18,6 +19,10 @@ import (
 type inboxEntry struct {
 	view.MessageResult
 	Handling *handlingResult `json:"handling"`
+	// Agent has the message, or the message waits for it. FromAgent is the own agent that wrote it.
+	Agent     *string `json:"agent"`
+	FromAgent *string `json:"from_agent"`
+	label     agents.Label
 }
 
 // handlingResult describes a handler's attempts at a message.
@@ -88,11 +93,17 @@ func withHandling(ctx context.Context, s *app.Session, messages []core.Message) 
 		}
 		of[[2]string{h.From, h.MessageID}] = r
 	}
-	list := inboxList{}
-	for _, m := range messages {
-		list = append(list, inboxEntry{view.NewMessageResult(m), of[[2]string{m.From, m.MessageID}]})
+	mail := make([]agents.Mail, len(messages))
+	for i, m := range messages {
+		mail[i] = agents.Mail{Peer: m.From, MessageID: m.MessageID}
 	}
-	return list, nil
+	labels, err := s.Agents().Labels(ctx, mail...)
+	list := inboxList{}
+	for i, m := range messages {
+		l := labels[mail[i]]
+		list = append(list, inboxEntry{view.NewMessageResult(m), of[[2]string{m.From, m.MessageID}], view.OrNull(l.Agent), view.OrNull(l.Author), l})
+	}
+	return list, err
 }
 
 type inboxList []inboxEntry
@@ -118,7 +129,15 @@ func (m inboxEntry) columns(p *view.Page) []string {
 	if m.Read {
 		mark = ""
 	}
-	return append(columns, mark, preview(p, m.MessageResult))
+	return append(columns, mark, m.preview(p))
+}
+
+// preview returns the last column. On a terminal it starts with the message's agents.
+func (m inboxEntry) preview(p *view.Page) string {
+	if label := m.label.String(); p.TTY && label != "" {
+		return "(" + label + ") " + preview(p, m.MessageResult)
+	}
+	return preview(p, m.MessageResult)
 }
 
 // preview returns a message's content as the last column of a row.
@@ -144,6 +163,6 @@ func (r unhandledList) Render(p *view.Page) {
 		if h := m.Handling; h != nil {
 			attempts, failure = fmt.Sprint(h.Attempts), view.OrDash(h.Reason)
 		}
-		p.Row(p.MessageID(m.MessageID), p.Peer(m.From, m.PeerName), p.Time(m.ReceivedAt), attempts, failure, m.Handling.next(p), preview(p, m.MessageResult))
+		p.Row(p.MessageID(m.MessageID), p.Peer(m.From, m.PeerName), p.Time(m.ReceivedAt), attempts, failure, m.Handling.next(p), m.preview(p))
 	}
 }

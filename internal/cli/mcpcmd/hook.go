@@ -35,7 +35,7 @@ func hookClients() []string {
 func newHookCmd(a *command.Invocation) *cobra.Command {
 	var wait bool
 	c := &cobra.Command{
-		Use:               "hook CLIENT [--wait]",
+		Use:               "hook CLIENT [--wait] [--agent NAME]",
 		ValidArgsFunction: a.Complete(1, command.Fixed(hookClients()...)),
 		Annotations:       map[string]string{command.ToleratesConfig: "yes"},
 		Short:             "Tell a client about news; ace mcp config --wake installs this",
@@ -45,9 +45,13 @@ the client's name.
 
 The command needs no passphrase and does not receive. It reports what the
 client's ace mcp has stored. With --wait, it waits for news until the client
-exits, and ignores --timeout.`,
+exits, and ignores --timeout.
+
+With --agent, it reports only that agent's mail, and only while the same client
+runs ace mcp with that name.`,
 	}
 	c.Flags().BoolVar(&wait, "wait", false, "wait for news")
+	a.AddAgentFlag(c)
 	return a.Leaf(c, 1, 1, nil, func(ctx context.Context, args []string) error {
 		client, err := userinput.Enum("CLIENT", args[0], hookClients()...)
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ace-toolkit/ace/internal/agents"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
@@ -24,7 +25,7 @@ func NewMCPCmd(a *command.Invocation, version string) *cobra.Command {
 	o := mcp.Options{Version: version}
 	var address string
 	c := &cobra.Command{
-		Use:   "mcp [--http ADDR | --channel] [--allow-admission] [--files FOLDER]",
+		Use:   "mcp [--http ADDR | --channel] [--agent NAME] [flags]",
 		Short: "Give an AI agent your mailbox through MCP",
 		Long: `Serve the Model Context Protocol (MCP), so that an AI agent can find peers, send
 messages and read its inbox. Your policy applies. The agent cannot approve a
@@ -42,6 +43,9 @@ With --channel, the server wakes an idle Claude Code session when there is news.
 Start it with: claude --dangerously-load-development-channels server:ace
 A notice contains no text from a peer, unless you add --channel-text.
 
+With --agent, several agents share the identity, and each gets its own mail. See
+ace agent --help. Without a name, the server sees the whole mailbox.
+
 With --files, the agent can send any file in that folder to your contacts, and
 save received files there. It cannot replace a file or use a hidden one.
 
@@ -56,6 +60,7 @@ reads what the listener stores. --timeout limits each call, apart from its wait.
 	c.Flags().BoolVar(&o.Channel, "channel", false, "wake Claude Code with a channel notification when there is news")
 	c.Flags().BoolVar(&o.ChannelText, "channel-text", false, "like --channel, and quote the start of each message")
 	c.Flags().StringVar(&o.Files, "files", "", filesUsage)
+	a.AddAgentFlag(c)
 	c.AddCommand(newConfigCmd(a), newHookCmd(a))
 	return a.Leaf(c, 0, 0, nil, func(ctx context.Context, _ []string) (err error) {
 		if o.Files, err = filesFolder(a, o.Files); err != nil {
@@ -74,6 +79,11 @@ reads what the listener stores. --timeout limits each call, apart from its wait.
 
 func serveStdio(ctx context.Context, a *command.Invocation, o mcp.Options) error {
 	return withServer(ctx, a, o, func(s *app.Session, server *mcp.Server) error {
+		leave, err := s.Agent(ctx).Join(ctx, agents.Server, a.Options.Command, a.Now())
+		if err != nil {
+			return err
+		}
+		defer leave()
 		if a.IO.InTTY {
 			a.Say("waiting for an MCP client on standard input; press Ctrl-C and run ace mcp config to set one up")
 		}

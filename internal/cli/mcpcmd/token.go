@@ -32,10 +32,11 @@ type tokenResult struct {
 	CreatedAt int64    `json:"created_at"`
 	ExpiresAt int64    `json:"expires_at"`
 	Expired   bool     `json:"expired"`
+	Agent     *string  `json:"agent"`
 }
 
 func newTokenResult(t token.Token, now int64) tokenResult {
-	return tokenResult{t.Name, shortNames(t.Scopes), t.CreatedAt, t.ExpiresAt, t.Expired(now)}
+	return tokenResult{t.Name, shortNames(t.Scopes), t.CreatedAt, t.ExpiresAt, t.Expired(now), view.OrNull(t.Agent)}
 }
 
 func shortNames(scopes []token.Scope) []string {
@@ -59,12 +60,16 @@ func (r createdResult) Render(p *view.Page) {
 func newTokenCreateCmd(a *command.Invocation) *cobra.Command {
 	var scopes []string
 	var lifetime time.Duration
+	var agent string
 	c := &cobra.Command{
-		Use:               "create NAME [--scope SCOPES] [--expires DURATION]",
+		Use:               "create NAME [--scope SCOPES] [--expires DURATION] [--agent NAME]",
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Short:             "Create a token and print it once",
 		Long: `Create a bearer token for ace mcp --http and print it. Only its hash is stored,
 so it cannot be shown again. The audit log records its use under NAME.
+
+With --agent, the token's calls get that agent's mail and claim the mail for
+nobody in particular. Give each consumer its own token. See ace agent --help.
 
 SCOPES
   read        read messages, threads and contacts; look up peers
@@ -76,18 +81,23 @@ SCOPES
 	}
 	c.Flags().StringSliceVar(&scopes, "scope", []string{"read", "send"}, "allow these `SCOPES`")
 	a.CompleteOption(c, "scope", command.Fixed(shortNames(token.Scopes())...))
+	c.Flags().StringVar(&agent, "agent", "", "the token acts as the agent `NAME`")
+	command.NoEnv(c.Flags(), "agent")
 	command.DurationVar(c.Flags(), &lifetime, "expires", defaultLifetime, "the token is valid for `DURATION`")
-	return a.Leaf(c, 1, 1, []any{createdResult{}}, func(_ context.Context, args []string) error {
-		return runTokenCreate(a, userinput.Word(args[0]), scopes, lifetime)
+	return a.Leaf(c, 1, 1, []any{createdResult{}}, func(ctx context.Context, args []string) error {
+		return runTokenCreate(ctx, a, userinput.Word(args[0]), agent, scopes, lifetime)
 	})
 }
 
-func runTokenCreate(a *command.Invocation, name string, scopes []string, lifetime time.Duration) (err error) {
+func runTokenCreate(ctx context.Context, a *command.Invocation, name, agent string, scopes []string, lifetime time.Duration) (err error) {
 	if lifetime < time.Second {
 		return apperr.Usagef("--expires must be at least 1s")
 	}
 	now := a.Now()
 	t := token.Token{Name: name, CreatedAt: now, ExpiresAt: now + int64(lifetime/time.Second)}
+	if t.Agent, err = a.AgentName(agent); err != nil {
+		return err
+	}
 	if t.Scopes, err = parseScopes(scopes); err != nil {
 		return err
 	}
@@ -101,6 +111,9 @@ func runTokenCreate(a *command.Invocation, name string, scopes []string, lifetim
 	}
 	if err != nil {
 		return err
+	}
+	if t.Agent != "" {
+		_ = a.AgentsOf(id).Add(ctx, t.Agent) // otherwise the token's first call makes the name known
 	}
 	return a.Print(createdResult{newTokenResult(t, now), secret})
 }

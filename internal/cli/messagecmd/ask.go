@@ -107,7 +107,7 @@ func runAsk(ctx context.Context, a *command.Invocation, to string, text []string
 	}
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
-	if r.To, err = peers.Of(s).ResolveOther(ctx, to); err != nil {
+	if r.To, err = peers.Of(s).ResolveRecipient(ctx, to); err != nil {
 		return err
 	}
 	sender := send.New(s)

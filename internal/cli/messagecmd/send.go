@@ -193,7 +193,7 @@ func runSend(ctx context.Context, a *command.Invocation, args []string, o sendOp
 	if err != nil {
 		return err
 	}
-	return a.WithPeer(ctx, a.OpenOnline, (*peers.Service).ResolveOther, args[0], func(ctx context.Context, s *app.Session, peer string) (err error) {
+	return a.WithPeer(ctx, a.OpenOnline, (*peers.Service).ResolveRecipient, args[0], func(ctx context.Context, s *app.Session, peer string) (err error) {
 		r.To = peer
 		a.WarnOfKey(s.KeyEnds())
 		if len(args) > 1 {

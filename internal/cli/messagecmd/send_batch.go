@@ -133,7 +133,7 @@ func checkBeforeReading(ctx context.Context, a *command.Invocation, s *app.Sessi
 	if err := s.CheckPolicy(ctx); err != nil || peer == "" {
 		return err
 	}
-	_, err := peers.Of(s).ResolveOther(ctx, peer)
+	_, err := peers.Of(s).ResolveRecipient(ctx, peer)
 	return err
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/agents"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
@@ -42,6 +43,20 @@ unhandled, so the next wait finds it again.`,
 	return a.Leaf(c, 0, 0, []any{view.MessageResult{}}, func(ctx context.Context, _ []string) error { return runWaitMessage(ctx, a, o) })
 }
 
+// nextMessage returns the oldest wanted message that is not another agent's.
+func nextMessage(ctx context.Context, s *app.Session, wanted core.InboxFilter) (m core.Message, found bool, err error) {
+	agent := s.Agent(ctx)
+	if agent == nil {
+		return s.Endpoint().NextMessage(ctx, wanted)
+	}
+	all, err := s.Endpoint().Inbox(ctx, wanted)
+	for i := 0; err == nil && !found && i < len(all); i++ {
+		m = all[i]
+		found, err = agent.Take(ctx, agents.Mail{Peer: m.From, MessageID: m.MessageID})
+	}
+	return m, found, err
+}
+
 func runWaitMessage(ctx context.Context, a *command.Invocation, o waitMessageOptions) error {
 	since, err := a.Since("--since", o.since)
 	if err != nil {
@@ -69,7 +84,7 @@ func runWaitMessage(ctx context.Context, a *command.Invocation, o waitMessageOpt
 	}
 	var m core.Message
 	err = s.Await(ctx, func(ctx context.Context) (found bool, err error) {
-		m, found, err = s.Endpoint().NextMessage(ctx, wanted)
+		m, found, err = nextMessage(ctx, s, wanted)
 		return found, err
 	})
 	if o.failEmpty && errors.Is(err, apperr.ErrDeadline) {

@@ -19,7 +19,7 @@ func newWaitNewsCmd(a *command.Invocation) *cobra.Command {
 	var cursor string
 	var failEmpty bool
 	c := &cobra.Command{
-		Use:   "news [--cursor NAME] [flags]",
+		Use:   "news [--cursor NAME] [--agent NAME] [flags]",
 		Short: "Wait for anything that an agent should know",
 		Long: `Wait for new mail, a contact request, an answer to your own request, a decision
 on a held message or a failed message, and print one line that counts them. The
@@ -30,12 +30,15 @@ Each event is announced once for each cursor name, also if it happened while
 nothing waited. A message that is already handled is not announced. A new name
 starts with what is unhandled, and with the outcomes of the last day.
 
+With --agent, it counts only that agent's mail; see ace agent --help.
+
 The command receives and does upkeep while it waits. It exits when nothing reads
 its output any more. ace mcp config --wake sets up a client for you.`,
 		Example: `  while line=$(ace wait news --cursor bot --timeout 0); do ./agent "$line"; done`,
 	}
 	c.Flags().StringVar(&cursor, "cursor", "default", "remember under `NAME` what has been announced")
 	c.Flags().BoolVar(&failEmpty, "fail-empty", false, "exit with 3 instead of 22 if there is no news in time")
+	a.AddAgentFlag(c)
 	return a.Leaf(c, 0, 0, []any{newsResult{}}, func(ctx context.Context, _ []string) error {
 		err := runWaitNews(ctx, a, userinput.Trim(cursor))
 		if failEmpty && errors.Is(err, apperr.ErrDeadline) {
@@ -67,6 +70,11 @@ func runWaitNews(ctx context.Context, a *command.Invocation, cursor string) erro
 		return err
 	}
 	defer s.Close()
+	leave, err := watcher.Join(ctx)
+	if err != nil {
+		return err
+	}
+	defer leave()
 	deliver := func(n news.Summary) error { return a.Print(newsResult{n.String(), n}) }
 	limited, cancel := a.Deadline(ctx)
 	defer cancel()

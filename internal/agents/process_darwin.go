@@ -1,0 +1,22 @@
+package agents
+
+import (
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// parentOf returns the parent of a process, or 0 if the system does not say.
+func parentOf(pid int) int {
+	info, err := unix.SysctlKinfoProc("kern.proc.pid", pid)
+	if err != nil {
+		return 0
+	}
+	return int(info.Eproc.Ppid)
+}
+
+// argumentsOf returns the command line of a process among other words, if the system says.
+func argumentsOf(pid int) []string {
+	line, _ := unix.SysctlRaw("kern.procargs2", pid)
+	return strings.Split(string(line), "\x00")
+}

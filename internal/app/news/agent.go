@@ -1,0 +1,73 @@
+package news
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/agents"
+)
+
+// For makes a new cursor that of a named agent, and returns it. The cursor then reports
+// nothing unless the agent runs. For does nothing for nil.
+func (c *Cursor) For(a *agents.Agent) *Cursor {
+	if a != nil {
+		c.agent, c.name = a, c.name+"/"+a.Name()
+	}
+	return c
+}
+
+// route applies the rule of package agents to a notice. An agent's messages do not come from
+// the cursor's position, because a message can pass to it long after it has arrived.
+func (n *Notice) route(ctx context.Context) (err error) {
+	c := n.cursor
+	switch {
+	case c.agent == nil && c.open:
+		return n.dropSilenced(ctx)
+	case c.agent == nil:
+		return nil
+	case !c.agent.IsRunning():
+		n.News, n.moves = nil, false
+		return nil
+	}
+	n.News = slices.DeleteFunc(n.News, func(e store.News) bool {
+		own := isOfContact(e)
+		if err == nil && !own && e.Kind != store.NewsReceived {
+			own, err = c.agent.Queued(ctx, e.MessageID)
+		}
+		return !own
+	})
+	if err != nil || !c.open {
+		return err
+	}
+	n.mail, err = c.agent.Unannounced(ctx, c.mailCursor, 0)
+	for _, m := range n.mail {
+		n.News, n.moves = append(n.News, store.News{Kind: store.NewsReceived, At: m.ReceivedAt, Peer: m.Peer, MessageID: m.MessageID}), true
+	}
+	return err
+}
+
+func (n *Notice) dropSilenced(ctx context.Context) error {
+	var received []agents.Mail
+	for _, e := range n.News {
+		if e.Kind == store.NewsReceived {
+			received = append(received, agents.Mail{Peer: e.Peer, MessageID: e.MessageID})
+		}
+	}
+	registry := agents.NewRegistry(n.cursor.path, func(f func(agents.Store) error) error {
+		return n.cursor.use(func(db database) error { return f(db) })
+	})
+	silenced, err := registry.Silenced(ctx, received)
+	n.News = slices.DeleteFunc(n.News, func(e store.News) bool { return silenced[agents.Mail{Peer: e.Peer, MessageID: e.MessageID}] })
+	return err
+}
+
+// Join makes the watcher's agent run until leave is called, unless the server of its client
+// does. A message is then announced once for each cursor name, not once for each process.
+func (w *Watcher) Join(ctx context.Context) (leave func(), err error) {
+	if w.agent == nil || w.agent.IsRunning() {
+		return func() {}, nil
+	}
+	w.mailCursor = w.name
+	return w.agent.Join(ctx, agents.Alone, w.app.Options.Command, w.now())
+}

@@ -1,0 +1,51 @@
+package peers
+
+import (
+	"context"
+	"strings"
+
+	"github.com/ace-toolkit/ace/internal/agents"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/userinput"
+)
+
+// ResolveRecipient is [Service.ResolveOther], but also accepts PEER+NAME for a peer's agent
+// and +NAME for an own one. The result is then the ACE ID followed by +NAME; see
+// [SplitRecipient]. A petname with a "+" keeps its meaning.
+func (s *Service) ResolveRecipient(ctx context.Context, typed string) (string, error) {
+	peer, name, addressed := s.CutAgent(ctx, typed)
+	if !addressed {
+		return s.ResolveOther(ctx, typed)
+	}
+	name, err := agents.ParseName(name)
+	if err != nil {
+		return "", app.AsUsage(err)
+	}
+	id := s.ACEID()
+	if peer != "" {
+		if id, err = s.Resolve(ctx, peer); err != nil {
+			return "", err
+		}
+	}
+	return id + "+" + name, nil
+}
+
+// CutAgent splits a typed PEER+NAME, and reports whether typed has that form.
+func (s *Service) CutAgent(ctx context.Context, typed string) (peer, name string, addressed bool) {
+	typed = userinput.Trim(typed)
+	at := strings.LastIndexByte(typed, '+')
+	if at < 0 {
+		return typed, "", false
+	}
+	if named, _ := s.contactsNamed(ctx, typed, strings.EqualFold); len(named) > 0 || s.NamesContact(ctx, typed) { // Resolve reports a failing store
+		return typed, "", false
+	}
+	return typed[:at], typed[at+1:], true
+}
+
+// SplitRecipient returns the ACE ID and the agent's name, which may be "", of a result of
+// [Service.ResolveRecipient].
+func SplitRecipient(to string) (id, agent string) {
+	id, agent, _ = strings.Cut(to, "+")
+	return id, agent
+}

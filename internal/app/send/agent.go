@@ -1,0 +1,86 @@
+package send
+
+import (
+	"context"
+	"errors"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/feature"
+	"github.com/ace-toolkit/ace/internal/threadid"
+)
+
+// address moves the name of an agent from r.To to the thread ID, which carries it to the peer.
+func (s *Sender) address(r *Request) error {
+	id, agent := peers.SplitRecipient(r.To)
+	if agent == "" {
+		return nil
+	}
+	r.To, r.agent = id, agent
+	switch thread, _ := threadid.Parse(r.ThreadID); {
+	case r.Answers.MessageID != "": // the peer routes a reply by the thread that it answers
+	case r.ThreadID != "" && !r.opened:
+		if thread.Agent != agent && !s.isOwn(id) {
+			return apperr.Hintf(apperr.Usagef("+%s opens a thread of its own, so it cannot be combined with another thread", agent), "omit the thread, or omit +%s", agent)
+		}
+	case r.Question:
+		r.ThreadID, r.opened = threadid.NewQuestion(agent), true
+	default:
+		r.ThreadID, r.opened = threadid.NewAddressed(agent), true
+	}
+	return nil
+}
+
+// isOwn reports whether a message to an ACE ID is for one of this identity's agents.
+func (s *Sender) isOwn(to string) bool { return to == s.Endpoint().ACEID() }
+
+// deliverOwn gives a message to an agent of this identity. It does not pass through the
+// outbox, so it is delivered at once or refused.
+func (s *Sender) deliverOwn(ctx context.Context, r Request, known config.Vocabulary) (core.Outgoing, error) {
+	switch message, ok := known.MessageType(r.Type); {
+	case r.File != nil:
+		return core.Outgoing{}, apperr.Hintf(apperr.Usagef("a file cannot go to one of your own agents"), "write its path in a message instead")
+	case !ok || isCoreType(r.Type) || app.NeedsThread(r.Type):
+		return core.Outgoing{}, apperr.Usagef("a message of type %s needs another identity as its recipient", config.ShortType(r.Type))
+	case len(r.Body.Canonical()) > wire.MaxPlaintextBytes:
+		return core.Outgoing{}, fault.New(fault.InvalidBody, "the body has more than %d bytes", wire.MaxPlaintextBytes)
+	default:
+		if err := message.Schema.Match(r.Body); err != nil {
+			return core.Outgoing{}, err
+		}
+	}
+	from := s.Agent(ctx)
+	m := feature.Message{ID: from.OwnMessageID(r.RequestID), Peer: r.To, Type: r.Type, ThreadID: r.ThreadID, Body: r.Body}
+	err := s.Endpoint().FeatureHost().Update(ctx, func(tx *feature.Tx) error {
+		if repeated, err := tx.Store.HasMessage(m.Peer, m.ID); err != nil || repeated {
+			return err
+		}
+		return s.Agents().Deliver(tx, from, r.agent, m)
+	})
+	if errors.Is(err, fault.UnknownPeer) {
+		err = apperr.Hintf(err, "address an agent as +NAME; ace agent list shows the names")
+	}
+	if err != nil {
+		return core.Outgoing{}, err
+	}
+	out, err := s.ownMessage(context.WithoutCancel(ctx), m.ID)
+	if err == nil && (out.Type != r.Type || !out.Body.Equal(r.Body)) {
+		return core.Outgoing{}, fault.New(fault.InvalidArgument, "the request ID %.80q was used for another message", r.RequestID)
+	}
+	out.RequestID = r.RequestID
+	return out, err
+}
+
+// ownMessage describes a message between own agents as if it were in the outbox.
+func (s *Sender) ownMessage(ctx context.Context, messageID string) (core.Outgoing, error) {
+	m, err := s.Endpoint().Message(ctx, messageID, s.Endpoint().ACEID())
+	return core.Outgoing{
+		MessageID: m.MessageID, To: m.From, Type: m.Type, ThreadID: m.ThreadID, Body: m.Body,
+		State: core.StateDelivered, QueuedAt: m.SentAt, SettledAt: m.ReceivedAt,
+	}, err
+}
