@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/lockname"
 	"github.com/ace-toolkit/ace/internal/receiver"
 	"github.com/ace-toolkit/ace/internal/spelling"
 	"github.com/ace-toolkit/ace/keystore"
@@ -190,4 +191,4 @@ const ReceiveLock = receiver.ReceiveLock
 
 // HandlersLock is the suffix of the lock file held by the process that runs
 // handlers.
-const HandlersLock = "-handlers.lock"
+const HandlersLock = lockname.Handlers

@@ -30,7 +30,7 @@ func (a *App) Locks(name string) []LockFile {
 		LockFile{"priority in receiving", in(StoreFile + receiver.PriorityLock)},
 		LockFile{"receiving", in(StoreFile + receiver.ReceiveLock)},
 		LockFile{"the mesh node", in("mesh.lock")},
-		LockFile{"the audit journal", in(StoreFile + "-audit.lock")},
+		LockFile{"the audit journal", in(StoreFile + lockname.Audit)},
 		LockFile{"announcing news", in(StoreFile + lockname.News)},
 		LockFile{"desktop notifications", in(StoreFile + lockname.NotifyDesktop)},
 		LockFile{"posting to notify.url", in(StoreFile + lockname.NotifyURL)},

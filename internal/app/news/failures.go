@@ -21,8 +21,8 @@ import (
 const (
 	// maxFailureLines is how many failures are described before the rest are counted.
 	maxFailureLines = 3
-	// fetchGraceSeconds lets a session that starts fetch the receipts of overdue messages
-	// before it reports them.
+	// fetchGraceSeconds is the time to fetch receipts at start-up, so that a delivered
+	// message is not reported as expired.
 	fetchGraceSeconds = 3
 	// overdueCheck is how often a session whose store does not change looks for failures.
 	overdueCheck = time.Minute
