@@ -22,7 +22,7 @@ func TestFailuresStayUntilOpenedAndExpiredMessageIsRetried(t *testing.T) {
 	})
 	p := startInPTY(t, environment(s.Dir), "ace", "--as", "alice", "tui").see("[S 2 more] Message " + id[:8] + " to bob expired")
 	p.press("4").see("y retry").press("y").see("Retried").resize(100, 30).see("[S 2 more]") // keys do not remove it
-	p.press("S").see(id[:8]+" to bob expired", "1a2b3c4d to bob was rejected", "contact with bob has lapsed").press(ctrlC).exits()
+	p.press("S").see(id[:8]+" to bob expired", "A message to bob was rejected", "contact with bob has lapsed").press(ctrlC).exits()
 	if got := s.Must("--as", "bob", "wait", "message", "--jq", ".untrusted.body.message"); got != "important" {
 		t.Errorf("bob received %q", got)
 	}
