@@ -54,6 +54,7 @@ type Outgoing struct {
 	PeerName      string
 	Type          string
 	ThreadID      string
+	InReplyTo     string     // the received message that this one answers, or ""; see [Message.Reply]
 	Body          wire.Value // null if Damaged
 	RequestID     string
 	State         string
@@ -272,7 +273,7 @@ func (e *Endpoint) listOutgoing(ctx context.Context, read func(*store.Tx) ([]sto
 			if entry.Control {
 				continue
 			}
-			out, err := outgoingOf(asOf(entry, postponed, now), names[entry.Peer])
+			out, err := linkedOutgoingOf(tx, asOf(entry, postponed, now), names[entry.Peer])
 			if err != nil {
 				return err
 			}
@@ -351,7 +352,16 @@ func namedOutgoing(tx *store.Tx, entry store.OutboxEntry) (Outgoing, error) {
 	if err != nil {
 		return Outgoing{}, err
 	}
-	return outgoingOf(entry, name)
+	return linkedOutgoingOf(tx, entry, name)
+}
+
+// linkedOutgoingOf is outgoingOf with the message that entry answers.
+func linkedOutgoingOf(tx *store.Tx, entry store.OutboxEntry, name string) (Outgoing, error) {
+	out, err := outgoingOf(entry, name)
+	if err == nil {
+		out.InReplyTo, err = tx.InReplyTo(entry.Peer, entry.ThreadID, store.FromSelf)
+	}
+	return out, err
 }
 
 func outgoingOf(entry store.OutboxEntry, name string) (Outgoing, error) {

@@ -69,7 +69,7 @@ func toolOperation(t tool) object {
 			parameters[i].about = "Size of the result; by default it has no limit."
 		}
 	}
-	result, ok := map[string]string{"ace_identity": "Identity", "ace_send": "Outgoing", "ace_inbox": "Inbox", "ace_outbox": "Outbox"}[t.name]
+	result, ok := map[string]string{"ace_identity": "Identity", "ace_send": "Outgoing", "ace_ask": "Question", "ace_inbox": "Inbox", "ace_outbox": "Outbox"}[t.name]
 	if !ok {
 		result = "Result"
 	}
@@ -158,7 +158,7 @@ func resultSchemas() object {
 	const (
 		common   = "untrusted:strings unread?:integer? relayState?:string timedOut?:boolean "
 		names    = "name:string? handle:string? displayName?:string? "
-		outgoing = names + "messageId:string to:string type:string threadId:string? status:string state:string attempts:integer " +
+		outgoing = names + "messageId:string to:string type:string threadId:string? inReplyTo:string? status:string state:string attempts:integer " +
 			"queuedAt:integer nextAttemptAt:integer? reason:string? lastError:string? remoteCode:string? secret?:string "
 	)
 	failure := record("code:string message:string hint:string retryable:boolean reason?:string retryAfterSeconds?:integer", nil)
@@ -177,9 +177,10 @@ func resultSchemas() object {
 		"Event":    event,
 		"Identity": record(common+"aceId:string handle:string? relay:string contact:string pendingMessages:integer awaitingApproval:integer contactRequests:integer keyExpiresAt:integer?", nil),
 		"Outgoing": record(common+outgoing+"acked?:boolean", nil),
-		"Message": record(names+"messageId:string direction:string type:string threadId:string? body:object? "+
+		"Message": record(names+"messageId:string direction:string type:string threadId:string? inReplyTo:string? body:object? "+
 			"from?:string sentAt?:integer receivedAt?:integer read?:boolean to?:string queuedAt?:integer state?:string", nil),
-		"Inbox":  record(common+"cursor?:string? acked?:integer", object{"messages": arrayOf(reference("Message"))}),
-		"Outbox": record(common+"cursor?:string? relayed?:integer", object{"messages": arrayOf(record(outgoing+"body:object?", nil))}),
+		"Question": record(common+outgoing+"next?:string", object{"answer": orNull(reference("Message"))}),
+		"Inbox":    record(common+"cursor?:string? acked?:integer", object{"messages": arrayOf(reference("Message"))}),
+		"Outbox":   record(common+"cursor?:string? relayed?:integer", object{"messages": arrayOf(record(outgoing+"body:object?", nil))}),
 	}
 }

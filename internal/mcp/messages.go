@@ -31,7 +31,8 @@ func (c *call) describeBody(entry object, body wire.Value) []byte {
 // [call.describeBody].
 func (c *call) describeMessage(ctx context.Context, m mailbox.Message) (entry object, body []byte) {
 	entry = object{"messageId": m.MessageID, "type": m.Type, "threadId": view.OrNull(m.ThreadID)}
-	if m.Outgoing {
+	answered, _ := c.session.Mailbox().InReplyTo(ctx, m) // the action may have taken effect
+	if entry["inReplyTo"] = view.OrNull(answered); m.Outgoing {
 		entry["direction"], entry["to"], entry["queuedAt"], entry["state"] = "out", m.Peer.ID, m.At, m.State
 	} else {
 		entry["direction"], entry["from"], entry["sentAt"], entry["receivedAt"], entry["read"] = "in", m.Peer.ID, m.SentAt, m.At, m.Handled

@@ -24,7 +24,7 @@ func statusOf(state string) string {
 
 func (c *call) describeOutgoing(ctx context.Context, o core.Outgoing) object {
 	entry := c.withNames(ctx, object{
-		"messageId": o.MessageID, "to": o.To, "type": o.Type, "threadId": view.OrNull(o.ThreadID),
+		"messageId": o.MessageID, "to": o.To, "type": o.Type, "threadId": view.OrNull(o.ThreadID), "inReplyTo": view.OrNull(o.InReplyTo),
 		"status": statusOf(o.State), "state": o.State, "attempts": o.Attempts, "queuedAt": o.QueuedAt, "nextAttemptAt": view.TimeOrNull(o.NextAttemptAt),
 		"reason": view.OrNull(o.Reason), "lastError": view.OrNull(o.LastError), "remoteCode": view.OrNull(o.RemoteCode),
 	}, o.To)

@@ -3,6 +3,7 @@ package view
 import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/threadid"
 )
 
 // OutgoingResult is one entry of the outbox.
@@ -11,6 +12,7 @@ type OutgoingResult struct {
 	To            string  `json:"to"`
 	PeerName      *string `json:"peer_name"`
 	ThreadID      *string `json:"thread_id"`
+	InReplyTo     *string `json:"in_reply_to"` // the received message that this one answers
 	Type          string  `json:"type"`
 	State         string  `json:"state"`
 	Attempts      int     `json:"attempts"`
@@ -37,7 +39,7 @@ func NewOutgoingResult(o core.Outgoing) OutgoingResult {
 		o.HeldUntil = 0
 	}
 	return OutgoingResult{
-		MessageID: o.MessageID, To: o.To, PeerName: OrNull(o.PeerName), ThreadID: OrNull(o.ThreadID), Type: o.Type,
+		MessageID: o.MessageID, To: o.To, PeerName: OrNull(o.PeerName), ThreadID: OrNull(o.ThreadID), InReplyTo: OrNull(o.InReplyTo), Type: o.Type,
 		State: o.State, Reason: OrNull(o.Reason), HeldAt: TimeOrNull(o.HeldAt), ApprovalEnds: TimeOrNull(o.HeldUntil), Attempts: o.Attempts, Relay: OrNull(o.Relay), QueuedAt: o.QueuedAt,
 		NextAttemptAt: TimeOrNull(o.NextAttemptAt), ExpiresAt: TimeOrNull(o.ExpiresAt), SettledAt: TimeOrNull(o.SettledAt),
 		RemoteCode: OrNull(o.RemoteCode), LastError: OrNull(o.LastError), RequestID: OrNull(o.RequestID), Damaged: o.Damaged, Secret: o.Secret,
@@ -77,7 +79,7 @@ func (r OutgoingResult) Render(p *Page) {
 			p.Line("next attempt %s, by ace pull or ace listen", p.At(*r.NextAttemptAt))
 		}
 	}
-	if r.ThreadID != nil {
+	if r.ThreadID != nil && (r.InReplyTo == nil || *r.ThreadID != threadid.Reply(*r.InReplyTo)) { // that thread only names the message
 		p.Line("on thread %s", termtext.Line(*r.ThreadID))
 	}
 }

@@ -102,8 +102,7 @@ func (c *Cursor) Peek(ctx context.Context) (*Notice, error) {
 }
 
 func (c *Cursor) peek(ctx context.Context) (*Notice, error) {
-	n := &Notice{cursor: c}
-	err := c.use(func(db database) error { return db.View(ctx, n.read) })
+	n, err := c.readUnawaited(ctx)
 	if err != nil || c.Filter == nil {
 		return n, err
 	}

@@ -31,3 +31,21 @@ func TestToolListStaysSmall(t *testing.T) {
 		t.Error("shorten the descriptions")
 	}
 }
+
+func TestEveryReplyNamesItsMessage(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewPair(t)
+	alice, bob := stdioAgent(p, "alice"), stdioAgent(p, "bob")
+	from := alice.call("ace_identity", nil).at("aceId")
+	for way, answer := range map[string]func(id string){
+		"tool":    func(id string) { bob.call("ace_send", with(textTo(from, "yes"), "replyTo", id)) },
+		"command": func(id string) { p.Must("--as", "bob", "reply", id, "yes") },
+		"file":    func(id string) { p.Must("--as", "bob", "reply", id, "--file", p.Write("yes.txt", "yes")) },
+	} {
+		id := alice.call("ace_send", with(textTo(p.Bob, way), "waitSeconds", 55), "state", "delivered").at("messageId")
+		answer(id)
+		got := alice.call("ace_inbox", object{"waitSeconds": 55}, "messages.#", "1", "messages.0.inReplyTo", id)
+		p.Says(0, id, "--as", "alice", "inbox", "list", "--thread", got.at("messages.0.threadId"), "--jq", ".[0].in_reply_to")
+		p.Must("--as", "alice", "ack", got.at("messages.0.messageId"))
+	}
+}

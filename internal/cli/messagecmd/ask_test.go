@@ -105,6 +105,21 @@ func TestAskReportsAHeldQuestionAndItsDenial(t *testing.T) {
 	}
 }
 
+func TestAnAwaitedAnswerWakesNoAgent(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewPair(t)
+	p.Must("--as", "alice", "wait", "news", "--cursor", "c") // the accepted contact request
+	news := p.Launch(nil, "ace", "--as", "alice", "wait", "news", "--cursor", "c", "--timeout", "0", "--jq", ".messages, .denied")
+	finish, id, _ := askBob(p, "ready?")
+	p.Must("--as", "bob", "reply", id, "answer")
+	finish(0)
+	p.Env["ACE_CONFIG"] = p.Write("ask.toml", `policy.rules = [{ do = "ask" }]`)
+	p.Must("--as", "alice", "outbox", "deny", p.Send("other news"))
+	if news.Ends(0); news.Out.String() != "0\n1\n" {
+		t.Errorf("the notice counts these messages and denials: %q", news.Out)
+	}
+}
+
 func TestHandlerDoesNotGetAnAwaitedAnswer(t *testing.T) {
 	t.Parallel()
 	p := clitest.NewPair(t)
