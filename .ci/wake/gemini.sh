@@ -16,7 +16,7 @@ armed=0
 arm() {
   local command
   no_watcher || return 0
-  command=$(grep -o 'exactly this command: [^"<]*--wait' "$T/wire.jsonl" | head -n 1)
+  command=$(grep -o 'exactly this command: [^"<]*--wait --agent [a-z]*' "$T/wire.jsonl" | head -n 1)
   sleep 2
   say watch "ARMED-$((++armed))" "$(jq -cn --arg command "${command#*: }" '{tool: "run_shell_command", args: {command: $command, is_background: true}}')"
 }

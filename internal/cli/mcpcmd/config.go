@@ -20,13 +20,14 @@ type configOptions struct {
 	address, file    string
 	write, remove    bool
 	wake, unattended bool
+	unnamed          bool
 	serverFlags
 }
 
 // serverFlags are the flags of ace mcp that the settings pass on.
 type serverFlags struct {
 	admission, channel, channelText bool
-	files                           string
+	files, agent                    string
 }
 
 func (f serverFlags) words() (words []string) {
@@ -42,7 +43,7 @@ func (f serverFlags) words() (words []string) {
 	if f.files != "" {
 		words = append(words, "--files", f.files)
 	}
-	return words
+	return append(words, clientconfig.AgentFlag(f.agent)...)
 }
 
 func newConfigCmd(a *command.Invocation) *cobra.Command {
@@ -66,6 +67,10 @@ policy.secrets has no value, it becomes ask.
 news starts a turn in an idle session and reaches a busy one. If your policy has
 no budget, it sets one, so that two agents cannot answer each other forever.
 
+The agent has the name of the project folder in which claude-code, codex, gemini
+or opencode runs, and otherwise that of its client. --agent gives it another.
+With --unnamed, it has no name and sees the whole mailbox.
+
 --unattended lets the client call the tools without asking. The agent can then
 read all your mail and write to any contact, within your policy.
 
@@ -84,6 +89,9 @@ then reads its token from the variable ` + clientconfig.TokenVariable + `.`,
 	f.StringVar(&o.file, "settings-file", "", "with --write or --remove, change `FILE` instead of the client's usual file")
 	f.StringVar(&o.address, "http", "", "connect to the server at `ADDR`")
 	f.BoolVar(&o.admission, "allow-admission", false, admissionUsage)
+	f.StringVar(&o.agent, "agent", "", "give the agent this `NAME`; . is that of the project folder")
+	command.NoEnv(f, "agent")
+	f.BoolVar(&o.unnamed, "unnamed", false, "give the agent no name, so that it sees the whole mailbox")
 	f.StringVar(&o.files, "files", "", filesUsage)
 	f.BoolVar(&o.channel, "channel", false, "start the server with --channel (claude-code only)")
 	f.BoolVar(&o.channelText, "channel-text", false, "start the server with --channel-text (claude-code only)")
@@ -120,6 +128,9 @@ func runConfig(ctx context.Context, a *command.Invocation, typed string, o confi
 	if o.files, err = filesFolder(a, o.files); err != nil {
 		return err
 	}
+	if o.agent, err = agentFor(a, client, o); err != nil {
+		return err
+	}
 	setup := clientconfig.Setup{Unattended: o.unattended}
 	if setup.Server, err = serverFor(a, client, o); err != nil {
 		return err
@@ -128,12 +139,16 @@ func runConfig(ctx context.Context, a *command.Invocation, typed string, o confi
 		if setup.Hook, err = watcherFor(a, name); err != nil {
 			return err
 		}
+		setup.Hook.Agent = o.agent
 		if err := client.CheckText(setup.Hook.Args); err != nil {
 			return err
 		}
 	}
 	if o.write { // without it, the output stays one document that other clients can use
 		setup.Shell = map[string]string{app.SenderVariable: string(policy.Agent)}
+		if o.agent != "" {
+			setup.Shell[app.AgentVariable] = o.agent
+		}
 		return writeSettings(ctx, a, client, setup)
 	}
 	for _, edit := range client.Install(setup) {
@@ -150,6 +165,24 @@ func runConfig(ctx context.Context, a *command.Invocation, typed string, o confi
 		}
 	}
 	return nil
+}
+
+// agentFor returns the value of --agent for the settings. It keeps a ".", because one file of
+// settings can serve several projects.
+func agentFor(a *command.Invocation, client clientconfig.Client, o configOptions) (string, error) {
+	switch {
+	case o.unnamed && o.agent != "":
+		return "", apperr.Usagef("give --agent or --unnamed, not both")
+	case o.address != "" && o.agent != "":
+		return "", apperr.Hintf(apperr.Usagef("with --http, the token has the agent's name"), "omit --agent, and give it to ace token create")
+	case o.address != "", o.unnamed:
+		return "", nil
+	case o.agent == "":
+		return client.DefaultAgent(), nil
+	case userinput.Trim(o.agent) == app.ProjectAgent:
+		return app.ProjectAgent, nil
+	}
+	return a.AgentName(o.agent)
 }
 
 // watcherFor returns the command that waits for a client's news. OpenClaw starts a server only

@@ -84,3 +84,33 @@ func TestPersonalPathsStayOutOfARepository(t *testing.T) {
 		t.Errorf("no warning: %s", said)
 	}
 }
+
+func TestSettingsNameTheAgent(t *testing.T) {
+	t.Parallel()
+	s := clitest.BesideRelay(t)
+	for _, c := range []struct {
+		args, want []string
+	}{
+		{[]string{"claude-code", "--wake"}, []string{`"--agent","."`, "--wait--agent.>&2", `"ACE_AGENT":"."`}},
+		{[]string{"codex", "--wake", "--agent", "backend"}, []string{`"--agent","backend"`, "--wait--agentbackend||", `ACE_AGENT="backend"`}},
+		{[]string{"gemini", "--wake"}, []string{`"--agent","."`, "--agent.||", "--wait)"}},
+		{[]string{"opencode", "--wake"}, []string{`"--wait","--agent","."`, `"ACE_AGENT":"."`}},
+		{[]string{"openclaw", "--wake"}, []string{`"--agent","openclaw"],"env"`, `"ACE_AGENT":"openclaw"`}},
+		{[]string{"cursor"}, []string{`"--agent","cursor"`}},
+		{[]string{"claude-code", "--wake", "--unnamed"}, nil},
+	} {
+		dir := t.TempDir()
+		s.Must(append([]string{"mcp", "config", "--write", "--settings-file", filepath.Join(dir, "settings")}, c.args...)...)
+		written := fmt.Sprint(filesIn(t, dir))
+		for _, want := range c.want {
+			if !strings.Contains(written, want) {
+				t.Errorf("%q: no %s in %s", c.args, want, written)
+			}
+		}
+		if c.want == nil && (strings.Contains(written, "--agent") || strings.Contains(written, "ACE_AGENT")) {
+			t.Errorf("%q: a name in %s", c.args, written)
+		}
+	}
+	s.Says(apperr.ExitUsage, "ace token create", "mcp", "config", "--http", "127.0.0.1:8765", "--agent", "backend")
+	s.Says(apperr.ExitUsage, "name", "mcp", "config", "--agent", "a;b")
+}

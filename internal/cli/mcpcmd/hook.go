@@ -128,6 +128,7 @@ func (h hook) addContext(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		watcher.Agent = h.a.Options.Agent
 		return add("To be told when your ACE mailbox has news, call run_shell_command with is_background true and exactly this command: " + watcher.Waiting())
 	}
 	_, err = h.watcher.Announce(ctx, func(n news.Summary) error { return add(n.String()) })

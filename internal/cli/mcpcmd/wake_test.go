@@ -91,10 +91,11 @@ func TestRemoveUndoesWake(t *testing.T) {
 	}
 }
 
-// installedHook sets bob up for a client, and returns a hook as that client runs it.
+// installedHook sets bob up for a client, and returns a hook as that client runs it. The
+// agent has no name, because the hook of a named one reports nothing without its server.
 func installedHook(p *clitest.Pair, client, file, hookFile, event string, env ...string) func() (*exec.Cmd, *clitest.LockedBuffer) {
 	env = append(env, "PATH="+os.Getenv("PATH"), "HOME="+p.Dir)
-	write := exec.Command("ace", "--as", "bob", "mcp", "config", client, "--wake", "--write", "--settings-file", p.Path(file))
+	write := exec.Command("ace", "--as", "bob", "mcp", "config", client, "--unnamed", "--wake", "--write", "--settings-file", p.Path(file))
 	write.Env = env
 	clitest.Must(p.T, write.Run())
 	var settings struct {

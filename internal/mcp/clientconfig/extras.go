@@ -153,7 +153,7 @@ func (c Client) pluginEdit(wanted bool, file string, source []byte, value any) E
 func (c Client) openCodeExtras(s Setup) []Edit {
 	var watcher []string
 	if s.Hook != nil {
-		watcher = append(slices.Clone(s.Hook.Args), WaitFlag)
+		watcher = slices.Concat(s.Hook.Args, []string{WaitFlag}, AgentFlag(s.Hook.Agent))
 	}
 	return []Edit{
 		jsonEdit(c.File, func(root node) error {
@@ -193,7 +193,7 @@ func (c Client) openClawExtras(s Setup) []Edit {
 	wake := s.Hook != nil
 	var watcher object
 	if wake {
-		watcher = object{"command": s.Hook.Args, "env": s.Hook.Env}
+		watcher = object{"command": slices.Concat(s.Hook.Args, AgentFlag(s.Hook.Agent)), "env": s.Hook.Env}
 	}
 	return []Edit{
 		shellEdit(c.File, s, "env", "vars"),

@@ -11,6 +11,8 @@ type Hook struct {
 	Args  []string          // the program and its arguments
 	Shell string            // the same, quoted for a shell
 	Env   map[string]string // variables that it needs; only OpenClaw has any
+	// Agent is the value of --agent, or "". It needs no quoting.
+	Agent string
 }
 
 // hookWords and the client's name identify a hook of ace.
@@ -26,7 +28,20 @@ const watchSeconds = 2_000_000
 type object = map[string]any
 
 // Waiting returns the shell command that waits for news.
-func (h Hook) Waiting() string { return h.Shell + " " + WaitFlag }
+func (h Hook) Waiting() string { return h.command(WaitFlag) }
+
+// command returns the shell command with flags.
+func (h Hook) command(flags ...string) string {
+	return strings.Join(slices.Concat([]string{h.Shell}, flags, AgentFlag(h.Agent)), " ")
+}
+
+// AgentFlag returns the arguments that give a command an agent's name, which may be "".
+func AgentFlag(name string) []string {
+	if name == "" {
+		return nil
+	}
+	return []string{"--agent", name}
+}
 
 // Clients take exit status 2 of a hook as a verdict, and ace uses it for usage errors.
 // The commands therefore turn every failure into 1.
@@ -53,7 +68,7 @@ func (c Client) addCodexHooks(root node, h Hook) error {
 	if err := c.setHook(root, "UserPromptSubmit", object{"type": "command", "command": h.Waiting() + neverBlocks, "async": true, "timeout": watchSeconds}); err != nil {
 		return err
 	}
-	return c.setHook(root, "PostToolUse", object{"type": "command", "command": h.Shell + neverBlocks})
+	return c.setHook(root, "PostToolUse", object{"type": "command", "command": h.command() + neverBlocks})
 }
 
 // geminiSetting is a general setting without which Gemini CLI drops a watcher's output.
@@ -83,15 +98,15 @@ func (c Client) addGeminiHooks(root node, h Hook) error {
 			description += ", with " + s.key
 		}
 	}
-	allowed := "run_shell_command(" + h.Waiting() + ")"
+	allowed := "run_shell_command(" + h.Shell + " " + WaitFlag + ")" // a prefix, so that any project's name may follow
 	root.removeItems(func(n node) bool { return c.isOurs(n) && n.text() != allowed }, "tools", "allowed")
 	if err := root.include(allowed, "tools", "allowed"); err != nil {
 		return err
 	}
-	if err := c.setHook(root, "SessionStart", object{"type": "command", "name": "ace-start", "command": h.Shell + neverBlocks, "description": description}); err != nil {
+	if err := c.setHook(root, "SessionStart", object{"type": "command", "name": "ace-start", "command": h.command() + neverBlocks, "description": description}); err != nil {
 		return err
 	}
-	return c.setHook(root, "AfterTool", object{"type": "command", "name": "ace-news", "command": h.Shell + neverBlocks})
+	return c.setHook(root, "AfterTool", object{"type": "command", "name": "ace-news", "command": h.command() + neverBlocks})
 }
 
 // Obstacles returns the user's own settings, in the content of [Client.HookFile], that

@@ -12,6 +12,15 @@ import (
 // may commit it.
 func (c Client) InProject() bool { return c.name == ClaudeCode || c.name == vsCode }
 
+// DefaultAgent returns the value of --agent for the client's server. It is the client's own
+// name unless the client is known to start servers in the project folder.
+func (c Client) DefaultAgent() string {
+	if slices.Contains([]string{ClaudeCode, Codex, Gemini, OpenCode}, c.name) {
+		return "."
+	}
+	return c.name
+}
+
 // Personal returns a client for which [Client.InProject] is true, with its server in the
 // user's own settings instead. root is the main working tree of the project's repository.
 func (c Client) Personal(root, configDir string, env func(string) string) Client {
