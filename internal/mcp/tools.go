@@ -84,7 +84,7 @@ func tools() []tool {
 			"The state pending_approval waits for your owner. Only the state delivered means that the peer has it. " +
 			"To answer an offer, invoice or proposal, name the one that you read in the body.",
 		parameters: []parameter{
-			required(text("to", maxTarget, "The recipient: "+targetForms+".")),
+			required(text("to", maxTarget, "The recipient: "+targetForms+". PEER+NAME is one of its agents, +NAME one of your owner's.")),
 			required(text("type", maxName, "Such as ace:text:1. ace_identity lists the types.")),
 			required(document("body", `For ace:text:1 it is {"message": "..."}. ace_identity has the schemas.`)),
 			text("threadId", maxName, "The thread to continue. Omit it to open a trade or task."),

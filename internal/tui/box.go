@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ace-toolkit/ace/internal/agents"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
@@ -65,6 +66,7 @@ type readRequest struct {
 	previous  page
 	transfers transfers
 	answered  map[mailbox.Position]mailbox.Message // see answeredIn
+	agents    map[agents.Mail]agents.Label
 }
 
 // page is the content of the reader.

@@ -29,27 +29,30 @@ func folderBox(name string, folder mailbox.Folder, empty string) *box {
 	list := func(ctx context.Context, s *app.Session, q mailbox.Query) ([]entry, bool, error) {
 		q.Filter.Folder = folder
 		p, err := s.Mailbox().Conversations(ctx, q)
-		return entriesOf(p.Conversations, func(c mailbox.Conversation) entry { return conversation{c} }), p.Next != 0, err
+		return entriesOf(p.Conversations, func(c mailbox.Conversation) entry { return conversation{Conversation: c} }), p.Next != 0, err
 	}
 	return &box{name: name, empty: empty, list: list, filters: true}
 }
 
 // conversation is the messages with one peer in one thread.
-type conversation struct{ mailbox.Conversation }
+type conversation struct {
+	mailbox.Conversation
+	agent string // the agent that the user has addressed, or ""
+}
 
 // conversationWith returns a conversation that need not have messages yet.
 func conversationWith(p mailbox.Peer, threadID string) conversation {
-	return conversation{mailbox.Conversation{Key: mailbox.Key{Peer: p.ID, ThreadID: threadID}, Peer: p}}
+	return conversation{Conversation: mailbox.Conversation{Key: mailbox.Key{Peer: p.ID, ThreadID: threadID}, Peer: p}}
 }
 
 // conversationOf returns the conversation of a message, in which a reply answers that message.
 func conversationOf(msg mailbox.Message) conversation {
-	return conversation{mailbox.Conversation{Key: msg.Key(), Peer: msg.Peer, Last: msg}}
+	return conversation{Conversation: mailbox.Conversation{Key: msg.Key(), Peer: msg.Peer, Last: msg}}
 }
 
 // answered returns the message that a reply in the conversation answers, if any.
 func (c conversation) answered() send.Answered {
-	if c.Last.Outgoing {
+	if c.Last.Outgoing || c.agent != "" {
 		return send.Answered{}
 	}
 	return send.Answered{MessageID: c.Last.MessageID, ThreadID: c.Last.ThreadID}

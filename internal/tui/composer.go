@@ -177,7 +177,7 @@ func (m *model) sendDraft() {
 }
 
 func sendArguments(c conversation, messageType string) []string {
-	arguments := []string{"send", peerArgument(c.Peer)}
+	arguments := []string{"send", peerArgument(c.Peer) + c.agentSuffix()}
 	if messageType != profile.TextType && messageType != file.ID {
 		arguments = append(arguments, "--type", messageType)
 	}
@@ -224,7 +224,7 @@ func (m *model) drawComposer(width, height int) []draw.Line {
 		b.Lines = []draw.Line{draw.Text(theme.Accent, "Attached: ").Add(theme.Strong, fileLabel(a.name(), a.size))}
 	}
 	b.Lines = append(b.Lines, c.area.Lines(width-4, max(minLines, height/2-2)-len(b.Lines))...)
-	b.Title = draw.Join(draw.Text(theme.Title, "To "), peerTitle(c.conversation.Peer, c.conversation.Key.ThreadID))
+	b.Title = draw.Join(draw.Text(theme.Title, "To "), peerTitle(c.conversation.Peer, c.conversation.Key.ThreadID), draw.Text(theme.Peer, c.conversation.agentSuffix()))
 	switch {
 	case c.saveErr != nil:
 		b.Footer = draw.Text(theme.Bad, "✗ not saved")

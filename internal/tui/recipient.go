@@ -46,11 +46,16 @@ func (m *model) chooseRecipient(address string) {
 // because the same handle belongs to someone else on each relay.
 func (m *model) writeTo(typed string) {
 	var (
-		exact    bool
-		known    []mailbox.Peer
-		contacts []string
+		exact     bool
+		known     []mailbox.Peer
+		contacts  []string
+		addressed conversation
 	)
 	m.await(func(ctx context.Context, s *app.Session) (err error) {
+		if _, _, ok := peers.Of(s).CutAgent(ctx, typed); ok {
+			addressed, err = toAgent(ctx, s, typed)
+			return err
+		}
 		if exact = peers.Of(s).IsNameOrID(ctx, typed); exact {
 			return nil
 		}
@@ -67,6 +72,8 @@ func (m *model) writeTo(typed string) {
 			local = config.HandleAddress(name, m.status.Relay)
 		}
 		switch {
+		case addressed.agent != "":
+			m.openComposer(addressed)
 		case len(contacts) == 1:
 			m.lookUp(contacts[0])
 		case exact || len(known) == 0 && local == "":

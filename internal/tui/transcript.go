@@ -71,6 +71,9 @@ func (c conversation) readWindow(ctx context.Context, s *app.Session, r readRequ
 	if err != nil {
 		return page{}, err
 	}
+	if r.agents, err = agentsOf(ctx, s, w.Messages); err != nil {
+		return page{}, err
+	}
 	r.answered = answeredIn(ctx, s, w.Messages)
 	p := transcript(w, r, divider, custodians)
 	p.title = peerTitle(peer.Names, c.Key.ThreadID)
@@ -114,6 +117,9 @@ func transcript(w mailbox.Window, r readRequest, divider mailbox.Position, custo
 			p.doc.Divider("new messages")
 		}
 		p.doc.Append(frameMessage(msg, r.withAnswered(msg, shown.content), r.now)).Append(r.transfers.progressOf(msg.Peer.ID, msg.MessageID))
+		if label := r.agents[mailOf(msg)].String(); label != "" {
+			p.doc.Text(theme.Muted, label)
+		}
 		for _, c := range custodians[msg.Position] {
 			if c.ExpiresAt > r.now.Unix() {
 				p.doc.Text(theme.Muted, describeCustodian(c, r.now))

@@ -74,6 +74,18 @@ func (r *handlingResult) next(p *view.Page) string {
 	return p.TimeOr(r.NextAttemptAt)
 }
 
+// mayHaveHandler reports whether a listener without a name runs handlers, or one of the agent
+// that has a message. It reports true if that is unknown.
+func mayHaveHandler(ctx context.Context, s *app.Session, m agents.Mail) bool {
+	labels, err := s.Agents().Labels(ctx, m)
+	for _, name := range []string{"", "+" + labels[m].Agent} {
+		if _, held, err := ownerfile.Held(s.Identity().StorePath() + name + app.HandlersLock); held || err != nil {
+			return true
+		}
+	}
+	return err != nil
+}
+
 // withHandling adds the handler's attempts to messages.
 func withHandling(ctx context.Context, s *app.Session, messages []core.Message) (inboxList, error) {
 	var attempts []core.Handling
@@ -87,10 +99,7 @@ func withHandling(ctx context.Context, s *app.Session, messages []core.Message) 
 	of := map[[2]string]*handlingResult{}
 	for _, h := range attempts {
 		r := newHandlingResult(h)
-		if h.Running {
-			_, held, err := ownerfile.Held(s.Identity().StorePath() + app.HandlersLock)
-			r.CutOff = err == nil && !held
-		}
+		r.CutOff = h.Running && !mayHaveHandler(ctx, s, agents.Mail{Peer: h.From, MessageID: h.MessageID})
 		of[[2]string{h.From, h.MessageID}] = r
 	}
 	mail := make([]agents.Mail, len(messages))

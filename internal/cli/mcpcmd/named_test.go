@@ -100,7 +100,7 @@ func TestOwnAgentsAskEachOther(t *testing.T) {
 	answer(back, receive(back, "ready?"), "yes")
 	asking.Prints(`^yes\n$`)
 	asking.Ends(0)
-	p.Says(1, "no agent with the name", "--as", "bob", "send", "+nobody", "x")
+	p.Says(11, "no agent with the name", "--as", "bob", "send", "+nobody", "x")
 
 	p.Must("config", "set", "policy.budget.peer_per_hour", "1")
 	if r := as(p, "bob", "front", "send", "+back", "too many"); r.Status == 0 || !strings.Contains(r.Err, "budget") {
