@@ -16,7 +16,13 @@ install_agent_clients() {
 }
 
 # client_scenario CLIENT sets up one client with ace mcp config and sends it mail.
-client_scenario() {
+client_scenario() { run_scenario "$1" "$PWD/.ci/wake/scenario.sh" "$PWD/.ci/wake/$1.sh"; }
+
+# several_clients_scenario lets three clients of one identity ask at the same time.
+several_clients_scenario() { run_scenario several "$PWD/.ci/wake/several.sh"; }
+
+# run_scenario NAME SCRIPT [ARG...] runs a script in the harness.
+run_scenario() {
   local harness=$SHARED/clients/run.sh program
   [ -f "$harness" ] || skip "no harness at $harness (set ACE_SHARED)"
   [ "$(uname)" = Linux ] || skip 'the clients run only in Linux namespaces'
@@ -26,6 +32,6 @@ client_scenario() {
   done
   install_agent_clients
   [ -x "$ACE" ] || go build -o "$ACE" ./cmd/ace
-  ACE=$ACE CLIENTS=$CLIENTS_DIR KEEP=$WORK/client-$1 bash "$harness" "$PWD/.ci/wake/scenario.sh" "$PWD/.ci/wake/$1.sh" ||
+  ACE=$ACE CLIENTS=$CLIENTS_DIR KEEP=$WORK/client-$1 bash "$harness" "${@:2}" ||
     fail "the scenario of $1" "$WORK/client-$1/screen"
 }
