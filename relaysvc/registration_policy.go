@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ace-toolkit/ace/core/relayapi"
+	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
@@ -102,15 +103,42 @@ func (s *Server) admit(ctx context.Context, aceID, code string, now int64) error
 	if err := s.db.Redeem(ctx, parsed.Digest(), aceID, now); !errors.Is(err, relaydb.Unknown) {
 		return err
 	}
+	return s.redeemOtherPlace(ctx, parsed.Digest(), aceID, now)
+}
+
+// placesOf returns the invitations of the code with a digest.
+func (s *Server) placesOf(ctx context.Context, digest string) ([]relaydb.Invitation, error) {
+	all, err := s.db.Invitations(ctx)
+	keys := storerule.Places(digest, storerule.MaxPlaces)
+	return slices.DeleteFunc(all, func(i relaydb.Invitation) bool { return !slices.Contains(keys, i.Digest) }), err
+}
+
+// redeemOtherPlace spends one place of a code for several identities. An identity whose
+// registration has failed keeps the place that it has.
+func (s *Server) redeemOtherPlace(ctx context.Context, digest, aceID string, now int64) error {
+	places, err := s.placesOf(ctx, digest)
+	if err != nil {
+		return err
+	}
+	for _, holder := range []string{aceID, ""} {
+		for _, place := range places {
+			if place.UsedBy != holder || place.ExpiresAt <= now {
+				continue
+			}
+			if err := s.db.Redeem(ctx, place.Digest, aceID, now); !errors.Is(err, relaydb.Unknown) {
+				return err
+			}
+		}
+	}
 	return denial(relayapi.MessageCodeRefused)
 }
 
 // checkNewConsent refuses a code that a removed member used before its removal.
 // The store lets an identity redeem a code again, in case its registration fails.
 func (s *Server) checkNewConsent(ctx context.Context, removed relaydb.Account, digest string) error {
-	all, err := s.db.Invitations(ctx)
+	all, err := s.placesOf(ctx, digest)
 	if slices.ContainsFunc(all, func(i relaydb.Invitation) bool {
-		return i.Digest == digest && i.UsedBy == removed.ACEID && i.CreatedAt <= removed.RetiredAt
+		return i.UsedBy == removed.ACEID && i.CreatedAt <= removed.RetiredAt
 	}) {
 		return denial(relayapi.MessageCodeRefused)
 	}

@@ -17,6 +17,10 @@ type Known struct {
 	Threads  [][2]string // thread ID and ACE ID, most recently changed first
 	Received [][2]string // message ID and ACE ID, newest first
 	Sent     [][2]string // message ID and ACE ID of the Outbox, newest first
+
+	Rooms           [][2]string // local name and state
+	RoomMembers     [][2]string // ROOM/NAME and ACE ID of the present members
+	RoomInvitations [][2]string // title and the inviter's ACE ID
 }
 
 // ReadKnown reads at most most items of each kind from the store at path. It
@@ -49,6 +53,10 @@ func ReadKnown(ctx context.Context, path string, most int) (k Known, err error) 
 		{&k.Threads, "SELECT thread_id, peer FROM thread ORDER BY head_at DESC LIMIT ?"},
 		{&k.Received, "SELECT message_id, peer FROM message ORDER BY seq DESC LIMIT ?"},
 		{&k.Sent, "SELECT message_id, peer FROM outbox ORDER BY seq DESC LIMIT ?"},
+		{&k.Rooms, "SELECT name, state FROM room ORDER BY name LIMIT ? /* scans: all are listed */"},
+		{&k.RoomMembers, `SELECT r.name || '/' || m.name, peer FROM room r CROSS JOIN room_member m ON m.room = r.id
+			WHERE state = 'member' AND NOT gone LIMIT 100 * ? /* scans: all are listed */`},
+		{&k.RoomInvitations, "SELECT title, peer FROM room_invitation WHERE NOT outgoing LIMIT ? /* scans: all are listed */"},
 	} {
 		*q.into, err = rows(tx, func(r scanner) (p [2]string, err error) { return p, r.Scan(&p[0], &p[1]) }, q.query, most)
 		if err != nil {

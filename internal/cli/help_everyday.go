@@ -10,7 +10,7 @@ import (
 // everydayCommands returns the commands that ace --help shows, in the order in which a
 // new user needs them. The page must fit on a terminal of 24 lines with the prompt.
 func everydayCommands() []string {
-	return []string{"init", "pair", "join", "contact", "send", "listen", "inbox", "read", "reply", "tui", "mcp", "status"}
+	return []string{"init", "pair", "join", "room", "contact", "send", "listen", "inbox", "read", "reply", "tui", "mcp", "status"}
 }
 
 // writeEveryday prints the rest of ace --help after its usage line.
@@ -24,8 +24,7 @@ func writeEveryday(w io.Writer, root *cobra.Command) {
 	writeSection(w, "Everyday commands:", items)
 	fmt.Fprint(w, `
 To watch an example, run ace demo. If something fails, run ace doctor.
-For all commands and help topics, run ace help --all.
-For the details of one command, run ace COMMAND --help.
+For all commands and topics, run ace help --all; for one, ace COMMAND --help.
 `)
 }
 

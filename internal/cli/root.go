@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/filecmd"
 	"github.com/ace-toolkit/ace/internal/cli/identitycmd"
 	"github.com/ace-toolkit/ace/internal/cli/inspectcmd"
+	"github.com/ace-toolkit/ace/internal/cli/links"
 	"github.com/ace-toolkit/ace/internal/cli/listencmd"
 	"github.com/ace-toolkit/ace/internal/cli/mailboxcmd"
 	"github.com/ace-toolkit/ace/internal/cli/mcpcmd"
@@ -22,6 +23,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/messagecmd"
 	"github.com/ace-toolkit/ace/internal/cli/peercmd"
 	"github.com/ace-toolkit/ace/internal/cli/relaycmd"
+	"github.com/ace-toolkit/ace/internal/cli/roomcmd"
 	"github.com/ace-toolkit/ace/internal/cli/tuicmd"
 	"github.com/ace-toolkit/ace/internal/cli/unlockcmd"
 )
@@ -44,6 +46,7 @@ type entry struct {
 }
 
 func entries() []entry {
+	host := links.Host{SetUp: identitycmd.SetUp, AdminSocket: relaycmd.AdminSocket}
 	return []entry{
 		{groupIdentity, []string{"init"}, identitycmd.NewInitCmd},
 		{groupIdentity, []string{"identity", "id"}, identitycmd.NewIdentityCmd},
@@ -53,8 +56,9 @@ func entries() []entry {
 		{groupIdentity, []string{"card"}, identitycmd.NewCardCmd},
 		{groupIdentity, []string{"unlock"}, unlockcmd.NewUnlockCmd},
 		{groupIdentity, []string{"lock"}, unlockcmd.NewLockCmd},
-		{groupPeople, []string{"pair"}, peercmd.PairCmd(identitycmd.SetUp)},
-		{groupPeople, []string{"join"}, peercmd.JoinCmd(identitycmd.SetUp)},
+		{groupPeople, []string{"pair"}, peercmd.PairCmd(host)},
+		{groupPeople, []string{"join"}, peercmd.JoinCmd(host)},
+		{groupPeople, []string{"room"}, roomcmd.RoomCmd(host)},
 		{groupPeople, []string{"find"}, peercmd.NewFindCmd},
 		{groupPeople, []string{"lookup"}, peercmd.NewLookupCmd},
 		{groupPeople, []string{"connect"}, peercmd.NewConnectCmd},

@@ -77,10 +77,10 @@ func (tx txn) holderOf(name, room string) (string, error) {
 
 // chosenName checks a local name that the user has typed. Code: invalid_argument.
 func (tx txn) chosenName(typed, room string) (string, error) {
-	name := fold(typed)
-	if !isName(name) {
-		return "", fault.New(fault.InvalidArgument, "a room's name has up to %d letters, digits, hyphens and underscores, such as %s", maxNameLength, nameFrom(typed, "team"))
+	if err := CheckForm(typed); err != nil {
+		return "", err
 	}
+	name := fold(typed)
 	holder, err := tx.holderOf(name, room)
 	if err == nil && holder != "" {
 		err = fault.Wrapf(fault.InvalidArgument, ErrNameTaken, "%s is the name of %s", name, holder)

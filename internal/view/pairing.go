@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -23,6 +24,10 @@ type PairingResult struct {
 	SafetyWords    []string         `json:"safety_words"`
 	OwnSafetyWords []string         `json:"own_safety_words"`
 	Untrusted      PairingUntrusted `json:"untrusted"`
+	// Room is the local name of the room into which the link leads, once that is known.
+	Room *string `json:"room,omitempty"`
+	// Places is how many more people a room's link admits.
+	Places *int `json:"places,omitempty"`
 }
 
 // PairingUntrusted is what the peer of a pairing says about itself.
@@ -36,8 +41,13 @@ func NewPairingResult(p core.Pairing) PairingResult {
 	if p.Joining {
 		role = "joiner"
 	}
+	var places *int
+	if p.ForRoom && !p.Joining && p.Link == "" {
+		places = &p.Places
+	}
 	return PairingResult{
-		ID: p.ID, Role: role, State: p.State, ExpiresAt: p.ExpiresAt, ACEID: OrNull(p.Peer), PeerName: OrNull(p.Petname),
+		Places: places,
+		ID:     p.ID, Role: role, State: p.State, ExpiresAt: p.ExpiresAt, ACEID: OrNull(p.Peer), PeerName: OrNull(p.Petname),
 		SafetyWords: []string{}, OwnSafetyWords: []string{}, Untrusted: PairingUntrusted{OrNull(p.DisplayName)},
 	}
 }
@@ -45,6 +55,9 @@ func NewPairingResult(p core.Pairing) PairingResult {
 // Render writes the state and what is known about the peer.
 func (r PairingResult) Render(p *Page) {
 	p.Row("pairing", r.State)
+	if r.Room != nil {
+		p.Row("room", *r.Room)
+	}
 	if r.ACEID == nil {
 		return
 	}
@@ -69,7 +82,11 @@ func (l PairingList) Render(p *Page) {
 		if r.ACEID != nil {
 			peer = p.ID(*r.ACEID)
 		}
-		p.Row(r.ID, r.Role, r.State, p.Time(r.ExpiresAt), termtext.Line(OrDash(r.PeerName)), peer)
+		name := OrDash(cmp.Or(r.PeerName, r.Room))
+		if r.Places != nil && r.State == core.PairingWaiting {
+			name += " (" + Count(*r.Places, "place") + " left)"
+		}
+		p.Row(r.ID, r.Role, r.State, p.Time(r.ExpiresAt), termtext.Line(name), peer)
 	}
 }
 

@@ -5,10 +5,12 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/relayapi"
+	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
@@ -145,7 +147,40 @@ func (c *Client) Bans(ctx context.Context) (all []AccessEntry, err error) {
 // Invite makes the relay accept a code once within life. Only the code's digest is
 // sent, so the audit log cannot contain the code.
 func (c *Client) Invite(ctx context.Context, code relayapi.RegistrationCode, note string, life time.Duration) (i Invitation, err error) {
-	return i, c.call(ctx, http.MethodPut, "/invitations/"+code.Digest(), accessRequest{note, int64(life / time.Second)}, &i)
+	return c.putInvitation(ctx, code.Digest(), note, life)
+}
+
+func (c *Client) putInvitation(ctx context.Context, id, note string, life time.Duration) (i Invitation, err error) {
+	return i, c.call(ctx, http.MethodPut, "/invitations/"+url.PathEscape(id), accessRequest{note, int64(life / time.Second)}, &i)
+}
+
+// InviteSeveral is [Client.Invite] for a code that admits 1 to 100 identities. The relay
+// keeps one invitation for each, and InviteSeveral returns the first.
+func (c *Client) InviteSeveral(ctx context.Context, code relayapi.RegistrationCode, identities int, note string, life time.Duration) (first Invitation, err error) {
+	if identities < 1 || identities > storerule.MaxPlaces {
+		return first, fault.New(fault.InvalidArgument, "a registration code admits 1 to %d identities", storerule.MaxPlaces)
+	}
+	for _, id := range slices.Backward(storerule.Places(code.Digest(), identities)) {
+		if first, err = c.putInvitation(ctx, id, note, life); err != nil {
+			break
+		}
+	}
+	return first, err
+}
+
+// Covers reports whether other is i itself, or i is the first invitation of a code for
+// several identities and other is one of the rest.
+func (i Invitation) Covers(other Invitation) bool {
+	return slices.Contains(storerule.Places(i.ID, storerule.MaxPlaces), other.ID)
+}
+
+// Extend replaces an unused invitation with one that lasts for life.
+func (c *Client) Extend(ctx context.Context, i Invitation, life time.Duration) error {
+	err := c.Uninvite(ctx, i.ID)
+	if err == nil {
+		_, err = c.putInvitation(ctx, i.ID, i.Note, life)
+	}
+	return err
 }
 
 // Uninvite withdraws the invitation with that ID.

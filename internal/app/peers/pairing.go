@@ -42,12 +42,8 @@ func (s *Service) DisplayName() string {
 // that works with a [*core.NameConflict].
 func (s *Service) CreateLink(ctx context.Context, o core.LinkOptions) (core.CreatedLink, error) {
 	o.Petname, o.DisplayName = userinput.Trim(o.Petname), cmp.Or(userinput.Trim(o.DisplayName), s.DisplayName())
-	if s.Relay() == "" {
-		return core.CreatedLink{}, app.ErrNoRelay(s.Identity())
-	}
-	if s.app.IsTemporary(s.Identity(), s.Relay()) {
-		return core.CreatedLink{}, apperr.Hintf(apperr.Usagef("%s is not the home relay of %s", s.Relay(), s.Identity().Name),
-			"leave out --relay, or move there first: %s", s.Command("identity move "+s.Relay()))
+	if err := s.CheckHomeRelay(); err != nil {
+		return core.CreatedLink{}, err
 	}
 	if err := o.Check(); err != nil {
 		return core.CreatedLink{}, app.AsUsage(err)
@@ -68,6 +64,18 @@ func (s *Service) CreateLink(ctx context.Context, o core.LinkOptions) (core.Crea
 		err = app.AsUsage(err)
 	}
 	return made, err
+}
+
+// CheckHomeRelay fails unless the session uses its home relay, which a link names.
+func (s *Service) CheckHomeRelay() error {
+	if s.Relay() == "" {
+		return app.ErrNoRelay(s.Identity())
+	}
+	if s.app.IsTemporary(s.Identity(), s.Relay()) {
+		return apperr.Hintf(apperr.Usagef("%s is not the home relay of %s", s.Relay(), s.Identity().Name),
+			"leave out --relay, or move there first: %s", s.Command("identity move "+s.Relay()))
+	}
+	return nil
 }
 
 // contactNamed returns the peer with a petname, and whether messages can be sent to it.
@@ -182,11 +190,18 @@ func (s *Service) CancelPairing(ctx context.Context, typed string) (core.Pairing
 		id = p.ID
 	} else if p, ok := newestNamed(list, userinput.Trim(typed)); ok && p.State == core.PairingPaired {
 		id = p.ID
+	} else if open, err := s.openRoomLink(ctx, list, userinput.Trim(typed)); err != nil {
+		return core.Pairing{}, err
+	} else if open != "" {
+		id = open
 	}
 	if !slices.ContainsFunc(list, func(p core.Pairing) bool { return p.ID == id }) { // typed may be a link, so do not quote it
 		return core.Pairing{}, apperr.Hintf(apperr.Usagef("no link has that ID, and no unused one has that name"), "list them: %s", s.Command("pair --list"))
 	}
 	p, err := s.Endpoint().CancelPairing(ctx, id)
+	if in, found := s.roomOf(ctx, p); found && (errors.Is(err, fault.InvalidArgument) || p.State == core.PairingUsed) {
+		return p, s.usedRoomLinkError(p, in)
+	}
 	if errors.Is(err, fault.InvalidArgument) {
 		return p, s.usedLinkError(ctx, p)
 	}
@@ -243,8 +258,7 @@ func (s *Service) advancePairings(ctx context.Context) {
 // once when the joiner's request needs a decision. The error names the cause of a failed
 // pairing.
 func (s *Service) AwaitPairing(ctx context.Context, id string, confirm func(core.Pairing) error) (p core.Pairing, err error) {
-	var reported string
-	next, last := s.Now()+pairingRetrySeconds, ""
+	retry := s.NewPairingRetry(ctx)
 	err = s.Await(ctx, func(checking context.Context) (done bool, err error) {
 		if p, _, err = s.Endpoint().Pairing(checking, id); err != nil || !p.Unfinished() {
 			return true, err
@@ -253,18 +267,7 @@ func (s *Service) AwaitPairing(ctx context.Context, id string, confirm func(core
 			confirm = nil
 			return false, ask(p)
 		}
-		if p.State != last && p.State == core.PairingAnswering { // the reply is in flight
-			next = s.Now() + 3
-		}
-		last = p.State
-		if s.Now() < next {
-			return false, nil
-		}
-		next = s.Now() + pairingRetrySeconds
-		if err := s.keepPairing(ctx); err != nil && err.Error() != reported && ctx.Err() == nil {
-			reported = err.Error()
-			s.app.Warn("%s", strings.TrimSuffix(fmt.Sprintf("still trying: %v; %s", err, apperr.NetworkHint(err)), "; "))
-		}
+		retry(p.State)
 		return false, nil
 	})
 	if err != nil {
@@ -272,6 +275,27 @@ func (s *Service) AwaitPairing(ctx context.Context, id string, confirm func(core
 	}
 	s.advancePairings(ctx)
 	return p, s.PairingError(p)
+}
+
+// NewPairingRetry returns the function that a command calls with the state of a pairing while
+// it waits. The function repeats the work that is due, and warns once of each failure.
+func (s *Service) NewPairingRetry(ctx context.Context) func(state string) {
+	var reported string
+	next, last := s.Now()+pairingRetrySeconds, ""
+	return func(state string) {
+		if state != last && state == core.PairingAnswering { // the reply is in flight
+			next = s.Now() + 3
+		}
+		last = state
+		if s.Now() < next {
+			return
+		}
+		next = s.Now() + pairingRetrySeconds
+		if err := s.keepPairing(ctx); err != nil && err.Error() != reported && ctx.Err() == nil {
+			reported = err.Error()
+			s.app.Warn("%s", strings.TrimSuffix(fmt.Sprintf("still trying: %v; %s", err, apperr.NetworkHint(err)), "; "))
+		}
+	}
 }
 
 // keepPairing is the periodic work of a command that may wait for days.
@@ -289,6 +313,9 @@ func (s *Service) PairingError(p core.Pairing) error {
 	if p.Unfinished() || p.State == core.PairingPaired {
 		return nil
 	}
+	if p.Joining && p.ForRoom {
+		return apperr.Hintf(app.LinkError(p.State, p.ExpiresAt), "ask for a new link, which the room's owner makes with ace room invite")
+	}
 	if p.Joining {
 		return app.LinkError(p.State, p.ExpiresAt)
 	}
@@ -301,13 +328,17 @@ func (s *Service) PairingError(p core.Pairing) error {
 
 // DescribePairing returns a pairing with the peer's current petname and the safety words.
 func (s *Service) DescribePairing(ctx context.Context, p core.Pairing) (view.PairingResult, error) {
-	r := view.NewPairingResult(p)
+	r := s.PairingResult(ctx, p)
 	if p.Peer == "" {
 		return r, nil
 	}
+	var roomName *string
+	if p.ForRoom {
+		roomName = r.PeerName
+	}
 	peer, err := s.Profile(ctx, p.Peer)
 	if !p.Unfinished() {
-		r.PeerName = view.OrNull(peer.Names.Petname)
+		r.PeerName = cmp.Or(view.OrNull(peer.Names.Petname), roomName)
 	}
 	if peer.SafetyWords != nil {
 		r.SafetyWords = peer.SafetyWords

@@ -103,7 +103,7 @@ func (a *Invocation) registrationCodeFrom(cmd *cobra.Command, file string) (text
 
 // ownsInput reports whether a command reads nothing but codes from standard input.
 func ownsInput(cmd *cobra.Command) bool {
-	owns := slices.Contains([]string{"init", "new", "pair", "publish", "move", "add"}, cmd.Name())
+	owns := slices.Contains([]string{"init", "new", "pair", "publish", "move", "add"}, cmd.Name()) || cmd.HasParent() && cmd.Parent().Name() == "room"
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		value := f.Value.String()
 		if f.Name != registrationCodeFlag && (value == "-" || value == "/dev/stdin" || strings.HasSuffix(f.Name, "-fd")) {

@@ -13,21 +13,29 @@ import (
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/cli/links"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
+type joinOptions struct {
+	links.Options
+	host links.Host
+}
+
 // JoinCmd returns the constructor of ace join.
-func JoinCmd(setUp SetUp) func(*command.Invocation) *cobra.Command {
+func JoinCmd(h links.Host) func(*command.Invocation) *cobra.Command {
 	return func(a *command.Invocation) *cobra.Command {
-		o := pairingOptions{setUp: setUp}
+		o := joinOptions{host: h}
 		c := &cobra.Command{
 			Use:               "join [LINK] [--petname NAME] [flags]",
 			ValidArgsFunction: cobra.NoFileCompletions,
-			Short:             "Become the contact of the person who gave you a link",
-			Long: `Use a link from ace pair, and wait until the person who made it has answered.
-Without an identity, this command creates one at the link's relay.
+			Short:             "Use a link to become a contact or to enter a room",
+			Long: `Use a link from ace pair or ace room, and wait until the person who made it has
+answered. Without an identity, this command creates one at the link's relay.
+Everybody whom the owner adds to a room can write to you once you have joined.
 
 Without LINK, it asks for the link or reads standard input. That keeps the link
 out of the process list. You can paste the whole message around it.
@@ -35,8 +43,9 @@ out of the process list. You can paste the whole message around it.
 The output of ace relay invite works too. It registers you at that relay.`,
 			Example: "  ace join --petname ann\n  ace join --petname ann --no-wait < message.txt",
 		}
-		c.Flags().StringVar(&o.Petname, "petname", "", "give the other person this local `NAME`")
-		o.addTo(c.Flags())
+		c.Flags().StringVar(&o.Petname, "petname", "", "give the other person, or the room, this local `NAME`")
+		o.AddTo(c.Flags(), audience)
+		c.Flags().BoolVar(&o.Replace, "replace", false, replaceUsage)
 		// A link that was wrapped arrives as several arguments.
 		return a.Leaf(c, 0, -1, []any{view.PairingResult{}, view.PublishedResult{}}, func(ctx context.Context, args []string) error {
 			return runJoin(ctx, a, args, o)
@@ -44,8 +53,8 @@ The output of ace relay invite works too. It registers you at that relay.`,
 	}
 }
 
-func runJoin(ctx context.Context, a *command.Invocation, args []string, o pairingOptions) error {
-	if err := o.check(); err != nil {
+func runJoin(ctx context.Context, a *command.Invocation, args []string, o joinOptions) error {
+	if err := o.Check(); err != nil {
 		return err
 	}
 	text, err := readLinkText(ctx, a, args)
@@ -71,7 +80,7 @@ func runJoin(ctx context.Context, a *command.Invocation, args []string, o pairin
 			a.Options.RegistrationCode = link.Code
 		}
 	}
-	s, err := o.setUp(ctx, a, o.nextRootOut, adopt)
+	s, err := o.host.SetUp(ctx, a, o.NextRootOut, adopt)
 	if err != nil {
 		return app.ExplainSpentLink(err, link, a.Options.RegistrationCode)
 	}
@@ -79,21 +88,32 @@ func runJoin(ctx context.Context, a *command.Invocation, args []string, o pairin
 	if err := offerNewAddress(ctx, a, s, link.Relay, link.Fingerprint); err != nil {
 		return err
 	}
-	conflict, err := s.Endpoint().FindNameConflict(ctx, link.Inviter, o.Petname)
-	if err == nil && conflict != nil && !o.Replace {
-		o.Replace, err = agrees(ctx, a, "Name the maker of this link "+o.Petname+", although "+conflict.Error()+"?")
-	}
-	if err != nil {
+	if err := checkJoinName(ctx, a, s, link, &o); err != nil {
 		return err
 	}
 	p, err := peers.Of(s).Join(ctx, peers.JoinRequest{Link: link, PairingNames: o.PairingNames, Alone: true})
 	if err != nil {
 		return err
 	}
-	if waiting, _ := peers.Of(s).DescribePairing(ctx, p); p.Unfinished() && !o.noWait && len(waiting.OwnSafetyWords) > 0 {
+	if waiting, _ := peers.Of(s).DescribePairing(ctx, p); p.Unfinished() && !o.NoWait && len(waiting.OwnSafetyWords) > 0 {
 		a.Say("If they ask, your safety words are: %s", strings.Join(waiting.OwnSafetyWords, " "))
 	}
-	return finishPairing(ctx, a, s, p, o.noWait)
+	if link.ForRoom {
+		return finishRoomJoin(ctx, a, s, p, o.NoWait)
+	}
+	return finishPairing(ctx, a, s, p, o.NoWait)
+}
+
+// checkJoinName checks --petname, and asks whether to take it from the peer that has it.
+func checkJoinName(ctx context.Context, a *command.Invocation, s *app.Session, link pairing.Link, o *joinOptions) error {
+	if link.ForRoom {
+		return rooms.Of(s).CheckJoinName(ctx, link, o.Petname)
+	}
+	conflict, err := s.Endpoint().FindNameConflict(ctx, link.Inviter, o.Petname)
+	if err == nil && conflict != nil && !o.Replace {
+		o.Replace, err = agrees(ctx, a, "Name the maker of this link "+o.Petname+", although "+conflict.Error()+"?")
+	}
+	return err
 }
 
 // readLinkText returns the arguments, or else what the user pastes or pipes.
@@ -115,9 +135,9 @@ func readLinkText(ctx context.Context, a *command.Invocation, args []string) (st
 }
 
 // joinRelay registers with a code from ace relay invite.
-func joinRelay(ctx context.Context, a *command.Invocation, code relayapi.RegistrationCode, o pairingOptions) error {
+func joinRelay(ctx context.Context, a *command.Invocation, code relayapi.RegistrationCode, o joinOptions) error {
 	a.Options.RegistrationCode = code
-	s, err := o.setUp(ctx, a, o.nextRootOut, func() error {
+	s, err := o.host.SetUp(ctx, a, o.NextRootOut, func() error {
 		a.Options.Relay = code.Relay()
 		return nil
 	})

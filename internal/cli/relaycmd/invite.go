@@ -22,7 +22,7 @@ import (
 // shortInvitation is the number of digits of an invitation's ID that tables show.
 const shortInvitation = 12
 
-// maxCodes limits ace relay invite --count.
+// maxCodes limits ace relay invite --count and --people.
 const maxCodes = 100
 
 // relayInvited is the result of ace relay invite.
@@ -51,9 +51,9 @@ func (l relayInvitationList) Render(p *view.Page) {
 func newRelayInviteCmd(a *command.Invocation) *cobra.Command {
 	var o listFlags
 	var life time.Duration
-	var count int
+	var count, people int
 	c := &cobra.Command{
-		Use:   "invite [--expires DURATION] [--count N] [--list]",
+		Use:   "invite [--expires DURATION] [--count N] [--people N] [--list]",
 		Short: "Create a registration code for a private relay",
 		Long: `Print a code with which one identity can register at a relay that runs with
 --registration closed. The code is a secret and is shown only once. Its holder
@@ -61,13 +61,18 @@ pastes it into ace join, or passes it to another command with
 --registration-code-file, and does not need it afterwards.
 
 Two newcomers who want to pair need two codes. One of them gives both to ace
-pair, and the link carries the second.`,
+pair, and the link carries the second.
+
+The link of a room needs one code for all its holders, which --people makes. The
+list has one row for each of them.`,
 		Example: `  ace relay invite --note alice --expires 2d
   ace relay invite --list`,
 	}
 	o.addTo(c, "invitations")
 	command.DurationVar(c.Flags(), &life, "expires", 7*24*time.Hour, "the code expires after `DURATION`, at most 365d")
 	c.Flags().IntVar(&count, "count", 1, "print `N` codes, one to a line")
+	c.Flags().IntVar(&people, "people", 1, "each code admits `N` identities")
+	command.NoEnv(c.Flags(), "people")
 	return adminLeaf(a, c, 0, 0, []any{relayInvited{}, relayInvitationList{}}, func(ctx context.Context, r *relayadmin.Client, _ []string) error {
 		if o.list {
 			all, err := r.Invitations(ctx)
@@ -79,6 +84,9 @@ pair, and the link carries the second.`,
 		if count < 1 || count > maxCodes {
 			return apperr.Usagef("--count must be between 1 and %d", maxCodes)
 		}
+		if people < 1 || people > maxCodes {
+			return apperr.Usagef("--people must be between 1 and %d", maxCodes)
+		}
 		status, err := statusOfPrivate(ctx, a, r)
 		if err != nil {
 			return err
@@ -88,7 +96,7 @@ pair, and the link carries the second.`,
 			if status.Certificate != nil {
 				code = code.WithFingerprint(status.Certificate.Fingerprint)
 			}
-			i, err := r.Invite(ctx, code, o.note, life)
+			i, err := r.InviteSeveral(ctx, code, people, o.note, life)
 			if err != nil {
 				return err
 			}
@@ -109,7 +117,8 @@ func newRelayUninviteCmd(a *command.Invocation) *cobra.Command {
 		Use:   "uninvite ID...",
 		Short: "Withdraw registration codes",
 		Long: `Withdraw registration codes by the IDs that ace relay invite --list shows. An
-identity that has already used its code stays registered.`,
+identity that has already used its code stays registered. The ID that ace relay
+invite --people printed withdraws all unused places of that code.`,
 	}
 	return adminLeaf(a, c, 1, -1, []any{relayDone{}}, func(ctx context.Context, r *relayadmin.Client, args []string) error {
 		// Errors name their argument, so refuse a pasted code first.
@@ -126,8 +135,13 @@ identity that has already used its code stays registered.`,
 			if n < 0 || len(start) < shortInvitation {
 				return apperr.Hintf(fault.New(fault.UnknownPeer, "no invitation has the ID %.80q", start), "ace relay invite --list shows the IDs")
 			}
-			if err := r.Uninvite(ctx, all[n].ID); err != nil {
-				return err
+			for i, place := range all {
+				if i != n && (place.UsedBy != nil || !all[n].Covers(place)) {
+					continue
+				}
+				if err := r.Uninvite(ctx, place.ID); err != nil {
+					return err
+				}
 			}
 			return a.Print(relayDone{"withdrawn", all[n].ID})
 		})

@@ -1,0 +1,159 @@
+package rooms
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/room"
+	"github.com/ace-toolkit/ace/internal/userinput"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// Create makes a room that this identity owns. ownName is the name that the members see, or
+// "" for the default display name.
+func (r Service) Create(ctx context.Context, name, ownName string) (room.Room, error) {
+	if r.s.Relay() == "" {
+		return room.Room{}, app.ErrNoRelay(r.s.Identity())
+	}
+	made, err := r.s.Rooms().Create(ctx, userinput.Trim(name), cmp.Or(ownName, r.peers.DisplayName()), r.s.Relay())
+	return made, r.explain(err, made)
+}
+
+// CheckOwner returns an error unless this identity owns a room. Call it before asking the
+// user to confirm a change. Code: not_permitted.
+func (r Service) CheckOwner(ctx context.Context, in room.Room) error {
+	return r.explain(r.s.Rooms().CheckOwner(ctx, in.ID), in)
+}
+
+// change runs an owner's operation that concerns a peer, within the timeout.
+func (r Service) change(ctx context.Context, in room.Room, peer, action string, do func(ctx context.Context, roomID, peer string) error) (view.RoomChange, error) {
+	result := view.RoomChange{Room: in.Name, Action: action, ACEID: peer, PeerName: r.NameOf(ctx, in, peer)}
+	if err := r.peers.LeaveLinkToOwner(ctx, peer); err != nil {
+		return result, err
+	}
+	ctx, cancel := r.s.App().Deadline(ctx)
+	defer cancel()
+	return result, r.explain(do(ctx, in.ID, peer), in)
+}
+
+// Invite offers a contact a place in a room. A member gets the roster again.
+func (r Service) Invite(ctx context.Context, in room.Room, peer string) (view.RoomChange, error) {
+	action := "invited"
+	if in.Has(peer) {
+		action = "member"
+	}
+	result, err := r.change(ctx, in, peer, action, r.s.Rooms().Invite)
+	if errors.Is(err, fault.NotPermitted) {
+		err = apperr.WithHint(err, "give them a link instead: %s", r.s.Command("room invite "+in.Name))
+	}
+	return result, err
+}
+
+// Remove removes a member and cancels the room's unused links, or withdraws an invitation.
+func (r Service) Remove(ctx context.Context, in room.Room, peer string) (view.RoomChange, error) {
+	action, cancelled := "removed", 0
+	if _, known := in.Member(peer); !known {
+		action = "uninvited"
+	}
+	result, err := r.change(ctx, in, peer, action, func(ctx context.Context, roomID, peer string) (err error) {
+		cancelled, err = r.s.Rooms().Remove(ctx, roomID, peer)
+		return err
+	})
+	result.CancelledLinks = cancelled
+	return result, err
+}
+
+// Transfer makes a member the owner.
+func (r Service) Transfer(ctx context.Context, in room.Room, peer string) (view.RoomChange, error) {
+	return r.change(ctx, in, peer, "owner", r.s.Rooms().Transfer)
+}
+
+// CheckLeave returns the error with which [Service.Leave] refuses an owner.
+func (r Service) CheckLeave(in room.Room) error {
+	if in.State == room.Joined && in.Owner == r.s.ACEID() && len(in.Present()) > 1 {
+		return r.explain(fault.Wrap(fault.NotPermitted, room.ErrOwnerStays), in)
+	}
+	return nil
+}
+
+// Leave ends this identity's membership. Call [Service.Refresh] first, so that the members
+// who have joined since the last fetch still get this identity's posts.
+func (r Service) Leave(ctx context.Context, in room.Room) (view.RoomSummary, error) {
+	limited, cancel := r.s.App().Deadline(ctx)
+	defer cancel()
+	return r.summaryAfter(ctx, in, r.s.Rooms().Leave(limited, in.ID))
+}
+
+// Rename changes a room's local name, and warns of a policy rule that used the old one.
+func (r Service) Rename(ctx context.Context, in room.Room, name string) (view.RoomSummary, error) {
+	limited, cancel := r.s.App().Deadline(ctx)
+	defer cancel()
+	err := r.s.Rooms().Rename(limited, in.ID, userinput.Trim(name))
+	if err == nil {
+		r.s.WarnOfPolicy(ctx)
+	}
+	return r.summaryAfter(ctx, in, err)
+}
+
+func (r Service) summaryAfter(ctx context.Context, in room.Room, err error) (view.RoomSummary, error) {
+	if err != nil {
+		return view.RoomSummary{}, r.explain(err, in)
+	}
+	in, err = r.Find(ctx, in.ID)
+	return r.Summarize(ctx, in), err
+}
+
+// FindInvitation returns the invitation from a contact with a typed title or room ID.
+func (r Service) FindInvitation(ctx context.Context, typed string) (room.Invitation, error) {
+	typed = userinput.Trim(typed)
+	list, err := r.s.Rooms().Invitations(ctx)
+	list = slices.DeleteFunc(list, func(i room.Invitation) bool {
+		fromSender := strings.EqualFold(typed, i.Title+"@"+r.petname(ctx, i.Peer)) || typed == i.Title+"@"+i.Peer
+		return i.Outgoing || i.Room != typed && !strings.EqualFold(i.Title, typed) && !fromSender
+	})
+	switch {
+	case err != nil:
+		return room.Invitation{}, err
+	case len(list) == 0:
+		return room.Invitation{}, apperr.Hintf(fault.New(fault.UnknownPeer, "you have no invitation to %.80q", typed), "list the invitations: %s", r.s.Command("room list"))
+	case len(list) == 1:
+		return list[0], nil
+	}
+	var choices []string
+	for _, i := range list {
+		if list[0].Peer == list[1].Peer {
+			choices = append(choices, i.Room)
+		} else {
+			choices = append(choices, view.ShellQuote(i.Title+"@"+cmp.Or(r.petname(ctx, i.Peer), i.Peer)))
+		}
+	}
+	return room.Invitation{}, apperr.Hintf(apperr.Usagef("%d invitations match %s", len(list), typed), "give one of: %s", strings.Join(choices, ", "))
+}
+
+// Accept accepts an invitation. The room appears once the owner has answered. name is the
+// room's local name and ownName the name that the members see; both may be "".
+func (r Service) Accept(ctx context.Context, i room.Invitation, name, ownName string) error {
+	if err := r.peers.LeaveLinkToOwner(ctx, i.Peer); err != nil {
+		return err
+	}
+	ctx, cancel := r.s.App().Deadline(ctx)
+	defer cancel()
+	err := r.s.Rooms().Accept(ctx, i, userinput.Trim(name), cmp.Or(ownName, r.peers.DisplayName()))
+	if errors.Is(err, room.ErrNameTaken) {
+		return apperr.Hintf(app.AsUsage(err), "choose another name: %s", r.s.Command("room accept "+i.Title+" --name NAME"))
+	}
+	return r.explain(err, room.Room{})
+}
+
+// Decline removes an invitation, and tells its sender.
+func (r Service) Decline(ctx context.Context, i room.Invitation) error {
+	ctx, cancel := r.s.App().Deadline(ctx)
+	defer cancel()
+	return r.s.Rooms().Decline(ctx, i)
+}

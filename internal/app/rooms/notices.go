@@ -1,0 +1,81 @@
+package rooms
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/ace-toolkit/ace/internal/room"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// Welcome returns the sentences for a room that this identity has just entered. wanted is
+// the name that the user chose for it, or "".
+func (r Service) Welcome(ctx context.Context, in room.Room, wanted string) []string {
+	lines := []string{fmt.Sprintf("You have joined %s as %s. It has %s.", in.Name, r.NameOf(ctx, in, r.s.ACEID()), view.Count(len(in.Present()), "member"))}
+	if wanted = cmp.Or(wanted, in.Title); wanted != in.Name {
+		if holder, found, _ := r.s.Rooms().Find(ctx, wanted); holder.ID != in.ID && (found || r.s.Rooms().CheckName(ctx, wanted) != nil) {
+			lines = append(lines, fmt.Sprintf("You already use the name %s, so this room is %s here. To choose another: %s",
+				termtext.Line(wanted), in.Name, r.s.Command("room rename "+in.Name+" NAME")))
+		}
+	}
+	return append(lines, "Next: "+r.s.Command("send "+in.Name+` "Hello"`))
+}
+
+// Watch returns a function that describes what has happened to the user's rooms since the
+// call of Watch, followed by the invitations that await a decision.
+func (r Service) Watch(ctx context.Context) func() []string {
+	before, err := r.s.Rooms().List(ctx)
+	return func() (lines []string) {
+		after, _ := r.s.Rooms().List(ctx) // the caller's own work reports a failing store
+		for _, in := range after {
+			var old room.Room
+			if i := slices.IndexFunc(before, func(o room.Room) bool { return o.ID == in.ID }); i >= 0 {
+				old = before[i]
+			}
+			if err == nil {
+				lines = append(lines, r.changes(ctx, old, in)...)
+			}
+		}
+		return append(lines, r.InvitationNotices(ctx)...)
+	}
+}
+
+func (r Service) changes(ctx context.Context, old, in room.Room) (lines []string) {
+	switch {
+	case in.State == room.Removed && old.State != room.Removed:
+		return []string{"You were removed from " + in.Name + ". You keep its posts."}
+	case in.State != room.Joined:
+		return nil
+	case old.State != room.Joined:
+		return r.Welcome(ctx, in, in.Name)
+	}
+	for _, m := range in.Members {
+		if was := old.Has(m.ACEID); m.Gone && was {
+			lines = append(lines, r.NameOf(ctx, in, m.ACEID)+" is no longer a member.")
+		} else if !m.Gone && !was {
+			lines = append(lines, r.NameOf(ctx, in, m.ACEID)+" has joined.")
+		}
+	}
+	switch in.Owner {
+	case old.Owner:
+		return lines
+	case r.s.ACEID():
+		return append(lines, "You now own "+in.Name+".")
+	}
+	return append(lines, r.NameOf(ctx, in, in.Owner)+" now owns "+in.Name+".")
+}
+
+// InvitationNotices returns a sentence for each invitation that awaits the user's decision.
+func (r Service) InvitationNotices(ctx context.Context) (lines []string) {
+	list, _ := r.s.Rooms().Invitations(ctx) // the caller's own work reports a failing store
+	for _, i := range list {
+		if !i.Outgoing && !i.Accepted {
+			lines = append(lines, fmt.Sprintf("%s invites you to the room %s. To join: %s",
+				termtext.Line(cmp.Or(r.petname(ctx, i.Peer), view.ShortID(i.Peer))), i.Title, r.s.Command("room accept "+i.Title)))
+		}
+	}
+	return lines
+}

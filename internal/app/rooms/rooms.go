@@ -1,0 +1,209 @@
+// Package rooms holds the rules for the membership of rooms that all front ends share: how
+// names resolve, what a command waits for, and which next step an error names. Package
+// room implements the protocol.
+//
+// Start with [Of]. A front end that acts for an agent checks its admission scope before it
+// calls a method that changes the membership.
+package rooms
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/room"
+	"github.com/ace-toolkit/ace/internal/userinput"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// refreshTimeout limits the fetch that precedes a command.
+const refreshTimeout = 10 * time.Second
+
+// Service works on the rooms of a session. It is safe for concurrent use.
+type Service struct {
+	s     *app.Session
+	peers *peers.Service
+}
+
+// Of returns the service for s. It is cheap, because all its state is in the store.
+func Of(s *app.Session) Service { return Service{s, peers.Of(s)} }
+
+// Refresh fetches from the relay, so that the caller acts on the newest roster. It does
+// nothing if another process receives. A failure is a warning.
+func (r Service) Refresh(ctx context.Context) {
+	if r.s.Relay() == "" {
+		return
+	}
+	fetching, cancel := context.WithTimeout(ctx, refreshTimeout)
+	defer cancel()
+	report, err := r.s.Fetch(fetching, 0, nil)
+	if err != nil && !errors.Is(err, fault.LockBusy) && ctx.Err() == nil {
+		r.s.App().Warn("the list of members may be out of date, because fetching failed: %v", err)
+	}
+	if report.Delivered > 0 {
+		r.s.App().Say("fetched %s; see ace inbox", view.Count(report.Delivered, "message"))
+	}
+}
+
+// Find returns the room with a typed name or ID. Code: unknown_peer.
+func (r Service) Find(ctx context.Context, typed string) (room.Room, error) {
+	found, ok, err := r.s.Rooms().Find(ctx, userinput.Trim(typed))
+	if err != nil || ok {
+		return found, err
+	}
+	missing := fault.New(fault.UnknownPeer, "you have no room %.80q", typed)
+	if i, err := r.FindInvitation(ctx, typed); err == nil && !i.Accepted {
+		return found, apperr.Hintf(missing, "you are invited to it: %s", r.s.Command("room accept "+i.Title))
+	}
+	return found, apperr.Hintf(missing, "list your rooms: %s", r.s.Command("room list"))
+}
+
+// FindMember resolves bob, team/bob, a petname or an ACE ID. A word that is the name of one
+// member and the petname of another peer is an error.
+func (r Service) FindMember(ctx context.Context, in room.Room, typed string) (string, error) {
+	typed = userinput.Trim(typed)
+	prefix, name, qualified := strings.Cut(typed, "/")
+	if qualified && strings.EqualFold(prefix, in.Name) {
+		typed = name
+	} else {
+		qualified = false
+	}
+	m, isMember := in.Named(typed)
+	if isMember && (qualified || !r.peers.NamesContact(ctx, typed)) {
+		return m.ACEID, nil
+	}
+	var peer string
+	err := error(fault.New(fault.UnknownPeer, "%s has no member %.80q", in.Name, typed))
+	if !qualified && (r.peers.IsNameOrID(ctx, typed) || strings.ContainsAny(typed, "@/")) {
+		peer, err = r.peers.Resolve(ctx, typed)
+	}
+	if err == nil && isMember && peer != m.ACEID {
+		return "", apperr.Hintf(apperr.Usagef("%s is the name of a member, and your name for another peer", typed),
+			"give %s/%s for the member, or %s for the other peer", in.Name, m.Name, peer)
+	}
+	return peer, apperr.WithHint(err, "list the members: %s", r.s.Command("room show "+in.Name))
+}
+
+// NameOf returns team/bob for a member, and otherwise the peer's petname or ACE ID.
+func (r Service) NameOf(ctx context.Context, in room.Room, peer string) string {
+	if m, ok := in.Member(peer); ok {
+		return in.Name + "/" + m.Name
+	}
+	return cmp.Or(r.petname(ctx, peer), peer)
+}
+
+func (r Service) petname(ctx context.Context, peer string) string {
+	names, _ := r.s.Mailbox().PeerNames(ctx, peer) // the ID serves too
+	return names.Petname
+}
+
+// Summarize returns the entry of a room in a list.
+func (r Service) Summarize(ctx context.Context, in room.Room) view.RoomSummary {
+	return view.RoomSummary{
+		ID: &in.ID, Name: &in.Name, State: string(in.State), Members: len(in.Present()),
+		Owner: in.Owner, OwnerName: view.OrNull(r.NameOf(ctx, in, in.Owner)),
+	}
+}
+
+// List returns the rooms, then the invitations from contacts, then the unfinished joins.
+func (r Service) List(ctx context.Context) (view.RoomList, error) {
+	all, err := r.s.Rooms().List(ctx)
+	invitations, err2 := r.s.Rooms().Invitations(ctx)
+	pairings, err3 := r.s.Endpoint().Pairings(ctx)
+	if err := cmp.Or(err, err2, err3); err != nil {
+		return nil, err
+	}
+	list := view.RoomList{}
+	for _, in := range all {
+		list = append(list, r.Summarize(ctx, in))
+	}
+	for _, i := range invitations {
+		if !i.Outgoing {
+			list = append(list, r.SummarizeInvitation(ctx, i))
+		}
+	}
+	for _, p := range pairings {
+		if !p.Joining || !p.ForRoom || !p.Unfinished() && p.State != core.PairingPaired {
+			continue
+		}
+		if _, entered, err := r.s.Rooms().OfJoin(ctx, p.ID); err != nil {
+			return nil, err
+		} else if !entered {
+			list = append(list, view.RoomSummary{Name: view.OrNull(p.Room), State: view.RoomJoining, Owner: p.Peer, OwnerName: view.OrNull(r.petname(ctx, p.Peer))})
+		}
+	}
+	return list, nil
+}
+
+// SummarizeInvitation returns the entry of a contact's invitation in a list.
+func (r Service) SummarizeInvitation(ctx context.Context, i room.Invitation) view.RoomSummary {
+	state := view.RoomInvited
+	if i.Accepted {
+		state = view.RoomJoining
+	}
+	return view.RoomSummary{ID: &i.Room, Name: &i.Title, State: state, Members: i.Members, Owner: i.Peer, OwnerName: view.OrNull(r.petname(ctx, i.Peer))}
+}
+
+// Describe returns the members of a room, its invited contacts and its open links.
+func (r Service) Describe(ctx context.Context, in room.Room) (view.RoomResult, error) {
+	result := view.RoomResult{
+		ID: in.ID, Name: in.Name, State: string(in.State), Owner: in.Owner,
+		Members: []view.RoomMember{}, Invited: []view.RoomInvitee{}, Links: []view.PairingResult{},
+	}
+	statuses, err := r.s.Rooms().Statuses(ctx, in)
+	invitations, err2 := r.s.Rooms().Invitations(ctx)
+	links, err3 := r.linksOf(ctx, in)
+	if err := cmp.Or(err, err2, err3); err != nil || in.State != room.Joined { // a former member gets no rosters
+		return result, err
+	}
+	for _, m := range in.Present() {
+		result.Members = append(result.Members, view.RoomMember{
+			ACEID: m.ACEID, Name: r.NameOf(ctx, in, m.ACEID), Owner: m.ACEID == in.Owner, Relay: m.Relay, JoinedAt: m.JoinedAt,
+			Connection: cmp.Or(string(statuses[m.ACEID].Connection), "self"),
+		})
+	}
+	for _, i := range invitations {
+		if i.Outgoing && i.Room == in.ID {
+			result.Invited = append(result.Invited, view.RoomInvitee{ACEID: i.Peer, PeerName: view.OrNull(r.petname(ctx, i.Peer)), ExpiresAt: i.ExpiresAt})
+		}
+	}
+	for _, p := range links {
+		if p.State == core.PairingWaiting || p.State == core.PairingConfirming {
+			result.Links = append(result.Links, r.peers.PairingResult(ctx, p))
+		}
+	}
+	return result, nil
+}
+
+// linksOf returns the links that this identity has made for a room, and their taken places.
+func (r Service) linksOf(ctx context.Context, in room.Room) ([]core.Pairing, error) {
+	list, err := r.s.Endpoint().Pairings(ctx)
+	return slices.DeleteFunc(list, func(p core.Pairing) bool { return p.Joining || p.Room != in.ID }), err
+}
+
+// explain adds the next step to an error of package room.
+func (r Service) explain(err error, in room.Room) error {
+	switch {
+	case errors.Is(err, room.ErrNameTaken):
+		return apperr.Hintf(app.AsUsage(err), "choose another name; for your rooms, see %s", r.s.Command("room list"))
+	case errors.Is(err, room.ErrNotOwner):
+		return apperr.Hintf(err, "ask the owner to do it, or to hand the room over with ace room transfer")
+	case errors.Is(err, room.ErrNotMember):
+		return apperr.Hintf(err, "to join again, ask the owner for a new link")
+	case errors.Is(err, room.ErrOwnerStays):
+		return apperr.Hintf(err, "first hand it over: %s", r.s.Command("room transfer "+in.Name+" MEMBER"))
+	case errors.Is(err, room.ErrPeerLacksRooms):
+		return apperr.Hintf(err, "ask them to update ace and to run ace publish, and then invite them again")
+	case errors.Is(err, fault.InvalidArgument):
+		return app.AsUsage(err)
+	}
+	return err
+}

@@ -1,0 +1,160 @@
+package roomcmd
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/rooms"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/cli/links"
+	"github.com/ace-toolkit/ace/internal/room"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// withMember is withRoom for an owner's command whose arguments are a room and a member.
+func withMember(ctx context.Context, a *command.Invocation, args []string, f func(s *app.Session, in room.Room, peer, name string) error) error {
+	return withRoom(ctx, a, args[0], func(s *app.Session, in room.Room) error {
+		if err := rooms.Of(s).CheckOwner(ctx, in); err != nil {
+			return err
+		}
+		limited, cancel := a.Deadline(ctx)
+		defer cancel()
+		peer, err := rooms.Of(s).FindMember(limited, in, args[1])
+		if err != nil {
+			return err
+		}
+		if peer == s.ACEID() {
+			return apperr.Hintf(apperr.Usagef("that is you, the owner of %s", in.Name), "to leave, hand the room to another member with %s, and then run %s",
+				s.Command("room transfer"), s.Command("room leave "+in.Name))
+		}
+		return f(s, in, peer, termtext.Line(rooms.Of(s).NameOf(ctx, in, peer)))
+	})
+}
+
+func newRemoveCmd(a *command.Invocation, h links.Host) *cobra.Command {
+	c := &cobra.Command{
+		Use:               "remove ROOM MEMBER",
+		ValidArgsFunction: completeMember(a),
+		Short:             "Remove a member, or withdraw an invitation",
+		Long: `Remove a member from a room that you own. The room's open links are cancelled,
+because the member may hold one.
+
+The member keeps the posts that it has, and gets those of authors who have not
+heard of the removal yet. It stays the contact only of those who have given it a
+name or paired with it.`,
+	}
+	return a.Leaf(c, 2, 2, []any{view.RoomChange{}}, func(ctx context.Context, args []string) error {
+		return withMember(ctx, a, args, func(s *app.Session, in room.Room, peer, name string) error {
+			if in.Has(peer) {
+				if err := a.Confirm(ctx, "Remove "+name+" from "+in.Name+"?"); err != nil {
+					return err
+				}
+			}
+			result, err := rooms.Of(s).Remove(ctx, in, peer)
+			if err != nil {
+				return err
+			}
+			h.WithdrawCodes(ctx, a, s)
+			err = a.Print(result)
+			if n := result.CancelledLinks; n > 0 {
+				a.Say("This cancelled %s. To make a new one: %s", view.Count(n, "open link"), s.Command("room invite "+in.Name+" --people N"))
+			}
+			if m, _ := in.Member(peer); m.Relay == s.Relay() {
+				sayHowToEndRelayUse(ctx, a, h, s, peer)
+			}
+			return err
+		})
+	})
+}
+
+func sayHowToEndRelayUse(ctx context.Context, a *command.Invocation, h links.Host, s *app.Session, peer string) {
+	private, own := h.IsPrivate(ctx, a, s)
+	if !private {
+		return
+	}
+	who := "its operator runs"
+	if own {
+		who = "run"
+	}
+	a.Say("They can still use your private relay. To end that, %s:", who)
+	a.Say("  ace relay id suspend %s", peer)
+	a.Say("  ace relay id purge %s", peer)
+}
+
+func newTransferCmd(a *command.Invocation, h links.Host) *cobra.Command {
+	c := &cobra.Command{
+		Use:               "transfer ROOM MEMBER",
+		ValidArgsFunction: completeMember(a),
+		Short:             "Make another member the owner",
+		Long: `Hand a room that you own to another member. You stay a member. Your open links
+and invitations stop working, and only the new owner can hand the room back.`,
+	}
+	return a.Leaf(c, 2, 2, []any{view.RoomChange{}}, func(ctx context.Context, args []string) error {
+		return withMember(ctx, a, args, func(s *app.Session, in room.Room, peer, name string) error {
+			if in.Has(peer) { // Transfer refuses anybody else
+				if err := a.Confirm(ctx, "Make "+name+" the owner of "+in.Name+"? You cannot undo that."); err != nil {
+					return err
+				}
+			}
+			result, err := rooms.Of(s).Transfer(ctx, in, peer)
+			if err != nil {
+				return err
+			}
+			h.WithdrawCodes(ctx, a, s)
+			return a.Print(result)
+		})
+	})
+}
+
+func newLeaveCmd(a *command.Invocation, h links.Host) *cobra.Command {
+	c := &cobra.Command{
+		Use:               "leave ROOM",
+		ValidArgsFunction: a.Complete(1, roomValues),
+		Short:             "Leave a room",
+		Long: `Leave a room. You keep its posts, and your queued posts are still delivered. A
+member stays your contact only if you have given it a name or paired with it.
+
+The owner of a room with other members must first run ace room transfer.`,
+	}
+	return a.Leaf(c, 1, 1, []any{view.RoomSummary{}}, func(ctx context.Context, args []string) error {
+		return withRoom(ctx, a, args[0], func(s *app.Session, in room.Room) error {
+			if err := rooms.Of(s).CheckLeave(in); err != nil {
+				return err
+			}
+			if in.State == room.Joined {
+				if err := a.Confirm(ctx, "Leave "+in.Name+"? To return, you need a new invitation."); err != nil {
+					return err
+				}
+			}
+			result, err := rooms.Of(s).Leave(ctx, in)
+			if err != nil {
+				return err
+			}
+			h.WithdrawCodes(ctx, a, s)
+			return a.Print(result)
+		})
+	})
+}
+
+func newRenameCmd(a *command.Invocation) *cobra.Command {
+	c := &cobra.Command{
+		Use:               "rename ROOM NAME",
+		ValidArgsFunction: a.Complete(1, roomValues),
+		Short:             "Change your name for a room",
+		Long: `Change your local name for a room. The other members keep theirs. If you own the
+room, those who join later get the new name.`,
+	}
+	return a.Leaf(c, 2, 2, []any{view.RoomSummary{}}, func(ctx context.Context, args []string) error {
+		return withRoom(ctx, a, args[0], func(s *app.Session, in room.Room) error {
+			result, err := rooms.Of(s).Rename(ctx, in, args[1])
+			if err != nil {
+				return err
+			}
+			return a.Print(result)
+		})
+	})
+}

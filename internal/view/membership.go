@@ -1,0 +1,105 @@
+package view
+
+import (
+	"strconv"
+
+	"github.com/ace-toolkit/ace/internal/termtext"
+)
+
+// The states of a [RoomSummary] for a room that the identity has not entered yet.
+const (
+	RoomInvited  = "invited" // a contact's invitation awaits a decision
+	RoomJoining  = "joining" // the owner has not answered yet
+	RoomDeclined = "declined"
+)
+
+// RoomSummary is a room, or an invitation to one.
+type RoomSummary struct {
+	ID        *string `json:"id"`    // null while joining with a link
+	Name      *string `json:"name"`  // for an invitation, the name that its sender chose
+	State     string  `json:"state"` // member, left, removed, invited or joining
+	Members   int     `json:"members"`
+	Owner     string  `json:"owner"` // ACE ID
+	OwnerName *string `json:"owner_name"`
+}
+
+// Render writes the room's name and state.
+func (r RoomSummary) Render(p *Page) { p.Line("%s: %s", termtext.Line(OrDash(r.Name)), r.State) }
+
+// RoomList is the list of rooms and invitations.
+type RoomList []RoomSummary
+
+// Render writes one row for each room.
+func (l RoomList) Render(p *Page) {
+	p.Head("ROOM", "STATE", "MEMBERS", "OWNER")
+	for _, r := range l {
+		p.Row(termtext.Line(OrDash(r.Name)), r.State, strconv.Itoa(r.Members), p.Peer(r.Owner, r.OwnerName))
+	}
+}
+
+// RoomMember is a present member of a room.
+type RoomMember struct {
+	ACEID    string `json:"ace_id"`
+	Name     string `json:"name"` // such as team/bob; the member chose the second part
+	Owner    bool   `json:"owner"`
+	Relay    string `json:"relay"`
+	JoinedAt int64  `json:"joined_at"`
+	// Connection is self, connected, introducing (posts wait in the outbox) or refused (the
+	// user has blocked or revoked the member).
+	Connection string `json:"connection"`
+}
+
+// RoomInvitee is a contact that has not answered its invitation.
+type RoomInvitee struct {
+	ACEID     string  `json:"ace_id"`
+	PeerName  *string `json:"peer_name"`
+	ExpiresAt int64   `json:"expires_at"`
+}
+
+// RoomResult describes a room.
+type RoomResult struct {
+	ID      string          `json:"id"`
+	Name    string          `json:"name"`
+	State   string          `json:"state"` // member, left or removed
+	Owner   string          `json:"owner"` // ACE ID
+	Members []RoomMember    `json:"members"`
+	Invited []RoomInvitee   `json:"invited"`
+	Links   []PairingResult `json:"links"` // open links, and holders who await a decision
+}
+
+// Render writes the members, the invited contacts and the open links.
+func (r RoomResult) Render(p *Page) {
+	p.Row("room", r.Name)
+	p.Row("state", r.State)
+	remarks := map[string]string{"self": " (you)", "introducing": " (cannot be reached yet)", "refused": " (blocked or revoked by you)"}
+	for _, m := range r.Members {
+		role := "member"
+		if m.Owner {
+			role = "owner"
+		}
+		p.Row(role, termtext.Line(m.Name)+" "+p.ID(m.ACEID)+remarks[m.Connection])
+	}
+	for _, i := range r.Invited {
+		p.Row("invited", p.Peer(i.ACEID, i.PeerName)+", expires "+p.At(i.ExpiresAt))
+	}
+	for _, l := range r.Links {
+		if l.Places != nil {
+			p.Row("open link", l.ID+", "+Count(*l.Places, "place")+" left, expires "+p.At(l.ExpiresAt))
+		} else {
+			p.Row("awaits decision", OrDash(l.ACEID))
+		}
+	}
+}
+
+// RoomChange is the result of a change that concerns one peer.
+type RoomChange struct {
+	Room     string `json:"room"`
+	Action   string `json:"action"` // invited, member, removed, uninvited or owner
+	ACEID    string `json:"ace_id"`
+	PeerName string `json:"peer_name"`
+	// CancelledLinks counts the unused links that a removal has cancelled.
+	CancelledLinks int `json:"cancelled_links"`
+}
+
+// Render writes the change.
+func (c RoomChange) Render(p *Page) { p.Line("%s: %s", termtext.Line(c.PeerName), c.Action) }
