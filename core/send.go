@@ -72,6 +72,10 @@ type Outgoing struct {
 	LastError     string // error code of the last attempt, or "" on success
 	Damaged       bool   // the stored content cannot be decrypted, so it cannot be sent
 	Restored      bool   // a backup stopped it, and its owner has neither retried nor abandoned it since
+
+	// Copies has the entry for each member, without its body, if this entry stands for a post in
+	// a room. To is then "room/" and the room's ID. An Endpoint's own methods never set it.
+	Copies []Outgoing
 }
 
 // Enqueue validates a message and stores it durably in the outbox

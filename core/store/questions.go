@@ -49,7 +49,7 @@ func (tx *Tx) InReplyTo(peer, threadID string, author Side) (id string, err erro
 const MaxAwaitSeconds = 15
 
 // SetAwaited records that a process waits for the answer to an outgoing message in a thread
-// until a time. The time 0 ends the reservation.
+// until a time. The time 0 ends the reservation. For a post, threadID is its [threadid.Opens].
 func (tx *Tx) SetAwaited(messageID, threadID string, until int64) error {
 	if until == 0 {
 		return tx.run("DELETE FROM awaited WHERE message_id = ?", messageID)
@@ -60,8 +60,13 @@ func (tx *Tx) SetAwaited(messageID, threadID string, until int64) error {
 // IsAwaited reports whether a received message is an unhandled answer for which a process
 // waits at now. It ignores a reservation from a clock that was far ahead.
 func (tx *Tx) IsAwaited(peer, messageID string, now int64) (bool, error) {
-	return tx.get(`SELECT 1 FROM message AS m CROSS JOIN awaited AS a ON a.thread_id = m.thread_id CROSS JOIN outbox AS o ON o.message_id = a.message_id
+	var threadID string
+	if _, err := tx.get("SELECT thread_id FROM message WHERE message_id = ? AND peer = ?", []any{messageID, peer}, &threadID); err != nil || threadID == "" {
+		return false, err
+	}
+	thread, _ := threadid.Parse(threadID) // a private reply to a post names its copy
+	return tx.get(`SELECT 1 FROM message AS m CROSS JOIN awaited AS a ON a.thread_id = ?5 OR a.message_id = ?6 CROSS JOIN outbox AS o ON o.message_id = a.message_id
 		WHERE m.message_id = ?1 AND m.peer = ?2 AND m.handled = 0 AND o.peer = ?2 AND a.until > ?3 AND a.until <= ?4
 		AND (SELECT position FROM mail WHERE source = m.seq) > (SELECT position FROM mail WHERE source = -o.seq)`,
-		[]any{messageID, peer, now, now + 2*MaxAwaitSeconds}, new(int))
+		[]any{messageID, peer, now, now + 2*MaxAwaitSeconds, threadid.Answers(threadID), thread.ReplyTo}, new(int))
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/ask"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/token"
 )
 
@@ -55,17 +56,17 @@ func (c *call) ask(ctx context.Context) (r result, err error) {
 	r, err = c.await(ctx, func(ctx context.Context) (_ result, done bool, err error) {
 		answer, found, err = q.Check(ctx)
 		out = withoutBody(q.Copies[0])
-		if q.Copies[0] = out; send.Outcome(out) != nil {
+		if q.Copies[0] = out; !q.IsOpen() {
 			err = nil // the result has the state, as that of ace_send does
 		}
-		return c.outgoingResult(ctx, out), found || out.State == core.StatePendingApproval || send.Outcome(out) != nil, err
+		return c.outgoingResult(ctx, out), found || out.State == core.StatePendingApproval || !q.IsOpen(), err
 	})
 	if err != nil {
 		return r, err
 	}
 	r.untrusted = append(r.untrusted, "answer.threadId", "answer.body", "answer.bodyPart")
 	if !found {
-		r.members["answer"], r.members["next"] = nil, c.withoutAnswer(out)
+		r.members["answer"], r.members["next"] = nil, c.withoutAnswer(out, q.IsOpen())
 		return r, nil
 	}
 	if err := c.lifetime.Err(); err != nil { // the caller would not get the answer
@@ -80,11 +81,14 @@ func (c *call) ask(ctx context.Context) (r result, err error) {
 }
 
 // withoutAnswer tells the caller what to do about a question that has no answer.
-func (c *call) withoutAnswer(out core.Outgoing) string {
-	if send.Outcome(out) != nil {
+func (c *call) withoutAnswer(out core.Outgoing, open bool) string {
+	if !open {
 		return "The question is " + out.State + ", so do not wait for an answer."
 	}
 	next := "The answer will arrive in ace_inbox. To wait for it, give ace_inbox this threadId and waitSeconds."
+	if room.IsWhole(out) { // each answer has a thread of its own
+		next = "Answers will arrive in ace_inbox. To wait for one, give ace_inbox waitSeconds."
+	}
 	if c.channel != nil {
 		next = "You will be woken when the answer arrives. " + next
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -123,7 +124,7 @@ func (ch *channel) notify(n notice) error {
 func (ch *channel) notices(ctx context.Context, n *news.Notice) (list []notice) {
 	defer ch.server.session.Hold()()
 	var received []store.News
-	requesters := map[string]bool{}
+	requesters, posts := map[string]bool{}, map[string]bool{}
 	for _, e := range n.News {
 		switch e.Kind {
 		case store.NewsReceived:
@@ -142,9 +143,16 @@ func (ch *channel) notices(ctx context.Context, n *news.Notice) (list []notice) 
 			if e.MessageID == "" { // the owner has deleted it
 				continue
 			}
-			if out, err := ch.server.sender.Outgoing(ctx, e.MessageID); err == nil {
-				list = append(list, newNotice("outgoing", "Your message %s is now %s. See ace_outbox.", e.MessageID, out.State).with("message_id", e.MessageID).with("state", out.State))
+			out, err := ch.server.sender.Outgoing(ctx, e.MessageID)
+			if err != nil {
+				continue
 			}
+			id, state := out.MessageID, out.State
+			if room.IsWhole(out) && (posts[id] || e.Kind == store.NewsDelivered && out.SettledAt == 0) { // not one notice for each member
+				continue
+			}
+			posts[id] = true
+			list = append(list, newNotice("outgoing", "Your message %s is now %s. See ace_outbox.", id, state).with("message_id", id).with("state", state))
 		}
 	}
 	switch count := len(received); {

@@ -3,11 +3,13 @@ package mcp
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -28,7 +30,8 @@ func (c *call) describeOutgoing(ctx context.Context, o core.Outgoing) object {
 		"status": statusOf(o.State), "state": o.State, "attempts": o.Attempts, "queuedAt": o.QueuedAt, "nextAttemptAt": view.TimeOrNull(o.NextAttemptAt),
 		"reason": view.OrNull(o.Reason), "lastError": view.OrNull(o.LastError), "remoteCode": view.OrNull(o.RemoteCode),
 	}, o.To)
-	review, _ := c.endpoint.Review(ctx, o) // the action may have taken effect
+	describePost(entry, o)
+	review, _ := c.sender.Review(ctx, o) // the action may have taken effect
 	if o.Secret != "" {
 		entry["secret"] = o.Secret
 	}
@@ -97,11 +100,15 @@ func (c *call) outboxPage(ctx context.Context) (r result, found bool, err error)
 	var bodies [][]byte
 	q := mailbox.Query{Filter: mailbox.Filter{Folder: mailbox.All, Sent: true}, Cursor: mailbox.Position(position)}
 	err = c.session.Mailbox().Search(ctx, q, func(m mailbox.Message) error {
-		if !c.hasStatus(m.State) {
+		_, isPost := room.ParsePost(m.Type, m.ThreadID)
+		if !isPost && !c.hasStatus(m.State) {
 			return nil
 		}
 		out, err := c.endpoint.ViewOutgoing(ctx, m.MessageID)
-		if err != nil {
+		if err == nil {
+			out, err = c.sender.Whole(ctx, out)
+		}
+		if err != nil || isPost && (out.MessageID != m.MessageID || !c.hasStatus(out.State)) { // a post is listed once
 			return err
 		}
 		entry := c.describeOutgoing(ctx, out)
@@ -134,7 +141,7 @@ func (c *call) retry(ctx context.Context) (result, error) {
 		return result{}, apperr.Hintf(fault.New(fault.NotPermitted, "message %s waits for the owner's approval", out.MessageID),
 			"tell the owner; the message is sent when the owner approves it")
 	}
-	if out.State == core.StateExpired {
+	if slices.ContainsFunc(room.Messages(out), func(m core.Outgoing) bool { return m.State == core.StateExpired }) {
 		if err := c.awaitPolicy(ctx); err != nil {
 			return result{}, err
 		}
@@ -150,6 +157,6 @@ func (c *call) abandon(ctx context.Context) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	out, err = c.endpoint.AbandonAsAgent(ctx, out.MessageID)
+	out, err = c.sender.Abandon(ctx, out, true)
 	return c.outgoingResult(ctx, out), err
 }

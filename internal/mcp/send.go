@@ -18,6 +18,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/token"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -72,15 +73,20 @@ func (c *call) queue(ctx context.Context, request send.Request) (r result, err e
 		return r, err
 	}
 	request.Answers = send.Answered{MessageID: answered.MessageID, ThreadID: answered.ThreadID}
+	if request.Private = c.args.boolean("private", false); request.Private && answered.MessageID == "" {
+		return r, badArgument("add replyTo, or omit private and address one member as ROOM/MEMBER", "private needs the argument replyTo")
+	} else if request.Private {
+		c.peer, c.recipient = answered.From, answered.From
+	}
 	out, err := c.enqueue(ctx, request)
 	if err != nil {
 		return r, err
 	}
 	// The reply is queued, so a failure to mark must not turn it into an error.
-	acked := answered.MessageID != "" && c.endpoint.MarkHandled(ctx, c.peer, answered.MessageID) == nil
+	acked := answered.MessageID != "" && c.endpoint.MarkHandled(ctx, answered.From, answered.MessageID) == nil
 	out = withoutBody(c.sender.FirstAttempt(ctx, withoutBody(out)))
 	r, err = c.await(ctx, func(ctx context.Context) (result, bool, error) {
-		if now, err := c.endpoint.OutboxEntry(ctx, out.MessageID); err == nil { // the message is queued even if this fails
+		if now, err := c.sender.Refresh(ctx, out); err == nil { // the message is queued even if this fails
 			out = withoutBody(now)
 		}
 		return c.outgoingResult(ctx, out), statusOf(out.State) != statusPending, nil
@@ -119,7 +125,11 @@ func (c *call) answered(ctx context.Context) (core.Message, error) {
 	if !c.args.has("replyTo") {
 		return core.Message{}, nil
 	}
-	m, err := c.endpoint.Message(ctx, c.args.text("replyTo"), c.peer)
+	from := c.peer
+	if _, toRoom := room.ParseAddress(from); toRoom { // the sender checks that it is a post there
+		from = ""
+	}
+	m, err := c.endpoint.Message(ctx, c.args.text("replyTo"), from)
 	if errors.Is(err, fault.InvalidArgument) {
 		err = apperr.Hintf(err, "nothing was queued; replyTo must be the messageId of a message from the recipient")
 	}
@@ -165,7 +175,7 @@ func (c *call) sendError(ctx context.Context, err error) error {
 
 // contactError gives the error for a missing contact with c.peer its next step.
 func (c *call) contactError(ctx context.Context, err error) error {
-	if !errors.Is(err, fault.NotPermitted) && !errors.Is(err, fault.UnknownPeer) {
+	if _, toRoom := room.ParseAddress(c.peer); toRoom || !errors.Is(err, fault.NotPermitted) && !errors.Is(err, fault.UnknownPeer) {
 		return err
 	}
 	if ended, failed := c.peers.EndedByOwner(ctx, c.peer); ended || failed != nil {
@@ -192,7 +202,7 @@ func (e *candidatesError) Unwrap() error { return e.error }
 
 // describeCandidates gives the bodies only to a caller that may read messages.
 func (c *call) describeCandidates(all []send.Terms) (candidates []object) {
-	room := c.budget()
+	space := c.budget()
 	all = all[max(0, len(all)-maxCandidates):]
 	for i, t := range all {
 		candidates = append(candidates, object{
@@ -200,9 +210,9 @@ func (c *call) describeCandidates(all []send.Terms) (candidates []object) {
 			"reference": json.RawMessage(wire.NewObject(t.Reference).Canonical()), "body": nil,
 		})
 	}
-	if room.spend(candidates); slices.Contains(c.caller.Scopes, token.Read) {
+	if space.spend(candidates); slices.Contains(c.caller.Scopes, token.Read) {
 		for i, t := range slices.Backward(all) {
-			room.attach(candidates[i], t.Body().Canonical())
+			space.attach(candidates[i], t.Body().Canonical())
 		}
 	}
 	return candidates

@@ -36,7 +36,7 @@ type Draft struct {
 // NewPost prepares a post. replyTo is the ID of another post, or "". If requestID was used
 // for a post before, the draft is that post again, with its recipients.
 //
-// Code: not_permitted, with [ErrNotMember] or [ErrAlone].
+// Code: not_permitted, with [ErrNotMember] or [ErrAlone]. With ErrAlone, Refused is set.
 func (r Rooms) NewPost(ctx context.Context, roomID, replyTo, requestID string) (d Draft, err error) {
 	err = r.view(ctx, func(tx txn) error {
 		room, err := tx.joined(roomID)

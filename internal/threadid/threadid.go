@@ -49,8 +49,9 @@ func NewAddressed(agent string) string { return "+" + agent + "/" + random(rando
 func Reply(messageID string) string { return replyPrefix + messageID }
 
 // ForReply returns the thread ID of a reply to a message with the given ID and thread.
+// For a post that is a private reply, because a reply in the room is a post of its own.
 func ForReply(messageID, thread string) string {
-	if thread == "" {
+	if _, isPost := ParsePost(thread); isPost || thread == "" {
 		return Reply(messageID)
 	}
 	return thread

@@ -31,6 +31,7 @@ type OutgoingResult struct {
 	Secret string `json:"secret,omitempty"`
 	// Damaged reports that the stored message cannot be decrypted, so it cannot be sent.
 	Damaged bool `json:"damaged"`
+	PostFields
 }
 
 // NewOutgoingResult converts an outbox entry.
@@ -43,11 +44,16 @@ func NewOutgoingResult(o core.Outgoing) OutgoingResult {
 		State: o.State, Reason: OrNull(o.Reason), HeldAt: TimeOrNull(o.HeldAt), ApprovalEnds: TimeOrNull(o.HeldUntil), Attempts: o.Attempts, Relay: OrNull(o.Relay), QueuedAt: o.QueuedAt,
 		NextAttemptAt: TimeOrNull(o.NextAttemptAt), ExpiresAt: TimeOrNull(o.ExpiresAt), SettledAt: TimeOrNull(o.SettledAt),
 		RemoteCode: OrNull(o.RemoteCode), LastError: OrNull(o.LastError), RequestID: OrNull(o.RequestID), Damaged: o.Damaged, Secret: o.Secret,
+		PostFields: NewPostFields(o),
 	}
 }
 
 // Render writes the state of the message and what happens next.
 func (r OutgoingResult) Render(p *Page) {
+	if len(r.Members) > 0 {
+		r.renderPost(p)
+		return
+	}
 	id, to := p.MessageID(r.MessageID), p.Peer(r.To, r.PeerName)
 	switch {
 	case r.State == core.StateDelivered:

@@ -3,6 +3,7 @@
 package ask
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -13,13 +14,15 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/threadid"
 )
 
 // Question is an outgoing message whose answers are awaited. It is not safe for
 // concurrent use.
 type Question struct {
-	// Copies has the outbox entry for each recipient, as of the last check.
+	// Copies has the outbox entry for each recipient, as of the last check. A room is one
+	// recipient.
 	Copies []core.Outgoing
 
 	session  *app.Session
@@ -34,7 +37,7 @@ func Track(ctx context.Context, s *app.Session, copies ...core.Outgoing) (*Quest
 	q := &Question{Copies: slices.Clone(copies), session: s, sender: send.New(s), position: mailbox.Newest}
 	for _, c := range copies {
 		// The question is queued, so a deadline must not hide it.
-		m, err := s.Mailbox().Find(context.WithoutCancel(ctx), c.MessageID, mailbox.Filter{Peer: c.To, Sent: c.To != s.ACEID()})
+		m, err := s.Mailbox().Find(context.WithoutCancel(ctx), c.MessageID, mailbox.Filter{Peer: room.Messages(c)[0].To, Sent: c.To != s.ACEID()})
 		if err != nil {
 			return nil, err
 		}
@@ -45,9 +48,23 @@ func Track(ctx context.Context, s *app.Session, copies ...core.Outgoing) (*Quest
 
 // isAnswer reports whether a message that arrived after the question answers it.
 func (q *Question) isAnswer(m mailbox.Message) bool {
-	return slices.ContainsFunc(q.Copies, func(c core.Outgoing) bool {
-		return c.To == m.Peer.ID && threadid.Answers(m.ThreadID) == threadid.Opens(threadid.ForReply(c.MessageID, c.ThreadID))
+	return slices.ContainsFunc(q.messages(), func(c core.Outgoing) bool {
+		// A post is answered in its room, or privately in the thread of a reply.
+		return c.To == m.Peer.ID && (threadid.Answers(m.ThreadID) == exchange(c) || m.ThreadID == threadid.ForReply(c.MessageID, c.ThreadID))
 	})
+}
+
+// exchange returns the key that the answers to a message have; see [threadid.Answers].
+func exchange(c core.Outgoing) string {
+	return threadid.Opens(cmp.Or(c.ThreadID, threadid.Reply(c.MessageID)))
+}
+
+// messages returns the outbox entries of the question.
+func (q *Question) messages() (list []core.Outgoing) {
+	for _, c := range q.Copies {
+		list = append(list, room.Messages(c)...)
+	}
+	return list
 }
 
 var errFound = errors.New("an answer was found")
@@ -63,14 +80,14 @@ func (q *Question) Check(ctx context.Context) (answer mailbox.Message, found boo
 		if c.To == q.session.ACEID() { // it is for an own agent, and has no outbox entry
 			continue
 		}
-		now, err := q.sender.Current(ctx, c.MessageID)
+		now, err := q.sender.Refresh(ctx, c)
 		if err != nil {
 			return answer, false, err
 		}
 		q.Copies[i] = now
 	}
 	filter := mailbox.Filter{Folder: mailbox.All, Received: true}
-	if len(q.Copies) == 1 {
+	if len(q.Copies) == 1 && !room.IsWhole(q.Copies[0]) {
 		filter.Peer = q.Copies[0].To
 	}
 	end, err := q.session.Mailbox().After(ctx, q.position, filter, func(m mailbox.Message) error {
@@ -95,10 +112,15 @@ func (q *Question) Check(ctx context.Context) (answer mailbox.Message, found boo
 
 // failure returns an error if no recipient can be expected to answer.
 func (q *Question) failure(ctx context.Context) error {
-	if slices.ContainsFunc(q.Copies, func(c core.Outgoing) bool { return send.Outcome(c) == nil }) {
+	if q.IsOpen() {
 		return nil
 	}
 	return q.sender.Outcome(ctx, q.Copies[0])
+}
+
+// IsOpen reports whether some recipient has the question or may still get it.
+func (q *Question) IsOpen() bool {
+	return slices.ContainsFunc(q.messages(), func(c core.Outgoing) bool { return send.Outcome(c) == nil })
 }
 
 // Wait is [Question.Check] until there is an answer or an error, or ctx is done. Meanwhile
@@ -128,6 +150,9 @@ func (q *Question) Accept(ctx context.Context, answer mailbox.Message) (handled 
 // recipient has written since the question, or "". A peer that ignores threads answers so.
 func (q *Question) Unrelated(ctx context.Context) (messageID string) {
 	asked := q.Copies[0]
+	if room.IsWhole(asked) {
+		return ""
+	}
 	query := mailbox.Query{Filter: mailbox.Filter{Peer: asked.To, Unhandled: true, Since: asked.QueuedAt}, Conversation: mailbox.Key{Peer: asked.To}}
 	_ = q.session.Mailbox().Search(ctx, query, func(m mailbox.Message) error { // the result is only advice
 		if m.ThreadID != "" {

@@ -3,19 +3,17 @@ package ask
 import (
 	"cmp"
 	"context"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/backoff"
-	"github.com/ace-toolkit/ace/internal/threadid"
 )
 
 // Reserve keeps handlers and notices from an answer until release is called, so that the
 // caller can accept it first. Without it, the answer is ordinary mail.
 func (q *Question) Reserve(ctx context.Context) (release func()) {
-	copies := slices.Clone(q.Copies)
+	copies := q.messages()
 	set := func(until int64) {
 		defer q.session.Hold()()
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), renewInterval)
@@ -23,7 +21,7 @@ func (q *Question) Reserve(ctx context.Context) (release func()) {
 		// After a failure the reservation expires, and Check still finds the answer.
 		_ = q.session.Endpoint().Store().Update(ctx, func(tx *store.Tx) (err error) {
 			for _, c := range copies {
-				err = cmp.Or(err, tx.SetAwaited(c.MessageID, threadid.ForReply(c.MessageID, c.ThreadID), until))
+				err = cmp.Or(err, tx.SetAwaited(c.MessageID, exchange(c), until))
 			}
 			return err
 		})

@@ -9,6 +9,7 @@ import (
 	"mime"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -21,6 +22,7 @@ import (
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/secretscan"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/userinput"
@@ -98,8 +100,10 @@ func (s *Service) HasUnsentParts(ctx context.Context, out core.Outgoing) bool {
 	if out.Type != file.ID {
 		return false
 	}
-	list, _ := s.List(ctx, out.MessageID) // the caller's next read reports a broken store
-	return len(list) > 0 && list[0].Unsent
+	return slices.ContainsFunc(room.Messages(out), func(c core.Outgoing) bool {
+		list, _ := s.List(ctx, c.MessageID) // the caller's next read reports a broken store
+		return len(list) > 0 && list[0].Unsent
+	})
 }
 
 // RefusalHint returns the next step after a peer has rejected a file, or "".

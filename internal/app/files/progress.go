@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/progress"
+	"github.com/ace-toolkit/ace/internal/room"
 )
 
 // progressInterval is how often a wait for files reads their progress.
@@ -22,8 +23,10 @@ const progressInterval = 250 * time.Millisecond
 func (s *Service) WaitDeadline(ctx context.Context, report func(done, total int64), messages ...core.Outgoing) (context.Context, context.CancelFunc) {
 	var files fileProgress
 	for _, m := range messages {
-		if m.Type == file.ID {
-			files.open = append(files.open, m.MessageID)
+		for _, c := range room.Messages(m) {
+			if c.Type == file.ID {
+				files.open = append(files.open, c.MessageID)
+			}
 		}
 	}
 	if len(files.open) == 0 {

@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/failpoint"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/sealedpermit"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -32,6 +33,7 @@ const (
 type Failure struct {
 	store.News
 	PeerName string // "" for none
+	Room     string // the name of the room if the message is a copy of a post, or ""
 	// Retryable is set for an expired message that [send.Sender.Retry] can queue again.
 	Retryable bool
 	// Unchecked is set for an expired message if the relay has not been reached since, so
@@ -71,7 +73,7 @@ func (s *Reader) Failures(ctx context.Context, notice *Notice) (failures []Failu
 	return failures
 }
 
-// examine sets f.Retryable, f.Unchecked and f.Resumes, and reports whether the failure is over.
+// examine sets f.Room, f.Retryable, f.Unchecked and f.Resumes, and reports whether the failure is over.
 func (f *Failure) examine(tx *store.Tx, now int64) (over bool, err error) {
 	if f.Kind == store.NewsLapsed {
 		until, err := tx.ReconnectUntil(f.Peer)
@@ -79,6 +81,11 @@ func (f *Failure) examine(tx *store.Tx, now int64) (over bool, err error) {
 		return err == nil && until == 0, err
 	}
 	e, ok, err := tx.Outbox(f.MessageID)
+	if p, isPost := room.ParsePost(e.Type, e.ThreadID); isPost && err == nil {
+		if f.Room, err = tx.Name(room.Address(p.Room)); err != nil {
+			return false, err
+		}
+	}
 	if !ok || f.Kind != store.NewsExpired {
 		return false, err
 	}
@@ -113,6 +120,9 @@ func (s *Reader) DescribeFailures(failures []Failure) (lines []string) {
 
 func (s *Reader) describeNews(f Failure) string {
 	peer, id := cmp.Or(f.PeerName, view.ShortID(f.Peer)), f.MessageID[:min(len(f.MessageID), view.MessageIDShown)]
+	if f.Room != "" {
+		peer += " in room " + f.Room
+	}
 	ace := func(args string) string { return s.app.CommandLine(s.app.Options.Identity, args) }
 	switch {
 	case f.Kind == store.NewsExpired && id == "":

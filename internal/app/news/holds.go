@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -40,6 +41,9 @@ func isOverForOwner(tx *store.Tx, n store.News, now int64) (bool, error) {
 	if n.MessageID == "" {
 		return false, nil
 	}
+	if follows, err := tx.FollowsHeldCopy(n.MessageID); err != nil || follows {
+		return follows, err
+	}
 	e, ok, err := tx.Outbox(n.MessageID)
 	if e = delivery.AsOf(e, now); n.Kind == store.NewsHeld {
 		return !ok || e.State != store.PendingApproval, err
@@ -56,7 +60,11 @@ func (s *Reader) DescribeHolds(ctx context.Context) (lines []string, err error) 
 		holds, err := openHolds(tx, now)
 		count = len(holds)
 		for _, e := range holds[:min(count, maxHoldLines)] {
-			name, err := tx.Name(e.Peer)
+			to := e.Peer
+			if p, ok := room.ParsePost(e.Type, e.ThreadID); ok {
+				to = room.Address(p.Room)
+			}
+			name, err := tx.Name(to)
 			if err != nil {
 				return err
 			}
@@ -74,7 +82,7 @@ func (s *Reader) DescribeHolds(ctx context.Context) (lines []string, err error) 
 	return lines, err
 }
 
-// openHolds returns the entries that the owner can approve.
+// openHolds returns the entries that the owner can approve, one for each post.
 func openHolds(tx *store.Tx, now int64) (open []store.OutboxEntry, err error) {
 	holds, err := tx.OutboxHeld(math.MaxInt64)
 	if err != nil {
@@ -97,7 +105,9 @@ func openHolds(tx *store.Tx, now int64) (open []store.OutboxEntry, err error) {
 		}
 	}
 	for _, e := range holds {
-		if delivery.CheckApprovable(e, now) == nil {
+		if follows, err := tx.FollowsHeldCopy(e.MessageID); err != nil {
+			return nil, err
+		} else if !follows && delivery.CheckApprovable(e, now) == nil {
 			open = append(open, e)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/custodian"
 	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -34,6 +35,7 @@ type session interface {
 	Relays() []string
 	ReleaseBody(ctx context.Context, body wire.Value) error
 	ReloadSettings(ctx context.Context) error
+	Rooms() room.Rooms
 	Sender() (policy.Sender, error)
 	TrustLinkRelay(ctx context.Context, link pairing.Link) bool
 	WarnOfPolicy(ctx context.Context)

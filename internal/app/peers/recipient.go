@@ -6,15 +6,22 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/agents"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
 // ResolveRecipient is [Service.ResolveOther], but also accepts PEER+NAME for a peer's agent
 // and +NAME for an own one. The result is then the ACE ID followed by +NAME; see
-// [SplitRecipient]. A petname with a "+" keeps its meaning.
+// [SplitRecipient]. A petname with a "+" keeps its meaning. The result for a room is its
+// [Service.RoomAddress].
 func (s *Service) ResolveRecipient(ctx context.Context, typed string) (string, error) {
 	peer, name, addressed := s.CutAgent(ctx, typed)
-	if !addressed {
+	switch address, err := s.RoomAddress(ctx, peer); {
+	case address != "" && addressed:
+		return "", apperr.Hintf(apperr.Usagef("%q is a room, which has no agents of its own", peer), "address the agent of one member as ROOM/MEMBER+NAME")
+	case address != "" || err != nil:
+		return address, err
+	case !addressed:
 		return s.ResolveOther(ctx, typed)
 	}
 	name, err := agents.ParseName(name)

@@ -3,6 +3,7 @@ package send
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
@@ -13,12 +14,13 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/task"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
-// Approve queues a message that waits for the owner's approval. The caller
-// usually continues with [Sender.FirstAttempt].
+// Approve queues a message that waits for the owner's approval, or all held copies of its
+// post. The caller usually continues with [Sender.FirstAttempt].
 func (s *Sender) Approve(ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
 	return s.approve(ctx, out, wire.Value{})
 }
@@ -26,7 +28,9 @@ func (s *Sender) Approve(ctx context.Context, out core.Outgoing) (core.Outgoing,
 // AwaitsOwner reports whether the owner has not decided about a held message. Its approval
 // period may have expired.
 func AwaitsOwner(out core.Outgoing) bool {
-	return out.State == core.StatePendingApproval || out.Reason == delivery.ReasonApprovalExpired
+	return slices.ContainsFunc(room.Messages(out), func(c core.Outgoing) bool {
+		return c.State == core.StatePendingApproval || c.Reason == delivery.ReasonApprovalExpired
+	})
 }
 
 // HeldText returns the text of a message that the owner can edit before approving it,
@@ -68,7 +72,9 @@ func (s *Sender) approve(ctx context.Context, out core.Outgoing, edited wire.Val
 			return out, err
 		}
 	}
-	approved, err := s.Endpoint().ApproveEdited(ctx, out.MessageID, edited)
+	approved, err := s.change(ctx, out, AwaitsOwner, func(c core.Outgoing) (core.Outgoing, error) {
+		return s.Endpoint().ApproveEdited(ctx, c.MessageID, edited)
+	})
 	if err != nil {
 		return out, decisionError(err, out)
 	}
@@ -78,13 +84,15 @@ func (s *Sender) approve(ctx context.Context, out core.Outgoing, edited wire.Val
 // Deny rejects a message that waits for the owner's approval. The agent that wrote it
 // sees the reason, which may be "".
 func (s *Sender) Deny(ctx context.Context, out core.Outgoing, reason string) (core.Outgoing, error) {
-	denied, err := s.Endpoint().DenyWithNote(ctx, out.MessageID, userinput.Trim(reason))
+	denied, err := s.change(ctx, out, AwaitsOwner, func(c core.Outgoing) (core.Outgoing, error) {
+		return s.Endpoint().DenyWithNote(ctx, c.MessageID, userinput.Trim(reason))
+	})
 	return denied, decisionError(err, out)
 }
 
 // Review returns who wrote a held message and what the owner did with it.
 func (s *Sender) Review(ctx context.Context, out core.Outgoing) (core.Review, error) {
-	return s.Endpoint().Review(ctx, out)
+	return s.Endpoint().Review(ctx, room.Lead(out))
 }
 
 // Outcome is the function [Outcome] with the owner's reason for a denial.

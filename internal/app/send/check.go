@@ -99,11 +99,12 @@ func (r *Request) chooseThread() {
 	switch {
 	case r.ThreadID != "":
 	case app.NeedsThread(r.Type):
-		if answered.ReplyTo == "" { // a thread that only names a message holds no trade or task
+		if _, isPost := threadid.ParsePost(r.Answers.ThreadID); answered.ReplyTo == "" && !isPost { // a thread that only names a message holds no trade or task
 			r.ThreadID = r.Answers.ThreadID
 		}
 	case r.Answers.MessageID != "":
-		r.ThreadID, r.opened = threadid.ForReply(r.Answers.MessageID, r.Answers.ThreadID), r.Answers.ThreadID == ""
+		r.ThreadID = threadid.ForReply(r.Answers.MessageID, r.Answers.ThreadID)
+		r.opened = r.ThreadID != r.Answers.ThreadID
 	case r.Question:
 		r.ThreadID, r.opened = threadid.NewQuestion(""), true
 	}

@@ -109,7 +109,7 @@ var ErrThreadClosedToAgent = fault.New(fault.NotPermitted, "the owner's policy d
 // what the policy has withheld. It adds a reference only if there is one candidate, and
 // fails with an [*AmbiguousTermsError] otherwise.
 func (s *Sender) AsAgent(ctx context.Context, r Request) (core.Outgoing, error) {
-	if err := s.address(&r); err != nil {
+	if err := s.route(ctx, &r); err != nil {
 		return core.Outgoing{}, err
 	}
 	if err := s.bindForAgent(ctx, &r); err != nil {

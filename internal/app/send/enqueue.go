@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -74,6 +75,10 @@ func (g *group) prepare(ctx context.Context, item *groupItem, known config.Vocab
 	}
 	if s.isOwn(r.To) {
 		item.Outgoing, item.Err = s.deliverOwn(ctx, *r, known)
+		return false
+	}
+	if roomID, ok := room.ParseAddress(r.To); ok {
+		item.Outgoing, item.Err = g.enqueuePost(ctx, roomID, *r)
 		return false
 	}
 	var repeated bool

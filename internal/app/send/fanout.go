@@ -11,7 +11,7 @@ import (
 // FanOut is the same messages for several recipients. Each gets its own copy, and none
 // learns of the others.
 type FanOut struct {
-	// Recipients are peers as the user typed them, and names of lists.
+	// Recipients are peers and rooms as the user typed them, and names of lists.
 	Recipients []string
 	// Requests have no recipient, and their thread as the user typed it.
 	Requests []Request
@@ -82,6 +82,8 @@ func (s *Sender) expandLists(ctx context.Context, typed []string) (recipients []
 		switch {
 		case !isList:
 			recipients = append(recipients, name)
+		case s.namesRoom(ctx, name):
+			recipients = append(recipients, name) // resolving it reports the conflict
 		case s.peers.NamesContact(ctx, name):
 			return nil, apperr.Hintf(apperr.Usagef("%q is the name of both a list and a contact", name), "rename the list with ace config edit, or the contact with ace contact name")
 		case len(members) == 0:
@@ -91,6 +93,11 @@ func (s *Sender) expandLists(ctx context.Context, typed []string) (recipients []
 		}
 	}
 	return recipients, nil
+}
+
+func (s *Sender) namesRoom(ctx context.Context, name string) bool {
+	_, found, _ := s.Rooms().Find(ctx, userinput.Trim(name)) // the send reports a broken store
+	return found
 }
 
 func (s *Sender) waitForAll(ctx context.Context, all []Delivery, f FanOut) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
@@ -27,6 +28,7 @@ const (
 //
 // A caller builds one item per message and recipient, passes them to send, and waits for
 // attempts. A name that stands for several peers is expanded before that, as in [Sender.ToAll].
+// A room is one recipient; see post.go.
 type group struct {
 	sender *Sender
 	files  fileSender
@@ -80,7 +82,8 @@ type groupItem struct {
 	request Request
 	body    wire.Value // the final body, from prepare until commit
 	core.Enqueued
-	attempted func() // if not nil, called after the first attempt, or when none is to be made
+	attempted func()       // if not nil, called after the first attempt, or when none is to be made
+	warned    *atomic.Bool // shared by the copies of a post, which cause one warning
 }
 
 // resolve replaces each recipient with its ACE ID.
@@ -120,7 +123,7 @@ func (g *group) resolveThreads(ctx context.Context, items []*groupItem) {
 func (g *group) send(ctx context.Context, items []*groupItem) {
 	for _, item := range items {
 		if item.Err == nil {
-			item.Err = g.sender.address(&item.request)
+			item.Err = g.sender.route(ctx, &item.request)
 		}
 	}
 	gathered := slices.DeleteFunc(slices.Clone(items), func(item *groupItem) bool { return item.Err == nil })
@@ -156,8 +159,12 @@ func (g *group) attempt(ctx context.Context, items []*groupItem) {
 		}
 		limited, cancel := g.limit(ctx)
 		defer cancel()
-		g.sender.transmit(limited, items, g.files, func(item *groupItem, cause string) {
-			g.warn(ctx, item.Outgoing.To, cause)
+		g.sender.transmit(limited, splitPosts(items), g.files, func(item *groupItem, cause string) {
+			if item.warned == nil || cause == "" {
+				g.warn(ctx, item.Outgoing.To, cause)
+			} else if !item.warned.Swap(true) {
+				g.warn(ctx, item.Outgoing.To, memberName(item.Outgoing)+": "+cause)
+			}
 			if item.attempted != nil {
 				item.attempted()
 			}

@@ -13,12 +13,22 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// Outgoing finds an outbox entry by its message ID or a unique prefix.
+// Outgoing is [Sender.Entry], but the ID of any copy of a post stands for the whole post.
 func (s *Sender) Outgoing(ctx context.Context, typed string) (core.Outgoing, error) {
+	out, err := s.Entry(ctx, typed)
+	if err != nil {
+		return out, err
+	}
+	return s.Rooms().Whole(ctx, out, s.Endpoint().OutboxEntry)
+}
+
+// Entry finds an outbox entry by its message ID or a unique prefix.
+func (s *Sender) Entry(ctx context.Context, typed string) (core.Outgoing, error) {
 	id, err := s.completeOutgoingID(ctx, userinput.MessageID(typed))
 	if err != nil {
 		return core.Outgoing{}, err
@@ -54,6 +64,9 @@ func (s *Sender) completeOutgoingID(ctx context.Context, prefix string) (string,
 func (s *Sender) Retry(ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
 	if out.State == core.StatePendingApproval {
 		return out, apperr.Hintf(fault.New(fault.NotPermitted, "message %s needs your approval", out.MessageID), "run ace outbox approve %s", out.MessageID)
+	}
+	if room.IsWhole(out) {
+		return s.retryPost(ctx, out)
 	}
 	if out.State == core.StateExpired {
 		revived, err := s.Endpoint().Revive(ctx, out.MessageID)

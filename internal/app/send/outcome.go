@@ -5,10 +5,14 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/room"
 )
 
-// Outcome returns an error if a message did not arrive.
+// Outcome returns an error if a message did not arrive, or if a post did not reach a member.
 func Outcome(out core.Outgoing) error {
+	if room.IsWhole(out) {
+		return postOutcome(out)
+	}
 	switch out.State {
 	case core.StatePendingApproval, core.StateQueued, core.StateRelayed, core.StateDelivered:
 		return nil

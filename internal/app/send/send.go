@@ -35,6 +35,8 @@ type Request struct {
 	// Answers is the message that this one replies to. It selects the thread, unless
 	// ThreadID is set.
 	Answers Answered
+	// Private sends a reply to a post only to its author, and not to the room.
+	Private bool
 
 	agent  string // the name that To had; see Sender.address
 	opened bool   // Complete generated ThreadID
@@ -60,7 +62,7 @@ func (r *Request) Complete(id *app.Identity, known config.Vocabulary) error {
 
 // Send queues a message durably under the owner's policy and tries once to relay
 // it. A failed attempt is a warning: the message stays queued. Send also runs the
-// upkeep that is due.
+// upkeep that is due. The result for a room stands for the whole post; see package room.
 func (s *Sender) Send(ctx context.Context, r Request) (core.Outgoing, error) {
 	g, item := s.groupOfOne((*core.Endpoint).SendFiles), &groupItem{request: r}
 	if !r.QueueOnly {

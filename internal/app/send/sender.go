@@ -17,6 +17,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/combine"
 	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/room"
 )
 
 // session is the part of [app.Session] that this package may use.
@@ -35,6 +36,7 @@ type session interface {
 	Now() int64
 	RefreshKeys(ctx context.Context) error
 	ReleaseBody(ctx context.Context, body wire.Value) error
+	Rooms() room.Rooms
 	Rules() policy.Policy
 	Sender() (policy.Sender, error)
 	SetOutcome(messageID string)

@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
@@ -31,7 +32,7 @@ func referenceMember(messageType string) string {
 // any peer if peer is "". Other thread IDs are free text and stay as typed, except
 // that a pasted UUID is trimmed.
 func (s *Sender) ResolveThread(ctx context.Context, peer, typed string) (string, error) {
-	if typed == "" || wire.IsMessageID(typed) {
+	if _, toRoom := room.ParseAddress(peer); toRoom || typed == "" || wire.IsMessageID(typed) {
 		return typed, nil
 	}
 	peer, _ = peers.SplitRecipient(peer)

@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/backoff"
+	"github.com/ace-toolkit/ace/internal/room"
 )
 
 // Wait receives until the message reaches the wanted state, and retries it when due.
@@ -25,6 +26,9 @@ func (w *outboxWaiter) waitFor(ctx context.Context, out core.Outgoing, wanted st
 	if s.isOwn(out.To) {
 		return out, nil
 	}
+	if room.IsWhole(out) {
+		return w.waitForPost(ctx, out, wanted)
+	}
 	if wanted == core.StateRelayed && out.State != core.StateQueued && out.State != core.StatePendingApproval && !s.files.HasUnsentParts(ctx, out) {
 		return out, s.Outcome(ctx, out)
 	}
@@ -38,7 +42,7 @@ func (w *outboxWaiter) waitFor(ctx context.Context, out core.Outgoing, wanted st
 			return false, err
 		}
 		out = now
-		return out.SettledAt != 0 || wanted == core.StateRelayed && out.State == core.StateRelayed && !s.files.HasUnsentParts(ctx, out), nil
+		return s.hasReached(ctx, out, wanted), nil
 	})
 	switch {
 	case err != nil && out.State == core.StatePendingApproval:
@@ -49,6 +53,11 @@ func (w *outboxWaiter) waitFor(ctx context.Context, out core.Outgoing, wanted st
 		return out, apperr.Hintf(err, "the message stays queued, and ace pull or ace listen retries it: ace outbox show %s", out.MessageID)
 	}
 	return out, s.Outcome(ctx, out)
+}
+
+// hasReached reports whether a message is in the wanted state, or has an outcome.
+func (s *Sender) hasReached(ctx context.Context, out core.Outgoing, wanted string) bool {
+	return out.SettledAt != 0 || wanted == core.StateRelayed && out.State == core.StateRelayed && !s.files.HasUnsentParts(ctx, out)
 }
 
 // Current returns the state of a message now. It suits polling.
@@ -66,7 +75,9 @@ func (s *Sender) Current(ctx context.Context, messageID string) (core.Outgoing, 
 func (s *Sender) KeepSending(ctx context.Context, messages []core.Outgoing) (stop func()) {
 	var stops []func()
 	for _, out := range messages {
-		stops = append(stops, s.retryWhenDue(ctx, out.MessageID))
+		for _, c := range room.Messages(out) {
+			stops = append(stops, s.retryWhenDue(ctx, c.MessageID))
+		}
 	}
 	if slices.ContainsFunc(messages, func(out core.Outgoing) bool { return out.Type == file.ID }) {
 		stops = append(stops, s.transferFiles(ctx))

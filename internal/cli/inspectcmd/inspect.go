@@ -224,7 +224,7 @@ func inspectOutgoing(ctx context.Context, a *command.Invocation, typed string) e
 		return err
 	}
 	defer s.Close()
-	entry, err := send.New(s).Outgoing(ctx, typed)
+	entry, err := send.New(s).Entry(ctx, typed)
 	if err != nil {
 		return apperr.Hintf(err, "list your outgoing messages: ace outbox list")
 	}

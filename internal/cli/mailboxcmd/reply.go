@@ -18,7 +18,7 @@ import (
 
 type replyOptions struct {
 	from, wait, requestID string
-	ack                   bool
+	ack, private          bool
 	file, name            string
 	text                  command.TextOptions
 }
@@ -35,6 +35,7 @@ Exit status 0 means that the reply is queued, or with --wait that it is
 delivered. The first 8 characters of the message ID are enough.
 
 A reply to a message without a thread starts a thread that names the message.
+A reply to a post goes to every member of its room, unless you add --private.
 
 Without TEXT, or with "-", the text is read from standard input. The message
 stays unhandled unless you add --ack. To answer with another message type, such
@@ -48,6 +49,7 @@ as an offer or a file, use ace send --thread.`,
 	f.StringVar(&o.wait, "wait", "", "wait until the reply reaches `STATE`: delivered (default) or relayed")
 	f.Lookup("wait").NoOptDefVal = core.StateDelivered
 	f.BoolVar(&o.ack, "ack", false, "mark the message as handled once the reply is queued")
+	f.BoolVar(&o.private, "private", false, "answer a post only to its author, not to the room")
 	f.StringVar(&o.requestID, "request-id", "", "queue at most one message for this `KEY`, so that a retry is safe")
 	o.text.AddTo(f)
 	o.addFileFlags(f)
@@ -81,7 +83,7 @@ func runReply(ctx context.Context, a *command.Invocation, id string, text []stri
 			return err
 		}
 		a.WarnOfKey(s.KeyEnds())
-		request := send.Request{To: m.Peer.ID, Answers: send.Answered{MessageID: m.MessageID, ThreadID: m.ThreadID}, Body: body, RequestID: o.requestID}
+		request := send.Request{To: m.Peer.ID, Answers: send.Answered{MessageID: m.MessageID, ThreadID: m.ThreadID}, Body: body, RequestID: o.requestID, Private: o.private}
 		ack := func() {
 			if !o.ack || m.Outgoing {
 				return

@@ -1,6 +1,7 @@
 package messagecmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -40,6 +42,7 @@ func NewAskCmd(a *command.Invocation) *cobra.Command {
 		Short:             "Ask a question and print the answer",
 		Long: `Queue a question in a thread of its own, wait for the peer's first message in
 that thread, print it and mark it as handled. The peer answers with ace reply.
+For a room, the answer is the first reply to the post, public or private.
 Without TEXT, or with "-", the question is read from standard input.
 
 Standard output has only the answer, with control characters escaped; --json has
@@ -163,6 +166,9 @@ func printAnswer(ctx context.Context, a *command.Invocation, s *app.Session, cop
 	if err != nil {
 		return err
 	}
+	if room.IsWhole(copies[0]) {
+		sayWhoAnswered(a, answer)
+	}
 	if err := writeAnswer(a, answer); err != nil {
 		return err
 	}
@@ -170,6 +176,15 @@ func printAnswer(ctx context.Context, a *command.Invocation, s *app.Session, cop
 		a.Warn("the answer is not marked as handled: %v; run ace ack %s", err, answer.MessageID)
 	}
 	return nil
+}
+
+// sayWhoAnswered names the member who has answered a post.
+func sayWhoAnswered(a *command.Invocation, answer mailbox.Message) {
+	m, where := answer.Received(), "privately"
+	if _, isPost := room.ParsePost(m.Type, m.ThreadID); isPost {
+		where = "in the room"
+	}
+	a.Say("%s has answered %s", termtext.Line(cmp.Or(m.PeerName, view.ShortID(m.From))), where)
 }
 
 func writeAnswer(a *command.Invocation, answer mailbox.Message) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -60,7 +61,10 @@ const outboxLong = `List outgoing messages, oldest first. Each is in one of thes
   abandoned         you stopped the retries; it may still have arrived
 
 The last column says why a message is delayed or was rejected. Messages to one
-recipient get their first attempts in the order in which you queued them.`
+recipient get their first attempts in the order in which you queued them.
+
+A post in a room is one entry, with the state of the copy that has come least
+far. ace outbox show lists the state for each member.`
 
 // outgoingStates lists the states that --state takes.
 func outgoingStates() []string {
@@ -85,6 +89,9 @@ func (r outgoingList) Render(p *view.Page) {
 // retried.
 func outgoingNote(p *view.Page, o view.OutgoingResult) string {
 	var parts []string
+	if len(o.Members) > 0 {
+		parts = append(parts, "post, "+o.Progress())
+	}
 	if why := o.Why(); why != "-" {
 		parts = append(parts, termtext.Line(why))
 	}
@@ -106,6 +113,9 @@ func runOutboxList(ctx context.Context, a *command.Invocation, state string, fai
 	}
 	defer s.Close()
 	entries, err := s.Endpoint().Outbox(ctx)
+	if err == nil {
+		entries, err = s.Rooms().Fold(ctx, entries)
+	}
 	if err != nil {
 		return err
 	}
@@ -131,16 +141,18 @@ type outgoingDetail struct {
 
 func (r outgoingDetail) Render(p *view.Page) {
 	p.Row("message", r.MessageID)
-	p.Row("to", p.Peer(r.To, r.PeerName))
+	p.Row("to", r.Addressee(p))
 	p.Row("type", typeName(p, r.Type))
-	if r.ThreadID != nil {
+	if r.ThreadID != nil && len(r.Members) == 0 {
 		p.Row("thread", termtext.Line(*r.ThreadID))
 	}
 	p.Row("state", r.State)
-	switch r.State {
-	case core.StateDelivered:
+	switch {
+	case len(r.Members) > 0:
+		r.ByState(p, func(state, members string) { p.Row("members "+state, members) })
+	case r.State == core.StateDelivered:
 		p.Row("receipt", "verified, signed by "+p.ID(r.To))
-	case core.StateRejected:
+	case r.State == core.StateRejected:
 		if r.Reason == nil {
 			p.Row("receipt", "verified, rejected with "+termtext.Line(view.OrDash(r.RemoteCode)))
 		}
@@ -201,7 +213,7 @@ func runOutboxShow(ctx context.Context, a *command.Invocation, id string) error 
 	if err != nil {
 		return err
 	}
-	custodians, err := s.Endpoint().Custodians(ctx, entry.MessageID)
+	custodians, err := s.Endpoint().Custodians(ctx, room.Lead(entry).MessageID)
 	if err != nil {
 		return err
 	}

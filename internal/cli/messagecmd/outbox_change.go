@@ -3,6 +3,7 @@ package messagecmd
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -209,7 +211,7 @@ func runOutboxAbandon(ctx context.Context, a *command.Invocation, ids []string, 
 		if err := a.Confirm(ctx, "Stop retrying "+out.MessageID+" ("+abandonRisk(out)+")?"); err != nil {
 			return err
 		}
-		if out, err = s.Endpoint().Abandon(ctx, out.MessageID); err != nil {
+		if out, err = send.New(s).Abandon(ctx, out, false); err != nil {
 			return err
 		}
 		return a.Print(view.NewOutgoingResult(out))
@@ -218,6 +220,9 @@ func runOutboxAbandon(ctx context.Context, a *command.Invocation, ids []string, 
 
 // isFinal reports whether abandoning a message would change nothing.
 func isFinal(out core.Outgoing) bool {
+	if room.IsWhole(out) {
+		return !slices.ContainsFunc(room.Messages(out), func(c core.Outgoing) bool { return !isFinal(c) })
+	}
 	if out.State == core.StateExpired {
 		return out.Type != file.ID && !out.Restored
 	}
@@ -228,6 +233,9 @@ func isFinal(out core.Outgoing) bool {
 func abandonRisk(out core.Outgoing) string {
 	if out.State == core.StatePendingApproval {
 		return "it is waiting for your approval"
+	}
+	if room.IsWhole(out) {
+		return "members who have the post keep it"
 	}
 	if out.Restored {
 		return "it comes from a backup, and may have arrived since"

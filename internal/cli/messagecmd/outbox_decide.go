@@ -185,6 +185,9 @@ func selectHeld(ctx context.Context, a *command.Invocation, s *app.Session, ids 
 		return ids, nil
 	}
 	entries, err := s.Endpoint().Unfinished(ctx)
+	if err == nil {
+		entries, err = s.Rooms().Fold(ctx, entries)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -84,6 +84,9 @@ cannot send one.
 result line, and one failure does not stop the others. A name under [lists] in
 the configuration stands for its members.
 
+PEER can be a room. The text or file is then one post, which every member gets.
+The result has each member's state, and --wait waits for all members.
+
 --lines makes a message of each line of standard input. --batch reads one JSON
 object per line, with "to", either "text" or "type" and "body", and optionally
 "thread_id" and "request_id". PEER, --type and --thread are then optional
@@ -119,7 +122,7 @@ the command, and the most severe failure sets the exit status.`,
 	f.StringVar(&o.requestID, "request-id", "", "idempotency `KEY`: the same key never queues a second message")
 	f.StringVar(&o.batch, "batch", "", "send one message per JSON line of `FILE`, or - for standard input")
 	f.BoolVar(&o.lines, "lines", false, "send each line of standard input as a text message")
-	f.StringSliceVar(&o.to, "to", nil, "send to `PEER`, or to a configured list (repeatable)")
+	f.StringSliceVar(&o.to, "to", nil, "send to `PEER`, a room or a configured list (repeatable)")
 	f.StringArrayVar(&o.files, "file", nil, "send `FILE`, a folder, or - for standard input (repeatable); TEXT is the caption")
 	f.StringVar(&o.name, "name", "", "the `NAME` that the recipient sees for --file")
 	command.NoEnv(f, "to", "file", "name")

@@ -11,9 +11,12 @@ import (
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -34,7 +37,9 @@ final failure stays in it for as long as ace audit has the entry. After a
 message is deleted, only its arrival is known, until that record expires too.
 
 If two senders chose the same ID, both messages are shown; --json prints one
-line for each. The sender of a dropped packet is not verified.`,
+line for each. The sender of a dropped packet is not verified.
+
+A post in a room has a timeline for each member.`,
 		Example: "  ace trace 03022b8b",
 	}
 	c.Flags().StringVar(&from, "from", "", "show only a message from `PEER`")
@@ -317,6 +322,22 @@ func explainStep(code *string) string {
 	return "ace explain " + termtext.Line(*code)
 }
 
+// withOtherCopies returns the timelines of all copies of a post, or else only t.
+func withOtherCopies(ctx context.Context, s *app.Session, t core.Trace) (traces []core.Trace, err error) {
+	out, err := send.New(s).Outgoing(ctx, t.MessageID)
+	if err != nil || !room.IsWhole(out) { // a deleted message can still have a timeline
+		return []core.Trace{t}, nil
+	}
+	for _, c := range room.Messages(out) {
+		own, err := s.Endpoint().Trace(ctx, c.MessageID, "")
+		if err != nil {
+			return nil, err
+		}
+		traces = append(traces, own...)
+	}
+	return traces, nil
+}
+
 func runTrace(ctx context.Context, a *command.Invocation, id, from string) error {
 	s, err := a.OpenLocal(ctx)
 	if err != nil {
@@ -331,6 +352,11 @@ func runTrace(ctx context.Context, a *command.Invocation, id, from string) error
 	traces, err := s.Endpoint().Trace(ctx, userinput.MessageID(id), from)
 	if err != nil {
 		return apperr.WithHint(err, "find the ID with ace inbox list or ace outbox list; for refused packets, run: ace audit --event 'message.*'")
+	}
+	if len(traces) == 1 && traces[0].Outgoing && from == "" {
+		if traces, err = withOtherCopies(ctx, s, traces[0]); err != nil {
+			return err
+		}
 	}
 	for i, t := range traces {
 		if i > 0 && !a.Flags.JSON {

@@ -1,0 +1,324 @@
+package send
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile/file"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/room"
+	"github.com/ace-toolkit/ace/internal/termtext"
+	"github.com/ace-toolkit/ace/internal/threadid"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// A post is one item of a group, and its result is one entry; see [room.Summarize]. It becomes
+// a message for each member only in enqueuePost and in splitPosts.
+
+// route settles the recipient of a request. Calling it again changes nothing.
+func (s *Sender) route(ctx context.Context, r *Request) error {
+	if err := s.address(r); err != nil {
+		return err
+	}
+	return s.routeReply(ctx, r)
+}
+
+// routeReply decides who sees a reply to a post: its room, or with Private only its author.
+// It also keeps any other message out of a post's thread, where it would count as a post
+// that only one member has.
+func (s *Sender) routeReply(ctx context.Context, r *Request) error {
+	answered, isPost := threadid.ParsePost(r.Answers.ThreadID)
+	if isPost && r.ThreadID == r.Answers.ThreadID {
+		r.ThreadID = ""
+	}
+	if _, ok := threadid.ParsePost(r.ThreadID); ok {
+		return apperr.Hintf(apperr.Usagef("that thread belongs to a post in a room"), "omit the thread, and reply to the post by its message ID")
+	}
+	roomID, toRoom := room.ParseAddress(r.To)
+	switch {
+	case toRoom && r.Private:
+		return apperr.Hintf(apperr.Usagef("a private message needs one recipient, not a room"), "reply to another member's post, or write to ROOM/MEMBER")
+	case toRoom && r.Answers.MessageID != "" && answered.Room != roomID:
+		return apperr.Hintf(apperr.Usagef("message %s is not a post in that room", r.Answers.MessageID), "address the reply to its sender")
+	case toRoom || !isPost:
+		return nil
+	}
+	copies, err := s.Rooms().Copies(ctx, answered)
+	if err != nil {
+		return err
+	}
+	if slices.Contains(copies, r.Answers.MessageID) {
+		r.To = room.Address(answered.Room)
+		return s.routeReply(ctx, r)
+	}
+	_, isPost, err = s.Rooms().PostOf(ctx, store.Message{MessageID: r.Answers.MessageID, Peer: r.To, Type: config.ProfileText, ThreadID: r.Answers.ThreadID})
+	if isPost && !r.Private {
+		r.To = room.Address(answered.Room)
+	}
+	return err
+}
+
+// enqueuePost queues a copy of a request for each member of a room, in one transaction.
+func (g *group) enqueuePost(ctx context.Context, roomID string, r Request) (core.Outgoing, error) {
+	s := g.sender
+	switch {
+	case r.Type != config.ProfileText && r.Type != file.ID:
+		return core.Outgoing{}, apperr.Hintf(apperr.Usagef("a post is a text or a file, not a message of type %s", config.ShortType(r.Type)), "address one member as ROOM/MEMBER, or reply privately")
+	case r.ThreadID != "" && !r.opened:
+		return core.Outgoing{}, apperr.Hintf(apperr.Usagef("a room has no threads"), "omit the thread; to answer a post, reply to it by its message ID")
+	}
+	ctx, cancel := g.limit(ctx)
+	defer cancel()
+	if err := s.Endpoint().CheckPolicy(ctx, s.Rules()); err != nil {
+		return core.Outgoing{}, err
+	}
+	out, err := s.queueCopies(ctx, roomID, r)
+	switch {
+	case errors.Is(err, room.ErrAlone): // a request to join may wait at the relay
+		s.peers.FetchOnce(ctx)
+		out, err = s.queueCopies(ctx, roomID, r)
+	case errors.Is(err, fault.InvalidArgument) && r.RequestID != "": // another process may have been first
+		out, err = s.queueCopies(ctx, roomID, r)
+	}
+	return out, err
+}
+
+func (s *Sender) queueCopies(ctx context.Context, roomID string, r Request) (core.Outgoing, error) {
+	where, _, err := s.Rooms().Find(ctx, roomID)
+	if err != nil {
+		return core.Outgoing{}, err
+	}
+	answered, _ := threadid.ParsePost(r.Answers.ThreadID)
+	draft, err := s.Rooms().NewPost(ctx, roomID, answered.ID, r.RequestID)
+	if err != nil {
+		return core.Outgoing{}, explainDraft(err, where, draft)
+	}
+	messages := make([]core.OutMessage, len(draft.Recipients))
+	for i, m := range draft.Recipients {
+		r.To, r.ThreadID = m.ACEID, draft.String()
+		messages[i] = r.message(r.Body)
+	}
+	var copies, skipped []core.Outgoing
+	var failure error
+	var warnings []string
+	skip := func(m room.Member, reason, why string) {
+		skipped = append(skipped, core.Outgoing{To: m.ACEID, PeerName: where.Name + "/" + m.Name, State: room.StateSkipped, Reason: reason})
+		warnings = append(warnings, termtext.Line(fmt.Sprintf("%s/%s does not get this post: %s", where.Name, m.Name, why)))
+	}
+	for i, q := range s.Endpoint().EnqueueAll(ctx, messages) {
+		switch failure = cmp.Or(failure, q.Err); {
+		case q.Err == nil:
+			copies = append(copies, q.Outgoing)
+		case app.RefusedByPolicy(q.Err):
+			skip(draft.Recipients[i], room.ReasonPolicy, "your policy denies it")
+		default:
+			skip(draft.Recipients[i], cmp.Or(string(fault.CodeOf(q.Err)), "failed"), q.Err.Error())
+		}
+	}
+	if len(copies) == 0 {
+		return core.Outgoing{}, fileError(failure)
+	}
+	for _, m := range draft.Refused {
+		skip(m, room.ReasonBlocked, "you have blocked or revoked this member")
+	}
+	for _, line := range warnings {
+		s.app.Warn("%s", line)
+	}
+	return room.Summarize(room.Address(roomID), where.Name, append(copies, skipped...)), nil
+}
+
+// explainDraft adds the next step to an error of [room.Rooms.NewPost].
+func explainDraft(err error, where room.Room, draft room.Draft) error {
+	switch {
+	case errors.Is(err, room.ErrAlone) && len(draft.Refused) > 0:
+		return apperr.Hintf(fault.New(fault.NotPermitted, "you have blocked or revoked every other member of %s", where.Name), "nothing was queued; see ace room show %s", where.Name)
+	case errors.Is(err, room.ErrAlone):
+		return apperr.Hintf(err, "nothing was queued, because later members do not get earlier posts; to get a link for others: ace room invite %s", where.Name)
+	case errors.Is(err, room.ErrNotMember):
+		return apperr.Hintf(err, "nothing was queued; ask the room's owner for a new link")
+	}
+	return err
+}
+
+// splitPosts replaces each queued post among items with an item for each copy. The post's
+// item gets its new state when the last of them has been attempted.
+func splitPosts(items []*groupItem) (split []*groupItem) {
+	for _, post := range items {
+		if post.Err != nil || !room.IsWhole(post.Outgoing) {
+			split = append(split, post)
+			continue
+		}
+		var copies []*groupItem
+		left, warned := new(atomic.Int64), new(atomic.Bool)
+		attempted := func() {
+			if left.Add(-1) > 0 {
+				return
+			}
+			now := make([]core.Outgoing, len(copies))
+			for i, c := range copies {
+				now[i] = c.Outgoing
+			}
+			post.Outgoing = withCopies(post.Outgoing, now)
+			if post.attempted != nil {
+				post.attempted()
+			}
+		}
+		for _, c := range room.Messages(post.Outgoing) {
+			copies = append(copies, &groupItem{request: Request{To: c.To, QueueOnly: post.request.QueueOnly}, Enqueued: core.Enqueued{Outgoing: c}, attempted: attempted, warned: warned})
+		}
+		left.Store(int64(len(copies)))
+		split = append(split, copies...)
+	}
+	return split
+}
+
+// withCopies returns a post with newer states of its [room.Messages].
+func withCopies(post core.Outgoing, now []core.Outgoing) core.Outgoing {
+	skipped := slices.DeleteFunc(slices.Clone(post.Copies), func(c core.Outgoing) bool { return c.State != room.StateSkipped })
+	body := post.Body
+	post = room.Summarize(post.To, post.PeerName, slices.Concat(now, skipped))
+	post.Body = body
+	return post
+}
+
+// Whole returns the current state of the post that out stands for, or of which it is a copy.
+// It returns any other message unchanged.
+func (s *Sender) Whole(ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
+	return s.Rooms().Whole(ctx, out, s.Current)
+}
+
+// Refresh is [Sender.Current] for a message or a whole post.
+func (s *Sender) Refresh(ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
+	if room.IsWhole(out) {
+		return s.Whole(ctx, out)
+	}
+	return s.Current(ctx, out.MessageID)
+}
+
+// change applies a decision to a message, or to the copies of its post for which applies is
+// true. If there are none, it applies the decision to the lead, which reports why.
+// One copy's failure does not stop the others.
+func (s *Sender) change(ctx context.Context, out core.Outgoing, applies func(core.Outgoing) bool, decide func(core.Outgoing) (core.Outgoing, error)) (core.Outgoing, error) {
+	post, err := s.Whole(ctx, out)
+	if err != nil {
+		return out, err
+	}
+	if !room.IsWhole(post) {
+		return decide(out)
+	}
+	copies := slices.DeleteFunc(room.Messages(post), func(c core.Outgoing) bool { return !applies(c) })
+	if len(copies) == 0 {
+		copies = append(copies, room.Lead(post))
+	}
+	var failure error
+	for _, c := range copies {
+		_, err := decide(c)
+		failure = cmp.Or(failure, err)
+	}
+	post, err = s.Whole(context.WithoutCancel(ctx), post)
+	return post, cmp.Or(failure, err)
+}
+
+// Abandon stops the retries of a message, or of all copies of its post. An agent cannot
+// decide for the owner, so with asAgent a held message is withdrawn instead of denied.
+func (s *Sender) Abandon(ctx context.Context, out core.Outgoing, asAgent bool) (core.Outgoing, error) {
+	abandon := s.Endpoint().Abandon
+	if asAgent {
+		abandon = s.Endpoint().AbandonAsAgent
+	}
+	return s.change(ctx, out, func(c core.Outgoing) bool { return c.State != core.StateDelivered },
+		func(c core.Outgoing) (core.Outgoing, error) { return abandon(ctx, c.MessageID) })
+}
+
+// retryPost retries the copies that have not arrived. A member whose relay is unresponsive
+// does not block the others.
+func (s *Sender) retryPost(ctx context.Context, post core.Outgoing) (core.Outgoing, error) {
+	var items []*groupItem
+	for _, c := range room.Messages(post) {
+		items = append(items, &groupItem{request: Request{To: c.To}, Enqueued: core.Enqueued{Outgoing: c}})
+	}
+	forEachRecipient(items, func(_ string, own []*groupItem) { _, own[0].Err = s.Retry(ctx, own[0].Outgoing) })
+	post, err := s.Whole(context.WithoutCancel(ctx), post)
+	for _, item := range items {
+		if item.Err != nil {
+			return post, fmt.Errorf("%s: %w", memberName(item.Outgoing), item.Err)
+		}
+	}
+	return post, err
+}
+
+// waitForPost waits until every copy has reached the wanted state or has failed.
+func (w *outboxWaiter) waitForPost(ctx context.Context, post core.Outgoing, wanted string) (core.Outgoing, error) {
+	s := w.sender
+	isAwaited := func(c core.Outgoing) bool { return c.State != room.StateSkipped && !s.hasReached(ctx, c, wanted) }
+	if !slices.ContainsFunc(post.Copies, isAwaited) {
+		return post, s.Outcome(ctx, post)
+	}
+	if post.Type == file.ID && !w.transferring {
+		defer s.transferFiles(ctx)()
+	}
+	for _, c := range room.Messages(post) {
+		defer s.retryWhenDue(ctx, c.MessageID)()
+	}
+	err := w.Until(ctx, func(ctx context.Context) (bool, error) {
+		now, err := s.Whole(ctx, post)
+		if err != nil {
+			return false, err
+		}
+		post = now
+		return !slices.ContainsFunc(post.Copies, isAwaited), nil
+	})
+	if err == nil {
+		return post, s.Outcome(ctx, post)
+	}
+	missing := describeMembers(post, func(c core.Outgoing) bool { return isAwaited(c) || hasFailed(c) })
+	if post.State == core.StatePendingApproval {
+		return post, apperr.Hintf(err, "still missing: %s; the post needs your approval: ace outbox approve %s", missing, post.MessageID)
+	}
+	return post, apperr.Hintf(err, "still missing: %s; ace pull or ace listen retries the post: ace outbox show %s", missing, post.MessageID)
+}
+
+// hasFailed reports whether a member will not get a post. A member whom the user has excluded
+// does not count.
+func hasFailed(c core.Outgoing) bool {
+	if c.State == room.StateSkipped {
+		return c.Reason != room.ReasonBlocked && c.Reason != room.ReasonPolicy
+	}
+	return Outcome(c) != nil
+}
+
+// postOutcome is [Outcome] for a whole post. It has the code of the first failed copy.
+func postOutcome(post core.Outgoing) error {
+	i := slices.IndexFunc(post.Copies, hasFailed)
+	if i < 0 {
+		return nil
+	}
+	var err error = fault.New(fault.DeliveryRejected, "no copy could be queued")
+	if c := post.Copies[i]; c.State != room.StateSkipped {
+		err = Outcome(c)
+	}
+	return apperr.WithHint(fmt.Errorf("the post has not reached %s: %w", describeMembers(post, hasFailed), err), "see ace outbox show %s", post.MessageID)
+}
+
+// describeMembers names the members whose copies match, each with its state.
+func describeMembers(post core.Outgoing, matches func(core.Outgoing) bool) string {
+	var names []string
+	for _, c := range post.Copies {
+		if matches(c) {
+			names = append(names, memberName(c)+" ("+c.State+")")
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+func memberName(c core.Outgoing) string { return termtext.Line(cmp.Or(c.PeerName, view.ShortID(c.To))) }

@@ -1,0 +1,23 @@
+package mcp
+
+import (
+	"cmp"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/room"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// describePost adds to the entry of a post who sees it, and the members' names by the state
+// of their copies. That form keeps a post to 100 members within a small page.
+func describePost(entry object, o core.Outgoing) {
+	if !room.IsWhole(o) {
+		return
+	}
+	members := map[string][]string{}
+	for _, m := range o.Copies {
+		members[m.State] = append(members[m.State], cmp.Or(m.PeerName, view.ShortID(m.To)))
+	}
+	entry["room"], entry["members"] = o.PeerName, members
+	entry["visibleTo"] = "all members of the room"
+}
