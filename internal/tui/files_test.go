@@ -10,15 +10,18 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/app/send"
 )
 
-// sendFile sends the first three parts of a file.
+// sendFile sends the first three parts of a file. An upload could not be stopped at a known point.
 func (a agent) sendFile(to agent, name string, content []byte) {
 	staged := must(files.Of(a.Session).Stage(a.ctx, name, "the **caption**", bytes.NewReader(content)))
 	defer staged.Close()
-	send.New(a.Session).StartSending(a.ctx, must(send.New(a.Session).Send(a.ctx, send.Request{To: to.ACEID(), File: staged, QueueOnly: true})))
+	out := must(send.New(a.Session).Send(a.ctx, send.Request{To: to.ACEID(), File: staged, QueueOnly: true}))
+	check(a.Endpoint().Store().Update(a.ctx, func(tx *store.Tx) error { return tx.Uploads().SendByParts(out.MessageID) }))
+	send.New(a.Session).StartSending(a.ctx, out)
 }
 
 // sparseFile creates a file of zeros that takes no room.
