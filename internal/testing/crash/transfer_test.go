@@ -17,11 +17,14 @@ import (
 )
 
 // TestFileTransferKilled kills the sender, the relay and the recipient during one
-// transfer.
+// transfer by parts.
 func TestFileTransferKilled(t *testing.T) {
 	t.Parallel()
 	size := testsize.Pick[int64](24<<20, 200_000_000)
 	p := newPlace(t, program(t))
+	if err := os.WriteFile(p.config(), []byte("uploads.mode = 'off'\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	relay := p.serveUntilKilled(t)
 	alice, bob := newHome(t, p).init(), newHome(t, p).init("--contact", "open", "--accept", "text")
 	alice.must("connect", bob.aceID())
