@@ -71,8 +71,8 @@ With --request-id, repeating the command does not queue a second message. It
 prints the current state of the first one.
 
 --file sends a file of up to 4 GiB as one message, or a folder as a tar archive.
-The command hands over all that the recipient's relay has room for, by default
-about 140 MiB. If more is left, the state stays queued, and the rest follows
+The command uploads it to your relay, once for all recipients. If it cannot
+hand over all of the file, the state stays queued, and the rest follows
 with --wait, ace listen, ace tui or ace pull. --timeout limits the time without
 progress. See ace file.
 
