@@ -89,6 +89,9 @@ type File struct {
 	// Stored means that [Endpoint.OpenFile] can read it. The sender's copy is deleted
 	// when the message has an outcome, or 30 days after it has expired.
 	Stored bool
+	// RoomID and Room are the ID and the local name of the room in which the file is a post,
+	// or "". A received file has them once it is complete.
+	RoomID, Room string
 }
 
 // Files returns the files whose message ID starts with prefix, oldest first.
@@ -128,6 +131,11 @@ func (e *Endpoint) describeSent(tx *store.Tx, row store.File, f *File) error {
 	if err != nil {
 		return err
 	}
+	place, err := tx.PlaceOf(row.Peer, row.MessageID, entry.ThreadID, store.FromSelf)
+	if err != nil {
+		return err
+	}
+	f.RoomID, f.Room = place.RoomID, place.Room
 	f.Info, _ = file.Decode(out.Body) // a damaged message has no description
 	f.State, f.Code, f.Stored = out.State, cmp.Or(out.RemoteCode, out.Reason), row.Blob != ""
 	if out.State == StateDelivered {
@@ -182,6 +190,15 @@ func describeReceived(tx *store.Tx, row store.File, f *File) error {
 		if row.Missing {
 			f.Done = 0
 		}
+		if err != nil {
+			return err
+		}
+		stored, err := tx.MessagesWithPrefix(row.MessageID, row.Peer, 1)
+		if err != nil || len(stored) == 0 {
+			return err
+		}
+		place, err := tx.PlaceOf(row.Peer, row.MessageID, stored[0].ThreadID, store.FromPeer)
+		f.RoomID, f.Room = place.RoomID, place.Room
 		return err
 	default:
 		f.State, f.Code = StateRefused, row.State

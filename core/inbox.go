@@ -25,9 +25,13 @@ type Message struct {
 	ReceivedAt int64
 	Handled    bool // set locally by [Endpoint.MarkHandled]
 	Damaged    bool // the stored body cannot be decrypted
+	// RoomID and Room are the ID and the local name of the room in which the message is a
+	// post, or "". The InReplyTo of a post can also be another member's post.
+	RoomID, Room string
 }
 
 // InboxFilter selects received messages. A zero field matches every message.
+// From is an ACE ID, or "room/" and a room's ID for the posts of that room.
 type InboxFilter struct {
 	From, Type, ThreadID string
 	Unhandled            bool

@@ -21,10 +21,10 @@ func (m Message) Reply(body wire.Value) OutMessage {
 	return OutMessage{To: m.From, ThreadID: threadid.ForReply(m.MessageID, m.ThreadID), Body: body}
 }
 
-// linkedMessageOf is messageOf with the message that s answers.
+// linkedMessageOf is messageOf with the room of s and the message that it answers.
 func linkedMessageOf(tx *store.Tx, s store.Message, name string) (Message, error) {
 	m, malformed := messageOf(s, name)
-	answered, err := tx.InReplyTo(s.Peer, s.ThreadID, store.FromPeer)
-	m.InReplyTo = answered
+	place, err := tx.PlaceOf(s.Peer, s.MessageID, s.ThreadID, store.FromPeer)
+	m.InReplyTo, m.RoomID, m.Room = place.InReplyTo, place.RoomID, place.Room
 	return m, cmp.Or(malformed, err)
 }

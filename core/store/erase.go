@@ -4,6 +4,9 @@ package store
 // the ID at now, so that [Tx.WasDeleted] recognises a retry.
 func (tx *Tx) DeleteMail(m Mail, now int64) error {
 	tx.scrub = true
+	if m.Outgoing() && m.RoomID() != "" {
+		return tx.deleteCopies("SELECT o.seq FROM "+copiesOf+" WHERE own.message_id = (SELECT message_id FROM outbox WHERE seq = ?)", -m.source)
+	}
 	if m.Outgoing() {
 		return tx.deleteOutgoing(-m.source)
 	}
@@ -25,24 +28,30 @@ func (tx *Tx) PruneDeleted(until int64) error {
 }
 
 // MailWith returns at most limit rows of the messages exchanged with a peer, from
-// all threads and folders.
+// all threads and folders. They include the peer's posts in rooms.
 func (tx *Tx) MailWith(peer string, limit int) ([]Mail, error) {
-	return rows(tx, scanMail, selectMail+"peer = ? LIMIT ?", peer, limit)
+	return rows(tx, scanMail, selectMail+"peer = ?1 UNION ALL "+selectMail+"source IN (SELECT seq FROM "+postsBy+") LIMIT ?2", peer, limit)
 }
+
+// postsBy joins the posts of the peer ?1 with their messages.
+const postsBy = "room_received AS r CROSS JOIN message AS m ON m.message_id = r.message_id AND m.peer = r.peer WHERE r.peer = ?1 AND member"
 
 // CountMailWith returns how many messages were exchanged with a peer.
 func (tx *Tx) CountMailWith(peer string) (n int, err error) {
-	_, err = tx.get("SELECT coalesce(sum(messages), 0) FROM conversation WHERE peer = ?", []any{peer}, &n)
+	_, err = tx.get("SELECT coalesce(sum(messages), 0) + (SELECT count(*) FROM "+postsBy+") FROM conversation WHERE peer = ?1", []any{peer}, &n)
 	return n, err
 }
 
 // ErasePeer deletes a peer's quarantined messages and packets, drafts, threads, card
-// and audit rows. The card's horizon stays (04#card-record). It does not delete the
-// mailbox's messages; see [Tx.DeleteMail].
+// and audit rows, and its copies of this identity's posts. The card's horizon stays
+// (04#card-record). It does not delete the mailbox's messages; see [Tx.DeleteMail].
 func (tx *Tx) ErasePeer(peer string, now int64) error {
 	tx.scrub = true
 	err := tx.run("INSERT OR REPLACE INTO deleted SELECT message_id, peer, max(received_at, ?) FROM withheld WHERE peer = ?", now, peer)
 	if err != nil {
+		return err
+	}
+	if err := tx.deleteCopies("SELECT seq FROM room_copy AS c CROSS JOIN outbox USING (message_id) WHERE c.peer = ?", peer); err != nil {
 		return err
 	}
 	if err := tx.eraseFiles(peer); err != nil {

@@ -58,10 +58,17 @@ type MessageFilter struct {
 	Limit                int   // only the newest Limit messages
 }
 
+// filedUnder is the peer of a message's conversation. For a post it names the room.
+const filedUnder = "(SELECT mail.peer FROM mail WHERE source = seq)"
+
 // where returns the condition of a filter and its parameters.
 func (f MessageFilter) where() (string, []any) {
 	where, args := []string{"received_at >= ?"}, []any{f.Since}
-	for _, c := range [...]struct{ column, value string }{{"peer", f.Peer}, {"type", f.Type}, {"thread_id", f.ThreadID}} {
+	peer := "peer"
+	if strings.HasPrefix(f.Peer, roomPrefix) {
+		peer = filedUnder
+	}
+	for _, c := range [...]struct{ column, value string }{{peer, f.Peer}, {"type", f.Type}, {"thread_id", f.ThreadID}} {
 		if c.value != "" {
 			where, args = append(where, c.column+" = ?"), append(args, c.value)
 		}
@@ -103,7 +110,7 @@ func (tx *Tx) FirstMessage(f MessageFilter) (m Message, ok bool, err error) {
 // hyphens.
 func (tx *Tx) MessagesWithPrefix(prefix, peer string, limit int) ([]Message, error) {
 	return rows(tx, tx.scanMessage, "SELECT "+messageColumns+` FROM message
-		WHERE message_id >= ? AND message_id < ? AND (? = '' OR peer = ?) ORDER BY message_id, peer LIMIT ?`,
+		WHERE message_id >= ? AND message_id < ? AND (? = '' OR ? IN (peer, `+filedUnder+")) ORDER BY message_id, peer LIMIT ?",
 		prefix, prefix+"~", peer, peer, limit)
 }
 
@@ -140,7 +147,7 @@ func (tx *Tx) mark(query string, args ...any) (found bool, err error) {
 // handled at now. It returns how many were newly marked.
 func (tx *Tx) SetAllHandled(peer string, now int64) (n int64, err error) {
 	err = tx.unversioned(func() error {
-		n, err = tx.exec("UPDATE message SET "+setHandled+" WHERE handled = 0 AND (? = '' OR peer = ?)", now, peer, peer)
+		n, err = tx.exec("UPDATE message SET "+setHandled+" WHERE handled = 0 AND (? = '' OR ? IN (peer, "+filedUnder+"))", now, peer, peer)
 		return err
 	})
 	return n, err

@@ -64,10 +64,11 @@ func (tx *Tx) LastMailPosition() (int64, error) {
 }
 
 // MailWithPrefix returns the rows whose message ID starts with prefix, which must
-// consist of hex digits and hyphens.
+// consist of hex digits and hyphens. The ID of any copy finds an outgoing post.
 func (tx *Tx) MailWithPrefix(prefix string) ([]Mail, error) {
 	return rows(tx, scanMail, selectMail+`source IN (SELECT seq FROM message WHERE message_id >= ?1 AND message_id < ?2
-		UNION ALL SELECT -seq FROM outbox WHERE message_id >= ?1 AND message_id < ?2)`, prefix, prefix+"~")
+		UNION ALL SELECT -seq FROM outbox WHERE message_id >= ?1 AND message_id < ?2
+		UNION ALL SELECT -o.seq FROM `+copiesOf+" WHERE own.message_id >= ?1 AND own.message_id < ?2)", prefix, prefix+"~")
 }
 
 // ReceivedMail returns the message that m refers to. m must not be outgoing.

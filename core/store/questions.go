@@ -65,8 +65,9 @@ func (tx *Tx) IsAwaited(peer, messageID string, now int64) (bool, error) {
 		return false, err
 	}
 	thread, _ := threadid.Parse(threadID) // a private reply to a post names its copy
+	// Only one copy of a post has a position, and an answer cannot name a post in advance.
 	return tx.get(`SELECT 1 FROM message AS m CROSS JOIN awaited AS a ON a.thread_id = ?5 OR a.message_id = ?6 CROSS JOIN outbox AS o ON o.message_id = a.message_id
 		WHERE m.message_id = ?1 AND m.peer = ?2 AND m.handled = 0 AND o.peer = ?2 AND a.until > ?3 AND a.until <= ?4
-		AND (SELECT position FROM mail WHERE source = m.seq) > (SELECT position FROM mail WHERE source = -o.seq)`,
+		AND (SELECT position FROM mail WHERE source = m.seq) > coalesce((SELECT position FROM mail WHERE source = -o.seq), 0)`,
 		[]any{messageID, peer, now, now + 2*MaxAwaitSeconds, threadid.Answers(threadID), thread.ReplyTo}, new(int))
 }

@@ -14,6 +14,7 @@ import (
 func Variables() []string {
 	return []string{
 		"ACE_MESSAGE_ID", "ACE_FROM", "ACE_TYPE", "ACE_THREAD_ID", "ACE_SENT_AT", "ACE_RECEIVED_AT", "ACE_IDENTITY", "ACE_ATTEMPT", fileVariable,
+		"ACE_ROOM", "ACE_ROOM_ID", "ACE_IN_REPLY_TO",
 	}
 }
 
@@ -45,6 +46,12 @@ func environment(base []string, identity string, m core.Message, attempt int) []
 	)
 	if _, generated := threadid.Parse(m.ThreadID); generated || isPlain(m.ThreadID) {
 		env = append(env, "ACE_THREAD_ID="+m.ThreadID)
+	}
+	if m.RoomID != "" {
+		env = append(env, "ACE_ROOM="+m.Room, "ACE_ROOM_ID="+m.RoomID)
+	}
+	if m.InReplyTo != "" {
+		env = append(env, "ACE_IN_REPLY_TO="+m.InReplyTo)
 	}
 	return env
 }

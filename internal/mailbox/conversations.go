@@ -85,7 +85,7 @@ func (b *Mailbox) readConversation(tx *store.Tx, c store.Conversation) (Conversa
 	}
 	last := messages[0]
 	return Conversation{
-		Key: last.Key(), Peer: last.Peer, Folder: last.Folder, Last: last,
+		Key: last.Key(), Peer: last.With(), Folder: last.Folder, Last: last,
 		Messages: c.Messages, Unread: c.Unread, HasDraft: c.HasDraft,
 	}, nil
 }
@@ -93,7 +93,7 @@ func (b *Mailbox) readConversation(tx *store.Tx, c store.Conversation) (Conversa
 // hasMatch reports whether a message of c matches f. It reads further messages
 // only if the last one does not match.
 func (b *Mailbox) hasMatch(ctx context.Context, c Conversation, f Filter) (found bool, err error) {
-	if match := newMatcher(f); match.header(c.Last) && match.message(c.Last) {
+	if match := newMatcher(f); match.header(c.Last) && match.message(c.Last) && match.state(c.Last) {
 		return true, nil
 	}
 	err = b.Search(ctx, Query{Filter: f, Conversation: c.Key, Cursor: c.Last.Position, Limit: 1}, func(Message) error {

@@ -91,7 +91,7 @@ func readPeer(tx *store.Tx, id string) (p Peer, err error) {
 func (b *Mailbox) read(tx *store.Tx, list []Message, row store.Mail, match matcher) (_ []Message, err error) {
 	m := Message{
 		Position: Position(row.Position), Peer: Peer{ID: row.Peer}, Outgoing: row.Outgoing(), Type: row.Type, ThreadID: row.ThreadID,
-		At: row.At, Folder: Folder(row.Folder), TrashedAt: row.TrashedAt, Unread: !row.Outgoing() && !row.Seen,
+		At: row.At, Folder: Folder(row.Folder), TrashedAt: row.TrashedAt, Unread: !row.Outgoing() && !row.Seen, Room: Room{ID: row.RoomID()},
 	}
 	if !match.header(m) {
 		return list, nil
@@ -104,17 +104,23 @@ func (b *Mailbox) read(tx *store.Tx, list []Message, row store.Mail, match match
 	if m.merged = m.ThreadID != row.ThreadID; err != nil || !match.message(m) {
 		return list, err
 	}
-	if m.InReplyTo, err = tx.InReplyTo(row.Peer, m.ThreadID, m.side()); err != nil {
+	if m.Outgoing && m.IsPost() {
+		err = m.readCopies(tx, row, b.now())
+	}
+	if err != nil || !match.state(m) {
+		return list, err
+	}
+	if err := m.readPlace(tx); err != nil {
 		return list, err
 	}
 	if !m.Outgoing && !m.Handled {
-		handling, err := tx.Handling(row.Peer, m.MessageID)
+		handling, err := tx.Handling(m.Peer.ID, m.MessageID)
 		if err != nil {
 			return list, err
 		}
 		m.HandlerError = handling.LastError
 	}
-	m.Peer, err = readPeer(tx, row.Peer)
+	m.Peer, err = readPeer(tx, m.Peer.ID)
 	return append(list, m), err
 }
 
@@ -134,7 +140,7 @@ func (m *Message) readReceived(tx *store.Tx, row store.Mail) error {
 		return err
 	}
 	m.MessageID, m.State, m.SentAt, m.Handled = stored.MessageID, core.StateReceived, stored.SentAt, stored.Handled
-	m.ThreadID = stored.ThreadID
+	m.Peer.ID, m.ThreadID = stored.Peer, stored.ThreadID
 	body, malformed := wire.Parse(stored.Body, wire.MaxJSONDepth)
 	m.Body, m.Damaged = body, stored.Damaged != nil || malformed != nil
 	return nil

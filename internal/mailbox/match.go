@@ -37,7 +37,13 @@ func (f Filter) folders() []Folder {
 // key checks the conditions that are the same for a whole conversation.
 func (f matcher) key(k Key) bool {
 	_, merged := threadid.Parse(f.Thread)
-	return (f.Peer == "" || f.Peer == k.Peer) && (f.Thread == "" || f.Thread == k.ThreadID || merged && k.ThreadID == "")
+	inRoom := k.RoomID() != ""
+	if inRoom {
+		_, merged = threadid.ParsePost(f.Thread)
+	}
+	byAuthor := inRoom && Key{Peer: f.Peer}.RoomID() == ""
+	return !(f.Private && inRoom) && (f.Peer == "" || f.Peer == k.Peer || byAuthor) &&
+		(f.Thread == "" || f.Thread == k.ThreadID || merged && k.ThreadID == "")
 }
 
 // header checks the conditions that need only the index.
@@ -55,10 +61,14 @@ func (f matcher) header(m Message) bool {
 	return f.key(m.Key())
 }
 
-// message checks the remaining conditions.
+// state checks the condition for which a post needs its copies.
+func (f matcher) state(m Message) bool { return f.State == "" || f.State == m.State }
+
+// message checks the remaining conditions, except the state.
 func (f matcher) message(m Message) bool {
 	switch {
-	case f.Thread != "" && f.Thread != m.ThreadID, f.State != "" && f.State != m.State, f.Unhandled && m.Handled, f.Damaged && !m.Damaged:
+	case f.Thread != "" && f.Thread != m.ThreadID, f.Unhandled && m.Handled, f.Damaged && !m.Damaged,
+		f.Peer != "" && f.Peer != m.Peer.ID && f.Peer != m.With().ID:
 		return false
 	case len(f.Words) == 0:
 		return true

@@ -150,6 +150,10 @@ func (b *Mailbox) Find(ctx context.Context, id string, f Filter) (Message, error
 	err := b.store.View(ctx, func(tx *store.Tx) error {
 		rows, err := tx.MailWithPrefix(id)
 		for i := 0; err == nil && i < len(rows) && len(found) < 2; i++ {
+			match := match
+			if rows[i].Outgoing() && rows[i].RoomID() != "" && f.Sent {
+				match.Peer = "" // the caller may name the recipient of one copy
+			}
 			found, err = b.read(tx, found, rows[i], match)
 		}
 		return err

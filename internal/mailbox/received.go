@@ -6,6 +6,6 @@ import "github.com/ace-toolkit/ace/core"
 func (m Message) Received() core.Message {
 	return core.Message{
 		MessageID: m.MessageID, From: m.Peer.ID, PeerName: m.Peer.Petname, Type: m.Type, ThreadID: m.ThreadID, InReplyTo: m.InReplyTo,
-		Body: m.Body, SentAt: m.SentAt, ReceivedAt: m.At, Handled: m.Handled, Damaged: m.Damaged,
+		Body: m.Body, SentAt: m.SentAt, ReceivedAt: m.At, Handled: m.Handled, Damaged: m.Damaged, RoomID: m.Room.ID, Room: m.Room.Name,
 	}
 }

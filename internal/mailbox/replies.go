@@ -14,14 +14,25 @@ func (m Message) side() store.Side {
 	return store.FromPeer
 }
 
-// InReplyTo returns m.InReplyTo, also for a message that was not read from the mailbox.
-func (b *Mailbox) InReplyTo(ctx context.Context, m Message) (id string, err error) {
-	if _, generated := threadid.Parse(m.ThreadID); !generated || m.InReplyTo != "" {
-		return m.InReplyTo, nil
+func (m *Message) readPlace(tx *store.Tx) error {
+	place, err := tx.PlaceOf(m.Peer.ID, m.MessageID, m.ThreadID, m.side())
+	m.InReplyTo, m.Room = place.InReplyTo, Room{place.RoomID, place.Room}
+	return err
+}
+
+// Placed sets Room and InReplyTo for a stored message that was not read from the mailbox.
+func (b *Mailbox) Placed(ctx context.Context, m Message) (Message, error) {
+	_, generated := threadid.Parse(m.ThreadID)
+	_, claimsPost := threadid.ParsePost(m.ThreadID)
+	if !generated && !claimsPost || m.InReplyTo != "" && generated || m.IsPost() {
+		return m, nil
 	}
-	err = b.store.View(ctx, func(tx *store.Tx) error {
-		id, err = tx.InReplyTo(m.Peer.ID, m.ThreadID, m.side())
-		return err
-	})
-	return id, err
+	err := b.store.View(ctx, m.readPlace)
+	return m, err
+}
+
+// InReplyTo returns m.InReplyTo, also for a message that was not read from the mailbox.
+func (b *Mailbox) InReplyTo(ctx context.Context, m Message) (string, error) {
+	m, err := b.Placed(ctx, m)
+	return m.InReplyTo, err
 }

@@ -23,8 +23,9 @@ type Position int64
 
 // Key identifies a conversation: the messages exchanged with one peer in one
 // thread, or outside any thread. The threads of questions and replies count as none.
+// The posts of a room are one conversation without a thread.
 type Key struct {
-	Peer     string // ACE ID
+	Peer     string // ACE ID, or a room's address
 	ThreadID string // untrusted; "" outside a thread
 }
 
@@ -50,11 +51,12 @@ func (p Peer) Name() string {
 type Message struct {
 	Position  Position
 	MessageID string
-	Peer      Peer // the sender, or the recipient if Outgoing
+	Peer      Peer // the sender, or the recipient if Outgoing; that of a post is the room
+	Room      Room
 	Outgoing  bool
 	Type      string
 	ThreadID  string     // untrusted
-	InReplyTo string     // the message of the other side that this one answers, or ""
+	InReplyTo string     // the message of the other side, or the post, that this one answers, or ""
 	Body      wire.Value // untrusted; null if Damaged
 	Damaged   bool       // the stored body cannot be decrypted
 	At        int64      // when it was received or written
@@ -71,14 +73,15 @@ type Message struct {
 	// Outgoing messages only; see core.Outgoing.
 	SettledAt                     int64
 	RemoteCode, LastError, Reason string
+	Copies                        []Copy // of a post; State is that of the copy that has come least far
 
 	merged bool // the message is in the conversation without a thread, although it has one
 }
 
 // Key returns the conversation that m belongs to.
 func (m Message) Key() Key {
-	if m.merged {
-		return Key{Peer: m.Peer.ID}
+	if m.merged || m.IsPost() {
+		return Key{Peer: m.With().ID}
 	}
 	return Key{m.Peer.ID, m.ThreadID}
 }
@@ -110,7 +113,8 @@ type Conversation struct {
 // Filter selects messages. A message must meet every condition that is set.
 type Filter struct {
 	Folder         Folder // "": Inbox for conversations, Inbox and Archive for messages
-	Peer           string // ACE ID
+	Peer           string // a room's address, or an ACE ID, which also selects the peer's posts
+	Private        bool   // no posts
 	Type           string // full type name
 	Thread         string // full thread ID
 	State          string

@@ -100,7 +100,7 @@ func (c *call) saveFile(ctx context.Context) (r result, err error) {
 // receivedFile finds a file by its message in the inbox, so that a withheld file looks
 // like one that does not exist.
 func (c *call) receivedFile(ctx context.Context) (f core.File, err error) {
-	peer, err := c.filterPeer(ctx, "peer")
+	peer, err := c.filterSource(ctx, "peer")
 	if err != nil {
 		return f, err
 	}

@@ -40,8 +40,16 @@ func (c *call) inboxFilter(ctx context.Context) (f store.MessageFilter, err erro
 	if f.Type, err = c.messageType(); err != nil {
 		return f, err
 	}
-	f.Peer, err = c.filterPeer(ctx, "from")
+	f.Peer, err = c.filterSource(ctx, "from")
 	return f, err
+}
+
+// filterSource resolves an optional argument that names a peer or a room.
+func (c *call) filterSource(ctx context.Context, argument string) (string, error) {
+	if !c.args.has(argument) {
+		return "", nil
+	}
+	return c.peers.ResolveSource(ctx, c.args.text(argument))
 }
 
 // walkInbox calls hit for the received messages behind a position, until hit fails.

@@ -30,9 +30,12 @@ func (c *call) describeBody(entry object, body wire.Value) []byte {
 // describeMessage converts a message of either direction, and returns the result of
 // [call.describeBody].
 func (c *call) describeMessage(ctx context.Context, m mailbox.Message) (entry object, body []byte) {
-	entry = object{"messageId": m.MessageID, "type": m.Type, "threadId": view.OrNull(m.ThreadID)}
-	answered, _ := c.session.Mailbox().InReplyTo(ctx, m) // the action may have taken effect
-	if entry["inReplyTo"] = view.OrNull(answered); m.Outgoing {
+	m, _ = c.session.Mailbox().Placed(ctx, m) // the action may have taken effect
+	entry = object{"messageId": m.MessageID, "type": m.Type, "threadId": view.OrNull(m.ThreadID), "inReplyTo": view.OrNull(m.InReplyTo)}
+	if m.IsPost() {
+		addRoom(entry, m)
+	}
+	if m.Outgoing {
 		entry["direction"], entry["to"], entry["queuedAt"], entry["state"] = "out", m.Peer.ID, m.At, m.State
 	} else {
 		entry["direction"], entry["from"], entry["sentAt"], entry["receivedAt"], entry["read"] = "in", m.Peer.ID, m.SentAt, m.At, m.Handled
@@ -42,6 +45,19 @@ func (c *call) describeMessage(ctx context.Context, m mailbox.Message) (entry ob
 		entry["damaged"] = true
 	}
 	return c.addNames(ctx, entry, m.Peer), c.describeBody(entry, m.Body)
+}
+
+// addRoom adds the room of a post. An own post also gets its members by state.
+func addRoom(entry object, m mailbox.Message) {
+	entry["room"], entry["roomId"], entry["threadId"] = m.Room.Name, m.Room.ID, (*string)(nil)
+	if !m.Outgoing {
+		return
+	}
+	members := map[string][]string{}
+	for _, c := range m.Copies {
+		members[c.State] = append(members[c.State], cmp.Or(c.To.Petname, view.ShortID(c.To.ID)))
+	}
+	entry["members"] = members
 }
 
 func messagesResult(l *list, next int64) result {
@@ -79,15 +95,27 @@ func (c *call) mailFilter(ctx context.Context) (f mailbox.Filter, warnings []str
 	return f, warnings, err
 }
 
-// conversation lists the messages of both directions, oldest first.
+// conversation lists the messages of both directions, oldest first. That with a peer has no
+// posts. Within a page, an answer follows its question.
 func (c *call) conversation(ctx context.Context) (result, error) {
 	if !c.args.has("from") && !c.args.has("threadId") {
 		return result{}, badArgument("give from, which is "+targetForms, "the action conversation needs the argument from or threadId")
 	}
-	return c.find(ctx, func(ctx context.Context, f mailbox.Filter, from mailbox.Position, hit func(mailbox.Message) error) error {
+	r, err := c.find(ctx, func(ctx context.Context, f mailbox.Filter, from mailbox.Position, hit func(mailbox.Message) error) error {
+		f.Private = wire.IsACEID(f.Peer)
 		_, err := c.session.Mailbox().After(ctx, from, f, hit)
 		return err
 	})
+	if entries, ok := r.members["messages"].([]object); ok {
+		r.members["messages"] = mailbox.InReadingOrder(entries, func(entry object) (id, inReplyTo string) {
+			if answered, _ := entry["inReplyTo"].(*string); answered != nil {
+				inReplyTo = *answered
+			}
+			id, _ = entry["messageId"].(string)
+			return id, inReplyTo
+		})
+	}
+	return r, err
 }
 
 // search lists the messages of both directions, newest first.

@@ -23,11 +23,29 @@ type MessageResult struct {
 	SentAt     int64   `json:"sent_at"`
 	ReceivedAt int64   `json:"received_at"`
 	Read       bool    `json:"read"`
-	InReplyTo  *string `json:"in_reply_to"` // the outgoing message that this one answers
+	InReplyTo  *string `json:"in_reply_to"` // the outgoing message, or the post, that this one answers
+	RoomFields
 	// Damaged says that the stored body does not open; it is null then.
 	Damaged   bool          `json:"damaged"`
 	Untrusted BodyUntrusted `json:"untrusted"`
 }
+
+// RoomFields are the members that a result has only for a post in a room.
+type RoomFields struct {
+	Room   string `json:"room,omitempty"` // the local name
+	RoomID string `json:"room_id,omitempty"`
+}
+
+// In adds the room of a post to the name of its author: "bob in team".
+func (f RoomFields) In(author string) string {
+	if f.Room == "" {
+		return author
+	}
+	return author + " in " + termtext.Line(f.Room)
+}
+
+// Author shows who wrote the message, and in which room.
+func (r MessageResult) Author(p *Page) string { return r.In(p.Peer(r.From, r.PeerName)) }
 
 type BodyUntrusted struct {
 	ThreadID *string         `json:"thread_id"`
@@ -37,7 +55,8 @@ type BodyUntrusted struct {
 func NewMessageResult(m core.Message) MessageResult {
 	return MessageResult{
 		MessageID: m.MessageID, From: m.From, PeerName: OrNull(m.PeerName), Type: m.Type, State: core.StateReceived,
-		SentAt: m.SentAt, ReceivedAt: m.ReceivedAt, Read: m.Handled, InReplyTo: OrNull(m.InReplyTo), Damaged: m.Damaged, Untrusted: BodyUntrusted{OrNull(m.ThreadID), m.Body.Canonical()},
+		SentAt: m.SentAt, ReceivedAt: m.ReceivedAt, Read: m.Handled, InReplyTo: OrNull(m.InReplyTo), RoomFields: RoomFields{m.Room, m.RoomID},
+		Damaged: m.Damaged, Untrusted: BodyUntrusted{OrNull(m.ThreadID), m.Body.Canonical()},
 	}
 }
 
@@ -67,8 +86,11 @@ func (r PrunedResult) Render(p *Page) { p.Line("removed %s", Count(int(r.Removed
 func (r MessageResult) Render(p *Page) {
 	p.Row("message", r.MessageID)
 	p.Row("from", p.PeerFull(r.From, r.PeerName))
+	if r.Room != "" {
+		p.Row("room", termtext.Line(r.Room))
+	}
 	p.Row("type", termtext.Line(r.Type))
-	if id := r.Untrusted.ThreadID; id != nil {
+	if id := r.Untrusted.ThreadID; id != nil && r.Room == "" {
 		p.Row("thread", termtext.Line(*id))
 	}
 	if r.InReplyTo != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/userinput"
 )
 
@@ -49,11 +50,32 @@ func (s *Service) ResolveFilter(ctx context.Context, f mailbox.Filter) (_ mailbo
 	return f, warnings, nil
 }
 
-// resolveOffline is like Resolve, but takes a handle only from an earlier lookup.
+// ResolveSource is [Service.Resolve] for a filter, where a room can stand for a peer.
+func (s *Service) ResolveSource(ctx context.Context, typed string) (string, error) {
+	if address, err := s.storedRoom(ctx, typed); address != "" || err != nil {
+		return address, err
+	}
+	return s.Resolve(ctx, typed)
+}
+
+// storedRoom returns the address of the room with a name or an address, or "". A contact
+// with the same name takes precedence.
+func (s *Service) storedRoom(ctx context.Context, typed string) (string, error) {
+	r, found, err := s.Rooms().Find(ctx, strings.TrimPrefix(userinput.Trim(typed), room.Address("")))
+	if err != nil || !found || s.NamesContact(ctx, typed) {
+		return "", err
+	}
+	return room.Address(r.ID), nil
+}
+
+// resolveOffline is like ResolveSource, but takes a handle only from an earlier lookup.
 // Such a handle may lack its host, unless that makes it ambiguous.
 func (s *Service) resolveOffline(ctx context.Context, typed string) (string, error) {
 	if typed == "" {
 		return "", nil
+	}
+	if address, err := s.storedRoom(ctx, typed); address != "" || err != nil {
+		return address, err
 	}
 	id, unknown := s.resolveKnown(ctx, userinput.Peer(typed))
 	if unknown == nil || isUndecidedName(unknown) {

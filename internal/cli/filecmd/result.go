@@ -15,6 +15,7 @@ type fileResult struct {
 	Direction string  `json:"direction"` // in or out
 	Peer      string  `json:"peer"`
 	PeerName  *string `json:"peer_name"`
+	view.RoomFields
 	// State is that of the message, or receiving or refused.
 	State     string  `json:"state"`
 	Code      *string `json:"code"` // why it was rejected or refused
@@ -36,7 +37,7 @@ type fileTexts struct {
 func newFileResult(f core.File) fileResult {
 	r := fileResult{
 		MessageID: f.MessageID, Direction: "in", Peer: f.Peer, PeerName: view.OrNull(f.PeerName), State: f.State, Code: view.OrNull(f.Code),
-		Size: f.Size, Done: f.Done, SHA256: view.OrNull(f.SHA256), StartedAt: f.StartedAt, Stored: f.Stored,
+		Size: f.Size, Done: f.Done, SHA256: view.OrNull(f.SHA256), StartedAt: f.StartedAt, Stored: f.Stored, RoomFields: view.RoomFields{Room: f.Room, RoomID: f.RoomID},
 		Untrusted: fileTexts{view.OrNull(f.Name), view.OrNull(f.MediaType), view.OrNull(f.Caption)},
 	}
 	if f.Outgoing {
@@ -60,7 +61,7 @@ func (r fileResult) progress() string {
 
 func (r fileResult) Render(p *view.Page) {
 	p.Row("file", r.MessageID)
-	p.Row(map[string]string{"in": "from", "out": "to"}[r.Direction], p.PeerFull(r.Peer, r.PeerName))
+	p.Row(map[string]string{"in": "from", "out": "to"}[r.Direction], r.In(p.PeerFull(r.Peer, r.PeerName)))
 	p.Row("name", quoted(p, r.Untrusted.Name))
 	p.Row("size", fmt.Sprintf("%s (%s)", view.Size(r.Size), view.Count(r.Size, "byte")))
 	p.Row("state", r.progress())
@@ -96,7 +97,7 @@ type fileList []fileResult
 func (list fileList) Render(p *view.Page) {
 	p.Head("FILE", "", "PEER", "STATE", "SIZE", "NAME")
 	for _, r := range list {
-		id, peer, name := p.MessageID(r.MessageID), p.Peer(r.Peer, r.PeerName), quoted(p, r.Untrusted.Name)
+		id, peer, name := p.MessageID(r.MessageID), r.In(p.Peer(r.Peer, r.PeerName)), quoted(p, r.Untrusted.Name)
 		if p.TTY {
 			p.Row(id, r.Direction, peer, r.progress(), view.Size(r.Size), name)
 			continue

@@ -96,7 +96,7 @@ func (e readyEvent) Render(p *view.Page) {
 }
 
 func (e messageEvent) Render(p *view.Page) {
-	p.Line("%s\t%s\t%s\t%s", p.Time(e.ReceivedAt), p.Peer(e.From, e.PeerName), p.MessageID(e.MessageID), p.Quote(e.Preview()))
+	p.Line("%s\t%s\t%s\t%s", p.Time(e.ReceivedAt), e.Author(p), p.MessageID(e.MessageID), p.Quote(e.Preview()))
 }
 
 func (e receiptEvent) Render(p *view.Page) {
@@ -140,7 +140,7 @@ type (
 )
 
 func (e bareMessageEvent) Render(p *view.Page) {
-	p.Line("%s\t%s\t%s\t(left out)", p.Time(e.ReceivedAt), p.Peer(e.From, e.PeerName), p.MessageID(e.MessageID))
+	p.Line("%s\t%s\t%s\t(left out)", p.Time(e.ReceivedAt), e.Author(p), p.MessageID(e.MessageID))
 }
 
 func (e bareRequestEvent) Render(p *view.Page) {

@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/desktop"
+	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -37,8 +38,8 @@ var notificationFormats = map[store.NewsKind]string{
 	store.NewsRejected: "%s to %s rejected",
 }
 
-// notifier shows desktop notifications. It groups news by kind and peer, so that a
-// backlog causes only a few. News stays pending until the desktop has accepted it,
+// notifier shows desktop notifications. It groups news by kind, peer and room, so that
+// a backlog causes only a few. News stays pending until the desktop has accepted it,
 // because a service can start before the desktop.
 type notifier struct {
 	app     *command.Invocation
@@ -97,16 +98,22 @@ func (n *notifier) show(ctx context.Context) (shown bool) {
 // banners returns the text of each notification.
 func (n *notifier) banners(ctx context.Context, all []store.News) (texts []string) {
 	defer n.session.Hold()()
-	counts := map[store.News]int{}
+	type key struct {
+		Kind       store.NewsKind
+		Peer, Room string
+	}
+	counts := map[key]int{}
 	for _, e := range all {
-		counts[store.News{Kind: e.Kind, Peer: e.Peer}]++
+		received := e.Kind == store.NewsReceived
+		m, _ := n.session.Mailbox().Find(ctx, e.MessageID, mailbox.Filter{Peer: e.Peer, Received: received, Sent: !received}) // a deleted one has no room
+		counts[key{e.Kind, e.Peer, m.Room.Name}]++
 	}
 	if len(counts) > maxNotifications {
 		return []string{"Several conversations have news"}
 	}
 	for group, count := range counts {
 		names, _ := n.session.Mailbox().PeerNames(ctx, group.Peer) // the ID serves without a name
-		name := termtext.Line(cmp.Or(names.Petname, names.Handle, view.ShortID(group.Peer)))
+		name := view.RoomFields{Room: group.Room}.In(termtext.Line(cmp.Or(names.Petname, names.Handle, view.ShortID(group.Peer))))
 		texts = append(texts, fmt.Sprintf(notificationFormats[group.Kind], view.Count(count, "message"), name))
 	}
 	slices.Sort(texts)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
@@ -104,7 +105,7 @@ func newFilingCmd(a *command.Invocation, to mailbox.Folder, move moveFunc, c *co
 			if err != nil {
 				return err
 			}
-			return a.Print(filedResult{m.MessageID, m.Peer.ID, to, change.Len()})
+			return a.Print(filedResult{m.MessageID, m.With().ID, to, change.Len()})
 		})
 	})
 }
@@ -122,9 +123,9 @@ func isFile(path string) bool {
 	return err == nil
 }
 
-// findMessage finds a message of either direction, or only one from a given sender.
+// findMessage finds a message of either direction, or only one from a given sender or room.
 func findMessage(ctx context.Context, s *app.Session, id, sender string) (mailbox.Message, error) {
-	m, err := s.Mailbox().Find(ctx, id, mailbox.Filter{Peer: sender, Received: sender != ""})
+	m, err := s.Mailbox().Find(ctx, id, mailbox.Filter{Peer: sender, Received: wire.IsACEID(sender)})
 	if err != nil {
 		return m, apperr.WithHint(err, "ace search in:all shows the message IDs; --from PEER selects a sender")
 	}

@@ -98,7 +98,7 @@ func (o *inboxOptions) addFlags(a *command.Invocation, c *cobra.Command) {
 	f := c.Flags()
 	f.BoolVar(&o.unread, "unread", false, "list only messages that are not marked as handled")
 	f.BoolVar(&o.unhandled, "unhandled", false, "like --unread, and show the handler's attempts")
-	f.StringVar(&o.from, "from", "", "list only messages from `PEER`")
+	f.StringVar(&o.from, "from", "", "list only messages from `PEER`, or the posts of a room")
 	f.StringVar(&o.messageType, "type", "", "list only messages of `TYPE`, such as text or rfq")
 	f.StringVar(&o.thread, "thread", "", "list only messages in `THREAD`, an ID or its start")
 	f.StringVar(&o.since, "since", "", "list only messages since `TIME`: 2h, 7d, a date or Unix seconds")

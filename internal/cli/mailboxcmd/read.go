@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
@@ -60,8 +61,8 @@ func runRead(ctx context.Context, a *command.Invocation, ids []string, o readOpt
 	defer s.Close()
 	return a.ForEach(ctx, ids, func(id string) error {
 		m, err := s.Endpoint().Message(ctx, userinput.MessageID(id), from)
-		if errors.Is(err, fault.InvalidArgument) && from == "" {
-			if own, missing := s.Mailbox().Find(ctx, id, mailbox.Filter{}); missing == nil && own.Outgoing {
+		if errors.Is(err, fault.InvalidArgument) && !wire.IsACEID(from) {
+			if own, missing := s.Mailbox().Find(ctx, id, mailbox.Filter{Peer: from}); missing == nil && own.Outgoing {
 				return readOutgoing(ctx, a, s, own.MessageID, o)
 			}
 		}
@@ -95,13 +96,18 @@ func (r outgoingMessage) content() view.MessageResult {
 
 func (r outgoingMessage) Render(p *view.Page) {
 	p.Row("message", r.MessageID)
-	p.Row("to", p.PeerFull(r.To, r.PeerName))
+	if r.Room != "" {
+		p.Row("to", r.Audience())
+	} else {
+		p.Row("to", p.PeerFull(r.To, r.PeerName))
+	}
 	p.Row("type", termtext.Line(r.Type))
-	if r.ThreadID != nil {
+	if r.ThreadID != nil && r.Room == "" {
 		p.Row("thread", termtext.Line(*r.ThreadID))
 	}
 	p.Row("queued", p.Time(r.QueuedAt))
 	p.Row("state", r.State)
+	r.ByState(p, func(state, members string) { p.Row(state, members) })
 	p.Line("")
 	for line := range strings.Lines(termtext.Text(r.content().Preview())) {
 		p.Line("  %s", strings.TrimSuffix(line, "\n"))

@@ -26,7 +26,7 @@ prints each hit as it finds it; --json prints one array at the end.
 A message must match every part of the query:
 
   WORD, "A PHRASE"               text in the body, in any letter case
-  from:PEER, to:PEER, with:PEER  sender, recipient, or either
+  from:PEER, to:PEER, with:PEER  sender, recipient, or either; PEER can be a room
   type:TYPE                      such as text or rfq
   thread:ID                      a thread ID or its start
   in:FOLDER                      inbox, archive, trash or all
@@ -85,10 +85,12 @@ func runSearch(ctx context.Context, a *command.Invocation, query string, limit i
 
 // searchHit is a message of either direction.
 type searchHit struct {
-	MessageID string             `json:"message_id"`
-	Direction string             `json:"direction"` // in or out
-	Peer      string             `json:"peer"`
-	PeerName  *string            `json:"peer_name"`
+	MessageID string  `json:"message_id"`
+	Direction string  `json:"direction"` // in or out
+	Peer      string  `json:"peer"`
+	PeerName  *string `json:"peer_name"`
+	view.RoomFields
+	InReplyTo *string            `json:"in_reply_to"`
 	Type      string             `json:"type"`
 	State     string             `json:"state"`
 	Folder    mailbox.Folder     `json:"folder"`
@@ -101,12 +103,21 @@ func newSearchHit(m mailbox.Message) searchHit {
 	h := searchHit{
 		MessageID: m.MessageID, Direction: "in", Peer: m.Peer.ID, PeerName: view.OrNull(m.Peer.Petname),
 		Type: m.Type, State: m.State, Folder: m.Folder, At: m.At, Damaged: m.Damaged,
+		RoomFields: view.RoomFields{Room: m.Room.Name, RoomID: m.Room.ID}, InReplyTo: view.OrNull(m.InReplyTo),
 		Untrusted: view.BodyUntrusted{ThreadID: view.OrNull(m.ThreadID), Body: m.Body.Canonical()},
 	}
 	if m.Outgoing {
 		h.Direction = "out"
 	}
 	return h
+}
+
+// peer shows the sender with the room of its post, or the recipient.
+func (h searchHit) peer(p *view.Page) string {
+	if h.Direction == "out" && h.Room != "" {
+		return "room " + p.Peer(h.Peer, h.PeerName)
+	}
+	return h.In(p.Peer(h.Peer, h.PeerName))
 }
 
 type searchHits []searchHit
@@ -116,12 +127,12 @@ func (r searchHits) Render(p *view.Page) {
 		text := preview(p, view.MessageResult{Type: h.Type, Damaged: h.Damaged, Untrusted: h.Untrusted})
 		direction := map[string]string{"in": "from", "out": "to"}[h.Direction]
 		if !p.TTY {
-			p.Row(h.MessageID, direction, p.Peer(h.Peer, h.PeerName), p.Time(h.At), h.State, string(h.Folder), text)
+			p.Row(h.MessageID, direction, h.peer(p), p.Time(h.At), h.State, string(h.Folder), text)
 			continue
 		}
 		if h.Folder != mailbox.Inbox {
 			text = "[" + string(h.Folder) + "] " + text
 		}
-		streamRow(p, []int{0, peerWidth, timeWidth}, p.MessageID(h.MessageID), direction+" "+p.Peer(h.Peer, h.PeerName), p.Time(h.At), text)
+		streamRow(p, []int{0, peerWidth, timeWidth}, p.MessageID(h.MessageID), direction+" "+h.peer(p), p.Time(h.At), text)
 	}
 }

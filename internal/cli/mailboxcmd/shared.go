@@ -19,12 +19,12 @@ func addFromFlag(a *command.Invocation, c *cobra.Command, from *string) {
 	a.CompleteOption(c, "from", command.PeerValues)
 }
 
-// openWithPeer opens the identity and resolves a typed peer, which may be "".
+// openWithPeer opens the identity and resolves a typed peer or room, which may be "".
 func openWithPeer(ctx context.Context, a *command.Invocation, typed string) (s *app.Session, peer string, err error) {
 	if s, err = a.OpenLocal(ctx); err != nil || typed == "" {
 		return s, "", err
 	}
-	if peer, err = peers.Of(s).Resolve(ctx, typed); err != nil {
+	if peer, err = peers.Of(s).ResolveSource(ctx, typed); err != nil {
 		s.Close()
 		return nil, "", err
 	}

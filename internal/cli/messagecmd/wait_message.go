@@ -32,7 +32,7 @@ unhandled, so the next wait finds it again.`,
 		Example: "  ace wait message --from bob --timeout 10m --mark-read --json",
 	}
 	f := c.Flags()
-	f.StringVar(&o.from, "from", "", "wait for a message from `PEER`")
+	f.StringVar(&o.from, "from", "", "wait for a message from `PEER`, or for a post in a room")
 	f.StringVar(&o.messageType, "type", "", "wait for a message of `TYPE`, such as text or rfq")
 	f.StringVar(&o.thread, "thread", "", "wait for a message in `THREAD`")
 	f.StringVar(&o.since, "since", "", "skip messages received before `TIME`: a date, a time, or a duration such as 2h")
@@ -78,7 +78,10 @@ func runWaitMessage(ctx context.Context, a *command.Invocation, o waitMessageOpt
 	}
 	wanted := core.InboxFilter{Type: filter.Type, ThreadID: filter.Thread, Unhandled: true, Since: since}
 	if o.from != "" {
-		if wanted.From, err = peers.Of(s).ResolveOther(ctx, o.from); err != nil {
+		if wanted.From, err = peers.Of(s).RoomAddress(ctx, o.from); err == nil && wanted.From == "" {
+			wanted.From, err = peers.Of(s).ResolveOther(ctx, o.from)
+		}
+		if err != nil {
 			return err
 		}
 	}

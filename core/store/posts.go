@@ -1,0 +1,81 @@
+package store
+
+import (
+	"strings"
+
+	"github.com/ace-toolkit/ace/internal/threadid"
+)
+
+// roomPrefix starts the peer of a room's conversation in the mailbox index.
+const roomPrefix = "room/"
+
+// RoomID returns the ID of the room in which m is a post, or "".
+func (m Mail) RoomID() string {
+	if id, ok := strings.CutPrefix(m.Peer, roomPrefix); ok {
+		return id
+	}
+	return ""
+}
+
+// Place says where a message belongs.
+type Place struct {
+	RoomID, Room string // the room's ID and local name; "" unless the message is a post
+	InReplyTo    string // the ID of the message that it answers, or ""
+}
+
+// PlaceOf returns the room of a stored message, and the message that it answers. A post can
+// answer any post of its room. For another message see [Tx.InReplyTo].
+func (tx *Tx) PlaceOf(peer, messageID, threadID string, author Side) (p Place, err error) {
+	post, claimsPost := threadid.ParsePost(threadID)
+	if !claimsPost {
+		if p.InReplyTo, err = tx.InReplyTo(peer, threadID, author); err == nil && p.InReplyTo != "" && author == FromPeer {
+			err = tx.leadCopy(&p.InReplyTo) // a private reply names the copy that its author got
+		}
+		return p, err
+	}
+	if author == FromSelf {
+		_, err = tx.get("SELECT id, name FROM room_copy CROSS JOIN room ON id = room WHERE message_id = ?", []any{messageID}, &p.RoomID, &p.Room)
+	} else {
+		_, err = tx.get("SELECT id, name FROM room_received CROSS JOIN room ON id = room WHERE message_id = ? AND peer = ? AND member",
+			[]any{messageID, peer}, &p.RoomID, &p.Room)
+	}
+	if err != nil || p.RoomID == "" || post.ReplyTo == "" || post.ReplyTo == post.ID {
+		return p, err
+	}
+	own, err := tx.get("SELECT message_id FROM room_copy WHERE room = ? AND post = ? LIMIT 1", []any{p.RoomID, post.ReplyTo}, &p.InReplyTo)
+	if own {
+		err = tx.leadCopy(&p.InReplyTo)
+	} else if err == nil { // authors choose the IDs of posts, so the first to use one keeps it
+		_, err = tx.get(`SELECT r.message_id FROM room_received AS r CROSS JOIN message AS m ON m.message_id = r.message_id AND m.peer = r.peer
+			WHERE room = ? AND post = ? AND member ORDER BY +seq LIMIT 1`, []any{p.RoomID, post.ReplyTo}, &p.InReplyTo)
+	}
+	return p, err
+}
+
+// copiesOf joins a copy of a post, own, with the Outbox entries of all its copies, o.
+const copiesOf = `room_copy AS own CROSS JOIN room_copy AS other ON other.room = own.room AND other.post = own.post
+	CROSS JOIN outbox AS o ON o.message_id = other.message_id`
+
+// leadCopy replaces the ID of a post's copy with that of the copy which is in the index.
+func (tx *Tx) leadCopy(id *string) error {
+	_, err := tx.get("SELECT o.message_id FROM "+copiesOf+" CROSS JOIN mail ON source = -o.seq WHERE own.message_id = ?", []any{*id}, id)
+	return err
+}
+
+// PostCopies returns the message IDs of all copies of the outgoing post that m refers to,
+// oldest first. It returns none for another message.
+func (tx *Tx) PostCopies(m Mail) ([]string, error) {
+	return rows(tx, text, "SELECT o.message_id FROM "+copiesOf+" WHERE own.message_id = (SELECT message_id FROM outbox WHERE seq = ?) ORDER BY +o.seq", -m.source)
+}
+
+// deleteCopies deletes the Outbox entries whose seq a query selects.
+func (tx *Tx) deleteCopies(query string, arg any) error {
+	list, err := rows(tx, func(r scanner) (seq int64, err error) {
+		err = r.Scan(&seq)
+		return seq, err
+	}, query, arg)
+	for i := 0; err == nil && i < len(list); i++ {
+		err = tx.deleteOutgoing(list[i])
+	}
+	return err
+}
