@@ -69,6 +69,9 @@ func (e *Endpoint) RejectWithReason(ctx context.Context, from, reason string) er
 // The returned contact is pending. A peer that is already admitted stays
 // admitted, and the request only refreshes the permits.
 //
+// If the relay's allowance for strangers refuses the request, the error wraps
+// [delivery.ErrRequestRepeated]. Pull, Listen, Poll and upkeep then repeat it.
+//
 // The policy treats the note of an agent or a handler as a text message, and
 // refuses it with not_permitted where a message would be denied or held.
 //
@@ -91,7 +94,7 @@ func (e *Endpoint) Connect(ctx context.Context, aceID, profileID, note string) (
 	if err != nil {
 		return Contact{}, err
 	}
-	request.Profile, request.Note = profileID, note
+	request.Profile, request.Note, request.Repeat = profileID, note, true
 	if err := e.ensureContactSource(ctx, aceID, now); err != nil {
 		return Contact{}, err
 	}

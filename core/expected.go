@@ -40,9 +40,10 @@ func (e *Endpoint) ExpectedRequests(ctx context.Context) (counts map[string]int,
 	return counts, err
 }
 
-// AdvancePairings sends the requests and replies of pairings that are due, and then opens
-// or closes the card as the expected requests require. It makes no request if there is
-// nothing to do. Pull, Listen and Poll call it.
+// AdvancePairings sends the requests and replies of pairings that are due, and the contact
+// requests that a relay had no room for. It then opens or closes the card as the expected
+// requests require. It makes no request if there is nothing to do.
+// Pull, Listen and Poll call it.
 //
 // Codes: those of [Endpoint.Connect] and [Endpoint.Publish].
 func (e *Endpoint) AdvancePairings(ctx context.Context) error {
@@ -51,7 +52,10 @@ func (e *Endpoint) AdvancePairings(ctx context.Context) error {
 		return err
 	}
 	due, failure := e.node.RepeatsDue(ctx, delivery.ReasonLink, now)
-	for _, peer := range due {
+	refused, err := e.node.RepeatsDue(ctx, delivery.ReasonRefused, now)
+	failure = cmp.Or(failure, err)
+	refused = slices.DeleteFunc(refused, func(peer string) bool { return slices.Contains(due, peer) })
+	for _, peer := range append(due, refused...) {
 		if err := e.repeatRequest(ctx, peer); !errors.Is(err, errCardClosed) {
 			failure = cmp.Or(failure, err)
 		}
@@ -88,7 +92,7 @@ func (u *upkeep) repeatRequests(ctx context.Context) error {
 	}
 	err = u.sender.Do(ctx, u.requestJobs(ctx, due, func(ctx context.Context, peer string) error {
 		err := u.repeatRequest(ctx, peer)
-		if ctx.Err() == nil && !isAway(err) {
+		if ctx.Err() == nil && !isAway(err) && !errors.Is(err, delivery.ErrRequestRepeated) {
 			u.failed(UpkeepPermit, peer, err)
 		}
 		return err
@@ -103,6 +107,15 @@ func (e *Endpoint) repeatRequest(ctx context.Context, peer string) error {
 		return err
 	}
 	if err := e.findInviter(ctx, peer, now); err != nil {
+		return err
+	}
+	refused, err := e.node.RepeatRefused(ctx, peer, func() (delivery.ContactRequest, error) {
+		if err := e.ensureContactSource(ctx, peer, now); err != nil {
+			return delivery.ContactRequest{}, err
+		}
+		return e.contactRequest(ctx, peer, now)
+	}, now)
+	if refused || err != nil {
 		return err
 	}
 	request, err := e.contactRequest(ctx, peer, now)

@@ -91,6 +91,11 @@ func (e *Endpoint) FindNameConflict(ctx context.Context, aceID, name string) (c 
 	return c, err
 }
 
+// refuseRoomName reports in advance that a pairing could not give its petname.
+func (e *Endpoint) refuseRoomName(ctx context.Context, petname string) error {
+	return e.store.View(ctx, func(tx *store.Tx) error { return delivery.RefuseRoomName(tx, petname) })
+}
+
 // Check validates the names. Code: invalid_argument.
 func (n PairingNames) Check() error {
 	if len(n.DisplayName) > delivery.MaxDisplayName || wire.HasControl(n.DisplayName) || !utf8.ValidString(n.DisplayName) {
@@ -149,7 +154,7 @@ func (e *Endpoint) CreateLink(ctx context.Context, o LinkOptions) (CreatedLink, 
 	case o.Code.Relay() != "" && o.Code.Relay() != relay:
 		return CreatedLink{}, fault.New(fault.InvalidArgument, "the registration code is for %s, but your relay is %s", o.Code.Relay(), relay)
 	}
-	if err := o.Check(); err != nil {
+	if err := cmp.Or(o.Check(), e.refuseRoomName(ctx, o.Petname)); err != nil {
 		return CreatedLink{}, err
 	}
 	terms := delivery.PairingTerms{Relay: relay, Code: o.Code.Reveal(), Confirm: o.Confirm, Petname: store.NormalName(o.Petname), OwnName: o.DisplayName}
@@ -217,7 +222,7 @@ func (e *Endpoint) Join(ctx context.Context, link pairing.Link, names PairingNam
 		roomName, names.Petname = names.Petname, ""
 	}
 	conflict, err := e.FindNameConflict(ctx, link.Inviter, names.Petname)
-	if err := cmp.Or(names.Check(), err); err != nil {
+	if err := cmp.Or(names.Check(), err, e.refuseRoomName(ctx, names.Petname)); err != nil {
 		return Pairing{}, err
 	}
 	if conflict != nil && !names.Replace {

@@ -90,6 +90,8 @@ type ContactRequest struct {
 	// Home is the home relay in the peer's card record, which must be open. It is used
 	// when no permit from the peer is held.
 	Home string
+	// Repeat has the request repeated if the relay's allowance for strangers refuses it.
+	Repeat bool
 }
 
 // CanSend reports whether a permit from the peer is held for sending a request.
@@ -146,6 +148,9 @@ func (n *Node) SendRequest(ctx context.Context, q ContactRequest, now int64) (st
 		if ctx.Err() == nil && !isTransient(err) {
 			return p.row, n.undoPending(ctx, p, row, err, now)
 		}
+		if q.Repeat && permit == nil && row.State == string(admission.Pending) {
+			err = n.keepIfRefused(ctx, q, err)
+		}
 		return row, err
 	}
 	return row, nil
@@ -171,7 +176,7 @@ func (n *Node) recordPending(ctx context.Context, p peer, q ContactRequest, now 
 		row = store.Contact{
 			Peer: p.id, State: string(admission.Pending), Profile: q.Profile, Since: now, ExpiresAt: now + wire.OfflineWindowSeconds,
 		}
-		if err := tx.SetDeclineReason(p.id, ""); err != nil {
+		if err := errors.Join(tx.SetDeclineReason(p.id, ""), tx.DeleteRefusedRequest(p.id)); err != nil {
 			return err
 		}
 		if err := note(tx, audit.ContactRequested, p.id, now); err != nil {

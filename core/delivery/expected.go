@@ -30,6 +30,7 @@ type expectation struct {
 var expectations = []expectation{
 	{ReasonLink, (*Node).openLinks, (*Node).pairingPeers},
 	{ReasonReconnect, (*Node).expectedReconnects, (*Node).lapsedContacts},
+	{ReasonRefused, (*Node).expectsNone, (*Node).refusedPeers},
 }
 
 // repeatAfter is the time in seconds between repeated requests that a relay accepted. A

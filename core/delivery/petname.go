@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 )
 
@@ -42,6 +43,15 @@ func FindNameConflict(tx *store.Tx, peer, name string) (*NameConflict, error) {
 	return &NameConflict{Name: name, Holder: holder, OldName: old}, nil
 }
 
+// RefuseRoomName fails if a room has the name that a peer is to get. Code: invalid_argument.
+func RefuseRoomName(tx *store.Tx, name string) error {
+	isRoom, err := tx.IsRoomName(name)
+	if err == nil && isRoom {
+		return fault.New(fault.InvalidArgument, "%s is the name of a room; choose another name for the peer", name)
+	}
+	return err
+}
+
 // BindName gives a peer a petname, and takes it from any other peer. An empty name removes
 // the peer's petname. Every binding goes through this function, after the owner has
 // decided. The decision overrides the unfinished pairings: one that would give this peer
@@ -53,6 +63,9 @@ func BindName(tx *store.Tx, peer, name string) error {
 	name = store.NormalName(name)
 	holder, err := tx.PeerNamed(name)
 	if err != nil {
+		return err
+	}
+	if err := RefuseRoomName(tx, name); err != nil {
 		return err
 	}
 	if err := tx.SetName(holder, ""); err != nil {
@@ -97,6 +110,9 @@ func NameIsUndecided(tx *store.Tx, name string, now int64) (bool, error) {
 
 // mayBind reports whether the owner has agreed to all that naming the peer would change.
 func (p Pairing) mayBind(tx *store.Tx) (bool, error) {
+	if isRoom, err := tx.IsRoomName(p.Petname); err != nil || isRoom {
+		return false, err
+	}
 	c, err := FindNameConflict(tx, p.Peer, p.Petname)
 	return c == nil || (c.OldName == "" || c.OldName == p.Renames) && (c.Holder == "" || c.Holder == p.Replaces), err
 }

@@ -84,6 +84,9 @@ func (tx *Tx) PrekeyLost(peer string, now int64) (lost bool, err error) {
 
 // DeleteContact removes the row of a peer.
 func (tx *Tx) DeleteContact(peer string) error {
+	if err := tx.DeleteRefusedRequest(peer); err != nil {
+		return err
+	}
 	return tx.run("DELETE FROM contact WHERE peer = ?", peer)
 }
 

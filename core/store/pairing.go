@@ -38,9 +38,12 @@ func (tx *Tx) SetPairing(p Pairing) error {
 }
 
 // PrunePairings deletes the pairings that expired at or before until, and the request
-// times before it.
+// times before it. It also deletes the refused requests that are no longer repeated.
 func (tx *Tx) PrunePairings(until int64) error {
 	if err := tx.run("DELETE FROM pairing WHERE expires_at <= ?", until); err != nil {
+		return err
+	}
+	if err := tx.pruneRefusedRequests(); err != nil {
 		return err
 	}
 	return tx.run("DELETE FROM repeated_request WHERE max(at, failed_at) <= ?", until)

@@ -117,7 +117,7 @@ func LinkError(state string, expiresAt int64) error {
 	default:
 		err = fault.New(fault.NotPermitted, "the link was cancelled")
 	}
-	return apperr.Hintf(err, "ask for a new link, which the other person makes with ace pair")
+	return apperr.Hintf(err, "ask for a new link, which the other person makes with ace pair or ace room invite")
 }
 
 // CheckLinkAddress is [CheckNewAddress] for the relay of a link.

@@ -66,7 +66,7 @@ func ExplainSpentLink(err error, link pairing.Link, code relayapi.RegistrationCo
 		return err
 	}
 	return apperr.Hintf(fault.New(fault.NotPermitted, "the link was already used, or its registration code has expired"),
-		"ask for a new link with a new code, which the other person makes with ace pair")
+		"ask for a new link with a new code, which the other person makes with ace pair or ace room invite")
 }
 
 // RegisterWithCode publishes an identity at the relay of a code, which becomes its home

@@ -14,4 +14,22 @@ func pairingCommands(s *clitest.Stage, do func(...string) string) {
 	do("--as", "inviter", "pair", "joiner")
 	do("--as", "inviter", "pair", "--list")
 	do("--as", "joiner", "identity", "relay", "trust", "https://relay.example#"+strings.Repeat("0", 64))
+	roomCommands(s, do)
+}
+
+// roomCommands takes the identities of pairingCommands through the life of a room.
+func roomCommands(s *clitest.Stage, do func(...string) string) {
+	do("--as", "inviter", "room", "create", "team", "--display-name", "ann")
+	do("--as", "inviter", "room", "invite", "team", "--people", "2", "--no-wait")
+	for _, answer := range []string{"decline", "accept"} {
+		s.Must("--as", "joiner", "pull")
+		do("--as", "inviter", "room", "invite", "team", "joiner")
+		do("--as", "joiner", "room", answer, "team")
+	}
+	do("--as", "inviter", "room", "show", "team")
+	do("--as", "joiner", "room", "list")
+	do("--as", "inviter", "room", "transfer", "team", "joiner", "--yes")
+	do("--as", "joiner", "room", "remove", "team", "ann", "--yes")
+	do("--as", "joiner", "room", "rename", "team", "old")
+	do("--as", "joiner", "room", "leave", "old", "--yes")
 }

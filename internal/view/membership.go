@@ -37,6 +37,22 @@ func (l RoomList) Render(p *Page) {
 	}
 }
 
+// Rows adds the rooms to another result, except those that the user has left.
+func (l RoomList) Rows(p *Page) {
+	for _, r := range l {
+		switch name, owner := termtext.Line(OrDash(r.Name)), p.Peer(r.Owner, r.OwnerName); r.State {
+		case "member":
+			p.Row("room", name+", "+Count(r.Members, "member"))
+		case "removed":
+			p.Row("room", name+", from which you were removed")
+		case RoomJoining:
+			p.Row("joining a room", "waiting for its owner, "+owner)
+		case RoomInvited:
+			p.Row("room invitation", "from "+owner+"; to join, run ace room accept "+name)
+		}
+	}
+}
+
 // RoomMember is a present member of a room.
 type RoomMember struct {
 	ACEID    string `json:"ace_id"`

@@ -3,10 +3,12 @@ package peers
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -24,14 +26,18 @@ type ConnectRequest struct {
 	Note    string // shown to the peer
 }
 
-// Connect sends a contact request. The request is never retried automatically
-// (05#contact-requests), so errors carry a hint for the next step.
+// Connect sends a contact request. It is repeated only if the relay's allowance for strangers
+// has refused it, which is a warning. Errors carry a hint for the next step.
 func (s *Service) Connect(ctx context.Context, r ConnectRequest) (core.Contact, error) {
 	if err := cmp.Or(s.LeaveLinkToOwner(ctx, r.Peer), s.ReleaseBody(ctx, wire.NewString(r.Note))); err != nil {
 		return core.Contact{}, err
 	}
 	peer, profile := r.Peer, cmp.Or(r.Profile, config.ProfileText)
 	c, err := s.Endpoint().Connect(ctx, peer, profile, r.Note)
+	if errors.Is(err, delivery.ErrRequestRepeated) {
+		s.app.Warn("%v until the peer fetches the earlier ones; %s or a listener repeats yours", delivery.ErrRequestRepeated, s.Command("pull"))
+		c, _, err = s.Endpoint().Contact(ctx, peer)
+	}
 	if err != nil {
 		return c, s.connectError(ctx, peer, profile, err)
 	}

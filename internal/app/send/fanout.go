@@ -89,7 +89,7 @@ func (s *Sender) expandLists(ctx context.Context, typed []string) (recipients []
 		case len(members) == 0:
 			return nil, apperr.Hintf(apperr.Usagef("the list %q is empty", name), "add its members with ace config edit")
 		default:
-			recipients = append(recipients, members...)
+			recipients = append(recipients, s.withoutSelf(ctx, members)...)
 		}
 	}
 	return recipients, nil

@@ -43,6 +43,9 @@ func runSet(ctx context.Context, a *command.Invocation, typed string, args []str
 	if err != nil {
 		return err
 	}
+	if err := refuseRoomName(a, key); err != nil {
+		return err
+	}
 	key = ownSourceKey(a, key, true)
 	value, err := config.ParseValue(key, args...)
 	if err != nil {

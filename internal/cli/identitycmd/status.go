@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app/custodian"
 	"github.com/ace-toolkit/ace/internal/app/news"
+	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/termtext"
@@ -63,6 +64,8 @@ type statusResult struct {
 	Receiver *view.ReceiverResult `json:"receiver"` // null if no process receives
 	Mesh     *view.MeshSummary    `json:"mesh"`     // null if the identity uses neither the mesh nor custody
 
+	Rooms view.RoomList `json:"rooms,omitempty"` // and the invitations to rooms
+
 	holds []string // the messages that the owner can approve
 	keys  string   // whether ace unlock is in effect or would help, or ""
 }
@@ -104,6 +107,7 @@ func (r statusResult) Render(p *view.Page) {
 	if r.Quarantined > 0 {
 		p.Row("in quarantine", fmt.Sprint(r.Quarantined))
 	}
+	r.Rooms.Rows(p)
 	r.Receiver.Render(p)
 	r.Mesh.Render(p)
 	for _, w := range r.Warnings {
@@ -132,6 +136,9 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 		Warnings: append([]string{}, st.Warnings...),
 	}
 	if answer.holds, err = news.NewReader(s).DescribeHolds(ctx); err != nil {
+		return err
+	}
+	if answer.Rooms, err = rooms.Of(s).List(ctx); err != nil {
 		return err
 	}
 	receiving := s.Receiver()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
@@ -103,9 +104,9 @@ func (r *ownRelay) adopt(ctx context.Context, a *command.Invocation) error {
 	name, _ := a.IdentityName() // fails if there is no identity yet
 	name = cmp.Or(name, a.Options.Identity, a.Config().DefaultIdentity, "default")
 	chosen := cmp.Or(a.Options.Relay, a.Config().Identities[name].Relay, a.Config().Relay, a.Options.RegistrationCode.Relay())
-	if chosen == "" {
+	if chosen == "" && strings.HasPrefix(r.url, "https://") { // a development relay is never a default
 		a.Options.Relay = app.RelayAddress(r.url, r.fingerprint)
-	} else if url, _ := a.RelayURL(chosen, true); url != r.url {
+	} else if url, _ := a.RelayURL(chosen, true); chosen == "" || url != r.url {
 		return nil
 	}
 	if !r.private || a.Options.RegistrationCode.Relay() != "" {

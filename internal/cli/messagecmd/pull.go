@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app/files"
+	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -54,6 +55,9 @@ type pullResult struct {
 	FilePackets int `json:"file_packets"`
 	// AskedAgain counts the rejected packets that their senders repeat with a current key.
 	AskedAgain int `json:"asked_again"`
+
+	// RoomNotices are sentences about changes of membership and undecided invitations.
+	RoomNotices []string `json:"room_notices,omitempty"`
 }
 
 func (r pullResult) Render(p *view.Page) {
@@ -118,6 +122,7 @@ func runPull(ctx context.Context, a *command.Invocation, most int) error {
 	progress := a.StartProgress("fetching")
 	var received atomic.Int64
 	refusals := map[string]bool{} // the codes of refused files
+	roomNews := rooms.Of(s).Watch(context.WithoutCancel(ctx))
 	finishUpkeep := s.UpkeepAroundPull(ctx)
 	r, err := s.Pull(ctx, most, func(e core.Event) {
 		a.LogEvent(e)
@@ -130,6 +135,12 @@ func runPull(ctx context.Context, a *command.Invocation, most int) error {
 	})
 	progress.Stop()
 	finishUpkeep(err)
+	roomNotices := roomNews()
+	defer func() {
+		for _, line := range roomNotices {
+			a.Say("%s", line)
+		}
+	}()
 	a.WarnOfKey(s.KeyEnds())
 	for code := range refusals {
 		a.Warn("refused one or more files (%s); %s", code, files.RefusedFileHint(code))
@@ -145,6 +156,6 @@ func runPull(ctx context.Context, a *command.Invocation, most int) error {
 		Fetched: r.Fetched, Messages: r.Delivered, Duplicates: r.Duplicates, Receipts: r.Receipts,
 		ContactRequests: r.ContactRequests, Contacts: contacts, Dropped: r.Dropped, Rejected: r.Rejected, Quarantined: r.Quarantined, Withheld: r.Withheld,
 		ReceiptsGivenUp: r.ReceiptsGivenUp, Relayed: r.Relayed, Held: r.Held, Retrying: r.Retrying, FilePackets: r.FilePackets,
-		AskedAgain: r.AskedAgain,
+		AskedAgain: r.AskedAgain, RoomNotices: roomNotices,
 	})
 }

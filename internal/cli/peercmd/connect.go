@@ -31,6 +31,9 @@ func NewConnectCmd(a *command.Invocation) *cobra.Command {
 		Long: `Send a contact request to a peer. Once the peer accepts, you can send messages
 to each other. Fetch the answer with ace pull, or use --wait.
 
+A relay keeps two requests from one network until the peer fetches them. If it
+has no room for yours, ace pull or a listener repeats it.
+
 A peer that is closed to strangers must give you a link first; see ace join.`,
 		Example: "  ace connect @bob@relay.example --note \"it is Alice\" --wait",
 	}

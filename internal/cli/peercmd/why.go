@@ -205,7 +205,7 @@ func (r whyResult) sentence(p *view.Page, peer string, way policy.Direction, w w
 	case core.WhyRequestSent:
 		return fmt.Sprintf("Your contact request is unanswered and expires %s. Check for the answer: ace pull", at)
 	case core.WhyRequestUnsent:
-		return "No relay accepted your contact request, and it is not retried automatically. Ask again: " + run("connect")
+		return "No relay accepted your contact request. It is repeated automatically only if the relay had no room for it. Ask again: " + run("connect")
 	case core.WhyLogTooLong:
 		return fmt.Sprintf("Your key event log has %s, but peers accept at most %d from a stranger. Unless %s has already admitted you, you need an invitation from it.", view.Count(*w.Count, "event"), wire.MaxStrangerKELEvents, peer)
 	case core.WhyCardOpen:

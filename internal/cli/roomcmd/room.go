@@ -22,8 +22,8 @@ func RoomCmd(h links.Host) func(*command.Invocation) *cobra.Command {
 			Use:   "room",
 			Short: "Bring a team and its agents into one conversation",
 			Long: `A room is a conversation of up to 100 members, who may use different relays. Its
-owner decides who is a member. Write to all with ace send ROOM, and to one member
-with ace send ROOM/NAME.`,
+owner decides who is a member. Write to all with ace send ROOM, and to one
+member with ace send ROOM/NAME.`,
 			Example: `  ace room create team --invite 4   # prints a link; the others run ace join
   ace send team "Friday works"
   ace room show team`,
