@@ -118,7 +118,9 @@ func (s *Status) count(tx *store.Tx, now int64) error {
 		return err
 	}
 	for _, e := range held {
-		if now < e.HeldUntil {
+		if follows, err := tx.FollowsHeldCopy(e.MessageID); err != nil {
+			return err
+		} else if !follows && now < e.HeldUntil {
 			s.Held++
 		}
 	}

@@ -52,6 +52,9 @@ func (r result) setFailures(failures []news.Failure) {
 			hint += "; the relay has not been asked since it expired, so a receipt may still be waiting there"
 		}
 		list = append(list, object{"event": string(f.Kind), "aceId": f.Peer, "messageId": view.OrNull(f.MessageID), "hint": hint})
+		if f.Room != "" {
+			list[len(list)-1]["room"] = f.Room
+		}
 	}
 	r.members["failures"] = list
 	if more := len(failures) - len(list); more > 0 {

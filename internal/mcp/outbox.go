@@ -30,7 +30,7 @@ func (c *call) describeOutgoing(ctx context.Context, o core.Outgoing) object {
 		"status": statusOf(o.State), "state": o.State, "attempts": o.Attempts, "queuedAt": o.QueuedAt, "nextAttemptAt": view.TimeOrNull(o.NextAttemptAt),
 		"reason": view.OrNull(o.Reason), "lastError": view.OrNull(o.LastError), "remoteCode": view.OrNull(o.RemoteCode),
 	}, o.To)
-	describePost(entry, o)
+	describeCopies(entry, o)
 	review, _ := c.sender.Review(ctx, o) // the action may have taken effect
 	if o.Secret != "" {
 		entry["secret"] = o.Secret
@@ -46,7 +46,11 @@ func (c *call) describeOutgoing(ctx context.Context, o core.Outgoing) object {
 
 func (c *call) outgoingResult(ctx context.Context, o core.Outgoing) result {
 	c.messageID = o.MessageID
-	return newResult(c.describeOutgoing(ctx, o), "threadId", "remoteCode")
+	r := newResult(c.describeOutgoing(ctx, o), "threadId", "remoteCode")
+	if room.IsWhole(o) { // members choose their names
+		r.untrusted = append(r.untrusted, "members")
+	}
+	return r
 }
 
 // entry returns the outbox entry that the argument messageId names.
@@ -82,8 +86,12 @@ func (c *call) outbox(ctx context.Context) (result, error) {
 
 // outboxResult marks the bodies as untrusted, because they may quote a peer.
 func outboxResult(l *list, next mailbox.Position) result {
-	return newResult(object{"messages": l.entries, "cursor": cursorAt(int64(next))},
+	r := newResult(object{"messages": l.entries, "cursor": cursorAt(int64(next))},
 		"messages[].threadId", "messages[].remoteCode", "messages[].body", "messages[].bodyPart")
+	if slices.ContainsFunc(l.entries, func(entry object) bool { return entry["members"] != nil }) {
+		r.untrusted = append(r.untrusted, "messages[].members")
+	}
+	return r
 }
 
 func (c *call) hasStatus(state string) bool {

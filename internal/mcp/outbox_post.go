@@ -8,9 +8,9 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// describePost adds to the entry of a post who sees it, and the members' names by the state
+// describeCopies adds to the entry of a post who sees it, and the members' names by the state
 // of their copies. That form keeps a post to 100 members within a small page.
-func describePost(entry object, o core.Outgoing) {
+func describeCopies(entry object, o core.Outgoing) {
 	if !room.IsWhole(o) {
 		return
 	}
@@ -19,5 +19,6 @@ func describePost(entry object, o core.Outgoing) {
 		members[m.State] = append(members[m.State], cmp.Or(m.PeerName, view.ShortID(m.To)))
 	}
 	entry["room"], entry["members"] = o.PeerName, members
+	entry["roomId"], _ = room.ParseAddress(o.To)
 	entry["visibleTo"] = "all members of the room"
 }

@@ -69,10 +69,15 @@ func (r Rooms) Whole(ctx context.Context, out core.Outgoing, read func(context.C
 	}
 	var room Room
 	var ids []string
+	var answered string
 	err := r.view(ctx, func(tx txn) (err error) {
-		if room, _, err = tx.room(p.Room); err == nil {
-			ids, err = tx.copies(p.Room, p.ID)
+		if room, _, err = tx.room(p.Room); err != nil {
+			return err
 		}
+		if answered, err = tx.messageOf(p.Room, p.ReplyTo); err != nil {
+			return err
+		}
+		ids, err = tx.listedCopies(p.Room, p.ID)
 		return err
 	})
 	if err != nil || len(ids) == 0 {
@@ -91,7 +96,31 @@ func (r Rooms) Whole(ctx context.Context, out core.Outgoing, read func(context.C
 			copies = append(copies, earlier)
 		}
 	}
-	return Summarize(Address(p.Room), room.Name, copies), nil
+	post := Summarize(Address(p.Room), room.Name, copies)
+	post.InReplyTo = answered
+	return post, nil
+}
+
+// listedCopies returns the message IDs of a post's copies. The one that the mailbox lists is
+// first, so that the post keeps its ID when an approval moves that copy behind the others.
+func (tx txn) listedCopies(room, post string) ([]string, error) {
+	return tx.texts(`SELECT message_id FROM room_copy c JOIN outbox o USING (message_id) WHERE room = ? AND post = ?
+		ORDER BY NOT EXISTS (SELECT 1 FROM mail WHERE source = -o.seq), +o.seq`, room, post)
+}
+
+// messageOf returns the message ID that a post has here, or "" if it is not stored.
+func (tx txn) messageOf(room, post string) (string, error) {
+	if post == "" {
+		return "", nil
+	}
+	ids, err := tx.listedCopies(room, post)
+	if err == nil && len(ids) == 0 {
+		ids, err = tx.texts("SELECT message_id FROM room_received WHERE room = ? AND post = ? AND member", room, post)
+	}
+	if err != nil || len(ids) == 0 {
+		return "", err
+	}
+	return ids[0], nil
 }
 
 // Fold replaces the copies of each post in a list of outbox entries with one entry, in the

@@ -36,8 +36,12 @@ type Question struct {
 func Track(ctx context.Context, s *app.Session, copies ...core.Outgoing) (*Question, error) {
 	q := &Question{Copies: slices.Clone(copies), session: s, sender: send.New(s), position: mailbox.Newest}
 	for _, c := range copies {
+		own := mailbox.Filter{Peer: c.To, Sent: c.To != s.ACEID()}
+		if room.IsWhole(c) {
+			own.Peer = ""
+		}
 		// The question is queued, so a deadline must not hide it.
-		m, err := s.Mailbox().Find(context.WithoutCancel(ctx), c.MessageID, mailbox.Filter{Peer: room.Messages(c)[0].To, Sent: c.To != s.ACEID()})
+		m, err := s.Mailbox().Find(context.WithoutCancel(ctx), c.MessageID, own)
 		if err != nil {
 			return nil, err
 		}

@@ -12,6 +12,8 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/room"
+	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -84,7 +86,10 @@ func runReply(ctx context.Context, a *command.Invocation, id string, text []stri
 		}
 		a.WarnOfKey(s.KeyEnds())
 		request := send.Request{To: m.Peer.ID, Answers: send.Answered{MessageID: m.MessageID, ThreadID: m.ThreadID}, Body: body, RequestID: o.requestID, Private: o.private}
-		ack := func() {
+		queued := func() {
+			if _, isPost := room.ParsePost(m.Type, m.ThreadID); isPost && o.private {
+				a.Say("only %s sees this reply", termtext.Line(cmp.Or(m.Received().PeerName, view.ShortID(m.Peer.ID))))
+			}
 			if !o.ack || m.Outgoing {
 				return
 			}
@@ -94,13 +99,13 @@ func runReply(ctx context.Context, a *command.Invocation, id string, text []stri
 			}
 		}
 		if len(sources) > 0 {
-			return replyWithFile(ctx, a, s, request, sources[0], o.wait, ack)
+			return replyWithFile(ctx, a, s, request, sources[0], o.wait, queued)
 		}
 		out, err := send.New(s).Send(ctx, request)
 		if err != nil {
 			return err
 		}
-		ack()
+		queued()
 		if o.wait != "" {
 			out, err = send.New(s).Wait(ctx, out, o.wait)
 		}
