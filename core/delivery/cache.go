@@ -98,7 +98,7 @@ func (in *incoming) deleteEndedSeeds(tx *store.Tx) error {
 // when the room found by the last count is used up.
 func (in *incoming) reserveRoom(tx *store.Tx) error {
 	if in.cache.room == 0 {
-		waiting, err := tx.CountUnhandled()
+		waiting, err := tx.CountWaiting()
 		if err != nil {
 			return err
 		}

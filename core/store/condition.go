@@ -37,14 +37,14 @@ type Condition struct {
 	// Open migrates an older store. The fields below are set only if both match.
 	Version, OurVersion int
 	Identity            string // the store's owner, or "" if it is not bound yet
-	Unhandled           int64
-	GivenUp             int64 // unhandled messages that are no longer retried
-	Failing             int64 // unhandled messages still retried after ManyFailures or more
-	CutOff              int64 // unhandled messages still retried after ManyCutOffs or more
-	Pending             int64 // Outbox messages without an outcome
-	Overdue             int64 // pending messages whose attempt is overdue
-	Postponed           int64 // pending messages postponed by a clock that was ahead
-	Ending              int64 // pending messages that are about to expire
+	Unhandled           int64  // without the quiet messages
+	GivenUp             int64  // unhandled messages that are no longer retried
+	Failing             int64  // unhandled messages still retried after ManyFailures or more
+	CutOff              int64  // unhandled messages still retried after ManyCutOffs or more
+	Pending             int64  // Outbox messages without an outcome
+	Overdue             int64  // pending messages whose attempt is overdue
+	Postponed           int64  // pending messages postponed by a clock that was ahead
+	Ending              int64  // pending messages that are about to expire
 	Quarantined         int64
 	NewestAt            int64 // when the latest message was received or queued, or 0
 }
@@ -120,7 +120,7 @@ func (c *Condition) read(tx *Tx, now, overdue, ending int64) error {
 	}{
 		{"SELECT coalesce((SELECT value FROM note WHERE name = 'identity'), '')", nil, &c.Identity},
 		{"SELECT coalesce((SELECT value FROM counter WHERE name = ?), 0)", []any{recreatedAt}, &c.RecreatedAt},
-		{countUnhandled, nil, &c.Unhandled},
+		{countWaiting, nil, &c.Unhandled},
 		{"SELECT count(*) FROM handling WHERE given_up <> 0", nil, &c.GivenUp},
 		{"SELECT count(*) FROM handling WHERE given_up = 0 AND failures >= ?", []any{ManyFailures}, &c.Failing},
 		{"SELECT count(*) FROM handling WHERE given_up = 0 AND attempts - failures - running >= ?", []any{ManyCutOffs}, &c.CutOff},

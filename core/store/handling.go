@@ -53,13 +53,13 @@ type Unhandled struct {
 	MessageID, Peer, Type string
 }
 
-// Unhandled returns at most limit messages after seq that are neither handled
-// nor given up, in order of arrival.
+// Unhandled returns at most limit messages after seq that are not handled, quiet
+// or given up, in order of arrival.
 func (tx *Tx) Unhandled(seq int64, limit int) ([]Unhandled, error) {
 	scan := func(r scanner) (u Unhandled, err error) { return u, r.Scan(&u.Seq, &u.MessageID, &u.Peer, &u.Type) }
 	return rows(tx, scan, `SELECT seq, m.message_id, m.peer, type FROM message m
 		LEFT JOIN handling h ON h.message_id = m.message_id AND h.peer = m.peer
-		WHERE handled = 0 AND seq > ? AND coalesce(given_up, 0) = 0 ORDER BY seq LIMIT ?`, seq, limit)
+		WHERE handled = 0 AND quiet = 0 AND seq > ? AND coalesce(given_up, 0) = 0 ORDER BY seq LIMIT ?`, seq, limit)
 }
 
 // UnhandledAgain returns a number that changes whenever a handled or given-up

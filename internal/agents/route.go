@@ -11,22 +11,34 @@ import (
 )
 
 // Hooks returns the feature's hooks. caller returns the agent as which a call acts.
-func Hooks(registry func() *Registry, caller func(context.Context) *Agent) feature.Hooks {
+// mentioned returns the names of the agents that the text of a received message addresses.
+func Hooks(registry func() *Registry, caller func(context.Context) *Agent, mentioned func(*feature.Tx, feature.Message) ([]string, error)) feature.Hooks {
 	return feature.Hooks{
-		Queued:   func(tx *feature.Tx, m feature.Message) error { return caller(tx.Context()).queued(tx, m) },
-		Received: func(tx *feature.Tx, m feature.Message) error { return registry().received(tx, m) },
+		Queued: func(tx *feature.Tx, m feature.Message) error { return caller(tx.Context()).queued(tx, m) },
+		Received: func(tx *feature.Tx, m feature.Message) error {
+			names, err := mentioned(tx, m)
+			if err != nil {
+				return err
+			}
+			return registry().received(tx, m, names)
+		},
 	}
 }
 
 // queued records who waits for the answers to a message.
 func (a *Agent) queued(tx *feature.Tx, m feature.Message) error {
 	var v view
-	var err error
+	copied, err := v.readAuthorOfPost(tx, m)
 	switch {
+	case err != nil || copied && v.name == "":
+		return err
+	case copied:
 	case a != nil:
 		if v, err = a.view(); err != nil {
 			return err
 		}
+	case IsAsking(tx.Context()):
+		v.name = unnamed
 	case !namesItsOpener(m.ThreadID):
 		return nil
 	default:
@@ -38,6 +50,26 @@ func (a *Agent) queued(tx *feature.Tx, m feature.Message) error {
 		m.ID, m.Peer, cmp.Or(threadid.Opens(m.ThreadID), threadid.Reply(m.ID)), v.name, v.instance)
 	return err
 }
+
+// readAuthorOfPost sets v to the author of a post's earlier copy, and reports whether there
+// is one. Any process may queue the copy for a member who has just joined.
+func (v *view) readAuthorOfPost(tx *feature.Tx, m feature.Message) (bool, error) {
+	p, ok := threadid.ParsePost(m.ThreadID)
+	if !ok {
+		return false, nil
+	}
+	return tx.Row(`SELECT coalesce(agent, ''), coalesce(instance, '') FROM room_copy LEFT JOIN agent_outgoing USING (message_id)
+		WHERE room = ? AND post = ? AND message_id <> ? LIMIT 1`, []any{p.Room, p.ID, m.ID}, &v.name, &v.instance)
+}
+
+type askingKey struct{}
+
+// Asking returns a context whose calls queue a post as a question. The thread ID of a post
+// does not show that.
+func Asking(ctx context.Context) context.Context { return context.WithValue(ctx, askingKey{}, true) }
+
+// IsAsking reports whether ctx comes from [Asking].
+func IsAsking(ctx context.Context) bool { return ctx.Value(askingKey{}) != nil }
 
 // namesItsOpener reports whether the route of a message in a thread depends on which side has
 // opened it, even if no agent takes part.
@@ -51,8 +83,15 @@ func peerHasWritten(tx *feature.Tx, m feature.Message) (bool, error) {
 }
 
 // received records whom a message is for.
-func (r *Registry) received(tx *feature.Tx, m feature.Message) error {
+func (r *Registry) received(tx *feature.Tx, m feature.Message, mentioned []string) error {
 	agent, instance, err := addressee(tx, m)
+	if err != nil {
+		return err
+	}
+	named, err := firstMentioned(tx, m, mentioned)
+	if named != "" && named != agent {
+		agent, instance = named, ""
+	}
 	if err != nil || agent == "" && !namesItsOpener(m.ThreadID) {
 		return err
 	}
@@ -62,6 +101,23 @@ func (r *Registry) received(tx *feature.Tx, m feature.Message) error {
 	_, err = tx.Exec(`INSERT INTO agent_mail (message_id, peer, thread_id, agent, instance) VALUES (?1, ?2, ?3, ?4, ?5)
 		ON CONFLICT DO UPDATE SET thread_id = ?3, agent = ?4, instance = ?5`, m.ID, m.Peer, m.ThreadID, agent, instance)
 	return err
+}
+
+// firstMentioned returns the first known agent among names. It returns "" for an answer for
+// which the asking process waits.
+func firstMentioned(tx *feature.Tx, m feature.Message, names []string) (string, error) {
+	for _, name := range names {
+		if known, err := isKnown(tx, name); err != nil {
+			return "", err
+		} else if !known {
+			continue
+		}
+		if awaited, err := tx.Store.IsAwaited(m.Peer, m.ID, tx.Now); err != nil || awaited {
+			return "", err
+		}
+		return name, nil
+	}
+	return "", nil
 }
 
 // announceIfStopped tells the owner when mail begins to wait for an agent that does not run.
@@ -74,7 +130,7 @@ func (r *Registry) announceIfStopped(tx *feature.Tx, agent string) error {
 	if slices.ContainsFunc(running, func(i Instance) bool { return i.Name == agent }) {
 		return nil
 	}
-	told, err := tx.Row("SELECT 1 FROM message m INDEXED BY message_unhandled"+routeJoin+" WHERE m.handled = 0 AND m.seq > 0 AND r.agent = ? AND r.holder = '' AND r.announced = '' LIMIT 1",
+	told, err := tx.Row("SELECT 1 FROM message m INDEXED BY message_waiting"+routeJoin+" WHERE m.handled = 0 AND m.quiet = 0 AND m.seq > 0 AND r.agent = ? AND r.holder = '' AND r.announced = '' LIMIT 1",
 		[]any{agent}, new(int64))
 	if err != nil || told {
 		return err
@@ -91,6 +147,9 @@ func addressee(tx *feature.Tx, m feature.Message) (agent, instance string, err e
 	answers, err := tx.Row("SELECT agent, instance FROM agent_outgoing WHERE peer = ? AND exchange = ? ORDER BY agent <> '' DESC, seq DESC LIMIT 1",
 		[]any{m.Peer, threadid.Answers(m.ThreadID)}, &agent, &instance)
 	t, _ := threadid.Parse(m.ThreadID)
+	if err == nil && !answers && t.ReplyTo != "" { // a private reply to a post names its copy
+		answers, err = tx.Row("SELECT agent, instance FROM agent_outgoing WHERE message_id = ? AND peer = ?", []any{t.ReplyTo, m.Peer}, &agent, &instance)
+	}
 	switch {
 	case err != nil || agent != "":
 		return agent, instance, err
@@ -109,9 +168,8 @@ func isKnown(tx SQL, name string) (bool, error) {
 	return tx.Row("SELECT 1 FROM agent WHERE name = ?", []any{name}, new(int64))
 }
 
-// Silence keeps a received message from waking any agent. Agents can still read it. Another
-// feature calls it from its Hooks.Received.
+// Silence keeps a received message from waking any agent or handler. Agents can still read it.
+// Another feature calls it from its Hooks.Received.
 func Silence(tx *feature.Tx, m feature.Message) error {
-	_, err := tx.Exec("INSERT INTO agent_mail (message_id, peer, quiet) VALUES (?, ?, 1) ON CONFLICT DO UPDATE SET quiet = 1", m.ID, m.Peer)
-	return err
+	return tx.Store.SetQuiet(m.Peer, m.ID, tx.Now)
 }

@@ -18,19 +18,19 @@ type Claimed struct {
 type route struct {
 	Claimed
 	messageType                        string
-	handled, quiet                     bool
+	handled                            bool
 	agent, instance, holder, announced string
 	author, authorInstance             string
 }
 
 const (
-	routeColumns = `m.peer, m.message_id, m.received_at, m.type, m.handled <> 0, coalesce(r.quiet, 0), coalesce(r.agent, ''), coalesce(r.instance, ''),
+	routeColumns = `m.peer, m.message_id, m.received_at, m.type, m.handled <> 0, coalesce(r.agent, ''), coalesce(r.instance, ''),
 		coalesce(r.holder, ''), coalesce(r.announced, ''), coalesce(r.author, ''), coalesce(r.author_instance, '')`
 	routeJoin = ` LEFT JOIN agent_mail r ON r.message_id = m.message_id AND r.peer = m.peer`
 )
 
 func (r *route) fields() []any {
-	return []any{&r.Peer, &r.MessageID, &r.ReceivedAt, &r.messageType, &r.handled, &r.quiet, &r.agent, &r.instance, &r.holder, &r.announced, &r.author, &r.authorInstance}
+	return []any{&r.Peer, &r.MessageID, &r.ReceivedAt, &r.messageType, &r.handled, &r.agent, &r.instance, &r.holder, &r.announced, &r.author, &r.authorInstance}
 }
 
 func routeOf(tx SQL, m Mail) (r route, found bool, err error) {
@@ -38,10 +38,11 @@ func routeOf(tx SQL, m Mail) (r route, found bool, err error) {
 	return r, found, err
 }
 
-// unhandled returns the unhandled messages for which keep is true, oldest first.
+// unhandled returns the unhandled messages for which keep is true, oldest first. It omits
+// those for which [Silence] was called.
 func unhandled(tx SQL, keep func(route) bool) (list []route, err error) {
 	var r route
-	err = tx.Rows("SELECT "+routeColumns+" FROM message m INDEXED BY message_unhandled"+routeJoin+" WHERE m.handled = 0 AND m.seq > 0 ORDER BY m.seq", nil, func() error {
+	err = tx.Rows("SELECT "+routeColumns+" FROM message m INDEXED BY message_waiting"+routeJoin+" WHERE m.handled = 0 AND m.quiet = 0 AND m.seq > 0 ORDER BY m.seq", nil, func() error {
 		if keep(r) {
 			list = append(list, r)
 		}
@@ -83,9 +84,6 @@ func (v view) gets(r route) bool {
 	}
 	return r.instance == v.instance
 }
-
-// wakes reports whether a message that the agent gets is worth a notice. See [Silence].
-func (v view) wakes(r route) bool { return !r.quiet && v.gets(r) }
 
 // claim returns the messages that find selects, and makes them the instance's. It takes
 // the store's write lock only if there is something to claim.
@@ -163,7 +161,7 @@ func (a *Agent) Unannounced(ctx context.Context, cursor string, limit int) ([]Cl
 		if v.instance == "" {
 			return nil, nil
 		}
-		list, err := unhandled(tx, func(r route) bool { return r.announced != v.reader(cursor) && v.wakes(r) })
+		list, err := unhandled(tx, func(r route) bool { return r.announced != v.reader(cursor) && v.gets(r) })
 		if limit > 0 {
 			list = list[:min(len(list), limit)]
 		}
@@ -207,7 +205,7 @@ func (r *Registry) Silenced(ctx context.Context, list []Mail) (silenced map[Mail
 	}
 	return silenced, r.db(ctx, false, func(tx SQL) (err error) {
 		for i := 0; err == nil && i < len(list); i++ {
-			silenced[list[i]], err = tx.Row("SELECT 1 FROM agent_mail WHERE message_id = ? AND peer = ? AND quiet", []any{list[i].MessageID, list[i].Peer}, new(int64))
+			silenced[list[i]], err = tx.Row("SELECT 1 FROM message WHERE message_id = ? AND peer = ? AND quiet", []any{list[i].MessageID, list[i].Peer}, new(int64))
 		}
 		return err
 	})

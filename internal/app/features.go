@@ -11,7 +11,9 @@ import (
 func (s *Session) features() []func(*core.Endpoint) feature.Hooks {
 	return []func(*core.Endpoint) feature.Hooks{
 		func(e *core.Endpoint) feature.Hooks { return s.roomsOf(e).Hooks() },
-		func(*core.Endpoint) feature.Hooks { return agents.Hooks(s.Agents, s.Agent) },
+		func(e *core.Endpoint) feature.Hooks {
+			return agents.Hooks(s.Agents, s.Agent, s.roomsOf(e).MentionedAgents)
+		},
 	}
 }
 
@@ -22,5 +24,5 @@ func (s *Session) roomsOf(e *core.Endpoint) room.Rooms {
 	return room.Rooms{Endpoint: e, IsList: func(name string) bool {
 		_, ok := s.app.Config().Lists[name]
 		return ok
-	}}
+	}, WakesOnAll: func(r room.Room) bool { return s.app.Config().Rooms.WakesOnAll(r.Name, r.ID) }}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/policy"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -57,9 +58,13 @@ func (s *Session) replyChains(ctx context.Context) ([]core.ReplyChain, error) {
 
 // chainFinding states a chain for the owner.
 func chainFinding(c core.ReplyChain) core.Finding {
+	name := cmp.Or(c.PeerName, view.ShortID(c.Peer))
+	if _, inRoom := room.ParseAddress(c.Peer); inRoom {
+		name = "in the room " + name
+	}
 	return core.Finding{
 		Code: "reply_chain", Severity: core.SeverityWarning, Peer: c.Peer,
-		Message: fmt.Sprintf("possible loop: your agent or handler has answered %s %d times in a row", cmp.Or(c.PeerName, view.ShortID(c.Peer)), c.Replies),
+		Message: fmt.Sprintf("possible loop: your agent or handler has answered %s %d times in a row", name, c.Replies),
 		Advice:  "if the peer also answers automatically, limit the replies", AdviceCommand: "config set policy.budget.peer_per_hour 10",
 	}
 }

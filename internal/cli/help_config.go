@@ -52,6 +52,9 @@ unknown key is an error. To view or change settings, see ace config --help.
   clipboard = false                  # allow copying with OSC 52
   keys = { archive = ["e", "f8"] }   # ? in the TUI lists the commands
 
+  [rooms]
+  wake_on_all = ["team"]             # every post wakes agents; "*": all rooms
+
   [notify]                           # how held messages are announced
   url = "https://ntfy.sh/TOPIC"      # also post a line here; keep it secret
   desktop = true                     # show a desktop notification

@@ -10,7 +10,7 @@ import (
 // everydayCommands returns the commands that ace --help shows, in the order in which a
 // new user needs them. The page must fit on a terminal of 24 lines with the prompt.
 func everydayCommands() []string {
-	return []string{"init", "pair", "join", "room", "contact", "send", "listen", "inbox", "read", "reply", "tui", "mcp", "status"}
+	return []string{"init", "pair", "join", "room", "contact", "send", "ask", "listen", "inbox", "read", "reply", "tui", "mcp", "status"}
 }
 
 // writeEveryday prints the rest of ace --help after its usage line.

@@ -48,6 +48,8 @@ type Config struct {
 	Files filesConfig `toml:"files"`
 	// Lists names groups of recipients for ace send.
 	Lists map[string][]string `toml:"lists"`
+	// Rooms says which posts wake agents and handlers.
+	Rooms roomsConfig `toml:"rooms"`
 	// TUI configures ace tui.
 	TUI TUI `toml:"tui"`
 	// Policy decides which messages identities may send and receive.

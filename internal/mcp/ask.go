@@ -42,6 +42,7 @@ func (c *call) ask(ctx context.Context) (r result, err error) {
 	if err != nil {
 		return r, err
 	}
+	wakesNobody := ask.WakesNobody(ctx, c.session, out)
 	c.messageID, c.args = out.MessageID, arguments{c.args.Without("text")}
 	q, err := ask.Track(ctx, c.session, c.sender.FirstAttempt(ctx, withoutBody(out)))
 	if err != nil {
@@ -66,6 +67,9 @@ func (c *call) ask(ctx context.Context) (r result, err error) {
 	}
 	r.untrusted = append(r.untrusted, "answer.threadId", "answer.body", "answer.bodyPart")
 	if !found {
+		if wakesNobody {
+			r.members["mentionWarning"] = ask.MentionAdvice
+		}
 		r.members["answer"], r.members["next"] = nil, c.withoutAnswer(out, q.IsOpen())
 		return r, nil
 	}

@@ -143,8 +143,12 @@ func (c *call) addChainWarning(ctx context.Context, r result) {
 	if len(chains) == 0 || !slices.Contains(c.caller.Scopes, token.Read) && chains[0].Peer != c.peer {
 		return
 	}
+	who := view.ShortID(chains[0].Peer)
+	if id, inRoom := room.ParseAddress(chains[0].Peer); inRoom { // the room's owner chose its name
+		who = "The room " + id
+	}
 	r.members["loopWarning"] = fmt.Sprintf("%s has been answered %d times in a row without your owner. If the exchange has reached its goal, ack without replying.",
-		view.ShortID(chains[0].Peer), chains[0].Replies)
+		who, chains[0].Replies)
 }
 
 // sendError gives a failed send a next step that the agent can take. The hints of

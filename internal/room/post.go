@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/agents"
 	"github.com/ace-toolkit/ace/internal/feature"
 	"github.com/ace-toolkit/ace/internal/threadid"
 )
@@ -95,6 +96,11 @@ func (tx txn) queued(m feature.Message) error {
 	if err != nil || added == 0 {
 		return cmp.Or[error](err, fault.New(fault.InvalidArgument, "the thread ID names a post that %s already has; reply to the post instead", m.Peer))
 	}
+	if agents.IsAsking(tx.Context()) {
+		if err := tx.reserveAnswer(m); err != nil {
+			return err
+		}
+	}
 	// A roster may have arrived since the recipients were chosen.
 	late, err := tx.Exec("UPDATE room_member SET catch_up = 1 WHERE room = ? AND joined > ? AND NOT gone AND NOT catch_up", p.Room, p.Roster)
 	if late > 0 {
@@ -123,7 +129,11 @@ func (tx txn) received(m feature.Message) error {
 		return cmp.Or[error](err, fault.New(fault.InvalidBody, "the post has arrived before")) // its author was restored
 	}
 	if member {
-		err = cmp.Or(tx.adoptPosts(room.ID, m.Peer), tx.run("UPDATE reply_chain SET answered = 1 WHERE peer = ?", Address(room.ID)))
+		err = tx.adoptPosts(room.ID, m.Peer)
+	}
+	// The first post of a new member can overtake the roster that lists its author.
+	if err == nil && (member || room.State == Joined && p.Roster > room.version.Number) {
+		err = tx.decideWaking(room, p, m)
 	}
 	return cmp.Or(err, tx.compare(room, m.Peer, p.Roster))
 }

@@ -97,6 +97,8 @@ type Rooms struct {
 	Endpoint *core.Endpoint
 	// IsList, if not nil, reports whether a name is that of a list of peers. No room takes it.
 	IsList func(name string) bool
+	// WakesOnAll, if not nil, reports whether every post of a room wakes agents and handlers.
+	WakesOnAll func(Room) bool
 }
 
 // Hooks attaches rooms to the endpoint.
@@ -119,11 +121,12 @@ func (r Rooms) Hooks() feature.Hooks {
 // txn is a transaction on the tables of rooms.
 type txn struct {
 	*feature.Tx
-	self   string // this identity's ACE ID
-	isList func(string) bool
+	self       string // this identity's ACE ID
+	isList     func(string) bool
+	wakesOnAll func(Room) bool
 }
 
-func (r Rooms) in(tx *feature.Tx) txn { return txn{tx, r.Endpoint.ACEID(), r.IsList} }
+func (r Rooms) in(tx *feature.Tx) txn { return txn{tx, r.Endpoint.ACEID(), r.IsList, r.WakesOnAll} }
 
 func (r Rooms) view(ctx context.Context, f func(txn) error) error {
 	return r.Endpoint.FeatureHost().View(ctx, func(tx *feature.Tx) error { return f(r.in(tx)) })

@@ -293,7 +293,7 @@ func TestThePolicyTreatsAPostAsOneMessage(t *testing.T) {
 	reopen(policy.Policy{Budget: policy.Budget{PerHour: 11}})
 	for range 11 {
 		wantState(ann.post("again"), core.StateRelayed)
-		bob.post("and again")
+		bob.post("@ann and again")
 		ann.pull()
 	}
 	if chains, err := ann.ReplyChains(t.Context()); err != nil || len(chains) != 1 || chains[0].PeerName != "team" {

@@ -56,7 +56,7 @@ func (r OutgoingResult) Render(p *Page) {
 	}
 	id, to := p.MessageID(r.MessageID), p.Peer(r.To, r.PeerName)
 	switch {
-	case r.State == core.StateDelivered:
+	case r.State == core.StateDelivered && r.Attempts > 0: // a message to an own agent has no attempt and no receipt
 		p.Line("delivered %s to %s (receipt verified)", id, to)
 	case r.State == core.StateRejected && r.Reason != nil:
 		p.Line("rejected %s to %s: %s; it never left this machine", id, to, *r.Reason)

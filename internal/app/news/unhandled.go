@@ -20,10 +20,19 @@ func (s *Reader) NextReceived(ctx context.Context, f store.MessageFilter, behind
 	return m, position, err
 }
 
-// CountUnhandled returns how many received messages are not marked as handled.
+// NextWaiting is [Reader.NextReceived] for the unhandled messages that may wake an agent.
+func (s *Reader) NextWaiting(ctx context.Context, f store.MessageFilter, behind int64) (m store.Message, position int64, err error) {
+	err = s.Endpoint().Store().View(ctx, func(tx *store.Tx) (err error) {
+		m, position, err = tx.NextWaiting(f, behind)
+		return err
+	})
+	return m, position, err
+}
+
+// CountUnhandled returns how many unhandled messages may wake an agent.
 func (s *Reader) CountUnhandled(ctx context.Context) (n int64, err error) {
 	err = s.Endpoint().Store().View(ctx, func(tx *store.Tx) (err error) {
-		n, err = tx.CountUnhandled()
+		n, err = tx.CountWaiting()
 		return err
 	})
 	return n, err

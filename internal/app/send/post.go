@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/agents"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
@@ -115,7 +116,11 @@ func (s *Sender) queueCopies(ctx context.Context, roomID string, r Request) (cor
 		skipped = append(skipped, core.Outgoing{To: m.ACEID, PeerName: where.Name + "/" + m.Name, State: room.StateSkipped, Reason: reason})
 		warnings = append(warnings, termtext.Line(fmt.Sprintf("%s/%s does not get this post: %s", where.Name, m.Name, why)))
 	}
-	for i, q := range s.Endpoint().EnqueueAll(ctx, messages) {
+	queueing := ctx
+	if r.Question {
+		queueing = agents.Asking(ctx)
+	}
+	for i, q := range s.Endpoint().EnqueueAll(queueing, messages) {
 		switch failure = cmp.Or(failure, q.Err); {
 		case q.Err == nil:
 			copies = append(copies, q.Outgoing)

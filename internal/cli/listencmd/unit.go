@@ -57,6 +57,7 @@ command. If you configure a passphrase command later, print the unit again.`,
 type unitOptions struct {
 	notify  bool
 	program string
+	agent   string
 	poll    int
 	types   []string
 	handlerOptions
@@ -68,6 +69,8 @@ func (o *unitOptions) addFlags(c *cobra.Command) {
 	f.BoolVar(&o.notify, "notify", false, notifyUsage)
 	command.SecondsVar(f, &o.poll, "poll", pollUsage)
 	f.StringSliceVar(&o.types, "types", nil, "print and handle only these message `TYPES`")
+	f.StringVar(&o.agent, "agent", "", "listen as the agent `NAME`; . is the name of the project folder")
+	command.NoEnv(f, "agent") // an agent that installs the service must not give it its own name
 	o.handlerOptions.addFlags(c)
 }
 
@@ -117,6 +120,12 @@ func (o unitOptions) listener(a *command.Invocation, id *app.Identity, handler [
 		if l.Program, err = filepath.Abs(o.program); err != nil {
 			return l, err
 		}
+	}
+	if o.agent, err = a.AgentName(o.agent); err != nil {
+		return l, err
+	}
+	if o.agent != "" {
+		l.Options = append(l.Options, "--agent", o.agent)
 	}
 	if o.notify {
 		l.Options = append(l.Options, "--notify")

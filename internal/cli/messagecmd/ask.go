@@ -43,6 +43,8 @@ func NewAskCmd(a *command.Invocation) *cobra.Command {
 		Long: `Queue a question in a thread of its own, wait for the peer's first message in
 that thread, print it and mark it as handled. The peer answers with ace reply.
 For a room, the answer is the first reply to the post, public or private.
+A question to a room wakes no agent or handler unless its text mentions a
+member, as in @bob or @bob+backend, or everybody with @all.
 Without TEXT, or with "-", the question is read from standard input.
 
 Standard output has only the answer, with control characters escaped; --json has
@@ -55,6 +57,7 @@ the same command with the same --request-id. The exit status is 14 if the peer
 rejects the question, and 15 if it expires. If your policy holds the question
 for approval, the command says so and keeps waiting.`,
 		Example: `  ace ask bob "Which port does staging use?"
+  ace ask team "@bob Is the build green?"
   git diff | ace ask reviewer --timeout 10m
   ace ask bob --file plan.pdf "Any objections?" --request-id plan-1`,
 	}
@@ -121,6 +124,9 @@ func runAsk(ctx context.Context, a *command.Invocation, to string, text []string
 	if err != nil {
 		return err
 	}
+	if ask.WakesNobody(ctx, s, out) {
+		a.Warn("%s", ask.MentionAdvice)
+	}
 	return printAnswer(ctx, a, s, out)
 }
 
@@ -156,6 +162,7 @@ func printAnswer(ctx context.Context, a *command.Invocation, s *app.Session, cop
 	if err != nil {
 		return err
 	}
+	defer q.Reserve(ctx)()
 	if out := copies[0]; out.State == core.StatePendingApproval {
 		a.Warn("the question waits for the owner's approval: ace outbox approve %s", out.MessageID)
 	}

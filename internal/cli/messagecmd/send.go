@@ -84,8 +84,12 @@ cannot send one.
 result line, and one failure does not stop the others. A name under [lists] in
 the configuration stands for its members.
 
+PEER+NAME addresses one of the peer's agents, and +NAME one of your own. See
+ace agent --help.
+
 PEER can be a room. The text or file is then one post, which every member gets.
-The result has each member's state, and --wait waits for all members.
+The result has each member's state, and --wait waits for all members. A post
+wakes a member's agents only if it mentions them: @bob, @bob+backend or @all.
 
 --lines makes a message of each line of standard input. --batch reads one JSON
 object per line, with "to", either "text" or "type" and "body", and optionally

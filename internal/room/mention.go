@@ -1,0 +1,73 @@
+package room
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/ace-toolkit/ace/core/profile/file"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/threadid"
+)
+
+// everybody is the name that mentions all members.
+const everybody = "all"
+
+// maxMentionedAgents limits the agents that one post can make the receiver look up.
+const maxMentionedAgents = 16
+
+// mentions reports whether a text has @name or @all as a word. agents has the names that
+// follow such a mention after a "+", in order.
+func mentions(text, name string) (mentioned bool, agents []string) {
+	for rest := text; ; {
+		before, after, found := strings.Cut(rest, "@")
+		if !found {
+			return mentioned, agents
+		}
+		previous, _ := utf8.DecodeLastRuneInString(text[:len(text)-len(rest)+len(before)])
+		var word string
+		word, rest = cutWord(after, IsNameRune)
+		inAddress := isWordRune(previous) || unicode.IsMark(previous) || previous == '/' || strings.HasPrefix(rest, "@")
+		if word = fold(word); inAddress || !slices.ContainsFunc(readings(word), func(w string) bool { return w == name || w == everybody }) {
+			continue
+		}
+		mentioned = true
+		if suffix, ok := strings.CutPrefix(rest, "+"); ok {
+			agent, _ := cutWord(suffix, func(r rune) bool { return IsNameRune(r) || r == '.' })
+			for _, a := range readings(strings.ToLower(agent)) {
+				if threadid.IsAgentName(a) && len(agents) < maxMentionedAgents && !slices.Contains(agents, a) {
+					agents = append(agents, a)
+				}
+			}
+		}
+	}
+}
+
+func cutWord(s string, belongs func(rune) bool) (word, rest string) {
+	rest = strings.TrimLeftFunc(s, belongs)
+	return s[:len(s)-len(rest)], rest
+}
+
+// readings returns a word with and without its final punctuation, which a name may have too.
+func readings(word string) []string { return []string{word, strings.TrimRight(word, "._-")} }
+
+// textOf returns the text of a post, or the caption of a file.
+func textOf(messageType string, body wire.Value) string {
+	member := "message"
+	if messageType == file.ID {
+		member = "caption"
+	}
+	value, _ := body.Get(member)
+	text, _ := value.AsString()
+	return text
+}
+
+// MentionsAnyone reports whether the body of a post mentions another present member.
+func (r Room) MentionsAnyone(self, messageType string, body wire.Value) bool {
+	text := textOf(messageType, body)
+	return slices.ContainsFunc(r.Present(), func(m Member) bool {
+		mentioned, _ := mentions(text, m.Name)
+		return mentioned && m.ACEID != self
+	})
+}
