@@ -1,0 +1,36 @@
+package mcpcmd_test
+
+import (
+	"testing"
+
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
+)
+
+func TestAgentsInARoom(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewPair(t)
+	alice, limited := stdioAgent(p, "alice", "--allow-admission"), stdioAgent(p, "bob")
+	alice.call("ace_rooms", object{"action": "create", "room": "team"}, "room", "team", "state", "member")
+	join := object{"action": "join", "link": alice.call("ace_rooms", object{"action": "invite", "room": "team"}).at("link"), "waitSeconds": 55}
+	limited.refused("ace_network", join, "not_permitted", "admission")
+	for _, action := range []string{"create", "invite", "accept", "remove", "transfer", "leave"} {
+		limited.refused("ace_rooms", object{"action": action, "room": "team", "peer": "alice"}, "not_permitted", "admission")
+	}
+	bob := stdioAgent(p, "bob", "--allow-admission")
+	bob.call("ace_network", join, "room", "team", "state", "member")
+	limited.call("ace_rooms", nil, "rooms.0.room", "team", "rooms.0.memberCount", "2")
+	mention := limited.call("ace_rooms", object{"room": "team"}, "members.1.connection", "self").at("members.1.mention")
+
+	alice.call("ace_send", with(textTo("team", "lunch?"), "waitSeconds", 55), "state", "delivered")
+	limited.call("ace_inbox", object{"waitSeconds": 1}, "messages.#", "0", "timedOut", "true", "unread", "0")
+	limited.call("ace_inbox", object{"from": "team"}, "messages.#", "1")
+	limited.call("ace_inbox", object{"action": "conversation", "from": "team"}, "messages.0.body.message", "lunch?")
+	p.Says(22, "mentions no member", "--as", "alice", "ask", "team", "Anyone?", "--timeout", "2s")
+
+	p.Listen(nil, append([]string{"--exec"}, p.Script(`ace reply "$ACE_MESSAGE_ID" "re: $(cat)"`)...)...)
+	alice.call("ace_ask", object{"to": "team", "text": mention}, "answer.body.message", "re: "+mention)
+	alice.call("ace_inbox", object{"action": "conversation", "from": "team"}, "messages.#", "4")
+
+	alice.call("ace_rooms", object{"action": "remove", "room": "team", "peer": p.Bob}, "state", "removed")
+	alice.call("ace_rooms", object{"action": "leave", "room": "team"}, "state", "left")
+}
