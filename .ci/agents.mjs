@@ -92,7 +92,7 @@ try {
       const list = await agent.client.listTools();
       assert.ok(Buffer.byteLength(JSON.stringify(list)) < 12_000);
       const names = list.tools.map((t) => t.name).sort();
-      assert.deepEqual(names, ['ace_ask', 'ace_identity', 'ace_inbox', 'ace_network', 'ace_outbox', 'ace_send', 'ace_threads']);
+      assert.deepEqual(names, ['ace_ask', 'ace_identity', 'ace_inbox', 'ace_network', 'ace_outbox', 'ace_rooms', 'ace_send', 'ace_threads']);
     }
   });
 

@@ -28,6 +28,9 @@ type Place struct {
 func (tx *Tx) PlaceOf(peer, messageID, threadID string, author Side) (p Place, err error) {
 	post, claimsPost := threadid.ParsePost(threadID)
 	if !claimsPost {
+		if p.InReplyTo, err = tx.ownInReplyTo(peer, messageID, threadID); err != nil || p.InReplyTo != "" {
+			return p, err
+		}
 		if p.InReplyTo, err = tx.InReplyTo(peer, threadID, author); err == nil && p.InReplyTo != "" && author == FromPeer {
 			err = tx.leadCopy(&p.InReplyTo) // a private reply names the copy that its author got
 		}

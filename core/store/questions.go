@@ -45,6 +45,20 @@ func (tx *Tx) InReplyTo(peer, threadID string, author Side) (id string, err erro
 	return "", nil
 }
 
+// ownInReplyTo is [Tx.InReplyTo] for a message between own agents. Both sides of their
+// exchange are in the inbox, and differ in their authors. It returns "" for any other message.
+func (tx *Tx) ownInReplyTo(self, messageID, threadID string) (id string, err error) {
+	thread, ok := threadid.Parse(threadID)
+	if !ok {
+		return "", nil
+	}
+	_, err = tx.get(`SELECT other.message_id FROM agent_mail AS own CROSS JOIN agent_mail AS other ON other.peer = own.peer
+		WHERE own.message_id = ?1 AND own.peer = ?2 AND own.author <> '' AND (other.author, other.author_instance) <> (own.author, own.author_instance)
+		AND other.message_id = iif(?4 <> '', ?4, (SELECT message_id FROM message WHERE peer = ?2 AND thread_id = ?3 AND thread_id <> '' ORDER BY seq LIMIT 1))`,
+		[]any{messageID, self, threadID, thread.ReplyTo}, &id)
+	return id, err
+}
+
 // MaxAwaitSeconds is how far ahead [Tx.SetAwaited] may reserve an answer.
 const MaxAwaitSeconds = 15
 

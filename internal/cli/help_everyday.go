@@ -23,8 +23,7 @@ func writeEveryday(w io.Writer, root *cobra.Command) {
 	}
 	writeSection(w, "Everyday commands:", items)
 	fmt.Fprint(w, `
-To watch an example, run ace demo. If something fails, run ace doctor.
-For all commands and topics, run ace help --all; for one, ace COMMAND --help.
+See ace help --all for more, ace demo for an example, and ace doctor for faults.
 `)
 }
 

@@ -104,6 +104,12 @@ func TestJSONContract(t *testing.T) {
 	do("--as", "alice", "outbox", "list")
 	do("--as", "alice", "outbox", "show", message)
 	do("--as", "alice", "wait", "receipt", message)
+	do("--as", "alice", "wait", "answer", message)
+	question := []string{"--as", "alice", "ask", "bob", "ready?", "--request-id", "question"}
+	s.Says(22, "no answer yet", append(question, "--timeout", "1s")...)
+	s.Must("--as", "bob", "pull")
+	s.Must("--as", "bob", "reply", strings.TrimSpace(s.Must("--as", "bob", "search", "ready", "--jq", ".[0].message_id")), "yes")
+	do(question...)
 	do("--as", "bob", "wait", "message")
 	do("--as", "bob", "wait", "news", "--cursor", "test")
 	for _, command := range []string{"install", "status", "uninstall"} {

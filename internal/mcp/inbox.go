@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/room"
 )
 
 func (c *call) read(ctx context.Context) (result, error) {
@@ -55,8 +56,12 @@ func (c *call) filterSource(ctx context.Context, argument string) (string, error
 // walkInbox calls hit for the received messages behind a position, until hit fails.
 // Their positions are those of the inbox, not of the mailbox.
 func (c *call) walkInbox(ctx context.Context, f store.MessageFilter, behind mailbox.Position, hit func(mailbox.Message) error) error {
+	next := c.news.NextReceived
+	if _, inRoom := room.ParseAddress(f.Peer); f.Unhandled && !inRoom { // a post that wakes nobody must not end a wait
+		next = c.news.NextWaiting
+	}
 	for {
-		stored, position, err := c.news.NextReceived(ctx, f, int64(behind))
+		stored, position, err := next(ctx, f, int64(behind))
 		if err != nil || position == 0 {
 			return err
 		}

@@ -92,18 +92,25 @@ func (c *call) claimedHandle(ctx context.Context, peer string, isSender bool) st
 	return descriptor.HandleAddress{Name: card.Handle, Host: host}.String()
 }
 
-// displayNamePaths returns the paths of the display names in a result.
+// displayNamePaths returns the paths of the names in a result that peers have chosen.
 func displayNamePaths(members object) (paths []string) {
-	hasName := func(o object) bool { return o[displayName] != nil }
-	if hasName(members) {
-		paths = append(paths, displayName)
-	}
-	for _, name := range slices.Sorted(maps.Keys(members)) {
-		if entry, _ := members[name].(object); hasName(entry) {
-			paths = append(paths, name+"."+displayName)
+	for _, key := range []string{displayName, "name", "room", "missing"} {
+		chosen := func(o object) bool {
+			if name, _ := o[key].(*string); key == "name" { // only ROOM/MEMBER, not a petname
+				return name != nil && strings.Contains(*name, "/")
+			}
+			return o[key] != nil
 		}
-		if entries, _ := members[name].([]object); slices.ContainsFunc(entries, hasName) {
-			paths = append(paths, name+"[]."+displayName)
+		if chosen(members) {
+			paths = append(paths, key)
+		}
+		for _, name := range slices.Sorted(maps.Keys(members)) {
+			if entry, _ := members[name].(object); chosen(entry) {
+				paths = append(paths, name+"."+key)
+			}
+			if entries, _ := members[name].([]object); slices.ContainsFunc(entries, chosen) {
+				paths = append(paths, name+"[]."+key)
+			}
 		}
 	}
 	return paths

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/token"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -24,6 +25,11 @@ func (c *call) join(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	c.peer = link.Inviter
+	if link.ForRoom { // joining admits everybody whom the room's owner lists
+		if err := c.permit(c.caller, action{name: "joining a room", scope: token.Admission}); err != nil {
+			return result{}, err
+		}
+	}
 	if err := c.respectOwner(ctx, c.peer); err != nil {
 		return result{}, err
 	}
@@ -32,6 +38,9 @@ func (c *call) join(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	id := p.ID
+	if link.ForRoom {
+		return c.awaitRoom(ctx, id)
+	}
 	return c.await(ctx, func(ctx context.Context) (_ result, done bool, err error) {
 		if p, _, err = c.endpoint.Pairing(ctx, id); err != nil {
 			return result{}, false, err

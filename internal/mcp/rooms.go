@@ -41,8 +41,7 @@ func describeRoom(r view.RoomSummary) object {
 	return object{"roomId": r.ID, "room": r.Name, "state": r.State, "memberCount": r.Members, "owner": r.Owner}
 }
 
-// roomResult marks the room's name as untrusted, because its owner may have chosen it.
-func roomResult(r view.RoomSummary) result { return newResult(describeRoom(r), "room") }
+func roomResult(r view.RoomSummary) result { return newResult(describeRoom(r)) }
 
 func (c *call) listRooms(ctx context.Context) (result, error) {
 	if c.args.has("room") {
@@ -53,7 +52,7 @@ func (c *call) listRooms(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	l, cursor, err := page(c, all, maxPage, describeRoom)
-	return newResult(object{"rooms": l.entries, "cursor": cursor}, "rooms[].room"), err
+	return newResult(object{"rooms": l.entries, "cursor": cursor}), err
 }
 
 func (c *call) listMembers(ctx context.Context) (result, error) {
@@ -71,7 +70,7 @@ func (c *call) listMembers(ctx context.Context) (result, error) {
 	})
 	members := describeRoom(c.rooms().Summarize(ctx, in))
 	members["members"], members["cursor"] = l.entries, cursor
-	return newResult(members, "room", "members[].name", "members[].mention"), err
+	return newResult(members, "members[].name", "members[].mention"), err
 }
 
 func (c *call) createRoom(ctx context.Context) (result, error) {
@@ -105,7 +104,7 @@ func (c *call) inviteToRoom(ctx context.Context) (result, error) {
 }
 
 func changeResult(change view.RoomChange) result {
-	return newResult(object{"room": change.Room, "aceId": change.ACEID, "state": change.Action, "cancelledLinks": change.CancelledLinks}, "room")
+	return newResult(object{"room": change.Room, "aceId": change.ACEID, "state": change.Action, "cancelledLinks": change.CancelledLinks})
 }
 
 // changeMember returns the action that applies an owner's operation to the member peer.

@@ -57,7 +57,7 @@ func tools() []tool {
 			text("profile", maxName, "A profile ID: a filter for discover, the purpose for connect (default ace:text:1)."),
 			text("note", wire.MaxNoteBytes, "For connect and reject: a note that the peer sees."),
 			document("source", "A peer's PublishedAgent document."),
-			text("link", maxLink, "A link from ace pair."),
+			text("link", maxLink, "A link from ace pair or ace room."),
 			document("invitation", "One that a peer made for you."),
 			wait("requests has an entry, or for connect and peers until the peer answers"), cursor, limit, maxBytes,
 		},
@@ -131,7 +131,7 @@ func tools() []tool {
 			{"retry", token.Send, (*call).retry, nil, "attempt messageId now, or all that are due"},
 			{"abandon", token.Send, (*call).abandon, []string{"messageId"}, "stop retrying messageId; the peer may already have it"},
 		},
-	}, {
+	}, roomsTool(), {
 		name:  "ace_threads",
 		about: "List trades and tasks, most recently changed first, with their state and the types that can come next. With threadId, each has its messages.",
 		parameters: []parameter{

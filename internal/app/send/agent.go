@@ -80,7 +80,7 @@ func (s *Sender) deliverOwn(ctx context.Context, r Request, known config.Vocabul
 func (s *Sender) ownMessage(ctx context.Context, messageID string) (core.Outgoing, error) {
 	m, err := s.Endpoint().Message(ctx, messageID, s.Endpoint().ACEID())
 	return core.Outgoing{
-		MessageID: m.MessageID, To: m.From, Type: m.Type, ThreadID: m.ThreadID, Body: m.Body,
+		MessageID: m.MessageID, To: m.From, Type: m.Type, ThreadID: m.ThreadID, InReplyTo: m.InReplyTo, Body: m.Body,
 		State: core.StateDelivered, QueuedAt: m.SentAt, SettledAt: m.ReceivedAt,
 	}, err
 }

@@ -85,8 +85,6 @@ func TestWhomAPostWakes(t *testing.T) {
 	if waking, _ := reader.CountUnhandled(ctx); err != nil || len(unread) != 10 || waking != 8 {
 		t.Errorf("%d messages are unread and %d wake, %v", len(unread), waking, err)
 	}
-	bob.Configure("[rooms]\nwake_on_all = [\"Team\"]\n")
-	expect(text("team", "anything"), "handler", "hook", "channel", "api")
 
 	question := post(ctx, true)
 	answer := sendTo(t, ann, replyTo(question, bob, ann, "@bob+api yes")).Copies[0]
@@ -94,5 +92,20 @@ func TestWhomAPostWakes(t *testing.T) {
 	taken, err := named["api"].Take(ctx, agents.Mail{Peer: ann.ACEID(), MessageID: answer.MessageID})
 	if taken || err != nil {
 		t.Errorf("an agent takes the answer to a person's question: %v", err)
+	}
+}
+
+func TestOwnerChoosesAllPosts(t *testing.T) {
+	t.Parallel()
+	team := apptest.Team(t, "ann", "bob")
+	ann, bob, want := team[0], team[1], 0
+	for name, wakes := range map[string]int{"Team": 1, "*": 1, "other": 0} {
+		bob.Restart("rooms.wake_on_all = ['" + name + "']")
+		sendTo(t, ann, text("team", "lunch?"))
+		bob.Receive()
+		want += wakes
+		if waiting, _, err := bob.Endpoint().Waiting(t.Context(), &core.HandlerQueue{}); err != nil || len(waiting) != want {
+			t.Errorf("with %s, %d posts wait, want %d; %v", name, len(waiting), want, err)
+		}
 	}
 }

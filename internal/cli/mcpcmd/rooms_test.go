@@ -1,6 +1,7 @@
 package mcpcmd_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
@@ -23,7 +24,9 @@ func TestAgentsInARoom(t *testing.T) {
 
 	alice.call("ace_send", with(textTo("team", "lunch?"), "waitSeconds", 55), "state", "delivered")
 	limited.call("ace_inbox", object{"waitSeconds": 1}, "messages.#", "0", "timedOut", "true", "unread", "0")
-	limited.call("ace_inbox", object{"from": "team"}, "messages.#", "1")
+	if paths := limited.call("ace_inbox", object{"from": "team"}, "messages.#", "1").at("untrusted"); !strings.Contains(paths, "messages[].room") {
+		t.Errorf("the room's name is not among %s", paths)
+	}
 	limited.call("ace_inbox", object{"action": "conversation", "from": "team"}, "messages.0.body.message", "lunch?")
 	p.Says(22, "mentions no member", "--as", "alice", "ask", "team", "Anyone?", "--timeout", "2s")
 
@@ -33,4 +36,17 @@ func TestAgentsInARoom(t *testing.T) {
 
 	alice.call("ace_rooms", object{"action": "remove", "room": "team", "peer": p.Bob}, "state", "removed")
 	alice.call("ace_rooms", object{"action": "leave", "room": "team"}, "state", "left")
+}
+
+func TestOwnAgentsNameWhatTheyAnswer(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewPair(t)
+	back, front := stdioAgent(p, "bob", "--agent", "back"), stdioAgent(p, "bob", "--agent", "front")
+	id := front.call("ace_send", textTo("+back", "ping"), "inReplyTo", "<nil>").at("messageId")
+	answer(back, receive(back, "ping"), "pong")
+	front.call("ace_inbox", object{}, "messages.0.inReplyTo", id)
+	if out := p.Must("--as", "bob", "send", "+back", "hello"); !strings.Contains(out, "delivered") || strings.Contains(out, "receipt") {
+		t.Errorf("a message to an own agent: %s", out)
+	}
+	p.Says(0, "--agent back", "--as", "bob", "listen", "unit", "--agent", "Back")
 }

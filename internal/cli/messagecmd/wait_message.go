@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -43,7 +44,8 @@ unhandled, so the next wait finds it again.`,
 	return a.Leaf(c, 0, 0, []any{view.MessageResult{}}, func(ctx context.Context, _ []string) error { return runWaitMessage(ctx, a, o) })
 }
 
-// nextMessage returns the oldest wanted message that is not another agent's.
+// nextMessage returns the oldest wanted message that is not another agent's. An agent gets
+// a post that wakes nobody only if it waits for that room.
 func nextMessage(ctx context.Context, s *app.Session, wanted core.InboxFilter) (m core.Message, found bool, err error) {
 	agent := s.Agent(ctx)
 	if agent == nil {
@@ -52,7 +54,15 @@ func nextMessage(ctx context.Context, s *app.Session, wanted core.InboxFilter) (
 	all, err := s.Endpoint().Inbox(ctx, wanted)
 	for i := 0; err == nil && !found && i < len(all); i++ {
 		m = all[i]
-		found, err = agent.Take(ctx, agents.Mail{Peer: m.From, MessageID: m.MessageID})
+		mail := agents.Mail{Peer: m.From, MessageID: m.MessageID}
+		if m.RoomID != "" && wanted.From != room.Address(m.RoomID) {
+			if silenced, err := s.Agents().Silenced(ctx, []agents.Mail{mail}); err != nil {
+				return m, false, err
+			} else if silenced[mail] {
+				continue
+			}
+		}
+		found, err = agent.Take(ctx, mail)
 	}
 	return m, found, err
 }
