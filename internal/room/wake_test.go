@@ -29,8 +29,8 @@ func TestQuietPostsDoNotFillTheInbox(t *testing.T) {
 	}
 }
 
-// answer posts a text that answers a post, or none, and lets the other member fetch it.
-func (u *user) answer(ctx context.Context, to room.Post, text string, other *user) room.Post {
+// exchange posts a text that answers a post, or none, and lets the other member fetch it.
+func (u *user) exchange(ctx context.Context, to room.Post, text string, other *user) room.Post {
 	draft, err := u.rooms().NewPost(ctx, u.room().ID, to.ID, "")
 	u.must(err)
 	u.must(u.send(ctx, []core.OutMessage{{To: other.ACEID(), ThreadID: draft.String(), Body: profile.TextBody(text)}}))
@@ -70,10 +70,10 @@ func TestLoopsInARoom(t *testing.T) {
 				if !c.annAnswers {
 					last = room.Post{}
 				}
-				if last = ann.answer(ctx, last, c.text, bob); !c.bobAnswers {
+				if last = ann.exchange(ctx, last, c.text, bob); !c.bobAnswers {
 					last = room.Post{}
 				}
-				last = bob.answer(t.Context(), last, c.text, ann)
+				last = bob.exchange(t.Context(), last, c.text, ann)
 			}
 			for u, want := range map[*user]int{ann: c.annLoops, bob: c.bobLoops} {
 				if chains, err := u.ReplyChains(t.Context()); err != nil || len(chains) != want {
