@@ -88,6 +88,7 @@ var reads = map[string]struct {
 var built = map[string][]string{
 	"Messages":     {"SELECT seq FROM (SELECT seq, " + messageColumns + " FROM message WHERE received_at >= ? AND peer = ? ORDER BY seq DESC LIMIT ?) ORDER BY seq"},
 	"FirstMessage": {"SELECT seq FROM message WHERE received_at >= ? AND peer = ? AND handled = 0 ORDER BY seq LIMIT 1 OFFSET ?"},
+	"NextWaiting":  {"SELECT seq FROM message INDEXED BY message_waiting WHERE received_at >= ? AND handled = 0 AND quiet = 0 AND seq > ? ORDER BY seq LIMIT 1"},
 	"WalkMessages": {"SELECT seq FROM message INDEXED BY message_unhandled WHERE received_at >= ? AND handled = 0 AND seq > ? ORDER BY seq LIMIT 1",
 		"SELECT seq FROM message NOT INDEXED WHERE received_at >= ? AND seq < ? ORDER BY seq DESC LIMIT 1"},
 	"Threads": {"SELECT " + threadColumns + " FROM thread WHERE profile = ? ORDER BY head_at, peer, thread_id",

@@ -11,22 +11,21 @@ func TestRule(t *testing.T) {
 	running := []Instance{{Name: "back", id: "b1"}, {Name: "back", id: "b2"}, {Name: "front", id: "f1"}}
 	instance, command := view{name: "back", instance: "b1", running: running}, view{name: "back", running: running}
 	for name, c := range map[string]struct {
-		route                     route
-		instance, wakes, commands bool
+		route              route
+		instance, commands bool
 	}{
-		"for nobody":                  {route{}, true, true, true},
-		"silenced":                    {route{quiet: true}, true, false, true},
-		"for the name":                {route{agent: "back"}, true, true, true},
-		"for a stopped agent":         {route{agent: "site"}, false, false, false},
-		"for the owner":               {route{agent: unnamed}, false, false, false},
-		"answer to this instance":     {route{agent: "back", instance: "b1"}, true, true, true},
-		"answer to another instance":  {route{agent: "back", instance: "b2"}, false, false, true},
-		"answer to an ended instance": {route{agent: "back", instance: "b0"}, true, true, true},
-		"claimed by another agent":    {route{instance: "f1", holder: "front"}, false, false, false},
-		"claim has ended":             {route{instance: "f0", holder: "front"}, true, true, true},
-		"written to the own name":     {route{agent: "back", authorInstance: "b1"}, false, false, true},
+		"for nobody":                  {route{}, true, true},
+		"for the name":                {route{agent: "back"}, true, true},
+		"for a stopped agent":         {route{agent: "site"}, false, false},
+		"for the owner":               {route{agent: unnamed}, false, false},
+		"answer to this instance":     {route{agent: "back", instance: "b1"}, true, true},
+		"answer to another instance":  {route{agent: "back", instance: "b2"}, false, true},
+		"answer to an ended instance": {route{agent: "back", instance: "b0"}, true, true},
+		"claimed by another agent":    {route{instance: "f1", holder: "front"}, false, false},
+		"claim has ended":             {route{instance: "f0", holder: "front"}, true, true},
+		"written to the own name":     {route{agent: "back", authorInstance: "b1"}, false, true},
 	} {
-		if got, want := [3]bool{instance.gets(c.route), instance.wakes(c.route), command.gets(c.route)}, [3]bool{c.instance, c.wakes, c.commands}; got != want {
+		if got, want := [2]bool{instance.gets(c.route), command.gets(c.route)}, [2]bool{c.instance, c.commands}; got != want {
 			t.Errorf("%s: got %v, want %v", name, got, want)
 		}
 	}
