@@ -84,11 +84,12 @@ func tools() []tool {
 			"The state pending_approval waits for your owner. Only the state delivered means that the peer has it. " +
 			"To answer an offer, invoice or proposal, name the one that you read in the body.",
 		parameters: []parameter{
-			required(text("to", maxTarget, "The recipient: "+targetForms+". PEER+NAME is one of its agents, +NAME one of your owner's.")),
+			required(text("to", maxTarget, "A room, or a peer: "+targetForms+". PEER+NAME is one of its agents, +NAME one of your owner's.")),
 			required(text("type", maxName, "Such as ace:text:1. ace_identity lists the types.")),
 			required(document("body", `For ace:text:1 it is {"message": "..."}. ace_identity has the schemas.`)),
 			text("threadId", maxName, "The thread to continue. Omit it to open a trade or task."),
-			text("replyTo", maxName, "The messageId that this answers: acks it and continues its thread."),
+			text("replyTo", maxName, "The messageId that this answers: acks it and continues its thread. All members see a reply to a post."),
+			boolean("private", "Reply only to the post's author."),
 			text("idempotencyKey", maxName, "Repeating a key returns the first message."),
 			wait("the message has an outcome"),
 		},

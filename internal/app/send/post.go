@@ -139,7 +139,9 @@ func (s *Sender) queueCopies(ctx context.Context, roomID string, r Request) (cor
 	for _, line := range warnings {
 		s.app.Warn("%s", line)
 	}
-	return room.Summarize(room.Address(roomID), where.Name, append(copies, skipped...)), nil
+	post := room.Summarize(room.Address(roomID), where.Name, append(copies, skipped...))
+	post.InReplyTo = r.Answers.MessageID
+	return post, nil
 }
 
 // explainDraft adds the next step to an error of [room.Rooms.NewPost].
@@ -190,10 +192,9 @@ func splitPosts(items []*groupItem) (split []*groupItem) {
 // withCopies returns a post with newer states of its [room.Messages].
 func withCopies(post core.Outgoing, now []core.Outgoing) core.Outgoing {
 	skipped := slices.DeleteFunc(slices.Clone(post.Copies), func(c core.Outgoing) bool { return c.State != room.StateSkipped })
-	body := post.Body
-	post = room.Summarize(post.To, post.PeerName, slices.Concat(now, skipped))
-	post.Body = body
-	return post
+	newer := room.Summarize(post.To, post.PeerName, slices.Concat(now, skipped))
+	newer.Body, newer.InReplyTo = post.Body, post.InReplyTo
+	return newer
 }
 
 // Whole returns the current state of the post that out stands for, or of which it is a copy.
