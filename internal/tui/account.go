@@ -230,7 +230,11 @@ func (m *model) refresh() {
 func (m *model) loadCounts() {
 	var c mailbox.Counts
 	m.load(&m.countsLoader, m.loadCounts, func(ctx context.Context, s *app.Session) (err error) {
-		c, err = s.Mailbox().Counts(ctx)
+		if c, err = s.Mailbox().Counts(ctx); err != nil {
+			return err
+		}
+		invitations, err := openInvitations(ctx, s)
+		c.Requests += len(invitations)
 		return err
 	}, func(err error) {
 		m.readErr = err

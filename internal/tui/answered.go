@@ -21,7 +21,11 @@ func answeredIn(ctx context.Context, s *app.Session, messages []mailbox.Message)
 			continue
 		}
 		// A reply is readable without its quotation.
-		if first, err := s.Mailbox().Find(ctx, msg.InReplyTo, mailbox.Filter{Peer: msg.Peer.ID, Received: msg.Outgoing, Sent: !msg.Outgoing}); err == nil {
+		f := mailbox.Filter{Peer: msg.Peer.ID, Received: msg.Outgoing, Sent: !msg.Outgoing}
+		if msg.IsPost() {
+			f = mailbox.Filter{Peer: msg.Key().Peer}
+		}
+		if first, err := s.Mailbox().Find(ctx, msg.InReplyTo, f); err == nil {
 			answered[msg.Position], quotedThread = first, msg.ThreadID
 		}
 	}
@@ -35,5 +39,12 @@ func (r readRequest) withAnswered(msg mailbox.Message, content *draw.Doc) *draw.
 	if !ok {
 		return content
 	}
-	return new(draw.Doc).Append(quoted(first, draw.Paragraph(theme.Muted, "re: "+clip(summary(first), maxBytes)))).Append(content)
+	label := "re: "
+	switch name, _ := author(first); {
+	case msg.IsPost():
+		label = "re " + name + ": "
+	case first.IsPost():
+		label = "privately, re " + name + " in " + first.Room.Name + ": "
+	}
+	return new(draw.Doc).Append(quoted(first, draw.Paragraph(theme.Muted, label+clip(summary(first), maxBytes)))).Append(content)
 }

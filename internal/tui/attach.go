@@ -166,7 +166,7 @@ func queueFile(ctx context.Context, s *app.Session, to conversation, a attachmen
 	defer staged.Close() // a later sweep removes a copy that is left
 	ctx, cancel := context.WithTimeout(ctx, operationTimeout)
 	defer cancel()
-	return send.New(s).Send(ctx, send.Request{To: to.Key.Peer + to.agentSuffix(), ThreadID: to.Key.ThreadID, Answers: to.answered(), File: staged, QueueOnly: true})
+	return send.New(s).Send(ctx, send.Request{To: to.Key.Peer + to.agentSuffix(), ThreadID: to.Key.ThreadID, Answers: to.answered(), Private: to.isPrivateReply(), File: staged, QueueOnly: true})
 }
 
 func fileLabel(name string, size int64) string { return name + " (" + termtext.Size(size) + ")" }

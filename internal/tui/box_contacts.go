@@ -37,7 +37,8 @@ func listContacts(ctx context.Context, s *app.Session, _ mailbox.Query) ([]entry
 		func(c core.Contact, p mailbox.Peer) entry { return contact{c, p} })
 	name := func(e entry) string { return strings.TrimPrefix(e.(contact).peer.Name(), "@") }
 	slices.SortFunc(entries, func(a, b entry) int { return cmp.Compare(name(a), name(b)) })
-	return entries, false, err
+	rooms, failed := listRooms(ctx, s)
+	return append(rooms, entries...), false, cmp.Or(err, failed)
 }
 
 // contact is a row of the admission table.

@@ -34,10 +34,11 @@ func folderBox(name string, folder mailbox.Folder, empty string) *box {
 	return &box{name: name, empty: empty, list: list, filters: true}
 }
 
-// conversation is the messages with one peer in one thread.
+// conversation is the messages with one peer in one thread, or the posts of a room.
 type conversation struct {
 	mailbox.Conversation
-	agent string // the agent that the user has addressed, or ""
+	agent     string // the agent that the user has addressed, or ""
+	answering bool   // in a room: a reply answers Last
 }
 
 // conversationWith returns a conversation that need not have messages yet.
@@ -47,12 +48,12 @@ func conversationWith(p mailbox.Peer, threadID string) conversation {
 
 // conversationOf returns the conversation of a message, in which a reply answers that message.
 func conversationOf(msg mailbox.Message) conversation {
-	return conversation{Conversation: mailbox.Conversation{Key: msg.Key(), Peer: msg.Peer, Last: msg}}
+	return conversation{Conversation: mailbox.Conversation{Key: msg.Key(), Peer: msg.With(), Last: msg}}
 }
 
 // answered returns the message that a reply in the conversation answers, if any.
 func (c conversation) answered() send.Answered {
-	if c.Last.Outgoing || c.agent != "" {
+	if c.Last.Outgoing || c.agent != "" || c.isRoom() && !c.answering {
 		return send.Answered{}
 	}
 	return send.Answered{MessageID: c.Last.MessageID, ThreadID: c.Last.ThreadID}
@@ -85,6 +86,12 @@ func (c conversation) actions(m *model) []action {
 
 func (c conversation) writeActions(m *model) []action {
 	actions := []action{{keymap.Reply, "reply", func() { m.openComposer(c) }}}
+	if c.isRoom() {
+		actions[0].label = "post"
+	}
+	if c.Last.IsPost() && !c.Last.Outgoing {
+		actions = append(actions, m.privateReply(c.Last))
+	}
 	if c.Key.ThreadID != "" {
 		next := action{command: keymap.Deal, run: func() { m.nextMove(c) }}
 		if app.NeedsThread(c.Last.Type) {

@@ -155,7 +155,11 @@ func (m *model) fileActions(msg mailbox.Message) []action {
 		actions[0].label = "save"
 		actions = append(actions, action{keymap.View, "read", func() { m.withFile(msg, m.viewFile) }})
 	} else if msg.State == core.StateQueued || msg.State == core.StateRelayed {
-		actions = append(actions, action{keymap.Abandon, "cancel", func() { m.withFile(msg, m.cancelFile) }})
+		cancel := func() { m.withFile(msg, m.cancelFile) }
+		if msg.IsPost() { // it has a transfer for each member
+			cancel = func() { m.abandon(msg) }
+		}
+		actions = append(actions, action{keymap.Abandon, "cancel", cancel})
 	}
 	return actions
 }
@@ -167,7 +171,7 @@ func (m *model) withFile(msg mailbox.Message, then func(core.File)) {
 		list, err = files.Of(s).List(ctx, msg.MessageID)
 		return err
 	}, func() {
-		i := slices.IndexFunc(list, func(f core.File) bool { return f.Peer == msg.Peer.ID && f.Outgoing == msg.Outgoing })
+		i := slices.IndexFunc(list, func(f core.File) bool { return f.Outgoing == msg.Outgoing && (f.Outgoing || f.Peer == msg.Peer.ID) })
 		if i < 0 {
 			m.say(theme.Warn, "The file of this message is no longer stored.")
 			return

@@ -66,7 +66,7 @@ func (o outgoing) read(ctx context.Context, s *app.Session, r readRequest) (page
 		return page{}, err
 	}
 	events, err := news.NewReader(s).Timeline(ctx, o.Message)
-	doc.Append(r.transfers.progressOf(o.Peer.ID, o.MessageID)).Gap().Append(timelineDoc(events, r.now))
+	doc.Append(r.transfers.progressOfMessage(o.Message)).Gap().Append(timelineDoc(events, r.now))
 	return page{title: draw.Join(draw.Text(theme.Muted, "To "), peerTitle(o.Peer, o.ThreadID)), doc: doc}, err
 }
 
@@ -107,6 +107,8 @@ func (m *model) abandon(msg mailbox.Message) {
 	warning := "It will not be retried. If a relay already has it, it may still arrive.\n\n" + clip(summary(msg), 140)
 	m.confirmTyped("Abandon this message to "+msg.Peer.Name()+"?", "abandon", warning, operation{
 		success: "Stopped retrying.", cli: []string{"outbox abandon", msg.MessageID},
-		run: endpointJob((*core.Endpoint).Abandon, msg.MessageID),
+		run: outboxJob(func(s *send.Sender, ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
+			return s.Abandon(ctx, out, false)
+		}, msg.MessageID, new(core.Outgoing)),
 	})
 }

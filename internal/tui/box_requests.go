@@ -1,6 +1,7 @@
 package tui
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/ace-toolkit/ace/core"
@@ -34,7 +35,8 @@ func listRequests(ctx context.Context, s *app.Session, _ mailbox.Query) ([]entry
 	entries, err := withPeers(ctx, s, requests,
 		func(r core.ContactRequest) string { return r.From },
 		func(r core.ContactRequest, p mailbox.Peer) entry { return request{r, p, namings[r.From]} })
-	return entries, false, err
+	invitations, failed := listInvitations(ctx, s)
+	return append(entries, invitations...), false, cmp.Or(err, failed)
 }
 
 // request is a contact request that waits for the user (05#flow step 2).

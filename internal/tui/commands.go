@@ -92,6 +92,7 @@ func (m *model) globalCommand(c keymap.Command, argument string) func() {
 		keymap.Pair:        func() { m.askForLink(argument) },
 		keymap.Join:        func() { m.askToJoin(argument) },
 		keymap.Links:       m.listLinks,
+		keymap.Room:        func() { m.askForRoom(argument) },
 		keymap.Search:      func() { m.askQuery("Search all messages", argument, m.search) },
 		keymap.Filter:      func() { m.askQuery("Filter "+m.list.box.name, argument, m.filter) },
 		keymap.NextMatch:   func() { m.nextMatch(1) },
@@ -200,4 +201,4 @@ func (m *model) showCommandLine() {
 	m.openDialog(p)
 }
 
-var takesArgument = []keymap.Command{keymap.Mailbox, keymap.Compose, keymap.Pair, keymap.Join, keymap.Search, keymap.Filter, keymap.Identity}
+var takesArgument = []keymap.Command{keymap.Mailbox, keymap.Compose, keymap.Pair, keymap.Join, keymap.Room, keymap.Search, keymap.Filter, keymap.Identity}

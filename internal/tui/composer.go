@@ -24,6 +24,7 @@ import (
 // composer is the open draft.
 type composer struct {
 	conversation conversation
+	audience     draw.Line // who will see the text
 	area         *widget.TextArea
 	draft        *draftWriter
 	saver        loader
@@ -67,7 +68,11 @@ func (m *model) openComposerWith(c conversation, quotation string) {
 		return
 	}
 	var d mailbox.Draft
+	var audience draw.Line
 	m.await(func(ctx context.Context, s *app.Session) (err error) {
+		if audience, err = audienceOf(ctx, s, c); err != nil {
+			return err
+		}
 		if d, err = s.Mailbox().LoadDraft(ctx, c.Key); err != nil || d.Text == "" || c.Last.MessageID != "" {
 			return err
 		}
@@ -81,7 +86,7 @@ func (m *model) openComposerWith(c conversation, quotation string) {
 		if !strings.Contains(text, quotation) {
 			text = strings.TrimLeft(text+"\n\n"+quotation, "\n")
 		}
-		m.composer = &composer{conversation: c, area: widget.NewTextArea(text), stored: d.Text, draft: &draftWriter{key: c.Key, saved: d.Text}}
+		m.composer = &composer{conversation: c, audience: audience, area: widget.NewTextArea(text), stored: d.Text, draft: &draftWriter{key: c.Key, saved: d.Text}}
 		if d.Damaged {
 			m.say(theme.Warn, "The saved draft is damaged. Typing replaces it.")
 		}
@@ -177,6 +182,12 @@ func (m *model) sendDraft() {
 }
 
 func sendArguments(c conversation, messageType string) []string {
+	switch {
+	case c.isPrivateReply():
+		return []string{"reply", c.Last.MessageID, "--private", "…"}
+	case c.answering:
+		return []string{"reply", c.Last.MessageID, "…"}
+	}
 	arguments := []string{"send", peerArgument(c.Peer) + c.agentSuffix()}
 	if messageType != profile.TextType && messageType != file.ID {
 		arguments = append(arguments, "--type", messageType)
@@ -224,7 +235,7 @@ func (m *model) drawComposer(width, height int) []draw.Line {
 		b.Lines = []draw.Line{draw.Text(theme.Accent, "Attached: ").Add(theme.Strong, fileLabel(a.name(), a.size))}
 	}
 	b.Lines = append(b.Lines, c.area.Lines(width-4, max(minLines, height/2-2)-len(b.Lines))...)
-	b.Title = draw.Join(draw.Text(theme.Title, "To "), peerTitle(c.conversation.Peer, c.conversation.Key.ThreadID), draw.Text(theme.Peer, c.conversation.agentSuffix()))
+	b.Title = draw.Join(draw.Text(theme.Title, "To "), c.audience)
 	switch {
 	case c.saveErr != nil:
 		b.Footer = draw.Text(theme.Bad, "✗ not saved")

@@ -23,7 +23,7 @@ func (m *model) showDetails(msg mailbox.Message) {
 		peer   peers.Profile
 	)
 	m.await(func(ctx context.Context, s *app.Session) (err error) {
-		if events, err = news.NewReader(s).Timeline(ctx, msg); err == nil {
+		if events, err = news.NewReader(s).Timeline(ctx, msg); err == nil && len(msg.Copies) == 0 {
 			peer, err = peers.Of(s).Profile(ctx, msg.Peer.ID)
 		}
 		return err
@@ -32,9 +32,13 @@ func (m *model) showDetails(msg mailbox.Message) {
 			Field("Message", theme.Plain, msg.MessageID).
 			Field("Type", theme.Plain, msg.Type).
 			Field("Thread", theme.Claim, msg.ThreadID).
+			Field("Room", theme.Plain, msg.Room.Name).
 			Field("State", theme.Plain, words(msg.State)).
 			Field("Peer", theme.Plain, msg.Peer.ID).
 			Field("Permit ends", theme.Plain, longTime(peer.HeldPermit, m.now()))
+		for _, c := range msg.Copies {
+			doc.Row(draw.Text(theme.Peer, c.To.Name()), stateLabel(c.State))
+		}
 		if peer.Log != nil {
 			doc.Field("Key log", theme.Plain, plural(len(peer.Log.Events()), "event")+", verified "+longTime(peer.PinnedAt, m.now()))
 		}

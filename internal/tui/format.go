@@ -201,7 +201,7 @@ func frameMessage(msg mailbox.Message, content *draw.Doc, now time.Time) *draw.D
 	name, role := author(msg)
 	header, state := draw.Text(role, name), draw.Line(nil)
 	if msg.Outgoing {
-		state = stateLabel(msg.State)
+		state = messageState(msg)
 	} else if msg.Unread {
 		state = draw.Text(theme.Accent, "● new")
 	}
@@ -218,14 +218,20 @@ func frameMessage(msg mailbox.Message, content *draw.Doc, now time.Time) *draw.D
 	if note := stateNote(msg); note != "" {
 		doc.Text(theme.Warn, "! "+note)
 	}
+	if note := missingNote(msg); note != "" && !isHeld(msg) {
+		doc.Text(theme.Muted, note)
+	}
 	return doc
 }
 
 // messageRow is the list row of a message, or of the conversation that it ends.
 func messageRow(msg mailbox.Message) row {
-	r := row{title: msg.Peer.Name(), subject: threadLabel(msg.Key().ThreadID), at: msg.At, preview: draw.Text(theme.Muted, summary(msg))}
+	r := row{title: msg.With().Name(), subject: threadLabel(msg.Key().ThreadID), at: msg.At, preview: postPreview(msg, draw.Text(theme.Muted, summary(msg)))}
+	if msg.IsPost() {
+		r.subject = "room"
+	}
 	if msg.Outgoing {
-		r.state = stateLabel(msg.State)
+		r.state = messageState(msg)
 	}
 	return r
 }
@@ -233,6 +239,9 @@ func messageRow(msg mailbox.Message) row {
 // peerTitle is the reader's title for a peer and an optional thread.
 func peerTitle(p mailbox.Peer, threadID string) draw.Line {
 	title := draw.Text(theme.Peer, p.Name())
+	if roomIDOf(p) != "" {
+		return title.Add(theme.Muted, " · room")
+	}
 	for _, part := range []string{threadLabel(threadID), p.Handle} {
 		if part != "" && part != p.Name() {
 			title = title.Add(theme.Muted, " · "+part)

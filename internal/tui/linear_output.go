@@ -130,7 +130,7 @@ func (l *linear) describeDraft() {
 		return
 	}
 	l.draft = c
-	l.print("Draft to " + peerTitle(c.conversation.Peer, c.conversation.Key.ThreadID).Spoken() + ".")
+	l.print("Draft to " + c.audience.Spoken() + ".")
 	if text := c.area.Value(); text != "" {
 		l.print(l.layout(new(draw.Doc).Quote(theme.Plain, draw.Paragraph(theme.Content, text))))
 	}

@@ -108,7 +108,7 @@ func (m *model) showLink(made core.CreatedLink) {
 func (m *model) askToJoin(text string) {
 	f := &widget.Form{
 		Title: "Use a link", Verb: "join",
-		Intro: draw.Paragraph(theme.Plain, "Paste the link that you were given. The person who made it becomes your contact. A registration code works too."),
+		Intro: draw.Paragraph(theme.Plain, "Paste the link that you were given. The person who made it becomes your contact, or you enter their room. A registration code works too."),
 	}
 	f.Submit = func(values []string) bool {
 		link, err := peers.ParseLink(values[0])
@@ -127,7 +127,7 @@ func (m *model) askToJoin(text string) {
 		a := m.account
 		request := peers.JoinRequest{Link: link, PairingNames: core.PairingNames{Petname: userinput.Trim(values[1]), DisplayName: values[2]}}
 		var joined core.Pairing
-		m.performNamed(f, link.Inviter, &request.PairingNames, operation{
+		op := operation{
 			success: "Asked for contact. The answer appears in Contacts.", cli: []string{"join", "--no-wait"}, then: func() { m.followJoin(joined) },
 			run: func(ctx context.Context, s *app.Session) (err error) {
 				if err := a.registerFirst(ctx, func() error { return app.RegisterForLink(ctx, s, link, firstCode(codes)) }); err != nil {
@@ -136,7 +136,12 @@ func (m *model) askToJoin(text string) {
 				joined, err = peers.Of(s).Join(ctx, request)
 				return err
 			},
-		})
+		}
+		if link.ForRoom {
+			m.confirmRoomJoin(f, link, request.Petname, op)
+		} else {
+			m.performNamed(f, link.Inviter, &request.PairingNames, op)
+		}
 		return false
 	}
 	m.openDialog(f.Add("Link", text, "https://relay.example/join#…").
@@ -170,6 +175,8 @@ func (m *model) followJoin(p core.Pairing) {
 		m.postFor(a, func() {
 			if failed != nil {
 				m.fail(failed)
+			} else if !p.Unfinished() && p.ForRoom {
+				m.say(theme.Good, "✓ The owner has let you in. Contacts shows the room.")
 			} else if !p.Unfinished() {
 				m.say(theme.Good, "✓ "+cmp.Or(p.Petname, view.ShortID(p.Peer))+" is now your contact. Contacts shows the safety words.")
 			}

@@ -21,6 +21,9 @@ import (
 
 // peerActions returns what applies to any entry that has a peer.
 func (m *model) peerActions(p mailbox.Peer) []action {
+	if roomIDOf(p) != "" {
+		return m.roomActions(p)
+	}
 	return []action{
 		{keymap.NewThread, "", func() { m.openComposer(conversationWith(p, suite.NewMessageID())) }},
 		{keymap.Quote, "", func() { m.askForQuote(p) }},

@@ -126,13 +126,14 @@ func (m *model) wanted() mailbox.WindowQuery {
 		q.From, q.To = r.goal, r.goal
 	case !r.visited || len(messages) == 0:
 	case m.options.Linear: // keeps all that it has printed, and grows only by arrivals
-		q = mailbox.WindowQuery{From: messages[0].Position, To: messages[len(messages)-1].Position}
+		q = mailbox.WindowQuery{}
+		q.From, q.To = positionsOf(messages)
 		if !r.page.newer {
 			q.After = linearPageSize
 		}
 	default:
 		first, last := r.visible()
-		q.From, q.To = messages[first].Position, messages[last].Position
+		q.From, q.To = positionsOf(messages[first : last+1])
 	}
 	return q
 }
@@ -186,7 +187,8 @@ func (m *model) loadWindow(q mailbox.WindowQuery) {
 
 func (r *reader) setPage(p page) {
 	if old := r.page.messages; len(old) > 0 {
-		r.arrival = old[len(old)-1].Position + 1
+		_, newest := positionsOf(old)
+		r.arrival = newest + 1
 	}
 	r.page, r.stale, r.goal = p, false, cmp.Or(r.goal, p.start)
 	if len(p.messages) == 0 {
@@ -203,7 +205,8 @@ func (r *reader) nearEdge() bool {
 	}
 	s := r.pager.Scroll()
 	first, last := r.visible()
-	moved := r.page.messages[first].Position != r.requested.From || r.page.messages[last].Position != r.requested.To
+	from, to := positionsOf(r.page.messages[first : last+1])
+	moved := from != r.requested.From || to != r.requested.To
 	return moved && (r.page.older && s.Offset < s.Visible || r.page.newer && s.Total-s.Offset < 2*s.Visible)
 }
 

@@ -2,7 +2,6 @@ package tui
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/tui/keymap"
@@ -11,10 +10,31 @@ import (
 
 // In a conversation, section i of the pager is message i of the page.
 
-// index returns the first message at or after a position, or else the last one.
+// index returns the message with the lowest position at or after p, or else the last one.
+// The page of a room is not sorted by position, because an answer follows its question.
 func (r *reader) index(p mailbox.Position) int {
-	i, _ := slices.BinarySearchFunc(r.page.messages, p, func(msg shownMessage, p mailbox.Position) int { return cmp.Compare(msg.Position, p) })
-	return min(i, len(r.page.messages)-1)
+	messages, found := r.page.messages, -1
+	if p <= mailbox.Oldest {
+		return min(0, len(messages)-1)
+	}
+	for i := range messages {
+		if at := messages[i].Position; at >= p && (found < 0 || at < messages[found].Position) {
+			found = i
+		}
+	}
+	if found < 0 {
+		return len(messages) - 1
+	}
+	return found
+}
+
+// positionsOf returns the lowest and the highest position of some messages.
+func positionsOf(messages []shownMessage) (from, to mailbox.Position) {
+	from = mailbox.Newest
+	for i := range messages {
+		from, to = min(from, messages[i].Position), max(to, messages[i].Position)
+	}
+	return from, to
 }
 
 // visible returns the first and the last message that have a line on screen.

@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/config"
 	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/theme"
 	"github.com/ace-toolkit/ace/internal/tui/widget"
@@ -27,10 +28,15 @@ func (m *model) chooseRecipient(address string) {
 	}, func() {
 		var choices []widget.Choice
 		for _, e := range contacts {
-			if c := e.(contact); c.State == admitted {
-				write := func() { m.openComposer(conversationWith(c.peer, "")) }
-				choices = append(choices, widget.Choice{Name: c.peer.Name(), Label: peerTitle(c.peer, ""), Pick: write})
+			var to mailbox.Peer
+			if c, ok := e.(contact); ok && c.State == admitted {
+				to = c.peer
+			} else if in, ok := e.(roomEntry); ok && in.State == room.Joined {
+				to = roomPeer(in.Room)
+			} else {
+				continue
 			}
+			choices = append(choices, widget.Choice{Name: to.Name(), Label: peerTitle(to, ""), Pick: func() { m.openComposer(conversationWith(to, "")) }})
 		}
 		p := widget.NewPicker("Write to", "a name, @name@relay or an ACE ID", choices)
 		p.Other = func(text string) []widget.Choice {
@@ -52,6 +58,15 @@ func (m *model) writeTo(typed string) {
 		addressed conversation
 	)
 	m.await(func(ctx context.Context, s *app.Session) (err error) {
+		address, err := peers.Of(s).RoomAddress(ctx, typed)
+		if err != nil {
+			return err
+		}
+		if address != "" {
+			peer, err := s.Mailbox().PeerNames(ctx, address)
+			addressed = conversationWith(peer, "")
+			return err
+		}
 		if _, _, ok := peers.Of(s).CutAgent(ctx, typed); ok {
 			addressed, err = toAgent(ctx, s, typed)
 			return err
@@ -72,7 +87,7 @@ func (m *model) writeTo(typed string) {
 			local = config.HandleAddress(name, m.status.Relay)
 		}
 		switch {
-		case addressed.agent != "":
+		case addressed.Key.Peer != "":
 			m.openComposer(addressed)
 		case len(contacts) == 1:
 			m.lookUp(contacts[0])

@@ -130,7 +130,7 @@ func (h hit) id() string { return fmt.Sprint("hit/", h.Position) }
 
 func (h hit) row() row {
 	r := messageRow(h.Message)
-	r.preview, r.state = draw.Text(theme.Content, h.excerpt), nil
+	r.preview, r.state = postPreview(h.Message, draw.Text(theme.Content, h.excerpt)), nil
 	if h.Folder != mailbox.Inbox {
 		r.state = draw.Text(theme.Muted, string(h.Folder))
 	}
@@ -156,5 +156,5 @@ func (h hit) addTo(s *mailbox.Selection) { s.Messages = append(s.Messages, h.Pos
 
 func (h hit) actions(m *model) []action {
 	return slices.Concat(conversationOf(h.Message).writeActions(m),
-		m.fileActions(h.Message), m.filingActions(h.Folder), m.messageActions(h.Message), m.peerActions(h.Peer))
+		m.fileActions(h.Message), m.filingActions(h.Folder), m.messageActions(h.Message), m.peerActions(h.With()))
 }

@@ -52,7 +52,7 @@ func outboxJob(method func(*send.Sender, context.Context, core.Outgoing) (core.O
 
 // queue stores an outgoing message without attempting it.
 func queue(ctx context.Context, s *app.Session, to conversation, messageType string, body wire.Value) (core.Outgoing, error) {
-	return send.New(s).Send(ctx, send.Request{To: to.Key.Peer + to.agentSuffix(), ThreadID: to.Key.ThreadID, Answers: to.answered(), Type: messageType, Body: body, ExactBody: true, QueueOnly: true})
+	return send.New(s).Send(ctx, send.Request{To: to.Key.Peer + to.agentSuffix(), ThreadID: to.Key.ThreadID, Answers: to.answered(), Private: to.isPrivateReply(), Type: messageType, Body: body, ExactBody: true, QueueOnly: true})
 }
 
 // explain returns an error's message and the next step.

@@ -63,9 +63,8 @@ func (c conversation) readWindow(ctx context.Context, s *app.Session, r readRequ
 	if err != nil {
 		return page{}, err
 	}
-	peer, err := peers.Of(s).Profile(ctx, c.Peer.ID)
-	if err != nil {
-		return page{}, err
+	if c.isRoom() {
+		w.Messages = mailbox.InReadingOrder(w.Messages, mailbox.Message.IDs)
 	}
 	custodians, err := custodiansOf(ctx, s, w.Messages)
 	if err != nil {
@@ -76,6 +75,13 @@ func (c conversation) readWindow(ctx context.Context, s *app.Session, r readRequ
 	}
 	r.answered = answeredIn(ctx, s, w.Messages)
 	p := transcript(w, r, divider, custodians)
+	if c.isRoom() {
+		return finishRoomPage(ctx, s, p, c.Key.RoomID())
+	}
+	peer, err := peers.Of(s).Profile(ctx, c.Peer.ID)
+	if err != nil {
+		return page{}, err
+	}
 	p.title = peerTitle(peer.Names, c.Key.ThreadID)
 	if w.Newer {
 		return p, nil
@@ -116,7 +122,7 @@ func transcript(w mailbox.Window, r readRequest, divider mailbox.Position, custo
 		if msg.Position == divider {
 			p.doc.Divider("new messages")
 		}
-		p.doc.Append(frameMessage(msg, r.withAnswered(msg, shown.content), r.now)).Append(r.transfers.progressOf(msg.Peer.ID, msg.MessageID))
+		p.doc.Append(frameMessage(msg, r.withAnswered(msg, shown.content), r.now)).Append(r.transfers.progressOfMessage(msg))
 		if label := r.agents[mailOf(msg)].String(); label != "" {
 			p.doc.Text(theme.Muted, label)
 		}
@@ -192,7 +198,11 @@ func (m *model) cursorActions(msg mailbox.Message) []action {
 			m.openComposer(c)
 		}
 	}
-	return slices.Concat([]action{{keymap.Reply, "reply", reply}}, m.fileActions(msg), m.cursorFilingActions(msg), m.messageActions(msg))
+	write := []action{{keymap.Reply, "reply", reply}}
+	if msg.IsPost() {
+		write = m.postActions(c)
+	}
+	return slices.Concat(write, m.fileActions(msg), m.cursorFilingActions(msg), m.messageActions(msg))
 }
 
 // quotation returns the start of a message in the form in which a reply quotes it.

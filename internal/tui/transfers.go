@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/files"
+	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/theme"
@@ -62,6 +63,15 @@ func (t transfers) progressOf(peer, messageID string) *draw.Doc {
 			doc.Row(draw.Text(theme.Accent, arrow(f)+strings.Repeat("█", full)).Add(theme.Muted, strings.Repeat("░", cells-full)).
 				Add(theme.Plain, " "+percent(f.Done, f.Size)).Add(theme.Muted, " of "+termtext.Size(f.Size)), nil)
 		}
+	}
+	return doc
+}
+
+// progressOfMessage is progressOf for a message. An own post has a bar for each member.
+func (t transfers) progressOfMessage(msg mailbox.Message) *draw.Doc {
+	doc := t.progressOf(msg.Peer.ID, msg.MessageID)
+	for _, c := range msg.Copies {
+		doc.Append(t.progressOf(c.To.ID, c.MessageID))
 	}
 	return doc
 }

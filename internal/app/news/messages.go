@@ -11,14 +11,14 @@ import (
 )
 
 // Timeline returns what happened to a message, oldest event first. It is empty if
-// the records have been pruned.
+// the records have been pruned. That of an own post is the timeline of its first copy.
 func (s *Reader) Timeline(ctx context.Context, m mailbox.Message) ([]core.TraceEvent, error) {
 	traces, err := s.Endpoint().Trace(ctx, m.MessageID, "")
 	if errors.Is(err, fault.InvalidArgument) {
 		return nil, nil
 	}
 	for _, t := range traces {
-		if t.Outgoing == m.Outgoing && t.Peer == m.Peer.ID {
+		if t.Outgoing == m.Outgoing && (t.Peer == m.Peer.ID || len(m.Copies) > 0) {
 			return t.Events, nil
 		}
 	}

@@ -41,6 +41,9 @@ const (
 	Pair      Command = "pair"
 	Join      Command = "join"
 	Links     Command = "links"
+	Room      Command = "room"
+	Invite    Command = "invite"
+	Leave     Command = "leave"
 
 	Accept  Command = "accept"
 	Reject  Command = "reject"
@@ -133,7 +136,7 @@ var defaults = []Binding{
 	{"Read", Page, Browsing, keys{"P"}, "open the message in $PAGER"},
 
 	{"Write", Reply, Browsing, keys{"r"}, "reply"},
-	{"Write", NewThread, Browsing, keys{"R"}, "reply in a new thread"},
+	{"Write", NewThread, Browsing, keys{"R"}, "new thread, or private reply"},
 	{"Write", Compose, Browsing, keys{"c"}, "write to a contact or a new peer"},
 	{"Write", Quote, Browsing, keys{"Q"}, "ask the peer for a quote"},
 	{"Write", Task, Browsing, keys{"T"}, "invite the peer to a task"},
@@ -141,6 +144,9 @@ var defaults = []Binding{
 	{"Write", Pair, Browsing, nil, "make a link for a new contact"},
 	{"Write", Join, Browsing, nil, "use a link that you were given"},
 	{"Write", Links, Browsing, nil, "list or cancel your links"},
+	{"Write", Room, Browsing, nil, "create a room"},
+	{"Write", Invite, Browsing, nil, "invite people to the room"},
+	{"Write", Leave, Browsing, nil, "leave the room"},
 	{"Write", Send, Typing, keys{"ctrl+s"}, "send the draft or form"},
 	{"Write", Editor, Typing, keys{"ctrl+e"}, "edit the draft in $EDITOR"},
 	{"Write", Attach, Typing, keys{"ctrl+o"}, "attach a file to the draft"},

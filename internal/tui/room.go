@@ -1,0 +1,201 @@
+package tui
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/rooms"
+	"github.com/ace-toolkit/ace/internal/mailbox"
+	"github.com/ace-toolkit/ace/internal/room"
+	"github.com/ace-toolkit/ace/internal/tui/draw"
+	"github.com/ace-toolkit/ace/internal/tui/keymap"
+	"github.com/ace-toolkit/ace/internal/tui/theme"
+	"github.com/ace-toolkit/ace/internal/view"
+)
+
+// This file shows rooms. room_members.go changes who is in them.
+
+// roomIDOf returns the ID of the room that p stands for, or "".
+func roomIDOf(p mailbox.Peer) string { return mailbox.Key{Peer: p.ID}.RoomID() }
+
+func roomPeer(in room.Room) mailbox.Peer { return mailbox.Room{ID: in.ID, Name: in.Name}.Peer() }
+
+func (c conversation) isRoom() bool { return c.Key.RoomID() != "" }
+
+// isPrivateReply reports whether a message in c answers a post to its author only.
+func (c conversation) isPrivateReply() bool { return !c.isRoom() && c.Last.IsPost() }
+
+// postActions returns what can be done with the post under the cursor. A reply answers that
+// post only if the user has selected it, because an answer can wake the author's agent.
+func (m *model) postActions(c conversation) []action {
+	post := c.Last
+	c.answering = m.reader.picked && !post.Outgoing
+	actions := []action{{keymap.Reply, "post", func() { m.openComposer(c) }}}
+	if post.Outgoing {
+		return actions
+	}
+	actions = append(actions, m.privateReply(post))
+	if c.answering {
+		actions[0].label = "answer"
+		actions = append(actions, m.peerActions(post.Peer)[1:]...) // the first has the private reply's key
+	}
+	return actions
+}
+
+func (m *model) privateReply(post mailbox.Message) action {
+	c := conversationWith(post.Peer, "")
+	c.Last = post
+	return action{keymap.NewThread, "reply privately", func() { m.openComposer(c) }}
+}
+
+// audienceOf says who will see a message in a conversation.
+func audienceOf(ctx context.Context, s *app.Session, c conversation) (draw.Line, error) {
+	if !c.isRoom() {
+		title := peerTitle(c.Peer, c.Key.ThreadID).Add(theme.Peer, c.agentSuffix())
+		if c.isPrivateReply() {
+			title = title.Add(theme.Warn, " only").Add(theme.Muted, " · private reply")
+		}
+		return title, nil
+	}
+	in, err := rooms.Of(s).Find(ctx, c.Key.RoomID())
+	title := draw.Text(theme.Warn, "everyone in ").Add(theme.Peer, in.Name)
+	if in.State == room.Joined {
+		title = title.Add(theme.Muted, " ("+plural(len(in.Present())-1, "other")+")")
+	}
+	if c.answering {
+		title = title.Add(theme.Muted, " · answers "+c.Last.Peer.Name())
+	}
+	return title, err
+}
+
+// finishRoomPage adds the members, and the end of the user's membership, to a transcript.
+func finishRoomPage(ctx context.Context, s *app.Session, p page, roomID string) (page, error) {
+	in, err := rooms.Of(s).Find(ctx, roomID)
+	if err != nil {
+		return p, err
+	}
+	p.title = peerTitle(roomPeer(in), "")
+	if in.State != room.Joined {
+		if !p.newer {
+			p.doc.Gap().Text(theme.Warn, "! You are no longer a member. You keep the posts.")
+		}
+		return p, nil
+	}
+	names := []string{"you"}
+	for _, member := range in.Present() {
+		if member.ACEID != s.ACEID() {
+			peer, err := s.Mailbox().PeerNames(ctx, member.ACEID)
+			if err != nil {
+				return p, err
+			}
+			names = append(names, peer.Name())
+		}
+	}
+	p.title = p.title.Add(theme.Muted, fmt.Sprintf(" of %d: %s", len(names), strings.Join(names, ", ")))
+	return p, nil
+}
+
+// messageState is stateLabel, with the number of receipts for a post that lacks some.
+func messageState(msg mailbox.Message) draw.Line {
+	label := stateLabel(msg.State)
+	if n := msg.Delivered(); n > 0 && n < len(msg.Copies) {
+		label = label.Add(theme.Muted, fmt.Sprintf(" %d/%d", n, len(msg.Copies)))
+	}
+	return label
+}
+
+// missingNote names the members who have not received an own post, or returns "".
+func missingNote(msg mailbox.Message) string {
+	var missing []string
+	for _, c := range msg.Copies {
+		if c.State != core.StateDelivered {
+			missing = append(missing, c.To.Name()+" ("+words(c.State)+")")
+		}
+	}
+	if missing == nil {
+		return ""
+	}
+	return "Not delivered to " + strings.Join(missing, ", ")
+}
+
+// postPreview puts the author of a received post in front of its preview.
+func postPreview(msg mailbox.Message, preview draw.Line) draw.Line {
+	if !msg.IsPost() || msg.Outgoing {
+		return preview
+	}
+	return draw.Join(draw.Text(theme.Accent, msg.Peer.Name()+": "), preview)
+}
+
+// roomEntry is a room among the contacts. It is there even if the room has no posts.
+type roomEntry struct{ room.Room }
+
+func listRooms(ctx context.Context, s *app.Session) ([]entry, error) {
+	list, err := s.Rooms().List(ctx)
+	return entriesOf(list, func(in room.Room) entry { return roomEntry{in} }), err
+}
+
+func (e roomEntry) id() string { return room.Address(e.ID) }
+
+func (e roomEntry) row() row {
+	r := row{title: e.Name, subject: "room", state: draw.Text(theme.Warn, "· "+string(e.State))}
+	if e.State == room.Joined {
+		r.preview, r.state = draw.Text(theme.Muted, plural(len(e.Present()), "member")), draw.Text(theme.Good, "✓ member")
+	}
+	return r
+}
+
+func (e roomEntry) read(ctx context.Context, s *app.Session, _ readRequest) (page, error) {
+	doc, err := membersDoc(ctx, s, e.ID)
+	return page{title: peerTitle(roomPeer(e.Room), ""), doc: doc}, err
+}
+
+func (e roomEntry) actions(m *model) []action {
+	p := roomPeer(e.Room)
+	write := action{keymap.Reply, "post", func() { m.openComposer(conversationWith(p, "")) }}
+	return withLabels(append([]action{write}, m.roomActions(p)...), map[keymap.Command]string{keymap.Name: "rename"})
+}
+
+// membersDoc lists the members of a room, and those who are invited.
+func membersDoc(ctx context.Context, s *app.Session, roomID string) (*draw.Doc, error) {
+	in, err := rooms.Of(s).Find(ctx, roomID)
+	if err != nil {
+		return nil, err
+	}
+	if in.State != room.Joined {
+		return draw.Paragraph(theme.Warn, "! You are no longer a member. To join again, ask the owner for a new link."), nil
+	}
+	described, err := rooms.Of(s).Describe(ctx, in)
+	doc := new(draw.Doc).Rule(plural(len(described.Members), "member"))
+	for _, member := range described.Members {
+		name, note := draw.Text(theme.Peer, member.Name), words(member.Connection)
+		if member.ACEID == s.ACEID() {
+			note = "you"
+		} else if peer, _ := s.Mailbox().PeerNames(ctx, member.ACEID); peer.Petname != "" && peer.Petname != member.Name { // its name in the room suffices
+			name = name.Add(theme.Muted, " ("+peer.Petname+")")
+		}
+		if member.Owner {
+			note = "owner, " + note
+		}
+		doc.Row(name, draw.Text(theme.Muted, note))
+	}
+	for _, invitee := range described.Invited {
+		name := view.ShortID(invitee.ACEID)
+		doc.Row(draw.Text(theme.Plain, *cmp.Or(invitee.PeerName, &name)), draw.Text(theme.Muted, "invited"))
+	}
+	if in.Owner == s.ACEID() {
+		doc.Gap().Text(theme.Muted, "Type :invite to add people.")
+	}
+	return doc, err
+}
+
+func (m *model) showMembers(p mailbox.Peer) {
+	var doc *draw.Doc
+	m.await(func(ctx context.Context, s *app.Session) (err error) {
+		doc, err = membersDoc(ctx, s, roomIDOf(p))
+		return err
+	}, func() { m.inform("Room "+p.Name(), doc) })
+}
