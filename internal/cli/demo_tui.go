@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/view"
 )
 
 // inboxHome is the home folder of ace demo --tui. All its identities share it, so
@@ -29,6 +31,9 @@ const inboxPolicy = `
 [identities.alice.policy]
 rules = [{ type = "ace:commerce:*", do = "ask" }]
 `
+
+// inboxStatus is the answer of the agent in the room.
+const inboxStatus = "Build 412 is green."
 
 // inboxReport is a message as agents write them.
 const inboxReport = `Build 412 **passed**: 1,884 tests in 2m 41s.
@@ -66,10 +71,48 @@ func (d *demo) showInbox(ctx context.Context, url string) error {
 	for _, name := range append([]string{"carol"}, inboxContacts...) {
 		listeners.Go(func() { Run(listening, []string{"--as", name, "listen"}, d.ioOf(inboxHome, io.Discard, io.Discard)) })
 	}
+	listeners.Go(func() { d.answerPosts(listening) })
 	if status := Run(ctx, []string{"--as", "alice", "tui"}, d.terminalIO()); status != apperr.ExitOK {
 		return &command.Reported{Status: status}
 	}
 	return nil
+}
+
+// answerPosts is the agent in the room. It answers each post that mentions it.
+func (d *demo) answerPosts(ctx context.Context) {
+	for {
+		out, err := d.run(ctx, inboxHome, strings.Fields("--as builds wait message --from team --mark-read --timeout 24h --json"))
+		var post view.MessageResult
+		if err != nil || json.Unmarshal([]byte(out), &post) != nil {
+			return
+		}
+		if strings.Contains(strings.ToLower(post.Preview()), "@builds") {
+			_, _ = d.run(ctx, inboxHome, []string{"--as", "builds", "reply", post.MessageID, inboxStatus}) // the outbox retries
+		}
+	}
+}
+
+// fillRoom puts alice, bob and the agent builds into the room team.
+func (d *demo) fillRoom(ctx context.Context) error {
+	pulls := strings.Repeat("alice pull\nbob pull\nbuilds pull\n", 3) // for the rosters and the introductions
+	script := `alice room create team
+alice room invite team bob builds
+bob room accept team
+builds room accept team
+` + pulls
+	for line := range strings.Lines(script) {
+		if _, err := d.run(ctx, inboxHome, strings.Fields("--as "+line)); err != nil {
+			return err
+		}
+	}
+	if _, err := d.run(ctx, inboxHome, []string{"--as", "bob", "send", "team", "@builds is the nightly green?"}); err != nil {
+		return err
+	}
+	id, err := d.run(ctx, inboxHome, strings.Fields("--as builds wait message --from team --mark-read --jq .message_id"))
+	if err == nil {
+		_, err = d.run(ctx, inboxHome, []string{"--as", "builds", "reply", strings.TrimSpace(id), inboxStatus + " Mention @builds to ask me."})
+	}
+	return err
 }
 
 // fillInbox creates the identities and their conversations with ordinary commands.
@@ -100,6 +143,10 @@ func (d *demo) fillInbox(ctx context.Context, host string) (err error) {
 	do("alice", "send", "--connect", "echo", "This agent repeats what you write. Press r to try it.", "--wait")
 	do("alice", "wait", "message", "--from", "echo")
 	send("builds", "alice", "--thread", "nightly", inboxReport)
+	if err == nil {
+		err = d.fillRoom(ctx)
+	}
+	do("alice", "pull")
 	send("alice", "lingua", "--type", "rfq", "--thread", "manual", "--set", "need=Translate the manual into Japanese", "--set", "maxPrice=200", "--set", "currency=USD")
 	send("lingua", "alice", "--type", "offer", "--thread", "manual", "--set", "price=180", "--set", "currency=USD", "--set", "terms=Two days, one revision included")
 	if err == nil {

@@ -14,9 +14,6 @@ import (
 // The page of a room is not sorted by position, because an answer follows its question.
 func (r *reader) index(p mailbox.Position) int {
 	messages, found := r.page.messages, -1
-	if p <= mailbox.Oldest {
-		return min(0, len(messages)-1)
-	}
 	for i := range messages {
 		if at := messages[i].Position; at >= p && (found < 0 || at < messages[found].Position) {
 			found = i
@@ -80,6 +77,9 @@ func (r *reader) resize(width, height int) {
 
 func (r *reader) reachGoal() {
 	i := r.index(r.goal)
+	if r.goal == mailbox.Oldest && r.goal != r.page.hit {
+		i = 0
+	}
 	row, _ := r.rows(i)
 	if r.goal == mailbox.Newest {
 		row = r.pager.Scroll().Total

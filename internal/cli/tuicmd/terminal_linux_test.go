@@ -154,6 +154,7 @@ func TestDemo(t *testing.T) {
 	p := startInPTY(t, environment(home, "TMPDIR="+home, "ACE_RELAY=invalid", "ACE_AS=nobody"), "ace", "demo", "--tui")
 	p.see("● live", "requests 1!", "approvals 1!", "Shall I start", "180 USD")
 	p.press(":compose echo\r").see("ctrl+s send").press("marco" + ctrlS).see("echo: marco")
+	p.press(":compose team\r").see("To everyone in team (2 others)").press("@builds again" + ctrlS).see("re you: @builds again")
 	p.press(ctrlC).exits()
 	if left, err := os.ReadDir(home); err != nil || len(left) > 0 {
 		t.Errorf("the demo left %v behind: %v", left, err)
