@@ -23,7 +23,7 @@ func writeEveryday(w io.Writer, root *cobra.Command) {
 	}
 	writeSection(w, "Everyday commands:", items)
 	fmt.Fprint(w, `
-See ace help --all for more, ace demo for an example, and ace doctor for faults.
+Try ace demo. If something fails, run ace doctor. All commands: ace help --all
 `)
 }
 

@@ -28,6 +28,8 @@ func roomCommands(s *clitest.Stage, do func(...string) string) {
 	}
 	do("--as", "inviter", "room", "show", "team")
 	do("--as", "joiner", "room", "list")
+	do("--as", "joiner", "send", "team", "hello")
+	do("--as", "joiner", "room", "read", "team")
 	do("--as", "inviter", "room", "transfer", "team", "joiner", "--yes")
 	do("--as", "joiner", "room", "remove", "team", "ann", "--yes")
 	do("--as", "joiner", "room", "rename", "team", "old")

@@ -26,7 +26,7 @@ prints each hit as it finds it; --json prints one array at the end.
 A message must match every part of the query:
 
   WORD, "A PHRASE"               text in the body, in any letter case
-  from:PEER, to:PEER, with:PEER  sender, recipient, or either; PEER can be a room
+  from:PEER, to:PEER, with:PEER  sender, recipient or either; PEER can be a room
   type:TYPE                      such as text or rfq
   thread:ID                      a thread ID or its start
   in:FOLDER                      inbox, archive, trash or all
