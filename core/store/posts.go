@@ -82,3 +82,14 @@ func (tx *Tx) deleteCopies(query string, arg any) error {
 	}
 	return err
 }
+
+const countFolded = "SELECT count(DISTINCT coalesce(room || post, message_id)) FROM outbox LEFT JOIN room_copy USING (message_id) WHERE "
+
+// CountOutgoing is [Tx.CountPending] and [Tx.CountHeld], but counts a post once.
+func (tx *Tx) CountOutgoing(now int64) (pending, held int, err error) {
+	if _, err := tx.get(countFolded+"state = 'pending' AND NOT control", nil, &pending); err != nil {
+		return 0, 0, err
+	}
+	_, err = tx.get(countFolded+"state = 'pending_approval' AND held_until > ?", []any{now}, &held)
+	return pending, held, err
+}

@@ -65,6 +65,7 @@ var reads = map[string]struct {
 	"OutboxFailed":     {"a mesh link comes up; an index limits it to attempted messages without an outcome", []string{"core/mesh.go"}},
 	"OutboxAttempted":  {"a mesh link comes up; an index limits it to attempted messages without an outcome", []string{"core/delivery/link.go"}},
 	"CountPending":     {"the status counts those without an outcome", []string{"core/status.go"}},
+	"CountOutgoing":    {"likewise, for the mailbox's totals", nil},
 	"SetPrekeyLost":    {"a store without a prekey marks all, when it makes one", []string{"core/delivery/keys.go"}},
 	"SetDescriptorDue": {"a move to another relay marks all contacts once", []string{"core/internal/presence/move.go"}},
 	"CountAdmitted":    {"the owner plans a move to another relay", []string{"core/internal/presence/move.go"}},

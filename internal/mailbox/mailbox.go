@@ -35,10 +35,7 @@ func (b *Mailbox) Counts(ctx context.Context) (c Counts, err error) {
 				return err
 			}
 		}
-		if c.Outbox, err = tx.CountPending(); err != nil {
-			return err
-		}
-		if c.Approvals, err = tx.CountHeld(now); err != nil {
+		if c.Outbox, c.Approvals, err = tx.CountOutgoing(now); err != nil {
 			return err
 		}
 		if c.Quarantine, err = tx.CountQuarantined(); err != nil {

@@ -149,7 +149,7 @@ type ConversationPage struct {
 // FolderCount is the size of one folder.
 type FolderCount struct{ Messages, Unread int }
 
-// Counts are the totals for a status bar.
+// Counts are the totals for a status bar. A post counts once.
 type Counts struct {
 	Inbox, Archive, Trash FolderCount
 	Outbox                int // queued or relayed

@@ -135,6 +135,9 @@ func TestDeletingAPostDeletesEveryCopy(t *testing.T) {
 	team := w.team("ann", "bob", "cat")
 	ann, ctx := team[0], t.Context()
 	deleted, trashed := ann.post("deleted"), ann.post("trashed")
+	if counts, err := ann.mailbox().Counts(ctx); counts.Outbox != 2 || err != nil {
+		t.Errorf("two posts count as %d in the outbox, %v", counts.Outbox, err)
+	}
 	settle(team...)
 	own := ann.mail(mailbox.Filter{})
 	if d, err := ann.DeleteMessages(ctx, []int64{int64(own[0].Position)}); d.Deleted != 1 || err != nil {
