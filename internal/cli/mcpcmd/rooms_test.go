@@ -50,3 +50,28 @@ func TestOwnAgentsNameWhatTheyAnswer(t *testing.T) {
 	}
 	p.Says(0, "--agent back", "--as", "bob", "listen", "unit", "--agent", "Back")
 }
+
+func TestLoopInARoomIsReported(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewPair(t)
+	alice, bob := stdioAgent(p, "alice", "--allow-admission"), stdioAgent(p, "bob", "--allow-admission")
+	id := alice.call("ace_rooms", object{"action": "create", "room": "team"}).at("roomId")
+	alice.call("ace_rooms", object{"action": "invite", "room": "team", "peer": p.Bob}, "state", "invited")
+	p.Eventually("the invitation arrives", func() bool { return bob.call("ace_rooms", nil).at("rooms.#") == "1" })
+	bob.call("ace_rooms", object{"action": "accept", "room": "team"}, "state", "joining")
+	p.Eventually("bob is a member", func() bool { return bob.call("ace_rooms", nil).at("rooms.0.state") == "member" })
+	var last reply
+	for range 10 {
+		for _, a := range []agent{alice, bob} {
+			last = a.call("ace_send", with(textTo("team", "@all again"), "waitSeconds", 55), "state", "delivered")
+		}
+	}
+	if warning := last.at("loopWarning"); !strings.Contains(warning, "The room "+id) {
+		t.Errorf("the warning is %q", warning)
+	}
+	for _, command := range []string{"status", "doctor"} {
+		if r := p.Try("--as", "bob", command); !strings.Contains(r.Out+r.Err, "in the room team 10 times") {
+			t.Errorf("ace %s: %+v", command, r)
+		}
+	}
+}
