@@ -31,6 +31,12 @@ func (a *App) sender() (policy.Sender, error) {
 	return policy.Owner, nil
 }
 
+// RunByOwner reports whether neither an agent nor a handler runs this process.
+func (a *App) RunByOwner() bool {
+	sender, err := a.sender()
+	return err == nil && sender == policy.Owner
+}
+
 // Sender returns who writes the session's messages.
 func (s *Session) Sender() (policy.Sender, error) {
 	if s.forAgent.Load() {
@@ -53,7 +59,13 @@ func (s *Session) ServeAgent() {
 
 // replyChains returns the long chains of automatic replies; see [core.ReplyChain].
 func (s *Session) replyChains(ctx context.Context) ([]core.ReplyChain, error) {
-	return s.Endpoint().ReplyChains(ctx)
+	chains, err := s.Endpoint().ReplyChains(ctx)
+	for i, c := range chains {
+		if c.Peer == s.ACEID() {
+			chains[i].PeerName = "another of your agents"
+		}
+	}
+	return chains, err
 }
 
 // chainFinding states a chain for the owner.

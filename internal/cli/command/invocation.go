@@ -62,7 +62,7 @@ func NewInvocation(o IO) *Invocation {
 func (a *Invocation) Context() context.Context { return a.ctx }
 
 func (a *Invocation) promptPassphrase(ctx context.Context, identity string) ([]byte, error) {
-	if !a.Interactive() {
+	if !a.CanAskPassphrase() {
 		return nil, app.NeedsPassphrase(identity)
 	}
 	return a.AskPassphrase(ctx, "Passphrase of "+identity)
@@ -70,7 +70,7 @@ func (a *Invocation) promptPassphrase(ctx context.Context, identity string) ([]b
 
 // offerUnlock avoids the word "passphrase", which scripts wait for before they type.
 func (a *Invocation) offerUnlock(commandLine string) {
-	if a.Interactive() {
+	if a.CanAskPassphrase() {
 		a.Say("to be asked only once per login, run %s", commandLine)
 	}
 }

@@ -32,6 +32,10 @@ type IO struct {
 	Unsetenv func(string)
 	// Password reads one line from the terminal without showing it.
 	Password func(context.Context) ([]byte, error)
+	// TerminalFree reports whether Password can be used although In is a pipe or a file: the
+	// process runs in the foreground of the terminal Err, which no other program is reading.
+	// It is nil if another program is known to drive the command.
+	TerminalFree func() bool
 	// Now returns Unix seconds.
 	Now func() int64
 
@@ -46,14 +50,15 @@ type IO struct {
 func System() IO {
 	o := IO{
 		In: os.Stdin, Out: os.Stdout, Err: os.Stderr,
-		InTTY:    term.IsTerminal(int(os.Stdin.Fd())),
-		OutTTY:   term.IsTerminal(int(os.Stdout.Fd())),
-		ErrTTY:   term.IsTerminal(int(os.Stderr.Fd())),
-		Getenv:   os.LookupEnv,
-		Environ:  os.Environ,
-		Unsetenv: func(name string) { os.Unsetenv(name) },
-		Password: readPassword,
-		Now:      failpoint.Clock(func() int64 { return time.Now().Unix() }),
+		InTTY:        term.IsTerminal(int(os.Stdin.Fd())),
+		OutTTY:       term.IsTerminal(int(os.Stdout.Fd())),
+		ErrTTY:       term.IsTerminal(int(os.Stderr.Fd())),
+		Getenv:       os.LookupEnv,
+		Environ:      os.Environ,
+		Unsetenv:     func(name string) { os.Unsetenv(name) },
+		Password:     readPassword,
+		TerminalFree: terminalFree,
+		Now:          failpoint.Clock(func() int64 { return time.Now().Unix() }),
 	}
 	if o.OutTTY {
 		o.Columns, _, _ = term.GetSize(int(os.Stdout.Fd()))
@@ -69,10 +74,18 @@ func System() IO {
 	return o
 }
 
-// readPassword reads a line without echo. It restores the terminal if ctx is
-// cancelled.
+// readPassword reads a line without echo, from the controlling terminal if standard input
+// is not a terminal. It restores the terminal if ctx is cancelled.
 func readPassword(ctx context.Context) ([]byte, error) {
 	fd := int(os.Stdin.Fd())
+	if !term.IsTerminal(fd) {
+		tty, err := os.Open("/dev/tty")
+		if err != nil {
+			return nil, err
+		}
+		defer tty.Close()
+		fd = int(tty.Fd())
+	}
 	before, err := term.GetState(fd)
 	if err != nil {
 		return nil, err

@@ -234,7 +234,7 @@ func backupPassphrase(ctx context.Context, a *command.Invocation, s config.Passp
 	switch {
 	case s.Given():
 		return s.Read(ctx, a.Options.Process)
-	case !a.Interactive():
+	case !a.CanAskPassphrase():
 		return nil, command.Declined("the backup's passphrase is required", "use --backup-passphrase-file, --backup-passphrase-fd or --backup-passphrase-command")
 	case fresh:
 		pass, err = a.AskNewPassphrase(ctx, "the backup")
