@@ -17,6 +17,7 @@ type Message struct {
 	MessageID  string
 	From       string
 	PeerName   string
+	FromAgent  string // the name of the own agent that wrote it, or ""
 	Type       string
 	ThreadID   string
 	InReplyTo  string     // the outgoing message that this one answers, or ""; see [Message.Reply]

@@ -26,5 +26,6 @@ func linkedMessageOf(tx *store.Tx, s store.Message, name string) (Message, error
 	m, malformed := messageOf(s, name)
 	place, err := tx.PlaceOf(s.Peer, s.MessageID, s.ThreadID, store.FromPeer)
 	m.InReplyTo, m.RoomID, m.Room = place.InReplyTo, place.RoomID, place.Room
+	m.FromAgent = place.FromAgent
 	return m, cmp.Or(malformed, err)
 }

@@ -21,6 +21,9 @@ func (m Mail) RoomID() string {
 type Place struct {
 	RoomID, Room string // the room's ID and local name; "" unless the message is a post
 	InReplyTo    string // the ID of the message that it answers, or ""
+	// ToAgent is set only for a message between own agents. FromAgent is "" if the owner or
+	// an agent without a name wrote it.
+	FromAgent, ToAgent string
 }
 
 // PlaceOf returns the room of a stored message, and the message that it answers. A post can
@@ -28,6 +31,12 @@ type Place struct {
 func (tx *Tx) PlaceOf(peer, messageID, threadID string, author Side) (p Place, err error) {
 	post, claimsPost := threadid.ParsePost(threadID)
 	if !claimsPost {
+		if author == FromPeer && threadID != "" { // every message between own agents has a thread
+			if _, err := tx.get("SELECT iif(author = '-', '', author), agent FROM agent_mail WHERE message_id = ? AND peer = ? AND author <> ''",
+				[]any{messageID, peer}, &p.FromAgent, &p.ToAgent); err != nil {
+				return p, err
+			}
+		}
 		if p.InReplyTo, err = tx.ownInReplyTo(peer, messageID, threadID); err != nil || p.InReplyTo != "" {
 			return p, err
 		}

@@ -12,11 +12,14 @@ import (
 )
 
 // CommandLine returns an ace command for a hint. It uses the data folder and
-// configuration of this App, and acts as the named identity unless name is "".
+// configuration of this App, and acts as the named identity unless name is "". It omits
+// a flag whose variable has the same value.
 func (a *App) CommandLine(name, args string) string {
 	line := "ace"
-	for _, flag := range [...]struct{ name, value string }{{"home", a.Options.Home}, {"config", a.Options.ConfigFile}, {"as", name}} {
-		if flag.value != "" {
+	for _, flag := range [...]struct{ name, value, variable string }{
+		{"home", a.Options.Home, "ACE_HOME"}, {"config", a.Options.ConfigFile, "ACE_CONFIG"}, {"as", name, ""},
+	} {
+		if flag.value != "" && (flag.variable == "" || flag.value != a.Options.Process.Env(flag.variable)) {
 			line += " --" + flag.name + " " + view.ShellQuote(flag.value)
 		}
 	}

@@ -115,6 +115,7 @@ var causeHints = []struct {
 	{keystore.ErrReplaced, "run the command again to sign with the new key"},
 	{kel.ErrDelegationEnded, "if the clock is correct, create a new signing key: ace identity delegate"},
 	{delivery.ErrClockBehind, SetClock},
+	{delivery.ErrOtherContent, "nothing was queued; give a new message a new request ID, or repeat the first message unchanged to get its result"},
 	{keystore.ErrUnsettled, "run ace publish to check the identity against its relay; if the relay is gone, run ace identity recover with the next root"},
 	{keystore.ErrLogChanged, "this command changed nothing; check what the other process did with ace identity log, then try again"},
 	{store.ErrNewer, "update ace, or use the version that wrote this store; this version cannot open it"},

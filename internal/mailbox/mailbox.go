@@ -107,7 +107,7 @@ func (b *Mailbox) read(tx *store.Tx, list []Message, row store.Mail, match match
 	if err != nil || !match.state(m) {
 		return list, err
 	}
-	if err := m.readPlace(tx); err != nil {
+	if err := m.readPlace(tx); err != nil || !match.agent(m) {
 		return list, err
 	}
 	if !m.Outgoing && !m.Handled {
@@ -118,6 +118,7 @@ func (b *Mailbox) read(tx *store.Tx, list []Message, row store.Mail, match match
 		m.HandlerError = handling.LastError
 	}
 	m.Peer, err = readPeer(tx, m.Peer.ID)
+	m.Peer.Own = m.toAgent != ""
 	return append(list, m), err
 }
 

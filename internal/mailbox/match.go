@@ -64,7 +64,12 @@ func (f matcher) header(m Message) bool {
 // state checks the condition for which a post needs its copies.
 func (f matcher) state(m Message) bool { return f.State == "" || f.State == m.State }
 
-// message checks the remaining conditions, except the state.
+// agent checks the condition for which a message needs its place.
+func (f matcher) agent(m Message) bool {
+	return f.Agent == "" || f.Agent == m.FromAgent || !f.Received && f.Agent == m.toAgent
+}
+
+// message checks the remaining conditions, except the state and the agent.
 func (f matcher) message(m Message) bool {
 	switch {
 	case f.Thread != "" && f.Thread != m.ThreadID, f.Unhandled && m.Handled, f.Damaged && !m.Damaged,

@@ -6,6 +6,18 @@ import "github.com/ace-toolkit/ace/core"
 func (m Message) Received() core.Message {
 	return core.Message{
 		MessageID: m.MessageID, From: m.Peer.ID, PeerName: m.Peer.Petname, Type: m.Type, ThreadID: m.ThreadID, InReplyTo: m.InReplyTo,
-		Body: m.Body, SentAt: m.SentAt, ReceivedAt: m.At, Handled: m.Handled, Damaged: m.Damaged, RoomID: m.Room.ID, Room: m.Room.Name,
+		Body: m.Body, SentAt: m.SentAt, ReceivedAt: m.At, Handled: m.Handled, Damaged: m.Damaged,
+		FromAgent: m.FromAgent, RoomID: m.Room.ID, Room: m.Room.Name,
 	}
+}
+
+// AuthorName returns the name of the sender of a message that is not outgoing.
+func (m Message) AuthorName() string {
+	switch {
+	case m.FromAgent != "":
+		return "+" + m.FromAgent
+	case m.Peer.Own:
+		return "you"
+	}
+	return m.Peer.Name()
 }

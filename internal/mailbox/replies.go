@@ -17,6 +17,7 @@ func (m Message) side() store.Side {
 func (m *Message) readPlace(tx *store.Tx) error {
 	place, err := tx.PlaceOf(m.Peer.ID, m.MessageID, m.ThreadID, m.side())
 	m.InReplyTo, m.Room = place.InReplyTo, Room{place.RoomID, place.Room}
+	m.FromAgent, m.toAgent = place.FromAgent, place.ToAgent
 	return err
 }
 

@@ -34,11 +34,14 @@ type Peer struct {
 	ID      string
 	Petname string // chosen by the owner, or ""
 	Handle  string // "@bob@relay.example" if it was resolved to this ID, or ""
+	Own     bool   // the ID is the identity's own; set only in a message
 }
 
 // Name returns the petname, else the handle, else the start of the ID.
 func (p Peer) Name() string {
 	switch {
+	case p.Own:
+		return "your agents"
 	case p.Petname != "":
 		return p.Petname
 	case p.Handle != "":
@@ -66,7 +69,8 @@ type Message struct {
 	Unread    bool  // received and not yet seen
 
 	// Received messages only.
-	SentAt       int64 // the sender's timestamp
+	FromAgent    string // the own agent that wrote it, or ""
+	SentAt       int64  // the sender's timestamp
 	Handled      bool
 	HandlerError string // the last failure of a handler, or ""
 
@@ -75,7 +79,8 @@ type Message struct {
 	RemoteCode, LastError, Reason string
 	Copies                        []Copy // of a post; State is that of the copy that has come least far
 
-	merged bool // the message is in the conversation without a thread, although it has one
+	toAgent string // the recipient of a message between own agents
+	merged  bool   // the message is in the conversation without a thread, although it has one
 }
 
 // Key returns the conversation that m belongs to.
@@ -114,6 +119,7 @@ type Conversation struct {
 type Filter struct {
 	Folder         Folder // "": Inbox for conversations, Inbox and Archive for messages
 	Peer           string // a room's address, or an ACE ID, which also selects the peer's posts
+	Agent          string // an own agent that wrote the message or, unless Received is set, that it is for
 	Private        bool   // no posts
 	Type           string // full type name
 	Thread         string // full thread ID

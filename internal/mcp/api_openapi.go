@@ -176,7 +176,7 @@ func resultSchemas() object {
 		"Result":   record(common, nil),
 		"Failure":  failed,
 		"Event":    event,
-		"Identity": record(common+"aceId:string handle:string? relay:string contact:string pendingMessages:integer awaitingApproval:integer contactRequests:integer keyExpiresAt:integer?", nil),
+		"Identity": record(common+"aceId:string agent?:string? handle:string? relay:string contact:string pendingMessages:integer awaitingApproval:integer contactRequests:integer keyExpiresAt:integer?", nil),
 		"Outgoing": record(common+outgoing+"acked?:boolean", nil),
 		"Message": record(names+"messageId:string direction:string type:string threadId:string? inReplyTo:string? body:object? "+
 			"room?:string roomId?:string members?:object "+

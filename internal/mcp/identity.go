@@ -28,6 +28,7 @@ func (c *call) identity(ctx context.Context) (result, error) {
 		"aceId": status.ACEID, "handle": view.OrNull(status.Handle), "relay": status.Relay, "contact": status.Contact,
 		"pendingMessages": status.OutboxPending, "awaitingApproval": status.Held, "contactRequests": status.Requests,
 		"keyExpiresAt": view.TimeOrNull(status.UsableUntil), "filesFolder": view.OrNull(c.options.Files),
+		"agent": view.OrNull(c.session.Agent(ctx).Name()),
 	}
 	if status.UsableUntil != 0 && status.UsableUntil-c.session.Now() < app.KeyEndsSoon {
 		members["warning"] = "messaging stops when the signing key expires at keyExpiresAt; ask the owner to run ace identity delegate"

@@ -45,10 +45,13 @@ func (c *call) inboxFilter(ctx context.Context) (f store.MessageFilter, err erro
 	return f, err
 }
 
-// filterSource resolves an optional argument that names a peer or a room.
+// filterSource resolves an optional argument that names a peer, a room or an own agent.
 func (c *call) filterSource(ctx context.Context, argument string) (string, error) {
 	if !c.args.has(argument) {
 		return "", nil
+	}
+	if c.peers.OwnAgent(ctx, c.args.text(argument)) != "" {
+		return c.endpoint.ACEID(), nil
 	}
 	return c.peers.ResolveSource(ctx, c.args.text(argument))
 }
@@ -56,7 +59,7 @@ func (c *call) filterSource(ctx context.Context, argument string) (string, error
 // walkInbox calls hit for the received messages behind a position, until hit fails.
 // Their positions are those of the inbox, not of the mailbox.
 func (c *call) walkInbox(ctx context.Context, f store.MessageFilter, behind mailbox.Position, hit func(mailbox.Message) error) error {
-	next := c.news.NextReceived
+	next, author := c.news.NextReceived, c.peers.OwnAgent(ctx, c.args.text("from"))
 	if _, inRoom := room.ParseAddress(f.Peer); f.Unhandled && !inRoom { // a post that wakes nobody must not end a wait
 		next = c.news.NextWaiting
 	}
@@ -66,7 +69,15 @@ func (c *call) walkInbox(ctx context.Context, f store.MessageFilter, behind mail
 			return err
 		}
 		behind = mailbox.Position(position)
-		if own, err := c.session.Agent(ctx).Take(ctx, agents.Mail{Peer: stored.Peer, MessageID: stored.MessageID}); err != nil {
+		mail := agents.Mail{Peer: stored.Peer, MessageID: stored.MessageID}
+		if author != "" {
+			if labels, err := c.session.Agents().Labels(ctx, mail); err != nil {
+				return err
+			} else if labels[mail].Author != author {
+				continue
+			}
+		}
+		if own, err := c.session.Agent(ctx).Take(ctx, mail); err != nil {
 			return err
 		} else if !own {
 			continue
@@ -127,10 +138,14 @@ func (c *call) ack(ctx context.Context) (result, error) {
 	var messages []news.Received
 	for _, item := range c.args.value("messages").Items() {
 		m := arguments{item}
-		if err := c.mustGet(ctx, agents.Mail{Peer: m.text("from"), MessageID: m.text("messageId")}); err != nil {
+		from := m.text("from")
+		if c.peers.OwnAgent(ctx, from) != "" {
+			from = c.endpoint.ACEID()
+		}
+		if err := c.mustGet(ctx, agents.Mail{Peer: from, MessageID: m.text("messageId")}); err != nil {
 			return result{}, err
 		}
-		messages = append(messages, news.Received{From: m.text("from"), MessageID: m.text("messageId")})
+		messages = append(messages, news.Received{From: from, MessageID: m.text("messageId")})
 	}
 	if len(messages) == 1 {
 		c.peer, c.messageID = messages[0].From, messages[0].MessageID

@@ -91,6 +91,9 @@ func (c *call) mailFilter(ctx context.Context) (f mailbox.Filter, warnings []str
 	}
 	given, err := c.inboxFilter(ctx)
 	f.Peer, f.Type, f.Thread = cmp.Or(given.Peer, f.Peer), cmp.Or(given.Type, f.Type), cmp.Or(given.ThreadID, f.Thread)
+	if given.Peer != "" {
+		f.Agent = c.peers.OwnAgent(ctx, c.args.text("from"))
+	}
 	f.Folder = cmp.Or(f.Folder, mailbox.All)
 	return f, warnings, err
 }

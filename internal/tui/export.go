@@ -59,7 +59,7 @@ func exportText(msg mailbox.Message) string {
 func (m *model) showPlain(msg mailbox.Message) {
 	title := "Your message to " + msg.Peer.Name()
 	if !msg.Outgoing {
-		title = "Untrusted text from " + msg.Peer.Name()
+		title = "Untrusted text from " + msg.AuthorName()
 	}
 	doc := draw.Paragraph(theme.Content, exportText(msg))
 	if m.options.Linear {

@@ -187,7 +187,7 @@ func author(msg mailbox.Message) (string, theme.Role) {
 	if msg.Outgoing {
 		return "you", theme.Title
 	}
-	return msg.Peer.Name(), theme.Peer
+	return msg.AuthorName(), theme.Peer
 }
 
 // quoted puts the bar of a message's author in front of its content.

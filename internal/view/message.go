@@ -28,6 +28,8 @@ type MessageResult struct {
 	// Damaged says that the stored body does not open; it is null then.
 	Damaged   bool          `json:"damaged"`
 	Untrusted BodyUntrusted `json:"untrusted"`
+
+	fromAgent string // the own agent that wrote it, or ""
 }
 
 // RoomFields are the members that a result has only for a post in a room.
@@ -45,7 +47,12 @@ func (f RoomFields) In(author string) string {
 }
 
 // Author shows who wrote the message, and in which room.
-func (r MessageResult) Author(p *Page) string { return r.In(p.Peer(r.From, r.PeerName)) }
+func (r MessageResult) Author(p *Page) string {
+	if r.fromAgent != "" && p.TTY {
+		return "+" + r.fromAgent
+	}
+	return r.In(p.Peer(r.From, r.PeerName))
+}
 
 type BodyUntrusted struct {
 	ThreadID *string         `json:"thread_id"`
@@ -56,7 +63,7 @@ func NewMessageResult(m core.Message) MessageResult {
 	return MessageResult{
 		MessageID: m.MessageID, From: m.From, PeerName: OrNull(m.PeerName), Type: m.Type, State: core.StateReceived,
 		SentAt: m.SentAt, ReceivedAt: m.ReceivedAt, Read: m.Handled, InReplyTo: OrNull(m.InReplyTo), RoomFields: RoomFields{m.Room, m.RoomID},
-		Damaged: m.Damaged, Untrusted: BodyUntrusted{OrNull(m.ThreadID), m.Body.Canonical()},
+		Damaged: m.Damaged, Untrusted: BodyUntrusted{OrNull(m.ThreadID), m.Body.Canonical()}, fromAgent: m.FromAgent,
 	}
 }
 
@@ -85,7 +92,11 @@ func (r PrunedResult) Render(p *Page) { p.Line("removed %s", Count(int(r.Removed
 
 func (r MessageResult) Render(p *Page) {
 	p.Row("message", r.MessageID)
-	p.Row("from", p.PeerFull(r.From, r.PeerName))
+	if r.fromAgent != "" {
+		p.Row("from", "+"+r.fromAgent)
+	} else {
+		p.Row("from", p.PeerFull(r.From, r.PeerName))
+	}
 	if r.Room != "" {
 		p.Row("room", termtext.Line(r.Room))
 	}

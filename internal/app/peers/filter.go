@@ -7,6 +7,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/agents"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/room"
@@ -26,7 +27,9 @@ func (s *Service) ParseFilter(ctx context.Context, text string) (f mailbox.Filte
 // ResolveFilter replaces the typed peer, type and thread of f with their full forms.
 // An unknown type is only a warning, because messages outlive their profile.
 func (s *Service) ResolveFilter(ctx context.Context, f mailbox.Filter) (_ mailbox.Filter, warnings []string, err error) {
-	if f.Peer, err = s.resolveOffline(ctx, f.Peer); err != nil {
+	if f.Agent = s.OwnAgent(ctx, f.Peer); f.Agent != "" {
+		f.Peer = s.ACEID()
+	} else if f.Peer, err = s.resolveOffline(ctx, f.Peer); err != nil {
 		return f, nil, err
 	}
 	if f.Thread, err = s.Mailbox().ResolveThreadLabel(ctx, f.Thread); err != nil || f.Type == "" {
@@ -48,6 +51,15 @@ func (s *Service) ResolveFilter(ctx context.Context, f mailbox.Filter) (_ mailbo
 		warnings = append(warnings, apperr.NewReport(err, "").Message)
 	}
 	return f, warnings, nil
+}
+
+// OwnAgent returns NAME if typed is +NAME and names no contact, and otherwise "".
+func (s *Service) OwnAgent(ctx context.Context, typed string) string {
+	peer, name, addressed := s.CutAgent(ctx, typed)
+	if name, err := agents.ParseName(name); addressed && peer == "" && err == nil {
+		return name
+	}
+	return ""
 }
 
 // ResolveSource is [Service.Resolve] for a filter, where a room can stand for a peer.

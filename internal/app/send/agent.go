@@ -3,9 +3,12 @@ package send
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/peers"
@@ -62,7 +65,13 @@ func (s *Sender) deliverOwn(ctx context.Context, r Request, known config.Vocabul
 		}
 		return s.Agents().Deliver(tx, from, r.agent, m)
 	})
-	if errors.Is(err, fault.UnknownPeer) {
+	if held, ok := errors.AsType[*policy.NeedsApproval](err); ok {
+		step := "ask the owner to send it, or to change the policy"
+		if held.Secret != "" {
+			step = "leave the secret out, or ask the owner to send it"
+		}
+		err = apperr.Hintf(err, "nothing was delivered, because a message between your own agents cannot wait for approval; %s", step)
+	} else if errors.Is(err, fault.UnknownPeer) {
 		err = apperr.Hintf(err, "address an agent as +NAME; ace agent list shows the names")
 	}
 	if err != nil {
@@ -70,7 +79,8 @@ func (s *Sender) deliverOwn(ctx context.Context, r Request, known config.Vocabul
 	}
 	out, err := s.ownMessage(context.WithoutCancel(ctx), m.ID)
 	if err == nil && (out.Type != r.Type || !out.Body.Equal(r.Body)) {
-		return core.Outgoing{}, fault.New(fault.InvalidArgument, "the request ID %.80q was used for another message", r.RequestID)
+		return core.Outgoing{}, fault.Wrap(fault.InvalidArgument,
+			fmt.Errorf("the request ID %.80q was already used for message %s, which has %w", r.RequestID, m.ID, delivery.ErrOtherContent))
 	}
 	out.RequestID = r.RequestID
 	return out, err

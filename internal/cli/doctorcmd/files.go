@@ -111,7 +111,8 @@ func (c *checkup) reportForeignHome() bool {
 	if err != nil || ownerOf(info) == os.Geteuid() || ownerfile.CheckDir(dir) == nil {
 		return false
 	}
-	c.Options.Home = c.DataDir() // the other user's default differs
+	c.Options.Home = c.DataDir()                                                // the other user's default differs
+	c.Options.Process.Getenv = func(string) (string, bool) { return "", false } // and sudo drops the variables
 	c.add(severityProblem, "file_owner", "%s belongs to user %d, so nothing was checked.", dir, ownerOf(info)).
 		advise("run doctor as that user: sudo -u '#%d' %s", ownerOf(info), c.ace("doctor"))
 	return true

@@ -148,17 +148,25 @@ func runInboxList(ctx context.Context, a *command.Invocation, o inboxOptions) er
 	if err != nil {
 		return err
 	}
-	s, from, err := openWithPeer(ctx, a, o.from)
+	s, err := a.OpenLocal(ctx)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
+	from, agent := s.ACEID(), peers.Of(s).OwnAgent(ctx, o.from)
+	if o.from == "" {
+		from = ""
+	} else if agent == "" {
+		if from, err = peers.Of(s).ResolveSource(ctx, o.from); err != nil {
+			return err
+		}
+	}
 	f, warnings, err := peers.Of(s).ResolveFilter(ctx, typed)
 	if err != nil {
 		return app.AsUsage(err)
 	}
 	warn(a, warnings)
-	f.Peer = from
+	f.Peer, f.Agent = from, agent
 	if o.follow {
 		return follow(ctx, a, s, f, o)
 	}

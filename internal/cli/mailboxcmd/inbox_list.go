@@ -143,6 +143,7 @@ func (m inboxEntry) columns(p *view.Page) []string {
 
 // preview returns the last column. On a terminal it starts with the message's agents.
 func (m inboxEntry) preview(p *view.Page) string {
+	m.label.Author = "" // it has a column of its own
 	if label := m.label.String(); p.TTY && label != "" {
 		return "(" + label + ") " + preview(p, m.MessageResult)
 	}
