@@ -77,7 +77,7 @@ def exchange(team):
     create.wait()
     team.run("bot", "echo 'Build 412 passed.' > status")
     team.start("bot", HANDLER, "listening as")
-    question = team.run("ann", 'ace ask team "Is the build green?"')
+    question = team.run("ann", 'ace ask team "@bot Is the build green?"')
     team.run("bob", "ace room read team")
     transcript = team.run("ann", "ace room read team")
     return [("Carol's build server", ["bot$ " + HANDLER]), ("Ann's laptop", [*question, "", *transcript])]
