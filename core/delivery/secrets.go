@@ -1,6 +1,8 @@
 package delivery
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -72,14 +74,31 @@ func searchFile(ctx context.Context, s *store.Store, f store.File) secretSearch 
 			return "", err
 		}
 		defer blob.Close()
-		var search secretscan.Search
-		for part, found := int64(0), false; part < filepart.Count(f.Size) && !found && err == nil; part++ {
-			if err = context.Cause(ctx); err == nil {
-				err = blob.Use(part, func(data []byte) { found = search.Add(data) })
-			}
+		content := &blobReader{ctx: ctx, blob: blob, parts: filepart.Count(f.Size)}
+		found, member, err := secretscan.FirstInFile(content, f.Size)
+		if member != "" {
+			return describeSecret(found, fmt.Sprintf("%.200q in the archive", member)), err
 		}
-		return describeSecret(search.Finish(), "the file"), err
+		return describeSecret(found, "the file"), err
 	})
+}
+
+// blobReader reads the parts of a stored file in order.
+type blobReader struct {
+	ctx         context.Context
+	blob        *store.Blob
+	next, parts int64
+	unread      bytes.Buffer
+}
+
+func (r *blobReader) Read(p []byte) (int, error) {
+	if r.unread.Len() == 0 && r.next < r.parts {
+		if err := cmp.Or(context.Cause(r.ctx), r.blob.Use(r.next, func(data []byte) { r.unread.Write(data) })); err != nil {
+			return 0, err
+		}
+		r.next++
+	}
+	return r.unread.Read(p)
 }
 
 func describeSecret(f secretscan.Finding, place string) string {

@@ -11,16 +11,12 @@ import (
 type credential struct {
 	name  string
 	start []byte
-	rest  func() *regexp.Regexp // compiled when start is first seen
+	rest  func(text []byte) []byte // returns the value with which text continues, or nil
 }
 
 const (
 	alnum   = `[A-Za-z0-9]`
 	urlSafe = `[A-Za-z0-9_-]`
-	// gap is what may separate the lines of a key in a diff, a quotation or source code.
-	gap = `(?:[\s"'` + "`" + `+,>#*/-]|\\+[nrt]?)`
-	// pemBody requires content, so that code which only names the header does not match.
-	pemBody = gap + `+(?:[A-Z][A-Za-z-]+: [^\n\\]{1,80}` + gap + `+){0,3}` + base64 + `{40}`
 )
 
 // credentialIndex finds credentials by their first two bytes.
@@ -31,8 +27,8 @@ type credentialIndex struct {
 
 var credentials = sync.OnceValue(func() *credentialIndex {
 	x := new(credentialIndex)
-	x.add("a private key", `[A-Z0-9 ]{0,20}PRIVATE KEY(?: BLOCK)?-----`+pemBody, "-----BEGIN ")
-	x.add("a private key", `[23]: [a-z0-9-]+`+gap+`+Encryption: `, "PuTTY-User-Key-File-")
+	x.insert(credential{"a private key", []byte(pemBegin), pemKey})
+	x.add("a private key", `[23]: [a-z0-9-]+[^\n]*\n?[^\n]*Encryption: `, "PuTTY-User-Key-File-")
 	x.add("a private key", `[0-9A-Z]{58}`, "AGE-SECRET-KEY-1")
 	x.add("an AWS access key", `[A-Z0-9]{16}\b`, "AKIA", "ASIA")
 	x.add("an AWS secret key", `[\s"'\\]*[:=][\s"'\\]*`+base64+`{40}`, "aws_secret_access_key", "AWS_SECRET_ACCESS_KEY", "SecretAccessKey")
@@ -64,7 +60,7 @@ var credentials = sync.OnceValue(func() *credentialIndex {
 	x.add("a JSON Web Token", urlSafe+`{10,}\.eyJ`+urlSafe+`{10,}\.`+urlSafe+`{20}`, "eyJ")
 	for _, s := range signatures().all {
 		if s.kind != RegistrationCode { // an operator hands it to others
-			x.insert(credential{s.kind.String(), s.start, s.rest})
+			x.insert(credential{s.kind.String(), s.start, finder(s.rest)})
 		}
 	}
 	return x
@@ -73,8 +69,13 @@ var credentials = sync.OnceValue(func() *credentialIndex {
 func (x *credentialIndex) add(name, rest string, starts ...string) {
 	pattern := sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile("^" + rest) })
 	for _, start := range starts {
-		x.insert(credential{name, []byte(start), pattern})
+		x.insert(credential{name, []byte(start), finder(pattern)})
 	}
+}
+
+// finder adapts a pattern, which is compiled when its literal is first seen.
+func finder(pattern func() *regexp.Regexp) func([]byte) []byte {
+	return func(text []byte) []byte { return pattern().Find(text) }
 }
 
 func (x *credentialIndex) insert(c credential) {
@@ -92,10 +93,10 @@ func (x *credentialIndex) find(data []byte, from, to int) (name string, at int) 
 		}
 		text := data[at:min(len(data), at+credentialReach)]
 		for _, c := range x.byFirst[text[0]] {
-			if !bytes.HasPrefix(text, c.start) || len(c.start) < minStart && continuesWord(data[:at]) {
+			if !bytes.HasPrefix(text, c.start) {
 				continue
 			}
-			if rest := c.rest().Find(text[len(c.start):]); rest != nil && !isPlaceholder(rest) {
+			if rest := c.rest(text[len(c.start):]); rest != nil && !isPlaceholder(rest) && (len(c.start) >= minStart || !continuesWord(data[:at])) {
 				return c.name, at
 			}
 		}
@@ -104,15 +105,22 @@ func (x *credentialIndex) find(data []byte, from, to int) (name string, at int) 
 }
 
 // continuesWord reports whether before ends inside a word or encoded data, where a short
-// literal occurs randomly. An escape such as \n ends a word.
+// literal occurs randomly. An escape sequence ends a word.
 func continuesWord(before []byte) bool {
 	n := len(before)
-	if n == 0 || n > 1 && before[n-2] == '\\' {
+	if n == 0 {
 		return false
 	}
 	last := before[n-1]
-	return last >= '0' && last <= '9' || last|0x20 >= 'a' && last|0x20 <= 'z'
+	return isAlnum(last) && !trailingEscape().Match(before[max(0, n-lookBehind):])
 }
+
+// trailingEscape matches an escape of a string literal, a URL or a terminal at the end of a text.
+var trailingEscape = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?:\\(?:.|x[[:xdigit:]]{2}|u[[:xdigit:]]{4})|%(?:25)?[[:xdigit:]]{2}|\[[0-9;:]*[mK])$`)
+})
+
+func isAlnum(b byte) bool { return b >= '0' && b <= '9' || b|0x20 >= 'a' && b|0x20 <= 'z' }
 
 // isPlaceholder reports whether a value is written as documentation writes one.
 func isPlaceholder(value []byte) bool {

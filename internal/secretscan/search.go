@@ -6,7 +6,7 @@ const (
 	// credentialReach is how many bytes a credential may take until it is recognised.
 	credentialReach = 4096
 	// lookBehind is how many bytes before a credential decide whether it starts a word.
-	lookBehind = 2
+	lookBehind = 32
 )
 
 // Finding says what kind of secret a text has, and where. It has no part of the secret.
