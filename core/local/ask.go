@@ -9,8 +9,9 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/send"
 )
 
-// Ask queues m as a question and calls [Endpoint.AwaitAnswer]. The question gets a new
-// thread unless m has one. Repeating m.RequestID waits for the first question's answer.
+// Ask queues m as a question and calls [Endpoint.AwaitAnswer]. Unless it is part of a
+// trade or a task, the question gets a new thread, and m.ThreadID may name that of an earlier
+// question that it follows. Repeating m.RequestID waits for the first question's answer.
 // question has an ID once it is queued, even if err is not nil.
 //
 // Codes: those of [core.Endpoint.Enqueue] and [Endpoint.AwaitAnswer].

@@ -42,6 +42,24 @@ func NewQuestion(agent string) string {
 	return "+" + agent + "/" + NewQuestion("")
 }
 
+// NewFollowUp returns a new thread ID for a question that follows the one in a thread. It is
+// in the same [Series]. It reports false if the thread is not that of a question.
+func NewFollowUp(id string) (followUp string, ok bool) {
+	if Series(id) == "" {
+		return "", false
+	}
+	return Series(id) + random(randomBytes/2), true
+}
+
+// Series returns the prefix that a question's thread ID shares with those of its follow-ups,
+// which ends after half of the random digits. It returns "" for any other thread.
+func Series(id string) string {
+	if t, _ := Parse(id); !t.Question {
+		return ""
+	}
+	return id[:len(id)-randomBytes]
+}
+
 // NewAddressed returns a new thread ID for a message to an agent.
 func NewAddressed(agent string) string { return "+" + agent + "/" + random(randomBytes) }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/threadid"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -110,9 +111,26 @@ func (r *Request) chooseThread() {
 	}
 }
 
+// chooseFollowUp gives a question that names a thread one of its own, because the answers to
+// two questions in one thread cannot be told apart. A trade or a task has turns instead.
+func (r *Request) chooseFollowUp() error {
+	if _, toRoom := room.ParseAddress(r.To); toRoom || !r.Question || r.ThreadID == "" || r.opened || app.NeedsThread(r.Type) {
+		return nil
+	}
+	followUp, ok := threadid.NewFollowUp(r.ThreadID)
+	if !ok {
+		return apperr.Hintf(apperr.Usagef("a question can follow only another question, and %.80q is not the thread of one", r.ThreadID), "omit the thread")
+	}
+	r.ThreadID, r.opened = followUp, true
+	return nil
+}
+
 // checkThread generates a thread ID for an rfq or invite that has none. Every other
 // commerce or task message needs an existing thread.
 func (r *Request) checkThread() error {
+	if err := r.chooseFollowUp(); err != nil {
+		return err
+	}
 	switch r.chooseThread(); {
 	case r.ThreadID != "" && !wire.IsThreadID(r.ThreadID):
 		return apperr.Usagef("--thread must be at most %d characters, without control characters", wire.MaxThreadIDLength)

@@ -30,7 +30,8 @@ type Request struct {
 	Expire time.Duration
 	// File, if not nil, is sent instead of Type and Body; see [files.Service.Stage].
 	File *core.StagedFile
-	// Question opens a thread for the answer, unless ThreadID is set; see package ask.
+	// Question opens a thread for the answer; see package ask. ThreadID is then that of the
+	// question that it follows, or that of its trade or task.
 	Question bool
 	// Answers is the message that this one replies to. It selects the thread, unless
 	// ThreadID is set.

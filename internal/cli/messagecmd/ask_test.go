@@ -43,7 +43,7 @@ func TestAskPrintsOnlyItsAnswer(t *testing.T) {
 	}
 	followUp, id, same := askBob(p, "--thread", thread, "sure?")
 	p.Must("--as", "bob", "reply", id, "Sure.")
-	if out, _ := followUp(0); out != "Sure.\n" || same != thread {
+	if out, _ := followUp(0); out != "Sure.\n" || same == thread {
 		t.Errorf("the follow-up in %s printed %q", same, out)
 	}
 	if got := unhandledOfAlice(p); got != "unrelated" {
