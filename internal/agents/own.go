@@ -28,7 +28,7 @@ func (a *Agent) OwnMessageID(requestID string) string {
 func (r *Registry) Deliver(tx *feature.Tx, from *Agent, to string, m feature.Message) (err error) {
 	v := view{name: unnamed}
 	if from != nil {
-		if v, err = from.view(); err != nil {
+		if v, err = from.author(tx); err != nil {
 			return err
 		}
 	}

@@ -10,10 +10,12 @@ import (
 
 // Add makes a name known, so that mail for it waits until the agent runs.
 func (r *Registry) Add(ctx context.Context, name string) error {
-	return r.db(ctx, true, func(tx SQL) error {
-		_, err := tx.Exec("INSERT INTO agent VALUES (?) ON CONFLICT DO NOTHING", name)
-		return err
-	})
+	return r.db(ctx, true, func(tx SQL) error { return addName(tx, name) })
+}
+
+func addName(tx SQL, name string) error {
+	_, err := tx.Exec("INSERT INTO agent VALUES (?) ON CONFLICT DO NOTHING", name)
+	return err
 }
 
 // Forget removes a name. Its mail and the answers that it awaits go to any agent.

@@ -36,7 +36,9 @@ type Instance struct {
 	Since   int64
 
 	id     string
-	client int // the commands below this process act as the instance; 0 for none
+	path   string   // of the locked file
+	types  []string // see [Agent.OnlyTypes]
+	client int      // the commands below this process act as the instance; 0 for none
 }
 
 // Kind says which other processes belong to an instance.
@@ -77,16 +79,26 @@ func (a *Agent) Join(ctx context.Context, kind Kind, command string, now int64) 
 	if err != nil {
 		return nil, err
 	}
-	if err := os.Rename(draft, path); err != nil {
+	if len(a.types) > 0 {
+		err = os.WriteFile(a.registry.typesFile(random), []byte(strings.Join(a.types, "\n")), 0o600)
+	}
+	if err == nil {
+		err = os.Rename(draft, path)
+	}
+	if err != nil {
 		return nil, fault.Wrap(fault.StorageFailed, errors.Join(err, lock.Release(), os.Remove(draft)))
 	}
 	a.joined.Store(&self)
 	return func() {
 		a.joined.Store(nil)
 		os.Remove(path) // otherwise the next reader deletes it
+		os.Remove(a.registry.typesFile(random))
 		lock.Release()
 	}, nil
 }
+
+// typesFile returns the file that lists the types of an instance. One that takes all has none.
+func (r *Registry) typesFile(random string) string { return filepath.Join(r.dir, random+".types") }
 
 // isSharedClient reports whether a process is the app server of Codex. It starts a server
 // and the hooks for each of its sessions, and nothing shows which belong together. Its
@@ -108,14 +120,33 @@ func (r *Registry) running() (list []Instance, err error) {
 		case err != nil:
 			return nil, err
 		case held && holder != nil:
-			client, _ := strconv.Atoi(parts[2]) // 0 is no client
-			list = append(list, Instance{Name: parts[0], PID: holder.PID, Command: holder.Command, Since: holder.Since, id: parts[1], client: client})
+			client, _ := strconv.Atoi(parts[2])            // 0 is no client
+			types, _ := os.ReadFile(r.typesFile(parts[3])) // without the list, mail waits for the agent
+			list = append(list, Instance{Name: parts[0], PID: holder.PID, Command: holder.Command, Since: holder.Since, id: parts[1], path: path, types: strings.Fields(string(types)), client: client})
 		case !held:
 			os.Remove(path) // no process uses the name again
+			os.Remove(r.typesFile(parts[3]))
 		}
 	}
 	slices.SortStableFunc(list, func(a, b Instance) int { return cmp.Or(cmp.Compare(a.Since, b.Since), cmp.Compare(a.PID, b.PID)) })
 	return list, nil
+}
+
+// TokenCommand returns the Command of the instances that a server runs for a token.
+func TokenCommand(token string) string { return "token " + token }
+
+// EndToken ends the instances of a revoked token, and with them its claims.
+func (r *Registry) EndToken(token string) error {
+	running, err := r.running()
+	for _, i := range running {
+		if i.Command != TokenCommand(token) {
+			continue
+		}
+		if failed := os.Remove(i.path); !errors.Is(failed, fs.ErrNotExist) {
+			err = cmp.Or(err, fault.Wrap(fault.StorageFailed, failed))
+		}
+	}
+	return err
 }
 
 // instanceAmong returns the ID of the instance as which the agent acts, or "" for none. A

@@ -34,7 +34,7 @@ func (a *Agent) queued(tx *feature.Tx, m feature.Message) error {
 		return err
 	case copied:
 	case a != nil:
-		if v, err = a.view(); err != nil {
+		if v, err = a.author(tx); err != nil {
 			return err
 		}
 	case IsAsking(tx.Context()):
@@ -49,6 +49,15 @@ func (a *Agent) queued(tx *feature.Tx, m feature.Message) error {
 	_, err = tx.Exec("INSERT OR REPLACE INTO agent_outgoing (message_id, peer, exchange, agent, instance) VALUES (?, ?, ?, ?, ?)",
 		m.ID, m.Peer, cmp.Or(threadid.Opens(m.ThreadID), threadid.Reply(m.ID)), v.name, v.instance)
 	return err
+}
+
+// author returns the view of an agent that writes a message. It makes the name known, because
+// the answers will wait for it.
+func (a *Agent) author(tx SQL) (view, error) {
+	if err := addName(tx, a.name); err != nil {
+		return view{}, err
+	}
+	return a.view()
 }
 
 // readAuthorOfPost sets v to the author of a post's earlier copy, and reports whether there
@@ -157,6 +166,13 @@ func addressee(tx *feature.Tx, m feature.Message) (agent, instance string, err e
 		return unnamed, "", nil
 	case answers: // the name in the thread is that of the peer's agent
 		return "", "", nil
+	}
+	if series := threadid.Series(m.ThreadID); series != "" { // a follow-up goes to the agent that has taken part
+		found, err := tx.Row("SELECT agent, instance FROM agent_outgoing WHERE peer = ?1 AND exchange > ?2 AND exchange < ?2 || 'g' AND +agent NOT IN ('', ?3) ORDER BY +seq DESC LIMIT 1",
+			[]any{m.Peer, series, unnamed}, &agent, &instance)
+		if err != nil || found {
+			return agent, instance, err
+		}
 	}
 	if known, err := isKnown(tx, t.Agent); err != nil || !known {
 		return "", "", err

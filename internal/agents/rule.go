@@ -68,8 +68,25 @@ func (v view) runs(instance string) bool {
 	return slices.ContainsFunc(v.running, func(i Instance) bool { return i.id == instance })
 }
 
+// isDeclined reports whether the agent that a message is for runs, and none of its instances
+// takes the message's type.
+func (v view) isDeclined(r route) (declined bool) {
+	for _, i := range v.running {
+		if i.Name != r.agent {
+			continue
+		}
+		if declined = len(i.types) > 0 && !slices.Contains(i.types, r.messageType); !declined {
+			break
+		}
+	}
+	return declined
+}
+
 // gets is the rule: it reports whether a message is the agent's, or free for it to claim.
 func (v view) gets(r route) bool {
+	if v.isDeclined(r) {
+		r.agent, r.instance = "", ""
+	}
 	switch {
 	case r.agent != "" && r.agent != v.name:
 		return false // it waits for its agent
@@ -104,7 +121,7 @@ func (a *Agent) claim(ctx context.Context, find func(SQL, view) ([]route, error)
 				}
 				if again = !write; write {
 					_, err = tx.Exec(`INSERT INTO agent_mail (message_id, peer, instance, holder) VALUES (?, ?, ?, ?)
-						ON CONFLICT DO UPDATE SET instance = excluded.instance, holder = excluded.holder`, r.MessageID, r.Peer, v.instance, v.name)
+						ON CONFLICT DO UPDATE SET instance = excluded.instance, holder = excluded.holder, agent = iif(agent = excluded.holder, agent, '')`, r.MessageID, r.Peer, v.instance, v.name)
 				}
 			}
 			return err

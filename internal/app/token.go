@@ -26,6 +26,9 @@ func (a *App) RevokeToken(id *Identity, name string) (token.Token, error) {
 	t, err := id.Tokens().Revoke(name, a.Now())
 	if err == nil {
 		a.warnUnaudited(core.NoteAudit(id.StorePath(), core.Note{At: a.Now(), Event: audit.TokenRevoked, Code: name}))
+		if err := a.AgentsOf(id).EndToken(t.Name); err != nil {
+			a.Warn("the token's agent keeps its claimed messages for up to five minutes: %v", err)
+		}
 	}
 	return t, AsUsage(err)
 }

@@ -78,7 +78,7 @@ func (s *Server) enter(ctx context.Context, caller token.Token) (c *consumer, do
 		cs.all[caller.SHA256] = c
 	}
 	join := func() (err error) {
-		c.leave, err = c.agent.Join(context.WithoutCancel(ctx), agents.Alone, "token "+caller.Name, s.session.Now())
+		c.leave, err = c.agent.Join(context.WithoutCancel(ctx), agents.Alone, agents.TokenCommand(caller.Name), s.session.Now())
 		return err
 	}
 	if c.leave == nil {
