@@ -7,7 +7,6 @@ import (
 
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -42,6 +41,9 @@ func (n *Node) ApproveEdited(ctx context.Context, messageID string, body wire.Va
 			return err
 		}
 		if e.State == store.Rejected { // the trigger reports only the approval of a waiting entry
+			if err := n.reopenFile(tx, *e); err != nil {
+				return err
+			}
 			if err := tx.AddNews(store.News{At: now, Kind: store.NewsApproved, Peer: e.Peer, MessageID: e.MessageID}); err != nil {
 				return err
 			}
@@ -72,8 +74,8 @@ func (n *Node) ApproveEdited(ctx context.Context, messageID string, body wire.Va
 }
 
 // CheckApprovable fails unless the owner can approve an entry at now. That is still possible
-// after the approval period, except for a message whose lifetime has ended, and for a file,
-// whose content the expiry deletes. Code: invalid_argument.
+// after the approval period, except for a message whose lifetime has ended. A file also
+// needs its copy; see [store.Tx.CanReopenFile]. Code: invalid_argument.
 func CheckApprovable(e store.OutboxEntry, now int64) error {
 	switch e = AsOf(e, now); {
 	case e.State == store.PendingApproval:
@@ -82,8 +84,6 @@ func CheckApprovable(e store.OutboxEntry, now int64) error {
 		return fault.New(fault.InvalidArgument, "message %s is not waiting for approval", e.MessageID)
 	case e.Deadline != 0 && now >= e.Deadline:
 		return fault.New(fault.InvalidArgument, "the lifetime of message %s has ended, so it must be written again", e.MessageID)
-	case e.Type == file.ID:
-		return fault.New(fault.InvalidArgument, "the approval period of file %s has expired, so it must be queued again", e.MessageID)
 	}
 	return nil
 }

@@ -145,7 +145,7 @@ func (n *Node) reopenFile(tx *store.Tx, e store.OutboxEntry) error {
 		return err
 	}
 	if f.State != transfer.Expired || !n.canReadCopy(f) {
-		return fault.New(fault.InvalidArgument, "message %s cannot be retried: the copy of its file is no longer stored", e.MessageID)
+		return fault.New(fault.InvalidArgument, "message %s cannot be queued again: the copy of its file is no longer stored", e.MessageID)
 	}
 	f.State, f.Setbacks = transfer.Next(f.State, transfer.Retried), 0
 	return tx.SaveFile(f)

@@ -85,7 +85,7 @@ func (tx *Tx) syncFile(e OutboxEntry) error {
 			(SELECT 1 FROM file WHERE message_id = ?1 AND +outgoing = 1 AND +state = 'open')`, e.MessageID)
 	case e.State == Expired && e.Abandoned:
 		return tx.stopFile(e.MessageID)
-	case e.State == Expired:
+	case e.State == Expired, e.Reason == "approval_expired": // the owner can still retry or approve it
 		return tx.endFile(e.MessageID, transfer.TimedOut)
 	}
 	return tx.endFile(e.MessageID, transfer.Settled)

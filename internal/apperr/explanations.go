@@ -76,7 +76,7 @@ func Explanations() []Explanation {
 		{"internal_error", "the relay had an internal error", "try again later"},
 		{ReasonDeniedByPolicy, "your policy refused an outgoing message or quarantined an incoming one", "check your [policy] rules (see ace help config); ace quarantine list shows incoming messages"},
 		{delivery.ReasonDenied, "you denied approval, so the message never left this machine", "send it again if that was a mistake"},
-		{delivery.ReasonApprovalExpired, "the message was not approved in time and never left this machine", "the owner can still run ace outbox approve, unless it is a file or its lifetime has ended; policy.approval_ttl sets the time limit"},
+		{delivery.ReasonApprovalExpired, "the message was not approved in time and never left this machine", "the owner can still run ace outbox approve, unless its lifetime has ended; policy.approval_ttl sets the time limit"},
 		{delivery.ReasonWithdrawn, "an agent withdrew the message before you decided, so it never left this machine", "send it again if it is still needed"},
 		{delivery.ReasonRevoked, "the message was abandoned because you ended the contact", "to write to the peer again, run ace connect PEER"},
 		{delivery.ReasonRevokedByPeer, "the message was abandoned because the peer ended the contact", "to ask for contact again, run ace connect PEER"},

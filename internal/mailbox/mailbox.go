@@ -38,6 +38,9 @@ func (b *Mailbox) Counts(ctx context.Context) (c Counts, err error) {
 		if c.Outbox, c.Approvals, err = tx.CountOutgoing(now); err != nil {
 			return err
 		}
+		if c.ExpiredHolds, err = countExpiredHolds(tx, now); err != nil {
+			return err
+		}
 		if c.Quarantine, err = tx.CountQuarantined(); err != nil {
 			return err
 		}

@@ -160,6 +160,7 @@ type Counts struct {
 	Inbox, Archive, Trash FolderCount
 	Outbox                int // queued or relayed
 	Approvals             int // outgoing messages that wait for the owner
+	ExpiredHolds          int // those that the owner can still approve after their approval period
 	Requests              int // contact requests
 	Quarantine            int
 }

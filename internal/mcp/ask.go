@@ -86,6 +86,9 @@ func (c *call) ask(ctx context.Context) (r result, err error) {
 
 // withoutAnswer tells the caller what to do about a question that has no answer.
 func (c *call) withoutAnswer(out core.Outgoing, open bool) string {
+	if !open && send.AwaitsOwner(out) {
+		return "The approval period has expired, but your owner can still approve the question; tell your owner. An answer would arrive in ace_inbox."
+	}
 	if !open {
 		return "The question is " + out.State + ", so do not wait for an answer."
 	}

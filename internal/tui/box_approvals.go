@@ -28,23 +28,27 @@ const (
 )
 
 func approvalsBox() *box {
-	count := func(t mailbox.Counts) int { return t.Approvals }
+	count := func(t mailbox.Counts) int { return t.Approvals + t.ExpiredHolds }
 	return &box{name: "Approvals", empty: "No message waits for your approval.", filters: true, list: listApprovals, count: count, urgent: true}
 }
 
-// listApprovals lists all held messages, oldest first. Approving from the top then sends
-// them in the order in which they were written.
+// listApprovals lists all held messages, oldest first, also after their approval period.
+// Approving from the top then sends them in the order in which they were written.
 func listApprovals(ctx context.Context, s *app.Session, q mailbox.Query) (entries []entry, more bool, err error) {
-	counts, err := s.Mailbox().Counts(ctx)
-	if err != nil || counts.Approvals == 0 {
+	holds, err := s.Mailbox().OpenHolds(ctx)
+	if err != nil || len(holds) == 0 {
 		return nil, false, err
+	}
+	open := map[string]bool{}
+	for _, e := range holds {
+		open[e.MessageID] = true
 	}
 	q.Filter.Sent, q.Filter.Folder = true, mailbox.All
 	err = s.Mailbox().Search(ctx, mailbox.Query{Filter: q.Filter}, func(msg mailbox.Message) error {
-		if msg.State == core.StatePendingApproval {
+		if isHeld(msg) || open[msg.MessageID] {
 			entries = append(entries, outgoing{msg})
 		}
-		if len(entries) == counts.Approvals {
+		if len(entries) == len(holds) {
 			return errEnough
 		}
 		return nil
@@ -61,7 +65,7 @@ func listApprovals(ctx context.Context, s *app.Session, q mailbox.Query) (entrie
 // to the given number of earlier messages.
 func outgoingDoc(ctx context.Context, s *app.Session, msg mailbox.Message, earlier int, now time.Time) (*draw.Doc, error) {
 	doc, err := reviewedDoc(ctx, s, msg, now)
-	if err != nil || msg.State != core.StatePendingApproval || msg.Damaged {
+	if err != nil || !awaitsOwner(msg) || msg.Damaged {
 		return doc, err
 	}
 	if !app.NeedsThread(msg.Type) {
@@ -94,7 +98,10 @@ func reviewedDoc(ctx context.Context, s *app.Session, msg mailbox.Message, now t
 	if out.State == core.StatePendingApproval && out.Reason == delivery.ReasonOverBudget {
 		doc.Text(theme.Warn, "! Agents and handlers have used up the policy's budget.")
 	}
-	if out.State == core.StatePendingApproval && out.Secret != "" {
+	if out.Reason == delivery.ReasonApprovalExpired {
+		doc.Text(theme.Warn, "! The approval period has expired, but you can still approve or deny this.")
+	}
+	if send.AwaitsOwner(out) && out.Secret != "" {
 		doc.Text(theme.Warn, "! There is "+out.Secret+".")
 	}
 	original, _ := send.HeldText(msg.Type, review.Original)
@@ -126,6 +133,11 @@ func addEarlier(ctx context.Context, s *app.Session, doc *draw.Doc, msg mailbox.
 
 func isHeld(msg mailbox.Message) bool { return msg.State == core.StatePendingApproval }
 
+// awaitsOwner is [send.AwaitsOwner] for a message of the mailbox.
+func awaitsOwner(msg mailbox.Message) bool {
+	return isHeld(msg) || msg.Reason == delivery.ReasonApprovalExpired
+}
+
 // decisionActions returns what the owner can do with a held message.
 func (m *model) decisionActions(msg mailbox.Message) []action {
 	actions := []action{
@@ -141,7 +153,7 @@ func (m *model) decisionActions(msg mailbox.Message) []action {
 // toDecide returns the marked held messages, oldest first, or else msg.
 func (m *model) toDecide(msg mailbox.Message) (list []mailbox.Message) {
 	for _, e := range m.list.entries {
-		if o, ok := e.(outgoing); ok && m.list.marked[o.id()] && isHeld(o.Message) {
+		if o, ok := e.(outgoing); ok && m.list.marked[o.id()] && awaitsOwner(o.Message) {
 			list = append(list, o.Message)
 		}
 	}

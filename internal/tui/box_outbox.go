@@ -72,7 +72,7 @@ func (o outgoing) read(ctx context.Context, s *app.Session, r readRequest) (page
 
 func (o outgoing) actions(m *model) []action {
 	actions := slices.Concat(m.fileActions(o.Message), m.messageActions(o.Message), conversationWith(o.Peer, o.Key().ThreadID).writeActions(m), m.peerActions(o.Peer))
-	if i := slices.IndexFunc(actions, func(a action) bool { return a.command == keymap.Details }); isHeld(o.Message) {
+	if i := slices.IndexFunc(actions, func(a action) bool { return a.command == keymap.Details }); awaitsOwner(o.Message) {
 		actions = slices.Insert(actions, i, action{keymap.Mark, "mark", m.toggleMark})
 	}
 	return actions
@@ -81,8 +81,10 @@ func (o outgoing) actions(m *model) []action {
 // messageActions returns the decisions that a message's state allows, and the ways to view it.
 func (m *model) messageActions(msg mailbox.Message) (actions []action) {
 	switch msg.State {
-	case core.StatePendingApproval:
-		actions = m.decisionActions(msg)
+	case core.StatePendingApproval, core.StateRejected:
+		if awaitsOwner(msg) {
+			actions = m.decisionActions(msg)
+		}
 	case core.StateQueued, core.StateRelayed:
 		actions = []action{{keymap.Retry, "retry", func() { m.retry(msg) }}}
 		if msg.Type != file.ID { // see fileActions

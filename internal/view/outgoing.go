@@ -72,7 +72,7 @@ func (r OutgoingResult) Render(p *Page) {
 		} else if r.Reason != nil {
 			p.Line("agents and handlers have used up the policy's budget")
 		}
-		p.Line("it stays on this machine until you approve it: ace outbox approve %s", id)
+		p.staysHeld(id)
 		if r.ApprovalEnds != nil {
 			p.Line("the approval request expires %s", p.At(*r.ApprovalEnds))
 		}

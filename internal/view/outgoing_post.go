@@ -100,5 +100,5 @@ func (r OutgoingResult) renderPost(p *Page) {
 	if r.Secret != "" {
 		p.Line("there is %s", r.Secret)
 	}
-	p.Line("it stays on this machine until you approve it: ace outbox approve %s", id)
+	p.staysHeld(id)
 }

@@ -26,6 +26,8 @@ type Page struct {
 	UTC     bool         // show times in UTC
 	Command string       // the command whose result this is
 	Now     func() int64 // Unix seconds
+	// Automatic is true if the reader is an agent or a handler.
+	Automatic bool
 	// Say writes a remark that is not part of the result.
 	Say func(format string, args ...any)
 	// NameOf, if not nil, returns the petname or handle of a peer, or "".

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/store"
@@ -16,8 +15,6 @@ import (
 const (
 	// ownerNewsSeconds is how long an expiry or a feature's line is worth announcing.
 	ownerNewsSeconds = 86400
-	// expiredHoldSeconds is how long ace status lists a hold after its expiry.
-	expiredHoldSeconds = 30 * 86400
 	// maxHoldLines is how many holds ace status describes before it counts the rest.
 	maxHoldLines = 5
 )
@@ -54,11 +51,13 @@ func isOverForOwner(tx *store.Tx, n store.News, now int64) (bool, error) {
 // DescribeHolds returns one line for each of the first messages that the owner can approve,
 // and one for the rest. It includes those whose approval period has expired.
 func (s *Reader) DescribeHolds(ctx context.Context) (lines []string, err error) {
-	now, count := s.Now(), 0
 	ace := func(args string) string { return s.app.CommandLine(s.app.Options.Identity, args) }
+	holds, err := s.Mailbox().OpenHolds(ctx)
+	if err != nil {
+		return nil, err
+	}
+	now, count := s.Now(), len(holds)
 	err = s.Endpoint().Store().View(ctx, func(tx *store.Tx) error {
-		holds, err := openHolds(tx, now)
-		count = len(holds)
 		for _, e := range holds[:min(count, maxHoldLines)] {
 			to := e.Peer
 			if p, ok := room.ParsePost(e.Type, e.ThreadID); ok {
@@ -74,42 +73,10 @@ func (s *Reader) DescribeHolds(ctx context.Context) (lines []string, err error) 
 			}
 			lines = append(lines, termtext.Line(fmt.Sprintf("%s to %s %s: %s", id, cmp.Or(name, view.ShortID(e.Peer)), state, ace("outbox show "+id))))
 		}
-		return err
+		return nil
 	})
 	if rest := count - len(lines); rest > 0 {
 		lines = append(lines, fmt.Sprintf("%d more: %s", rest, ace("outbox list")))
 	}
 	return lines, err
-}
-
-// openHolds returns the entries that the owner can approve, one for each post.
-func openHolds(tx *store.Tx, now int64) (open []store.OutboxEntry, err error) {
-	holds, err := tx.OutboxHeld(math.MaxInt64)
-	if err != nil {
-		return nil, err
-	}
-	expiries, err := tx.News(store.NewsFilter{Kinds: []store.NewsKind{store.NewsDenied}})
-	if err != nil {
-		return nil, err
-	}
-	for _, n := range expiries {
-		if n.Code != delivery.ReasonApprovalExpired || n.At < now-expiredHoldSeconds {
-			continue
-		}
-		e, ok, err := tx.Outbox(n.MessageID)
-		if err != nil {
-			return nil, err
-		}
-		if ok {
-			holds = append(holds, e)
-		}
-	}
-	for _, e := range holds {
-		if follows, err := tx.FollowsHeldCopy(e.MessageID); err != nil {
-			return nil, err
-		} else if !follows && delivery.CheckApprovable(e, now) == nil {
-			open = append(open, e)
-		}
-	}
-	return open, nil
 }

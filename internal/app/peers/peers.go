@@ -9,7 +9,6 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/pairing"
-	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/custodian"
@@ -28,6 +27,7 @@ type session interface {
 	Fetch(ctx context.Context, most int, on func(core.Event)) (core.PullReport, error)
 	Identity() *app.Identity
 	Keys() *keystore.Unlocked
+	LeaveToOwner(action app.OwnerAction) error
 	Mailbox() *mailbox.Mailbox
 	Neighbours(ctx context.Context) []string
 	Now() int64
@@ -36,7 +36,6 @@ type session interface {
 	ReleaseBody(ctx context.Context, body wire.Value) error
 	ReloadSettings(ctx context.Context) error
 	Rooms() room.Rooms
-	Sender() (policy.Sender, error)
 	TrustLinkRelay(ctx context.Context, link pairing.Link) bool
 	WarnOfPolicy(ctx context.Context)
 }

@@ -7,12 +7,12 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
-	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/profile/task"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/termtext"
@@ -64,7 +64,7 @@ func (s *Sender) ApproveText(ctx context.Context, out core.Outgoing, text string
 }
 
 func (s *Sender) approve(ctx context.Context, out core.Outgoing, edited wire.Value) (core.Outgoing, error) {
-	if err := leaveApprovalToOwner(s); err != nil {
+	if err := s.mayDecide(ctx, out); err != nil {
 		return out, err
 	}
 	if AwaitsOwner(out) {
@@ -84,6 +84,9 @@ func (s *Sender) approve(ctx context.Context, out core.Outgoing, edited wire.Val
 // Deny rejects a message that waits for the owner's approval. The agent that wrote it
 // sees the reason, which may be "".
 func (s *Sender) Deny(ctx context.Context, out core.Outgoing, reason string) (core.Outgoing, error) {
+	if err := s.mayDecide(ctx, out); err != nil {
+		return out, err
+	}
 	denied, err := s.change(ctx, out, AwaitsOwner, func(c core.Outgoing) (core.Outgoing, error) {
 		return s.Endpoint().DenyWithNote(ctx, c.MessageID, userinput.Trim(reason))
 	})
@@ -119,10 +122,13 @@ func decisionError(err error, out core.Outgoing) error {
 	return apperr.Hintf(err, "it is %s: ace outbox show %s", out.State, out.MessageID)
 }
 
-// leaveApprovalToOwner returns an error if an agent is acting.
-func leaveApprovalToOwner(s *Sender) error {
-	if sender, err := s.Sender(); err != nil || sender != policy.Agent {
-		return err
+// mayDecide returns an error unless the caller may approve or deny a message. A handler may do
+// so for one that the owner wrote, for example when a second person agrees.
+func (s *Sender) mayDecide(ctx context.Context, out core.Outgoing) error {
+	if sender, _ := s.Sender(); sender == policy.Handler { // LeaveToOwner reports an invalid sender
+		if review, err := s.Review(ctx, out); err != nil || review.Sender == policy.Owner {
+			return err
+		}
 	}
-	return apperr.Hintf(fault.New(fault.NotPermitted, "an agent cannot approve a held message"), "ask the owner to run ace outbox approve")
+	return s.LeaveToOwner(app.DecideHold)
 }

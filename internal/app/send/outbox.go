@@ -63,7 +63,7 @@ func (s *Sender) completeOutgoingID(ctx context.Context, prefix string) (string,
 // again. One with any other outcome is returned unchanged.
 func (s *Sender) Retry(ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
 	if out.State == core.StatePendingApproval {
-		return out, apperr.Hintf(fault.New(fault.NotPermitted, "message %s needs your approval", out.MessageID), "run ace outbox approve %s", out.MessageID)
+		return out, apperr.Hintf(fault.New(fault.NotPermitted, "message %s is held", out.MessageID), "it %s", view.NeedsApproval(s.IsAutomatic(), out.MessageID))
 	}
 	if room.IsWhole(out) {
 		return s.retryPost(ctx, out)

@@ -2,6 +2,7 @@ package send
 
 import (
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/apperr"
@@ -18,7 +19,11 @@ func Outcome(out core.Outgoing) error {
 		return nil
 	case core.StateRejected:
 		if out.Reason != "" {
-			return apperr.Hintf(fault.New(fault.NotPermitted, "the message never left this machine: %s", out.Reason), "send it again to request a new approval")
+			hint := "send it again to request a new approval"
+			if out.Reason == delivery.ReasonApprovalExpired {
+				hint = "the owner can still approve it while ace status lists it, so do not queue it again"
+			}
+			return apperr.Hintf(fault.New(fault.NotPermitted, "the message never left this machine: %s", out.Reason), "%s", hint)
 		}
 		e := fault.New(fault.DeliveryRejected, "the peer rejected the message: %q", out.RemoteCode)
 		e.Remote = out.RemoteCode

@@ -289,7 +289,7 @@ func (w *outboxWaiter) waitForPost(ctx context.Context, post core.Outgoing, want
 	}
 	missing := describeMembers(post, func(c core.Outgoing) bool { return isAwaited(c) || hasFailed(c) })
 	if post.State == core.StatePendingApproval {
-		return post, apperr.Hintf(err, "still missing: %s; the post needs your approval: ace outbox approve %s", missing, post.MessageID)
+		return post, apperr.Hintf(err, "still missing: %s; the post %s", missing, view.NeedsApproval(s.IsAutomatic(), post.MessageID))
 	}
 	return post, apperr.Hintf(err, "still missing: %s; ace pull or ace listen retries the post: ace outbox show %s", missing, post.MessageID)
 }

@@ -30,6 +30,8 @@ type session interface {
 	FollowConfig(ctx context.Context)
 	Hold() (release func())
 	Identity() *app.Identity
+	IsAutomatic() bool
+	LeaveToOwner(action app.OwnerAction) error
 	Mailbox() *mailbox.Mailbox
 	Neighbours(ctx context.Context) []string
 	NewWaiter(ctx context.Context) *app.Waiter

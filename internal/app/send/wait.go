@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/room"
+	"github.com/ace-toolkit/ace/internal/view"
 )
 
 // Wait receives until the message reaches the wanted state, and retries it when due.
@@ -46,7 +47,7 @@ func (w *outboxWaiter) waitFor(ctx context.Context, out core.Outgoing, wanted st
 	})
 	switch {
 	case err != nil && out.State == core.StatePendingApproval:
-		return out, apperr.Hintf(err, "the message needs your approval: ace outbox approve %s", out.MessageID)
+		return out, apperr.Hintf(err, "the message %s", view.NeedsApproval(s.IsAutomatic(), out.MessageID))
 	case err != nil && out.Type == file.ID:
 		return out, apperr.Hintf(err, "%s", s.files.UnfinishedHint(ctx, out.MessageID))
 	case err != nil:

@@ -131,6 +131,6 @@ func (a *Invocation) PrintList(r view.Result, length int, failEmpty bool) error 
 func (a *Invocation) NewPage(w io.Writer) *view.Page {
 	return &view.Page{
 		W: w, TTY: a.IO.OutTTY, Columns: a.IO.Columns, Style: a.Flags.time, UTC: a.Flags.utc,
-		Command: a.Options.Command, Now: a.Now, Say: a.Say, NameOf: a.peerName,
+		Command: a.Options.Command, Now: a.Now, Say: a.Say, NameOf: a.peerName, Automatic: a.IsAutomatic(),
 	}
 }

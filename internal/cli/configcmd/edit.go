@@ -14,6 +14,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/ownerfile"
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
@@ -34,6 +35,9 @@ changes are not lost.`,
 }
 
 func runEdit(ctx context.Context, a *command.Invocation) error {
+	if err := a.LeaveToOwner(app.EditConfig); err != nil {
+		return err
+	}
 	editor, ok := a.Editor()
 	if !ok {
 		return apperr.Hintf(apperr.Usagef("cannot open an editor without interactive input"), "use ace config set KEY VALUE")

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/custodian"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/config"
@@ -46,6 +47,9 @@ func runSet(ctx context.Context, a *command.Invocation, typed string, args []str
 	if err := refuseRoomName(a, key); err != nil {
 		return err
 	}
+	if err := leavePolicyToOwner(a, key); err != nil {
+		return err
+	}
 	key = ownSourceKey(a, key, true)
 	value, err := config.ParseValue(key, args...)
 	if err != nil {
@@ -71,6 +75,18 @@ func runSet(ctx context.Context, a *command.Invocation, typed string, args []str
 	return printChange(ctx, a, changed || released, fmt.Sprintf("Set %s = %s in", key, literal))
 }
 
+// leavePolicyToOwner returns an error if an agent or a handler changes a key that is part of a
+// policy, or a table that can contain one.
+func leavePolicyToOwner(a *command.Invocation, key tomlfile.Key) error {
+	if len(key) > 0 && key[0] == "identities" {
+		key = key[min(2, len(key)):]
+	}
+	if len(key) > 0 && key[0] != "policy" {
+		return nil
+	}
+	return a.LeaveToOwner(app.ChangePolicy)
+}
+
 func newUnsetCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "unset KEY",
@@ -83,6 +99,9 @@ This also removes a misspelt key, if you type it as the file has it.`,
 	return a.Leaf(c, 1, 1, []any{changeResult{}}, func(ctx context.Context, args []string) error {
 		key, err := exactKey(args[0])
 		if err != nil {
+			return err
+		}
+		if err := leavePolicyToOwner(a, key); err != nil {
 			return err
 		}
 		key = ownSourceKey(a, key, true) // never removes the source of another identity

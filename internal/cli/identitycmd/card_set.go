@@ -106,6 +106,9 @@ func runCardSet(ctx context.Context, a *command.Invocation, o cardChange) error 
 	if err := o.apply(&id.Settings); err != nil {
 		return err
 	}
+	if err := a.CheckPublic(id, before); err != nil {
+		return err
+	}
 	s, err := o.open(ctx, a, id)
 	if err != nil {
 		return err

@@ -51,6 +51,9 @@ func runPublish(ctx context.Context, a *command.Invocation, force bool, handle, 
 	if err == nil && ext != "" {
 		changed, err = true, adoptExt(a, &id.Settings, ext)
 	}
+	if err == nil {
+		err = a.CheckPublic(id, before)
+	}
 	if err != nil {
 		return err
 	}

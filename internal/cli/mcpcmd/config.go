@@ -3,6 +3,7 @@ package mcpcmd
 import (
 	"cmp"
 	"context"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -112,6 +113,11 @@ func runConfig(ctx context.Context, a *command.Invocation, typed string, o confi
 	case (o.channel || o.channelText) && name != clientconfig.ClaudeCode:
 		return apperr.Usagef("--channel works only with claude-code")
 	}
+	if o.write || o.remove {
+		if err := a.LeaveToOwner(app.ChangeClient); err != nil {
+			return err
+		}
+	}
 	client := clientconfig.Named(name, a.ConfigDir(), a.IO.Env)
 	client.File = cmp.Or(o.file, client.File)
 	if o.file == "" && (o.write || o.remove) && client.InProject() {
@@ -120,7 +126,7 @@ func runConfig(ctx context.Context, a *command.Invocation, typed string, o confi
 		}
 	}
 	if o.remove {
-		return removeSettings(a, client)
+		return removeSettings(ctx, a, client)
 	}
 	if err := client.Check(o.wake, o.unattended); err != nil {
 		return err
@@ -145,9 +151,8 @@ func runConfig(ctx context.Context, a *command.Invocation, typed string, o confi
 		}
 	}
 	if o.write { // without it, the output stays one document that other clients can use
-		setup.Shell = map[string]string{app.SenderVariable: string(policy.Agent)}
-		if o.agent != "" {
-			setup.Shell[app.AgentVariable] = o.agent
+		if setup.Shell, err = shellFor(a, o); err != nil {
+			return err
 		}
 		return writeSettings(ctx, a, client, setup)
 	}
@@ -165,6 +170,28 @@ func runConfig(ctx context.Context, a *command.Invocation, typed string, o confi
 		}
 	}
 	return nil
+}
+
+// shellFor returns the variables that make a command in the agent's shell act as the agent, on
+// the server's identity and under the server's policy.
+func shellFor(a *command.Invocation, o configOptions) (map[string]string, error) {
+	shell := map[string]string{app.SenderVariable: string(policy.Agent)}
+	if o.agent != "" {
+		shell[app.AgentVariable] = o.agent
+	}
+	// XDG_CONFIG_HOME would affect every program in the shell, so ACE_CONFIG names its file.
+	if files := a.ConfigFiles(); a.Options.ConfigFile != "" || a.ConfigDir() != filepath.Join(a.IO.Env("HOME"), ".config") {
+		shell["ACE_CONFIG"] = absolute(files[len(files)-1])
+	}
+	if o.address != "" { // the token selects the identity
+		return shell, nil
+	}
+	id, err := a.CurrentIdentity()
+	if err != nil {
+		return nil, err
+	}
+	shell["ACE_AS"], shell["ACE_HOME"] = id.Name, absolute(a.DataDir())
+	return shell, nil
 }
 
 // agentFor returns the value of --agent for the settings. It keeps a ".", because one file of

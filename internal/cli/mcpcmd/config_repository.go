@@ -4,11 +4,14 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/mcp/clientconfig"
 )
 
 // git runs a query in a folder and returns its lines. A repository's configuration could
@@ -33,6 +36,35 @@ func repositoryRoot(ctx context.Context) string {
 		return filepath.Dir(common)
 	}
 	return lines[1] // a submodule, or a working tree of a bare repository
+}
+
+// otherFolders returns the other folders of the repository's working trees in which a client has
+// settings of ace. They share one server, but each has its own hooks and variables.
+func otherFolders(ctx context.Context, client clientconfig.Client) (folders []string) {
+	hooks := client.HookFile()
+	if client.ProjectFile == "" || hooks == "" {
+		return nil
+	}
+	here, _ := os.Stat(".")
+	trees, _ := git(ctx, ".", "worktree", "list", "--porcelain") // without a list, only this folder is cleaned
+	for _, line := range trees {
+		tree, ok := strings.CutPrefix(line, "worktree ")
+		if !ok {
+			continue
+		}
+		files, _ := git(ctx, tree, "ls-files", "-z", "--cached", "--others", "--", ":(glob)**/"+hooks) // a working tree may be gone
+		for file := range strings.SplitSeq(strings.Join(files, "\n"), "\x00") {
+			relative, ok := strings.CutSuffix(file, hooks)
+			folder := filepath.Join(tree, relative)
+			if info, err := os.Stat(folder); !ok || err != nil || os.SameFile(info, here) {
+				continue
+			}
+			if content, _ := config.Content(filepath.Join(tree, file)); client.HasHook(content) || bytes.Contains(content, []byte(app.SenderVariable)) {
+				folders = append(folders, folder)
+			}
+		}
+	}
+	return folders
 }
 
 // mayBeCommitted reports whether a file is in a repository that does not ignore it.

@@ -53,9 +53,13 @@ func writeSettings(ctx context.Context, a *command.Invocation, client clientconf
 	return nil
 }
 
-func removeSettings(a *command.Invocation, client clientconfig.Client) error {
+func removeSettings(ctx context.Context, a *command.Invocation, client clientconfig.Client) error {
 	hadHook := client.HasHook(hookSettings(a, client))
-	edits, err := pendingEdits(a, client.Remove())
+	removals := client.Remove()
+	for _, folder := range otherFolders(ctx, client) {
+		removals = append(removals, client.RemoveFrom(folder)...)
+	}
+	edits, err := pendingEdits(a, removals)
 	if err != nil {
 		return err
 	}
@@ -109,7 +113,7 @@ func keepOutOfCommits(ctx context.Context, a *command.Invocation, client clientc
 		if err != nil || file == "" {
 			continue
 		}
-		if content, _ := config.Content(path); bytes.Contains(content, []byte("--home")) && mayBeCommitted(ctx, path) {
+		if content, _ := config.Content(path); (bytes.Contains(content, []byte("--home")) || bytes.Contains(content, []byte("ACE_HOME"))) && mayBeCommitted(ctx, path) {
 			a.Warn("%s has paths of this machine, and Git tracks it or does not ignore it; do not commit it to a shared repository", path)
 		}
 	}

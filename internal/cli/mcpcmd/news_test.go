@@ -156,6 +156,7 @@ func TestBudgetLimits(t *testing.T) {
 	}
 	p.Env["ACE_SENDER"] = "robot"
 	p.Says(apperr.ExitUsage, "ACE_SENDER must be", "--as", "alice", "send", "bob", "text")
+	delete(p.Env, "ACE_SENDER")
 	p.Says(apperr.ExitUsage, "negative", "config", "set", "policy.budget.per_day", "--", "-1")
 	p.Says(apperr.ExitUsage, "only to outgoing", "config", "set", "policy.rules", `[{direction = "in", by = "agent", do = "deny"}]`)
 }

@@ -129,5 +129,6 @@ func TestOwnerDecidesOnASecret(t *testing.T) {
 	if r := p.Try("--as", "alice", "send", p.Bob, p.File(".local/share/ace/identities/alice/root.key")); r.Status == apperr.ExitOK || !strings.Contains(r.Err, "secret key") {
 		t.Errorf("an identity's key under allow: %+v", r)
 	}
+	delete(p.Env, "ACE_SENDER")
 	p.Says(apperr.ExitUsage, "deny", "config", "set", "policy.secrets", "warn")
 }

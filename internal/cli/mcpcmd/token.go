@@ -85,6 +85,9 @@ SCOPES
 	command.NoEnv(c.Flags(), "agent")
 	command.DurationVar(c.Flags(), &lifetime, "expires", defaultLifetime, "the token is valid for `DURATION`")
 	return a.Leaf(c, 1, 1, []any{createdResult{}}, func(ctx context.Context, args []string) error {
+		if err := a.LeaveToOwner(app.CreateToken); err != nil {
+			return err
+		}
 		return runTokenCreate(ctx, a, userinput.Word(args[0]), agent, scopes, lifetime)
 	})
 }

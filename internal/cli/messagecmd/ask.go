@@ -62,7 +62,7 @@ for approval, the command says so and keeps waiting.`,
   ace ask bob --file plan.pdf "Any objections?" --request-id plan-1`,
 	}
 	f := c.Flags()
-	f.StringVar(&o.thread, "thread", "", "ask a follow-up question in `THREAD`")
+	f.StringVar(&o.thread, "thread", "", "follow up on the question in `THREAD`")
 	a.CompleteOption(c, "thread", command.ThreadValues)
 	f.StringVar(&o.requestID, "request-id", "", "idempotency `KEY`: the same key never queues a second question")
 	f.StringArrayVar(&o.files, "file", nil, "ask about `FILE`, a folder, or - for standard input; TEXT is the caption")
@@ -164,7 +164,7 @@ func printAnswer(ctx context.Context, a *command.Invocation, s *app.Session, cop
 	}
 	defer q.Reserve(ctx)()
 	if out := copies[0]; out.State == core.StatePendingApproval {
-		a.Warn("the question waits for the owner's approval: ace outbox approve %s", out.MessageID)
+		a.Warn("the question %s", view.NeedsApproval(s.IsAutomatic(), out.MessageID))
 	}
 	answer, err := q.Wait(ctx)
 	if errors.Is(err, apperr.ErrDeadline) {

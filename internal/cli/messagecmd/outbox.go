@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/userinput"
@@ -137,6 +138,10 @@ type outgoingDetail struct {
 	Sender       string          `json:"sender,omitempty"`        // owner, agent or handler
 	OriginalBody json.RawMessage `json:"original_body,omitempty"` // before the owner edited it
 	OwnerReason  string          `json:"owner_reason,omitempty"`  // for denying it
+	// Answers is the received message that this one answers, while the owner can decide.
+	Answers *view.MessageResult `json:"answers,omitempty"`
+
+	answersText string
 }
 
 func (r outgoingDetail) Render(p *view.Page) {
@@ -193,6 +198,10 @@ func (r outgoingDetail) Render(p *view.Page) {
 	if r.LastError != nil {
 		p.Row("last error", termtext.Line(*r.LastError))
 	}
+	if r.Answers != nil {
+		p.Row("answers", r.Answers.MessageID)
+		p.Row("the peer wrote", termtext.Line(r.answersText))
+	}
 	if r.Damaged {
 		p.Row("body", view.Damaged)
 		return
@@ -201,6 +210,28 @@ func (r outgoingDetail) Render(p *view.Page) {
 	if r.OriginalBody != nil {
 		p.Row("before your edit", string(termtext.JSON(r.OriginalBody)))
 	}
+}
+
+// answeredBy returns the received message that a held one answers. In a thread whose ID names
+// none, that is the peer's newest message before it.
+func answeredBy(ctx context.Context, s *app.Session, out core.Outgoing) (asked mailbox.Message, ok bool) {
+	if !send.AwaitsOwner(out) {
+		return asked, false
+	}
+	filter := mailbox.Filter{Folder: mailbox.All, Peer: out.To, Received: true}
+	if out.InReplyTo != "" {
+		asked, err := s.Mailbox().Find(ctx, out.InReplyTo, filter)
+		return asked, err == nil && !asked.Damaged // the owner may have deleted it
+	}
+	if out.ThreadID == "" || room.IsWhole(out) {
+		return asked, false
+	}
+	filter.Thread, filter.Before = out.ThreadID, out.HeldAt+1
+	_ = s.Mailbox().Search(ctx, mailbox.Query{Filter: filter, Limit: 1}, func(m mailbox.Message) error { // the held message is shown without it
+		asked, ok = m, !m.Damaged
+		return nil
+	})
+	return asked, ok
 }
 
 func runOutboxShow(ctx context.Context, a *command.Invocation, id string) error {
@@ -224,6 +255,9 @@ func runOutboxShow(ctx context.Context, a *command.Invocation, id string) error 
 	result := outgoingDetail{OutgoingResult: view.NewOutgoingResult(entry), Body: entry.Body.Canonical(), Sender: string(review.Sender), OwnerReason: review.Note}
 	if review.Edited() {
 		result.OriginalBody = review.Original.Canonical()
+	}
+	if asked, ok := answeredBy(ctx, s, entry); ok {
+		result.Answers, result.answersText = new(view.NewMessageResult(asked.Received())), asked.Text()
 	}
 	for _, c := range custodians {
 		result.Custody = append(result.Custody, view.NewCustodianResult(c))

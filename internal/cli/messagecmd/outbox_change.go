@@ -211,7 +211,7 @@ func runOutboxAbandon(ctx context.Context, a *command.Invocation, ids []string, 
 		if err := a.Confirm(ctx, "Stop retrying "+out.MessageID+" ("+abandonRisk(out)+")?"); err != nil {
 			return err
 		}
-		if out, err = send.New(s).Abandon(ctx, out, false); err != nil {
+		if out, err = send.New(s).Abandon(ctx, out, s.IsAutomatic()); err != nil {
 			return err
 		}
 		return a.Print(view.NewOutgoingResult(out))

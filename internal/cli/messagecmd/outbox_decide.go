@@ -3,6 +3,7 @@ package messagecmd
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -58,7 +59,7 @@ func newOutboxDenyCmd(a *command.Invocation) *cobra.Command {
 		Long: `Deny messages that are waiting for your approval. They never leave this machine,
 and end as rejected with the reason denied_by_owner. A message that you do not
 decide on in time ends the same way, with the reason approval_expired. You can
-still approve or deny that one by its ID; ace status lists it.`,
+still deny that one, or approve it by its ID; ace status lists it.`,
 	}
 	c.Flags().BoolVar(&all, "all", false, "deny all messages that are waiting")
 	c.Flags().StringVar(&reason, "reason", "", "tell the agent why, in `TEXT`; the peer never sees it")
@@ -94,7 +95,7 @@ func runOutboxApprove(ctx context.Context, a *command.Invocation, ids []string, 
 	if !o.noAttempt {
 		defer s.UpkeepAroundSend(ctx)()
 	}
-	if ids, err = selectHeld(ctx, a, s, ids, o.all, "Approve all of them?"); err != nil {
+	if ids, err = selectHeld(ctx, a, s, ids, o.all, true); err != nil {
 		return err
 	}
 	return a.ForEach(ctx, ids, func(id string) error {
@@ -159,7 +160,7 @@ func runOutboxDeny(ctx context.Context, a *command.Invocation, ids []string, all
 		return err
 	}
 	defer s.Close()
-	if ids, err = selectHeld(ctx, a, s, ids, all, "Deny all of them?"); err != nil {
+	if ids, err = selectHeld(ctx, a, s, ids, all, false); err != nil {
 		return err
 	}
 	return a.ForEach(ctx, ids, func(id string) error {
@@ -175,16 +176,29 @@ func runOutboxDeny(ctx context.Context, a *command.Invocation, ids []string, all
 	})
 }
 
-// selectHeld returns ids or, for --all, the IDs of all held messages after
-// confirmation.
-func selectHeld(ctx context.Context, a *command.Invocation, s *app.Session, ids []string, all bool, question string) ([]string, error) {
+// selectHeld returns ids or, for --all, the IDs of all held messages after confirmation. A
+// message whose approval period has expired may be out of date, so it is approved only by its ID.
+func selectHeld(ctx context.Context, a *command.Invocation, s *app.Session, ids []string, all, approve bool) ([]string, error) {
 	if all == (len(ids) > 0) {
 		return nil, errIDsOrAll()
 	}
 	if !all {
 		return ids, nil
 	}
-	entries, err := s.Endpoint().Unfinished(ctx)
+	holds, err := s.Mailbox().OpenHolds(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range holds {
+		if s.Now() >= e.HeldUntil {
+			ids = append(ids, e.MessageID)
+		}
+	}
+	if approve && len(ids) > 0 {
+		a.Say("--all omits %s whose approval period has expired; approve each by the ID that ace status shows", view.Count(len(ids), "message"))
+		ids = nil
+	}
+	entries, err := s.Endpoint().Unfinished(ctx) // oldest first
 	if err == nil {
 		entries, err = s.Rooms().Fold(ctx, entries)
 	}
@@ -192,12 +206,16 @@ func selectHeld(ctx context.Context, a *command.Invocation, s *app.Session, ids 
 		return nil, err
 	}
 	for _, e := range entries {
-		if e.State == core.StatePendingApproval {
+		if e.State == core.StatePendingApproval && !slices.Contains(ids, e.MessageID) {
 			ids = append(ids, e.MessageID)
 		}
 	}
 	if len(ids) == 0 {
 		return nil, nil
+	}
+	question := "Deny all of them?"
+	if approve {
+		question = "Approve all of them?"
 	}
 	return ids, a.Confirm(ctx, view.Count(len(ids), "message")+" waiting for your approval. "+question)
 }

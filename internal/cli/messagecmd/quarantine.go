@@ -69,6 +69,9 @@ func newQuarantineReleaseCmd(a *command.Invocation) *cobra.Command {
 Entries of the kinds packet and receipt cannot be released.`,
 	}
 	return a.Leaf(c, 1, -1, []any{view.MessageResult{}, command.TargetError{}}, func(ctx context.Context, args []string) error {
+		if err := a.LeaveToOwner(app.DecideQuarantine); err != nil {
+			return err
+		}
 		return runQuarantineRelease(ctx, a, args)
 	})
 }
@@ -82,6 +85,9 @@ func newQuarantineDropCmd(a *command.Invocation) *cobra.Command {
 	}
 	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
 	return a.Leaf(c, 1, 1, []any{quarantineLine{}, quarantinePlan{}}, func(ctx context.Context, args []string) error {
+		if err := a.LeaveToOwner(app.DecideQuarantine); err != nil {
+			return err
+		}
 		return runQuarantineDrop(ctx, a, args[0], dry)
 	})
 }

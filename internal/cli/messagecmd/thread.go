@@ -138,7 +138,7 @@ func (r threadResult) names(of string) string {
 func (r threadResult) turn(p *view.Page) string {
 	turn := r.moves(p)
 	for _, id := range r.Held {
-		turn += "; needs your approval: ace outbox approve " + p.MessageID(id)
+		turn += "; " + view.NeedsApproval(p.Automatic, p.MessageID(id))
 	}
 	if r.Expired {
 		turn += fmt.Sprintf("; the %s expired %s", send.Expiring(commerce.State(r.State)), p.At(*r.ExpiresAt))

@@ -151,7 +151,9 @@ func (r traceResult) Render(p *view.Page) {
 	for _, e := range r.Events {
 		p.Row(p.Time(e.At), e.sentence(p))
 	}
-	if r.Next != nil {
+	if r.State == core.StatePendingApproval && p.Automatic {
+		p.Row("next", "it "+view.NeedsApproval(true, r.MessageID))
+	} else if r.Next != nil {
 		p.Row("next", *r.Next)
 	}
 }
@@ -362,7 +364,11 @@ func runTrace(ctx context.Context, a *command.Invocation, id, from string) error
 		if i > 0 && !a.Flags.JSON {
 			fmt.Fprintln(a.IO.Out)
 		}
-		if err := a.Print(newTraceResult(t)); err != nil {
+		result := newTraceResult(t)
+		if result.State == core.StatePendingApproval && a.IsAutomatic() {
+			result.Next = nil // only the owner can approve it
+		}
+		if err := a.Print(result); err != nil {
 			return err
 		}
 	}

@@ -70,7 +70,14 @@ func (n node) setIncluded(wanted bool, text string, path ...string) error {
 }
 
 // shellVariables are the possible keys of [Setup.Shell].
-func shellVariables() []string { return []string{"ACE_AGENT", "ACE_SENDER"} }
+func shellVariables() []string {
+	return []string{"ACE_AGENT", "ACE_AS", "ACE_CONFIG", "ACE_HOME", "ACE_SENDER"}
+}
+
+// marksShell reports whether the client's settings can hold [Setup.Shell].
+func (c Client) marksShell() bool {
+	return slices.Contains([]string{ClaudeCode, Codex, OpenCode, OpenClaw}, c.name)
+}
 
 // shellEdit sets the variables of the agent's shell in the object at a path.
 func shellEdit(file string, s Setup, path ...string) Edit {

@@ -97,6 +97,13 @@ func (c Client) Remove() []Edit {
 	return byFile(edits)
 }
 
+// RemoveFrom returns the edits that undo what [Client.Install] has added to another folder of the
+// repository. The client must be a result of [Client.Personal].
+func (c Client) RemoveFrom(folder string) []Edit {
+	c.ProjectFile = filepath.Join(folder, c.ProjectFile)
+	return byFile(c.extras(Setup{}))
+}
+
 func (c Client) unsetTOML(old []byte, key tomlfile.Key) ([]byte, error) {
 	text, err := tomlfile.Unset(c.File, old, key)
 	switch {
@@ -166,6 +173,9 @@ func (c Client) Notes(s Setup) (notes []string) {
 			OpenClaw:   "news now starts a turn in the main session while the gateway runs",
 			OpenCode:   "news now wakes an idle session once it has had a prompt, and reaches a busy one",
 		}[c.name])
+	}
+	if s.Shell != nil && !c.marksShell() {
+		notes = append(notes, fmt.Sprintf("%s cannot mark its shell: an ace command that the model runs there counts as yours, so the policy for agents does not apply to it. To prevent that, start %[1]s with ACE_SENDER=agent in its environment", c.name))
 	}
 	return append(notes, "next: "+c.confirmation(s))
 }
