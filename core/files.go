@@ -146,18 +146,21 @@ func (e *Endpoint) describeSent(tx *store.Tx, row store.File, f *File) error {
 			return err
 		}
 	}
-	if out.SettledAt == 0 && row.Way == transfer.ByUpload {
-		return e.describeUpload(tx, row, f)
-	}
-	if out.SettledAt != 0 || row.State != store.FileOpen {
+	if out.SettledAt != 0 {
 		return nil
 	}
 	route, err := tx.FileRoute(row.Peer)
 	if err != nil {
 		return err
 	}
-	if row.Size >= route.LimitedBytes {
+	if row.State == store.FileOpen && row.Size >= route.LimitedBytes && (row.Way != transfer.ByUpload || entry.LastError != "") {
 		f.TooLargeFor = route.LimitedRelay
+	}
+	if row.Way == transfer.ByUpload {
+		return e.describeUpload(tx, row, f)
+	}
+	if row.State != store.FileOpen {
+		return nil
 	}
 	flights, err := tx.FileFlights(row.MessageID)
 	f.Unsent = len(row.Unsent(slices.DeleteFunc(flights, func(f store.Flight) bool { return f.Posting }))) > 0
@@ -171,7 +174,7 @@ func (e *Endpoint) describeUpload(tx *store.Tx, row store.File, f *File) error {
 	}
 	uploads, err := tx.Uploads().Of(row.Blob, e.config.Clock())
 	if len(uploads) > 0 {
-		f.Done = min(uploads[0].Done, row.Size)
+		f.Done = max(f.Done, min(uploads[0].Done, row.Size))
 	}
 	return err
 }

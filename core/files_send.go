@@ -68,14 +68,17 @@ func (e *Endpoint) sendFiles(ctx context.Context, mode delivery.FileMode, peers 
 // sendFilesTo runs rounds before and after each upload. They post the parts of small files
 // first, and then each offer as soon as its content is at the relay.
 func (e *Endpoint) sendFilesTo(ctx context.Context, mode delivery.FileMode, peer string) error {
-	uploader, s := delivery.Uploads(e.node, e.config.Clock).To(peer), e.node.NewFileSender(peer, mode, e.config.Clock())
-	uploads, failure := uploader.Choose(ctx)
-	for uploads = uploads && mode == delivery.HandOver; ; {
-		if err := e.runRounds(ctx, peer, s); err != nil || !uploads {
+	uploader := delivery.Uploads(e.node, e.config.Clock).To(peer, mode)
+	s, failure := uploader.Sender(), uploader.Choose(ctx)
+	for {
+		err := e.runRounds(ctx, peer, s)
+		uploaded := false
+		if err == nil && failure == nil && mode == delivery.HandOver {
+			uploaded, failure = uploader.Next(ctx, 0, math.MaxInt64)
+		}
+		if !uploaded {
 			return cmp.Or(failure, err, s.Skipped())
 		}
-		uploads, failure = uploader.Next(ctx, 0, math.MaxInt64)
-		uploads = uploads && failure == nil
 	}
 }
 
@@ -144,7 +147,8 @@ func (e *Endpoint) TransferFiles(ctx context.Context) {
 // transferSteps returns the work for one peer's files: its rounds, the uploads of small
 // files, and those of large files. None waits for another.
 func (e *Endpoint) transferSteps(ctx context.Context, peer string) []func() error {
-	uploader, s := delivery.Uploads(e.node, e.config.Clock).To(peer), e.node.NewFileSender(peer, delivery.Paced, e.config.Clock())
+	uploader := delivery.Uploads(e.node, e.config.Clock).To(peer, delivery.Paced)
+	s := uploader.Sender()
 	upload := func(from, to int64) func() error {
 		return func() (err error) {
 			for more := true; more && err == nil; {
@@ -154,7 +158,7 @@ func (e *Endpoint) transferSteps(ctx context.Context, peer string) []func() erro
 		}
 	}
 	rounds := func() error {
-		_, err := uploader.Choose(ctx)
+		err := uploader.Choose(ctx)
 		return cmp.Or(e.runRounds(ctx, peer, s), err)
 	}
 	return []func() error{rounds, upload(0, filepart.Size), upload(filepart.Size, math.MaxInt64)}

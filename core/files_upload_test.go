@@ -504,7 +504,6 @@ func TestEndedFileLeavesNoUpload(t *testing.T) {
 			p.must(p.alice.CancelFile(p.t.Context(), p.bob.ACEID(), id))
 			p.alice.reopen(func(*core.Config) {})
 			p.onContent.Store(nil)
-			p.relay.ahead.Add(120)
 			p.alice.pull()
 		},
 	} {

@@ -84,7 +84,11 @@ func (r *PullReport) add(result delivery.Result) {
 // 07#client-rules.
 func (e *Endpoint) Pull(ctx context.Context, max int, on func(Event)) (PullReport, error) {
 	return e.pullWith(on, func(observer inboxloop.Observer) (inboxloop.Report, error) {
+		began := e.config.Clock()
 		report, err := e.pullInboxes(ctx, max, observer)
+		if err == nil && max == 0 && !report.Held && !report.Retrying && report.Missed == nil {
+			delivery.Uploads(e.node, e.config.Clock).NoteInboxRead(began)
+		}
 		if err != nil && !relayerr.Transient(err) || ctx.Err() != nil { // a sender's relay may be up while ours is down
 			return report, err
 		}

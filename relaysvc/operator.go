@@ -94,6 +94,16 @@ func (o Operator) Account(ctx context.Context, aceID string) (relaydb.Account, e
 	return a, operatorError(err)
 }
 
+// Uploads returns the number and the total size of an identity's uploads, or of all for "".
+// Code: storage_failed.
+func (o Operator) Uploads(ctx context.Context, aceID string) (count, bytes int64, err error) {
+	used, err := o.server.uploads.UsageOf(ctx, aceID)
+	if aceID == "" {
+		return used.Count, used.Bytes, operatorError(err)
+	}
+	return used.OwnerCount, used.OwnerBytes, operatorError(err)
+}
+
 // Accounts lists at most limit identities that follow after, by ACE ID.
 // Code: storage_failed.
 func (o Operator) Accounts(ctx context.Context, after string, limit int) ([]relaydb.Account, error) {

@@ -12,7 +12,8 @@ import (
 
 // Block blocks a peer, so that its packets are dropped (05#blocks). It discards the
 // peer's contact request and held prekey (04#peer-prekeys), and keeps the permits of
-// both directions. The caller registers the returned decision at the relay.
+// both directions. It withdraws the offers of files to the peer. The caller
+// registers the returned decision at the relay.
 //
 // Code: invalid_argument.
 func (n *Node) Block(ctx context.Context, id string, now int64) (decision store.Block, err error) {
@@ -36,6 +37,9 @@ func (n *Node) Block(ctx context.Context, id string, now int64) (decision store.
 			return err
 		}
 		if err := tx.DropExpiredFiles(id); err != nil {
+			return err
+		}
+		if err := withdrawOffersTo(tx, id); err != nil {
 			return err
 		}
 		return tx.SetContact(store.Contact{Peer: id, State: string(admission.Blocked), Since: now})

@@ -92,7 +92,11 @@ func (d *download) current(tx *store.Tx) (store.File, error) {
 
 // receive fetches the rest of the content, and then delivers or refuses the file.
 func (d *download) receive(ctx context.Context) error {
-	err := d.fetch(ctx)
+	fetch := d.fetch
+	if d.file.Way != transfer.ByUpload {
+		fetch = d.fetchParts
+	}
+	err := fetch(ctx)
 	var refusal fault.Code
 	switch {
 	case errors.Is(err, store.ErrDiskFull):
@@ -111,7 +115,7 @@ func (d *download) receive(ctx context.Context) error {
 // fetch completes the stored copy and syncs it.
 func (d *download) fetch(ctx context.Context) error {
 	f := d.file
-	d.saved, d.hashed, d.digest, d.reportedAt = f.Hashed, f.Hashed, f.Hash, time.Now()
+	d.saved, d.hashed, d.digest = f.Hashed, f.Hashed, f.Hash
 	err := d.n.store.UpdateUnsynced(ctx, func(tx *store.Tx) (err error) { // no copy is created without the write lock
 		if _, err = d.current(tx); err == nil {
 			d.blob, err = d.n.store.OpenBlob(f)
@@ -132,10 +136,7 @@ func (d *download) fetch(ctx context.Context) error {
 	if err != nil {
 		return fault.Wrap(fault.StorageFailed, err)
 	}
-	reporting, stopReports := context.WithCancel(ctx)
-	defer d.reports.Wait()
-	defer stopReports()
-	err = whileChecking(ctx, func(ctx context.Context) error {
+	err = d.watch(ctx, d.checkpoint, func(ctx context.Context) error {
 		r := filestream.Receiver{Cipher: cipher, Copy: d, Size: f.Size, Block: filepart.Size, Digest: digest, Offset: min(f.Hashed*filepart.Size, f.Size)}
 		r.Open = func(offset int64) (io.ReadCloser, error) { return d.open(ctx, offset) }
 		r.Hashed = func(done int64) (err error) {
@@ -146,19 +147,28 @@ func (d *download) fetch(ctx context.Context) error {
 			return cmp.Or(err, ctx.Err(), d.n.store.CheckDiskRoom(min(f.Size-done, filepart.Size)))
 		}
 		return r.Run()
-	}, func(ctx context.Context) error {
+	})
+	if err != nil {
+		return err
+	}
+	return d.blob.Sync()
+}
+
+// watch runs work, calls checkpoint meanwhile, and reports to the sender when that has saved more.
+func (d *download) watch(ctx context.Context, checkpoint, work func(context.Context) error) error {
+	d.reportedAt = time.Now()
+	reporting, stopReports := context.WithCancel(ctx)
+	defer d.reports.Wait()
+	defer stopReports()
+	return whileChecking(ctx, work, func(ctx context.Context) error {
 		before := d.saved
-		err := d.checkpoint(ctx)
+		err := checkpoint(ctx)
 		if err == nil && d.saved > before && time.Since(d.reportedAt) >= reportInterval {
 			d.reportedAt = time.Now()
 			d.reports.Go(func() { _ = d.answer(reporting, fileoffer.Downloading) }) // the next report replaces a lost one
 		}
 		return err
 	})
-	if err != nil {
-		return err
-	}
-	return d.blob.Sync()
 }
 
 // ReadAt reads the stored copy.

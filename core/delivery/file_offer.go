@@ -30,7 +30,7 @@ func (n *Node) contentToSend(ctx context.Context, e store.OutboxEntry) (packet.C
 		f, _, err = tx.SentFile(e.Peer, e.MessageID)
 		return err
 	})
-	if err != nil || f.Way != transfer.ByUpload || f.State != store.FilePosted || f.Source == nil {
+	if err != nil || !isOffered(f) {
 		return c, err
 	}
 	info, err := file.Decode(c.Body)
@@ -57,12 +57,18 @@ func (in *incoming) decodeOffer() (p filePacket, err error) {
 // queueDownload records an offer. The download runs outside the pipeline, so the packet is
 // answered like any message that lacks its content.
 func (in *incoming) queueDownload(tx *store.Tx, f store.File, p filePacket) error {
-	if f.Way != transfer.ByUpload {
-		// The copy has its own name, so a download never writes to a copy made of parts.
+	switch {
+	case f.Way == transfer.ByUpload:
+	case f.Parts > 0: // the parts are confirmed, so the download adds only the others
+		if f.Source == nil {
+			f.Source = &transfer.Source{Key: p.offer.Key}
+		}
+	default:
+		// The copy has its own name, because a download writes to it outside transactions.
 		f.Way, f.Source, f.Stream = transfer.ByUpload, &transfer.Source{}, true
 		f.Blob, f.Key = hex.EncodeToString(suite.RandomBytes(16)), p.offer.Key
 	}
-	if !bytes.Equal(f.Key, p.offer.Key) {
+	if !bytes.Equal(offeredKey(f), p.offer.Key) {
 		return reject(fault.New(fault.InvalidBody, "the offer has another key than the earlier one"))
 	}
 	s := f.Source
@@ -73,6 +79,14 @@ func (in *incoming) queueDownload(tx *store.Tx, f store.File, p filePacket) erro
 		return cmp.Or(tx.Uploads().SetDownloadDue(f.Peer, f.MessageID, in.now), err)
 	}
 	return err
+}
+
+// offeredKey returns the key of the upload of an incoming file that has a source.
+func offeredKey(f store.File) []byte {
+	if f.Way == transfer.ByUpload {
+		return f.Key
+	}
+	return f.Source.Key
 }
 
 // dropDownload returns an arriving file as it is when its sender has changed to parts.
@@ -101,7 +115,7 @@ func (in *incoming) processOfferAnswer(tx *store.Tx, e store.OutboxEntry) error 
 	in.result.Transfer = true
 	defer in.n.AnnounceFileWork()
 	f, _, err := tx.SentFile(e.Peer, e.MessageID)
-	if err != nil || f.Damaged != nil || f.Way != transfer.ByUpload || f.State != store.FilePosted {
+	if err != nil || !isOffered(f) {
 		return err
 	}
 	r, err := tx.FileRoute(e.Peer)
@@ -110,26 +124,29 @@ func (in *incoming) processOfferAnswer(tx *store.Tx, e store.OutboxEntry) error 
 	}
 	switch fault.Code(in.receipt.Code) {
 	case fileoffer.Downloading:
-		err = in.noteProgress(tx, f, func(f *store.File) { f.UpdatedAt = in.now })
+		err = in.noteProgress(tx, f, func(f *store.File) { f.UpdatedAt, f.Source.Answered = in.now, e.Attempts })
 	case fileoffer.Gone:
-		if f.Setbacks++; f.Setbacks < transfer.MaxUploads {
+		if f.Source.Lost++; f.Source.Lost < transfer.MaxUploads {
 			err = reopen(tx, f)
 		} else {
-			err = changeWay(tx, f, transfer.ByUpload, transfer.ByParts)
+			err = cmp.Or(tx.SaveFile(f), changeWay(tx, f, transfer.Failed, false))
 		}
+	case fault.UnsupportedSchema: // no other upload would help
+		f.Source.Lost = transfer.MaxUploads
+		err = cmp.Or(tx.SaveFile(f), failOffers(tx, f))
 	default:
-		err = sendByParts(tx, f)
+		err = failOffers(tx, f)
 	}
 	return cmp.Or(err, in.noteHeard(tx, r))
 }
 
-// sendByParts changes the way of a file that its recipient cannot download, and of the other
+// failOffers changes the way of a file that its recipient cannot download, and of the other
 // files that wait for it at the same relay.
-func sendByParts(tx *store.Tx, failed store.File) error {
+func failOffers(tx *store.Tx, failed store.File) error {
 	files, err := tx.Uploads().PostedFiles(failed.Peer, transfer.ByUpload, math.MaxInt32)
 	for _, f := range files {
 		if err == nil && f.Source != nil && f.Source.Relay == failed.Source.Relay {
-			err = changeWay(tx, f, transfer.ByUpload, transfer.ByParts)
+			err = changeWay(tx, f, transfer.Failed, true)
 		}
 	}
 	return err

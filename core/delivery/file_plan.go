@@ -29,6 +29,7 @@ type filePlan struct {
 	announce string // the file whose message to attempt instead, or ""
 	changed  bool   // the message of a file has become due
 	busy     bool   // another process is posting to the peer
+	heardAt  int64  // when the peer last answered
 }
 
 // plannedFlight is a part or a sync, and the result of posting it.
@@ -69,6 +70,7 @@ func (s *FileSender) plan(ctx context.Context, now int64) (filePlan, error) {
 		}
 		return p.planParts()
 	})
+	p.heardAt = p.route.HeardAt
 	return p.filePlan, err
 }
 

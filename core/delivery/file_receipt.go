@@ -26,6 +26,10 @@ func (in *incoming) processIncomplete(tx *store.Tx, e store.OutboxEntry) error {
 	in.result.Transfer = true
 	defer in.n.AnnounceFileWork()
 	f, _, err := tx.SentFile(e.Peer, e.MessageID)
+	if err == nil && isOffered(f) {
+		f.Source.Answered = e.Attempts
+		return tx.SaveFile(f)
+	}
 	if err != nil || f.Damaged != nil || !transfer.Active(f.State) || f.Way != transfer.ByParts || f.SyncedAt > e.Attempts {
 		return err
 	}
@@ -114,7 +118,7 @@ func (in *incoming) noteProgress(tx *store.Tx, f store.File, apply func(*store.F
 	if entry.Attempts > 0 && (f.State == store.FileOpen || f.Way == transfer.ByUpload) {
 		entry.NextAttemptAt, entry.LastError = in.now+firstDelay, ""
 	}
-	return cmp.Or(tx.SaveFile(f), tx.SaveOutbox(entry), tx.RenewFileMessages(f.Peer, in.now))
+	return cmp.Or(tx.SaveFile(f), tx.SaveOutbox(entry), renewLifetimes(tx, f.Peer, in.now))
 }
 
 // applySync handles the receipt for a sync. A relay delivers in order, so the earlier

@@ -292,14 +292,15 @@ func CancelIncomingFile(tx *store.Tx, peer, id string) (cancelled bool, err erro
 	if err != nil || stage != transfer.Arriving {
 		return false, err
 	}
-	if err = discardFile(tx, f, file.Cancelled); err == nil && f.Way == transfer.ByUpload {
+	if err = discardFile(tx, f, file.Cancelled); err == nil && f.Source != nil {
 		err = tx.Uploads().SetDownloadDue(peer, id, f.StartedAt) // no packet follows an offer, so a receipt is due
 	}
 	return err == nil, err
 }
 
 // pruneFiles cancels the incoming files whose sender has made no progress for as long as
-// it may retry.
+// it may retry. It forgets an idle file without confirmed parts sooner, because its sender
+// reports no expiry, and a later packet admits the file again.
 func pruneFiles(tx *store.Tx, now int64) error {
-	return tx.PruneFiles(now-MaxLifetime, now-deletedRetention, string(file.Cancelled))
+	return cmp.Or(tx.Uploads().ForgetIdle(now-wire.OfflineWindowSeconds), tx.PruneFiles(now-MaxLifetime, now-deletedRetention, string(file.Cancelled)))
 }

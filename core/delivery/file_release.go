@@ -12,7 +12,8 @@ import (
 	"github.com/ace-toolkit/ace/internal/progress"
 )
 
-// releaseRetrySeconds is the pause after a failed release.
+// releaseRetrySeconds is how long a process leaves a relay alone after a release has
+// failed there. Another process tries at once.
 const releaseRetrySeconds = 60
 
 // Release deletes the uploads that no file needs from the identity's relays. It finds
@@ -35,9 +36,14 @@ func (n *Node) releaseUploads(ctx context.Context, retry bool, now int64) error 
 		unused, err = tx.Uploads().Unused(now)
 		return err
 	})
-	failed := map[string]error{} // by relay
+	down := map[string]bool{} // by relay
 	for _, u := range unused {
-		if u.ReleaseAt != 0 && (!retry || u.ReleaseAt > now) {
+		if u.ReleaseAt != 0 && !retry {
+			continue
+		}
+		at, failed := n.files.releaseFailed.Load(u.Relay)
+		paused := failed && at.(int64) <= now && now < at.(int64)+releaseRetrySeconds
+		if u.ReleaseAt > now && (paused || u.Claimed) {
 			continue
 		}
 		retired := false
@@ -47,14 +53,15 @@ func (n *Node) releaseUploads(ctx context.Context, retry bool, now int64) error 
 		}); err != nil {
 			return err
 		}
-		if !retired {
+		if !retired || down[u.Relay] {
 			continue
 		}
-		if failed[u.Relay] == nil {
-			failed[u.Relay] = release(ctx, net, u, now)
+		failure := release(ctx, net, u, now)
+		if down[u.Relay] = failure != nil; failure != nil {
+			n.files.releaseFailed.Store(u.Relay, now)
 		}
 		// A process that is still uploading may create the upload again, and then releases it.
-		if failure := failed[u.Relay]; !u.Claimed && (failure == nil || now > u.PutAt+2*wire.OfflineWindowSeconds) {
+		if !u.Claimed && (failure == nil || now > u.PutAt+2*wire.OfflineWindowSeconds) {
 			err = cmp.Or(err, n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) error { return tx.Uploads().Forget(u.ID) }))
 		} else {
 			err = cmp.Or(err, failure)

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/descriptor"
@@ -77,6 +79,13 @@ func addFile(tx *store.Tx, e store.OutboxEntry, staged *store.Staged) error {
 	return cmp.Or(tx.SaveFileRoute(r), tx.SaveFile(f))
 }
 
+// fileState is what a process knows about its transfers beyond the store.
+type fileState struct {
+	inboxReadAt    atomic.Int64 // when its last complete pull began
+	listeningSince atomic.Int64 // 0 unless it is listening
+	releaseFailed  sync.Map     // by relay, when a release last failed
+}
+
 // FileWork receives a value when a [FileSender] may have something new to send.
 func (n *Node) FileWork() <-chan struct{} { return n.fileWork }
 
@@ -93,7 +102,7 @@ func (n *Node) AnnounceFileWork() {
 //
 // Deprecated: Use [Node.NewFileSender], which keeps its state between rounds.
 func (n *Node) SendFile(ctx context.Context, peer, _ string, now int64) (sent bool, err error) {
-	if _, err := Uploads(n, func() int64 { return now }).To(peer).Choose(ctx); err != nil {
+	if err := Uploads(n, func() int64 { return now }).To(peer, HandOver).Choose(ctx); err != nil {
 		return false, err
 	}
 	s := n.NewFileSender(peer, HandOver, now)
@@ -128,6 +137,8 @@ type FileSender struct {
 	peer    string
 	mode    FileMode
 	started int64
+
+	uploader *uploader // takes over the files whose parts fail; nil if there is none
 
 	pace        transfer.Pace
 	unconfirmed int64           // bytes after the last round
@@ -199,12 +210,14 @@ func (s *FileSender) Round(ctx context.Context, now int64) (more bool, err error
 	case p.announce != "":
 		s.announced[p.announce] = true
 		_, _, err = s.attemptMessages(ctx, []string{p.announce}, now)
-		return true, err
+		return s.afterParts(ctx, err)
 	case len(p.flights) > 0:
 		s.refreshAfterSetback(ctx, p.flights[0], now)
-		return true, reportRound(ctx, start, s.post(ctx, p.flights, now))
+		return s.afterParts(ctx, reportRound(ctx, start, s.post(ctx, p.flights, now)))
 	case !p.changed && (busy || p.busy) && s.mode == HandOver: // its caller needs the result
 		return true, backoff.Sleep(ctx, busyDelay)
+	case !p.changed && !p.busy:
+		return false, s.whenIdle(ctx, p.heardAt, now)
 	}
 	return p.changed, nil
 }

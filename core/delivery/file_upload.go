@@ -33,6 +33,9 @@ type uploadNet interface {
 // that its file is still wanted.
 const checkpointInterval = progress.Interval
 
+// maxUploadPause is the longest pause between the failed uploads of a file.
+const maxUploadPause = 30 * time.Second
+
 // errUnwanted ends an upload or a download whose file has ended or changed its way.
 var errUnwanted = errors.New("the file no longer needs this transfer")
 
@@ -45,54 +48,59 @@ type uploads struct {
 	clock func() int64
 }
 
-// uploader moves the files to one peer that go as an upload. It runs outside the rounds of
-// the peer's [FileSender], which then attempts their messages. It is safe for concurrent use.
+// uploader chooses the ways of the files to one peer, and moves those that go as an upload. It
+// runs outside the rounds of the peer's [FileSender], which then attempts their messages. Calls
+// of Next may run concurrently with each other and with the rest.
 type uploader struct {
 	n     *Node
 	net   uploadNet // nil if there is none
 	peer  string
+	mode  FileMode
 	clock func() int64
+
+	reviewAfter  int64 // when to check the posted offers again
+	uploadsAfter int64 // when to check again whether uploads have become possible
+
+	mu       sync.Mutex
+	pauses   map[string]uploadPause // by message ID
+	renewals []store.File
 }
 
-// To returns the uploader for the files to a peer.
-func (u uploads) To(peer string) *uploader {
+// uploadPause follows the failed uploads of one file.
+type uploadPause struct {
+	failures int
+	until    time.Time
+}
+
+// To returns the uploader for the files to a peer. With [HandOver], it tries each file once.
+func (u uploads) To(peer string, mode FileMode) *uploader {
 	net, _ := u.n.net.(uploadNet)
-	return &uploader{n: u.n, net: net, peer: peer, clock: u.clock}
+	return &uploader{n: u.n, net: net, peer: peer, mode: mode, clock: u.clock, pauses: map[string]uploadPause{}}
 }
 
-func (u *uploader) files(ctx context.Context, way transfer.Way, limit int) (files []store.File, err error) {
-	err = u.n.store.View(ctx, func(tx *store.Tx) error {
-		files, err = tx.Uploads().FilesToUpload(u.peer, way, 0, math.MaxInt64, limit)
-		return err
-	})
-	return files, err
+// Sender returns a sender of parts and messages that hands files back to this uploader.
+func (u *uploader) Sender() *FileSender {
+	s := u.n.NewFileSender(u.peer, u.mode, u.clock())
+	s.uploader = u
+	return s
 }
 
-// Choose gives each new file its way, and reports whether any file is to be uploaded.
-func (u *uploader) Choose(ctx context.Context) (uploads bool, err error) {
-	files, err := u.files(ctx, transfer.Undecided, math.MaxInt32)
-	if err != nil {
-		return false, err
+func (u *uploader) pause(id string, cause error) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	failures := u.pauses[id].failures + 1
+	delay := backoff.Delay(failures, time.Second, maxUploadPause)
+	if f, ok := errors.AsType[*fault.Error](cause); ok {
+		delay = max(delay, time.Duration(min(f.RetryAfter, store.LongestDelay))*time.Second)
 	}
-	if len(files) > 0 {
-		limit := u.largestUpload(ctx)
-		err = u.n.store.Update(ctx, func(tx *store.Tx) (err error) {
-			for _, f := range files {
-				way := transfer.ByUpload
-				if filestream.SealedSize(f.Size) > limit {
-					way = transfer.ByParts
-				}
-				err = cmp.Or(err, changeWay(tx, f, transfer.Undecided, way))
-			}
-			return err
-		})
-		u.n.AnnounceFileWork()
-	}
-	if err != nil {
-		return false, err
-	}
-	files, err = u.files(ctx, transfer.ByUpload, 1)
-	return len(files) > 0, err
+	u.pauses[id] = uploadPause{failures, time.Now().Add(delay)}
+}
+
+func (u *uploader) isPaused(id string) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	p, failed := u.pauses[id]
+	return failed && (u.mode == HandOver || time.Now().Before(p.until))
 }
 
 // largestUpload returns the size of the largest upload that the peer can be offered. A relay
@@ -138,50 +146,64 @@ func (u *uploader) ownRelays(ctx context.Context) []string {
 	return slices.DeleteFunc(append([]string{u.n.home}, u.n.moreRelays...), func(relay string) bool { return !slices.Contains(own.Relays, relay) })
 }
 
-// changeWay changes the way of an active outgoing file, if it still has the way from.
-func changeWay(tx *store.Tx, f store.File, from, to transfer.Way) error {
-	f, _, err := tx.SentFile(f.Peer, f.MessageID)
-	if err != nil || f.Way != from || !transfer.Active(f.State) {
-		return err
-	}
-	if f.Damaged != nil { // the planner of parts reports it
-		return tx.Uploads().SendByParts(f.MessageID)
-	}
-	f.Way, f.Setbacks = to, 0
-	return reopen(tx, f)
-}
-
-// reopen saves a file whose content has to leave again. Its message is no longer relayed.
-func reopen(tx *store.Tx, f store.File) error {
-	f.State = transfer.Next(f.State, transfer.PartsLost)
-	entry, err := findEntry(tx, f.MessageID)
-	return cmp.Or(err, tx.SaveFile(f), tx.SaveOutbox(entry))
-}
-
-// Next uploads one file with a size above from and at most to, or makes it go by parts. It
-// reports whether there was one. If another process is uploading the file, Next waits for
-// that instead. After an error, a later call resumes the upload.
+// Next uploads or renews one file with a size above from and at most to, and reports whether
+// there was one. If another process is uploading the file, Next waits for that instead. A
+// failure at the relays changes the file's way, and is no error.
 func (u *uploader) Next(ctx context.Context, from, to int64) (found bool, err error) {
-	var f store.File
+	var waiting []store.File
 	err = u.n.store.View(ctx, func(tx *store.Tx) error {
-		files, err := tx.Uploads().FilesToUpload(u.peer, transfer.ByUpload, from, to, maxRoundFiles)
-		for i := 0; err == nil && !found && i < len(files); i++ {
+		u.mu.Lock()
+		limit := maxRoundFiles + len(u.pauses)
+		u.mu.Unlock()
+		files, err := tx.Uploads().FilesToUpload(u.peer, transfer.ByUpload, from, to, limit)
+		for i := 0; err == nil && i < len(files); i++ {
 			var entry store.OutboxEntry
-			entry, err = findEntry(tx, files[i].MessageID)
-			f, found = files[i], AsOf(entry, u.clock()).State == store.Pending
+			if entry, err = findEntry(tx, files[i].MessageID); AsOf(entry, u.clock()).State == store.Pending && !u.isPaused(entry.MessageID) {
+				waiting = append(waiting, files[i])
+			}
 		}
 		return err
 	})
-	if err != nil || !found {
+	if err != nil {
 		return false, err
+	}
+	if len(waiting) == 0 {
+		return u.renewNext(ctx, from, to)
 	}
 	defer u.n.AnnounceFileWork()
 	start := time.Now()
-	return true, reportRound(ctx, start, u.send(ctx, f))
+	failure := u.send(ctx, waiting[0])
+	switch {
+	case failure == nil:
+		return true, reportRound(ctx, start, nil)
+	case ctx.Err() != nil:
+		return true, ctx.Err()
+	case isStoreFailure(failure):
+		return true, failure
+	case isFailureOfFile(failure):
+		waiting = waiting[:1]
+	}
+	return true, u.n.store.Update(ctx, func(tx *store.Tx) (err error) {
+		for _, f := range waiting {
+			u.pause(f.MessageID, failure)
+			err = cmp.Or(err, changeWay(tx, f, transfer.Failed, true))
+		}
+		return err
+	})
 }
 
-// send tries the identity's relays, first the one that has most of the file. The file goes by
-// parts if they all refuse it, or if they are down while the peer can be reached.
+// isFailureOfFile reports whether other files may be uploaded although one has failed with err.
+func isFailureOfFile(err error) bool { return errors.Is(err, upload.ErrRefused) || isLostCopy(err) }
+
+// isStoreFailure reports whether err is a failure of the endpoint's own store, which no other
+// way avoids. A relay's storage_failed has an HTTP status.
+func isStoreFailure(err error) bool {
+	f, ok := errors.AsType[*fault.Error](err)
+	return (!ok || f.Status == 0) && !isLostCopy(err) && (errors.Is(err, fault.StorageFailed) || errors.Is(err, fault.LockBusy))
+}
+
+// send tries the identity's relays, first the one that has most of the file. If they all
+// fail, it returns the last failure.
 func (u *uploader) send(ctx context.Context, f store.File) error {
 	relays := u.ownRelays(ctx)
 	if begun, err := u.uploads(ctx, f); err != nil {
@@ -190,37 +212,36 @@ func (u *uploader) send(ctx context.Context, f store.File) error {
 		first := begun[0].Relay
 		relays = append([]string{first}, slices.DeleteFunc(relays, func(relay string) bool { return relay == first })...)
 	}
-	var down []string
-	var outage error
+	failure := upload.ErrRefused
 	for _, relay := range relays {
-		switch err := u.put(ctx, f, relay); {
-		case err == nil, errors.Is(err, errUnwanted):
+		if failure = u.put(ctx, f, relay); failure == nil || errors.Is(failure, errUnwanted) {
 			return nil
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case errors.Is(err, upload.ErrRefused), isLostCopy(err):
-		case errors.Is(err, fault.StorageFailed), errors.Is(err, fault.LockBusy):
-			return err
-		default:
-			down, outage = append(down, relay), cmp.Or(outage, err)
+		} else if ctx.Err() != nil || isStoreFailure(failure) {
+			break
 		}
 	}
-	if outage == nil || u.peerReachable(ctx, down, outage) {
-		return u.n.store.Update(ctx, func(tx *store.Tx) error { return changeWay(tx, f, transfer.ByUpload, transfer.ByParts) })
-	}
-	return cmp.Or(u.n.store.Update(ctx, func(tx *store.Tx) error { return noteFileFailure(tx, f.MessageID, outage) }), outage)
+	return failure
 }
 
-// peerReachable reports whether parts could reach the peer although uploads have failed at
-// some relays. A relay that has answered with a permanent error may still accept packets.
-func (u *uploader) peerReachable(ctx context.Context, failed []string, cause error) bool {
-	if u.n.Linked(ctx, u.peer) || !isTransient(cause) {
-		return true
+// renewNext puts an offered upload again, which starts its lifetime at the relay again and
+// transfers only what the relay lacks. After a failure the offer stands, because the relay
+// may still serve the recipient. The next review repeats the renewal.
+func (u *uploader) renewNext(ctx context.Context, from, to int64) (found bool, err error) {
+	u.mu.Lock()
+	i := slices.IndexFunc(u.renewals, func(f store.File) bool { return f.Size > from && f.Size <= to })
+	if i < 0 {
+		u.mu.Unlock()
+		return false, nil
 	}
-	p, err := u.n.viewPeer(ctx, u.peer, u.clock())
-	return err == nil && p.agent != nil && slices.ContainsFunc(p.agent.Relays, func(relay string) bool {
-		return !slices.Contains(failed, relay) && u.n.answers(ctx, relay, u.peer)
-	})
+	f := u.renewals[i]
+	u.renewals = slices.Delete(u.renewals, i, i+1)
+	u.mu.Unlock()
+	start := time.Now()
+	err = reportRound(ctx, start, u.put(ctx, f, f.Source.Relay))
+	if ctx.Err() != nil || isStoreFailure(err) {
+		return true, cmp.Or(ctx.Err(), err)
+	}
+	return err == nil || errors.Is(err, errUnwanted) || isFailureOfFile(err), nil
 }
 
 func (u *uploader) uploads(ctx context.Context, f store.File) (list []transfer.Upload, err error) {
@@ -255,7 +276,7 @@ func (u *uploader) put(ctx context.Context, f store.File, relay string) error {
 		if usable, err := tx.Uploads().Unclaim(up); err != nil || !usable || failure != nil {
 			return err
 		}
-		return markUploaded(tx, f.Blob, up, u.clock())
+		return cmp.Or(markRenewed(tx, f, up, u.clock()), markUploaded(tx, f.Blob, up, u.clock()))
 	}))
 }
 
@@ -310,10 +331,11 @@ func (u *uploader) claim(ctx context.Context, f store.File, relay string) (up tr
 }
 
 // findUpload returns the claimed upload of a file's copy, or else its upload at a relay,
-// which may be new. It fails with errUnwanted if the file no longer waits for one.
+// which may be new. It fails with errUnwanted if the file has changed its state or its way.
 func findUpload(tx *store.Tx, f store.File, relay string, now int64) (transfer.Upload, error) {
+	state := f.State
 	f, _, err := tx.SentFile(f.Peer, f.MessageID)
-	if err != nil || f.State != store.FileOpen || f.Way != transfer.ByUpload {
+	if err != nil || f.State != state || f.Way != transfer.ByUpload {
 		return transfer.Upload{}, cmp.Or(err, errUnwanted)
 	}
 	list, err := tx.Uploads().Of(f.Blob, now)
@@ -339,10 +361,20 @@ func (u *uploader) checkpoint(ctx context.Context, f store.File, up *transfer.Up
 			return cmp.Or(err, errUnwanted)
 		}
 		if now := u.clock(); moved {
-			return tx.Uploads().Claim(*up, f.Blob, now, now+flightClaimSeconds)
+			return cmp.Or(tx.Uploads().Claim(*up, f.Blob, now, now+flightClaimSeconds), renewLifetimes(tx, f.Peer, now))
 		}
 		return nil
 	})
+}
+
+// markRenewed records a complete upload in a file that has already been offered.
+func markRenewed(tx *store.Tx, f store.File, up transfer.Upload, now int64) error {
+	f, _, err := tx.SentFile(f.Peer, f.MessageID)
+	if err != nil || !isOffered(f) {
+		return err
+	}
+	f.Source.Relay, f.Source.UploadID, f.Source.RenewedAt = up.Relay, up.ID, now
+	return tx.SaveFile(f)
 }
 
 // markUploaded makes the messages due that wait for a complete upload.
@@ -360,7 +392,8 @@ func markUploaded(tx *store.Tx, blob string, up transfer.Upload, now int64) erro
 		if err != nil {
 			return err
 		}
-		f.State, f.Source, f.UpdatedAt = transfer.Next(f.State, transfer.AllPosted), &transfer.Source{Relay: up.Relay, UploadID: up.ID}, now
+		source := &transfer.Source{Relay: up.Relay, UploadID: up.ID, RenewedAt: now, Answered: entry.Attempts, Lost: lostUploads(f)}
+		f.State, f.Source, f.UpdatedAt = transfer.Next(f.State, transfer.AllPosted), source, now
 		entry.NextAttemptAt, r.PostedAt = now, now
 		if err := cmp.Or(tx.SaveFile(f), tx.SaveOutbox(entry), tx.SaveFileRoute(r)); err != nil {
 			return err

@@ -148,6 +148,9 @@ func (n *Node) reopenFile(tx *store.Tx, e store.OutboxEntry) error {
 		return fault.New(fault.InvalidArgument, "message %s cannot be queued again: the copy of its file is no longer stored", e.MessageID)
 	}
 	f.State, f.Setbacks = transfer.Next(f.State, transfer.Retried), 0
+	if f.Source != nil {
+		f.Source.Lost = 0
+	}
 	return tx.SaveFile(f)
 }
 

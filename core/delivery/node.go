@@ -106,6 +106,7 @@ type Node struct {
 	fileLimits   atomic.Pointer[FileLimits]
 	fileWork     chan struct{}
 	downloadWork chan struct{}
+	files        fileState
 }
 
 // ownerRules holds the settings that [Node.Follow] replaces.

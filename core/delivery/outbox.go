@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/packet"
@@ -183,26 +184,31 @@ func nextDelay(n int, failure error) int64 {
 }
 
 // ExpiresAt is when retries of an entry end: at its deadline, or else
-// OFFLINE_WINDOW_SECONDS after its first attempt. It is 0 while
-// the entry has neither.
+// OFFLINE_WINDOW_SECONDS after its first attempt. For a file, the first attempt to move its
+// content counts too. It is 0 while the entry has neither.
 func ExpiresAt(e store.OutboxEntry) int64 {
-	if e.Attempts == 0 || e.Deadline != 0 {
+	if !hasStarted(e) || e.Deadline != 0 {
 		return e.Deadline
 	}
 	return e.FirstAttemptAt + wire.OfflineWindowSeconds
 }
 
+func hasStarted(e store.OutboxEntry) bool { return e.Attempts > 0 || e.FirstAttemptAt != 0 }
+
 // expire marks a pending entry as expired if its retries have ended, and reports
 // whether it did. A first attempt dated before the entry's creation comes from a clock
 // that was behind, so the window then starts at the creation time.
 func expire(e *store.OutboxEntry, now int64) bool {
-	if e.Attempts > 0 && e.FirstAttemptAt < e.CreatedAt && e.CreatedAt <= now {
+	if hasStarted(*e) && e.FirstAttemptAt < e.CreatedAt && e.CreatedAt <= now {
 		e.FirstAttemptAt = e.CreatedAt
 	}
 	if e.State != store.Pending || ExpiresAt(*e) == 0 || now < ExpiresAt(*e) {
 		return false
 	}
 	e.State, e.SettledAt = store.Expired, ExpiresAt(*e)
+	if e.Attempts == 0 { // a retried file starts again
+		e.FirstAttemptAt = 0
+	}
 	return true
 }
 
@@ -309,8 +315,12 @@ func overdue(tx *store.Tx, now int64) ([]store.OutboxEntry, error) {
 	if err != nil {
 		return nil, err
 	}
+	unattempted, err := tx.Uploads().StartedUnattempted(now - wire.OfflineWindowSeconds)
+	if err != nil {
+		return nil, err
+	}
 	late, err := tx.OutboxPastDeadline(now)
-	return append(started, late...), err
+	return slices.Concat(started, unattempted, late), err
 }
 
 func findEntry(tx *store.Tx, messageID string) (store.OutboxEntry, error) {

@@ -23,9 +23,12 @@ func (tx uploadTx) uploads(now int64, statement string, args ...any) ([]transfer
 
 const (
 	selectUpload = "SELECT id, relay, done, put_at, release_at, claimed_by FROM file_upload "
-	// needsUpload matches the files that are, or may still be, sent as an upload.
-	needsUpload = "+outgoing = 1 AND +state IN ('open', 'posted') AND way <> 'parts'"
-	isUnused    = "NOT EXISTS (SELECT 1 FROM file WHERE file.blob = file_upload.blob AND file_upload.blob <> '' AND " + needsUpload + ")"
+	notBlocked   = " AND NOT EXISTS (SELECT 1 FROM contact c WHERE c.peer = file.peer AND c.state = 'blocked')"
+	// needsUpload matches the files that are sent as an upload, or have no way yet.
+	needsUpload = "+outgoing = 1 AND +state IN ('open', 'posted') AND way <> 'parts'" + notBlocked
+	// keepsUpload also matches the files that may return to it, because they have unsent parts.
+	keepsUpload = "+outgoing = 1 AND (+state = 'open' OR +state = 'posted' AND way <> 'parts')" + notBlocked
+	isUnused    = "NOT EXISTS (SELECT 1 FROM file WHERE file.blob = file_upload.blob AND file_upload.blob <> '' AND " + keepsUpload + ")"
 )
 
 // Has reports whether an upload may still be at its relay.
@@ -81,15 +84,63 @@ func (s *Store) HasHadFiles() bool {
 }
 
 // FilesToUpload returns up to limit pending files to a peer that go the given way and are
-// not uploaded, with a size above from and at most to. Files of one part come first.
+// not uploaded, with a size above from and at most to. Files of one part come first. A
+// blocked peer has none.
 func (tx uploadTx) FilesToUpload(peer string, way transfer.Way, from, to int64, limit int) ([]File, error) {
 	return rows(tx.Tx, tx.scanFile, selectFile+"INDEXED BY file_to_upload WHERE peer = ? AND outgoing = 1 AND state = 'open' AND way <> 'parts' AND way = ? AND size > ? AND size <= ?"+
-		isPending+"ORDER BY size > 786432, rowid LIMIT ?", peer, string(way), from, to, limit)
+		notBlocked+isPending+"ORDER BY size > 786432, rowid LIMIT ?", peer, string(way), from, to, limit)
 }
 
 // FilesAwaiting returns the pending files that wait for the upload of a stored copy.
 func (tx uploadTx) FilesAwaiting(blob string) ([]File, error) {
-	return rows(tx.Tx, tx.scanFile, selectFile+"WHERE blob = ? AND +outgoing = 1 AND +state = 'open' AND +way = 'upload'"+isPending, blob)
+	return rows(tx.Tx, tx.scanFile, selectFile+"WHERE blob = ? AND +outgoing = 1 AND +state = 'open' AND +way = 'upload'"+notBlocked+isPending, blob)
+}
+
+// LargeFilesInParts returns up to limit pending files to a peer that have unsent parts and are
+// large enough for an upload.
+func (tx uploadTx) LargeFilesInParts(peer string, limit int) ([]File, error) {
+	return rows(tx.Tx, tx.scanFile, selectFile+"INDEXED BY file_of_peer WHERE peer = ? AND outgoing = 1 AND state = 'open' AND +way = 'parts' AND size > ?"+
+		isPending+"LIMIT ?", peer, transfer.MaxPacketFile, limit)
+}
+
+// isUnattemptedFile matches the pending files whose message has had no attempt.
+const (
+	unattemptedFiles  = "outbox INDEXED BY outbox_unattempted_file"
+	isUnattemptedFile = "state = 'pending' AND attempts = 0 AND type = '" + fileType + "' AND "
+)
+
+// HasUnstarted reports whether [uploadTx.Start] would change anything.
+func (tx uploadTx) HasUnstarted(peer string) (bool, error) {
+	return tx.get("SELECT 1 FROM "+unattemptedFiles+" WHERE "+isUnattemptedFile+"first_attempt_at = 0 AND peer = ? LIMIT 1", []any{peer}, new(int))
+}
+
+// Start starts the lifetime of the new files to a peer. Their messages follow the content, so
+// they may never have an attempt.
+func (tx uploadTx) Start(peer string, now int64) error {
+	return tx.run("UPDATE "+unattemptedFiles+" SET first_attempt_at = ? WHERE "+isUnattemptedFile+"first_attempt_at = 0 AND peer = ?", now, peer)
+}
+
+// RenewUnattempted is [Tx.RenewFileMessages] for the files whose message has had no attempt.
+func (tx uploadTx) RenewUnattempted(peer string, now int64) error {
+	return tx.run("UPDATE "+unattemptedFiles+" SET first_attempt_at = ?1 WHERE "+isUnattemptedFile+"first_attempt_at BETWEEN 1 AND ?1 - 3600 AND peer = ?2", now, peer)
+}
+
+// StartedUnattempted is [Tx.OutboxStarted] for the files whose message has had no attempt.
+func (tx uploadTx) StartedUnattempted(until int64) ([]OutboxEntry, error) {
+	return rows(tx.Tx, tx.scanOutbox, "SELECT "+outboxColumns+" FROM "+unattemptedFiles+" WHERE "+isUnattemptedFile+"first_attempt_at BETWEEN 1 AND ? AND deadline = 0", until)
+}
+
+const isArriving = "peer IN (SELECT peer FROM file_usage WHERE arriving > 0) AND outgoing = 0 AND state = 'open'"
+
+// Arriving returns the unfinished incoming files.
+func (tx uploadTx) Arriving() ([]File, error) {
+	return rows(tx.Tx, tx.scanFile, selectFile+"WHERE "+isArriving)
+}
+
+// ForgetIdle deletes the incoming files that have no confirmed part, no pending download and
+// no progress after a time.
+func (tx uploadTx) ForgetIdle(since int64) error {
+	return tx.run("DELETE FROM file WHERE "+isArriving+" AND (parts = 0 OR way = 'upload') AND +due_at = 0 AND updated_at <= ?", since)
 }
 
 // PostedFiles returns up to limit files to a peer whose content has left the given way.

@@ -20,7 +20,7 @@ type OutboxEntry struct {
 	CreatedAt      int64
 	State          string
 	Attempts       int
-	FirstAttemptAt int64 // 0 before the first attempt
+	FirstAttemptAt int64 // 0 before the first attempt; that of a file's content counts
 	NextAttemptAt  int64
 	ClaimedUntil   int64  // when the running attempt's claim expires, or when the last was stopped; 0 for none
 	Prekey         string // of the latest attempt; "" if it built no packet

@@ -121,6 +121,7 @@ func (s *Session) Move(ctx context.Context, m Move, on func(core.Event)) (r Move
 	if errors.Is(r.FetchErr, fault.LockBusy) && !m.keepsHome && a.Config().Identities[m.before.Name].Relay != "" {
 		a.Warn("restart the running listener: it does not reload the relay from the configuration")
 	}
+	s.sendFileParts(ctx) // recipients download only from the relays that the descriptor lists
 	status, err := s.Endpoint().Status(context.WithoutCancel(ctx), core.StatusOptions{Offline: true})
 	r.Untold = status.Untold
 	return r, err

@@ -19,6 +19,14 @@ type Status struct {
 	Instances *[]Instance `json:"instances,omitempty"`
 	// Certificate is set if the relay serves TLS.
 	Certificate *Certificate `json:"certificate,omitempty"`
+	// Uploads is nil if there are none.
+	Uploads *Uploads `json:"uploads,omitempty"`
+}
+
+// Uploads is what stored uploads occupy. An unfinished one counts with its whole size.
+type Uploads struct {
+	Count int64 `json:"count"`
+	Bytes int64 `json:"bytes"`
 }
 
 // Certificate is the state of the relay's TLS certificate.
@@ -58,6 +66,8 @@ type Identity struct {
 	Bytes        int64   `json:"bytes"`
 	Strangers    int64   `json:"strangers"`
 	Quota        *Quota  `json:"quota"`
+	// Uploads is nil in a list, and if there are none.
+	Uploads *Uploads `json:"uploads,omitempty"`
 }
 
 // The states of an identity.

@@ -201,6 +201,9 @@ func (r Relay) status(q *http.Request) (any, error) {
 		return status, nil
 	}
 	running, err := r.Instances(q.Context())
+	if err == nil {
+		status.Uploads, err = r.uploads(q.Context(), "")
+	}
 	if err != nil {
 		status.Store = err.Error()
 	}
@@ -233,7 +236,20 @@ func (r Relay) identity(q *http.Request) (any, error) {
 		return nil, err
 	}
 	a, err := r.Account(q.Context(), id)
-	return newIdentity(a), err
+	i := newIdentity(a)
+	if err == nil {
+		i.Uploads, err = r.uploads(q.Context(), id)
+	}
+	return i, err
+}
+
+// uploads returns the uploads of an identity, or all for "". It returns nil if there are none.
+func (r Relay) uploads(ctx context.Context, aceID string) (*Uploads, error) {
+	count, bytes, err := r.Uploads(ctx, aceID)
+	if err != nil || count == 0 {
+		return nil, err
+	}
+	return &Uploads{count, bytes}, nil
 }
 
 func (r Relay) suspend(q *http.Request) (any, error) { return r.setSuspension(q, true) }

@@ -28,6 +28,7 @@ var checks = []func(*exam, *store.Tx) error{
 	(*exam).checkBlocks,
 	(*exam).checkPermits,
 	(*exam).checkRefusedFiles,
+	(*exam).checkDownloads,
 	(*exam).checkBodyLimits,
 	(*exam).checkRefusals,
 	(*exam).checkRelays,

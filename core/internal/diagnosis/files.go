@@ -47,6 +47,28 @@ func (x *exam) checkRefusedFiles(tx *store.Tx) error {
 	return err
 }
 
+// checkDownloads reports the downloads that keep failing, once for each peer and relay.
+func (x *exam) checkDownloads(tx *store.Tx) error {
+	files, err := tx.Uploads().Arriving()
+	if err != nil {
+		return err
+	}
+	reported := map[[2]string]bool{}
+	for _, f := range files {
+		if f.Source == nil || !transfer.KeepsFailing(f.Source.Failures) || reported[[2]string{f.Peer, f.Source.Relay}] {
+			continue
+		}
+		reported[[2]string{f.Peer, f.Source.Relay}] = true
+		name, err := tx.Name(f.Peer)
+		if err != nil {
+			return err
+		}
+		x.add(Warning, "download_failing", "the download of file %.8s from %s keeps failing at %s", f.MessageID, cmp.Or(name, f.Peer), termtext.Line(f.Source.Relay)).
+			about(f.Peer).advise("check that you can reach that relay; otherwise the file arrives another way after the sender has run ace again", "file list")
+	}
+	return nil
+}
+
 // checkBodyLimits reports the peers whose files are stopped by a limit on requests.
 func (x *exam) checkBodyLimits(tx *store.Tx) error {
 	routes, err := tx.LimitedFileRoutes()

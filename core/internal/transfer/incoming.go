@@ -62,7 +62,7 @@ const (
 	Admit                       // check the quota; then the file is Arriving or Refused
 	StorePart
 	ChangeToParts // delete what was downloaded, and then store the part
-	Download      // Announce, and fetch the content
+	Download      // Announce, and fetch the content that is missing
 	Announce      // keep the description and answer file_incomplete
 	Deliver       // check the digest; then the file is Complete or Refused
 	RefuseLost    // delete the parts and answer file_parts_lost
@@ -112,9 +112,7 @@ func receiveArriving(f Incoming, p Packet) Action {
 		return Confirm
 	case p.Kind == Part:
 		return StorePart
-	case p.Kind == Offer && f.Way != ByUpload && f.Parts > 0: // parts have overtaken it
-		return Announce
-	case p.Kind == Offer && f.Parts < f.Total:
+	case p.Kind == Offer && (f.Parts < f.Total || f.Way != ByUpload):
 		return Download
 	case f.Parts < f.Total:
 		return Announce

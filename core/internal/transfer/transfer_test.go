@@ -47,7 +47,7 @@ func TestReceiveOffers(t *testing.T) {
 	}{
 		"unknown":     {Incoming{}, [4]Action{Admit, Admit, Admit, Admit}},
 		"no content":  {Incoming{Arriving, ByParts, 9, 0, 2}, [4]Action{Download, RejectInvalid, StorePart, Announce}},
-		"one part":    {Incoming{Arriving, ByParts, 9, 1, 2}, [4]Action{Announce, RejectInvalid, StorePart, Announce}},
+		"one part":    {Incoming{Arriving, ByParts, 9, 1, 2}, [4]Action{Download, RejectInvalid, StorePart, Announce}},
 		"downloading": {Incoming{Arriving, ByUpload, 9, 1, 2}, [4]Action{Download, RejectInvalid, ChangeToParts, Announce}},
 		"downloaded":  {Incoming{Arriving, ByUpload, 9, 2, 2}, [4]Action{Deliver, RejectInvalid, ChangeToParts, Deliver}},
 		"complete":    {Incoming{Complete, ByUpload, 9, 2, 2}, [4]Action{Duplicate, Duplicate, Confirm, Duplicate}},

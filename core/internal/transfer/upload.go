@@ -11,6 +11,14 @@ type Source struct {
 	ThreadID string `json:"thread_id,omitempty"`
 	Offers   int64  `json:"offers,omitempty"`
 	Failures int    `json:"failures,omitempty"`
+	// Key is that of the offer, if the incoming copy consists of parts and has its own.
+	Key []byte `json:"key,omitempty"`
+
+	// Of an outgoing file: when the upload was completed or renewed, the attempts of the
+	// message that need no further answer, and the uploads that the recipient could not use.
+	RenewedAt int64 `json:"renewed_at,omitempty"`
+	Answered  int   `json:"answered,omitempty"`
+	Lost      int   `json:"lost,omitempty"`
 }
 
 // Upload is the copy of an outgoing file at one of the identity's relays. All messages

@@ -39,9 +39,12 @@ const (
 	readSize = 128 << 10
 )
 
+var errDropped = errors.New("the relay has dropped the unfinished upload")
+
 // Put returns nil once relay holds the whole content durably. It uploads only what the
 // relay lacks, and continues after a broken connection for as long as it makes progress.
-// now returns the time in Unix seconds.
+// It starts the upload's lifetime again, and creates the upload again if the relay drops it
+// meanwhile, so a concurrent release must be repeated. now returns the time in Unix seconds.
 //
 // The error wraps [ErrRefused], or a failure of Data with the code storage_failed unless
 // it has its own. After a refusal, the relay may hold a part until [Client.Release].
@@ -59,6 +62,13 @@ func (c *Client) Put(ctx context.Context, relay string, content Content, now fun
 	err := p.begin(ctx, now)
 	if err == nil {
 		err = p.run(ctx)
+	}
+	// A relay that has crashed may have no record of a young upload.
+	for drops := 0; errors.Is(err, errDropped) && drops < maxLosses; drops++ {
+		p.done = 0
+		if err = p.begin(ctx, now); err == nil {
+			err = p.run(ctx)
+		}
 	}
 	if refuses(err) {
 		return because(ErrRefused, err)
@@ -217,8 +227,7 @@ func (p *put) send(ctx context.Context, piece uploadapi.Range) (uploadapi.Status
 		return status, fault.Wrapf(fault.StorageFailed, failed, "cannot read the content")
 	}
 	if notFound(err) {
-		// Beginning again here could undo a release by another process.
-		return status, fault.New(fault.RelayProtocolError, "the relay has dropped the unfinished upload")
+		return status, fault.Wrap(fault.RelayProtocolError, errDropped)
 	}
 	return status, err
 }

@@ -73,7 +73,7 @@ func (r pullResult) Render(p *view.Page) {
 	switch {
 	case news != nil:
 	case r.FilePackets > 0:
-		news = []string{"a file transfer has advanced; see ace file list"}
+		news = []string{view.Count(r.FilePackets, "packet") + " about unfinished files; see ace file list"}
 	default:
 		news = []string{"nothing new"}
 	}

@@ -266,6 +266,7 @@ func (s relayStatus) Render(p *view.Page) {
 	}
 	p.Row("store", store)
 	p.Row("streams", p.Number(int64(s.Streams)))
+	uploadsRow(p, s.Uploads)
 	if s.Registration != "" { // an older relay does not report it
 		p.Row("registration", s.Registration)
 	}

@@ -75,8 +75,16 @@ func (i relayIdentity) Render(p *view.Page) {
 	p.Row("stored", view.Count(i.StoredBytes, "byte"))
 	p.Row("queued", packets(i.Entries, i.Bytes))
 	p.Row("from strangers", p.Number(i.Strangers))
+	uploadsRow(p, i.Uploads)
 	if i.Quota != nil {
 		p.Row("quota", packets(i.Quota.Entries, i.Quota.Bytes))
+	}
+}
+
+// uploadsRow adds a row if there are uploads.
+func uploadsRow(p *view.Page, u *relayadmin.Uploads) {
+	if u != nil {
+		p.Row("uploads", view.Count(u.Count, "file")+", "+view.Count(u.Bytes, "byte"))
 	}
 }
 
@@ -189,7 +197,11 @@ To confirm, type the ACE ID. Scripts pass --yes --confirm ACE_ID.`,
 		if id, err := userinput.ACEID("", confirmed); err == nil {
 			confirmed = id
 		}
-		question := "Delete " + view.Count(i.Entries+i.Strangers, "queued packet") + " and the documents of " + i.ACEID + "?"
+		lost := view.Count(i.Entries+i.Strangers, "queued packet")
+		if i.Uploads != nil {
+			lost += ", " + view.Count(i.Uploads.Count, "upload")
+		}
+		question := "Delete " + lost + " and the documents of " + i.ACEID + "?"
 		if err := a.ConfirmName(ctx, question, i.ACEID, confirmed); err != nil {
 			return err
 		}

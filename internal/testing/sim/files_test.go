@@ -25,8 +25,7 @@ var fileActions = []action{
 // largestByParts is the size up to which a file goes by parts although a relay has uploads.
 const largestByParts = 64 << 10
 
-// fileLifetime is the lifetime of each file. Without one, a file expires only once its
-// message has had an attempt, which follows the content.
+// fileLifetime is the lifetime of the files that do not get the default.
 const fileLifetime = 3 * day
 
 // transfer sends a file to a peer, after making contact if necessary. Each operation has
@@ -75,7 +74,9 @@ func (h *host) queueFile(peer *host, size int) {
 	}
 	h.w.contents[staged.Info.SHA256] = content
 	m := staged.Message(peer.id.ACEID())
-	m.Lifetime = fileLifetime
+	if size%2 == 0 {
+		m.Lifetime = fileLifetime
+	}
 	_, err = h.queue(m)
 	if err == nil {
 		h.w.count("file: queued")

@@ -124,8 +124,9 @@ func (s *uploadStore) Create(ctx context.Context, u uploads.Upload, admit func(u
 	err = s.write(ctx, func(t *tx) error {
 		t.lockName("uploads " + s.db.channel)
 		var row uploadRow
-		found, err := t.row("UPDATE uploads SET recipients = greatest(recipients, CASE WHEN owner = $2 THEN $3::bigint END) WHERE id = $1 RETURNING "+uploadColumns,
-			[]any{u.ID, u.Owner, u.Recipients}, row.fields()...)
+		found, err := t.row("UPDATE uploads SET recipients = greatest(recipients, CASE WHEN owner = $2 THEN $3::bigint END), "+
+			"created_at = greatest(created_at, CASE WHEN owner = $2 THEN $4::bigint END) WHERE id = $1 RETURNING "+uploadColumns,
+			[]any{u.ID, u.Owner, u.Recipients, u.Created}, row.fields()...)
 		if err != nil || found {
 			stored = row.upload()
 			return err

@@ -130,7 +130,7 @@ func TestPostgresContractAfterAnUpgrade(t *testing.T) {
 func contract(t *testing.T, newStore func(*testing.T) opener) {
 	for name, test := range map[string]func(*testing.T, opener){
 		"pieces in any order": testAnyOrder, "atomic quota": testAtomicQuota, "reused ID": testReusedID, "fragments": testFragments,
-		"broken piece": testBrokenPiece, "refund": testRefund, "busy": testBusy, "sweep": testSweep,
+		"broken piece": testBrokenPiece, "refund": testRefund, "busy": testBusy, "sweep": testSweep, "renewal": testRenewal,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, newStore(t)) })
 	}
@@ -266,6 +266,22 @@ func testSweep(t *testing.T, open opener) {
 		must(t, newService(s, c.standing).Sweep(t.Context(), 1))
 		if all, err := open().List(t.Context(), "alice"); err != nil || len(all) != c.left {
 			t.Errorf("standing %d: %d uploads, %v", c.standing, len(all), err)
+		}
+	}
+}
+
+func testRenewal(t *testing.T, open opener) {
+	s := open()
+	u := complete(t, s, 1, 1)
+	_, err := newService(s, uploads.Active).Begin(t.Context(), u.Owner, u.ID, 1, 1, 100)
+	must(t, err)
+	_, err = newService(s, uploads.Active).Begin(t.Context(), "bob", u.ID, 1, 1, 200)
+	wantError(t, err, relayapi.IdentityConflict)
+	s = open()
+	for late, left := range []int{1, 0} {
+		must(t, newService(s, uploads.Active).Sweep(t.Context(), uploads.Lifetime+99+int64(late)))
+		if all, err := s.List(t.Context(), u.Owner); err != nil || len(all) != left {
+			t.Errorf("%d uploads and %v, want %d", len(all), err, left)
 		}
 	}
 }

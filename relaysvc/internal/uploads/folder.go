@@ -111,7 +111,7 @@ func (f *Folder) Create(_ context.Context, u Upload, admit func(Usage) error) (U
 	defer f.mu.Unlock()
 	if e := f.entries[u.ID]; e != nil {
 		if e.now.Owner == u.Owner {
-			e.now.Recipients = max(e.now.Recipients, u.Recipients)
+			e.now.Recipients, e.now.Created = max(e.now.Recipients, u.Recipients), max(e.now.Created, u.Created)
 		}
 		return e.now, nil
 	}
@@ -225,7 +225,7 @@ func (f *Folder) Commit(_ context.Context, u Upload) (uploadapi.Ranges, error) {
 func (f *Folder) save(e *entry) error {
 	now, saved, _, err := f.state(e)
 	grown := !slices.Equal(now.Missing, saved.Missing)
-	if err != nil || !grown && now.Served == saved.Served && now.Recipients == saved.Recipients {
+	if err != nil || !grown && now.Served == saved.Served && now.Recipients == saved.Recipients && now.Created == saved.Created {
 		return err
 	}
 	if grown {

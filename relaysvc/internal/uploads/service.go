@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// Lifetime is how long an upload is kept after it began, in seconds.
+	// Lifetime is how long an upload is kept after its latest Begin, in seconds.
 	Lifetime = 7 * 24 * 60 * 60
 	// maxOwnerUploads and maxUploads limit the records, which the quotas in bytes do not.
 	maxOwnerUploads = 1024
@@ -80,8 +80,9 @@ func (s *Service) Limit() int64 {
 	return min(s.config.IdentityBytes, s.config.TotalBytes, largest)
 }
 
-// Begin creates an upload for an authenticated owner, or returns the status of the existing
-// one. An upload whose downloads are used up starts again without content.
+// Begin creates an upload for an authenticated owner, or renews the existing one and returns
+// its status.
+// An upload whose downloads are used up starts again without content.
 func (s *Service) Begin(ctx context.Context, owner, id string, size, recipients, now int64) (uploadapi.Status, error) {
 	if size > s.Limit() {
 		return uploadapi.Status{}, fault.New(relayapi.PayloadTooLarge, "an upload can have at most %d bytes", s.Limit())
@@ -287,6 +288,11 @@ func (s *Service) Sweep(ctx context.Context, now int64) error {
 		}
 	}
 	return cmp.Or(failed, s.store.Flush())
+}
+
+// UsageOf is [Service.Usage] with the figures of one identity.
+func (s *Service) UsageOf(ctx context.Context, owner string) (Usage, error) {
+	return s.store.Usage(ctx, owner)
 }
 
 // Usage returns what all uploads occupy.

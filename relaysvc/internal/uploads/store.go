@@ -28,7 +28,7 @@ type Upload struct {
 	Token      string
 	Size       int64
 	Recipients int64
-	Created    int64 // Unix seconds
+	Created    int64 // Unix seconds of the latest Begin
 	Served     int64 // bytes charged to downloads
 	Missing    uploadapi.Ranges
 	// Deleted marks an upload whose deletion was interrupted.
@@ -56,7 +56,8 @@ type Usage struct {
 // identify it by its ID and Token, and return ErrUnknown if it has been deleted.
 type Store interface {
 	// Create stores u if admit returns nil for the usage without u. If the ID exists, it
-	// returns that upload instead, and raises its recipients to u's if the owner is the same.
+	// returns that upload instead, and raises its Recipients and Created to u's if the owner
+	// is the same.
 	Create(ctx context.Context, u Upload, admit func(Usage) error) (Upload, error)
 	// Find returns an upload. If nothing is missing, its content is durable.
 	Find(ctx context.Context, id string) (Upload, error)
