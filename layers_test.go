@@ -39,7 +39,7 @@ var layers = [][]string{
 	{"internal/agents"},
 	{"internal/room", "internal/interop", "internal/echo", "internal/handler", "internal/mailbox", "internal/mailbox/mailboxtest", "internal/meshctl", "internal/token"},
 	{"internal/apperr"},
-	{"internal/config", "internal/systemd", "internal/desktop", "internal/mcp/clientconfig"},
+	{"internal/config", "internal/ownrelay", "internal/systemd", "internal/desktop", "internal/mcp/clientconfig"},
 	{"internal/app/meshhost", "internal/devrelay", "internal/view"},
 	{"internal/app", "internal/service"},
 	{"internal/app/custodian"},

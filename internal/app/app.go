@@ -44,6 +44,8 @@ type Options struct {
 	// Suspend, if not nil, makes a session release the receive role before Ctrl-Z
 	// stops the process.
 	Suspend *suspend.Gate
+	// AdminSocket, if not nil, returns the path of the admin socket of the user's own relay, or "".
+	AdminSocket func() string
 	// BeforeUnlock, if not nil, is called before an identity's keys are read.
 	BeforeUnlock func()
 	// OnOpen, if not nil, is called after an identity has been opened.

@@ -4,6 +4,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/agents"
 	"github.com/ace-toolkit/ace/internal/feature"
+	"github.com/ace-toolkit/ace/internal/ownrelay"
 	"github.com/ace-toolkit/ace/internal/room"
 )
 
@@ -14,6 +15,7 @@ func (s *Session) features() []func(*core.Endpoint) feature.Hooks {
 		func(e *core.Endpoint) feature.Hooks {
 			return agents.Hooks(s.Agents, s.Agent, s.roomsOf(e).MentionedAgents)
 		},
+		func(e *core.Endpoint) feature.Hooks { return s.app.LinkCodes(e).Hooks() }, // after rooms, which close links
 	}
 }
 
@@ -25,4 +27,17 @@ func (s *Session) roomsOf(e *core.Endpoint) room.Rooms {
 		_, ok := s.app.Config().Lists[name]
 		return ok
 	}, WakesOnAll: func(r room.Room) bool { return s.app.Config().Rooms.WakesOnAll(r.Name, r.ID) }}
+}
+
+// LinkCodes returns the registration codes of an endpoint's links.
+func (a *App) LinkCodes(e *core.Endpoint) ownrelay.Codes {
+	return ownrelay.Codes{Endpoint: e, Socket: a.AdminSocket, Now: a.Now, Warn: a.Warn}
+}
+
+// AdminSocket returns the path at which the user's own relay would answer, or "".
+func (a *App) AdminSocket() string {
+	if a.Options.AdminSocket == nil {
+		return ""
+	}
+	return a.Options.AdminSocket()
 }

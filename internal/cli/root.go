@@ -46,7 +46,7 @@ type entry struct {
 }
 
 func entries() []entry {
-	host := links.Host{SetUp: identitycmd.SetUp, AdminSocket: relaycmd.AdminSocket}
+	host := links.Host{SetUp: identitycmd.SetUp}
 	return []entry{
 		{groupIdentity, []string{"init"}, identitycmd.NewInitCmd},
 		{groupIdentity, []string{"identity", "id"}, identitycmd.NewIdentityCmd},
@@ -133,6 +133,7 @@ func wholeTree() []entry {
 // only the top-level commands that args name, or all if args name none.
 func root(a *command.Invocation, args []string) *cobra.Command {
 	a.WholeTree = func() *cobra.Command { return root(command.NewInvocation(a.IO), nil) }
+	a.Options.AdminSocket = func() string { return relaycmd.AdminSocket(a) }
 	a.Answers = map[*cobra.Command][]any{}
 	root := bareRoot(a)
 	for _, e := range entries() {

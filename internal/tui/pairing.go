@@ -60,7 +60,7 @@ func (m *model) askForLink(petname string) {
 	}
 	m.openDialog(f.Add("Their name", petname, "only you see it").
 		Add("Your name", peers.Of(m.session).DisplayName(), "they see it").
-		AddOptionalSecret("Registration code", "for a newcomer to a private relay").
+		AddOptionalSecret("Registration code", "for somebody else's private relay").
 		Add("Expires after", "", "7d").
 		Add("Ask me first", "", "no; with yes, you admit them in Requests"))
 }
@@ -146,7 +146,7 @@ func (m *model) askToJoin(text string) {
 	}
 	m.openDialog(f.Add("Link", text, "https://relay.example/join#…").
 		Add("Their name", "", "only you see it").
-		Add("Your name", peers.Of(m.session).DisplayName(), "they see it"))
+		Add("Your name", "", "they see it; empty for your usual name"))
 }
 
 // followJoin reports the outcome of a join. It takes no focus, because the answer may come

@@ -70,7 +70,16 @@ func (m *model) askForRoom(name string) {
 		})
 		return false
 	}
-	m.openDialog(f.Add("Name", name, "such as team").Add("Your name", peers.Of(m.session).DisplayName(), "the members see it"))
+	m.openWithOwnName(f.Add("Name", name, "such as team"))
+}
+
+// openWithOwnName opens a form whose last field is the user's name in a room.
+func (m *model) openWithOwnName(f *widget.Form) {
+	var name string
+	m.await(func(ctx context.Context, s *app.Session) error {
+		name = peers.Of(s).NameForRoom(ctx)
+		return nil
+	}, func() { m.openDialog(f.Add("Your name", name, "the members see it")) })
 }
 
 // chooseInvitee offers a link, and the contacts that are not members.
@@ -131,7 +140,7 @@ func (m *model) askForRoomLink(in room.Room) {
 		return false
 	}
 	m.openDialog(f.Add("People", "", "1").
-		AddOptionalSecret("Registration code", "for newcomers to a private relay").
+		AddOptionalSecret("Registration code", "for somebody else's private relay").
 		Add("Expires after", "", "7d").
 		Add("Ask me first", "", "no; with yes, you admit them in Requests"))
 }
@@ -230,7 +239,7 @@ func (i invitation) actions(m *model) []action {
 			})
 			return false
 		}
-		m.openDialog(f.Add("Room's name", i.Title, "only you see it").Add("Your name", peers.Of(m.session).DisplayName(), "the members see it"))
+		m.openWithOwnName(f.Add("Room's name", i.Title, "only you see it"))
 	}
 	decline := func() {
 		m.confirm("Decline the invitation?", "decline", draw.Paragraph(theme.Plain, i.peer.Name()+" stays your contact."), operation{

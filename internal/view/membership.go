@@ -115,6 +115,8 @@ type RoomChange struct {
 	PeerName string `json:"peer_name"`
 	// CancelledLinks counts the unused links that a removal has cancelled.
 	CancelledLinks int `json:"cancelled_links"`
+	// StaysContact says that a removed member stays a contact because of a petname or a pairing.
+	StaysContact bool `json:"stays_contact"`
 }
 
 // Render writes the change.

@@ -43,6 +43,9 @@ type JoinRequest struct {
 // warns and returns the waiting pairing. The error for a link that no longer works names
 // the cause.
 func (s *Service) Join(ctx context.Context, r JoinRequest) (core.Pairing, error) {
+	if r.Link.ForRoom {
+		r.DisplayName = cmp.Or(userinput.Trim(r.DisplayName), s.NameForRoom(ctx))
+	}
 	r.Petname, r.DisplayName = userinput.Trim(r.Petname), cmp.Or(userinput.Trim(r.DisplayName), s.DisplayName())
 	if s.Relay() == "" {
 		return core.Pairing{}, app.ErrNoRelay(s.Identity())

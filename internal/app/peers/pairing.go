@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/ownrelay"
 	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -59,7 +60,7 @@ func (s *Service) CreateLink(ctx context.Context, o core.LinkOptions) (core.Crea
 	}
 	ctx, cancel := s.app.Deadline(ctx)
 	defer cancel()
-	made, err := s.Endpoint().CreateLink(ctx, o)
+	made, err := s.app.LinkCodes(s.Endpoint()).Create(ctx, o, ownrelay.Request{Home: s.Relay(), Places: 1, Exists: s.HasLink(ctx, o.Petname), Create: s.Endpoint().CreateLink})
 	if errors.Is(err, fault.InvalidArgument) {
 		err = app.AsUsage(err)
 	}
@@ -249,7 +250,7 @@ func newestNamed(list []core.Pairing, petname string) (core.Pairing, bool) {
 func (s *Service) advancePairings(ctx context.Context) {
 	ctx, cancel := s.app.Deadline(ctx)
 	defer cancel()
-	if err := s.Endpoint().AdvancePairings(ctx); err != nil && !errors.Is(err, context.Canceled) {
+	if err := cmp.Or(s.Endpoint().AdvancePairings(ctx), s.Endpoint().FeatureHost().Turn(ctx)); err != nil && !errors.Is(err, context.Canceled) {
 		s.app.Warn("a step of pairing failed, and the next ace pull or listener repeats it: %v", err)
 	}
 }

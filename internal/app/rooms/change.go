@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
@@ -16,12 +17,12 @@ import (
 )
 
 // Create makes a room that this identity owns. ownName is the name that the members see, or
-// "" for the default display name.
+// "" for the name from other rooms.
 func (r Service) Create(ctx context.Context, name, ownName string) (room.Room, error) {
 	if r.s.Relay() == "" {
 		return room.Room{}, app.ErrNoRelay(r.s.Identity())
 	}
-	made, err := r.s.Rooms().Create(ctx, userinput.Trim(name), cmp.Or(ownName, r.peers.DisplayName()), r.s.Relay())
+	made, err := r.s.Rooms().Create(ctx, userinput.Trim(name), cmp.Or(ownName, r.peers.NameForRoom(ctx)), r.s.Relay())
 	return made, r.explain(err, made)
 }
 
@@ -66,6 +67,9 @@ func (r Service) Remove(ctx context.Context, in room.Room, peer string) (view.Ro
 		return err
 	})
 	result.CancelledLinks = cancelled
+	if err == nil && action == "removed" {
+		result.StaysContact, _ = r.staysContact(ctx, peer) // the removal has succeeded in any case
+	}
 	return result, err
 }
 
@@ -144,7 +148,7 @@ func (r Service) Accept(ctx context.Context, i room.Invitation, name, ownName st
 	}
 	ctx, cancel := r.s.App().Deadline(ctx)
 	defer cancel()
-	err := r.s.Rooms().Accept(ctx, i, userinput.Trim(name), cmp.Or(ownName, r.peers.DisplayName()))
+	err := r.s.Rooms().Accept(ctx, i, userinput.Trim(name), cmp.Or(ownName, r.peers.NameForRoom(ctx)))
 	if errors.Is(err, room.ErrNameTaken) {
 		return apperr.Hintf(app.AsUsage(err), "choose another name: %s", r.s.Command("room accept "+i.Title+" --name NAME"))
 	}
@@ -156,4 +160,12 @@ func (r Service) Decline(ctx context.Context, i room.Invitation) error {
 	ctx, cancel := r.s.App().Deadline(ctx)
 	defer cancel()
 	return r.s.Rooms().Decline(ctx, i)
+}
+
+// staysContact reports whether a peer is a contact whom the user has named or paired with.
+func (r Service) staysContact(ctx context.Context, peer string) (bool, error) {
+	contact, _, err := r.peers.Permitted(ctx, peer)
+	pairings, err2 := r.s.Endpoint().Pairings(ctx)
+	paired := slices.ContainsFunc(pairings, func(p core.Pairing) bool { return p.Peer == peer && !p.ForRoom && p.State == core.PairingPaired })
+	return contact.State == view.StateAdmitted && (paired || r.petname(ctx, peer) != ""), cmp.Or(err, err2)
 }

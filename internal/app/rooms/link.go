@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/pairing"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
+	"github.com/ace-toolkit/ace/internal/ownrelay"
 	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -36,13 +37,23 @@ func (r Service) OpenLink(ctx context.Context, in room.Room, people int) (link c
 // CreateLink makes a link that admits a number of people to a room. If an open link has that
 // many places left, it returns that link again.
 func (r Service) CreateLink(ctx context.Context, in room.Room, people int, o core.LinkOptions) (core.CreatedLink, error) {
-	o.DisplayName = cmp.Or(userinput.Trim(o.DisplayName), r.peers.DisplayName())
+	o.DisplayName = cmp.Or(userinput.Trim(o.DisplayName), r.peers.NameIn(in), r.peers.NameForRoom(ctx))
 	if err := r.peers.CheckHomeRelay(); err != nil {
 		return core.CreatedLink{}, err
 	}
 	ctx, cancel := r.s.App().Deadline(ctx)
 	defer cancel()
-	made, err := r.s.Rooms().CreateLink(ctx, in.ID, people, o)
+	links, err := r.linksOf(ctx, in)
+	if err != nil {
+		return core.CreatedLink{}, err
+	}
+	made, err := r.s.App().LinkCodes(r.s.Endpoint()).Create(ctx, o, ownrelay.Request{
+		Home: r.s.Relay(), Places: people,
+		Exists: slices.ContainsFunc(links, func(p core.Pairing) bool { return p.State == core.PairingWaiting && p.Places == people }),
+		Create: func(ctx context.Context, o core.LinkOptions) (core.CreatedLink, error) {
+			return r.s.Rooms().CreateLink(ctx, in.ID, people, o)
+		},
+	})
 	return made, r.explain(err, in)
 }
 

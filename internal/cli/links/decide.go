@@ -80,12 +80,11 @@ func ShowUndecided(ctx context.Context, a *command.Invocation, s *app.Session, p
 	return err
 }
 
-// Cancel cancels the link with a typed ID or name, and withdraws its registration code.
-func (h Host) Cancel(ctx context.Context, a *command.Invocation, s *app.Session, typed string) error {
+// Cancel cancels the link with a typed ID or name.
+func Cancel(ctx context.Context, a *command.Invocation, s *app.Session, typed string) error {
 	p, err := peers.Of(s).CancelPairing(ctx, typed)
 	if err != nil {
 		return err
 	}
-	h.WithdrawCodes(ctx, a, s)
 	return a.Print(peers.Of(s).PairingResult(ctx, p))
 }

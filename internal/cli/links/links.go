@@ -22,12 +22,10 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// Host holds the functions that other command packages implement.
+// Host holds what another command package implements.
 type Host struct {
 	// SetUp opens the identity to act as, and creates and publishes it if necessary.
 	SetUp func(ctx context.Context, a *command.Invocation, nextRootOut string, needRelay func() error) (*app.Session, error)
-	// AdminSocket returns the path at which ace relay commands look for a relay, or "".
-	AdminSocket func(a *command.Invocation) string
 }
 
 // Options are the flags of a command that makes or uses a link.
@@ -87,7 +85,7 @@ func (o *MakeOptions) LinkFlag() string {
 	return ""
 }
 
-// Request describes the link that [Host.Make] is to make.
+// Request describes the link that [Make] is to make.
 type Request struct {
 	For    string // who gets the link, such as "bob" or "4 people"; may be ""
 	Places int
@@ -96,22 +94,16 @@ type Request struct {
 }
 
 // Make makes a link with a registration code if the relay is private, and prints it.
-func (h Host) Make(ctx context.Context, a *command.Invocation, s *app.Session, o MakeOptions, r Request) (made core.CreatedLink, err error) {
+func Make(ctx context.Context, a *command.Invocation, s *app.Session, o MakeOptions, r Request) (made core.CreatedLink, err error) {
 	options := core.LinkOptions{PairingNames: o.PairingNames, Confirm: o.confirm}
 	if o.flags.Changed("expires") {
 		options.Lifetime = int64(o.expires / time.Second)
 	}
-	own := h.privateHome(ctx, a, s)
-	defer own.close()
-	if options.Code, err = givenCode(ctx, a, s, r, own == nil && !r.Exists); err != nil {
+	if options.Code, err = givenCode(ctx, a, s, r, !r.Exists && !a.LinkCodes(s.Endpoint()).IssuesAt(ctx, s.Relay())); err != nil {
 		return made, err
 	}
 	now := s.Now() // a second later, 7 d would be shown as 6 d
-	if own != nil && options.Code.Relay() == "" {
-		made, err = own.createWithCode(ctx, a, s, options, r)
-	} else {
-		made, err = r.Create(ctx, options)
-	}
+	made, err = r.Create(ctx, options)
 	if err != nil {
 		return made, err
 	}

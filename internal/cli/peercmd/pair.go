@@ -72,7 +72,7 @@ With --json, the link and the outcome are one line each.`,
 			case o.list:
 				return listPairings(ctx, a)
 			case o.cancel != "":
-				return cancelPairing(ctx, a, h, o.cancel)
+				return cancelPairing(ctx, a, o.cancel)
 			case len(args) > 0:
 				o.Petname = args[0]
 			}
@@ -106,7 +106,7 @@ func runPair(ctx context.Context, a *command.Invocation, h links.Host, o pairOpt
 		a.Say("%s is already your contact. For a new link under that name: %s", o.Petname, s.Command("pair "+view.ShellQuote(o.Petname)+" --replace"))
 		return finishPairing(ctx, a, s, used, o.NoWait)
 	}
-	made, err := h.Make(ctx, a, s, o.MakeOptions, links.Request{For: o.Petname, Places: 1, Exists: peers.Of(s).HasLink(ctx, o.Petname), Create: peers.Of(s).CreateLink})
+	made, err := links.Make(ctx, a, s, o.MakeOptions, links.Request{For: o.Petname, Places: 1, Exists: peers.Of(s).HasLink(ctx, o.Petname), Create: peers.Of(s).CreateLink})
 	if err != nil {
 		return err
 	}
@@ -116,11 +116,7 @@ func runPair(ctx context.Context, a *command.Invocation, h links.Host, o pairOpt
 		a.OfferService(ctx, s.Identity())
 		return nil
 	}
-	if err := finishPairing(ctx, a, s, made.Pairing, false); err != nil {
-		return err
-	}
-	h.WithdrawCodes(ctx, a, s)
-	return nil
+	return finishPairing(ctx, a, s, made.Pairing, false)
 }
 
 // howToFinish returns the clause that says how to finish a pairing without waiting for it.
@@ -216,11 +212,11 @@ func listPairings(ctx context.Context, a *command.Invocation) error {
 	return a.Print(list)
 }
 
-func cancelPairing(ctx context.Context, a *command.Invocation, h links.Host, typed string) error {
+func cancelPairing(ctx context.Context, a *command.Invocation, typed string) error {
 	s, err := a.OpenSigning(ctx)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	return h.Cancel(ctx, a, s, typed)
+	return links.Cancel(ctx, a, s, typed)
 }

@@ -6,10 +6,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
-	"github.com/ace-toolkit/ace/internal/cli/links"
 	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -35,7 +35,7 @@ func withMember(ctx context.Context, a *command.Invocation, args []string, f fun
 	})
 }
 
-func newRemoveCmd(a *command.Invocation, h links.Host) *cobra.Command {
+func newRemoveCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "remove ROOM MEMBER",
 		ValidArgsFunction: completeMember(a),
@@ -58,22 +58,25 @@ name or paired with it.`,
 			if err != nil {
 				return err
 			}
-			h.WithdrawCodes(ctx, a, s)
 			err = a.Print(result)
 			if n := result.CancelledLinks; n > 0 {
 				a.Say("This cancelled %s. To make a new one: %s", view.Count(n, "open link"), s.Command("room invite "+in.Name+" --people N"))
 			}
+			if result.StaysContact {
+				contact := peers.Of(s).PeerArgument(ctx, peer)
+				a.Say("%s stays your contact, and can still write to you. To end that: %s", termtext.Line(contact), s.Command("contact revoke "+contact))
+			}
 			if m, _ := in.Member(peer); m.Relay == s.Relay() {
-				sayHowToEndRelayUse(ctx, a, h, s, peer)
+				sayHowToEndRelayUse(ctx, a, s, peer)
 			}
 			return err
 		})
 	})
 }
 
-func sayHowToEndRelayUse(ctx context.Context, a *command.Invocation, h links.Host, s *app.Session, peer string) {
-	private, own := h.IsPrivate(ctx, a, s)
-	if !private {
+func sayHowToEndRelayUse(ctx context.Context, a *command.Invocation, s *app.Session, peer string) {
+	own := a.LinkCodes(s.Endpoint()).IssuesAt(ctx, s.Relay())
+	if !own && s.Identity().Settings.RegisteredWith == "" { // the relay is not known to be private
 		return
 	}
 	who := "its operator runs"
@@ -85,7 +88,7 @@ func sayHowToEndRelayUse(ctx context.Context, a *command.Invocation, h links.Hos
 	a.Say("  ace relay id purge %s", peer)
 }
 
-func newTransferCmd(a *command.Invocation, h links.Host) *cobra.Command {
+func newTransferCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "transfer ROOM MEMBER",
 		ValidArgsFunction: completeMember(a),
@@ -104,13 +107,12 @@ and invitations stop working, and only the new owner can hand the room back.`,
 			if err != nil {
 				return err
 			}
-			h.WithdrawCodes(ctx, a, s)
 			return a.Print(result)
 		})
 	})
 }
 
-func newLeaveCmd(a *command.Invocation, h links.Host) *cobra.Command {
+func newLeaveCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:               "leave ROOM",
 		ValidArgsFunction: a.Complete(1, roomValues),
@@ -134,7 +136,6 @@ The owner of a room with other members must first run ace room transfer.`,
 			if err != nil {
 				return err
 			}
-			h.WithdrawCodes(ctx, a, s)
 			return a.Print(result)
 		})
 	})

@@ -67,7 +67,7 @@ that runs under your account.`,
 			return err
 		}
 		if people > 0 {
-			return inviteByLink(ctx, a, h, s, in, people, o)
+			return inviteByLink(ctx, a, s, in, people, o)
 		}
 		defer a.Say("Next: %s", s.Command("room invite "+in.Name+" --people N"))
 		return printRoom(ctx, a, s, in)
@@ -90,7 +90,7 @@ func createOnce(ctx context.Context, s *app.Session, name, ownName string, peopl
 		"to invite more people: %s", s.Command("room invite "+in.Name+" --people N"))
 }
 
-func newInviteCmd(a *command.Invocation, h links.Host) *cobra.Command {
+func newInviteCmd(a *command.Invocation) *cobra.Command {
 	var o links.MakeOptions
 	var people int
 	var list bool
@@ -150,11 +150,11 @@ With --json, the link and each new member are one line each.`,
 				}
 				return a.Print(view.PairingList(result.Links))
 			case cancel != "":
-				return h.Cancel(ctx, a, s, cancel)
+				return links.Cancel(ctx, a, s, cancel)
 			case len(args) > 1:
 				return inviteContacts(ctx, a, s, in, args[1:])
 			}
-			return inviteByLink(ctx, a, h, s, in, people, o)
+			return inviteByLink(ctx, a, s, in, people, o)
 		})
 	})
 }
@@ -179,7 +179,7 @@ func inviteContacts(ctx context.Context, a *command.Invocation, s *app.Session, 
 }
 
 // inviteByLink makes a link for a number of people, or for 0 shows the open one, and waits.
-func inviteByLink(ctx context.Context, a *command.Invocation, h links.Host, s *app.Session, in room.Room, people int, o links.MakeOptions) error {
+func inviteByLink(ctx context.Context, a *command.Invocation, s *app.Session, in room.Room, people int, o links.MakeOptions) error {
 	open, exists, err := rooms.Of(s).OpenLink(ctx, in, people)
 	if err != nil {
 		return err
@@ -189,7 +189,7 @@ func inviteByLink(ctx context.Context, a *command.Invocation, h links.Host, s *a
 	if people == 1 {
 		who = "one person"
 	}
-	made, err := h.Make(ctx, a, s, o, links.Request{For: who, Places: people, Exists: exists,
+	made, err := links.Make(ctx, a, s, o, links.Request{For: who, Places: people, Exists: exists,
 		Create: func(ctx context.Context, o core.LinkOptions) (core.CreatedLink, error) {
 			return rooms.Of(s).CreateLink(ctx, in, people, o)
 		}})
@@ -215,7 +215,6 @@ func inviteByLink(ctx context.Context, a *command.Invocation, h links.Host, s *a
 	if err != nil && waiting.Err() != nil {
 		return apperr.Hintf(context.Cause(waiting), "nothing is lost; later, %s", later)
 	}
-	h.WithdrawCodes(ctx, a, s)
 	if err != nil {
 		return err
 	}
@@ -247,7 +246,7 @@ func newAcceptCmd(a *command.Invocation) *cobra.Command {
 the room can then write to you. The room appears once the owner has answered.`,
 	}
 	c.Flags().StringVar(&name, "name", "", "give the room this local `NAME`")
-	c.Flags().StringVar(&names.DisplayName, "display-name", "", "the `NAME` that "+audience+" (default: your handle, identity or login name)")
+	c.Flags().StringVar(&names.DisplayName, "display-name", "", "the `NAME` that "+audience+" (default: your name in other rooms, or your handle, identity or login name)")
 	command.NoEnv(c.Flags(), "name")
 	return a.Leaf(c, 1, 1, []any{view.RoomSummary{}}, func(ctx context.Context, args []string) error {
 		if err := names.Check(); err != nil {

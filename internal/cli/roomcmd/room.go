@@ -27,8 +27,8 @@ member with ace send ROOM/NAME.`,
 			Example: `  ace room create team --invite 4   # prints a link; the others run ace join
   ace send team "Friday works"
   ace room show team`,
-		}, newCreateCmd(a, h), newInviteCmd(a, h), newListCmd(a), newShowCmd(a), newReadCmd(a), newAcceptCmd(a), newDeclineCmd(a),
-			newRemoveCmd(a, h), newLeaveCmd(a, h), newRenameCmd(a), newTransferCmd(a, h))
+		}, newCreateCmd(a, h), newInviteCmd(a), newListCmd(a), newShowCmd(a), newReadCmd(a), newAcceptCmd(a), newDeclineCmd(a),
+			newRemoveCmd(a), newLeaveCmd(a), newRenameCmd(a), newTransferCmd(a))
 	}
 }
 
