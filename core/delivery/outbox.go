@@ -63,8 +63,7 @@ func (n *Node) judgeEntry(tx *store.Tx, entry store.OutboxEntry, search secretSe
 		if err != nil || bytes.Equal(review.Original, entry.Content) {
 			return earlier, false, err
 		}
-		return store.OutboxEntry{}, false, fault.New(fault.InvalidArgument,
-			"the request ID %.80q was already used for message %s, which has different content", entry.RequestID, earlier.MessageID)
+		return store.OutboxEntry{}, false, errOtherContent(entry.RequestID, earlier.MessageID)
 	case ok:
 		return earlier, false, nil
 	}

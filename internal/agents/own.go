@@ -41,6 +41,13 @@ func (r *Registry) Deliver(tx *feature.Tx, from *Agent, to string, m feature.Mes
 	if err != nil {
 		return err
 	}
+	role, err := v.roleOf(tx, to, m)
+	if err == nil && role != chainStep {
+		err = excuseFromChain(tx, m.Peer)
+	}
+	if err != nil {
+		return err
+	}
 	if err := tx.Judge(m); err != nil {
 		return err
 	}
@@ -53,6 +60,9 @@ func (r *Registry) Deliver(tx *feature.Tx, from *Agent, to string, m feature.Mes
 	}
 	_, err = tx.Exec("INSERT INTO agent_mail (message_id, peer, thread_id, agent, instance, author, author_instance) VALUES (?, ?, ?, ?, ?, ?, ?)",
 		m.ID, m.Peer, m.ThreadID, to, instance, v.name, v.instance)
+	if err == nil && role == chainAnswer { // the asker's next message is no reply to it
+		err = excuseFromChain(tx, m.Peer)
+	}
 	return err
 }
 

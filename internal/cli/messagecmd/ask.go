@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/ask"
@@ -164,11 +165,14 @@ func printAnswer(ctx context.Context, a *command.Invocation, s *app.Session, cop
 	}
 	defer q.Reserve(ctx)()
 	if out := copies[0]; out.State == core.StatePendingApproval {
-		a.Warn("the question %s", view.NeedsApproval(s.IsAutomatic(), out.MessageID))
+		a.Warn("%sthe question %s", holdReason(out), view.NeedsApproval(s.IsAutomatic(), out.MessageID))
 	}
 	answer, err := q.Wait(ctx)
 	if errors.Is(err, apperr.ErrDeadline) {
-		return apperr.Hintf(err, "%s", noAnswerHint(context.WithoutCancel(ctx), q))
+		err = &apperr.StatusError{Status: apperr.ExitDeadline, Code: apperr.CodeDeadline, Err: fmt.Errorf("no answer within %s", a.Options.Timeout)}
+	}
+	if err != nil && ctx.Err() != nil && q.IsOpen() { // a timeout or a signal
+		return apperr.Hintf(err, "%s", noAnswerHint(context.WithoutCancel(ctx), s, q))
 	}
 	if err != nil {
 		return err
@@ -210,11 +214,38 @@ func writeAnswer(a *command.Invocation, answer mailbox.Message) error {
 }
 
 // noAnswerHint says how far the question has come, and how to wait again.
-func noAnswerHint(ctx context.Context, q *ask.Question) string {
+func noAnswerHint(ctx context.Context, s *app.Session, q *ask.Question) string {
 	out := q.Copies[0]
-	hint := fmt.Sprintf("no answer yet, and the question is %s; to wait again: ace wait answer %s --timeout 10m", out.State, out.MessageID)
+	hint := fmt.Sprintf("%s; to wait again: %s", progressOf(out), s.Command("wait answer "+out.MessageID+" --timeout 10m"))
 	if id := q.Unrelated(ctx); id != "" {
-		hint = fmt.Sprintf("the peer has written outside the question's thread (ace read %s); %s", id, hint)
+		hint = fmt.Sprintf("the peer has written outside the question's thread (%s); %s", s.Command("read "+id), hint)
 	}
 	return hint
+}
+
+// progressOf says in words how far a question has come.
+func progressOf(out core.Outgoing) string {
+	switch out.State {
+	case core.StatePendingApproval:
+		return holdReason(out) + "the question waits for the owner's approval"
+	case core.StateQueued:
+		return "the question is still queued on this machine"
+	case core.StateRelayed:
+		return "the question waits at the relay"
+	case core.StateDelivered:
+		return "the question was delivered"
+	}
+	return "the question is still open"
+}
+
+// holdReason returns the start of a sentence that says why a message is held. It returns ""
+// for a rule of the policy.
+func holdReason(out core.Outgoing) string {
+	switch {
+	case out.Secret != "":
+		return "there is " + out.Secret + ", so "
+	case out.Reason == delivery.ReasonOverBudget:
+		return "the budget is used up, so "
+	}
+	return ""
 }
