@@ -67,8 +67,14 @@ func (p *Problem) refusal() error {
 }
 
 // Content returns the bytes of a configuration file, or nil if it does not exist.
-func Content(path string) ([]byte, error) {
-	data, err := tomlfile.Read(path)
+func Content(path string) ([]byte, error) { return SizeLimit(tomlfile.MaxBytes).Content(path) }
+
+// SizeLimit reads and updates files of up to that many bytes, such as those of other programs.
+type SizeLimit int
+
+// Content is [Content] with this limit.
+func (limit SizeLimit) Content(path string) ([]byte, error) {
+	data, err := tomlfile.ReadUpTo(path, int(limit))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, newProblem(err).usage()
 	}
@@ -79,6 +85,11 @@ func Content(path string) ([]byte, error) {
 // it if necessary. It follows a symbolic link and keeps the file's permissions.
 // Concurrent updates take turns, so none is lost.
 func Update(path string, edit func(old []byte) ([]byte, error)) (changed bool, err error) {
+	return SizeLimit(tomlfile.MaxBytes).Update(path, edit)
+}
+
+// Update is [Update] with this limit.
+func (limit SizeLimit) Update(path string, edit func(old []byte) ([]byte, error)) (changed bool, err error) {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	} else if target, err := os.Readlink(path); err == nil {
@@ -89,7 +100,7 @@ func Update(path string, edit func(old []byte) ([]byte, error)) (changed bool, e
 		return false, err
 	}
 	defer unlock()
-	old, err := Content(path)
+	old, err := limit.Content(path)
 	if err != nil {
 		return false, err
 	}

@@ -76,10 +76,13 @@ func Load(path string) (*File, error) {
 
 // Read returns the bytes of a regular file of at most MaxBytes. It refuses a FIFO
 // without waiting for a writer. Errors are of type *Error.
-func Read(path string) ([]byte, error) {
-	data, err := userinput.ReadRegular(path, MaxBytes)
+func Read(path string) ([]byte, error) { return ReadUpTo(path, MaxBytes) }
+
+// ReadUpTo is [Read] with another limit.
+func ReadUpTo(path string, limit int) ([]byte, error) {
+	data, err := userinput.ReadRegular(path, int64(limit))
 	if errors.As(err, new(*userinput.TooLargeError)) {
-		err = errTooLarge()
+		err = fmt.Errorf("larger than %d bytes", limit)
 	} else if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 		err = pathErr.Err
 	}

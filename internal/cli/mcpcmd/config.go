@@ -154,8 +154,9 @@ func runConfig(ctx context.Context, a *command.Invocation, typed string, o confi
 		if setup.Shell, err = shellFor(a, o); err != nil {
 			return err
 		}
-		return writeSettings(ctx, a, client, setup)
+		return writeSettings(ctx, a, client, setup, o.agent)
 	}
+	sayAgentName(a, o.agent)
 	for _, edit := range client.Install(setup) {
 		text, err := edit.Apply(nil)
 		if err != nil {

@@ -59,7 +59,7 @@ func otherFolders(ctx context.Context, client clientconfig.Client) (folders []st
 			if info, err := os.Stat(folder); !ok || err != nil || os.SameFile(info, here) {
 				continue
 			}
-			if content, _ := config.Content(filepath.Join(tree, file)); client.HasHook(content) || bytes.Contains(content, []byte(app.SenderVariable)) {
+			if content, _ := settingsFiles.Content(filepath.Join(tree, file)); client.HasHook(content) || bytes.Contains(content, []byte(app.SenderVariable)) {
 				folders = append(folders, folder)
 			}
 		}

@@ -14,10 +14,16 @@ import (
 	"github.com/ace-toolkit/ace/internal/mcp/clientconfig"
 )
 
-func writeSettings(ctx context.Context, a *command.Invocation, client clientconfig.Client, setup clientconfig.Setup) error {
-	hadHook := client.HasHook(hookSettings(a, client))
+// settingsFiles reads and updates the files of clients.
+const settingsFiles = config.SizeLimit(clientconfig.MaxBytes)
+
+func writeSettings(ctx context.Context, a *command.Invocation, client clientconfig.Client, setup clientconfig.Setup, agent string) error {
+	if err := checkOtherFolders(ctx, a, client, setup.Server); err != nil {
+		return err
+	}
+	hadHook := client.HasHook(settingsIn(a, client.HookFile()))
 	if client.ProjectFile != "" {
-		content, _ := config.Content(client.ProjectFile) // pendingEdits reports a failure
+		content, _ := settingsFiles.Content(client.ProjectFile) // pendingEdits reports a failure
 		setup.Server = client.Inherit(setup.Server, content)
 	}
 	edits, err := pendingEdits(a, client.Install(setup))
@@ -43,10 +49,11 @@ func writeSettings(ctx context.Context, a *command.Invocation, client clientconf
 		a.Say("%s already has these settings", client.File)
 	}
 	if setup.Hook != nil {
-		for _, key := range client.Obstacles(hookSettings(a, client)) {
+		for _, key := range client.Obstacles(settingsIn(a, client.HookFile())) {
 			a.Warn("your setting %s in %s keeps news from waking the client; remove it and run this command again", key, client.HookFile())
 		}
 	}
+	sayAgentName(a, agent)
 	for _, note := range client.Notes(setup) {
 		a.Say("%s", note)
 	}
@@ -54,7 +61,7 @@ func writeSettings(ctx context.Context, a *command.Invocation, client clientconf
 }
 
 func removeSettings(ctx context.Context, a *command.Invocation, client clientconfig.Client) error {
-	hadHook := client.HasHook(hookSettings(a, client))
+	hadHook := client.HasHook(settingsIn(a, client.HookFile()))
 	removals := client.Remove()
 	for _, folder := range otherFolders(ctx, client) {
 		removals = append(removals, client.RemoveFrom(folder)...)
@@ -82,7 +89,7 @@ const removedFrom = "removed the settings for ace from %s"
 // applyEdits changes the files and reports each, with format unless it has only lost settings.
 func applyEdits(a *command.Invocation, client clientconfig.Client, edits []clientconfig.Edit, format string) error {
 	for _, edit := range edits {
-		if _, err := config.Update(edit.File, edit.Apply); err != nil {
+		if _, err := settingsFiles.Update(edit.File, edit.Apply); err != nil {
 			return err
 		}
 		if err := removeIfEmpty(edit.File); err != nil {
@@ -113,7 +120,7 @@ func keepOutOfCommits(ctx context.Context, a *command.Invocation, client clientc
 		if err != nil || file == "" {
 			continue
 		}
-		if content, _ := config.Content(path); (bytes.Contains(content, []byte("--home")) || bytes.Contains(content, []byte("ACE_HOME"))) && mayBeCommitted(ctx, path) {
+		if content, _ := settingsFiles.Content(path); (bytes.Contains(content, []byte("--home")) || bytes.Contains(content, []byte("ACE_HOME"))) && mayBeCommitted(ctx, path) {
 			a.Warn("%s has paths of this machine, and Git tracks it or does not ignore it; do not commit it to a shared repository", path)
 		}
 	}
@@ -131,7 +138,7 @@ func removeIfEmpty(path string) error {
 	if filepath.Ext(path) != ".json" {
 		return nil
 	}
-	_, err := config.Update(path, func([]byte) ([]byte, error) { return []byte("{}\n"), nil })
+	_, err := settingsFiles.Update(path, func([]byte) ([]byte, error) { return []byte("{}\n"), nil })
 	return err
 }
 
@@ -142,7 +149,7 @@ func pendingEdits(a *command.Invocation, edits []clientconfig.Edit) (pending []c
 		if edit.File, err = a.Path(edit.File); err != nil {
 			return nil, err
 		}
-		old, err := config.Content(edit.File)
+		old, err := settingsFiles.Content(edit.File)
 		if err != nil {
 			return nil, err
 		}
@@ -156,17 +163,6 @@ func pendingEdits(a *command.Invocation, edits []clientconfig.Edit) (pending []c
 		}
 	}
 	return pending, nil
-}
-
-// hookSettings returns the content of the client's file of hooks, or nil. An edit of
-// that file reports why it cannot be read.
-func hookSettings(a *command.Invocation, client clientconfig.Client) []byte {
-	path, err := a.Path(client.HookFile())
-	if err != nil || client.HookFile() == "" {
-		return nil
-	}
-	content, _ := config.Content(path)
-	return content
 }
 
 // ensureSecretsPolicy holds messages with secrets, unless the owner has chosen an action.

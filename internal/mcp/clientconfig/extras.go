@@ -17,8 +17,8 @@ func (c Client) extras(s Setup) []Edit {
 	case ClaudeCode:
 		return []Edit{
 			c.hooksEdit(s, c.addClaudeHooks, c.removeHooks),
-			jsonEdit(c.HookFile(), func(root node) error { return c.setClaudeApproval(root, s) }),
-			shellEdit(c.HookFile(), s, "env"),
+			c.jsonEdit(c.HookFile(), func(root node) error { return c.setClaudeApproval(root, s) }),
+			c.shellEdit(c.HookFile(), s, "env"),
 		}
 	case Codex:
 		return []Edit{c.codexShellEdit(s), c.hooksEdit(s, c.addCodexHooks, c.removeHooks)}
@@ -33,7 +33,7 @@ func (c Client) extras(s Setup) []Edit {
 }
 
 func (c Client) hooksEdit(s Setup, add func(node, Hook) error, remove func(node)) Edit {
-	return jsonEdit(c.HookFile(), func(root node) error {
+	return c.jsonEdit(c.HookFile(), func(root node) error {
 		if s.Hook != nil {
 			return add(root, *s.Hook)
 		}
@@ -80,8 +80,8 @@ func (c Client) marksShell() bool {
 }
 
 // shellEdit sets the variables of the agent's shell in the object at a path.
-func shellEdit(file string, s Setup, path ...string) Edit {
-	return jsonEdit(file, func(root node) error {
+func (c Client) shellEdit(file string, s Setup, path ...string) Edit {
+	return c.jsonEdit(file, func(root node) error {
 		for _, name := range shellVariables() {
 			member := append(slices.Clone(path), name)
 			if s.Shell[name] == "" {
@@ -163,7 +163,7 @@ func (c Client) openCodeExtras(s Setup) []Edit {
 		watcher = slices.Concat(s.Hook.Args, []string{WaitFlag}, AgentFlag(s.Hook.Agent))
 	}
 	return []Edit{
-		jsonEdit(c.File, func(root node) error {
+		c.jsonEdit(c.File, func(root node) error {
 			if err := setOpenCodeApproval(root, s); err != nil {
 				return err
 			}
@@ -203,8 +203,8 @@ func (c Client) openClawExtras(s Setup) []Edit {
 		watcher = object{"command": slices.Concat(s.Hook.Args, AgentFlag(s.Hook.Agent)), "env": s.Hook.Env}
 	}
 	return []Edit{
-		shellEdit(c.File, s, "env", "vars"),
-		jsonEdit(c.File, func(root node) error {
+		c.shellEdit(c.File, s, "env", "vars"),
+		c.jsonEdit(c.File, func(root node) error {
 			// A list that is empty or missing allows every plugin.
 			if err := root.setIncluded(wake && len(root.find("plugins", "allow").items()) > 0, openClawID, "plugins", "allow"); err != nil {
 				return err

@@ -112,7 +112,7 @@ func (c Client) addGeminiHooks(root node, h Hook) error {
 // Obstacles returns the user's own settings, in the content of [Client.HookFile], that
 // keep a hook from waking the client.
 func (c Client) Obstacles(content []byte) (keys []string) {
-	_, _ = editJSON(content, func(root node) error { // another file has no such settings
+	_, _ = c.editJSON(content, func(root node) error { // another file has no such settings
 		if root.find("disableAllHooks").decode() == true {
 			keys = append(keys, "disableAllHooks")
 		}

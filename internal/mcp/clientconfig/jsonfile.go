@@ -15,13 +15,27 @@ import (
 
 const indent = "  "
 
+const (
+	// MaxBytes limits a settings file. Claude Code keeps its history in one.
+	MaxBytes = 64 << 20
+	// maxElements limits the memory for a parsed file; see [userinput.Shape].
+	maxElements = 2_000_000
+)
+
 // editJSON applies edit to the object in a settings file. It accepts comments and
-// trailing commas, as most clients do, and keeps all text that edit leaves alone.
-func editJSON(old []byte, edit func(root node) error) ([]byte, error) {
+// trailing commas, as most clients do, and JSON5 for OpenClaw. It keeps all text that edit
+// leaves alone.
+func (c Client) editJSON(old []byte, edit func(root node) error) ([]byte, error) {
 	if len(bytes.TrimSpace(old)) == 0 {
 		old = []byte("{}\n")
 	}
-	if err := userinput.ShapeOf(old).Check("it"); err != nil {
+	var spelling map[int][]byte
+	if c.name == OpenClaw {
+		old, spelling = fromJSON5(old)
+	}
+	if shape := userinput.ShapeOf(old); shape.Elements > maxElements {
+		return nil, fmt.Errorf("it has more than %d names and values", maxElements)
+	} else if err := (userinput.Shape{Depth: shape.Depth}).Check("it"); err != nil {
 		return nil, err
 	}
 	root, err := hujson.Parse(old)
@@ -31,9 +45,11 @@ func editJSON(old []byte, edit func(root node) error) ([]byte, error) {
 	if _, ok := root.Value.(*hujson.Object); !ok {
 		return nil, errors.New("it must hold a JSON object")
 	}
+	restore := keepSpelling(&root, spelling)
 	if err := edit(node{&root, 0}); err != nil {
 		return nil, err
 	}
+	restore()
 	return root.Pack(), nil
 }
 

@@ -127,7 +127,7 @@ func sameJSON(a, b any) bool {
 }
 
 func (c Client) mergeJSON(old []byte, server Server) ([]byte, error) {
-	return editJSON(old, func(root node) error {
+	return c.editJSON(old, func(root node) error {
 		earlier, _ := root.find(c.serverPath()...).decode().(object) // any other value has nothing to keep
 		return root.set(server.over(earlier), c.serverPath()...)
 	})

@@ -37,7 +37,7 @@ func (c Client) Personal(root, configDir string, env func(string) string) Client
 // Inherit returns the server with what the user added to the entry that ace wrote to
 // [Client.ProjectFile], which has the given content.
 func (c Client) Inherit(server Server, content []byte) Server {
-	_, _ = editJSON(userinput.UTF8(content), func(root node) error { // the edit of that file reports a failure
+	_, _ = c.editJSON(userinput.UTF8(content), func(root node) error { // the edit of that file reports a failure
 		if earlier, ok := root.find(c.table, serverName).decode().(object); ok && c.hasPersonalServer(root) {
 			server = server.over(earlier)
 		}
@@ -57,10 +57,36 @@ func (c Client) leaveProjectFile() []Edit {
 	if c.ProjectFile == "" {
 		return nil
 	}
-	return []Edit{jsonEdit(c.ProjectFile, func(root node) error {
+	return []Edit{c.jsonEdit(c.ProjectFile, func(root node) error {
 		if c.hasPersonalServer(root) {
 			root.remove(c.table, serverName)
 		}
 		return nil
 	})}
+}
+
+// ChangesAgent compares a server with the one in the content of [Client.File]. It returns a
+// flag by which they are different agents, and its present value. flag is "" if there is none.
+func (c Client) ChangesAgent(content []byte, server Server) (flag, was string) {
+	valueOf := func(args []string, flag string) string {
+		if i := slices.Index(args, flag); i >= 0 && i+1 < len(args) {
+			return args[i+1]
+		}
+		return ""
+	}
+	wanted, _ := server["args"].([]string)
+	_, _ = c.editJSON(userinput.UTF8(content), func(root node) error { // the edit of that file reports a failure
+		entry := root.find(c.serverPath()...)
+		var present []string
+		for _, arg := range entry.find("args").items() {
+			present = append(present, arg.text())
+		}
+		for _, name := range []string{"--home", "--as", "--agent"} {
+			if entry.Value != nil && valueOf(present, name) != valueOf(wanted, name) {
+				flag, was = name, valueOf(present, name)
+			}
+		}
+		return nil
+	})
+	return flag, was
 }

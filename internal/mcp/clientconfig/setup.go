@@ -86,13 +86,13 @@ func (c Client) Install(s Setup) []Edit {
 
 // Remove returns the edits that undo every [Client.Install].
 func (c Client) Remove() []Edit {
-	main := jsonEdit(c.File, func(root node) error { root.remove(c.serverPath()...); return nil })
+	main := c.jsonEdit(c.File, func(root node) error { root.remove(c.serverPath()...); return nil })
 	if c.toml {
 		main.Apply = func(old []byte) ([]byte, error) { return c.unsetTOML(old, tomlfile.Key{c.table, serverName}) }
 	}
 	edits := append([]Edit{main}, c.extras(Setup{})...)
 	if c.ProjectFile != "" {
-		edits = append(edits, jsonEdit(c.ProjectFile, func(root node) error { root.remove(c.table, serverName); return nil }))
+		edits = append(edits, c.jsonEdit(c.ProjectFile, func(root node) error { root.remove(c.table, serverName); return nil }))
 	}
 	return byFile(edits)
 }
@@ -117,14 +117,14 @@ func (c Client) unsetTOML(old []byte, key tomlfile.Key) ([]byte, error) {
 	return append(bytes.TrimRight(text, "\n"), '\n'), nil
 }
 
-func jsonEdit(file string, edit func(node) error) Edit {
+func (c Client) jsonEdit(file string, edit func(node) error) Edit {
 	return Edit{file, func(old []byte) ([]byte, error) {
 		before := userinput.UTF8(old)
-		text, err := editJSON(before, edit)
+		text, err := c.editJSON(before, edit)
 		switch {
 		case err != nil:
 			return nil, uneditable(file, err)
-		case bytes.Equal(text, before):
+		case bytes.Equal(bytes.TrimSpace(text), bytes.TrimSpace(before)):
 			return old, nil
 		case strings.Join(strings.Fields(string(text)), "") == "{}":
 			return nil, nil
