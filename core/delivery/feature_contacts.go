@@ -28,7 +28,7 @@ func (c featureContacts) Pairings() ([]feature.Pairing, error) {
 	for i, p := range stored {
 		list[i] = feature.Pairing{
 			ID: p.ID, Link: p.Link, Joining: p.Joining, ForRoom: p.ForRoom, Room: p.Room, Places: p.Places,
-			State: p.State, Peer: p.Peer, PeerName: p.PeerName, WasContact: p.WasContact,
+			State: p.State, ExpiresAt: p.ExpiresAt, Peer: p.Peer, PeerName: p.PeerName, WasContact: p.WasContact,
 		}
 	}
 	return list, err
@@ -62,6 +62,16 @@ func (c featureContacts) HoldsPermit(id string) (bool, error) {
 	}
 	permit, err := c.n.heldPermit(c.tx, p, c.now)
 	return permit != nil, err
+}
+
+func (c featureContacts) LackPermits() (peers []string, err error) {
+	rows, err := c.tx.ContactsDueARefresh(c.n.delegation(), c.now)
+	for _, row := range rows {
+		if due, failed := c.tx.ContactDueAPermit(row.Peer, c.n.delegation()); due || failed != nil {
+			peers, err = append(peers, row.Peer), cmp.Or(err, failed)
+		}
+	}
+	return peers, err
 }
 
 func (c featureContacts) Admit(id string) error {

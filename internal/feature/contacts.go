@@ -11,6 +11,8 @@ type Contacts interface {
 	CancelLinks(room string) (int, error)
 	// HoldsPermit reports whether a valid permit from a peer is held.
 	HoldsPermit(peer string) (bool, error)
+	// LackPermits returns the admitted peers that have no permit under the current signing key.
+	LackPermits() ([]string, error)
 	// Admit admits a peer that is not blocked. The caller has the owner's consent.
 	Admit(peer string) error
 	// IssuePermit returns a new permit for an admitted peer, in canonical JSON.
@@ -24,15 +26,16 @@ type Contacts interface {
 
 // Pairing is a link, one used place of a link, or a join.
 type Pairing struct {
-	ID       string
-	Link     string // the ID of the link whose place this is, or ""
-	Joining  bool
-	ForRoom  bool
-	Room     string // the room's ID; for a join, the local name that the user chose, or ""
-	Places   int    // of a room's link that are still unused
-	State    string
-	Peer     string
-	PeerName string // untrusted
+	ID        string
+	Link      string // the ID of the link whose place this is, or ""
+	Joining   bool
+	ForRoom   bool
+	Room      string // the room's ID; for a join, the local name that the user chose, or ""
+	Places    int    // of a room's link that are still unused
+	State     string
+	ExpiresAt int64
+	Peer      string
+	PeerName  string // untrusted
 	// WasContact says that the peer was admitted before this pairing.
 	WasContact bool
 }

@@ -14,12 +14,11 @@ import (
 	"github.com/ace-toolkit/ace/internal/feature"
 )
 
-// Members become contacts of each other without opening a card. The later one issues a
-// permit, the owner forwards it, and the earlier one connects with it (05#invitations).
+// Members become contacts of each other without opening a card. Each issues a permit unless
+// it has the other's already. The owner forwards it, and the other connects with it
+// (05#invitations).
 
 const (
-	// earlierWait is how long a member waits for a later one's permit before it offers its own.
-	earlierWait = day
 	// introduceAgain is the time between two offers of a permit to the same member.
 	introduceAgain = 3 * day
 	// connectAgain is the time between two attempts to use a forwarded permit.
@@ -128,20 +127,21 @@ func (tx txn) welcome(room *Room, m Member) error {
 	if room.State != Joined {
 		return nil
 	}
-	introduceAt := tx.Now
-	// No message can be queued for a peer whose admission was ended, until it is admitted again.
-	ended, err := tx.exists("SELECT 1 FROM room_contact WHERE peer = ? AND revoked_until <> 0", m.ACEID)
-	if own, _ := room.Member(tx.self); own.Joined < m.Joined && !ended {
-		introduceAt += earlierWait
-	}
-	return cmp.Or(err,
-		tx.run("UPDATE room_member SET introduce_at = ? WHERE room = ? AND peer = ?", introduceAt, room.ID, m.ACEID),
+	return cmp.Or(
+		tx.run("UPDATE room_member SET introduce_at = ? WHERE room = ? AND peer = ?", tx.Now, room.ID, m.ACEID),
 		tx.adoptPosts(room.ID, m.ACEID))
 }
 
 // introduce offers a permit to each member that is due one. This identity's own row is due
 // once, so that the owner gets a report even if there is nobody to introduce.
 func (tx txn) introduce() error {
+	voided, err := tx.Contacts().LackPermits() // a new signing key voids the earlier offers
+	for i := 0; err == nil && i < len(voided); i++ {
+		err = tx.run("UPDATE room_member SET introduce_at = ? WHERE peer = ? AND +introduce_at > 0", tx.Now, voided[i])
+	}
+	if err != nil {
+		return err
+	}
 	ids, err := tx.texts("SELECT DISTINCT +room FROM room_member WHERE introduce_at > 0 AND introduce_at <= ?", tx.Now)
 	for i := 0; err == nil && i < len(ids); i++ {
 		var room Room

@@ -146,6 +146,34 @@ func (r Rooms) OfJoin(ctx context.Context, pairingID string) (room Room, found b
 	return room, found, err
 }
 
+// TakeFailedJoins returns the joins that have failed, except those that an earlier call has
+// returned and those that the user has cancelled.
+func (r Rooms) TakeFailedJoins(ctx context.Context) (failed []feature.Pairing, err error) {
+	find := func(tx txn) error {
+		list, err := tx.Contacts().Pairings()
+		failed = slices.DeleteFunc(list, func(p feature.Pairing) bool {
+			if !p.Joining || !p.ForRoom || slices.Contains([]string{core.PairingWaiting, core.PairingPaired, core.PairingCancelled}, p.State) {
+				return true
+			}
+			known, failure := tx.exists("SELECT 1 FROM room_pairing WHERE pairing = ?", p.ID)
+			err = cmp.Or(err, failure)
+			return known
+		})
+		return err
+	}
+	if err := r.view(ctx, find); err != nil || len(failed) == 0 {
+		return nil, err
+	}
+	err = r.update(ctx, func(tx txn) error {
+		err := find(tx)
+		for _, p := range failed {
+			err = cmp.Or(err, tx.run("INSERT INTO room_pairing VALUES (?, '')", p.ID))
+		}
+		return err
+	})
+	return failed, err
+}
+
 // useJoin spends the join that a roster names. It reports false if there is no unspent one.
 func (tx txn) useJoin(from string, first roster) (join feature.Pairing, ok bool, err error) {
 	if first.Link == "" {
@@ -153,7 +181,7 @@ func (tx txn) useJoin(from string, first roster) (join feature.Pairing, ok bool,
 	}
 	list, err := tx.Contacts().Pairings()
 	i := slices.IndexFunc(list, func(p feature.Pairing) bool {
-		open := p.State == core.PairingWaiting || p.State == core.PairingClosed || p.State == core.PairingPaired
+		open := p.State == core.PairingWaiting || p.State == core.PairingClosed || p.State == core.PairingPaired || p.State == core.PairingExpired
 		return p.Joining && p.ForRoom && p.ID == first.Link && p.Peer == from && open
 	})
 	if err != nil || i < 0 {
@@ -165,7 +193,7 @@ func (tx txn) useJoin(from string, first roster) (join feature.Pairing, ok bool,
 
 // usePairing records that a pairing has put somebody into a room, unless it already has.
 func (tx txn) usePairing(p feature.Pairing, room string) (first bool, err error) {
-	added, err := tx.Exec("INSERT INTO room_pairing VALUES (?, ?) ON CONFLICT DO NOTHING", p.ID, room)
+	added, err := tx.Exec("INSERT INTO room_pairing VALUES (?, ?) ON CONFLICT DO UPDATE SET room = excluded.room WHERE room = ''", p.ID, room)
 	if err != nil || added == 0 || p.WasContact {
 		return added > 0, err
 	}

@@ -55,7 +55,7 @@ func (r Room) memberName(aceID, wish string) string {
 	}
 	wish = nameFrom(wish, "member")
 	for n := 1; ; n++ {
-		if _, taken := r.Named(numbered(wish, n)); !taken {
+		if _, taken := r.Named(numbered(wish, n)); !taken && numbered(wish, n) != everybody {
 			return numbered(wish, n)
 		}
 	}

@@ -20,6 +20,7 @@ var (
 	ErrNotOwner       = errors.New("only the owner of a room can do that")
 	ErrOwnerStays     = errors.New("a room with other members needs an owner")
 	ErrPeerLacksRooms = errors.New("the contact runs a program that has no rooms")
+	ErrOwnerRefused   = errors.New("you have blocked or revoked its owner, so you do not learn who joins or is removed")
 	ErrAlone          = errors.New("nobody else has joined")
 )
 
@@ -296,8 +297,8 @@ func (tx txn) onAccepted(room *Room, from, name string) error {
 	return cmp.Or(tx.add(room, from, name, ""), tx.publish(room))
 }
 
-// Remove removes a member, or withdraws an invitation. Removing a member also cancels the
-// room's unused links, which that member may hold; Remove returns how many.
+// Remove removes a member, or withdraws an invitation. Removing a present or former member
+// also cancels the room's unused links, which that member may hold; Remove returns how many.
 //
 // Codes: invalid_argument, not_permitted.
 func (r Rooms) Remove(ctx context.Context, roomID, peer string) (cancelled int, err error) {
@@ -318,11 +319,11 @@ func (r Rooms) Remove(ctx context.Context, roomID, peer string) (cancelled int, 
 			return fault.Wrap(fault.InvalidArgument, ErrOwnerStays)
 		case !known && !invited:
 			return fault.New(fault.InvalidArgument, "%s is not a member of %s", peer, room.Name)
-		case !room.Has(peer):
+		case !known:
 			return tx.dropInvitation(room.ID, peer, true)
 		}
-		if cancelled, err = tx.Contacts().CancelLinks(room.ID); err != nil {
-			return err
+		if cancelled, err = tx.Contacts().CancelLinks(room.ID); err != nil || m.Gone {
+			return cmp.Or(err, tx.dropInvitation(room.ID, peer, true))
 		}
 		return cmp.Or(tx.depart(&room, m, Removed), tx.publish(&room), tx.renewTask(room.ID, peer, rosterType))
 	})

@@ -7,19 +7,24 @@ import (
 // Address returns what stands for a room where the store expects an ACE ID.
 func Address(roomID string) string { return "room/" + roomID }
 
-// covers reports whether a rule of the policy that names a room applies to a message. It does
-// to the room's posts, and to all messages with a member who has no petname.
+// covers reports whether a rule of the policy that names a room applies to a message. A post
+// belongs to its own room. Another message belongs to the rooms of a member without a petname.
 func (tx txn) covers(name string, m feature.Message) (known, covers bool, err error) {
 	var id string
 	if known, err = tx.Row("SELECT id FROM room WHERE name = ?", []any{fold(name)}, &id); err != nil || !known {
 		return false, false, err
 	}
-	if member, err := tx.exists("SELECT 1 FROM room_member WHERE room = ? AND peer = ?", id, m.Peer); err != nil || !member {
+	if p, ok := ParsePost(m.Type, m.ThreadID); ok {
+		if isPost, err := tx.bothBelong(p.Room, m.Peer); err != nil || isPost {
+			return true, p.Room == id, err
+		}
+	}
+	member, err := tx.bothBelong(id, m.Peer)
+	if err != nil || !member {
 		return true, false, err
 	}
 	petname, err := tx.Store.Petname(m.Peer)
-	p, _ := ParsePost(m.Type, m.ThreadID)
-	return true, p.Room == id || petname == "", err
+	return true, petname == "", err
 }
 
 // account counts a post towards the budget of its room, with its first copy that is not held.

@@ -3,6 +3,7 @@ package room
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
@@ -37,7 +38,8 @@ type Draft struct {
 // NewPost prepares a post. replyTo is the ID of another post, or "". If requestID was used
 // for a post before, the draft is that post again, with its recipients.
 //
-// Code: not_permitted, with [ErrNotMember] or [ErrAlone]. With ErrAlone, Refused is set.
+// Code: not_permitted, with [ErrNotMember], [ErrOwnerRefused] or [ErrAlone].
+// With ErrAlone, Refused is set.
 func (r Rooms) NewPost(ctx context.Context, roomID, replyTo, requestID string) (d Draft, err error) {
 	err = r.view(ctx, func(tx txn) error {
 		room, err := tx.joined(roomID)
@@ -56,6 +58,9 @@ func (r Rooms) NewPost(ctx context.Context, roomID, replyTo, requestID string) (
 			} else if m.ACEID != tx.self {
 				d.Recipients = append(d.Recipients, m)
 			}
+		}
+		if slices.ContainsFunc(d.Refused, func(m Member) bool { return m.ACEID == room.Owner }) {
+			return fault.Wrapf(fault.NotPermitted, ErrOwnerRefused, "room %s", room.Name)
 		}
 		if len(d.Recipients) == 0 {
 			return fault.Wrapf(fault.NotPermitted, ErrAlone, "room %s", room.Name)
@@ -81,13 +86,35 @@ func (tx txn) repeatedPost(room Room, requestID string) (d Draft, err error) {
 	return d, nil
 }
 
+// bothBelong reports whether this identity and a peer are present members of a room.
+func (tx txn) bothBelong(room, peer string) (bool, error) {
+	return tx.exists("SELECT 1 FROM room_member JOIN room ON id = room WHERE room = ? AND peer = ? AND NOT gone AND state = 'member'", room, peer)
+}
+
+// stopCopies ends the unfinished copies for a member that is gone. If that is this identity,
+// it ends only the held ones, so that a last post still arrives.
+func (tx txn) stopCopies(room, peer string) error {
+	ids, err := tx.texts(`SELECT message_id FROM room_copy c JOIN outbox o USING (message_id) WHERE room = ?1
+		AND iif(?2 = ?3, +o.state = 'pending_approval', c.peer = ?2 AND +o.state IN ('pending', 'pending_approval'))`, room, peer, tx.self)
+	for i := 0; err == nil && i < len(ids); i++ {
+		var e store.OutboxEntry
+		if e, _, err = tx.Store.Outbox(ids[i]); err == nil {
+			// A retry of an abandoned copy cannot skip its approval.
+			e.Abandoned = e.State == store.PendingApproval
+			e.State, e.SettledAt, e.Reason = store.Expired, tx.Now, delivery.ReasonRevoked
+			err = tx.Store.SaveOutbox(e)
+		}
+	}
+	return err
+}
+
 // queued records a copy of this identity's post.
 func (tx txn) queued(m feature.Message) error {
 	p, ok := ParsePost(m.Type, m.ThreadID)
 	if !ok {
 		return nil
 	}
-	present, err := tx.exists("SELECT 1 FROM room_member JOIN room ON id = room WHERE room = ? AND peer = ? AND NOT gone AND state = 'member'", p.Room, m.Peer)
+	present, err := tx.bothBelong(p.Room, m.Peer)
 	if err != nil || !present {
 		return cmp.Or[error](err, fault.New(fault.NotPermitted, "you and %s are not both members of the room that the thread ID names", m.Peer))
 	}

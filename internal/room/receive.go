@@ -1,6 +1,7 @@
 package room
 
 import (
+	"cmp"
 	"crypto/hmac"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -104,7 +105,7 @@ func (tx txn) merge(room *Room, members []Member) error {
 // depart records that a member is gone. If it is this identity, the room gets the state.
 func (tx txn) depart(room *Room, m Member, state State) error {
 	m.Gone = true
-	if err := tx.saveMember(room, m); err != nil {
+	if err := cmp.Or(tx.saveMember(room, m), tx.stopCopies(room.ID, m.ACEID)); err != nil {
 		return err
 	}
 	if m.ACEID != tx.self {

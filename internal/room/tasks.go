@@ -37,10 +37,11 @@ func (r Rooms) turn(ctx context.Context) error {
 	if err != nil || !used {
 		return err
 	}
+	err = r.connect(ctx) // first, because a member whose permit has arrived needs no offer
 	for _, step := range []func(txn) error{txn.admitAnswered, txn.runTasks, txn.introduce, txn.catchUp, txn.endAdmissions, txn.prune} {
 		err = errors.Join(err, r.update(ctx, step))
 	}
-	return errors.Join(err, r.connect(ctx))
+	return err
 }
 
 func (tx txn) prune() error {
@@ -50,7 +51,7 @@ func (tx txn) prune() error {
 	)
 }
 
-// ensureTask adds a task unless it exists.
+// ensureTask adds a task unless one is under way.
 func (tx txn) ensureTask(room, peer, messageType string) error {
 	if peer == tx.self {
 		return nil
@@ -60,7 +61,8 @@ func (tx txn) ensureTask(room, peer, messageType string) error {
 		lifetime = rosterSeconds
 	}
 	tx.WantTurn()
-	return tx.run("INSERT INTO room_task VALUES (?, ?, ?, '', ?) ON CONFLICT DO NOTHING", peer, room, messageType, tx.Now+lifetime)
+	return tx.run(`INSERT INTO room_task VALUES (?, ?, ?, '', ?) ON CONFLICT DO UPDATE SET message_id = '', expires_at = excluded.expires_at
+		WHERE EXISTS (SELECT 1 FROM outbox WHERE message_id = room_task.message_id AND state = 'delivered')`, peer, room, messageType, tx.Now+lifetime)
 }
 
 // renewTask adds a task whose content has changed, and stops the retries of the old content.

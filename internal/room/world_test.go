@@ -83,6 +83,7 @@ type user struct {
 	*core.Endpoint
 	*world
 	name      string
+	root      *suite.SigningKey
 	config    core.Config
 	transport http.Transport
 	requests  atomic.Int64
@@ -98,7 +99,7 @@ func (w *world) add(name string) *user {
 	w.must(err)
 	state, err = state.Delegate(root, key.PublicKey(), now, now+wire.MaxSigningKeyLifetime)
 	w.must(err)
-	u := &user{world: w, name: name}
+	u := &user{world: w, name: name, root: root}
 	u.config = core.Config{
 		Identity: kel.NewIdentity(state, key), StorePath: filepath.Join(w.t.TempDir(), "own", "store.db"), VaultKey: suite.NewSeed(),
 		Relay: w.relays[len(w.users)%len(w.relays)], Profiles: []*profile.Manifest{profile.OfficialByID(profile.TextID), file.Manifest()},

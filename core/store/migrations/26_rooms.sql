@@ -63,7 +63,8 @@ CREATE TABLE room_invitation (
 CREATE INDEX room_invitation_peer ON room_invitation (peer);
 CREATE INDEX room_invitation_expiry ON room_invitation (expires_at);
 
--- The pairings that have put somebody into a room. Each does so once.
+-- The pairings that have put somebody into a room. Each does so once. room is '' for a
+-- join whose failure has been reported.
 CREATE TABLE room_pairing (
   pairing TEXT PRIMARY KEY,
   room    TEXT NOT NULL

@@ -33,7 +33,7 @@ func (s *Service) RoomAddress(ctx context.Context, typed string) (string, error)
 	name, _, isMember := strings.Cut(typed, "/")
 	r, found, err := s.Rooms().Find(ctx, name)
 	if err == nil && !found && s.awaitsRoom(ctx, name) && !s.IsNameOrID(ctx, typed) && !s.HasLink(ctx, typed) {
-		s.FetchOnce(ctx)
+		s.fetchAwaited(ctx)
 		if r, found, err = s.Rooms().Find(ctx, name); err == nil && !found && s.awaitsRoom(ctx, name) {
 			return "", apperr.Hintf(fault.New(fault.UnknownPeer, "you have no room or contact named %s yet, and the owner of a room has not answered your join", termtext.Line(name)),
 				"the owner must run ace pull or ace listen; then try again; if you mean a handle, write @name@host")
@@ -67,7 +67,3 @@ func (s *Service) awaitsRoom(ctx context.Context, name string) bool {
 		return !arrived
 	})
 }
-
-// FetchOnce receives what waits at the home relay, for a caller that expects a room's roster
-// or a request to join. It ignores a failure.
-func (s *Service) FetchOnce(ctx context.Context) { s.fetchAwaited(ctx) }

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
+	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
@@ -168,8 +170,23 @@ func (r Service) AwaitJoin(ctx context.Context, id string) (in room.Room, err er
 	})
 	if err == nil {
 		r.flush(ctx)
+		r.awaitIntroductions(ctx, in)
 	}
 	return in, err
+}
+
+// introductionWait is the time for the members who are online to answer a newcomer.
+const introductionWait = 3 * time.Second
+
+// awaitIntroductions receives briefly, so that a post right after joining reaches the members
+// who are online.
+func (r Service) awaitIntroductions(ctx context.Context, in room.Room) {
+	ctx, cancel := context.WithTimeout(ctx, introductionWait)
+	defer cancel()
+	_ = r.s.Await(ctx, func(ctx context.Context) (bool, error) { // a later command finishes the rest
+		statuses, err := r.s.Rooms().Statuses(ctx, in)
+		return !slices.ContainsFunc(slices.Collect(maps.Values(statuses)), func(s room.Status) bool { return s.Connection == room.Introducing }), err
+	})
 }
 
 // Entered returns the room into which a join has led. It is an error if the membership has

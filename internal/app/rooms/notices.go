@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -38,6 +39,11 @@ func (r Service) Watch(ctx context.Context) func() []string {
 			if err == nil {
 				lines = append(lines, r.changes(ctx, old, in)...)
 			}
+		}
+		failed, _ := r.s.Rooms().TakeFailedJoins(ctx)
+		for _, p := range failed {
+			lines = append(lines, fmt.Sprintf("You have not joined the room of %s: %v. Ask its owner for a new link.",
+				view.ShortID(p.Peer), app.LinkError(p.State, p.ExpiresAt)))
 		}
 		return append(lines, r.InvitationNotices(ctx)...)
 	}

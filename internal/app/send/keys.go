@@ -18,12 +18,20 @@ const (
 	keyCheckFile = ".keys-checked"
 )
 
+func (s *Sender) keyCheckPath() string { return filepath.Join(s.Identity().Store.Dir(), keyCheckFile) }
+
+func (s *Sender) noteKeysChecked(now time.Time) {
+	if os.WriteFile(s.keyCheckPath(), nil, 0o600) == nil {
+		os.Chtimes(s.keyCheckPath(), now, now)
+	}
+}
+
 // checkKeys asks the home relay in the background whether the keys were replaced
 // elsewhere, unless it was asked recently. Sending is not authenticated, so it cannot
 // reveal that. The caller must call finish, which waits for a possible warning.
 func (s *Sender) checkKeys(ctx context.Context) (finish func()) {
-	path, now := filepath.Join(s.Identity().Store.Dir(), keyCheckFile), time.Unix(s.Now(), 0)
-	if info, err := os.Stat(path); err == nil && now.Sub(info.ModTime()).Abs() < keyCheckSeconds*time.Second {
+	now := time.Unix(s.Now(), 0)
+	if info, err := os.Stat(s.keyCheckPath()); err == nil && now.Sub(info.ModTime()).Abs() < keyCheckSeconds*time.Second {
 		return func() {}
 	}
 	if len(s.Neighbours(ctx)) > 0 { // a silent relay must not delay a direct link
@@ -36,8 +44,8 @@ func (s *Sender) checkKeys(ctx context.Context) (finish func()) {
 		defer release()
 		if endpoint.KeysReplaced(ctx) {
 			s.app.Warn("your keys were replaced on another machine, so peers may drop this message and no receipt will arrive here. If that was you, use that machine. If not, run ace identity recover")
-		} else if os.WriteFile(path, nil, 0o600) == nil {
-			os.Chtimes(path, now, now)
+		} else {
+			s.noteKeysChecked(now)
 		}
 	}()
 	return func() {

@@ -83,12 +83,11 @@ func (g *group) enqueuePost(ctx context.Context, roomID string, r Request) (core
 	if err := s.Endpoint().CheckPolicy(ctx, s.Rules()); err != nil {
 		return core.Outgoing{}, err
 	}
+	if !r.QueueOnly {
+		s.fetchRosters(ctx)
+	}
 	out, err := s.queueCopies(ctx, roomID, r)
-	switch {
-	case errors.Is(err, room.ErrAlone): // a request to join may wait at the relay
-		s.peers.FetchOnce(ctx)
-		out, err = s.queueCopies(ctx, roomID, r)
-	case errors.Is(err, fault.InvalidArgument) && r.RequestID != "": // another process may have been first
+	if errors.Is(err, fault.InvalidArgument) && r.RequestID != "" { // another process may have been first
 		out, err = s.queueCopies(ctx, roomID, r)
 	}
 	return out, err
@@ -151,6 +150,8 @@ func explainDraft(err error, where room.Room, draft room.Draft) error {
 		return apperr.Hintf(fault.New(fault.NotPermitted, "you have blocked or revoked every other member of %s", where.Name), "nothing was queued; see ace room show %s", where.Name)
 	case errors.Is(err, room.ErrAlone):
 		return apperr.Hintf(err, "nothing was queued, because later members do not get earlier posts; to get a link for others: ace room invite %s", where.Name)
+	case errors.Is(err, room.ErrOwnerRefused):
+		return apperr.Hintf(err, "nothing was queued; make the owner your contact again, or leave: ace room leave %s", where.Name)
 	case errors.Is(err, room.ErrNotMember):
 		return apperr.Hintf(err, "nothing was queued; ask the room's owner for a new link")
 	}

@@ -7,6 +7,7 @@ package send
 
 import (
 	"context"
+	"sync/atomic"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/policy"
@@ -49,10 +50,11 @@ type session interface {
 // Sender sends the messages of a session. It is safe for concurrent use.
 type Sender struct {
 	session
-	app      *app.App
-	peers    *peers.Service
-	files    *files.Service
-	enqueues combine.Calls[[]*groupItem, struct{}]
+	app            *app.App
+	peers          *peers.Service
+	files          *files.Service
+	enqueues       combine.Calls[[]*groupItem, struct{}]
+	rostersFetched atomic.Int64 // when fetchRosters last ran
 }
 
 // New returns a sender for s. Concurrent calls of one sender share commits, so a server

@@ -43,7 +43,7 @@ func finishRoomJoin(ctx context.Context, a *command.Invocation, s *app.Session, 
 	}
 	a.OfferService(ctx, s.Identity())
 	if !entered {
-		a.Say("The room's owner has not answered yet. Next: %s", s.Command("pull"))
+		a.Say("The room's owner has not answered yet. The relay keeps your request for a day, and each pull repeats it. Next: %s", s.Command("pull"))
 		return nil
 	}
 	for _, line := range rooms.Of(s).Welcome(ctx, in, p.Room) {
