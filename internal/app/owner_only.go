@@ -10,7 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/secretscan"
 )
 
-// OwnerAction is an action that changes or overrules a guard against agents and handlers. Its
+// OwnerAction is an action that changes or overrules a guard against agents. Its
 // text completes the sentence "an agent cannot".
 type OwnerAction string
 
@@ -25,7 +25,10 @@ const (
 	CreateToken      OwnerAction = "create a token"
 )
 
-// LeaveToOwner returns an error if an agent or a handler runs this process. Code: not_permitted.
+// LeaveToOwner returns an error if an agent runs this process. A handler is the owner's own
+// program and may automate these actions, except that it must not lift the holds that guard it.
+//
+// Code: not_permitted.
 func (a *App) LeaveToOwner(action OwnerAction) error { return leaveToOwner(a.sender, action) }
 
 // LeaveToOwner is [App.LeaveToOwner] for a session, which may serve an agent.
@@ -33,7 +36,7 @@ func (s *Session) LeaveToOwner(action OwnerAction) error { return leaveToOwner(s
 
 func leaveToOwner(who func() (policy.Sender, error), action OwnerAction) error {
 	sender, err := who()
-	if err != nil || !sender.IsAutomatic() {
+	if err != nil || !sender.IsAutomatic() || sender == policy.Handler && action != DecideHold {
 		return err
 	}
 	subject := "an agent"

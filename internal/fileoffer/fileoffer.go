@@ -57,11 +57,6 @@ func Add(enabled []*profile.Manifest) []*profile.Manifest {
 	return append(slices.Clip(enabled), Manifest())
 }
 
-// Without returns the profiles of a descriptor that its owner has chosen. It undoes [Add].
-func Without(listed []descriptor.Profile) []descriptor.Profile {
-	return slices.DeleteFunc(slices.Clone(listed), func(p descriptor.Profile) bool { return p.ID == ID })
-}
-
 // Listed reports whether the owner of a descriptor accepts offers.
 func Listed(a *descriptor.PublishedAgent) bool {
 	return a != nil && slices.Contains(a.Profiles, descriptor.Profile{ID: ID, Digest: Manifest().Digest})

@@ -16,10 +16,10 @@ import (
 // here becomes available to every agent.
 func TestScopesOfActions(t *testing.T) {
 	want := map[token.Scope][]string{
-		token.Read:      {"identity", "discover", "lookup", "requests", "peers", "read", "conversation", "search", "list", "threads"},
-		token.Send:      {"send", "ack", "retry", "abandon"},
+		token.Read:      {"identity", "discover", "lookup", "requests", "peers", "read", "conversation", "search", "list", "list", "threads"},
+		token.Send:      {"send", "ask", "ack", "retry", "abandon"},
 		token.Connect:   {"import", "import_invitation", "publish", "connect", "join", "reject", "block"},
-		token.Admission: {"invite", "pair", "accept", "unblock"},
+		token.Admission: {"invite", "pair", "accept", "unblock", "create", "invite", "accept", "remove", "transfer", "leave"},
 	}
 	got := map[token.Scope][]string{}
 	for _, tool := range tools() {

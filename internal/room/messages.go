@@ -11,6 +11,9 @@ import (
 	"github.com/ace-toolkit/ace/internal/feature"
 )
 
+// ProfileID is the ID of [Manifest].
+const ProfileID = "ace-toolkit:room:1"
+
 // The control messages of the profile.
 const (
 	rosterType  = "ace-toolkit:room:roster:1"  // a roster, from the owner

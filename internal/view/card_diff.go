@@ -10,12 +10,17 @@ import (
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/fileoffer"
+	"github.com/ace-toolkit/ace/internal/room"
 )
 
+// DescribeProfiles lists the profiles that an identity's owner has chosen. It omits those that
+// ace adds by itself, whose messages nobody sends by hand.
 func DescribeProfiles(profiles []descriptor.Profile) []ProfileDigest {
 	list := []ProfileDigest{}
-	for _, p := range fileoffer.Without(profiles) {
-		list = append(list, ProfileDigest{p.ID, p.Digest})
+	for _, p := range profiles {
+		if p.ID != fileoffer.ID && p.ID != room.ProfileID {
+			list = append(list, ProfileDigest{p.ID, p.Digest})
+		}
 	}
 	return list
 }

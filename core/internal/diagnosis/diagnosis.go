@@ -17,6 +17,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/feature"
 )
 
 // checks run in this order, which is the order of the findings. Each reads the
@@ -44,6 +45,7 @@ type Endpoint struct {
 	Node     *delivery.Node
 	Client   *relayclient.Client
 	Profiles *profile.Set
+	Features *feature.Host
 	Relay    string // the home relay, or ""
 	MeshOnly bool   // links are the only route
 	// Reconnect is set if a closed card opens for lapsed contacts.

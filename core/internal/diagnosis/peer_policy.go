@@ -51,7 +51,7 @@ func addByRule(reasons []Reason, code Code, rule int, messageType string) []Reas
 func (e Endpoint) messageTypes() (types []string) {
 	for _, m := range e.Profiles.Manifests() {
 		for _, msg := range m.Messages {
-			if m.ID != profile.CoreID && m.ID != fileoffer.ID && !filepart.Is(msg.Type) {
+			if m.ID != profile.CoreID && m.ID != fileoffer.ID && !filepart.Is(msg.Type) && !e.Features.IsControl(msg.Type) {
 				types = append(types, msg.Type)
 			}
 		}

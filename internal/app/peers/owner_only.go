@@ -10,7 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/apperr"
 )
 
-// LeaveLinkToOwner returns an error if an agent or a handler is acting and the peer has used a
+// LeaveLinkToOwner returns an error if an agent is acting and the peer has used a
 // link that awaits the owner's decision. Call it before any step that admits, rejects or
 // blocks a peer.
 func (s *Service) LeaveLinkToOwner(ctx context.Context, peer string) error {

@@ -28,14 +28,20 @@ func TestOnlyTheOwnerChangesAGuard(t *testing.T) {
 	ext := p.Write("ext.json", "{}")
 	for _, who := range [][2]string{{"ACE_SENDER", "agent"}, {"ACE_SENDER", "handler"}, {"ACE_AGENT", "web"}} {
 		p.Env[who[0]] = who[1]
-		for _, line := range []string{
+		refused := []string{
 			"outbox approve " + byAgent, "outbox approve " + byHandler, "outbox approve --all", "outbox approve --text other " + byAgent,
-			"outbox deny " + byAgent, "outbox deny --all", "quarantine release 1", "quarantine drop 1",
-			"config set policy.secrets allow", "config set identities.alice.policy.secrets allow", "config edit",
-			"config unset policy", "config unset policy.rules", "config unset identities", "config unset identities.alice",
-			"mcp config cursor --write", "mcp config cursor --remove", "token create other",
+			"outbox deny " + byAgent, "outbox deny --all",
 			"card set --description " + githubToken(), "card set --image https://example.com/" + githubToken(),
-		} {
+		}
+		if who[1] == "handler" {
+			p.Must("token", "create", "by-handler")
+		} else {
+			refused = append(refused, "quarantine release 1", "quarantine drop 1",
+				"config set policy.secrets allow", "config set identities.alice.policy.secrets allow", "config edit",
+				"config unset policy", "config unset policy.rules", "config unset identities", "config unset identities.alice",
+				"mcp config cursor --write", "mcp config cursor --remove", "token create other")
+		}
+		for _, line := range refused {
 			if r := p.Try(append(strings.Fields(line), "--yes")...); r.Status != apperr.ExitNotAllowed || strings.Contains(r.Err, githubToken()) {
 				t.Errorf("%s: ace %s: %+v", who, line, r)
 			}
