@@ -110,7 +110,7 @@ func (e *Endpoint) Files(ctx context.Context, prefix string) (list []File, err e
 func (e *Endpoint) describeFile(tx *store.Tx, row store.File) (f File, err error) {
 	f = File{MessageID: row.MessageID, Peer: row.Peer, Outgoing: row.Outgoing, StartedAt: row.StartedAt, UpdatedAt: row.UpdatedAt}
 	f.Done = row.Done()
-	if f.PeerName, err = tx.Name(row.Peer); err != nil {
+	if f.PeerName, err = tx.NameFor(row.Peer, row.MessageID); err != nil {
 		return f, err
 	}
 	if row.Outgoing {

@@ -27,5 +27,8 @@ func linkedMessageOf(tx *store.Tx, s store.Message, name string) (Message, error
 	place, err := tx.PlaceOf(s.Peer, s.MessageID, s.ThreadID, store.FromPeer)
 	m.InReplyTo, m.RoomID, m.Room = place.InReplyTo, place.RoomID, place.Room
 	m.FromAgent = place.FromAgent
+	if err == nil && place.RoomID != "" {
+		m.PeerName, err = tx.NameIn(place.RoomID, s.Peer)
+	}
 	return m, cmp.Or(malformed, err)
 }

@@ -336,7 +336,7 @@ func (t *tracer) finish(id string) (traces []Trace, err error) {
 		if trace.MessageID != t.traces[0].MessageID {
 			return nil, fault.New(fault.InvalidArgument, "%q matches several messages: give more characters of the ID", id)
 		}
-		if trace.PeerName, err = t.tx.Name(trace.Peer); err != nil {
+		if trace.PeerName, err = t.tx.NameFor(trace.Peer, trace.MessageID); err != nil {
 			return nil, err
 		}
 		timed := trace.Events

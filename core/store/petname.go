@@ -8,12 +8,28 @@ import (
 
 // Name returns the petname of a peer, or else its name in a room, such as team/bob. It returns
 // "" when the peer has neither.
-func (tx *Tx) Name(peer string) (string, error) {
+func (tx *Tx) Name(peer string) (string, error) { return tx.NameIn("", peer) }
+
+// NameIn is [Tx.Name] inside a room: a member of several rooms has its name in that one.
+// roomID may be "".
+func (tx *Tx) NameIn(roomID, peer string) (string, error) {
 	name, err := tx.Petname(peer)
 	if err == nil && name == "" {
-		_, err = tx.get(selectAlias+"AND peer = ? ORDER BY former, name LIMIT 1", []any{peer}, new(string), &name)
+		_, err = tx.get(selectAlias+"AND peer = ? ORDER BY room <> ?, former, name LIMIT 1", []any{peer, roomID}, new(string), &name)
 	}
 	return name, err
+}
+
+// NameFor returns the name of a message's sender or recipient. For a post, that is the
+// [Tx.NameIn] its room.
+func (tx *Tx) NameFor(peer, messageID string) (string, error) {
+	var roomID string
+	_, err := tx.get(`SELECT room FROM room_received WHERE message_id = ?1 AND peer = ?2 AND member
+		UNION ALL SELECT room FROM room_copy WHERE message_id = ?1 AND peer = ?2`, []any{messageID, peer}, &roomID)
+	if err != nil {
+		return "", err
+	}
+	return tx.NameIn(roomID, peer)
 }
 
 // selectAlias omits the names that a petname hides.

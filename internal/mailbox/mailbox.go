@@ -120,7 +120,7 @@ func (b *Mailbox) read(tx *store.Tx, list []Message, row store.Mail, match match
 		}
 		m.HandlerError = handling.LastError
 	}
-	m.Peer, err = readPeer(tx, m.Peer.ID)
+	m.Peer, err = readMember(tx, m.Room.ID, m.Peer.ID)
 	m.Peer.Own = m.toAgent != ""
 	return append(list, m), err
 }

@@ -1,11 +1,13 @@
 package mailbox
 
 import (
+	"context"
 	"slices"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/threadid"
 )
 
 // Room is the room of a post. It is zero for another message.
@@ -28,6 +30,40 @@ func (m Message) With() Peer {
 		return m.Room.Peer()
 	}
 	return m.Peer
+}
+
+// ShownAt returns the time with which a conversation shows m. For a post, that is when it was
+// written. The author's clock is untrusted, so the result is never later than m.At.
+func (m Message) ShownAt() int64 {
+	if !m.IsPost() {
+		return m.At
+	}
+	at := m.At
+	post, _ := threadid.ParsePost(m.ThreadID)
+	for _, claimed := range []int64{m.SentAt, post.WrittenAt} {
+		if claimed > 0 {
+			at = min(at, claimed)
+		}
+	}
+	return at
+}
+
+// MemberNames is [Mailbox.PeerNames] inside a room. roomID may be "".
+func (b *Mailbox) MemberNames(ctx context.Context, roomID, aceID string) (p Peer, err error) {
+	err = b.store.View(ctx, func(tx *store.Tx) error {
+		p, err = readMember(tx, roomID, aceID)
+		return err
+	})
+	return p, err
+}
+
+// readMember is readPeer inside a room. roomID may be "".
+func readMember(tx *store.Tx, roomID, id string) (Peer, error) {
+	p, err := readPeer(tx, id)
+	if err == nil && roomID != "" {
+		p.Petname, err = tx.NameIn(roomID, id)
+	}
+	return p, err
 }
 
 // Copy is the state of an outgoing post for one member.
@@ -61,7 +97,7 @@ func (m *Message) readCopies(tx *store.Tx, row store.Mail, now int64) error {
 		}
 		entry = delivery.AsOf(entry, now)
 		c := Copy{MessageID: id, State: core.OutgoingState(entry)}
-		if c.To, err = readPeer(tx, entry.Peer); err != nil {
+		if c.To, err = readMember(tx, m.Room.ID, entry.Peer); err != nil {
 			return err
 		}
 		if m.Copies = append(m.Copies, c); slices.Index(order, c.State) < slices.Index(order, m.State) {

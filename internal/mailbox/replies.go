@@ -22,13 +22,19 @@ func (m *Message) readPlace(tx *store.Tx) error {
 }
 
 // Placed sets Room and InReplyTo for a stored message that was not read from the mailbox.
+// The author of a post gets its name in that room.
 func (b *Mailbox) Placed(ctx context.Context, m Message) (Message, error) {
 	_, generated := threadid.Parse(m.ThreadID)
 	_, claimsPost := threadid.ParsePost(m.ThreadID)
 	if !generated && !claimsPost || m.InReplyTo != "" && generated || m.IsPost() {
 		return m, nil
 	}
-	err := b.store.View(ctx, m.readPlace)
+	err := b.store.View(ctx, func(tx *store.Tx) (err error) {
+		if err = m.readPlace(tx); err == nil && m.IsPost() {
+			m.Peer, err = readMember(tx, m.Room.ID, m.Peer.ID)
+		}
+		return err
+	})
 	return m, err
 }
 

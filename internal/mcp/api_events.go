@@ -248,6 +248,7 @@ func (c *call) describeEvent(ctx context.Context, n store.News) (result, error) 
 		if members["message"] = nil; err == nil && !m.Outgoing {
 			entry, body := c.describeMessage(ctx, m)
 			entry["body"], members["message"] = json.RawMessage(body), entry
+			members["name"] = entry["name"] // that of a post's author depends on the room
 		}
 		if errors.Is(err, fault.InvalidArgument) || errors.Is(err, store.ErrDamaged) {
 			err = nil

@@ -179,7 +179,7 @@ func resultSchemas() object {
 		"Identity": record(common+"aceId:string agent?:string? handle:string? relay:string contact:string pendingMessages:integer awaitingApproval:integer contactRequests:integer keyExpiresAt:integer?", nil),
 		"Outgoing": record(common+outgoing+"acked?:boolean", nil),
 		"Message": record(names+"messageId:string direction:string type:string threadId:string? inReplyTo:string? body:object? "+
-			"room?:string roomId?:string members?:object "+
+			"room?:string roomId?:string writtenAt?:integer members?:object "+
 			"from?:string fromAgent?:string? sentAt?:integer receivedAt?:integer read?:boolean to?:string queuedAt?:integer state?:string", nil),
 		"Question": record(common+outgoing+"next?:string", object{"answer": orNull(reference("Message"))}),
 		"Inbox":    record(common+"cursor?:string? acked?:integer", object{"messages": arrayOf(reference("Message"))}),

@@ -47,10 +47,12 @@ func (c *call) describeMessage(ctx context.Context, m mailbox.Message) (entry ob
 	return c.addNames(ctx, entry, m.Peer), c.describeBody(entry, m.Body)
 }
 
-// addRoom adds the room of a post. An own post also gets its members by state.
+// addRoom adds the room of a post. A received post also gets its time of writing, and an own
+// post its members by state.
 func addRoom(entry object, m mailbox.Message) {
 	entry["room"], entry["roomId"], entry["threadId"] = m.Room.Name, m.Room.ID, (*string)(nil)
 	if !m.Outgoing {
+		entry["writtenAt"] = m.ShownAt()
 		return
 	}
 	members := map[string][]string{}

@@ -17,6 +17,9 @@ type Post struct {
 	Roster  int64  // the number of the author's roster
 	ID      string
 	ReplyTo string // the ID of the post that it answers, or ""
+	// WrittenAt is the author's time of writing in Unix seconds, or 0. A packet's timestamp is
+	// that of an attempt, which can be days later.
+	WrittenAt int64
 }
 
 // NewRoomID returns a random ID for a room.
@@ -30,7 +33,11 @@ func NewPostID() string { return random(randomBytes) }
 
 // String returns the post's thread ID.
 func (p Post) String() string {
-	return strings.TrimSuffix(postPrefix+strings.Join([]string{p.Room, strconv.FormatInt(p.Roster, 10), p.ID, p.ReplyTo}, "/"), "/")
+	numbers := strconv.FormatInt(p.Roster, 10)
+	if p.WrittenAt > 0 {
+		numbers += "." + strconv.FormatInt(p.WrittenAt, 10)
+	}
+	return strings.TrimSuffix(postPrefix+strings.Join([]string{p.Room, numbers, p.ID, p.ReplyTo}, "/"), "/")
 }
 
 // ParsePost reads the thread ID of a post.
@@ -41,7 +48,9 @@ func ParsePost(id string) (p Post, ok bool) {
 	}
 	parts := append(strings.SplitN(rest, "/", 4), "", "", "")
 	p = Post{Room: parts[0], ID: parts[2], ReplyTo: parts[3]}
-	p.Roster, _ = strconv.ParseInt(parts[1], 10, 64) // the comparison below finds an error
+	roster, writtenAt, _ := strings.Cut(parts[1], ".")
+	p.Roster, _ = strconv.ParseInt(roster, 10, 64) // the comparison below finds an error
+	p.WrittenAt, _ = strconv.ParseInt(writtenAt, 10, 64)
 	valid := IsRoomID(p.Room) && isRandom(p.ID, randomBytes) && (p.ReplyTo == "" || isRandom(p.ReplyTo, randomBytes))
 	if !valid || p.Roster < 0 || p.String() != id {
 		return Post{}, false

@@ -5,7 +5,7 @@
 //	+NAME/RANDOM                    a message for the recipient's agent NAME
 //	+NAME/ask:RANDOM                a question for that agent
 //	re:MESSAGEID                    a reply to a message that had no thread
-//	room/ROOM/NUMBER/POST[/ANSWERS] a post in a room; see [Post]
+//	room/ROOM/NUMBER.TIME/POST      a post in a room; an answer adds /ANSWERS; see [Post]
 //
 // A thread ID that has none of these forms exactly is the user's own. Questions and
 // replies use a colon, because earlier releases give handlers no thread ID with a slash.

@@ -205,7 +205,7 @@ func frameMessage(msg mailbox.Message, content *draw.Doc, now time.Time) *draw.D
 	} else if msg.Unread {
 		state = draw.Text(theme.Accent, "● new")
 	}
-	if at := longTime(msg.At, now); at != "" {
+	if at := longTime(msg.ShownAt(), now); at != "" {
 		header = header.Add(theme.Muted, "  "+at[:len(at)-len(":00")])
 	}
 	if msg.Type != profile.TextType {
@@ -226,7 +226,7 @@ func frameMessage(msg mailbox.Message, content *draw.Doc, now time.Time) *draw.D
 
 // messageRow is the list row of a message, or of the conversation that it ends.
 func messageRow(msg mailbox.Message) row {
-	r := row{title: msg.With().Name(), subject: threadLabel(msg.Key().ThreadID), at: msg.At, preview: postPreview(msg, draw.Text(theme.Muted, summary(msg)))}
+	r := row{title: msg.With().Name(), subject: threadLabel(msg.Key().ThreadID), at: msg.ShownAt(), preview: postPreview(msg, draw.Text(theme.Muted, summary(msg)))}
 	if msg.IsPost() {
 		r.subject = "room"
 	}

@@ -145,7 +145,7 @@ func (m *model) askToJoin(text string) {
 		return false
 	}
 	m.openDialog(f.Add("Link", text, "https://relay.example/join#…").
-		Add("Their name", "", "only you see it").
+		Add("Local name", "", "for the person or room").
 		Add("Your name", "", "they see it; empty for your usual name"))
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/mailbox"
@@ -88,7 +87,7 @@ func finishRoomPage(ctx context.Context, s *app.Session, p page, roomID string) 
 	names := []string{"you"}
 	for _, member := range in.Present() {
 		if member.ACEID != s.ACEID() {
-			peer, err := s.Mailbox().PeerNames(ctx, member.ACEID)
+			peer, err := s.Mailbox().MemberNames(ctx, in.ID, member.ACEID)
 			if err != nil {
 				return p, err
 			}
@@ -110,16 +109,15 @@ func messageState(msg mailbox.Message) draw.Line {
 
 // missingNote names the members who have not received an own post, or returns "".
 func missingNote(msg mailbox.Message) string {
-	var missing []string
+	var missing view.MissingCopies
 	for _, c := range msg.Copies {
-		if c.State != core.StateDelivered {
-			missing = append(missing, c.To.Name()+" ("+words(c.State)+")")
-		}
+		missing.Add(c.To.Name(), c.State)
 	}
-	if missing == nil {
+	note := missing.String()
+	if note == "" {
 		return ""
 	}
-	return "Not delivered to " + strings.Join(missing, ", ")
+	return strings.ToUpper(note[:1]) + note[1:]
 }
 
 // postPreview puts the author of a received post in front of its preview.
@@ -174,7 +172,7 @@ func membersDoc(ctx context.Context, s *app.Session, roomID string) (*draw.Doc, 
 		name, note := draw.Text(theme.Peer, member.Name), words(member.Connection)
 		if member.ACEID == s.ACEID() {
 			note = "you"
-		} else if peer, _ := s.Mailbox().PeerNames(ctx, member.ACEID); peer.Petname != "" && peer.Petname != member.Name { // its name in the room suffices
+		} else if peer, _ := s.Mailbox().MemberNames(ctx, in.ID, member.ACEID); peer.Petname != "" && peer.Petname != member.Name { // its name in the room suffices
 			name = name.Add(theme.Muted, " ("+peer.Petname+")")
 		}
 		if member.Owner {

@@ -61,7 +61,7 @@ func (s *Reader) Failures(ctx context.Context, notice *Notice) (failures []Failu
 	for _, n := range notice.News {
 		f, over := Failure{News: n}, false
 		_ = s.Endpoint().Store().View(context.WithoutCancel(ctx), func(tx *store.Tx) (err error) {
-			if f.PeerName, err = tx.Name(n.Peer); err == nil {
+			if f.PeerName, err = tx.NameFor(n.Peer, n.MessageID); err == nil {
 				over, err = f.examine(tx, s.Now())
 			}
 			return err

@@ -24,7 +24,7 @@ func ParseLink(text string) (pairing.Link, error) {
 	case err == nil:
 		return link, nil
 	case errors.Is(err, pairing.ErrNoLink):
-		return link, apperr.Hintf(app.AsUsage(err), "a link looks like https://relay.example/join#..., and the other person makes it with ace pair")
+		return link, apperr.Hintf(app.AsUsage(err), "a link looks like https://relay.example/join#..., and the other person makes it with ace pair or ace room invite")
 	case errors.Is(err, pairing.ErrSeveral):
 		return link, apperr.Hintf(app.AsUsage(err), "paste only the newest link")
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/room"
+	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -63,7 +64,24 @@ func (r Service) Find(ctx context.Context, typed string) (room.Room, error) {
 	if i, err := r.FindInvitation(ctx, typed); err == nil && !i.Accepted {
 		return found, apperr.Hintf(missing, "you are invited to it: %s", r.s.Command("room accept "+i.Title))
 	}
+	if join, ok := r.pendingJoin(ctx, userinput.Trim(typed)); ok {
+		return found, apperr.Hintf(fault.New(fault.UnknownPeer, "you have not entered %.80q yet: your request to join a room waits for its owner, %s",
+			typed, termtext.Line(cmp.Or(r.petname(ctx, join.Owner), view.ShortID(join.Owner)))),
+			"the owner must run ace pull or ace listen; then try again, or see %s", r.s.Command("room list"))
+	}
 	return found, apperr.Hintf(missing, "list your rooms: %s", r.s.Command("room list"))
+}
+
+// pendingJoin returns a join whose room may get a typed name or ID. A link does not reveal
+// the name of its room.
+func (r Service) pendingJoin(ctx context.Context, typed string) (view.RoomSummary, bool) {
+	list, _ := r.List(ctx) // it only improves an error
+	for _, in := range list {
+		if in.State == view.RoomJoining && (in.Name == nil || strings.EqualFold(*in.Name, typed) || in.ID != nil && *in.ID == typed) {
+			return in, true
+		}
+	}
+	return view.RoomSummary{}, false
 }
 
 // FindMember resolves bob, team/bob, a petname or an ACE ID. A word that is the name of one
@@ -193,7 +211,8 @@ func (r Service) linksOf(ctx context.Context, in room.Room) ([]core.Pairing, err
 func (r Service) explain(err error, in room.Room) error {
 	switch {
 	case errors.Is(err, room.ErrNameTaken):
-		return apperr.Hintf(app.AsUsage(err), "choose another name; for your rooms, see %s", r.s.Command("room list"))
+		return apperr.Hintf(app.AsUsage(err), "choose another name; a room keeps its name even after you leave, until you run %s",
+			r.s.Command("room rename ROOM NAME"))
 	case errors.Is(err, room.ErrNotOwner):
 		return apperr.Hintf(err, "ask the owner to do it, or to hand the room over with ace room transfer")
 	case errors.Is(err, room.ErrNotMember):

@@ -280,6 +280,7 @@ func nextRootPath(ctx context.Context, a *command.Invocation, o initOptions, s *
 	}
 	path, byDefault := o.nextRootOut, a.RecoveryPath(o.name)
 	if path == "" && a.Interactive() && !a.Flags.Yes && !s.Dev {
+		a.Say("%s", recoveryKeyPurpose)
 		if path, err = askPath(ctx, a, "File for the recovery key (next root)", byDefault); err != nil {
 			return "", err
 		}

@@ -54,6 +54,11 @@ func askPath(ctx context.Context, a *command.Invocation, question, byDefault str
 	return a.Path(typed)
 }
 
+// recoveryKeyPurpose precedes each question for the file of a new next root.
+const recoveryKeyPurpose = `The recovery key gets your identity back if this machine is lost or its keys are
+stolen. You do not need it for daily use, so keep it elsewhere, such as on a USB
+stick. Press Enter to save it here for now.`
+
 // nextRootFile validates the path for a new next root; "" selects byDefault. It records
 // the default path in s, and clears the record for a path that the user chose.
 func nextRootFile(a *command.Invocation, flag, path, byDefault string, s *config.Settings) (string, error) {

@@ -71,6 +71,7 @@ func (n *nextRoots) open(ctx context.Context, a *command.Invocation, log *kel.St
 func (n *nextRoots) path(ctx context.Context, a *command.Invocation, id *app.Identity, s *config.Settings, ask bool) (path string, err error) {
 	path, byDefault := n.out, a.RecoveryPath(id.Name)
 	if path == "" && ask && a.Interactive() && !a.Flags.Yes && !s.Dev {
+		a.Say("%s", recoveryKeyPurpose)
 		if path, err = askPath(ctx, a, "File for the new recovery key (next root)", byDefault); err != nil {
 			return "", err
 		}

@@ -99,21 +99,22 @@ func (n *notifier) show(ctx context.Context) (shown bool) {
 func (n *notifier) banners(ctx context.Context, all []store.News) (texts []string) {
 	defer n.session.Hold()()
 	type key struct {
-		Kind       store.NewsKind
-		Peer, Room string
+		Kind store.NewsKind
+		Peer string
+		Room mailbox.Room
 	}
 	counts := map[key]int{}
 	for _, e := range all {
 		received := e.Kind == store.NewsReceived
 		m, _ := n.session.Mailbox().Find(ctx, e.MessageID, mailbox.Filter{Peer: e.Peer, Received: received, Sent: !received}) // a deleted one has no room
-		counts[key{e.Kind, e.Peer, m.Room.Name}]++
+		counts[key{e.Kind, e.Peer, m.Room}]++
 	}
 	if len(counts) > maxNotifications {
 		return []string{"Several conversations have news"}
 	}
 	for group, count := range counts {
-		names, _ := n.session.Mailbox().PeerNames(ctx, group.Peer) // the ID serves without a name
-		name := view.RoomFields{Room: group.Room}.In(termtext.Line(cmp.Or(names.Petname, names.Handle, view.ShortID(group.Peer))))
+		names, _ := n.session.Mailbox().MemberNames(ctx, group.Room.ID, group.Peer) // the ID serves without a name
+		name := view.RoomFields{Room: group.Room.Name}.In(termtext.Line(cmp.Or(names.Petname, names.Handle, view.ShortID(group.Peer))))
 		texts = append(texts, fmt.Sprintf(notificationFormats[group.Kind], view.Count(count, "message"), name))
 	}
 	slices.Sort(texts)

@@ -68,7 +68,7 @@ func TestReadingARoom(t *testing.T) {
 	want("ann search Friday", "team/cat in team\t", "room team\t")
 	want("ann read "+answer, "room\tteam", "answers\t"+question)
 	want("ann read "+question, "room team (2 other members)", "delivered\tteam/cat", "relayed\tteam/bob")
-	want("ann room read team", "(you)", "delivered to 1 of 2; not to team/bob (relayed)", "answers "+question)
+	want("ann room read team", "(you)", "delivered to 1 of 2; waiting for team/bob", "answers "+question)
 
 	wantJSON("ann ack --all --from team", ".marked", "2")
 	wantJSON("ann archive --conversation --from team "+answer, ".moved", "2")

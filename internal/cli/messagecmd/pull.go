@@ -74,6 +74,8 @@ func (r pullResult) Render(p *view.Page) {
 	case news != nil:
 	case r.FilePackets > 0:
 		news = []string{view.Count(r.FilePackets, "packet") + " about unfinished files; see ace file list"}
+	case len(r.RoomNotices) > 0: // they follow on standard error
+		news = []string{"no new messages"}
 	default:
 		news = []string{"nothing new"}
 	}

@@ -25,6 +25,8 @@ type deliveryResult struct {
 	deliveryError
 	// Unsent is true while the rest of the file needs a running ace.
 	Unsent bool `json:"unsent"`
+
+	only bool // the command has no other result
 }
 
 // deliveryError is the result for a recipient and file for which nothing was queued.
@@ -36,6 +38,10 @@ type deliveryError struct {
 
 func (r deliveryResult) Render(p *view.Page) {
 	why, name := termtext.Line(r.Why()), termtext.Line(view.OrDash(r.File))
+	if !p.TTY && r.only && len(r.Members) > 0 { // a row cannot name the members of a room
+		r.OutgoingResult.Render(p)
+		return
+	}
 	if !p.TTY {
 		p.Row(r.Recipient, r.State, r.MessageID, r.To, why, name)
 		return
@@ -151,7 +157,7 @@ func printDeliveries(ctx context.Context, a *command.Invocation, s *app.Session,
 		}
 		var result view.Result = head
 		if d.Outgoing.MessageID != "" {
-			r := deliveryResult{view.NewOutgoingResult(d.Outgoing), head, files.Of(s).HasUnsentParts(ctx, d.Outgoing)}
+			r := deliveryResult{view.NewOutgoingResult(d.Outgoing), head, files.Of(s).HasUnsentParts(ctx, d.Outgoing), single}
 			result, unsent = r, unsent || r.Unsent && d.Err == nil && r.State != core.StatePendingApproval
 		}
 		if err := a.Print(result); err != nil {

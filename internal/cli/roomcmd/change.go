@@ -149,13 +149,23 @@ func newRenameCmd(a *command.Invocation) *cobra.Command {
 		Long: `Change your local name for a room. The other members keep theirs. If you own the
 room, those who join later get the new name.`,
 	}
-	return a.Leaf(c, 2, 2, []any{view.RoomSummary{}}, func(ctx context.Context, args []string) error {
+	return a.Leaf(c, 2, 2, []any{renamedResult{}}, func(ctx context.Context, args []string) error {
 		return withRoom(ctx, a, args[0], func(s *app.Session, in room.Room) error {
 			result, err := rooms.Of(s).Rename(ctx, in, args[1])
 			if err != nil {
 				return err
 			}
-			return a.Print(result)
+			return a.Print(renamedResult{result, in.Name})
 		})
 	})
+}
+
+// renamedResult is a room after ace room rename.
+type renamedResult struct {
+	view.RoomSummary
+	oldName string
+}
+
+func (r renamedResult) Render(p *view.Page) {
+	p.Line("renamed %s to %s; other members keep their names for it", r.oldName, view.OrDash(r.Name))
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/apperr"
@@ -24,14 +23,14 @@ func newReadCmd(a *command.Invocation) *cobra.Command {
 		ValidArgsFunction: a.Complete(1, roomValues),
 		Short:             "Show the posts of a room, including your own",
 		Long: `Fetch new messages and show the posts of a room, oldest first. An answer follows
-its question even if it arrived earlier. Your own posts name the members who
-have not received them. Posts in the trash are left out, and nothing is marked
-as handled.`,
+its question even if it arrived earlier. Each post shows when it was written,
+by its author's clock. Your own posts name the members who have not confirmed
+them. Posts in the trash are left out, and nothing is marked as handled.`,
 		Example: `  ace room read team
   ace room read team --since 2h --json`,
 	}
 	limit := c.Flags().Int("limit", 50, "show only the newest `N` posts; 0 means all")
-	typedSince := c.Flags().String("since", "", "show only posts since `TIME`: 2h, 7d, a date or Unix seconds")
+	typedSince := c.Flags().String("since", "", "show only posts that arrived since `TIME`: 2h, 7d, a date or Unix seconds")
 	return a.Leaf(c, 1, 1, []any{transcript{}}, func(ctx context.Context, args []string) error {
 		if *limit < 0 {
 			return apperr.Usagef("--limit must not be negative")
@@ -80,6 +79,7 @@ type post struct {
 	Type      string             `json:"type"`
 	State     string             `json:"state"`
 	At        int64              `json:"at"`                // when it was received or queued
+	WrittenAt int64              `json:"written_at"`        // by the author's clock, and never later than At
 	Members   []postCopy         `json:"members,omitempty"` // of an own post
 	Damaged   bool               `json:"damaged"`
 	Untrusted view.BodyUntrusted `json:"untrusted"`
@@ -97,7 +97,7 @@ func newPost(m mailbox.Message, self string) post {
 	r := post{
 		MessageID: m.MessageID, Direction: "in", From: m.Peer.ID, PeerName: view.OrNull(m.Peer.Petname),
 		RoomFields: view.RoomFields{Room: m.Room.Name, RoomID: m.Room.ID}, InReplyTo: view.OrNull(m.InReplyTo),
-		Type: m.Type, State: m.State, At: m.At, Damaged: m.Damaged,
+		Type: m.Type, State: m.State, At: m.At, WrittenAt: m.ShownAt(), Damaged: m.Damaged,
 		Untrusted: view.BodyUntrusted{ThreadID: view.OrNull(m.ThreadID), Body: m.Body.Canonical()},
 	}
 	if m.Outgoing {
@@ -119,15 +119,13 @@ func (r post) author(p *view.Page) string {
 
 // progress says who has received an own post.
 func (r post) progress(p *view.Page) string {
-	var missing []string
+	var missing view.MissingCopies
 	for _, c := range r.Members {
-		if c.State != core.StateDelivered {
-			missing = append(missing, p.Peer(c.To, c.PeerName)+" ("+c.State+")")
-		}
+		missing.Add(p.Peer(c.To, c.PeerName), c.State)
 	}
-	text := fmt.Sprintf("delivered to %d of %d", len(r.Members)-len(missing), len(r.Members))
-	if len(missing) > 0 {
-		text += "; not to " + strings.Join(missing, ", ")
+	text := fmt.Sprintf("delivered to %d of %d", len(r.Members)-missing.Len(), len(r.Members))
+	if missing.Len() > 0 {
+		text += "; " + missing.String()
 	}
 	return text
 }
@@ -139,7 +137,7 @@ func (list transcript) Render(p *view.Page) {
 		if i > 0 {
 			p.Line("")
 		}
-		head := []string{p.MessageID(r.MessageID), r.author(p), p.Time(r.At)}
+		head := []string{p.MessageID(r.MessageID), r.author(p), p.Time(r.WrittenAt)}
 		if r.InReplyTo != nil {
 			head = append(head, "answers "+p.MessageID(*r.InReplyTo))
 		}
