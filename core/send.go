@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/threadid"
 )
 
 // OutMessage is a message to send.
@@ -361,6 +362,13 @@ func namedOutgoing(tx *store.Tx, entry store.OutboxEntry) (Outgoing, error) {
 
 // linkedOutgoingOf is outgoingOf with the message that entry answers.
 func linkedOutgoingOf(tx *store.Tx, entry store.OutboxEntry, name string) (Outgoing, error) {
+	if post, ok := threadid.ParsePost(entry.ThreadID); ok { // a member has a name in each room
+		member, err := tx.MemberName(post.Room, entry.Peer)
+		if err != nil {
+			return Outgoing{}, err
+		}
+		name = cmp.Or(member, name)
+	}
 	out, err := outgoingOf(entry, name)
 	if err == nil {
 		out.InReplyTo, err = tx.InReplyTo(entry.Peer, entry.ThreadID, store.FromSelf)

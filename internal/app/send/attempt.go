@@ -9,7 +9,9 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile/file"
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/termtext"
@@ -77,6 +79,9 @@ func (s *Sender) transmit(ctx context.Context, items []*groupItem, send fileSend
 
 // describeFailure explains why an attempt to send to a peer failed.
 func (s *Sender) describeFailure(ctx context.Context, peer string, failed error) string {
+	if pending := s.pendingIntroduction(ctx, peer, failed); pending != "" {
+		return pending
+	}
 	if !errors.Is(failed, context.DeadlineExceeded) || !errors.Is(context.Cause(ctx), apperr.ErrDeadline) {
 		return termtext.Line(strings.TrimSuffix(failed.Error()+"; "+apperr.AddressHint(failed), "; "))
 	}
@@ -101,3 +106,13 @@ func (s *Sender) attemptNow(ctx context.Context, messageID string) error {
 // fileSender is [core.Endpoint.SendFiles], or [core.Endpoint.StartFiles] for a caller that
 // keeps running.
 type fileSender func(*core.Endpoint, context.Context, ...string) error
+
+// pendingIntroduction returns the explanation of a failure that only a room's introduction
+// can resolve, or "".
+func (s *Sender) pendingIntroduction(ctx context.Context, peer string, failed error) string {
+	lacksContact := errors.Is(failed, fault.NotPermitted) || errors.Is(failed, fault.UnknownPeer)
+	if !lacksContact || errors.Is(failed, delivery.ErrClockBehind) || app.RefusedByPolicy(failed) {
+		return ""
+	}
+	return termtext.Line(s.peers.PendingIntroduction(ctx, peer))
+}

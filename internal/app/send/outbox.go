@@ -90,7 +90,10 @@ func (s *Sender) Retry(ctx context.Context, out core.Outgoing) (core.Outgoing, e
 	if now, unread := s.Endpoint().OutboxEntry(context.WithoutCancel(ctx), out.MessageID); unread == nil {
 		out = now
 	}
-	switch {
+	switch pending := s.pendingIntroduction(ctx, out.To, err); {
+	case pending != "":
+		s.app.Warn("not relayed yet: %s: %s", memberName(out), pending)
+		return out, nil
 	case errors.Is(err, fault.UnknownPeer), out.Reason == delivery.ReasonNoPermit && s.Identity().Settings.Reconnect && errors.Is(err, fault.NotPermitted):
 		s.app.Warn("not relayed yet: %v", err) // the contact is away
 		return out, nil

@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/config"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
 	"github.com/ace-toolkit/ace/keystore"
@@ -81,6 +82,26 @@ func PeerValues(a *Invocation) (list []Offered) {
 			list = append(list, Offered{p[1], view.ShortID(p[0])})
 		} else {
 			list = append(list, Offered{p[0], "no name yet"})
+		}
+	}
+	return list
+}
+
+// RecipientValues offers known peers, and the rooms to which the user can write.
+func RecipientValues(a *Invocation) []Offered {
+	return withRooms(a, func(state room.State) bool { return state == room.Joined })
+}
+
+// SourceValues offers known peers and all rooms, as filters for received messages.
+func SourceValues(a *Invocation) []Offered {
+	return withRooms(a, func(room.State) bool { return true })
+}
+
+func withRooms(a *Invocation, offers func(room.State) bool) []Offered {
+	list := PeerValues(a)
+	for _, r := range a.Known().Rooms {
+		if offers(room.State(r[1])) {
+			list = append(list, Offered{r[0], "room"})
 		}
 	}
 	return list

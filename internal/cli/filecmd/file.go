@@ -47,6 +47,9 @@ func newListCmd(a *command.Invocation) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if files, err = foldPosts(ctx, s, files); err != nil {
+			return err
+		}
 		list := fileList{}
 		for _, f := range files {
 			list = append(list, newFileResult(f))

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app/files"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -98,6 +99,9 @@ func (list fileList) Render(p *view.Page) {
 	p.Head("FILE", "", "PEER", "STATE", "SIZE", "NAME")
 	for _, r := range list {
 		id, peer, name := p.MessageID(r.MessageID), r.In(p.Peer(r.Peer, r.PeerName)), quoted(p, r.Untrusted.Name)
+		if _, whole := room.ParseAddress(r.Peer); whole {
+			peer = termtext.Line(r.Room)
+		}
 		if p.TTY {
 			p.Row(id, r.Direction, peer, r.progress(), view.Size(r.Size), name)
 			continue

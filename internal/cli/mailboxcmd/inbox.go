@@ -107,7 +107,7 @@ func (o *inboxOptions) addFlags(a *command.Invocation, c *cobra.Command) {
 	f.BoolVar(&o.follow, "follow", false, "keep running and print messages as they arrive")
 	f.BoolVar(&o.markRead, "mark-read", false, "mark the listed messages as handled, like ace ack")
 	f.BoolVar(&o.failEmpty, "fail-empty", false, "exit with status 3 if the list is empty")
-	a.CompleteOption(c, "from", command.PeerValues)
+	a.CompleteOption(c, "from", command.SourceValues)
 	a.CompleteOption(c, "thread", command.ThreadValues)
 	a.CompleteOption(c, "in", command.Fixed("inbox", "archive", "trash", "all"))
 }

@@ -16,7 +16,7 @@ import (
 // addFromFlag defines the --from of a command that takes message IDs.
 func addFromFlag(a *command.Invocation, c *cobra.Command, from *string) {
 	c.Flags().StringVar(from, "from", "", "use only messages from `PEER`; needed if two senders chose the same ID")
-	a.CompleteOption(c, "from", command.PeerValues)
+	a.CompleteOption(c, "from", command.SourceValues)
 }
 
 // openWithPeer opens the identity and resolves a typed peer or room, which may be "".

@@ -1,6 +1,7 @@
 package messagecmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -147,19 +148,29 @@ func retryAll(ctx context.Context, a *command.Invocation, s *app.Session) error 
 	if err != nil {
 		return err
 	}
-	if len(list) == 1 {
+	if len(list) == 1 && resultKey(list[0]) == list[0].MessageID {
 		return retry(ctx, a, s, list[0])
 	}
+	attempts, failures := map[string]int{}, map[string]error{} // by resultKey
+	for _, out := range list {
+		attempts[resultKey(out)]++
+	}
 	var printing sync.Mutex
-	batch, left := &command.Batch{Invocation: a, Worst: apperr.ExitOK}, len(list)
+	batch, left := &command.Batch{Invocation: a, Worst: apperr.ExitOK}, len(attempts)
 	err = s.Endpoint().SideBySide(ctx, list, func(ctx context.Context, out core.Outgoing) error {
+		key := resultKey(out)
 		out, failed := retryWithParts(ctx, s, out)
 		printing.Lock()
 		defer printing.Unlock()
-		switch {
-		case ctx.Err() != nil && failed != nil:
+		if ctx.Err() != nil && failed != nil {
 			return ctx.Err()
-		case failed == nil:
+		}
+		failures[key] = cmp.Or(failures[key], failed)
+		if attempts[key]--; attempts[key] > 0 {
+			return nil
+		}
+		out, unread := send.New(s).Whole(context.WithoutCancel(ctx), out)
+		if failed = cmp.Or(failures[key], unread); failed == nil {
 			failed = a.Print(view.NewOutgoingResult(out))
 		}
 		left--
@@ -172,6 +183,14 @@ func retryAll(ctx context.Context, a *command.Invocation, s *app.Session) error 
 		return err
 	}
 	return batch.End()
+}
+
+// resultKey is the same for all copies of a post, which have one result.
+func resultKey(out core.Outgoing) string {
+	if _, isPost := room.ParsePost(out.Type, out.ThreadID); isPost {
+		return out.ThreadID
+	}
+	return out.MessageID
 }
 
 func retry(ctx context.Context, a *command.Invocation, s *app.Session, out core.Outgoing) error {

@@ -44,7 +44,7 @@ func NewSendCmd(a *command.Invocation) *cobra.Command {
 	var o sendOptions
 	c := &cobra.Command{
 		Use:               "send PEER [TEXT] [flags]",
-		ValidArgsFunction: a.Complete(1, command.PeerValues),
+		ValidArgsFunction: a.Complete(1, command.RecipientValues),
 		Short:             "Send a message",
 		Long: `Save a message in the outbox and try once to pass it to the recipient's relay.
 If that fails, ace pull and ace listen retry it. Exit status 0 means that the
@@ -130,7 +130,7 @@ the command, and the most severe failure sets the exit status.`,
 	f.StringArrayVar(&o.files, "file", nil, "send `FILE`, a folder, or - for standard input (repeatable); TEXT is the caption")
 	f.StringVar(&o.name, "name", "", "the `NAME` that the recipient sees for --file")
 	command.NoEnv(f, "to", "file", "name")
-	a.CompleteOption(c, "to", command.PeerValues)
+	a.CompleteOption(c, "to", command.RecipientValues)
 	o.text.AddTo(f)
 	a.Leaf(c, 1, 2, []any{sendResult{}}, func(ctx context.Context, args []string) error {
 		return runSend(a.AskAboutSecrets(ctx), a, args, o)

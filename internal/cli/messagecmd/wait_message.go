@@ -39,7 +39,7 @@ unhandled, so the next wait finds it again.`,
 	f.StringVar(&o.since, "since", "", "skip messages received before `TIME`: a date, a time, or a duration such as 2h")
 	f.BoolVar(&o.markRead, "mark-read", false, "mark the message as handled, like ace ack")
 	f.BoolVar(&o.failEmpty, "fail-empty", false, "exit with 3 instead of 22 if no message arrives in time")
-	a.CompleteOption(c, "from", command.PeerValues)
+	a.CompleteOption(c, "from", command.SourceValues)
 	a.CompleteOption(c, "thread", command.ThreadValues)
 	return a.Leaf(c, 0, 0, []any{view.MessageResult{}}, func(ctx context.Context, _ []string) error { return runWaitMessage(ctx, a, o) })
 }

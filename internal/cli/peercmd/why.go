@@ -267,8 +267,41 @@ func runWhy(ctx context.Context, a *command.Invocation, typed string, offline bo
 		if err != nil {
 			return err
 		}
-		return a.Print(newWhyResult(s, y))
+		result := newWhyResult(s, y)
+		result.explainByRoom(whyIntroductionPending, peers.Of(s).PendingIntroduction(ctx, peer))
+		result.explainByRoom(whyMembershipEnded, peers.Of(s).EndedMembership(ctx, peer))
+		return a.Print(result)
 	})
+}
+
+// The reasons that come from rooms.
+const (
+	whyIntroductionPending = "introduction_pending"
+	whyMembershipEnded     = "membership_ended"
+)
+
+// explainByRoom puts a room's cause, unless that is "", in the place of the reasons that advise
+// the user to arrange contact by hand.
+func (r *whyResult) explainByRoom(code, cause string) {
+	if cause == "" {
+		return
+	}
+	byHand := []core.ReasonCode{
+		core.WhyNeverLookedUp, core.WhyPermitMissing, core.WhyReceiptsDropped, core.WhyCardOpen, core.WhyCardClosed, core.WhyCardUnknown,
+		core.WhyPermitDue, core.WhyOpenToRequests, core.WhyClosedToStrangers,
+	}
+	for _, reasons := range []*[]whyReason{&r.Send, &r.Receive} {
+		by := whyReason{Code: code, Detail: &cause, Types: []string{}, finding: cause + "."}
+		before := len(*reasons)
+		*reasons = slices.DeleteFunc(*reasons, func(w whyReason) bool {
+			replaced := slices.Contains(byHand, core.ReasonCode(w.Code))
+			by.Stops = by.Stops || replaced && w.Stops
+			return replaced
+		})
+		if len(*reasons) < before {
+			*reasons = append(*reasons, by)
+		}
+	}
 }
 
 // relaySentence describes one of the several relays of the side that receives.
