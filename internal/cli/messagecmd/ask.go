@@ -39,7 +39,7 @@ func NewAskCmd(a *command.Invocation) *cobra.Command {
 	var o askOptions
 	c := &cobra.Command{
 		Use:               "ask PEER [TEXT] [flags]",
-		ValidArgsFunction: a.Complete(1, command.PeerValues),
+		ValidArgsFunction: a.Complete(1, command.RecipientValues),
 		Short:             "Ask a question and print the answer",
 		Long: `Queue a question in a thread of its own, wait for the peer's first message in
 that thread, print it and mark it as handled. The peer answers with ace reply.
