@@ -363,11 +363,10 @@ func namedOutgoing(tx *store.Tx, entry store.OutboxEntry) (Outgoing, error) {
 // linkedOutgoingOf is outgoingOf with the message that entry answers.
 func linkedOutgoingOf(tx *store.Tx, entry store.OutboxEntry, name string) (Outgoing, error) {
 	if post, ok := threadid.ParsePost(entry.ThreadID); ok { // a member has a name in each room
-		member, err := tx.MemberName(post.Room, entry.Peer)
-		if err != nil {
+		var err error
+		if name, err = tx.NameIn(post.Room, entry.Peer); err != nil {
 			return Outgoing{}, err
 		}
-		name = cmp.Or(member, name)
 	}
 	out, err := outgoingOf(entry, name)
 	if err == nil {

@@ -110,7 +110,7 @@ func (s *Status) count(tx *store.Tx, now int64) error {
 		return err
 	}
 	s.Unhandled = int(unhandled)
-	if s.OutboxPending, err = tx.CountPending(); err != nil {
+	if s.OutboxPending, _, err = tx.CountOutgoing(now); err != nil {
 		return err
 	}
 	held, err := tx.OutboxHeld(math.MaxInt64)

@@ -192,12 +192,10 @@ func (tx *Tx) Requeue(messageID string, createdAt int64) error {
 	return tx.run("UPDATE outbox SET seq = (SELECT max(seq) FROM outbox) + 1, created_at = ? WHERE message_id = ?", createdAt, messageID)
 }
 
-// CountPending returns how many entries have no outcome, apart from control messages. The
-// copies of a post count once.
+// CountPending returns how many entries have no outcome, apart from control messages.
 func (tx *Tx) CountPending() (int, error) {
 	var n int
-	_, err := tx.get(`SELECT count(DISTINCT coalesce(c.room || '/' || c.post, message_id)) FROM outbox LEFT JOIN room_copy AS c USING (message_id)
-		WHERE state = 'pending' AND NOT control`, nil, &n)
+	_, err := tx.get("SELECT count(*) FROM outbox WHERE state = 'pending' AND NOT control", nil, &n)
 	return n, err
 }
 

@@ -36,6 +36,8 @@ type Failure struct {
 	Room     string // the name of the room if the message is a copy of a post, or ""
 	// Retryable is set for an expired message that [send.Sender.Retry] can queue again.
 	Retryable bool
+	// ContactEnded is set for a message that expired because a membership in a room has ended.
+	ContactEnded bool
 	// Unchecked is set for an expired message if the relay has not been reached since, so
 	// that its receipt may be waiting there.
 	Unchecked bool
@@ -90,6 +92,9 @@ func (f *Failure) examine(tx *store.Tx, now int64) (over bool, err error) {
 		return false, err
 	}
 	f.Unchecked = e.State == store.Pending
+	if f.ContactEnded = e.Reason == delivery.ReasonRevoked && !e.Abandoned; f.ContactEnded {
+		return e.State != store.Expired || e.SettledAt != f.At, nil
+	}
 	f.Retryable = !app.NeedsThread(e.Type)
 	if e.Type == file.ID && !f.Unchecked {
 		f.Retryable, err = tx.CanReopenFile(f.MessageID)
@@ -129,6 +134,8 @@ func (s *Reader) describeNews(f Failure) string {
 		return fmt.Sprintf("a message to %s expired without a receipt, and has since been deleted", peer)
 	case f.Kind == store.NewsRejected && id == "":
 		return fmt.Sprintf("a message to %s was rejected (%.64s), and has since been deleted", peer, f.Code)
+	case f.ContactEnded:
+		return fmt.Sprintf("message %s to %s has no receipt and is not retried, because you no longer share a room", id, peer)
 	case f.Unchecked && !f.Retryable:
 		return fmt.Sprintf("message %s to %s expired, and no receipt has been fetched; if %s finds none, send it again as a new message", id, peer, ace("pull"))
 	case f.Unchecked:

@@ -49,9 +49,15 @@ func TestUnreachableMemberIsExplainedByTheRoom(t *testing.T) {
 	s.says(0, pending, "bob outbox retry --all")
 	s.says(0, pending, "bob why team/cy")
 
-	s.run("ann room remove team bob --yes")
+	s.run("ann send team hello")
+	r := s.Try(args("ann room remove team bob --yes")...)
+	if said := r.Err + s.Try(args("ann pull")...).Err; r.Status != 0 || strings.Contains(said, "outbox retry") {
+		t.Errorf("the owner was told: %s", said)
+	}
 	s.says(apperr.ExitNotAllowed, "no longer a member of team", "ann send team/bob hello")
 	s.says(0, "no longer a member of team", "ann why team/bob")
-	s.run("bob pull")
+	if said := s.Try(args("bob pull")...).Err; strings.Contains(said, "outbox retry") {
+		t.Errorf("the removed member was told: %s", said)
+	}
 	s.says(apperr.ExitNotAllowed, "you are no longer a member of team", "bob send team/ann hello")
 }
