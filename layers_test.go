@@ -22,7 +22,7 @@ const module = "github.com/ace-toolkit/ace"
 // import only packages of a lower layer, and a package listed nowhere fails
 // the test. The programs of bench/ measure the product and are no part of it.
 var layers = [][]string{
-	{"internal/lockname", "internal/tcpinfo"},
+	{"internal/sysinfo", "internal/lockname", "internal/tcpinfo"},
 	{"core/fault", "internal/progress", "internal/testing/slownet", "internal/pasted", "internal/redact", "internal/secretscan", "internal/qrtext", "internal/backoff", "internal/combine", "internal/bufpool", "internal/lru", "core/audit", "internal/testing/faultdisk", "internal/fsinfo", "internal/testing/proxytest", "internal/testing/sentences", "internal/span", "internal/spelling", "internal/testing/testnet", "internal/testing/testsize", "internal/termtext", "internal/suspend"},
 	{"core/wire", "core/suite", "core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint", "internal/filewatch", "internal/tui/keymap", "internal/tui/theme"},
 	{"core/internal/filepart", "core/internal/filestream", "core/internal/relayerr", "internal/uploadapi", "internal/threadid"},
@@ -94,7 +94,7 @@ var owners = map[string][]string{
 	"github.com/segmentio/asm":    {"core/wire"},
 	"golang.org/x/crypto":         {"core/suite", "keystore", "relaysvc"},
 	"golang.org/x/sync":           {"core/internal/inboxloop"},
-	"golang.org/x/sys":            {"core/suite", "internal/agents", "keystore", "internal/cli/...", "internal/progress", "internal/tcpinfo", "internal/handler", "internal/suspend", "internal/unlock", "relaysvc/relaydb"},
+	"golang.org/x/sys":            {"core/suite", "internal/sysinfo", "keystore", "internal/cli/...", "internal/progress", "internal/tcpinfo", "internal/handler", "internal/suspend", "internal/unlock", "relaysvc/relaydb"},
 	"golang.org/x/term":           {"internal/cli/..."},
 	"golang.org/x/text":           {"internal/mailbox", "core/store"},
 	"modernc.org/libc":            {"core/sqlconn", "internal/testing/faultdisk"},
@@ -130,7 +130,7 @@ var owners = map[string][]string{
 const pureBelow = 8
 
 var (
-	impure  = []string{"internal/progress", "internal/tcpinfo", "internal/testing/slownet", "internal/fsinfo", "core/ownerfile", "internal/filewatch", "internal/keyring", "internal/unlock", "internal/receiver", "internal/suspend", "internal/custody", "core/dial", "core/sqlconn", "internal/failpoint", "internal/testing/proxytest", "internal/testing/testnet", "internal/testing/testsize", "core/store", "relaysvc/packetlog", "relaysvc/internal/auditlog", "relaysvc/relaydb", "keystore", "internal/userinput", "internal/tomlfile"}
+	impure  = []string{"internal/sysinfo", "internal/progress", "internal/tcpinfo", "internal/testing/slownet", "internal/fsinfo", "core/ownerfile", "internal/filewatch", "internal/keyring", "internal/unlock", "internal/receiver", "internal/suspend", "internal/custody", "core/dial", "core/sqlconn", "internal/failpoint", "internal/testing/proxytest", "internal/testing/testnet", "internal/testing/testsize", "core/store", "relaysvc/packetlog", "relaysvc/internal/auditlog", "relaysvc/relaydb", "keystore", "internal/userinput", "internal/tomlfile"}
 	effects = []string{"os", "os/exec", "os/signal", "net", "net/http", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "database/sql"}
 )
 

@@ -49,7 +49,7 @@ lint_tagged() {
   packages=$(GOOS=linux GOARCH=amd64 go list -f '{{with .IgnoredGoFiles}}{{$.Dir}}:{{join . " "}}{{end}}' ./...) || return
   [ -n "$packages" ] || return 0
   while IFS=: read -r dir excluded; do
-    if [[ $dir == */internal/fsinfo || $dir == */internal/tcpinfo ]]; then # need macOS's own types, and have few dependencies
+    if [[ $dir == */internal/fsinfo || $dir == */internal/tcpinfo || $dir == */internal/sysinfo ]]; then # need macOS's own types, and have few dependencies
       GOOS=darwin GOARCH=arm64 "$@" "$dir" || status=1
       continue
     fi

@@ -17,6 +17,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/sysinfo"
 )
 
 const (
@@ -103,7 +104,7 @@ func (r *Registry) typesFile(random string) string { return filepath.Join(r.dir,
 // isSharedClient reports whether a process is the app server of Codex. It starts a server
 // and the hooks for each of its sessions, and nothing shows which belong together. Its
 // servers of one name are therefore one instance.
-func isSharedClient(pid int) bool { return slices.Contains(argumentsOf(pid), "app-server") }
+func isSharedClient(pid int) bool { return slices.Contains(sysinfo.ArgumentsOf(pid), "app-server") }
 
 // running returns the running instances, oldest first.
 func (r *Registry) running() (list []Instance, err error) {
@@ -164,7 +165,7 @@ func (a *Agent) instanceAmong(running []Instance) string {
 
 // ofClient returns the instances of the nearest ancestor of this process that has any.
 func ofClient(running []Instance) (own []Instance) {
-	for pid, n := os.Getppid(), 0; pid > 0 && n < maxAncestors && len(running) > 0 && len(own) == 0; pid, n = parentOf(pid), n+1 {
+	for pid, n := os.Getppid(), 0; pid > 0 && n < maxAncestors && len(running) > 0 && len(own) == 0; pid, n = sysinfo.ParentOf(pid), n+1 {
 		own = slices.DeleteFunc(slices.Clone(running), func(i Instance) bool { return i.client != pid })
 	}
 	return own

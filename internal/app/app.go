@@ -71,7 +71,6 @@ type App struct {
 	given givenKeys
 
 	proxyWarned atomic.Bool // an invalid proxy variable was reported
-	typed       atomic.Bool // a person has typed a passphrase
 }
 
 // New returns an App that has read the configuration files.

@@ -89,7 +89,7 @@ func unseenTerms(messageType string, all []Terms) app.Question {
 	if len(all) > 1 {
 		warning += fmt.Sprintf("; these terms replaced %s", all[len(all)-2])
 	}
-	return app.Question{warning, "Send it?"}
+	return app.Question{Warning: warning, Prompt: "Send it?"}
 }
 
 // AmbiguousTermsError means that a message does not say which terms it answers.

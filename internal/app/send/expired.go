@@ -23,7 +23,7 @@ func (s *Sender) ConfirmExpired(ctx context.Context, m core.OutMessage) error {
 	if err != nil || late == "" {
 		return err
 	}
-	return s.app.ConfirmUnusual(ctx, app.Question{late, "Send it anyway?"})
+	return s.app.ConfirmUnusual(ctx, app.Question{Warning: late, Prompt: "Send it anyway?"})
 }
 
 // expired describes the expiry of a message or of the one it answers, or returns "".

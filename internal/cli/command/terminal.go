@@ -4,6 +4,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/ace-toolkit/ace/internal/sysinfo"
 )
 
 // CanAskPassphrase reports whether the command may prompt for a passphrase. Unlike other
@@ -27,6 +29,6 @@ func terminalFree() bool {
 	}
 	// A full-screen program or another prompt that reads the terminal has changed its mode.
 	const lineMode = unix.ICANON | unix.ECHO
-	mode, err := unix.IoctlGetTermios(unix.Stderr, getTermios)
+	mode, err := unix.IoctlGetTermios(unix.Stderr, sysinfo.GetTermios)
 	return err == nil && mode.Lflag&lineMode == lineMode
 }

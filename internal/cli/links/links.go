@@ -37,7 +37,7 @@ type Options struct {
 
 // AddTo defines the flags. audience completes "the NAME that ...".
 func (o *Options) AddTo(f *pflag.FlagSet, audience string) {
-	f.StringVar(&o.DisplayName, "display-name", "", "the `NAME` that "+audience+" (default: your handle, identity or login name)")
+	f.StringVar(&o.DisplayName, "display-name", "", "the `NAME` that "+audience+" (default: your handle, identity or login name; for a room, your name in other rooms)")
 	f.BoolVar(&o.NoWait, "no-wait", false, "return at once; a later pull, listener, TUI or MCP server finishes")
 	f.StringVar(&o.NextRootOut, "next-root-out", "", "write the recovery key of a new identity to `FILE`")
 }

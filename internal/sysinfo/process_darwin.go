@@ -1,4 +1,4 @@
-package agents
+package sysinfo
 
 import (
 	"strings"
@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// parentOf returns the parent of a process, or 0 if the system does not say.
-func parentOf(pid int) int {
+// ParentOf returns the parent of a process, or 0 if the system does not say.
+func ParentOf(pid int) int {
 	info, err := unix.SysctlKinfoProc("kern.proc.pid", pid)
 	if err != nil {
 		return 0
@@ -15,8 +15,8 @@ func parentOf(pid int) int {
 	return int(info.Eproc.Ppid)
 }
 
-// argumentsOf returns the command line of a process among other words, if the system says.
-func argumentsOf(pid int) []string {
+// ArgumentsOf returns the command line of a process among other words, if the system says.
+func ArgumentsOf(pid int) []string {
 	line, _ := unix.SysctlRaw("kern.procargs2", pid)
 	return strings.Split(string(line), "\x00")
 }

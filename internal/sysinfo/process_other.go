@@ -1,6 +1,6 @@
 //go:build !darwin
 
-package agents
+package sysinfo
 
 import (
 	"bytes"
@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// parentOf returns the parent of a process, or 0 if the system does not say.
-func parentOf(pid int) int {
+// ParentOf returns the parent of a process, or 0 if the system does not say.
+func ParentOf(pid int) int {
 	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	// The state and the parent follow the name, which is in parentheses and may be any text.
 	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
@@ -22,8 +22,8 @@ func parentOf(pid int) int {
 	return parent
 }
 
-// argumentsOf returns the command line of a process, if the system says.
-func argumentsOf(pid int) []string {
+// ArgumentsOf returns the command line of a process, if the system says.
+func ArgumentsOf(pid int) []string {
 	line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 	return strings.Split(string(line), "\x00")
 }
