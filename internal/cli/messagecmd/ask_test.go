@@ -56,7 +56,7 @@ func TestAskWaitsAgain(t *testing.T) {
 	p := clitest.NewPair(t)
 	question := []string{"--as", "alice", "ask", p.Bob, "ready?", "--request-id", "k"}
 	late := p.Try(append(question, "--timeout", "3s")...)
-	id := regexp.MustCompile(`ace wait answer (\S+)`).FindStringSubmatch(late.Err)
+	id := regexp.MustCompile(`wait answer (\S+)`).FindStringSubmatch(late.Err)
 	if late.Status != 22 || late.Out != "" || id == nil {
 		t.Fatalf("%+v", late)
 	}

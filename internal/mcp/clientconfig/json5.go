@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf8"
 
@@ -14,14 +15,14 @@ import (
 )
 
 // json5Token matches a comment, a string, or a run of text without punctuation.
-var json5Token = regexp.MustCompile(`(?s)//[^\n]*|/\*.*?\*/|"(?:[^"\\\n]|\\\r\n|\\.)*"|'(?:[^'\\\n]|\\\r\n|\\.)*'|[^\s"'/{}\[\],:]+|\S`)
+var json5Token = lazyPattern(`(?s)//[^\n]*|/\*.*?\*/|"(?:[^"\\\n]|\\\r\n|\\.)*"|'(?:[^'\\\n]|\\\r\n|\\.)*'|[^\s"'/{}\[\],:]+|\S`)
 
 // fromJSON5 rewrites the names, strings and numbers that only JSON5 allows as JSON, which
 // hujson can edit. spelling has their original text, by their offset in the result. Invalid
 // text stays as it is, so that the parser reports it.
 func fromJSON5(text []byte) (standard []byte, spelling map[int][]byte) {
 	var tokens [][]int
-	for _, span := range json5Token.FindAllIndex(text, -1) {
+	for _, span := range json5Token().FindAllIndex(text, -1) {
 		if text[span[0]] != '/' {
 			tokens = append(tokens, span)
 		}
@@ -42,19 +43,19 @@ func fromJSON5(text []byte) (standard []byte, spelling map[int][]byte) {
 }
 
 var (
-	json5Name   = regexp.MustCompile(`^(?:[\pL\p{Nl}$_]|\\u[[:xdigit:]]{4})(?:[\pL\p{Nl}\p{Nd}\p{Mn}\p{Mc}\p{Pc}$]|\\u[[:xdigit:]]{4})*$`)
-	json5Number = regexp.MustCompile(`^[+-]?(?:0[xX][[:xdigit:]]{1,64}|(?:(?:0|[1-9]\d*)\.?\d*|\.\d+)(?:[eE][+-]?\d+)?|Infinity|NaN)$`)
-	json5Escape = regexp.MustCompile(`(?s)\\(?:x[[:xdigit:]]{2}|\r\n|.)|["\x00-\x1f]`)
+	json5Name   = lazyPattern(`^(?:[\pL\p{Nl}$_]|\\u[[:xdigit:]]{4})(?:[\pL\p{Nl}\p{Nd}\p{Mn}\p{Mc}\p{Pc}$]|\\u[[:xdigit:]]{4})*$`)
+	json5Number = lazyPattern(`^[+-]?(?:0[xX][[:xdigit:]]{1,64}|(?:(?:0|[1-9]\d*)\.?\d*|\.\d+)(?:[eE][+-]?\d+)?|Infinity|NaN)$`)
+	json5Escape = lazyPattern(`(?s)\\(?:x[[:xdigit:]]{2}|\r\n|.)|["\x00-\x1f]`)
 )
 
 // jsonOf returns the JSON for a token of JSON5, or "" if there is nothing to rewrite.
 func jsonOf(token string, isName bool) string {
 	switch quote := token[0]; {
 	case len(token) > 1 && (quote == '"' || quote == '\''):
-		return `"` + json5Escape.ReplaceAllStringFunc(token[1:len(token)-1], jsonEscape) + `"`
-	case isName && json5Name.MatchString(token):
+		return `"` + json5Escape().ReplaceAllStringFunc(token[1:len(token)-1], jsonEscape) + `"`
+	case isName && json5Name().MatchString(token):
 		return `"` + token + `"`
-	case json.Valid([]byte(token)) || !json5Number.MatchString(token):
+	case json.Valid([]byte(token)) || !json5Number().MatchString(token):
 		return ""
 	}
 	if n, ok := new(big.Int).SetString(token, 0); ok {
@@ -67,7 +68,7 @@ func jsonOf(token string, isName bool) string {
 	return "null"
 }
 
-// jsonEscape returns the JSON for a match of json5Escape.
+// jsonEscape returns the JSON for a match of json5Escape().
 func jsonEscape(match string) string {
 	rest, escaped := strings.CutPrefix(match, `\`)
 	r, _ := utf8.DecodeRuneInString(rest)
@@ -104,4 +105,9 @@ func keepSpelling(root *hujson.Value, spelling map[int][]byte) (restore func()) 
 			}
 		}
 	}
+}
+
+// lazyPattern compiles a pattern at its first use, so that other commands do not pay for it.
+func lazyPattern(pattern string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
 }
