@@ -36,6 +36,10 @@ const checkpointInterval = progress.Interval
 // maxUploadPause is the longest pause between the failed uploads of a file.
 const maxUploadPause = 30 * time.Second
 
+// stalledClaim is how long an upload may stand still before another uploader takes it over. Its
+// holder may have failed to end the claim, for example on a full disk.
+const stalledClaim = time.Minute
+
 // errUnwanted ends an upload or a download whose file has ended or changed its way.
 var errUnwanted = errors.New("the file no longer needs this transfer")
 
@@ -299,10 +303,11 @@ func whileChecking(ctx context.Context, work, check func(context.Context) error)
 }
 
 // claim reserves the upload of a file's copy at a relay, and returns the number of its
-// recipients. It waits while another process uploads the copy.
+// recipients. It waits while another process makes progress with the copy.
 func (u *uploader) claim(ctx context.Context, f store.File, relay string) (up transfer.Upload, readers int, err error) {
+	moved := time.Now()
 	find := func(tx *store.Tx) (err error) {
-		up, err = findUpload(tx, f, relay, u.clock())
+		up, err = findUpload(tx, f, relay, u.clock(), time.Since(moved) < stalledClaim)
 		return err
 	}
 	take := func(tx *store.Tx) (err error) {
@@ -322,6 +327,7 @@ func (u *uploader) claim(ctx context.Context, f store.File, relay string) (up tr
 			return up, readers, err
 		}
 		if up.Done != seen {
+			moved = time.Now()
 			progress.Report(ctx, time.Second)
 		}
 		if err := backoff.Sleep(ctx, busyDelay); err != nil {
@@ -332,7 +338,7 @@ func (u *uploader) claim(ctx context.Context, f store.File, relay string) (up tr
 
 // findUpload returns the claimed upload of a file's copy, or else its upload at a relay,
 // which may be new. It fails with errUnwanted if the file has changed its state or its way.
-func findUpload(tx *store.Tx, f store.File, relay string, now int64) (transfer.Upload, error) {
+func findUpload(tx *store.Tx, f store.File, relay string, now int64, heedClaims bool) (transfer.Upload, error) {
 	state := f.State
 	f, _, err := tx.SentFile(f.Peer, f.MessageID)
 	if err != nil || f.State != state || f.Way != transfer.ByUpload {
@@ -341,6 +347,7 @@ func findUpload(tx *store.Tx, f store.File, relay string, now int64) (transfer.U
 	list, err := tx.Uploads().Of(f.Blob, now)
 	up := transfer.Upload{ID: upload.NewID(), Relay: relay}
 	for _, begun := range list {
+		begun.Claimed = begun.Claimed && heedClaims
 		if !up.Claimed && (begun.Claimed || begun.Relay == relay) {
 			up = begun
 		}

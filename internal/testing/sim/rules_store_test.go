@@ -132,7 +132,8 @@ func outboxStates(h *host, before, after *view) string {
 
 // isOver reports whether a message's lifetime or its retry window has ended.
 func isOver(e store.OutboxEntry, now int64) bool {
-	return e.Deadline != 0 && now >= e.Deadline || e.Attempts > 0 && now >= e.FirstAttemptAt+wire.OfflineWindowSeconds
+	started := e.Attempts > 0 || e.Type == file.ID && e.FirstAttemptAt != 0 // a file starts with its content
+	return e.Deadline != 0 && now >= e.Deadline || started && now >= e.FirstAttemptAt+wire.OfflineWindowSeconds
 }
 
 // lifetimesHold checks that a message's deadline is the one that its sender asked for.
