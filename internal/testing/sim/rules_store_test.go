@@ -132,7 +132,11 @@ func outboxStates(h *host, before, after *view) string {
 
 // isOver reports whether a message's lifetime or its retry window has ended.
 func isOver(e store.OutboxEntry, now int64) bool {
-	started := e.Attempts > 0 || e.Type == file.ID && e.FirstAttemptAt != 0 // a file starts with its content
+	started := e.Attempts > 0
+	if !started && e.Type == file.ID && e.Deadline == 0 {
+		// A file starts with its content. Its expiry clears that time, which is not before its creation.
+		started, e.FirstAttemptAt = e.FirstAttemptAt != 0 || e.State == store.Expired, max(e.FirstAttemptAt, e.CreatedAt)
+	}
 	return e.Deadline != 0 && now >= e.Deadline || started && now >= e.FirstAttemptAt+wire.OfflineWindowSeconds
 }
 
