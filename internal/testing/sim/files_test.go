@@ -2,12 +2,14 @@ package sim
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
@@ -85,9 +87,16 @@ func (h *host) queueFile(peer *host, size int) {
 	h.expect("close the copy", staged.Close())
 }
 
+// sendFiles has a timeout, as a command has. SendFiles waits for the claims of a live store,
+// which expire by the host's clock, and that clock stands still during a call.
 func (h *host) sendFiles() {
-	if h.hasFiles {
-		h.expect("send files", h.endpoint.SendFiles(h.w.ctx), ofSend...)
+	if !h.hasFiles {
+		return
+	}
+	ctx, cancel := context.WithTimeout(h.w.ctx, 5*time.Minute)
+	defer cancel()
+	if err := h.endpoint.SendFiles(ctx); !errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		h.expect("send files", err, ofSend...)
 	}
 }
 
