@@ -28,5 +28,6 @@ except AceError as error:
     assert error.code == "not_permitted", error
 question = alice.ask(f"@typescript@{os.environ['RELAY_HOST']}", "ready?")
 assert question["answer"] and question["answer"]["body"]["message"] == "echo: ready?", question
-assert question["answer"]["inReplyTo"] == question["messageId"] and question["answer"]["read"], question
+assert question["answer"]["inReplyTo"] == question["messageId"], question
+assert question["answer"]["read"], question
 print("the Python client works")
