@@ -7,7 +7,6 @@
 Further arguments are keys to press, as tmux names them. The script needs tmux,
 rsvg-convert, pngquant and the font DejaVu Sans Mono.
 """
-
 import argparse
 import html
 import os
@@ -24,43 +23,16 @@ README_KEYS = ["G", "k", "Enter", "r", "Thanks. Tag the release, I will watch th
 
 def capture(args, home):
     """Run the demo in a private tmux server and return its screen with colours."""
-    env = {
-        "PATH": os.environ["PATH"],
-        "HOME": home,
-        "TMPDIR": home,
-        "LANG": "C.UTF-8",
-        "COLORTERM": "truecolor",
-    }
+    env = {"PATH": os.environ["PATH"], "HOME": home, "TMPDIR": home, "LANG": "C.UTF-8", "COLORTERM": "truecolor"}
 
     def tmux(*words):
         command = ["tmux", "-S", home + "/tmux", "-f", "/dev/null", *words]
-        return subprocess.run(
-            command, env=env, check=True, stdout=subprocess.PIPE, encoding="utf-8"
-        ).stdout
+        return subprocess.run(command, env=env, check=True, stdout=subprocess.PIPE, encoding="utf-8").stdout
 
     ace = os.path.abspath(args.ace)
-    subprocess.run(
-        [ace, "-q", "config", "set", "tui.theme", args.theme],
-        env=env,
-        check=True,
-        stdout=subprocess.DEVNULL,
-    )
+    subprocess.run([ace, "-q", "config", "set", "tui.theme", args.theme], env=env, check=True, stdout=subprocess.DEVNULL)
     columns, rows = args.size.split("x")
-    tmux(
-        "new-session",
-        "-d",
-        "-x",
-        columns,
-        "-y",
-        rows,
-        ace,
-        "demo",
-        "--tui",
-        ";",
-        "set",
-        "remain-on-exit",
-        "on",
-    )
+    tmux("new-session", "-d", "-x", columns, "-y", rows, ace, "demo", "--tui", ";", "set", "remain-on-exit", "on")
     try:
         deadline = time.monotonic() + 120
         while "● live" not in (screen := tmux("capture-pane", "-p")):
@@ -107,38 +79,25 @@ def to_svg(screen, theme, columns, rows):
             width = CELL_WIDTH * (2 if unicodedata.east_asian_width(char) in "WF" else 1)
             font = ' font-weight="bold"' * (1 in style) + ' font-style="italic"' * (3 in style)
             font += ' text-decoration="underline"' * (4 in style)
-            backgrounds.append(
-                f'<rect x="{x}" y="{y}" width="{width}" height="{CELL_HEIGHT}" fill="{paper}"/>'
-            )
+            backgrounds.append(f'<rect x="{x}" y="{y}" width="{width}" height="{CELL_HEIGHT}" fill="{paper}"/>')
             if char != " ":
-                glyphs.append(
-                    f'<text x="{x}" y="{y + 14}" fill="{ink}"{font}>{html.escape(char)}</text>'
-                )
+                glyphs.append(f'<text x="{x}" y="{y + 14}" fill="{ink}"{font}>{html.escape(char)}</text>')
             x += width
     width, height = columns * CELL_WIDTH + 2 * MARGIN, rows * CELL_HEIGHT + 2 * MARGIN
     return (
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" shape-rendering="crispEdges"'
         f' font-family="DejaVu Sans Mono" font-size="15"><rect width="100%" height="100%" fill="{default_paper}"/>'
-        + "".join(backgrounds + glyphs)
-        + "</svg>"
+        + "".join(backgrounds + glyphs) + "</svg>"
     )
 
 
 def write_png(svg, path):
-    png = subprocess.run(
-        ["rsvg-convert", "--zoom", "1.5"], input=svg.encode(), check=True, stdout=subprocess.PIPE
-    ).stdout
-    subprocess.run(
-        ["pngquant", "--nofs", "--strip", "--force", "--output", path, "128", "-"],
-        input=png,
-        check=True,
-    )
+    png = subprocess.run(["rsvg-convert", "--zoom", "1.5"], input=svg.encode(), check=True, stdout=subprocess.PIPE).stdout
+    subprocess.run(["pngquant", "--nofs", "--strip", "--force", "--output", path, "128", "-"], input=png, check=True)
 
 
 def main():
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
-    )
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--ace", default="./ace")
     parser.add_argument("--theme", choices=TERMINAL_COLOURS, default="dark")
     parser.add_argument("--size", default="136x36")
