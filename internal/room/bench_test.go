@@ -51,20 +51,25 @@ func BenchmarkRoom(b *testing.B) {
 	joinRatio := float64(large.joinCost()) / float64(small.joinCost())
 	var posting, sending time.Duration
 	var requests int64
-	for b.Loop() {
-		large.now.Add(60)
+	post := func() {
 		before, start := author.requests.Load(), time.Now()
 		author.post("to the room")
 		posting += time.Since(start)
 		requests += author.requests.Load() - before
-
-		start = time.Now()
+	}
+	send := func() {
+		start := time.Now()
 		var messages []core.OutMessage
 		for _, u := range large.users[1:] {
 			messages = append(messages, core.OutMessage{To: u.ACEID(), Body: profile.TextBody("to each peer")})
 		}
 		large.must(author.send(b.Context(), messages))
 		sending += time.Since(start)
+	}
+	for first, second := post, send; b.Loop(); first, second = second, first {
+		large.now.Add(60)
+		first()
+		second()
 	}
 	b.ReportMetric(float64(requests)/float64(b.N), "requests/post")
 	b.ReportMetric(float64(posting)/float64(sending), "post/fan-out")
