@@ -66,20 +66,17 @@ func (e *Endpoint) sendFiles(ctx context.Context, mode delivery.FileMode, peers 
 }
 
 // sendFilesTo runs rounds before and after each upload. They post the parts of small files
-// first, and then each offer as soon as its content is at the relay.
+// first, and then each offer as soon as its content is at the relay. Rounds also come last,
+// because the upload for another peer or in another process may have completed this peer's file.
 func (e *Endpoint) sendFilesTo(ctx context.Context, mode delivery.FileMode, peer string) error {
 	uploader := delivery.Uploads(e.node, e.config.Clock).To(peer, mode)
 	s, failure := uploader.Sender(), uploader.Choose(ctx)
-	for {
-		err := e.runRounds(ctx, peer, s)
-		uploaded := false
-		if err == nil && failure == nil && mode == delivery.HandOver {
-			uploaded, failure = uploader.Next(ctx, 0, math.MaxInt64)
-		}
-		if !uploaded {
-			return cmp.Or(failure, err, s.Skipped())
-		}
+	err := e.runRounds(ctx, peer, s)
+	for more := mode == delivery.HandOver; more && err == nil && failure == nil; {
+		more, failure = uploader.Next(ctx, 0, math.MaxInt64)
+		err = e.runRounds(ctx, peer, s)
 	}
+	return cmp.Or(failure, err, s.Skipped())
 }
 
 func (e *Endpoint) filePeers(ctx context.Context) (peers []string, err error) {

@@ -11,9 +11,11 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/internal/filepart"
+	"github.com/ace-toolkit/ace/core/internal/transfer"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/testing/slownet"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
@@ -45,6 +47,37 @@ func TestCopiesInOneEnqueueShareOneUpload(t *testing.T) {
 		t.Errorf("%d bytes were uploaded, and %d parts posted", p.up.Load(), p.network.parts)
 	}
 	p.wantBlobs(p.alice, 0)
+}
+
+// The recipients are served concurrently, so the shared upload can end at any point of another
+// recipient's turn. The repeats make that likely between its last round and its look for uploads.
+func TestSendFilesOffersASharedUploadToEveryRecipient(t *testing.T) {
+	testsize.Long(t)
+	p := newUploadPair(t)
+	recipients := []*agent{p.bob}
+	for range 7 {
+		a := newAgent(t, p.relay, open())
+		a.reopen(func(c *core.Config) { c.Profiles = append(c.Profiles, file.Manifest()) })
+		befriend(p.alice, a)
+		recipients = append(recipients, a)
+	}
+	for range 5 {
+		staged, err := p.alice.StageFile(t.Context(), "a", bytes.NewReader(randomContent(transfer.MaxPacketFile+1)))
+		p.must(err)
+		var messages []core.OutMessage
+		for _, a := range recipients {
+			messages = append(messages, staged.Message(a.ACEID()))
+		}
+		all := p.alice.EnqueueAll(t.Context(), messages)
+		p.must(staged.Close())
+		p.must(p.alice.SendFiles(t.Context()))
+		for i, queued := range all {
+			p.must(queued.Err)
+			if f := p.file(p.alice, queued.Outgoing.MessageID); !f.Offered {
+				t.Fatalf("the file to recipient %d is %s, and was not offered", i, f.State)
+			}
+		}
+	}
 }
 
 func TestExpiredFileLeavesNoUpload(t *testing.T) {
