@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -37,7 +38,9 @@ func (h *host) invite(peer *host) {
 		h.expect("invite", err, fault.UnknownPeer)
 		return
 	}
-	delete(h.issued, peer.id.ACEID()) // the invitation holds the newest permit
+	decoded, err := admission.DecodeInvitation(made.Text)
+	h.w.must(err)
+	h.issued[peer.id.ACEID()] = append(h.issued[peer.id.ACEID()], decoded.Permit.Raw())
 	h.w.invitations = append(h.w.invitations, invitation{
 		text: made.Text, from: h, to: peer, expiresAt: made.ExpiresAt, log: h.id.State().LastHash(), madeAt: h.clock(),
 	})

@@ -97,7 +97,7 @@ type host struct {
 	exhausted  bool                        // it has deleted prekeys early
 	forgot     map[string]bool             // ACE IDs forgotten in this step
 	requested  map[string]bool             // ACE IDs that were sent a contact request in this step
-	issued     map[string][]byte           // the last permit sent in this step, by ACE ID
+	issued     map[string][][]byte         // the permits that left in this step, by ACE ID
 	revoked    map[string]bool             // ACE IDs that it has revoked and not admitted since
 	posts      map[nthAttempt]*post        // attempts in this step
 	posted     map[[sha256.Size]byte]*post // packets in this step, by the digest of the request
@@ -114,7 +114,7 @@ var names = []string{"anna", "bert", "cora", "dirk"}
 func (w *world) addHost(n int, s stageHost) {
 	h := &host{
 		w: w, n: n, name: names[n], shape: shapes[w.plan.shape].hosts[n], root: s.root, next: s.next, vault: s.vault,
-		gate: newGate(), logs: map[string]bool{}, forgot: map[string]bool{}, requested: map[string]bool{}, issued: map[string][]byte{},
+		gate: newGate(), logs: map[string]bool{}, forgot: map[string]bool{}, requested: map[string]bool{}, issued: map[string][][]byte{},
 		lookups: map[string]*kel.State{}, posting: map[string]bool{}, receipted: map[string]bool{}, routeless: map[string]bool{}, retryAfter: map[nthAttempt]int64{},
 		dir: filepath.Join(w.dir, names[n]), disk: &disk{},
 		shown: map[entryID]wire.Value{}, fetches: map[entryID]int{}, asked: map[string]bool{}, blocked: map[string]bool{},

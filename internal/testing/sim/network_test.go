@@ -153,7 +153,7 @@ func (h *host) answered(c *call, res *http.Response, err error) {
 	ok := err == nil && res.StatusCode == http.StatusOK
 	accepted := ok && bytes.Contains(body, []byte(`"ok":true`))
 	if c.issues != nil && accepted {
-		h.issued[c.peer] = c.issues
+		h.issued[c.peer] = append(h.issued[c.peer], c.issues)
 	}
 	if c.answers != "" {
 		transient := err != nil || res.StatusCode == 429 || res.StatusCode >= 500 || ok && !accepted

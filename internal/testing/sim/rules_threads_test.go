@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
@@ -259,30 +258,4 @@ func (v *view) unhandled() (n int) {
 		}
 	}
 	return n
-}
-
-// issuedIsRecorded checks that a permit sent in this step is the newest on
-// record (05#delivery-permits, Renewal), unless another process issued one
-// meanwhile.
-func issuedIsRecorded(h *host, _, after *view) string {
-	for peer, raw := range h.issued {
-		overtaken := h.raced && after.issued[peer].IssuedAt >= issuedAt(raw)
-		if string(after.issued[peer].Raw) != string(raw) && !overtaken {
-			return fmt.Sprintf("a permit for %s went out and is not the one on record", peer)
-		}
-	}
-	return ""
-}
-
-// issuedAt returns when a permit was issued, or 0 if raw is not a permit.
-func issuedAt(raw []byte) int64 {
-	v, err := wire.Parse(raw, wire.MaxJSONDepth)
-	if err != nil {
-		return 0
-	}
-	permit, err := admission.DecodePermit(v)
-	if err != nil {
-		return 0
-	}
-	return permit.IssuedAt
 }
