@@ -17,8 +17,8 @@ const everybody = "all"
 // maxMentionedAgents limits the agents that one post can make the receiver look up.
 const maxMentionedAgents = 16
 
-// mentions reports whether a text has @name or @all as a word. agents has the names that
-// follow such a mention after a "+", in order.
+// mentions reports whether a text has @name, @room/name or @all as a word. agents has the names
+// that follow such a mention after a "+", in order.
 func mentions(text, name string) (mentioned bool, agents []string) {
 	for rest := text; ; {
 		before, after, found := strings.Cut(rest, "@")
@@ -28,8 +28,14 @@ func mentions(text, name string) (mentioned bool, agents []string) {
 		previous, _ := utf8.DecodeLastRuneInString(text[:len(text)-len(rest)+len(before)])
 		var word string
 		word, rest = cutWord(after, IsNameRune)
+		// Any word can be the room, because the author's name for it is local to the author.
+		if qualified, ok := strings.CutPrefix(rest, "/"); ok && word != "" {
+			if member, more := cutWord(qualified, IsNameRune); addresses(member, name) && !strings.HasPrefix(more, "/") {
+				word, rest = member, more
+			}
+		}
 		inAddress := isWordRune(previous) || unicode.IsMark(previous) || previous == '/' || strings.HasPrefix(rest, "@")
-		if word = fold(word); inAddress || !slices.ContainsFunc(readings(word), func(w string) bool { return w == name || w == everybody }) {
+		if inAddress || !addresses(word, name) {
 			continue
 		}
 		mentioned = true
@@ -42,6 +48,11 @@ func mentions(text, name string) (mentioned bool, agents []string) {
 			}
 		}
 	}
+}
+
+// addresses reports whether a word is a member's name, or the name for all members.
+func addresses(word, name string) bool {
+	return slices.ContainsFunc(readings(fold(word)), func(w string) bool { return w == name || w == everybody })
 }
 
 func cutWord(s string, belongs func(rune) bool) (word, rest string) {
