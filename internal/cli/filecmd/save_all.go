@@ -14,13 +14,14 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile/file"
+	"github.com/ace-toolkit/ace/internal/agents"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 )
 
-// saveAll saves every received file into a folder. One failure does not stop the others.
+// saveAll saves the caller's received files into a folder. One failure does not stop the others.
 func saveAll(ctx context.Context, a *command.Invocation, output string) (err error) {
 	a.IO.CatchSignals()
 	folder, err := a.Path(cmp.Or(output, "."))
@@ -42,6 +43,11 @@ func saveAll(ctx context.Context, a *command.Invocation, output string) (err err
 	failures, found := command.Batch{Invocation: a}, false
 	for _, f := range files {
 		if f.Outgoing || !f.Stored || ctx.Err() != nil {
+			continue
+		}
+		if own, err := s.Agent(ctx).Take(ctx, agents.Mail{Peer: f.Peer, MessageID: f.MessageID}); err != nil {
+			return err
+		} else if !own {
 			continue
 		}
 		found = true

@@ -45,7 +45,11 @@ func newTrashDeleteCmd(a *command.Invocation) *cobra.Command {
 			if err != nil {
 				return apperr.Hintf(err, "nothing was deleted; ace search in:all shows the message IDs, and --from PEER selects a sender")
 			}
-			more, err := s.Mailbox().Positions(ctx, selectionOf(m, *whole))
+			selection, err := selectionOf(ctx, s, m, *whole)
+			if err != nil {
+				return err
+			}
+			more, err := s.Mailbox().Positions(ctx, selection)
 			if err != nil {
 				return err
 			}
@@ -71,6 +75,9 @@ func newTrashEmptyCmd(a *command.Invocation) *cobra.Command {
 		}
 		defer s.Close()
 		trash, err := s.TrashContents(ctx)
+		if err == nil {
+			trash, err = ownPart(ctx, s, trash, mailbox.Query{Filter: mailbox.Filter{Folder: mailbox.Trash}})
+		}
 		if err != nil {
 			return err
 		}

@@ -101,21 +101,17 @@ func newFilingCmd(a *command.Invocation, to mailbox.Folder, move moveFunc, c *co
 			if err != nil {
 				return err
 			}
-			change, err := move(s.Mailbox(), ctx, selectionOf(m, *whole))
+			selection, err := selectionOf(ctx, s, m, *whole)
+			if err != nil {
+				return err
+			}
+			change, err := move(s.Mailbox(), ctx, selection)
 			if err != nil {
 				return err
 			}
 			return a.Print(filedResult{m.MessageID, m.With().ID, to, change.Len()})
 		})
 	})
-}
-
-// selectionOf selects a message, or its conversation up to and including it.
-func selectionOf(m mailbox.Message, conversation bool) mailbox.Selection {
-	if conversation {
-		return mailbox.Selection{Conversations: []mailbox.Conversation{{Key: m.Key(), Folder: m.Folder, Last: m}}}
-	}
-	return mailbox.Selection{Messages: []mailbox.Position{m.Position}}
 }
 
 func isFile(path string) bool {

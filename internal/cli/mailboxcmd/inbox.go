@@ -270,8 +270,7 @@ func follow(ctx context.Context, a *command.Invocation, s *app.Session, f mailbo
 func markRead(ctx context.Context, a *command.Invocation, s *app.Session, list inboxList) error {
 	return s.Use(func(e *core.Endpoint) error {
 		for _, m := range list {
-			// A message that was deleted since it was listed needs no mark.
-			if err := e.MarkHandled(ctx, m.From, m.MessageID); err != nil && !errors.Is(err, fault.InvalidArgument) {
+			if err := markIfStored(ctx, e, m.From, m.MessageID); err != nil {
 				return err
 			}
 			if m.Handling != nil && m.Handling.Failures > 0 {
@@ -280,4 +279,12 @@ func markRead(ctx context.Context, a *command.Invocation, s *app.Session, list i
 		}
 		return nil
 	})
+}
+
+// markIfStored marks a message as handled, unless it was deleted since it was listed.
+func markIfStored(ctx context.Context, e *core.Endpoint, from, messageID string) error {
+	if err := e.MarkHandled(ctx, from, messageID); !errors.Is(err, fault.InvalidArgument) {
+		return err
+	}
+	return nil
 }
