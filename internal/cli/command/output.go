@@ -13,7 +13,8 @@ import (
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
-// Print writes a result to standard output, as JSON or as text.
+// Print writes a result to standard output, as JSON or as text. It fails unless the whole
+// result has been written, so a caller may then mark it as shown or handled.
 func (a *Invocation) Print(r view.Result) error {
 	if a.Flags.JSON {
 		return a.PrintJSON(r)
@@ -25,8 +26,10 @@ func (a *Invocation) Print(r view.Result) error {
 func (a *Invocation) Render(w io.Writer, r view.Result) error {
 	p := a.NewPage(w)
 	if !p.TTY {
+		watched := &WatchedWriter{W: w, Failed: func(error) {}} // a page ignores write errors
+		p.W = watched
 		r.Render(p)
-		return nil
+		return watched.Err
 	}
 	_, err := io.WriteString(w, p.Layout(r, func(titles string) string { return a.paint(inkHead, titles, true) }))
 	return err
