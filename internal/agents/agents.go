@@ -7,6 +7,7 @@
 //   - route.go decides whom a message is for when it is queued or received.
 //   - rule.go decides which running instance gets it. Every reader asks there.
 //   - presence.go knows which instances run.
+//   - lease.go keeps the claims of an instance that has exited to wake its agent.
 //   - own.go delivers messages between the agents of this identity.
 package agents
 

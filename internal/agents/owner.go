@@ -38,7 +38,10 @@ func (r *Registry) Forget(ctx context.Context, name string) error {
 			return err
 		}
 		_, err = tx.Exec("UPDATE agent_mail /* scans: the owner forgets an agent */ SET agent = '' WHERE agent = ?", name)
-		return err
+		if err != nil {
+			return err
+		}
+		return r.endLeases(name)
 	})
 }
 
@@ -51,7 +54,7 @@ type Status struct {
 
 // List returns the known agents by name.
 func (r *Registry) List(ctx context.Context) (list []Status, err error) {
-	running, err := r.running()
+	v, err := r.view()
 	if err != nil {
 		return nil, err
 	}
@@ -62,11 +65,11 @@ func (r *Registry) List(ctx context.Context) (list []Status, err error) {
 			return err
 		}
 		for _, route := range routes {
-			name := view{running: running}.agentOf(route)
+			name := v.agentOf(route)
 			mail[name] = append(mail[name], route.Mail)
 		}
 		return tx.Rows("SELECT name FROM agent /* scans: one row for each agent */ ORDER BY name", nil, func() error {
-			own := slices.DeleteFunc(slices.Clone(running), func(i Instance) bool { return i.Name != name })
+			own := slices.DeleteFunc(slices.Clone(v.running), func(i Instance) bool { return i.Name != name })
 			list = append(list, Status{name, own, mail[name]})
 			return nil
 		}, &name)
@@ -79,7 +82,7 @@ func (v view) agentOf(r route) string {
 	switch {
 	case r.agent == unnamed:
 		return ""
-	case r.agent == "" && (r.handled || v.runs(r.instance)):
+	case r.agent == "" && (r.handled || v.runs(r.instance) || v.isLeased(r)):
 		return r.holder
 	}
 	return r.agent
@@ -94,7 +97,7 @@ type Label struct {
 
 // Labels returns the labels of those messages that have one.
 func (r *Registry) Labels(ctx context.Context, messages ...Mail) (labels map[Mail]Label, err error) {
-	running, err := r.running()
+	v, err := r.view()
 	if err != nil {
 		return nil, err
 	}
@@ -105,8 +108,8 @@ func (r *Registry) Labels(ctx context.Context, messages ...Mail) (labels map[Mai
 			if err != nil {
 				return err
 			}
-			l := Label{Agent: view{running: running}.agentOf(route)}
-			l.Waiting = l.Agent != "" && !route.handled && !slices.ContainsFunc(running, func(i Instance) bool { return i.Name == l.Agent })
+			l := Label{Agent: v.agentOf(route)}
+			l.Waiting = l.Agent != "" && !route.handled && !slices.ContainsFunc(v.running, func(i Instance) bool { return i.Name == l.Agent })
 			if route.author != unnamed {
 				l.Author = route.author
 			}

@@ -193,17 +193,18 @@ func (a *Agent) IsRunning() bool {
 	return err == nil && v.instance != ""
 }
 
-// Presence returns a text that changes when an instance starts or ends. It is "" for nil.
+// Presence returns a text that changes when an instance or a lease starts or ends. It is ""
+// for nil.
 func (a *Agent) Presence() string {
 	if a == nil {
 		return ""
 	}
-	running, err := a.registry.running()
-	return fmt.Sprint(running, err) // the next read reports the error
+	v, err := a.registry.view()
+	return fmt.Sprint(v.running, v.leases, err) // the next read reports the error
 }
 
-// Changes returns a channel that receives a value when changes does, and when an instance has
-// started or ended, which may pass mail to this agent. It is closed after changes is.
+// Changes returns a channel that receives a value when changes does, and when [Agent.Presence]
+// changes, which may pass mail to this agent. It is closed after changes is.
 func (a *Agent) Changes(changes <-chan struct{}) <-chan struct{} {
 	if a == nil {
 		return changes

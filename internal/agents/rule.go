@@ -56,13 +56,26 @@ type view struct {
 	name     string
 	instance string // "" for a command that belongs to no instance
 	running  []Instance
+	leases   []lease
 	types    []string
 }
 
-func (a *Agent) view() (view, error) {
-	running, err := a.registry.running()
-	return view{a.name, a.instanceAmong(running), running, a.types}, err
+// view returns the view of a caller that is no agent.
+func (r *Registry) view() (v view, err error) {
+	if v.running, err = r.running(); err == nil {
+		v.leases, err = r.leases() // second, because an instance starts its lease before it exits
+	}
+	return v, err
 }
+
+func (a *Agent) view() (view, error) {
+	v, err := a.registry.view()
+	v.name, v.instance, v.types = a.name, a.instanceAmong(v.running), a.types
+	return v, err
+}
+
+// isLeased reports whether the claim of a message outlasts its instance.
+func (v view) isLeased(r route) bool { return slices.Contains(v.leases, lease{r.holder, r.instance}) }
 
 func (v view) runs(instance string) bool {
 	return slices.ContainsFunc(v.running, func(i Instance) bool { return i.id == instance })
@@ -95,7 +108,7 @@ func (v view) gets(r route) bool {
 	case r.authorInstance != "" && r.authorInstance == v.instance:
 		return false // it is for another instance of the author's name
 	case !v.runs(r.instance):
-		return true
+		return r.holder == v.name || !v.isLeased(r)
 	case v.instance == "":
 		return r.agent == v.name || r.holder == v.name
 	}
@@ -161,24 +174,12 @@ func (a *Agent) CountUnhandled(ctx context.Context) (n int, err error) {
 	return n, err
 }
 
-// reader returns what the column announced has for an instance, or for a cursor.
-func (v view) reader(cursor string) string {
-	if cursor == "" {
-		return v.instance
-	}
-	return v.name + "/" + cursor
-}
-
-// Unannounced claims and returns the unhandled messages that should wake the agent, oldest
-// first, and at most limit of them unless that is 0. It returns none if the agent does not
-// run. Each instance is notified of a message once; see [Agent.SetAnnounced]. If cursor is
-// not "", all instances with that cursor count as one.
-func (a *Agent) Unannounced(ctx context.Context, cursor string, limit int) ([]Claimed, error) {
+// Unannounced claims and returns the unhandled messages that the agent's instance has not been
+// given, oldest first, and at most limit of them unless that is 0. It returns none if the
+// agent does not run. See [Agent.SetAnnounced].
+func (a *Agent) Unannounced(ctx context.Context, limit int) ([]Claimed, error) {
 	return a.claim(ctx, func(tx SQL, v view) ([]route, error) {
-		if v.instance == "" {
-			return nil, nil
-		}
-		list, err := unhandled(tx, func(r route) bool { return r.announced != v.reader(cursor) && v.gets(r) })
+		list, err := v.unannounced(tx, "")
 		if limit > 0 {
 			list = list[:min(len(list), limit)]
 		}
@@ -186,16 +187,70 @@ func (a *Agent) Unannounced(ctx context.Context, cursor string, limit int) ([]Cl
 	})
 }
 
-// SetAnnounced records that the result of [Agent.Unannounced] has reached the agent.
+// Waking is [Agent.Unannounced] for a notice that wakes the agent. It omits the messages in the
+// trash. If cursor is not "", all instances with that cursor count as one.
+func (a *Agent) Waking(ctx context.Context, cursor string) ([]Claimed, error) {
+	return a.claim(ctx, func(tx SQL, v view) ([]route, error) {
+		list, err := v.unannounced(tx, cursor)
+		list = slices.DeleteFunc(list, func(r route) bool {
+			trashed := false
+			if err == nil {
+				trashed, err = IsTrashed(tx, r.Mail)
+			}
+			return trashed
+		})
+		return list, err
+	})
+}
+
+// IsTrashed reports whether a message is in the trash. Such a message wakes no agent, but
+// scripts and handlers still get it.
+func IsTrashed(tx SQL, m Mail) (bool, error) {
+	return tx.Row("SELECT 1 FROM message m CROSS JOIN mail ON mail.source = m.seq WHERE m.message_id = ? AND m.peer = ? AND +mail.folder = 'trash'",
+		[]any{m.MessageID, m.Peer}, new(int64))
+}
+
+// cursorKey returns what agent_announced has for a cursor of the agent.
+func (v view) cursorKey(cursor string) string { return v.name + "/" + cursor }
+
+// unannounced returns the agent's messages of which the cursor has not been notified, or the
+// instance if cursor is "".
+func (v view) unannounced(tx SQL, cursor string) ([]route, error) {
+	if v.instance == "" {
+		return nil, nil
+	}
+	if cursor == "" {
+		return unhandled(tx, func(r route) bool { return r.announced != v.instance && v.gets(r) })
+	}
+	list, err := unhandled(tx, v.gets)
+	list = slices.DeleteFunc(list, func(r route) bool {
+		announced := false
+		if err == nil {
+			announced, err = tx.Row("SELECT 1 FROM agent_announced WHERE message_id = ? AND peer = ? AND cursor = ?",
+				[]any{r.MessageID, r.Peer, v.cursorKey(cursor)}, new(int64))
+		}
+		return announced
+	})
+	return list, err
+}
+
+// SetAnnounced records that the result of [Agent.Unannounced] or [Agent.Waking] has reached the
+// agent. If cursor is not "", the instance's claims outlast it by 15 minutes.
 func (a *Agent) SetAnnounced(ctx context.Context, cursor string, list []Claimed) error {
 	v, err := a.view()
 	if err != nil || len(list) == 0 {
 		return err
 	}
+	record, reader := "UPDATE agent_mail SET announced = ?1 WHERE message_id = ?2 AND peer = ?3 AND instance = ?1", v.instance
+	if cursor != "" {
+		record, reader = "INSERT OR IGNORE INTO agent_announced SELECT message_id, peer, ?1 FROM message WHERE message_id = ?2 AND peer = ?3", v.cursorKey(cursor)
+		if err := a.registry.startLease(lease{v.name, v.instance}); err != nil {
+			return err
+		}
+	}
 	return a.registry.db(ctx, true, func(tx SQL) (err error) {
 		for i := 0; err == nil && i < len(list); i++ {
-			_, err = tx.Exec("UPDATE agent_mail SET announced = ? WHERE message_id = ? AND peer = ? AND instance = ?",
-				v.reader(cursor), list[i].MessageID, list[i].Peer, v.instance)
+			_, err = tx.Exec(record, reader, list[i].MessageID, list[i].Peer)
 		}
 		return err
 	})
@@ -215,7 +270,7 @@ func (a *Agent) Queued(ctx context.Context, messageID string) (own bool, err err
 }
 
 // Silenced returns those of the messages for which [Silence] was called. Callers without a
-// name ask this instead of [Agent.Unannounced].
+// name ask this instead of [Agent.Waking].
 func (r *Registry) Silenced(ctx context.Context, list []Mail) (silenced map[Mail]bool, err error) {
 	if silenced = map[Mail]bool{}; len(list) == 0 {
 		return silenced, nil

@@ -155,7 +155,7 @@ func (s *eventStream) reportMail(ctx context.Context) error {
 	s.consumer.announcing.Lock()
 	defer s.consumer.announcing.Unlock()
 	for agent := s.consumer.agent; ; {
-		list, err := agent.Unannounced(ctx, "", streamBatch)
+		list, err := agent.Unannounced(ctx, streamBatch)
 		for i := 0; err == nil && i < len(list); i++ {
 			err = s.report(ctx, "", store.News{Kind: store.NewsReceived, At: list[i].ReceivedAt, Peer: list[i].Peer, MessageID: list[i].MessageID})
 		}

@@ -12,10 +12,10 @@ import (
 
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/mailbox"
-	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/view"
 )
 
@@ -124,7 +124,7 @@ func (ch *channel) notify(n notice) error {
 func (ch *channel) notices(ctx context.Context, n *news.Notice) (list []notice) {
 	defer ch.server.session.Hold()()
 	var received []store.News
-	requesters, posts := map[string]bool{}, map[string]bool{}
+	requesters := map[string]bool{}
 	for _, e := range n.News {
 		switch e.Kind {
 		case store.NewsReceived:
@@ -147,11 +147,7 @@ func (ch *channel) notices(ctx context.Context, n *news.Notice) (list []notice) 
 			if err != nil {
 				continue
 			}
-			id, state := out.MessageID, out.State
-			if room.IsWhole(out) && (posts[id] || e.Kind == store.NewsDelivered && out.SettledAt == 0) { // not one notice for each member
-				continue
-			}
-			posts[id] = true
+			id, state := out.MessageID, stateAfter(e, out)
 			list = append(list, newNotice("outgoing", "Your message %s is now %s. See ace_outbox.", id, state).with("message_id", id).with("state", state))
 		}
 	}
@@ -165,6 +161,19 @@ func (ch *channel) notices(ctx context.Context, n *news.Notice) (list []notice) 
 		list = append(list, newNotice("contact_request", "You have %s. List with the action requests of ace_network.", view.Count(count, "new contact request")).with("count", strconv.Itoa(count)))
 	}
 	return list
+}
+
+// stateAfter returns the state that a notice gives for news about out. The state of a post is
+// that of its slowest copy, which a decision or a failure may not have reached.
+func stateAfter(e store.News, out core.Outgoing) string {
+	i := slices.IndexFunc(out.Copies, func(c core.Outgoing) bool { return c.MessageID == e.MessageID })
+	switch {
+	case i >= 0 && e.Kind != store.NewsApproved:
+		return out.Copies[i].State
+	case i >= 0 && out.State == core.StatePendingApproval:
+		return core.StateQueued
+	}
+	return out.State
 }
 
 func contactNotice(format, peer string) notice {

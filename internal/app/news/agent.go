@@ -40,7 +40,7 @@ func (n *Notice) route(ctx context.Context) (err error) {
 	if err != nil || !c.open {
 		return err
 	}
-	n.mail, err = c.agent.Unannounced(ctx, c.mailCursor, 0)
+	n.mail, err = c.agent.Waking(ctx, c.mailCursor)
 	for _, m := range n.mail {
 		n.News, n.moves = append(n.News, store.News{Kind: store.NewsReceived, At: m.ReceivedAt, Peer: m.Peer, MessageID: m.MessageID}), true
 	}
@@ -63,7 +63,8 @@ func (n *Notice) dropSilenced(ctx context.Context) error {
 }
 
 // Join makes the watcher's agent run until leave is called, unless the server of its client
-// does. A message is then announced once for each cursor name, not once for each process.
+// does. A message is then announced once for each cursor name, not once for each process,
+// and it stays the agent's after leave; see [agents.Agent.SetAnnounced].
 func (w *Watcher) Join(ctx context.Context) (leave func(), err error) {
 	if w.agent == nil || w.agent.IsRunning() {
 		return func() {}, nil

@@ -3,6 +3,7 @@ package news
 import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/agents"
 	"github.com/ace-toolkit/ace/internal/lockname"
 	"github.com/ace-toolkit/ace/internal/notify"
 )
@@ -46,6 +47,8 @@ type rule struct {
 	open bool
 	// omit, if not nil, drops single rows.
 	omit func(tx *store.Tx, n store.News, now int64) (bool, error)
+	// foldsPosts reports each outcome of a post once, and not once for each member.
+	foldsPosts bool
 	// overdue, if not nil, returns expiries that the store has not recorded yet.
 	overdue func(tx *store.Tx, now int64) ([]store.News, error)
 	// lock, if not "", is held while a notice is shown, so that one process shows it.
@@ -64,9 +67,9 @@ func (a Audience) rule() rule {
 	case Person, Script, Screen, Agent:
 		return rule{kinds: []store.NewsKind{store.NewsExpired, store.NewsRejected, store.NewsLapsed}, overdue: overdueMessages}
 	case Waiter:
-		return rule{kinds: waking, origin: fromLastDay, open: true, omit: isWithdrawn, lock: lockname.News}
+		return rule{kinds: waking, origin: fromLastDay, open: true, omit: wakesNobody, foldsPosts: true, lock: lockname.News}
 	case Channel:
-		return rule{kinds: waking, origin: fromBacklog, open: true, omit: isWithdrawn}
+		return rule{kinds: waking, origin: fromBacklog, open: true, omit: wakesNobody, foldsPosts: true}
 	case Desktop: // without requests, so that strangers cannot interrupt the owner
 		return rule{kinds: []store.NewsKind{store.NewsReceived, store.NewsExpired, store.NewsRejected}, origin: fromNow}
 	case OwnerDesktop:
@@ -77,6 +80,10 @@ func (a Audience) rule() rule {
 	panic("unknown audience " + a)
 }
 
-func isWithdrawn(_ *store.Tx, n store.News, _ int64) (bool, error) {
+// wakesNobody reports whether news is about a trashed message, or one that its agent withdrew.
+func wakesNobody(tx *store.Tx, n store.News, _ int64) (bool, error) {
+	if n.Kind == store.NewsReceived {
+		return agents.IsTrashed(tx.ForFeature(), agents.Mail{Peer: n.Peer, MessageID: n.MessageID})
+	}
 	return n.Kind == store.NewsDenied && n.Code == delivery.ReasonWithdrawn, nil
 }

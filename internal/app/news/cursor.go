@@ -83,7 +83,8 @@ type Notice struct {
 	cursor   *Cursor
 	mail     []agents.Claimed // the messages of a named agent
 	end      int64
-	received map[int]Message // by index in News; only for a Filter
+	received map[int]Message   // by index in News; only for a Filter
+	postIDs  map[string]string // the ID of a post, by that of its copy in News
 	// overdue has the keys of the unrecorded expiries. The store keeps only those, so a clock
 	// that was ahead hides no later expiry.
 	overdue []string
@@ -228,6 +229,9 @@ func (n *Notice) read(tx *store.Tx) (err error) {
 		outcome := e.Kind != store.NewsReceived && e.Kind != store.NewsRequested
 		return outcome && n.First && c.origin == fromLastDay && e.At < c.now()-newCursorSeconds
 	})
+	if err == nil && c.foldsPosts {
+		err = n.foldPosts(tx)
+	}
 	if err != nil {
 		return err
 	}

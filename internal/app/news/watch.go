@@ -1,6 +1,7 @@
 package news
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,10 +40,10 @@ type Summary struct {
 	MessageIDs []string `json:"message_ids"`
 }
 
-// summarize counts news.
-func summarize(news []store.News) Summary {
+// summarize counts the news of a notice.
+func summarize(notice *Notice) Summary {
 	n, requesters := Summary{MessageIDs: []string{}}, map[string]bool{}
-	for _, e := range news {
+	for _, e := range notice.News {
 		count := &n.Failed
 		switch {
 		case e.Kind == store.NewsReceived:
@@ -60,8 +61,8 @@ func summarize(news []store.News) Summary {
 			count = &n.Denied
 		}
 		*count++
-		if e.MessageID != "" && !slices.Contains(n.MessageIDs, e.MessageID) {
-			n.MessageIDs = append(n.MessageIDs[max(0, len(n.MessageIDs)+1-maxNoticeIDs):], e.MessageID)
+		if id := cmp.Or(notice.postIDs[e.MessageID], e.MessageID); id != "" && !slices.Contains(n.MessageIDs, id) {
+			n.MessageIDs = append(n.MessageIDs[max(0, len(n.MessageIDs)+1-maxNoticeIDs):], id)
 		}
 	}
 	n.Requests = len(requesters)
@@ -113,7 +114,7 @@ func NewWatcher(a *app.App, id *app.Identity, cursor string) (*Watcher, error) {
 // only if deliver succeeds, so a failed delivery loses nothing. Of concurrent watchers
 // with one cursor, one delivers.
 func (w *Watcher) Announce(ctx context.Context, deliver func(Summary) error) (bool, error) {
-	shown, err := w.Show(ctx, func(n *Notice) error { return deliver(summarize(n.News)) })
+	shown, err := w.Show(ctx, func(n *Notice) error { return deliver(summarize(n)) })
 	if errors.Is(err, ErrNotRecorded) {
 		w.app.Warn("%v", err)
 		err = nil

@@ -48,7 +48,7 @@ func (l *listener) printNext(ctx context.Context, s *app.Session) (found bool, e
 	if l.o.once {
 		batch = 1
 	}
-	list, err := l.agent.Unannounced(ctx, "", batch)
+	list, err := l.agent.Unannounced(ctx, batch)
 	for _, claimed := range list {
 		switch m, err := s.Endpoint().Message(ctx, claimed.MessageID, claimed.Peer); {
 		case err == nil:

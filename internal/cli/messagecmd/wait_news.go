@@ -27,10 +27,11 @@ line contains nothing that a peer wrote, so a client may show it to a model as
 the user's words. Nothing is marked as handled.
 
 Each event is announced once for each cursor name, also if it happened while
-nothing waited. A message that is already handled is not announced. A new name
-starts with what is unhandled, and with the outcomes of the last day.
+nothing waited. A message that is handled or in the trash is not announced. A
+new name starts with what is unhandled, and with the outcomes of the last day.
 
-With --agent, it counts only that agent's mail; see ace agent --help.
+With --agent, it counts only that agent's mail; see ace agent --help. No other
+agent gets an announced message for the next 15 minutes.
 
 The command receives and does upkeep while it waits. It exits when nothing reads
 its output any more. ace mcp config --wake sets up a client for you.`,
