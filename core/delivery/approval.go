@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"unicode/utf8"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/feature"
 )
 
 // Approve queues a message that is awaiting the owner's approval. The message joins the
@@ -38,6 +40,9 @@ func (n *Node) ApproveEdited(ctx context.Context, messageID string, body wire.Va
 			return nil
 		}
 		if err := CheckApprovable(*e, now); err != nil {
+			return err
+		}
+		if err := n.features.Decide(tx, subjectOf(*e), feature.Approve, now); err != nil {
 			return err
 		}
 		if e.State == store.Rejected { // the trigger reports only the approval of a waiting entry
@@ -156,7 +161,7 @@ func (n *Node) DenyWithNote(ctx context.Context, messageID, note string, now int
 			return fault.New(fault.InvalidArgument, "message %s is not waiting for approval", e.MessageID)
 		}
 		entry = *e
-		return nil
+		return n.reportStop(tx, entry, now)
 	})
 	return entry, err
 }
@@ -172,9 +177,18 @@ func (n *Node) AbandonAsAgent(ctx context.Context, messageID string, now int64) 
 			abandon(e, now)
 		}
 		entry = *e
-		return err
+		return cmp.Or(err, n.reportStop(tx, entry, now))
 	})
 	return entry, err
+}
+
+// reportStop tells the features that the owner or the author has stopped a message, unless
+// it was already delivered.
+func (n *Node) reportStop(tx *store.Tx, e store.OutboxEntry, now int64) error {
+	if e.State == store.Delivered {
+		return nil
+	}
+	return n.features.Decide(tx, subjectOf(e), feature.Stop, now)
 }
 
 // decide applies a decision to an entry and saves the entry, in one transaction.

@@ -9,11 +9,12 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/feature"
 )
 
 // copyForFeature implements [feature.Tx.Copy].
-func (n *Node) copyForFeature(tx *store.Tx, messageID, peer, sender string, now int64) error {
-	source, err := findEntry(tx, messageID)
+func (n *Node) copyForFeature(tx *store.Tx, o feature.Original, peer string, now int64) error {
+	source, err := findEntry(tx, o.MessageID)
 	if err != nil {
 		return err
 	}
@@ -28,24 +29,26 @@ func (n *Node) copyForFeature(tx *store.Tx, messageID, peer, sender string, now 
 	if source.Deadline != 0 {
 		entry.Deadline = now + max(source.Deadline-source.CreatedAt, 1)
 	}
-	rules := n.policy()
-	rules.Sender = policy.Sender(sender)
-	decision, err := rules.Decide(policy.Out, peer, entry.Type, n.names(tx, subjectOf(entry)))
-	if err != nil && !errors.Is(err, fault.InvalidArgument) {
+	do, err := n.judgeCopy(tx, entry, o)
+	switch {
+	case err != nil:
 		return err
+	case o.Approval == feature.ApprovalMissing:
+		entry.State, entry.HeldAt, entry.HeldUntil = store.PendingApproval, now, max(source.HeldUntil, now)
+		entry.Deadline, entry.Secret = source.Deadline, source.Secret
+		if source.Secret != "" {
+			entry.Reason = ReasonSecret
+		} else if source.Reason == ReasonOverBudget {
+			entry.Reason = ReasonOverBudget
+		}
+	case do != policy.Allow:
+		entry.State, entry.HeldAt, entry.HeldUntil = store.PendingApproval, now, now+n.policy().TTL()
 	}
-	// The owner decides if a rule cannot be applied.
-	if err != nil || decision.Do != policy.Allow || source.State == store.PendingApproval {
-		entry.State, entry.HeldAt, entry.HeldUntil = store.PendingApproval, now, now+rules.TTL()
-	}
-	if source.State == store.PendingApproval && source.Secret != "" {
-		entry.Reason, entry.Secret = ReasonSecret, source.Secret
-	}
-	err = n.features.Enqueue(tx, featureEntry(entry, content.Body), sender, now, func() error {
+	err = n.features.Enqueue(tx, featureEntry(entry, content.Body), o.Sender, now, func() error {
 		if err := tx.AddOutbox(entry); err != nil || entry.State == store.Pending {
 			return err
 		}
-		return tx.SetReview(peer, entry.MessageID, store.Review{Sender: sender})
+		return tx.SetReview(peer, entry.MessageID, store.Review{Sender: o.Sender})
 	})
 	if err != nil {
 		return err
@@ -58,14 +61,36 @@ func (n *Node) copyForFeature(tx *store.Tx, messageID, peer, sender string, now 
 	}
 	// The copy is stored first, so that its failure is news for the sender.
 	switch {
-	case decision.Do == policy.Deny:
+	case do == policy.Deny:
 		_, err = deny(tx, &entry, now)
 	case !hasContent:
 		entry.State, entry.SettledAt, entry.LastError = store.Expired, now, "the content of the file is no longer stored"
+	case AsOf(entry, now).State == store.Rejected:
+		expireApproval(&entry, now)
 	default:
 		return nil
 	}
 	return cmp.Or(err, tx.SaveOutbox(entry))
+}
+
+// judgeCopy applies the rules to the recipient of a copy. The owner decides if a rule cannot
+// be applied. An approval of the original satisfies a rule for all peers or for a group.
+func (n *Node) judgeCopy(tx *store.Tx, entry store.OutboxEntry, o feature.Original) (policy.Action, error) {
+	rules, m := n.policy(), subjectOf(entry)
+	rules.Sender = policy.Sender(o.Sender)
+	decision, err := rules.Decide(policy.Out, entry.Peer, entry.Type, n.names(tx, m))
+	if errors.Is(err, fault.InvalidArgument) {
+		return policy.Ask, nil
+	}
+	if err != nil || decision.Do != policy.Ask || o.Approval != feature.ApprovalGiven {
+		return decision.Do, err
+	}
+	if name := rules.Rules[decision.Rule-1].Peer; name != "" {
+		if _, isGroup, err := n.features.Covers(tx, name, m); err != nil || !isGroup {
+			return policy.Ask, err
+		}
+	}
+	return policy.Allow, nil
 }
 
 // copyFile lets a new entry share the content of an outgoing file, if that is still stored.

@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/feature"
 )
 
 // 06#outbox-sender ends the retries after seven days, because the receiver's seen store
@@ -73,6 +74,9 @@ func (n *Node) Revive(ctx context.Context, messageID string, now int64) (entry s
 			err = tx.SaveOutbox(entry)
 		}
 		if err != nil || entry.State != store.Expired || entry.Abandoned {
+			return err
+		}
+		if err := n.features.Decide(tx, subjectOf(entry), feature.Retry, now); err != nil {
 			return err
 		}
 		if err := n.reopenFile(tx, entry); err != nil {

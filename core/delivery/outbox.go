@@ -256,6 +256,9 @@ func (n *Node) Abandon(ctx context.Context, messageID string, now int64) (entry 
 		if err := tx.SaveOutbox(entry); err != nil {
 			return err
 		}
+		if err := n.reportStop(tx, entry, now); err != nil {
+			return err
+		}
 		return tx.CancelExpiredFile(messageID)
 	})
 	return entry, err

@@ -223,6 +223,9 @@ func (in *incoming) withhold(tx *store.Tx, m store.Message, code fault.Code) err
 	}
 	in.result.Withheld = &m
 	gone, err := tx.AddWithheld(m)
+	if err == nil {
+		err = in.n.features.Withhold(tx, featureMessage(m, in.content.Body), in.now)
+	}
 	if err != nil || gone == nil {
 		return err
 	}

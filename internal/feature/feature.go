@@ -61,9 +61,17 @@ type Hooks struct {
 	// Errors act as for Control, except that a release fails and leaves the quarantine as is.
 	Received func(tx *Tx, m Message) error
 
+	// Withheld sees each message that has just entered the quarantine. After an error, the
+	// message is fetched again.
+	Withheld func(tx *Tx, m Message) error
+
 	// Queued sees each message that has just entered the outbox, including one that awaits
 	// approval, but no control message. An error refuses the message.
 	Queued func(tx *Tx, m Message) error
+
+	// Decided sees each decision of the owner or the author about a message in the outbox,
+	// before it takes effect. An error refuses the decision. m has no body.
+	Decided func(tx *Tx, m Message, d Decision) error
 
 	// Awaits reports whether the feature is arranging contact with the peer of a message.
 	// The message may then be queued without a permit, and it leaves when the permit
@@ -100,6 +108,33 @@ type Message struct {
 	Body     wire.Value
 	SentAt   int64  // by the sender's clock; [Tx.Queue] ignores it
 	Sender   string // for Hooks.Queued: the policy.Sender that wrote it
+}
+
+// Decision is what the owner or the author does with a message in the outbox.
+type Decision int
+
+// The decisions. Only Approve and Retry make a stored message sendable.
+const (
+	Approve Decision = iota // also with an edit, or after the approval period
+	Retry                   // an expired message is queued again
+	Stop                    // the message is denied, withdrawn or abandoned
+)
+
+// Approval says whether the content of a message may leave. Its values are stored.
+type Approval int64
+
+// The values of [Approval].
+const (
+	ApprovalNotNeeded Approval = iota
+	ApprovalMissing
+	ApprovalGiven
+)
+
+// Original is the outgoing message that [Tx.Copy] copies.
+type Original struct {
+	MessageID string
+	Sender    string // the policy.Sender that wrote it
+	Approval  Approval
 }
 
 // SQL is a feature's access to the store within one transaction. Arguments and
@@ -153,12 +188,13 @@ func (tx *Tx) Judge(m Message) error {
 	return tx.host.outbox.Judge(tx.Store, m, tx.Now)
 }
 
-// Copy queues an outgoing message again for another peer, also a file. The copy is held if the
-// original still is, and the rules for the original's sender apply, but not the budget. A copy
-// that cannot be sent fails in the outbox. The next turn sends it.
-func (tx *Tx) Copy(messageID, peer, sender string) error {
+// Copy queues an outgoing message again for another peer, also a file. If the approval is
+// missing, the copy is held until the original's approval period ends. The rules for the
+// original's sender apply, but an approval satisfies those that do not name the peer. The
+// budget does not apply. A copy that cannot be sent fails in the outbox. The next turn sends it.
+func (tx *Tx) Copy(o Original, peer string) error {
 	tx.host.SendSoon(peer)
-	return tx.host.outbox.Copy(tx.Store, messageID, peer, sender, tx.Now)
+	return tx.host.outbox.Copy(tx.Store, o, peer, tx.Now)
 }
 
 // Contacts returns the operations on contacts.

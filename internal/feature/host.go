@@ -38,7 +38,7 @@ type Config struct {
 type Outbox struct {
 	Queue    func(tx *store.Tx, m Message, now int64) (id string, err error)
 	Judge    func(tx *store.Tx, m Message, now int64) error
-	Copy     func(tx *store.Tx, messageID, peer, sender string, now int64) error
+	Copy     func(tx *store.Tx, o Original, peer string, now int64) error
 	Contacts func(tx *store.Tx, now int64) Contacts
 }
 
@@ -186,6 +186,26 @@ func (h *Host) Enqueue(tx *store.Tx, m Message, sender string, now int64, save f
 		return save()
 	}
 	return h.show(h.wrap(tx, now), m, save, queued)
+}
+
+// Withhold calls every Hooks.Withheld.
+func (h *Host) Withhold(tx *store.Tx, m Message, now int64) (err error) {
+	for _, f := range h.config.Features {
+		if f.Withheld != nil && err == nil {
+			err = f.Withheld(h.wrap(tx, now), m)
+		}
+	}
+	return err
+}
+
+// Decide calls every Hooks.Decided. After an error, the caller must roll tx back.
+func (h *Host) Decide(tx *store.Tx, m Message, d Decision, now int64) (err error) {
+	for _, f := range h.config.Features {
+		if f.Decided != nil && err == nil {
+			err = f.Decided(h.wrap(tx, now), m, d)
+		}
+	}
+	return err
 }
 
 // messageHook selects one hook of a feature.

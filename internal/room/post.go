@@ -3,6 +3,7 @@ package room
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/ace-toolkit/ace/core/delivery"
@@ -91,21 +92,49 @@ func (tx txn) bothBelong(room, peer string) (bool, error) {
 	return tx.exists("SELECT 1 FROM room_member JOIN room ON id = room WHERE room = ? AND peer = ? AND NOT gone AND state = 'member'", room, peer)
 }
 
-// stopCopies ends the unfinished copies for a member that is gone. If that is this identity,
-// it ends only the held ones, so that a last post still arrives.
+// ErrMembershipEnded is the cause if a copy is refused because its author or its recipient is
+// not a member of the room.
+var ErrMembershipEnded = errors.New("a post goes only from one present member of its room to another")
+
+// checkRecipient is the check of every path that makes a copy sendable.
+func (tx txn) checkRecipient(p Post, peer string) error {
+	if present, err := tx.bothBelong(p.Room, peer); err != nil || present {
+		return err
+	}
+	return fault.Wrapf(fault.NotPermitted, ErrMembershipEnded, "you and %s are not both members of the room that the thread ID names", peer)
+}
+
+// stopCopies ends the unfinished copies for a member that is gone, including those that the
+// owner could still approve late. If that member is this identity, it ends only the unapproved
+// ones, so that a last post still arrives.
 func (tx txn) stopCopies(room, peer string) error {
-	ids, err := tx.texts(`SELECT message_id FROM room_copy c JOIN outbox o USING (message_id) WHERE room = ?1
-		AND iif(?2 = ?3, +o.state = 'pending_approval', c.peer = ?2 AND +o.state IN ('pending', 'pending_approval'))`, room, peer, tx.self)
+	ids, err := tx.texts(`SELECT message_id FROM room_copy c JOIN outbox o USING (message_id) WHERE room = ?1 AND (?2 = ?3 OR c.peer = ?2)
+		AND (+o.state = 'pending_approval' OR +o.reason = ?4 OR +o.state = 'pending' AND ?2 <> ?3)`, room, peer, tx.self, delivery.ReasonApprovalExpired)
 	for i := 0; err == nil && i < len(ids); i++ {
 		var e store.OutboxEntry
 		if e, _, err = tx.Store.Outbox(ids[i]); err == nil {
 			// A retry of an abandoned copy cannot skip its approval.
-			e.Abandoned = e.State == store.PendingApproval
+			e.Abandoned = e.State != store.Pending
 			e.State, e.SettledAt, e.Reason = store.Expired, tx.Now, delivery.ReasonRevoked
 			err = tx.Store.SaveOutbox(e)
 		}
 	}
 	return err
+}
+
+// decided checks a decision about a copy, and records it for the copies of later members.
+func (tx txn) decided(m feature.Message, d feature.Decision) error {
+	p, ok := ParsePost(m.Type, m.ThreadID)
+	if !ok {
+		return nil
+	}
+	if d != feature.Stop {
+		if err := tx.checkRecipient(p, m.Peer); err != nil {
+			return err
+		}
+	}
+	return tx.run("UPDATE room_copy SET stopped = ?, approval = iif(? AND message_id = ?, ?, approval) WHERE room = ? AND post = ?",
+		d == feature.Stop, d == feature.Approve, m.ID, int64(feature.ApprovalGiven), p.Room, p.ID)
 }
 
 // queued records a copy of this identity's post.
@@ -114,12 +143,12 @@ func (tx txn) queued(m feature.Message) error {
 	if !ok {
 		return nil
 	}
-	present, err := tx.bothBelong(p.Room, m.Peer)
-	if err != nil || !present {
-		return cmp.Or[error](err, fault.New(fault.NotPermitted, "you and %s are not both members of the room that the thread ID names", m.Peer))
+	if err := tx.checkRecipient(p, m.Peer); err != nil {
+		return err
 	}
-	added, err := tx.Exec(`INSERT INTO room_copy VALUES (?1, ?2, ?3, ?4, coalesce((SELECT written_at FROM room_copy WHERE room = ?3 AND post = ?4), ?5), ?6)
-		ON CONFLICT DO NOTHING`, m.ID, m.Peer, p.Room, p.ID, m.SentAt, m.Sender)
+	added, err := tx.Exec(`INSERT INTO room_copy VALUES (?1, ?2, ?3, ?4, coalesce((SELECT written_at FROM room_copy WHERE room = ?3 AND post = ?4), ?5), ?6,
+		(SELECT iif(held_at = 0, ?7, ?8) FROM outbox WHERE message_id = ?1), 0) ON CONFLICT DO NOTHING`,
+		m.ID, m.Peer, p.Room, p.ID, m.SentAt, m.Sender, int64(feature.ApprovalNotNeeded), int64(feature.ApprovalMissing))
 	if err != nil || added == 0 {
 		return cmp.Or[error](err, fault.New(fault.InvalidArgument, "the thread ID names a post that %s already has; reply to the post instead", m.Peer))
 	}
@@ -136,6 +165,29 @@ func (tx txn) queued(m feature.Message) error {
 	return err
 }
 
+// judgeArrival reports whether the sender of a post is a member, and whether the post is
+// acceptable. That of a former member is not, unless it names a newer roster.
+func judgeArrival(room Room, p Post, sender string) (member, acceptable bool) {
+	member = room.State == Joined && room.Has(sender)
+	_, known := room.Member(sender)
+	return member, member || !known || p.Roster > room.version.Number
+}
+
+// withheld records that a quarantined post was acceptable, because its author may be gone
+// when it is released.
+func (tx txn) withheld(m feature.Message) error {
+	p, ok := ParsePost(m.Type, m.ThreadID)
+	if !ok {
+		return nil
+	}
+	room, _, err := tx.room(p.Room)
+	member, acceptable := judgeArrival(room, p, m.Peer)
+	if err != nil || !acceptable {
+		return err
+	}
+	return tx.run("INSERT OR IGNORE INTO room_withheld SELECT message_id, peer, ?, ? FROM withheld WHERE message_id = ? AND peer = ?", p.Room, member, m.ID, m.Peer)
+}
+
 // received records a post. The message of a sender who is not on the roster stays an
 // ordinary one, unless a roster shows later that the sender is a member.
 func (tx txn) received(m feature.Message) error {
@@ -147,8 +199,13 @@ func (tx txn) received(m feature.Message) error {
 	if err != nil {
 		return err
 	}
-	member := room.State == Joined && room.Has(m.Peer)
-	if _, known := room.Member(m.Peer); known && !member && p.Roster <= room.version.Number {
+	var wasMember bool
+	wasAcceptable, err := tx.Row("SELECT member FROM room_withheld WHERE message_id = ? AND peer = ?", []any{m.ID, m.Peer}, &wasMember)
+	if err != nil {
+		return err
+	}
+	member, acceptable := judgeArrival(room, p, m.Peer)
+	if !acceptable && !wasAcceptable {
 		return fault.New(fault.NotPermitted, "the sender and the recipient are no longer both members of the room")
 	}
 	added, err := tx.Exec("INSERT INTO room_received VALUES (?, ?, ?, ?, 0) ON CONFLICT DO NOTHING", m.ID, m.Peer, p.Room, p.ID)
@@ -157,17 +214,21 @@ func (tx txn) received(m feature.Message) error {
 	}
 	if member {
 		err = tx.adoptPosts(room.ID, m.Peer)
+	} else if wasMember { // what the author has sent since then stays outside the room
+		err = tx.run("UPDATE room_received SET member = 1 WHERE message_id = ? AND peer = ?", m.ID, m.Peer)
 	}
 	// The first post of a new member can overtake the roster that lists its author.
-	if err == nil && (member || room.State == Joined && p.Roster > room.version.Number) {
+	if err == nil && (member || wasMember || room.State == Joined && p.Roster > room.version.Number) {
 		err = tx.decideWaking(room, p, m)
 	}
 	return cmp.Or(err, tx.compare(room, m.Peer, p.Roster))
 }
 
-// adoptPosts puts a member's messages into the room. No other code does.
+// adoptPosts puts a member's messages into the room. The quarantined ones follow when they
+// are released.
 func (tx txn) adoptPosts(room, peer string) error {
-	return tx.run("UPDATE room_received SET member = 1 WHERE room = ? AND peer = ? AND member = 0", room, peer)
+	return cmp.Or(tx.run("UPDATE room_received SET member = 1 WHERE room = ? AND peer = ? AND member = 0", room, peer),
+		tx.run("UPDATE room_withheld SET member = 1 WHERE room = ? AND peer = ? AND member = 0", room, peer))
 }
 
 // PostOf returns the post that a received message is. It reports false for another message.
@@ -218,25 +279,42 @@ func (tx txn) catchUpWith(m membership) error {
 	return cmp.Or(err, tx.run("UPDATE room_member SET catch_up = 0 WHERE room = ? AND peer = ?", m.room, m.peer))
 }
 
-// copyPost queues a post for one more member, unless its author has stopped every copy.
+// copyPost queues a post for one more member. The copy inherits the decision about the post,
+// even if the rules treat its recipient differently.
 func (tx txn) copyPost(to membership, post string) error {
-	ids, err := tx.copies(to.room, post)
-	var source string
-	for i := 0; err == nil && i < len(ids); i++ {
+	o, found, err := tx.original(to.room, post)
+	if err != nil || !found {
+		return err
+	}
+	if err := tx.Copy(o, to.peer); err != nil {
+		return err
+	}
+	return tx.run("UPDATE room_copy SET approval = ? WHERE room = ? AND post = ? AND peer = ?", int64(o.Approval), to.room, post, to.peer)
+}
+
+// original returns the copy of a post from which to make another. A stopped post has none.
+//
+// An approved copy comes first, because only it has the owner's edit. One that lacks approval
+// comes next, so a post stays held while any of its first copies is undecided. Among equals,
+// the order is: a copy that still shows the reason for its hold, a file that still has its
+// content, and the newest copy.
+func (tx txn) original(room, post string) (o feature.Original, found bool, err error) {
+	var approval int64
+	var all []feature.Original
+	err = tx.Rows(`SELECT message_id, sender, approval FROM room_copy c JOIN outbox o USING (message_id) WHERE room = ?1 AND post = ?2
+		AND NOT EXISTS (SELECT 1 FROM room_copy WHERE room = ?1 AND post = ?2 AND stopped)
+		ORDER BY approval DESC, o.state = 'pending_approval' AND approval = ?3 DESC,
+			o.type = ?4 AND EXISTS (SELECT 1 FROM file f WHERE f.message_id = c.message_id AND +f.outgoing = 1 AND +f.blob <> '') DESC, +o.seq DESC`,
+		[]any{room, post, int64(feature.ApprovalMissing), file.ID}, func() error {
+			o.Approval = feature.Approval(approval)
+			all = append(all, o)
+			return nil
+		}, &o.MessageID, &o.Sender, &approval)
+	for i := 0; err == nil && i < len(all) && all[i].Approval == all[0].Approval; i++ {
 		var e store.OutboxEntry
-		e, _, err = tx.Store.Outbox(ids[i])
-		e = delivery.AsOf(e, tx.Now)
-		denied := e.State == store.Rejected && e.RemoteCode == ""
-		if stopped := denied || e.Damaged != nil || e.Abandoned && e.Reason == ""; !stopped && (source == "" || e.State == store.Pending) {
-			source = e.MessageID // a pending file still has its content
+		if e, _, err = tx.Store.Outbox(all[i].MessageID); err == nil && e.Damaged == nil {
+			return all[i], true, nil
 		}
 	}
-	if err != nil || source == "" {
-		return err
-	}
-	var sender string
-	if _, err := tx.Row("SELECT sender FROM room_copy WHERE message_id = ?", []any{source}, &sender); err != nil {
-		return err
-	}
-	return tx.Copy(source, to.peer, sender)
+	return o, false, err
 }

@@ -108,6 +108,8 @@ func (r Rooms) Hooks() feature.Hooks {
 		Control:  func(tx *feature.Tx, m feature.Message) error { return r.in(tx).control(m) },
 		Received: func(tx *feature.Tx, m feature.Message) error { return r.in(tx).received(m) },
 		Queued:   func(tx *feature.Tx, m feature.Message) error { return r.in(tx).queued(m) },
+		Withheld: func(tx *feature.Tx, m feature.Message) error { return r.in(tx).withheld(m) },
+		Decided:  func(tx *feature.Tx, m feature.Message, d feature.Decision) error { return r.in(tx).decided(m, d) },
 		Awaits:   func(tx *feature.Tx, m feature.Message) (bool, error) { return r.in(tx).sharesRoom(m.Peer) },
 		Forget:   func(tx *feature.Tx, peer string, _ bool) error { return r.in(tx).forget(peer) },
 		Turn:     r.turn,

@@ -75,6 +75,8 @@ func (s *Sender) Retry(ctx context.Context, out core.Outgoing) (core.Outgoing, e
 			return out, apperr.Hintf(err, "the message stays expired; the owner can run ace outbox retry %s", out.MessageID)
 		case app.RefusedByPolicy(err), errors.As(err, new(*policy.UnknownPeer)):
 			return out, s.ExplainPolicy(ctx, err)
+		case errors.Is(err, room.ErrMembershipEnded):
+			return out, apperr.Hintf(err, "see your rooms with ace room list; a contact can still get the content as a direct message")
 		case errors.Is(err, fault.InvalidArgument):
 			return out, apperr.Hintf(err, "send it again as a new message")
 		case err != nil:

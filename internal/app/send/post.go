@@ -249,7 +249,8 @@ func (s *Sender) Abandon(ctx context.Context, out core.Outgoing, asAgent bool) (
 }
 
 // retryPost retries the copies that have not arrived. A member whose relay is unresponsive
-// does not block the others.
+// does not block the others. The copy for a former member is an error only if no other copy
+// was left to retry.
 func (s *Sender) retryPost(ctx context.Context, post core.Outgoing) (core.Outgoing, error) {
 	var items []*groupItem
 	for _, c := range room.Messages(post) {
@@ -257,8 +258,14 @@ func (s *Sender) retryPost(ctx context.Context, post core.Outgoing) (core.Outgoi
 	}
 	forEachRecipient(items, func(_ string, own []*groupItem) { _, own[0].Err = s.Retry(ctx, own[0].Outgoing) })
 	post, err := s.Whole(context.WithoutCancel(ctx), post)
+	isFormer := func(item *groupItem) bool { return errors.Is(item.Err, room.ErrMembershipEnded) }
+	retried := slices.ContainsFunc(items, func(item *groupItem) bool {
+		return !isFormer(item) && (item.Outgoing.SettledAt == 0 || item.Outgoing.State == core.StateExpired)
+	})
 	for _, item := range items {
-		if item.Err != nil {
+		if retried && isFormer(item) {
+			s.app.Warn("not retried: %s is no longer a member of the room", memberName(item.Outgoing))
+		} else if item.Err != nil {
 			return post, fmt.Errorf("%s: %w", memberName(item.Outgoing), item.Err)
 		}
 	}
