@@ -32,7 +32,11 @@ func (e *Endpoint) Block(ctx context.Context, aceID string) (BlockDecision, erro
 // it still holds admits it again (05#blocks). Results and errors are as for
 // [Endpoint.Block].
 func (e *Endpoint) Unblock(ctx context.Context, aceID string) (BlockDecision, error) {
-	return e.decideBlock(ctx, aceID, e.node.Unblock)
+	d, err := e.decideBlock(ctx, aceID, e.node.Unblock)
+	if err == nil {
+		_ = e.FeatureHost().Turn(ctx) // a feature may restore the contact; the next pull repeats what fails
+	}
+	return d, err
 }
 
 func (e *Endpoint) decideBlock(ctx context.Context, aceID string, decide func(context.Context, string, int64) (store.Block, error)) (BlockDecision, error) {

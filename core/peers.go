@@ -240,7 +240,8 @@ func (e *Endpoint) lookupCard(ctx context.Context, agent *descriptor.PublishedAg
 // bytes and no space, control character, "@" or ":". It must not look like an ID
 // prefix (12 or more hex digits).
 //
-// Code: invalid_argument if the name is invalid or belongs to another peer.
+// Codes: invalid_argument if the name is invalid or belongs to another peer, not_permitted
+// if the policy's sender is an agent and the name would change to whom a rule applies.
 func (e *Endpoint) SetName(ctx context.Context, aceID, name string) error {
 	return e.bindName(ctx, aceID, name, false)
 }
@@ -264,6 +265,9 @@ func (e *Endpoint) bindName(ctx context.Context, aceID, name string, move bool) 
 			if err := nameIsFree(tx, aceID, name); err != nil {
 				return err
 			}
+		}
+		if err := e.node.CheckPetname(tx, aceID, name); err != nil {
+			return err
 		}
 		return delivery.BindName(tx, aceID, name)
 	})

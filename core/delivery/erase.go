@@ -69,7 +69,7 @@ func (n *Node) deleteAt(tx *store.Tx, position int64, d *Deletion, now int64) er
 // contact, and a blocked one, which stays blocked. Repeating it after an error deletes
 // the rest.
 //
-// Code: invalid_argument if id is not an ACE ID.
+// Codes: invalid_argument if id is not an ACE ID, and those of [Node.CheckPetname].
 func (n *Node) Erase(ctx context.Context, id string, now int64) (deleted int, err error) {
 	if !wire.IsACEID(id) {
 		return 0, fault.New(fault.InvalidArgument, "%.80q is not an ACE ID", id)
@@ -77,6 +77,9 @@ func (n *Node) Erase(ctx context.Context, id string, now int64) (deleted int, er
 	for more := true; more; {
 		var rows []store.Mail
 		err := n.store.Update(ctx, func(tx *store.Tx) (err error) {
+			if err := n.CheckPetname(tx, id, ""); err != nil {
+				return err
+			}
 			if rows, err = tx.MailWith(id, eraseBatch); err != nil {
 				return err
 			}

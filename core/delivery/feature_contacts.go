@@ -108,6 +108,10 @@ func (c featureContacts) HoldPermit(id string, raw []byte) error {
 	return c.n.hold(c.tx, id, pin, permit, c.now)
 }
 
+func (c featureContacts) CheckNaming(change func() error) error {
+	return c.n.checkNaming(c.tx, change)
+}
+
 func (c featureContacts) End(id string) (int64, error) {
 	r, err := c.n.revocation(c.tx, id, c.now)
 	if err != nil {

@@ -19,10 +19,13 @@ import (
 // again (05#admission-recovery); only a block suspends a permit.
 //
 // Codes: invalid_argument if there is no such contact, not_permitted for a blocked
-// peer, whose row only unblocking clears (05#blocks).
+// peer, whose row only unblocking clears (05#blocks), and those of [Node.CheckPetname].
 func (n *Node) Forget(ctx context.Context, id string, now int64) (abandoned int, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
 		if err := checkForget(tx, id, now); err != nil {
+			return err
+		}
+		if err := n.CheckPetname(tx, id, ""); err != nil {
 			return err
 		}
 		if abandoned, err = abandonAll(tx, id, now); err != nil {

@@ -166,7 +166,7 @@ func (n *Node) Pairings(ctx context.Context, now int64) (list []Pairing, err err
 // command does not leave a second link behind. If expiresAt is 0, that link also keeps its
 // expiry, and a new link lasts for [DefaultLinkLifetime].
 //
-// Code: invalid_argument if too many links are open.
+// Codes: invalid_argument if too many links are open, and those of [Node.CheckPetname].
 func (n *Node) AddLink(ctx context.Context, t PairingTerms, secretBytes int, expiresAt, now int64) (link Pairing, renewed bool, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
 		list, err := allPairings(tx, now)
@@ -194,6 +194,9 @@ func (n *Node) AddLink(ctx context.Context, t PairingTerms, secretBytes int, exp
 		default:
 			link.Secret = suite.RandomBytes(secretBytes)
 		}
+		if err := n.checkPairingName(tx, link); err != nil {
+			return err
+		}
 		link.ID = pairingID(link.Secret)
 		if err := tx.AddAudit(store.Audit{At: now, Event: audit.LinkCreated, ExpiresAt: link.ExpiresAt}); err != nil {
 			return err
@@ -206,7 +209,8 @@ func (n *Node) AddLink(ctx context.Context, t PairingTerms, secretBytes int, exp
 // AddJoin stores the wish to join the maker of a link, which replaces an unfinished join
 // with the same peer unless one is for a room. A link that has already made the peer a contact stays paired.
 //
-// Codes: invalid_argument for this identity's own link, not_permitted for a blocked peer.
+// Codes: invalid_argument for this identity's own link, not_permitted for a blocked peer,
+// and those of [Node.CheckPetname].
 func (n *Node) AddJoin(ctx context.Context, inviter string, t PairingTerms, expiresAt, now int64) (join Pairing, err error) {
 	if err := n.checkOther(inviter); err != nil {
 		return join, err
@@ -230,6 +234,9 @@ func (n *Node) AddJoin(ctx context.Context, inviter string, t PairingTerms, expi
 		}
 		if earlier.ID != "" && (!earlier.Joining || earlier.Peer != inviter) {
 			return fault.New(fault.InvalidArgument, "this link has the secret of another one")
+		}
+		if err := n.checkPairingName(tx, join); err != nil {
+			return err
 		}
 		if earlier.State == PairingPaired && row.State == string(admission.Admitted) {
 			err := join.bindName(tx)

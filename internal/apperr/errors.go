@@ -114,6 +114,7 @@ var causeHints = []struct {
 }{
 	{keystore.ErrReplaced, "run the command again to sign with the new key"},
 	{kel.ErrDelegationEnded, "if the clock is correct, create a new signing key: ace identity delegate"},
+	{delivery.ErrChangesPolicy, "ask the owner, who can do this in a terminal of their own"},
 	{delivery.ErrClockBehind, SetClock},
 	{delivery.ErrOtherContent, "nothing was queued; give a new message a new request ID, or repeat the first message unchanged to get its result"},
 	{keystore.ErrUnsettled, "run ace publish to check the identity against its relay; if the relay is gone, run ace identity recover with the next root"},

@@ -19,6 +19,9 @@ type Contacts interface {
 	IssuePermit(peer string) ([]byte, error)
 	// HoldPermit verifies and stores the permit of a pinned peer. Code: invalid_authorization.
 	HoldPermit(peer string, permit []byte) error
+	// CheckNaming fails if the endpoint acts for an agent, and change would alter what a name
+	// in the policy's rules means. It may run change, and then undoes it. Code: not_permitted.
+	CheckNaming(change func() error) error
 	// End revokes a contact without notifying it. The unfinished messages to it expire, so
 	// their sender is told. End returns the IssuedUntil of the revocation.
 	End(peer string) (issuedUntil int64, err error)

@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/feature"
 )
@@ -93,6 +94,9 @@ func (tx txn) isRefused(peer string) (bool, error) {
 	revocation, revoked, err := tx.Store.Revocation(peer)
 	if err != nil || !revoked {
 		return false, err
+	}
+	if permit, issued, err := tx.Store.Permit(peer, store.PermitIssued); err != nil || issued && permit.IssuedAt > revocation.IssuedUntil {
+		return false, err // the peer has been admitted again since
 	}
 	byRoom, err := tx.exists("SELECT 1 FROM room_contact WHERE peer = ? AND revoked_until = ?", peer, revocation.IssuedUntil)
 	return !byRoom, err
@@ -281,25 +285,41 @@ func (r Rooms) connectWith(ctx context.Context, p storedPermit) error {
 	return err
 }
 
+// recordDeparture remembers which contacts rest on a room until their review. Call it before
+// the member is marked as gone. If the member is this identity, it concerns all the others.
+func (tx txn) recordDeparture(room Room, member string) error {
+	return tx.run(`INSERT OR IGNORE INTO room_departure SELECT peer, room FROM room_member CROSS JOIN room_contact USING (peer)
+		WHERE room = ?1 AND NOT gone AND ?2 IN (peer, ?3) AND ?4`, room.ID, member, tx.self, room.State == Joined)
+}
+
 // endAdmissions ends the admissions that only rooms gave, once no room needs them. A peer
 // that the user has named or paired with stays a contact. The posts that this identity wrote
-// before it left a room get their outcome first.
+// before it left a room get their outcome first, as do the tasks, unless the peer is blocked
+// and so gets neither.
 func (tx txn) endAdmissions() error {
-	peers, err := tx.texts(`SELECT peer FROM room_contact c WHERE review = 1 AND NOT EXISTS (SELECT 1 FROM room_task WHERE peer = c.peer)
+	peers, err := tx.texts(`SELECT peer FROM room_contact c WHERE review = 1 AND (
+		EXISTS (SELECT 1 FROM contact WHERE peer = c.peer AND +state = 'blocked')
+		OR NOT EXISTS (SELECT 1 FROM room_task WHERE peer = c.peer)
 		AND NOT EXISTS (SELECT 1 FROM outbox o CROSS JOIN room_copy p USING (message_id) JOIN room r ON r.id = p.room
-			WHERE o.state = 'pending' AND +o.peer = c.peer AND r.state = 'left') /* scans: only pending messages */`)
+			WHERE o.state = 'pending' AND +o.peer = c.peer AND r.state = 'left')) /* scans: only pending messages */`)
 	for i := 0; err == nil && i < len(peers); i++ {
 		err = tx.review(peers[i])
 	}
 	return err
 }
 
+// review ends the admission of a peer unless something still needs it.
 func (tx txn) review(peer string) error {
 	shares, err := tx.sharesRoom(peer)
 	invited, err2 := tx.exists("SELECT 1 FROM room_invitation WHERE peer = ? AND (outgoing OR own_name <> '')", peer)
-	state, err3 := tx.admission(peer)
-	if err := cmp.Or(err, err2, err3); err != nil || shares || invited || state != admission.Admitted {
-		return cmp.Or(err, tx.run("UPDATE room_contact SET review = 0 WHERE peer = ?", peer))
+	inForce, err3 := tx.admissionInForce(peer)
+	switch err := cmp.Or(err, err2, err3); {
+	case err != nil:
+		return err
+	case shares || !inForce:
+		return tx.finishReview(peer)
+	case invited: // the rooms' rules go on until the invitation has its outcome
+		return tx.run("UPDATE room_contact SET review = 0 WHERE peer = ?", peer)
 	}
 	name, err := tx.Store.Petname(peer)
 	pairings, err2 := tx.Contacts().Pairings()
@@ -308,7 +328,7 @@ func (tx txn) review(peer string) error {
 	}
 	pairings = slices.DeleteFunc(pairings, func(p feature.Pairing) bool { return p.Peer != peer })
 	if name != "" || slices.ContainsFunc(pairings, func(p feature.Pairing) bool { return !p.ForRoom && p.State == core.PairingPaired }) {
-		return tx.run("DELETE FROM room_contact WHERE peer = ?", peer)
+		return cmp.Or(tx.finishReview(peer), tx.run("DELETE FROM room_contact WHERE peer = ?", peer))
 	}
 	for _, p := range pairings { // a roster may be on its way
 		if used, err := tx.exists("SELECT 1 FROM room_pairing WHERE pairing = ?", p.ID); err != nil || !used && (p.State == core.PairingPaired || core.Pairing{State: p.State}.Unfinished()) {
@@ -316,7 +336,27 @@ func (tx txn) review(peer string) error {
 		}
 	}
 	until, err := tx.Contacts().End(peer)
-	return cmp.Or(err, tx.run("UPDATE room_contact SET review = 0, revoked_until = ? WHERE peer = ?", until, peer))
+	return cmp.Or(err, tx.finishReview(peer), tx.run("UPDATE room_contact SET revoked_until = ? WHERE peer = ?", until, peer))
+}
+
+// admissionInForce reports whether there is an admission to end. A blocked or forgotten peer
+// has one while it holds a permit, which admits it again (05#admission-recovery). A
+// revocation leaves no permit, and a pending request is the user's own.
+func (tx txn) admissionInForce(peer string) (bool, error) {
+	state, err := tx.admission(peer)
+	if err != nil || state == admission.Admitted || state == admission.Pending {
+		return state == admission.Admitted, err
+	}
+	_, issued, err := tx.Store.Permit(peer, store.PermitIssued)
+	return issued, err
+}
+
+// finishReview records that the contact with a peer no longer rests on its former rooms.
+func (tx txn) finishReview(peer string) error {
+	return cmp.Or(
+		tx.run("UPDATE room_contact SET review = 0 WHERE peer = ?", peer),
+		tx.run("DELETE FROM room_departure WHERE peer = ?", peer),
+	)
 }
 
 // forget drops what rooms hold about a peer that the user forgets. The peer stays on the
@@ -324,6 +364,7 @@ func (tx txn) review(peer string) error {
 func (tx txn) forget(peer string) error {
 	return cmp.Or(
 		tx.run("DELETE FROM room_invitation WHERE peer = ?", peer),
+		tx.run("UPDATE room_contact SET review = 1 WHERE peer = ?", peer), // an invitation may have kept it
 		tx.run("UPDATE room_member SET introduce_at = ? WHERE peer = ?", tx.Now, peer),
 	)
 }

@@ -126,7 +126,7 @@ func (r Rooms) Decline(ctx context.Context, i Invitation) error {
 //
 // Code: invalid_argument, with [ErrNameTaken] if another name is needed.
 func (r Rooms) CheckName(ctx context.Context, name string) error {
-	return r.view(ctx, func(tx txn) error {
+	return r.update(ctx, func(tx txn) error {
 		_, err := tx.chosenName(name, "")
 		return err
 	})

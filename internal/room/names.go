@@ -75,17 +75,26 @@ func (tx txn) holderOf(name, room string) (string, error) {
 	return "", nil
 }
 
-// chosenName checks a local name that the user has typed. Code: invalid_argument.
+// chosenName checks a local name that the user has typed. room is "" if it is not known yet.
+//
+// Codes: invalid_argument, not_permitted if an agent would change to whom a rule applies.
 func (tx txn) chosenName(typed, room string) (string, error) {
 	if err := CheckForm(typed); err != nil {
 		return "", err
 	}
 	name := fold(typed)
 	holder, err := tx.holderOf(name, room)
-	if err == nil && holder != "" {
-		err = fault.Wrapf(fault.InvalidArgument, ErrNameTaken, "%s is the name of %s", name, holder)
+	if err != nil {
+		return name, err
 	}
-	return name, err
+	if holder != "" {
+		return name, fault.Wrapf(fault.InvalidArgument, ErrNameTaken, "%s is the name of %s", name, holder)
+	}
+	return name, tx.Contacts().CheckNaming(func() error {
+		renamed, _, err := tx.room(room)
+		renamed.ID, renamed.Name = room, name
+		return cmp.Or(err, tx.saveRoom(&renamed))
+	})
 }
 
 // freeName returns a wished local name, with a number if it is taken.

@@ -104,6 +104,9 @@ func (tx txn) merge(room *Room, members []Member) error {
 
 // depart records that a member is gone. If it is this identity, the room gets the state.
 func (tx txn) depart(room *Room, m Member, state State) error {
+	if err := tx.recordDeparture(*room, m.ACEID); err != nil {
+		return err
+	}
 	m.Gone = true
 	if err := cmp.Or(tx.saveMember(room, m), tx.stopCopies(room.ID, m.ACEID)); err != nil {
 		return err

@@ -40,7 +40,8 @@ func newContactUnblockCmd(a *command.Invocation) *cobra.Command {
 		ValidArgsFunction: a.Complete(1, command.PeerValues),
 		Short:             "Unblock a peer",
 		Long: `Remove a block. The peer becomes a stranger, but if it still holds a valid
-permit from you, its next message makes it a contact again.
+permit from you, its next message makes it a contact again. A member of one of
+your rooms becomes a contact at once.
 
 The relay is told even if this machine has no record of the block, for example
 after the store was lost.`,

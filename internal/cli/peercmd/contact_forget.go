@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/peers"
@@ -107,7 +108,7 @@ func runContactForget(ctx context.Context, a *command.Invocation, typed string, 
 		return err
 	}
 	abandoned, err := s.Endpoint().Forget(ctx, peer)
-	if errors.Is(err, fault.NotPermitted) {
+	if errors.Is(err, fault.NotPermitted) && !errors.Is(err, delivery.ErrChangesPolicy) {
 		return apperr.Hintf(err, "unblock the peer first: ace contact unblock %s", peer)
 	}
 	if err != nil {

@@ -1,0 +1,108 @@
+package delivery
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/policy"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/feature"
+)
+
+// ErrChangesPolicy means that an agent has asked for a change of names that would change
+// to whom a rule of the policy applies. The error that wraps it has the code not_permitted.
+var ErrChangesPolicy = errors.New("an agent cannot change the policy")
+
+// unknownPeer stands for a peer that is not known yet, such as the future user of a link.
+const unknownPeer = "a peer that is not known yet"
+
+// CheckPetname fails if this endpoint acts for an agent, and giving a peer a petname would
+// change to whom a rule applies. An empty name stands for removing the petname. It changes
+// nothing, but tx must be a write transaction.
+//
+// Codes: not_permitted with [ErrChangesPolicy], and those of [BindName].
+func (n *Node) CheckPetname(tx *store.Tx, peer, name string) error {
+	holder, err := tx.PeerNamed(name)
+	if err != nil {
+		return err
+	}
+	return n.checkNaming(tx, func() error { return BindName(tx, peer, name) }, peer, holder)
+}
+
+// checkPairingName is [Node.CheckPetname] for the name that a pairing gives later, perhaps in
+// the owner's own process. It passes a pairing that gives its name only if the owner agrees.
+func (n *Node) checkPairingName(tx *store.Tx, p Pairing) error {
+	if agreed, err := p.mayBind(tx); err != nil || !agreed || p.Confirm || p.Petname == "" {
+		return err
+	}
+	return n.CheckPetname(tx, cmp.Or(p.Peer, unknownPeer), p.Petname)
+}
+
+// checkNaming is the one decision on an agent's change of names. It runs change, compares
+// what the names in the rules resolve to before and after, and undoes change. peers are
+// those whose petnames change. A handler is the owner's own program, and may change the policy.
+func (n *Node) checkNaming(tx *store.Tx, change func() error, peers ...string) error {
+	if n.policy().Sender != policy.Agent {
+		return nil
+	}
+	names := n.localNamesInRules()
+	if len(names) == 0 {
+		return nil
+	}
+	peers = append(peers, unknownPeer)
+	before, err := n.resolveForPeers(tx, names, peers)
+	if err != nil {
+		return err
+	}
+	undo := errors.New("undo the change")
+	var after [][]string
+	err = tx.ForFeature().Try(func() (err error) {
+		if err = change(); err == nil {
+			after, err = n.resolveForPeers(tx, names, peers)
+		}
+		return cmp.Or(err, undo)
+	})
+	if !errors.Is(err, undo) {
+		return err
+	}
+	for i, name := range names {
+		if !slices.Equal(before[i], after[i]) {
+			return fault.Wrapf(fault.NotPermitted, ErrChangesPolicy, "this would change to whom the policy's rule for %.80q applies", name)
+		}
+	}
+	return nil
+}
+
+// localNamesInRules returns the petnames and the names of groups that the rules use. It
+// includes the saved policy, which an agent must also pass.
+func (n *Node) localNamesInRules() (names []string) {
+	rules := n.policy().Rules
+	if saved := n.second.Load(); saved != nil {
+		rules = slices.Concat(rules, (*saved)().Rules)
+	}
+	for _, r := range rules {
+		if r.Peer != "" && !wire.IsACEID(r.Peer) && !strings.Contains(r.Peer, "@") && !slices.Contains(names, r.Peer) {
+			names = append(names, r.Peer)
+		}
+	}
+	return names
+}
+
+// resolveForPeers returns what each name resolves to in a private message with each peer.
+func (n *Node) resolveForPeers(tx *store.Tx, names, peers []string) ([][]string, error) {
+	resolved := make([][]string, len(names))
+	for i, name := range names {
+		for _, peer := range peers {
+			id, err := n.names(tx, feature.Message{Peer: peer})(name)
+			if err != nil {
+				return nil, err
+			}
+			resolved[i] = append(resolved[i], id)
+		}
+	}
+	return resolved, nil
+}
