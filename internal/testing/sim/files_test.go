@@ -84,6 +84,10 @@ func (h *host) queueFile(peer *host, size int) {
 		h.w.count("file: queued")
 	}
 	h.expect("enqueue", err, append(ofSend, fault.UnsupportedSchema)...) // the peer may have failed to publish the profile
+	if h.disk.dead.Load() {                                              // a killed process removes no copy, and its last commit may survive
+		h.w.t.Cleanup(func() { _ = staged.Close() })
+		return
+	}
 	h.expect("close the copy", staged.Close())
 }
 
