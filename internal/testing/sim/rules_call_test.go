@@ -455,6 +455,9 @@ func (s *sending) open() (content *packet.Content) {
 		}
 		return err
 	})
+	if content == nil {
+		s.issues = unreadablePermit
+	}
 	return content
 }
 

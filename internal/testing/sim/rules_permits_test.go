@@ -9,12 +9,16 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
+// unreadablePermit stands for the permit that a packet may carry if its recipient has lost
+// the prekey, so that the simulation cannot open it.
+var unreadablePermit = []byte("unreadable")
+
 // issuedIsRecorded checks that the permit on record is the newest of those that left in
 // this step (05#delivery-permits, Renewal), or the proof that restored the peer.
 func issuedIsRecorded(h *host, before, after *view) string {
 	for peer, sent := range h.issued {
 		record := after.issued[peer]
-		same := func(raw []byte) bool { return bytes.Equal(raw, record.Raw) }
+		same := func(raw []byte) bool { return bytes.Equal(raw, record.Raw) || bytes.Equal(raw, unreadablePermit) }
 		newer := func(raw []byte) bool { return issuedAt(raw) > record.IssuedAt }
 		newest := slices.ContainsFunc(sent, same) && !slices.ContainsFunc(sent, newer)
 		if !newest && !h.restoredByProof(peer, before, after) {

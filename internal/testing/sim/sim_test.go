@@ -140,6 +140,7 @@ func TestWorldsThatBrokeARule(t *testing.T) {
 		drawPlan(61226255),           // a listener stops while an ended stream has unread bytes
 		drawPlan(47100053),           // a queued receipt presented the permit of a superseded key
 		drawPlan(47100312),           // a failed lookup was reported as the request's expired descriptor
+		drawPlan(62000212),           // a receipt to a deleted prekey renews a permit
 		drawPlan(62000248),           // the host dies in the commit that queues a file
 		drawPlan(59000945),           // a recovery proof replaces the permit that has just left
 	}) {
