@@ -38,7 +38,11 @@ func roomsTool() tool {
 func (c *call) rooms() rooms.Service { return rooms.Of(c.session) }
 
 func describeRoom(r view.RoomSummary) object {
-	return object{"roomId": r.ID, "room": r.Name, "state": r.State, "memberCount": r.Members, "owner": r.Owner}
+	described := object{"roomId": r.ID, "room": r.Name, "state": r.State, "memberCount": r.Members, "owner": r.Owner}
+	if r.Request != "" {
+		described["request"] = r.Request
+	}
+	return described
 }
 
 func roomResult(r view.RoomSummary) result { return newResult(describeRoom(r)) }
@@ -150,6 +154,6 @@ func (c *call) awaitRoom(ctx context.Context, joinID string) (result, error) {
 		if err != nil {
 			return result{}, false, err
 		}
-		return roomResult(view.RoomSummary{State: view.RoomJoining, Owner: p.Peer}), false, c.peers.PairingError(p)
+		return roomResult(c.rooms().SummarizeJoin(ctx, p)), false, c.peers.PairingError(p)
 	})
 }

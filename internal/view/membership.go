@@ -3,6 +3,7 @@ package view
 import (
 	"strconv"
 
+	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
@@ -21,6 +22,10 @@ type RoomSummary struct {
 	Members   int     `json:"members"`
 	Owner     string  `json:"owner"` // ACE ID
 	OwnerName *string `json:"owner_name"`
+	// Request is the state of an unanswered request to the owner: queued while no relay is known
+	// to hold it, and otherwise relayed. A former room has it too, although a link of its owner
+	// may lead into another room.
+	Request string `json:"request,omitempty"`
 }
 
 // Render writes the room's name and state.
@@ -40,15 +45,19 @@ func (l RoomList) Render(p *Page) {
 // Rows adds the rooms to another result, except those that the user has left.
 func (l RoomList) Rows(p *Page) {
 	for _, r := range l {
-		switch name, owner := termtext.Line(OrDash(r.Name)), p.Peer(r.Owner, r.OwnerName); r.State {
+		name, owner := termtext.Line(OrDash(r.Name)), p.Peer(r.Owner, r.OwnerName)
+		switch r.State {
 		case "member":
 			p.Row("room", name+", "+Count(r.Members, "member"))
 		case "removed":
 			p.Row("room", name+", from which you were removed")
-		case RoomJoining:
-			p.Row("joining a room", "waiting for its owner, "+owner)
 		case RoomInvited:
 			p.Row("room invitation", "from "+owner+"; to join, run ace room accept "+name)
+		}
+		if r.Request == core.StateQueued {
+			p.Row("joining a room", "your request to "+owner+" is queued; ace pull tries again")
+		} else if r.Request != "" || r.State == RoomJoining {
+			p.Row("joining a room", "waiting for its owner, "+owner)
 		}
 	}
 }

@@ -99,6 +99,8 @@ func (s *Service) Join(ctx context.Context, r JoinRequest) (core.Pairing, error)
 		return p, err
 	case errors.Is(err, fault.UnknownPeer):
 		s.app.Warn("the person who made the link has been offline for a week; your request follows when they are back")
+	case isInboxFull(err):
+		s.app.Warn("the relay has no room for your request until the person who made the link fetches the earlier ones")
 	default:
 		s.app.Warn("your request has not reached the relay yet, and is repeated: %v", err)
 	}

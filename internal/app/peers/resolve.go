@@ -106,6 +106,9 @@ func (s *Service) resolveName(ctx context.Context, typed string) (string, error)
 	case errors.Is(err, fault.UnknownPeer) && userinput.IsIDPrefix(typed):
 		return "", apperr.Hintf(apperr.Usagef("%q is not the start of a known peer's ID", typed), "give the full ACE ID, or @name@host")
 	case errors.Is(err, fault.UnknownPeer) && !strings.Contains(typed, "@"):
+		if members := s.membersNamed(ctx, userinput.Trim(typed)); len(members) > 0 {
+			return "", apperr.Hintf(err, "did you mean %s? A member of a room is named ROOM/MEMBER", strings.Join(members, " or "))
+		}
 		return "", apperr.Hintf(err, "a peer is an ACE ID, @name@host, a handle at your relay, or a name given with ace contact name")
 	case errors.Is(err, fault.UnknownPeer):
 		return "", fmt.Errorf("cannot find %.80q: %w", userinput.Peer(typed), err)

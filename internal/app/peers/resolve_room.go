@@ -34,9 +34,11 @@ func (s *Service) RoomAddress(ctx context.Context, typed string) (string, error)
 	r, found, err := s.Rooms().Find(ctx, name)
 	if err == nil && !found && s.awaitsRoom(ctx, name) && !s.IsNameOrID(ctx, typed) && !s.HasLink(ctx, typed) {
 		s.fetchAwaited(ctx)
-		if r, found, err = s.Rooms().Find(ctx, name); err == nil && !found && s.awaitsRoom(ctx, name) {
-			return "", apperr.Hintf(fault.New(fault.UnknownPeer, "you have no room or contact named %s yet, and the owner of a room has not answered your join", termtext.Line(name)),
-				"the owner must run ace pull or ace listen; then try again; if you mean a handle, write @name@host")
+		join, waits := s.JoinOfRoom(ctx, name)
+		if r, found, err = s.Rooms().Find(ctx, name); err == nil && !found && waits {
+			progress := s.ProgressOf(ctx, join)
+			return "", apperr.Hintf(fault.New(fault.UnknownPeer, "you have no room or contact named %s yet, and %s", termtext.Line(name), progress.State),
+				"%s; if you mean a handle, write @name@host", progress.Next)
 		}
 	}
 	if err != nil || !found || isMember {
@@ -55,15 +57,30 @@ func (s *Service) RoomAddress(ctx context.Context, typed string) (string, error)
 	return room.Address(r.ID), nil
 }
 
-// awaitsRoom reports whether a join waits for a room that may get a name.
-func (s *Service) awaitsRoom(ctx context.Context, name string) bool {
-	list, _ := s.Endpoint().Pairings(ctx) // the caller's next step reports a broken store
-	return slices.ContainsFunc(list, func(p core.Pairing) bool {
-		open := p.Unfinished() || p.State == core.PairingPaired && s.Now() < p.ExpiresAt
-		if !p.Joining || !p.ForRoom || !open || p.Room != "" && !strings.EqualFold(p.Room, name) {
-			return false
+// membersNamed returns names such as team/bob for the other members who have a typed name in
+// the rooms to which this identity belongs.
+func (s *Service) membersNamed(ctx context.Context, typed string) (names []string) {
+	list, _ := s.Rooms().List(ctx) // they only improve a hint
+	for _, in := range list {
+		if m, ok := in.Named(typed); ok && in.State == room.Joined && !m.Gone && m.ACEID != s.ACEID() {
+			names = append(names, in.Name+"/"+m.Name)
 		}
-		_, arrived, _ := s.Rooms().OfJoin(ctx, p.ID)
-		return !arrived
-	})
+	}
+	return names
+}
+
+// JoinOfRoom returns the newest join that waits for a room that may get a name.
+func (s *Service) JoinOfRoom(ctx context.Context, name string) (core.Pairing, bool) {
+	list, _ := s.WaitingJoins(ctx) // the caller's next step reports a broken store
+	for _, p := range slices.Backward(list) {
+		if p.ForRoom && s.Now() < p.ExpiresAt && (p.Room == "" || strings.EqualFold(p.Room, name)) {
+			return p, true
+		}
+	}
+	return core.Pairing{}, false
+}
+
+func (s *Service) awaitsRoom(ctx context.Context, name string) bool {
+	_, found := s.JoinOfRoom(ctx, name)
+	return found
 }

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/view"
@@ -26,7 +28,7 @@ func (r Service) Welcome(ctx context.Context, in room.Room, wanted string) []str
 }
 
 // Watch returns a function that describes what has happened to the user's rooms since the
-// call of Watch, followed by the invitations that await a decision.
+// call of Watch, followed by the joins that are stuck and the invitations that await a decision.
 func (r Service) Watch(ctx context.Context) func() []string {
 	before, err := r.s.Rooms().List(ctx)
 	return func() (lines []string) {
@@ -45,6 +47,12 @@ func (r Service) Watch(ctx context.Context) func() []string {
 			lines = append(lines, fmt.Sprintf("You have not joined the room of %s: %v. Ask its owner for a new link.",
 				view.ShortID(p.Peer), app.LinkError(p.State, p.ExpiresAt)))
 		}
+		joins, _ := r.peers.WaitingJoins(ctx)
+		for _, p := range joins {
+			if progress := r.peers.ProgressOf(ctx, p); progress.Queued {
+				lines = append(lines, progress.Sentences())
+			}
+		}
 		return append(lines, r.InvitationNotices(ctx)...)
 	}
 }
@@ -58,12 +66,18 @@ func (r Service) changes(ctx context.Context, old, in room.Room) (lines []string
 	case old.State != room.Joined:
 		return r.Welcome(ctx, in, in.Name)
 	}
+	grown := false
 	for _, m := range in.Members {
 		if was := old.Has(m.ACEID); m.Gone && was {
 			lines = append(lines, r.NameOf(ctx, in, m.ACEID)+" is no longer a member.")
 		} else if !m.Gone && !was {
 			lines = append(lines, r.NameOf(ctx, in, m.ACEID)+" has joined.")
+			grown = true
 		}
+	}
+	if link, open, _ := r.OpenLink(ctx, in, 0); grown && open { // the caller's own work reports a failing store
+		lines = append(lines, fmt.Sprintf("The link for %s has %s left. Others may have tried it already, because %s. They try again when they run ace pull. %s",
+			in.Name, view.Count(link.Places, "place"), peers.NetworkAllowance, r.HowToAdmitAll(in)))
 	}
 	switch in.Owner {
 	case old.Owner:
@@ -72,6 +86,32 @@ func (r Service) changes(ctx context.Context, old, in room.Room) (lines []string
 		return append(lines, "You now own "+in.Name+".")
 	}
 	return append(lines, r.NameOf(ctx, in, in.Owner)+" now owns "+in.Name+".")
+}
+
+// HowToAdmitAll returns the sentence for an owner whose link may have more holders than a relay
+// keeps requests for.
+func (r Service) HowToAdmitAll(in room.Room) string {
+	return "To admit everybody as they come, leave " + r.s.Command("room invite "+in.Name) + " or a listener running."
+}
+
+// JoinNotices returns the state and the next step of each join whose room has not arrived.
+func (r Service) JoinNotices(ctx context.Context) (lines []string) {
+	joins, _ := r.peers.WaitingJoins(ctx) // the caller's own work reports a failing store
+	for _, p := range joins {
+		if p.ForRoom && r.s.Now() < p.ExpiresAt {
+			lines = append(lines, fmt.Sprintf("You have used a link of %s. %s",
+				termtext.Line(cmp.Or(r.petname(ctx, p.Peer), view.ShortID(p.Peer))), r.peers.ProgressOf(ctx, p).Sentences()))
+		}
+	}
+	return lines
+}
+
+// IsOnlyMember reports whether a contact shares a room with this identity and has no petname.
+func (r Service) IsOnlyMember(ctx context.Context, c core.Contact) bool {
+	shared, _ := r.s.Rooms().Shared(ctx, c.ACEID) // the caller's own work reports a failing store
+	return slices.ContainsFunc(shared, func(in room.Room) bool {
+		return in.State == room.Joined && in.Has(c.ACEID) && (c.Name == "" || c.Name == r.NameOf(ctx, in, c.ACEID))
+	})
 }
 
 // InvitationNotices returns a sentence for each invitation that awaits the user's decision.

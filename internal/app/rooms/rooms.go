@@ -64,6 +64,11 @@ func (r Service) Find(ctx context.Context, typed string) (room.Room, error) {
 	if i, err := r.FindInvitation(ctx, typed); err == nil && !i.Accepted {
 		return found, apperr.Hintf(missing, "you are invited to it: %s", r.s.Command("room accept "+i.Title))
 	}
+	if join, ok := r.peers.JoinOfRoom(ctx, userinput.Trim(typed)); ok {
+		if progress := r.peers.ProgressOf(ctx, join); progress.Queued {
+			return found, apperr.Hintf(fault.New(fault.UnknownPeer, "you have not entered %.80q yet: %s", typed, progress.State), "%s", progress.Next)
+		}
+	}
 	if join, ok := r.pendingJoin(ctx, userinput.Trim(typed)); ok {
 		return found, apperr.Hintf(fault.New(fault.UnknownPeer, "you have not entered %.80q yet: your request to join a room waits for its owner, %s",
 			typed, termtext.Line(cmp.Or(r.petname(ctx, join.Owner), view.ShortID(join.Owner)))),
@@ -132,10 +137,11 @@ func (r Service) Summarize(ctx context.Context, in room.Room) view.RoomSummary {
 }
 
 // List returns the rooms, then the invitations from contacts, then the unfinished joins.
+// A former room has one entry, even while the user asks to join it again.
 func (r Service) List(ctx context.Context) (view.RoomList, error) {
 	all, err := r.s.Rooms().List(ctx)
 	invitations, err2 := r.s.Rooms().Invitations(ctx)
-	pairings, err3 := r.s.Endpoint().Pairings(ctx)
+	joins, err3 := r.peers.WaitingJoins(ctx)
 	if err := cmp.Or(err, err2, err3); err != nil {
 		return nil, err
 	}
@@ -144,21 +150,36 @@ func (r Service) List(ctx context.Context) (view.RoomList, error) {
 		list = append(list, r.Summarize(ctx, in))
 	}
 	for _, i := range invitations {
-		if !i.Outgoing {
+		if i.Outgoing {
+			continue
+		}
+		if former := slices.IndexFunc(all, func(in room.Room) bool { return in.ID == i.Room && in.State != room.Joined }); former >= 0 && i.Accepted {
+			list[former].State = view.RoomJoining
+		} else {
 			list = append(list, r.SummarizeInvitation(ctx, i))
 		}
 	}
-	for _, p := range pairings {
-		if !p.Joining || !p.ForRoom || !p.Unfinished() && p.State != core.PairingPaired {
+	for _, p := range joins {
+		if !p.ForRoom {
 			continue
 		}
-		if _, entered, err := r.s.Rooms().OfJoin(ctx, p.ID); err != nil {
-			return nil, err
-		} else if !entered {
-			list = append(list, view.RoomSummary{Name: view.OrNull(p.Room), State: view.RoomJoining, Owner: p.Peer, OwnerName: view.OrNull(r.petname(ctx, p.Peer))})
+		joining := r.SummarizeJoin(ctx, p)
+		if former := slices.IndexFunc(all, func(in room.Room) bool { return in.State != room.Joined && peers.MayLeadInto(p, in) }); former >= 0 {
+			list[former].Request = joining.Request
+		} else {
+			list = append(list, joining)
 		}
 	}
 	return list, nil
+}
+
+// SummarizeJoin returns the entry of a join whose room has not arrived.
+func (r Service) SummarizeJoin(ctx context.Context, p core.Pairing) view.RoomSummary {
+	request := core.StateRelayed
+	if r.peers.ProgressOf(ctx, p).Queued {
+		request = core.StateQueued
+	}
+	return view.RoomSummary{Name: view.OrNull(p.Room), State: view.RoomJoining, Owner: p.Peer, OwnerName: view.OrNull(r.petname(ctx, p.Peer)), Request: request}
 }
 
 // SummarizeInvitation returns the entry of a contact's invitation in a list.
@@ -216,7 +237,7 @@ func (r Service) explain(err error, in room.Room) error {
 	case errors.Is(err, room.ErrNotOwner):
 		return apperr.Hintf(err, "ask the owner to do it, or to hand the room over with ace room transfer")
 	case errors.Is(err, room.ErrNotMember):
-		return apperr.Hintf(err, "to join again, ask the owner for a new link")
+		return apperr.Hintf(err, "%s", r.peers.HowToRejoin(context.Background(), in))
 	case errors.Is(err, room.ErrOwnerStays):
 		return apperr.Hintf(err, "first hand it over: %s", r.s.Command("room transfer "+in.Name+" MEMBER"))
 	case errors.Is(err, room.ErrPeerLacksRooms):

@@ -101,7 +101,7 @@ func (s *Sender) queueCopies(ctx context.Context, roomID string, r Request) (cor
 	answered, _ := threadid.ParsePost(r.Answers.ThreadID)
 	draft, err := s.Rooms().NewPost(ctx, roomID, answered.ID, r.RequestID)
 	if err != nil {
-		return core.Outgoing{}, explainDraft(err, where, draft)
+		return core.Outgoing{}, s.explainDraft(ctx, err, where, draft)
 	}
 	draft.WrittenAt = cmp.Or(draft.WrittenAt, s.Now()) // a repeated request keeps its time
 	messages := make([]core.OutMessage, len(draft.Recipients))
@@ -145,7 +145,7 @@ func (s *Sender) queueCopies(ctx context.Context, roomID string, r Request) (cor
 }
 
 // explainDraft adds the next step to an error of [room.Rooms.NewPost].
-func explainDraft(err error, where room.Room, draft room.Draft) error {
+func (s *Sender) explainDraft(ctx context.Context, err error, where room.Room, draft room.Draft) error {
 	switch {
 	case errors.Is(err, room.ErrAlone) && len(draft.Refused) > 0:
 		return apperr.Hintf(fault.New(fault.NotPermitted, "you have blocked or revoked every other member of %s", where.Name), "nothing was queued; see ace room show %s", where.Name)
@@ -154,7 +154,7 @@ func explainDraft(err error, where room.Room, draft room.Draft) error {
 	case errors.Is(err, room.ErrOwnerRefused):
 		return apperr.Hintf(err, "nothing was queued; make the owner your contact again, or leave: ace room leave %s", where.Name)
 	case errors.Is(err, room.ErrNotMember):
-		return apperr.Hintf(err, "nothing was queued; ask the room's owner for a new link")
+		return apperr.Hintf(err, "nothing was queued; %s", s.peers.HowToRejoin(ctx, where))
 	}
 	return err
 }

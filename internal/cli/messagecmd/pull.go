@@ -58,6 +58,9 @@ type pullResult struct {
 
 	// RoomNotices are sentences about changes of membership and undecided invitations.
 	RoomNotices []string `json:"room_notices,omitempty"`
+
+	// shown is Contacts without the members of rooms, whom RoomNotices announce.
+	shown []view.ContactResult
 }
 
 func (r pullResult) Render(p *view.Page) {
@@ -65,7 +68,7 @@ func (r pullResult) Render(p *view.Page) {
 	for _, c := range []struct {
 		n    int
 		what string
-	}{{r.Messages, "message"}, {r.Receipts, "receipt"}, {r.ContactRequests, "contact request"}, {len(r.Contacts), "contact answer"}} {
+	}{{r.Messages, "message"}, {r.Receipts, "receipt"}, {r.ContactRequests, "contact request"}, {len(r.shown), "contact answer"}} {
 		if c.n > 0 {
 			news = append(news, view.Count(c.n, c.what))
 		}
@@ -80,7 +83,7 @@ func (r pullResult) Render(p *view.Page) {
 		news = []string{"nothing new"}
 	}
 	p.Line("%s", strings.Join(news, ", "))
-	for _, c := range r.Contacts {
+	for _, c := range r.shown {
 		p.Line("%s", c.News(p))
 	}
 	if r.ContactRequests > 0 {
@@ -151,13 +154,17 @@ func runPull(ctx context.Context, a *command.Invocation, most int) error {
 		return err
 	}
 	contacts := []view.ContactResult{}
+	var shown []view.ContactResult
 	for _, c := range r.Answered {
 		contacts = append(contacts, view.NewContactResult(c))
+		if c.State != view.StateAdmitted || !rooms.Of(s).IsOnlyMember(ctx, c) {
+			shown = append(shown, view.NewContactResult(c))
+		}
 	}
 	return a.Print(pullResult{
 		Fetched: r.Fetched, Messages: r.Delivered, Duplicates: r.Duplicates, Receipts: r.Receipts,
 		ContactRequests: r.ContactRequests, Contacts: contacts, Dropped: r.Dropped, Rejected: r.Rejected, Quarantined: r.Quarantined, Withheld: r.Withheld,
 		ReceiptsGivenUp: r.ReceiptsGivenUp, Relayed: r.Relayed, Held: r.Held, Retrying: r.Retrying, FilePackets: r.FilePackets,
-		AskedAgain: r.AskedAgain, RoomNotices: roomNotices,
+		AskedAgain: r.AskedAgain, RoomNotices: roomNotices, shown: shown,
 	})
 }

@@ -9,23 +9,30 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/room"
 )
 
 // finishRoomJoin waits for the room of a join unless noWait is set, and prints the next step.
 func finishRoomJoin(ctx context.Context, a *command.Invocation, s *app.Session, p core.Pairing, noWait bool) error {
-	later := "any " + s.Command("pull") + " finishes joining"
 	in, entered, err := rooms.Of(s).Entered(ctx, p.ID)
 	if err != nil {
 		return err
 	}
+	if !entered {
+		sayIfMember(ctx, a, s, p)
+	}
 	if !noWait {
-		if !entered {
-			a.Say("Waiting for the room's owner. You can press Ctrl-C; later, %s.", later)
+		if !entered && !sayIfQueued(ctx, a, s, p) {
+			a.Say("Waiting for the room's owner. You can press Ctrl-C; later, any %s finishes joining.", s.Command("pull"))
 		}
 		waiting, cancel := a.GivenDeadline(ctx)
 		defer cancel()
 		if in, err = rooms.Of(s).AwaitJoin(waiting, p.ID); err != nil && waiting.Err() != nil {
-			return apperr.Hintf(context.Cause(waiting), "your request stays open; later, %s", later)
+			if now, found, _ := s.Endpoint().Pairing(context.WithoutCancel(ctx), p.ID); found {
+				p = now
+			}
+			progress := peers.Of(s).ProgressOf(ctx, p)
+			return apperr.Hintf(context.Cause(waiting), "%s; %s", progress.State, progress.Next)
 		} else if err != nil {
 			return err
 		}
@@ -43,11 +50,30 @@ func finishRoomJoin(ctx context.Context, a *command.Invocation, s *app.Session, 
 	}
 	a.OfferService(ctx, s.Identity())
 	if !entered {
-		a.Say("The room's owner has not answered yet. The relay keeps your request for a day, and each pull repeats it. Next: %s", s.Command("pull"))
+		a.Say("%s", peers.Of(s).ProgressOf(ctx, p).Sentences())
 		return nil
 	}
 	for _, line := range rooms.Of(s).Welcome(ctx, in, p.Room) {
 		a.Say("%s", line)
 	}
 	return nil
+}
+
+// sayIfMember names the rooms of this identity into which a join may lead again.
+func sayIfMember(ctx context.Context, a *command.Invocation, s *app.Session, p core.Pairing) {
+	list, _ := s.Rooms().List(ctx) // the caller's next step reports a broken store
+	for _, in := range list {
+		if in.State == room.Joined && peers.MayLeadInto(p, in) {
+			a.Say("You are already a member of %s, whose owner made this link. You need to wait only if the link is for another room.", in.Name)
+		}
+	}
+}
+
+// sayIfQueued explains a wait that begins before a relay has accepted the request to join.
+func sayIfQueued(ctx context.Context, a *command.Invocation, s *app.Session, p core.Pairing) bool {
+	progress := peers.Of(s).ProgressOf(ctx, p)
+	if progress.Queued {
+		a.Say("%s This command keeps trying. If you press Ctrl-C, each %s tries again.", peers.Sentence(progress.State), s.Command("pull"))
+	}
+	return progress.Queued
 }

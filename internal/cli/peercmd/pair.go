@@ -169,6 +169,10 @@ func finishPairing(ctx context.Context, a *command.Invocation, s *app.Session, p
 	peer := peers.Of(s).PeerArgument(ctx, p.Peer)
 	if p.Unfinished() {
 		a.OfferService(ctx, s.Identity())
+		if progress := peers.Of(s).ProgressOf(ctx, p); p.Joining && progress.Queued {
+			a.Say("%s", progress.Sentences())
+			return nil
+		}
 		a.Say("The pairing is not finished yet. Next: %s", s.Command("pull"))
 		return nil
 	}
@@ -182,7 +186,7 @@ func finishPairing(ctx context.Context, a *command.Invocation, s *app.Session, p
 }
 
 func awaitPairing(ctx context.Context, a *command.Invocation, s *app.Session, p core.Pairing) (core.Pairing, error) {
-	if p.State == core.PairingWaiting {
+	if p.State == core.PairingWaiting && (!p.Joining || !sayIfQueued(ctx, a, s, p)) {
 		a.Say("Waiting for %s. You can press Ctrl-C; later, %s.", cmp.Or(p.Petname, "the other person"), howToFinish(s, p))
 	}
 	waiting, cancel := a.GivenDeadline(ctx)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/app/rooms"
@@ -62,7 +63,7 @@ that runs under your account.`,
 			return err
 		}
 		defer s.Close()
-		in, err := createOnce(ctx, s, name, o.DisplayName, people)
+		in, err := createOnce(ctx, a, s, name, o.DisplayName, people)
 		if err != nil {
 			return err
 		}
@@ -75,7 +76,7 @@ that runs under your account.`,
 }
 
 // createOnce creates a room, or returns the one that an interrupted run has created.
-func createOnce(ctx context.Context, s *app.Session, name, ownName string, people int) (room.Room, error) {
+func createOnce(ctx context.Context, a *command.Invocation, s *app.Session, name, ownName string, people int) (room.Room, error) {
 	in, found, err := s.Rooms().Find(ctx, name)
 	if err != nil {
 		return in, err
@@ -83,8 +84,11 @@ func createOnce(ctx context.Context, s *app.Session, name, ownName string, peopl
 	if !found || rooms.Of(s).CheckOwner(ctx, in) != nil {
 		return rooms.Of(s).Create(ctx, name, ownName)
 	}
-	if _, open, err := rooms.Of(s).OpenLink(ctx, in, people); err != nil || open || len(in.Members) == 1 {
+	if _, open, err := rooms.Of(s).OpenLink(ctx, in, people); err != nil {
 		return in, err
+	} else if open || len(in.Members) == 1 {
+		a.Say("You already own the room %s, with %s.", in.Name, view.Count(len(in.Present()), "member"))
+		return in, nil
 	}
 	return in, apperr.Hintf(apperr.Usagef("you already own a room %s, with %s", in.Name, view.Count(len(in.Present()), "member")),
 		"to invite more people: %s", s.Command("room invite "+in.Name+" --people N"))
@@ -184,6 +188,10 @@ func inviteByLink(ctx context.Context, a *command.Invocation, s *app.Session, in
 	if err != nil {
 		return err
 	}
+	if exists && open.Places < people {
+		a.Say("Your link for %d people has %s left. For %d more people, cancel it as shown below, and then run: %s",
+			people, view.Count(open.Places, "place"), people, s.Command(fmt.Sprintf("room invite %s --people %d", in.Name, people)))
+	}
 	people = cmp.Or(open.Places, people, 1)
 	who := fmt.Sprintf("%d people", people)
 	if people == 1 {
@@ -202,6 +210,9 @@ func inviteByLink(ctx context.Context, a *command.Invocation, s *app.Session, in
 	}
 	if o.NoWait {
 		a.Say("Later, %s.", later)
+		if people > wire.StrangerNetworkAllowance {
+			a.Say("One pull may not admit everybody, because %s. %s", peers.NetworkAllowance, rooms.Of(s).HowToAdmitAll(in))
+		}
 		a.OfferService(ctx, s.Identity())
 		return nil
 	}

@@ -71,7 +71,7 @@ invitation awaits your decision, and joining until the owner has answered.`,
 				a.Say("You have no rooms. To create one: %s", s.Command("room create NAME --invite N"))
 			}
 			err = a.Print(list)
-			for _, line := range rooms.Of(s).InvitationNotices(ctx) {
+			for _, line := range append(rooms.Of(s).JoinNotices(ctx), rooms.Of(s).InvitationNotices(ctx)...) {
 				a.Say("%s", line)
 			}
 			return err
