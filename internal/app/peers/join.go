@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/pairing"
 	"github.com/ace-toolkit/ace/core/relayclient"
@@ -90,6 +91,8 @@ func (s *Service) Join(ctx context.Context, r JoinRequest) (core.Pairing, error)
 		return p, apperr.Hintf(app.AsUsage(err), "choose another name, or add --replace to move the name %s to the maker of this link", r.Petname)
 	case errors.Is(err, fault.InvalidArgument):
 		return p, app.AsUsage(err)
+	case errors.Is(err, delivery.ErrChangesPolicy):
+		return p, err
 	case s.Blocks(ctx, r.Link.Inviter):
 		return p, apperr.Hintf(err, "to undo that: %s", s.Command("contact unblock "+s.PeerArgument(ctx, r.Link.Inviter)))
 	case errors.Is(err, fault.NotPermitted): // the relay does not reveal a block (07#send)
