@@ -62,7 +62,10 @@ func (e *Endpoint) sendFiles(ctx context.Context, mode delivery.FileMode, peers 
 		}
 	}
 	sending.Wait()
-	return cmp.Or(ctx.Err(), cmp.Or(failures...))
+	if err = cmp.Or(failures...); errors.Is(err, ctx.Err()) { // it may name the relay that was awaited
+		return err
+	}
+	return cmp.Or(ctx.Err(), err)
 }
 
 // sendFilesTo runs rounds before and after each upload. They post the parts of small files

@@ -92,6 +92,7 @@ func TestOnlyAnActiveRecipientThatCannotAnswerGetsParts(t *testing.T) {
 	p.relay.ahead.Add(7200)
 	p.alice.pull()
 	wantParts("the recipient is offline", 0)
+	p.alice.reopen(func(*core.Config) {})
 
 	p.bob.reopen(func(c *core.Config) { c.Transport = receiveOnly{} })
 	p.bob.publish(true)

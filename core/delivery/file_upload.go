@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
-	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -67,6 +67,7 @@ type uploader struct {
 
 	mu       sync.Mutex
 	pauses   map[string]uploadPause // by message ID
+	timedOut map[string]time.Time   // by own relay, when a check last timed out
 	renewals []store.File
 }
 
@@ -79,7 +80,7 @@ type uploadPause struct {
 // To returns the uploader for the files to a peer. With [HandOver], it tries each file once.
 func (u uploads) To(peer string, mode FileMode) *uploader {
 	net, _ := u.n.net.(uploadNet)
-	return &uploader{n: u.n, net: net, peer: peer, mode: mode, clock: u.clock, pauses: map[string]uploadPause{}}
+	return &uploader{n: u.n, net: net, peer: peer, mode: mode, clock: u.clock, pauses: map[string]uploadPause{}, timedOut: map[string]time.Time{}}
 }
 
 // Sender returns a sender of parts and messages that hands files back to this uploader.
@@ -105,24 +106,6 @@ func (u *uploader) isPaused(id string) bool {
 	defer u.mu.Unlock()
 	p, failed := u.pauses[id]
 	return failed && (u.mode == HandOver || time.Now().Before(p.until))
-}
-
-// largestUpload returns the size of the largest upload that the peer can be offered. A relay
-// that does not answer counts as having no limit, so that an outage alone chooses no parts.
-func (u *uploader) largestUpload(ctx context.Context) (largest int64) {
-	if u.net == nil || u.n.Linked(ctx, u.peer) || !u.peerDownloads(ctx) {
-		return 0
-	}
-	for _, relay := range u.ownRelays(ctx) {
-		limited, cancel := progress.WithTimeout(ctx, relayCheckTimeout)
-		limit, err := u.net.UploadLimit(limited, relay)
-		if isTransient(err) || limited.Err() != nil {
-			limit = math.MaxInt64
-		}
-		cancel()
-		largest = max(largest, limit)
-	}
-	return largest
 }
 
 // peerDownloads reports whether the peer lists the profile of offers. It looks the peer up
@@ -180,20 +163,22 @@ func (u *uploader) Next(ctx context.Context, from, to int64) (found bool, err er
 	switch {
 	case failure == nil:
 		return true, reportRound(ctx, start, nil)
-	case ctx.Err() != nil:
-		return true, ctx.Err()
-	case isStoreFailure(failure):
+	case ctx.Err() != nil && !errors.Is(failure, errUnresponsive), isStoreFailure(failure):
 		return true, failure
 	case isFailureOfFile(failure):
 		waiting = waiting[:1]
 	}
-	return true, u.n.store.Update(ctx, func(tx *store.Tx) (err error) {
+	err = u.n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) (err error) {
 		for _, f := range waiting {
 			u.pause(f.MessageID, failure)
 			err = cmp.Or(err, changeWay(tx, f, transfer.Failed, true))
 		}
 		return err
 	})
+	if err == nil && ctx.Err() != nil {
+		err = failure
+	}
+	return true, err
 }
 
 // isFailureOfFile reports whether other files may be uploaded although one has failed with err.
@@ -207,7 +192,8 @@ func isStoreFailure(err error) bool {
 }
 
 // send tries the identity's relays, first the one that has most of the file. If they all
-// fail, it returns the last failure.
+// fail, it returns the last failure. It waits for an unresponsive relay only if the content
+// has no other way to leave, because the relay may just be slow.
 func (u *uploader) send(ctx context.Context, f store.File) error {
 	relays := u.ownRelays(ctx)
 	if begun, err := u.uploads(ctx, f); err != nil {
@@ -217,14 +203,53 @@ func (u *uploader) send(ctx context.Context, f store.File) error {
 		relays = append([]string{first}, slices.DeleteFunc(relays, func(relay string) bool { return relay == first })...)
 	}
 	failure := upload.ErrRefused
+	isOver := func() bool { return failure == nil || ctx.Err() != nil || isStoreFailure(failure) }
+	var unresponsive []string
 	for _, relay := range relays {
-		if failure = u.put(ctx, f, relay); failure == nil || errors.Is(failure, errUnwanted) {
-			return nil
-		} else if ctx.Err() != nil || isStoreFailure(failure) {
+		if _, failure = u.uploadLimit(ctx, relay); errors.Is(failure, errUnresponsive) {
+			unresponsive = append(unresponsive, relay)
+		} else if failure = u.putNew(ctx, f, relay); isOver() {
+			return failure
+		}
+	}
+	if len(unresponsive) == 0 || u.partsCanLeave(ctx, f) {
+		return failure
+	}
+	for _, relay := range unresponsive {
+		if failure = u.putNew(ctx, f, relay); isOver() {
 			break
 		}
 	}
 	return failure
+}
+
+// putNew is put for a file that waits for its upload. If ctx ends, the error is an
+// [fileoffer.Interrupted]. That also wraps errUnresponsive if the relay has responded to the
+// check but has confirmed no content until the deadline, so that the next run does not wait
+// for it again.
+func (u *uploader) putNew(ctx context.Context, f store.File, relay string) error {
+	confirmed := func() (done int64) {
+		list, _ := u.uploads(context.WithoutCancel(ctx), f) // put reports a broken store
+		for _, up := range list {
+			done += up.Done
+		}
+		return done
+	}
+	start, before, responded := time.Now(), confirmed(), !u.isUnresponsive(relay)
+	var movedAfter atomic.Int64 // since start
+	err := u.put(progress.Notify(ctx, func() { movedAfter.Store(int64(time.Since(start))) }), f, relay)
+	switch {
+	case err == nil || errors.Is(err, errUnwanted):
+		return nil
+	case ctx.Err() == nil:
+		return err
+	}
+	err = &fileoffer.Interrupted{Relay: relay, Err: ctx.Err()}
+	stalled := time.Since(start)-time.Duration(movedAfter.Load()) >= relayCheckTimeout
+	if responded && stalled && errors.Is(err, context.DeadlineExceeded) && confirmed() == before {
+		return fmt.Errorf("%w: %w", errUnresponsive, err)
+	}
+	return err
 }
 
 // renewNext puts an offered upload again, which starts its lifetime at the relay again and

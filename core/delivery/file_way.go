@@ -75,7 +75,9 @@ func (u *uploader) Choose(ctx context.Context) error {
 	if err == nil && (unstarted || len(files) > 0) {
 		var limit int64
 		if len(files) > 0 {
-			limit = u.largestUpload(ctx)
+			if limit, err = u.largestUpload(ctx); err != nil {
+				return err
+			}
 		}
 		// A later call repeats what a power failure undoes.
 		err = u.n.store.UpdateUnsynced(ctx, func(tx *store.Tx) error {
@@ -169,11 +171,11 @@ func withdrawOffersTo(tx *store.Tx, peer string) error {
 	return cmp.Or(err, withdrawOffers(tx, files))
 }
 
-// NoteInboxRead records that every packet that was at the identity's relays at a time has
-// been processed.
+// NoteInboxRead records that a pull has read what it could of the identity's inboxes. An
+// unreachable relay counts as read, because it carries no answers until it is back.
 func (u uploads) NoteInboxRead(at int64) { u.n.files.inboxReadAt.Store(at) }
 
-// inboxReadAt returns the time up to which this process has read the answers of peers, or 0.
+// inboxReadAt returns when this process last checked for the answers of peers, or 0.
 func (n *Node) inboxReadAt(now int64) int64 {
 	if since := n.files.listeningSince.Load(); since != 0 && now-since >= catchUpSeconds {
 		return now
@@ -198,7 +200,10 @@ func (u *uploader) leaveParts(ctx context.Context, result transfer.Result) (uplo
 	if err != nil || len(files) == 0 {
 		return false, err
 	}
-	limit := u.largestUpload(ctx)
+	limit, err := u.largestUpload(ctx)
+	if err != nil {
+		return false, err
+	}
 	if files = slices.DeleteFunc(files, func(f store.File) bool { return !canUpload(f, limit) }); len(files) == 0 {
 		u.uploadsAfter = now + reviewSeconds
 		return false, nil

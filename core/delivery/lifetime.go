@@ -155,6 +155,9 @@ func (n *Node) reopenFile(tx *store.Tx, e store.OutboxEntry) error {
 	if f.Source != nil {
 		f.Source.Lost = 0
 	}
+	if f.Way == transfer.ByUpload && f.Source != nil { // its offer has not succeeded in a whole lifetime
+		f.Way = transfer.NextWay(f.Way, transfer.Unanswered, true)
+	}
 	return tx.SaveFile(f)
 }
 

@@ -44,10 +44,12 @@ func (s *Session) Pull(ctx context.Context, most int, on func(core.Event)) (r Pu
 		return r, pullEnded(ctx, err)
 	}
 	relayed, failed := s.Endpoint().RetryDue(ctx) // peers' relays may be up while ours is down
+	if failed == nil && ctx.Err() == nil {
+		s.sendFileParts(ctx)
+	}
 	if err = cmp.Or(err, failed); err != nil {
 		return r, pullEnded(ctx, err)
 	}
-	s.sendFileParts(ctx)
 	if r.Stopped != "" {
 		return r, apperr.Hintf(fault.New(r.Stopped, "a packet could not be processed and remains at the relay"), "check the store and the keys with ace doctor")
 	}

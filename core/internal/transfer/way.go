@@ -51,11 +51,12 @@ func NextWay(present Way, result Result, canUpload bool) Way {
 	return ByParts
 }
 
-// Silence classifies an offer that has had no answer since offeredAt. The recipient is active
-// if it has published a descriptor since, and the sender has read its own inbox after that.
-// The margins cover the difference between the clocks.
+// Silence classifies an offer that has had no answer since offeredAt. It is unanswered if both
+// sides have been active since: the recipient has published a descriptor, and the sender has
+// checked its inbox. Their order does not matter, so later activity never undoes the result.
+// The margin covers the difference between the clocks.
 func Silence(offeredAt, publishedAt, inboxReadAt int64) Result {
-	if publishedAt > offeredAt+wire.TimestampWindowSeconds && inboxReadAt > publishedAt+wire.TimestampWindowSeconds {
+	if min(publishedAt, inboxReadAt) > offeredAt+wire.TimestampWindowSeconds {
 		return Unanswered
 	}
 	return Offline

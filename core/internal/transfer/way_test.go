@@ -26,9 +26,11 @@ func TestSilenceNeedsAnActiveRecipientAndAReadInbox(t *testing.T) {
 	}{
 		"published before the offer":  {900, 9000, Offline},
 		"within the clocks' margin":   {1200, 9000, Offline},
-		"the answer may be unread":    {5000, 4000, Offline},
-		"the answer may be in flight": {5000, 5010, Offline},
-		"active":                      {5000, 9000, Unanswered},
+		"the sender does not receive": {5000, 0, Offline},
+		"read only with the offer":    {5000, 1010, Offline},
+		"the sender runs first":       {5000, 4990, Unanswered},
+		"both run at the same time":   {5000, 5000, Unanswered},
+		"the recipient runs first":    {5000, 9000, Unanswered},
 	} {
 		if got := Silence(1000, c.published, c.read); got != c.want {
 			t.Errorf("%s: result %d, want %d", name, got, c.want)

@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/backoff"
+	"github.com/ace-toolkit/ace/internal/fileoffer"
 	"github.com/ace-toolkit/ace/internal/termtext"
 )
 
@@ -28,6 +29,28 @@ func (s *Sender) FirstAttempt(ctx context.Context, out core.Outgoing) core.Outgo
 // file it sends only the first parts, so that later messages do not wait behind the rest.
 func (s *Sender) StartSending(ctx context.Context, out core.Outgoing) core.Outgoing {
 	return s.firstAttempt(ctx, out, (*core.Endpoint).StartFiles)
+}
+
+// FirstAttempts is [Sender.FirstAttempt] for several messages. An unresponsive relay does not
+// block the messages to other peers.
+func (s *Sender) FirstAttempts(ctx context.Context, list []core.Outgoing) (after []core.Outgoing) {
+	var all, messages, files []*groupItem
+	for _, out := range list {
+		item := &groupItem{request: Request{To: out.To}, Enqueued: core.Enqueued{Outgoing: out}}
+		if all = append(all, item); out.Type == file.ID {
+			files = append(files, item)
+		} else {
+			messages = append(messages, item)
+		}
+	}
+	g := s.groupOfOne((*core.Endpoint).SendFiles)
+	g.attempt(ctx, messages)
+	g.attempt(ctx, files) // in one call, they would wait for all messages
+	g.attempts.Wait()
+	for _, item := range all {
+		after = append(after, item.Outgoing)
+	}
+	return after
 }
 
 func (s *Sender) firstAttempt(ctx context.Context, out core.Outgoing, files fileSender) core.Outgoing {
@@ -84,6 +107,9 @@ func (s *Sender) describeFailure(ctx context.Context, peer string, failed error)
 	}
 	if !errors.Is(failed, context.DeadlineExceeded) || !errors.Is(context.Cause(ctx), apperr.ErrDeadline) {
 		return termtext.Line(strings.TrimSuffix(failed.Error()+"; "+apperr.AddressHint(failed), "; "))
+	}
+	if upload, ok := errors.AsType[*fileoffer.Interrupted](failed); ok {
+		return termtext.Line(fmt.Sprintf("the upload to your relay %s did not finish within --timeout %s", upload.Relay, s.app.Options.Timeout))
 	}
 	text := fmt.Sprintf("no relay responded within --timeout %s", s.app.Options.Timeout)
 	known, err := s.Endpoint().KnownPeer(context.WithoutCancel(ctx), peer)

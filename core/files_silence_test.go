@@ -1,0 +1,138 @@
+package core_test
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/internal/filepart"
+	"github.com/ace-toolkit/ace/core/profile/file"
+	"github.com/ace-toolkit/ace/internal/fileoffer"
+	"github.com/ace-toolkit/ace/internal/uploadapi"
+)
+
+// stallingNetwork leaves the requests that match unanswered.
+type stallingNetwork struct {
+	matches atomic.Pointer[func(*http.Request) bool]
+}
+
+func (n *stallingNetwork) RoundTrip(r *http.Request) (*http.Response, error) {
+	if matches := n.matches.Load(); matches == nil || !(*matches)(r) {
+		return loopbackTransport.RoundTrip(r)
+	}
+	if <-r.Context().Done(); r.Body != nil {
+		r.Body.Close()
+	}
+	return nil, r.Context().Err()
+}
+
+// newPairOnTwoRelays returns contacts whose relay field is Alice's relay.
+func newPairOnTwoRelays(t *testing.T, own, other *relay) *filePair {
+	p := &filePair{t: t, relay: own, alice: newAgent(t, own, open()), bob: newAgent(t, other, open())}
+	for _, a := range []*agent{p.alice, p.bob} {
+		a.reopen(func(c *core.Config) { c.Profiles = append(c.Profiles, file.Manifest()) })
+	}
+	befriendAcross(p.alice, p.bob)
+	return p
+}
+
+func TestFileWhenTheOwnRelayIsUnresponsive(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		stalls func(r *http.Request, own bool) bool
+		// Both runs have a timeout of 20 s. The network works in the second if it recovers.
+		recovers, firstRunRelays, uploaded bool
+	}{
+		"only the own relay":     {stalls: func(_ *http.Request, own bool) bool { return own }, firstRunRelays: true},
+		"only the content":       {stalls: func(r *http.Request, _ bool) bool { return strings.HasPrefix(r.URL.Path, uploadapi.Path+"/") }},
+		"the machine is offline": {stalls: func(*http.Request, bool) bool { return true }, recovers: true, uploaded: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				p, network := newPairOnTwoRelays(t, newPipeRelay(t), newPipeRelay(t)), &stallingNetwork{}
+				p.alice.reopen(func(c *core.Config) { c.Transport = network })
+				content := randomContent(filepart.Size)
+				id := p.queue(content)
+				network.matches.Store(new(func(r *http.Request) bool { return c.stalls(r, strings.HasSuffix(p.relay.url, r.URL.Host)) }))
+				run := func() error {
+					ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+					defer cancel()
+					return p.alice.SendFiles(ctx)
+				}
+				err := run()
+				if cut, ok := errors.AsType[*fileoffer.Interrupted](err); c.firstRunRelays {
+					p.must(err)
+					p.wantState(p.alice, id, core.StateRelayed)
+				} else if !ok || cut.Relay != p.relay.url || !errors.Is(err, context.DeadlineExceeded) {
+					t.Fatalf("the error does not name the own relay: %v", err)
+				}
+				if c.recovers {
+					network.matches.Store(nil)
+				}
+				p.must(run())
+				if f := p.file(p.alice, id); f.State != core.StateRelayed || f.Offered != c.uploaded {
+					t.Fatalf("alice sees %+v", f)
+				}
+				network.matches.Store(nil)
+				p.bob.pull()
+				p.wantReceived(id, content)
+			})
+		})
+	}
+}
+
+// Both sides run once a day, within the same second, and Bob can neither download nor answer.
+func TestUnansweredFileArrivesWhicheverSideRunsFirst(t *testing.T) {
+	for name, first := range map[string]int{"sender": 0, "recipient": 1} {
+		t.Run(name, func(t *testing.T) {
+			p := newUploadPair(t)
+			content := randomContent(filepart.Size)
+			id, _ := p.offer(content)
+			p.bob.reopen(func(c *core.Config) { c.Transport = receiveOnly{} })
+			runs := []func(){
+				func() {
+					p.alice.reopen(func(*core.Config) {})
+					p.alice.pull()
+					p.alice.upkeep()
+					p.must(p.alice.SendFiles(t.Context()))
+				},
+				func() {
+					p.bob.publish(true)
+					_, _ = p.bob.Pull(t.Context(), 0, nil) // its receipts fail
+				},
+			}
+			for range 2 {
+				p.relay.ahead.Add(86400)
+				runs[first]()
+				runs[1-first]()
+			}
+			p.wantReceived(id, content)
+		})
+	}
+}
+
+func TestRetryOfAnExpiredOfferUsesParts(t *testing.T) {
+	p := newUploadPair(t)
+	content := randomContent(filepart.Size)
+	id, _ := p.offer(content)
+	p.bob.reopen(func(c *core.Config) { c.Transport = receiveOnly{} })
+	for range 2 { // Alice does not run before the expiry
+		_, _ = p.bob.Pull(t.Context(), 0, nil) // its receipts fail
+		p.relay.ahead.Add(4 * 86400)
+		p.bob.publish(true)
+	}
+	p.alice.upkeep()
+	p.wantState(p.alice, id, core.StateExpired)
+	_, err := p.alice.Revive(t.Context(), id)
+	p.must(err)
+	p.must(p.alice.SendFiles(t.Context()))
+	_, _ = p.bob.Pull(t.Context(), 0, nil)
+	p.wantReceived(id, content)
+}
