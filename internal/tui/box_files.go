@@ -187,6 +187,9 @@ func (m *model) cancelFile(f core.File) {
 	if f.Outgoing {
 		title, warning = "Stop sending this file?", "If the peer's relay already has all of it, it may still arrive."
 	}
+	if f.Outgoing && f.RoomID != "" {
+		title, warning = "Stop sending this file to all members?", "Members who have the file keep it. It may still reach a member whose relay already has all of it."
+	}
 	m.confirm(title, "stop", draw.Paragraph(theme.Content, describeFile(f.Info)).Gap().Text(theme.Plain, warning), operation{
 		success: "Cancelled the transfer.", cli: []string{"file cancel", f.MessageID},
 		run: func(ctx context.Context, s *app.Session) error {

@@ -127,8 +127,12 @@ func RefusedFileHint(code string) string {
 
 // UnfinishedHint returns the next step when a wait for a file has ended early.
 func (s *Service) UnfinishedHint(ctx context.Context, id string) string {
-	if list, _ := s.List(context.WithoutCancel(ctx), id); len(list) > 0 && list[0].TooLargeFor != "" {
+	list, _ := s.List(context.WithoutCancel(ctx), id)
+	switch {
+	case len(list) > 0 && list[0].TooLargeFor != "":
 		return termtext.Line("the file stays queued, because at " + list[0].TooLargeFor + " " + delivery.ErrBodyLimit.Error())
+	case len(list) > 0 && list[0].State == core.StateRelayed && !list[0].Unsent:
+		return "a relay has the file, but the peer has not confirmed it yet; to keep waiting: ace wait receipt " + id
 	}
 	return "the file stays queued; ace listen continues the transfer, and so does: ace wait receipt " + id
 }
@@ -138,7 +142,8 @@ func (s *Service) List(ctx context.Context, prefix string) ([]core.File, error) 
 	return s.Endpoint().Files(ctx, prefix)
 }
 
-// Find returns the file with a typed message ID, or with a unique start of one.
+// Find returns the file with a typed message ID, or with a unique start of one. The ID of
+// any copy of a post stands for the whole post.
 func (s *Service) Find(ctx context.Context, typed string) (core.File, error) {
 	const hint = "ace file list shows the files and their IDs"
 	prefix := userinput.MessageID(typed)
@@ -151,11 +156,16 @@ func (s *Service) Find(ctx context.Context, typed string) (core.File, error) {
 	case len(list) > 1:
 		return core.File{}, apperr.Hintf(apperr.Usagef("%d files have an ID that starts with %.80q", len(list), typed), "give more of the ID, or delete the messages that you do not want; "+hint)
 	}
-	return list[0], nil
+	f, _, err := s.whole(ctx, list[0])
+	return f, err
 }
 
 // Copy writes a file's content to w. The content is verified only if it returns nil.
 func (s *Service) Copy(ctx context.Context, f core.File, w io.Writer) error {
+	f, err := s.storedCopy(ctx, f)
+	if err != nil {
+		return err
+	}
 	content, err := s.Endpoint().OpenFile(ctx, f.Peer, f.MessageID)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

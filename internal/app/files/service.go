@@ -8,12 +8,14 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/room"
 	"github.com/ace-toolkit/ace/internal/secretscan"
 )
 
 // session is the part of [app.Session] that this package may use.
 type session interface {
 	Endpoint() *core.Endpoint
+	Rooms() room.Rooms
 	ReleaseSecrets(ctx context.Context, subject, digest string, found secretscan.Kinds) error
 }
 

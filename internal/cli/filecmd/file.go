@@ -12,7 +12,6 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
-	"github.com/ace-toolkit/ace/internal/view"
 )
 
 // NewFileCmd returns ace file.
@@ -43,15 +42,15 @@ func newListCmd(a *command.Invocation) *cobra.Command {
 			return err
 		}
 		defer s.Close()
-		files, err := files.Of(s).List(ctx, "")
+		all, err := files.Of(s).List(ctx, "")
 		if err != nil {
 			return err
 		}
-		if files, err = foldPosts(ctx, s, files); err != nil {
+		if all, err = files.Of(s).FoldPosts(ctx, all); err != nil {
 			return err
 		}
 		list := fileList{}
-		for _, f := range files {
+		for _, f := range all {
 			list = append(list, newFileResult(f))
 		}
 		return a.PrintList(list, len(list), failEmpty)
@@ -75,7 +74,10 @@ func newCancelCmd(a *command.Invocation) *cobra.Command {
 		Short: "Stop sending or receiving a file",
 		Long: `Stop a transfer and delete its content, here and at your relay. The other side
 stops when it next hears from you. The result says whether the recipient can
-still get the file. To delete a file that has arrived, delete its message.`,
+still get the file. To delete a file that has arrived, delete its message.
+
+A file that you posted to a room is stopped for all members who do not have it
+yet, and the result names each member.`,
 	}
 	return a.Leaf(c, 1, 1, []any{cancelResult{}}, withFile(a, func(ctx context.Context, s *app.Session, f core.File) error {
 		if f.State == core.StateReceived || f.State == core.StateQuarantined || f.State == core.StateDelivered {
@@ -87,7 +89,7 @@ still get the file. To delete a file that has arrived, delete its message.`,
 		if err != nil {
 			return err
 		}
-		return a.Print(cancelResult{newFileResult(cancelled.File), view.OrNull(string(cancelled.Access))})
+		return a.Print(newCancelResult(cancelled))
 	}))
 }
 

@@ -62,7 +62,11 @@ func (r fileResult) progress() string {
 
 func (r fileResult) Render(p *view.Page) {
 	p.Row("file", r.MessageID)
-	p.Row(map[string]string{"in": "from", "out": "to"}[r.Direction], r.In(p.PeerFull(r.Peer, r.PeerName)))
+	peer := r.In(p.PeerFull(r.Peer, r.PeerName))
+	if _, whole := room.ParseAddress(r.Peer); whole {
+		peer = termtext.Line(r.Room)
+	}
+	p.Row(map[string]string{"in": "from", "out": "to"}[r.Direction], peer)
 	p.Row("name", quoted(p, r.Untrusted.Name))
 	p.Row("size", fmt.Sprintf("%s (%s)", view.Size(r.Size), view.Count(r.Size, "byte")))
 	p.Row("state", r.progress())
@@ -75,13 +79,38 @@ func (r fileResult) Render(p *view.Page) {
 // cancelResult is a file after ace file cancel.
 type cancelResult struct {
 	fileResult
-	// RecipientCanGet is no, if_downloaded or yes. It is null for an incoming file.
-	RecipientCanGet *string `json:"recipient_can_get"`
+	// RecipientCanGet is no, if_downloaded or yes. It is null for an incoming file. For a post,
+	// it is the widest value of any member.
+	RecipientCanGet *string         `json:"recipient_can_get"`
+	Members         []cancelledCopy `json:"members,omitempty"` // of a post
+}
+
+// cancelledCopy is one member's copy of a cancelled post.
+type cancelledCopy struct {
+	Peer            string  `json:"peer"`
+	PeerName        *string `json:"peer_name"`
+	State           string  `json:"state"`
+	RecipientCanGet string  `json:"recipient_can_get"`
+}
+
+func newCancelResult(c files.Cancelled) cancelResult {
+	r := cancelResult{fileResult: newFileResult(c.File), RecipientCanGet: view.OrNull(string(c.Access))}
+	for _, member := range c.Copies {
+		r.Members = append(r.Members, cancelledCopy{member.Peer, view.OrNull(member.PeerName), member.State, string(member.Access)})
+	}
+	return r
 }
 
 func (r cancelResult) Render(p *view.Page) {
 	r.fileResult.Render(p)
-	if r.RecipientCanGet != nil {
+	for _, member := range r.Members {
+		if name := p.Peer(member.Peer, member.PeerName); member.State == core.StateDelivered {
+			p.Row("result", name+" already has the file")
+		} else {
+			p.Row("result", files.Access(member.RecipientCanGet).DescribeFor(name))
+		}
+	}
+	if r.RecipientCanGet != nil && len(r.Members) == 0 {
 		p.Row("result", files.Access(*r.RecipientCanGet).Describe())
 	}
 }
