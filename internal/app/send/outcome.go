@@ -4,6 +4,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/room"
@@ -32,5 +33,12 @@ func Outcome(out core.Outgoing) error {
 		}
 		return e
 	}
-	return fault.New(fault.Expired, "the message has no receipt and is now %s", out.State)
+	err := fault.New(fault.Expired, "the message has no receipt and is now %s", out.State)
+	switch {
+	case out.State != core.StateAbandoned:
+		return err
+	case out.Type == file.ID:
+		return apperr.Hintf(err, "the transfer was stopped on this machine; if the peer still needs the file, send it again")
+	}
+	return apperr.Hintf(err, "its retries were stopped on this machine; see how far it got: ace trace %s", out.MessageID)
 }
