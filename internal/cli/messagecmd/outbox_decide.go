@@ -98,30 +98,46 @@ func runOutboxApprove(ctx context.Context, a *command.Invocation, ids []string, 
 	if ids, err = selectHeld(ctx, a, s, ids, o.all, true); err != nil {
 		return err
 	}
-	return a.ForEach(ctx, ids, func(id string) error {
-		out, err := send.New(s).Outgoing(ctx, id)
-		if err != nil {
+	var approved []core.Outgoing
+	var failures []error // for each ID
+	for _, id := range ids {
+		out, err := approve(ctx, a, s, id, o.text)
+		if failures = append(failures, err); err == nil {
+			approved = append(approved, out)
+		} else if ctx.Err() != nil {
+			break
+		}
+	}
+	if !o.noAttempt {
+		approved = send.New(s).FirstAttempts(ctx, approved)
+	}
+	// The timeout of the attempts must not hide any result.
+	return a.ForEach(context.WithoutCancel(ctx), ids[:len(failures)], func(string) (err error) {
+		if err, failures = failures[0], failures[1:]; err != nil {
 			return err
 		}
-		if err := confirmSecret(ctx, a, out); err != nil {
-			return err
-		}
-		if err := confirmTerms(ctx, a, s, out); err != nil {
-			return err
-		}
-		if o.text != "" {
-			out, err = send.New(s).ApproveText(ctx, out, o.text)
-		} else {
-			out, err = send.New(s).Approve(ctx, out)
-		}
-		if err != nil {
-			return err
-		}
-		if !o.noAttempt {
-			out = send.New(s).FirstAttempt(ctx, out)
-		}
+		out := approved[0]
+		approved = approved[1:]
 		return a.Print(view.NewOutgoingResult(out))
 	})
+}
+
+// approve queues one held message, with another text unless that is "".
+func approve(ctx context.Context, a *command.Invocation, s *app.Session, id, text string) (core.Outgoing, error) {
+	out, err := send.New(s).Outgoing(ctx, id)
+	if err != nil {
+		return out, err
+	}
+	if err := confirmSecret(ctx, a, out); err != nil {
+		return out, err
+	}
+	if err := confirmTerms(ctx, a, s, out); err != nil {
+		return out, err
+	}
+	if text != "" {
+		return send.New(s).ApproveText(ctx, out, text)
+	}
+	return send.New(s).Approve(ctx, out)
 }
 
 // confirmSecret names the secret for which a message is held.
