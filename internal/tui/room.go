@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/mailbox"
 	"github.com/ace-toolkit/ace/internal/room"
@@ -164,7 +165,7 @@ func membersDoc(ctx context.Context, s *app.Session, roomID string) (*draw.Doc, 
 		return nil, err
 	}
 	if in.State != room.Joined {
-		return draw.Paragraph(theme.Warn, "! You are no longer a member. To join again, ask the owner for a new link."), nil
+		return draw.Paragraph(theme.Warn, "! You are no longer a member; "+peers.Of(s).HowToRejoin(ctx, in)+"."), nil
 	}
 	described, err := rooms.Of(s).Describe(ctx, in)
 	doc := new(draw.Doc).Rule(plural(len(described.Members), "member"))
