@@ -88,6 +88,13 @@ func (in *incoming) processContent(tx *store.Tx) error {
 		return in.processReceipt(tx)
 	case profile.ContactType:
 		return in.processContact(tx)
+	}
+	if parting, err := in.n.isParting(tx, in.packet.From, in.content.Type, in.now); err != nil {
+		return err
+	} else if parting {
+		return drop(fault.New(fault.NotPermitted, "the contact with the sender has ended"))
+	}
+	switch in.content.Type {
 	case file.ID, fileoffer.ID, filepart.PartType, filepart.SyncType, filepart.CancelType:
 		return in.processTransfer(tx)
 	}

@@ -78,6 +78,15 @@ func (n *Node) featureAwaits(tx *store.Tx, p peer, m feature.Message, now int64)
 	return n.features.Awaits(tx, m, now)
 }
 
+// isParting reports whether a feature bars a message from or to a peer; see
+// [feature.Hooks.Parting].
+func (n *Node) isParting(tx *store.Tx, peer, messageType string, now int64) (bool, error) {
+	if n.features.IsControl(messageType) {
+		return false, nil
+	}
+	return n.features.Parting(tx, peer, now)
+}
+
 // isAwaited is featureAwaits outside a transaction.
 func (n *Node) isAwaited(ctx context.Context, m feature.Message, now int64) (awaits bool) {
 	_ = n.store.View(ctx, func(tx *store.Tx) error { // the caller reports its own error

@@ -78,6 +78,11 @@ type Hooks struct {
 	// arrives. Awaits is not asked about a blocked or revoked peer.
 	Awaits func(tx *Tx, m Message) (bool, error)
 
+	// Parting reports whether the feature keeps a peer admitted only for its control messages
+	// and their receipts. Any other message from that peer is dropped like a stranger's, and
+	// none can be queued for it. Parting is asked for each message, so it must be cheap.
+	Parting func(tx *Tx, peer string) (bool, error)
+
 	// Covers reports whether the feature has a group of peers with a name that a rule of the
 	// policy uses, and whether that rule applies to a message. m has no body, and tx no time.
 	Covers func(tx *Tx, name string, m Message) (known, covers bool, err error)

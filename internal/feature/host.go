@@ -240,6 +240,16 @@ func (h *Host) Awaits(tx *store.Tx, m Message, now int64) (bool, error) {
 	return false, nil
 }
 
+// Parting reports whether any Hooks.Parting does.
+func (h *Host) Parting(tx *store.Tx, peer string, now int64) (parting bool, err error) {
+	for _, f := range h.config.Features {
+		if f.Parting != nil && !parting && err == nil {
+			parting, err = f.Parting(h.wrap(tx, now), peer)
+		}
+	}
+	return parting, err
+}
+
 // Covers returns the answer of the first Hooks.Covers that knows a name.
 func (h *Host) Covers(tx *store.Tx, name string, m Message) (known, covers bool, err error) {
 	for _, f := range h.config.Features {

@@ -308,35 +308,82 @@ func (tx txn) endAdmissions() error {
 	return err
 }
 
-// review ends the admission of a peer unless something still needs it.
-func (tx txn) review(peer string) error {
+// ground is the reason to keep an admission that only rooms gave.
+type ground int
+
+const (
+	noGround      ground = iota
+	notForReview         // the peer shares a room, or has no admission to end
+	hasInvitation        // to or from the peer
+	ownContact           // the user has named the peer or paired with it
+	isJoining            // a roster may be on its way
+)
+
+func (tx txn) groundFor(peer string) (ground, error) {
 	shares, err := tx.sharesRoom(peer)
 	invited, err2 := tx.exists("SELECT 1 FROM room_invitation WHERE peer = ? AND (outgoing OR own_name <> '')", peer)
 	inForce, err3 := tx.admissionInForce(peer)
 	switch err := cmp.Or(err, err2, err3); {
-	case err != nil:
-		return err
-	case shares || !inForce:
-		return tx.finishReview(peer)
-	case invited: // the rooms' rules go on until the invitation has its outcome
-		return tx.run("UPDATE room_contact SET review = 0 WHERE peer = ?", peer)
+	case err != nil || shares || !inForce:
+		return notForReview, err
+	case invited:
+		return hasInvitation, nil
 	}
 	name, err := tx.Store.Petname(peer)
 	pairings, err2 := tx.Contacts().Pairings()
 	if err := cmp.Or(err, err2); err != nil {
-		return err
+		return notForReview, err
 	}
 	pairings = slices.DeleteFunc(pairings, func(p feature.Pairing) bool { return p.Peer != peer })
 	if name != "" || slices.ContainsFunc(pairings, func(p feature.Pairing) bool { return !p.ForRoom && p.State == core.PairingPaired }) {
-		return cmp.Or(tx.finishReview(peer), tx.run("DELETE FROM room_contact WHERE peer = ?", peer))
+		return ownContact, nil
 	}
-	for _, p := range pairings { // a roster may be on its way
+	for _, p := range pairings {
 		if used, err := tx.exists("SELECT 1 FROM room_pairing WHERE pairing = ?", p.ID); err != nil || !used && (p.State == core.PairingPaired || core.Pairing{State: p.State}.Unfinished()) {
-			return err
+			return isJoining, err
 		}
+	}
+	return noGround, nil
+}
+
+// review ends the admission of a peer unless something still needs it.
+func (tx txn) review(peer string) error {
+	switch g, err := tx.groundFor(peer); {
+	case err != nil || g == isJoining:
+		return err
+	case g == notForReview:
+		return tx.finishReview(peer)
+	case g == hasInvitation: // the rooms' rules go on until the invitation has its outcome
+		return tx.run("UPDATE room_contact SET review = 0 WHERE peer = ?", peer)
+	case g == ownContact:
+		return cmp.Or(tx.finishReview(peer), tx.run("DELETE FROM room_contact WHERE peer = ?", peer))
 	}
 	until, err := tx.Contacts().End(peer)
 	return cmp.Or(err, tx.finishReview(peer), tx.run("UPDATE room_contact SET revoked_until = ? WHERE peer = ?", until, peer))
+}
+
+// isParting reports whether the admission of a peer lasts only until this identity's notices
+// and last posts have their outcome. Such a peer is not heard, and gets no new messages.
+func (tx txn) isParting(peer string) (bool, error) {
+	if due, err := tx.exists("SELECT 1 FROM room_contact WHERE peer = ? AND review = 1", peer); err != nil || !due {
+		return false, err
+	}
+	if waits, err := tx.exists(`SELECT 1 FROM room_task WHERE peer = ?1
+		UNION ALL SELECT 1 FROM room_member JOIN room ON id = room WHERE peer = ?1 AND state = 'left'`, peer); err != nil || !waits {
+		return false, err
+	}
+	g, err := tx.groundFor(peer)
+	return err == nil && g == noGround, err
+}
+
+// IsParting reports whether a former member stays admitted only to confirm the end of the
+// membership.
+func (r Rooms) IsParting(ctx context.Context, peer string) (parting bool, err error) {
+	err = r.view(ctx, func(tx txn) error {
+		parting, err = tx.isParting(peer)
+		return err
+	})
+	return parting, err
 }
 
 // admissionInForce reports whether there is an admission to end. A blocked or forgotten peer

@@ -48,12 +48,13 @@ func errOf[T any](_ T, err error) error { return err }
 func TestARoomsRuleQuarantinesWhileTheContactRestsOnTheRoom(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		change func(ann, bob, eve *user)
-		passes bool
+		change  func(ann, bob, eve *user)
+		passes  bool
+		dropped bool // the contact serves only the receiver's notice
 	}{
 		"the sender is removed":   {change: func(ann, _, eve *user) { ann.expel(eve) }},
 		"the receiver is removed": {change: func(ann, bob, _ *user) { ann.expel(bob) }},
-		"the receiver leaves after a post": {change: func(_, bob, _ *user) {
+		"the receiver leaves after a post": {dropped: true, change: func(_, bob, _ *user) {
 			bob.post("goodbye")
 			bob.must(bob.rooms().Leave(bob.t.Context(), bob.room().ID))
 		}},
@@ -90,7 +91,7 @@ func TestARoomsRuleQuarantinesWhileTheContactRestsOnTheRoom(t *testing.T) {
 			bob.pull()
 			held, err := bob.Withheld(t.Context())
 			w.must(err)
-			if passed := slices.Contains(bob.texts(), "private"); passed != c.passes || passed == (len(held) == 1) {
+			if passed := slices.Contains(bob.texts(), "private"); passed != c.passes || (passed || c.dropped) == (len(held) == 1) {
 				t.Errorf("the inbox has %q and the quarantine has %d messages", bob.texts(), len(held))
 			}
 		})

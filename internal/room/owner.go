@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature"
 	"github.com/ace-toolkit/ace/internal/threadid"
 )
@@ -30,10 +31,7 @@ func (r Rooms) change(ctx context.Context, f func(txn) error) error {
 	if err := r.update(ctx, f); err != nil {
 		return err
 	}
-	// The second turn ends the admissions of those whom the first has notified.
-	for range 2 {
-		_ = r.Endpoint.FeatureHost().Turn(ctx)
-	}
+	_ = r.Endpoint.FeatureHost().Turn(ctx)
 	return nil
 }
 
@@ -361,6 +359,7 @@ func (r Rooms) Transfer(ctx context.Context, roomID, peer string) error {
 }
 
 // Leave ends this identity's membership. The posts stay in the mailbox.
+// The queued ones are still delivered, except to those of [Rooms.WouldMissPosts].
 //
 // Codes: not_permitted, with [ErrOwnerStays] for the owner of a room that has other members.
 func (r Rooms) Leave(ctx context.Context, roomID string) error {
@@ -378,10 +377,53 @@ func (r Rooms) Leave(ctx context.Context, roomID string) error {
 		own, _ := room.Member(tx.self)
 		err = cmp.Or(tx.withdrawOffers(room), tx.depart(&room, own, Left))
 		for _, m := range room.Present() {
-			err = cmp.Or(err, tx.renewTask(room.ID, m.ACEID, leaveType))
+			err = cmp.Or(err, tx.takeLeaveOf(room, m.ACEID))
 		}
 		return err
 	})
+}
+
+// takeLeaveOf has a member told that this identity has left. A member that it cannot reach
+// gets no more posts, and learns of the leave from the owner.
+func (tx txn) takeLeaveOf(room Room, peer string) error {
+	queued, reachable, err := tx.lastPosts(room.ID, peer)
+	if err == nil && !reachable {
+		err = tx.stopCopies(room.ID, peer)
+	}
+	for _, id := range queued { // the member refuses a post that the leave overtakes
+		err = cmp.Or(err, tx.Store.MakeDue(id, tx.Now))
+	}
+	if reachable || peer == room.Owner {
+		err = cmp.Or(err, tx.renewTask(room.ID, peer, leaveType))
+	}
+	return err
+}
+
+// lastPosts returns the pending copies for a member, and whether they can reach it after this
+// identity has left the room. Nobody is introduced to a former member.
+func (tx txn) lastPosts(room, peer string) (queued []string, reachable bool, err error) {
+	queued, err = tx.texts(`SELECT message_id FROM room_copy c JOIN outbox o USING (message_id)
+		WHERE room = ? AND c.peer = ? AND +o.state = 'pending'`, room, peer)
+	_, introduced, err2 := tx.Store.Permit(peer, store.PermitHeld)
+	sharesAnother, err3 := tx.exists(`SELECT 1 FROM room_member JOIN room ON id = room
+		WHERE peer = ? AND room <> ? AND NOT gone AND state = 'member'`, peer, room)
+	return queued, introduced || sharesAnother, cmp.Or(err, err2, err3)
+}
+
+// WouldMissPosts returns the members whose queued posts [Rooms.Leave] would end, because this
+// identity has not been introduced to them yet.
+func (r Rooms) WouldMissPosts(ctx context.Context, room Room) (peers []string, err error) {
+	err = r.view(ctx, func(tx txn) error {
+		for _, m := range room.Present() {
+			if queued, reachable, err := tx.lastPosts(room.ID, m.ACEID); err != nil {
+				return err
+			} else if len(queued) > 0 && !reachable {
+				peers = append(peers, m.ACEID)
+			}
+		}
+		return nil
+	})
+	return peers, err
 }
 
 // Rename changes a room's local name. An owner's name is also what later members get.

@@ -112,13 +112,12 @@ func (tx txn) depart(room *Room, m Member, state State) error {
 		return err
 	}
 	if m.ACEID != tx.self {
-		return tx.run("UPDATE room_contact SET review = 1 WHERE peer = ?", m.ACEID)
+		return cmp.Or(
+			tx.cancelTask(room.ID, m.ACEID, rosterType), // one that removes the member is added afterwards
+			tx.run("UPDATE room_contact SET review = 1 WHERE peer = ?", m.ACEID))
 	}
 	room.State = state
 	if err := tx.saveRoom(room); err != nil {
-		return err
-	}
-	if err := tx.limitTasks(room); err != nil {
 		return err
 	}
 	return tx.run("UPDATE room_contact SET review = 1 WHERE peer IN (SELECT peer FROM room_member WHERE room = ?)", room.ID)

@@ -33,7 +33,8 @@ func (s *Service) PendingIntroduction(ctx context.Context, peer string) string {
 func (s *Service) EndedMembership(ctx context.Context, peer string) string {
 	shared, _ := s.Rooms().Shared(ctx, peer) // without it, the caller gives a general cause
 	contact, _, err := s.Permitted(ctx, peer)
-	if err != nil || contact.State != "" || len(shared) == 0 ||
+	parting, _ := s.Rooms().IsParting(ctx, peer)
+	if err != nil || contact.State != "" && !parting || len(shared) == 0 ||
 		slices.ContainsFunc(shared, func(in room.Room) bool { return in.State == room.Joined && in.Has(peer) }) {
 		return ""
 	}

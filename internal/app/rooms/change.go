@@ -4,14 +4,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
-	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/room"
+	"github.com/ace-toolkit/ace/internal/termtext"
 	"github.com/ace-toolkit/ace/internal/userinput"
 	"github.com/ace-toolkit/ace/internal/view"
 )
@@ -69,6 +70,7 @@ func (r Service) Remove(ctx context.Context, in room.Room, peer string) (view.Ro
 	result.CancelledLinks = cancelled
 	if err == nil && action == "removed" {
 		result.StaysContact, _ = r.staysContact(ctx, peer) // the removal has succeeded in any case
+		r.warnOfUntold(ctx, in.ID)
 	}
 	return result, err
 }
@@ -91,7 +93,54 @@ func (r Service) CheckLeave(in room.Room) error {
 func (r Service) Leave(ctx context.Context, in room.Room) (view.RoomSummary, error) {
 	limited, cancel := r.s.App().Deadline(ctx)
 	defer cancel()
-	return r.summaryAfter(ctx, in, r.s.Rooms().Leave(limited, in.ID))
+	missed, err := r.s.Rooms().WouldMissPosts(ctx, in)
+	if err == nil {
+		err = r.s.Rooms().Leave(limited, in.ID)
+	}
+	if err == nil {
+		if len(missed) > 0 {
+			r.s.App().Warn("your queued posts will not be delivered to %s, because you left before you were introduced", r.listNames(ctx, in, missed))
+		}
+		r.warnOfUntold(ctx, in.ID)
+	}
+	return r.summaryAfter(ctx, in, err)
+}
+
+// RetryChanges attempts the changes of a membership that no relay has accepted, and warns of
+// those that stay queued. Retry the queued posts first, so that a leave does not overtake them.
+func (r Service) RetryChanges(ctx context.Context) error {
+	before, err := r.s.Rooms().Untold(ctx)
+	if err = cmp.Or(err, r.s.Rooms().RetryTasks(ctx)); err != nil {
+		return err
+	}
+	for _, id := range slices.Sorted(maps.Keys(before)) {
+		r.warnOfUntold(ctx, id)
+	}
+	return nil
+}
+
+// warnOfUntold names those for whom no relay has accepted the latest change of a room.
+func (r Service) warnOfUntold(ctx context.Context, roomID string) {
+	untold, _ := r.s.Rooms().Untold(ctx) // the change is stored in any case
+	in, _, _ := r.s.Rooms().Find(ctx, roomID)
+	if len(untold[roomID]) == 0 {
+		return
+	}
+	change := "the change of members"
+	if in.State == room.Left {
+		change = "your leave"
+	}
+	r.s.App().Warn("not relayed yet: %s has not reached %s; ace pull or a listener retries it, and %s does so at once",
+		change, r.listNames(ctx, in, untold[roomID]), r.s.Command("outbox retry --all"))
+}
+
+func (r Service) listNames(ctx context.Context, in room.Room, peers []string) string {
+	var names []string
+	for _, peer := range peers {
+		names = append(names, r.NameOf(ctx, in, peer))
+	}
+	slices.Sort(names)
+	return termtext.Line(strings.Join(names, ", "))
 }
 
 // Rename changes a room's local name, and warns of a policy rule that used the old one.
@@ -162,10 +211,9 @@ func (r Service) Decline(ctx context.Context, i room.Invitation) error {
 	return r.s.Rooms().Decline(ctx, i)
 }
 
-// staysContact reports whether a peer is a contact whom the user has named or paired with.
+// staysContact reports whether a former member can still write to this identity.
 func (r Service) staysContact(ctx context.Context, peer string) (bool, error) {
 	contact, _, err := r.peers.Permitted(ctx, peer)
-	pairings, err2 := r.s.Endpoint().Pairings(ctx)
-	paired := slices.ContainsFunc(pairings, func(p core.Pairing) bool { return p.Peer == peer && !p.ForRoom && p.State == core.PairingPaired })
-	return contact.State == view.StateAdmitted && (paired || r.petname(ctx, peer) != ""), cmp.Or(err, err2)
+	parting, err2 := r.s.Rooms().IsParting(ctx, peer)
+	return contact.State == view.StateAdmitted && !parting, cmp.Or(err, err2)
 }

@@ -70,10 +70,10 @@ func (s *Sender) permitError(ctx context.Context, err error, peer string) error 
 	ended, unread := s.peers.EndedByOwner(ctx, peer)
 	byRoom := cmp.Or(s.peers.PendingIntroduction(ctx, peer), s.peers.EndedMembership(ctx, peer))
 	switch {
-	case failed != nil || unread != nil || permitted:
-		return err
 	case byRoom != "":
 		return apperr.Hintf(err, "%s", byRoom)
+	case failed != nil || unread != nil || permitted:
+		return err
 	case contact.State == "" && ended:
 		return apperr.Hintf(err, "you have revoked this contact; to give its name to the right person, run ace pair NAME --replace --confirm; for details: ace why %s", name)
 	case contact.State == "":

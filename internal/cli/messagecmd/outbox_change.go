@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
@@ -33,7 +34,9 @@ unchanged.
 
 An expired message is queued again under the same ID, so a recipient who has it
 already does not see it twice. The copy of an expired file is kept for 30 days.
-An expired message of a deal or task needs a new message.`,
+An expired message of a deal or task needs a new message.
+
+--all also retries the changes of a room's membership that are still queued.`,
 	}
 	c.Flags().BoolVar(&all, "all", false, "retry all queued and relayed messages")
 	return a.Leaf(c, 0, -1, []any{view.OutgoingResult{}, command.TargetError{}}, func(ctx context.Context, args []string) error {
@@ -121,7 +124,8 @@ func runOutboxRetry(ctx context.Context, a *command.Invocation, ids []string, al
 	defer cancel()
 	defer s.UpkeepAroundSend(ctx)()
 	if all {
-		return explainRetryTimeout(ctx, retryAll(ctx, a, s))
+		failed := retryAll(ctx, a, s)
+		return explainRetryTimeout(ctx, cmp.Or(failed, rooms.Of(s).RetryChanges(ctx)))
 	}
 	return explainRetryTimeout(ctx, a.ForEach(ctx, ids, func(id string) error {
 		out, err := send.New(s).Outgoing(ctx, id)

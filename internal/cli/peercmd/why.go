@@ -269,7 +269,13 @@ func runWhy(ctx context.Context, a *command.Invocation, typed string, offline bo
 		}
 		result := newWhyResult(s, y)
 		result.explainByRoom(whyIntroductionPending, peers.Of(s).PendingIntroduction(ctx, peer))
-		result.explainByRoom(whyMembershipEnded, peers.Of(s).EndedMembership(ctx, peer))
+		ended := peers.Of(s).EndedMembership(ctx, peer)
+		if ended != "" && y.State == view.StateAdmitted { // the contact serves only the notice of that end
+			missing := whyReason{Code: string(core.WhyPermitMissing), Stops: true}
+			result.Send, result.Receive = append(result.Send, missing), append(result.Receive, missing)
+			result.CanSend, result.CanReceive = false, false
+		}
+		result.explainByRoom(whyMembershipEnded, ended)
 		return a.Print(result)
 	})
 }

@@ -45,7 +45,8 @@ because the member may hold one.
 
 The member keeps the posts that it has, and gets those of authors who have not
 heard of the removal yet. It stays the contact only of those who have given it a
-name or paired with it.`,
+name or paired with it. If the member is away, ace pull or a listener repeats
+the notice of its removal.`,
 	}
 	return a.Leaf(c, 2, 2, []any{view.RoomChange{}}, func(ctx context.Context, args []string) error {
 		return withMember(ctx, a, args, func(s *app.Session, in room.Room, peer, name string) error {
@@ -117,8 +118,11 @@ func newLeaveCmd(a *command.Invocation) *cobra.Command {
 		Use:               "leave ROOM",
 		ValidArgsFunction: a.Complete(1, roomValues),
 		Short:             "Leave a room",
-		Long: `Leave a room. You keep its posts, and your queued posts are still delivered. A
+		Long: `Leave a room. You keep its posts. Your queued posts are still delivered, except
+to members to whom you have not been introduced yet; the command names those. A
 member stays your contact only if you have given it a name or paired with it.
+
+If the owner is away, ace pull or a listener repeats the notice of your leave.
 
 The owner of a room with other members must first run ace room transfer.`,
 	}
