@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -127,13 +126,7 @@ func runOutboxRetry(ctx context.Context, a *command.Invocation, ids []string, al
 		failed := retryAll(ctx, a, s)
 		return explainRetryTimeout(ctx, cmp.Or(failed, rooms.Of(s).RetryChanges(ctx)))
 	}
-	return explainRetryTimeout(ctx, a.ForEach(ctx, ids, func(id string) error {
-		out, err := send.New(s).Outgoing(ctx, id)
-		if err != nil {
-			return err
-		}
-		return retry(ctx, a, s, out)
-	}))
+	return explainRetryTimeout(ctx, retryIDs(ctx, a, s, ids))
 }
 
 // explainRetryTimeout adds a hint if --timeout cancelled the attempts.
@@ -145,49 +138,6 @@ func explainRetryTimeout(ctx context.Context, err error) error {
 }
 
 func errIDsOrAll() error { return apperr.Usagef("give either message IDs or --all") }
-
-// retryAll retries all unfinished messages, and prints each when its attempt ends.
-func retryAll(ctx context.Context, a *command.Invocation, s *app.Session) error {
-	list, err := send.New(s).Unsettled(ctx)
-	if err != nil {
-		return err
-	}
-	if len(list) == 1 && resultKey(list[0]) == list[0].MessageID {
-		return retry(ctx, a, s, list[0])
-	}
-	attempts, failures := map[string]int{}, map[string]error{} // by resultKey
-	for _, out := range list {
-		attempts[resultKey(out)]++
-	}
-	var printing sync.Mutex
-	batch, left := &command.Batch{Invocation: a, Worst: apperr.ExitOK}, len(attempts)
-	err = s.Endpoint().SideBySide(ctx, list, func(ctx context.Context, out core.Outgoing) error {
-		key := resultKey(out)
-		out, failed := retryWithParts(ctx, s, out)
-		printing.Lock()
-		defer printing.Unlock()
-		if ctx.Err() != nil && failed != nil {
-			return ctx.Err()
-		}
-		failures[key] = cmp.Or(failures[key], failed)
-		if attempts[key]--; attempts[key] > 0 {
-			return nil
-		}
-		out, unread := send.New(s).Whole(context.WithoutCancel(ctx), out)
-		if failed = cmp.Or(failures[key], unread); failed == nil {
-			failed = a.Print(view.NewOutgoingResult(out))
-		}
-		left--
-		return batch.Record(out.MessageID, failed)
-	})
-	if err != nil && errors.Is(context.Cause(ctx), apperr.ErrDeadline) {
-		return apperr.Hintf(apperr.ErrDeadline, "%s did not finish in time; the messages stay queued: ace outbox list", view.Count(left, "attempt"))
-	}
-	if err != nil {
-		return err
-	}
-	return batch.End()
-}
 
 // resultKey is the same for all copies of a post, which have one result.
 func resultKey(out core.Outgoing) string {

@@ -74,3 +74,24 @@ func TestApproveOfSeveralIDsPassesAnUnresponsiveRelay(t *testing.T) {
 		t.Errorf("status %d: %s", status, results)
 	}
 }
+
+func TestRetryOfSeveralIDsPassesAnUnresponsiveRelay(t *testing.T) {
+	status, results := withStalledContact(t, "", "retry")
+	if status != apperr.ExitDeadline || results != "00000000 relayed" {
+		t.Errorf("status %d: %s", status, results)
+	}
+}
+
+func TestRetryOfSeveralIDsKeepsTheirOrder(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewRoom(t)
+	var ids []string
+	for _, to := range []string{"team", "team/bob", "team/eve", "team"} {
+		ids = append(ids, p.Must("--as", "alice", "send", to, "hello", "--no-attempt", "--jq", ".message_id"))
+	}
+	ids = []string{ids[3], ids[2], ids[0], ids[1], ids[3]}
+	got := p.Must(append([]string{"--as", "alice", "outbox", "retry", "--jq", `.message_id + " " + .state`}, ids...)...)
+	if want := strings.Join(ids, " relayed\n") + " relayed"; got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
