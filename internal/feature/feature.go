@@ -1,11 +1,8 @@
 // Package feature is how a feature attaches to an endpoint. A feature is a package above
-// core that owns its tables and its rules. It exports a function
-//
-//	func Attach(e *core.Endpoint) feature.Hooks
-//
-// which internal/app lists in core.Config.Features. The endpoint calls the [Hooks]. The
-// feature's own operations start from e.FeatureHost(), which is a [Host].
-// core/feature_test.go has a complete example.
+// core that owns its tables and its rules. It exports a function or method Hooks, which
+// internal/app/features.go calls for each endpoint through core.Config.Features. The endpoint
+// calls the [Hooks]. The feature's own operations start from core.Endpoint.FeatureHost, which
+// returns a [Host]. core/feature_test.go has a complete example.
 //
 // # Tables
 //
