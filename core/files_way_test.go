@@ -10,6 +10,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/filepart"
 	"github.com/ace-toolkit/ace/core/internal/filestream"
 	"github.com/ace-toolkit/ace/internal/uploadapi"
@@ -78,6 +79,16 @@ func (receiveOnly) RoundTrip(r *http.Request) (*http.Response, error) {
 	return loopbackTransport.RoundTrip(r)
 }
 
+// withoutInbox is a transport on which every fetch fails.
+type withoutInbox struct{ http.RoundTripper }
+
+func (w withoutInbox) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path == "/v1/inbox" {
+		return nil, errors.New("the relay is down")
+	}
+	return w.RoundTripper.RoundTrip(r)
+}
+
 func TestOnlyAnActiveRecipientThatCannotAnswerGetsParts(t *testing.T) {
 	p := newUploadPair(t)
 	content := randomContent(filepart.Size)
@@ -104,6 +115,12 @@ func TestOnlyAnActiveRecipientThatCannotAnswerGetsParts(t *testing.T) {
 	}
 	p.relay.ahead.Add(7200)
 	wantParts("the sender has not read its inbox", 0)
+	p.alice.reopen(func(c *core.Config) { c.Transport = withoutInbox{p} })
+	if _, err := p.alice.Pull(t.Context(), 0, nil); !errors.Is(err, fault.RelayUnavailable) {
+		t.Fatalf("the pull ends with %v", err)
+	}
+	wantParts("the sender's pull has failed", 0)
+	p.alice.reopen(func(c *core.Config) { c.Transport = p })
 	p.alice.pull()
 	wantParts("the recipient is active", 1)
 	_, _ = p.bob.Pull(t.Context(), 0, nil)

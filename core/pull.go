@@ -86,7 +86,7 @@ func (e *Endpoint) Pull(ctx context.Context, max int, on func(Event)) (PullRepor
 	return e.pullWith(on, func(observer inboxloop.Observer) (inboxloop.Report, error) {
 		began := e.config.Clock()
 		report, err := e.pullInboxes(ctx, max, observer)
-		if (err == nil || relayerr.Transient(err)) && ctx.Err() == nil && max == 0 && !report.Held {
+		if err == nil && max == 0 && !report.Held && !report.Retrying && report.Missed == nil {
 			delivery.Uploads(e.node, e.config.Clock).NoteInboxRead(began)
 		}
 		if err != nil && !relayerr.Transient(err) || ctx.Err() != nil { // a sender's relay may be up while ours is down

@@ -171,11 +171,11 @@ func withdrawOffersTo(tx *store.Tx, peer string) error {
 	return cmp.Or(err, withdrawOffers(tx, files))
 }
 
-// NoteInboxRead records that a pull has read what it could of the identity's inboxes. An
-// unreachable relay counts as read, because it carries no answers until it is back.
+// NoteInboxRead records that every packet that was at the identity's relays at a time has
+// been processed.
 func (u uploads) NoteInboxRead(at int64) { u.n.files.inboxReadAt.Store(at) }
 
-// inboxReadAt returns when this process last checked for the answers of peers, or 0.
+// inboxReadAt returns the time up to which this process has read the answers of peers, or 0.
 func (n *Node) inboxReadAt(now int64) int64 {
 	if since := n.files.listeningSince.Load(); since != 0 && now-since >= catchUpSeconds {
 		return now
