@@ -16,6 +16,9 @@ import (
 // explains what has already been changed.
 var ErrUnwritten = errors.New("the invitation cannot be written")
 
+// errOutput marks a failed write of a result.
+var errOutput = errors.New("standard output")
+
 // StreamError makes an error the last line of a stream and returns it.
 func (a *Invocation) StreamError(err error) error {
 	if a.Flags.JSON {
@@ -86,7 +89,9 @@ func (w *WatchedWriter) Write(p []byte) (int, error) {
 	}
 	n, err := w.W.Write(p)
 	if err != nil {
-		w.Err = fault.Wrapf(fault.StorageFailed, err, "standard output")
+		if w.Err = err; !errors.Is(err, errOutput) { // W may be a WatchedWriter too
+			w.Err = fault.Wrap(fault.StorageFailed, fmt.Errorf("%w: %w", errOutput, err))
+		}
 		w.Failed(w.Err)
 	}
 	return n, w.Err

@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/ace-toolkit/ace/internal/apperr"
@@ -45,8 +46,8 @@ type Batch struct {
 
 // Record prints the failure of one target, if any. It returns only output errors.
 func (s *Batch) Record(target string, err error) error {
-	if err == nil {
-		return nil
+	if err == nil || errors.Is(err, errOutput) {
+		return err
 	}
 	if status := apperr.ExitOf(err); apperr.Worse(status, s.Worst) {
 		s.Worst = status
