@@ -31,7 +31,8 @@ nothing waited. A message that is handled or in the trash is not announced. A
 new name starts with what is unhandled, and with the outcomes of the last day.
 
 With --agent, it counts only that agent's mail; see ace agent --help. No other
-agent gets an announced message for the next 15 minutes.
+agent gets an announced message for the next 15 minutes, unless another process
+of this agent claims it and then exits.
 
 The command receives and does upkeep while it waits. It exits when nothing reads
 its output any more. ace mcp config --wake sets up a client for you.`,
