@@ -25,8 +25,8 @@ The mark is local: neither the sender nor the relay learns of it. ace unack
 removes it. The first 8 characters of a message ID are enough.
 
 --all also marks messages that arrived after you last listed the inbox. In a
-script, give the IDs of the messages that it has processed. With ACE_AGENT, --all
-marks only the messages that ace inbox lists for that agent.`,
+script, give the IDs of the messages that it has processed. With ACE_AGENT,
+--all marks only the messages that ace inbox lists for that agent.`,
 		Example: `  for id in $(ace inbox list --unhandled --jq '.[].message_id'); do
     ace read "$id" --json | ./handle && ace ack "$id"
   done`,
