@@ -80,6 +80,10 @@ func (e *Endpoint) RejectWithReason(ctx context.Context, from, reason string) er
 // is too long, those of [Endpoint.Lookup], and the relay codes
 // (07#client-rules).
 func (e *Endpoint) Connect(ctx context.Context, aceID, profileID, note string) (Contact, error) {
+	return e.connect(ctx, aceID, profileID, note, true)
+}
+
+func (e *Endpoint) connect(ctx context.Context, aceID, profileID, note string, byOwner bool) (Contact, error) {
 	now, err := e.now()
 	if err != nil {
 		return Contact{}, err
@@ -94,7 +98,7 @@ func (e *Endpoint) Connect(ctx context.Context, aceID, profileID, note string) (
 	if err != nil {
 		return Contact{}, err
 	}
-	request.Profile, request.Note, request.Repeat = profileID, note, true
+	request.Profile, request.Note, request.Repeat, request.ByOwner = profileID, note, true, byOwner
 	if err := e.ensureContactSource(ctx, aceID, now); err != nil {
 		return Contact{}, err
 	}

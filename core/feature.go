@@ -43,6 +43,12 @@ func (e *Endpoint) sendDueTo(ctx context.Context, peers map[string]bool) error {
 	return err
 }
 
+// connectForFeature implements [feature.Host.Connect].
+func (e *Endpoint) connectForFeature(ctx context.Context, peer string) error {
+	_, err := e.connect(ctx, peer, "", "", false)
+	return err
+}
+
 // findAt implements [feature.Host.Find].
 func (e *Endpoint) findAt(ctx context.Context, relay, peer string) error {
 	now, err := e.now()

@@ -269,7 +269,10 @@ func (e *Endpoint) bindName(ctx context.Context, aceID, name string, move bool) 
 		if err := e.node.CheckPetname(tx, aceID, name); err != nil {
 			return err
 		}
-		return delivery.BindName(tx, aceID, name)
+		if err := delivery.BindName(tx, aceID, name); err != nil || name == "" {
+			return err
+		}
+		return e.features.Chosen(tx, aceID, e.config.Clock())
 	})
 }
 

@@ -92,6 +92,8 @@ type ContactRequest struct {
 	Home string
 	// Repeat has the request repeated if the relay's allowance for strangers refuses it.
 	Repeat bool
+	// ByOwner says that the owner asks for the contact, which then outlasts any shared room.
+	ByOwner bool
 }
 
 // CanSend reports whether a permit from the peer is held for sending a request.
@@ -170,7 +172,11 @@ func (n *Node) recordPending(ctx context.Context, p peer, q ContactRequest, now 
 		case permit == nil && q.Home == "":
 			return fault.New(fault.NotPermitted, "you have no permit from %s, and it does not accept contact requests", p.id)
 		}
-		if err := n.passNote(tx, p.id, q.Note, now); err != nil || row.State == string(admission.Admitted) {
+		err := n.passNote(tx, p.id, q.Note, now)
+		if err == nil && q.ByOwner {
+			err = n.choose(tx, p.id, now)
+		}
+		if err != nil || row.State == string(admission.Admitted) {
 			return err
 		}
 		row = store.Contact{
@@ -301,6 +307,9 @@ func (n *Node) admitRequester(ctx context.Context, from string, c *admission.Con
 			return fault.New(fault.NotPermitted, "%s is blocked", from)
 		}
 		if err := n.admit(tx, from, source, permit, now); err != nil {
+			return err
+		}
+		if err := n.chooseRequester(tx, from, now); err != nil {
 			return err
 		}
 		if err := decideLinks(tx, from, PairingAnswering); err != nil {

@@ -47,6 +47,9 @@ func (n *Node) Invite(ctx context.Context, id string, agent wire.Value, lifetime
 		if i.Contact, i.Unblocked, err = admitInvitee(tx, id, now); err != nil {
 			return err
 		}
+		if err := n.choose(tx, id, now); err != nil {
+			return err
+		}
 		return n.issued(tx, id, permit, now)
 	})
 	return i, n.noteConflict(ctx, id, err, now)
@@ -103,6 +106,9 @@ func (n *Node) Import(ctx context.Context, i *admission.Invitation, now int64) (
 		}
 		if err := i.Permit.Verify(a.pin, inviter, n.id.ACEID(), now); err != nil {
 			return fault.Wrapf(fault.InvalidAuthorization, err, "invitation.permit")
+		}
+		if err := n.choose(tx, inviter, now); err != nil {
+			return err
 		}
 		return n.hold(tx, inviter, a.pin, i.Permit, now)
 	})

@@ -76,7 +76,7 @@ type PairingTerms struct {
 	Room       string `json:"room,omitempty"`
 	Places     int    `json:"places,omitempty"`      // of a room's link that are unused
 	Link       string `json:"link,omitempty"`        // the ID of the link whose place this is
-	WasContact bool   `json:"was_contact,omitempty"` // the peer was admitted before it came for a room
+	WasContact bool   `json:"was_contact,omitempty"` // the peer came for a room, but is a contact without it
 }
 
 // Unfinished reports whether the pairing can still succeed by itself.
@@ -239,7 +239,7 @@ func (n *Node) AddJoin(ctx context.Context, inviter string, t PairingTerms, expi
 			return err
 		}
 		if earlier.State == PairingPaired && row.State == string(admission.Admitted) {
-			err := join.bindName(tx)
+			err := cmp.Or(join.bindName(tx), n.choosePaired(tx, earlier, now))
 			earlier.Petname = cmp.Or(join.Petname, earlier.Petname)
 			join = earlier
 			return err

@@ -174,6 +174,9 @@ func (in *incoming) redeem(tx *store.Tx, row store.Contact, link Pairing, name s
 	if err := link.save(tx); err != nil {
 		return err
 	}
+	if err := in.n.choosePaired(tx, link, in.now); err != nil {
+		return err
+	}
 	if err := tx.SetRequestRepeated(from, 0); err != nil { // a lost reply is due at once
 		return err
 	}
@@ -207,6 +210,9 @@ func (in *incoming) finishJoin(tx *store.Tx, row store.Contact) (handled bool, e
 		return false, err
 	}
 	if err := join.save(tx); err != nil {
+		return false, err
+	}
+	if err := in.n.choosePaired(tx, join, in.now); err != nil {
 		return false, err
 	}
 	in.accept = in.contact.Kind == admission.Request

@@ -39,6 +39,7 @@ type Pairing struct {
 	ExpiresAt int64
 	Peer      string
 	PeerName  string // untrusted
-	// WasContact says that the peer was admitted before this pairing.
+	// WasContact says that the peer was admitted before this pairing, or that the owner has
+	// chosen it since; see [Hooks.Chosen].
 	WasContact bool
 }

@@ -80,6 +80,11 @@ type Hooks struct {
 	// none can be queued for it. Parting is asked for each message, so it must be cheap.
 	Parting func(tx *Tx, peer string) (bool, error)
 
+	// Chosen is called when the owner makes a peer a contact of their own: by an invitation, an
+	// import, a request, an acceptance, a petname, or a pairing that is not for a room. The peer
+	// may be admitted already, or not yet. An error refuses the operation.
+	Chosen func(tx *Tx, peer string) error
+
 	// Covers reports whether the feature has a group of peers with a name that a rule of the
 	// policy uses, and whether that rule applies to a message. m has no body, and tx no time.
 	Covers func(tx *Tx, name string, m Message) (known, covers bool, err error)

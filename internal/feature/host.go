@@ -12,7 +12,7 @@ import (
 )
 
 // Host connects the features of one endpoint to it. Features use [Host.View], [Host.Update],
-// [Host.Find] and [Host.Turn]. The other methods are for the endpoint.
+// [Host.Find], [Host.Connect] and [Host.Turn]. The other methods are for the endpoint.
 type Host struct {
 	config Config
 	outbox Outbox
@@ -32,6 +32,8 @@ type Config struct {
 	Send func(ctx context.Context, peers map[string]bool) error
 	// Find implements [Host.Find].
 	Find func(ctx context.Context, relay, peer string) error
+	// Connect implements [Host.Connect].
+	Connect func(ctx context.Context, peer string) error
 }
 
 // Outbox implements the methods of [Tx] with the same names.
@@ -80,6 +82,10 @@ func (h *Host) wrap(tx *store.Tx, now int64) *Tx {
 func (h *Host) Find(ctx context.Context, relay, peer string) error {
 	return h.config.Find(ctx, relay, peer)
 }
+
+// Connect is core.Endpoint.Connect for a request that the feature makes, not the owner. It
+// does not call Hooks.Chosen.
+func (h *Host) Connect(ctx context.Context, peer string) error { return h.config.Connect(ctx, peer) }
 
 // Turn runs every Hooks.Turn, and then sends what features have queued in this process. A
 // failed attempt is recorded in its outbox entry and is no error. A command that needs the
@@ -248,6 +254,16 @@ func (h *Host) Parting(tx *store.Tx, peer string, now int64) (parting bool, err 
 		}
 	}
 	return parting, err
+}
+
+// Chosen calls every Hooks.Chosen.
+func (h *Host) Chosen(tx *store.Tx, peer string, now int64) (err error) {
+	for _, f := range h.config.Features {
+		if f.Chosen != nil && err == nil {
+			err = f.Chosen(h.wrap(tx, now), peer)
+		}
+	}
+	return err
 }
 
 // Covers returns the answer of the first Hooks.Covers that knows a name.

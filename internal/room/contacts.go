@@ -7,12 +7,10 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
-	"github.com/ace-toolkit/ace/internal/feature"
 )
 
 // Members become contacts of each other without opening a card. Each issues a permit unless
@@ -98,17 +96,13 @@ func (tx txn) isRefused(peer string) (bool, error) {
 	if permit, issued, err := tx.Store.Permit(peer, store.PermitIssued); err != nil || issued && permit.IssuedAt > revocation.IssuedUntil {
 		return false, err // the peer has been admitted again since
 	}
-	byRoom, err := tx.exists("SELECT 1 FROM room_contact WHERE peer = ? AND revoked_until = ?", peer, revocation.IssuedUntil)
+	byRoom, err := tx.exists("SELECT 1 FROM room_revocation WHERE peer = ? AND issued_until = ?", peer, revocation.IssuedUntil)
 	return !byRoom, err
 }
 
 // sharesRoom reports whether this identity and a peer are both members of some room.
 func (tx txn) sharesRoom(peer string) (bool, error) {
 	return tx.exists("SELECT 1 FROM room_member JOIN room ON id = room WHERE peer = ? AND NOT gone AND state = 'member'", peer)
-}
-
-func (tx txn) markAdmitted(peer string) error {
-	return tx.run("INSERT OR REPLACE INTO room_contact VALUES (?, 1, 0)", peer)
 }
 
 // admit admits a member unless the user refuses it, and reports whether it is admitted.
@@ -121,7 +115,7 @@ func (tx txn) admit(peer string) (bool, error) {
 		return false, err
 	}
 	if state == admission.Stranger { // the user has asked a pending peer for contact
-		err = tx.markAdmitted(peer)
+		err = tx.claim(peer)
 	}
 	return true, cmp.Or(err, tx.Contacts().Admit(peer))
 }
@@ -280,130 +274,9 @@ func (r Rooms) connectWith(ctx context.Context, p storedPermit) error {
 		return cmp.Or(err, tx.run("DELETE FROM room_permit WHERE room = ? AND forwarder = ? AND issuer = ? AND permit = ?", p.room, p.forwarder, p.issuer, p.text))
 	})
 	if err == nil && held {
-		_, err = r.Endpoint.Connect(ctx, p.issuer, "", "")
+		err = r.Endpoint.FeatureHost().Connect(ctx, p.issuer)
 	}
 	return err
-}
-
-// recordDeparture remembers which contacts rest on a room until their review. Call it before
-// the member is marked as gone. If the member is this identity, it concerns all the others.
-func (tx txn) recordDeparture(room Room, member string) error {
-	return tx.run(`INSERT OR IGNORE INTO room_departure SELECT peer, room FROM room_member CROSS JOIN room_contact USING (peer)
-		WHERE room = ?1 AND NOT gone AND ?2 IN (peer, ?3) AND ?4`, room.ID, member, tx.self, room.State == Joined)
-}
-
-// endAdmissions ends the admissions that only rooms gave, once no room needs them. A peer
-// that the user has named or paired with stays a contact. The posts that this identity wrote
-// before it left a room get their outcome first, as do the tasks, unless the peer is blocked
-// and so gets neither.
-func (tx txn) endAdmissions() error {
-	peers, err := tx.texts(`SELECT peer FROM room_contact c WHERE review = 1 AND (
-		EXISTS (SELECT 1 FROM contact WHERE peer = c.peer AND +state = 'blocked')
-		OR NOT EXISTS (SELECT 1 FROM room_task WHERE peer = c.peer)
-		AND NOT EXISTS (SELECT 1 FROM outbox o CROSS JOIN room_copy p USING (message_id) JOIN room r ON r.id = p.room
-			WHERE o.state = 'pending' AND +o.peer = c.peer AND r.state = 'left')) /* scans: only pending messages */`)
-	for i := 0; err == nil && i < len(peers); i++ {
-		err = tx.review(peers[i])
-	}
-	return err
-}
-
-// ground is the reason to keep an admission that only rooms gave.
-type ground int
-
-const (
-	noGround      ground = iota
-	notForReview         // the peer shares a room, or has no admission to end
-	hasInvitation        // to or from the peer
-	ownContact           // the user has named the peer or paired with it
-	isJoining            // a roster may be on its way
-)
-
-func (tx txn) groundFor(peer string) (ground, error) {
-	shares, err := tx.sharesRoom(peer)
-	invited, err2 := tx.exists("SELECT 1 FROM room_invitation WHERE peer = ? AND (outgoing OR own_name <> '')", peer)
-	inForce, err3 := tx.admissionInForce(peer)
-	switch err := cmp.Or(err, err2, err3); {
-	case err != nil || shares || !inForce:
-		return notForReview, err
-	case invited:
-		return hasInvitation, nil
-	}
-	name, err := tx.Store.Petname(peer)
-	pairings, err2 := tx.Contacts().Pairings()
-	if err := cmp.Or(err, err2); err != nil {
-		return notForReview, err
-	}
-	pairings = slices.DeleteFunc(pairings, func(p feature.Pairing) bool { return p.Peer != peer })
-	if name != "" || slices.ContainsFunc(pairings, func(p feature.Pairing) bool { return !p.ForRoom && p.State == core.PairingPaired }) {
-		return ownContact, nil
-	}
-	for _, p := range pairings {
-		if used, err := tx.exists("SELECT 1 FROM room_pairing WHERE pairing = ?", p.ID); err != nil || !used && (p.State == core.PairingPaired || core.Pairing{State: p.State}.Unfinished()) {
-			return isJoining, err
-		}
-	}
-	return noGround, nil
-}
-
-// review ends the admission of a peer unless something still needs it.
-func (tx txn) review(peer string) error {
-	switch g, err := tx.groundFor(peer); {
-	case err != nil || g == isJoining:
-		return err
-	case g == notForReview:
-		return tx.finishReview(peer)
-	case g == hasInvitation: // the rooms' rules go on until the invitation has its outcome
-		return tx.run("UPDATE room_contact SET review = 0 WHERE peer = ?", peer)
-	case g == ownContact:
-		return cmp.Or(tx.finishReview(peer), tx.run("DELETE FROM room_contact WHERE peer = ?", peer))
-	}
-	until, err := tx.Contacts().End(peer)
-	return cmp.Or(err, tx.finishReview(peer), tx.run("UPDATE room_contact SET revoked_until = ? WHERE peer = ?", until, peer))
-}
-
-// isParting reports whether the admission of a peer lasts only until this identity's notices
-// and last posts have their outcome. Such a peer is not heard, and gets no new messages.
-func (tx txn) isParting(peer string) (bool, error) {
-	if due, err := tx.exists("SELECT 1 FROM room_contact WHERE peer = ? AND review = 1", peer); err != nil || !due {
-		return false, err
-	}
-	if waits, err := tx.exists(`SELECT 1 FROM room_task WHERE peer = ?1
-		UNION ALL SELECT 1 FROM room_member JOIN room ON id = room WHERE peer = ?1 AND state = 'left'`, peer); err != nil || !waits {
-		return false, err
-	}
-	g, err := tx.groundFor(peer)
-	return err == nil && g == noGround, err
-}
-
-// IsParting reports whether a former member stays admitted only to confirm the end of the
-// membership.
-func (r Rooms) IsParting(ctx context.Context, peer string) (parting bool, err error) {
-	err = r.view(ctx, func(tx txn) error {
-		parting, err = tx.isParting(peer)
-		return err
-	})
-	return parting, err
-}
-
-// admissionInForce reports whether there is an admission to end. A blocked or forgotten peer
-// has one while it holds a permit, which admits it again (05#admission-recovery). A
-// revocation leaves no permit, and a pending request is the user's own.
-func (tx txn) admissionInForce(peer string) (bool, error) {
-	state, err := tx.admission(peer)
-	if err != nil || state == admission.Admitted || state == admission.Pending {
-		return state == admission.Admitted, err
-	}
-	_, issued, err := tx.Store.Permit(peer, store.PermitIssued)
-	return issued, err
-}
-
-// finishReview records that the contact with a peer no longer rests on its former rooms.
-func (tx txn) finishReview(peer string) error {
-	return cmp.Or(
-		tx.run("UPDATE room_contact SET review = 0 WHERE peer = ?", peer),
-		tx.run("DELETE FROM room_departure WHERE peer = ?", peer),
-	)
 }
 
 // forget drops what rooms hold about a peer that the user forgets. The peer stays on the
@@ -411,7 +284,6 @@ func (tx txn) finishReview(peer string) error {
 func (tx txn) forget(peer string) error {
 	return cmp.Or(
 		tx.run("DELETE FROM room_invitation WHERE peer = ?", peer),
-		tx.run("UPDATE room_contact SET review = 1 WHERE peer = ?", peer), // an invitation may have kept it
 		tx.run("UPDATE room_member SET introduce_at = ? WHERE peer = ?", tx.Now, peer),
 	)
 }

@@ -50,7 +50,7 @@ func TestARoomsRuleQuarantinesWhileTheContactRestsOnTheRoom(t *testing.T) {
 	for name, c := range map[string]struct {
 		change  func(ann, bob, eve *user)
 		passes  bool
-		dropped bool // the contact serves only the receiver's notice
+		dropped bool // the contact serves only control messages
 	}{
 		"the sender is removed":   {change: func(ann, _, eve *user) { ann.expel(eve) }},
 		"the receiver is removed": {change: func(ann, bob, _ *user) { ann.expel(bob) }},
@@ -58,7 +58,7 @@ func TestARoomsRuleQuarantinesWhileTheContactRestsOnTheRoom(t *testing.T) {
 			bob.post("goodbye")
 			bob.must(bob.rooms().Leave(bob.t.Context(), bob.room().ID))
 		}},
-		"an invitation keeps the contact": {change: func(ann, bob, eve *user) {
+		"an invitation keeps the contact": {dropped: true, change: func(ann, bob, eve *user) {
 			other, err := bob.rooms().Create(bob.t.Context(), "other", "bob", bob.config.Relay)
 			bob.must(errors.Join(err, bob.rooms().Invite(bob.t.Context(), other.ID, eve.ACEID())))
 			ann.expel(eve)

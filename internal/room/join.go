@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/feature"
 	"github.com/ace-toolkit/ace/internal/threadid"
@@ -67,15 +68,31 @@ func (tx txn) saveInvitation(peer string, outgoing bool, body invite) error {
 }
 
 func (tx txn) dropInvitation(room, peer string, outgoing bool) error {
-	if err := tx.run("UPDATE room_contact SET review = 1 WHERE peer = ?", peer); err != nil {
-		return err
-	}
 	return tx.run("DELETE FROM room_invitation WHERE room = ? AND peer = ? AND outgoing = ?", room, peer, outgoing)
 }
 
+// withdrawInvitation drops an outgoing invitation. The peer is not told, so a contact that rests
+// on rooms lasts until the invitation would have expired, and an acceptance gets its rejection.
+func (tx txn) withdrawInvitation(room, peer string) error {
+	return cmp.Or(
+		tx.run(`UPDATE room_contact SET answer_by = max(answer_by,
+			coalesce((SELECT expires_at FROM room_invitation WHERE room = ?1 AND peer = ?2 AND outgoing), 0)) WHERE peer = ?2`, room, peer),
+		tx.dropInvitation(room, peer, true),
+	)
+}
+
+// onInvite stores an invitation. A parting peer can neither make nor prolong one.
 func (tx txn) onInvite(from string, body invite) error {
 	if !threadid.IsRoomID(body.Room) || !isName(body.Title) {
 		return fault.New(fault.InvalidBody, "the invitation has a malformed ID or title")
+	}
+	if parting, err := tx.isParting(from); err != nil {
+		return err
+	} else if parting {
+		if _, open, err := tx.invitation(body.Room, from, false); err != nil || open {
+			return err
+		}
+		return fault.New(fault.NotPermitted, "the sender and the recipient no longer share a room")
 	}
 	if room, _, err := tx.room(body.Room); err != nil || room.State == Joined {
 		return cmp.Or(err, tx.ensureTask(room.ID, room.Owner, reportType)) // it may have been removed
@@ -93,7 +110,8 @@ func (tx txn) onInvite(from string, body invite) error {
 // Accept accepts an invitation. The room appears when the owner has answered. name is the
 // local name, or "" for the title. ownName is the name that the other members see.
 //
-// Code: invalid_argument, with [ErrNameTaken] if another name is needed.
+// Codes: invalid_argument, with [ErrNameTaken] if another name is needed, and not_permitted if
+// the inviter is no longer a contact.
 func (r Rooms) Accept(ctx context.Context, i Invitation, name, ownName string) error {
 	return r.change(ctx, func(tx txn) error {
 		name, err := tx.chosenName(cmp.Or(name, i.Title), i.Room)
@@ -105,8 +123,22 @@ func (r Rooms) Accept(ctx context.Context, i Invitation, name, ownName string) e
 		if err == nil && changed == 0 {
 			err = fault.New(fault.InvalidArgument, "the invitation has expired; ask for a new one")
 		}
-		return cmp.Or(err, tx.renewTask(i.Room, i.Peer, reportType))
+		return cmp.Or(err, tx.queueAcceptance(i))
 	})
+}
+
+// queueAcceptance queues the answer to an invitation now, so that a refusal reaches the user.
+func (tx txn) queueAcceptance(i Invitation) error {
+	t := task{membership: membership{i.Room, i.Peer}, messageType: reportType, expiresAt: tx.Now + taskSeconds}
+	if err := cmp.Or(tx.renewTask(t.room, t.peer, t.messageType), tx.runTask(Room{}, t)); err != nil {
+		return err
+	}
+	queued, err := tx.exists("SELECT 1 FROM room_task WHERE peer = ? AND room = ? AND type = ?", t.peer, t.room, t.messageType)
+	state, err2 := tx.admission(t.peer)
+	if err := cmp.Or(err, err2); err != nil || queued && state == admission.Admitted {
+		return err
+	}
+	return fault.New(fault.NotPermitted, "the inviter is no longer a contact to whom you can write; ask for a link to the room")
 }
 
 // Decline removes an invitation, and tells its sender.
@@ -197,7 +229,7 @@ func (tx txn) usePairing(p feature.Pairing, room string) (first bool, err error)
 	if err != nil || added == 0 || p.WasContact {
 		return added > 0, err
 	}
-	return true, tx.markAdmitted(p.Peer)
+	return true, tx.claim(p.Peer)
 }
 
 // onFirstRoster handles a roster of a room to which this identity does not belong. Nobody

@@ -78,9 +78,6 @@ func encode(body any) []byte {
 
 // control handles a control message, whose body has matched its schema.
 func (tx txn) control(m feature.Message) error {
-	if err := tx.checkMayInvite(m); err != nil {
-		return err
-	}
 	tx.WantTurn()
 	switch m.Type {
 	case rosterType:
@@ -95,23 +92,6 @@ func (tx txn) control(m feature.Message) error {
 		return handle(m, tx.onPermit)
 	}
 	return handle(m, tx.onLeave)
-}
-
-// checkMayInvite refuses an invitation from a parting peer. The roster of an unknown room is
-// one too. The handlers of the other messages check the sender's membership themselves.
-func (tx txn) checkMayInvite(m feature.Message) error {
-	if m.Type != inviteType && m.Type != rosterType {
-		return nil
-	}
-	if parting, err := tx.isParting(m.Peer); err != nil || !parting {
-		return err
-	}
-	member, _ := m.Body.Get("room")
-	id, _ := member.AsString()
-	if known, err := tx.exists("SELECT 1 FROM room WHERE id = ?", id); err != nil || known && m.Type == rosterType {
-		return err
-	}
-	return fault.New(fault.NotPermitted, "the sender and the recipient no longer share a room")
 }
 
 func handle[Body any](m feature.Message, on func(from string, body Body) error) error {

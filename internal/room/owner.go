@@ -260,7 +260,10 @@ func (r Rooms) Invite(ctx context.Context, roomID, peer string) error {
 		if room.Has(peer) {
 			return tx.renewTask(room.ID, peer, rosterType)
 		}
-		if reachable, err := tx.isConnected(peer); err != nil || !reachable {
+		// A parting peer may have ended the contact already, and would drop the invitation.
+		reachable, err := tx.isConnected(peer)
+		parting, err2 := tx.isParting(peer)
+		if err := cmp.Or(err, err2); err != nil || !reachable || parting {
 			return cmp.Or[error](err, fault.New(fault.NotPermitted, "%s is not a contact to whom you can write", peer))
 		}
 		if err := cmp.Or(tx.checkHasRooms(peer), tx.dropInvitation(room.ID, peer, true), tx.needPlaces(room, 1)); err != nil {
@@ -318,10 +321,10 @@ func (r Rooms) Remove(ctx context.Context, roomID, peer string) (cancelled int, 
 		case !known && !invited:
 			return fault.New(fault.InvalidArgument, "%s is not a member of %s", peer, room.Name)
 		case !known:
-			return tx.dropInvitation(room.ID, peer, true)
+			return tx.withdrawInvitation(room.ID, peer)
 		}
 		if cancelled, err = tx.Contacts().CancelLinks(room.ID); err != nil || m.Gone {
-			return cmp.Or(err, tx.dropInvitation(room.ID, peer, true))
+			return cmp.Or(err, tx.withdrawInvitation(room.ID, peer))
 		}
 		return cmp.Or(tx.depart(&room, m, Removed), tx.publish(&room), tx.renewTask(room.ID, peer, rosterType))
 	})
@@ -334,7 +337,11 @@ func (r Rooms) Remove(ctx context.Context, roomID, peer string) (cancelled int, 
 // withdrawOffers ends the links and invitations of an owner who stops being one.
 func (tx txn) withdrawOffers(room Room) error {
 	_, err := tx.Contacts().CancelLinks(room.ID)
-	return cmp.Or(err, tx.run("DELETE FROM room_invitation WHERE room = ? AND outgoing", room.ID))
+	invited, err2 := tx.texts("SELECT peer FROM room_invitation WHERE room = ? AND outgoing", room.ID)
+	for _, peer := range invited {
+		err = cmp.Or(err, tx.withdrawInvitation(room.ID, peer))
+	}
+	return cmp.Or(err, err2)
 }
 
 // Transfer makes another member the owner. Unused links and invitations stop working.

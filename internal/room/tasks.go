@@ -63,10 +63,7 @@ func (r Rooms) turn(ctx context.Context) error {
 }
 
 func (tx txn) prune() error {
-	return cmp.Or(
-		tx.run("UPDATE room_contact SET review = 1 WHERE peer IN (SELECT peer FROM room_invitation WHERE expires_at <= ?)", tx.Now),
-		tx.run("DELETE FROM room_invitation WHERE expires_at <= ?", tx.Now),
-	)
+	return tx.run("DELETE FROM room_invitation WHERE expires_at <= ?", tx.Now)
 }
 
 // ensureTask adds a task unless one is under way.

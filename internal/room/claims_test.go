@@ -1,0 +1,238 @@
+package room_test
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/room"
+)
+
+// hears reports whether a new private message from a peer reaches the user's inbox.
+func (u *user) hears(peer *user) bool {
+	before := len(u.texts())
+	if err := peer.writeTo(u, "private"); !errors.Is(err, fault.NotPermitted) {
+		u.must(err)
+	}
+	u.pull()
+	return len(u.texts()) > before
+}
+
+// inviteContact makes an invitation for a peer, who imports it.
+func (u *user) inviteContact(peer *user) {
+	u.t.Helper()
+	made, err := u.Invite(u.t.Context(), peer.ACEID(), core.InviteOptions{})
+	u.must(err)
+	u.must(errOf(peer.ImportInvitation(u.t.Context(), made.Text)))
+}
+
+func (u *user) pairWith(peer *user, o core.LinkOptions) {
+	u.t.Helper()
+	made, err := u.CreateLink(u.t.Context(), o)
+	u.must(err)
+	peer.join(made.Link)
+	u.pull()
+}
+
+// inviteToNext creates the room "next", and returns the invitation that a peer has received.
+func (u *user) inviteToNext(peer *user) room.Invitation {
+	u.t.Helper()
+	next, err := u.rooms().Create(u.t.Context(), "next", u.name, u.config.Relay)
+	u.must(errors.Join(err, u.rooms().Invite(u.t.Context(), next.ID, peer.ACEID())))
+	peer.pull()
+	list := peer.invitations()
+	if len(list) != 1 {
+		u.t.Fatalf("%s has the invitations %+v", peer.name, list)
+	}
+	return list[0]
+}
+
+func (u *user) invitations() []room.Invitation {
+	list, err := u.rooms().Invitations(u.t.Context())
+	u.must(err)
+	return list
+}
+
+func TestAContactThatTheUserHasChosenOutlastsTheRoom(t *testing.T) {
+	t.Parallel()
+	connect := func(u, peer *user) { u.must(errOf(u.Connect(u.t.Context(), peer.ACEID(), "", ""))) }
+	for name, c := range map[string]struct {
+		before, parting, ended func(ann, bob *user) // relative to bob's removal
+		ends                   bool
+	}{
+		"nothing":                  {ends: true},
+		"invitation and import":    {before: (*user).inviteContact},
+		"invitation while parting": {parting: (*user).inviteContact},
+		"requests":                 {before: func(ann, bob *user) { connect(ann, bob); connect(bob, ann) }},
+		"requests while parting":   {parting: func(ann, bob *user) { connect(ann, bob); connect(bob, ann) }},
+		"pairing while parting":    {parting: func(ann, bob *user) { ann.pairWith(bob, core.LinkOptions{}) }},
+		"pairing that is pruned": {before: func(ann, bob *user) {
+			ann.pairWith(bob, core.LinkOptions{})
+			ann.pass(40, ann, bob)
+		}},
+		"confirmed pairing": {before: func(ann, bob *user) {
+			ann.pairWith(bob, core.LinkOptions{Confirm: true})
+			ann.must(errOf(ann.Accept(ann.t.Context(), bob.ACEID())))
+		}},
+		"petnames": {before: func(ann, bob *user) {
+			ann.must(errors.Join(ann.SetName(ann.t.Context(), bob.ACEID(), "bob"), bob.SetName(ann.t.Context(), ann.ACEID(), "ann")))
+		}},
+		"a later contact, and a declined invitation": {ended: func(ann, bob *user) {
+			ann.now.Add(60)
+			ann.inviteContact(bob)
+			connect(bob, ann)
+			settle(ann, bob)
+			ann.must(bob.rooms().Decline(ann.t.Context(), ann.inviteToNext(bob)))
+		}},
+		"confirmed link of the room": {ends: true, before: func(ann, bob *user) {
+			made, err := ann.rooms().CreateLink(ann.t.Context(), ann.room().ID, 1, core.LinkOptions{Confirm: true})
+			ann.must(err)
+			bob.join(made.Link)
+			ann.pull()
+			ann.must(errOf(ann.Accept(ann.t.Context(), bob.ACEID())))
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			team := newWorld(t, 1).team("ann", "bob")
+			ann, bob := team[0], team[1]
+			for i, step := range []func(ann, bob *user){c.before, c.parting, c.ended} {
+				if i == 1 {
+					ann.expel(bob)
+				}
+				if step != nil {
+					step(ann, bob)
+				}
+				settle(team...)
+			}
+			got := []bool{ann.admits(bob), bob.admits(ann), ann.hears(bob), bob.hears(ann)}
+			if slices.Contains(got, c.ends) {
+				t.Errorf("ann and bob admit each other: %v; they hear each other: %v", got[:2], got[2:])
+			}
+		})
+	}
+}
+
+func TestAPairingBeforeTheFirstRosterOutlastsTheRoom(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	ann, bob := w.add("ann"), w.add("bob")
+	ann.create()
+	made, err := ann.CreateLink(t.Context(), core.LinkOptions{})
+	w.must(err)
+	bob.join(ann.link(1))
+	bob.join(made.Link)
+	w.meet(ann, bob)
+	ann.expel(bob)
+	settle(ann, bob)
+	if !ann.hears(bob) || !bob.hears(ann) {
+		t.Error("the contact has ended")
+	}
+}
+
+func TestAnUndecidedLinkDoesNotLetAFormerMemberWrite(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	team := w.team("ann", "bob")
+	ann, bob := team[0], team[1]
+	w.must(bob.SetName(t.Context(), ann.ACEID(), "ann")) // bob's side lets him write
+	ann.expel(bob)
+	made, err := ann.rooms().CreateLink(t.Context(), ann.room().ID, 1, core.LinkOptions{Confirm: true})
+	w.must(err)
+	bob.join(made.Link)
+	settle(team...)
+	if ann.hears(bob) {
+		t.Error("bob is heard before the decision")
+	}
+	w.must(errOf(ann.Accept(t.Context(), bob.ACEID())))
+	settle(team...)
+	bob.post("back")
+	ann.pull()
+	ann.wantPosts("back")
+}
+
+func TestAnOpenInvitationKeepsTheContactForItsAnswer(t *testing.T) {
+	t.Parallel()
+	accept := func(_, bob *user, i room.Invitation) { bob.must(bob.rooms().Accept(bob.t.Context(), i, "", "bob")) }
+	for name, c := range map[string]struct {
+		outcome            func(ann, bob *user, i room.Invitation)
+		leaves, joins, ann bool // ann: she still admits bob
+	}{
+		"accepted after a leave":   {outcome: accept, leaves: true, joins: true, ann: true},
+		"accepted after a removal": {outcome: accept, joins: true, ann: true},
+		"declined":                 {outcome: func(_, bob *user, i room.Invitation) { bob.must(bob.rooms().Decline(bob.t.Context(), i)) }},
+		"expired":                  {outcome: func(ann, bob *user, _ room.Invitation) { ann.pass(32, ann, bob) }},
+		"withdrawn, and then accepted": {ann: true, outcome: func(ann, bob *user, i room.Invitation) {
+			ann.must(errOf(ann.rooms().Remove(ann.t.Context(), i.Room, bob.ACEID())))
+			accept(ann, bob, i)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t, 1)
+			team := w.team("ann", "bob")
+			ann, bob := team[0], team[1]
+			i := ann.inviteToNext(bob)
+			if c.leaves {
+				w.must(bob.rooms().Leave(t.Context(), bob.room().ID))
+			} else {
+				ann.expel(bob)
+			}
+			settle(team...)
+			if ann.hears(bob) || bob.hears(ann) {
+				t.Error("the invitation lets private messages through")
+			}
+			c.outcome(ann, bob, i)
+			settle(team...)
+			next, _, err := bob.rooms().Find(t.Context(), i.Room)
+			w.must(err)
+			if open := append(ann.invitations(), bob.invitations()...); len(open) > 0 || (next.State == room.Joined) != c.joins {
+				t.Errorf("bob's room is %q, and the invitations are %+v", next.State, open)
+			}
+			if ann.admits(bob) != c.ann || bob.admits(ann) != c.joins || ann.hears(bob) != c.joins {
+				t.Errorf("ann admits bob: %t; bob admits ann: %t; she has %q", ann.admits(bob), bob.admits(ann), ann.texts())
+			}
+		})
+	}
+}
+
+func TestARemovedMemberIsInvitedAgainOnlyAsAContact(t *testing.T) {
+	t.Parallel()
+	w, ctx := newWorld(t, 1), t.Context()
+	team := w.team("ann", "bob")
+	ann, bob := team[0], team[1]
+	ann.expel(bob)
+	if err := ann.rooms().Invite(ctx, ann.room().ID, bob.ACEID()); !errors.Is(err, fault.NotPermitted) {
+		t.Fatalf("inviting a parting peer: %v", err)
+	}
+	w.must(ann.SetName(ctx, bob.ACEID(), "bob"))
+	w.must(ann.rooms().Invite(ctx, ann.room().ID, bob.ACEID()))
+	settle(bob, ann)
+	w.must(bob.rooms().Accept(ctx, room.Invitation{Room: ann.room().ID, Peer: ann.ACEID(), Title: "team"}, "", "bob"))
+	settle(team...)
+	bob.post("back")
+	ann.pull()
+	ann.wantPosts("back")
+}
+
+func TestAnInvitationFromAFormerContactCannotBeAccepted(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(bob *user, ann string) error{
+		"blocked": func(bob *user, ann string) error { return errOf(bob.Block(bob.t.Context(), ann)) },
+		"revoked": func(bob *user, ann string) error { return errOf(bob.Revoke(bob.t.Context(), ann)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			team := newWorld(t, 1).team("ann", "bob")
+			ann, bob := team[0], team[1]
+			i := ann.inviteToNext(bob)
+			bob.must(end(bob, ann.ACEID()))
+			err := bob.rooms().Accept(t.Context(), i, "", "bob")
+			if err == nil || slices.ContainsFunc(bob.invitations(), func(i room.Invitation) bool { return i.Accepted }) {
+				t.Errorf("Accept returned %v, and the invitations are %+v", err, bob.invitations())
+			}
+		})
+	}
+}
