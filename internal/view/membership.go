@@ -124,7 +124,7 @@ type RoomChange struct {
 	PeerName string `json:"peer_name"`
 	// CancelledLinks counts the unused links that a removal has cancelled.
 	CancelledLinks int `json:"cancelled_links"`
-	// StaysContact says that a removed member stays a contact because of a petname or a pairing.
+	// StaysContact says that a removed member stays a contact because the user has made it one.
 	StaysContact bool `json:"stays_contact"`
 }
 

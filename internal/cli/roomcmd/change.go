@@ -120,7 +120,8 @@ func newLeaveCmd(a *command.Invocation) *cobra.Command {
 		Short:             "Leave a room",
 		Long: `Leave a room. You keep its posts. Your queued posts are still delivered, except
 to members to whom you have not been introduced yet; the command names those. A
-member stays your contact only if you have given it a name or paired with it.
+member stays your contact only if you have made it one yourself, for example by
+giving it a name or pairing with it.
 
 If the owner is away, ace pull or a listener repeats the notice of your leave.
 

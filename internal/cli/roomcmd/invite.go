@@ -286,7 +286,7 @@ func newDeclineCmd(a *command.Invocation) *cobra.Command {
 		Use:               "decline ROOM",
 		ValidArgsFunction: a.Complete(1, invitationValues),
 		Short:             "Decline an invitation to a room",
-		Long:              "Decline an invitation that ace room list shows. Its sender stays your contact.",
+		Long:              "Decline an invitation that ace room list shows. Its sender is not blocked.",
 	}
 	return a.Leaf(c, 1, 1, []any{view.RoomSummary{}}, func(ctx context.Context, args []string) error {
 		return withSession(ctx, a, func(s *app.Session) error {
