@@ -106,7 +106,9 @@ func TestJSONContract(t *testing.T) {
 	do("--as", "alice", "wait", "receipt", message)
 	do("--as", "alice", "wait", "answer", message)
 	question := []string{"--as", "alice", "ask", "bob", "ready?", "--request-id", "question"}
+	s.Timeout = clitest.TimeoutOnceReceiving(s.Dir, "alice")
 	s.Says(22, "no answer within", append(question, "--timeout", "1s")...)
+	s.Timeout = nil
 	s.Must("--as", "bob", "pull")
 	s.Must("--as", "bob", "reply", strings.TrimSpace(s.Must("--as", "bob", "search", "ready", "--jq", ".[0].message_id")), "yes")
 	do(question...)

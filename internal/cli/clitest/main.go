@@ -11,6 +11,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/failpoint"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
@@ -38,12 +39,17 @@ func scriptedAce(main func([]string, command.IO) int) {
 	testsize.CollectLess()
 	o := command.System()
 	if name := os.Getenv("RECEIVER"); name != "" {
-		o.WithTimeout = TimeoutBehind(func() bool {
-			holder, _ := os.ReadFile(filepath.Join(os.Getenv("HOME"), ".local/share/ace/identities", name, "store.db-receive.lock"))
-			return len(holder) > 0
-		})
+		o.WithTimeout = TimeoutOnceReceiving(os.Getenv("HOME"), name)
 	}
 	os.Exit(main(os.Args[1:], o))
+}
+
+// TimeoutOnceReceiving delays the expiry of --timeout until an identity in a home folder receives.
+func TimeoutOnceReceiving(home, name string) app.TimeoutFunc {
+	return TimeoutBehind(func() bool {
+		holder, _ := os.ReadFile(filepath.Join(home, ".local/share/ace/identities", name, "store.db-receive.lock"))
+		return len(holder) > 0
+	})
 }
 
 // leakChecked fails a run that leaves goroutines behind.

@@ -19,7 +19,7 @@ func TestAskSaysHowToGoOn(t *testing.T) {
 	interrupted.EventuallyLogs("it names the secret", func() bool { return strings.Contains(interrupted.Log.String(), "there is a GitHub token") })
 	interrupted.Signal(os.Interrupt)
 	interrupted.Ends(apperr.ExitInterrupted)
-	late := p.Launch(env, append(question, "3s")...)
+	late := p.Launch(append(env, "RECEIVER=alice"), append(question, "3s")...)
 	late.Ends(apperr.ExitDeadline)
 	id := p.Must("--as", "alice", "outbox", "list", "--jq", ".[0].message_id")
 	for want, log := range map[string]string{"interrupted": interrupted.Log.String(), "no answer within 3s": late.Log.String()} {

@@ -55,7 +55,9 @@ func TestAskWaitsAgain(t *testing.T) {
 	t.Parallel()
 	p := clitest.NewPair(t)
 	question := []string{"--as", "alice", "ask", p.Bob, "ready?", "--request-id", "k"}
-	late := p.Try(append(question, "--timeout", "3s")...)
+	p.Timeout = clitest.TimeoutOnceReceiving(p.Dir, "alice")
+	late := p.Try(append(question, "--timeout", "1s")...)
+	p.Timeout = nil
 	id := regexp.MustCompile(`wait answer (\S+)`).FindStringSubmatch(late.Err)
 	if late.Status != 22 || late.Out != "" || id == nil {
 		t.Fatalf("%+v", late)
