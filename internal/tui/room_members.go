@@ -242,7 +242,7 @@ func (i invitation) actions(m *model) []action {
 		m.openWithOwnName(f.Add("Room's name", i.Title, "only you see it"))
 	}
 	decline := func() {
-		m.confirm("Decline the invitation?", "decline", draw.Paragraph(theme.Plain, i.peer.Name()+" stays your contact."), operation{
+		m.confirm("Decline the invitation?", "decline", draw.Paragraph(theme.Plain, "You will not join the room of "+i.peer.Name()+"."), operation{
 			success: "Declined the invitation.", cli: []string{"room decline", i.Room},
 			run: func(ctx context.Context, s *app.Session) error { return rooms.Of(s).Decline(ctx, i.Invitation) },
 		})
