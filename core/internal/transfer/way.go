@@ -53,7 +53,7 @@ func NextWay(present Way, result Result, canUpload bool) Way {
 
 // Silence classifies an offer that has had no answer since offeredAt. It is unanswered if both
 // sides have been active since: the recipient has published a descriptor, and the sender has
-// checked its inbox. Their order does not matter, so later activity never undoes the result.
+// read its inbox. Their order does not matter, so later activity never undoes the result.
 // The margin covers the difference between the clocks.
 func Silence(offeredAt, publishedAt, inboxReadAt int64) Result {
 	if min(publishedAt, inboxReadAt) > offeredAt+wire.TimestampWindowSeconds {
