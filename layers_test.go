@@ -23,7 +23,7 @@ const module = "github.com/ace-toolkit/ace"
 // the test. The programs of bench/ measure the product and are no part of it.
 var layers = [][]string{
 	{"internal/sysinfo", "internal/lockname", "internal/tcpinfo"},
-	{"core/fault", "internal/progress", "internal/testing/slownet", "internal/pasted", "internal/redact", "internal/secretscan", "internal/qrtext", "internal/backoff", "internal/combine", "internal/bufpool", "internal/lru", "core/audit", "internal/testing/faultdisk", "internal/fsinfo", "internal/testing/proxytest", "internal/testing/sentences", "internal/span", "internal/spelling", "internal/testing/testnet", "internal/testing/testsize", "internal/termtext", "internal/suspend"},
+	{"core/fault", "internal/progress", "internal/testing/bubble", "internal/testing/slownet", "internal/pasted", "internal/redact", "internal/secretscan", "internal/qrtext", "internal/backoff", "internal/combine", "internal/bufpool", "internal/lru", "core/audit", "internal/testing/faultdisk", "internal/fsinfo", "internal/testing/proxytest", "internal/testing/sentences", "internal/span", "internal/spelling", "internal/testing/testnet", "internal/testing/testsize", "internal/termtext", "internal/suspend"},
 	{"core/wire", "core/suite", "core/ownerfile", "core/dial", "core/sqlconn", "internal/failpoint", "internal/filewatch", "internal/tui/keymap", "internal/tui/theme"},
 	{"core/internal/filepart", "core/internal/filestream", "core/internal/relayerr", "internal/uploadapi", "internal/threadid"},
 	{"core/internal/transfer"},
@@ -193,6 +193,20 @@ func TestShippedProgramInjectsNoFaults(t *testing.T) {
 		}
 		if slices.Contains(importsOf(t, name), module+"/"+injector) && !bytes.HasPrefix(text, []byte("//go:build failpoint\n")) {
 			t.Errorf("%s imports %s without the tag failpoint", name, injector)
+		}
+	}
+}
+
+// TestBubblesAreSafeForTheRaceDetector checks that only the package bubble starts one.
+func TestBubblesAreSafeForTheRaceDetector(t *testing.T) {
+	call := regexp.MustCompile(`\bsynctest\.Test\(`)
+	for _, name := range goFiles(t) {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if call.Match(text) && path.Dir(name) != "internal/testing/bubble" {
+			t.Errorf("%s can crash the race detector: call bubble.Test in place of synctest.Test", name)
 		}
 	}
 }

@@ -9,7 +9,7 @@ MODULES=(. bench/peers .ci/image .ci/crosscheck)
 record_failures() {
   local log=$WORK/test.$BASHPID
   "$@" 2>&1 | tee "$log" && return
-  grep -E -B 2 -A 5 -m 4 -e '--- FAIL|FAIL: .*txtar|^panic: |DATA RACE|unexpected goroutines' "$log" | cut -c 1-240 >>"$WORK/failures" || true
+  grep -E -B 2 -A 5 -m 4 -e '--- FAIL|FAIL: .*txtar|^panic: |^fatal error: |^SIG[A-Z]+: |ThreadSanitizer|DATA RACE|unexpected goroutines' "$log" | cut -c 1-240 >>"$WORK/failures" || true
   return 1
 }
 
@@ -92,7 +92,7 @@ RACE_FLAGS=(
 )
 
 # RACE_PACKAGES own the queues, workers and streams. The simulation runs them together.
-RACE_PACKAGES=(./core ./core/{delivery,internal/...,relayclient,sqlconn} ./relaysvc ./relaysvc/relaydb ./internal/{app/...,handler,mesh,receiver,testing/sim})
+RACE_PACKAGES=(./core ./core/{delivery,internal/...,relayclient,sqlconn} ./relaysvc ./relaysvc/relaydb ./internal/{app/...,handler,mesh,receiver,testing/bubble,testing/sim})
 
 # concurrent_packages lists the packages whose code or tests start a goroutine or import
 # sync. It omits the crash tests, which run a binary built without the detector, and the

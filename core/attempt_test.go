@@ -10,11 +10,12 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 func TestAttemptDueKeepsTheScheduleThatAttemptIgnores(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, ctx := newPipeRelay(t), t.Context()
 		alice, bob := newAgent(t, r, closed()), newAgent(t, r, open())
 		befriend(alice, bob)
@@ -48,7 +49,7 @@ func TestAttemptDueKeepsTheScheduleThatAttemptIgnores(t *testing.T) {
 // same peer instead of failing with lock_busy.
 func TestAttemptsWaitForEarlierWorkForThePeer(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newPipeRelay(t)
 		alice, bob := newAgent(t, r, closed()), newAgent(t, r, open())
 		befriend(alice, bob)

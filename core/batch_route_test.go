@@ -8,11 +8,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/relayapi"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
@@ -75,7 +75,7 @@ func TestBatchesFallBackToSinglePosts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				r := newPipeRelay(t)
 				alice, bob := newAgent(t, r, closed()), newAgent(t, r, open())
 				befriend(alice, bob)
@@ -110,7 +110,7 @@ func TestBatchesFallBackToSinglePosts(t *testing.T) {
 
 func TestFanOutSharesOneRequest(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newPipeRelay(t)
 		alice, proxy := newAgent(t, r, closed()), &batchProxy{}
 		var peers []*agent

@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"sync"
 	"testing"
-	"testing/synctest"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // TestPeersAreServedConcurrently holds the first sends up until there are several:
@@ -18,7 +18,7 @@ import (
 // arrive in their order.
 func TestPeersAreServedConcurrently(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newPipeRelay(t)
 		const peers, each, together = 4, 5, 3
 		gate := newGate(together)

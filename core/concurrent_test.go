@@ -12,12 +12,12 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/relayapi"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
@@ -117,7 +117,7 @@ func TestConcurrentSending(t *testing.T) {
 	for seed := range testsize.Rounds[uint64](2, 6, 20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) { sendConcurrently(t, seed) })
+			bubble.Test(t, func(t *testing.T) { sendConcurrently(t, seed) })
 		})
 	}
 }

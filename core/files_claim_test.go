@@ -3,7 +3,6 @@ package core_test
 import (
 	"bytes"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
@@ -11,12 +10,13 @@ import (
 	"github.com/ace-toolkit/ace/core/internal/upload"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // A live process leaves such a claim if it cannot write to its store when an upload ends.
 func TestAStalledClaimOfAnUploadIsTakenOver(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newPipeRelay(t)
 		p := &filePair{t: t, relay: r, alice: newAgent(t, r, open()), bob: newAgent(t, r, open())}
 		for _, a := range []*agent{p.alice, p.bob} {

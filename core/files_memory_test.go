@@ -8,12 +8,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/internal/filepart"
 	"github.com/ace-toolkit/ace/core/profile/file"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 func liveHeap() int64 {
@@ -26,7 +26,7 @@ func liveHeap() int64 {
 // A listener that has fallen behind holds two pages of packets, and no decoded copies of
 // the parts that it has stored. The test is not parallel, because it measures the heap.
 func TestListenerThatFallsBehindHoldsTwoPages(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newPipeRelay(t)
 		alice, bob := newAgent(t, r, open()), newAgent(t, r, open())
 		for _, a := range []*agent{alice, bob} {

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/internal/filepart"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/fileoffer"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/internal/uploadapi"
 )
 
@@ -55,7 +55,7 @@ func TestFileWhenTheOwnRelayIsUnresponsive(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				p, network := newPairOnTwoRelays(t, newPipeRelay(t), newPipeRelay(t)), &stallingNetwork{}
 				p.alice.reopen(func(c *core.Config) { c.Transport = network })
 				content := randomContent(filepart.Size)

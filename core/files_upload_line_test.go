@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
@@ -14,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/internal/transfer"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/internal/testing/slownet"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
@@ -103,7 +103,7 @@ func TestExpiredFileLeavesNoUpload(t *testing.T) {
 // TestTextPassesAnUploadOnSlowLine sends a text while each direction of a file takes 100 s.
 func TestTextPassesAnUploadOnSlowLine(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := newSlowPair(t, withUploads)
 		p.aliceLine.SetRates(slowLine, slowLine)
 		p.bobLine.SetRates(slowLine, slowLine)
@@ -139,7 +139,7 @@ func TestTextPassesAnUploadOnSlowLine(t *testing.T) {
 
 func TestStalledDownloadEndsAndResumes(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := newSlowPair(t, withUploads)
 		id, content := p.sendAroundFile(2 * filepart.Size)
 		p.bobLine.SetRates(slowLine, slowLine)

@@ -5,16 +5,16 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // An idle Keep checks once a minute, and still sends a message and runs upkeep on time.
 func TestIdleKeepWaitsForChanges(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		bob, peer, _, relay := withSilentRelay(t)
 		relay.clock.stood.Store(0) // the clock follows virtual time
 		var checks, upkeeps atomic.Int64

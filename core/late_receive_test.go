@@ -8,11 +8,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
@@ -41,7 +41,7 @@ func TestOrderBehindANewKey(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				r := newPipeRelay(t)
 				alice, bob, carol := newAgent(t, r, open()), newAgent(t, r, closed()), newAgent(t, r, closed())
 				befriend(bob, alice)
@@ -108,7 +108,7 @@ func slowRequests(prefix string, delay time.Duration) intercepted {
 // A pull that has the time for one of two receipts does not leave both to the next.
 func TestPullAcknowledgesLateReceipts(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newPipeRelay(t)
 		alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 		befriend(bob, alice)
@@ -139,7 +139,7 @@ func TestLateRequestDoesNotWaitForTheRefetch(t *testing.T) {
 		for request, path := range map[string]string{"receipt": "/v1/send", "lookup": "/v1/descriptor/"} {
 			t.Run(name+" "+request, func(t *testing.T) {
 				t.Parallel()
-				synctest.Test(t, func(t *testing.T) {
+				bubble.Test(t, func(t *testing.T) {
 					r := newPipeRelay(t)
 					alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 					befriend(bob, alice)

@@ -5,10 +5,10 @@ import (
 	"net/http"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 func delayAck(r *http.Request) error {
@@ -20,7 +20,7 @@ func delayAck(r *http.Request) error {
 
 func TestListenDoesNotWaitForAnAckWhileEntriesAreBuffered(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newPipeRelay(t)
 		alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 		befriend(bob, alice)

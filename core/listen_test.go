@@ -8,11 +8,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // TestListenReportsItsState: the first event says how much waits and where the one
@@ -134,7 +134,7 @@ func TestListenReportsRefetchedPackets(t *testing.T) {
 // that MAX_FETCH_ATTEMPTS allows are not spent on a relay that is away for longer.
 func TestListenResendsAReceiptSoon(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newPipeRelay(t)
 		alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 		befriend(bob, alice)

@@ -4,13 +4,13 @@ import (
 	"context"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // moveTo publishes at another relay, without upkeep.
@@ -106,7 +106,7 @@ func TestPacketsAtTheFormerRelayArrive(t *testing.T) {
 
 func TestListenerKeepsCheckingTheFormerRelay(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		old, next := newPipeRelay(t), newPipeRelay(t)
 		a, b := newAgent(t, old, closed()), newAgent(t, old, open())
 		befriend(a, b)

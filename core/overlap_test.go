@@ -11,6 +11,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // stalledRelay is the way to a relay that takes requests and does not answer before it
@@ -107,7 +108,7 @@ func (a *agent) mustEnqueue(to *agent, text string) {
 // each other).
 func TestPassesOverlap(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		bob, quick, behind, way := keepWithStalledRelay(t, false)
 		for range behind { // the third runs concurrently with the slow ones
 			if host := way.next(t); host != way.host {
@@ -136,7 +137,7 @@ func TestPassesOverlap(t *testing.T) {
 // unresponsive relay.
 func TestUpkeepDoesNotBlockOtherPeers(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		bob, quick, _, way := keepWithStalledRelay(t, true)
 		<-way.waiting
 		<-way.waiting
@@ -158,7 +159,7 @@ func TestUpkeepDoesNotBlockOtherPeers(t *testing.T) {
 // those peers, has not done all: the next one comes soon (05#delivery-permits, Upkeep).
 func TestUpkeepLeavesNothing(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		bob, _, behind, way := withSilentRelay(t)
 		bob.delegate(way.clock)
 		stalled := &stalledRelay{host: way.host, asked: make(chan string, 100), waiting: make(chan struct{}, 100)}

@@ -7,11 +7,11 @@ import (
 	"io"
 	"net/http"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // hanging is a network in which what is sent to one peer is answered after a while.
@@ -45,7 +45,7 @@ func (h *hanging) RoundTrip(r *http.Request) (*http.Response, error) {
 // one relay takes long, and then waits for that, for as long as the command may take.
 func TestPullPastASlowRelay(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, pullPastASlowRelay)
+	bubble.Test(t, pullPastASlowRelay)
 }
 
 func pullPastASlowRelay(t *testing.T) {
@@ -107,7 +107,7 @@ func (away) RoundTrip(r *http.Request) (*http.Response, error) {
 // was not taken in.
 func TestPullGivesUpAReceipt(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newPipeRelay(t)
 		alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
 		befriend(bob, alice)

@@ -11,12 +11,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
@@ -230,7 +230,7 @@ func TestBurstThroughOfficialRateLimits(t *testing.T) {
 				t.Skip("one scenario is enough for the race detector")
 			}
 			n := c.messages
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				p := newLimitedPair(t, 0, c.receiverAddress)
 				p.enqueue(n)
 				p.listen(p.sender)
@@ -265,7 +265,7 @@ func TestBacklogThroughOfficialRateLimits(t *testing.T) {
 				t.Skip("one scenario is enough for the race detector")
 			}
 			n := c.messages
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				p := newLimitedPair(t, c.latency, "receiver")
 				p.relayAll(n)
 				p.pullEvery(p.sender, time.Minute)
@@ -284,7 +284,7 @@ func TestBacklogThroughOfficialRateLimits(t *testing.T) {
 func TestRateLimitedReceiptIsGivenUpAfterAnHour(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := newLimitedPair(t, 0, "receiver")
 		p.relayAll(1)
 		p.perPair = 0
@@ -306,7 +306,7 @@ func TestRateLimitedReceiptIsGivenUpAfterAnHour(t *testing.T) {
 // an attempt. A new message does not use up their attempts either.
 func TestRateLimitPostponesQueuedMessages(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := newLimitedPair(t, 0, "receiver")
 		p.perPair = 1
 		p.enqueue(6)

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // without is a network in which nothing gets to one peer for a while.
@@ -49,7 +49,7 @@ func TestFailedReceiptDoesNotBlockOtherPeers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) { receiveAfterFailedReceipt(t, listen) })
+			bubble.Test(t, func(t *testing.T) { receiveAfterFailedReceipt(t, listen) })
 		})
 	}
 }

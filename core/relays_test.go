@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
@@ -28,7 +29,7 @@ type twoRelayPair struct {
 
 func withTwoRelays(t *testing.T, test func(*testing.T, twoRelayPair)) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := twoRelayPair{home: newPipeRelay(t), second: newPipeRelay(t), network: &outage{}}
 		p.a, p.b = newAgent(t, p.home, closed()), newAgent(t, p.home, open())
 		for _, x := range []*agent{p.a, p.b} {
@@ -294,7 +295,7 @@ func TestPinRefreshPassesOverAnOutdatedRelay(t *testing.T) {
 
 func TestAddingAndRemovingARelayNotifiesContacts(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		home, second := newPipeRelay(t), newPipeRelay(t)
 		a, b := newAgent(t, home, closed()), newAgent(t, home, open())
 		befriend(a, b)

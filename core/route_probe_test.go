@@ -9,12 +9,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
@@ -78,7 +78,7 @@ func TestQueuedMessageIsRetriedWhenItsRouteRecovers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				own, peers := newPipeRelay(t), newPipeRelay(t)
 				a, b := newAgent(t, own, closed()), newAgent(t, peers, open())
 				befriendAcross(a, b)
@@ -118,7 +118,7 @@ func befriendAcross(a, b *agent) {
 // A successful round resets the failure count and is reported once.
 func TestPollCountsConsecutiveFailures(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		a := newAgent(t, newPipeRelay(t), open())
 		a.publish(false)
 		network := &outage{}

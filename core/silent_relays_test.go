@@ -7,11 +7,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/relayclient"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // silentRelays is the way to relays of which all but one say nothing until they are told
@@ -92,7 +92,7 @@ func (a *agent) mustPull() {
 // recipients never wait for each other).
 func TestSilentRelaysFreeTheirWorkerSlots(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		bob, quick, behind, way, _ := withSilentRelays(t, 3, 2)
 		var pass sync.WaitGroup
 		pass.Go(func() {
@@ -115,7 +115,7 @@ func TestSilentRelaysFreeTheirWorkerSlots(t *testing.T) {
 // An immediate retry of all messages does not wait for silent relays either.
 func TestSilentRelaysDoNotBlockImmediateRetries(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		bob, quick, behind, way, _ := withSilentRelays(t, 3, 2)
 		list, told := bob.outbox(), make(chan string, 100)
 		var pass sync.WaitGroup
@@ -141,7 +141,7 @@ func TestSilentRelaysDoNotBlockImmediateRetries(t *testing.T) {
 // do not take either, but those behind such a refresh (05#delivery-permits, Upkeep).
 func TestSilentRelaysDelayOnlyTheirOwnPermits(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		bob, quick, behind, way, near := withSilentRelays(t, 3, 2)
 		bob.delegate(near)
 		var pass sync.WaitGroup
@@ -160,7 +160,7 @@ func TestSilentRelaysDelayOnlyTheirOwnPermits(t *testing.T) {
 // message after it waited for all other peers' refreshes.
 func TestMessageFollowsItsLatePermit(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		bob, quick, _, way, near := withSilentRelays(t, 1, 2)
 		bob.delegate(near)
 		var delayed atomic.Bool
@@ -187,7 +187,7 @@ func TestMessageFollowsItsLatePermit(t *testing.T) {
 // attempt, and the next one begins with the others.
 func TestStoppedPassResumesWithOtherPeers(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		bob, _, _, way, _ := withSilentRelays(t, 1, 1)
 		ctx, stop := context.WithCancel(t.Context())
 		var pass sync.WaitGroup
@@ -214,7 +214,7 @@ func TestStoppedPassResumesWithOtherPeers(t *testing.T) {
 // Of many peers on one unresponsive relay, only one is served before other peers.
 func TestOnePeerPerRouteIsServedFirst(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		bob, quick, behind, silent := withSilentRelay(t)
 		for _, peer := range behind {
 			bob.mustEnqueue(peer, "x")

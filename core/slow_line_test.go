@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
@@ -12,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/internal/filepart"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/progress"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/internal/testing/slownet"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
 	"github.com/ace-toolkit/ace/relaysvc"
@@ -70,7 +70,7 @@ func TestReceiveOnSlowLine(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				p := newSlowPair(t)
 				id, content := p.sendAroundFile(2 * filepart.Size)
 				p.bobLine.SetRates(slowLine, slowLine)
@@ -102,7 +102,7 @@ func downloaded(line *slownet.Line) int64 {
 
 func TestStreamOnSlowLine(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := newSlowPair(t)
 		p.bobLine.SetRates(slowLine, slowLine)
 		content := randomContent(filepart.Size)
@@ -124,7 +124,7 @@ func TestStreamOnSlowLine(t *testing.T) {
 
 func TestPullKeepsWhatArrivedBeforeTheLineDropped(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := newSlowPair(t)
 		id, content := p.sendAroundFile(2 * filepart.Size)
 		p.bobLine.SetRates(slowLine, slowLine)
@@ -145,7 +145,7 @@ func TestPullKeepsWhatArrivedBeforeTheLineDropped(t *testing.T) {
 
 func TestSendFileOnSlowLine(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := newSlowPair(t)
 		p.aliceLine.SetRates(slowLine, slowLine)
 		content := randomContent(2 * filepart.Size)

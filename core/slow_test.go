@@ -8,10 +8,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // silentRelay is the transport to a relay that accepts connections but, while silent is
@@ -86,7 +86,7 @@ func withSilentRelay(t *testing.T) (bob, quick *agent, behind []*agent, way *sil
 // different recipients never wait for each other).
 func TestSilentRelayDoesNotBlockOtherPeers(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		bob, quick, behind, way := withSilentRelay(t)
 		enqueue := func(to *agent, text string) {
 			if _, err := bob.Enqueue(t.Context(), core.OutMessage{To: to.ACEID(), Body: profile.TextBody(text)}); err != nil {
@@ -135,7 +135,7 @@ func TestSilentRelayDoesNotBlockOtherPeers(t *testing.T) {
 // permits for all peers due (05#delivery-permits, Upkeep).
 func TestSilentRelayDoesNotBlockPermitRefreshes(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		bob, _, behind, way := withSilentRelay(t)
 		bob.delegate(way.clock)
 		way.set(true)

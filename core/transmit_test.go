@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
@@ -18,6 +17,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/progress"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/internal/testing/slownet"
 )
 
@@ -36,7 +36,7 @@ func (a *agent) transmit(ctx context.Context, list ...core.Outgoing) []error {
 // Calls that arrive while a request is in flight share the next one.
 func TestConcurrentCallsShareRequests(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newPipeRelay(t)
 		alice := newAgent(t, r, closed())
 		var peers []*agent
@@ -99,7 +99,7 @@ func TestRefusalIsKeptBesideADownRelay(t *testing.T) {
 // Each attempt of a slow backlog has its own time, so its claim is in force while it runs.
 func TestClaimsHoldInASlowBacklog(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newPipeRelay(t)
 		alice, bob := newAgent(t, r, closed()), newAgent(t, r, open())
 		befriend(alice, bob)
@@ -131,7 +131,7 @@ func TestClaimsHoldInASlowBacklog(t *testing.T) {
 // A backlog on a slow line is recorded as it leaves, and crosses the line once.
 func TestBacklogOnSlowLine(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const n = 60
 		p := newSlowPair(t)
 		p.alice.reopen(func(*core.Config) {})
@@ -158,7 +158,7 @@ func TestBacklogOnSlowLine(t *testing.T) {
 // A text is delivered while a file uses the whole uplink.
 func TestTextPassesAnUpload(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := newSlowPair(t)
 		p.aliceLine.SetRates(slownet.Mbit, slownet.Mbit)
 		p.queue(randomContent(4 * filepart.Size))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/relayapi"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
@@ -18,7 +19,7 @@ func quiet() *stream { return newStream(time.Minute) }
 // TestFence opens a stream while registrations of its identity are in progress.
 func TestFence(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		h := newHub(1, 2)
 		_, first := h.fence("alice")
 		_, second := h.fence("alice")
@@ -69,7 +70,7 @@ func TestSupersede(t *testing.T) {
 		{"a failed disk", unknown, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				h, st, out := newHub(1, 1), quiet(), &takingSink{}
 				if err := h.open(t.Context(), "alice", st); err != nil || !st.begin(out) {
 					t.Fatal(err)

@@ -7,12 +7,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // TestMemoryIsGivenInOrder checks that waiters get memory in order of arrival.
 func TestMemoryIsGivenInOrder(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const unit = 1 << 20
 		m := newMemory(4*unit, time.Hour)
 		if !m.try(3*unit) || m.try(unit) {
@@ -56,7 +58,7 @@ func TestMemoryIsGivenInOrder(t *testing.T) {
 // TestMemoryIsNotWaitedForForever checks that take times out.
 func TestMemoryIsNotWaitedForForever(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		m := newMemory(1<<20, time.Hour)
 		if !m.try(1 << 20) {
 			t.Fatal("not even all of it")
@@ -84,7 +86,7 @@ func TestMemoryIsNotWaitedForForever(t *testing.T) {
 // TestWaitingComesFirst requests the free memory while a larger request waits.
 func TestWaitingComesFirst(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const unit = 1 << 20
 		m := newMemory(8*unit, time.Hour)
 		if !m.try(4 * unit) {

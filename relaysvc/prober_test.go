@@ -4,17 +4,17 @@ import (
 	"context"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // TestProber probes a store that hangs. Every caller gets a result, and the
 // store is probed only once.
 func TestProber(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { // the fake clock keeps a result fresh
+	bubble.Test(t, func(t *testing.T) { // the fake clock keeps a result fresh
 		var p prober
 		asked, hung := 0, make(chan struct{})
 		check := func() error {

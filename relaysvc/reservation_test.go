@@ -2,15 +2,16 @@ package relaysvc
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // TestOverdueReservationsAreRevoked waits for memory that clients hold. Only reservations
 // past their grace period are revoked, and only as many as needed.
 func TestOverdueReservationsAreRevoked(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const unit = 1 << 20
 		m := newMemory(8*unit, 5*time.Second)
 		ended := map[string]int{}

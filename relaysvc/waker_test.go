@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
@@ -97,7 +98,7 @@ func (l pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
 
 func TestWakerReplacesADeadHTTP2Connection(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var http2 http.Protocols
 		http2.SetUnencryptedHTTP2(true)
 		ln := pipeListener{make(chan net.Conn)}
@@ -183,7 +184,7 @@ func TestNotes(t *testing.T) {
 // at once.
 func TestNotesRest(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		var mu sync.Mutex
 		var looks []string

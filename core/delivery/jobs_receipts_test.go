@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // burst has bob, to whom each receipt takes a while, write so many messages.
@@ -36,7 +37,7 @@ func times(n int, outcome string) []string { return slices.Repeat([]string{outco
 // and the others were given up untried.
 func TestReceiptsWaitInLine(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		entries := w.burst(10, 2*time.Second)
 		w.took(entries, times(10, "retry message")...)
@@ -71,7 +72,7 @@ func TestLineEnds(t *testing.T) {
 		receipts int // of a round
 	}{"by a failure": {true, 0}, "after its time": {false, 9}} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				w := newSlowWorld(t)
 				w.net.fail = c.fails
 				entries := w.burst(20, time.Minute)
@@ -92,7 +93,7 @@ func TestLineEnds(t *testing.T) {
 
 func TestLineOfABlockedPeer(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		w.took(w.burst(3, 2*time.Second), times(3, "retry message")...)
 		if _, err := w.alice.node.Block(t.Context(), w.bob.id.ACEID(), w.now); err != nil {
@@ -107,7 +108,7 @@ func TestLineOfABlockedPeer(t *testing.T) {
 func TestNearlySlowRelayDoesNotBlockOtherPeers(t *testing.T) {
 	t.Parallel()
 	for _, burst := range []int{maxOrdered - 1, 20} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			w := newSlowWorld(t)
 			for range 6 {
 				w.took(w.burst(1, 800*time.Millisecond), "delivered message")
@@ -133,7 +134,7 @@ const maxOrdered = delivery.TestOnlyMaxOrderedReceipts
 // receipt hid is reported then.
 func TestLateReceiptAdvancesTheWindow(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		entries := w.burst(1, 2*time.Second)
 		entries = append(entries, delivery.Entry{StreamID: "99-1", Packet: entries[0].Packet})
@@ -153,7 +154,7 @@ func TestLateReceiptAdvancesTheWindow(t *testing.T) {
 // What came once the pin was there overtook what had waited for the pin.
 func TestSlowLookupKeepsTheOrder(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		delegated(w.world, w.bob)
 		first := w.burst(1, 2*time.Second)
@@ -174,7 +175,7 @@ func TestSlowLookupKeepsTheOrder(t *testing.T) {
 // sender.
 func TestUnknownKeyKeepsNoPlace(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		genuine := w.burst(1, 0)
 		delegated(w.world, w.bob)
@@ -188,7 +189,7 @@ func TestUnknownKeyKeepsNoPlace(t *testing.T) {
 // moment.
 func TestEarlyFetchesAreNotCounted(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		delegated(w.world, w.carol)
 		w.net.set(w.carol.id.ACEID(), time.Hour)

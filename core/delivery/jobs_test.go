@@ -5,7 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/delivery"
@@ -13,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // slowNet is a network in which what is meant for some peers, and lookups of them,
@@ -102,7 +102,7 @@ func (w *slowWorld) took(entries []delivery.Entry, want ...string) (page deliver
 // and its entry is finished when it is fetched again.
 func TestSlowRelayDoesNotBlockOtherPeers(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		w.net.set(w.bob.id.ACEID(), 20*time.Second)
 		w.bob.send(w.alice, "slow")
@@ -156,7 +156,7 @@ func TestSlowRelayDoesNotBlockOtherPeers(t *testing.T) {
 // authenticated when it is fetched again (06#receive-pipeline step 3).
 func TestSlowLookupDoesNotBlockOtherPeers(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		delegated(w.world, w.bob)
 		w.net.set(w.bob.id.ACEID(), 20*time.Second)
@@ -185,7 +185,7 @@ func TestSlowReplyDoesNotBlockOtherPeers(t *testing.T) {
 	t.Parallel()
 	for name, fails := range map[string]bool{"leaves": false, "fails": true} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				w := newSlowWorld(t)
 				w.net.set(w.bob.id.ACEID(), 20*time.Second)
 				w.net.fail = fails
@@ -225,7 +225,7 @@ func TestSlowReplyDoesNotBlockOtherPeers(t *testing.T) {
 // after a while.
 func TestBackgroundJobsStopWithTheReader(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		w.net.set(w.bob.id.ACEID(), 2*time.Second)
 		w.net.fail = true
@@ -253,7 +253,7 @@ func TestBackgroundJobsStopWithTheReader(t *testing.T) {
 // Who shows one message and ends has its receipt sent, if that takes a moment.
 func TestReceiptLeavesBehindTheEnd(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		w.net.set(w.bob.id.ACEID(), 2*time.Second)
 		w.bob.send(w.alice, "x")

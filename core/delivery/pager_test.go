@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // listedInbox serves the entries after a stream ID, and records the requests.
@@ -36,7 +38,7 @@ func TestPrefetchNeverSkipsAnEntry(t *testing.T) {
 		{"an entry arrives after an empty page", "2", "", "2", []string{"3"}, []string{"2", "2"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				net := &listedInbox{ids: []string{"1", "2"}, hangsAt: c.hangsAt}
 				pages := &pager{net: net}
 				pages.prefetch(t.Context(), c.prefetch, 0)

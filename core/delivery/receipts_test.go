@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/descriptor"
@@ -16,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // TestReceiptsAndContactsUseThePublishedPrekey: although a peer prekey is held.
@@ -87,7 +87,7 @@ func (n *silent) Post(ctx context.Context, relay string, raw, permit []byte) err
 // the inbox one wait, not one for each of its messages.
 func TestReceiptsToASilentRelay(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, receiptsToASilentRelay)
+	bubble.Test(t, receiptsToASilentRelay)
 }
 
 func receiptsToASilentRelay(t *testing.T) {

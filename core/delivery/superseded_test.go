@@ -3,19 +3,19 @@ package delivery_test
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // A receipt that is queued while its recipient's pin changes uses neither the permit nor
 // the prekey of the superseded key (04#caching).
 func TestQueuedReceiptFollowsThePin(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newSlowWorld(t)
 		entries := w.burst(2, 300*time.Millisecond)
 		w.now++

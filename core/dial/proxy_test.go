@@ -8,12 +8,13 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 func TestUnresponsiveProxyTimesOut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		d := Dialer{Allowed: Any, Proxy: &url.URL{Scheme: "http", Host: "proxy.example"},
 			Connect: func(_ context.Context, _, address string) (net.Conn, error) {
 				if address != "proxy.example:80" {

@@ -11,11 +11,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 const emptyInbox = `{"messages":[],"cursor":null}`
@@ -69,7 +69,7 @@ func TestSilentHTTP2ConnectionIsReplaced(t *testing.T) {
 	certified.Close()
 	roots := x509.NewCertPool()
 	roots.AddCert(certified.Certificate())
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const relay = "https://example.com"
 		conns := make(pipeListener)
 		server := &http.Server{Handler: open(connected), TLSConfig: &tls.Config{Certificates: certified.TLS.Certificates}}

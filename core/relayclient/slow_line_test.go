@@ -16,13 +16,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/progress"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/internal/testing/slownet"
 )
 
@@ -40,7 +40,7 @@ func overSlowLine(t *testing.T, answers []http.HandlerFunc, test func(*testing.T
 	roots.AddCert(certified.Certificate())
 	for _, version := range []string{"http1", "http2"} {
 		t.Run(version, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				listener := slownet.Listen(&net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 443})
 				relay := &testRelay{answers: answers}
 				server := &http.Server{TLSConfig: &tls.Config{Certificates: certified.TLS.Certificates}, Protocols: new(http.Protocols)}

@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 func TestPauseWaitsForTransactionsAndDelaysNewOnes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s, err := Open(t.Context(), filepath.Join(t.TempDir(), "ace", "store.db"), suite.NewSeed())
 		mustSucceed(t, err)
 		defer s.Close()

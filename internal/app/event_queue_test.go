@@ -4,15 +4,15 @@ import (
 	"slices"
 	"strconv"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/receiver"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 func TestEventQueueWithBlockedConsumer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const capacity = maxQueuedBytes / eventOverhead
 		unblock, consumed := make(chan struct{}), 0
 		var full []bool

@@ -5,16 +5,16 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/internal/receiver"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // An earlier release holds only the receive lock, and never yields it.
 func TestTakeOverFromAnEarlierRelease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		store := filepath.Join(t.TempDir(), "store.db")
 		earlier, err := ownerfile.Acquire(store+receiver.ReceiveLock, "ace mcp", 1)
 		if err != nil {

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"math"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/internal/backoff"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 func TestDelayDoublesUpToTheLimit(t *testing.T) {
@@ -23,7 +23,7 @@ func TestDelayDoublesUpToTheLimit(t *testing.T) {
 }
 
 func TestSleepStopsWithItsContext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		start := time.Now()

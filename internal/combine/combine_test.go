@@ -4,10 +4,12 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 func TestCombinerGroupsWaitingCalls(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var c Calls[int, int]
 		var groups [][]int
 		release := make(chan struct{})

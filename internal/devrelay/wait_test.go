@@ -5,10 +5,10 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 func TestAwaitWaitsLongOnlyForAStartingRelay(t *testing.T) {
@@ -26,7 +26,7 @@ func TestAwaitWaitsLongOnlyForAStartingRelay(t *testing.T) {
 			os.Rename(dir.startMarker(), filepath.Join(string(dir), startMarkerPrefix+"2147483647"))
 		}, LaunchWait},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			dir := Dir(filepath.Join(t.TempDir(), "ace"))
 			c.prepare(dir)
 			start := time.Now()

@@ -6,10 +6,11 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/fsnotify/fsnotify"
+
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 func must(t *testing.T, err error) {
@@ -66,7 +67,7 @@ func TestNotifications(t *testing.T) {
 }
 
 func TestPollsWhenInstancesAreExhausted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const interval = 100 * time.Millisecond
 		var firstOpen time.Time
 		w := Watcher{open: func() (*fsnotify.Watcher, error) {

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/custody"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
@@ -53,7 +53,7 @@ func checkProperty(t *testing.T, firstSeed uint64, p property) {
 	for i := range uint64(testsize.Rounds(2, 3, 10)) {
 		seed := firstSeed + i
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { newRun(t, seed, p).play(p) })
+			bubble.Test(t, func(t *testing.T) { newRun(t, seed, p).play(p) })
 		})
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/internal/custody"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // abandonTime is long enough for a forward to be abandoned and judged.
@@ -64,7 +65,7 @@ func newWorld(t testing.TB) *world {
 // simulate runs a parallel test in virtual time.
 func simulate(t *testing.T, test func(*testing.T, *world)) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { test(t, newWorld(t)) })
+	bubble.Test(t, func(t *testing.T) { test(t, newWorld(t)) })
 }
 
 func (w *world) now() time.Time { return time.Now().Add(time.Duration(w.skew.Load())) }

@@ -6,12 +6,13 @@ import (
 	"io"
 	"net"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 func TestTimeoutStopsWhileBytesMove(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		cause, start, calls := errors.New("too late"), time.Now(), 0
 		ctx, cancel := WithTimeoutCause(Notify(t.Context(), func() { calls++ }), 10*time.Second, cause)
 		defer cancel()

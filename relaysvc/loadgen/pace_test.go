@@ -6,14 +6,14 @@ import (
 	"os"
 	"runtime"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 func TestClosedLoop(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		pace := Pace{Clients: 2, Duration: time.Second, Warmup: 100 * time.Millisecond}
 		r, err := Run(t.Context(), pace, func(int) func() error {
 			return func() error {
@@ -31,7 +31,7 @@ func TestClosedLoop(t *testing.T) {
 }
 
 func TestOpenLoop(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		begin, stalled := time.Now(), false
 		pace := Pace{Clients: 1, Duration: time.Second, Rate: 10}
 		r, err := Run(t.Context(), pace, func(int) func() error {
@@ -53,7 +53,7 @@ func TestOpenLoop(t *testing.T) {
 }
 
 func TestOpenLoopSharesItsRate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		begin, first := time.Now(), make([]time.Duration, 4)
 		calls := make([]int, 4)
 		r, err := Run(t.Context(), Pace{Clients: 4, Duration: time.Second, Rate: 40}, func(i int) func() error {
@@ -72,7 +72,7 @@ func TestOpenLoopSharesItsRate(t *testing.T) {
 }
 
 func TestCount(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, err := Run(t.Context(), Pace{Clients: 3, Duration: MaxDuration, Count: 100}, func(int) func() error {
 			return func() error {
 				time.Sleep(time.Millisecond)
@@ -87,7 +87,7 @@ func TestCount(t *testing.T) {
 }
 
 func TestFailures(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		n := 0
 		refused := &fault.Error{Code: fault.RelayUnavailable, Remote: "rate_limited", Status: 429}
 		outcomes := []error{nil, refused, context.Canceled, refused, fault.New(fault.RelayProtocolError, "x"), nil, errDone}
@@ -107,7 +107,7 @@ func TestFailures(t *testing.T) {
 
 // TestGivingUp checks that a client stops after maxFailures failures.
 func TestGivingUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, err := Run(t.Context(), Pace{Clients: 1, Duration: MaxDuration}, func(int) func() error {
 			return func() error { return fault.New(fault.RelayUnavailable, "x") }
 		})
@@ -119,7 +119,7 @@ func TestGivingUp(t *testing.T) {
 }
 
 func TestRunEndsWithItsContext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
 		r, err := Run(ctx, Pace{Clients: 1, Duration: MaxDuration, Rate: 1}, func(int) func() error {
@@ -134,7 +134,7 @@ func TestRunEndsWithItsContext(t *testing.T) {
 
 // TestCutOff checks that failures caused by cancelling the run are not counted.
 func TestCutOff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
 		r, err := Run(ctx, Pace{Clients: 2, Duration: MaxDuration}, func(int) func() error {

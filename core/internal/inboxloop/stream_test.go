@@ -6,13 +6,14 @@ import (
 
 	"github.com/ace-toolkit/ace/core/internal/transfer"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // A listener that is slower than its stream holds a page of bytes, not a hundred parts of a file.
 func TestStreamReadsOnePageAhead(t *testing.T) {
 	t.Parallel()
 	for size, want := range map[int64]int{10 << 10: wire.MaxInboxPage - 1, transfer.FullPart: 5, wire.MaxSendBodyBytes: 3} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			buffer := newStreamBuffer(wire.MaxInboxPage - 1)
 			go func() {
 				defer close(buffer.events)

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // The bytes in flight follow the speed of the line, and a small request never waits.
@@ -22,7 +24,7 @@ func TestLineLimitsLargeRequests(t *testing.T) {
 		"a fast line":              {time.Millisecond, 1, 10},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				l := newLine()
 				post := func(relay string, size int, during func()) {
 					release, err := l.acquire(t.Context(), relay, size)

@@ -3,10 +3,10 @@ package route
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/packet"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // silentNet counts posts and answers none.
@@ -21,7 +21,7 @@ func (n silentNet) Post(ctx context.Context, _ string, _, _ []byte) error {
 // Receipts that come late over a link cost one wait for a silent relay, not one per packet.
 func TestLateReceiptsSpareSilentRelay(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		start, posts := time.Now(), 0
 		router := New(Config{
 			Link: func(_ context.Context, packets []*packet.Packet) int { return len(packets) },

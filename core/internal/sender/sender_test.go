@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/backoff"
 	"github.com/ace-toolkit/ace/internal/progress"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // newSender returns a sender without an outbox, so each peer is its own route.
@@ -41,7 +42,7 @@ func TestStalledRoundsFreeTheirSlots(t *testing.T) {
 		"one slot":      {1, false, false, []time.Duration{0, 8 * s, 16 * s}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				start, began := time.Now(), make([]time.Duration, len(c.want))
 				var jobs []Job
 				for i := range began {
@@ -69,7 +70,7 @@ func TestStalledRoundsFreeTheirSlots(t *testing.T) {
 func TestWidth(t *testing.T) {
 	t.Parallel()
 	for failure, want := range map[error][]time.Duration{nil: {0, 1, 1, 1, 2}, errors.New("failed"): {0, 1, 2, 3, 4}} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			s := newSender(8)
 			s.config.Width = 3
 			start, began := time.Now(), make([]time.Duration, 5)
@@ -98,7 +99,7 @@ func TestWidth(t *testing.T) {
 // Files take turns, and a message to one of their peers starts at once.
 func TestMessagesPassFiles(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s, start := newSender(2), time.Now()
 		var jobs []Job
 		first := make([]time.Duration, 4)
@@ -129,7 +130,7 @@ func TestMessagesPassFiles(t *testing.T) {
 // slots, and a response ends the special treatment.
 func TestUnresponsiveRoutes(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s, down := newSender(2), true
 		run := func() (asked []int, failures int) {
 			var jobs []Job
@@ -168,7 +169,7 @@ func TestUnresponsiveRoutes(t *testing.T) {
 // A call that waits behind a slow upload does not time out while bytes move.
 func TestWaitingCallSeesProgress(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := newSender(2)
 		go s.Do(t.Context(), once(0, func(ctx context.Context) error {
 			for range 60 { // a slow line acknowledges in bursts
@@ -191,7 +192,7 @@ func TestWaitingCallSeesProgress(t *testing.T) {
 func TestBacklogOutlastsTimeout(t *testing.T) {
 	t.Parallel()
 	for failure, want := range map[error]error{nil: nil, errUnresponsive: context.DeadlineExceeded} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			ctx, cancel := progress.WithTimeout(t.Context(), 30*time.Second)
 			defer cancel()
 			job := once(0, func(context.Context) error {
@@ -210,7 +211,7 @@ func TestBacklogOutlastsTimeout(t *testing.T) {
 func TestRandomLoad(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(10) {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			s := newSender(1 + random.IntN(3))
 			var mu sync.Mutex

@@ -7,13 +7,13 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/upload"
 	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/internal/uploadapi"
 )
 
@@ -57,7 +57,7 @@ func TestFaultyDownloadsEnd(t *testing.T) {
 		"404 of a proxy": {http.NotFound, fault.RelayRejected},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				l := serveOverLine(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 					w.Header().Set(uploadapi.HeaderSize, fmt.Sprint(size))
 					c.serve(w, r)
@@ -90,7 +90,7 @@ func TestFaultyUploadsEnd(t *testing.T) {
 		"proxy refuses PUT":   {status(http.StatusMethodNotAllowed), upload.ErrRefused},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				l := serveOverLine(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 					_, _ = io.Copy(io.Discard, r.Body)
 					if r.Method == http.MethodPost {

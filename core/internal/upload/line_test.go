@@ -10,11 +10,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/internal/upload"
 	"github.com/ace-toolkit/ace/core/relayclient"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/internal/testing/slownet"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
@@ -111,7 +111,7 @@ func TestBreakingLine(t *testing.T) {
 	t.Parallel()
 	for name, proxy := range map[string]func(http.Handler) http.Handler{"direct": direct, "buffering proxy": buffering(1 << 20)} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				l := relayOverLine(t, proxy)
 				l.SetRates(500*slownet.Kbit, 500*slownet.Kbit)
 				id, data := upload.NewID(), random(6<<20)
@@ -134,7 +134,7 @@ func TestBreakingLine(t *testing.T) {
 
 func TestSmallRequestsPassATransfer(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := relayOverLine(t, direct)
 		l.SetRates(128*slownet.Kbit, 128*slownet.Kbit)
 		id, data := upload.NewID(), random(1<<20)
@@ -160,7 +160,7 @@ func TestSmallRequestsPassATransfer(t *testing.T) {
 
 func TestLongPathNeedsFewRoundTrips(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const roundTrip = 40 * time.Millisecond
 		l := relayOverLine(t, func(relay http.Handler) http.Handler {
 			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -184,13 +184,13 @@ func TestLongPathNeedsFewRoundTrips(t *testing.T) {
 
 func TestProxyWithALowerBodyLimit(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := relayOverLine(t, buffering(100<<10))
 		id, data := upload.NewID(), random(2<<20)
 		must(t, l.put(t, id, data))
 		l.wantContent(t, id, data)
 	})
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := relayOverLine(t, buffering(30<<10))
 		wantError(t, l.put(t, upload.NewID(), random(1<<20)), upload.ErrRefused)
 	})

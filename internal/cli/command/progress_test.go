@@ -6,8 +6,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // screen collects what a terminal receives.
@@ -34,7 +35,7 @@ func TestProgress(t *testing.T) {
 		"quiet":    {func(a *Invocation) { a.Flags.Quiet = true }, plain},
 		"json":     {func(a *Invocation) { a.Flags.JSON = true }, plain},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			var s screen
 			a := NewInvocation(IO{Out: &s, Err: &s, OutTTY: true, ErrTTY: true, ErrColumns: 80, Getenv: func(string) (string, bool) { return "", false }})
 			c.change(a)

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"testing"
-	"testing/synctest"
 
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
@@ -16,7 +16,7 @@ import (
 func TestMonthIsFlat(t *testing.T) {
 	testsize.Nightly(t) // it simulates 87 days
 	stages := newStages(t)
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, plan{})
 		defer w.close()
 		w.calm = true

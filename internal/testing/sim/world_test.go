@@ -11,11 +11,11 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/cryptotest"
-	"testing/synctest"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/kel"
+	"github.com/ace-toolkit/ace/internal/testing/bubble"
 )
 
 // world is one run of a plan.
@@ -95,7 +95,7 @@ func play(t *testing.T, stages *stages, p plan) (w *world) {
 	})
 	defer watchdog.Stop()
 	played := t.Run(strconv.FormatUint(p.seed, 10), func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			w = newWorld(t, p)
 			defer w.close()
 			stages.set(w)
