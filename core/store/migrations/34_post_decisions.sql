@@ -4,6 +4,8 @@
 -- stopped is 1 in all copies of a post that was denied, withdrawn or abandoned.
 ALTER TABLE room_copy ADD COLUMN approval INTEGER NOT NULL DEFAULT 0;
 ALTER TABLE room_copy ADD COLUMN stopped INTEGER NOT NULL DEFAULT 0;
+-- A tool that does not enforce foreign keys can leave a copy without its outbox row.
+DELETE FROM room_copy WHERE message_id NOT IN (SELECT message_id FROM outbox);
 UPDATE room_copy SET (approval, stopped) = (SELECT iif(held_at = 0, 0, iif(attempts > 0 OR state = 'pending', 2, 1)),
   reason IN ('denied_by_owner', 'withdrawn_by_agent') OR abandoned AND reason = '' FROM outbox WHERE outbox.message_id = room_copy.message_id);
 

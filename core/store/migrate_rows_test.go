@@ -1,0 +1,100 @@
+package store
+
+import (
+	"database/sql"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/ace-toolkit/ace/core/suite"
+)
+
+// upgraded writes a store of the given schema version, runs script in it and opens it. The
+// script runs without foreign key checks. The result reads the upgraded file.
+func upgraded(t *testing.T, version int, script string) *sql.DB {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "ace", "store.db")
+	mustSucceed(t, prepareFile(path))
+	db, err := sql.Open("sqlite", path)
+	mustSucceed(t, err)
+	var schema []byte
+	for _, name := range append([]string{"schema.sql"}, migrations[snapshotVersion:version]...) {
+		source, err := sources.ReadFile(name)
+		mustSucceed(t, err)
+		schema = append(schema, source...)
+	}
+	_, err = db.Exec(fmt.Sprintf("BEGIN; %s; %s; PRAGMA user_version = %d; COMMIT", schema, script, version))
+	mustSucceed(t, err, db.Close())
+	s, err := Open(t.Context(), path, suite.NewSeed())
+	mustSucceed(t, err)
+	mustSucceed(t, s.Close())
+	db, err = sql.Open("sqlite", path)
+	mustSucceed(t, err)
+	t.Cleanup(func() { db.Close() })
+	wantRows(t, db, `SELECT "table" FROM pragma_foreign_key_check`)
+	return db
+}
+
+func wantRows(t *testing.T, db *sql.DB, query string, want ...string) {
+	t.Helper()
+	if got := texts(t, db, query); !slices.Equal(got, want) {
+		t.Errorf("%s:\n got %q\nwant %q", query, got, want)
+	}
+}
+
+func TestMigrationCopiesAgentCursors(t *testing.T) {
+	t.Parallel()
+	db := upgraded(t, 32, `
+		INSERT INTO agent_mail (message_id, peer, announced) VALUES
+			('a', 'p', 'web/hook'), ('a', 'q', 'api/channel'), ('b', 'p', 'instance'), ('c', 'p', '');
+		INSERT INTO message (message_id, peer, type, thread_id, sealed, sent_at, received_at)
+			SELECT message_id, peer, 't', '', x'00', 1, 2 FROM agent_mail`)
+	wantRows(t, db, "SELECT concat_ws(' ', message_id, peer, cursor) FROM agent_announced ORDER BY 1", "a p web/hook", "a q api/channel")
+	wantRows(t, db, "SELECT announced FROM agent_mail WHERE message_id = 'b'", "instance")
+}
+
+func TestMigrationDerivesPostDecisions(t *testing.T) {
+	t.Parallel()
+	script := "INSERT INTO room_copy VALUES ('without an outbox row', 'p', 'r', 'lost', 1, '')"
+	var want []string
+	for _, c := range []struct {
+		id, state, reason           string
+		heldAt, attempts, abandoned int
+		approval, stopped           int
+	}{
+		{"never held", "pending", "", 0, 1, 0, 0, 0},
+		{"held", "pending_approval", "over_budget", 1, 0, 0, 1, 0},
+		{"approved and queued", "pending", "", 1, 0, 0, 2, 0},
+		{"approved and delivered", "delivered", "", 1, 1, 0, 2, 0},
+		{"undecided", "rejected", "approval_expired", 1, 0, 0, 1, 0},
+		{"denied", "rejected", "denied_by_owner", 1, 0, 0, 1, 1},
+		{"withdrawn", "rejected", "withdrawn_by_agent", 1, 0, 0, 1, 1},
+		{"abandoned", "expired", "", 0, 1, 1, 0, 1},
+		{"expired", "expired", "", 0, 1, 0, 0, 0},
+		{"recipient revoked", "expired", "contact_revoked", 0, 1, 1, 0, 0},
+	} {
+		script += fmt.Sprintf(`;
+			INSERT INTO outbox (message_id, state, reason, held_at, attempts, abandoned, peer, sealed, type, thread_id, request_id, created_at, next_attempt_at)
+				VALUES ('%s', '%s', '%s', %d, %d, %d, 'p', x'00', 't', '', '', 1, 0);
+			INSERT INTO room_copy VALUES ('%[1]s', 'p', 'r', '%[1]s', 1, '')`, c.id, c.state, c.reason, c.heldAt, c.attempts, c.abandoned)
+		want = append(want, fmt.Sprintf("%s: %d %d", c.id, c.approval, c.stopped))
+	}
+	slices.Sort(want)
+	wantRows(t, upgraded(t, 33, script), "SELECT format('%s: %d %d', message_id, approval, stopped) FROM room_copy ORDER BY 1", want...)
+}
+
+func TestMigrationKeepsOnlyTheClaimsOfRooms(t *testing.T) {
+	t.Parallel()
+	db := upgraded(t, 34, `
+		INSERT INTO room_contact VALUES ('member', 0, 0), ('in review', 1, 0), ('revoked', 0, 70), ('named', 0, 0),
+			('paired', 0, 0), ('paired for a room', 0, 0), ('paired twice', 0, 0), ('not paired yet', 0, 0);
+		INSERT INTO petname VALUES ('bob', 'named');
+		INSERT INTO pairing SELECT column1, 0, column2, column3, 1, 2, x'00' FROM (VALUES
+			('1', 'paired', 'paired'), ('2', 'paired', 'paired for a room'), ('3', 'paired', 'paired twice'),
+			('4', 'paired', 'paired twice'), ('5', 'confirming', 'not paired yet'));
+		INSERT INTO room_pairing VALUES ('2', 'r'), ('3', 'r')`)
+	wantRows(t, db, "SELECT concat_ws(' ', peer, issued_until) FROM room_revocation", "revoked 70")
+	wantRows(t, db, "SELECT format('%s: %d %d', peer, review, answer_by) FROM room_contact ORDER BY 1",
+		"in review: 1 0", "member: 1 0", "not paired yet: 1 0", "paired for a room: 1 0")
+}
