@@ -29,6 +29,7 @@ func (c featureContacts) Pairings() ([]feature.Pairing, error) {
 		list[i] = feature.Pairing{
 			ID: p.ID, Link: p.Link, Joining: p.Joining, ForRoom: p.ForRoom, Room: p.Room, Places: p.Places,
 			State: p.State, ExpiresAt: p.ExpiresAt, Peer: p.Peer, PeerName: p.PeerName, WasContact: p.WasContact,
+			GuardedNames: p.GuardedNames,
 		}
 	}
 	return list, err
@@ -109,7 +110,11 @@ func (c featureContacts) HoldPermit(id string, raw []byte) error {
 }
 
 func (c featureContacts) CheckNaming(change func() error) error {
-	return c.n.checkNaming(c.tx, change)
+	return c.n.checkNaming(c.tx, c.n.guardedNames(), change)
+}
+
+func (c featureContacts) CheckNamingFor(join feature.Pairing, change func() error) error {
+	return c.n.checkNaming(c.tx, join.GuardedNames, change)
 }
 
 func (c featureContacts) End(id string) (int64, error) {

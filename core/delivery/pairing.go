@@ -77,6 +77,10 @@ type PairingTerms struct {
 	Places     int    `json:"places,omitempty"`      // of a room's link that are unused
 	Link       string `json:"link,omitempty"`        // the ID of the link whose place this is
 	WasContact bool   `json:"was_contact,omitempty"` // the peer came for a room, but is a contact without it
+	// GuardedNames is set if an agent has asked to join a room. It has the names in that agent's
+	// policy rules. The room gets its name later, perhaps in the owner's own process, and that
+	// must not change their meaning.
+	GuardedNames []string `json:"guarded_names,omitempty"`
 }
 
 // Unfinished reports whether the pairing can still succeed by itself.
@@ -247,7 +251,11 @@ func (n *Node) AddJoin(ctx context.Context, inviter string, t PairingTerms, expi
 		if join.Petname == "" {
 			join.Petname, join.Replaces, join.Renames = earlier.Petname, earlier.Replaces, earlier.Renames
 		}
-		join.Room = cmp.Or(join.Room, earlier.Room)
+		if join.Room == "" && earlier.Room != "" {
+			join.Room, join.GuardedNames = earlier.Room, earlier.GuardedNames
+		} else if join.ForRoom {
+			join.GuardedNames = n.guardedNames()
+		}
 		join.WasContact = t.ForRoom && row.State == string(admission.Admitted)
 		if earlier.State != PairingWaiting { // the relay does not hold a request for this link
 			if err := tx.SetRequestRepeated(inviter, 0); err != nil {

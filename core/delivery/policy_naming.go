@@ -30,7 +30,7 @@ func (n *Node) CheckPetname(tx *store.Tx, peer, name string) error {
 	if err != nil {
 		return err
 	}
-	return n.checkNaming(tx, func() error { return BindName(tx, peer, name) }, peer, holder)
+	return n.checkNaming(tx, n.guardedNames(), func() error { return BindName(tx, peer, name) }, peer, holder)
 }
 
 // checkPairingName is [Node.CheckPetname] for the name that a pairing gives later, perhaps in
@@ -43,13 +43,9 @@ func (n *Node) checkPairingName(tx *store.Tx, p Pairing) error {
 }
 
 // checkNaming is the one decision on an agent's change of names. It runs change, compares
-// what the names in the rules resolve to before and after, and undoes change. peers are
-// those whose petnames change. A handler is the owner's own program, and may change the policy.
-func (n *Node) checkNaming(tx *store.Tx, change func() error, peers ...string) error {
-	if n.policy().Sender != policy.Agent {
-		return nil
-	}
-	names := n.localNamesInRules()
+// what names resolve to before and after, and undoes change. names are the [Node.guardedNames]
+// of the endpoint that asked for the change. peers are those whose petnames change.
+func (n *Node) checkNaming(tx *store.Tx, names []string, change func() error, peers ...string) error {
 	if len(names) == 0 {
 		return nil
 	}
@@ -77,9 +73,13 @@ func (n *Node) checkNaming(tx *store.Tx, change func() error, peers ...string) e
 	return nil
 }
 
-// localNamesInRules returns the petnames and the names of groups that the rules use. It
-// includes the saved policy, which an agent must also pass.
-func (n *Node) localNamesInRules() (names []string) {
+// guardedNames returns the names whose meaning this endpoint may not change. For an agent,
+// they are the petnames and the names of groups that the rules use, including the rules of the
+// saved policy. A handler is the owner's own program, and may change the policy.
+func (n *Node) guardedNames() (names []string) {
+	if n.policy().Sender != policy.Agent {
+		return nil
+	}
 	rules := n.policy().Rules
 	if saved := n.second.Load(); saved != nil {
 		rules = slices.Concat(rules, (*saved)().Rules)
@@ -92,12 +92,19 @@ func (n *Node) localNamesInRules() (names []string) {
 	return names
 }
 
-// resolveForPeers returns what each name resolves to in a private message with each peer.
+// resolveForPeers returns what each name resolves to in a private message with each peer. A
+// name ROOM/MEMBER that no peer has resolves to its room, whose next roster can list the member.
 func (n *Node) resolveForPeers(tx *store.Tx, names, peers []string) ([][]string, error) {
 	resolved := make([][]string, len(names))
 	for i, name := range names {
 		for _, peer := range peers {
 			id, err := n.names(tx, feature.Message{Peer: peer})(name)
+			if room, _, isMember := strings.Cut(name, "/"); err == nil && id == "" && isMember {
+				var exists bool
+				if exists, err = tx.IsRoomName(room); exists {
+					id = room
+				}
+			}
 			if err != nil {
 				return nil, err
 			}

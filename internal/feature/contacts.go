@@ -22,6 +22,9 @@ type Contacts interface {
 	// CheckNaming fails if the endpoint acts for an agent, and change would alter what a name
 	// in the policy's rules means. It may run change, and then undoes it. Code: not_permitted.
 	CheckNaming(change func() error) error
+	// CheckNamingFor is CheckNaming for the caller that asked for a join, whichever endpoint
+	// completes the join.
+	CheckNamingFor(join Pairing, change func() error) error
 	// End revokes a contact without notifying it. The unfinished messages to it expire, so
 	// their sender is told. End returns the IssuedUntil of the revocation.
 	End(peer string) (issuedUntil int64, err error)
@@ -42,4 +45,6 @@ type Pairing struct {
 	// WasContact says that the peer was admitted before this pairing, or that the owner has
 	// chosen it since; see [Hooks.Chosen].
 	WasContact bool
+	// GuardedNames has the names in the policy rules of the agent that asked to join a room.
+	GuardedNames []string
 }

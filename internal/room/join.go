@@ -258,7 +258,7 @@ func (tx txn) onFirstRoster(from string, first roster, former Room) error {
 		)
 	}
 	room := Room{ID: first.Room, State: Joined}
-	if room.Name, err = tx.freeName(cmp.Or(join.Room, invited.name, former.Name, first.Title), room.ID); err != nil {
+	if room.Name, err = tx.nameOnEntry(room.ID, cmp.Or(join.Room, invited.name, former.Name, first.Title), former.Name, join); err != nil {
 		return err
 	}
 	return tx.enter(&room, from, first)

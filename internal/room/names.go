@@ -2,13 +2,16 @@ package room
 
 import (
 	"cmp"
+	"errors"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/feature"
 )
 
 const maxNameLength = 32 // code points
@@ -90,19 +93,35 @@ func (tx txn) chosenName(typed, room string) (string, error) {
 	if holder != "" {
 		return name, fault.Wrapf(fault.InvalidArgument, ErrNameTaken, "%s is the name of %s", name, holder)
 	}
-	return name, tx.Contacts().CheckNaming(func() error {
-		renamed, _, err := tx.room(room)
-		renamed.ID, renamed.Name = room, name
-		return cmp.Or(err, tx.saveRoom(&renamed))
-	})
+	return name, tx.Contacts().CheckNaming(func() error { return tx.saveName(room, name) })
 }
 
-// freeName returns a wished local name, with a number if it is taken.
-func (tx txn) freeName(wish, room string) (string, error) {
+// saveName gives a room a local name, and creates the room if it is not known yet.
+func (tx txn) saveName(room, name string) error {
+	renamed, _, err := tx.room(room)
+	renamed.ID, renamed.Name = room, name
+	return cmp.Or(err, tx.saveRoom(&renamed))
+}
+
+// nameOnEntry returns the local name of a room that this identity enters: the wished one, with
+// a number if it is taken. A link does not say to which room it leads, so an agent's join is
+// checked here. If the name would change to whom a rule applies, the room keeps its former
+// name, or gets a number if it has none. join is the zero Pairing for an invitation.
+func (tx txn) nameOnEntry(room, wish, former string, join feature.Pairing) (string, error) {
 	wish = nameFrom(wish, "room")
 	for n := 1; ; n++ {
-		if holder, err := tx.holderOf(numbered(wish, n), room); err != nil || holder == "" {
-			return numbered(wish, n), err
+		name := numbered(wish, n)
+		if holder, err := tx.holderOf(name, room); err != nil {
+			return "", err
+		} else if holder != "" {
+			continue
+		}
+		err := tx.Contacts().CheckNamingFor(join, func() error { return tx.saveName(room, name) })
+		if !errors.Is(err, delivery.ErrChangesPolicy) {
+			return name, err
+		}
+		if former != "" {
+			return former, nil
 		}
 	}
 }

@@ -3,10 +3,12 @@ package rooms
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/room"
@@ -18,10 +20,17 @@ import (
 // the name that the user chose for it, or "".
 func (r Service) Welcome(ctx context.Context, in room.Room, wanted string) []string {
 	lines := []string{fmt.Sprintf("You have joined %s as %s. It has %s.", in.Name, r.NameOf(ctx, in, r.s.ACEID()), view.Count(len(in.Present()), "member"))}
-	if wanted = cmp.Or(wanted, in.Title); wanted != in.Name {
-		if holder, found, _ := r.s.Rooms().Find(ctx, wanted); holder.ID != in.ID && (found || r.s.Rooms().CheckName(ctx, wanted) != nil) {
-			lines = append(lines, fmt.Sprintf("You already use the name %s, so this room is %s here. To choose another: %s",
-				termtext.Line(wanted), in.Name, r.s.Command("room rename "+in.Name+" NAME")))
+	if name := cmp.Or(wanted, in.Title); name != in.Name {
+		holder, found, _ := r.s.Rooms().Find(ctx, name)
+		rename := r.s.Command("room rename " + in.Name + " NAME")
+		switch err := r.s.Rooms().CheckName(ctx, name); {
+		case holder.ID == in.ID:
+		case errors.Is(err, delivery.ErrChangesPolicy):
+			lines = append(lines, fmt.Sprintf("A policy rule uses the name %s, so this room is %s here. A person can rename it: %s", termtext.Line(name), in.Name, rename))
+		case found || err != nil:
+			lines = append(lines, fmt.Sprintf("You already use the name %s, so this room is %s here. To choose another: %s", termtext.Line(name), in.Name, rename))
+		case wanted != "":
+			lines = append(lines, fmt.Sprintf("This room keeps its name %s. If a policy rule uses that name, only a person can change it: %s", in.Name, rename))
 		}
 	}
 	return append(lines, "Next: "+r.s.Command("send "+in.Name+` "Hello"`))
