@@ -2,6 +2,7 @@ package room
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -19,7 +20,7 @@ const maxMentionedAgents = 16
 
 // mentions reports whether a text has @name, @room/name or @all as a word. agents has the names
 // that follow such a mention after a "+", in order.
-func mentions(text, name string) (mentioned bool, agents []string) {
+func (r Room) mentions(text, name string) (mentioned bool, agents []string) {
 	for rest := text; ; {
 		before, after, found := strings.Cut(rest, "@")
 		if !found {
@@ -28,13 +29,10 @@ func mentions(text, name string) (mentioned bool, agents []string) {
 		previous, _ := utf8.DecodeLastRuneInString(text[:len(text)-len(rest)+len(before)])
 		var word string
 		word, rest = cutWord(after, IsNameRune)
-		// Any word can be the room, because the author's name for it is local to the author.
-		if qualified, ok := strings.CutPrefix(rest, "/"); ok && word != "" {
-			if member, more := cutWord(qualified, IsNameRune); addresses(member, name) && !strings.HasPrefix(more, "/") {
-				word, rest = member, more
-			}
+		if continuesPath(rest) && r.isCalled(word) {
+			word, rest = cutWord(rest[1:], IsNameRune)
 		}
-		inAddress := isWordRune(previous) || unicode.IsMark(previous) || previous == '/' || strings.HasPrefix(rest, "@")
+		inAddress := isWordRune(previous) || unicode.IsMark(previous) || previous == '/' || strings.HasPrefix(rest, "@") || continuesPath(rest)
 		if inAddress || !addresses(word, name) {
 			continue
 		}
@@ -48,6 +46,22 @@ func mentions(text, name string) (mentioned bool, agents []string) {
 			}
 		}
 	}
+}
+
+// continuesPath reports whether a text starts with a slash and a name, as in @types/node.
+func continuesPath(text string) bool {
+	after, found := strings.CutPrefix(text, "/")
+	name, _ := cutWord(after, IsNameRune)
+	return found && name != ""
+}
+
+// isCalled reports whether a word names the room in a mention. The author's own name for the
+// room is unknown, so the word must be the local name, the title, or the title with the number
+// that a member gets who already uses that name.
+func (r Room) isCalled(word string) bool {
+	word, title := fold(word), fold(r.Title)
+	n, _ := strconv.Atoi(word[strings.LastIndex(word, "-")+1:])
+	return word != "" && (word == r.Name || word == title || n > 1 && word == numbered(title, n))
 }
 
 // addresses reports whether a word is a member's name, or the name for all members.
@@ -77,8 +91,9 @@ func textOf(messageType string, body wire.Value) string {
 // MentionsAnyone reports whether the body of a post mentions another present member.
 func (r Room) MentionsAnyone(self, messageType string, body wire.Value) bool {
 	text := textOf(messageType, body)
+	theirs := Room{Title: r.Title} // the other members do not know the local name
 	return slices.ContainsFunc(r.Present(), func(m Member) bool {
-		mentioned, _ := mentions(text, m.Name)
+		mentioned, _ := theirs.mentions(text, m.Name)
 		return mentioned && m.ACEID != self
 	})
 }

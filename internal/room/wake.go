@@ -26,7 +26,7 @@ func (tx txn) decideWaking(room Room, p Post, m feature.Message) error {
 
 func (tx txn) mentioned(room Room, m feature.Message) (mentioned bool, agents []string) {
 	own, _ := room.Member(tx.self)
-	return mentions(textOf(m.Type, m.Body), cmp.Or(own.Name, everybody))
+	return room.mentions(textOf(m.Type, m.Body), cmp.Or(own.Name, everybody))
 }
 
 // MentionedAgents returns the names of this identity's agents that a received post mentions.
