@@ -221,9 +221,20 @@ func (e *Endpoint) refreshIfDue(ctx context.Context, peer string) (due bool, err
 	if due, err = e.node.RefreshDue(ctx, peer, now); err != nil || !due {
 		return due, err
 	}
-	err = e.refreshPermit(ctx, peer, now)
+	err = e.replyOrRefresh(ctx, peer, now)
 	e.afterRefresh(ctx, peer, err, now)
 	return true, err
+}
+
+// replyOrRefresh sends a fresh permit in the pending reply to a peer, or else in a request.
+func (e *Endpoint) replyOrRefresh(ctx context.Context, peer string, now int64) error {
+	if err := e.presence.NoteDisclosure(ctx); err != nil {
+		return err
+	}
+	if pending, err := e.node.RepeatReply(ctx, peer, now); pending || err != nil {
+		return err
+	}
+	return e.refreshPermit(ctx, peer, now)
 }
 
 // refreshPermit sends an admitted peer a request with a fresh permit.

@@ -72,6 +72,11 @@ func (n *Node) sendContact(ctx context.Context, c contactPacket, now int64) erro
 		if err := n.pairingAnswered(tx, c.to.id); err != nil {
 			return err
 		}
+		if c.kind == admission.Accepted {
+			if err := tx.SetPendingReply(c.to.id, ""); err != nil {
+				return err
+			}
+		}
 		if c.kind == admission.Request && c.to.state() == admission.Admitted {
 			if err := tx.SetUnanswered(c.to.id); err != nil {
 				return err

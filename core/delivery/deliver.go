@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"context"
 	"errors"
 
 	"github.com/ace-toolkit/ace/core/admission"
@@ -296,11 +295,16 @@ func (in *incoming) admit(tx *store.Tx, row store.Contact) error {
 	if err := in.n.admit(tx, in.packet.From, in.contact.Source, in.permit, in.now); err != nil {
 		return err
 	}
-	if in.accept {
-		if err := tx.DeleteRequest(in.packet.From); err != nil {
-			return err
-		}
+	if err := in.recordAdmitted(tx, row); err != nil || !in.accept {
+		return err
 	}
+	if err := tx.DeleteRequest(in.packet.From); err != nil {
+		return err
+	}
+	return tx.SetPendingReply(in.packet.From, in.contact.Profile)
+}
+
+func (in *incoming) recordAdmitted(tx *store.Tx, row store.Contact) error {
 	if row.State == string(admission.Admitted) {
 		return tx.ClearUnanswered(row.Peer)
 	}
@@ -331,16 +335,8 @@ func (n *Node) admit(tx *store.Tx, id string, source wire.Value, permit *admissi
 // holdRequest holds a contact request for a decision, within the bounds of
 // 05#flow step 2.
 func (in *incoming) holdRequest(tx *store.Tx) error {
-	request := in.request()
-	in.result.Request = &request
-	return in.n.holdRequest(tx, request)
-}
-
-func (in *incoming) request() store.Request {
-	return store.Request{Peer: in.packet.From, Body: in.content.Body.Canonical(), ReceivedAt: in.now}
-}
-
-func (n *Node) holdRequest(tx *store.Tx, q store.Request) error {
+	q := store.Request{Peer: in.packet.From, Body: in.content.Body.Canonical(), ReceivedAt: in.now}
+	in.result.Request = &q
 	kept, err := tx.RequestHeads(0)
 	if err != nil {
 		return err
@@ -358,36 +354,4 @@ func (n *Node) holdRequest(tx *store.Tx, q store.Request) error {
 		return err
 	}
 	return tx.AddRequest(q)
-}
-
-// replyAccepted answers a request that step 10 accepted. Contact packets are not
-// retried (06#receipts). The request is therefore held while the reply is pending and
-// after a transient failure, so that an explicit accept can send the reply again.
-func (in *incoming) replyAccepted(ctx context.Context) error {
-	n, now := in.n, in.now
-	p, err := n.viewPeer(ctx, in.packet.From, now)
-	var reply *job
-	if err == nil {
-		c := contactPacket{to: p, permit: in.permit, kind: admission.Accepted, profile: in.contact.Profile}
-		reply, err = in.jobs.call(ctx, "reply "+p.id, func(ctx context.Context) error { return n.sendContact(ctx, c, now) })
-	}
-	switch {
-	case ctx.Err() != nil:
-		return ctx.Err()
-	case !isTransient(err):
-		return nil
-	case !errors.Is(err, errPending):
-		return n.store.Update(ctx, func(tx *store.Tx) error { return in.holdRequest(tx) })
-	}
-	err = n.store.Update(ctx, func(tx *store.Tx) error { return n.holdRequest(tx, in.request()) })
-	if reply != nil {
-		in.jobs.submit(ctx, reply.key, func(ctx context.Context) error {
-			<-reply.done
-			if reply.err != nil {
-				return reply.err
-			}
-			return n.store.Update(ctx, func(tx *store.Tx) error { return tx.DeleteRequest(p.id) })
-		})
-	}
-	return err
 }

@@ -65,7 +65,7 @@ func (ce *chunkEntry) answerDirect(ctx context.Context) DirectResult {
 	in := ce.in
 	switch r := in.newReceipt(); {
 	case in.replyDue():
-		_ = in.replyAccepted(ctx) // the request stays held after a failure
+		_ = in.replyAccepted(ctx) // upkeep repeats a failed reply
 	case ce.receipt != nil:
 		in.returnReceipt(ctx, ce.receipt)
 	case !ce.answer || r == nil:

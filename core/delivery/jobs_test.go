@@ -179,8 +179,8 @@ func TestSlowLookupDoesNotBlockOtherPeers(t *testing.T) {
 	})
 }
 
-// The reply to a contact request that is accepted goes on by itself as well. Until it
-// has left the request is held, so that it can be accepted again; not when it has.
+// A slow reply to an accepted contact request continues in the background. It is pending
+// until a relay accepts it.
 func TestSlowReplyDoesNotBlockOtherPeers(t *testing.T) {
 	t.Parallel()
 	for name, fails := range map[string]bool{"leaves": false, "fails": true} {
@@ -198,21 +198,18 @@ func TestSlowReplyDoesNotBlockOtherPeers(t *testing.T) {
 				if took != time.Second || page.Through != entries[1].StreamID {
 					t.Errorf("page %+v after %s", page, took)
 				}
-				held := func(want int) {
+				wantPending := func(want bool) {
 					t.Helper()
-					w.alice.view(func(tx *store.Tx) error {
-						requests, err := tx.Requests(0)
-						if len(requests) != want {
-							t.Errorf("%d requests are held, want %d", len(requests), want)
-						}
-						return err
-					})
+					due, err := w.alice.node.RefreshDue(t.Context(), w.bob.id.ACEID(), w.now)
+					if held := w.alice.held(w.bob); err != nil || due != want || held {
+						t.Errorf("reply pending %t, request held %t: %v", due, held, err)
+					}
 				}
-				held(1)
+				wantPending(true)
 				if came := w.Finish(t.Context()); came == fails {
 					t.Errorf("came to a good end: %t", came)
 				}
-				held(map[bool]int{true: 1}[fails])
+				wantPending(fails)
 				if got := len(w.queues[w.bob.id.ACEID()]); (got == 1) == fails {
 					t.Errorf("%d replies", got)
 				}

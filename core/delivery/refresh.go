@@ -39,7 +39,8 @@ func (n *Node) delegation() string {
 // RefreshesDue returns the admitted peers that should be sent a contact request. A peer
 // is due one if it has no permit under the current delegation (05#delivery-permits), or
 // if it may still encrypt to a lost prekey (see [RotatePublished]). It is due one daily
-// if a permit is two days old or it has not answered the last request.
+// if a permit is two days old or it has not answered the last request. A peer with a
+// pending reply is included too, and is sent that instead; see [Node.RepeatReply].
 //
 // The cost is proportional to the number of results. There are none while the identity
 // is unusable.

@@ -244,8 +244,7 @@ func TestAcceptProfilesRule(t *testing.T) {
 	alice.pullOne(delivery.Delivered, "")
 }
 
-// A reply that fails transiently leaves the request held, so that it can
-// be sent later.
+// A reply that fails transiently stays pending, and leaves no request to decide.
 func TestReplyOfARuleThatCannotBeSent(t *testing.T) {
 	t.Parallel()
 	w := newWorld()
@@ -260,8 +259,8 @@ func TestReplyOfARuleThatCannotBeSent(t *testing.T) {
 	w.refuse = fault.New(fault.RelayUnavailable, "down")
 	alice.pullOne(delivery.Delivered, "")
 	w.refuse = nil
-	if _, err := alice.node.AcceptRequest(t.Context(), bob.id.ACEID(), w.now); err != nil {
-		t.Fatal(err)
+	if pending, err := alice.node.RepeatReply(t.Context(), bob.id.ACEID(), w.now); !pending || err != nil || alice.held(bob) {
+		t.Fatalf("pending %t, held %t: %v", pending, alice.held(bob), err)
 	}
 	bob.pullOne(delivery.Delivered, "")
 	bob.wantState(alice, "admitted")

@@ -40,12 +40,13 @@ func (tx *Tx) SetContact(c Contact) error {
 // Use two ranges of permit_under, because <> would scan the whole index.
 const selectDueContacts = "SELECT " + contactColumns + " FROM contact WHERE state = 'admitted' AND permit_under < ? UNION SELECT " +
 	contactColumns + " FROM contact WHERE state = 'admitted' AND permit_under > ? UNION SELECT " +
-	contactColumns + " FROM contact WHERE state = 'admitted' AND prekey_lost_until <> 0 AND prekey_lost_until > ? ORDER BY since, peer"
+	contactColumns + " FROM contact WHERE state = 'admitted' AND prekey_lost_until <> 0 AND prekey_lost_until > ? UNION SELECT " +
+	contactColumns + " FROM contact WHERE reply_profile > '' ORDER BY since, peer"
 
 // ContactsDueARefresh returns the admitted peers that need a refresh, oldest
 // first. A peer needs one if its newest issued permit was not signed under
-// delegation, or if it may still encrypt to a lost prekey at now (see
-// [Tx.SetPrekeyLost]).
+// delegation, if it may still encrypt to a lost prekey at now (see
+// [Tx.SetPrekeyLost]), or if a reply to it is pending (see [Tx.SetPendingReply]).
 func (tx *Tx) ContactsDueARefresh(delegation string, now int64) ([]Contact, error) {
 	return rows(tx, scanContact, selectDueContacts, delegation, delegation, now)
 }
@@ -54,6 +55,9 @@ func (tx *Tx) ContactsDueARefresh(delegation string, now int64) ([]Contact, erro
 func (tx *Tx) ContactDueARefresh(peer, delegation string, now int64) (due bool, err error) {
 	if due, err = tx.ContactDueAPermit(peer, delegation); err != nil || due {
 		return due, err
+	}
+	if profile, err := tx.PendingReply(peer); err != nil || profile != "" {
+		return err == nil, err
 	}
 	return tx.PrekeyLost(peer, now)
 }

@@ -38,3 +38,15 @@ func (tx *Tx) SetUnanswered(peer string) error {
 func (tx *Tx) ClearUnanswered(peer string) error {
 	return tx.run("UPDATE contact SET unanswered = 0 WHERE peer = ? AND unanswered = 1", peer)
 }
+
+// SetPendingReply records that an admitted peer's request for a profile awaits its reply.
+// An empty profile clears the record, and so does [Tx.SetContact].
+func (tx *Tx) SetPendingReply(peer, profile string) error {
+	return tx.run("UPDATE contact SET reply_profile = ? WHERE peer = ? AND state = 'admitted'", profile, peer)
+}
+
+// PendingReply returns the profile that [Tx.SetPendingReply] recorded, or "".
+func (tx *Tx) PendingReply(peer string) (profile string, err error) {
+	_, err = tx.get("SELECT reply_profile FROM contact WHERE peer = ?", []any{peer}, &profile)
+	return profile, err
+}
