@@ -1,29 +1,29 @@
 package delivery
 
-import "github.com/ace-toolkit/ace/core/store"
+import (
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/feature"
+)
 
-// choose records that the owner has made a peer a contact of their own. It tells the features,
-// and marks the pairings for rooms, whose roster may arrive later.
+// choose tells the features that the owner has made a peer a contact of their own. An agent
+// does that for the owner, unless a rule applies to the peer through a group. Otherwise the
+// contact would outlast that rule.
 func (n *Node) choose(tx *store.Tx, peer string, now int64) error {
-	list, err := decodePairings(tx.PairingsWith(peer))
-	for _, p := range list {
-		if err == nil && p.ForRoom && !p.WasContact {
-			p.WasContact = true
-			err = p.save(tx)
+	for _, name := range n.guardedNames() {
+		if _, covers, err := n.features.Covers(tx, name, feature.Message{Peer: peer}); err != nil || covers {
+			return err
 		}
-	}
-	if err != nil {
-		return err
 	}
 	return n.features.Chosen(tx, peer, now)
 }
 
 // choosePaired is choose for the peer of a pairing that has succeeded, unless it is for a room.
+// It does not matter whose process has received the peer's packet.
 func (n *Node) choosePaired(tx *store.Tx, p Pairing, now int64) error {
 	if p.ForRoom {
 		return nil
 	}
-	return n.choose(tx, p.Peer, now)
+	return n.features.Chosen(tx, p.Peer, now)
 }
 
 // chooseRequester is choose for a peer whose request the owner accepts. If links have held the

@@ -117,10 +117,10 @@ func (c featureContacts) CheckNamingFor(join feature.Pairing, change func() erro
 	return c.n.checkNaming(c.tx, join.GuardedNames, change)
 }
 
-func (c featureContacts) End(id string) (int64, error) {
+func (c featureContacts) End(id string) error {
 	r, err := c.n.revocation(c.tx, id, c.now)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	pending, err := c.tx.OutboxPending(math.MaxInt64)
 	for _, e := range pending {
@@ -133,8 +133,8 @@ func (c featureContacts) End(id string) (int64, error) {
 		_, err = endContact(c.tx, id, audit.ContactRevoked, ReasonRevoked, c.now)
 	}
 	if err != nil {
-		return 0, err
+		return err
 	}
 	// A revocation without the peer's permit sends no notice.
-	return r.IssuedUntil, cmp.Or(c.tx.DeletePermits(id), c.tx.SetRevocation(id, store.Revocation{IssuedUntil: r.IssuedUntil}))
+	return cmp.Or(c.tx.DeletePermits(id), c.tx.SetRevocation(id, store.Revocation{IssuedUntil: r.IssuedUntil, Automatic: true}))
 }

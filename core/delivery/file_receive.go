@@ -66,6 +66,11 @@ func (in *incoming) processTransfer(tx *store.Tx) error {
 	if err != nil {
 		return err
 	}
+	if stage != transfer.Arriving && stage != transfer.Complete {
+		if err := in.dropIfParting(tx); err != nil {
+			return err
+		}
+	}
 	p.Stored = f.Has(p.part.Index)
 	action := transfer.Receive(incomingState(f, stage), p.Packet)
 	if action == transfer.Admit {

@@ -76,7 +76,7 @@ type PairingTerms struct {
 	Room       string `json:"room,omitempty"`
 	Places     int    `json:"places,omitempty"`      // of a room's link that are unused
 	Link       string `json:"link,omitempty"`        // the ID of the link whose place this is
-	WasContact bool   `json:"was_contact,omitempty"` // the peer came for a room, but is a contact without it
+	WasContact bool   `json:"was_contact,omitempty"` // the peer came for a room, and was already admitted
 	// GuardedNames is set if an agent has asked to join a room. It has the names in that agent's
 	// policy rules. The room gets its name later, perhaps in the owner's own process, and that
 	// must not change their meaning.

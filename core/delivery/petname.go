@@ -133,16 +133,17 @@ func (p *Pairing) bindName(tx *store.Tx) error {
 // needsDecision reports whether the owner must decide about the peer that has used a link.
 // row is that peer's.
 func (p Pairing) needsDecision(tx *store.Tx, row store.Contact) (bool, error) {
-	if p.Confirm || p.Petname == "" {
-		return p.Confirm, nil
-	}
-	if agreed, err := p.mayBind(tx); err != nil || !agreed {
+	r, revoked, err := tx.Revocation(p.Peer)
+	admitted := row.State == string(admission.Admitted)
+	if err != nil || p.Confirm || revoked && !r.Automatic && !admitted {
 		return true, err
 	}
-	_, revoked, err := tx.Revocation(p.Peer)
-	if err != nil || revoked {
+	if p.Petname == "" {
+		return false, nil
+	}
+	if agreed, err := p.mayBind(tx); err != nil || !agreed || revoked {
 		return true, err
 	}
 	holder, err := tx.PeerNamed(p.Petname)
-	return row.State == string(admission.Admitted) && holder != p.Peer, err
+	return admitted && holder != p.Peer, err
 }

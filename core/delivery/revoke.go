@@ -63,6 +63,7 @@ func (n *Node) revocation(tx *store.Tx, id string, now int64) (store.Revocation,
 	}
 	// A permit may be dated ahead of the clock (01#operational-signatures).
 	r.IssuedUntil = max(r.IssuedUntil, issued.IssuedAt, n.id.SigningTime(now))
+	r.Automatic = false
 	if hasHeld {
 		r.Permit = held.Raw
 	}
@@ -173,7 +174,8 @@ func (n *Node) NotifyRevoked(ctx context.Context, id string, notice *profile.Man
 		if err != nil {
 			return err
 		}
-		return tx.SetRevocation(id, store.Revocation{IssuedUntil: latest.IssuedUntil})
+		latest.Permit = nil
+		return tx.SetRevocation(id, latest)
 	})
 }
 

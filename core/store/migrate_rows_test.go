@@ -89,12 +89,22 @@ func TestMigrationKeepsOnlyTheClaimsOfRooms(t *testing.T) {
 	db := upgraded(t, 34, `
 		INSERT INTO room_contact VALUES ('member', 0, 0), ('in review', 1, 0), ('revoked', 0, 70), ('named', 0, 0),
 			('paired', 0, 0), ('paired for a room', 0, 0), ('paired twice', 0, 0), ('not paired yet', 0, 0);
+		INSERT INTO revocation VALUES ('revoked', 70, x''), ('revoked by the user', 70, x'');
 		INSERT INTO petname VALUES ('bob', 'named');
 		INSERT INTO pairing SELECT column1, 0, column2, column3, 1, 2, x'00' FROM (VALUES
 			('1', 'paired', 'paired'), ('2', 'paired', 'paired for a room'), ('3', 'paired', 'paired twice'),
 			('4', 'paired', 'paired twice'), ('5', 'confirming', 'not paired yet'));
 		INSERT INTO room_pairing VALUES ('2', 'r'), ('3', 'r')`)
-	wantRows(t, db, "SELECT concat_ws(' ', peer, issued_until) FROM room_revocation", "revoked 70")
+	wantRows(t, db, "SELECT concat_ws(' ', peer, automatic) FROM revocation ORDER BY peer", "revoked 1", "revoked by the user 0")
 	wantRows(t, db, "SELECT format('%s: %d %d', peer, review, answer_by) FROM room_contact ORDER BY 1",
 		"in review: 1 0", "member: 1 0", "not paired yet: 1 0", "paired for a room: 1 0")
+}
+
+func TestMigrationCountsAnOwnRequestAsAChoice(t *testing.T) {
+	t.Parallel()
+	db := upgraded(t, 37, `
+		INSERT INTO contact (peer, state, profile, since, expires_at) VALUES
+			('asked', 'pending', '', 1, 9), ('joining', 'pending', '', 1, 9), ('contact', 'admitted', '', 1, 0);
+		INSERT INTO pairing VALUES ('1', 1, 'waiting', 'joining', 1, 2, x'00')`)
+	wantRows(t, db, "SELECT concat_ws(' ', peer, own, theirs) FROM room_choice", "asked 1 0")
 }

@@ -26,8 +26,8 @@ type Contacts interface {
 	// completes the join.
 	CheckNamingFor(join Pairing, change func() error) error
 	// End revokes a contact without notifying it. The unfinished messages to it expire, so
-	// their sender is told. End returns the IssuedUntil of the revocation.
-	End(peer string) (issuedUntil int64, err error)
+	// their sender is told. The revocation is marked as automatic.
+	End(peer string) error
 }
 
 // Pairing is a link, one used place of a link, or a join.
@@ -42,8 +42,7 @@ type Pairing struct {
 	ExpiresAt int64
 	Peer      string
 	PeerName  string // untrusted
-	// WasContact says that the peer was admitted before this pairing, or that the owner has
-	// chosen it since; see [Hooks.Chosen].
+	// WasContact says that the peer was admitted before this pairing.
 	WasContact bool
 	// GuardedNames has the names in the policy rules of the agent that asked to join a room.
 	GuardedNames []string

@@ -77,7 +77,8 @@ type Hooks struct {
 
 	// Parting reports whether the feature keeps a peer admitted only for its control messages
 	// and their receipts. Any other message from that peer is dropped like a stranger's, and
-	// none can be queued for it. Parting is asked for each message, so it must be cheap.
+	// none can be queued for it. Only a file that has begun to arrive is still completed.
+	// Parting is asked for each message, so it must be cheap.
 	Parting func(tx *Tx, peer string) (bool, error)
 
 	// Chosen is called when the owner makes a peer a contact of their own: by an invitation, an

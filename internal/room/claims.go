@@ -3,6 +3,7 @@ package room
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/admission"
@@ -11,16 +12,26 @@ import (
 
 // A claim is a row of room_contact. It records that only rooms have made a peer a contact.
 // Rooms end or restrict no contact without one. The claim is released when the user makes the
-// contact their own (feature.Hooks.Chosen), and when the contact ends. It is under review from
+// contact their own (see choices.go), and when the contact ends. It is under review from
 // the end of a membership until it is released or the peer shares a room.
 
-// claim records that a room admits a stranger, unless the user has already named that peer.
+// claim records that a room admits a stranger, unless the user has already chosen that peer.
 func (tx txn) claim(peer string) error {
-	name, err := tx.Store.Petname(peer)
-	if err == nil && name == "" {
-		err = tx.run("INSERT INTO room_contact VALUES (?, 1, 0) ON CONFLICT DO UPDATE SET review = 1", peer)
+	switch chosen, err := tx.hasChosen(peer); {
+	case err != nil:
+		return err
+	case chosen:
+		return tx.sayKept(peer)
 	}
-	return cmp.Or(err, tx.run("DELETE FROM room_revocation WHERE peer = ?", peer))
+	return tx.addClaim(peer)
+}
+
+func (tx txn) addClaim(peer string) error {
+	return tx.run("INSERT INTO room_contact VALUES (?, 1, 0) ON CONFLICT DO UPDATE SET review = 1", peer)
+}
+
+func (tx txn) isClaimed(peer string) (bool, error) {
+	return tx.exists("SELECT 1 FROM room_contact WHERE peer = ?", peer)
 }
 
 // release forgets the claim on a contact, if there is one.
@@ -31,11 +42,20 @@ func (tx txn) release(peer string) error {
 	)
 }
 
-// recordDeparture remembers which contacts rest on a room until their review. Call it before
-// the member is marked as gone. If the member is this identity, it concerns all the others.
+// recordDeparture remembers which contacts rest on a room until their review, and which files
+// were posted in time. Call it before the member is marked as gone. If the member is this
+// identity, it concerns all the others.
 func (tx txn) recordDeparture(room Room, member string) error {
-	return tx.run(`INSERT OR IGNORE INTO room_departure SELECT peer, room FROM room_member CROSS JOIN room_contact USING (peer)
-		WHERE room = ?1 AND NOT gone AND ?2 IN (peer, ?3) AND ?4`, room.ID, member, tx.self, room.State == Joined)
+	if room.State != Joined {
+		return nil
+	}
+	const departing = " WHERE room = ?1 AND NOT gone AND ?2 IN (peer, ?3)"
+	return cmp.Or(
+		tx.run("INSERT OR IGNORE INTO room_departure SELECT peer, room FROM room_member CROSS JOIN room_contact USING (peer)"+departing,
+			room.ID, member, tx.self),
+		tx.run("INSERT OR IGNORE INTO room_arriving SELECT message_id, peer, 0, room FROM file CROSS JOIN room_member USING (peer)"+departing+
+			" AND outgoing = 0 AND state = 'open'", room.ID, member, tx.self),
+	)
 }
 
 // ground is the reason to keep a contact whose claim is under review.
@@ -45,7 +65,7 @@ const (
 	noGround      ground = iota
 	isMember             // the peer shares a room
 	isJoining            // a room's link has admitted the peer, and the roster is on its way
-	awaitsOutcome        // something is unfinished that needs only control messages and receipts
+	awaitsOutcome        // something is unfinished that needs no new messages
 	alreadyEnded         // there is no admission to end
 )
 
@@ -60,9 +80,12 @@ func (tx txn) groundFor(peer string) (ground, error) {
 	if err != nil || g != noGround {
 		return g, err
 	}
-	// A blocked peer gets no messages, so they do not keep its contact.
+	// A file that is due has not had its receipt. A blocked peer gets no messages, so they do
+	// not keep its contact.
 	waits, err := tx.exists(`SELECT 1 FROM room_invitation WHERE peer = ?1 AND expires_at > ?2
 		UNION ALL SELECT 1 FROM room_contact WHERE peer = ?1 AND answer_by > ?2
+		UNION ALL SELECT 1 FROM file WHERE outgoing = 0 AND state = 'open' AND +peer = ?1
+		UNION ALL SELECT 1 FROM file WHERE due_at > 0 AND +outgoing = 0 AND +peer = ?1
 		UNION ALL SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM contact WHERE peer = ?1 AND +state = 'blocked') AND (
 			EXISTS (SELECT 1 FROM room_task WHERE peer = ?1)
 			OR EXISTS (SELECT 1 FROM outbox o WHERE o.state = 'pending' AND +o.peer = ?1 AND (+o.type = ?3
@@ -126,18 +149,26 @@ func (tx txn) review(peer string) error {
 	case g == alreadyEnded:
 		return tx.release(peer)
 	}
-	until, err := tx.Contacts().End(peer)
-	return cmp.Or(err, tx.release(peer), tx.run("INSERT OR REPLACE INTO room_revocation VALUES (?, ?)", peer, until))
+	if waits, err := tx.sayEnded(peer); err != nil || waits {
+		return err
+	}
+	return cmp.Or(tx.Contacts().End(peer), tx.release(peer))
 }
 
-// isParting reports whether a peer stays admitted only until a notice, a last post, an
-// invitation or a pairing has its outcome. Such a peer is not heard, and gets no new messages.
-func (tx txn) isParting(peer string) (bool, error) {
+// hasGround reports whether the claim on a peer is under review, with one of some grounds.
+func (tx txn) hasGround(peer string, grounds ...ground) (bool, error) {
 	if due, err := tx.exists("SELECT 1 FROM room_contact WHERE peer = ? AND review = 1", peer); err != nil || !due {
 		return false, err
 	}
 	g, err := tx.groundFor(peer)
-	return err == nil && g == awaitsOutcome, err
+	return err == nil && slices.Contains(grounds, g), err
+}
+
+// isParting reports whether a peer stays admitted only until its review, or until a notice, a
+// last post, an invitation or a pairing has its outcome. Such a peer is not heard, and gets no
+// new messages.
+func (tx txn) isParting(peer string) (bool, error) {
+	return tx.hasGround(peer, noGround, awaitsOutcome)
 }
 
 // IsParting reports whether a former member stays admitted only for control messages, for

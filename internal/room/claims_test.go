@@ -7,6 +7,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/internal/room"
 )
 
@@ -79,6 +80,23 @@ func TestAContactThatTheUserHasChosenOutlastsTheRoom(t *testing.T) {
 		"petnames": {before: func(ann, bob *user) {
 			ann.must(errors.Join(ann.SetName(ann.t.Context(), bob.ACEID(), "bob"), bob.SetName(ann.t.Context(), ann.ACEID(), "ann")))
 		}},
+		"only the owner's petname":  {ends: true, before: func(ann, bob *user) { ann.must(ann.SetName(ann.t.Context(), bob.ACEID(), "bob")) }},
+		"only the member's petname": {ends: true, before: func(ann, bob *user) { bob.must(bob.SetName(bob.t.Context(), ann.ACEID(), "ann")) }},
+		"only the owner's petname, while parting": {ends: true, parting: func(ann, bob *user) {
+			ann.must(ann.SetName(ann.t.Context(), bob.ACEID(), "bob"))
+		}},
+		"requests of agents": {before: func(ann, bob *user) {
+			ann.must(errOf(ann.rooms().Create(ann.t.Context(), "other", "ann", ann.config.Relay)))
+			ann.adopt(policy.Agent, policy.Rule{Peer: "other", Do: policy.Deny})
+			connect(ann, bob)
+			connect(bob, ann)
+		}},
+		"requests of an agent under the room's rule": {ends: true, before: func(ann, bob *user) {
+			ann.adopt(policy.Agent, policy.Rule{Peer: "team", Do: policy.Deny})
+			connect(ann, bob)
+			connect(bob, ann)
+			ann.adopt(policy.Owner)
+		}},
 		"a later contact, and a declined invitation": {ended: func(ann, bob *user) {
 			ann.now.Add(60)
 			ann.inviteContact(bob)
@@ -129,6 +147,68 @@ func TestAPairingBeforeTheFirstRosterOutlastsTheRoom(t *testing.T) {
 	settle(ann, bob)
 	if !ann.hears(bob) || !bob.hears(ann) {
 		t.Error("the contact has ended")
+	}
+}
+
+func TestAnInvitationThatWasImportedBeforeTheRoomOutlastsIt(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	ann, bob := w.add("ann"), w.add("bob")
+	w.must(errOf(ann.Lookup(t.Context(), bob.ACEID())))
+	ann.inviteContact(bob)
+	ann.create()
+	bob.join(ann.link(1))
+	settle(ann, bob)
+	w.must(bob.rooms().Leave(t.Context(), bob.room().ID))
+	settle(ann, bob)
+	if !ann.hears(bob) || !bob.hears(ann) {
+		t.Error("the contact has ended")
+	}
+}
+
+func TestOneRosterSpendsSeveralLinks(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	ann, bob := w.add("ann"), w.add("bob")
+	ann.create()
+	joins := []string{bob.join(ann.link(1)), bob.join(ann.link(3))}
+	w.meet(ann, bob)
+	for _, id := range joins {
+		if _, found, err := bob.rooms().OfJoin(t.Context(), id); err != nil || !found {
+			t.Errorf("the join %s has led to no room: %v", id, err)
+		}
+	}
+	w.must(bob.rooms().Leave(t.Context(), bob.room().ID))
+	settle(ann, bob)
+	if bob.admits(ann) {
+		t.Error("the contact outlasts the room")
+	}
+}
+
+func TestOnlyTheUsersRevocationMakesALinkAsk(t *testing.T) {
+	t.Parallel()
+	for name, revokes := range map[string]bool{"removed": false, "removed and revoked": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			team := newWorld(t, 1).team("ann", "bob")
+			ann, bob := team[0], team[1]
+			ann.expel(bob)
+			settle(team...)
+			if revokes {
+				ann.must(errOf(ann.Revoke(t.Context(), bob.ACEID())))
+			}
+			ann.now.Add(60)
+			bob.join(ann.link(1))
+			settle(team...)
+			if ann.room().Has(bob.ACEID()) == revokes || ann.admits(bob) == revokes {
+				t.Fatalf("the members are %q", ann.memberNames())
+			}
+			if revokes {
+				ann.must(errOf(ann.Accept(t.Context(), bob.ACEID())))
+				settle(team...)
+			}
+			bob.wantMembers("ann", "bob")
+		})
 	}
 }
 

@@ -90,14 +90,12 @@ func (tx txn) isRefused(peer string) (bool, error) {
 		return state == admission.Blocked, err
 	}
 	revocation, revoked, err := tx.Store.Revocation(peer)
-	if err != nil || !revoked {
+	if err != nil || !revoked || revocation.Automatic {
 		return false, err
 	}
-	if permit, issued, err := tx.Store.Permit(peer, store.PermitIssued); err != nil || issued && permit.IssuedAt > revocation.IssuedUntil {
-		return false, err // the peer has been admitted again since
-	}
-	byRoom, err := tx.exists("SELECT 1 FROM room_revocation WHERE peer = ? AND issued_until = ?", peer, revocation.IssuedUntil)
-	return !byRoom, err
+	permit, issued, err := tx.Store.Permit(peer, store.PermitIssued)
+	admittedSince := issued && permit.IssuedAt > revocation.IssuedUntil
+	return err == nil && !admittedSince, err
 }
 
 // sharesRoom reports whether this identity and a peer are both members of some room.
@@ -114,10 +112,7 @@ func (tx txn) admit(peer string) (bool, error) {
 	if refused, err := tx.isRefused(peer); err != nil || refused {
 		return false, err
 	}
-	if state == admission.Stranger { // the user has asked a pending peer for contact
-		err = tx.claim(peer)
-	}
-	return true, cmp.Or(err, tx.Contacts().Admit(peer))
+	return true, cmp.Or(tx.Contacts().Admit(peer), tx.claim(peer))
 }
 
 // welcome prepares the contact with a member who is new to this identity.
@@ -284,6 +279,7 @@ func (r Rooms) connectWith(ctx context.Context, p storedPermit) error {
 func (tx txn) forget(peer string) error {
 	return cmp.Or(
 		tx.run("DELETE FROM room_invitation WHERE peer = ?", peer),
+		tx.run("DELETE FROM room_choice WHERE peer = ?", peer),
 		tx.run("UPDATE room_member SET introduce_at = ? WHERE peer = ?", tx.Now, peer),
 	)
 }

@@ -52,8 +52,9 @@ func TestARoomsRuleQuarantinesWhileTheContactRestsOnTheRoom(t *testing.T) {
 		passes  bool
 		dropped bool // the contact serves only control messages
 	}{
-		"the sender is removed":   {change: func(ann, _, eve *user) { ann.expel(eve) }},
-		"the receiver is removed": {change: func(ann, bob, _ *user) { ann.expel(bob) }},
+		"the sender is removed":   {dropped: true, change: func(ann, _, eve *user) { ann.expel(eve) }},
+		"the receiver is removed": {dropped: true, change: func(ann, bob, _ *user) { ann.expel(bob) }},
+		"the sender is a member":  {change: func(_, _, _ *user) {}},
 		"the receiver leaves after a post": {dropped: true, change: func(_, bob, _ *user) {
 			bob.post("goodbye")
 			bob.must(bob.rooms().Leave(bob.t.Context(), bob.room().ID))
@@ -64,7 +65,7 @@ func TestARoomsRuleQuarantinesWhileTheContactRestsOnTheRoom(t *testing.T) {
 			ann.expel(eve)
 			bob.pull()
 		}},
-		"an earlier room has a rule that allows": {change: func(ann, bob, eve *user) {
+		"an earlier room has a rule that allows": {dropped: true, change: func(ann, bob, eve *user) {
 			bob.must(errOf(bob.rooms().Remove(bob.t.Context(), bob.second(eve).ID, eve.ACEID())))
 			settle(eve, bob)
 			bob.adopt(policy.Owner, append([]policy.Rule{{Direction: policy.In, Peer: "other", Do: policy.Allow}}, bob.config.Policy.Rules...)...)

@@ -81,12 +81,13 @@ func (tx txn) withdrawInvitation(room, peer string) error {
 	)
 }
 
-// onInvite stores an invitation. A parting peer can neither make nor prolong one.
+// onInvite stores an invitation. It may follow a removal in the same pull, but a peer whose
+// contact awaits an outcome can neither make nor prolong one.
 func (tx txn) onInvite(from string, body invite) error {
 	if !threadid.IsRoomID(body.Room) || !isName(body.Title) {
 		return fault.New(fault.InvalidBody, "the invitation has a malformed ID or title")
 	}
-	if parting, err := tx.isParting(from); err != nil {
+	if parting, err := tx.hasGround(from, awaitsOutcome); err != nil {
 		return err
 	} else if parting {
 		if _, open, err := tx.invitation(body.Room, from, false); err != nil || open {
@@ -129,12 +130,11 @@ func (r Rooms) Accept(ctx context.Context, i Invitation, name, ownName string) e
 
 // queueAcceptance queues the answer to an invitation now, so that a refusal reaches the user.
 func (tx txn) queueAcceptance(i Invitation) error {
-	t := task{membership: membership{i.Room, i.Peer}, messageType: reportType, expiresAt: tx.Now + taskSeconds}
-	if err := cmp.Or(tx.renewTask(t.room, t.peer, t.messageType), tx.runTask(Room{}, t)); err != nil {
+	if err := tx.startTask(i.Room, i.Peer, reportType); err != nil {
 		return err
 	}
-	queued, err := tx.exists("SELECT 1 FROM room_task WHERE peer = ? AND room = ? AND type = ?", t.peer, t.room, t.messageType)
-	state, err2 := tx.admission(t.peer)
+	queued, err := tx.hasTask(i.Room, i.Peer, reportType)
+	state, err2 := tx.admission(i.Peer)
 	if err := cmp.Or(err, err2); err != nil || queued && state == admission.Admitted {
 		return err
 	}
@@ -206,21 +206,25 @@ func (r Rooms) TakeFailedJoins(ctx context.Context) (failed []feature.Pairing, e
 	return failed, err
 }
 
-// useJoin spends the join that a roster names. It reports false if there is no unspent one.
-func (tx txn) useJoin(from string, first roster) (join feature.Pairing, ok bool, err error) {
-	if first.Link == "" {
+// useJoins spends the joins that a roster names, and returns the latest. It reports false if
+// there is no unspent one.
+func (tx txn) useJoins(from string, first roster) (join feature.Pairing, ok bool, err error) {
+	if len(first.Links) == 0 {
 		return join, false, nil
 	}
 	list, err := tx.Contacts().Pairings()
-	i := slices.IndexFunc(list, func(p feature.Pairing) bool {
+	for _, p := range list {
 		open := p.State == core.PairingWaiting || p.State == core.PairingClosed || p.State == core.PairingPaired || p.State == core.PairingExpired
-		return p.Joining && p.ForRoom && p.ID == first.Link && p.Peer == from && open
-	})
-	if err != nil || i < 0 {
-		return join, false, err
+		if err != nil || !open || !p.Joining || !p.ForRoom || p.Peer != from || !slices.Contains(first.Links, p.ID) {
+			continue
+		}
+		var unspent bool
+		if unspent, err = tx.usePairing(p, first.Room); unspent {
+			join, ok = p, true
+		}
+		err = cmp.Or(err, tx.Contacts().FinishJoin(p.ID))
 	}
-	ok, err = tx.usePairing(list[i], first.Room)
-	return list[i], ok, cmp.Or(err, tx.Contacts().FinishJoin(first.Link))
+	return join, ok, err
 }
 
 // usePairing records that a pairing has put somebody into a room, unless it already has.
@@ -243,7 +247,7 @@ func (tx txn) onFirstRoster(from string, first roster, former Room) error {
 		}
 		return nil
 	}
-	join, joining, err := tx.useJoin(from, first)
+	join, joining, err := tx.useJoins(from, first)
 	if err != nil {
 		return err
 	}

@@ -22,6 +22,8 @@ const (
 	reportType  = "ace-toolkit:room:report:1"
 	permitType  = "ace-toolkit:room:permit:1"
 	leaveType   = "ace-toolkit:room:leave:1"
+	keepType    = "ace-toolkit:room:keep:1"
+	endType     = "ace-toolkit:room:end:1"
 )
 
 //go:embed room.json
@@ -90,6 +92,10 @@ func (tx txn) control(m feature.Message) error {
 		return handle(m, tx.onReport)
 	case permitType:
 		return handle(m, tx.onPermit)
+	case keepType:
+		return tx.onKeep(m.Peer)
+	case endType:
+		return tx.onEnd(m.Peer)
 	}
 	return handle(m, tx.onLeave)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/descriptor"
@@ -234,7 +235,7 @@ func (tx txn) admitPaired(states ...string) error {
 		if err := tx.add(room, l.Peer, l.PeerName, ""); err != nil {
 			return err
 		}
-		if err := tx.run("UPDATE room_member SET link = ?, reported = 0 WHERE room = ? AND peer = ?", l.Link, room.ID, l.Peer); err != nil {
+		if err := tx.addUsedLink(room.ID, l); err != nil {
 			return err
 		}
 	}
@@ -244,6 +245,20 @@ func (tx txn) admitPaired(states ...string) error {
 		}
 	}
 	return nil
+}
+
+// usedLinks returns the IDs of the latest links that a member has used. The member cannot tell
+// from a link to which room it leads, so its roster names them all.
+func (tx txn) usedLinks(room, peer string) ([]string, error) {
+	var links string
+	_, err := tx.Row("SELECT links FROM room_member WHERE room = ? AND peer = ?", []any{room, peer}, &links)
+	return strings.Fields(links), err
+}
+
+func (tx txn) addUsedLink(room string, place feature.Pairing) error {
+	links, err := tx.usedLinks(room, place.Peer)
+	links = append(links[max(len(links)+1-maxLinks, 0):], place.Link)
+	return cmp.Or(err, tx.run("UPDATE room_member SET links = ?, reported = 0 WHERE room = ? AND peer = ?", strings.Join(links, " "), room, place.Peer))
 }
 
 // Invite offers a contact a place. A member is sent the roster again instead, which repairs
@@ -370,7 +385,7 @@ func (r Rooms) Transfer(ctx context.Context, roomID, peer string) error {
 //
 // Codes: not_permitted, with [ErrOwnerStays] for the owner of a room that has other members.
 func (r Rooms) Leave(ctx context.Context, roomID string) error {
-	return r.change(ctx, func(tx txn) error {
+	err := r.change(ctx, func(tx txn) error {
 		if err := tx.admitJoiners(); err != nil {
 			return err
 		}
@@ -388,6 +403,10 @@ func (r Rooms) Leave(ctx context.Context, roomID string) error {
 		}
 		return err
 	})
+	if err == nil {
+		_ = r.Endpoint.FeatureHost().Turn(ctx) // the leave for the owner follows the last posts
+	}
+	return err
 }
 
 // takeLeaveOf has a member told that this identity has left. A member that it cannot reach
@@ -399,6 +418,11 @@ func (tx txn) takeLeaveOf(room Room, peer string) error {
 	}
 	for _, id := range queued { // the member refuses a post that the leave overtakes
 		err = cmp.Or(err, tx.Store.MakeDue(id, tx.Now))
+	}
+	// It also refuses a leave that overtakes the transfer of the room, so both are queued anew.
+	transfers, err2 := tx.hasTask(room.ID, peer, rosterType)
+	if err = cmp.Or(err, err2); transfers {
+		err = cmp.Or(err, tx.renewTask(room.ID, peer, rosterType))
 	}
 	if reachable || peer == room.Owner {
 		err = cmp.Or(err, tx.renewTask(room.ID, peer, leaveType))

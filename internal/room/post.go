@@ -173,6 +173,14 @@ func judgeArrival(room Room, p Post, sender string) (member, acceptable bool) {
 	return member, member || !known || p.Roster > room.version.Number
 }
 
+// beganInTime reports whether a post is a file that had begun to arrive from a member.
+func (tx txn) beganInTime(p Post, m feature.Message) (bool, error) {
+	if m.Type != file.ID {
+		return false, nil
+	}
+	return tx.exists("SELECT 1 FROM room_arriving WHERE message_id = ? AND peer = ? AND outgoing = 0 AND room = ?", m.ID, m.Peer, p.Room)
+}
+
 // withheld records that a quarantined post was acceptable, because its author may be gone
 // when it is released.
 func (tx txn) withheld(m feature.Message) error {
@@ -182,10 +190,11 @@ func (tx txn) withheld(m feature.Message) error {
 	}
 	room, _, err := tx.room(p.Room)
 	member, acceptable := judgeArrival(room, p, m.Peer)
-	if err != nil || !acceptable {
+	inTime, err2 := tx.beganInTime(p, m)
+	if err := cmp.Or(err, err2); err != nil || !acceptable && !inTime {
 		return err
 	}
-	return tx.run("INSERT OR IGNORE INTO room_withheld SELECT message_id, peer, ?, ? FROM withheld WHERE message_id = ? AND peer = ?", p.Room, member, m.ID, m.Peer)
+	return tx.run("INSERT OR IGNORE INTO room_withheld SELECT message_id, peer, ?, ? FROM withheld WHERE message_id = ? AND peer = ?", p.Room, member || inTime, m.ID, m.Peer)
 }
 
 // received records a post. The message of a sender who is not on the roster stays an
@@ -199,13 +208,13 @@ func (tx txn) received(m feature.Message) error {
 	if err != nil {
 		return err
 	}
-	var wasMember bool
-	wasAcceptable, err := tx.Row("SELECT member FROM room_withheld WHERE message_id = ? AND peer = ?", []any{m.ID, m.Peer}, &wasMember)
-	if err != nil {
+	wasMember, err := tx.beganInTime(p, m)
+	wasAcceptable, err2 := tx.Row("SELECT member FROM room_withheld WHERE message_id = ? AND peer = ?", []any{m.ID, m.Peer}, &wasMember)
+	if err := cmp.Or(err, err2); err != nil {
 		return err
 	}
 	member, acceptable := judgeArrival(room, p, m.Peer)
-	if !acceptable && !wasAcceptable {
+	if !acceptable && !wasAcceptable && !wasMember {
 		return fault.New(fault.NotPermitted, "the sender and the recipient are no longer both members of the room")
 	}
 	added, err := tx.Exec("INSERT INTO room_received VALUES (?, ?, ?, ?, 0) ON CONFLICT DO NOTHING", m.ID, m.Peer, p.Room, p.ID)

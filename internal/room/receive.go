@@ -20,7 +20,7 @@ func (tx txn) onRoster(from string, next roster) error {
 	if room.State != Joined {
 		return tx.onFirstRoster(from, next, room)
 	}
-	if _, _, err := tx.useJoin(from, next); err != nil {
+	if _, _, err := tx.useJoins(from, next); err != nil {
 		return err
 	}
 	held, found, err := tx.rosterOf(room.ID, from)
@@ -133,6 +133,9 @@ func (tx txn) onLeave(from string, body leave) error {
 	m, _ := room.Member(from)
 	if err != nil || room.State != Joined || !room.Has(from) || m.Joined > body.Joined {
 		return err
+	}
+	if from == room.Owner { // ending the contact would shut out the roster that names the next owner
+		return fault.New(fault.NotPermitted, "the transfer of the room has not arrived")
 	}
 	if err := tx.depart(&room, m, Left); err != nil || room.Owner != tx.self {
 		return err

@@ -80,7 +80,7 @@ func TestRemovalEndsOnlyTheRoomsAdmissions(t *testing.T) {
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob", "cat", "dee")
 	ann, bob, cat, dee := team[0], team[1], team[2], team[3]
-	w.must(cat.SetName(t.Context(), bob.ACEID(), "bobby"))
+	w.must(errors.Join(cat.SetName(t.Context(), bob.ACEID(), "bobby"), bob.SetName(t.Context(), cat.ACEID(), "catty")))
 	unused := ann.link(1)
 	if _, err := bob.rooms().Remove(t.Context(), bob.room().ID, cat.ACEID()); !errors.Is(err, room.ErrNotOwner) {
 		t.Errorf("a member removed another: %v", err)

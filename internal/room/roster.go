@@ -11,8 +11,12 @@ import (
 	"github.com/ace-toolkit/ace/internal/threadid"
 )
 
-// maxEntries limits the present and former members of a room.
-const maxEntries = 1000
+const (
+	// maxEntries limits the present and former members of a room.
+	maxEntries = 1000
+	// maxLinks limits the links that a roster names.
+	maxLinks = 8
+)
 
 // version orders the rosters of a room.
 type version struct {
@@ -34,8 +38,8 @@ type roster struct {
 	Owner string `json:"owner"` // the sender, unless this roster hands the room over
 	version
 	Members []Member `json:"members"`
-	Tag     string   `json:"tag,omitempty"`  // see [roster.tag]
-	Link    string   `json:"link,omitempty"` // ID of the link that admitted the recipient
+	Tag     string   `json:"tag,omitempty"`   // see [roster.tag]
+	Links   []string `json:"links,omitempty"` // IDs of the latest links that the recipient has used
 }
 
 // check applies the rules that the schema cannot express. Code: invalid_body.
@@ -80,7 +84,7 @@ func (r roster) covers(earlier roster) bool {
 
 // tag authenticates a roster to its own sender, whose key nobody else has.
 func (r roster) tag(key []byte) string {
-	r.Tag, r.Link = "", ""
+	r.Tag, r.Links = "", nil
 	mac := hmac.New(sha256.New, key)
 	mac.Write(encode(r))
 	return hex.EncodeToString(mac.Sum(nil))

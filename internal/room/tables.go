@@ -95,7 +95,7 @@ func (tx txn) numberOf(room, sender string) (number int64, err error) {
 }
 
 func (tx txn) saveRoster(sender string, r roster) error {
-	r.Link = ""
+	r.Links = nil
 	return tx.run("INSERT OR REPLACE INTO room_roster VALUES (?, ?, ?, ?)", r.Room, sender, r.Number, encode(r))
 }
 

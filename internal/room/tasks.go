@@ -41,7 +41,8 @@ type task struct {
 }
 
 func (t task) isNotice(room Room) bool {
-	return t.messageType == leaveType || t.messageType == rosterType && (room.State != Joined || !room.Has(t.peer))
+	return t.messageType == leaveType || t.messageType == endType ||
+		t.messageType == rosterType && (room.State != Joined || !room.Has(t.peer))
 }
 
 // turn does what the tables call for. Each step has its own transaction, so that one that
@@ -84,6 +85,17 @@ func (tx txn) ensureTask(room, peer, messageType string) error {
 // renewTask adds a task whose content has changed, and stops the retries of the old content.
 func (tx txn) renewTask(room, peer, messageType string) error {
 	return cmp.Or(tx.cancelTask(room, peer, messageType), tx.ensureTask(room, peer, messageType))
+}
+
+// startTask is renewTask for a room that need not be stored. It queues the message at once.
+func (tx txn) startTask(room, peer, messageType string) error {
+	t := task{membership: membership{room, peer}, messageType: messageType, expiresAt: tx.Now + taskSeconds}
+	return cmp.Or(tx.renewTask(room, peer, messageType), tx.runTask(Room{}, t))
+}
+
+// hasTask reports whether a task is unfinished.
+func (tx txn) hasTask(room, peer, messageType string) (bool, error) {
+	return tx.exists("SELECT 1 FROM room_task WHERE peer = ? AND room = ? AND type = ?", peer, room, messageType)
 }
 
 // cancelTask drops a task if there is one.
@@ -145,6 +157,9 @@ func (tx txn) runTask(room Room, t task) error {
 	case state == store.Pending, state == store.Rejected && tx.Now < entry.SettledAt+day:
 		return nil
 	}
+	if waits, err := tx.awaitsLastPosts(room, t); err != nil || waits {
+		return err
+	}
 	if relayed && t.isNotice(room) {
 		t.earlierID = t.messageID
 		if t.unconfirmed++; t.unconfirmed >= maxUnconfirmed {
@@ -161,6 +176,17 @@ func (tx txn) runTask(room Room, t task) error {
 	}
 	return tx.run("UPDATE room_task SET message_id = ?, unconfirmed = ?, earlier_id = ? WHERE peer = ? AND room = ? AND type = ?",
 		id, t.unconfirmed, t.earlierID, t.peer, t.room, t.messageType)
+}
+
+// awaitsLastPosts reports whether a task is the leave for the owner, and no relay has accepted
+// another member's copy of a post of the last day. That member would refuse the post once it
+// has the owner's next roster.
+func (tx txn) awaitsLastPosts(room Room, t task) (bool, error) {
+	if t.messageType != leaveType || t.peer != room.Owner {
+		return false, nil
+	}
+	return tx.exists(`SELECT 1 FROM room_copy c JOIN outbox o USING (message_id)
+		WHERE room = ? AND written_at > ? AND +c.peer <> ? AND +o.state = 'pending' AND +o.relay = ''`, room.ID, tx.Now-day, room.Owner)
 }
 
 // ownerTakesOver reports whether a task is a leave that no longer waits for the owner. The
@@ -225,6 +251,11 @@ func (tx txn) taskBody(room Room, t task) (any, error) {
 	switch t.messageType {
 	case rosterType:
 		return tx.rosterFor(room, t.peer)
+	case endType:
+		if shares, err := tx.sharesRoom(t.peer); err != nil || shares {
+			return nil, err
+		}
+		return struct{}{}, nil
 	case restoreType:
 		if held, _, err := tx.rosterOf(t.room, t.peer); err == nil && held.Tag != "" {
 			return held, nil
@@ -266,6 +297,6 @@ func (tx txn) rosterFor(room Room, peer string) (any, error) {
 	case !room.Has(peer):
 		return nil, nil
 	}
-	_, err = tx.Row("SELECT link FROM room_member WHERE room = ? AND peer = ?", []any{room.ID, peer}, &own.Link)
+	own.Links, err = tx.usedLinks(room.ID, peer)
 	return own, err
 }

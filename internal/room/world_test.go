@@ -87,6 +87,8 @@ type user struct {
 	config    core.Config
 	transport http.Transport
 	requests  atomic.Int64
+	// unreachable holds the URL of a relay that the user cannot reach.
+	unreachable atomic.Value
 	// kill, if not nil, is called when the request with the number killAt has been served.
 	kill   context.CancelFunc
 	killAt int64
@@ -119,6 +121,9 @@ func (w *world) add(name string) *user {
 }
 
 func (u *user) RoundTrip(r *http.Request) (*http.Response, error) {
+	if u.unreachable.Load() == "http://"+r.URL.Host {
+		return nil, &net.OpError{Op: "dial", Err: errors.New("the relay is cut off")}
+	}
 	response, err := u.transport.RoundTrip(r)
 	if u.requests.Add(1) == u.killAt && u.kill != nil {
 		u.kill()

@@ -124,7 +124,8 @@ type RoomChange struct {
 	PeerName string `json:"peer_name"`
 	// CancelledLinks counts the unused links that a removal has cancelled.
 	CancelledLinks int `json:"cancelled_links"`
-	// StaysContact says that a removed member stays a contact because the user has made it one.
+	// StaysContact says that the user has made a removed member a contact. That contact ends
+	// only if the member has not done the same.
 	StaysContact bool `json:"stays_contact"`
 }
 

@@ -77,9 +77,12 @@ func (s *Service) Blocks(ctx context.Context, peer string) bool {
 	return err == nil && c.State == view.StateBlocked
 }
 
-// EndedByOwner reports whether the owner has blocked a peer, or has revoked the contact
-// and not asked for it or admitted the peer since.
+// EndedByOwner reports whether the owner has blocked a peer, or has ended the contact
+// and not asked for it or admitted the peer since. The end of a membership counts.
 func (s *Service) EndedByOwner(ctx context.Context, peer string) (ended bool, err error) {
+	if ended, err = s.Rooms().IsParting(ctx, peer); err != nil || ended {
+		return ended, err
+	}
 	err = s.Endpoint().Store().View(ctx, func(tx *store.Tx) error {
 		row, _, err := tx.Contact(peer, s.Now())
 		if err != nil || row.State != "" {

@@ -65,7 +65,7 @@ the notice of its removal.`,
 			}
 			if result.StaysContact {
 				contact := peers.Of(s).PeerArgument(ctx, peer)
-				a.Say("%s stays your contact, and can still write to you. To end that: %s", termtext.Line(contact), s.Command("contact revoke "+contact))
+				a.Say("%s stays your contact and can still write to you, if they have also made you a contact. To end that: %s", termtext.Line(contact), s.Command("contact revoke "+contact))
 			}
 			if m, _ := in.Member(peer); m.Relay == s.Relay() {
 				sayHowToEndRelayUse(ctx, a, s, peer)
@@ -120,8 +120,8 @@ func newLeaveCmd(a *command.Invocation) *cobra.Command {
 		Short:             "Leave a room",
 		Long: `Leave a room. You keep its posts. Your queued posts are still delivered, except
 to members to whom you have not been introduced yet; the command names those. A
-member stays your contact only if you have made it one yourself, for example by
-giving it a name or pairing with it.
+member stays your contact only if you have both chosen that, for example by
+pairing or by giving each other a name.
 
 If the owner is away, ace pull or a listener repeats the notice of your leave.
 
