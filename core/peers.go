@@ -272,7 +272,7 @@ func (e *Endpoint) bindName(ctx context.Context, aceID, name string, move bool) 
 		if err := delivery.BindName(tx, aceID, name); err != nil || name == "" {
 			return err
 		}
-		return e.features.Chosen(tx, aceID, e.config.Clock())
+		return e.features.Chosen(tx, aceID, false, e.config.Clock())
 	})
 }
 

@@ -8,13 +8,13 @@ import (
 // choose tells the features that the owner has made a peer a contact of their own. An agent
 // does that for the owner, unless a rule applies to the peer through a group. Otherwise the
 // contact would outlast that rule.
-func (n *Node) choose(tx *store.Tx, peer string, now int64) error {
+func (n *Node) choose(tx *store.Tx, peer string, mutual bool, now int64) error {
 	for _, name := range n.guardedNames() {
 		if _, covers, err := n.features.Covers(tx, name, feature.Message{Peer: peer}); err != nil || covers {
 			return err
 		}
 	}
-	return n.features.Chosen(tx, peer, now)
+	return n.features.Chosen(tx, peer, mutual, now)
 }
 
 // choosePaired is choose for the peer of a pairing that has succeeded, unless it is for a room.
@@ -23,7 +23,7 @@ func (n *Node) choosePaired(tx *store.Tx, p Pairing, now int64) error {
 	if p.ForRoom {
 		return nil
 	}
-	return n.features.Chosen(tx, p.Peer, now)
+	return n.features.Chosen(tx, p.Peer, true, now)
 }
 
 // chooseRequester is choose for a peer whose request the owner accepts. If links have held the
@@ -40,5 +40,5 @@ func (n *Node) chooseRequester(tx *store.Tx, peer string, now int64) error {
 	if err != nil || byLink {
 		return err
 	}
-	return n.choose(tx, peer, now)
+	return n.choose(tx, peer, true, now)
 }

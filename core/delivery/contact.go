@@ -97,7 +97,7 @@ type ContactRequest struct {
 	Home string
 	// Repeat has the request repeated if the relay's allowance for strangers refuses it.
 	Repeat bool
-	// ByOwner says that the owner asks for the contact, which then outlasts any shared room.
+	// ByOwner says that the owner asks for the contact, which can then outlast a shared room.
 	ByOwner bool
 }
 
@@ -179,7 +179,7 @@ func (n *Node) recordPending(ctx context.Context, p peer, q ContactRequest, now 
 		}
 		err := n.passNote(tx, p.id, q.Note, now)
 		if err == nil && q.ByOwner {
-			err = n.choose(tx, p.id, now)
+			err = n.choose(tx, p.id, false, now)
 		}
 		if err != nil || row.State == string(admission.Admitted) {
 			return err

@@ -214,7 +214,9 @@ func (in *incoming) processReceipt(tx *store.Tx) error {
 		if err := tx.AddAudit(missed); err != nil {
 			return err
 		}
-	} else if !e.Control {
+	} else if e.Control {
+		in.n.features.WantTurn()
+	} else {
 		in.result.Receipt = &ReceiptEvent{From: in.packet.From, Body: in.receipt, At: in.now, Entry: e}
 	}
 	if err := tx.SetReceiptApplied(e.MessageID, in.receipt.Outcome, in.receipt.Prekey); err != nil {

@@ -66,6 +66,7 @@ func (d *download) run(ctx context.Context) (finished bool) {
 		return true
 	case err == nil:
 		err = d.sendOutcome(ctx)
+		d.n.features.WantTurn() // a contact may have lasted only for this file
 	}
 	return err == nil || ctx.Err() == nil && d.fail(ctx, err)
 }

@@ -47,7 +47,7 @@ func (n *Node) Invite(ctx context.Context, id string, agent wire.Value, lifetime
 		if i.Contact, i.Unblocked, err = admitInvitee(tx, id, now); err != nil {
 			return err
 		}
-		if err := n.choose(tx, id, now); err != nil {
+		if err := n.choose(tx, id, true, now); err != nil {
 			return err
 		}
 		return n.issued(tx, id, permit, now)
@@ -107,7 +107,7 @@ func (n *Node) Import(ctx context.Context, i *admission.Invitation, now int64) (
 		if err := i.Permit.Verify(a.pin, inviter, n.id.ACEID(), now); err != nil {
 			return fault.Wrapf(fault.InvalidAuthorization, err, "invitation.permit")
 		}
-		if err := n.choose(tx, inviter, now); err != nil {
+		if err := n.choose(tx, inviter, true, now); err != nil {
 			return err
 		}
 		return n.hold(tx, inviter, a.pin, i.Permit, now)

@@ -106,5 +106,5 @@ func TestMigrationCountsAnOwnRequestAsAChoice(t *testing.T) {
 		INSERT INTO contact (peer, state, profile, since, expires_at) VALUES
 			('asked', 'pending', '', 1, 9), ('joining', 'pending', '', 1, 9), ('contact', 'admitted', '', 1, 0);
 		INSERT INTO pairing VALUES ('1', 1, 'waiting', 'joining', 1, 2, x'00')`)
-	wantRows(t, db, "SELECT concat_ws(' ', peer, own, theirs) FROM room_choice", "asked 1 0")
+	wantRows(t, db, "SELECT concat_ws(' ', peer, own, confirmed, theirs) FROM room_choice", "asked 1 0 0")
 }

@@ -83,8 +83,9 @@ type Hooks struct {
 
 	// Chosen is called when the owner makes a peer a contact of their own: by an invitation, an
 	// import, a request, an acceptance, a petname, or a pairing that is not for a room. The peer
-	// may be admitted already, or not yet. An error refuses the operation.
-	Chosen func(tx *Tx, peer string) error
+	// may be admitted already, or not yet. A request and a petname are one-sided. In the other cases
+	// the peer takes part, and mutual is true. An error refuses the operation.
+	Chosen func(tx *Tx, peer string, mutual bool) error
 
 	// Covers reports whether the feature has a group of peers with a name that a rule of the
 	// policy uses, and whether that rule applies to a message. m has no body, and tx no time.

@@ -257,10 +257,10 @@ func (h *Host) Parting(tx *store.Tx, peer string, now int64) (parting bool, err 
 }
 
 // Chosen calls every Hooks.Chosen.
-func (h *Host) Chosen(tx *store.Tx, peer string, now int64) (err error) {
+func (h *Host) Chosen(tx *store.Tx, peer string, mutual bool, now int64) (err error) {
 	for _, f := range h.config.Features {
 		if f.Chosen != nil && err == nil {
-			err = f.Chosen(h.wrap(tx, now), peer)
+			err = f.Chosen(h.wrap(tx, now), peer, mutual)
 		}
 	}
 	return err

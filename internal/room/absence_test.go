@@ -106,7 +106,7 @@ func TestARemovedMemberWithAPetnameIsHeard(t *testing.T) {
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob")
 	ann, bob := team[0], team[1]
-	w.must(ann.SetName(t.Context(), bob.ACEID(), "robert"))
+	ann.nameEachOther(bob)
 	ann.expel(bob)
 	w.must(bob.send(t.Context(), []core.OutMessage{{To: ann.ACEID(), Body: profile.TextBody("private")}}))
 	ann.pull()

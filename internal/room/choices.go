@@ -2,57 +2,63 @@ package room
 
 import "cmp"
 
-// A contact outlasts the rooms only if both users have chosen it. A side that has chosen it
-// says so with the message keep. If the other side ends the contact all the same, it answers
-// with the notice end, so that nobody goes on writing to a peer that drops the messages.
+// A contact outlasts the rooms only if both users have chosen it. Otherwise one of them would
+// go on writing to a peer that drops the messages. A side that chooses sends keep. Its claim is
+// released when it has the peer's keep and the receipt for its own. That receipt proves that
+// the peer had not ended the contact yet.
 
 // choose records that the user has made a peer a contact of their own. The peer need not be
-// admitted yet.
-func (tx txn) choose(peer string) error {
-	claimed, err := tx.isClaimed(peer)
-	err = cmp.Or(err, tx.run("INSERT INTO room_choice VALUES (?, 1, 0) ON CONFLICT DO UPDATE SET own = 1", peer))
-	if err != nil || !claimed {
+// admitted yet. A mutual choice needs no keep.
+func (tx txn) choose(peer string, mutual bool) error {
+	if mutual {
+		return cmp.Or(tx.run("INSERT OR REPLACE INTO room_choice VALUES (?, 1, 1, 1)", peer), tx.release(peer))
+	}
+	if err := tx.run("INSERT INTO room_choice VALUES (?, 1, 0, 0) ON CONFLICT DO UPDATE SET own = 1", peer); err != nil {
 		return err
 	}
-	return cmp.Or(tx.sayKept(peer), tx.cancelTask("", peer, endType), tx.release(peer))
+	return tx.announceChoice(peer)
 }
 
-// hasChosen reports whether the user has chosen a peer. A petname can be older than the record.
-func (tx txn) hasChosen(peer string) (bool, error) {
-	if name, err := tx.Store.Petname(peer); err != nil || name != "" {
-		return err == nil, err
-	}
-	return tx.exists("SELECT 1 FROM room_choice WHERE peer = ? AND own", peer)
-}
-
-func (tx txn) sayKept(peer string) error {
-	_, err := tx.send(peer, keepType, struct{}{})
-	return err
-}
-
-// onKeep records that a peer has chosen the contact. That also withdraws its earlier end.
-func (tx txn) onKeep(from string) error {
-	chosen, err := tx.hasChosen(from)
-	if err == nil && chosen {
-		err = tx.release(from)
-	}
-	return cmp.Or(err, tx.run("INSERT INTO room_choice VALUES (?, 0, 1) ON CONFLICT DO UPDATE SET theirs = 1", from))
-}
-
-// onEnd lets the contact with a present or former member rest on rooms again. Its review then
-// ends it. The notice can overtake the roster that ends the membership.
-func (tx txn) onEnd(from string) error {
-	if known, err := tx.exists("SELECT 1 FROM room_member WHERE peer = ?", from); err != nil || !known {
+// announceChoice has keep sent if the user has chosen a claimed contact, and the peer has not
+// confirmed that.
+func (tx txn) announceChoice(peer string) error {
+	due, err := tx.exists("SELECT 1 FROM room_choice JOIN room_contact USING (peer) WHERE peer = ? AND own AND NOT confirmed", peer)
+	if err != nil || !due {
 		return err
 	}
-	return cmp.Or(tx.run("UPDATE room_choice SET theirs = 0 WHERE peer = ?", from), tx.addClaim(from))
+	return tx.ensureTask("", peer, keepType)
 }
 
-// sayEnded starts the notice end for a peer that has chosen the contact, and reports whether it did.
-func (tx txn) sayEnded(peer string) (bool, error) {
-	changed, err := tx.Exec("UPDATE room_choice SET theirs = 0 WHERE peer = ? AND theirs", peer)
-	if err != nil || changed == 0 {
-		return false, err
+// keepFor returns the body of a keep, or nil. Without a shared room, a keep that has expired is
+// not repeated, because the peer has probably ended the contact.
+func (tx txn) keepFor(t task) (any, error) {
+	if shares, err := tx.sharesRoom(t.peer); err != nil || !shares && t.messageID != "" {
+		return nil, err
 	}
-	return true, tx.startTask("", peer, endType)
+	known, err := tx.exists("SELECT 1 FROM room_choice WHERE peer = ? AND theirs", t.peer)
+	return keep{Asks: !known}, err
+}
+
+// confirmChoice records the receipt for a keep.
+func (tx txn) confirmChoice(peer string) error {
+	return tx.run("UPDATE room_choice SET confirmed = 1 WHERE peer = ? AND own", peer)
+}
+
+// onKeep records that a peer has chosen the contact, and answers if this side keeps it too.
+func (tx txn) onKeep(from string, body keep) error {
+	if err := tx.run("INSERT INTO room_choice VALUES (?, 0, 0, 1) ON CONFLICT DO UPDATE SET theirs = 1", from); err != nil {
+		return err
+	}
+	ends, err := tx.exists("SELECT 1 FROM room_choice JOIN room_contact USING (peer) WHERE peer = ? AND NOT own", from)
+	if err != nil || ends || !body.Asks {
+		return err
+	}
+	return tx.ensureTask("", from, keepType)
+}
+
+// bothHaveChosen reports whether a contact outlasts the rooms. A receipt counts before the
+// next turn records it, because the peer's next message may follow in the same pull.
+func (tx txn) bothHaveChosen(peer string) (bool, error) {
+	return tx.exists(`SELECT 1 FROM room_choice c WHERE peer = ?1 AND own AND theirs AND (confirmed OR EXISTS (SELECT 1 FROM room_task t
+		JOIN outbox o USING (message_id) WHERE t.peer = ?1 AND t.room = '' AND t.type = ?2 AND +o.state = 'delivered'))`, peer, keepType)
 }

@@ -7,31 +7,24 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 )
 
 // A claim is a row of room_contact. It records that only rooms have made a peer a contact.
-// Rooms end or restrict no contact without one. The claim is released when the user makes the
-// contact their own (see choices.go), and when the contact ends. It is under review from
+// Rooms end or restrict no contact without one. The claim is released when both users have
+// chosen the contact (see choices.go), and when the contact ends. It is under review from
 // the end of a membership until it is released or the peer shares a room.
 
-// claim records that a room admits a stranger, unless the user has already chosen that peer.
+// claim records that a room admits a stranger. A petname from an earlier contact counts as the
+// user's choice.
 func (tx txn) claim(peer string) error {
-	switch chosen, err := tx.hasChosen(peer); {
-	case err != nil:
-		return err
-	case chosen:
-		return tx.sayKept(peer)
+	name, err := tx.Store.Petname(peer)
+	err = cmp.Or(err, tx.run("INSERT INTO room_contact VALUES (?, 1, 0) ON CONFLICT DO UPDATE SET review = 1", peer))
+	if err == nil && name != "" {
+		return tx.choose(peer, false)
 	}
-	return tx.addClaim(peer)
-}
-
-func (tx txn) addClaim(peer string) error {
-	return tx.run("INSERT INTO room_contact VALUES (?, 1, 0) ON CONFLICT DO UPDATE SET review = 1", peer)
-}
-
-func (tx txn) isClaimed(peer string) (bool, error) {
-	return tx.exists("SELECT 1 FROM room_contact WHERE peer = ?", peer)
+	return cmp.Or(err, tx.announceChoice(peer))
 }
 
 // release forgets the claim on a contact, if there is one.
@@ -49,12 +42,11 @@ func (tx txn) recordDeparture(room Room, member string) error {
 	if room.State != Joined {
 		return nil
 	}
-	const departing = " WHERE room = ?1 AND NOT gone AND ?2 IN (peer, ?3)"
 	return cmp.Or(
-		tx.run("INSERT OR IGNORE INTO room_departure SELECT peer, room FROM room_member CROSS JOIN room_contact USING (peer)"+departing,
-			room.ID, member, tx.self),
-		tx.run("INSERT OR IGNORE INTO room_arriving SELECT message_id, peer, 0, room FROM file CROSS JOIN room_member USING (peer)"+departing+
-			" AND outgoing = 0 AND state = 'open'", room.ID, member, tx.self),
+		tx.run(`INSERT OR IGNORE INTO room_departure SELECT peer, room FROM room_member CROSS JOIN room_contact USING (peer)
+			WHERE room = ?1 AND NOT gone AND ?2 IN (peer, ?3)`, room.ID, member, tx.self),
+		tx.run(`INSERT OR IGNORE INTO room_arriving SELECT message_id, peer, 0, room FROM file CROSS JOIN room_member USING (peer)
+			WHERE room = ?1 AND NOT gone AND ?2 IN (peer, ?3) AND outgoing = 0 AND state = 'open'`, room.ID, member, tx.self),
 	)
 }
 
@@ -63,6 +55,7 @@ type ground int
 
 const (
 	noGround      ground = iota
+	isChosen             // both users want the contact
 	isMember             // the peer shares a room
 	isJoining            // a room's link has admitted the peer, and the roster is on its way
 	awaitsOutcome        // something is unfinished that needs no new messages
@@ -70,6 +63,9 @@ const (
 )
 
 func (tx txn) groundFor(peer string) (ground, error) {
+	if chosen, err := tx.bothHaveChosen(peer); err != nil || chosen {
+		return isChosen, err
+	}
 	if shares, err := tx.sharesRoom(peer); err != nil || shares {
 		return isMember, err
 	}
@@ -88,9 +84,9 @@ func (tx txn) groundFor(peer string) (ground, error) {
 		UNION ALL SELECT 1 FROM file WHERE due_at > 0 AND +outgoing = 0 AND +peer = ?1
 		UNION ALL SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM contact WHERE peer = ?1 AND +state = 'blocked') AND (
 			EXISTS (SELECT 1 FROM room_task WHERE peer = ?1)
-			OR EXISTS (SELECT 1 FROM outbox o WHERE o.state = 'pending' AND +o.peer = ?1 AND (+o.type = ?3
+			OR EXISTS (SELECT 1 FROM outbox o WHERE o.state = 'pending' AND +o.peer = ?1 AND (+o.type IN (?3, ?4)
 				OR EXISTS (SELECT 1 FROM room_copy p JOIN room r ON r.id = p.room WHERE p.message_id = o.message_id AND r.state = 'left'))))
-		/* scans: only pending messages */`, peer, tx.Now, leaveType)
+		/* scans: only pending messages */`, peer, tx.Now, leaveType, file.ID)
 	if waits {
 		g = awaitsOutcome
 	}
@@ -146,11 +142,8 @@ func (tx txn) review(peer string) error {
 			tx.run("UPDATE room_contact SET review = 0 WHERE peer = ?", peer),
 			tx.run("DELETE FROM room_departure WHERE peer = ?", peer),
 		)
-	case g == alreadyEnded:
+	case g == isChosen || g == alreadyEnded:
 		return tx.release(peer)
-	}
-	if waits, err := tx.sayEnded(peer); err != nil || waits {
-		return err
 	}
 	return cmp.Or(tx.Contacts().End(peer), tx.release(peer))
 }
@@ -165,7 +158,7 @@ func (tx txn) hasGround(peer string, grounds ...ground) (bool, error) {
 }
 
 // isParting reports whether a peer stays admitted only until its review, or until a notice, a
-// last post, an invitation or a pairing has its outcome. Such a peer is not heard, and gets no
+// last post, a file, an invitation or a pairing has its outcome. Such a peer is not heard, and gets no
 // new messages.
 func (tx txn) isParting(peer string) (bool, error) {
 	return tx.hasGround(peer, noGround, awaitsOutcome)

@@ -29,6 +29,19 @@ func (u *user) inviteContact(peer *user) {
 	u.must(errOf(peer.ImportInvitation(u.t.Context(), made.Text)))
 }
 
+// nameEachOther gives both users a petname for the other, and lets them learn of that.
+func (u *user) nameEachOther(peer *user) {
+	u.t.Helper()
+	u.must(errors.Join(u.SetName(u.t.Context(), peer.ACEID(), peer.name), peer.SetName(u.t.Context(), u.ACEID(), u.name)))
+	settle(u, peer)
+}
+
+// keep makes the user keep a contact whatever the peer does, with an invitation that stays unused.
+func (u *user) keep(peer *user) {
+	u.t.Helper()
+	u.must(errOf(u.Invite(u.t.Context(), peer.ACEID(), core.InviteOptions{})))
+}
+
 func (u *user) pairWith(peer *user, o core.LinkOptions) {
 	u.t.Helper()
 	made, err := u.CreateLink(u.t.Context(), o)
@@ -133,6 +146,43 @@ func TestAContactThatTheUserHasChosenOutlastsTheRoom(t *testing.T) {
 	}
 }
 
+// Each history is an order of the same steps. Whatever the order, nobody keeps a contact that
+// the other has ended.
+func TestNamesNeverLeaveAOneSidedContact(t *testing.T) {
+	t.Parallel()
+	// A and B: ann or bob names the other. a and b: ann or bob pulls. R: ann removes bob.
+	for history, lasts := range map[string]bool{
+		"ABabR": true, "ABRab": true, "BAbRa": true, "RABab": true, "AabRBb": true,
+		"AabRbB": false, "RbAa": false, "BRba": false, "RbABa": false, "BbaRbaA": false,
+	} {
+		t.Run(history, func(t *testing.T) {
+			t.Parallel()
+			team := newWorld(t, 1).team("ann", "bob")
+			ann, bob := team[0], team[1]
+			steps := map[rune]func(){
+				'A': func() { ann.must(ann.SetName(t.Context(), bob.ACEID(), "bob")) },
+				'B': func() { bob.must(bob.SetName(t.Context(), ann.ACEID(), "ann")) },
+				'R': func() { ann.expel(bob) },
+				'a': ann.pull, 'b': bob.pull,
+			}
+			for _, step := range history {
+				steps[step]()
+			}
+			settle(team...)
+			for i, u := range team {
+				err := u.writeTo(team[1-i], "later")
+				team[1-i].pull()
+				if arrived := slices.Contains(team[1-i].texts(), "later"); arrived != lasts || errors.Is(err, fault.NotPermitted) == lasts {
+					t.Errorf("the message of %s got %v; it has arrived: %t", u.name, err, arrived)
+				}
+			}
+			if ann.pass(8, team...); ann.admits(bob) != lasts || bob.admits(ann) != lasts {
+				t.Errorf("after a week, ann admits bob: %t; bob admits ann: %t", ann.admits(bob), bob.admits(ann))
+			}
+		})
+	}
+}
+
 func TestAPairingBeforeTheFirstRosterOutlastsTheRoom(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 1)
@@ -217,7 +267,7 @@ func TestAnUndecidedLinkDoesNotLetAFormerMemberWrite(t *testing.T) {
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob")
 	ann, bob := team[0], team[1]
-	w.must(bob.SetName(t.Context(), ann.ACEID(), "ann")) // bob's side lets him write
+	bob.keep(ann) // bob's side lets him write
 	ann.expel(bob)
 	made, err := ann.rooms().CreateLink(t.Context(), ann.room().ID, 1, core.LinkOptions{Confirm: true})
 	w.must(err)
@@ -287,7 +337,7 @@ func TestARemovedMemberIsInvitedAgainOnlyAsAContact(t *testing.T) {
 	if err := ann.rooms().Invite(ctx, ann.room().ID, bob.ACEID()); !errors.Is(err, fault.NotPermitted) {
 		t.Fatalf("inviting a parting peer: %v", err)
 	}
-	w.must(ann.SetName(ctx, bob.ACEID(), "bob"))
+	ann.inviteContact(bob)
 	w.must(ann.rooms().Invite(ctx, ann.room().ID, bob.ACEID()))
 	settle(bob, ann)
 	w.must(bob.rooms().Accept(ctx, room.Invitation{Room: ann.room().ID, Peer: ann.ACEID(), Title: "team"}, "", "bob"))

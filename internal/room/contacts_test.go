@@ -77,7 +77,7 @@ func TestARoomsRuleQuarantinesWhileTheContactRestsOnTheRoom(t *testing.T) {
 			bob.pull()
 		}},
 		"the sender has a petname": {passes: true, change: func(ann, bob, eve *user) {
-			bob.must(bob.SetName(bob.t.Context(), eve.ACEID(), "eve"))
+			bob.nameEachOther(eve)
 			ann.expel(eve)
 		}},
 	} {
@@ -217,10 +217,10 @@ func TestAFormerMembersPermitDoesNotAdmitItAgain(t *testing.T) {
 			if c.owner {
 				bob = ann
 			}
-			w.must(eve.SetName(ctx, bob.ACEID(), "bob")) // keeps bob's permit
 			if c.named {
-				w.must(bob.SetName(ctx, eve.ACEID(), "eve"))
+				bob.nameEachOther(eve)
 			}
+			eve.keep(bob) // and with it bob's permit
 			if c.forget {
 				w.must(errOf(bob.Forget(ctx, eve.ACEID())))
 			} else {

@@ -253,7 +253,7 @@ func TestReleaseJudgesAPostByItsArrival(t *testing.T) {
 			w := newWorld(t, 1)
 			team := w.team("ann", "bob", "eve")
 			ann, bob, eve := team[0], team[1], team[2]
-			w.must(errors.Join(bob.SetName(t.Context(), eve.ACEID(), "evelyn"), eve.SetName(t.Context(), bob.ACEID(), "robert")))
+			bob.nameEachOther(eve)
 			bob.follow(policy.Rule{Direction: policy.In, Peer: eve.ACEID(), Do: policy.Deny})
 			eve.post("in time")
 			bob.pull()

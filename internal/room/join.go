@@ -130,7 +130,8 @@ func (r Rooms) Accept(ctx context.Context, i Invitation, name, ownName string) e
 
 // queueAcceptance queues the answer to an invitation now, so that a refusal reaches the user.
 func (tx txn) queueAcceptance(i Invitation) error {
-	if err := tx.startTask(i.Room, i.Peer, reportType); err != nil {
+	t := task{membership: membership{i.Room, i.Peer}, messageType: reportType, expiresAt: tx.Now + taskSeconds}
+	if err := cmp.Or(tx.renewTask(t.room, t.peer, t.messageType), tx.runTask(Room{}, t)); err != nil {
 		return err
 	}
 	queued, err := tx.hasTask(i.Room, i.Peer, reportType)

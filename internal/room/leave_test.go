@@ -2,15 +2,11 @@ package room_test
 
 import (
 	"bytes"
-	"slices"
 	"testing"
 
-	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/feature"
-	"github.com/ace-toolkit/ace/internal/room"
 )
 
 func (u *user) leave() { u.must(u.rooms().Leave(u.t.Context(), u.room().ID)) }
@@ -61,6 +57,11 @@ func TestAFileOfAMemberArrivesAfterItsMembershipHasEnded(t *testing.T) {
 			bob.must(bob.SendFiles(bob.t.Context()))
 		}},
 		"a removal": {files: 1, act: func(ann, bob, _ *user) { bob.postFile(); ann.expel(bob) }},
+		"a removal of which the author learns first": {files: 1, act: func(ann, bob, _ *user) {
+			bob.postFile()
+			ann.expel(bob)
+			bob.pull()
+		}},
 		"a leave from one of two rooms": {files: 1, staysAsContact: true, act: func(_, bob, eve *user) {
 			eve.second(bob)
 			bob.postFile()
@@ -79,6 +80,9 @@ func TestAFileOfAMemberArrivesAfterItsMembershipHasEnded(t *testing.T) {
 			ann, bob, eve := team[0], team[1], team[2]
 			c.act(ann, bob, eve)
 			settle(eve, ann, bob)
+			if ann.admits(bob) && c.files > 0 {
+				t.Error("the owner still admits bob")
+			}
 			if got := eve.posts(); len(got) != c.files || len(eve.texts()) != c.files || eve.admits(bob) != c.staysAsContact {
 				t.Errorf("eve has %d posts and %d messages; she admits bob: %t", len(got), len(eve.texts()), eve.admits(bob))
 			}
@@ -104,12 +108,12 @@ func TestALeaveDoesNotOvertakeATransfer(t *testing.T) {
 	}
 }
 
-func TestTheLeaveOfAnOwnerIsRejected(t *testing.T) {
+func TestALeaveThatOvertakesItsTransferIsRejected(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob")
 	ann, bob := team[0], team[1]
-	id := ann.sendControl(bob, "ace-toolkit:room:leave:1", `{"room":"`+ann.room().ID+`","joined":9007199254740991}`)
+	id := ann.sendControl(bob, "ace-toolkit:room:leave:1", `{"room":"`+ann.room().ID+`","joined":9007199254740991,"term":1}`)
 	settle(bob, ann)
 	bob.wantMembers("ann", "bob")
 	w.must(ann.Store().View(t.Context(), func(tx *store.Tx) error {
@@ -121,32 +125,14 @@ func TestTheLeaveOfAnOwnerIsRejected(t *testing.T) {
 	}))
 }
 
-func TestTheOwnerLearnsOfALeaveAfterTheLastPosts(t *testing.T) {
+func TestATransferDoesNotKeepAMemberWhoHasLeft(t *testing.T) {
 	t.Parallel()
-	for name, recovers := range map[string]bool{"the relay returns": true, "the relay stays away": false} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			w := newWorld(t, 3)
-			team := w.team("ann", "bob", "eve")
-			ann, bob, eve := team[0], team[1], team[2]
-			bob.cutOff(eve.config.Relay)
-			w.must(errOf(bob.tryPost(t.Context(), core.OutMessage{Body: profile.TextBody("goodbye")})))
-			bob.leave()
-			settle(ann, eve)
-			ann.wantMembers("ann", "bob", "eve")
-			if recovers {
-				bob.cutOff("")
-				w.now.Add(hour)
-			} else {
-				w.now.Add(day)
-			}
-			bob.run()
-			bob.run()
-			settle(ann, eve)
-			ann.wantMembers("ann", "eve")
-			if slices.Contains(eve.posts(), "goodbye") != recovers || bob.room().State != room.Left {
-				t.Errorf("eve has the posts %q", eve.posts())
-			}
-		})
-	}
+	w := newWorld(t, 1)
+	team := w.team("ann", "bob", "eve")
+	ann, bob, eve := team[0], team[1], team[2]
+	bob.leave()
+	w.must(ann.rooms().Transfer(t.Context(), ann.room().ID, bob.ACEID()))
+	settle(team...)
+	ann.wantMembers("ann", "eve")
+	eve.wantMembers("ann", "eve")
 }

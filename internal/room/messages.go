@@ -23,7 +23,6 @@ const (
 	permitType  = "ace-toolkit:room:permit:1"
 	leaveType   = "ace-toolkit:room:leave:1"
 	keepType    = "ace-toolkit:room:keep:1"
-	endType     = "ace-toolkit:room:end:1"
 )
 
 //go:embed room.json
@@ -71,6 +70,12 @@ type forwarded struct {
 type leave struct {
 	Room   string `json:"room"`
 	Joined int64  `json:"joined"`
+	Term   int64  `json:"term,omitempty"` // of the sender's roster
+}
+
+// keep says that the sender wants the contact to outlast the rooms.
+type keep struct {
+	Asks bool `json:"asks"` // the sender does not know whether the recipient does
 }
 
 func encode(body any) []byte {
@@ -93,9 +98,7 @@ func (tx txn) control(m feature.Message) error {
 	case permitType:
 		return handle(m, tx.onPermit)
 	case keepType:
-		return tx.onKeep(m.Peer)
-	case endType:
-		return tx.onEnd(m.Peer)
+		return handle(m, tx.onKeep)
 	}
 	return handle(m, tx.onLeave)
 }

@@ -385,7 +385,7 @@ func (r Rooms) Transfer(ctx context.Context, roomID, peer string) error {
 //
 // Codes: not_permitted, with [ErrOwnerStays] for the owner of a room that has other members.
 func (r Rooms) Leave(ctx context.Context, roomID string) error {
-	err := r.change(ctx, func(tx txn) error {
+	return r.change(ctx, func(tx txn) error {
 		if err := tx.admitJoiners(); err != nil {
 			return err
 		}
@@ -403,10 +403,6 @@ func (r Rooms) Leave(ctx context.Context, roomID string) error {
 		}
 		return err
 	})
-	if err == nil {
-		_ = r.Endpoint.FeatureHost().Turn(ctx) // the leave for the owner follows the last posts
-	}
-	return err
 }
 
 // takeLeaveOf has a member told that this identity has left. A member that it cannot reach

@@ -230,6 +230,9 @@ func (tx txn) received(m feature.Message) error {
 	if err == nil && (member || wasMember || room.State == Joined && p.Roster > room.version.Number) {
 		err = tx.decideWaking(room, p, m)
 	}
+	if wasMember && !member { // the post's roster says nothing about what its author knows now
+		return err
+	}
 	return cmp.Or(err, tx.compare(room, m.Peer, p.Roster))
 }
 

@@ -134,7 +134,8 @@ func (tx txn) onLeave(from string, body leave) error {
 	if err != nil || room.State != Joined || !room.Has(from) || m.Joined > body.Joined {
 		return err
 	}
-	if from == room.Owner { // ending the contact would shut out the roster that names the next owner
+	// Ending the contact would shut out the roster that names the next owner.
+	if from == room.Owner && body.Term > room.version.Term {
 		return fault.New(fault.NotPermitted, "the transfer of the room has not arrived")
 	}
 	if err := tx.depart(&room, m, Left); err != nil || room.Owner != tx.self {

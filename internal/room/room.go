@@ -112,7 +112,7 @@ func (r Rooms) Hooks() feature.Hooks {
 		Decided:  func(tx *feature.Tx, m feature.Message, d feature.Decision) error { return r.in(tx).decided(m, d) },
 		Awaits:   func(tx *feature.Tx, m feature.Message) (bool, error) { return r.in(tx).awaits(m) },
 		Parting:  func(tx *feature.Tx, peer string) (bool, error) { return r.in(tx).isParting(peer) },
-		Chosen:   func(tx *feature.Tx, peer string) error { return r.in(tx).choose(peer) },
+		Chosen:   func(tx *feature.Tx, peer string, mutual bool) error { return r.in(tx).choose(peer, mutual) },
 		Forget:   func(tx *feature.Tx, peer string, _ bool) error { return r.in(tx).forget(peer) },
 		Turn:     r.turn,
 		Covers: func(tx *feature.Tx, name string, m feature.Message) (bool, bool, error) {

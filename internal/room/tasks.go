@@ -20,7 +20,7 @@ import (
 
 const (
 	day = 86400
-	// membershipSeconds is how long a roster or a leave is offered. Contacts resume for as long.
+	// membershipSeconds is how long a roster, a leave or a keep is offered. Contacts resume for as long.
 	membershipSeconds = 400 * day
 	// taskSeconds is how long other tasks last.
 	taskSeconds = 30 * day
@@ -41,8 +41,7 @@ type task struct {
 }
 
 func (t task) isNotice(room Room) bool {
-	return t.messageType == leaveType || t.messageType == endType ||
-		t.messageType == rosterType && (room.State != Joined || !room.Has(t.peer))
+	return t.messageType == leaveType || t.messageType == rosterType && (room.State != Joined || !room.Has(t.peer))
 }
 
 // turn does what the tables call for. Each step has its own transaction, so that one that
@@ -73,7 +72,7 @@ func (tx txn) ensureTask(room, peer, messageType string) error {
 		return nil
 	}
 	lifetime := int64(taskSeconds)
-	if messageType == rosterType || messageType == leaveType {
+	if messageType == rosterType || messageType == leaveType || messageType == keepType {
 		lifetime = membershipSeconds
 	}
 	tx.WantTurn()
@@ -85,12 +84,6 @@ func (tx txn) ensureTask(room, peer, messageType string) error {
 // renewTask adds a task whose content has changed, and stops the retries of the old content.
 func (tx txn) renewTask(room, peer, messageType string) error {
 	return cmp.Or(tx.cancelTask(room, peer, messageType), tx.ensureTask(room, peer, messageType))
-}
-
-// startTask is renewTask for a room that need not be stored. It queues the message at once.
-func (tx txn) startTask(room, peer, messageType string) error {
-	t := task{membership: membership{room, peer}, messageType: messageType, expiresAt: tx.Now + taskSeconds}
-	return cmp.Or(tx.renewTask(room, peer, messageType), tx.runTask(Room{}, t))
 }
 
 // hasTask reports whether a task is unfinished.
@@ -150,15 +143,14 @@ func (tx txn) runTask(room Room, t task) error {
 	}
 	relayed := entry.Relay != ""
 	switch state := delivery.AsOf(entry, tx.Now).State; {
+	case state == store.Delivered && t.messageType == keepType:
+		return cmp.Or(tx.confirmChoice(t.peer), tx.dropTask(t))
 	case state == store.Delivered, earlier.State == store.Delivered, relayed && leftToOwner, t.expiresAt <= tx.Now:
 		return tx.dropTask(t)
 	case state == store.Rejected && t.messageType == reportType:
 		return cmp.Or(tx.dropTask(t), tx.dropInvitation(t.room, t.peer, false))
 	case state == store.Pending, state == store.Rejected && tx.Now < entry.SettledAt+day:
 		return nil
-	}
-	if waits, err := tx.awaitsLastPosts(room, t); err != nil || waits {
-		return err
 	}
 	if relayed && t.isNotice(room) {
 		t.earlierID = t.messageID
@@ -176,17 +168,6 @@ func (tx txn) runTask(room Room, t task) error {
 	}
 	return tx.run("UPDATE room_task SET message_id = ?, unconfirmed = ?, earlier_id = ? WHERE peer = ? AND room = ? AND type = ?",
 		id, t.unconfirmed, t.earlierID, t.peer, t.room, t.messageType)
-}
-
-// awaitsLastPosts reports whether a task is the leave for the owner, and no relay has accepted
-// another member's copy of a post of the last day. That member would refuse the post once it
-// has the owner's next roster.
-func (tx txn) awaitsLastPosts(room Room, t task) (bool, error) {
-	if t.messageType != leaveType || t.peer != room.Owner {
-		return false, nil
-	}
-	return tx.exists(`SELECT 1 FROM room_copy c JOIN outbox o USING (message_id)
-		WHERE room = ? AND written_at > ? AND +c.peer <> ? AND +o.state = 'pending' AND +o.relay = ''`, room.ID, tx.Now-day, room.Owner)
 }
 
 // ownerTakesOver reports whether a task is a leave that no longer waits for the owner. The
@@ -251,11 +232,8 @@ func (tx txn) taskBody(room Room, t task) (any, error) {
 	switch t.messageType {
 	case rosterType:
 		return tx.rosterFor(room, t.peer)
-	case endType:
-		if shares, err := tx.sharesRoom(t.peer); err != nil || shares {
-			return nil, err
-		}
-		return struct{}{}, nil
+	case keepType:
+		return tx.keepFor(t)
 	case restoreType:
 		if held, _, err := tx.rosterOf(t.room, t.peer); err == nil && held.Tag != "" {
 			return held, nil
@@ -282,7 +260,7 @@ func (tx txn) taskBody(room Room, t task) (any, error) {
 	if room.State == Joined {
 		return nil, nil
 	}
-	return leave{t.room, own.Joined}, nil
+	return leave{t.room, own.Joined, room.version.Term}, nil
 }
 
 // rosterFor returns this identity's roster as one peer may see it, or nil.

@@ -65,7 +65,7 @@ the notice of its removal.`,
 			}
 			if result.StaysContact {
 				contact := peers.Of(s).PeerArgument(ctx, peer)
-				a.Say("%s stays your contact and can still write to you, if they have also made you a contact. To end that: %s", termtext.Line(contact), s.Command("contact revoke "+contact))
+				a.Say("%s stays your contact, and can still write to you. To end that: %s", termtext.Line(contact), s.Command("contact revoke "+contact))
 			}
 			if m, _ := in.Member(peer); m.Relay == s.Relay() {
 				sayHowToEndRelayUse(ctx, a, s, peer)
