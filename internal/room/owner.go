@@ -453,6 +453,17 @@ func (r Rooms) WouldMissPosts(ctx context.Context, room Room) (peers []string, e
 	return peers, err
 }
 
+// UnrelayedPosts returns the members, except the owner, for whom no relay has accepted a post
+// of this identity. They refuse it if they first hear of a leave from the owner.
+func (r Rooms) UnrelayedPosts(ctx context.Context, room Room) (peers []string, err error) {
+	err = r.view(ctx, func(tx txn) (err error) {
+		peers, err = tx.texts(`SELECT DISTINCT +c.peer FROM room_copy c JOIN outbox o USING (message_id)
+			WHERE room = ? AND +c.peer <> ? AND +o.state = 'pending' AND +o.relay = ''`, room.ID, room.Owner)
+		return err
+	})
+	return peers, err
+}
+
 // Rename changes a room's local name. An owner's name is also what later members get.
 //
 // Code: invalid_argument, with [ErrNameTaken] if another name is needed.

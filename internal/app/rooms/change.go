@@ -88,6 +88,15 @@ func (r Service) CheckLeave(in room.Room) error {
 	return nil
 }
 
+// PostsAtRisk returns a sentence about the members who may miss a post after a leave, or "".
+func (r Service) PostsAtRisk(ctx context.Context, in room.Room) string {
+	peers, _ := r.s.Rooms().UnrelayedPosts(ctx, in) // a leave does not depend on it
+	if len(peers) == 0 {
+		return ""
+	}
+	return "your last posts are still queued for " + r.listNames(ctx, in, peers) + ", and a leave that arrives first cancels them"
+}
+
 // Leave ends this identity's membership. Call [Service.Refresh] first, so that the members
 // who have joined since the last fetch still get this identity's posts.
 func (r Service) Leave(ctx context.Context, in room.Room) (view.RoomSummary, error) {
@@ -100,6 +109,9 @@ func (r Service) Leave(ctx context.Context, in room.Room) (view.RoomSummary, err
 	if err == nil {
 		if len(missed) > 0 {
 			r.s.App().Warn("your queued posts will not be delivered to %s, because you left before you were introduced", r.listNames(ctx, in, missed))
+		}
+		if risk := r.PostsAtRisk(ctx, in); risk != "" {
+			r.s.App().Warn("%s", risk)
 		}
 		r.warnOfUntold(ctx, in.ID)
 	}

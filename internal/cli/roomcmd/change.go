@@ -119,9 +119,9 @@ func newLeaveCmd(a *command.Invocation) *cobra.Command {
 		ValidArgsFunction: a.Complete(1, roomValues),
 		Short:             "Leave a room",
 		Long: `Leave a room. You keep its posts. Your queued posts are still delivered, except
-to members to whom you have not been introduced yet; the command names those. A
-member stays your contact only if you have both chosen that, for example by
-pairing or by giving each other a name.
+to members who cannot be reached in time; the command names those. A member
+stays your contact only if you have both chosen that, for example by pairing or
+by giving each other a name.
 
 If the owner is away, ace pull or a listener repeats the notice of your leave.
 
@@ -133,7 +133,11 @@ The owner of a room with other members must first run ace room transfer.`,
 				return err
 			}
 			if in.State == room.Joined {
-				if err := a.Confirm(ctx, "Leave "+in.Name+"? To return, you need a new invitation."); err != nil {
+				question := "Leave " + in.Name + "? To return, you need a new invitation."
+				if risk := rooms.Of(s).PostsAtRisk(ctx, in); risk != "" {
+					question = "Note that " + risk + ". " + question
+				}
+				if err := a.Confirm(ctx, question); err != nil {
 					return err
 				}
 			}

@@ -71,3 +71,12 @@ func TestLeaveNamesThoseWhoMissAPost(t *testing.T) {
 		t.Errorf("the post is %s", got)
 	}
 }
+
+func TestLeaveAsksAboutPostsThatNoRelayHas(t *testing.T) {
+	s := newTeam(t)
+	s.form("2", "bob", "cy")
+	s.run("cy send team handover")
+	if r := s.Try(args("cy room leave team")...); r.Status == 0 || !strings.Contains(r.Err, "still queued for team/bob,") {
+		t.Errorf("leaving without --yes: %+v", r)
+	}
+}
