@@ -80,7 +80,11 @@ func (e *Endpoint) RejectWithReason(ctx context.Context, from, reason string) er
 // is too long, those of [Endpoint.Lookup], and the relay codes
 // (07#client-rules).
 func (e *Endpoint) Connect(ctx context.Context, aceID, profileID, note string) (Contact, error) {
-	return e.connect(ctx, aceID, profileID, note, true)
+	c, err := e.connect(ctx, aceID, profileID, note, true)
+	if err == nil {
+		e.turnAfterPull(ctx) // a room may have to tell the peer of this choice
+	}
+	return c, err
 }
 
 func (e *Endpoint) connect(ctx context.Context, aceID, profileID, note string, byOwner bool) (Contact, error) {

@@ -1,16 +1,22 @@
 package delivery
 
 import (
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature"
 )
 
 // choose tells the features that the owner has made a peer a contact of their own. An agent
-// does that for the owner, unless a rule applies to the peer through a group. Otherwise the
-// contact would outlast that rule.
+// does that for the owner, unless a rule applies to the peer through a group, because the
+// contact would outlast that rule. Its request then only renews the permits. A mutual choice is
+// refused with [ErrChangesPolicy], because the peer would rely on it.
 func (n *Node) choose(tx *store.Tx, peer string, mutual bool, now int64) error {
 	for _, name := range n.guardedNames() {
-		if _, covers, err := n.features.Covers(tx, name, feature.Message{Peer: peer}); err != nil || covers {
+		_, covers, err := n.features.Covers(tx, name, feature.Message{Peer: peer})
+		if err == nil && covers && mutual {
+			err = fault.Wrapf(fault.NotPermitted, ErrChangesPolicy, "this contact would outlast the policy's rule for %.80q", name)
+		}
+		if err != nil || covers {
 			return err
 		}
 	}

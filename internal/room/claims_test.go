@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/internal/room"
@@ -151,8 +152,11 @@ func TestAContactThatTheUserHasChosenOutlastsTheRoom(t *testing.T) {
 func TestNamesNeverLeaveAOneSidedContact(t *testing.T) {
 	t.Parallel()
 	// A and B: ann or bob names the other. a and b: ann or bob pulls. R: ann removes bob.
+	// L: bob leaves. F: bob forgets ann. W and w: nine days pass, in which only ann or bob runs.
+	// Between - and +, bob tries in vain to reach the relay.
 	for history, lasts := range map[string]bool{
-		"ABabR": true, "ABRab": true, "BAbRa": true, "RABab": true, "AabRBb": true,
+		"ABabR": true, "ABRab": true, "BAbRa": true, "RABab": true, "AabRBb": true, "Aab-B+Lab": true,
+		"AabBbLaWba": true, "AabBLwab": true, "BbaFbabaAabaR": false,
 		"AabRbB": false, "RbAa": false, "BRba": false, "RbABa": false, "BbaRbaA": false,
 	} {
 		t.Run(history, func(t *testing.T) {
@@ -163,12 +167,18 @@ func TestNamesNeverLeaveAOneSidedContact(t *testing.T) {
 				'A': func() { ann.must(ann.SetName(t.Context(), bob.ACEID(), "bob")) },
 				'B': func() { bob.must(bob.SetName(t.Context(), ann.ACEID(), "ann")) },
 				'R': func() { ann.expel(bob) },
+				'L': bob.leave,
+				'F': func() { bob.must(errOf(bob.Forget(t.Context(), ann.ACEID()))) },
+				'W': func() { ann.pass(9, ann); bob.run() },
+				'w': func() { bob.pass(9, bob); ann.meet(ann, bob) },
+				'-': func() { bob.cutOff(bob.config.Relay) },
+				'+': func() { _ = bob.FeatureHost().Turn(t.Context()); bob.cutOff("") },
 				'a': ann.pull, 'b': bob.pull,
 			}
 			for _, step := range history {
 				steps[step]()
 			}
-			settle(team...)
+			ann.meet(team...)
 			for i, u := range team {
 				err := u.writeTo(team[1-i], "later")
 				team[1-i].pull()
@@ -176,10 +186,24 @@ func TestNamesNeverLeaveAOneSidedContact(t *testing.T) {
 					t.Errorf("the message of %s got %v; it has arrived: %t", u.name, err, arrived)
 				}
 			}
-			if ann.pass(8, team...); ann.admits(bob) != lasts || bob.admits(ann) != lasts {
-				t.Errorf("after a week, ann admits bob: %t; bob admits ann: %t", ann.admits(bob), bob.admits(ann))
+			if ann.pass(24, team...); ann.admits(bob) != lasts || bob.admits(ann) != lasts {
+				t.Errorf("after three weeks, ann admits bob: %t; bob admits ann: %t", ann.admits(bob), bob.admits(ann))
 			}
 		})
+	}
+}
+
+func TestAnAgentCannotInviteAMemberOutOfARoomsRule(t *testing.T) {
+	t.Parallel()
+	team := newWorld(t, 1).team("ann", "bob")
+	ann, bob := team[0], team[1]
+	made, err := bob.Invite(t.Context(), ann.ACEID(), core.InviteOptions{})
+	bob.must(err)
+	ann.adopt(policy.Agent, policy.Rule{Peer: "team", Do: policy.Ask})
+	for _, err := range []error{errOf(ann.Invite(t.Context(), bob.ACEID(), core.InviteOptions{})), errOf(ann.ImportInvitation(t.Context(), made.Text))} {
+		if !errors.Is(err, delivery.ErrChangesPolicy) {
+			t.Errorf("got %v", err)
+		}
 	}
 }
 

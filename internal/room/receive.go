@@ -104,7 +104,7 @@ func (tx txn) merge(room *Room, members []Member) error {
 
 // depart records that a member is gone. If it is this identity, the room gets the state.
 func (tx txn) depart(room *Room, m Member, state State) error {
-	if err := tx.recordDeparture(*room, m.ACEID); err != nil {
+	if err := cmp.Or(tx.recordDeparture(*room, m.ACEID), tx.hurryKeeps()); err != nil {
 		return err
 	}
 	m.Gone = true

@@ -17,6 +17,7 @@ import (
 //
 // A notice is a task that tells a peer that it and this identity no longer share a room. Its
 // receipt needs the contact, which therefore lasts as long as the notice; see [txn.isParting].
+// A keep is repeated like a notice, because its recipient may also have ended the contact.
 
 const (
 	day = 86400
@@ -41,7 +42,8 @@ type task struct {
 }
 
 func (t task) isNotice(room Room) bool {
-	return t.messageType == leaveType || t.messageType == rosterType && (room.State != Joined || !room.Has(t.peer))
+	return t.messageType == leaveType || t.messageType == keepType ||
+		t.messageType == rosterType && (room.State != Joined || !room.Has(t.peer))
 }
 
 // turn does what the tables call for. Each step has its own transaction, so that one that
@@ -142,10 +144,11 @@ func (tx txn) runTask(room Room, t task) error {
 		return err
 	}
 	relayed := entry.Relay != ""
+	delivered := entry.State == store.Delivered || earlier.State == store.Delivered
 	switch state := delivery.AsOf(entry, tx.Now).State; {
-	case state == store.Delivered && t.messageType == keepType:
-		return cmp.Or(tx.confirmChoice(t.peer), tx.dropTask(t))
-	case state == store.Delivered, earlier.State == store.Delivered, relayed && leftToOwner, t.expiresAt <= tx.Now:
+	case t.messageType == keepType && (delivered || state == store.Rejected):
+		return tx.finishKeep(t, delivered)
+	case delivered, relayed && leftToOwner, t.expiresAt <= tx.Now:
 		return tx.dropTask(t)
 	case state == store.Rejected && t.messageType == reportType:
 		return cmp.Or(tx.dropTask(t), tx.dropInvitation(t.room, t.peer, false))
