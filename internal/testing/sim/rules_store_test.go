@@ -205,6 +205,9 @@ func delaysGrow(h *host, before, after *view) string {
 		if e.LastError == "" && e.NextAttemptAt <= h.clock() && h.missed(e) {
 			continue // an unknown_prekey receipt in the same step made it due
 		}
+		if e.NextAttemptAt <= h.clock() && h.reconnected(e.Peer, before, after) {
+			continue // the permit that ended a lapse in the same step made it due
+		}
 		// The attempt was made at some time during this step.
 		if waits := e.NextAttemptAt - h.clock(); waits < delay-(h.w.now.Load()-h.w.began) || waits > max(delay, maxRetryAfter) {
 			return fmt.Sprintf("%s waits %d s after attempt %d", e.MessageID, waits, e.Attempts)
@@ -261,6 +264,18 @@ func (h *host) missed(e store.OutboxEntry) bool {
 	return slices.ContainsFunc(h.w.receipts, func(r sentReceipt) bool {
 		return r.to == h && r.answers == e.MessageID && r.prekey == e.Prekey
 	})
+}
+
+// reconnected reports whether a valid permit from the peer has replaced one that has
+// expired or that the peer's new signing key has voided.
+func (h *host) reconnected(peer string, before, after *view) bool {
+	was := before.held[peer]
+	return was.Raw != nil && !h.canUse(was, peer, after) && h.canUse(after.held[peer], peer, after)
+}
+
+// canUse reports whether a permit from the peer is unexpired and valid under the view's pin.
+func (h *host) canUse(permit store.Permit, peer string, v *view) bool {
+	return permit.ExpiresAt > h.clock() && signedBy(permit, v.pins[peer], peer)
 }
 
 // unknownIsDropped checks that the held peer prekey is deleted when a receipt
@@ -574,7 +589,7 @@ func permitsRenew(h *host, before, after *view) string {
 		if was.Raw == nil || after.held[peer].IssuedAt >= was.IssuedAt || h.forgot[peer] || h.gotNotice(peer, before, after) {
 			continue
 		}
-		if was.ExpiresAt > h.clock() && signedBy(was, after.pins[peer], peer) {
+		if h.canUse(was, peer, after) {
 			return fmt.Sprintf("the permit of %s of %d gave way to one of %d", peer, was.IssuedAt, after.held[peer].IssuedAt)
 		}
 	}

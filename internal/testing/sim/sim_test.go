@@ -143,6 +143,7 @@ func TestWorldsThatBrokeARule(t *testing.T) {
 		drawPlan(62000212),           // a receipt to a deleted prekey renews a permit
 		drawPlan(62000248),           // the host dies in the commit that queues a file
 		drawPlan(59000945),           // a recovery proof replaces the permit that has just left
+		drawPlan(65000655),           // a sealed permit makes a message due right after its attempt
 	}) {
 		if w := play(t, stages, p); w.broken != nil {
 			t.Errorf("seed %d broke %s", p.seed, w.broken)
