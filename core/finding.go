@@ -31,7 +31,7 @@ const (
 // Warns reports whether the finding belongs in a short summary: a warning, a problem, or
 // a notice that explains missing messages.
 func (f Finding) Warns() bool {
-	return f.Severity == SeverityWarning || f.Severity == SeverityProblem || f.Code == "withdrawn" || f.Code == "former_relay"
+	return f.Severity == SeverityWarning || f.Severity == SeverityProblem || f.Code == "withdrawn" || f.Code == "former_relay" || f.Code == "token"
 }
 
 // Text returns the message and the remedies as one line. ace is how a command line starts,

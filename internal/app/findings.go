@@ -51,13 +51,14 @@ func (s *Session) Status(ctx context.Context, o core.StatusOptions) (core.Status
 		status.Findings = append(status.Findings, f)
 	}
 	status.Findings = append(status.Findings, s.app.NotifyFindings(s.Identity())...)
+	status.Findings = append(status.Findings, tokenFindings(s.Identity(), s.Now())...)
 	status.Warnings = s.warnings(status.Findings)
 	return status, nil
 }
 
 // LockedFindings returns those findings of [Session.Status] that need no keys.
 func LockedFindings(id *Identity, log *kel.State, now int64) []core.Finding {
-	return append(core.KeyFindings(log, now), fileFindings(id)...)
+	return slices.Concat(core.KeyFindings(log, now), fileFindings(id), tokenFindings(id, now))
 }
 
 // warnings returns the text of the findings that belong in a summary.
