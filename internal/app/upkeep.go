@@ -233,8 +233,8 @@ func (s *Session) handleOverdue(ctx context.Context, claim core.UpkeepClaim, fai
 		// If the store fails, the pause applies.
 		_ = s.Endpoint().Store().Update(ctx, func(tx *store.Tx) error { return tx.SetUpkeepTried(0) })
 	}
-	// An expired key has its own warning, and an interrupted command needs none.
-	if s.keyHasExpired() || errors.Is(ctx.Err(), context.Canceled) {
+	// An expired key and an unregistered identity have their own warnings. An interrupted command needs none.
+	if s.keyHasExpired() || errors.Is(failed, core.ErrWithdrawn) || errors.Is(ctx.Err(), context.Canceled) {
 		return
 	}
 	cause := failed.Error()

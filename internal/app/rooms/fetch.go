@@ -1,6 +1,7 @@
 package rooms
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -9,7 +10,9 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/view"
+	"github.com/ace-toolkit/ace/internal/proto/access"
 	"github.com/ace-toolkit/ace/internal/sys/progress"
 	"github.com/ace-toolkit/ace/internal/text/userinput"
 )
@@ -103,6 +106,10 @@ func (r Service) warnOfFailure(ctx context.Context, err error, step string) {
 	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded):
 		r.s.App().Warn("%s did not finish in time; to wait longer: %s", step, r.s.Command("pull"))
 	default:
-		r.s.App().Warn("%s failed: %v; to try again: %s", step, err, r.s.Command("pull"))
+		advice := "to try again: ace pull"
+		if fault.CodeOf(err).Category() != fault.Transient { // a pull would fail in the same way
+			advice = cmp.Or(apperr.NewReport(err, "").Hint, advice)
+		}
+		r.s.App().Warn("%s failed: %v; %s", step, err, access.WithCommand(advice, r.s.Command))
 	}
 }

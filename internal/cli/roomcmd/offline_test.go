@@ -201,3 +201,16 @@ func TestWithdrawalIsNotReportedWhileItsReceiptMayWait(t *testing.T) {
 		}
 	}
 }
+
+func TestReadingAfterUnpublishingAdvisesToPublish(t *testing.T) {
+	s, _ := newTeamWithOutage(t)
+	s.run("bob unpublish --yes")
+	s.Ahead.Add(3 * 86400)
+	if r := s.Try(args("bob room read team")...); r.Status != 0 || !strings.Contains(r.Err, "ace --as bob publish") || strings.Count(r.Err, "warning") != 1 {
+		t.Errorf("want only the advice to publish: %+v", r)
+	}
+	s.run("bob publish")
+	if r := s.Try(args("bob room read team")...); r.Status != 0 || strings.Contains(r.Err, "warning") {
+		t.Errorf("after following the advice: %+v", r)
+	}
+}
