@@ -202,18 +202,18 @@ func (r Rooms) lookUp(ctx context.Context, members []Member) {
 
 // unreached returns the admitted members from whom no permit has ever arrived.
 func (tx txn) unreached() (peers []string, err error) {
-	waiting, err := tx.texts(`SELECT DISTINCT +peer FROM room_member CROSS JOIN room ON id = room
-		WHERE introduce_at > 0 AND NOT gone AND +state = 'member'`)
+	waiting, err := tx.texts(`SELECT DISTINCT +peer FROM room_member AS m CROSS JOIN room ON id = room
+		WHERE introduce_at > 0 AND NOT gone AND +state = 'member'
+		AND NOT EXISTS (SELECT 1 FROM permit AS p WHERE p.peer = m.peer AND direction = 'held')`)
 	if err != nil {
 		return nil, err
 	}
 	for _, peer := range waiting {
-		_, held, err := tx.Store.Permit(peer, store.PermitHeld)
-		state, err2 := tx.admission(peer)
-		if err := cmp.Or(err, err2); err != nil {
+		state, err := tx.admission(peer)
+		if err != nil {
 			return nil, err
 		}
-		if !held && state == admission.Admitted {
+		if state == admission.Admitted {
 			peers = append(peers, peer)
 		}
 	}
