@@ -14,6 +14,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/profile/revoke"
 	"github.com/ace-toolkit/ace/internal/feature/room"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
@@ -29,15 +30,32 @@ func TestGeneratedHistories(t *testing.T) {
 	count, _ := strconv.ParseUint(os.Getenv("ACE_TEST_HISTORIES"), 10, 64)
 	steps, _ := strconv.Atoi(os.Getenv("ACE_TEST_STEPS"))
 	for i := range cmp.Or(count, testsize.Rounds[uint64](1, 3, 200)) {
-		t.Run(fmt.Sprint("seed ", first+i), func(t *testing.T) {
-			t.Parallel()
-			h := newHistory(t, first+i)
-			for range cmp.Or(steps, 50) {
-				h.step()
-			}
-			h.finish()
-		})
+		runHistory(t, first+i, cmp.Or(steps, defaultSteps))
 	}
+}
+
+// TestRareHistories replays the seeds of situations that few histories reach.
+func TestRareHistories(t *testing.T) {
+	t.Parallel()
+	for _, seed := range []uint64{
+		70200000, // a leave reaches only former members
+		70200094, // a restore loses a leave, and the leaver ends the contact
+	} {
+		runHistory(t, seed, defaultSteps)
+	}
+}
+
+const defaultSteps = 50
+
+func runHistory(t *testing.T, seed uint64, steps int) {
+	t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+		t.Parallel()
+		h := newHistory(t, seed)
+		for range steps {
+			h.step()
+		}
+		h.finish()
+	})
 }
 
 func roomNames() []string { return []string{"team", "ops"} }
@@ -61,6 +79,7 @@ type person struct {
 	restores int             // so far
 	received map[string]bool // the texts in the stores that restores have replaced
 	gone     map[[2]string]departure
+	lost     map[[2]string]departure // gone, in the stores that restores have replaced
 }
 
 // departure is a member, by room and ACE ID, that a store has seen gone.
@@ -94,7 +113,7 @@ func newHistory(t *testing.T, seed uint64) *history {
 	team[1].join(link)
 	dee.join(link)
 	for _, u := range h.users {
-		h.people[u] = &person{received: map[string]bool{}, gone: map[[2]string]departure{}}
+		h.people[u] = &person{received: map[string]bool{}, gone: map[[2]string]departure{}, lost: map[[2]string]departure{}}
 	}
 	team[2].pull()
 	h.active = slices.Clone(h.users)
@@ -223,6 +242,7 @@ func (h *history) backupOrRestore(u *user) {
 	for _, text := range u.texts() {
 		p.received[text] = true
 	}
+	maps.Copy(p.lost, p.gone)
 	p.restore()
 	p.restore, p.restores, p.gone, h.restored = nil, p.restores+1, map[[2]string]departure{}, true
 }
@@ -349,10 +369,18 @@ func (h *history) checkPost(p written) {
 
 // checkInbox checks that no post has arrived twice, or outside its room.
 func (h *history) checkInbox(u *user) {
-	if texts := u.texts(); len(slices.Compact(slices.Clone(texts))) != len(texts) {
+	inbox, err := u.Inbox(h.t.Context(), core.InboxFilter{})
+	h.must(err)
+	texts := u.texts()
+	for _, m := range inbox {
+		if m.Type == revoke.ID { // the notice that ends a contact has no text, so it sorts first
+			texts = texts[1:]
+		}
+	}
+	if len(slices.Compact(slices.Clone(texts))) != len(texts) {
 		h.breaks("%s has a post twice: %q", u.name, texts)
 	}
-	if texts, posts := u.texts(), u.posts(); !slices.Equal(texts, posts) {
+	if posts := u.posts(); !slices.Equal(texts, posts) {
 		h.breaks("%s has %q, but in rooms only %q", u.name, texts, posts)
 	}
 }
@@ -365,6 +393,19 @@ func (h *history) mayLackProof() bool {
 		counts[u] += min(h.people[u].restores, 1)
 	}
 	return h.keyChanged || slices.ContainsFunc(slices.Collect(maps.Values(counts)), func(n int) bool { return n > 1 })
+}
+
+// departureIsLost reports whether a restore has lost the departure of a member whom u lists, and the
+// former member cannot repeat it because its grace period for u and the owner has ended. A member
+// that still has the departure differs from u, which is reported.
+func (h *history) departureIsLost(u, former *user) bool {
+	in := u.room()
+	inContact := func(o *user) bool { return (o == u || o.ACEID() == in.Owner) && former.admits(o) }
+	hasLost := func(o *user) bool {
+		d, lost := h.people[o].lost[[2]string{in.ID, former.ACEID()}]
+		return lost && d.joined >= u.entry(former).Joined
+	}
+	return former.room().State != room.Joined && slices.ContainsFunc(h.users, hasLost) && !slices.ContainsFunc(h.users, inContact)
 }
 
 // checkMembersAgree checks that members who can reach each other have the same owner and members.
@@ -383,6 +424,7 @@ func (h *history) checkMembersAgree(exchange int) {
 			switch {
 			case h.mayLackProof() && (u.hasDoubt() || other.hasDoubt()), !connected && !hasOwner:
 			case other.room().State != room.Joined && slices.ContainsFunc(other.invitations(), func(i room.Invitation) bool { return i.Room == in.ID }):
+			case h.departureIsLost(u, other):
 			case describe(u) != describe(other):
 				h.breaks("%s has %s, but %s has %s", u.name, describe(u), other.name, describe(other))
 			case !slices.Contains(other.posts(), fmt.Sprint(h.roomName, u.name, exchange)):

@@ -89,8 +89,8 @@ func membershipEnded(last Room, peer string) string {
 	return "you are no longer a member of " + last.Name
 }
 
-// introductionObstacle explains why a present member cannot be reached. A member that was reachable
-// before may have lost its data, and then no pull helps.
+// introductionObstacle explains why a present member cannot be reached. No pull helps if it has lost
+// its data, or if its leave was lost. That is likely only if the introduction is finished or overdue.
 func (tx txn) introductionObstacle(room Room, peer string) (feature.Obstacle, error) {
 	refused, err := tx.isRefused(peer)
 	connected, err2 := tx.isConnected(peer)
@@ -99,8 +99,10 @@ func (tx txn) introductionObstacle(room Room, peer string) (feature.Obstacle, er
 		return feature.Obstacle{}, err
 	}
 	owner, _ := room.Member(room.Owner)
+	own, _ := room.Member(tx.self)
+	m, _ := room.Member(peer)
 	o := feature.Obstacle{Reason: reasonIntroduction, Waits: true}
-	if !wasConnected {
+	if !wasConnected && tx.Now < max(own.JoinedAt, m.JoinedAt)+introduceAgain {
 		who := "this member and you"
 		if room.Owner != peer && room.Owner != tx.self {
 			who = fmt.Sprintf("this member, the owner %s/%s and you", room.Name, owner.Name)
@@ -108,14 +110,14 @@ func (tx txn) introductionObstacle(room Room, peer string) (feature.Obstacle, er
 		o.Advice = fmt.Sprintf("the introduction in %s is pending; it completes when %s have run ace pull or a listener", room.Name, who)
 		return o, nil
 	}
-	o.Advice = "the permit of this member of " + room.Name + " has ended; if it still has its data, the contact resumes when you have both run ace; if it has lost its data, "
+	o.Advice = "this member of " + room.Name + " cannot be reached; if it is only away, you reach it when you have both run ace; if it has lost its data, "
 	switch room.Owner {
 	case tx.self:
-		o.Advice += "give it a new link: ace room invite " + room.Name
+		o.Advice += fmt.Sprintf("give it a new link: ace room invite %[1]s; if it has left, run ace room remove %[1]s %[1]s/%[2]s", room.Name, m.Name)
 	case peer:
 		o.Advice += "carry the room on: ace room create NAME --members-of " + room.Name
 	default:
-		o.Advice += fmt.Sprintf("it needs a new link from the owner, %s/%s", room.Name, owner.Name)
+		o.Advice += fmt.Sprintf("it needs a new link from the owner, %s/%s; if it has left, ask the owner to remove it", room.Name, owner.Name)
 	}
 	return o, nil
 }

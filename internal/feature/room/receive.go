@@ -55,8 +55,11 @@ func (tx txn) receiveBatch(b batch) (room Room, unproven bool, err error) {
 	if isNew && listed {
 		room, err = tx.onFirstRoster(b, roster, room)
 	}
-	if err != nil || room.State != Joined {
+	if err != nil {
 		return room, false, err
+	}
+	if room.State != Joined {
+		return room, false, tx.receiveAsFormerMember(room, b)
 	}
 	before := room.digest()
 	for _, a := range b.list {
@@ -72,6 +75,9 @@ func (tx txn) receiveBatch(b batch) (room Room, unproven bool, err error) {
 	}
 	if err == nil && (isNew || b.from == room.Owner) {
 		err = tx.saveEarlierTransfers(room, b)
+	}
+	if err == nil && room.State != Joined {
+		err = tx.passOnLeaves(room)
 	}
 	if err != nil || room.State != Joined || !isNew && room.digest() == before {
 		return room, unproven, err

@@ -77,7 +77,8 @@ func (tx txn) tellOnce(room Room, peer string) error {
 	return tx.ensureTask(task{membership: membership{room.ID, peer}, kind: syncType, expiresAt: tx.expiryFor(room, peer)})
 }
 
-// tellDeparture has a peer told that this identity is no longer a member.
+// tellDeparture has a peer told that this identity is no longer a member. The message also has
+// the pending leaves of others.
 func (tx txn) tellDeparture(room Room, peer string) error {
 	return tx.renewTask(task{membership: membership{room.ID, peer}, kind: leaveType, expiresAt: tx.expiryFor(room, peer)})
 }
@@ -424,7 +425,7 @@ func (tx txn) statementsFor(room Room, peer string, has version) ([]stored, erro
 		case s.slot == slotDeparture && s.key == tx.self:
 			return room.State == Joined
 		case room.State == Removed:
-			return true
+			return !s.isPendingLeave()
 		case s.slot == slotRoster:
 			return !s.pending && has == room.version
 		}

@@ -211,7 +211,7 @@ func (tx txn) taskMessage(room Room, t task, known signatures) (messageType stri
 	}
 	if _, found, err := tx.statement(t.room, slotDeparture, tx.self); err != nil {
 		return "", nil, err
-	} else if !found && t.kind == leaveType {
+	} else if !found && t.kind == leaveType && room.State != Removed {
 		body, err = tx.legacyLeave(room)
 		return leaveType, body, err
 	}
