@@ -68,6 +68,11 @@ func (s *Reader) Failures(ctx context.Context, notice *Notice) (failures []Failu
 			}
 			return err
 		})
+		if f.Room != "" && f.Retryable && !f.Unchecked { // a retry needs both memberships
+			if in, found, _ := (room.Rooms{Endpoint: s.Endpoint()}).Find(ctx, f.Room); found && (in.State != room.Joined || !in.Has(f.Peer)) {
+				f.ContactEnded, f.Retryable = true, false
+			}
+		}
 		if !over {
 			failures = append(failures, f)
 		}

@@ -21,8 +21,14 @@ func (s *Service) WarnOfOldMembers(ctx context.Context, in room.Room, warn func(
 		}
 		cause = fmt.Sprintf("there is an unproven change from %s; if this warning stays, ask the present owner to run ace room invite for you, or carry the room on with %s",
 			strings.Join(names, ", "), s.Command("room create NAME --members-of "+in.Name))
+	case doubt.Inherited:
+		cause = fmt.Sprintf("the former owner's last list has not arrived, and can still change it; if this warning stays, check %s and make that list final with %s",
+			s.Command("room show "+in.Name), s.Command("room invite "+in.Name+" MEMBER"))
 	case doubt.Restored:
-		cause = "no member has confirmed it since your backup was restored; " + s.Command("pull") + " asks for it, and fetches the answer"
+		cause = "no member has confirmed it since your backup was restored; " + s.Command("pull") +
+			" asks the members who can be reached; for any other, see " + s.Command("why "+in.Name+"/MEMBER")
+	case in.State == room.Joined && !in.Has(in.Owner):
+		cause = "its owner has left, and no successor is known; if this warning stays, carry the room on with " + s.Command("room create NAME --members-of "+in.Name)
 	default:
 		return
 	}

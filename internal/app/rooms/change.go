@@ -79,7 +79,20 @@ func (r Service) Remove(ctx context.Context, in room.Room, peer string) (view.Ro
 
 // Transfer makes a member the owner.
 func (r Service) Transfer(ctx context.Context, in room.Room, peer string) (view.RoomChange, error) {
-	return r.change(ctx, in, peer, "owner", r.s.Rooms().Transfer)
+	result, err := r.change(ctx, in, peer, "owner", r.s.Rooms().Transfer)
+	if err == nil {
+		r.warnOfUntold(ctx, in.ID)
+	}
+	return result, err
+}
+
+// TransferRisk returns a sentence about a new owner that this identity cannot reach, or "".
+func (r Service) TransferRisk(ctx context.Context, in room.Room, peer string) string {
+	statuses, _ := r.s.Rooms().Statuses(ctx, in) // a transfer does not depend on it
+	if s, listed := statuses[peer]; !listed || s.Connection == room.Connected {
+		return ""
+	}
+	return r.listNames(ctx, in, []string{peer}) + " cannot be reached, and if it has left or has lost its data, nobody can invite or remove members"
 }
 
 // CheckLeave returns the error with which [Service.Leave] refuses an owner.
@@ -147,14 +160,21 @@ func (r Service) warnOfUntold(ctx context.Context, roomID string) {
 	if in.State == room.Left {
 		change = "your leave"
 	}
-	var queued []string
+	var queued, lapsed []string
 	for _, peer := range untold[roomID] {
-		if d, err := r.s.Endpoint().Access(ctx, peer, access.Attempt); err != nil || d.Reason != access.Blocked {
+		switch d, err := r.s.Endpoint().Access(ctx, peer, access.Attempt); {
+		case err == nil && d.Reason == access.Blocked:
+			r.s.App().Warn("%s cannot reach %s, whom you have blocked; another member can pass it on, or run %s and then %s",
+				change, r.listNames(ctx, in, []string{peer}), r.s.Command("contact unblock "+peer), r.s.Command("outbox retry --all"))
+		case err == nil && d.Held != access.PermitValid:
+			lapsed = append(lapsed, peer)
+		default:
 			queued = append(queued, peer)
-			continue
 		}
-		r.s.App().Warn("%s cannot reach %s, whom you have blocked; another member can pass it on, or run %s and then %s",
-			change, r.listNames(ctx, in, []string{peer}), r.s.Command("contact unblock "+peer), r.s.Command("outbox retry --all"))
+	}
+	if len(lapsed) > 0 {
+		r.s.App().Warn("%s has not reached %s, with whom you have no working contact; if they are only away, it arrives when you have both used ace for some days",
+			change, r.listNames(ctx, in, lapsed))
 	}
 	if len(queued) > 0 {
 		r.s.App().Warn("not relayed yet: %s has not reached %s; ace pull or a listener retries it, and %s does so at once",

@@ -225,11 +225,14 @@ func (r Service) explain(err error, in room.Room) error {
 	case errors.Is(err, room.ErrStillMember):
 		return apperr.Hintf(err, "first leave it: %s", r.s.Command("room leave "+in.Name))
 	case errors.Is(err, room.ErrPostsPending):
-		return apperr.Hintf(err, "retry them with %s, or stop them with ace outbox abandon", r.s.Command("outbox retry --all"))
+		ids, _ := r.s.Rooms().PendingPosts(context.Background(), in.ID) // it only improves an error
+		return apperr.Hintf(err, "try again when the members have fetched them; or give them up, so that they may never arrive: %s",
+			r.s.Command("outbox abandon "+strings.Join(ids, " ")))
 	case errors.Is(err, room.ErrNotMember):
 		return apperr.Hintf(err, "%s", r.peers.HowToRejoin(context.Background(), in))
 	case errors.Is(err, room.ErrOwnerStays):
-		return apperr.Hintf(err, "first hand it over: %s", r.s.Command("room transfer "+in.Name+" MEMBER"))
+		return apperr.Hintf(err, "first hand it over: %s; or, if nobody else uses it, remove the others: %s",
+			r.s.Command("room transfer "+in.Name+" MEMBER"), r.s.Command("room remove "+in.Name+" MEMBER"))
 	case errors.Is(err, room.ErrPeerLacksRooms):
 		return apperr.Hintf(err, "ask them to update ace and to run ace publish, and then invite them again")
 	case errors.Is(err, fault.InvalidArgument):

@@ -153,10 +153,12 @@ func (s *Sender) explainDraft(ctx context.Context, err error, where room.Room, d
 	switch {
 	case errors.Is(err, room.ErrAlone) && len(draft.Refused) > 0:
 		return apperr.Hintf(fault.New(fault.NotPermitted, "you have blocked or revoked every other member of %s", where.Name), "nothing was queued; see ace room show %s", where.Name)
+	case errors.Is(err, room.ErrAlone) && !where.Has(where.Owner):
+		return apperr.Hintf(err, "nothing was queued; the owner has left too, so make a new room: ace room create NAME")
 	case errors.Is(err, room.ErrAlone):
 		return apperr.Hintf(err, "nothing was queued, because later members do not get earlier posts; to get a link for others: ace room invite %s", where.Name)
 	case errors.Is(err, room.ErrOwnerRefused):
-		return apperr.Hintf(err, "nothing was queued; make the owner your contact again, or leave: ace room leave %s", where.Name)
+		return apperr.Hintf(err, "nothing was queued; unblock the owner, or join with a new link from the owner, or leave: ace room leave %s", where.Name)
 	case errors.Is(err, room.ErrWithdrawn):
 		return apperr.Hintf(err, "nothing was queued; to post again, give another --request-id or idempotencyKey")
 	case errors.Is(err, room.ErrNotMember):

@@ -63,3 +63,64 @@ func TestRecoveryAndImportSayHowToGetRoomsBack(t *testing.T) {
 		}
 	}
 }
+
+func TestDeleteWaitsForAPostThatOnlyARelayHas(t *testing.T) {
+	s := newTeam(t)
+	s.form("2", "bob", "cy")
+	s.pull("bob", "cy", "ann", "bob", "cy")
+	s.run("bob send team handover")
+	s.run("bob room leave team --yes")
+	s.pull("ann")
+	r := s.Try(args("bob room delete team --yes")...)
+	_, ids, advised := strings.Cut(r.Err, "outbox abandon ")
+	if r.Status == 0 || !advised {
+		t.Fatalf("%s%s", r.Out, r.Err)
+	}
+	s.run("bob outbox abandon --yes " + strings.Fields(ids)[0])
+	s.says(0, "deleted team", "bob room delete team --yes")
+}
+
+func TestNoRetryIsAdvisedForAPostThatExpiresAfterALeave(t *testing.T) {
+	s := newTeam(t)
+	s.form("1", "bob")
+	s.run("bob send team handover")
+	s.run("bob room leave team --yes")
+	s.Ahead.Store(31 * clitest.Day)
+	s.says(0, "you no longer share a room", "bob pull")
+}
+
+func TestInviteTakesAMembersName(t *testing.T) {
+	s := newTeam(t)
+	s.form("1", "bob")
+	s.says(0, "team/bob: member", "ann room invite team bob")
+}
+
+func TestATransferWarnsOfAnUnreachableOwner(t *testing.T) {
+	s := newTeam(t)
+	s.form("1", "bob")
+	s.Ahead.Store(40 * clitest.Day)
+	if said := s.omits("retries it", "ann room transfer team bob --yes"); !strings.Contains(said, "team/bob cannot be reached") || !strings.Contains(said, "no working contact") {
+		t.Error(said)
+	}
+}
+
+func TestAMemberIsToldThatEverySuccessorHasLeft(t *testing.T) {
+	s, down := newTeamWithOutage(t)
+	for _, name := range []string{"cy", "dee"} {
+		s.run(name + " join --yes --no-wait " + s.run("ann room invite team --no-wait"))
+		s.pull("ann", name)
+	}
+	for range 3 {
+		s.pull("ann", "bob", "cy", "dee")
+	}
+	down.Store(true)
+	s.run("ann room transfer team bob --yes")
+	for _, name := range []string{"ann", "bob", "cy"} {
+		s.run(name + " room leave team --yes")
+	}
+	down.Store(false)
+	s.Ahead.Store(clitest.Day)
+	s.pull("ann", "bob", "cy", "dee")
+	s.says(0, "its owner has left", "dee room show team")
+	s.says(apperr.ExitNotAllowed, "room create NAME", "dee send team hello")
+}

@@ -104,6 +104,9 @@ and invitations stop working, and only the new owner can hand the room back.`,
 	return a.Leaf(c, 2, 2, []any{view.RoomChange{}}, func(ctx context.Context, args []string) error {
 		return withMember(ctx, a, args, func(s *app.Session, in room.Room, peer, name string) error {
 			if in.Has(peer) { // Transfer refuses anybody else
+				if risk := rooms.Of(s).TransferRisk(ctx, in, peer); risk != "" {
+					a.Warn("%s", risk)
+				}
 				if err := a.Confirm(ctx, "Make "+name+" the owner of "+in.Name+"? You cannot undo that."); err != nil {
 					return err
 				}

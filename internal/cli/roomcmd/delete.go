@@ -21,7 +21,8 @@ func newDeleteCmd(a *command.Invocation) *cobra.Command {
 		Short:             "Delete a room that you no longer belong to",
 		Long: `Delete a room that you have left, or from which you were removed. This deletes
 its posts and the names of its members on this machine, and frees the room's
-name. Your private messages with its members stay.`,
+name. Your private messages with its members stay. The command refuses while one
+of your posts has no receipt.`,
 	}
 	return a.Leaf(c, 1, 1, []any{deletedResult{}}, func(ctx context.Context, args []string) error {
 		if err := a.LeaveToOwner(deleteRoom); err != nil {

@@ -209,6 +209,9 @@ func inviteContacts(ctx context.Context, a *command.Invocation, s *app.Session, 
 		limited, cancel := a.Deadline(ctx)
 		defer cancel()
 		peer, err := peers.Of(s).Resolve(limited, typed)
+		if m, isMember := in.Named(typed); isMember && errors.Is(err, fault.UnknownPeer) {
+			peer, err = m.ACEID, nil
+		}
 		if err != nil {
 			return apperr.Hintf(err, "for people who are not your contacts, make a link: %s", s.Command("room invite "+in.Name+" --people N"))
 		}

@@ -71,8 +71,8 @@ func TestDeletingARoom(t *testing.T) {
 	s.says(apperr.ExitNotAllowed, "room leave team", "bob room delete team --yes")
 	s.run("bob room leave team --yes")
 	s.says(apperr.ExitDeclined, "Delete team", "bob room delete team")
+	s.says(0, "team/bob has left.", "ann pull")
 	s.says(0, "deleted team, with 1 post", "bob room delete team --yes")
 	s.says(0, "You have no rooms", "bob room list")
-	s.says(0, "team/bob has left.", "ann pull")
 	s.run("bob room create team")
 }

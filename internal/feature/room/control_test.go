@@ -248,3 +248,34 @@ func TestMembersMeetWithoutAnybodyWhoReachesBoth(t *testing.T) {
 	bob.wantPosts("from cat")
 	cat.wantPosts("from bob")
 }
+
+func TestARemovedMemberCannotExtendItsGracePeriod(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	team := w.team("ann", "eve")
+	ann, eve := team[0], team[1]
+	w.must(eve.SetName(t.Context(), ann.ACEID(), "ann"))
+	ann.expel(eve)
+	settle(team...)
+	w.pass(20, team...)
+	eve.sendControl(ann, "ace-toolkit:room:sync:2", fmt.Sprintf(`{"room":%q,"term":0,"number":0,"digest":"00"}`, eve.room().ID))
+	if w.pass(12, ann); ann.admits(eve) {
+		t.Error("ann still admits eve after 32 days")
+	}
+}
+
+func TestANewOwnerIsWarnedUntilAWithheldRosterNoLongerCounts(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	team := w.team("ann", "bob", "cat")
+	ann, bob, cat := team[0], team[1], team[2]
+	number := w.nextNumber()
+	if ann.deliver(bob, ann.state("transfer", 1, number, ann.entry(bob))); !bob.hasDoubt() {
+		t.Error("bob is not warned")
+	}
+	w.must(bob.rooms().Invite(t.Context(), bob.room().ID, cat.ACEID()))
+	ann.deliver(bob, ann.state("roster", 0, number, ann.entry(ann), ann.entry(bob), gone(ann.entry(cat))))
+	if bob.wantMembers("ann", "bob", "cat"); bob.hasDoubt() {
+		t.Error("bob is still warned")
+	}
+}

@@ -11,12 +11,13 @@ import (
 // The causes for which [Rooms.Delete] refuses.
 var (
 	ErrStillMember  = errors.New("you are still a member")
-	ErrPostsPending = errors.New("some of your posts are still being delivered")
+	ErrPostsPending = errors.New("some of your posts have no receipt yet")
 )
 
 // Delete deletes a room that this identity no longer belongs to, with its posts and names, and
 // returns the number of posts. It keeps the room's ID, so that later posts are rejected, and the
-// statements that prove this identity's departure. Repeating it after an error deletes the rest.
+// statements that prove this identity's departure or that the owner may lack. Repeating it after an
+// error deletes the rest.
 //
 // Code: not_permitted, with [ErrStillMember] or [ErrPostsPending].
 func (r Rooms) Delete(ctx context.Context, roomID string) (posts int, err error) {
@@ -58,11 +59,29 @@ func (tx txn) checkDeletable(id string) error {
 	if err != nil {
 		return err
 	}
-	pending, err := tx.exists("SELECT 1 FROM room_copy JOIN outbox o USING (message_id) WHERE room = ? AND +o.state = 'pending' AND +o.relay = ''", id)
-	if pending {
+	pending, err := tx.pendingPosts(id)
+	if len(pending) > 0 {
 		return fault.Wrapf(fault.NotPermitted, ErrPostsPending, "room %s", room.Name)
 	}
 	return err
+}
+
+// PendingPosts returns the IDs of the posts for which [Rooms.Delete] refuses.
+func (r Rooms) PendingPosts(ctx context.Context, roomID string) (ids []string, err error) {
+	err = r.view(ctx, func(tx txn) (err error) {
+		ids, err = tx.pendingPosts(roomID)
+		return err
+	})
+	return ids, err
+}
+
+// pendingPosts includes the copies that a relay has accepted, because the relay may still drop them.
+func (tx txn) pendingPosts(room string) ([]string, error) {
+	ids, err := tx.texts("SELECT DISTINCT post FROM room_copy JOIN outbox o USING (message_id) WHERE room = ? AND +o.state = 'pending'", room)
+	for i, id := range ids {
+		ids[i] = Post{Room: room, ID: id}.IDFor(tx.self)
+	}
+	return ids, err
 }
 
 func (tx txn) deleteRoom(id string) error {
@@ -84,7 +103,8 @@ func (tx txn) deleteRoom(id string) error {
 			return err
 		}
 	}
-	if _, err := tx.Erase("DELETE FROM room_statement WHERE room = ? AND +slot <> ? AND +key <> ?", id, slotSuccession, tx.self); err != nil {
+	if _, err := tx.Erase("DELETE FROM room_statement WHERE room = ? AND +slot <> ? AND +key <> ? AND NOT (+slot = ? AND +pending)",
+		id, slotSuccession, tx.self, slotDeparture); err != nil {
 		return err
 	}
 	return tx.run("INSERT INTO room_statement VALUES (?, ?, '', 0, '', x'')", id, slotDeleted)

@@ -14,7 +14,7 @@ import (
 // The table room_contact has the peers that only rooms have admitted, and those that the user has
 // chosen. Rooms restrict or end no other contact.
 
-// graceSeconds is how long a former member stays admitted after the last control message to it.
+// graceSeconds is how long a former member stays admitted after it has confirmed the departure.
 // Until then, its messages get a receipt that rejects them.
 const graceSeconds = 30 * day
 
@@ -127,7 +127,9 @@ func (r Rooms) endContacts(ctx context.Context) error {
 	return err
 }
 
-// review starts or stops the grace period of a contact, and reports whether it has ended.
+// review starts or stops the grace period of a contact, and reports whether it has ended. A
+// task delays its start. A later task does not extend it, because the former member can cause one
+// at any time.
 func (tx txn) review(peer string) (due bool, err error) {
 	if shares, err := tx.sharesRoom(peer); err != nil {
 		return false, err
@@ -147,17 +149,22 @@ func (tx txn) review(peer string) (due bool, err error) {
 	} else if busy {
 		return false, tx.run("UPDATE room_contact SET ends_at = 0 WHERE peer = ? AND ends_at > 0", peer)
 	}
-	if err := tx.run("UPDATE room_contact SET ends_at = ? WHERE peer = ? AND ends_at = 0", tx.Now+graceSeconds, peer); err != nil {
+	endsAt := tx.Now + graceSeconds
+	if hasTask, err := tx.exists("SELECT 1 FROM room_task WHERE peer = ?", peer); err != nil {
+		return false, err
+	} else if hasTask {
+		endsAt += ownerTaskSeconds
+	}
+	if err := tx.run("UPDATE room_contact SET ends_at = ?1 WHERE peer = ?2 AND (ends_at = 0 OR ends_at > ?1)", endsAt, peer); err != nil {
 		return false, err
 	}
 	return tx.exists("SELECT 1 FROM room_contact WHERE peer = ? AND ends_at <= ?", peer, tx.Now)
 }
 
-// awaitsOutcome reports whether a control message, this identity's invitation or a pairing with
-// a peer is unfinished.
+// awaitsOutcome reports whether this identity's invitation, acceptance or pairing with a peer
+// is unfinished.
 func (tx txn) awaitsOutcome(peer string) (bool, error) {
-	busy, err := tx.exists(`SELECT 1 FROM room_task WHERE peer = ?1
-		UNION ALL SELECT 1 FROM room_invitation WHERE peer = ?1 AND +expires_at > ?2 AND (outgoing OR own_name <> '')`, peer, tx.Now)
+	busy, err := tx.exists("SELECT 1 FROM room_invitation WHERE peer = ? AND +expires_at > ? AND (outgoing OR own_name <> '')", peer, tx.Now)
 	if err != nil || busy {
 		return busy, err
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/revoke"
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature/room"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
@@ -79,7 +80,7 @@ type person struct {
 	restores int             // so far
 	received map[string]bool // the texts in the stores that restores have replaced
 	gone     map[[2]string]departure
-	lost     map[[2]string]departure // gone, in the stores that restores have replaced
+	lost     map[[2]string]departure // those of gone that a restore has undone
 }
 
 // departure is a member, by room and ACE ID, that a store has seen gone.
@@ -242,8 +243,14 @@ func (h *history) backupOrRestore(u *user) {
 	for _, text := range u.texts() {
 		p.received[text] = true
 	}
-	maps.Copy(p.lost, p.gone)
 	p.restore()
+	for key, d := range p.gone {
+		in, _, err := u.rooms().Find(h.t.Context(), key[0])
+		h.must(err)
+		if m, _ := in.Member(key[1]); !m.Gone || m.Joined < d.joined {
+			p.lost[key] = d
+		}
+	}
 	p.restore, p.restores, p.gone, h.restored = nil, p.restores+1, map[[2]string]departure{}, true
 }
 
@@ -403,9 +410,19 @@ func (h *history) departureIsLost(u, former *user) bool {
 	inContact := func(o *user) bool { return (o == u || o.ACEID() == in.Owner) && former.admits(o) }
 	hasLost := func(o *user) bool {
 		d, lost := h.people[o].lost[[2]string{in.ID, former.ACEID()}]
-		return lost && d.joined >= u.entry(former).Joined
+		return lost && d.joined >= u.entry(former).Joined && former.hasEndedContact(o)
 	}
 	return former.room().State != room.Joined && slices.ContainsFunc(h.users, hasLost) && !slices.ContainsFunc(h.users, inContact)
+}
+
+// hasEndedContact reports whether the grace period of a peer has ended.
+func (u *user) hasEndedContact(peer *user) (ended bool) {
+	u.must(u.Store().View(u.t.Context(), func(tx *store.Tx) error {
+		r, _, err := tx.Revocation(peer.ACEID())
+		ended = r.Automatic
+		return err
+	}))
+	return ended
 }
 
 // checkMembersAgree checks that members who can reach each other have the same owner and members.

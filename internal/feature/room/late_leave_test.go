@@ -19,6 +19,15 @@ func TestALeaveThatReachesOnlyFormerMembersIsPassedOn(t *testing.T) {
 			cat.leave()
 			settle(ann, eli)
 		},
+		"by a former owner that has deleted the room": func(ann, bob, cat, eli *user) {
+			ann.expel(bob)
+			ann.handOver(eli)
+			ann.leave()
+			settle(eli, ann)
+			ann.must(errOf(ann.rooms().Delete(ann.t.Context(), ann.room().ID)))
+			cat.leave()
+			settle(ann, eli)
+		},
 		"by two former owners in turn": func(ann, bob, cat, eli *user) {
 			bob.must(errOf(bob.Block(bob.t.Context(), cat.ACEID())))
 			ann.handOver(bob)

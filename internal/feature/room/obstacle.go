@@ -110,14 +110,14 @@ func (tx txn) introductionObstacle(room Room, peer string) (feature.Obstacle, er
 		o.Advice = fmt.Sprintf("the introduction in %s is pending; it completes when %s have run ace pull or a listener", room.Name, who)
 		return o, nil
 	}
-	o.Advice = "this member of " + room.Name + " cannot be reached; if it is only away, you reach it when you have both run ace; if it has lost its data, "
+	o.Advice = "this member of " + room.Name + " cannot be reached; if it is only away, you reach it when you have both run ace; if it has lost its data"
 	switch room.Owner {
 	case tx.self:
-		o.Advice += fmt.Sprintf("give it a new link: ace room invite %[1]s; if it has left, run ace room remove %[1]s %[1]s/%[2]s", room.Name, m.Name)
+		o.Advice += fmt.Sprintf(", give it a new link: ace room invite %[1]s; if it has left, remove it: ace room remove %[1]s %[1]s/%[2]s", room.Name, m.Name)
 	case peer:
-		o.Advice += "carry the room on: ace room create NAME --members-of " + room.Name
+		o.Advice += " or has left, carry the room on: ace room create NAME --members-of " + room.Name
 	default:
-		o.Advice += fmt.Sprintf("it needs a new link from the owner, %s/%s; if it has left, ask the owner to remove it", room.Name, owner.Name)
+		o.Advice += fmt.Sprintf(", it needs a new link from the owner, %s/%s; if it has left, ask the owner to remove it", room.Name, owner.Name)
 	}
 	return o, nil
 }

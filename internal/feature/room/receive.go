@@ -77,7 +77,7 @@ func (tx txn) receiveBatch(b batch) (room Room, unproven bool, err error) {
 		err = tx.saveEarlierTransfers(room, b)
 	}
 	if err == nil && room.State != Joined {
-		err = tx.passOnLeaves(room)
+		err = tx.passOnLeaves(room.ID)
 	}
 	if err != nil || room.State != Joined || !isNew && room.digest() == before {
 		return room, unproven, err

@@ -187,11 +187,11 @@ func (tx txn) depart(room *Room, m Member, state State) error {
 		if err := tx.cancelTask(room.ID, m.ACEID, syncType); err != nil { // one that removes the member is added afterwards
 			return err
 		}
-		return tx.run("UPDATE room_contact SET review = 1 WHERE peer = ? AND NOT chosen", m.ACEID)
+		return tx.run("UPDATE room_contact SET review = 1, ends_at = 0 WHERE peer = ? AND NOT chosen", m.ACEID)
 	}
 	room.State = state
 	if err := tx.saveRoom(room); err != nil {
 		return err
 	}
-	return tx.run("UPDATE room_contact SET review = 1 WHERE NOT chosen AND peer IN (SELECT peer FROM room_member WHERE room = ?)", room.ID)
+	return tx.run("UPDATE room_contact SET review = 1, ends_at = 0 WHERE NOT chosen AND peer IN (SELECT peer FROM room_member WHERE room = ? AND NOT gone)", room.ID)
 }

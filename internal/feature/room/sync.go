@@ -77,8 +77,7 @@ func (tx txn) tellOnce(room Room, peer string) error {
 	return tx.ensureTask(task{membership: membership{room.ID, peer}, kind: syncType, expiresAt: tx.expiryFor(room, peer)})
 }
 
-// tellDeparture has a peer told that this identity is no longer a member. The message also has
-// the pending leaves of others.
+// tellDeparture has a peer told that this identity is no longer a member.
 func (tx txn) tellDeparture(room Room, peer string) error {
 	return tx.renewTask(task{membership: membership{room.ID, peer}, kind: leaveType, expiresAt: tx.expiryFor(room, peer)})
 }
@@ -308,6 +307,8 @@ func (tx txn) confirm(room Room) error {
 type Doubt struct {
 	// Restored says that no other member has confirmed the room since a backup was restored.
 	Restored bool
+	// Inherited says that this identity is a new owner that lacks its predecessor's last roster.
+	Inherited bool
 	// Members have stated a newer state or another owner, and have not proved it.
 	Members []string
 }
@@ -323,6 +324,7 @@ func (r Rooms) Doubt(ctx context.Context, room Room) (d Doubt, err error) {
 			return err
 		}
 		d.Restored = (restored || room.unconfirmed) && len(room.Present()) > 1
+		d.Inherited = room.Owner == tx.self && room.rosterTerm < room.version.Term && len(room.Present()) > 1
 		d.Members, err = tx.texts("SELECT peer FROM room_member WHERE room = ? AND NOT gone AND (disputes OR (peer_term, peer_number) > (?, ?))",
 			room.ID, room.version.Term, room.version.Number)
 		return err

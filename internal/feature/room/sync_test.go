@@ -31,7 +31,7 @@ func (u *user) wantOwner(owner *user) {
 func (u *user) hasDoubt() bool {
 	d, err := u.rooms().Doubt(u.t.Context(), u.room())
 	u.must(err)
-	return d.Restored || len(d.Members) > 0
+	return d.Restored || d.Inherited || len(d.Members) > 0
 }
 
 // changeKey replaces the user's signing key, which voids its signatures and permits.

@@ -20,10 +20,13 @@ const (
 	taskSeconds = 30 * day
 )
 
+// passOnKind is the task of a former member that passes on the leaves of others.
+const passOnKind = "pass-on"
+
 type task struct {
 	membership
 	// kind is syncType for the state of the room, leaveType for this identity's departure,
-	// inviteType, or reportType for a request to enter. It need not be the message's type.
+	// passOnKind, inviteType, or reportType for a request to enter. It need not be the message's type.
 	kind      string
 	messageID string // "" before the first message is queued
 	expiresAt int64
@@ -64,7 +67,7 @@ func (tx txn) expiryFor(room Room, peer string) int64 {
 	return tx.Now + taskSeconds
 }
 
-// newTask returns an invitation or a request to enter.
+// newTask returns a task that lasts for taskSeconds.
 func (tx txn) newTask(room, peer, kind string) task {
 	return task{membership: membership{room, peer}, kind: kind, expiresAt: tx.Now + taskSeconds}
 }
@@ -199,7 +202,7 @@ func (tx txn) taskMessage(room Room, t task, known signatures) (messageType stri
 	}
 	canSync, err := tx.canSync(t.room, t.peer)
 	switch {
-	case err != nil || t.kind == leaveType && room.State == Joined:
+	case err != nil || t.kind == leaveType && room.State == Joined, t.kind == passOnKind && !canSync:
 		return "", nil, err
 	case !canSync && t.kind == leaveType:
 		body, err = tx.legacyLeave(room)
@@ -211,7 +214,7 @@ func (tx txn) taskMessage(room Room, t task, known signatures) (messageType stri
 	}
 	if _, found, err := tx.statement(t.room, slotDeparture, tx.self); err != nil {
 		return "", nil, err
-	} else if !found && t.kind == leaveType && room.State != Removed {
+	} else if !found && t.kind == leaveType {
 		body, err = tx.legacyLeave(room)
 		return leaveType, body, err
 	}
