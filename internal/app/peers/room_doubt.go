@@ -22,8 +22,8 @@ func (s *Service) WarnOfOldMembers(ctx context.Context, in room.Room, warn func(
 		cause = fmt.Sprintf("there is an unproven change from %s; if this warning stays, ask the present owner to run ace room invite for you, or carry the room on with %s",
 			strings.Join(names, ", "), s.Command("room create NAME --members-of "+in.Name))
 	case doubt.Inherited:
-		cause = fmt.Sprintf("the former owner's last list has not arrived, and can still change it; if this warning stays, check %s and make that list final with %s",
-			s.Command("room show "+in.Name), s.Command("room invite "+in.Name+" MEMBER"))
+		cause = fmt.Sprintf("the former owner's last list has not arrived, and can still change it; if this warning stays, check %s; your next change makes that list final, and so does %s",
+			s.Command("room show "+in.Name), s.Command("room rename "+in.Name+" "+in.Name))
 	case doubt.Restored:
 		cause = "no member has confirmed it since your backup was restored; " + s.Command("pull") +
 			" asks the members who can be reached; for any other, see " + s.Command("why "+in.Name+"/MEMBER")

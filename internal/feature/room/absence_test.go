@@ -1,8 +1,10 @@
 package room_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"math"
 	"net"
 	"slices"
 	"syscall"
@@ -11,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/feature"
 	"github.com/ace-toolkit/ace/internal/feature/room"
 )
 
@@ -176,4 +179,40 @@ func TestALeaveDoesNotOvertakeAPostThatAwaitsItsRetry(t *testing.T) {
 	ann.pull()
 	ann.wantPosts("last words")
 	ann.wantMembers("ann")
+}
+
+func TestAFormerOwnersLastChangesOutlastTheDeletionOfItsRoom(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	team := w.team("ann", "bob", "eve")
+	ann, bob, eve := team[0], team[1], team[2]
+	id := ann.room().ID
+	ann.expel(eve)
+	ann.handOver(bob)
+	ann.leave()
+	w.must(errOf(ann.rooms().Delete(t.Context(), id)))
+	w.pass(16, ann) // the relay drops the first messages
+	getsRoster := map[string]bool{}
+	w.must(ann.FeatureHost().View(t.Context(), func(tx *feature.Tx) error {
+		pending, err := tx.Store.OutboxPending(math.MaxInt64)
+		for _, e := range pending {
+			getsRoster[e.Peer] = getsRoster[e.Peer] || bytes.Contains(e.Content, []byte(`\"roster\"`))
+		}
+		return err
+	}))
+	if !getsRoster[bob.ACEID()] || getsRoster[eve.ACEID()] {
+		t.Error("the roster must go to bob, and not to eve")
+	}
+	if w.meet(eve, ann); eve.room().State != room.Removed {
+		t.Errorf("eve's room is %s", eve.room().State)
+	}
+	w.meet(bob, ann)
+	bob.wantMembers("bob")
+	w.must(ann.FeatureHost().View(t.Context(), func(tx *feature.Tx) error {
+		named, err := tx.Row("SELECT 1 FROM room_statement WHERE room = ? AND instr(text, ?)", []any{id, eve.ACEID()}, new(int64))
+		if named {
+			t.Error("ann still has a statement that names eve")
+		}
+		return err
+	}))
 }

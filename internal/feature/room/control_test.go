@@ -273,7 +273,7 @@ func TestANewOwnerIsWarnedUntilAWithheldRosterNoLongerCounts(t *testing.T) {
 	if ann.deliver(bob, ann.state("transfer", 1, number, ann.entry(bob))); !bob.hasDoubt() {
 		t.Error("bob is not warned")
 	}
-	w.must(bob.rooms().Invite(t.Context(), bob.room().ID, cat.ACEID()))
+	w.must(bob.rooms().Rename(t.Context(), bob.room().ID, "team"))
 	ann.deliver(bob, ann.state("roster", 0, number, ann.entry(ann), ann.entry(bob), gone(ann.entry(cat))))
 	if bob.wantMembers("ann", "bob", "cat"); bob.hasDoubt() {
 		t.Error("bob is still warned")

@@ -16,7 +16,7 @@ var (
 
 // Delete deletes a room that this identity no longer belongs to, with its posts and names, and
 // returns the number of posts. It keeps the room's ID, so that later posts are rejected, and the
-// statements that prove this identity's departure or that the owner may lack. Repeating it after an
+// statements that prove this identity's departure or that the members may lack. Repeating it after an
 // error deletes the rest.
 //
 // Code: not_permitted, with [ErrStillMember] or [ErrPostsPending].
@@ -103,11 +103,30 @@ func (tx txn) deleteRoom(id string) error {
 			return err
 		}
 	}
-	if _, err := tx.Erase("DELETE FROM room_statement WHERE room = ? AND +slot <> ? AND +key <> ? AND NOT (+slot = ? AND +pending)",
-		id, slotSuccession, tx.self, slotDeparture); err != nil {
+	if err := tx.run("INSERT OR IGNORE INTO room_statement VALUES (?, ?, '', 0, '', x'')", id, slotDeleted); err != nil {
 		return err
 	}
-	return tx.run("INSERT INTO room_statement VALUES (?, ?, '', 0, '', x'')", id, slotDeleted)
+	return tx.eraseStatements(id)
+}
+
+// eraseStatements erases the rosters and the settled departures of others, if a room is deleted. A
+// former owner keeps its own until the room's tasks have ended, because the members may still lack them.
+func (tx txn) eraseStatements(room string) error {
+	if deleted, err := tx.isDeleted(room); err != nil || !deleted {
+		return err
+	}
+	sending, err := tx.exists("SELECT 1 FROM room_task WHERE room = ? /* scans: finished tasks are deleted */", room)
+	if err != nil {
+		return err
+	}
+	list, err := tx.statements(room)
+	for _, s := range list {
+		kept := s.slot == slotSuccession || s.key == tx.self || s.isPendingLeave() || sending && s.Signer == tx.self
+		if err == nil && !kept {
+			_, err = tx.Erase("DELETE FROM room_statement WHERE room = ? AND slot = ? AND key = ?", room, s.slot, s.key)
+		}
+	}
+	return err
 }
 
 func (tx txn) isDeleted(room string) (bool, error) {

@@ -326,15 +326,10 @@ func (r Rooms) Invite(ctx context.Context, roomID, peer string) error {
 }
 
 // inviteMember sends a present member the whole state, and an invitation that counts only if the
-// member follows another owner. A new owner stops waiting for its predecessor's last roster.
+// member follows another owner.
 func (tx txn) inviteMember(room Room, peer string) error {
 	if peer == tx.self {
 		return nil
-	}
-	if room.rosterTerm < room.version.Term {
-		if err := tx.publish(&room); err != nil {
-			return err
-		}
 	}
 	if err := tx.assumeVersion(room.ID, peer, version{}); err != nil {
 		return err

@@ -398,6 +398,12 @@ func (tx txn) statementsFor(room Room, peer string, has version) ([]stored, erro
 	if err != nil {
 		return nil, err
 	}
+	if room.State == "" && !slices.ContainsFunc(list, func(s stored) bool { return s.slot == slotRoster && s.has(peer) }) {
+		// A deleted room has no members, so its last roster says who may learn of the others.
+		list = slices.DeleteFunc(list, func(s stored) bool {
+			return s.slot == slotRoster || s.Kind == kindRemoval && s.key != peer && s.key != tx.self
+		})
+	}
 	m, _ := room.Member(peer)
 	owns := room.State == Joined && room.Owner == tx.self
 	if m.Gone {
@@ -429,7 +435,7 @@ func (tx txn) statementsFor(room Room, peer string, has version) ([]stored, erro
 		case room.State == Removed:
 			return !s.isPendingLeave()
 		case s.slot == slotRoster:
-			return !s.pending && has == room.version
+			return !s.pending && has == room.version && room.State != "" // a deleted room has no versions
 		}
 		return !s.pending && (s.Kind == kindLeave || s.Number < max(has.Number, m.Joined))
 	}), nil

@@ -127,6 +127,11 @@ func (tx txn) runTasks() error {
 			err = tx.runTask(room, tasks[i], known)
 		}
 	}
+	for id, room := range rooms {
+		if err == nil && room.State == "" {
+			err = tx.eraseStatements(id)
+		}
+	}
 	if err != nil {
 		return err
 	}
