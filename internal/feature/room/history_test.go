@@ -41,6 +41,7 @@ func TestRareHistories(t *testing.T) {
 	for _, seed := range []uint64{
 		70200000, // a leave reaches only former members
 		70200094, // a restore loses a leave, and the leaver ends the contact
+		71300068, // the owner never returns to answer a second join
 	} {
 		runHistory(t, seed, defaultSteps)
 	}
@@ -415,6 +416,13 @@ func (h *history) departureIsLost(u, former *user) bool {
 	return former.room().State != room.Joined && slices.ContainsFunc(h.users, hasLost) && !slices.ContainsFunc(h.users, inContact)
 }
 
+// admissionIsLost reports whether an owner has admitted a former member again, and never returns to
+// tell it so. Like any newcomer, it enters only on the owner's answer.
+func (h *history) admissionIsLost(u, joiner *user) bool {
+	ownerRuns := slices.ContainsFunc(h.active, func(o *user) bool { return o.ACEID() == u.room().Owner })
+	return !ownerRuns && joiner.room().State != room.Joined && u.entry(joiner).Joined > joiner.entry(joiner).Joined
+}
+
 // hasEndedContact reports whether the grace period of a peer has ended.
 func (u *user) hasEndedContact(peer *user) (ended bool) {
 	u.must(u.Store().View(u.t.Context(), func(tx *store.Tx) error {
@@ -441,7 +449,7 @@ func (h *history) checkMembersAgree(exchange int) {
 			switch {
 			case h.mayLackProof() && (u.hasDoubt() || other.hasDoubt()), !connected && !hasOwner:
 			case other.room().State != room.Joined && slices.ContainsFunc(other.invitations(), func(i room.Invitation) bool { return i.Room == in.ID }):
-			case h.departureIsLost(u, other):
+			case h.departureIsLost(u, other), h.admissionIsLost(u, other):
 			case describe(u) != describe(other):
 				h.breaks("%s has %s, but %s has %s", u.name, describe(u), other.name, describe(other))
 			case !slices.Contains(other.posts(), fmt.Sprint(h.roomName, u.name, exchange)):
