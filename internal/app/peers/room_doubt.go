@@ -19,8 +19,12 @@ func (s *Service) WarnOfOldMembers(ctx context.Context, in room.Room, warn func(
 			m, _ := in.Member(peer)
 			names[i] = in.Name + "/" + m.Name
 		}
-		cause = fmt.Sprintf("there is an unproven change from %s; if this warning stays, ask the present owner to run ace room invite for you, or carry the room on with %s",
-			strings.Join(names, ", "), s.Command("room create NAME --members-of "+in.Name))
+		repair := "ask the present owner to run ace room invite for you"
+		if in.Owner == s.ACEID() {
+			repair = "compare ace room show with them, and remove whoever has left; if they follow another owner, that owner or you must run ace room invite for the other side"
+		}
+		cause = fmt.Sprintf("there is an unproven change from %s; if this warning stays, %s, or carry the room on with %s",
+			strings.Join(names, ", "), repair, s.Command("room create NAME --members-of "+in.Name))
 	case doubt.Inherited:
 		cause = fmt.Sprintf("the former owner's last list has not arrived, and can still change it; if this warning stays, check %s; your next change makes that list final, and so does %s",
 			s.Command("room show "+in.Name), s.Command("room rename "+in.Name+" "+in.Name))

@@ -121,3 +121,22 @@ func TestAnOwnerWhoseBackupListsAnUnreachableLeaverIsToldToRemoveIt(t *testing.T
 		t.Error("ann still doubts the list")
 	}
 }
+
+func TestALeaveWithAVoidSignatureWarnsTheOwnerUntilItRemovesTheLeaver(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	team := w.team("ann", "bob", "cat")
+	ann, bob, cat := team[0], team[1], team[2]
+	leave := cat.state("leave", 0, w.nextNumber(), gone(cat.entry(cat)))
+	cat.changeKey()
+	w.meet(team...)
+	cat.deliver(bob, leave)
+	settle(ann, bob)
+	if ann.wantMembers("ann", "bob", "cat"); !ann.hasDoubt() {
+		t.Error("ann is not warned")
+	}
+	ann.expel(cat)
+	if settle(bob, ann); ann.hasDoubt() || bob.hasDoubt() {
+		t.Error("the warning stays after the removal")
+	}
+}

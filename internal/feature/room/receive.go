@@ -156,6 +156,11 @@ func (tx txn) receiveStatement(room *Room, from string, a arrival) (proven bool,
 	if err != nil || signature == nil && (a.Signer != from || held.pending) {
 		return !changes, err
 	}
+	// A leave changes no roster number. Passing it on with its invalid signature is the only way to
+	// make the owner doubt its list.
+	if s := a.signature; signature == nil && s != nil && a.Kind == kindLeave {
+		signature = &signed{SignedAt: s.SignedAt, Seq: s.Seq, Signature: s.Signature}
+	}
 	switch a.Kind {
 	case kindRoster:
 		err = tx.applyRoster(room, a.statement, signature)
