@@ -279,3 +279,15 @@ func TestANewOwnerIsWarnedUntilAWithheldRosterNoLongerCounts(t *testing.T) {
 		t.Error("bob is still warned")
 	}
 }
+
+func TestALeaverCannotUseATransferThatNamesIt(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	team := w.team("ann", "bob", "cat")
+	ann, bob, cat := team[0], team[1], team[2]
+	bob.leave()
+	cat.pull()
+	bob.deliver(cat, ann.state("transfer", 1, w.nextNumber(), ann.entry(bob), ann.entry(ann)), bob.state("roster", 1, w.nextNumber(), ann.entry(bob), ann.entry(cat)))
+	cat.wantOwner(ann)
+	cat.wantMembers("ann", "cat")
+}

@@ -42,6 +42,7 @@ func TestRareHistories(t *testing.T) {
 		70200000, // a leave reaches only former members
 		70200094, // a restore loses a leave, and the leaver ends the contact
 		71300068, // the owner never returns to answer a second join
+		71400152, // a restored former owner leaves in a term before its own
 		71400180, // a key change voids the signature of a queued leave
 	} {
 		runHistory(t, seed, defaultSteps)

@@ -62,8 +62,14 @@ func (tx txn) receiveBatch(b batch) (room Room, unproven bool, err error) {
 		return room, false, tx.receiveAsFormerMember(room, b)
 	}
 	before := room.digest()
-	for _, a := range b.list {
+	byOwner := func(a arrival) bool { return a.Kind != kindLeave && room.authorises(a.statement) }
+	for i, a := range b.list {
 		proven, err := tx.receiveStatement(&room, b.from, a)
+		// An owner that restores a backup can leave in an earlier term. The rest of a member's
+		// message may show that it has owned the room.
+		if err == nil && (!room.Has(b.from) || !slices.ContainsFunc(b.list[i+1:], byOwner)) {
+			err = tx.passOverLeavers(&room)
+		}
 		if err != nil {
 			return room, false, err
 		}
@@ -169,10 +175,7 @@ func (tx txn) receiveStatement(room *Room, from string, a arrival) (proven bool,
 	default:
 		err = tx.applyDeparture(room, stored{a.statement, slotDeparture, a.Members[0].ACEID, (changes || held.pending) && signature != nil}, signature)
 	}
-	if err != nil {
-		return true, err
-	}
-	return true, tx.passOverLeavers(room)
+	return true, err
 }
 
 // applyRoster puts a roster of the current term in force. An earlier one, which a restored owner
