@@ -44,6 +44,7 @@ func TestRareHistories(t *testing.T) {
 		71300068, // the owner never returns to answer a second join
 		71400152, // a restored former owner leaves in a term before its own
 		71400180, // a key change voids the signature of a queued leave
+		71500015, // a new owner's roster lacks a leave that a restored owner's roster has shown
 	} {
 		runHistory(t, seed, defaultSteps)
 	}

@@ -108,7 +108,7 @@ func (tx txn) adopt(room *Room, members []Member, wins func(m, old Member) bool)
 		isNew := !known || wins(m, old)
 		var err error
 		if isNew && !m.Gone {
-			_, m.Gone, err = tx.departureOf(*room, m)
+			m.Gone, err = tx.upholdDeparture(*room, m)
 		}
 		fits := true
 		if err == nil && !known {
@@ -156,6 +156,16 @@ func (tx txn) makeSpace(room *Room, listed []Member) (bool, error) {
 	}
 	room.Members = slices.Delete(room.Members, i, i+1)
 	return true, nil
+}
+
+// upholdDeparture reports whether a stored departure ends an entry that a list shows as present. The
+// departure is then pending again, because a new owner may lack the roster that had settled it.
+func (tx txn) upholdDeparture(room Room, m Member) (bool, error) {
+	s, ends, err := tx.departureOf(room, m)
+	if err != nil || !ends {
+		return false, err
+	}
+	return true, tx.run("UPDATE room_statement SET pending = 1 WHERE room = ? AND slot = ? AND key = ? AND length(signature) > 0", room.ID, s.slot, s.key)
 }
 
 // departureOf returns the stored leave, or the present owner's removal, that has ended a membership.
