@@ -97,6 +97,8 @@ func (tx txn) onSync(from string, body syncBody) error {
 	room, unproven, err := tx.receiveBatch(b)
 	_, known := room.Member(from)
 	switch {
+	case err == nil && body.Digest == "" && unproven: // the sender may lack the proof of this identity's departure
+		return tx.run("UPDATE room_member SET disputes = max(disputes, ?) WHERE room = ? AND peer = ? AND NOT gone", unprovenChange, room.ID, from)
 	case err != nil || body.Digest == "":
 		return err
 	case room.State != Joined:

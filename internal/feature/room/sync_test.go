@@ -435,3 +435,17 @@ func TestATransferToARemovedMemberLeavesAnOwner(t *testing.T) {
 		u.wantMembers("ann", "bob")
 	}
 }
+
+func TestARemovedMemberDoubtsItsListIfTheTransferHasNoProof(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	team := w.team("ann", "bob", "cat")
+	ann, bob, cat := team[0], team[1], team[2]
+	transfer := ann.state("transfer", 1, w.nextNumber(), ann.entry(bob))
+	ann.changeKey()
+	w.meet(team...)
+	bob.deliver(cat, transfer, bob.state("removal", 1, w.nextNumber(), gone(bob.entry(cat))))
+	if cat.wantOwner(ann); !cat.hasDoubt() {
+		t.Error("cat does not doubt the list")
+	}
+}
