@@ -162,9 +162,8 @@ func (tx txn) receiveStatement(room *Room, from string, a arrival) (proven bool,
 	if err != nil || signature == nil && (a.Signer != from || held.pending) {
 		return !changes, err
 	}
-	// A leave changes no roster number. Passing it on with its invalid signature is the only way to
-	// make the owner doubt its list.
-	if s := a.signature; signature == nil && s != nil && a.Kind == kindLeave {
+	// An invalid signature is passed on too, so that a member who lacks the change doubts its list.
+	if s := a.signature; signature == nil && s != nil {
 		signature = &signed{SignedAt: s.SignedAt, Seq: s.Seq, Signature: s.Signature}
 	}
 	switch a.Kind {

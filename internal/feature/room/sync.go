@@ -109,7 +109,7 @@ func (tx txn) onSync(from string, body syncBody) error {
 		}
 		return tx.correctMembership(room, body.Room, from)
 	case !known:
-		return nil
+		return tx.removeForgotten(room, b)
 	case !room.Has(from):
 		return tx.tell(room, from)
 	}
@@ -138,6 +138,30 @@ func (tx txn) onSync(from string, body syncBody) error {
 		return tx.tell(room, from)
 	}
 	return nil
+}
+
+// removeForgotten tells the sender of a batch that it is no member, if this identity has admitted it,
+// has lost that in a restore, and has then handed the room over without it.
+func (tx txn) removeForgotten(room Room, b batch) error {
+	roster, listed := b.rosterWith(b.from)
+	if !listed || roster.Signer != tx.self || roster.Term >= room.rosterTerm {
+		return nil
+	}
+	if signature, err := tx.verify(tx.self, roster.signature); err != nil || signature == nil {
+		return err
+	}
+	m, _ := findMember(roster.Members, b.from)
+	if err := tx.saveStatement(Room{ID: room.ID, version: roster.version}.departure(tx.self, m), nil); err != nil {
+		return err
+	}
+	m.Joined, m.Gone = 0, true // any later entry replaces it
+	if err := tx.merge(&room, []Member{m}); err != nil {
+		return err
+	}
+	if _, fits := room.Member(b.from); !fits { // an unlisted peer would get the whole state
+		return nil
+	}
+	return tx.tell(room, b.from)
 }
 
 // declineTransfer replaces this identity's removal with a leave. A restored owner has handed the

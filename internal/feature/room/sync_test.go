@@ -449,3 +449,23 @@ func TestARemovedMemberDoubtsItsListIfTheTransferHasNoProof(t *testing.T) {
 		t.Error("cat does not doubt the list")
 	}
 }
+
+func TestAMemberThatARestoreAndATransferHaveLostIsTold(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	ann, bob, eli := w.add("ann"), w.add("bob"), w.add("eli")
+	ann.create()
+	restore := ann.backup()
+	eli.join(ann.link(1))
+	settle(ann, eli)
+	restore()
+	bob.join(ann.link(1))
+	settle(ann, bob)
+	ann.handOver(bob)
+	settle(bob, ann)
+	eli.post("unaware")
+	w.meet(ann, eli, bob)
+	if ann.wantMembers("ann", "bob"); eli.room().State != room.Removed {
+		t.Errorf("eli's room is %s", eli.room().State)
+	}
+}
