@@ -92,12 +92,12 @@ func TestForgettingAContactLeavesOnlyTheUpload(t *testing.T) {
 	}
 }
 
-func TestRelayedFileArrivesAfterItsRoomIsDeleted(t *testing.T) {
+func TestRoomIsNotDeletedBeforeARelayedFileHasArrived(t *testing.T) {
 	t.Parallel()
 	p := clitest.NewRoom(t)
 	p.Must("--as", "bob", "send", "team", "--file", p.Write("source", uploaded))
 	p.Must("--as", "bob", "room", "leave", "team", "--yes")
-	p.Must("--as", "bob", "room", "delete", "team", "--yes")
+	p.Says(apperr.ExitNotAllowed, "no receipt yet", "--as", "bob", "room", "delete", "team", "--yes")
 	p.Must("--as", "eve", "pull")
 	if state := p.Must("--as", "eve", "file", "list", "--jq", ".[].state"); state != "received" {
 		t.Errorf("the file is %q", state)
