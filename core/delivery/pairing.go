@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/feature"
 )
 
 // The states of a [Pairing]. A link that this identity made goes from waiting through
@@ -271,6 +272,9 @@ func (n *Node) AddJoin(ctx context.Context, inviter string, t PairingTerms, expi
 			}
 			return nil
 		})
+		if err == nil {
+			err = n.features.Changed(tx, inviter, feature.Joining, now)
+		}
 		if err != nil {
 			return err
 		}

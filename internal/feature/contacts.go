@@ -56,6 +56,7 @@ const (
 	Chosen ContactChange = iota
 	Unblocked
 	Revoked // by the owner or by [Contacts.End]
+	Joining // the owner has used a link of the peer
 )
 
 // Pairing is a link, one used place of a link, or a join.

@@ -35,8 +35,15 @@ func (tx txn) contactChanged(peer string, change feature.ContactChange) error {
 		return tx.choose(peer)
 	case feature.Unblocked:
 		return tx.run("UPDATE room_member SET introduce_at = ? WHERE peer = ? AND NOT gone", tx.Now, peer)
+	case feature.Joining: // the link may expire before the next review
+		return tx.restartGrace(peer)
 	}
 	return tx.unmark(peer)
+}
+
+// restartGrace makes a later review begin the grace period again.
+func (tx txn) restartGrace(peer string) error {
+	return tx.run("UPDATE room_contact SET ends_at = 0 WHERE peer = ? AND ends_at > 0", peer)
 }
 
 // choose records that the user has made a peer a contact of their own. The peer need not be
@@ -147,7 +154,7 @@ func (tx txn) review(peer string) (due bool, err error) {
 	if busy, err := tx.awaitsOutcome(peer); err != nil {
 		return false, err
 	} else if busy {
-		return false, tx.run("UPDATE room_contact SET ends_at = 0 WHERE peer = ? AND ends_at > 0", peer)
+		return false, tx.restartGrace(peer)
 	}
 	endsAt := tx.Now + graceSeconds
 	if hasTask, err := tx.exists("SELECT 1 FROM room_task WHERE peer = ?", peer); err != nil {

@@ -389,3 +389,29 @@ func TestAnInvitationFromAFormerContactCannotBeAccepted(t *testing.T) {
 		})
 	}
 }
+
+func TestASecondJoinRestartsTheGracePeriod(t *testing.T) {
+	t.Parallel()
+	for name, absence := range map[string]func(w *world, ann, bob *user){
+		"the joiner is away": func(w *world, ann, _ *user) { ann.pull(); w.pass(12, ann) },
+		"the owner is away":  func(w *world, _, bob *user) { w.pass(6, bob); bob.run() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t, 1)
+			team := w.team("ann", "bob")
+			ann, bob := team[0], team[1]
+			bob.leave()
+			settle(team...)
+			w.pass(27, team...)
+			bob.join(ann.link(1))
+			absence(w, ann, bob)
+			w.meet(team...)
+			w.pass(3, team...)
+			bob.wantMembers("ann", "bob")
+			bob.post("back")
+			settle(team...)
+			ann.wantPosts("back")
+		})
+	}
+}
