@@ -51,6 +51,7 @@ the notice of its removal.`,
 	return a.Leaf(c, 2, 2, []any{view.RoomChange{}}, func(ctx context.Context, args []string) error {
 		return withMember(ctx, a, args, func(s *app.Session, in room.Room, peer, name string) error {
 			if in.Has(peer) {
+				peers.Of(s).WarnOfOldMembers(ctx, in, a.Warn)
 				if err := a.Confirm(ctx, "Remove "+name+" from "+in.Name+"?"); err != nil {
 					return err
 				}

@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/revoke"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/feature"
 	"github.com/ace-toolkit/ace/internal/feature/room"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
@@ -45,6 +46,9 @@ func TestRareHistories(t *testing.T) {
 		71400152, // a restored former owner leaves in a term before its own
 		71400180, // a key change voids the signature of a queued leave
 		71500015, // a new owner's roster lacks a leave that a restored owner's roster has shown
+		71700229, // a restored owner removes a member, and then learns that it owns a later term
+		71700603, // a leaver joins again, and is away until its grace period would have ended
+		71700758, // a restore, a key change and a transfer lose a member
 	} {
 		runHistory(t, seed, defaultSteps)
 	}
@@ -91,6 +95,7 @@ type person struct {
 type departure struct {
 	joined int64
 	owner  string // whom the store followed then
+	term   int64
 }
 
 // written is a post, with the membership at the time of writing.
@@ -276,7 +281,7 @@ func (h *history) post(u *user) {
 }
 
 // checkNobodyReturns checks that a former member returns only by joining again. The exception is
-// a new owner's list, which undoes what a restored former owner has changed.
+// the first list of a term, which undoes what a restored owner has changed in an earlier one.
 func (h *history) checkNobodyReturns(u *user) {
 	rooms, err := u.rooms().List(h.t.Context())
 	h.must(err)
@@ -286,15 +291,22 @@ func (h *history) checkNobodyReturns(u *user) {
 			key := [2]string{in.ID, m.ACEID}
 			switch d, was := gone[key]; {
 			case m.Gone && (!was || m.Joined > d.joined):
-				gone[key] = departure{m.Joined, in.Owner}
+				gone[key] = departure{m.Joined, in.Owner, u.term(in)}
 			case m.Gone || !was || m.Joined > d.joined:
-			case h.restored && d.owner != in.Owner:
+			case h.restored && (d.owner != in.Owner || d.term < u.term(in)):
 				delete(gone, key)
 			default:
 				h.t.Fatalf("%s has returned to %s for %s without joining again", m.Name, in.Name, u.name)
 			}
 		}
 	}
+}
+
+func (u *user) term(in room.Room) (term int64) {
+	u.must(u.FeatureHost().View(u.t.Context(), func(tx *feature.Tx) error {
+		return errOf(tx.Row("SELECT term FROM room WHERE id = ?", []any{in.ID}, &term))
+	}))
+	return term
 }
 
 // round lets some days pass, and then everybody runs and pulls.
@@ -457,6 +469,8 @@ func (h *history) checkMembersAgree(exchange int) {
 				h.breaks("%s has %s, but %s has %s", u.name, describe(u), other.name, describe(other))
 			case !slices.Contains(other.posts(), fmt.Sprint(h.roomName, u.name, exchange)):
 				h.breaks("%s does not reach %s in %s", u.name, other.name, h.roomName)
+			case slices.Contains(u.doubt().Rejecters, other.ACEID()):
+				h.breaks("%s warns of %s in %s, although they agree", u.name, other.name, h.roomName)
 			}
 		}
 	}

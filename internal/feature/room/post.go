@@ -166,7 +166,7 @@ func (tx txn) queued(m feature.Message) error {
 	if !first {
 		return nil
 	}
-	if err := cmp.Or(tx.recordToken(p), tx.exemptAnswer(p)); err != nil {
+	if err := cmp.Or(tx.recordToken(p), tx.exemptAnswer(p), tx.askRejectersAgain(p.Room)); err != nil {
 		return err
 	}
 	// A roster may have arrived since the recipients were chosen.

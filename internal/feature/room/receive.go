@@ -215,7 +215,7 @@ func (tx txn) settleStatements(newest statement) error {
 	if err != nil {
 		return err
 	}
-	return tx.run("UPDATE room_member SET disputes = 0 WHERE room = ? AND disputes = ?", newest.Room, unprovenChange)
+	return tx.run("UPDATE room_member SET disputes = 0 WHERE room = ? AND disputes IN (?, ?)", newest.Room, unprovenChange, rejectedPost)
 }
 
 func (tx txn) applyDeparture(room *Room, s stored, signature *signed) error {

@@ -2,7 +2,6 @@ package room
 
 import (
 	"cmp"
-	"context"
 	"slices"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -35,19 +34,10 @@ type syncBody struct {
 // peerState is what this identity knows of a member's state of the room.
 type peerState struct {
 	version
-	stated string // the digest in the member's last sync
-	told   string // the digest in the last sync to the member
-	// disputes is 0, unprovenChange or otherOwner.
-	disputes int64
+	stated   string // the digest in the member's last sync
+	told     string // the digest in the last sync to the member
+	disputes int64  // 0, or one of the values in doubt.go
 }
-
-// The ways in which a member disputes this identity's state.
-const (
-	// unprovenChange ends with the next roster, which may bring the same change.
-	unprovenChange int64 = 1
-	// otherOwner means that there are two transfers for one term. Only a person can repair that.
-	otherOwner int64 = 2
-)
 
 func (tx txn) peerState(room, peer string) (p peerState, err error) {
 	_, err = tx.Row("SELECT peer_term, peer_number, stated, told, disputes FROM room_member WHERE room = ? AND peer = ?", []any{room, peer},
@@ -98,7 +88,7 @@ func (tx txn) onSync(from string, body syncBody) error {
 	_, known := room.Member(from)
 	switch {
 	case err == nil && body.Digest == "" && unproven: // the sender may lack the proof of this identity's departure
-		return tx.run("UPDATE room_member SET disputes = max(disputes, ?) WHERE room = ? AND peer = ? AND NOT gone", unprovenChange, room.ID, from)
+		return tx.run("UPDATE room_member SET disputes = ? WHERE room = ? AND peer = ? AND NOT gone AND disputes <> ?", unprovenChange, room.ID, from, otherOwner)
 	case err != nil || body.Digest == "":
 		return err
 	case room.State != Joined:
@@ -271,27 +261,6 @@ func (tx txn) askMembersAhead() error {
 	return nil
 }
 
-// askRejecters compares the state with each member that has rejected a post. The member may have
-// left, or it may not know this identity as a member.
-func (tx txn) askRejecters() error {
-	list, err := tx.memberships(`SELECT DISTINCT c.room, c.peer FROM outbox o CROSS JOIN room_copy c ON c.message_id = o.message_id
-		CROSS JOIN room_member m ON m.room = c.room AND m.peer = c.peer CROSS JOIN room r ON r.id = c.room
-		WHERE o.state = 'rejected' AND o.remote_code = ? AND +o.settled_at > m.rejected_at AND NOT m.gone AND r.state = 'member'`, string(fault.NotPermitted))
-	for _, m := range list {
-		var room Room
-		if err == nil {
-			room, _, err = tx.room(m.room)
-		}
-		if err == nil {
-			err = tx.run("UPDATE room_member SET rejected_at = ?, peer_term = 0, peer_number = 0 WHERE room = ? AND peer = ?", tx.Now, m.room, m.peer)
-		}
-		if err == nil {
-			err = tx.tellOnce(room, m.peer)
-		}
-	}
-	return err
-}
-
 // noteRestore marks the rooms of a restored store as unconfirmed. A member asks the owner for
 // the current state, and an owner asks the members. The invitations in the backup end, like its
 // links, because their holders may have joined and been removed since.
@@ -329,35 +298,6 @@ func (tx txn) confirm(room Room) error {
 	return tx.run("UPDATE room SET unconfirmed = 0 WHERE id = ?", room.ID)
 }
 
-// Doubt says why the members of a room may be out of date. The zero value is no doubt.
-type Doubt struct {
-	// Restored says that no other member has confirmed the room since a backup was restored.
-	Restored bool
-	// Inherited says that this identity is a new owner that lacks its predecessor's last roster.
-	Inherited bool
-	// Members have stated a newer state or another owner, and have not proved it.
-	Members []string
-}
-
-// Doubt returns the reasons to doubt the members of a room.
-func (r Rooms) Doubt(ctx context.Context, room Room) (d Doubt, err error) {
-	if room.State != Joined {
-		return d, nil
-	}
-	err = r.view(ctx, func(tx txn) error {
-		restored, err := tx.Store.IsRestored()
-		if err != nil {
-			return err
-		}
-		d.Restored = (restored || room.unconfirmed) && len(room.Present()) > 1
-		d.Inherited = room.Owner == tx.self && room.rosterTerm < room.version.Term && len(room.Present()) > 1
-		d.Members, err = tx.texts("SELECT peer FROM room_member WHERE room = ? AND NOT gone AND (disputes OR (peer_term, peer_number) > (?, ?))",
-			room.ID, room.version.Term, room.version.Number)
-		return err
-	})
-	return d, err
-}
-
 // syncFor returns the sync for a peer. room has only its ID if it was deleted.
 func (tx txn) syncFor(room Room, peer string, known signatures) (syncBody, error) {
 	body := syncBody{Room: room.ID}
@@ -367,7 +307,7 @@ func (tx txn) syncFor(room Room, peer string, known signatures) (syncBody, error
 	}
 	if room.State == Joined && room.Has(peer) {
 		body.Owner, body.version, body.Digest = room.Owner, room.version, room.digest()
-		body.Asks = room.unconfirmed || p.after(room.version)
+		body.Asks = room.unconfirmed || p.after(room.version) || p.disputes == rejectedPost
 	}
 	if room.Has(peer) {
 		if body.Links, err = tx.usedLinks(room.ID, peer); err != nil {

@@ -28,10 +28,15 @@ func (u *user) wantOwner(owner *user) {
 	}
 }
 
-func (u *user) hasDoubt() bool {
+func (u *user) doubt() room.Doubt {
 	d, err := u.rooms().Doubt(u.t.Context(), u.room())
 	u.must(err)
-	return d.Restored || d.Inherited || len(d.Members) > 0
+	return d
+}
+
+func (u *user) hasDoubt() bool {
+	d := u.doubt()
+	return d.Restored || d.Inherited || len(d.Members) > 0 || len(d.Rejecters) > 0
 }
 
 // changeKey replaces the user's signing key, which voids its signatures and permits.
