@@ -49,6 +49,7 @@ func TestRareHistories(t *testing.T) {
 		71700229, // a restored owner removes a member, and then learns that it owns a later term
 		71700603, // a leaver joins again, and is away until its grace period would have ended
 		71700758, // a restore, a key change and a transfer lose a member
+		72100087, // only removed members have the transfer that a restored owner has lost
 	} {
 		runHistory(t, seed, defaultSteps)
 	}

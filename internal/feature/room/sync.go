@@ -92,10 +92,13 @@ func (tx txn) onSync(from string, body syncBody) error {
 	case err != nil || body.Digest == "":
 		return err
 	case room.State != Joined:
-		if body.Owner == tx.self {
-			if err := tx.declineTransfer(body.Room, body.Term); err != nil {
-				return err
-			}
+		// After a restore, the sender lacks transfers that it was known to have.
+		err := tx.run("UPDATE room_member SET peer_term = ?, peer_number = ? WHERE room = ? AND peer = ?", body.Term, body.Number, body.Room, from)
+		if err == nil && body.Owner == tx.self {
+			err = tx.declineTransfer(body.Room, body.Term)
+		}
+		if err != nil {
+			return err
 		}
 		return tx.correctMembership(room, body.Room, from)
 	case !known:
