@@ -150,11 +150,14 @@ func (s *Sender) queueCopies(ctx context.Context, roomID string, r Request) (cor
 
 // explainDraft adds the next step to an error of [room.Rooms.NewPost].
 func (s *Sender) explainDraft(ctx context.Context, err error, where room.Room, draft room.Draft) error {
+	invitations, _ := s.Rooms().Invitations(ctx) // they only choose the hint
 	switch {
 	case errors.Is(err, room.ErrAlone) && len(draft.Refused) > 0:
 		return apperr.Hintf(fault.New(fault.NotPermitted, "you have blocked or revoked every other member of %s", where.Name), "nothing was queued; see ace room show %s", where.Name)
 	case errors.Is(err, room.ErrAlone) && !where.Has(where.Owner):
 		return apperr.Hintf(err, "nothing was queued; the owner has left too, so make a new room: ace room create NAME")
+	case errors.Is(err, room.ErrAlone) && slices.ContainsFunc(invitations, func(i room.Invitation) bool { return i.Outgoing && i.Room == where.ID }):
+		return apperr.Hintf(err, "nothing was queued, because later members do not get earlier posts; to see who has accepted your invitation: ace room show %s", where.Name)
 	case errors.Is(err, room.ErrAlone):
 		return apperr.Hintf(err, "nothing was queued, because later members do not get earlier posts; to get a link for others: ace room invite %s", where.Name)
 	case errors.Is(err, room.ErrOwnerRefused):

@@ -106,18 +106,27 @@ func runContactBlock(ctx context.Context, a *command.Invocation, typed string, d
 		if n := peers.Of(s).DepositsOf(ctx, peer); n > 0 {
 			question += fmt.Sprintf(" This erases %s that it has left in custody.", view.Count(n, "packet"))
 		}
+		sayEffectOnRooms(ctx, a, s, peer)
 		if err := a.Confirm(ctx, question); err != nil {
 			return err
 		}
 		d, err := peers.Of(s).Block(ctx, peer)
-		shared, _ := s.Rooms().Shared(ctx, peer) // they only add a hint
-		for _, in := range shared {
-			if m, _ := in.Member(peer); d.Blocked && in.State == room.Joined && in.Owner == s.ACEID() && !m.Gone {
-				defer a.Say("This peer is still a member of %s. To remove it: %s", in.Name, s.Command("room remove "+in.Name+" "+in.Name+"/"+m.Name))
-			}
-		}
 		return printDecision(a, d, err)
 	})
+}
+
+// sayEffectOnRooms says what blocking or revoking a peer means for the rooms that one of the two owns.
+func sayEffectOnRooms(ctx context.Context, a *command.Invocation, s *app.Session, peer string) {
+	shared, _ := s.Rooms().Shared(ctx, peer) // they only add a hint
+	for _, in := range shared {
+		switch m, _ := in.Member(peer); {
+		case in.State != room.Joined || m.Gone || peer == s.ACEID():
+		case in.Owner == s.ACEID():
+			a.Say("This peer stays a member of %s. To remove it: %s", in.Name, s.Command("room remove "+in.Name+" "+in.Name+"/"+m.Name))
+		case in.Owner == peer:
+			a.Say("This peer owns %s, so you cannot post there afterwards. To leave the room: %s", in.Name, s.Command("room leave "+in.Name))
+		}
+	}
 }
 
 func runContactUnblock(ctx context.Context, a *command.Invocation, typed string) error {

@@ -79,6 +79,7 @@ func runContactRevoke(ctx context.Context, a *command.Invocation, typed string, 
 	if waiting > 0 {
 		question += fmt.Sprintf(" and abandon %s", view.Count(waiting, "message"))
 	}
+	sayEffectOnRooms(ctx, a, s, peer)
 	if err := a.Confirm(ctx, question+"?"); err != nil {
 		return err
 	}

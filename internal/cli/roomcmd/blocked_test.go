@@ -21,3 +21,12 @@ func TestALeaveNamesTheBlockThatStopsIt(t *testing.T) {
 		t.Errorf("bob is still among the members %s", members)
 	}
 }
+
+func TestEndingAContactNamesItsEffectOnARoom(t *testing.T) {
+	s := newTeam(t)
+	s.form("1", "bob")
+	for _, verb := range []string{"block", "revoke"} {
+		s.says(apperr.ExitDeclined, "This peer owns team", "bob contact "+verb+" team/ann")
+		s.says(apperr.ExitDeclined, "room remove team team/bob", "ann contact "+verb+" team/bob")
+	}
+}

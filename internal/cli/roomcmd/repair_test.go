@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
 
 func (s team) pull(names ...string) {
@@ -21,6 +22,17 @@ func (s team) recoverable(name string) (recoverIt func() string) {
 	return func() string {
 		who := name + " --home " + filepath.Join(s.Dir, name+"-again")
 		s.run(who + " identity recover --yes --from-relay dev --next-root " + key + " --new-next-root-out " + key + "2")
+		return who
+	}
+}
+
+// backup is like recoverable for a backup of an existing identity with its store.
+func (s team) backup(name string) (restore func() string) {
+	file := filepath.Join(s.Dir, "backup") + " --backup-passphrase-file " + s.Write("passphrase", "a-dummy-backup-passphrase")
+	s.run(name + " identity backup create --include store -o " + file)
+	return func() string {
+		who := name + " --home " + filepath.Join(s.Dir, name+"-again")
+		s.run(who + " identity backup restore --yes " + file)
 		return who
 	}
 }
@@ -48,6 +60,7 @@ func TestAMemberCarriesARoomOnWithoutItsOwner(t *testing.T) {
 	s.says(apperr.ExitNotAllowed, "room create NAME --members-of team", "bob room remove team cy --yes")
 	s.says(apperr.ExitUsage, "only one of", "bob room create crew --members-of team --invite 2")
 	s.says(0, "team/ann is not invited", "bob room create crew --members-of team")
+	s.says(apperr.ExitNotAllowed, "who has accepted", "bob send crew early")
 	s.run("cy room accept crew")
 	s.pull("bob", "cy")
 	s.run("cy send crew hello")
@@ -57,11 +70,32 @@ func TestAMemberCarriesARoomOnWithoutItsOwner(t *testing.T) {
 func TestARestoredMemberIsWarnedOfItsList(t *testing.T) {
 	s := newTeam(t)
 	s.form("1", "bob")
-	backup, passphrase := filepath.Join(s.Dir, "backup"), " --backup-passphrase-file "+s.Write("passphrase", "a-dummy-backup-passphrase")
-	s.run("bob identity backup create --include store -o " + backup + passphrase)
-	bob := "bob --home " + filepath.Join(s.Dir, "job")
-	s.run(bob + " identity backup restore --yes " + backup + passphrase)
-	s.says(0, "the list of members of team may be out of date", bob+" send team built")
+	s.says(0, "the list of members of team may be out of date", s.backup("bob")()+" send team built")
+}
+
+func TestARestoredOwnerIsWarnedBeforeARemoval(t *testing.T) {
+	s := newTeam(t)
+	s.form("1", "bob")
+	s.says(apperr.ExitDeclined, "since your backup was restored", s.backup("ann")()+" room remove team bob")
+}
+
+func TestAMemberThatTheOthersHaveLostIsWarned(t *testing.T) {
+	s := newTeam(t)
+	s.form("1")
+	restore := s.backup("ann")
+	s.run("cy join --yes --no-wait " + s.run("ann room invite team --no-wait"))
+	s.pull("ann", "cy", "ann")
+	s.Ahead.Store(60)
+	ann := restore()
+	s.run("bob join --yes --no-wait " + s.run(ann+" room invite team --no-wait"))
+	s.pull(ann, "bob", ann)
+	s.run(ann + " room transfer team bob --yes")
+	s.run("cy send team hello")
+	for range 3 {
+		s.Ahead.Add(clitest.Day)
+		s.pull(ann, "cy")
+	}
+	s.says(0, "a post of yours was rejected by team/ann", "cy send team again")
 }
 
 func TestDeletingARoom(t *testing.T) {
