@@ -95,7 +95,7 @@ func TestAMemberThatTheOthersHaveLostIsWarned(t *testing.T) {
 		s.Ahead.Add(clitest.Day)
 		s.pull(ann, "cy")
 	}
-	s.says(0, "a post of yours was rejected by team/ann", "cy send team again")
+	s.says(0, "team/ann rejected one of your posts", "cy send team again")
 }
 
 func TestDeletingARoom(t *testing.T) {

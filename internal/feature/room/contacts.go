@@ -121,12 +121,13 @@ func (tx txn) admit(peer string) (bool, error) {
 	return true, tx.markAdmitted(peer)
 }
 
-// welcome prepares the contact with a member who is new to this identity.
+// welcome prepares the contact with a member who is new to this identity. Rejections from an earlier
+// membership no longer count.
 func (tx txn) welcome(room *Room, m Member) error {
 	if room.State != Joined {
 		return nil
 	}
-	if err := tx.run("UPDATE room_member SET introduce_at = ?, disputes = 0 WHERE room = ? AND peer = ?", tx.Now, room.ID, m.ACEID); err != nil {
+	if err := tx.run("UPDATE room_member SET introduce_at = ?1, rejected_at = ?1, disputes = 0 WHERE room = ?2 AND peer = ?3", tx.Now, room.ID, m.ACEID); err != nil {
 		return err
 	}
 	return tx.adoptPosts(room.ID, m.ACEID)

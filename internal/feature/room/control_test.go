@@ -282,12 +282,17 @@ func TestANewOwnerIsWarnedUntilAWithheldRosterNoLongerCounts(t *testing.T) {
 
 func TestALeaverCannotUseATransferThatNamesIt(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, 1)
-	team := w.team("ann", "bob", "cat")
-	ann, bob, cat := team[0], team[1], team[2]
-	bob.leave()
-	cat.pull()
-	bob.deliver(cat, ann.state("transfer", 1, w.nextNumber(), ann.entry(bob), ann.entry(ann)), bob.state("roster", 1, w.nextNumber(), ann.entry(bob), ann.entry(cat)))
-	cat.wantOwner(ann)
-	cat.wantMembers("ann", "cat")
+	for name, sender := range map[string]int{"alone": 1, "through a member": 3} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t, 1)
+			team := w.team("ann", "bob", "cat", "eve")
+			ann, bob, cat := team[0], team[1], team[2]
+			bob.leave()
+			cat.pull()
+			team[sender].deliver(cat, ann.state("transfer", 1, w.nextNumber(), ann.entry(bob), ann.entry(ann)), bob.state("roster", 1, w.nextNumber(), ann.entry(bob), ann.entry(cat)))
+			cat.wantOwner(ann)
+			cat.wantMembers("ann", "cat", "eve")
+		})
+	}
 }

@@ -84,10 +84,14 @@ func (tx txn) askRejecter(m membership) error {
 
 // askRejectersAgain repeats the unanswered questions. It accompanies each post, because a member
 // that has caught up in the meantime has no other reason to say so.
-func (tx txn) askRejectersAgain(room string) error {
-	peers, err := tx.rejecters(room)
+func (tx txn) askRejectersAgain(roomID string) error {
+	peers, err := tx.rejecters(roomID)
+	if err != nil || len(peers) == 0 {
+		return err
+	}
+	room, _, err := tx.room(roomID)
 	for i := 0; err == nil && i < len(peers); i++ {
-		err = tx.ensureTask(tx.newTask(room, peers[i], syncType))
+		err = tx.tellOnce(room, peers[i])
 	}
 	return err
 }

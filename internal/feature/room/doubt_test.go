@@ -10,15 +10,7 @@ import (
 func TestAnAuthorIsWarnedWhileAMemberDoesNotListIt(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 1)
-	ann, bob, eli := w.add("ann"), w.add("bob"), w.add("eli")
-	ann.create()
-	restore := ann.backup()
-	eli.join(ann.link(1))
-	settle(ann, eli)
-	restore()
-	bob.join(ann.link(1))
-	settle(ann, bob)
-	ann.handOver(bob)
+	ann, _, eli := w.loseMember()
 	eli.post("unaware")
 	w.meet(ann, eli)
 	if d := eli.doubt(); !slices.Equal(d.Rejecters, []string{ann.ACEID()}) {
@@ -52,5 +44,22 @@ func TestTheWarningEndsWhenARejecterHasCaughtUp(t *testing.T) {
 	settle(team...)
 	if bob.wantPosts("late"); cat.hasDoubt() {
 		t.Errorf("cat still has the doubt %+v", cat.doubt())
+	}
+}
+
+func TestARejectionFromAnEarlierMembershipCausesNoWarning(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	team := w.team("ann", "bob", "cat")
+	ann, bob, cat := team[0], team[1], team[2]
+	w.now.Add(60)
+	post := cat.post("crosses the leave")
+	bob.leave()
+	w.meet(bob, cat, ann)
+	bob.join(ann.link(1))
+	settle(ann, bob)
+	settle(cat, ann)
+	if state := cat.outcomes(post)[bob.ACEID()]; state != core.StateRejected || cat.hasDoubt() {
+		t.Errorf("the post is %s, and cat has the doubt %+v", state, cat.doubt())
 	}
 }

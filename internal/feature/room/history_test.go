@@ -432,6 +432,13 @@ func (h *history) departureIsLost(u, former *user) bool {
 	return former.room().State != room.Joined && slices.ContainsFunc(h.users, hasLost) && !slices.ContainsFunc(h.users, inContact)
 }
 
+// ownDepartureIsLost reports whether u has restored a backup from before its own departure, and the
+// other user cannot tell it so because u's grace period has ended there.
+func (h *history) ownDepartureIsLost(u, other *user) bool {
+	d, lost := h.people[u].lost[[2]string{u.room().ID, u.ACEID()}]
+	return lost && d.joined >= u.entry(u).Joined && other.hasEndedContact(u) && !other.admits(u)
+}
+
 // admissionIsLost reports whether an owner has admitted a former member again, and never returns to
 // tell it so. Like any newcomer, it enters only on the owner's answer.
 func (h *history) admissionIsLost(u, joiner *user) bool {
@@ -465,7 +472,7 @@ func (h *history) checkMembersAgree(exchange int) {
 			switch {
 			case h.mayLackProof() && (u.hasDoubt() || other.hasDoubt()), !connected && !hasOwner:
 			case other.room().State != room.Joined && slices.ContainsFunc(other.invitations(), func(i room.Invitation) bool { return i.Room == in.ID }):
-			case h.departureIsLost(u, other), h.admissionIsLost(u, other):
+			case h.departureIsLost(u, other), h.ownDepartureIsLost(u, other), h.admissionIsLost(u, other):
 			case describe(u) != describe(other):
 				h.breaks("%s has %s, but %s has %s", u.name, describe(u), other.name, describe(other))
 			case !slices.Contains(other.posts(), fmt.Sprint(h.roomName, u.name, exchange)):

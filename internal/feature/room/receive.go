@@ -65,10 +65,8 @@ func (tx txn) receiveBatch(b batch) (room Room, unproven bool, err error) {
 	byOwner := func(a arrival) bool { return a.Kind != kindLeave && room.authorises(a.statement) }
 	for i, a := range b.list {
 		proven, err := tx.receiveStatement(&room, b.from, a)
-		// An owner that restores a backup can leave in an earlier term. The rest of a member's
-		// message may show that it has owned the room.
-		if err == nil && (!room.Has(b.from) || !slices.ContainsFunc(b.list[i+1:], byOwner)) {
-			err = tx.passOverLeavers(&room)
+		if err == nil {
+			err = tx.passOverLeavers(&room, room.Has(b.from) && slices.ContainsFunc(b.list[i+1:], byOwner))
 		}
 		if err != nil {
 			return room, false, err
@@ -276,7 +274,11 @@ func (tx txn) setOwner(room *Room, owner string, term int64) error {
 // passOverLeavers gives a room to the transfer's next substitute if the new owner had left before
 // its term began. The leave then proves the next term. An owner that has published a roster is
 // never passed over.
-func (tx txn) passOverLeavers(room *Room) error {
+//
+// ownerFollows says that the rest of a member's message has statements of the new owner. They go first
+// if the leave is dated after the transfer, because an owner that restores a backup can leave in an
+// earlier term.
+func (tx txn) passOverLeavers(room *Room, ownerFollows bool) error {
 	for room.State == Joined && room.rosterTerm < room.version.Term && !room.Has(room.Owner) {
 		owner, _ := room.Member(room.Owner)
 		left, hasLeft, err := tx.departureOf(*room, owner)
@@ -285,9 +287,10 @@ func (tx txn) passOverLeavers(room *Room) error {
 		}
 		transfer, _, err := tx.lastTransfer(room.ID, "")
 		next := room.version.Term - transfer.Term + 1
-		if err != nil || next < 1 || next >= int64(len(transfer.Members)) {
+		if err != nil || next < 1 || next >= int64(len(transfer.Members)) || ownerFollows && left.Members[0].JoinedAt > transfer.Number/1000 {
 			return err
 		}
+		ownerFollows = false // it does not concern the substitute
 		if err := tx.run(`INSERT OR REPLACE INTO room_statement SELECT room, ?, ?, 1, text, signature FROM room_statement
 			WHERE room = ? AND slot = ? AND key = ?`, slotSuccession, decimal(room.version.Term+1), room.ID, left.slot, left.key); err != nil {
 			return err

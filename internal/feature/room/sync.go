@@ -97,6 +97,9 @@ func (tx txn) onSync(from string, body syncBody) error {
 		if err == nil && body.Owner == tx.self {
 			err = tx.declineTransfer(body.Room, body.Term)
 		}
+		if err == nil && !known {
+			err = tx.removeForgotten(room, b)
+		}
 		if err != nil {
 			return err
 		}
@@ -150,9 +153,6 @@ func (tx txn) removeForgotten(room Room, b batch) error {
 	m.Joined, m.Gone = 0, true // any later entry replaces it
 	if err := tx.merge(&room, []Member{m}); err != nil {
 		return err
-	}
-	if _, fits := room.Member(b.from); !fits { // an unlisted peer would get the whole state
-		return nil
 	}
 	return tx.tell(room, b.from)
 }
@@ -367,14 +367,14 @@ func (tx txn) statementsFor(room Room, peer string, has version) ([]stored, erro
 	if err != nil {
 		return nil, err
 	}
-	if room.State == "" && !slices.ContainsFunc(list, func(s stored) bool { return s.slot == slotRoster && s.has(peer) }) {
-		// A deleted room has no members, so its last roster says who may learn of the others.
+	m, known := room.Member(peer)
+	if !known && !slices.ContainsFunc(list, func(s stored) bool { return s.slot == slotRoster && s.has(peer) }) {
+		// An unlisted peer must not learn of the members. A deleted room lists them only in its roster.
 		list = slices.DeleteFunc(list, func(s stored) bool {
 			return s.slot == slotRoster || s.Kind == kindRemoval && s.key != peer && s.key != tx.self
 		})
 	}
-	m, _ := room.Member(peer)
-	owns := room.State == Joined && room.Owner == tx.self
+	owns := known && room.State == Joined && room.Owner == tx.self
 	if m.Gone {
 		if owns { // it ends any membership that the peer can have, in the current term
 			m.Joined = room.version.Number

@@ -455,10 +455,9 @@ func TestARemovedMemberDoubtsItsListIfTheTransferHasNoProof(t *testing.T) {
 	}
 }
 
-func TestAMemberThatARestoreAndATransferHaveLostIsTold(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, 1)
-	ann, bob, eli := w.add("ann"), w.add("bob"), w.add("eli")
+// loseMember returns a room that ann has handed to bob, after a restore has lost the member eli.
+func (w *world) loseMember() (ann, bob, eli *user) {
+	ann, bob, eli = w.add("ann"), w.add("bob"), w.add("eli")
 	ann.create()
 	restore := ann.backup()
 	eli.join(ann.link(1))
@@ -467,10 +466,35 @@ func TestAMemberThatARestoreAndATransferHaveLostIsTold(t *testing.T) {
 	bob.join(ann.link(1))
 	settle(ann, bob)
 	ann.handOver(bob)
-	settle(bob, ann)
-	eli.post("unaware")
-	w.meet(ann, eli, bob)
-	if ann.wantMembers("ann", "bob"); eli.room().State != room.Removed {
-		t.Errorf("eli's room is %s", eli.room().State)
+	return ann, bob, eli
+}
+
+func TestAMemberThatARestoreAndATransferHaveLostIsTold(t *testing.T) {
+	t.Parallel()
+	for _, annLeaves := range []bool{false, true} {
+		w := newWorld(t, 1)
+		ann, bob, eli := w.loseMember()
+		if settle(bob, ann); annLeaves {
+			ann.leave()
+		}
+		eli.post("unaware")
+		w.meet(ann, eli, bob)
+		if eli.wantMembers("ann"); eli.room().State != room.Removed || ann.room().Has(eli.ACEID()) {
+			t.Errorf("eli has %s, and ann has %s", describe(eli), describe(ann))
+		}
 	}
+}
+
+func TestAFormerMemberGivesNoRosterToAnUnlistedContact(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	ann, bob, eli := w.loseMember()
+	settle(bob, ann)
+	dee := w.add("dee")
+	dee.join(bob.link(1))
+	settle(bob, dee, ann)
+	ann.leave()
+	eli.sendControl(ann, "ace-toolkit:room:sync:2", fmt.Sprintf(`{"room":%q,"term":0,"number":0,"digest":"00"}`, eli.room().ID))
+	w.meet(ann, eli)
+	eli.wantMembers("bob", "eli") // from the transfer and ann's leave
 }
