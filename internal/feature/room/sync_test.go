@@ -498,3 +498,27 @@ func TestAFormerMemberGivesNoRosterToAnUnlistedContact(t *testing.T) {
 	w.meet(ann, eli)
 	eli.wantMembers("bob", "eli") // from the transfer and ann's leave
 }
+
+func TestAFormerOwnerRepeatsARemovalThatARestoreHasLost(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 2)
+	team := w.team("ann", "bob")
+	ann, bob, eli := team[0], team[1], w.add("eli")
+	restore := ann.backup()
+	ann.cutOff(bob.config.Relay)
+	ann.expel(bob)
+	w.now.Add(60)
+	eli.join(ann.link(1))
+	settle(ann, eli)
+	ann.handOver(eli)
+	settle(eli, ann)
+	restore()
+	eli.post("news")
+	w.meet(ann, eli)
+	ann.wantMembers("ann", "eli")
+	ann.cutOff("")
+	bob.post("unaware")
+	if w.meet(ann, bob); bob.room().State != room.Removed {
+		t.Errorf("bob has %s", describe(bob))
+	}
+}
