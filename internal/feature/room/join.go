@@ -226,6 +226,26 @@ func (r Rooms) TakeFailedJoins(ctx context.Context) (failed []feature.Pairing, e
 	return failed, err
 }
 
+// isOpenJoin reports whether a pairing is a join that a roster may answer, unless one has already.
+func isOpenJoin(p feature.Pairing) bool {
+	return p.Joining && p.ForRoom && slices.Contains([]string{core.PairingWaiting, core.PairingClosed, core.PairingPaired, core.PairingExpired}, p.State)
+}
+
+// mayEnter reports whether an invitation or an unspent join may still lead into a room.
+func (tx txn) mayEnter(room string) (bool, error) {
+	invitations, err := tx.invitations()
+	joins, err2 := tx.Contacts().Pairings()
+	if err := cmp.Or(err, err2); err != nil {
+		return false, err
+	}
+	for _, p := range joins {
+		if spent, err := tx.exists("SELECT 1 FROM room_pairing WHERE pairing = ? AND room <> ''", p.ID); err != nil || !spent && isOpenJoin(p) {
+			return true, err
+		}
+	}
+	return slices.ContainsFunc(invitations, func(i Invitation) bool { return i.Room == room }), nil
+}
+
 // useJoins spends the joins that a batch names, and returns the latest. It reports false if
 // there is no unspent one.
 func (tx txn) useJoins(b batch) (join feature.Pairing, ok bool, err error) {
@@ -234,8 +254,7 @@ func (tx txn) useJoins(b batch) (join feature.Pairing, ok bool, err error) {
 	}
 	list, err := tx.Contacts().Pairings()
 	for _, p := range list {
-		open := p.State == core.PairingWaiting || p.State == core.PairingClosed || p.State == core.PairingPaired || p.State == core.PairingExpired
-		if err != nil || !open || !p.Joining || !p.ForRoom || p.Peer != b.from || !slices.Contains(b.links, p.ID) {
+		if err != nil || !isOpenJoin(p) || p.Peer != b.from || !slices.Contains(b.links, p.ID) {
 			continue
 		}
 		var unspent bool

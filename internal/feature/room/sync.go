@@ -88,7 +88,7 @@ func (tx txn) onSync(from string, body syncBody) error {
 		// After a restore, the sender lacks transfers that it was known to have.
 		err := tx.run("UPDATE room_member SET peer_term = ?, peer_number = ? WHERE room = ? AND peer = ?", body.Term, body.Number, body.Room, from)
 		if err == nil && body.Owner == tx.self {
-			err = tx.declineTransfer(body.Room, body.Term)
+			err = tx.declineTransfer(b, body.Term)
 		}
 		if err == nil && !known {
 			err = tx.removeForgotten(room, b)
@@ -150,12 +150,21 @@ func (tx txn) removeForgotten(room Room, b batch) error {
 	return tx.tell(room, b.from)
 }
 
-// declineTransfer replaces this identity's removal with a leave. A restored owner has handed the
-// room to it, so the removal no longer counts. The leave gives the room to the next substitute.
-func (tx txn) declineTransfer(room string, term int64) error {
-	s, found, err := tx.statement(room, slotDeparture, tx.self)
-	if err != nil || !found || s.Kind != kindRemoval || s.Term >= term {
+// declineTransfer makes a leave of a former member's departure, because it is named as the owner. A
+// restored owner has lost its removal, or it has itself lost a later membership in a restore. The leave
+// gives the room to the next substitute.
+func (tx txn) declineTransfer(b batch, term int64) error {
+	s, found, err := tx.statement(b.room, slotDeparture, tx.self)
+	entering, err2 := tx.mayEnter(b.room)
+	if err := cmp.Or(err, err2); err != nil || !found || s.Term >= term {
 		return err
+	}
+	// The roster is not verified, so the leave must not end a membership that can still begin.
+	roster, listed := b.rosterWith(tx.self)
+	if own, _ := findMember(roster.Members, tx.self); listed && !entering && own.Joined > s.Members[0].Joined && own.Joined < tx.Now*1000 {
+		s.Members[0].Joined, s.Number = own.Joined, max(s.Number, own.Joined)
+	} else if s.Kind == kindLeave {
+		return nil
 	}
 	s.Kind, s.Signer, s.Members[0].JoinedAt = kindLeave, tx.self, tx.Now
 	return tx.saveStatement(s, nil)

@@ -522,3 +522,41 @@ func TestAFormerOwnerRepeatsARemovalThatARestoreHasLost(t *testing.T) {
 		t.Errorf("bob has %s", describe(bob))
 	}
 }
+
+func TestAFormerMemberThatHasLostItsReturnDeclinesATransfer(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	team := w.team("ann", "bob")
+	ann, bob := team[0], team[1]
+	bob.leave()
+	w.meet(team...)
+	restore := bob.backup()
+	bob.join(ann.link(1))
+	w.meet(team...)
+	restore()
+	ann.handOver(bob)
+	w.meet(team...)
+	ann.wantOwner(ann)
+	ann.wantMembers("ann")
+}
+
+func TestAFormerMemberThatIsJoiningAgainKeepsATransfer(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 2)
+	team := w.team("ann", "bob", "cat")
+	ann, bob, cat := team[0], team[1], team[2]
+	bob.leave()
+	w.meet(team...)
+	bob.join(ann.link(1))
+	ann.cutOff(bob.config.Relay)
+	ann.pull()
+	ann.handOver(bob)
+	w.meet(cat, bob) // cat names bob as the owner before ann has answered the join
+	cat.wantOwner(bob)
+	ann.cutOff("")
+	w.meet(team...)
+	for _, u := range team {
+		u.wantOwner(bob)
+		u.wantMembers("ann", "bob", "cat")
+	}
+}
