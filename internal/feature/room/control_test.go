@@ -296,3 +296,41 @@ func TestALeaverCannotUseATransferThatNamesIt(t *testing.T) {
 		})
 	}
 }
+
+func TestALeaverCannotRedateItsLeave(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	team := w.team("ann", "bob", "cat", "eve")
+	ann, bob, cat, eve := team[0], team[1], team[2], team[3]
+	bob.leave()
+	cat.pull()
+	again := gone(ann.entry(bob))
+	again.Joined, again.JoinedAt = again.Joined+1, w.now.Load()+day
+	eve.deliver(cat, bob.state("leave", 0, again.Joined, again), ann.state("transfer", 1, w.nextNumber(), ann.entry(bob), ann.entry(ann)),
+		bob.state("roster", 1, w.nextNumber(), ann.entry(bob), ann.entry(cat)))
+	cat.wantOwner(ann)
+}
+
+func TestAFormerOwnerCannotMakeAJoinerDeclineItsMembership(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 3)
+	team := w.team("ann", "bob", "cat")
+	ann, bob, cat := team[0], team[1], team[2]
+	ahead := gone(ann.entry(bob))
+	ahead.Joined = w.nextNumber() + 300*day*1000
+	ann.deliver(bob, ann.state("removal", 0, ahead.Joined, ahead))
+	ann.expel(bob)
+	ann.handOver(cat)
+	w.meet(team...)
+	bob.join(cat.link(1))
+	cat.cutOff(bob.config.Relay)
+	cat.pull()
+	cat.expel(ann)
+	w.now.Add(5)
+	ann.sendControl(bob, "ace-toolkit:room:sync:2", fmt.Sprintf(`{"room":%q,"owner":%q,"term":5,"number":1,"digest":"00"}`, ann.room().ID, bob.ACEID()))
+	bob.pull()
+	cat.cutOff("")
+	w.meet(team...)
+	cat.wantMembers("bob", "cat")
+	bob.wantMembers("bob", "cat")
+}

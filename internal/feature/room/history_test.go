@@ -50,6 +50,8 @@ func TestRareHistories(t *testing.T) {
 		71700603, // a leaver joins again, and is away until its grace period would have ended
 		71700758, // a restore, a key change and a transfer lose a member
 		72100087, // only removed members have the transfer that a restored owner has lost
+		75000422, // a restored former owner removes a member, and the new owner never publishes
+		75000485, // a restored former owner with a new key admits a newcomer
 	} {
 		runHistory(t, seed, defaultSteps)
 	}
@@ -468,7 +470,10 @@ func (h *history) checkMembersAgree(exchange int) {
 				continue
 			}
 			connected := statuses[other.ACEID()].Connection == room.Connected
-			hasOwner := slices.ContainsFunc(h.active, func(o *user) bool { return o.ACEID() == in.Owner && describe(o) == describe(u) })
+			hasOwner := slices.ContainsFunc(h.active, func(o *user) bool {
+				// An owner cannot introduce a member that follows another owner without a proof.
+				return o.ACEID() == in.Owner && describe(o) == describe(u) && !(h.mayLackProof() && slices.Contains(o.doubt().Members, other.ACEID()))
+			})
 			switch {
 			case h.mayLackProof() && (u.hasDoubt() || other.hasDoubt()), !connected && !hasOwner:
 			case other.room().State != room.Joined && slices.ContainsFunc(other.invitations(), func(i room.Invitation) bool { return i.Room == in.ID }):

@@ -61,7 +61,7 @@ func (tx txn) receiveBatch(b batch) (room Room, unproven bool, err error) {
 	if room.State != Joined {
 		return room, false, tx.receiveAsFormerMember(room, b)
 	}
-	before := room.digest()
+	before, term := room.digest(), room.version.Term
 	byOwner := func(a arrival) bool { return a.Kind != kindLeave && room.authorises(a.statement) }
 	for i, a := range b.list {
 		proven, err := tx.receiveStatement(&room, b.from, a)
@@ -73,7 +73,10 @@ func (tx txn) receiveBatch(b batch) (room Room, unproven bool, err error) {
 		}
 		unproven = unproven || !proven
 	}
-	if owner := room.Owner; room.State == Joined && listed && !isNew {
+	if room.version.Term > term {
+		err = tx.returnToTransfer(&room, b, term)
+	}
+	if owner := room.Owner; err == nil && room.State == Joined && listed && !isNew {
 		err = tx.onRosterForMember(b, roster, &room)
 		unproven = unproven && room.Owner == owner // a person's confirmation replaces the proof
 	}
@@ -128,7 +131,7 @@ func (tx txn) awaits(room Room, s statement) (bool, error) {
 		return false, nil
 	}
 	transfer, _, err := tx.lastTransfer(room.ID, "")
-	return s.Signer == transfer.Signer && s.version == version{transfer.Term - 1, transfer.Number} && s.has(tx.self), err
+	return s.isHandedOverBy(transfer) && s.has(tx.self), err
 }
 
 // isNewest reports whether a roster of the current term follows the one in force.
@@ -228,98 +231,6 @@ func (tx txn) applyDeparture(room *Room, s stored, signature *signed) error {
 	}
 	if m, _ := room.Member(s.Signer); !m.Gone { // the entry stays as the owner wrote it
 		return tx.depart(room, m, Left)
-	}
-	return nil
-}
-
-// applyTransfer follows a new owner. A transfer of this identity arrives only after a restore.
-// Whoever it has admitted since is not in the room, and is told so.
-func (tx txn) applyTransfer(room *Room, transfer statement, signature *signed) error {
-	if transfer.Signer == tx.self {
-		for _, m := range room.Present() {
-			if m.JoinedAt > transfer.Number/1000 {
-				if err := tx.expel(room, m); err != nil {
-					return err
-				}
-			}
-		}
-	}
-	return tx.handOver(room, transfer, signature)
-}
-
-// handOver begins the term of a transfer.
-func (tx txn) handOver(room *Room, transfer statement, signature *signed) error {
-	if err := tx.saveStatement(stored{transfer, slotSuccession, decimal(transfer.Term), true}, signature); err != nil {
-		return err
-	}
-	if err := tx.setOwner(room, transfer.Members[0].ACEID, transfer.Term); err != nil {
-		return err
-	}
-	return tx.merge(room, transfer.Members)
-}
-
-func (tx txn) setOwner(room *Room, owner string, term int64) error {
-	if room.Owner == tx.self {
-		if err := tx.withdrawOffers(*room); err != nil {
-			return err
-		}
-	}
-	room.Owner, room.version.Term = owner, term
-	if err := tx.dropInvitation(room.ID, owner, false); err != nil {
-		return err
-	}
-	return tx.saveRoom(room)
-}
-
-// passOverLeavers gives a room to the transfer's next substitute if the new owner had left before
-// its term began. The leave then proves the next term. An owner that has published a roster is
-// never passed over.
-//
-// ownerFollows says that the rest of a member's message has statements of the new owner. They go first
-// if the leave is dated after the transfer, because an owner that restores a backup can leave in an
-// earlier term.
-func (tx txn) passOverLeavers(room *Room, ownerFollows bool) error {
-	for room.State == Joined && room.rosterTerm < room.version.Term && !room.Has(room.Owner) {
-		owner, _ := room.Member(room.Owner)
-		left, hasLeft, err := tx.departureOf(*room, owner)
-		if err != nil || !hasLeft || left.Kind != kindLeave || left.Term >= room.version.Term {
-			return err
-		}
-		transfer, _, err := tx.lastTransfer(room.ID, "")
-		next := room.version.Term - transfer.Term + 1
-		if err != nil || next < 1 || next >= int64(len(transfer.Members)) || ownerFollows && left.Members[0].JoinedAt > transfer.Number/1000 {
-			return err
-		}
-		ownerFollows = false // it does not concern the substitute
-		if err := tx.run(`INSERT OR REPLACE INTO room_statement SELECT room, ?, ?, 1, text, signature FROM room_statement
-			WHERE room = ? AND slot = ? AND key = ?`, slotSuccession, decimal(room.version.Term+1), room.ID, left.slot, left.key); err != nil {
-			return err
-		}
-		if err := tx.setOwner(room, transfer.Members[next].ACEID, room.version.Term+1); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// saveEarlierTransfers keeps the transfers from before this identity joined, which a trusted
-// sender has passed on. They change nothing here, but another member may need them.
-func (tx txn) saveEarlierTransfers(room Room, b batch) error {
-	for _, a := range b.list {
-		if a.Kind != kindTransfer || a.Term > room.rosterTerm {
-			continue
-		}
-		_, found, err := tx.statement(room.ID, slotSuccession, decimal(a.Term))
-		var signature *signed
-		if err == nil && !found {
-			signature, err = tx.verify(a.Signer, a.signature)
-		}
-		if err == nil && signature != nil {
-			err = tx.saveStatement(stored{statement: a.statement, slot: slotSuccession, key: decimal(a.Term)}, signature)
-		}
-		if err != nil {
-			return err
-		}
 	}
 	return nil
 }

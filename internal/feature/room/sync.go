@@ -150,26 +150,6 @@ func (tx txn) removeForgotten(room Room, b batch) error {
 	return tx.tell(room, b.from)
 }
 
-// declineTransfer makes a leave of a former member's departure, because it is named as the owner. A
-// restored owner has lost its removal, or it has itself lost a later membership in a restore. The leave
-// gives the room to the next substitute.
-func (tx txn) declineTransfer(b batch, term int64) error {
-	s, found, err := tx.statement(b.room, slotDeparture, tx.self)
-	entering, err2 := tx.mayEnter(b.room)
-	if err := cmp.Or(err, err2); err != nil || !found || s.Term >= term {
-		return err
-	}
-	// The roster is not verified, so the leave must not end a membership that can still begin.
-	roster, listed := b.rosterWith(tx.self)
-	if own, _ := findMember(roster.Members, tx.self); listed && !entering && own.Joined > s.Members[0].Joined && own.Joined < tx.Now*1000 {
-		s.Members[0].Joined, s.Number = own.Joined, max(s.Number, own.Joined)
-	} else if s.Kind == kindLeave {
-		return nil
-	}
-	s.Kind, s.Signer, s.Members[0].JoinedAt = kindLeave, tx.self, tx.Now
-	return tx.saveStatement(s, nil)
-}
-
 // correctMembership answers a peer that still takes this identity for a member, unless the
 // identity has been invited again.
 func (tx txn) correctMembership(room Room, roomID, peer string) error {

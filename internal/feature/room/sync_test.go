@@ -560,3 +560,52 @@ func TestAFormerMemberThatIsJoiningAgainKeepsATransfer(t *testing.T) {
 		u.wantMembers("ann", "bob", "cat")
 	}
 }
+
+func TestARestoredFormerOwnerAgreesWithoutTheNewOwner(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	team := w.team("ann", "bob", "cat", "eli")
+	ann, bob, cat, eli := team[0], team[1], team[2], team[3]
+	restore := ann.backup()
+	ann.handOver(eli)
+	w.meet(ann, bob, cat)
+	restore()
+	ann.expel(cat)
+	w.meet(ann, bob, cat)
+	for _, u := range team[:3] {
+		u.wantOwner(eli)
+		if u.wantMembers("ann", "bob", "cat", "eli"); u.hasDoubt() {
+			t.Errorf("%s has the doubt %+v", u.name, u.doubt())
+		}
+	}
+}
+
+func TestAFormerOwnerWithAnOldListRemovesNobody(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 4)
+	team := w.team("dan", "ann", "cat", "bob")
+	dan, ann, bob := team[0], team[1], team[3]
+	bob.cutOff(ann.config.Relay) // ann learns of the leave from a roster
+	bob.leave()
+	settle(dan, ann)
+	dan.handOver(ann)
+	settle(ann, dan)
+	restore := ann.backup()
+	bob.cutOff("")
+	w.now.Add(60)
+	bob.join(ann.link(1))
+	w.meet(team...)
+	ann.cutOff(bob.config.Relay)
+	dan.cutOff(bob.config.Relay)
+	ann.handOver(dan)
+	settle(dan, ann)
+	dan.expel(ann)
+	settle(ann, dan)
+	restore()
+	w.meet(ann, dan)
+	ann.cutOff("")
+	bob.post("unaware")
+	if w.meet(ann, bob); bob.room().State != room.Joined {
+		t.Errorf("bob has %s", describe(bob))
+	}
+}
