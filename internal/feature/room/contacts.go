@@ -179,19 +179,34 @@ func (tx txn) introduceIn(room Room) (overdue []Member, err error) {
 			if offered && len(body.Permits) > offers {
 				overdue = append(overdue, m)
 			}
+		} else if untold, err := tx.awaitsNotice(room.ID, peer); err != nil {
+			return nil, err
+		} else if untold {
+			next, overdue = tx.Now+introduceAgain, append(overdue, m)
 		}
 		if err := tx.run("UPDATE room_member SET introduce_at = ? WHERE room = ? AND peer = ?", next, room.ID, peer); err != nil {
 			return nil, err
 		}
 	}
 	if room.State != Joined || len(body.Permits) == 0 && !slices.Contains(due, tx.self) {
-		return nil, nil
+		return overdue, nil
 	}
 	forwarders, err := tx.forwarders(room, len(overdue) > 0)
 	for i := 0; err == nil && i < len(forwarders); i++ {
 		_, err = tx.send(forwarders[i], reportType, body)
 	}
 	return overdue, err
+}
+
+// awaitsNotice reports whether the notice of a departure waits for an introduction. The peer still takes
+// both sides for members, so it seals a permit, which a lookup finds.
+func (tx txn) awaitsNotice(room, peer string) (bool, error) {
+	if hasTask, err := tx.exists("SELECT 1 FROM room_task WHERE peer = ? AND room = ?", peer, room); err != nil || !hasTask {
+		return false, err
+	}
+	connected, err := tx.isConnected(peer)
+	refused, err2 := tx.isRefused(peer)
+	return !connected && !refused, cmp.Or(err, err2)
 }
 
 // lookUp fetches the descriptors of members. The endpoint takes a permit that one of them has

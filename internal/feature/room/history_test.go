@@ -52,6 +52,7 @@ func TestRareHistories(t *testing.T) {
 		72100087, // only removed members have the transfer that a restored owner has lost
 		75000422, // a restored former owner removes a member, and the new owner never publishes
 		75000485, // a restored former owner with a new key admits a newcomer
+		76000096, // the last other member leaves before it is introduced to the owner
 	} {
 		runHistory(t, seed, defaultSteps)
 	}

@@ -140,3 +140,28 @@ func TestALeaveWithAVoidSignatureWarnsTheOwnerUntilItRemovesTheLeaver(t *testing
 		t.Error("the warning stays after the removal")
 	}
 }
+
+func TestADepartureArrivesWithoutAnIntroduction(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(bob, eli *user){
+		"a leave":   func(bob, _ *user) { bob.leave() },
+		"a removal": func(bob, eli *user) { eli.expel(bob) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t, 2)
+			team := w.team("ann", "bob")
+			ann, bob, eli := team[0], team[1], w.add("eli")
+			eli.join(ann.link(1))
+			ann.pull()
+			ann.handOver(eli)
+			ann.leave()
+			settle(bob, eli)
+			end(bob, eli)
+			w.pass(12, bob, eli)
+			w.meet(bob, eli)
+			eli.wantMembers("eli")
+			bob.wantMembers("eli")
+		})
+	}
+}
