@@ -53,6 +53,7 @@ func TestRareHistories(t *testing.T) {
 		75000422, // a restored former owner removes a member, and the new owner never publishes
 		75000485, // a restored former owner with a new key admits a newcomer
 		76000096, // the last other member leaves before it is introduced to the owner
+		77000394, // a leaver has lost the return of a member that still lists it
 	} {
 		runHistory(t, seed, defaultSteps)
 	}

@@ -106,6 +106,8 @@ func (tx txn) statementsFor(room Room, peer string, has version) ([]stored, erro
 // adds a removal that ends any membership of the current term. A former owner does so for its last
 // term, if a restore has lost the statement.
 func (tx txn) proofOfDeparture(room Room, m Member, list []stored) ([]stored, error) {
+	// If this identity is gone too, it cannot know whether the peer has joined again and still lists it.
+	own := slices.DeleteFunc(slices.Clone(list), func(s stored) bool { return room.State == Joined || s.slot != slotDeparture || s.key != tx.self })
 	list = slices.DeleteFunc(list, func(s stored) bool { return s.slot == slotRoster || s.slot == slotDeparture && s.key != m.ACEID })
 	held := slices.ContainsFunc(list, func(s stored) bool { return s.slot == slotDeparture && s.Members[0].Joined >= m.Joined })
 	transfer, hasOwned, err := tx.lastTransfer(room.ID, tx.self)
@@ -124,6 +126,7 @@ func (tx txn) proofOfDeparture(room Room, m Member, list []stored) ([]stored, er
 		}
 	}
 	list = slices.DeleteFunc(list, func(s stored) bool { return s.slot == slotSuccession && s.beginsTerm() > term })
+	list = append(list, own...)
 	sortStatements(list)
 	return list, err
 }
