@@ -131,9 +131,9 @@ func (s statement) isHandedOverBy(transfer statement) bool {
 	return s.Kind == kindRoster && s.Signer == transfer.Signer && s.version == version{transfer.Term - 1, transfer.Number}
 }
 
-// declineTransfer makes a leave of a former member's departure, because it is named as the owner. A
-// restored owner has lost its removal, or it has itself lost a later membership in a restore. The leave
-// gives the room to the next substitute.
+// declineTransfer stores a leave if a transfer names this identity after its membership has ended. That
+// happens if the owner has lost the removal in a restore, or if this identity has lost its second join in
+// one. The leave gives the room to the next substitute.
 func (tx txn) declineTransfer(b batch, term int64) error {
 	s, found, err := tx.statement(b.room, slotDeparture, tx.self)
 	entering, err2 := tx.mayEnter(b.room)

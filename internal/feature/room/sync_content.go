@@ -115,7 +115,7 @@ func (tx txn) proofOfDeparture(room Room, m Member, list []stored) ([]stored, er
 	case room.State == Joined && room.Owner == tx.self:
 		m.Joined = room.version.Number
 		list = append(list, room.departure(tx.self, m))
-	case hasOwned && !held && (room.rosterTerm >= transfer.Term || room.version.Number == transfer.Number): // an older list may lack a return
+	case hasOwned && !held && (room.rosterTerm >= transfer.Term || room.version.Number == transfer.Number): // an older list may lack a second join
 		m.Joined = transfer.Number
 		list = append(list, Room{ID: room.ID, version: version{transfer.Term - 1, transfer.Number}}.departure(tx.self, m))
 	}
