@@ -26,7 +26,7 @@ type DirectResult struct {
 // The caller must call wait, which returns when the background requests have ended. It
 // cancels them when its context is done.
 func (n *Node) ReceiveDirectAll(ctx context.Context, packets []wire.Value, clock func() int64) (results []DirectResult, wait func(context.Context)) {
-	jobs := startDispatcher(ctx, n.waitLimit, clock)
+	jobs := n.startDispatcher(ctx, clock)
 	jobs.budget = n.waitLimit
 	due := make([]fetched, len(packets))
 	for i, p := range packets {

@@ -50,7 +50,7 @@ func (n *Node) TestOnlySettle(ctx context.Context, ids []string, now int64, outc
 // TestOnlyReceiveCandidate takes a stranger's packet through the pipeline, and
 // lets something happen behind step 2.
 func (n *Node) TestOnlyReceiveCandidate(ctx context.Context, raw wire.Value, now int64, meanwhile func()) (Result, error) {
-	in := &incoming{n: n, now: now, jobs: newDispatcher()}
+	in := &incoming{n: n, now: now, jobs: n.newDispatcher()}
 	if err := errors.Join(in.decode(raw), in.loadSender(ctx)); err != nil {
 		return Result{}, err
 	}

@@ -84,10 +84,14 @@ type pause struct {
 	until time.Time
 }
 
-func newDispatcher() *dispatcher {
+func (n *Node) newDispatcher() *dispatcher {
+	width := maxConcurrentReceipts
+	if n.sequential {
+		width = 1
+	}
 	return &dispatcher{
 		// The reader has its own sender, so that a backlog of messages cannot delay receiving.
-		sender:  sender.New(sender.Config{Clock: func() int64 { return time.Now().Unix() }, Slots: maxConcurrentJobs, Width: maxConcurrentReceipts}),
+		sender:  sender.New(sender.Config{Clock: func() int64 { return time.Now().Unix() }, Slots: maxConcurrentJobs, Width: width}),
 		cancel:  func() {},
 		overdue: map[string]*job{}, unpinned: map[string]int64{}, paused: map[string]pause{}, repinned: map[string]bool{},
 	}
@@ -95,10 +99,10 @@ func newDispatcher() *dispatcher {
 
 // startDispatcher returns a dispatcher whose jobs run in the background. They outlast
 // ctx, so the caller must call stop.
-func startDispatcher(ctx context.Context, waitLimit time.Duration, clock func() int64) *dispatcher {
-	d := newDispatcher()
+func (n *Node) startDispatcher(ctx context.Context, clock func() int64) *dispatcher {
+	d := n.newDispatcher()
 	d.ctx, d.cancel = context.WithCancel(context.WithoutCancel(ctx))
-	d.waitLimit, d.clock = waitLimit, clock
+	d.waitLimit, d.clock = n.waitLimit, clock
 	return d
 }
 

@@ -74,7 +74,7 @@ func (n *Node) Reseal(ctx context.Context, messageID string, now int64) (Unposte
 // The caller runs step 11 by calling answer, which may wait for relays. answer makes
 // one attempt and does nothing if no receipt is due. It is nil only with an error.
 func (n *Node) ReceiveDirect(ctx context.Context, p wire.Value, now int64) (r Result, answer func(context.Context), err error) {
-	in := &incoming{n: n, now: now, jobs: newDispatcher()}
+	in := &incoming{n: n, now: now, jobs: n.newDispatcher()}
 	if err := in.conclude(ctx, in.run(ctx, p)); err != nil {
 		return in.result, nil, err
 	}

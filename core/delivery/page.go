@@ -100,6 +100,11 @@ func (b *batch) submitReceipts(ctx context.Context, entries []*chunkEntry) {
 		}
 	}
 	b.r.n.submitReceipts(ctx, b.r.jobs, queue, to.agent.Relays, jobs...)
+	if b.r.n.sequential { // the jobs may need several requests, which the next entry's must not overlap
+		for _, j := range jobs {
+			_ = b.r.jobs.await(ctx, j) // awaitReceipt reports the result
+		}
+	}
 }
 
 // alone processes an entry in its own transactions.

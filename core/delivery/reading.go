@@ -34,13 +34,13 @@ type Reading struct {
 
 // NewReading starts at the beginning of the inbox. It waits for each request to another
 // peer's relay, however long that takes.
-func (n *Node) NewReading() *Reading { return n.newReading(newDispatcher()) }
+func (n *Node) NewReading() *Reading { return n.newReading(n.newDispatcher()) }
 
 // StartReading starts at the beginning of the inbox. Requests that exceed
 // Config.Patience continue in the background, so the caller must call [Reading.Stop].
 // The clock dates queued receipts, and may be called from any goroutine.
 func (n *Node) StartReading(ctx context.Context, clock func() int64) *Reading {
-	return n.newReading(startDispatcher(ctx, n.waitLimit, clock))
+	return n.newReading(n.startDispatcher(ctx, clock))
 }
 
 func (n *Node) newReading(d *dispatcher) *Reading {

@@ -19,11 +19,13 @@ import (
 // cover more kinds of history. These worlds add lost and repeated packets, failing disks and power
 // cuts, under the rules of the other worlds. -seed and -seeds choose the worlds.
 func TestRooms(t *testing.T) {
-	testsize.Long(t)
+	if !testing.Short() { // the race detector checks that these sequential worlds overlap no requests
+		testsize.Long(t)
+	}
 	stages, first := newStages(t), max(*firstSeed, 1)
 	count := uint64(*seedCount)
 	if count == 0 {
-		count = testsize.Rounds[uint64](2, uint64(len(roomWeathers)), 200)
+		count = uint64(testsize.Rounds(len(roomWeathers), len(roomWeathers), 200))
 	}
 	for seed := first; seed < first+count; seed++ {
 		if w := play(t, stages, drawRoomPlan(seed)); w.broken != nil {
