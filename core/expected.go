@@ -122,7 +122,8 @@ func (e *Endpoint) repeatRequest(ctx context.Context, peer string) error {
 	}
 	request, err := e.contactRequest(ctx, peer, now)
 	if errors.Is(err, errCardClosed) {
-		return cmp.Or(e.node.FailJoin(ctx, peer, PairingClosed), err)
+		saveErr := e.node.FailJoin(ctx, peer, PairingClosed)
+		return cmp.Or(saveErr, err)
 	}
 	if err != nil {
 		return err

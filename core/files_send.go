@@ -159,7 +159,8 @@ func (e *Endpoint) transferSteps(ctx context.Context, peer string) []func() erro
 	}
 	rounds := func() error {
 		err := uploader.Choose(ctx)
-		return cmp.Or(e.runRounds(ctx, peer, s), err)
+		roundsErr := e.runRounds(ctx, peer, s)
+		return cmp.Or(roundsErr, err)
 	}
 	return []func() error{rounds, upload(0, filepart.Size), upload(filepart.Size, math.MaxInt64)}
 }

@@ -22,7 +22,8 @@ func crocRows(ctx context.Context, o options) ([]row, error) {
 		s := newStage(ctx, o.ace, nil)
 		ours = append(ours, s.transfer(o.size))
 		took, err := timeCroc(ctx, o.croc, s.path("source"))
-		if err := cmp.Or(s.close(), err); err != nil {
+		closeErr := s.close()
+		if err := cmp.Or(closeErr, err); err != nil {
 			return nil, err
 		}
 		theirs = append(theirs, took)
@@ -120,5 +121,6 @@ func startUntil(cmd *exec.Cmd, text string) error {
 			return nil
 		}
 	}
-	return cmp.Or(cmd.Wait(), fmt.Errorf("%s did not print %q", cmd, text))
+	waitErr := cmd.Wait()
+	return cmp.Or(waitErr, fmt.Errorf("%s did not print %q", cmd, text))
 }

@@ -122,7 +122,8 @@ func (s *stage) start(role string, args ...string) {
 		return
 	}
 	if _, err := bufio.NewReader(out).ReadString('\n'); err != nil {
-		s.record(role, cmd, cmp.Or(cmd.Wait(), err))
+		waitErr := cmd.Wait()
+		s.record(role, cmd, cmp.Or(waitErr, err))
 		return
 	}
 	go io.Copy(io.Discard, out) // Wait closes the pipe

@@ -151,7 +151,8 @@ func (c *redisConn) add(args ...string) {
 func (c *redisConn) flush() error {
 	_, err := c.Write(c.out)
 	for c.out = c.out[:0]; c.pending > 0; c.pending-- {
-		err = cmp.Or(err, c.reply())
+		replyErr := c.reply()
+		err = cmp.Or(err, replyErr)
 	}
 	return err
 }

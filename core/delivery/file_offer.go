@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/hex"
 	"math"
@@ -77,7 +76,9 @@ func (in *incoming) queueDownload(tx *store.Tx, f store.File, p filePacket) erro
 	err := in.announceFile(tx, f, p.info)
 	if in.result.Transfer {
 		defer in.n.announceDownload()
-		return cmp.Or(tx.Uploads().SetDownloadDue(f.Peer, f.MessageID, in.now), err)
+		if err := tx.Uploads().SetDownloadDue(f.Peer, f.MessageID, in.now); err != nil {
+			return err
+		}
 	}
 	return err
 }

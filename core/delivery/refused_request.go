@@ -78,7 +78,8 @@ func (n *Node) RepeatRefused(ctx context.Context, id string, address func() (Con
 	case err != nil && !errors.Is(err, fault.NotPermitted): // only a closed card or a block is final
 		return true, err
 	}
-	return true, cmp.Or(n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) error { return tx.DeleteRefusedRequest(id) }), err)
+	deleteErr := n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) error { return tx.DeleteRefusedRequest(id) })
+	return true, cmp.Or(deleteErr, err)
 }
 
 func (n *Node) sendRefused(ctx context.Context, id string, packet contactPacket, address func() (ContactRequest, error), now int64) error {

@@ -56,5 +56,6 @@ func (f featureTx) Try(try func() error) error {
 			return err
 		}
 	}
-	return cmp.Or(f.tx.run("RELEASE feature"), failure)
+	err := f.tx.run("RELEASE feature")
+	return cmp.Or(err, failure)
 }

@@ -182,7 +182,10 @@ func (s *Store) UpdateUnsynced(ctx context.Context, f func(*Tx) error) error {
 		if err := c.Script("PRAGMA synchronous = NORMAL"); err != nil {
 			return err
 		}
-		defer func() { err = cmp.Or(c.Script("PRAGMA synchronous = FULL"), err) }()
+		defer func() {
+			resetErr := c.Script("PRAGMA synchronous = FULL")
+			err = cmp.Or(resetErr, err)
+		}()
 		return s.transact(ctx, s.writer, c, s.committing(f))
 	})
 }

@@ -62,7 +62,8 @@ func (w *Waiter) receive() {
 	go func() {
 		defer close(w.ended)
 		defer release()
-		w.err = cmp.Or(w.session.receiveWhile(ctx, w.news), context.Cause(ctx))
+		err := w.session.receiveWhile(ctx, w.news)
+		w.err = cmp.Or(err, context.Cause(ctx))
 	}()
 }
 

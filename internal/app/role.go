@@ -117,7 +117,8 @@ func receiveUntilClaimed(ctx context.Context, role *receiver.Role, changes <-cha
 	if errors.Is(context.Cause(ctx), errYielded) {
 		err = errYielded
 	}
-	return cmp.Or(role.Release(), err)
+	releaseErr := role.Release()
+	return cmp.Or(releaseErr, err)
 }
 
 // useRole lets the current endpoint receive under a role that holds the receive lock,

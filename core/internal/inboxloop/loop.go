@@ -169,7 +169,10 @@ func (l *loop) saveCursor(ctx context.Context) error {
 // applies the results of background requests every second. It returns errStreamEnded
 // when the stream is closed.
 func (l *loop) idle(ctx context.Context, until time.Time, stream streamBuffer) (err error) {
-	defer func() { err = cmp.Or(l.awaitAck(), err) }()
+	defer func() {
+		ackErr := l.awaitAck()
+		err = cmp.Or(ackErr, err)
+	}()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	var check time.Time

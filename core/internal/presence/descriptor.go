@@ -57,7 +57,8 @@ func (p *Publication) PublishDescriptor(ctx context.Context) error {
 		}
 		return p.confirmDescriptor(ctx, relay, agent.IssuedAt)
 	})
-	return cmp.Or(p.clockCause(ctx, err), missed)
+	err = p.clockCause(ctx, err)
+	return cmp.Or(err, missed)
 }
 
 // prepareDescriptor returns the descriptor to publish: the previous one if it is

@@ -117,7 +117,8 @@ func (s *Sender) AsAgent(ctx context.Context, r Request) (core.Outgoing, error) 
 	}
 	out, err := s.Send(ctx, r)
 	if err != nil && r.ExactBody { // the error may describe a message that has just been withheld
-		err = cmp.Or(s.bindForAgent(ctx, &r), err)
+		bindErr := s.bindForAgent(ctx, &r)
+		err = cmp.Or(bindErr, err)
 	}
 	return out, err
 }

@@ -110,6 +110,7 @@ func runReply(ctx context.Context, a *command.Invocation, id string, text []stri
 		if o.wait != "" {
 			out, err = send.New(s).Wait(ctx, out, o.wait)
 		}
-		return cmp.Or(a.Print(send.New(s).Result(ctx, out)), err)
+		printErr := a.Print(send.New(s).Result(ctx, out))
+		return cmp.Or(printErr, err)
 	})
 }

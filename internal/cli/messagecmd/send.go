@@ -216,7 +216,8 @@ func runSend(ctx context.Context, a *command.Invocation, args []string, o sendOp
 		if o.wait != "" {
 			out, err = send.New(s).Wait(ctx, out, o.wait)
 		}
-		return cmp.Or(a.Print(newSendResult(ctx, s, out)), err)
+		printErr := a.Print(newSendResult(ctx, s, out))
+		return cmp.Or(printErr, err)
 	})
 }
 

@@ -210,7 +210,8 @@ func (d *devRun) untilHangup(ctx context.Context) (context.Context, context.Canc
 func (d *devRun) listen() (err error) {
 	if d.ln, err = net.Listen("tcp", d.loaded.Listen); err != nil {
 		// If another relay has the store open, that is the more useful error.
-		return cmp.Or(storeHeld(d.ready.Data, d.Now()), listenError("--listen", d.loaded.Listen, err))
+		held := storeHeld(d.ready.Data, d.Now())
+		return cmp.Or(held, listenError("--listen", d.loaded.Listen, err))
 	}
 	d.ready.URL, err = d.url()
 	if err == nil && d.config.TLSCert != "" && !strings.HasPrefix(d.ready.URL, "https://") {

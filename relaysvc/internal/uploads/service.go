@@ -224,7 +224,8 @@ func (s *Service) Read(ctx context.Context, id string, rest uploadapi.Range, wri
 		data := buf[:min(bufferSize, rest.Len())]
 		if err := s.store.Read(ctx, u, rest.Start, data); errors.Is(err, ErrUnknown) {
 			// If only the content is lost, the owner must be able to upload it again.
-			return cmp.Or(s.store.Delete(ctx, u), err)
+			deleteErr := s.store.Delete(ctx, u)
+			return cmp.Or(deleteErr, err)
 		} else if err != nil {
 			return err
 		}
